@@ -115,10 +115,13 @@ func (c *Config) validate() error {
 // maxAppendBytes is the highest limit that the core takes.
 const maxAppendBytes = 32 << 20
 
-// core is the configuration for the core, in which a tick is a millisecond: nothing
-// happens between two ticks.
+// tickMS is how long a tick is for the core: etcd's default. Programs do not say how long
+// theirs is. It matters only for the time that the core gives a long message to arrive.
+const tickMS = 100
+
+// core is the configuration for the core, whose clock stands still between two ticks.
 func (c *Config) core(voters []uint64) core.Config {
-	election := uint64(c.ElectionTick)
+	election := uint64(c.ElectionTick) * tickMS
 	return core.Config{
 		ID:                   c.ID,
 		Voters:               voters,
@@ -127,7 +130,7 @@ func (c *Config) core(voters []uint64) core.Config {
 		MaxInflight:          uint32(min(c.MaxInflightMsgs, math.MaxInt32)),
 		ElectionTimeoutMSMin: election,
 		ElectionTimeoutMSMax: 2 * election,
-		HeartbeatIntervalMS:  uint64(c.HeartbeatTick),
+		HeartbeatIntervalMS:  uint64(c.HeartbeatTick) * tickMS,
 		CoalesceMS:           core.AtOnce,
 		MaxAppendBytes:       uint(min(max(c.MaxSizePerMsg, 1), maxAppendBytes)),
 		SnapshotsByReference: true,

@@ -17,7 +17,11 @@
 // always goes. Config.AsyncStorageWrites is refused. Committed entries come one Ready
 // after the one with which they were stored. The number of a removed server may be refused
 // later: etcd's Raft only asks its programs not to use it again. Status.LeadTransferee is
-// always None.
+// always None. A follower that is behind when it finds its leader forwards proposals once it
+// has caught up, or after ten election timeouts.
+//
+// A server that does not lead drops a membership change that another one has forwarded to it
+// while it knows no leader. An empty ConfChangeV2 outside a joint configuration is refused.
 //
 // The log that Storage holds is in memory once more: a program with many nodes should
 // compact early. A Node calls Storage in the goroutine of whoever calls the Node: do not

@@ -45,6 +45,8 @@ type cluster struct {
 	queue   []pb.Message
 	// swallows is whether MsgSnaps are lost, and nobody learns of it.
 	swallows bool
+	// loses picks other messages that are lost in the same way.
+	loses func(pb.Message) bool
 	// asStored is whether MsgSnaps have the latest snapshot that was stored.
 	asStored bool
 	sent     map[pb.MessageType]int
@@ -122,7 +124,7 @@ func (c *cluster) settle() {
 
 func (c *cluster) deliver(m pb.Message) {
 	to := c.servers[m.To]
-	if m.Type == pb.MsgSnap && c.swallows {
+	if m.Type == pb.MsgSnap && c.swallows || c.loses != nil && c.loses(m) {
 		return
 	}
 	if to == nil || c.cut[m.To] || c.cut[m.From] {

@@ -38,7 +38,7 @@ func (rn *RawNode) outgoing(to []pb.Message, messages []core.Message) []pb.Messa
 		} else {
 			rn.requests[m.To] = m.Ticket
 		}
-		out := pb.Message{Type: typ, From: rn.config.ID, To: m.To, Term: rn.state.Term, Context: bytes.Clone(m.Data)}
+		out := pb.Message{Type: typ, From: rn.config.ID, To: m.To, Term: rn.state.Term, Commit: rn.state.CommitIndex, Context: bytes.Clone(m.Data)}
 		if typ == pb.MsgSnap {
 			snapshot, err := rn.config.Storage.Snapshot()
 			if err != nil || snapshot.Metadata.Index < rn.state.SnapshotIndex {
@@ -64,29 +64,29 @@ func (rn *RawNode) Step(m pb.Message) error {
 	case pb.MsgTransferLeader:
 		rn.TransferLeader(m.From)
 		return nil
-	case pb.MsgSnap:
-		if m.Snapshot != nil {
-			return rn.receiveSnapshot(&m)
-		}
 	}
-	return rn.understood(&m, rn.took(rn.core.Receive(rn.now, 0, m.Context)))
+	before := rn.lead()
+	err := rn.receive(&m)
+	if before != m.From && rn.lead() == m.From {
+		rn.foundLeader(&m)
+	}
+	if errors.Is(err, core.ErrDecode) || errors.Is(err, core.ErrVersion) {
+		rn.config.Logger.Warningf("%x: a %v from %x is not understood: do all servers of the cluster run on the same Raft? %v", rn.config.ID, m.Type, m.From, err)
+	}
+	return err
 }
 
-// receiveSnapshot takes a message whose snapshot the program has fetched. It may be newer
+// receive gives a message to the core. A snapshot that the program has fetched may be newer
 // than the one that the leader's core meant.
-func (rn *RawNode) receiveSnapshot(m *pb.Message) error {
+func (rn *RawNode) receive(m *pb.Message) error {
+	if m.Type != pb.MsgSnap || m.Snapshot == nil {
+		return rn.took(rn.core.Receive(rn.now, 0, m.Context))
+	}
 	at := &m.Snapshot.Metadata
 	snapshot := snapshotAt(at.Index, at.Term, &at.ConfState)
 	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, m.Context, &snapshot))
 	if err == nil && rn.state.SnapshotIndex == at.Index {
 		rn.received = m.Snapshot
-	}
-	return rn.understood(m, err)
-}
-
-func (rn *RawNode) understood(m *pb.Message, err error) error {
-	if errors.Is(err, core.ErrDecode) || errors.Is(err, core.ErrVersion) {
-		rn.config.Logger.Warningf("%x: a %v from %x is not understood: do all servers of the cluster run on the same Raft? %v", rn.config.ID, m.Type, m.From, err)
 	}
 	return err
 }

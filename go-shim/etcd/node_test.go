@@ -52,7 +52,7 @@ func TestCampaign(t *testing.T) {
 	if s.soft != (SoftState{Lead: 7, RaftState: StateLeader}) {
 		t.Fatalf("%+v", s.soft)
 	}
-	if err := s.Campaign(context.Background()); err != nil || s.Node.(*node).raw.now > 100 {
+	if err := s.Campaign(context.Background()); err != nil || s.Node.(*node).raw.now > 100*tickMS {
 		t.Error("a leader that stands for election loses its sense of time")
 	}
 	c.propose(s, "x")

@@ -17,7 +17,7 @@ type RawNode struct {
 	core     *core.Node
 	observer *observer.Node
 	ticks    uint64     // that have passed
-	now      uint64     // the core's time: the ticks, and those that Campaign has skipped
+	now      uint64     // the core's time in ms: the ticks, and the time skipped to start elections
 	step     core.Step  // what the core waits for
 	state    core.State // as of the latest input
 
@@ -38,6 +38,7 @@ type RawNode struct {
 	uncommitted uint64             // bytes of proposals
 	changes     changes
 	reads       reads
+	catchUp     catchUp
 }
 
 // errNotYet refuses a proposal that is possible later.
@@ -112,6 +113,7 @@ func (rn *RawNode) took(step core.Step, err error) error {
 		rn.step = step
 		rn.observe(step.Events)
 		rn.state, err = rn.core.State()
+		rn.releaseDelayed()
 	}
 	if errors.Is(err, core.ErrPanic) {
 		rn.config.Logger.Panicf("%x: Pontoon's Raft stops, so as not to lose data: %v", rn.config.ID, err)
@@ -127,8 +129,11 @@ func (rn *RawNode) tick() { _ = rn.took(rn.core.Tick(rn.now)) }
 
 // Tick says that a tick has passed.
 func (rn *RawNode) Tick() {
-	rn.ticks++
-	rn.now++
+	rn.TickQuiesced()
+	// An election timeout is a whole number of ticks: the core's is rounded down.
+	if rn.state.Role != core.Leader && rn.step.DeadlineMS < rn.now+tickMS {
+		rn.now = max(rn.now, rn.step.DeadlineMS)
+	}
 	rn.tick()
 	rn.overdue()
 	rn.proposeWaiting()
@@ -138,7 +143,7 @@ func (rn *RawNode) Tick() {
 // TickQuiesced is a Tick with which nothing happens before the next one.
 func (rn *RawNode) TickQuiesced() {
 	rn.ticks++
-	rn.now++
+	rn.now += tickMS
 }
 
 // Campaign makes a server stand for election now, as if its leader were silent.
@@ -184,8 +189,7 @@ func (rn *RawNode) propose(m pb.Message) error {
 	if rn.config.DisableProposalForwarding {
 		return ErrProposalDropped
 	}
-	m.From, m.To = rn.config.ID, rn.state.Leader
-	rn.messages = append(rn.messages, m)
+	rn.forward(m)
 	return nil
 }
 
