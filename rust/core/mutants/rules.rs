@@ -232,15 +232,14 @@ pub(crate) fn heartbeat_due_ms(sent_ms: u64, interval_ms: u64, is_pipeline_full:
     }
 }
 
-pub(crate) fn majority_index(held: Vec<Index>) -> Index {
+pub(crate) fn majority_index(held: &mut [Index]) -> Index {
     let half = held.len() / 2;
     if on(Mutant::UnsortedMatch) {
         return held[half];
     }
     if on(Mutant::CommitWithoutQuorum) && half > 0 {
-        let mut sorted = held;
-        sorted.sort_unstable();
-        return sorted[sorted.len() - half];
+        held.sort_unstable();
+        return held[held.len() - half];
     }
     right::majority_index(held)
 }
@@ -259,7 +258,7 @@ pub(crate) fn may_commit_by_counting(entry_term: Option<Term>, current_term: Ter
 pub(crate) fn quorum_index(members: &Membership, own: NodeId, held: impl Fn(NodeId) -> Index) -> Index {
     let index = |voters: &[NodeId]| {
         let voters = counted(members, own, voters);
-        majority_index(voters.iter().map(|id| held(*id)).collect())
+        majority_index(&mut voters.iter().map(|id| held(*id)).collect::<Vec<_>>())
     };
     match members.is_joint() && !on(Mutant::NewVotersAlone) {
         true => index(&members.voters).min(index(&members.outgoing)),

@@ -1,5 +1,7 @@
 //! Log entries, and what a server must find again after a crash.
 
+use std::sync::Arc;
+
 use serde::{Deserialize, Serialize};
 
 use crate::bytes::Bytes;
@@ -16,7 +18,7 @@ pub enum Payload {
     Noop,
     /// A change of the membership (§6). The host answers it with
     /// [`Raft::apply_change`](crate::Raft::apply_change) when it applies the entry.
-    Change(Box<Change>),
+    Change(Arc<Change>),
 }
 
 impl Payload {

@@ -15,6 +15,8 @@ pub(crate) struct Log {
     base_index: Index,
     base_term: Term,
     entries: VecDeque<Entry>,
+    /// Indexes of the entries that change the membership, in ascending order.
+    changes: Vec<Index>,
     /// Highest index up to which the log's present content is durable, in entries or
     /// in a snapshot.
     stable: Index,
@@ -28,9 +30,11 @@ impl Log {
     /// A log as storage gave it back: all of it durable.
     pub(crate) fn new(base_index: Index, base_term: Term, entries: Vec<Entry>) -> Log {
         let stable = base_index + entries.len() as Index;
+        let changes = (base_index + 1..).zip(&entries).filter(|(_, entry)| entry.is_change());
         Log {
             base_index,
             base_term,
+            changes: changes.map(|(index, _)| index).collect(),
             entries: entries.into(),
             stable,
             dirty_from: None,
@@ -75,39 +79,47 @@ impl Log {
     }
 
     /// Clones entries `from..=to` while their cost stays within `max_bytes`,
-    /// at least one. Cloning shares the commands' bytes.
-    pub(crate) fn slice(&self, from: Index, to: Index, max_bytes: usize) -> Vec<Entry> {
+    /// at least one, and returns them with their cost. Cloning shares the commands' bytes.
+    pub(crate) fn slice(&self, from: Index, to: Index, max_bytes: usize) -> (Vec<Entry>, usize) {
         assert!(from > self.base_index, "entry {from} was compacted");
         let skip = (from - self.base_index - 1) as usize;
         let count = (to.min(self.last_index()) + 1).saturating_sub(from) as usize;
         let skip = skip.min(self.entries.len());
-        let mut cost = 0;
-        let fits = |entry: &&Entry| {
-            let first = cost == 0;
-            cost += entry.payload.cost();
-            first || cost <= max_bytes
-        };
-        // Counted first, so that the entries are cloned into their place.
-        let count = self.entries.range(skip..).take(count).take_while(fits).count();
-        self.entries.range(skip..skip + count).cloned().collect()
+        let (mut end, mut total) = (skip, 0);
+        for entry in self.entries.range(skip..skip + count) {
+            let cost = entry.payload.cost();
+            if total > 0 && total + cost > max_bytes {
+                break;
+            }
+            (end, total) = (end + 1, total + cost);
+        }
+        (self.cloned(skip, end), total)
     }
 
-    /// Index of the last membership change in `from..=to`, if there is one.
-    pub(crate) fn last_change(&self, from: Index, to: Index) -> Option<Index> {
-        let (first, last) = (from.max(self.base_index + 1), to.min(self.last_index()));
-        if first > last {
-            return None;
+    /// Clones `entries[start..end]`. Slices are cloned into their place, an iterator's items are not.
+    fn cloned(&self, start: usize, end: usize) -> Vec<Entry> {
+        match self.entries.as_slices() {
+            (front, _) if end <= front.len() => front[start..end].to_vec(),
+            (front, back) if start >= front.len() => back[start - front.len()..end - front.len()].to_vec(),
+            (front, back) => [&front[start..], &back[..end - front.len()]].concat(),
         }
-        let at = |index: Index| (index - self.base_index - 1) as usize;
-        let found = self.entries.range(at(first)..=at(last)).rposition(Entry::is_change);
-        found.map(|at| first + at as Index)
+    }
+
+    /// Index of the first membership change in `from..=to`, if there is one.
+    pub(crate) fn first_change(&self, from: Index, to: Index) -> Option<Index> {
+        let before = self.changes.partition_point(|index| *index < from);
+        self.changes.get(before).copied().filter(|index| *index <= to)
     }
 
     /// Appends one entry and returns its index.
+    #[inline(always)]
     pub(crate) fn append(&mut self, entry: Entry) -> Index {
         assert!(entry.term >= self.last_term(), "terms in a log never fall");
+        let index = self.last_index() + 1;
+        if entry.is_change() {
+            self.changes.push(index);
+        }
         self.entries.push_back(entry);
-        let index = self.last_index();
         self.mark_dirty(index);
         index
     }
@@ -119,6 +131,7 @@ impl Log {
             return;
         }
         self.entries.truncate((index - self.base_index - 1) as usize);
+        self.changes.retain(|change| *change < index);
         self.stable = self.stable.min(index - 1);
         self.mark_dirty(index);
     }
@@ -130,6 +143,7 @@ impl Log {
         }
         let last_dropped = self.term(index).expect("only entries that exist are compacted");
         self.entries.drain(..(index - self.base_index) as usize);
+        self.changes.retain(|change| *change > index);
         self.base_index = index;
         self.base_term = rules::term_before_log(last_dropped);
     }
@@ -139,6 +153,7 @@ impl Log {
     /// the next batch is written.
     pub(crate) fn reset(&mut self, index: Index, term: Term, agreed: Index) {
         self.entries.clear();
+        self.changes.clear();
         self.base_index = index;
         self.base_term = term;
         self.stable = agreed;
@@ -158,7 +173,7 @@ impl Log {
         self.writing_to = Some(self.last_index());
         // What changed below the log is in the snapshot.
         let from = self.dirty_from.take()?.max(self.base_index + 1);
-        let entries = self.slice(from, self.last_index(), usize::MAX);
+        let entries = self.cloned((from - self.base_index - 1) as usize, self.entries.len());
         Some(LogDelta { from, entries })
     }
 

@@ -60,6 +60,7 @@ impl Pace {
     }
 
     /// When the next message is due to a follower with this progress.
+    #[inline]
     pub(crate) fn due_ms(&self, config: &Config, progress: &Progress, last_index: Index, commit_index: Index) -> u64 {
         let Some(sent_ms) = self.sent_ms.filter(|_| !self.is_urgent) else {
             return 0;

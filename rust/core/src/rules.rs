@@ -246,7 +246,7 @@ pub(crate) fn heartbeat_due_ms(sent_ms: u64, interval_ms: u64, _is_pipeline_full
 // Commitment
 
 /// The highest index that a majority holds, given what each server holds (rule 27).
-pub(crate) fn majority_index(mut held: Vec<Index>) -> Index {
+pub(crate) fn majority_index(held: &mut [Index]) -> Index {
     held.sort_unstable_by(|a, b| b.cmp(a));
     held[held.len() / 2]
 }
@@ -267,7 +267,16 @@ pub(crate) fn may_commit_by_counting(entry_term: Option<Term>, current_term: Ter
 /// The highest index that a majority of the voters holds; of the old ones and of the new
 /// ones while a change is under way (§6, rules 41, 43 and 45).
 pub(crate) fn quorum_index(members: &Membership, _own: NodeId, held: impl Fn(NodeId) -> Index) -> Index {
-    let index = |voters: &[NodeId]| majority_index(voters.iter().map(|id| held(*id)).collect());
+    let index = |voters: &[NodeId]| {
+        // Every answer comes here: only a large cluster allocates.
+        let mut few = [0; 7];
+        let all = match few.get_mut(..voters.len()) {
+            Some(few) => few,
+            None => &mut vec![0; voters.len()],
+        };
+        all.iter_mut().zip(voters).for_each(|(index, id)| *index = held(*id));
+        majority_index(all)
+    };
     match members.is_joint() {
         true => index(&members.voters).min(index(&members.outgoing)),
         false => index(&members.voters),

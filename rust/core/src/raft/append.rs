@@ -62,7 +62,7 @@ impl Raft {
         let last_index = self.log.last_index();
         let commit = rules::follower_commit(m.leader_commit, covered, last_index).max(self.commit);
         // A leader that is removed leaves when it is told that the others know: for good (rule 43).
-        self.pending.is_commit_new |= self.log.last_change(self.commit + 1, commit).is_some();
+        self.pending.is_commit_new |= self.log.first_change(self.commit + 1, commit).is_some();
         self.commit_to(commit);
         Appended::Success {
             match_index: rules::acknowledged_index(covered, last_index),

@@ -44,7 +44,7 @@ impl Raft {
 
     /// Whether this server may lead: as a voter that knows who else is one.
     pub(super) fn may_stand(&self) -> bool {
-        let unapplied = self.log.last_change(self.delivered + 1, self.commit).is_some();
+        let unapplied = self.log.first_change(self.delivered + 1, self.commit).is_some();
         self.members().is_voter(self.config.id) && rules::may_stand(unapplied || self.changing.is_some())
     }
 

@@ -143,7 +143,7 @@ impl Raft {
 
     /// Whether the log has a change that is not applied.
     fn is_changing(&self) -> bool {
-        let next = self.log.last_change(self.delivered + 1, self.log.last_index());
+        let next = self.log.first_change(self.delivered + 1, self.log.last_index());
         self.changing.is_some() || next.is_some()
     }
 
@@ -210,7 +210,7 @@ impl Raft {
         let term = self.hard_state.term;
         let is_first = !self.is_changing() && rules::may_change_members(self.log.term(self.commit), term);
         if is_first && rules::ends_change(*changed_at >= office.first_index) {
-            let payload = Payload::Change(Box::default());
+            let payload = Payload::Change(Change::default().into());
             self.events.caused_by(self.config.id); // an answer may have committed what it ends
             self.put(Entry { term, payload });
         }

@@ -367,6 +367,7 @@ impl Raft {
     }
 
     /// Puts an entry at the end of the log; returns its index.
+    #[inline(always)]
     fn put(&mut self, entry: Entry) -> Index {
         let first = self.log.last_index() + 1;
         self.events.record(|peer| Event::Append {

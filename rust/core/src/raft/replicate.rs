@@ -73,6 +73,7 @@ impl Raft {
         followers.iter().map(due_ms).min().unwrap_or(u64::MAX)
     }
 
+    #[inline]
     fn message_due_ms(&self, follower: &Follower) -> u64 {
         let (last_index, commit) = (self.log.last_index(), self.commit);
         follower
@@ -153,19 +154,18 @@ impl Raft {
         let Follower { progress, pace, .. } = self.role.follower(position);
         // Every log agrees at index 0, also where the entry at `prev` is compacted here.
         let (prev, prev_term) = self.log.term(prev).map_or((0, 0), |term| (prev, term));
-        let mut entries = Vec::new();
+        let (mut entries, mut bytes) = (Vec::new(), 0);
         if with_entries {
             let limit = match pace.is_recent(&self.config, self.now_ms) {
                 true => self.config.max_append_bytes,
                 false => self.config.max_append_bytes.min(SILENT_FOLLOWER_BYTES),
             };
             let first = rules::first_entry_after(prev, progress.unanswered());
-            entries = self.log.slice(first, self.log.last_index(), limit);
+            (entries, bytes) = self.log.slice(first, self.log.last_index(), limit);
         }
         let last = prev + entries.len() as Index;
         progress.sent(seq, prev, last);
-        let bytes = (!entries.is_empty()).then(|| entries.iter().map(|entry| entry.payload.cost()).sum());
-        pace.sent(self.now_ms, seq, bytes);
+        pace.sent(self.now_ms, seq, (bytes > 0).then_some(bytes));
         // If the entry at match_index is no longer in our log, this message cannot
         // carry a commit index. The next entries or the snapshot will.
         progress.commit_sent = progress
@@ -329,7 +329,9 @@ impl Raft {
             Profile::Lab => self.config.election_timeout_ms_min,
             Profile::Service => self.config.election_timeout_ms_max,
         };
-        self.is_quorum(|position| followers[position].pace.answered_within(interval_ms, self.now_ms))
+        let has_answered = |follower: &Follower| follower.pace.answered_within(interval_ms, self.now_ms);
+        // Every proposal asks, and mostly no voters need to be counted.
+        followers.iter().all(has_answered) || self.is_quorum(|position| has_answered(&followers[position]))
     }
 
     /// §5.3, §5.4.2: commits the highest index that a majority holds, and all before
@@ -338,6 +340,9 @@ impl Raft {
         let RoleState::Leader { followers, .. } = &self.role else {
             return;
         };
+        if self.commit == self.log.last_index() {
+            return;
+        }
         let own = self.config.id;
         let held = |id: NodeId| match id == own {
             true => rules::held_by_leader(self.log.stable(), self.log.last_index()),

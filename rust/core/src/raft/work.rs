@@ -20,7 +20,7 @@ pub(super) struct Pending {
     is_outstanding: bool,
     /// A leader's snapshot that the state machine has not seen yet.
     pub(super) install: Option<Snapshot>,
-    /// Last index that storage was given.
+    /// Last index that storage was given; known only while events are recorded.
     given_index: Index,
     /// What observers are told when the outstanding batch is done.
     done: Option<Event>,
@@ -42,6 +42,7 @@ impl Pending {
 
 impl Raft {
     /// Whether [`take_work`](Raft::take_work) would return a batch, as of the latest input.
+    #[inline]
     pub fn has_work(&self) -> bool {
         !self.pending.is_outstanding
             && (!self.outbox.is_empty()
@@ -70,9 +71,7 @@ impl Raft {
             return None;
         }
         self.replicate();
-        let mut send = std::mem::take(&mut self.outbox);
-        let is_early = |outgoing: &mut Outgoing| rules::may_leave_early(&outgoing.envelope.message);
-        let send_early = send.extract_if(.., is_early).collect();
+        let (send_early, send) = self.take_outbox();
         let snapshot = self.pending.is_snapshot_new.then(|| self.snapshot.clone());
         let log = self.log.take_delta();
         let is_commit_new = std::mem::take(&mut self.pending.is_commit_new);
@@ -82,12 +81,25 @@ impl Raft {
         self.pending.hard_state = self.hard_state;
         self.pending.is_snapshot_new = false;
         self.pending.is_outstanding = true;
-        self.pending.done = persist.as_ref().map(|persist| self.persisted(persist));
+        if self.config.trace_events > 0 {
+            self.pending.done = persist.as_ref().map(|persist| self.persisted(persist));
+        }
         Some(Work {
             send_early,
             persist,
             send,
         })
+    }
+
+    /// The messages that may leave before the write, and the others. Most batches have one kind only.
+    fn take_outbox(&mut self) -> (Vec<Outgoing>, Vec<Outgoing>) {
+        let outbox = std::mem::take(&mut self.outbox);
+        let is_early = |outgoing: &Outgoing| rules::may_leave_early(&outgoing.envelope.message);
+        match outbox.iter().filter(|outgoing| is_early(outgoing)).count() {
+            0 => (Vec::new(), outbox),
+            early if early == outbox.len() => (outbox, Vec::new()),
+            _ => outbox.into_iter().partition(is_early),
+        }
     }
 
     /// What storage has once this is written.
@@ -121,6 +133,7 @@ impl Raft {
     }
 
     /// Whether [`next_apply`](Raft::next_apply) would return something.
+    #[inline]
     pub fn has_apply(&self) -> bool {
         match &self.pending.install {
             Some(snapshot) => snapshot.index <= self.deliverable(),
@@ -129,6 +142,7 @@ impl Raft {
     }
 
     /// Highest index that the state machine may see.
+    #[inline]
     pub(super) fn deliverable(&self) -> Index {
         rules::deliverable_index(self.commit, self.log.stable())
     }
@@ -146,18 +160,13 @@ impl Raft {
             return Some(Apply::Snapshot(snapshot));
         }
         let first_index = self.delivered + 1;
-        let mut entries = self.log.slice(first_index, self.deliverable(), max_bytes);
-        let change = (first_index..)
-            .zip(&entries)
-            .find_map(|(index, entry)| match &entry.payload {
-                Payload::Change(change) => Some((index, Change::clone(change))),
-                _ => None,
-            });
-        if let Some((index, _)) = &change {
-            entries.truncate((index + 1 - first_index) as usize);
-        }
-        self.changing = change;
+        let change = self.log.first_change(first_index, self.deliverable());
+        let last_index = change.unwrap_or(self.deliverable());
+        let (entries, _) = self.log.slice(first_index, last_index, max_bytes);
         self.delivered += entries.len() as Index;
+        if let Some(Payload::Change(change)) = entries.last().map(|entry| &entry.payload) {
+            self.changing = Some((self.delivered, Change::clone(change)));
+        }
         for (index, entry) in (first_index..).zip(&entries) {
             self.events.record(|_| Event::Apply {
                 index,
