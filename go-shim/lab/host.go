@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"unsafe"
 
 	"pontoon.dev/go-shim/internal/stack"
 	"pontoon.dev/go-shim/raft"
@@ -102,7 +103,11 @@ func (h *host) Save(change *raft.Change) error {
 	return nil
 }
 
+// decode returns the command of an entry. The bytes are the host's own, so a string keeps them.
 func (h *host) decode(encoded []byte) (interface{}, error) {
+	if len(encoded) > 1 && encoded[0] == asString {
+		return unsafe.String(&encoded[1], len(encoded)-1), nil
+	}
 	command, encoded := h.ours.take(encoded)
 	if command != nil {
 		return command, nil

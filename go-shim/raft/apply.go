@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"bytes"
 	"errors"
 	"fmt"
 
@@ -147,5 +146,7 @@ func clone(b []byte) []byte {
 	if len(b) == 0 {
 		return nil
 	}
-	return bytes.Clone(b)
+	own := make([]byte, len(b)) // faster than bytes.Clone for short commands
+	copy(own, b)
+	return own
 }

@@ -5,7 +5,6 @@ import (
 	"fmt"
 
 	"pontoon.dev/go-shim/internal/core"
-	"pontoon.dev/go-shim/internal/stack"
 )
 
 // Role is a server's role in its term.
@@ -187,7 +186,6 @@ type answer struct {
 // ErrClosed or why the node died. Then there is no reply. The request is not
 // kept, the reply belongs to the caller.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
-	stack.Grow()
 	address, isFile, request := introduced(request)
 	if isFile && n.files == nil {
 		n.notFetched(errForm)
