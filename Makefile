@@ -95,6 +95,8 @@ test-long: tools ## the rest: -race, pointer checks, deliberate bugs, every year
 	@$(SHARED) LONG=1 test-lab test-beside
 	@$(MAKE) --no-print-directory -j1 test-peers test-pages
 	@$(MAKE) --no-print-directory test-etcd SHORT=1
+	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
+	$(GO) -C go-shim/etcd/suite test .
 
 # The lab's tests wait most of the time: the others run beside them, one after the other.
 test-beside: test-rust
@@ -177,7 +179,7 @@ ETCD = $(GO) -C go-shim/etcd/suite run . -work "$(TARGET)/etcd" $(if $(RAFT),-ra
 etcd: shimlib ## build etcd, etcdctl and etcdutl; or put Pontoon under your own program: MODULE=/path/to/it
 	@$(if $(MODULE),$(GO) -C go-shim/etcd build -o "$(TARGET)/pontoon-etcd" ./cmd/pontoon-etcd && "$(TARGET)/pontoon-etcd" "$(call home,$(MODULE))",$(ETCD) build)
 
-test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robustness) RUN=regexp SKIP=regexp COUNT=n SHORT=1 RAFT=own
+test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robustness; kill: COUNT rounds of kill -9) RUN=regexp SKIP=regexp COUNT=n SHORT=1 RAFT=own
 	@$(ETCD) $(if $(SUITE),-suite $(SUITE)) $(if $(RUN),-run '$(value RUN)') $(if $(SKIP),-skip '$(value SKIP)') $(if $(COUNT),-count $(COUNT)) $(if $(filter-out 0,$(SHORT)),-short) test
 
 bench-etcd: shimlib ## etcd on its own Raft and on Pontoon in turn: two tables; REPEATS=n

@@ -15,7 +15,7 @@ import (
 const (
 	warmUp   = time.Second
 	measured = 5 * time.Second
-	kills    = 3 // of a leader, in each repeat
+	kills    = 5 // of a leader, in each repeat
 	comeBack = 3 * time.Second
 	keys     = 100_000
 )
@@ -152,7 +152,7 @@ func (c *cluster) failover() (float64, error) {
 		if err != nil {
 			return 0, err
 		}
-		rest := slices.DeleteFunc(slices.Clone(c.members), func(m *member) bool { return m == leader })
+		rest := c.others(leader)
 		leader.kill()
 		start := time.Now()
 		for i := 0; !rest[i%len(rest)].takesWrite(); i++ {
@@ -169,9 +169,10 @@ func (c *cluster) failover() (float64, error) {
 	return median(pauses), nil
 }
 
-// takesWrite asks for an answer soon, because another member may lead by then.
+// takesWrite asks for an answer soon, because another member may lead by then. The limit
+// is also how exactly failover measures.
 func (m *member) takesWrite() bool {
-	ctx, cancel := context.WithTimeout(context.Background(), 250*time.Millisecond)
+	ctx, cancel := context.WithTimeout(context.Background(), 50*time.Millisecond)
 	defer cancel()
 	return put(ctx, m.client) == nil
 }

@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 )
@@ -95,10 +96,20 @@ func freeAddresses(n int) ([]string, error) {
 
 // stop ends the members and removes their data.
 func (c *cluster) stop() {
+	c.kill()
+	_ = os.RemoveAll(c.dir)
+}
+
+// kill ends the members.
+func (c *cluster) kill() {
 	for _, m := range c.members {
 		m.kill()
 	}
-	_ = os.RemoveAll(c.dir)
+}
+
+// others are all members but one.
+func (c *cluster) others(but *member) []*member {
+	return slices.DeleteFunc(slices.Clone(c.members), func(m *member) bool { return m == but })
 }
 
 // leader returns the member that leads.

@@ -10,6 +10,7 @@ require (
 	go.etcd.io/etcd/tests/v3 v3.6.17
 	go.etcd.io/gofail v0.2.0
 	go.uber.org/zap v1.27.0
+	google.golang.org/grpc v1.83.2 // to tell etcd's client how soon to connect again
 )
 
 require (
@@ -83,7 +84,6 @@ require (
 	golang.org/x/time v0.9.0 // indirect
 	google.golang.org/genproto/googleapis/api v0.0.0-20260803160001-6ac0973c030d // indirect
 	google.golang.org/genproto/googleapis/rpc v0.0.0-20260803160001-6ac0973c030d // indirect
-	google.golang.org/grpc v1.83.2 // indirect
 	google.golang.org/protobuf v1.36.11 // indirect
 	gopkg.in/natefinch/lumberjack.v2 v2.2.1 // indirect
 	gopkg.in/yaml.v3 v3.0.1 // indirect

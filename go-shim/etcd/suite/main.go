@@ -1,4 +1,4 @@
-// Command suite runs etcd's own tests, and a benchmark, on an etcd with
+// Command suite runs etcd's own tests, rounds of kill -9 and a benchmark on an etcd with
 // Pontoon's Raft or with its own. make test-etcd and make bench-etcd call it.
 //
 // etcd itself is not in this repository: Go's module proxy has it, and go.mod
@@ -16,7 +16,7 @@ import (
 func main() {
 	work := flag.String("work", "", "folder for modules, programs and logs")
 	raft := flag.String("raft", pontoon, "which Raft etcd runs on: pontoon or own")
-	name := flag.String("suite", "integration", "which tests: integration, common, e2e or robustness")
+	name := flag.String("suite", "integration", "which tests: integration, common, e2e, robustness, or kill for rounds of kill -9")
 	var tests choice
 	flag.StringVar(&tests.run, "run", "", "only tests that match this regular expression")
 	flag.StringVar(&tests.skip, "skip", "", "all but the tests that match this regular expression")

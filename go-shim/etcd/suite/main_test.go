@@ -43,6 +43,17 @@ func TestTally(t *testing.T) {
 	}
 }
 
+func TestLedgerNoticesLostAndRepeatedWrites(t *testing.T) {
+	writes := new(ledger)
+	writes.sent[1].Store(3)
+	writes.acknowledged[1].Store(2)
+	for version, isRight := range []bool{false, false, true, true, false} {
+		if err := writes.check([]int64{0, int64(version)}); (err == nil) != isRight {
+			t.Errorf("version %d: %v", version, err)
+		}
+	}
+}
+
 func TestTable(t *testing.T) {
 	loads := table{names: rafts, columns: []string{"writes/s", "pause s"}}
 	for _, speed := range []float64{100, 1000, 200} {

@@ -13,6 +13,8 @@ import (
 
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/backoff"
 )
 
 // etcdOn builds etcd on one of the Rafts.
@@ -42,7 +44,10 @@ func etcdArgs(folder string, i int, addresses []string) []string {
 type etcdClient struct{ *clientv3.Client }
 
 func dialEtcd(address string) (client, error) {
-	c, err := clientv3.New(clientv3.Config{Endpoints: []string{"http://" + address}, Logger: zap.NewNop()})
+	// By default gRPC waits seconds before it looks for a restarted member again.
+	const pause = 100 * time.Millisecond
+	soon := grpc.WithConnectParams(grpc.ConnectParams{Backoff: backoff.Config{BaseDelay: pause, Multiplier: 1, MaxDelay: pause}, MinConnectTimeout: patience})
+	c, err := clientv3.New(clientv3.Config{Endpoints: []string{"http://" + address}, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{soon}})
 	return etcdClient{c}, err
 }
 

@@ -39,8 +39,14 @@ type choice struct {
 
 // test runs a suite and ends with a line that counts its tests.
 func test(root, raft, name string, tests choice) error {
+	if tests.count < 1 {
+		return fmt.Errorf("a count of %d runs nothing: say 1 or more", tests.count)
+	}
+	if name == "kill" {
+		return killRounds(root, raft, tests.count)
+	}
 	if _, ok := suites[name]; !ok {
-		return fmt.Errorf("etcd has no suite %q: say integration, common, e2e or robustness", name)
+		return fmt.Errorf("there is no suite %q: say integration, common, e2e, robustness or kill", name)
 	}
 	if tests.short && tests.run == "" {
 		tests.run = selection
