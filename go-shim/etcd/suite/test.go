@@ -5,6 +5,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -59,7 +60,8 @@ func test(root, raft, name string, tests choice) error {
 	if err := os.RemoveAll(total.logs); err != nil {
 		return err
 	}
-	for _, s := range suites[name] {
+	// Each pass has new processes: etcd's tests of metrics pass only once in a process.
+	for _, s := range slices.Repeat(suites[name], tests.count) {
 		if err := s.run(root, raft, tests, pattern, total); err != nil {
 			return err
 		}
@@ -76,7 +78,7 @@ func (s suite) run(root, raft string, tests choice, pattern *regexp.Regexp, tota
 	if err != nil || len(packages) == 0 {
 		return err
 	}
-	args := append([]string{"test", "-json", "-vet=off", "-timeout=3h", fmt.Sprintf("-count=%d", tests.count), "-tags=" + s.tags, "-run=" + tests.run, "-skip=" + tests.skip}, m.flags...)
+	args := append([]string{"test", "-json", "-vet=off", "-timeout=3h", "-count=1", "-tags=" + s.tags, "-run=" + tests.run, "-skip=" + tests.skip}, m.flags...)
 	args = append(args, packages...)
 	if s.processes {
 		if err := m.build(); err != nil {
