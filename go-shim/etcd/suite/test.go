@@ -88,6 +88,9 @@ func (s suite) run(root, raft string, tests choice, pattern *regexp.Regexp, tota
 	}
 	cmd := command(m.dir, "go", args...)
 	cmd.Env = append(cmd.Env, "ETCD_VERIFY=all") // etcd checks its own invariants, as in its CI
+	// etcd's tests know a member that they have stopped by the error "read: connection reset by
+	// peer". gRPC's pooled reader leaves out "read: ", and they fail now and then, on either Raft.
+	cmd.Env = append(cmd.Env, "GRPC_GO_EXPERIMENTAL_HTTP_FRAMER_READ_BUFFER_POOLING=false")
 	out, err := cmd.StdoutPipe()
 	if err != nil {
 		return err
