@@ -76,10 +76,10 @@ impl Cluster {
 
     /// A client reads through this server; `read` is the number of the read.
     pub(crate) fn read(&mut self, scenario: &mut Scenario, at: usize, read: u64) {
-        if self.servers[at].status.role == Role::Leader {
-            self.servers[at].watch.reads(read);
-        }
         self.input(at, |raft, now_ms| raft.read(now_ms, read));
+        if self.servers[at].status.role == Role::Leader {
+            self.servers[at].watch.reads(at, read);
+        }
         self.loop_round(scenario, at);
     }
 

@@ -29,7 +29,7 @@ pub(super) struct Watch {
     last_seq: u64,
     requests: VecDeque<(u64, u64)>,
     answered: [(u64, u64); SERVERS_MAX],
-    /// Reads of its own host, and its latest request before each.
+    /// Reads of its own host that no lease covers, and its latest request before each.
     reads: Vec<(u64, u64)>,
     /// When it last heard a leader.
     leader_ms: u64,
@@ -128,30 +128,32 @@ impl Watch {
         })
     }
 
-    /// The leader's host begins to read.
-    pub(super) fn reads(&mut self, read: u64) {
-        self.reads.push((read, self.last_seq));
+    /// The leader's host has asked for a read. A lease has to hold now: the host may take the
+    /// answer much later (rule 52).
+    pub(super) fn reads(&mut self, at: usize, read: u64) {
+        let lease_ms = self.timeout_ms - self.timeout_ms / 10;
+        let has_lease = self.read_lease && self.is_confirmed(at, |(_, sent_ms)| self.called_ms < sent_ms + lease_ms);
+        if !has_lease {
+            self.reads.push((read, self.last_seq));
+        }
     }
 
-    /// The leader answers its own host: a majority must have answered a request that was sent
-    /// after the read began, or lately enough for a lease (rules 50 to 52).
+    /// The leader answers its own host: without a lease, a majority must have answered a request
+    /// that was sent after the read began (rules 50 and 51).
     pub(super) fn check_read(&mut self, at: usize, answer: ReadState) -> Checked {
         let Some(found) = self.reads.iter().position(|(read, _)| *read == answer.read) else {
             return Ok(());
         };
         let (_, before_seq) = self.reads.swap_remove(found);
-        let confirmed = |counts: &dyn Fn((u64, u64)) -> bool| {
-            let others = (0..SERVERS_MAX).filter(|peer| *peer != at && counts(self.answered[*peer]));
-            let all = others.fold(1 << at, |all, peer| all | 1 << peer);
-            [self.members, self.members_before]
-                .iter()
-                .any(|members| members.is_quorum(all))
-        };
-        let lease_ms = self.timeout_ms - self.timeout_ms / 10;
-        let holds = answer.index.is_none()
-            || confirmed(&|(seq, _)| seq > before_seq)
-            || self.read_lease && confirmed(&|(_, sent_ms)| self.called_ms < sent_ms + lease_ms);
+        let holds = answer.index.is_none() || self.is_confirmed(at, |(seq, _)| seq > before_seq);
         reads::check_confirmed(at, answer.read, holds)
+    }
+
+    /// Whether a majority has answered requests that count, by their numbers and times.
+    fn is_confirmed(&self, at: usize, counts: impl Fn((u64, u64)) -> bool) -> bool {
+        let others = (0..SERVERS_MAX).filter(|peer| *peer != at && counts(self.answered[*peer]));
+        let all = others.fold(1 << at, |all, peer| all | 1 << peer);
+        self.members.is_quorum(all) || self.members_before.is_quorum(all)
     }
 
     pub(super) fn hears(&self, peer: usize) -> bool {
