@@ -103,10 +103,8 @@ test-beside: test-rust
 	@$(MAKE) --no-print-directory test-go
 	@$(MAKE) --no-print-directory test-fixtures
 
-# The deliberate bugs are found by many of the simulator's seeds, hence the optimised core.
-FAST = $(foreach p,core sim,--config profile.test.package.pontoon-$(p).opt-level=1)
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: deliberate bugs are noticed
-	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),$(FAST) --features mutants --test mutants --test paper --test golden)
+	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),--features mutants --test mutants --test paper --test golden)
 
 test-go: shimlib ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter
 ifeq ($(LONG),)
