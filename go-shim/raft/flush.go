@@ -290,6 +290,8 @@ func (n *Node) arm() {
 	if n.beat > 0 && wait > n.beat/2 {
 		wait = n.onBeat(wait)
 	}
+	// In a synctest bubble, timers that are due at once can crash Go's race detector.
+	wait = max(wait, time.Nanosecond)
 	if n.timer == nil {
 		n.timer = time.AfterFunc(wait, n.tick)
 	} else {

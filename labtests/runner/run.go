@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"runtime"
@@ -31,6 +32,12 @@ func (s *session) addFiles() error {
 	}
 	if err := s.overlay.Add(virtual.EntryName, text); err != nil {
 		return err
+	}
+	if s.race {
+		patched := map[string]string{}
+		maps.Copy(patched, s.overlay.Patched)
+		maps.Copy(patched, virtual.RacePatch(gotool.Root("go")))
+		s.overlay.Patched = patched
 	}
 	return s.overlay.Pace()
 }

@@ -209,7 +209,12 @@ func (rn *Network) process(req request) {
 		if p.longDelays {
 			limit = 7000
 		}
-		time.AfterFunc(milliseconds(rand.Intn(limit)), func() { req.answer <- response{} })
+		// In a synctest bubble, timers that are due at once can crash Go's race detector.
+		if delay := rand.Intn(limit); delay > 0 {
+			time.AfterFunc(milliseconds(delay), func() { req.answer <- response{} })
+		} else {
+			req.answer <- response{}
+		}
 		return
 	}
 

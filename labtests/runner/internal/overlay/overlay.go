@@ -42,7 +42,7 @@ type Options struct {
 	Keep  []string // packages above Raft that stay the tree's own, as all do above its own Raft
 	Trace bool     // a trace is recorded, where $PONTOON_TRACE says
 
-	Patched map[string]string // files of Shim, by their paths, and what stands there instead
+	Patched map[string]string // files of Shim or of Go, by their paths, and what stands there instead
 }
 
 // New decides about the files of a tree. It writes nothing yet.
