@@ -259,6 +259,9 @@ func TestCommandKeepsTheRest(t *testing.T) {
 // With the Rust library: Pontoon beside another checkout, which is built from its own
 // sources, in a row of each program. Then the document is shown again.
 func TestCommandAgainstACheckout(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles lab trees: make test-long runs it")
+	}
 	file, page := filepath.Join(t.TempDir(), "bench.json"), filepath.Join(t.TempDir(), "page.html")
 	other := filepath.Join(t.TempDir(), "before")
 	here, err := filepath.Abs(root)

@@ -23,6 +23,9 @@ func root(t *testing.T) string {
 // No deliberate bug is in the library as it is delivered, and all are in the
 // one that has the feature: else the search would find nothing whatever happens.
 func TestReleaseHasNoMutant(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles a Rust library: make test-long runs it")
+	}
 	all, err := List(root(t))
 	if err != nil {
 		t.Fatal(err)

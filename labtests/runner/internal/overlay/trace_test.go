@@ -273,6 +273,9 @@ func TestTraceOfFailures(t *testing.T) {
 
 // With the race detector nothing of it is noticed.
 func TestTraceWithoutRaces(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles go's library for -race: make test-long runs it")
+	}
 	tree := lab(t, 2022, false)
 	o := planWith(t, tree, Options{Raft: textbookOf(t, tree), Trace: true})
 	traced(t, o, "-race")

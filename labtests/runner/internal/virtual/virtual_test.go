@@ -351,6 +351,9 @@ func TestRunStops(t *testing.T) {
 }
 
 func TestRaceDetector(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles go's library for -race: make test-long runs it")
+	}
 	for _, clock := range []bool{bubbled, real} {
 		j, out := job(t, clock, "TestRaces", "TestQuick")
 		j.Flags = []string{"-race"}
