@@ -86,7 +86,7 @@ LONG  ?=
 SHARED = $(MAKE) --no-print-directory -j2 $(if $(filter output-sync,$(.FEATURES)),-Oline)
 GOTEST = test -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(sha256sum $(SHIMLIB) | cut -c1-16)"
 
-test: tools ## each part of the product once, in five minutes
+test: tools ## each part of the product once, in four to six minutes
 	@echo "Two steps run at a time. A command's output appears when it ends."
 	@$(SHARED) LONG= test-rust test-go
 	@$(MAKE) --no-print-directory LONG= test-lab
