@@ -40,7 +40,7 @@ func (l *lateness) stop() { close(l.quit) }
 func (l *lateness) measure() {
 	timer := time.NewTimer(0)
 	<-timer.C
-	begin := time.Now()
+	begin := l.origin // the process may stall before this goroutine first runs
 	for {
 		timer.Reset(virtual.ProbeEvery)
 		select {
