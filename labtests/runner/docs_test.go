@@ -182,7 +182,7 @@ func gather(t *testing.T, root string) *facts {
 	}
 	f.targets = names(t, makeTarget, root, "Makefile")
 	f.tests = names(t, testFunc, root, "labtests/src/*/*_test.go")
-	for _, m := range regexp.MustCompile(`(?m)^  labrun (\w+)`).FindAllStringSubmatch(usage, -1) {
+	for _, m := range regexp.MustCompile(`(?m)^  (\w+)  `).FindAllStringSubmatch(usageText(), -1) {
 		_, out, words := result(t, command(t, nil, m[1], "-h"))
 		f.flags[m[1]] = map[string]bool{}
 		for _, flag := range helpFlag.FindAllStringSubmatch(out+words, -1) {

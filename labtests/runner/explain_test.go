@@ -9,38 +9,13 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/fixture"
 )
-
-// twoLeaders is a test in which two servers lead one term.
-var twoLeaders = []trace.Event{
-	{Kind: trace.Run, Server: trace.None, Peer: trace.None, Text: "pontoon"},
-	{Kind: trace.TestStart, Server: trace.None, Peer: trace.None, Text: "TestTwoLeaders2A"},
-	{Kind: trace.Make, Server: 0, Peer: trace.None},
-	{Kind: trace.Make, Server: 1, Peer: trace.None},
-	{Kind: trace.State, Server: 0, Peer: trace.None, Term: 3, Flag: true},
-	{Kind: trace.State, Server: 1, Peer: trace.None, Term: 3, Flag: true},
-	{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: "term 3 has 2 (>1) leaders"},
-	{Kind: trace.TestEnd, Server: trace.None, Peer: trace.None, Text: "TestTwoLeaders2A"},
-}
-
-// record writes events to a file, of at most limit bytes.
-func record(t *testing.T, path string, limit int64, events []trace.Event) string {
-	t.Helper()
-	r, err := trace.Create(path, limit)
-	if err != nil {
-		t.Fatal(err)
-	}
-	r.RecordAll(events)
-	if err := r.Close(); err != nil {
-		t.Fatal(err)
-	}
-	return path
-}
 
 func TestExplainNamesTheRule(t *testing.T) {
 	dir := t.TempDir()
-	file := record(t, filepath.Join(dir, "1.trace"), 0, twoLeaders)
-	record(t, filepath.Join(dir, "2.trace"), 0, twoLeaders[:1]) // of a process that ran no test
+	file := fixture.Record(t, filepath.Join(dir, "1.trace"), 0, fixture.TwoLeaders)
+	fixture.Record(t, filepath.Join(dir, "2.trace"), 0, fixture.TwoLeaders[:1]) // of a process that ran no test
 	for _, args := range [][]string{{file}, {dir}, {"-around", "1s", file}, {"-server", "0", file}} {
 		code, out, words := result(t, command(t, nil, append([]string{"explain"}, args...)...))
 		for _, want := range []string{
@@ -60,9 +35,9 @@ func TestExplainNamesTheRule(t *testing.T) {
 }
 
 func TestExplainPrintsEvents(t *testing.T) {
-	file := record(t, filepath.Join(t.TempDir(), "1.trace"), 0, append([]trace.Event{
+	file := fixture.Record(t, filepath.Join(t.TempDir(), "1.trace"), 0, append([]trace.Event{
 		{Kind: trace.Send, Server: 0, Peer: 1, Message: &trace.Message{ID: 7, Type: trace.RequestVote, Known: true, Term: 2}},
-	}, twoLeaders...))
+	}, fixture.TwoLeaders...))
 	code, out, words := result(t, command(t, nil, "explain", "-events", file))
 	if code != 0 || words != "" {
 		t.Fatalf("exit code %d, %s", code, words)
@@ -77,14 +52,14 @@ func TestExplainPrintsEvents(t *testing.T) {
 			t.Errorf("%s: %v", scan.Text(), err)
 		}
 	}
-	if lines != len(twoLeaders)+1 {
+	if lines != len(fixture.TwoLeaders)+1 {
 		t.Errorf("%d lines", lines)
 	}
 }
 
 func TestExplainWritesAPage(t *testing.T) {
 	dir := t.TempDir()
-	file := record(t, filepath.Join(dir, "1.trace"), 0, twoLeaders)
+	file := fixture.Record(t, filepath.Join(dir, "1.trace"), 0, fixture.TwoLeaders)
 	page := filepath.Join(dir, "page.html")
 	code, out, words := result(t, command(t, nil, "explain", "-html", page, file))
 	text, err := os.ReadFile(page)
@@ -102,9 +77,9 @@ func TestExplainWithoutAFinding(t *testing.T) {
 	for _, test := range []struct {
 		file, want string
 	}{
-		{record(t, filepath.Join(dir, "fine.trace"), 0, twoLeaders[:5]), "No rule of Raft is broken in what was recorded (5 events"},
-		{record(t, filepath.Join(dir, "empty.trace"), 0, nil), "The trace is empty: nothing was recorded."},
-		{record(t, filepath.Join(dir, "full.trace"), 100, twoLeaders), "The recording stopped at its limit of size"},
+		{fixture.Record(t, filepath.Join(dir, "fine.trace"), 0, fixture.TwoLeaders[:5]), "No rule of Raft is broken in what was recorded (5 events"},
+		{fixture.Record(t, filepath.Join(dir, "empty.trace"), 0, nil), "The trace is empty: nothing was recorded."},
+		{fixture.Record(t, filepath.Join(dir, "full.trace"), 100, fixture.TwoLeaders), "The recording stopped at its limit of size"},
 	} {
 		code, out, words := result(t, command(t, nil, "explain", test.file))
 		if code != 0 || words != "" || !strings.Contains(out, test.want) {
@@ -116,8 +91,8 @@ func TestExplainWithoutAFinding(t *testing.T) {
 func TestExplainRefuses(t *testing.T) {
 	dir := t.TempDir()
 	two := t.TempDir()
-	record(t, filepath.Join(two, "1.trace"), 0, twoLeaders)
-	file := record(t, filepath.Join(two, "2.trace"), 0, twoLeaders)
+	fixture.Record(t, filepath.Join(two, "1.trace"), 0, fixture.TwoLeaders)
+	file := fixture.Record(t, filepath.Join(two, "2.trace"), 0, fixture.TwoLeaders)
 	text := filepath.Join(dir, "notes.txt")
 	if err := os.WriteFile(text, []byte("this is no trace, but some text of a student"), 0o666); err != nil {
 		t.Fatal(err)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"testing"
 
+	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -252,12 +253,12 @@ func TestRaftsThatDoNotFit(t *testing.T) {
 		{checkout, "this is a Raft of 2021, and the tests are of 2023, with another interface: run it in its own tree, with -lab " + checkout},
 	} {
 		code, _, words := l.run(nil, "-impl", c.impl)
-		if code != exitUsage || !strings.Contains(words, c.want) || strings.Count(words, "\n") != 1 {
+		if code != cli.ExitUsage || !strings.Contains(words, c.want) || strings.Count(words, "\n") != 1 {
 			t.Errorf("-impl %s: exit code %d\n%s", c.impl, code, words)
 		}
 	}
 	code, _, words := l.run(nil, "-impl", "own", "-cargo-feature", "mutants")
-	if code != exitUsage || !strings.Contains(words, "has no Rust library") {
+	if code != cli.ExitUsage || !strings.Contains(words, "has no Rust library") {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 }
@@ -330,7 +331,7 @@ func TestARaftThatDoesNotCompile(t *testing.T) {
 	}
 	l := newLab(t, 2023, nil)
 	code, _, words := l.run(nil, "-virtual", "-impl", raft)
-	if code != exitUsage || !strings.Contains(words, "package raft does not compile with the Raft of "+raft+" in it") || !strings.Contains(words, filepath.Join(raft, "more.go")+":3:") {
+	if code != cli.ExitUsage || !strings.Contains(words, "package raft does not compile with the Raft of "+raft+" in it") || !strings.Contains(words, filepath.Join(raft, "more.go")+":3:") {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 
@@ -347,7 +348,7 @@ func TestARaftThatDoesNotCompile(t *testing.T) {
 		return err
 	})
 	code, _, words = l.run(nil, "-virtual", "-impl", "own")
-	if code != exitUsage || !strings.Contains(words, fmt.Sprintf("%s/api.go:%d:", at, line)) {
+	if code != cli.ExitUsage || !strings.Contains(words, fmt.Sprintf("%s/api.go:%d:", at, line)) {
 		t.Errorf("-impl own: exit code %d\n%s", code, words)
 	}
 }

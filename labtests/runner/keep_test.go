@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
 )
 
@@ -61,7 +62,7 @@ func TestKeepAServiceThatNeedsItsOwnRSM(t *testing.T) {
 			edit(t, filepath.Join(kvraft, "rsm", "rsm.go"), "// Raft is", "func (rsm *RSM) Close() {}\n\n// Raft is"))
 	})
 	code, _, words := l.run(nil, "-keep", "kvraft")
-	if code != exitUsage || !strings.Contains(words, "keep that, too, as in -keep kvraft,rsm") || !strings.Contains(words, "kv.rsm.Close undefined") {
+	if code != cli.ExitUsage || !strings.Contains(words, "keep that, too, as in -keep kvraft,rsm") || !strings.Contains(words, "kv.rsm.Close undefined") {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 }
@@ -72,7 +73,7 @@ func TestKeepAServiceThatNeedsItsOwnRaft(t *testing.T) {
 		return os.WriteFile(filepath.Join(dir, "src", "kvraft", "more.go"), []byte("package kvraft\n\nimport \"../raft\"\n\nvar _ = (&raft.Raft{}).TakeSnapshot\n"), 0o666)
 	})
 	code, _, words := l.run(nil, "-part", "3A", "-keep", "kvraft")
-	if code != exitUsage || !strings.Contains(words, "Raft.TakeSnapshot (more.go:5)") || !strings.Contains(words, "leave out -keep, or run it on your own Raft with -impl own") || strings.Count(words, "\n") != 1 {
+	if code != cli.ExitUsage || !strings.Contains(words, "Raft.TakeSnapshot (more.go:5)") || !strings.Contains(words, "leave out -keep, or run it on your own Raft with -impl own") || strings.Count(words, "\n") != 1 {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 }

@@ -14,6 +14,7 @@ import (
 	"testing"
 
 	"pontoon.dev/labrun/internal/checkout"
+	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
 )
 
@@ -350,7 +351,7 @@ func TestTreeWithoutGoMod(t *testing.T) {
 		})
 		for _, impl := range impls {
 			code, out, words := l.run(nil, "-part", "2A", "-impl", impl)
-			if !strings.Contains(words, "go.mod is missing, so labrun does as if there were one of module 6.") || code == exitUsage ||
+			if !strings.Contains(words, "go.mod is missing, so labrun does as if there were one of module 6.") || code == cli.ExitUsage ||
 				impl == "pontoon" && (code != 0 || strings.Count(out, "... Passed --") != 1) {
 				t.Errorf("%d, %s: exit code %d\n%s%s", year, impl, code, out, words)
 			}
@@ -360,7 +361,7 @@ func TestTreeWithoutGoMod(t *testing.T) {
 		return errors.Join(put("needs_test.go", "package raft\n\nimport _ \"example.org/needed\"\n")(dir), os.Remove(filepath.Join(dir, "src", "go.mod")))
 	})
 	code, _, words := l.run(nil, "-part", "2A")
-	if code != exitUsage || !strings.Contains(words, "needs the module of example.org/needed, which the lab's go.mod names") || strings.Count(words, "\n") != 2 {
+	if code != cli.ExitUsage || !strings.Contains(words, "needs the module of example.org/needed, which the lab's go.mod names") || strings.Count(words, "\n") != 2 {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 }

@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -10,7 +9,8 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-	"time"
+
+	"pontoon.dev/labrun/internal/cli"
 )
 
 // waits is what labrun says when somebody else on this machine tests MapReduce, too.
@@ -67,46 +67,7 @@ func TestStudentsMapReduceFailsInTheScriptsWords(t *testing.T) {
 	}
 	l := newLab(t, 2023, change("return false", "return fals"))
 	code, out, words = l.run(nil, "mr", "-impl", "own")
-	if code != exitUsage || out != "" || !strings.Contains(words, "labrun: mr does not compile as it is") || !strings.Contains(words, filepath.Join(l.dir, "src/mr/coordinator.go:19:9: undefined: fals")) {
+	if code != cli.ExitUsage || out != "" || !strings.Contains(words, "labrun: mr does not compile as it is") || !strings.Contains(words, filepath.Join(l.dir, "src/mr/coordinator.go:19:9: undefined: fals")) {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
-}
-
-func TestScriptsVerdicts(t *testing.T) {
-	for said, want := range map[string]string{
-		"*** Starting wc test.\n--- wc test: PASS\n": "wc pass ",
-		"*** Starting job count test.\n--- map jobs ran incorrect number of times (9 != 8)\n--- job count test: FAIL\n": "job_count fail map jobs ran incorrect number of times (9 != 8)",
-		// Two checks, of which the first fails: the last verdict counts.
-		"*** Starting map parallelism test.\n--- saw 1 workers rather than 2\n--- map parallelism test: FAIL\n--- map parallelism test: PASS\n": "map_parallelism pass ",
-		"*** Starting crash test.\npanic: index out of range\n":                                                                                 "crash fail the lab's script ended in the middle of this test",
-		"go: cannot build\n": " fail the lab's script ended in the middle of this test",
-	} {
-		o := judge(said, false)
-		if got := fmt.Sprint(o.Test, " ", o.Verdict, " ", o.Reason); got != want || string(o.Output) != said {
-			t.Errorf("%q: %s\n%s", said, got, o.Output)
-		}
-	}
-	noisy := "*** Starting wc test.\nworker: dialing\n--- wc test: PASS\n"
-	if quiet, all := judge(noisy, false), judge(noisy, true); strings.Contains(string(quiet.Output), "dialing") || string(all.Output) != noisy {
-		t.Errorf("%q, and with -v %q", quiet.Output, all.Output)
-	}
-}
-
-// Two at once would take each other's workers.
-func TestMapReduceRunsAloneForAUser(t *testing.T) {
-	lock := filepath.Join(t.TempDir(), "lock")
-	release, err := alone(t.Context(), lock)
-	if err != nil {
-		t.Fatal(err)
-	}
-	short, cancel := context.WithTimeout(t.Context(), time.Second)
-	defer cancel()
-	if _, err := alone(short, lock); err == nil {
-		t.Error("a second one did not wait")
-	}
-	release()
-	if release, err = alone(t.Context(), lock); err != nil {
-		t.Fatal(err)
-	}
-	release()
 }

@@ -36,3 +36,9 @@ func TestUsage(t *testing.T) {
 		}
 	}
 }
+
+func usageText() string {
+	var text strings.Builder
+	usage(&text)
+	return text.String()
+}

@@ -1,4 +1,4 @@
-package main
+package diagnose
 
 import (
 	"bytes"
@@ -14,27 +14,12 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain"
-	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/passes"
 )
 
-// What -trace may be, other than a directory.
-const (
-	traceAuto = "auto"
-	traceOff  = "off"
-)
-
-// traced reports whether the runs are recorded. With the race detector they are
-// not unless asked for: the recorder's lock would put accesses in an order that
-// the Raft does not.
-func (o *options) traced() bool {
-	return !o.plain() && o.trace != traceOff && (!o.race || o.given["trace"])
-}
-
-// tracer records each run in a directory of its own, and keeps those of failed
+// Tracer records each run in a directory of its own, and keeps those of failed
 // runs, with a page for each.
-type tracer struct {
+type Tracer struct {
 	ctx       context.Context // after whose end nothing is explained
 	recording string          // where runs that go on record
 	keeper    *passes.Keeper
@@ -60,29 +45,32 @@ const mostExplained = 600_000
 // take some ten milliseconds.
 const mostPassed = 100_000
 
-// newTracer makes the directory that runs record in, beside where their traces
-// will be: they are moved there.
-func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*tracer, error) {
-	t := &tracer{ctx: ctx, keeper: keeper, title: s.overlay.Raft.Label(), real: s.real, most: mostExplained}
-	if s.impl != overlay.Pontoon || s.cargoFeature != "" { // of which it is known
+// Options configure a Tracer.
+type Options struct {
+	Parent string         // directory to record in, on the file system of Keeper's directory
+	Keeper *passes.Keeper // where traces are kept
+	All    bool           // keep the traces of passed tests too
+	Passed bool           // check passed tests for rule violations
+	Real   bool           // the tests run in real time
+	Title  string         // name of the Raft under test
+}
+
+// NewTracer creates the recording directory. The caller must call Close.
+func NewTracer(ctx context.Context, o Options) (*Tracer, error) {
+	t := &Tracer{ctx: ctx, keeper: o.Keeper, all: o.All, real: o.Real, title: o.Title, most: mostExplained}
+	if o.Passed {
 		t.passed = mostPassed
 	}
-	parent := s.work
-	switch {
-	case s.trace != traceAuto:
-		t.all, t.keeper, parent = true, &passes.Keeper{Dir: s.trace, Warn: keeper.Warn}, s.trace
-	case s.out != "":
-		parent = s.out
-	}
 	var err error
-	t.recording, err = os.MkdirTemp(parent, "labrun-recording-")
+	t.recording, err = os.MkdirTemp(o.Parent, "labrun-recording-")
 	return t, err
 }
 
-func (t *tracer) close() { _ = os.RemoveAll(t.recording) }
+// Close removes the recording directory.
+func (t *Tracer) Close() { _ = os.RemoveAll(t.recording) }
 
 // Begin is of passes.Tracer.
-func (t *tracer) Begin(test string, pass int) []string {
+func (t *Tracer) Begin(test string, pass int) []string {
 	dir := filepath.Join(t.recording, passes.Base(test, pass))
 	if err := os.Mkdir(dir, 0o777); err != nil {
 		return nil
@@ -91,7 +79,7 @@ func (t *tracer) Begin(test string, pass int) []string {
 }
 
 // End is of passes.Tracer.
-func (t *tracer) End(run *passes.Run) {
+func (t *Tracer) End(run *passes.Run) {
 	dir := filepath.Join(t.recording, run.Base())
 	defer os.RemoveAll(dir)
 	files, err := filepath.Glob(filepath.Join(dir, "*"+trace.Extension))
@@ -132,7 +120,7 @@ func (t *tracer) End(run *passes.Run) {
 // unnoticed looks for a rule that a test broke, and passed all the same: it
 // breaks more often than tests fail of it. The result tells whether it is the
 // first test in which this one did, so that its trace is worth keeping.
-func (t *tracer) unnoticed(run *passes.Run, dir string) bool {
+func (t *Tracer) unnoticed(run *passes.Run, dir string) bool {
 	if t.passed == 0 || t.ctx.Err() != nil {
 		return false
 	}
@@ -157,7 +145,7 @@ func sentence(f explain.Finding) string {
 
 // end is when a run ended, on the clock of its recording; zero if that has
 // another.
-func (t *tracer) end(run *passes.Run) time.Time {
+func (t *Tracer) end(run *passes.Run) time.Time {
 	if !t.real {
 		return time.Time{}
 	}
@@ -180,14 +168,14 @@ func size(path string) int64 {
 }
 
 // explain looks for what went wrong in a failed run's trace.
-func (t *tracer) explain(run *passes.Run) {
+func (t *Tracer) explain(run *passes.Run) {
 	recorded, more, err := trace.ReadFirst(run.Trace, t.most)
 	if err != nil {
 		run.Explained = []string{fmt.Sprintf("its trace could not be read: %v", err)}
 		return
 	}
 	run.Unread = explain.Unread(recorded)
-	found := findings(recorded)
+	found := Findings(recorded)
 	title := fmt.Sprintf("%s, pass %d, %s", run.Test, run.Pass, t.title)
 	if more {
 		title += ", the beginning"
@@ -210,7 +198,7 @@ func (t *tracer) explain(run *passes.Run) {
 		return
 	}
 	page := strings.TrimSuffix(run.Trace, filepath.Ext(run.Trace)) + ".html"
-	if err := writePage(page, recorded, found, title); err == nil {
+	if err := WritePage(page, recorded, found, title); err == nil {
 		run.Page = page
 	}
 }
@@ -231,13 +219,3 @@ func beginning(t *trace.Trace, found []explain.Finding, path string) string {
 
 // perMB is what labrun explain takes for each MB of a trace: ms, and MB.
 var perMB = struct{ time, memory int64 }{200, 10}
-
-// checkTrace makes sure that -trace's directory can be used.
-func (o *options) checkTrace(tree *labtree.Tree) error {
-	if o.trace == traceAuto || o.trace == traceOff {
-		return nil
-	}
-	dir, err := outside(tree, "-trace", o.trace)
-	o.trace = dir
-	return err
-}

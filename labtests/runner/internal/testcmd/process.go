@@ -1,4 +1,4 @@
-package main
+package testcmd
 
 import (
 	"context"
@@ -9,6 +9,7 @@ import (
 	"path/filepath"
 	"slices"
 
+	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/mirror"
@@ -49,7 +50,7 @@ func (s *session) buildProgram(ctx context.Context, dir string, args ...string) 
 	err := gotool.Run(ctx, cmd)
 	var exit *exec.ExitError
 	if errors.As(err, &exit) && ctx.Err() == nil {
-		return errSaid
+		return cli.ErrSaid
 	}
 	return err
 }

@@ -1,4 +1,4 @@
-package main
+package testcmd
 
 import (
 	"cmp"
@@ -9,9 +9,9 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
-	"runtime/debug"
 	"time"
 
+	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
@@ -73,7 +73,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 		if err != nil {
 			return fmt.Errorf("-trace: %w", err)
 		}
-		defer tracer.close()
+		defer tracer.Close()
 		job.Tracer = tracer
 	}
 	started := time.Now().UTC()
@@ -85,7 +85,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case report.Failed() > 0:
-		return errFailed
+		return cli.ErrFailed
 	}
 	return nil
 }
@@ -106,7 +106,7 @@ func (s *session) compile(ctx context.Context) (*virtual.Program, error) {
 	})
 	var exit *exec.ExitError
 	if errors.As(err, &exit) {
-		return nil, errSaid
+		return nil, cli.ErrSaid
 	}
 	return program, err
 }
@@ -117,7 +117,7 @@ func (s *session) document(ctx context.Context, report *passes.Report, started t
 		return nil
 	}
 	d := report.Document(passes.Document{
-		Tool: passes.Tool{Name: "labrun", Version: version(), Go: runtime.Version()},
+		Tool: passes.Tool{Name: "labrun", Version: cli.Version(), Go: runtime.Version()},
 		Lab:  passes.Lab{Dir: cmp.Or(s.overlay.Tree.Origin, s.overlay.Tree.Dir), Year: s.overlay.Tree.Year, Package: s.pkg},
 		Impl: s.impl, Flags: s.args, Started: started, Interrupted: ctx.Err() != nil,
 	})
@@ -129,12 +129,4 @@ func (s *session) document(ctx context.Context, report *passes.Report, started t
 		return fmt.Errorf("-json: %w", err)
 	}
 	return errors.Join(d.Write(file), file.Close())
-}
-
-// version is that of this program, as go has built it in.
-func version() string {
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "(devel)"
 }

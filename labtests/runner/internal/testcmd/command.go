@@ -1,4 +1,5 @@
-package main
+// Package testcmd is the command labrun test.
+package testcmd
 
 import (
 	"cmp"
@@ -34,7 +35,8 @@ type session struct {
 	names   *strings.Replacer // of files in a copy of the tree: the user's; nil if there is none
 }
 
-func runTest(ctx context.Context, args []string) error {
+// Command runs labrun test.
+func Command(ctx context.Context, args []string) error {
 	o, err := parseOptions(args)
 	if err != nil {
 		return err
@@ -61,7 +63,7 @@ func runTest(ctx context.Context, args []string) error {
 	for _, tree := range trees {
 		err := o.runPackage(ctx, root, tree)
 		var exit *exec.ExitError
-		if ctx.Err() != nil || err != nil && !errors.Is(err, errFailed) && !errors.As(err, &exit) {
+		if ctx.Err() != nil || err != nil && !errors.Is(err, cli.ErrFailed) && !errors.As(err, &exit) {
 			return err
 		}
 		failed = cmp.Or(failed, err)
@@ -242,17 +244,15 @@ func (s *session) runPlain(ctx context.Context) error {
 	cmd.Stdout, cmd.Stderr = os.Stdout, words
 	err := gotool.Run(ctx, cmd)
 	if words.headed && ctx.Err() == nil {
-		return errSaid
+		return cli.ErrSaid
 	}
 	return err
 }
 
-const notCompiling = " does not compile "
-
 // compilerWords is standard error with one line on top, should go begin to
 // complain about a package there: whose files they are is not plain to see.
 func (s *session) compilerWords(what string) *headed {
-	head := "labrun: " + what + notCompiling + s.overlay.With() + "; " + s.overlay.Describe()
+	head := "labrun: " + what + cli.NotCompiling + s.overlay.With() + "; " + s.overlay.Describe()
 	if s.keep != "" {
 		head += "; if yours uses more of a package than the lab asks for, keep that, too, as in -keep kvraft,rsm, or run all on your own Raft with -impl own"
 	}

@@ -1,4 +1,4 @@
-package main
+package years
 
 import (
 	"bytes"
@@ -19,20 +19,19 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/passes"
-	"pontoon.dev/labrun/internal/years"
 )
 
-// yearsOptions is what labrun years was asked for.
-type yearsOptions struct {
+// options is what labrun years was asked for.
+type options struct {
 	labs, root, part string
 	real, race       bool
 	jobs             int
 	verbose          bool
 }
 
-// parseYears understands the command line of labrun years.
-func parseYears(args []string) (*yearsOptions, error) {
-	o := &yearsOptions{}
+// parseOptions understands the command line of labrun years.
+func parseOptions(args []string) (*options, error) {
+	o := &options{}
 	flags := flag.NewFlagSet("labrun years", flag.ContinueOnError)
 	flags.StringVar(&o.labs, "labs", "", "folder with lab checkouts, of any years")
 	flags.StringVar(&o.part, "part", "", "only this part or package, as for labrun test; all is all of Raft (default every lab that the checkout has)")
@@ -55,21 +54,21 @@ func parseYears(args []string) (*yearsOptions, error) {
 	return o, nil
 }
 
-// runYears runs the tests of every checkout in a folder, one after another, and
+// Command runs the tests of every checkout in a folder, one after another, and
 // prints one table.
-func runYears(ctx context.Context, args []string) error {
-	o, err := parseYears(args)
+func Command(ctx context.Context, args []string) error {
+	o, err := parseOptions(args)
 	if err != nil {
 		return err
 	}
 	if o.root, err = checkout.Files(o.root); err != nil {
 		return err
 	}
-	found, err := years.Find(o.labs)
+	found, err := Find(o.labs)
 	if err != nil {
 		return err
 	}
-	var rows []years.Row
+	var rows []Row
 	failed := false
 	for _, c := range found {
 		for _, row := range o.rowsOf(c) {
@@ -83,36 +82,36 @@ func runYears(ctx context.Context, args []string) error {
 			failed = failed || !row.OK()
 		}
 	}
-	if err := years.Write(os.Stdout, rows); err != nil {
+	if err := Write(os.Stdout, rows); err != nil {
 		return err
 	}
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
 	case failed:
-		return errFailed
+		return cli.ErrFailed
 	}
 	return nil
 }
 
 // rowsOf returns what to run of a checkout, a row for each package. One that cannot be run
 // has a remark.
-func (o *yearsOptions) rowsOf(c years.Checkout) []years.Row {
+func (o *options) rowsOf(c Checkout) []Row {
 	if c.Err != nil {
-		return []years.Row{{Checkout: c, RPCs: -1, Remark: c.Err.Error()}}
+		return []Row{{Checkout: c, RPCs: -1, Remark: c.Err.Error()}}
 	}
 	parts := []string{o.part}
 	if o.part == "" {
 		parts = append([]string{c.Tree.Name()}, c.Tree.Packages()...)
 	}
-	var rows []years.Row
+	var rows []Row
 	for _, part := range parts {
 		trees, err := c.Tree.For(part)
 		if err != nil {
-			rows = append(rows, years.Row{Checkout: c, RPCs: -1, Remark: err.Error()})
+			rows = append(rows, Row{Checkout: c, RPCs: -1, Remark: err.Error()})
 		}
 		for _, tree := range trees {
-			row := years.Row{Checkout: c, Package: tree, Parts: tree.Parts(), RPCs: -1}
+			row := Row{Checkout: c, Package: tree, Parts: tree.Parts(), RPCs: -1}
 			if own, err := tree.Part(part); err == nil && own != "all" {
 				row.Parts = []string{own}
 			}
@@ -123,7 +122,7 @@ func (o *yearsOptions) rowsOf(c years.Checkout) []years.Row {
 }
 
 // runPackage runs the parts of one package with labrun test.
-func (o *yearsOptions) runPackage(ctx context.Context, row *years.Row) {
+func (o *options) runPackage(ctx context.Context, row *Row) {
 	how := ""
 	if !o.real && row.Tree.Processes() {
 		how = ", in real time: its servers are processes, and there is no virtual time across processes"
@@ -135,7 +134,7 @@ func (o *yearsOptions) runPackage(ctx context.Context, row *years.Row) {
 }
 
 // runTests runs labrun test, and takes the row from what it writes.
-func (o *yearsOptions) runTests(ctx context.Context, row *years.Row) error {
+func (o *options) runTests(ctx context.Context, row *Row) error {
 	program, err := os.Executable()
 	if err != nil {
 		return err
@@ -165,7 +164,7 @@ func (o *yearsOptions) runTests(ctx context.Context, row *years.Row) error {
 }
 
 // arguments are those of labrun test.
-func (o *yearsOptions) arguments(row years.Row, file string) []string {
+func (o *options) arguments(row Row, file string) []string {
 	args := []string{"test", "-lab", row.Dir, "-root", o.root, "-impl", overlay.Pontoon, "-part", row.Package.Name(), "-json", file}
 	if sel, err := row.Package.Select(o.part, ""); err == nil && o.part != "" { // a part may be in several packages
 		args = append(args, "-run", "^("+strings.Join(sel.Names, "|")+")$")
@@ -188,16 +187,16 @@ func (o *yearsOptions) arguments(row years.Row, file string) []string {
 }
 
 // remark says why a run is no success, where the numbers do not.
-func remark(err error, row years.Row, words string) string {
+func remark(err error, row Row, words string) string {
 	var exit *exec.ExitError
 	switch {
 	case err == nil && row.Passed == 0:
 		return "no test ran"
 	case err == nil || row.Failed > 0:
 		return ""
-	case strings.Contains(words, notCompiling):
+	case strings.Contains(words, cli.NotCompiling):
 		return "does not compile: see above"
-	case errors.As(err, &exit) && exit.ExitCode() == exitUsage:
+	case errors.As(err, &exit) && exit.ExitCode() == cli.ExitUsage:
 		return strings.TrimSpace(strings.TrimPrefix(lastLines(words, 1), "labrun: "))
 	}
 	return err.Error()

@@ -1,4 +1,4 @@
-package main
+package diagnose
 
 import (
 	"context"
@@ -8,35 +8,36 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/fixture"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
 // newTestTracer keeps traces in a directory of the test's.
-func newTestTracer(t *testing.T, most int) *tracer {
-	return &tracer{ctx: context.Background(), recording: t.TempDir(), keeper: &passes.Keeper{Dir: t.TempDir()}, title: "X", most: most}
+func newTestTracer(t *testing.T, most int) *Tracer {
+	return &Tracer{ctx: context.Background(), recording: t.TempDir(), keeper: &passes.Keeper{Dir: t.TempDir()}, title: "X", most: most}
 }
 
 // finish tells it of a run that has recorded events.
-func (tr *tracer) finish(t *testing.T, pass int, verdict string, events []trace.Event) *passes.Run {
+func (tr *Tracer) finish(t *testing.T, pass int, verdict string, events []trace.Event) *passes.Run {
 	t.Helper()
 	run := &passes.Run{Outcome: virtual.Outcome{Test: "TestTwoLeaders2A", Verdict: verdict}, Pass: pass}
 	if run.Failed() {
 		run.Failure.Text, run.Blame = "two leaders", "the machine"
 	}
 	tr.Begin(run.Test, pass)
-	record(t, filepath.Join(tr.recording, run.Base(), "1.trace"), 0, events)
+	fixture.Record(t, filepath.Join(tr.recording, run.Base(), "1.trace"), 0, events)
 	tr.End(run)
 	return run
 }
 
 // ended has a tracer that looks at so many events make what it makes of a run
-// that failed and recorded twoLeaders but for its last two events.
+// that failed and recorded TwoLeaders but for its last two events.
 func ended(t *testing.T, most int) *passes.Run {
 	t.Helper()
 	tr := newTestTracer(t, most)
 	keep := tr.keeper.Dir
-	run := tr.finish(t, 1, virtual.Fail, twoLeaders[:6])
+	run := tr.finish(t, 1, virtual.Fail, fixture.TwoLeaders[:6])
 	if run.Trace == "" || filepath.Dir(run.Trace) != keep {
 		t.Fatalf("the trace is %q", run.Trace)
 	}
@@ -79,17 +80,17 @@ func TestLongTraces(t *testing.T) {
 // trace of each rule is kept.
 func TestPassedTestsAreLookedInto(t *testing.T) {
 	tr := newTestTracer(t, 100)
-	if run := tr.finish(t, 1, virtual.Pass, twoLeaders[:6]); run.Finding != "" || run.Trace != "" {
+	if run := tr.finish(t, 1, virtual.Pass, fixture.TwoLeaders[:6]); run.Finding != "" || run.Trace != "" {
 		t.Errorf("of Pontoon: %+v", run)
 	}
 	tr.passed = 100
-	if run := tr.finish(t, 2, virtual.Pass, twoLeaders[:4]); run.Finding != "" || run.Trace != "" {
+	if run := tr.finish(t, 2, virtual.Pass, fixture.TwoLeaders[:4]); run.Finding != "" || run.Trace != "" {
 		t.Errorf("with nothing wrong: %+v", run)
 	}
-	if run := tr.finish(t, 3, virtual.Pass, twoLeaders[:6]); !strings.HasPrefix(run.Finding, "One leader in a term") || run.Trace == "" {
+	if run := tr.finish(t, 3, virtual.Pass, fixture.TwoLeaders[:6]); !strings.HasPrefix(run.Finding, "One leader in a term") || run.Trace == "" {
 		t.Errorf("the first time: %+v", run)
 	}
-	if run := tr.finish(t, 4, virtual.Pass, twoLeaders[:6]); run.Finding == "" || run.Trace != "" {
+	if run := tr.finish(t, 4, virtual.Pass, fixture.TwoLeaders[:6]); run.Finding == "" || run.Trace != "" {
 		t.Errorf("the second time: %+v", run)
 	}
 }

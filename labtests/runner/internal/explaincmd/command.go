@@ -1,0 +1,136 @@
+// Package explaincmd is the command labrun explain.
+package explaincmd
+
+import (
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime/debug"
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/diagnose"
+	"pontoon.dev/labrun/internal/explain"
+)
+
+// options is what labrun explain was asked for.
+type options struct {
+	paths  []string
+	html   string
+	events bool
+	view   explain.View
+}
+
+func parseOptions(args []string) (*options, error) {
+	o := &options{}
+	flags := flag.NewFlagSet("labrun explain", flag.ContinueOnError)
+	server := flags.Int("server", trace.None, "show the events of this server instead of those of the servers that the finding is about")
+	flags.DurationVar(&o.view.Around, "around", 0, "show every event so long before and after the finding, such as 200ms, instead of those that matter most")
+	flags.StringVar(&o.html, "html", "", "also write the whole trace to this file, as an HTML page with the findings in it")
+	flags.BoolVar(&o.events, "events", false, "print all events instead, one JSON object a line")
+	const help = "usage: labrun explain [flags] TRACE...    (.trace files, or the directory that labrun test has kept)\n"
+	if err := cli.Parse(flags, help, args); err != nil {
+		return nil, err
+	}
+	switch {
+	case flags.NArg() == 0:
+		return nil, errors.New("say which trace: labrun explain TRACE, a .trace file or the directory that labrun test has kept")
+	case slices.ContainsFunc(flags.Args(), func(path string) bool { return strings.HasPrefix(path, "-") }):
+		return nil, errors.New("flags come before the trace: labrun explain -html page.html TRACE")
+	case o.view.Around < 0:
+		return nil, fmt.Errorf("-around %v: must not be negative", o.view.Around)
+	case *server < trace.None:
+		return nil, fmt.Errorf("-server %d: servers are numbered from 0", *server)
+	}
+	o.paths = flags.Args()
+	if *server >= 0 {
+		o.view.Servers = []int{*server}
+	}
+	return o, nil
+}
+
+// Command names the rule that a trace breaks. That there is one is no error.
+func Command(_ context.Context, args []string) error {
+	o, err := parseOptions(args)
+	if errors.Is(err, flag.ErrHelp) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	// A long trace fills most of the memory, and stays until the end.
+	debug.SetGCPercent(10)
+	t, err := readTrace(o.paths)
+	if err != nil {
+		return err
+	}
+	if o.events {
+		return writeEvents(os.Stdout, t)
+	}
+	found := diagnose.Findings(t)
+	if o.html != "" {
+		if err := diagnose.WritePage(o.html, t, found, filepath.Base(o.paths[0])); err != nil {
+			return err
+		}
+	}
+	return explain.WriteView(os.Stdout, t, found, o.view)
+}
+
+// readTrace reads a trace of one test, or of one cluster, of which each process has
+// written a file.
+func readTrace(paths []string) (*trace.Trace, error) {
+	var files []string
+	for _, path := range paths {
+		info, err := os.Stat(path)
+		if errors.Is(err, fs.ErrNotExist) {
+			return nil, fmt.Errorf("there is no trace at %s: labrun test -trace DIR writes one, and keeps those of tests that fail", path)
+		}
+		if err != nil {
+			return nil, err
+		}
+		if info.IsDir() {
+			found, err := filepath.Glob(filepath.Join(path, "*"+trace.Extension))
+			if err != nil {
+				return nil, err
+			}
+			files = append(files, found...)
+		} else {
+			files = append(files, path)
+		}
+	}
+	if err := checkOneTest(files, strings.Join(paths, ", ")); err != nil {
+		return nil, err
+	}
+	return trace.Read(paths...)
+}
+
+// beginsWithin is by which event a trace tells of its test.
+const beginsWithin = 1000
+
+// checkOneTest refuses files in which several tests recorded: each has a clock of its
+// own, so that they cannot be told apart once they are merged.
+func checkOneTest(files []string, where string) error {
+	if len(files) < 2 {
+		return nil
+	}
+	var tests []string
+	for _, file := range files {
+		t, _, err := trace.ReadFirst(file, beginsWithin)
+		if err != nil {
+			return err
+		}
+		if at := slices.IndexFunc(t.Events, func(e trace.Event) bool { return e.Kind == trace.TestStart }); at >= 0 {
+			tests = append(tests, fmt.Sprintf("%s (%s)", file, t.Events[at].Text))
+		}
+	}
+	if len(tests) > 1 {
+		return fmt.Errorf("%s holds the traces of %d tests: name one of %s", where, len(tests), strings.Join(tests, ", "))
+	}
+	return nil
+}
