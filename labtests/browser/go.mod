@@ -1,6 +1,6 @@
 module pontoon.dev/labrun/browser
 
-go 1.25
+go 1.25.0
 
 require (
 	// Why: the names and types of Chromium's protocol, which chromedp's calls take.

@@ -1,8 +1,15 @@
 module pontoon.dev/labrun
 
-go 1.25
+go 1.25.0
 
 // Why: traces of a run are read with the package that wrote them.
 require pontoon.dev/go-shim v0.0.0
+
+require (
+	golang.org/x/mod v0.37.0
+	golang.org/x/term v0.43.0
+)
+
+require golang.org/x/sys v0.44.0 // indirect
 
 replace pontoon.dev/go-shim => ../../go-shim

@@ -1,39 +1,30 @@
 package labtree
 
 import (
-	"bufio"
-	"bytes"
 	"os"
 	"path/filepath"
-	"strconv"
-	"strings"
+
+	"golang.org/x/mod/modfile"
 )
 
-// readGoMod returns the module path and the go line of a go.mod file. A line
-// that it does not understand is left for go to complain about.
+// readGoMod returns the module path and the go line of a go.mod file. Unknown
+// directives are left for go to report.
 func readGoMod(file string) (module, goLine string, err error) {
 	text, err := os.ReadFile(file)
 	if err != nil {
 		return "", "", err
 	}
-	lines := bufio.NewScanner(bytes.NewReader(text))
-	for lines.Scan() {
-		line, _, _ := strings.Cut(lines.Text(), "//")
-		words := strings.Fields(line)
-		if len(words) != 2 {
-			continue
-		}
-		switch words[0] {
-		case "module":
-			module = words[1]
-			if unquoted, err := strconv.Unquote(module); err == nil {
-				module = unquoted
-			}
-		case "go":
-			goLine = words[1]
-		}
+	mod, err := modfile.ParseLax(file, text, nil)
+	if err != nil {
+		return "", "", err
 	}
-	return module, goLine, lines.Err()
+	if mod.Module != nil {
+		module = mod.Module.Mod.Path
+	}
+	if mod.Go != nil {
+		goLine = mod.Go.Version
+	}
+	return module, goLine, nil
 }
 
 // moduleDir returns the directory of the go.mod that governs dir, looking no

@@ -4,8 +4,8 @@ import (
 	"fmt"
 	"os"
 	"strings"
-	"syscall"
-	"unsafe"
+
+	"golang.org/x/term"
 )
 
 // Screen is a terminal, with lines at its bottom that are drawn again and again.
@@ -18,7 +18,7 @@ type Screen struct {
 // NewScreen returns nil if the file is no terminal, or one that can do nothing.
 func NewScreen(file *os.File) *Screen {
 	s := &Screen{file: file}
-	if term := os.Getenv("TERM"); term == "dumb" || term == "" || s.width() == 0 {
+	if name := os.Getenv("TERM"); name == "dumb" || name == "" || s.width() == 0 {
 		return nil
 	}
 	return s
@@ -26,12 +26,11 @@ func NewScreen(file *os.File) *Screen {
 
 // width is in columns; 0 if the file is no terminal.
 func (s *Screen) width() int {
-	var size struct{ rows, columns, x, y uint16 }
-	_, _, failed := syscall.Syscall(syscall.SYS_IOCTL, s.file.Fd(), syscall.TIOCGWINSZ, uintptr(unsafe.Pointer(&size)))
-	if failed != 0 {
+	columns, _, err := term.GetSize(int(s.file.Fd()))
+	if err != nil {
 		return 0
 	}
-	return int(size.columns)
+	return columns
 }
 
 // Draw replaces what was drawn.
