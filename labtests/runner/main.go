@@ -11,6 +11,7 @@ import (
 
 	"pontoon.dev/labrun/internal/bench"
 	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/compare"
 	"pontoon.dev/labrun/internal/explaincmd"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/mutants"
@@ -28,6 +29,7 @@ var subcommands = []subcommand{
 	{"test", "run the tests of the current checkout, or one part: labrun test 2B", testcmd.Command},
 	{"explain", "name the first Raft rule that a recorded test violates", explaincmd.Command},
 	{"years", "test Pontoon in every checkout in a directory", years.Command},
+	{"compare", "compare Pontoon with etcd's, hashicorp's and a textbook Raft in a short run", compare.Command},
 	{"bench", "benchmark Pontoon against other Rafts or another Pontoon checkout", bench.Command},
 	{"mutants", "enable each deliberate bug in turn and report which tests detect it", mutants.Command},
 }

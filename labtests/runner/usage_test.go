@@ -20,6 +20,8 @@ func TestUsage(t *testing.T) {
 		{[]string{"test", "-keep", "kvraft"}, 2, "name your checkout with -lab"},
 		{[]string{"years", "-h"}, 0, "-labs"},
 		{[]string{"bench", "-h"}, 0, "The first is compared with the others."},
+		{[]string{"compare", "-h"}, 0, `(default "pontoon,etcd,hashicorp,textbook")`},
+		{[]string{"compare", "-only", "nothing"}, 2, "matches no row"},
 		{[]string{"mutants", "-h"}, 0, "-suites"},
 		{[]string{"mutants", "-nosuch"}, 2, "flag provided but not defined"},
 		{[]string{"years", "-what"}, 2, "-what"},

@@ -16,16 +16,16 @@ import (
 const root = "../../../.."
 
 func TestOptions(t *testing.T) {
-	o, err := parseOptions(nil)
+	o, err := full.parse(nil)
 	if err != nil || o.repeats != 3 || o.limit != 20*time.Second || !reflect.DeepEqual(o.impls, []string{pontoon, etcd, hashi}) {
 		t.Errorf("defaults: %+v, %v", o, err)
 	}
-	o, err = parseOptions([]string{"-quick", "-impl", "own, ../lab,"})
+	o, err = full.parse([]string{"-quick", "-impl", "own, ../lab,"})
 	if err != nil || o.repeats != 1 || o.limit != 5*time.Second || !reflect.DeepEqual(o.impls, []string{own, "../lab"}) {
 		t.Errorf("-quick with two implementations: %+v, %v", o, err)
 	}
 	for _, args := range [][]string{{"pontoon"}, {"-repeats", "-1"}, {"-limit", "-1s"}, {"-impl", ","}, {"-impl", "own,own"}, {"-flag"}} {
-		if _, err := parseOptions(args); err == nil {
+		if _, err := full.parse(args); err == nil {
 			t.Errorf("%q is accepted", args)
 		}
 	}

@@ -29,34 +29,48 @@ type options struct {
 
 const help = `usage: labrun bench [flags]
 
-Measures Rafts beside each other, and prints what each of them came to: behind
-the lab interface, on its own transport in memory, below a key/value service, and
-in the lab's tests. The implementations take turns.
+Benchmarks Raft implementations in interleaved runs: behind the lab interface, on
+their own in-memory transport, under a key/value service, and in the lab's tests.
 
-An implementation is pontoon, etcd, hashicorp, textbook (a Go Raft in the usual
-student style), own (the Raft of the tree given with -lab) or a directory:
-  another checkout of Pontoon, which is built from its own sources;
-  a package raft, which is put into the tree;
-  another lab tree, whose own Raft is measured in it.
-The first is compared with the others. It is an error if the first is not built or
-fails a row; if another one does, the report says so.
+` + Implementations
+
+// Implementations is the help text for -impl.
+const Implementations = `An implementation is pontoon, etcd, hashicorp, textbook (a Go Raft in the usual
+student style), own (the Raft of the checkout given with -lab) or a directory:
+  another Pontoon checkout, which is built from its own sources;
+  a package raft, which is put into the lab;
+  another lab checkout, whose Raft is measured in that checkout.
+The first is compared with the others. The command fails if the first does not
+build or fails a row; failures of the others are listed in the report.
 
 `
 
-func parseOptions(args []string) (*options, error) {
+// Preset is a command's name, help text and defaults.
+type Preset struct {
+	Name, Help string
+	Impls      []string
+	Only       string        // pattern of the default rows; empty: all but the slow ones
+	Limit      time.Duration // of one run, without -quick
+}
+
+var full = Preset{Name: "bench", Help: help, Impls: []string{pontoon, etcd, hashi}, Limit: 20 * time.Second}
+
+const quickLimit = 5 * time.Second
+
+func (p Preset) parse(args []string) (*options, error) {
 	o := &options{}
-	flags := flag.NewFlagSet("labrun bench", flag.ContinueOnError)
-	impl := flags.String("impl", strings.Join([]string{pontoon, etcd, hashi}, ","), "implementations, with commas between them")
-	flags.StringVar(&o.lab, "lab", "", "lab checkout to measure in (default Pontoon's own lab tree)")
+	flags := flag.NewFlagSet("labrun "+p.Name, flag.ContinueOnError)
+	impl := flags.String("impl", strings.Join(p.Impls, ","), "comma-separated implementations")
+	flags.StringVar(&o.lab, "lab", "", "lab checkout to measure in (default the bundled lab)")
 	flags.StringVar(&o.root, "root", "", "Pontoon checkout (default as in labrun test)")
-	flags.StringVar(&o.only, "only", "", "only rows whose names match this regular expression, such as ^seq/, ^direct, ^kv, ^traced or ^test/ (default all, but of the lab's tests only parts A and B)")
-	flags.IntVar(&o.repeats, "repeats", 0, "runs of everything, of which medians are taken (default 3; with -quick 1)")
-	flags.BoolVar(&o.quick, "quick", false, "one run of everything, shorter limits, and three of the lab's tests: a few minutes")
+	flags.StringVar(&o.only, "only", p.Only, "regular expression that selects rows, such as ^seq/, ^direct, ^kv, ^traced or ^test/; if empty, all rows except ^traced and the tests of parts C and D")
+	flags.IntVar(&o.repeats, "repeats", 0, "runs of each row; the report has their medians (default 3; with -quick 1)")
+	flags.BoolVar(&o.quick, "quick", false, "one run of each row, shorter time limits, and three of the lab's tests")
 	flags.StringVar(&o.html, "html", "", "write a page with plots to this file")
-	flags.StringVar(&o.json, "json", "", "write the document to this file")
-	flags.StringVar(&o.from, "from", "", "measure nothing, but show the document in this file, which -json wrote")
-	flags.DurationVar(&o.limit, "limit", 0, "what a run may take; after that what was reached counts (default 20s; with -quick 5s)")
-	if err := cli.Parse(flags, help, args); err != nil {
+	flags.StringVar(&o.json, "json", "", "write the results to this file as JSON")
+	flags.StringVar(&o.from, "from", "", "print the results in this -json file instead of measuring")
+	flags.DurationVar(&o.limit, "limit", 0, fmt.Sprintf("time limit of one run, after which its partial result counts (default %v; with -quick %v)", p.Limit, quickLimit))
+	if err := cli.Parse(flags, p.Help, args); err != nil {
 		return nil, err
 	}
 	for name := range strings.SplitSeq(*impl, ",") {
@@ -76,9 +90,9 @@ func parseOptions(args []string) (*options, error) {
 	case len(slices.Compact(slices.Sorted(slices.Values(o.impls)))) < len(o.impls):
 		return nil, fmt.Errorf("-impl %s: names an implementation twice", *impl)
 	}
-	repeats, limit := 3, 20*time.Second
+	repeats, limit := 3, p.Limit
 	if o.quick {
-		repeats, limit = 1, 5*time.Second
+		repeats, limit = 1, quickLimit
 	}
 	if o.repeats == 0 {
 		o.repeats = repeats
@@ -90,8 +104,11 @@ func parseOptions(args []string) (*options, error) {
 }
 
 // Command is labrun bench.
-func Command(ctx context.Context, args []string) error {
-	o, err := parseOptions(args)
+func Command(ctx context.Context, args []string) error { return full.Run(ctx, args) }
+
+// Run measures what the preset and the command line select, and prints the report.
+func (p Preset) Run(ctx context.Context, args []string) error {
+	o, err := p.parse(args)
 	if err != nil {
 		return err
 	}
