@@ -7,6 +7,7 @@ GO    ?= go
 TARGET := $(CURDIR)/target
 LABRUN := $(TARGET)/labrun
 SHIMLIB := go-shim/internal/core/lib/libpontoon.a
+HOSTLIB = $(SHIMLIB:.a=)_$(shell $(GO) env GOHOSTOS)_$(shell $(GO) env GOHOSTARCH).a
 ARCHIVE := labtests/runner/internal/checkout/archive.tar.gz
 
 # zsh and fish pass on the ~ of PREFIX=~/bin.
@@ -43,7 +44,7 @@ labrun: $(if $(shell command -v $(CARGO) 2>/dev/null),shimlib) ## build labrun, 
 	@[ -z "$$(find $(CARRIED) Makefile -newer $(ARCHIVE) 2>&1)" ] || { new=$$(mktemp -d "$(TARGET)/archive.XXXXXX") && trap 'rm -rf "$$new"' EXIT && \
 	  lib="$$new/libpontoon/$$($(GO) env GOHOSTOS)-$$($(GO) env GOHOSTARCH)" && mkdir -p "$$lib" && \
 	  if [ -f $(SHIMLIB) ]; then strip -S -o "$$lib/libpontoon.a" $(SHIMLIB); else echo "Rust is missing, so labrun will not have Pontoon's Raft. Yours needs no Rust."; fi && \
-	  tar -chf - --exclude $(SHIMLIB) $(CARRIED) -C "$$new" libpontoon | gzip -9n >"$$new/archive" && mv "$$new/archive" $(ARCHIVE); }
+	  tar -chf - --exclude 'go-shim/internal/core/lib/*.a' $(CARRIED) -C "$$new" libpontoon | gzip -9n >"$$new/archive" && mv "$$new/archive" $(ARCHIVE); }
 	@cd labtests/runner && $(GO) build -tags=onefile -buildvcs=false -o "$(LABRUN)" .
 
 BINDIR = $(or $(call home,$(PREFIX)),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)
@@ -60,6 +61,7 @@ dist: build ## what a release consists of, in target/dist: a Go module proxy, th
 shimlib: tools
 	@$(CARGO) build --release --quiet --target-dir target -p pontoon-ffi
 	@[ $(SHIMLIB) -nt target/release/libpontoon.a ] || rust/ffi/pack.sh target/release/libpontoon.a $(SHIMLIB)
+	@cmp -s $(SHIMLIB) $(HOSTLIB) || cp $(SHIMLIB) $(HOSTLIB)
 
 ## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package
 test-1: ## MapReduce
@@ -233,4 +235,4 @@ header: ## regenerate include/pontoon.h
 
 clean: ## remove what was built
 	$(CARGO) clean --quiet
-	rm -f $(SHIMLIB) $(ARCHIVE)
+	rm -f $(dir $(SHIMLIB))*.a $(ARCHIVE)

@@ -13,8 +13,9 @@
 //
 // # Linking
 //
-// By default the archive lib/libpontoon.a beside this file is linked in; the
-// repository's Makefile builds it and puts it there. With the build tag
+// By default package lib links lib/libpontoon_GOOS_GOARCH.a, which the
+// repository's Makefile builds. pontoon.h is a copy of include/pontoon.h, because
+// module zips drop symbolic links; make header updates both. With the build tag
 // pontoon_external no library is named, and CGO_LDFLAGS has to give the
 // absolute path of a libpontoon.a (followed by -lm -ldl -lpthread) or of a
 // libpontoon.so. Go's caches do not notice a changed library: pass

@@ -1,4 +1,4 @@
-//go:build cgo && !pontoon_external && !pontoon_none
+//go:build cgo && !pontoon_external && !pontoon_none && ((linux && !android) || (darwin && !ios)) && (amd64 || arm64)
 
 package core
 

@@ -1,6 +1,6 @@
-//go:build !cgo && !pontoon_none
+//go:build !cgo && !pontoon_none && (pontoon_external || (((linux && !android) || (darwin && !ios)) && (amd64 || arm64)))
 
 package core
 
-// The compiler prints the sentence; nothing else of this package is built.
+// The compiler prints this string in its error message.
 const _ uint8 = "Pontoon's Raft core is a C library: install a C compiler such as gcc and build with CGO_ENABLED=1"

@@ -1,1 +1,1107 @@
-../../../include/pontoon.h
+/*
+ * Pontoon: a Raft server as a library.
+ *
+ * A node is one server of a cluster. It has no threads, clock, files or network. Your
+ * program tells it what happens, and stores and sends what it asks for. A store keeps on
+ * disk what nodes must find again.
+ *
+ * EXAMPLE. A cluster of one server, which stores nothing and prints what is committed:
+ *
+ *   #include <stdio.h>
+ *   #include "pontoon.h"
+ *
+ *   static int persist(void *context, const PontoonStored *change) {
+ *       (void)context, (void)change;
+ *       return 0;
+ *   }
+ *   static void send(void *context, const PontoonMessage *message) { (void)context, (void)message; }
+ *   static void apply(void *context, const PontoonApply *apply) {
+ *       (void)context;
+ *       printf("%.*s\n", (int)apply->entries[0].data.len, (const char *)apply->entries[0].data.data);
+ *   }
+ *
+ *   int main(void) {
+ *       uint64_t voters[] = {1};
+ *       PontoonCallbacks callbacks = {sizeof callbacks, persist, send, apply};
+ *       PontoonStep step = {sizeof step, 0, 0, 0};
+ *       PontoonConfig config = {0};
+ *       PontoonNode node;
+ *       config.struct_size = sizeof config;
+ *       config.id = 1;
+ *       config.voters = voters;
+ *       config.voters_len = 1;
+ *       if (pontoon_make(&config, NULL, 0, &node, NULL, 0) != PONTOON_OK) return 1;
+ *       if (pontoon_tick(node, 0, &step) != PONTOON_OK) return 1;
+ *       if (pontoon_tick(node, step.deadline_ms, &step) != PONTOON_OK) return 1;
+ *       if (pontoon_drain(node, 0, &callbacks, NULL, &step) != PONTOON_OK) return 1;
+ *       if (pontoon_start(node, 0, (const uint8_t *)"hello", 5, NULL, &step) != PONTOON_OK) return 1;
+ *       if (pontoon_drain(node, 0, &callbacks, NULL, &step) != PONTOON_OK) return 1;
+ *       return pontoon_free(node);
+ *   }
+ *
+ * FUNCTIONS, in the order in which a program needs them:
+ *
+ *   pontoon_make       makes a node, from what it had stored before a restart
+ *   pontoon_tick       tells it the time, when step.deadline_ms has come
+ *   pontoon_receive    gives it a message from another server
+ *   pontoon_start      gives the leader a command
+ *   pontoon_snapshot   gives it the service's state, so that the log stays short
+ *   pontoon_drain      does all its work by callbacks: store, send, apply
+ *   pontoon_get_state  says who leads, and how far the log is
+ *   pontoon_kill       stops it, from any thread
+ *   pontoon_free       frees it
+ *
+ * In place of pontoon_drain, a program without callbacks calls
+ *
+ *   pontoon_work       what to store and to send
+ *   pontoon_work_done  when that is done
+ *   pontoon_apply      what to apply
+ *
+ * MORE FUNCTIONS, not needed by every program:
+ *
+ *   pontoon_last_error, pontoon_status_text   why a call failed
+ *   pontoon_events, pontoon_describe          what happens in a node, and what a message says
+ *   pontoon_undelivered                       a message was lost: saves a timeout
+ *   pontoon_start_change, pontoon_apply_change, pontoon_get_members
+ *                                             servers join, leave and become voters
+ *   pontoon_read, pontoon_reads               linearizable reads without a log entry
+ *   pontoon_transfer, pontoon_forget_leader   another server is to lead
+ *   pontoon_get_peers                         how far each server is
+ *   pontoon_snapshot_reference, pontoon_receive_snapshot, pontoon_snapshot_sent
+ *                                             snapshots that the program carries itself
+ *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
+ *   pontoon_store_close                       a durable log on disk, for any number of nodes
+ *   pontoon_store_check                       whether one is in order, and what is in it
+ *   pontoon_abi_version                       compare it with PONTOON_ABI_VERSION
+ *
+ * RULES for all of them:
+ *
+ * STATUS. Functions that can fail return a PontoonStatus; 0 is success. A call that
+ * fails changes nothing, unless its status says so. "Errors" below lists the statuses
+ * of a function, without PONTOON_ERR_. "The usual" are BAD_HANDLE, REENTRY, KILLED, PANIC
+ * and STORAGE. They are checked first, in this order. If a rule of Raft is broken, that
+ * node ends with PANIC; other nodes and the process go on.
+ *
+ * ARGUMENTS. The library copies what it is given. It writes outputs on success only.
+ * PontoonStep may always be NULL, other pointers where it is said. Bytes may be NULL if
+ * their length is 0.
+ *
+ * STRUCTS with struct_size: set it to sizeof, and all other fields of an input that you
+ * do not use to 0. Later versions may add fields at the end.
+ *
+ * MEMORY. Pointers in outputs lead into the node's memory. Do not free them. Each
+ * function says how long they are valid.
+ *
+ * THREADS. Any thread may call any function. Calls on one node wait for each other; calls
+ * on different nodes do not. During a callback no lock is held.
+ *
+ * TIME. now_ms is your monotonic clock in milliseconds, the same for all calls on a node.
+ * A time before the last one counts as the last one.
+ *
+ * LINK with libpontoon.so, or with libpontoon.a -lpthread -ldl -lm. The header is C99 to
+ * C23, and C++11 or later.
+ */
+
+
+#ifndef PONTOON_H
+#define PONTOON_H
+
+/* Generated by cbindgen from rust/ffi. Do not edit: change it there and run `make header`. */
+
+#include <stddef.h>
+#include <stdint.h>
+
+#if defined(__GNUC__)
+#define PONTOON_MUST_USE __attribute__((warn_unused_result))
+#else
+#define PONTOON_MUST_USE
+#endif
+
+
+// Version of this header. It changes when a program that was compiled with an
+// older header would no longer work. New functions, and new fields at the end of
+// a struct, do not change it.
+#define PONTOON_ABI_VERSION 3
+
+// Longest command that pontoon_start takes, in bytes.
+#define PONTOON_COMMAND_BYTES_MAX 33554432
+
+// Longest message between two servers, in bytes.
+#define PONTOON_MESSAGE_BYTES_MAX 67108864
+
+// Most servers in a cluster.
+#define PONTOON_VOTERS_MAX 1024
+
+// PontoonConfig.profile: for MIT's labs. Every index has a command.
+#define PONTOON_PROFILE_LAB 0
+
+// PontoonConfig.profile: for services. A new leader appends an entry without a
+// command, so that entries of older terms are committed at once (section 8 of the
+// Raft paper). Members change, a server asks before it begins a new term (PreVote), and
+// a leader that hears no majority steps down (CheckQuorum).
+#define PONTOON_PROFILE_SERVICE 1
+
+// PontoonStep.ready: call pontoon_work.
+#define PONTOON_READY_WORK 1
+
+// PontoonStep.ready: call pontoon_apply.
+#define PONTOON_READY_APPLY 2
+
+// PontoonStep.ready: call pontoon_events.
+#define PONTOON_READY_EVENTS 4
+
+// PontoonStep.ready: call pontoon_reads.
+#define PONTOON_READY_READS 8
+
+// PontoonState.role: answers candidates and leaders.
+#define PONTOON_ROLE_FOLLOWER 0
+
+// PontoonState.role: asks for votes.
+#define PONTOON_ROLE_CANDIDATE 1
+
+// PontoonState.role: takes commands and replicates them.
+#define PONTOON_ROLE_LEADER 2
+
+// PontoonState.role: asks whether it would be elected.
+#define PONTOON_ROLE_PRE_CANDIDATE 3
+
+// PontoonEntry.kind: a command for the service.
+#define PONTOON_ENTRY_COMMAND 0
+
+// PontoonEntry.kind: no command. Only its index counts; `data` is empty.
+#define PONTOON_ENTRY_NOOP 1
+
+// PontoonEntry.kind: a change of the membership, to be answered with
+// pontoon_apply_change. `data` is: one byte, 0 if one server may change in one step and
+// more change by a joint configuration, 1 for a joint configuration in any case, 2 if
+// that also waits for a change without servers to end it; the number of servers, in 4
+// bytes; for each server its number, in 8 bytes, and one byte, 0 if it is removed, 1 if it
+// becomes a voter, 2 if it becomes a learner; and any bytes of the program's own.
+// Numbers are little-endian.
+#define PONTOON_ENTRY_CHANGE 2
+
+// PontoonSnapshot.members: the server is a voter.
+#define PONTOON_SEAT_VOTER 1
+
+// PontoonSnapshot.members: it was one before the change that is under way, and still
+// counts.
+#define PONTOON_SEAT_OUTGOING 2
+
+// PontoonSnapshot.members: it receives the log and has no vote.
+#define PONTOON_SEAT_LEARNER 4
+
+// PontoonSnapshot.members: it becomes a learner when the change ends.
+#define PONTOON_SEAT_DEMOTED 8
+
+// PontoonSnapshot.members: it was removed. Its number must not be used again.
+#define PONTOON_SEAT_REMOVED 16
+
+// PontoonPeer.mode: the leader is finding out where the logs agree.
+#define PONTOON_PEER_PROBE 0
+
+// PontoonPeer.mode: the leader sends entries as they come.
+#define PONTOON_PEER_REPLICATE 1
+
+// PontoonPeer.mode: the leader is sending a snapshot.
+#define PONTOON_PEER_SNAPSHOT 2
+
+// PontoonEvent.kind: no leader was heard for an election timeout. `term` is the
+// term before the election.
+#define PONTOON_EVENT_TIMEOUT 1
+
+// PontoonEvent.kind: the election timer starts again. `peer` is the leader that
+// was heard, the candidate that got a vote, or this server.
+#define PONTOON_EVENT_TIMER_RESET 2
+
+// PontoonEvent.kind: the server now has `role` in `term`.
+#define PONTOON_EVENT_ROLE_CHANGE 3
+
+// PontoonEvent.kind: the server voted for `peer` in `term`. The last entry of
+// `peer` is `index`, of term `log_term`. Candidates vote for themselves.
+#define PONTOON_EVENT_VOTE 4
+
+// PontoonEvent.kind: entries `index` to `last`, all of term `log_term`, were
+// appended to the log, in `term`. `peer` is the leader that sent them, or this
+// server. `digest` is of the last command.
+#define PONTOON_EVENT_APPEND 5
+
+// PontoonEvent.kind: entries `index` to `last`, the end of the log, were removed,
+// because `peer` sent other ones in `term`. `log_term` is the term of the first.
+#define PONTOON_EVENT_TRUNCATE 6
+
+// PontoonEvent.kind: a batch of work is done. What is durable now: `term`, the vote
+// for `peer` (if has_peer), and the log up to `index`, an entry of `log_term`.
+#define PONTOON_EVENT_PERSIST 7
+
+// PontoonEvent.kind: the commit index moved from `last` to `index`, an entry of
+// `log_term`. A leader (see `role`) counted servers; a follower was told.
+#define PONTOON_EVENT_COMMIT 8
+
+// PontoonEvent.kind: pontoon_apply handed out entry `index`, of term `log_term`,
+// with a command of this `digest`.
+#define PONTOON_EVENT_APPLY 9
+
+// PontoonEvent.kind: pontoon_snapshot was given the state up to `index`, an entry
+// of `log_term`.
+#define PONTOON_EVENT_SNAPSHOT 10
+
+// PontoonEvent.kind: a snapshot from `peer` replaced the log up to `index`, an
+// entry of `log_term`.
+#define PONTOON_EVENT_INSTALL 11
+
+// PontoonEvent.kind: a membership takes effect that came with entry `index`, or with a
+// snapshot up to there. There is one event for each server: `peer` has the seats
+// `role`, a sum of PONTOON_SEAT numbers. A node of the service profile begins with them.
+#define PONTOON_EVENT_MEMBER 12
+
+// PontoonMessageInfo.kind: new entries, or a heartbeat (section 5.3 of the paper).
+#define PONTOON_MESSAGE_APPEND_ENTRIES 1
+
+// PontoonMessageInfo.kind: a candidate asks for a vote (section 5.2).
+#define PONTOON_MESSAGE_REQUEST_VOTE 2
+
+// PontoonMessageInfo.kind: a piece of a snapshot (section 7).
+#define PONTOON_MESSAGE_INSTALL_SNAPSHOT 3
+
+// PontoonMessageInfo.kind: the leader wants the receiver to lead.
+#define PONTOON_MESSAGE_TIMEOUT_NOW 4
+
+// PontoonMessageInfo.kind: a server asks its leader for pontoon_read.
+#define PONTOON_MESSAGE_READ_INDEX 5
+
+// PontoonMessageInfo.kind: a server asks whether it would be elected.
+#define PONTOON_MESSAGE_PRE_VOTE 6
+
+// The result of a call. 0 is success.
+enum PontoonStatus
+#if defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+  : int32_t
+#endif // defined(__cplusplus) || __STDC_VERSION__ >= 202311L
+ {
+    // Done.
+    PONTOON_OK = 0,
+    // A pointer that must not be NULL is NULL. Nothing changed.
+    PONTOON_ERR_NULL = 1,
+    // There is no such node or store: it was never made, or it was freed. Nothing
+    // changed.
+    PONTOON_ERR_BAD_HANDLE = 2,
+    // pontoon_kill was called on the node. Nothing changed.
+    PONTOON_ERR_KILLED = 3,
+    // A callback called a function on its own node, or pontoon_free. Nothing
+    // changed.
+    PONTOON_ERR_REENTRY = 4,
+    // A rule of Raft was broken, in this call or an earlier one. The node is of no
+    // further use: free it. Other nodes are not affected.
+    PONTOON_ERR_PANIC = 5,
+    // The configuration contradicts itself. No node was made.
+    PONTOON_ERR_CONFIG = 6,
+    // A message or what was stored is damaged, or contradicts itself. Nothing
+    // changed.
+    PONTOON_ERR_DECODE = 7,
+    // The bytes were written by a later version of Pontoon. Nothing changed.
+    PONTOON_ERR_VERSION = 8,
+    // Longer than the limit. Nothing changed.
+    PONTOON_ERR_TOO_LARGE = 9,
+    // This server is not the leader. Nothing changed.
+    PONTOON_ERR_NOT_LEADER = 10,
+    // That server is not in this cluster, or the message is not for this one.
+    // Nothing changed.
+    PONTOON_ERR_UNKNOWN_PEER = 11,
+    // An index that cannot be snapshotted, or a batch that is not outstanding.
+    // Nothing changed.
+    PONTOON_ERR_OUT_OF_RANGE = 12,
+    // There is nothing to do. Not an error.
+    PONTOON_ERR_NO_WORK = 13,
+    // The last batch of work is not done yet, or another thread is draining
+    // the node. Nothing changed.
+    PONTOON_ERR_WORK_OUTSTANDING = 14,
+    // The persist callback failed, or a store could not read or write, in this call or
+    // an earlier one. The node, or all nodes of the store, are of no further use: free
+    // them, and make them again from what is stored.
+    PONTOON_ERR_STORAGE = 15,
+    // The struct_size of a struct is wrong. Nothing changed.
+    PONTOON_ERR_STRUCT_SIZE = 16,
+    // Not possible yet: something else has to end first. Nothing changed.
+    PONTOON_ERR_BUSY = 17,
+    // The membership does not allow it. Nothing changed.
+    PONTOON_ERR_MEMBERS = 18,
+    // The message brings a snapshot by reference: fetch its state, then call
+    // pontoon_receive_snapshot. Nothing changed.
+    PONTOON_ERR_SNAPSHOT = 19,
+};
+#ifndef __cplusplus
+#if __STDC_VERSION__ >= 202311L
+typedef enum PontoonStatus PontoonStatus;
+#else
+typedef int32_t PontoonStatus;
+#endif // __STDC_VERSION__ >= 202311L
+#endif // __cplusplus
+
+// How a server is set up. In the fields from max_inflight to snapshot_chunk_bytes,
+// 0 stands for the profile's default.
+typedef struct PontoonConfig {
+    // sizeof(PontoonConfig).
+    size_t struct_size;
+    // This server's number.
+    uint64_t id;
+    // The numbers of all servers in the cluster, this one included. In the service
+    // profile these are the first voters: entries and snapshots change them. A server that
+    // joins later gives what the first ones gave: none if the first entry names them.
+    const uint64_t *voters;
+    // Number of servers, at most PONTOON_VOTERS_MAX.
+    size_t voters_len;
+    // Seed of the random election timeouts. Give every server its own: with equal
+    // timeouts no election succeeds.
+    uint64_t seed;
+    // PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE.
+    uint32_t profile;
+    // Messages with entries that one peer may leave unanswered before the leader
+    // stops sending more.
+    uint32_t max_inflight;
+    // Shortest election timeout.
+    uint64_t election_timeout_ms_min;
+    // Election timeouts are shorter than this.
+    uint64_t election_timeout_ms_max;
+    // Longest time in which a leader sends nothing to a peer.
+    uint64_t heartbeat_interval_ms;
+    // Longest time for which a leader holds back new entries while a peer has not
+    // answered the last ones, so that many entries share a message. UINT64_MAX: none are
+    // held back.
+    uint64_t coalesce_ms;
+    // Most bytes of entries in one message, with 32 added for each entry. A larger
+    // single entry is sent all the same. At most PONTOON_COMMAND_BYTES_MAX.
+    size_t max_append_bytes;
+    // Most bytes of a snapshot in one message. At most PONTOON_COMMAND_BYTES_MAX.
+    size_t snapshot_chunk_bytes;
+    // Number of events that are kept for pontoon_events. If there are more, the
+    // oldest are lost. 0 records none.
+    size_t trace_events;
+    // 1: PontoonStored has whole_state and whole_snapshot. The node then keeps a
+    // second copy of its log in memory. 0: they are empty.
+    uint32_t whole_state;
+    // 1: the program carries snapshots. What pontoon_snapshot is given is then a
+    // reference to the state, of a few bytes, which goes to the other server in one
+    // message; the program brings the state there before it gives that message to
+    // pontoon_receive_snapshot, and calls pontoon_snapshot_sent.
+    uint32_t snapshots_by_reference;
+    // 1: a leader answers reads for most of an election timeout without asking anybody.
+    // That relies on clocks: no server's may run a tenth faster than another's, or
+    // stand still. Give all servers the same value.
+    uint32_t read_lease;
+    // 0.
+    uint32_t reserved;
+} PontoonConfig;
+
+// A byte string. `data` may be NULL if `len` is 0.
+typedef struct PontoonBytes {
+    // The first byte.
+    const uint8_t *data;
+    // Number of bytes.
+    size_t len;
+} PontoonBytes;
+
+// The service's state, in place of the entries that led to it.
+typedef struct PontoonSnapshot {
+    // Last entry that is part of the state; 0 if there is no snapshot.
+    uint64_t index;
+    // Term of that entry.
+    uint64_t term;
+    // The state, exactly as it was given to pontoon_snapshot.
+    struct PontoonBytes data;
+    // The membership after that entry, to be stored with the snapshot; empty in the lab
+    // profile. It is: one byte, 1 if the leader ends a joint configuration by itself; and
+    // for each server its number, in 8 bytes, little-endian, and one byte, a sum of
+    // PONTOON_SEAT numbers. pontoon_snapshot ignores it; to pontoon_make and
+    // pontoon_receive_snapshot it is given back.
+    struct PontoonBytes members;
+} PontoonSnapshot;
+
+// One entry of the log.
+typedef struct PontoonEntry {
+    // Its place in the log. The first entry of a log has index 1.
+    uint64_t index;
+    // The term in which a leader appended it.
+    uint64_t term;
+    // PONTOON_ENTRY_COMMAND, _NOOP or _CHANGE.
+    uint32_t kind;
+    // 0.
+    uint32_t reserved;
+    // The command or the change, exactly as it was given to pontoon_start or
+    // pontoon_start_change.
+    struct PontoonBytes data;
+} PontoonEntry;
+
+// What a server must find again after a crash. pontoon_work hands out what has
+// changed since the last batch. pontoon_make is given all of it. Storage keeps
+// either the plain fields or, if that is simpler, the two byte strings at the end.
+//
+// Storage that keeps the plain fields does this with a change: it replaces the term
+// and the vote; if there is a new snapshot, it replaces the old one, and removes
+// entries up to snapshot.index; if entries_from is not 0, it removes every entry from
+// that index on, and appends `entries`.
+typedef struct PontoonStored {
+    // sizeof(PontoonStored).
+    size_t struct_size;
+    // The server's current term.
+    uint64_t term;
+    // The server that got this one's vote in that term; 0 if has_vote is 0.
+    uint64_t voted_for;
+    // Whether there is such a vote. Store it together with the term: a term
+    // without its vote can vote twice.
+    uint32_t has_vote;
+    // 0.
+    uint32_t reserved;
+    // The snapshot. In a change, its index is 0 if the stored one stays.
+    struct PontoonSnapshot snapshot;
+    // Index of the first of `entries`. In a change, 0 if the log stays as it is. For
+    // pontoon_make, snapshot.index + 1, or 0 if there are no entries.
+    uint64_t entries_from;
+    // Consecutive entries. In a change there may be none: the log ends before
+    // entries_from.
+    const struct PontoonEntry *entries;
+    // Number of entries.
+    size_t entries_len;
+    // Everything above but the snapshot's data, as one byte string. Empty in a
+    // change, unless PontoonConfig.whole_state is 1. pontoon_make takes it in place
+    // of the plain fields, which are 0 then.
+    struct PontoonBytes whole_state;
+    // The snapshot's data, also in a change that has no new snapshot. It belongs to
+    // whole_state: store both or neither.
+    struct PontoonBytes whole_snapshot;
+    // The commit index. Storage need not keep it: pontoon_make also takes 0. With it,
+    // entries up to there are applied at once after a restart. Where members change,
+    // storage should keep it: a server that restarts after the last change may otherwise
+    // wait for votes of servers that have left.
+    uint64_t commit_index;
+} PontoonStored;
+
+// A node's handle. It is never 0, and never used again after pontoon_free.
+typedef uint64_t PontoonNode;
+
+// What the node waits for after a call.
+typedef struct PontoonStep {
+    // sizeof(PontoonStep).
+    size_t struct_size;
+    // When to call pontoon_tick, unless a later call says something else.
+    uint64_t deadline_ms;
+    // A sum of PONTOON_READY numbers.
+    uint32_t ready;
+    // 0.
+    uint32_t reserved;
+} PontoonStep;
+
+// Where a command stands in the log. It is committed when pontoon_apply hands out
+// an entry with this index and this term. If the entry with this index has another
+// term, the command is lost.
+typedef struct PontoonStarted {
+    // sizeof(PontoonStarted).
+    size_t struct_size;
+    // Index of the new entry.
+    uint64_t index;
+    // Its term.
+    uint64_t term;
+} PontoonStarted;
+
+// A message for another server.
+typedef struct PontoonMessage {
+    // The server that it is for.
+    uint64_t to;
+    // Of a request: its number, for pontoon_undelivered. Of a reply: the ticket that
+    // pontoon_receive was given with the request.
+    uint64_t ticket;
+    // Whether this is the reply to a request.
+    uint32_t is_reply;
+    // What it is about: a PONTOON_MESSAGE number.
+    uint32_t kind;
+    // What pontoon_receive is to be given there.
+    struct PontoonBytes data;
+} PontoonMessage;
+
+// What the service is to do next. All of it is committed, and durable here.
+typedef struct PontoonApply {
+    // sizeof(PontoonApply).
+    size_t struct_size;
+    // If its index is not 0, the service's whole state is replaced by it, and there
+    // are no entries.
+    struct PontoonSnapshot snapshot;
+    // Consecutive entries, to be applied in order.
+    const struct PontoonEntry *entries;
+    // Number of entries.
+    size_t entries_len;
+} PontoonApply;
+
+// What pontoon_drain calls. All pointers are valid during the callback only. A
+// callback must return: no longjmp and no C++ exception may leave it.
+typedef struct PontoonCallbacks {
+    // sizeof(PontoonCallbacks).
+    size_t struct_size;
+    // Makes the change durable, all of it or nothing, and returns 0. Any other
+    // result ends the node with PONTOON_ERR_STORAGE. Must not be NULL.
+    int (*persist)(void *context, const struct PontoonStored *change);
+    // Sends a message. The network may lose it. Must not be NULL.
+    void (*send)(void *context, const struct PontoonMessage *message);
+    // Gives entries or a snapshot to the service. If NULL, they wait for
+    // pontoon_apply, which any thread may call.
+    void (*apply)(void *context, const struct PontoonApply *apply);
+} PontoonCallbacks;
+
+// One batch of work. Do it in the order of the fields: send `early`, make `persist`
+// durable, send `messages`, call pontoon_work_done.
+typedef struct PontoonWork {
+    // sizeof(PontoonWork).
+    size_t struct_size;
+    // The batch's number, for pontoon_work_done.
+    uint64_t sequence;
+    // A leader's requests. They may leave before `persist` is durable (Raft thesis,
+    // section 10.2.1).
+    const struct PontoonMessage *early;
+    // Number of early messages.
+    size_t early_len;
+    // What has changed and must be durable, all of it or nothing, before any of
+    // `messages` leaves. NULL if nothing has changed.
+    const struct PontoonStored *persist;
+    // All other messages.
+    const struct PontoonMessage *messages;
+    // Number of messages.
+    size_t messages_len;
+} PontoonWork;
+
+// A node, seen from outside.
+typedef struct PontoonState {
+    // sizeof(PontoonState).
+    size_t struct_size;
+    // This server.
+    uint64_t id;
+    // Its current term.
+    uint64_t term;
+    // PONTOON_ROLE_FOLLOWER, _PRE_CANDIDATE, _CANDIDATE or _LEADER.
+    uint32_t role;
+    // Whether the leader of this term is known.
+    uint32_t has_leader;
+    // That leader; 0 if has_leader is 0.
+    uint64_t leader;
+    // Highest index that is known to be committed.
+    uint64_t commit_index;
+    // Highest index that pontoon_apply has handed out.
+    uint64_t delivered_index;
+    // Highest index that is durable on this server.
+    uint64_t stable_index;
+    // Last index of the log.
+    uint64_t last_index;
+    // Term of that entry.
+    uint64_t last_term;
+    // Last index in the snapshot; 0 without one.
+    uint64_t snapshot_index;
+    // Term of that entry.
+    uint64_t snapshot_term;
+    // Bytes of all entries that are stored, with 32 added for each. Tells when it is
+    // time for a snapshot.
+    uint64_t log_bytes;
+} PontoonState;
+
+// What a leader knows of another server.
+typedef struct PontoonPeer {
+    // The server.
+    uint64_t id;
+    // Highest index that is known to be durable there.
+    uint64_t match_index;
+    // Index of the next entry to send, after the snapshot if that is being sent.
+    uint64_t next_index;
+    // PONTOON_PEER_PROBE, _REPLICATE or _SNAPSHOT.
+    uint32_t mode;
+    // Whether it answered within the shortest election timeout.
+    uint32_t is_active;
+    // Of a learner: whether it keeps up with the log.
+    uint32_t is_caught_up;
+    // 0.
+    uint32_t reserved;
+} PontoonPeer;
+
+// The answer to a pontoon_read.
+typedef struct PontoonRead {
+    // The read's number.
+    uint64_t read;
+    // The service may answer once it has applied the log up to here.
+    uint64_t index;
+    // 0 if no leader was found: ask again.
+    uint32_t has_index;
+    // 0.
+    uint32_t reserved;
+} PontoonRead;
+
+// The answers to all pontoon_read calls since the last pontoon_reads.
+typedef struct PontoonReads {
+    // sizeof(PontoonReads).
+    size_t struct_size;
+    // In any order.
+    const struct PontoonRead *reads;
+    // Number of answers.
+    size_t reads_len;
+} PontoonReads;
+
+// A store's handle. It is never 0, and never used again after pontoon_store_close.
+typedef uint64_t PontoonStore;
+
+// What pontoon_store_save makes durable for one node.
+typedef struct PontoonSave {
+    // The node's group in the store: any number that belongs to no other node.
+    uint64_t group;
+    // What has changed, as PontoonWork.persist or the persist callback has it. NULL:
+    // nothing.
+    const struct PontoonStored *change;
+} PontoonSave;
+
+// Something that happened inside a node. Each PONTOON_EVENT says which fields it
+// has; the others are 0.
+typedef struct PontoonEvent {
+    // PONTOON_EVENT_TIMEOUT, _TIMER_RESET and so on.
+    uint32_t kind;
+    // A PONTOON_ROLE number, or seats.
+    uint32_t role;
+    // Whether there is a `peer`.
+    uint32_t has_peer;
+    // 0.
+    uint32_t reserved;
+    // A server; 0 if has_peer is 0.
+    uint64_t peer;
+    // A term.
+    uint64_t term;
+    // An index.
+    uint64_t index;
+    // The term of an entry.
+    uint64_t log_term;
+    // A second index.
+    uint64_t last;
+    // A hash of a command: equal commands have the same.
+    uint64_t digest;
+} PontoonEvent;
+
+// What happened inside a node since the last pontoon_events.
+typedef struct PontoonEvents {
+    // sizeof(PontoonEvents).
+    size_t struct_size;
+    // The oldest first.
+    const struct PontoonEvent *events;
+    // Number of events.
+    size_t events_len;
+    // Number of events before these that were lost, because there were more than
+    // PontoonConfig.trace_events.
+    uint64_t lost;
+} PontoonEvents;
+
+// What a message says. Fields that a kind of message does not have are 0.
+typedef struct PontoonMessageInfo {
+    // sizeof(PontoonMessageInfo).
+    size_t struct_size;
+    // The server that sends it.
+    uint64_t from;
+    // The server that it is for.
+    uint64_t to;
+    // A PONTOON_MESSAGE number.
+    uint32_t kind;
+    // Whether it is the reply to a request of that kind.
+    uint32_t is_reply;
+    // The sender's term.
+    uint64_t term;
+    // Of a request: prevLogIndex, the candidate's last entry, or the snapshot's last
+    // entry. Of a reply to AppendEntries: the last entry that both logs have, or, if
+    // `ok` is 0, where the leader should look for it.
+    uint64_t index;
+    // The term of that entry, if the message says it.
+    uint64_t log_term;
+    // Number of entries.
+    uint64_t entries_len;
+    // Term of the last one.
+    uint64_t entries_term;
+    // leaderCommit.
+    uint64_t commit_index;
+    // Of a reply: success, vote granted, or snapshot installed.
+    uint32_t ok;
+    // 0.
+    uint32_t reserved;
+} PontoonMessageInfo;
+
+#ifdef __cplusplus
+extern "C" {
+#endif // __cplusplus
+
+// Makes a node. `stored` is NULL for a server that never ran; otherwise it is all that
+// was made durable for this server, and is copied. On success `*node` is the new node,
+// which pontoon_free takes back.
+//
+// On failure a sentence about it is written to `error`, unless that is NULL: at most
+// `error_len` bytes, with the final NUL.
+//
+// Errors: NULL, STRUCT_SIZE, CONFIG, DECODE (what is stored is damaged, contradicts
+// itself, or is of another server), VERSION, TOO_LARGE, PANIC.
+PONTOON_MUST_USE
+PontoonStatus pontoon_make(const struct PontoonConfig *config,
+                           const struct PontoonStored *stored,
+                           uint64_t now_ms,
+                           PontoonNode *node,
+                           char *error,
+                           size_t error_len);
+
+// Tells the node the time. Call it when PontoonStep.deadline_ms has come; earlier
+// calls do no harm.
+//
+// Errors: the usual, STRUCT_SIZE.
+PONTOON_MUST_USE
+PontoonStatus pontoon_tick(PontoonNode node,
+                           uint64_t now_ms,
+                           struct PontoonStep *step);
+
+// Gives the node a message: `len` bytes of a PontoonMessage from another server. A
+// request gets exactly one reply, with this `ticket`, in a later batch of work,
+// however long that takes. For a reply, `ticket` is ignored.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE, UNKNOWN_PEER,
+// SNAPSHOT. Treat a message that is refused as lost.
+PONTOON_MUST_USE
+PontoonStatus pontoon_receive(PontoonNode node,
+                              uint64_t now_ms,
+                              uint64_t ticket,
+                              const uint8_t *data,
+                              size_t len,
+                              struct PontoonStep *step);
+
+// Gives the node a message that brought a snapshot, as pontoon_receive does, once its state
+// is here. `snapshot` says which state that is, if not the one in the message: its index may
+// be higher. Otherwise it is NULL. Only with PontoonConfig.snapshots_by_reference.
+//
+// Errors: those of pontoon_receive.
+PONTOON_MUST_USE
+PontoonStatus pontoon_receive_snapshot(PontoonNode node,
+                                       uint64_t now_ms,
+                                       uint64_t ticket,
+                                       const uint8_t *data,
+                                       size_t len,
+                                       const struct PontoonSnapshot *snapshot,
+                                       struct PontoonStep *step);
+
+// Gives the leader a command, which may be empty. On success `*started`, unless it is
+// NULL, says where the command stands in the log. It is committed only when
+// pontoon_apply hands it out.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, NOT_LEADER.
+PONTOON_MUST_USE
+PontoonStatus pontoon_start(PontoonNode node,
+                            uint64_t now_ms,
+                            const uint8_t *command,
+                            size_t len,
+                            struct PontoonStarted *started,
+                            struct PontoonStep *step);
+
+// Gives the node the service's state after it has applied entry `index`, and none
+// after it. The node then drops the entries up to there.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE (above 1.5 GiB, or a reference above
+// PONTOON_COMMAND_BYTES_MAX), OUT_OF_RANGE (the last snapshot already has `index`, or
+// pontoon_apply has not handed it out).
+PONTOON_MUST_USE
+PontoonStatus pontoon_snapshot(PontoonNode node,
+                               uint64_t now_ms,
+                               uint64_t index,
+                               const uint8_t *data,
+                               size_t len,
+                               struct PontoonStep *step);
+
+// Does all the work that a node has, by callbacks: for each batch it sends the early
+// messages, persists the change, sends the other messages, and applies what is
+// committed. `context` is passed to every callback.
+//
+// Meanwhile other threads may call the node; the work that follows is done too. A
+// callback may call other nodes, but of its own node only pontoon_kill and
+// pontoon_last_error: other functions fail with REENTRY.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, STORAGE (persist failed), WORK_OUTSTANDING (a
+// batch of pontoon_work is not done, or another thread is draining the node: it does
+// all the work there is now).
+PONTOON_MUST_USE
+PontoonStatus pontoon_drain(PontoonNode node,
+                            uint64_t now_ms,
+                            const struct PontoonCallbacks *callbacks,
+                            void *context,
+                            struct PontoonStep *step);
+
+// Takes the next batch of work. What it points to is valid, and does not change,
+// until pontoon_work_done or pontoon_free; all other functions may be called
+// meanwhile. If the change cannot be made durable, send none of `messages`, free the
+// node, and make it again from what is stored.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK, WORK_OUTSTANDING.
+PONTOON_MUST_USE
+PontoonStatus pontoon_work(PontoonNode node,
+                           uint64_t now_ms,
+                           struct PontoonWork *work);
+
+// Tells the node that batch `sequence` is durable and that its messages were sent.
+//
+// Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (that batch is not outstanding),
+// WORK_OUTSTANDING (another thread is draining the node).
+PONTOON_MUST_USE
+PontoonStatus pontoon_work_done(PontoonNode node,
+                                uint64_t now_ms,
+                                uint64_t sequence,
+                                struct PontoonStep *step);
+
+// Takes what the service is to do next: a snapshot, or at least one entry. There are
+// more entries while they have at most `max_bytes`, with 32 added for each. A node
+// hands out every committed entry once, in order, beginning after the snapshot that
+// pontoon_make was given. What `*apply` points to is valid until the next
+// pontoon_apply, pontoon_drain with an apply callback, or pontoon_free.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK, WORK_OUTSTANDING (another thread is
+// draining the node, with an apply callback).
+PONTOON_MUST_USE
+PontoonStatus pontoon_apply(PontoonNode node,
+                            size_t max_bytes,
+                            struct PontoonApply *apply);
+
+// Says what the node knows of its term, its leader and its log. Works on a killed
+// node too.
+//
+// Errors: BAD_HANDLE, REENTRY, PANIC, STORAGE, NULL, STRUCT_SIZE.
+PONTOON_MUST_USE PontoonStatus pontoon_get_state(PontoonNode node, struct PontoonState *state);
+
+// Stops a node. Every later call fails with KILLED, but for pontoon_get_state,
+// pontoon_last_error, pontoon_kill and pontoon_free. Calls in other threads finish,
+// and a pontoon_drain ends after its present callback. Never waits, frees nothing,
+// and may be called again, and from a callback.
+//
+// Errors: BAD_HANDLE.
+PontoonStatus pontoon_kill(PontoonNode node);
+
+// Frees a node and everything that it handed out. Waits until calls in other threads
+// have left it. Must not be called from a callback, of any node.
+//
+// Errors: BAD_HANDLE, REENTRY.
+PontoonStatus pontoon_free(PontoonNode node);
+
+// Gives the leader a change of the membership: `len` bytes, as PONTOON_ENTRY_CHANGE says.
+// It takes effect on a server when pontoon_apply_change answers it there. With
+// `only_caught_up`, servers that become voters must be learners that keep up with the
+// log. Only the service profile changes its members.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, DECODE, NOT_LEADER, BUSY (possible
+// later), MEMBERS (it makes no sense).
+PONTOON_MUST_USE
+PontoonStatus pontoon_start_change(PontoonNode node,
+                                   uint64_t now_ms,
+                                   const uint8_t *change,
+                                   size_t len,
+                                   uint32_t only_caught_up,
+                                   struct PontoonStarted *started,
+                                   struct PontoonStep *step);
+
+// Answers the entry of kind PONTOON_ENTRY_CHANGE that pontoon_apply handed out last: the
+// service has applied it. The change takes effect unless `accepted` is 0; all servers
+// must decide alike. Until then pontoon_apply hands out nothing. pontoon_drain does
+// this by itself, and accepts.
+//
+// Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (there is no such entry; perhaps a snapshot
+// took its place).
+PONTOON_MUST_USE
+PontoonStatus pontoon_apply_change(PontoonNode node,
+                                   uint64_t now_ms,
+                                   uint32_t accepted,
+                                   struct PontoonStep *step);
+
+// Writes the membership in effect, in the form of PontoonSnapshot.members: at most
+// `buffer_len` bytes. `*needed` is how many there are: to learn it, pass NULL and 0.
+//
+// Errors: the usual, NULL.
+PONTOON_MUST_USE
+PontoonStatus pontoon_get_members(PontoonNode node,
+                                  uint8_t *buffer,
+                                  size_t buffer_len,
+                                  size_t *needed);
+
+// Writes what the leader knows of every other server, in order of their numbers: at most
+// `peers_len` structs. `*needed` is how many there are; 0 if this server does not lead.
+//
+// Errors: the usual, NULL.
+PONTOON_MUST_USE
+PontoonStatus pontoon_get_peers(PontoonNode node,
+                                struct PontoonPeer *peers,
+                                size_t peers_len,
+                                size_t *needed);
+
+// Hands leadership over to server `to`, another voter, once it has the whole log. Until
+// then, for one election timeout at most, the leader takes no commands. Only in the service
+// profile.
+//
+// Errors: the usual, STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is no other voter).
+PONTOON_MUST_USE
+PontoonStatus pontoon_transfer(PontoonNode node,
+                               uint64_t now_ms,
+                               uint64_t to,
+                               struct PontoonStep *step);
+
+// Makes a follower vote for others at once, and not only when it misses its leader: the
+// program knows that the leader is gone. A server that answers reads by lease does not.
+//
+// Errors: the usual, STRUCT_SIZE.
+PONTOON_MUST_USE
+PontoonStatus pontoon_forget_leader(PontoonNode node,
+                                    uint64_t now_ms,
+                                    struct PontoonStep *step);
+
+// Asks, on any server, up to where the log must be applied for a linearizable read. The
+// answer comes with pontoon_reads, unless a message about it is lost: ask again after an
+// election timeout, with another number. `read` is a number that this server never used
+// before, not before a restart either; a clock's nanoseconds will do. In the lab profile the
+// index may be the next command's: a new leader commits nothing before that.
+//
+// Errors: the usual, STRUCT_SIZE.
+PONTOON_MUST_USE
+PontoonStatus pontoon_read(PontoonNode node,
+                           uint64_t now_ms,
+                           uint64_t read,
+                           struct PontoonStep *step);
+
+// Takes the answers to pontoon_read since the last call. What `*reads` points to is valid
+// until the next pontoon_reads or pontoon_free.
+//
+// Errors: the usual, NULL, STRUCT_SIZE.
+PONTOON_MUST_USE PontoonStatus pontoon_reads(PontoonNode node, struct PontoonReads *reads);
+
+// Tells the leader that the program has carried a snapshot to server `to`. If it could not,
+// call pontoon_undelivered instead: until one of them, that server is sent nothing else.
+// Only with PontoonConfig.snapshots_by_reference.
+//
+// Errors: the usual, STRUCT_SIZE.
+PONTOON_MUST_USE
+PontoonStatus pontoon_snapshot_sent(PontoonNode node,
+                                    uint64_t now_ms,
+                                    uint64_t to,
+                                    struct PontoonStep *step);
+
+// Opens the store in a folder, which is made if it is not there. One process can have it
+// open, once. What a crash left unfinished is removed; if anything else is not as it was
+// written, the store is refused and stays as it is.
+//
+// On failure a sentence about it is written to `error`, unless that is NULL: at most
+// `error_len` bytes, with the final NUL. So do all functions of stores.
+//
+// Errors: NULL, BUSY (it is open already), DECODE (it is damaged: the sentence says where,
+// and what to do), VERSION, STORAGE, PANIC.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_open(const char *folder,
+                                 PontoonStore *store,
+                                 char *error,
+                                 size_t error_len);
+
+// Reads all that was saved for a group, for pontoon_make. A group without saves is a server
+// that never ran. What `*stored` points to is valid until the next pontoon_store_load or
+// pontoon_store_close. If `stored` is NULL, the call only frees that memory.
+//
+// Errors: BAD_HANDLE, STRUCT_SIZE, DECODE, STORAGE, PANIC.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_load(PontoonStore store,
+                                 uint64_t group,
+                                 struct PontoonStored *stored,
+                                 char *error,
+                                 size_t error_len);
+
+// Makes changes of any number of nodes durable, all of them or none, with one write and
+// one sync. Save the changes of many nodes together: the sync takes most of the time. Each
+// group may be there once.
+//
+// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change
+// contradicts itself), OUT_OF_RANGE (it cannot follow what is stored), TOO_LARGE (above
+// 2 GiB): nothing has changed. STORAGE, PANIC: nobody knows what a crash would leave.
+// The store fails from now on. Free all of its nodes, close it, and open it again.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_save(PontoonStore store,
+                                 const struct PontoonSave *saves,
+                                 size_t saves_len,
+                                 char *error,
+                                 size_t error_len);
+
+// Removes all that was saved for a group, durably.
+//
+// Errors: BAD_HANDLE, STORAGE and PANIC as for pontoon_store_save.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_drop(PontoonStore store,
+                                 uint64_t group,
+                                 char *error,
+                                 size_t error_len);
+
+// Closes a store, once calls in other threads have left it. Nothing is lost if a program
+// ends without it. The store is closed even if the call fails.
+//
+// Errors: BAD_HANDLE, STORAGE, PANIC.
+PontoonStatus pontoon_store_close(PontoonStore store, char *error, size_t error_len);
+
+// Checks the store in a folder, which must not be open, and writes what is in it to
+// `report`: a line for the store and one for each group, or on failure a sentence. At most
+// `report_len` bytes are written, with the final NUL. `*needed`, unless `needed` is NULL, is
+// the report_len that is needed. The store is not changed.
+//
+// Errors: those of pontoon_store_open.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_check(const char *folder,
+                                  char *report,
+                                  size_t report_len,
+                                  size_t *needed);
+
+// Tells the node that request `ticket` to server `to`, or the reply to it, was lost,
+// so that it need not wait for its own timeout. Not needed for correctness.
+//
+// Errors: the usual, STRUCT_SIZE, UNKNOWN_PEER.
+PONTOON_MUST_USE
+PontoonStatus pontoon_undelivered(PontoonNode node,
+                                  uint64_t now_ms,
+                                  uint64_t to,
+                                  uint64_t ticket,
+                                  struct PontoonStep *step);
+
+// Takes what happened inside the node since the last call, if PontoonConfig.trace_events
+// asks for it. There may be nothing; that is no error. What `*events` points to is
+// valid until the next pontoon_events or pontoon_free.
+//
+// Errors: the usual, NULL, STRUCT_SIZE.
+PONTOON_MUST_USE PontoonStatus pontoon_events(PontoonNode node, struct PontoonEvents *events);
+
+// Writes a sentence about the last call on this node that failed, in any thread;
+// NO_WORK is no failure. At most `buffer_len` bytes are written to `buffer`, with the
+// final NUL, and what does not fit is cut. `*needed`, unless `needed` is NULL, is the
+// buffer_len that is needed: to learn it, pass NULL and 0. May be called from a
+// callback.
+//
+// Errors: BAD_HANDLE, NULL.
+PontoonStatus pontoon_last_error(PontoonNode node, char *buffer, size_t buffer_len, size_t *needed);
+
+// Says what a message is about: `len` bytes of any PontoonMessage. For programs that
+// watch the network.
+//
+// Errors: NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE.
+PONTOON_MUST_USE
+PontoonStatus pontoon_describe(const uint8_t *data,
+                               size_t len,
+                               struct PontoonMessageInfo *info);
+
+// Writes the reference in a message that brings a snapshot, as it was given to
+// pontoon_snapshot: at most `buffer_len` bytes. `*needed` is how many there are: to learn
+// it, pass NULL and 0.
+//
+// Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message brings no snapshot).
+PONTOON_MUST_USE
+PontoonStatus pontoon_snapshot_reference(const uint8_t *data,
+                                         size_t len,
+                                         uint8_t *buffer,
+                                         size_t buffer_len,
+                                         size_t *needed);
+
+// Says in a few words what a status means. Any number has a text; it is static.
+const char *pontoon_status_text(int32_t status);
+
+// The library's PONTOON_ABI_VERSION. It must be the header's.
+uint32_t pontoon_abi_version(void);
+
+#ifdef __cplusplus
+}  // extern "C"
+#endif  // __cplusplus
+
+#endif  /* PONTOON_H */

@@ -1,4 +1,4 @@
-//! include/pontoon.h is what this crate says it is.
+//! include/pontoon.h and go-shim's copy of it match this crate.
 
 use std::path::Path;
 
@@ -11,13 +11,19 @@ fn the_committed_header_is_current() {
         .expect("the crate can be read")
         .write(&mut generated);
 
-    let path = Path::new(dir).join("../../include/pontoon.h");
-    if std::env::var_os("UPDATE_HEADER").is_some() {
-        std::fs::write(&path, &generated).expect("include/pontoon.h can be written");
+    for name in ["include/pontoon.h", "go-shim/internal/core/pontoon.h"] {
+        let path = Path::new(dir).join("../..").join(name);
+        if std::env::var_os("UPDATE_HEADER").is_some() {
+            std::fs::write(&path, &generated).expect("the header can be written");
+        }
+        assert!(
+            !path.is_symlink(),
+            "{name} must be a regular file: Go's module zips drop symbolic links"
+        );
+        let committed = std::fs::read(&path).expect("the header exists");
+        assert!(
+            committed == generated,
+            "{name} is stale: run `make header` and commit it"
+        );
     }
-    let committed = std::fs::read(&path).expect("include/pontoon.h is there");
-    assert!(
-        committed == generated,
-        "include/pontoon.h is stale: run `make header` and commit it"
-    );
 }

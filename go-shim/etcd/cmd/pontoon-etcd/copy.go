@@ -7,12 +7,13 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"runtime"
 	"strings"
 )
 
 const (
 	folder   = ".pontoon" // in the user's module
-	library  = "internal/core/lib/libpontoon.a"
+	library  = "internal/core/lib/libpontoon_" + runtime.GOOS + "_" + runtime.GOARCH + ".a"
 	shimPath = "pontoon.dev/go-shim"
 	etcdPath = shimPath + "/etcd"
 )

@@ -34,6 +34,13 @@ type Library struct {
 	Hash string // sha256 of the file
 }
 
+// ShimPath returns where go-shim expects the static library of a platform: a
+// slash-separated path relative to the directory go-shim. With the library there,
+// the go command links it without any flag.
+func ShimPath(goos, goarch string) string {
+	return "internal/core/lib/libpontoon_" + goos + "_" + goarch + ".a"
+}
+
 // carried is where the files that travel inside labrun have the library, in a
 // directory for its system and processor. A checkout has no such directory.
 const carried = "libpontoon"
