@@ -2,12 +2,12 @@ package overlay
 
 import (
 	"errors"
-	"fmt"
 	"go/version"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strconv"
+
+	"golang.org/x/mod/modfile"
 
 	"pontoon.dev/labrun/internal/labtree"
 )
@@ -45,7 +45,7 @@ func (o *Overlay) join() error {
 	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(o.workFile(), []byte(work), 0o666); err != nil {
+	if err := os.WriteFile(o.workFile(), work, 0o666); err != nil {
 		return err
 	}
 	// What the tree's go.sum vouches for, the workspace does too. go adds to this
@@ -89,23 +89,29 @@ func (o *Overlay) gopathEnv(gopath string) []string {
 // Its go line must reach that of each module; each module keeps its own
 // language version. But the settings of GODEBUG come from the workspace alone,
 // so it asks for those of the lab's go line.
-func workspace(tree *labtree.Tree, with ...string) (string, error) {
+func workspace(tree *labtree.Tree, with ...string) ([]byte, error) {
 	labLine := tree.GoLine
 	if labLine == "" {
 		labLine = goLineDefault
 	}
-	line, use := labLine, "\t"+strconv.Quote(tree.ModDir)+"\n"
+	line := labLine
 	for _, dir := range with {
 		other, err := labtree.GoLine(filepath.Join(dir, "go.mod"))
 		if err != nil {
-			return "", err
+			return nil, err
 		}
 		if version.Compare("go"+other, "go"+line) > 0 {
 			line = other
 		}
-		use += "\t" + strconv.Quote(dir) + "\n"
 	}
-	return fmt.Sprintf("go %s\n\ngodebug default=%s\n\nuse (\n%s)\n", line, version.Lang("go"+labLine), use), nil
+	work := &modfile.WorkFile{Syntax: new(modfile.FileSyntax)}
+	if err := errors.Join(work.AddGoStmt(line), work.AddGodebug("default", version.Lang("go"+labLine))); err != nil {
+		return nil, err
+	}
+	for _, dir := range append([]string{tree.ModDir}, with...) {
+		work.AddNewUse(dir, "")
+	}
+	return modfile.Format(work.Syntax), nil
 }
 
 const (
