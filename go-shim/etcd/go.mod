@@ -2,6 +2,8 @@ module pontoon.dev/go-shim/etcd
 
 go 1.23
 
+toolchain go1.25.0
+
 require (
 	go.etcd.io/raft/v3 v3.6.0 // its raftpb, tracker and quorum; its Raft is what this module replaces
 	pontoon.dev/go-shim v0.0.0

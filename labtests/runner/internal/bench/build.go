@@ -77,14 +77,14 @@ type builder struct {
 
 // newBuilder finds the tools, and the tree at lab: Pontoon's own if that is "".
 func newBuilder(root, lab, work string) (*builder, error) {
-	goPath, err := gotool.Find(root)
-	if err != nil {
-		return nil, err
-	}
 	if lab == "" {
 		lab = filepath.Join(root, "labtests", "src", "raft")
 	}
 	tree, err := labtree.Find(lab)
+	if err != nil {
+		return nil, err
+	}
+	goPath, err := gotool.Find(tree.Src)
 	if err != nil {
 		return nil, err
 	}

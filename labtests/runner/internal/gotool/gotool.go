@@ -3,57 +3,35 @@
 package gotool
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"go/version"
 	"os"
 	"os/exec"
 	"strings"
 )
 
-// oldest is the first Go with testing/synctest.
-const oldest = "go1.25"
-
-// toolchain is what go env says.
-type toolchain struct{ GOVERSION, CGO_ENABLED, CC string }
-
-// Find checks the tools that a lab run on Pontoon needs and returns the path of
-// go. An error is one sentence that says what to install or to change. dir is
-// any directory outside the lab.
+// Find is FindGo for a run with Pontoon's library, which also needs cgo.
 func Find(dir string) (string, error) {
-	path, env, err := look(dir)
+	selected, err := selectToolchain(dir)
 	if err == nil {
-		err = checkCgo(env)
+		err = checkCgo(selected)
 	}
-	return path, err
+	return selected.path, err
 }
 
-// FindGo is Find for a run without Pontoon's library, which needs go alone.
+// FindGo returns the path of the go command that builds the code in dir. An error
+// is one line that says what to install or to change.
+//
+// It selects the toolchain as go test in dir would, but at least Go 1.25, which go
+// downloads if GOTOOLCHAIN allows that. If the result is not the go on PATH, FindGo
+// puts it first on this process's PATH, so that the lab's scripts and tests use it
+// too. The choice is final: run the command with GOTOOLCHAIN=local.
 func FindGo(dir string) (string, error) {
-	path, _, err := look(dir)
-	return path, err
+	selected, err := selectToolchain(dir)
+	return selected.path, err
 }
 
-func look(dir string) (path string, env toolchain, err error) {
-	path, err = exec.LookPath("go")
-	if err != nil {
-		return "", env, errors.New("go is not on PATH: install Go 1.25 or later from https://go.dev/dl")
-	}
-	cmd := exec.Command(path, "env", "-json", "GOVERSION", "CGO_ENABLED", "CC")
-	cmd.Dir = dir
-	cmd.Env = Environ("GOTOOLCHAIN=local", "GOWORK=off", "GOFLAGS=-vet=off")
-	out, err := cmd.Output()
-	if err != nil {
-		return "", env, fmt.Errorf("%s env failed (%w): install Go 1.25 or later from https://go.dev/dl", path, err)
-	}
-	if err := json.Unmarshal(out, &env); err != nil {
-		return "", env, fmt.Errorf("%s env -json printed no JSON (%w): install Go 1.25 or later from https://go.dev/dl", path, err)
-	}
-	return path, env, checkVersion(path, env.GOVERSION)
-}
-
-// Root returns the directory of go's own files; "" if go does not tell.
+// Root returns the GOROOT of the go command at path, or "" if the command fails.
 func Root(path string) string {
 	cmd := exec.Command(path, "env", "GOROOT")
 	cmd.Env = Environ("GOTOOLCHAIN=local")
@@ -62,15 +40,6 @@ func Root(path string) string {
 		return ""
 	}
 	return strings.TrimSpace(string(out))
-}
-
-func checkVersion(path, goVersion string) error {
-	// A development version, "devel go1.27-...", is newer than what is out.
-	release, _, _ := strings.Cut(goVersion, " ")
-	if version.IsValid(release) && version.Compare(release, oldest) < 0 {
-		return fmt.Errorf("%s is %s, which is too old: install Go 1.25 or later from https://go.dev/dl, first on PATH", path, release)
-	}
-	return nil
 }
 
 func checkCgo(env toolchain) error {

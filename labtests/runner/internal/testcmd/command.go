@@ -202,7 +202,7 @@ func (s *session) build(ctx context.Context, root string) error {
 		find = gotool.Find
 	}
 	var err error
-	if s.goPath, err = find(root); err != nil {
+	if s.goPath, err = find(s.overlay.Dir); err != nil {
 		return err
 	}
 	if s.overlay.Library() {
