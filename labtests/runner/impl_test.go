@@ -123,7 +123,7 @@ func isExecutable(path string) bool {
 func TestOwnRaftInVirtualTime(t *testing.T) {
 	l, traces := wholeTree(t), t.TempDir()
 	code, out, words := l.run(noTools(t), "-virtual", "-impl", "own", "-part", "all", "-trace", traces)
-	if code != 0 || strings.Count(out, "... Passed --") != 31 || !strings.Contains(words, "all of it is the tree's own") {
+	if code != 0 || strings.Count(out, "... Passed --") != 31 || !strings.Contains(words, "testing the checkout's own Raft in ") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 	kept := keptTraces(t, traces)
@@ -201,7 +201,7 @@ func TestOtherRaftsInEachYear(t *testing.T) {
 func TestOwnRaftOf2017(t *testing.T) {
 	l := newLab(t, 2017, nil)
 	code, out, words := l.run(noTools(t), "-virtual", "-impl", "own", "-part", "2A")
-	if code != 1 || !strings.Contains(out, "--- FAIL: TestSmoke2A") || !strings.Contains(words, "the tree's own") {
+	if code != 1 || !strings.Contains(out, "--- FAIL: TestSmoke2A") || !strings.Contains(words, "the checkout's own Raft") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }
@@ -216,11 +216,11 @@ func TestOwnKeyValueService(t *testing.T) {
 		return fixture.AddStudentKV(root(t), 2022, dir)
 	})
 	for _, c := range []struct{ impl, keep, said string }{
-		{"own", "", "all of it is the tree's own"},
-		{raft, "kvraft", "of package raft, package kvraft is the tree's own"},
-		{raft, "", "Pontoon stands in for server.go of package kvraft, the Raft of "},
+		{"own", "", "all files are the checkout's own"},
+		{raft, "kvraft", "of package raft, package kvraft is the checkout's own"},
+		{raft, "", "Pontoon replaces server.go of package kvraft, the Raft of "},
 	} {
-		code, out, words := l.run(noTools(t), "-virtual", "-impl", c.impl, "-part", "kv", "-keep", c.keep)
+		code, out, words := l.run(noTools(t), "-virtual", "-impl", c.impl, "-part", "kv", "-keep", c.keep, "-v")
 		if code != 0 || strings.Count(out, "... Passed --") != 2 || !strings.Contains(words, c.said) {
 			t.Errorf("%+v: exit code %d\n%s%s", c, code, out, words)
 		}

@@ -40,11 +40,11 @@ func TestInstalledProgram(t *testing.T) {
 		passed    int
 		said      string
 	}{
-		{l.dir, "test 2A", onlyGo, 0, 1, "labrun: testing the checkout's own Raft: " + raft + " is package raft of the 2023 lab"},
-		{raft, "test 2D -impl pontoon -count 1", noCargo, 0, 1, "labrun: testing Pontoon: " + raft + " is "},
-		{kvraft, "test 3A -impl pontoon", noCargo, 0, 1, kvraft + " is package kvraft"},
+		{l.dir, "test 2A", onlyGo, 0, 1, "labrun: testing the checkout's own Raft in src/raft (2023 lab, virtual time)\n"},
+		{raft, "test 2D -impl pontoon -count 1", noCargo, 0, 1, "labrun: testing Pontoon in " + raft + " ("},
+		{kvraft, "test 3A -impl pontoon", noCargo, 0, 1, "labrun: testing Pontoon in " + kvraft + " ("},
 		{kvraft, "test -run NoSuchTest", onlyGo, cli.ExitUsage, 0, "package kvraft has TestSmokeBasic3A"},
-		{home, "test -run InitialElection2A", noCargo, 0, 1, "labrun: you are in no lab checkout: these are the tests that come along.\nlabrun: testing Pontoon: " + home},
+		{home, "test -run InitialElection2A", noCargo, 0, 1, "labrun: no lab checkout here: running the bundled tests.\nlabrun: testing Pontoon in "},
 		{home, "test 2A", onlyGo, cli.ExitUsage, 0, "a Raft in Go, such as your own, needs none"},
 		{home, "test -cargo-feature mutants", noCargo, cli.ExitUsage, 0, "name one with -root"},
 		{l.dir, "test 5A", onlyGo, cli.ExitUsage, 0, "has no part 5A: it has 2A, 2C, 2D (package raft); 1 (package mr); 3A, 3B (package kvraft)"},

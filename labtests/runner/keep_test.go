@@ -17,7 +17,7 @@ import (
 func TestKeepAServiceThatWorks(t *testing.T) {
 	l := newLab(t, 2022, func(dir string) error { return fixture.AddStudentKV(root(t), 2022, dir) })
 	code, out, words := l.run(nil, "-part", "kv", "-keep", "kvraft", "-virtual")
-	if code != 0 || strings.Count(out, "... Passed --") != 2 || !strings.Contains(words, "package kvraft is the tree's own") {
+	if code != 0 || strings.Count(out, "... Passed --") != 2 || !strings.Contains(words, "testing your kvraft on Pontoon in ") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 
@@ -62,7 +62,7 @@ func TestKeepAServiceThatNeedsItsOwnRSM(t *testing.T) {
 			edit(t, filepath.Join(kvraft, "rsm", "rsm.go"), "// Raft is", "func (rsm *RSM) Close() {}\n\n// Raft is"))
 	})
 	code, _, words := l.run(nil, "-keep", "kvraft")
-	if code != cli.ExitUsage || !strings.Contains(words, "keep that, too, as in -keep kvraft,rsm") || !strings.Contains(words, "kv.rsm.Close undefined") {
+	if code != cli.ExitUsage || !strings.Contains(words, "keep that too, as in -keep kvraft,rsm") || !strings.Contains(words, "kv.rsm.Close undefined") {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 }

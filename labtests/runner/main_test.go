@@ -156,8 +156,8 @@ func TestKeyValueLabInVirtualTime(t *testing.T) {
 
 func TestReplicatedStateMachineInVirtualTime(t *testing.T) {
 	l := newLab(t, 2025, nil)
-	code, out, words := l.run(nil, "-virtual", "-part", "rsm")
-	if code != 0 || strings.Count(out, "... Passed --") != 3 || !strings.Contains(words, "stands in for rsm.go of package rsm, raft.go and util.go of package raft;") {
+	code, out, words := l.run(nil, "-virtual", "-part", "rsm", "-v")
+	if code != 0 || strings.Count(out, "... Passed --") != 3 || !strings.Contains(words, "replaces rsm.go of package rsm, raft.go and util.go of package raft.") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 	code, out, words = l.run(nil, "-virtual", "-part", "4A")
@@ -166,7 +166,7 @@ func TestReplicatedStateMachineInVirtualTime(t *testing.T) {
 	}
 	// The tree's own has no Raft.
 	code, out, words = l.run(nil, "-virtual", "-part", "4A", "-run", "Partition", "-keep", "rsm")
-	if code != 1 || !strings.Contains(out, "FAIL: TestSmokePartition4A") || !strings.Contains(words, "package rsm is the tree's own") {
+	if code != 1 || !strings.Contains(out, "FAIL: TestSmokePartition4A") || !strings.Contains(words, "testing your rsm on Pontoon in ") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }
@@ -175,7 +175,7 @@ func TestReplicatedStateMachineInVirtualTime(t *testing.T) {
 func TestKeepTheStudentsKeyValueService(t *testing.T) {
 	l := newLab(t, 2022, nil)
 	code, out, words := l.run(nil, "-part", "3A", "-keep", "kvraft", "-real")
-	if code != 1 || !strings.Contains(out, `got "", "" and ""`) || !strings.Contains(words, "package kvraft is the tree's own") {
+	if code != 1 || !strings.Contains(out, `got "", "" and ""`) || !strings.Contains(words, "testing your kvraft on Pontoon in ") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }
@@ -270,11 +270,11 @@ func TestYears(t *testing.T) {
 
 func TestStudentsUnfinishedWork(t *testing.T) {
 	l := newLab(t, 2023, func(dir string) error { return fixture.AddStudent(root(t), dir) })
-	code, out, words := l.run(nil, "-virtual", "-part", "2A")
+	code, out, words := l.run(nil, "-virtual", "-part", "2A", "-v")
 	if code != 0 || strings.Count(out, "... Passed --") != 2 {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
-	for _, want := range []string{"set aside: inside_test.go logstore.go; ", "labrun: inside_test.go is left out, because"} {
+	for _, want := range []string{"left out: inside_test.go logstore.go.", "labrun: inside_test.go is left out, because"} {
 		if !strings.Contains(words, want) {
 			t.Errorf("no %q in %q", want, words)
 		}
@@ -351,7 +351,7 @@ func TestTreeWithoutGoMod(t *testing.T) {
 		})
 		for _, impl := range impls {
 			code, out, words := l.run(nil, "-part", "2A", "-impl", impl)
-			if !strings.Contains(words, "go.mod is missing, so labrun does as if there were one of module 6.") || code == cli.ExitUsage ||
+			if !strings.Contains(words, "go.mod is missing: assuming module 6.") || code == cli.ExitUsage ||
 				impl == "pontoon" && (code != 0 || strings.Count(out, "... Passed --") != 1) {
 				t.Errorf("%d, %s: exit code %d\n%s%s", year, impl, code, out, words)
 			}
@@ -361,7 +361,7 @@ func TestTreeWithoutGoMod(t *testing.T) {
 		return errors.Join(put("needs_test.go", "package raft\n\nimport _ \"example.org/needed\"\n")(dir), os.Remove(filepath.Join(dir, "src", "go.mod")))
 	})
 	code, _, words := l.run(nil, "-part", "2A")
-	if code != cli.ExitUsage || !strings.Contains(words, "needs the module of example.org/needed, which the lab's go.mod names") || strings.Count(words, "\n") != 2 {
+	if code != cli.ExitUsage || !strings.Contains(words, "needs the module of example.org/needed, which the lab's go.mod names") || strings.Count(words, "\n") != 3 {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 }
@@ -393,7 +393,7 @@ func TestCompileErrorsArePassedOn(t *testing.T) {
 		if code != 2 || strings.Count(words, "role undefined") != 2 || !strings.Contains(words, "config.go is a part of the lab, but uses") {
 			t.Errorf("%v: exit code %d\n%s%s", mode, code, out, words)
 		}
-		head := "labrun: package raft does not compile with Pontoon in it; Pontoon stands in for raft.go"
+		head := "labrun: package raft does not compile with Pontoon in it; Pontoon replaces raft.go"
 		if at := strings.Index(words, head); at < 0 || at > strings.LastIndex(words, "role undefined") {
 			t.Errorf("%v: no line about the files before the errors: %s", mode, words)
 		}
@@ -458,7 +458,7 @@ func TestSentences(t *testing.T) {
 		want string
 	}{
 		"no directory":      {args: []string{"-lab", "/nowhere"}, want: "/nowhere does not exist"},
-		"no lab":            {args: []string{"-lab", empty}, want: "is no 6.824 or 6.5840 lab"},
+		"no lab":            {args: []string{"-lab", empty}, want: "is not a 6.824 or 6.5840 lab"},
 		"no such part":      {args: []string{"2E"}, want: "this 2023 checkout has no part 2E: it has 2A, 2C, 2D (package raft); "},
 		"no such kv part":   {args: []string{"-part", "3E"}, want: "has no part 3E: it has 2A, 2C, 2D (package raft)"},
 		"no such test":      {args: []string{"-run", "Nothing"}, want: "no test matches"},

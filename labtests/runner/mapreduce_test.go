@@ -27,7 +27,7 @@ func TestMapReduceOfEachYear(t *testing.T) {
 			if year != 2017 && testing.Short() {
 				t.Skip("compiles go's library for plugins")
 			}
-			code, out, words := newLab(t, year, leaveOver).run(nil, "-part", "1")
+			code, out, words := newLab(t, year, leaveOver).run(nil, "mr")
 			words = waits.ReplaceAllString(words, "")
 			if code != 0 || !strings.Contains(out, passed) || !strings.Contains(out, "PASS\nok  \t") || strings.Count(words, "\n") != 1 {
 				t.Errorf("exit code %d\n%s%s", code, out, words)

@@ -16,7 +16,7 @@ func TestServersAsProcesses(t *testing.T) {
 	if code != 0 || strings.Count(out, "... Passed --") != 3 || !strings.Contains(out, "\nPASS\nok  \t") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
-	if !strings.HasPrefix(words, "labrun: testing Pontoon: "+l.dir) || strings.Count(words, "\n") != 1 {
+	if !strings.HasPrefix(words, "labrun: testing Pontoon in "+l.dir) || strings.Count(words, "\n") != 1 {
 		t.Errorf("labrun said %q", words)
 	}
 	code, out, words = l.run(nil, "-virtual")
@@ -36,7 +36,7 @@ func TestKeyValueLabInProcesses(t *testing.T) {
 	}
 	// The tree's own answers nothing.
 	code, out, words := l.run(nil, "-part", "4A", "-run", "Partition", "-keep", "rsm")
-	if code != 1 || !strings.Contains(out, "FAIL: TestSmokePartition4A") || !strings.Contains(words, "package rsm is the tree's own") {
+	if code != 1 || !strings.Contains(out, "FAIL: TestSmokePartition4A") || !strings.Contains(words, "testing your rsm on Pontoon in ") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 	l = newLab(t, 2026, func(dir string) error { return os.Remove(filepath.Join(dir, "src", "main", "rsm1d.go")) })
@@ -51,7 +51,7 @@ func TestServersProgramThatDoesNotCompile(t *testing.T) {
 		return os.WriteFile(filepath.Join(dir, "src", "main", "raft1d.go"), []byte("package main\n\nfunc main() { missing() }\n"), 0o666)
 	})
 	code, out, words := l.run(nil)
-	at := strings.Index(words, "labrun: main/raft1d.go does not compile with Pontoon in it; Pontoon stands in for raft.go")
+	at := strings.Index(words, "labrun: main/raft1d.go does not compile with Pontoon in it; Pontoon replaces raft.go")
 	if code != 2 || at < 0 || at > strings.Index(words, "undefined: missing") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}

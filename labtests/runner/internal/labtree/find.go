@@ -13,33 +13,58 @@ import (
 )
 
 // Find recognises the lab tree at dir: the checkout's root with src in it, src
-// itself, or the directory of package raft. An error is one sentence that says
-// what is missing. A year that labrun cannot run is no error here: see
-// Tree.Supported.
-func Find(dir string) (*Tree, error) {
+// itself, or the directory of package raft. It fails if the harness is not the
+// course's. A layout that labrun cannot run is not an error here: see Tree.Supported.
+func Find(dir string) (*Tree, error) { return find(dir, false) }
+
+// Open is like Find, but it also accepts a checkout whose harness was modified, as
+// long as it has tests. See Tree.Modified.
+func Open(dir string) (*Tree, error) { return find(dir, true) }
+
+func find(dir string, lenient bool) (*Tree, error) {
 	real, err := realPath(dir)
 	if err != nil {
 		return nil, err
 	}
-	src, raft := locate(real)
+	src, raft := locateRaft(real)
 	if src == "" {
-		return nil, fmt.Errorf("%s is no 6.824 or 6.5840 lab: give the checkout's root (with src/raft in it), its src, or src/raft", dir)
+		return nil, notALab(dir)
 	}
-	tree := &Tree{Src: src, Raft: raft, Dir: raft, Package: "raft"}
-	if filepath.Base(raft) == "raft1" || isDir(filepath.Join(src, "tester1")) && !isClassic(raft) {
-		return tree.recognise2025()
+	_, usual := locate(src)
+	tree := &Tree{Src: src, Raft: raft, Dir: raft, Package: "raft", lenient: lenient}
+	tree.second = usual != "" && usual != raft && raft != filepath.Join(src, "raft")
+	tree.Attached = isAttached(raft)
+	err = tree.readStandard()
+	if err != nil && lenient {
+		err = tree.readModified(err)
 	}
-	tree.Harness = []string{"config.go", "persister.go", "test_test.go"}
-	tree.RaftHarness = tree.Harness
-	harness, err := tree.readHarness()
 	if err != nil {
 		return nil, err
 	}
-	if err := tree.readTests(); err != nil {
-		return nil, err
-	}
-	return tree, tree.recognise(harness)
+	return tree, nil
 }
+
+// readStandard reads a tree that has the course's harness.
+func (t *Tree) readStandard() error {
+	if filepath.Base(t.Raft) == "raft1" || isDir(filepath.Join(t.Src, "tester1")) && !isFile(t.file("config.go")) && !isFile(t.file("persister.go")) {
+		return t.recognise2025()
+	}
+	t.Harness = []string{"config.go", "persister.go", "test_test.go"}
+	t.RaftHarness = t.Harness
+	harness, err := t.readHarness()
+	if err != nil {
+		return err
+	}
+	if err := t.readTests(); err != nil {
+		return err
+	}
+	return t.recognise(harness)
+}
+
+// AttachedRaft is the file that labrun attach adds to package raft.
+const AttachedRaft = "raft_pontoon.go"
+
+func isAttached(raft string) bool { return isFile(filepath.Join(raft, AttachedRaft)) }
 
 // Is reports whether dir looks like a lab, in whatever state: it has labrpc and a
 // directory for package raft.
@@ -65,6 +90,9 @@ func FindRaft(dir string) (string, *Tree, error) {
 	tree, err := Find(dir)
 	if err != nil {
 		return "", nil, err
+	}
+	if tree.Attached {
+		return "", nil, fmt.Errorf("Pontoon is attached to %s in place of its own Raft: run labrun detach there first", tree.Src)
 	}
 	return tree.Raft, tree, nil
 }
@@ -140,10 +168,9 @@ func (t *Tree) readHarness() (*harness, error) {
 	}
 	h.addImports(config)
 	h.selectors = selectors(config)
-	for _, decl := range config.Decls {
-		if fn, ok := decl.(*ast.FuncDecl); ok {
-			h.functions[fn.Name.Name] = true
-		}
+	h.addFunctions(config)
+	if config.Name.Name != t.Package {
+		return nil, fmt.Errorf("%s declares package %s: rename the package to %s", t.file("config.go"), config.Name.Name, t.Package)
 	}
 	persister, err := t.parse("persister.go")
 	if err != nil {
@@ -167,6 +194,14 @@ func selectors(file *ast.File) map[string]bool {
 		return true
 	})
 	return names
+}
+
+func (h *harness) addFunctions(file *ast.File) {
+	for _, decl := range file.Decls {
+		if fn, ok := decl.(*ast.FuncDecl); ok {
+			h.functions[fn.Name.Name] = true
+		}
+	}
 }
 
 func (h *harness) addImports(file *ast.File) {
@@ -217,6 +252,10 @@ func (t *Tree) readTests() error {
 	t.Digit = digitOf(t.Tests)
 	switch {
 	case t.Digit != 0:
+		return nil
+	case t.OfRaft() && t.Tests != nil:
+		t.Digit = '2'
+		t.numberTests()
 		return nil
 	case !t.OfRaft():
 		return fmt.Errorf("package %s of the lab is missing, or its tests are: %s has no test whose name ends in a part, such as 4A; restore the lab's files there", t.Package, t.Dir)

@@ -27,18 +27,17 @@ func readGoMod(file string) (module, goLine string, err error) {
 	return module, goLine, nil
 }
 
-// moduleDir returns the directory of the go.mod that governs dir, looking no
-// higher than top, or "" if there is none.
-func moduleDir(dir, top string) string {
-	for {
-		if isFile(filepath.Join(dir, "go.mod")) {
-			return dir
-		}
-		if dir == top || dir == filepath.Dir(dir) {
+// moduleDir returns the directory of the go.mod that governs dir, or "".
+func moduleDir(dir string) string { return nearest(dir, "go.mod") }
+
+// nearest returns the nearest directory at or above dir that has a file, or "".
+func nearest(dir, file string) string {
+	for ; !isFile(filepath.Join(dir, file)); dir = filepath.Dir(dir) {
+		if dir == filepath.Dir(dir) {
 			return ""
 		}
-		dir = filepath.Dir(dir)
 	}
+	return dir
 }
 
 func isFile(path string) bool {

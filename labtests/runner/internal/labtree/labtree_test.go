@@ -135,12 +135,19 @@ func TestFindBothShapes(t *testing.T) {
 			t.Errorf("from %q: %+v, %v", start, tree, err)
 		}
 	}
-	// What is called raft and has no harness is none of the lab's.
-	if err := os.Remove(filepath.Join(dir, "src", "raft", "config.go")); err != nil {
+	// Without its harness, package raft is still not confused with raft1.
+	raft := filepath.Join(dir, "src", "raft")
+	if err := os.Remove(filepath.Join(raft, "config.go")); err != nil {
 		t.Fatal(err)
 	}
-	if tree, err := labtree.Find(filepath.Join(dir, "src", "raft")); err != nil || tree.Year != 2025 {
+	if tree, err := labtree.Find(raft); err == nil || !strings.Contains(err.Error(), "has no config.go") {
 		t.Errorf("got %+v, %v", tree, err)
+	}
+	if tree, err := labtree.Open(raft); err != nil || tree.Raft != raft || tree.Modified == nil {
+		t.Errorf("got %+v, %v", tree, err)
+	}
+	if got := labtree.Around(filepath.Join(dir, "src", "raft1")); got != filepath.Join(dir, "src", "raft1") {
+		t.Errorf("around raft1: %s", got)
 	}
 }
 
@@ -266,8 +273,8 @@ func TestFindErrors(t *testing.T) {
 	}{
 		"no such directory":    {at: "nowhere", want: "does not exist"},
 		"a file":               {at: "src/go.mod", want: "is a file"},
-		"no lab":               {remove: "src/raft", want: "is no 6.824 or 6.5840 lab"},
-		"somebody's raft":      {remove: "src/labrpc", want: "is no 6.824 or 6.5840 lab"},
+		"no lab":               {remove: "src/raft", want: "is not a 6.824 or 6.5840 lab"},
+		"somebody's raft":      {remove: "src/labrpc", want: "is not a 6.824 or 6.5840 lab"},
 		"no config":            {remove: "src/raft/config.go", want: "has no config.go: restore it"},
 		"no persister":         {remove: "src/raft/persister.go", want: "has no persister.go: restore it"},
 		"no tests":             {remove: "src/raft/test_test.go", want: "has no test_test.go: restore it"},

@@ -51,6 +51,9 @@ func (p *Package) is(name string) bool {
 	if name == AllKV {
 		name = "kvraft"
 	}
+	if p.Lab == 1 {
+		return name == "mr" || name == "mapreduce" // the name changed in 2020
+	}
 	plain := strings.TrimSuffix(name, "1")
 	return plain == strings.TrimSuffix(p.Name, "1") || plain == strings.TrimSuffix(filepath.Base(p.Dir), "1")
 }
@@ -60,6 +63,9 @@ const AllKV = "kv"
 
 // known are the packages of the year's shape, whether the checkout has them or not.
 func (t *Tree) known() []*Package {
+	if t.second {
+		return nil
+	}
 	var all []*Package
 	for i, p := range packages {
 		if t.Year < 2025 && p.First < 2025 || t.Year >= 2025 && p.Last >= 2025 {
@@ -150,7 +156,7 @@ func (t *Tree) Packages() []string {
 // tree imports by this path; nil if it is none of them.
 func (t *Tree) Imported(path string) (*Tree, error) {
 	dir := strings.TrimPrefix(path, t.Import+"/")
-	if dir == filepath.Base(t.Raft) {
+	if dir == t.RaftDir() {
 		raft := *t
 		raft.Dir, raft.Package, raft.Harness, raft.Tests, raft.entry = t.Raft, "raft", t.RaftHarness, nil, nil
 		return &raft, nil
@@ -183,8 +189,7 @@ func (t *Tree) Directory(name string) string {
 func (t *Tree) Holds(dir string) string {
 	name, longest := "", 0
 	for _, p := range t.known() {
-		below, err := filepath.Rel(filepath.Join(t.Src, p.Dir), dir)
-		if err == nil && filepath.IsLocal(below) && len(p.Dir) > longest {
+		if Within(filepath.Join(t.Src, p.Dir), dir) && len(p.Dir) > longest {
 			name, longest = p.Name, len(p.Dir)
 		}
 	}
@@ -194,31 +199,50 @@ func (t *Tree) Holds(dir string) string {
 // at returns the same checkout with another package to test.
 func (t *Tree) at(p *Package) (*Tree, error) {
 	of := *t
-	of.entry, of.raftDigit, of.Dir, of.Tests = p, cmp.Or(t.raftDigit, t.Digit), realDir(filepath.Join(t.Src, p.Dir)), nil
-	of.Package, of.Harness = strings.TrimSuffix(filepath.Base(p.Dir), "1"), strings.Fields(p.Harness)
-	if p.Harness == classic {
-		config, err := of.parse("config.go")
-		if err != nil {
-			return nil, err
+	err := of.read(p)
+	if err != nil && t.lenient && !of.MapReduce() {
+		if err = of.readAnyPackage(parseDir(of.Dir), err); err == nil {
+			of.nameParts()
+			of.Digit = cmp.Or(digitOf(of.Tests), t.number(p))
+			of.numberTests()
 		}
-		of.Package = config.Name.Name
+	}
+	if err == nil && t.Layout == Modules && isFile(of.file("go.mod")) {
+		err = of.readModule(of.Dir)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &of, nil
+}
+
+// read makes p the package to test.
+func (t *Tree) read(p *Package) error {
+	t.entry, t.raftDigit, t.Dir, t.Tests = p, cmp.Or(t.raftDigit, t.Digit), realDir(filepath.Join(t.Src, p.Dir)), nil
+	t.Package, t.Harness = strings.TrimSuffix(filepath.Base(p.Dir), "1"), strings.Fields(p.Harness)
+	if p.Harness == classic {
+		config, err := t.parse("config.go")
+		if err != nil {
+			return err
+		}
+		t.Package = config.Name.Name
 		ast.Inspect(config, func(n ast.Node) bool {
 			if ident, ok := n.(*ast.Ident); ok && slices.Contains(servers, ident.Name) {
-				of.Server = ident.Name
+				t.Server = ident.Name
 			}
 			return true
 		})
 	}
-	if p.Part == "-" || of.MapReduce() {
-		of.Digit = t.number(p)
+	if p.Part == "-" || t.MapReduce() {
+		t.Digit = t.number(p)
 	}
 	switch {
 	case p.Part == "-":
-		return &of, nil
-	case of.MapReduce():
-		return &of, of.mapReduceTests()
+		return nil
+	case t.MapReduce():
+		return t.mapReduceTests()
 	}
-	return &of, of.readTests()
+	return t.readTests()
 }
 
 // servers are the types of which a config.go until 2024 makes its servers.
@@ -226,6 +250,9 @@ var servers = []string{"RaftKV", "KVServer", "ShardMaster", "ShardCtrler", "Shar
 
 // OfRaft reports whether the package to test is raft.
 func (t *Tree) OfRaft() bool { return t.entry == nil }
+
+// NeedsRaft reports whether the package to test is a service on top of Raft.
+func (t *Tree) NeedsRaft() bool { return t.entry != nil && t.entry.Lab > 3 }
 
 // MapReduce reports whether the package to test is that of the first lab.
 func (t *Tree) MapReduce() bool { return t.entry != nil && t.entry.Lab == 1 }

@@ -32,13 +32,24 @@ type Tree struct {
 	Origin  string // the user's directory, if Dir is a mirror's; else empty
 
 	entry     *Package // of the package to test; nil: raft
+	raftName  string   // of the package in Raft, if the harness is modified
 	raftDigit byte     // Digit of package raft, if that is not the package to test
 
+	// Modified says how the harness differs from the course's; nil if it does not. Then
+	// the harness files are unknown, and only the checkout's own code can be tested.
+	Modified error
+	Attached bool // labrun attach has put Pontoon in place of the checkout's Raft
+	lenient  bool // a modified harness is accepted
+	second   bool // Raft is an additional Raft, which the other labs do not use
+
+	GoPath string // only for GOPATH: the directory that has the checkout below its src
+
 	// Only for Modules.
-	ModDir  string // directory of go.mod
-	NoGoMod bool   // there is none, where it should be
-	Module  string // its module line
-	GoLine  string // its go line; empty if there is none
+	WorkFile string // the checkout's own go.work; empty if it has none
+	ModDir   string // directory of go.mod
+	NoGoMod  bool   // there is none, where it should be
+	Module   string // its module line
+	GoLine   string // its go line; empty if there is none
 
 	Harness     []string // the lab's own files of the package, which are never touched; nil if not known by name
 	RaftHarness []string // those of package raft
@@ -60,7 +71,7 @@ type Tree struct {
 // Supported returns nil if labrun can run the tree, else an error that says
 // what is in the way.
 func (t *Tree) Supported() error {
-	if t.Layout == GOPATH && filepath.Base(t.Src) != "src" {
+	if t.Layout == GOPATH && !Within(filepath.Join(t.GoPath, "src"), t.Src) {
 		return fmt.Errorf("%s is the %d lab (%s), and GOPATH finds its packages only if this directory is named src: rename it", t.Src, t.Year, t.style())
 	}
 	if t.Layout == GOPATH && strings.ContainsRune(t.Src, filepath.ListSeparator) {
@@ -76,6 +87,8 @@ func (t *Tree) Processes() bool { return t.Year >= 2026 }
 // style says by what a year is known.
 func (t *Tree) style() string {
 	switch {
+	case t.Modified != nil:
+		return "modified harness"
 	case t.Year >= 2026:
 		return "module " + t.Module + ", package raft1 with servers as processes"
 	case t.Year == 2025:
@@ -103,12 +116,19 @@ func (t *Tree) Describe() string {
 			tests++
 		}
 	}
-	style := t.style()
-	if t.NoGoMod {
-		style += fmt.Sprintf("; go.mod is missing, so labrun does as if there were one of module %s", t.Module)
-	}
 	return fmt.Sprintf("%s is package %s of the %d lab (%s; %d tests, parts %s)",
-		cmp.Or(t.Origin, t.Dir), t.Package, t.Year, style, tests, strings.Join(t.Parts(), " "))
+		t.UserDir(), t.Package, t.Year, t.style(), tests, strings.Join(t.Parts(), " "))
+}
+
+// UserDir is the directory of the package to test in the user's checkout.
+func (t *Tree) UserDir() string { return cmp.Or(t.Origin, t.Dir) }
+
+// Edition names the version of the lab in a few words.
+func (t *Tree) Edition() string {
+	if t.Modified != nil {
+		return "modified lab"
+	}
+	return fmt.Sprint(t.Year, " lab")
 }
 
 // file returns the path of a file of the package.

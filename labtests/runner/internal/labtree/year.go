@@ -2,7 +2,6 @@ package labtree
 
 import (
 	"fmt"
-	"go/ast"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -26,7 +25,6 @@ func (t *Tree) recognise(h *harness) error {
 		return fmt.Errorf("%s has neither Save nor SaveStateAndSnapshot: restore this file, it is a part of the lab that labrun needs unchanged", t.file("persister.go"))
 	}
 	t.Save = savers[saver]
-	t.Import = prefix(labrpc)
 	t.Gob = !isDir(filepath.Join(t.Src, "labgob"))
 	t.OldMessage = h.selectors["UseSnapshot"] && !h.selectors["CommandValid"]
 	for _, name := range messageFields {
@@ -37,15 +35,8 @@ func (t *Tree) recognise(h *harness) error {
 	t.CondInstall = h.selectors["CondInstallSnapshot"]
 	t.LosesSnapshot = h.losesSnapshot()
 
-	switch {
-	case t.Import == "":
-		t.Layout = GOPATH
-	case strings.HasPrefix(labrpc, "."):
-		t.Layout = Relative
-	default:
-		if err := t.readModule("1.15"); err != nil {
-			return err
-		}
+	if err := t.readLayout(labrpc, "1.15"); err != nil {
+		return err
 	}
 	t.Year = t.yearOf(h)
 	return nil
@@ -83,22 +74,8 @@ func (h *harness) losesSnapshot() bool {
 	return h.selectors["SnapshotValid"] && h.selectors["SaveRaftState"] || h.selectors["CondInstallSnapshot"] && !h.functions["ingestSnap"]
 }
 
-// readModule finds and reads go.mod. Without one the imports tell what the module
-// is called, and goLine is the year's.
-func (t *Tree) readModule(goLine string) error {
-	t.Layout = Modules
-	t.ModDir = moduleDir(t.Raft, filepath.Dir(t.Src))
-	if t.ModDir == "" {
-		t.ModDir, t.Module, t.GoLine, t.NoGoMod = t.Src, t.Import, goLine, true
-		return nil
-	}
-	var err error
-	t.Module, t.GoLine, err = readGoMod(filepath.Join(t.ModDir, "go.mod"))
-	return err
-}
-
 // recognise2025 handles the trees whose harness is a package of its own.
-func (t *Tree) recognise2025() (*Tree, error) {
+func (t *Tree) recognise2025() error {
 	t.Year = 2025
 	t.Harness = []string{"server.go", "test.go", "raft_test.go"}
 	if t.startsProcesses() {
@@ -110,30 +87,28 @@ func (t *Tree) recognise2025() (*Tree, error) {
 	for _, name := range t.Harness {
 		file, err := t.parse(name)
 		if err != nil {
-			return nil, err
+			return err
 		}
 		h.addImports(file)
 	}
 	labrpc := h.labrpc()
 	if labrpc == "" {
-		return nil, fmt.Errorf("no harness file in %s imports labrpc: restore %s, they are a part of the lab that labrun needs unchanged", t.Raft, strings.Join(t.Harness, ", "))
+		return fmt.Errorf("no harness file in %s imports labrpc: restore %s, they are a part of the lab that labrun needs unchanged", t.Raft, strings.Join(t.Harness, ", "))
 	}
-	t.Import = prefix(labrpc)
-	if err := t.readModule("1.22"); err != nil {
-		return nil, err
+	if err := t.readLayout(labrpc, "1.22"); err != nil {
+		return err
 	}
-	return t, t.readTests()
+	return t.readTests()
 }
 
-// startsProcesses reports whether the harness has the function by which the program of
-// a server starts its Raft.
+// processEntry is the harness function by which a server process starts its Raft.
+const processEntry = "NewRfsrv"
+
+// startsProcesses reports whether the harness runs its servers as processes.
 func (t *Tree) startsProcesses() bool {
 	return slices.ContainsFunc([]string{"proxy.go", "server.go", "test.go"}, func(name string) bool {
 		file, err := t.parse(name)
-		return err == nil && slices.ContainsFunc(file.Decls, func(decl ast.Decl) bool {
-			fn, ok := decl.(*ast.FuncDecl)
-			return ok && fn.Name.Name == "NewRfsrv"
-		})
+		return err == nil && declaresFunc(file, processEntry)
 	})
 }
 

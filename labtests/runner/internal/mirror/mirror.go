@@ -3,6 +3,7 @@
 package mirror
 
 import (
+	"cmp"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -24,7 +25,13 @@ const srcName = "src"
 func Make(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 	m := *tree
 	m.Origin = tree.Dir
-	m.Src = filepath.Join(dir, srcName)
+	// Import paths count from the module or from GOPATH, so the copy keeps its place below them.
+	top, place := cmp.Or(tree.ModDir, tree.GoPath), srcName
+	above := top != "" && !labtree.Within(tree.Src, top)
+	if above {
+		place, _ = filepath.Rel(top, tree.Src)
+	}
+	m.Src = filepath.Join(dir, place)
 	raft, err := filepath.Rel(tree.Src, tree.Raft)
 	if err != nil {
 		return nil, err
@@ -35,12 +42,12 @@ func Make(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 		return nil, err
 	}
 	m.Dir = filepath.Join(m.Src, pkg)
-	m.ModDir = m.Src
-	if err := os.MkdirAll(dir, 0o777); err != nil {
+	m.ModDir, m.GoPath, m.WorkFile = m.Src, dir, ""
+	if err := os.MkdirAll(filepath.Dir(m.Src), 0o777); err != nil {
 		return nil, err
 	}
-	if tree.ModDir != tree.Src {
-		// go.mod above src: the rest of that directory is no part of the tests.
+	if above && tree.ModDir != "" {
+		// The rest of go.mod's directory is not part of the tests.
 		m.ModDir = dir
 		for _, name := range []string{"go.mod", "go.sum"} {
 			if err := link(filepath.Join(tree.ModDir, name), filepath.Join(dir, name)); err != nil {

@@ -22,7 +22,11 @@ func write(t *testing.T, file, text string) {
 func TestMake(t *testing.T) {
 	for _, above := range []bool{false, true} { // go.mod above src
 		top, dir := t.TempDir(), t.TempDir()
-		tree := &labtree.Tree{Src: filepath.Join(top, "lab"), Raft: filepath.Join(top, "lab", "raft1"), ModDir: filepath.Join(top, "lab")}
+		src, place := filepath.Join(top, "lab"), "src"
+		if above {
+			src, place = filepath.Join(top, "labs", "src"), filepath.Join("labs", "src") // import paths contain it
+		}
+		tree := &labtree.Tree{Src: src, Raft: filepath.Join(src, "raft1"), ModDir: src}
 		tree.Dir = filepath.Join(tree.Src, "kvraft1", "rsm")
 		if above {
 			tree.ModDir = top
@@ -38,7 +42,7 @@ func TestMake(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if m.Origin != tree.Dir || filepath.Base(m.Src) != "src" || m.Raft != filepath.Join(m.Src, "raft1") {
+		if m.Origin != tree.Dir || m.Src != filepath.Join(dir, place) || m.Raft != filepath.Join(m.Src, "raft1") {
 			t.Errorf("got %+v", m)
 		}
 		for file, want := range map[string]string{

@@ -29,10 +29,11 @@ var peers = map[string]string{Etcd: "etcd-io/raft", Hashicorp: "hashicorp/raft"}
 
 // Raft is what stands in package raft of a tree. The zero value is Pontoon.
 type Raft struct {
-	own   bool
-	peer  string            // of peers
-	from  string            // the directory that texts are from, or another name for them
-	texts map[string]string // by base name
+	own      bool
+	attached bool              // the tree is compiled as it is, but labrun attach has put Pontoon into it
+	peer     string            // of peers
+	from     string            // the directory that texts are from, or another name for them
+	texts    map[string]string // by base name
 }
 
 // RaftOfFiles is the Raft of texts, by the base names of their files, which are
@@ -46,10 +47,10 @@ func FindRaft(name string, tree *labtree.Tree) (Raft, error) {
 	case Pontoon, "":
 		return Raft{}, nil
 	case Own:
-		return Raft{own: true}, nil
+		return Raft{own: true, attached: tree.Attached}, nil
 	case Etcd, Hashicorp:
 		if tree.Layout != labtree.Modules || tree.Year < 2022 {
-			return Raft{}, fmt.Errorf("-impl %s: runs in trees of 2022 and later, which are Go modules, and this one is of %d: leave out -lab to run it in the tree that comes along", name, tree.Year)
+			return Raft{}, fmt.Errorf("-impl %s: runs in trees of 2022 and later, which are Go modules, and this one is of %d: leave out -lab to run it in the bundled lab", name, tree.Year)
 		}
 		return Raft{peer: name}, nil
 	}
@@ -73,6 +74,9 @@ func FindRaft(name string, tree *labtree.Tree) (Raft, error) {
 	return Raft{from: dir, texts: texts}, nil
 }
 
+// Own reports whether the tree is compiled as it is.
+func (r Raft) Own() bool { return r.own }
+
 func (r Raft) pontoon() bool { return !r.own && r.peer == "" && r.texts == nil }
 
 // lab is the package that the adapter puts behind the harness.
@@ -86,6 +90,8 @@ func (r Raft) lab() string {
 // Label names the Raft in a sentence.
 func (r Raft) Label() string {
 	switch {
+	case r.attached:
+		return "Pontoon (attached)"
 	case r.own:
 		return "the checkout's own Raft"
 	case r.peer != "":
@@ -100,7 +106,7 @@ func (r Raft) Label() string {
 // what is wanted.
 func (r Raft) plan(tree *labtree.Tree, wishes []wish, wanted []string) (*Files, error) {
 	if r.own {
-		return keepAll(tree.Raft, "raft")
+		return keepAll(tree.Raft, tree.RaftPackage())
 	}
 	f := &Files{Dir: tree.Raft, Name: "raft", texts: maps.Clone(r.texts), wanted: wanted}
 	if r.texts == nil {

@@ -128,6 +128,9 @@ func (o *Overlay) stack(tree *labtree.Tree) error {
 			return err
 		}
 	}
+	if o.raft == nil && !o.Raft.own && tree.NeedsRaft() {
+		return fmt.Errorf("package %s does not import the checkout's package %s, so %s would not be tested: use -impl own", tree.Package, tree.RaftDir(), o.Raft.Label())
+	}
 	o.Files, o.below = o.below[0], o.below[1:]
 	return nil
 }
@@ -147,7 +150,7 @@ func helpers(tree *labtree.Tree, paths *[]string) []*parsed {
 		}
 		f.Name = packageOf(filepath.Join(f.Dir, f.Kept[0]))
 		more := f.imports(false)
-		if !slices.Contains(more, strings.TrimPrefix(tree.Import+"/"+filepath.Base(tree.Raft), "/")) {
+		if !slices.Contains(more, strings.TrimPrefix(tree.Import+"/"+tree.RaftDir(), "/")) {
 			continue
 		}
 		all = append(all, f.parse())
@@ -220,9 +223,9 @@ func (o *Overlay) Describe() string {
 	who := o.Raft.Label()
 	switch {
 	case o.Raft.own:
-		return "all of it is the tree's own"
+		return "all files are the checkout's own"
 	case o.Tree.OfRaft():
-		return who + " stands in for " + o.describe()
+		return who + " replaces " + o.describe()
 	}
 	standing := map[string][]string{} // by who stands in
 	var kept string
@@ -232,17 +235,30 @@ func (o *Overlay) Describe() string {
 			by = who
 		}
 		if f.own {
-			kept += ", package " + f.Name + " is the tree's own"
+			kept += ", package " + f.Name + " is the checkout's own"
 		} else {
 			standing[by] = append(standing[by], strings.Join(f.Replaced(), " and ")+" of package "+f.Name)
 		}
 	}
 	var clauses []string
 	for _, by := range slices.Sorted(maps.Keys(standing)) {
-		clauses = append(clauses, by+" stands in for "+strings.Join(standing[by], ", "))
+		clauses = append(clauses, by+" replaces "+strings.Join(standing[by], ", "))
 	}
 	return strings.TrimPrefix(strings.Join(clauses, ", ")+kept, ", ")
 }
+
+// Generated reports whether labrun generated the file that the compiler names by path.
+func (o *Overlay) Generated(path string) bool {
+	if strings.HasPrefix(path, filepath.Join(o.Work, generatedDir)) {
+		return true
+	}
+	return o.Raft.texts == nil && slices.ContainsFunc(o.packages(), func(f *Files) bool {
+		return f.Dir == filepath.Dir(path) && slices.Contains(f.Replaced(), filepath.Base(path))
+	})
+}
+
+// generatedDir is the directory below Work with the files that replace or extend the tree's.
+const generatedDir = "generated"
 
 // With is how a package is compiled: with Pontoon in it, or as it is.
 func (o *Overlay) With() string {
@@ -263,7 +279,7 @@ func (o *Overlay) Write() error {
 		for name, text := range texts {
 			// Directories of their own, so that go does not take the files for a
 			// package of the workspace's directory. Two packages may have one name.
-			file := filepath.Join(o.Work, fmt.Sprint(f.Name, ".", i), name)
+			file := filepath.Join(o.Work, generatedDir, fmt.Sprint(f.Name, ".", i), name)
 			if err := os.MkdirAll(filepath.Dir(file), 0o777); err != nil {
 				return err
 			}

@@ -100,7 +100,7 @@ func (f *Files) sort(harness, student []string) error {
 	for _, name := range candidates {
 		if why := broken[name]; why != nil {
 			f.Hidden = append(f.Hidden, name)
-			f.Broken = append(f.Broken, fmt.Sprintf("%s is left out, because it does not compile with what stands in package %s: %v", name, f.Name, why))
+			f.Broken = append(f.Broken, fmt.Sprintf("%s is left out, because it does not compile with the replacement for package %s: %v", name, f.Name, why))
 		} else {
 			f.Kept = append(f.Kept, name)
 		}
@@ -142,7 +142,7 @@ func (f *Files) Replaced() []string {
 func (f *Files) describe() string {
 	text := strings.Join(f.Replaced(), " and ")
 	if len(f.Hidden) > 0 {
-		text += ", set aside: " + strings.Join(f.Hidden, " ")
+		text += ", left out: " + strings.Join(f.Hidden, " ")
 	}
 	return text
 }

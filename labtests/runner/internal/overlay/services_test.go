@@ -159,9 +159,9 @@ func testPlanOf2025(t *testing.T, year int) {
 func TestPlanOfKeptPackages(t *testing.T) {
 	tree := part(t, lab(t, 2025, false), "kvraft")
 	for keep, want := range map[string]string{
-		"":           "Pontoon stands in for client.go and server.go of package kvraft, raft.go and util.go of package raft",
-		"kvraft":     "Pontoon stands in for rsm.go of package rsm, raft.go and util.go of package raft, package kvraft is the tree's own",
-		"kvraft rsm": "Pontoon stands in for raft.go and util.go of package raft, package kvraft is the tree's own, package rsm is the tree's own",
+		"":           "Pontoon replaces client.go and server.go of package kvraft, raft.go and util.go of package raft",
+		"kvraft":     "Pontoon replaces rsm.go of package rsm, raft.go and util.go of package raft, package kvraft is the checkout's own",
+		"kvraft rsm": "Pontoon replaces raft.go and util.go of package raft, package kvraft is the checkout's own, package rsm is the checkout's own",
 	} {
 		o := planWith(t, tree, Options{Keep: strings.Fields(keep)})
 		if got := o.Describe(); got != want {

@@ -2,6 +2,7 @@ package overlay
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"fmt"
@@ -48,6 +49,10 @@ func (o *Overlay) Verify(ctx context.Context, goPath string, env, flags []string
 		if match := unnamed.FindStringSubmatch(words.String()); match != nil && o.Tree.NoGoMod {
 			return "", fmt.Errorf("package %s needs the module of %s, which the lab's go.mod names, and %s has none: restore go.mod and go.sum there", o.Name, match[1], o.Tree.Src)
 		}
+		if match := notInGopath.FindStringSubmatch(words.String()); match != nil {
+			return "", fmt.Errorf("package %s needs %s, which is not in GOPATH, and go does not download packages for a lab without go.mod: copy it to %s",
+				o.Name, match[1], filepath.Join(cmp.Or(o.Tree.GoPath, "$GOPATH"), "src", match[1]))
+		}
 		if why := gotool.Unfetched(words.String()); why != "" {
 			return "", fmt.Errorf("package %s %s does not load: %s", o.Name, o.With(), why)
 		}
@@ -58,6 +63,9 @@ func (o *Overlay) Verify(ctx context.Context, goPath string, env, flags []string
 
 // unnamed matches what go says of a module that no go.mod names.
 var unnamed = regexp.MustCompile(`(?:no required module provides package|cannot find module providing package) ([^\s;:]+)`)
+
+// notInGopath matches go's error for an import that no GOPATH entry has.
+var notInGopath = regexp.MustCompile(`cannot find package "([^"]+)" in any of`)
 
 // missing returns the directory, below the tree's source, of a package of the
 // tree's own module that go says it cannot find; "" if it says nothing like it.

@@ -2,10 +2,12 @@ package overlay
 
 import (
 	"errors"
+	"go/build"
 	"go/version"
 	"io/fs"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"golang.org/x/mod/modfile"
 
@@ -25,9 +27,13 @@ const goLineDefault = "1.16"
 func (o *Overlay) workFile() string { return filepath.Join(o.Work, "go.work") }
 func (o *Overlay) gopath() string   { return filepath.Join(o.Work, "gopath") }
 
+// joined reports whether go needs more than the tree's own module or GOPATH. The tree's
+// own go.work is copied, because go writes a go.work.sum next to it.
+func (o *Overlay) joined() bool { return len(o.imports()) > 0 || o.Tree.WorkFile != "" }
+
 // join writes what lets the tree's packages import Pontoon's.
 func (o *Overlay) join() error {
-	if len(o.imports()) == 0 {
+	if !o.joined() {
 		return nil
 	}
 	if o.Tree.Layout != labtree.Modules {
@@ -67,21 +73,28 @@ func (o *Overlay) Env() []string {
 	switch o.Tree.Layout {
 	case labtree.GOPATH:
 		// The tree comes second: go install would write to the first.
-		return o.gopathEnv(o.gopath() + string(os.PathListSeparator) + filepath.Dir(o.Tree.Src))
+		return o.gopathEnv(o.gopath(), o.Tree.GoPath)
 	case labtree.Relative:
 		// Relative imports are for directories outside of GOPATH only, and this
 		// one the tree is outside of.
 		return o.gopathEnv(o.gopath())
 	}
 	work := o.workFile()
-	if len(o.imports()) == 0 {
+	if !o.joined() {
 		work = "off"
 	}
 	return []string{"GOWORK=" + work, "GO111MODULE=on", goFlags}
 }
 
-func (o *Overlay) gopathEnv(gopath string) []string {
-	return []string{"GOPATH=" + gopath, "GO111MODULE=off", "GOWORK=off", goFlags}
+// gopathEnv appends the user's GOPATH to dirs, for packages from outside the tree. It
+// leaves out an entry that contains the tree, in which relative imports would fail.
+func (o *Overlay) gopathEnv(dirs ...string) []string {
+	for _, dir := range filepath.SplitList(build.Default.GOPATH) {
+		if real, err := filepath.EvalSymlinks(dir); err == nil && filepath.IsAbs(real) && !labtree.Within(filepath.Join(real, "src"), o.Tree.Src) {
+			dirs = append(dirs, real)
+		}
+	}
+	return []string{"GOPATH=" + strings.Join(dirs, string(os.PathListSeparator)), "GO111MODULE=off", "GOWORK=off", goFlags}
 }
 
 // workspace returns a go.work that joins the tree's module with others.
@@ -94,6 +107,13 @@ func workspace(tree *labtree.Tree, with ...string) ([]byte, error) {
 	if labLine == "" {
 		labLine = goLineDefault
 	}
+	work, err := ownWorkspace(tree)
+	if err != nil {
+		return nil, err
+	}
+	if work.Go != nil {
+		labLine = work.Go.Version
+	}
 	line := labLine
 	for _, dir := range with {
 		other, err := labtree.GoLine(filepath.Join(dir, "go.mod"))
@@ -103,15 +123,49 @@ func workspace(tree *labtree.Tree, with ...string) ([]byte, error) {
 		if version.Compare("go"+other, "go"+line) > 0 {
 			line = other
 		}
+		work.AddNewUse(dir, "")
 	}
-	work := &modfile.WorkFile{Syntax: new(modfile.FileSyntax)}
 	if err := errors.Join(work.AddGoStmt(line), work.AddGodebug("default", version.Lang("go"+labLine))); err != nil {
 		return nil, err
 	}
-	for _, dir := range append([]string{tree.ModDir}, with...) {
-		work.AddNewUse(dir, "")
-	}
 	return modfile.Format(work.Syntax), nil
+}
+
+// ownWorkspace returns the tree's go.work with absolute paths, or else a workspace of
+// the tree's module alone.
+func ownWorkspace(tree *labtree.Tree) (*modfile.WorkFile, error) {
+	work := &modfile.WorkFile{Syntax: new(modfile.FileSyntax)}
+	if tree.WorkFile == "" {
+		work.AddNewUse(tree.ModDir, "")
+		return work, nil
+	}
+	text, err := os.ReadFile(tree.WorkFile)
+	if err != nil {
+		return nil, err
+	}
+	own, err := modfile.ParseWork(tree.WorkFile, text, nil)
+	if err != nil {
+		return nil, err
+	}
+	absolute := func(path string) string {
+		if filepath.IsAbs(path) {
+			return path
+		}
+		return filepath.Join(filepath.Dir(tree.WorkFile), path)
+	}
+	for _, use := range own.Use {
+		work.AddNewUse(absolute(use.Path), "")
+	}
+	for _, r := range own.Replace {
+		if r.New.Version == "" {
+			r.New.Path = absolute(r.New.Path)
+		}
+		err = errors.Join(err, work.AddReplace(r.Old.Path, r.Old.Version, r.New.Path, r.New.Version))
+	}
+	if own.Go != nil {
+		err = errors.Join(err, work.AddGoStmt(own.Go.Version))
+	}
+	return work, err
 }
 
 const (

@@ -20,10 +20,10 @@ import (
 // a copy of the tree.
 func (s *session) mapReduce(ctx context.Context, root string, tree *labtree.Tree) error {
 	if s.impl != overlay.Own && s.impl != overlay.Pontoon {
-		return fmt.Errorf("-impl %s: is a Raft, and the MapReduce lab has none: say own or pontoon", s.impl)
+		return fmt.Errorf("-impl %s is a Raft, and the MapReduce lab has none: use own or pontoon", s.impl)
 	}
 	if s.virtual {
-		return errors.New("-virtual: in the MapReduce lab every worker is a process of its own, and there is no virtual time across processes: run it without")
+		return errors.New("-virtual: in the MapReduce lab every worker is a process of its own, and virtual time does not span processes: leave out -virtual")
 	}
 	s.real, s.jobs, s.trace = true, 1, traceOff
 	copied, err := mirror.Make(tree, filepath.Join(s.work, "mirror"))
@@ -31,10 +31,15 @@ func (s *session) mapReduce(ctx context.Context, root string, tree *labtree.Tree
 		return err
 	}
 	s.names = strings.NewReplacer(copied.Src, tree.Src)
-	if err := s.plan(copied, filepath.Join(root, "go-shim")); err != nil {
+	if err := s.begin(ctx, root, copied); err != nil {
 		return err
 	}
-	if err := s.build(ctx, root); err != nil {
+	if !s.plain() {
+		if err := s.addFiles(); err != nil {
+			return err
+		}
+	}
+	if err := s.load(ctx); err != nil {
 		return err
 	}
 	s.pkg = s.names.Replace(s.pkg)

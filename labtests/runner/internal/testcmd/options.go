@@ -25,6 +25,7 @@ type options struct {
 	count, jobs  int
 	race         bool
 	virtual      bool // insisted on
+	attached     bool // labrun attach has put Pontoon into the checkout
 	real         bool
 	json, out    string
 	trace        string
@@ -44,30 +45,39 @@ const (
 	virtualLimit   = 10 * time.Minute // of one test, in virtual time: what go test gives
 )
 
+const help = `usage: labrun test [PART] [flags]
+
+PART is a part as the checkout's year names it, such as 5A; 2A to 2D, which are Raft's
+parts in every year; a lab number; or a package, such as mr, kvsrv, kvraft, rsm,
+shardctrler or shardkv. The default is the package of the working directory, the first
+package of -keep, or all of Raft.
+
+`
+
 func parseOptions(args []string) (*options, error) {
 	o := &options{args: args, given: map[string]bool{}}
 	flags := flag.NewFlagSet("labrun test", flag.ContinueOnError)
-	flags.StringVar(&o.lab, "lab", "", "lab checkout: its root, its src, or src/raft (default the one around the working directory, else the lab tree that comes along)")
-	flags.StringVar(&o.part, "part", "", "what to test, which may also stand without -part, as in labrun test 2B: a part as the checkout's year calls it, such as 5A, or 2A to 2D for Raft in every year; the number of a lab; or a package, such as mr, kvsrv, kvraft, rsm, shardctrler or shardkv (default all of Raft, or what -run matches there; in the directory of another package all of that)")
-	flags.StringVar(&o.keep, "keep", "", "packages, with commas between them, such as kvraft or shardctrler,shardkv: they stay the checkout's own, and Pontoon stands in for what is below them (without a part, the first one's tests run)")
-	flags.StringVar(&o.impl, "impl", "", "whose Raft: own, the checkout's, in a checkout that stays as it is; pontoon; etcd or hashicorp, the well-known ones in Go; or the directory of any other package raft in Go with the lab's interface (default own; pontoon in the tree that comes along, and with -keep, -lib or -cargo-feature)")
-	flags.StringVar(&o.run, "run", "", "only tests whose names match this regular expression")
-	flags.IntVar(&o.count, "count", 1, "run the tests this many times")
-	flags.BoolVar(&o.race, "race", false, "with go's race detector")
-	flags.BoolVar(&o.real, "real", false, "in real time; one pass of it, and nothing else asked for, is the lab's own go test")
-	flags.BoolVar(&o.virtual, "virtual", false, "in virtual time, which is the default but for 2026, where there is none: insist on it")
-	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "tests side by side, each in a process of its own")
-	flags.DurationVar(&o.timeout, "timeout", 0, "limit in wall time (default 3m for each test, in real time 20m)")
-	flags.StringVar(&o.json, "json", "", "write what came of it to this file as JSON, - for standard output")
+	flags.StringVar(&o.lab, "lab", "", "lab checkout: its root, its src, or src/raft (default the checkout of the working directory, else the bundled lab)")
+	flags.StringVar(&o.part, "part", "", "the same as PART")
+	flags.StringVar(&o.keep, "keep", "", "comma-separated packages to keep, such as kvraft or shardctrler,shardkv; Pontoon replaces the packages below them")
+	flags.StringVar(&o.impl, "impl", "", "the Raft to test: own, pontoon, etcd, hashicorp, or the directory of a package raft (default own; pontoon in the bundled lab and with -keep, -lib or -cargo-feature)")
+	flags.StringVar(&o.run, "run", "", "run only tests whose names match this regular expression")
+	flags.IntVar(&o.count, "count", 1, "run each test this many times")
+	flags.BoolVar(&o.race, "race", false, "enable Go's race detector")
+	flags.BoolVar(&o.real, "real", false, "use the wall clock instead of virtual time; with -count 1 and no -jobs, -json, -out or -trace, this runs plain go test")
+	flags.BoolVar(&o.virtual, "virtual", false, "require virtual time: fail instead of falling back to real time")
+	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of tests to run in parallel, each in its own process")
+	flags.DurationVar(&o.timeout, "timeout", 0, "wall-clock timeout of each test (default 3m; in real time 20m)")
+	flags.StringVar(&o.json, "json", "", "write the results to this file as JSON; - is standard output")
 	flags.StringVar(&o.out, "out", "", "directory for the logs of failed tests (default a new one in $TMPDIR)")
-	flags.StringVar(&o.trace, "trace", traceAuto, "auto: record what each test does, and keep and explain the traces of those that fail; off; or a directory for the traces of all")
-	flags.StringVar(&o.root, "root", "", "Pontoon checkout (default $PONTOON_ROOT, or looked for upwards of the working directory and of labrun)")
-	flags.StringVar(&o.lib, "lib", "static", "how the Rust library is linked: static or shared")
-	flags.StringVar(&o.cargoFeature, "cargo-feature", "", "build the Rust library with this feature, apart from the normal build")
-	flags.BoolVar(&o.verbose, "v", false, "say what is run, and print go test's own lines")
+	flags.StringVar(&o.trace, "trace", traceAuto, "auto records every test, and keeps and explains the traces of failures; off records nothing; a directory keeps all traces")
+	flags.StringVar(&o.root, "root", "", "Pontoon checkout (default $PONTOON_ROOT, one above the working directory or labrun, or labrun's bundled copy)")
+	flags.StringVar(&o.lib, "lib", "static", "how to link Pontoon's library: static or shared")
+	flags.StringVar(&o.cargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
+	flags.BoolVar(&o.verbose, "v", false, "print which files are replaced, the go commands, and all test output")
 	var parts []string // a part may stand before, between and after the flags
 	for rest := args; ; rest = flags.Args()[1:] {
-		if err := cli.Parse(flags, "", rest); err != nil {
+		if err := cli.Parse(flags, help, rest); err != nil {
 			return nil, err
 		}
 		if flags.NArg() == 0 {
@@ -89,6 +99,8 @@ func (o *options) check(parts []string) error {
 		return fmt.Errorf("unexpected argument %q: the lab's directory is given with -lab", strings.Join(parts, " "))
 	case len(parts) > 0 && o.part != parts[0] || len(parts) > 1:
 		return fmt.Errorf("unexpected argument %q: one part at a time, or all, or kv", parts[len(parts)-1])
+	case o.keep != "" && len(o.kept()) == 0:
+		return fmt.Errorf("-keep %q names no package", o.keep)
 	case o.count < 1:
 		return fmt.Errorf("-count %d: must be at least 1", o.count)
 	case o.jobs < 1:
@@ -102,67 +114,11 @@ func (o *options) check(parts []string) error {
 	case o.timeout < 0:
 		return fmt.Errorf("-timeout %v: must not be negative", o.timeout)
 	case o.impl != "" && o.impl != overlay.Pontoon && (o.cargoFeature != "" || o.lib != "static"):
-		return fmt.Errorf("-impl %s: has no Rust library for -lib or -cargo-feature to tell of: leave them out", o.impl)
+		return fmt.Errorf("-impl %s: -lib and -cargo-feature apply to Pontoon only: leave them out", o.impl)
 	case o.lib != "static" && o.lib != "shared":
 		return fmt.Errorf("-lib %q: must be static or shared", o.lib)
 	}
 	return nil
-}
-
-// choose completes the command line by where the user stands. A lab checkout gets
-// its own Raft tested; the tree that comes along, in root, has none.
-func (o *options) choose(root string) {
-	along := filepath.Join(root, "labtests", "src")
-	if o.lab == "" {
-		o.stand(root)
-	}
-	if o.lab == "" {
-		o.lab = filepath.Join(along, "raft")
-		if dir, err := realPath("."); err == nil && !within(root, dir) {
-			fmt.Fprintln(os.Stderr, "labrun: you are in no lab checkout: these are the tests that come along.")
-		}
-	}
-	if o.impl != "" {
-		return
-	}
-	o.impl = overlay.Own
-	lab, err := realPath(o.lab)
-	if err == nil && within(along, lab) || o.keep != "" || o.cargoFeature != "" || o.lib != "static" {
-		o.impl = overlay.Pontoon
-	}
-}
-
-// stand takes the lab checkout around the working directory, if there is one. Pontoon's own
-// checkout is none.
-func (o *options) stand(root string) {
-	dir, err := realPath(".")
-	if err != nil || within(root, dir) {
-		return
-	}
-	for o.stands = dir; !labtree.Is(dir); dir = filepath.Dir(dir) {
-		if dir == filepath.Dir(dir) {
-			return
-		}
-	}
-	o.lab = dir
-}
-
-// packages are the trees for what to test: the packages of the part, or else that of which
-// something is kept, or in whose directory the user stands.
-func (o *options) packages(tree *labtree.Tree) ([]*labtree.Tree, error) {
-	if o.part == "" && o.keep != "" {
-		o.part, _, _ = strings.Cut(o.keep, ",")
-	} else if o.part == "" && o.stands != "" {
-		o.part = tree.Holds(o.stands)
-	}
-	trees, err := tree.For(o.part)
-	switch {
-	case err != nil:
-		return nil, err
-	case len(trees) > 1 && o.json != "":
-		return nil, fmt.Errorf("-json: part %s is in packages %s and %s, and the document is for one: name the package", o.part, trees[0].Package, trees[1].Package)
-	}
-	return trees, nil
 }
 
 // kept are the packages that -keep names.

@@ -2,14 +2,12 @@ package testcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 
-	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/mirror"
@@ -46,11 +44,8 @@ func (s *session) buildProgram(ctx context.Context, dir string, args ...string) 
 		fmt.Fprintf(os.Stderr, "labrun: in %s: %s %q\n", dir, s.goPath, args)
 	}
 	cmd := gotool.Command(ctx, dir, s.env, s.goPath, args...)
-	cmd.Stdout, cmd.Stderr = os.Stdout, s.compilerWords(name)
+	var output strings.Builder
+	cmd.Stdout, cmd.Stderr = &output, &output
 	err := gotool.Run(ctx, cmd)
-	var exit *exec.ExitError
-	if errors.As(err, &exit) && ctx.Err() == nil {
-		return cli.ErrSaid
-	}
-	return err
+	return s.compileFailed(ctx, err, name, dir, output.String())
 }

@@ -7,8 +7,8 @@ import (
 	"fmt"
 	"maps"
 	"os"
-	"os/exec"
 	"runtime"
+	"strings"
 	"time"
 
 	"pontoon.dev/labrun/internal/cli"
@@ -44,10 +44,7 @@ func (s *session) addFiles() error {
 
 // runPasses runs every test of every pass in a process of its own.
 func (s *session) runPasses(ctx context.Context) error {
-	screen := passes.NewScreen(os.Stderr)
-	screen.Draw("compiling the tests")
-	program, err := s.compile(ctx)
-	screen.Erase()
+	program, err := s.compileInstrumented(ctx)
 	if err != nil {
 		return err
 	}
@@ -68,7 +65,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	if s.json == "-" {
 		job.Out = os.Stderr
 	}
-	if s.traced() {
+	if s.overlay.Trace {
 		tracer, err := s.newTracer(ctx, job.Keeper)
 		if err != nil {
 			return fmt.Errorf("-trace: %w", err)
@@ -99,16 +96,13 @@ func (s *session) compile(ctx context.Context) (*virtual.Program, error) {
 	case wall == 0:
 		wall = virtualTimeout
 	}
+	var output strings.Builder
 	program, err := virtual.Compile(ctx, virtual.Job{
 		Go: s.goPath, Dir: s.overlay.Dir, Env: s.env, Flags: s.flags, Work: s.work,
 		Real: s.real, Wall: wall, Limit: virtualLimit,
-		Out: os.Stderr, Err: s.compilerWords("package " + s.overlay.Name),
+		Out: &output, Err: &output,
 	})
-	var exit *exec.ExitError
-	if errors.As(err, &exit) {
-		return nil, cli.ErrSaid
-	}
-	return program, err
+	return program, s.compileFailed(ctx, err, "package "+s.overlay.Name, s.overlay.Dir, output.String())
 }
 
 // document writes what -json asks for.

@@ -1,0 +1,92 @@
+package labtree
+
+import (
+	"cmp"
+	"go/ast"
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+)
+
+// readModified describes a Raft package whose harness is not the course's. It finds
+// what go test needs, which is enough to test the checkout's own code.
+func (t *Tree) readModified(why error) error {
+	files := parseDir(t.Dir)
+	if err := t.readAnyPackage(files, why); err != nil {
+		return err
+	}
+	t.RaftHarness, t.raftName = nil, t.Package
+	t.Digit = cmp.Or(digitOf(t.Tests), '2')
+	t.numberTests()
+
+	// The files that create the network take the place of config.go.
+	h := &harness{imports: importsOf(files), selectors: map[string]bool{}, functions: map[string]bool{}}
+	for _, f := range files {
+		if names := selectors(f.File); names["MakeNetwork"] {
+			for name := range names {
+				h.selectors[name] = true
+			}
+			h.addFunctions(f.File)
+		}
+	}
+	if err := t.readLayout(h.labrpc(), "1.22"); err != nil {
+		return err
+	}
+	t.OldMessage = h.selectors["UseSnapshot"] && !h.selectors["CommandValid"]
+	t.CondInstall = h.selectors["CondInstallSnapshot"]
+	switch {
+	case !slices.ContainsFunc(h.imports, func(imported string) bool { return path.Base(imported) == "tester1" }):
+		t.Year = t.yearOf(h)
+	case slices.ContainsFunc(files, func(f sourceFile) bool { return declaresFunc(f.File, processEntry) }):
+		t.Year = 2026
+	default:
+		t.Year = 2025
+	}
+	return nil
+}
+
+// readAnyPackage reads the name and the tests of a package without knowing its harness.
+// If the package has no tests, the error is why.
+func (t *Tree) readAnyPackage(files []sourceFile, why error) error {
+	t.Modified, t.Harness, t.Tests = cmp.Or(t.Modified, why), nil, nil
+	for _, f := range files {
+		if isTestFile(f.name) {
+			t.Tests = append(t.Tests, testsOf(f.name, f.File)...)
+			t.Package = strings.TrimSuffix(f.Name.Name, "_test")
+		}
+	}
+	if t.Tests == nil {
+		return why
+	}
+	return nil
+}
+
+// numberTests puts all tests into the lab itself if none of their names ends in a part.
+func (t *Tree) numberTests() {
+	if digitOf(t.Tests) != 0 {
+		return
+	}
+	for i := range t.Tests {
+		t.Tests[i].Part = string(t.Digit)
+	}
+}
+
+func declaresFunc(file *ast.File, name string) bool {
+	return slices.ContainsFunc(file.Decls, func(decl ast.Decl) bool {
+		fn, ok := decl.(*ast.FuncDecl)
+		return ok && fn.Name.Name == name
+	})
+}
+
+// RaftDir is the directory of package raft, relative to Src and with slashes.
+func (t *Tree) RaftDir() string {
+	rel, err := filepath.Rel(t.Src, t.Raft)
+	if err != nil || !filepath.IsLocal(rel) { // a symbolic link leads out of Src
+		return filepath.Base(t.Raft)
+	}
+	return filepath.ToSlash(rel)
+}
+
+// RaftPackage is the name of the package in Raft.
+func (t *Tree) RaftPackage() string { return cmp.Or(t.raftName, "raft") }

@@ -1,0 +1,125 @@
+package testcmd
+
+import (
+	"context"
+	"fmt"
+	"go/build"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/mutants"
+	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/rustlib"
+)
+
+// begin plans the run, announces it and checks the tools. It adds no
+// instrumentation, so its errors are about the command line, the checkout or a tool.
+func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) error {
+	impl := s.impl
+	if s.attached {
+		impl = overlay.Own // the checkout compiles as it is
+	}
+	raft, err := overlay.FindRaft(impl, tree)
+	if err != nil {
+		return err
+	}
+	shim, mutant := filepath.Join(root, "go-shim"), os.Getenv("PONTOON_MUTANT")
+	patched, err := mutants.Patch(shim, mutant)
+	if err != nil {
+		return err
+	}
+	if mutant != "" && (patched == nil || s.attached) && s.impl == overlay.Pontoon && s.cargoFeature == "" {
+		return fmt.Errorf("PONTOON_MUTANT=%s has no effect without -cargo-feature mutants", mutant)
+	}
+	if s.race {
+		build.Default.BuildTags = append(build.Default.BuildTags, "race") // selects the lab's files
+	}
+	s.tree, s.base = tree, overlay.Options{Shim: shim, Work: s.work, Raft: raft, Keep: s.kept(), Patched: patched}
+	if s.overlay, err = overlay.New(tree, s.base); err != nil {
+		return err
+	}
+	if s.sel, err = s.overlay.Tree.Select(s.part, s.run); err != nil {
+		for _, why := range s.overlay.Broken {
+			err = fmt.Errorf("%w; %s", err, why)
+		}
+		return err
+	}
+	s.announce()
+	return s.findTools(ctx, root)
+}
+
+// announce prints one short line that says what is tested, and the details with -v.
+func (s *session) announce() {
+	who := s.base.Raft.Label()
+	if s.tree.MapReduce() {
+		who = strings.Replace(who, "Raft", "MapReduce", 1)
+	}
+	if kept := s.kept(); len(kept) > 0 {
+		who = "your " + strings.Join(kept, ", ") + " on " + who
+	}
+	clock := "virtual time"
+	if s.real {
+		clock = "real time"
+	}
+	fmt.Fprintf(os.Stderr, "labrun: testing %s in %s (%s, %s)\n", who, displayPath(s.tree.UserDir()), s.tree.Edition(), clock)
+	if s.verbose {
+		fmt.Fprintf(os.Stderr, "labrun: %s; %s.\n", s.overlay.Tree.Describe(), s.overlay.Describe())
+	}
+	if s.tree.NoGoMod {
+		fmt.Fprintf(os.Stderr, "labrun: go.mod is missing: assuming module %s.\n", s.tree.Module)
+	}
+	for _, why := range s.overlay.Broken {
+		fmt.Fprintf(os.Stderr, "labrun: %s.\n", why)
+	}
+}
+
+// displayPath shortens a path below the working directory.
+func displayPath(path string) string {
+	if dir, err := realPath("."); err == nil && dir != path && labtree.Within(dir, path) {
+		path, _ = filepath.Rel(dir, path)
+	}
+	return path
+}
+
+// findTools finds go, and builds the Rust library if the run needs it.
+func (s *session) findTools(ctx context.Context, root string) (err error) {
+	find := gotool.FindGo
+	if s.overlay.Library() || s.attached {
+		find = gotool.Find
+	}
+	if s.goPath, err = find(s.overlay.Dir); err != nil || !s.overlay.Library() {
+		return err
+	}
+	library, err := rustlib.Build(ctx, root, rustlib.Options{Shared: s.lib == "shared", Feature: s.cargoFeature, Log: os.Stderr})
+	s.library = &library
+	return err
+}
+
+// load writes the overlay and checks that go would compile what it plans.
+func (s *session) load(ctx context.Context) error {
+	if err := s.overlay.Write(); err != nil {
+		return err
+	}
+	settings := s.overlay.Env()
+	s.flags = s.overlay.Flags()
+	if s.library != nil {
+		settings = append(settings, s.library.Env()...)
+		s.flags = append(s.flags, s.library.Flags()...)
+	}
+	if s.race {
+		s.flags = append(s.flags, "-race")
+	}
+	s.env = gotool.Environ(slices.Concat(settings, []string{"GOTOOLCHAIN=local"})...)
+	if s.verbose {
+		fmt.Fprintf(os.Stderr, "labrun: in %s: %s\n", s.overlay.Dir, strings.Join(settings, " "))
+	}
+	var err error
+	if s.pkg, err = s.overlay.Verify(ctx, s.goPath, s.env, s.flags); err != nil || !s.tree.Processes() || s.tree.MapReduce() {
+		return err
+	}
+	return s.buildDaemons(ctx)
+}

@@ -1,0 +1,84 @@
+package testcmd
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os/exec"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+
+	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/gotool"
+)
+
+// compileError is a failed compilation, with go's output.
+type compileError struct {
+	head   string // what was compiled, and from whose files
+	output string
+}
+
+func (e *compileError) Error() string { return e.head + ":\n" + e.output }
+
+// sourceError matches a compiler error with its position; group 1 is the file.
+var sourceError = regexp.MustCompile(`(?m)^(\S.*?\.go):\d+(?::\d+)?: .*$`)
+
+// compileFailed turns the error of a go command that ran in dir and printed output into
+// a compileError. Errors other than go's own exit are returned unchanged.
+func (s *session) compileFailed(ctx context.Context, err error, what, dir, output string) error {
+	var exit *exec.ExitError
+	if !errors.As(err, &exit) || ctx.Err() != nil {
+		return err
+	}
+	head := what + cli.NotCompiling + s.overlay.With()
+	if !s.overlay.Raft.Own() {
+		head += "; " + s.overlay.Describe()
+	}
+	if s.keep != "" {
+		head += "; if your package uses more of another package than the lab asks for, keep that too, as in -keep kvraft,rsm, or use your own Raft with -impl own"
+	}
+	output = strings.TrimSpace(gotool.Absolute(output, dir))
+	var generated []string
+	for _, match := range sourceError.FindAllStringSubmatch(output, -1) {
+		if name := filepath.Base(match[1]); s.overlay.Generated(match[1]) && !slices.Contains(generated, name) {
+			generated = append(generated, name)
+		}
+	}
+	if generated != nil {
+		output += fmt.Sprintf("\nlabrun: the errors in %s are in code that labrun generates, not in yours.", strings.Join(generated, " and "))
+	}
+	if s.names != nil {
+		output = s.names.Replace(output)
+	}
+	return &compileError{head, output}
+}
+
+// firstLine returns the line of an error that is most likely its cause.
+func firstLine(err error) string {
+	text := err.Error()
+	if line := sourceError.FindString(text); line != "" {
+		return line
+	}
+	lines := strings.Split(strings.TrimSpace(text), "\n")
+	return lines[min(1, len(lines)-1)] // go's own output follows labrun's line
+}
+
+// buildFilter passes go test's standard error on, unless it begins with compiler errors.
+type buildFilter struct {
+	out    io.Writer
+	begun  bool
+	errors bytes.Buffer
+}
+
+func (f *buildFilter) Write(p []byte) (int, error) {
+	first := !f.begun
+	f.begun = true
+	if f.errors.Len() > 0 || first && bytes.HasPrefix(p, []byte("# ")) {
+		return f.errors.Write(p)
+	}
+	return f.out.Write(p)
+}

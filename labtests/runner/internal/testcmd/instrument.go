@@ -1,0 +1,101 @@
+package testcmd
+
+import (
+	"context"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+
+	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/virtual"
+)
+
+// instruments are what labrun adds to the checkout's code for a run.
+type instruments struct {
+	trace   bool
+	virtual bool
+	entry   bool // the entry point of virtual time, or the load probe in real time
+}
+
+// fallbacks lists the smaller sets of instruments to try, the most useful first.
+func (i instruments) fallbacks() []instruments {
+	var all []instruments
+	for _, other := range []instruments{{false, i.virtual, true}, {i.trace, false, true}, {false, false, true}, {}} {
+		if other != i && !slices.Contains(all, other) {
+			all = append(all, other)
+		}
+	}
+	return all
+}
+
+// missing names the features of wanted that i lacks, with a verb.
+func (i instruments) missing(wanted instruments) string {
+	switch trace, clock := wanted.trace && !i.trace, wanted.virtual && !i.virtual; {
+	case trace && clock:
+		return "tracing and virtual time are"
+	case trace:
+		return "tracing is"
+	case clock:
+		return "virtual time is"
+	}
+	return "load detection is"
+}
+
+// compileInstrumented compiles the tests with as much instrumentation as the checkout
+// allows, and says in one line what it switched off.
+func (s *session) compileInstrumented(ctx context.Context) (*virtual.Program, error) {
+	if s.attached && s.traced() {
+		s.trace = traceOff
+		fmt.Fprintln(os.Stderr, "labrun: tracing is off, because Pontoon is attached to the checkout.")
+	}
+	wanted := instruments{trace: s.traced(), virtual: !s.real, entry: true}
+	program, cause := s.compileWith(ctx, wanted)
+	if cause == nil || ctx.Err() != nil {
+		return program, cause
+	}
+	// If the tests do not compile without instrumentation either, the error is the user's.
+	if _, err := s.compileWith(ctx, instruments{}); err != nil {
+		return nil, err
+	}
+	why := "labrun's instrumentation does not build with this checkout (the fault is labrun's, not yours): " + firstLine(cause)
+	var err error
+	for _, fewer := range wanted.fallbacks() {
+		if s.virtual && !fewer.virtual {
+			return nil, fmt.Errorf("-virtual: %s; run with -real", why)
+		}
+		if program, err = s.compileWith(ctx, fewer); err == nil {
+			fmt.Fprintf(os.Stderr, "labrun: %s off, because %s\n", fewer.missing(wanted), why)
+			break
+		}
+	}
+	return program, err
+}
+
+// compileWith compiles the tests with a set of instruments, and configures the session for it.
+func (s *session) compileWith(ctx context.Context, i instruments) (*virtual.Program, error) {
+	options := s.base
+	options.Trace = i.trace
+	planned, err := overlay.New(s.tree, options)
+	if err != nil {
+		return nil, err
+	}
+	s.overlay, s.real = planned, !i.virtual
+	if i.entry {
+		if err := s.addFiles(); err != nil {
+			return nil, err
+		}
+	}
+	if err := s.load(ctx); err != nil {
+		return nil, err
+	}
+	screen := passes.NewScreen(os.Stderr)
+	screen.Draw("compiling the tests")
+	program, err := s.compile(ctx)
+	screen.Erase()
+	if err == nil && len(planned.Untraced) > 0 {
+		fmt.Fprintf(os.Stderr, "labrun: %s.\n", strings.Join(planned.Untraced, "; "))
+	}
+	return program, err
+}
