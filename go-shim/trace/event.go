@@ -37,7 +37,8 @@ const (
 	State
 	// Receive is a message from applyCh, as the test received it: Index, Text
 	// the command, Digest of Text. Flag tells that it is a snapshot through
-	// Index, whose Text is NoData if there is nothing in it.
+	// Index, whose Text is NoData if there is nothing in it. Index is 0 if the
+	// message does not say where the snapshot ends.
 	Receive
 	// Send is a request on its way from Server to Peer, with its Message. Last
 	// is the life of the server that sends it: 1 for what left through an end
@@ -194,7 +195,7 @@ type Message struct {
 	ID   uint64 // of the call: an answer has its request's
 	Type Type
 	// Known tells that the fields from Term to Commit, and OK, are what they say.
-	// They are not if the sender's structs do not follow Figure 2's names.
+	// It is false if one of them was not recognised; Missing then says which.
 	Known  bool
 	OK     bool   // success, or voteGranted
 	Method string // as labrpc calls it, such as Raft.AppendEntries
@@ -204,11 +205,11 @@ type Message struct {
 	// how far the follower's log agrees, if the answer says so: a yes that is
 	// about a part of the entries alone has less than they reach.
 	Index, LogTerm uint64
-	Entries        int    // how many, in an AppendEntries
+	Entries        int    // how many, in an AppendEntries or after a snapshot
 	EntriesTerm    uint64 // the term of the last one
 	Commit         uint64 // leaderCommit
 	Bytes          int    // on the wire, if known
-	Text           string // the struct as Go prints it, shortened; empty if Known says it all
+	Text           string // the struct's other fields as Name:value, shortened
 }
 
 // Trace is what was recorded, in order.

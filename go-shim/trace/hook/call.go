@@ -1,6 +1,7 @@
 package hook
 
 import (
+	"reflect"
 	"strings"
 	"time"
 	"unsafe"
@@ -21,8 +22,9 @@ type Call struct {
 	server   int    // who calls; None for a client
 	peer     member // who is called
 	service  bool
-	obstacle string // in its way when it was sent
-	target   any    // the *Server that was there then
+	kind     trace.Type // of the request
+	obstacle string     // in its way when it was sent
+	target   any        // the *Server that was there then
 
 	// With c.mu:
 	handled  bool // the handler has begun
@@ -124,6 +126,14 @@ func (call *Call) lose(answer bool, why string) {
 // the name of the method that Send has returned, or what follows its dot. The
 // result is nil if none is.
 func Handle(texts ...string) *Call { return global.handle(texts) }
+
+// Text returns a value of any string type as a string with the same data pointer.
+// Instrumented code calls it because a package may redeclare the identifier string.
+func Text(value any) string { return reflect.ValueOf(value).String() }
+
+// Last returns the last argument of a handler, which is its reply. Instrumented code
+// calls it because a package may redeclare the identifier len.
+func Last(arguments []reflect.Value) reflect.Value { return arguments[len(arguments)-1] }
 
 func (c *cluster) handle(texts []string) *Call {
 	if c.rec == nil {

@@ -76,6 +76,7 @@ type Life struct {
 	c       *cluster
 	number  uint64
 	entered uint64 // calls of its methods
+	making  bool   // its constructor has not returned
 }
 
 // current tells that the server has not been made anew.
@@ -126,6 +127,11 @@ func (c *cluster) make(impl string, tells bool, peers any, me int, persister, ap
 	ends := reflect.ValueOf(peers)
 	c.mu.Lock()
 	defer c.mu.Unlock()
+	if ends.Len() > 0 {
+		if e := c.ends[ends.Index(0).Interface()]; e != nil && e.life.current() && e.life.making && e.life.server == me {
+			return nil // one constructor calls another
+		}
+	}
 	c.impl = impl
 	c.begin(ends.Len())
 	m := member{c.groupOf(ends, me), me}
@@ -137,7 +143,7 @@ func (c *cluster) make(impl string, tells bool, peers any, me int, persister, ap
 	c.kill(m)
 	s.life++
 	s.alive = true
-	life := &Life{c: c, member: m, number: s.life}
+	life := &Life{c: c, member: m, number: s.life, making: true}
 	if tells {
 		trace.Join(persister, m.group)
 	} else {
@@ -171,6 +177,7 @@ func (l *Life) Is(raft any) {
 	}
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
+	l.making = false
 	t := reflect.TypeOf(raft)
 	if t.Kind() != reflect.Pointer {
 		return

@@ -1,20 +1,20 @@
 package hook
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
 )
 
-// describe tells what is in an argument or a reply.
+// describe returns the contents of a request or a reply. A request must be described
+// before its reply, because it determines the kind of RPC.
 func (call *Call) describe(value any, reply bool) trace.Message {
-	v := reflect.ValueOf(value)
-	for v.Kind() == reflect.Pointer && !v.IsNil() {
-		v = v.Elem()
-	}
+	v := indirect(reflect.ValueOf(value))
 	if v.Kind() == reflect.Slice && v.Type().Elem().Kind() == reflect.Uint8 {
 		data := v.Bytes()
 		m, ok := trace.Describe(call.method, data, reply)
@@ -24,184 +24,138 @@ func (call *Call) describe(value any, reply bool) trace.Message {
 		m.Bytes = len(data)
 		return m
 	}
-	m := trace.Message{}
+	method, kind := "", trace.Other
 	if call.service {
-		m.Type = typeOf(call.method)
+		method = call.method
 	}
-	f := fieldsOf(v)
-	if m.Known = f.fill(&m, reply); m.Known {
-		m.Text = f.String()
-		return m
+	if call.service && (reply || v.Kind() != reflect.Struct) {
+		if kind = call.kind; kind == trace.Other {
+			kind = kindByName(method)
+		}
 	}
-	m = trace.Message{Type: m.Type}
+	m := trace.Message{Type: kind}
 	if v.Kind() == reflect.Struct {
-		m.Text = fieldsOf(v).String()
+		m = layoutOf(method, kind, v.Type(), reply).read(v)
 	} else if v.IsValid() && v.CanInterface() {
 		m.Text = shorten(fmt.Sprintf("%+v", v.Interface()))
+	}
+	if !reply {
+		call.kind = m.Type
 	}
 	return m
 }
 
-// typeOf tells a Raft's RPC by its name.
-func typeOf(method string) trace.Type {
-	name := strings.ToLower(method[strings.LastIndexByte(method, '.')+1:])
-	switch {
-	case strings.Contains(name, "snapshot"):
-		return trace.InstallSnapshot
-	case strings.Contains(name, "vote") && strings.Contains(name, "pre"):
-		return trace.PreVote
-	case strings.Contains(name, "vote"):
-		return trace.RequestVote
-	case strings.Contains(name, "append"), strings.Contains(name, "heartbeat"):
-		return trace.AppendEntries
+func indirect(v reflect.Value) reflect.Value {
+	for v.Kind() == reflect.Pointer && !v.IsNil() {
+		v = v.Elem()
 	}
-	return trace.Other
+	return v
 }
 
-// fields are those of a struct that gob sends, in order. One that is asked for
-// is taken.
-type fields struct {
-	names  []string
-	values []reflect.Value
-}
-
-func fieldsOf(v reflect.Value) *fields {
-	f := &fields{}
-	if v.Kind() != reflect.Struct {
-		return f
+// read extracts the fields of v, a struct of the layout's type.
+func (l *layout) read(v reflect.Value) trace.Message {
+	if l.preVote != nil && l.preVote.in(v).Bool() {
+		return trace.Message{Type: trace.PreVote, Text: show(leavesOf(v.Type()), v)}
 	}
-	for i := range v.NumField() {
-		if field := v.Type().Field(i); field.IsExported() {
-			f.names = append(f.names, field.Name)
-			f.values = append(f.values, v.Field(i))
-		}
+	m := trace.Message{Type: l.kind, Text: show(l.rest, v)}
+	if l.kind == trace.Other || l.kind == trace.PreVote {
+		return m
 	}
-	return f
-}
-
-// spells reports whether a field's name is a word in lower case, but for case,
-// underscores and the short form of index.
-func spells(name, word string) bool {
-	for name != "" {
-		switch {
-		case name[0] == '_':
-			name = name[1:]
-		case strings.HasPrefix(word, "index") && len(name) >= 3 && strings.EqualFold(name[:3], "idx"):
-			name, word = name[3:], word[5:]
-		case word == "" || name[0]|0x20 != word[0]:
-			return false
-		default:
-			name, word = name[1:], word[1:]
-		}
-	}
-	return word == ""
-}
-
-// take returns the field that has the first of the names, as spells has them.
-func (f *fields) take(names ...string) reflect.Value {
-	for _, name := range names {
-		for i, other := range f.names {
-			if spells(other, name) {
-				v := f.values[i]
-				f.names, f.values = slices.Delete(f.names, i, i+1), slices.Delete(f.values, i, i+1)
-				return v
+	missing := l.missing
+	for field, at := range l.found {
+		switch field {
+		case trace.FieldEntryTerm:
+		case trace.FieldEntries:
+			if !l.readEntries(&m, at.in(v)) {
+				missing = append(slices.Clone(missing), trace.FieldEntryTerm)
+				m.Text = shorten(strings.TrimSpace(m.Text + " " + at.path + ":[" + paths(leavesOf(at.typ.Elem())) + "]"))
 			}
+		case trace.FieldSuccess, trace.FieldVoteGranted:
+			m.OK = valueText(at.in(v)) == l.yes
+		default:
+			*m.Number(field) = integer(at.in(v))
 		}
 	}
-	return reflect.Value{}
+	if l.tail != nil {
+		m.Entries = l.tail.in(v).Len()
+	}
+	if l.match != nil {
+		m.Index = integer(l.match.in(v))
+	}
+	if _, request := l.found[trace.FieldEntries]; request && slices.ContainsFunc(l.rest, func(f leaf) bool { return f.holdsSnapshot(v) }) {
+		return m // an AppendEntries that also installs a snapshot is not the RPC of Figure 2
+	}
+	if m.Known = len(missing) == 0; !m.Known {
+		m.SetMissing(missing)
+	}
+	return m
 }
 
-func (f *fields) number(to *uint64, names ...string) bool {
-	v := f.take(names...)
-	switch {
-	case v.CanInt():
-		*to = uint64(v.Int())
-	case v.CanUint():
-		*to = v.Uint()
-	default:
-		return false
-	}
-	return true
+func (l leaf) holdsSnapshot(v reflect.Value) bool {
+	return l.isBytes() && l.name.has("snap") && l.in(v).Len() > 0
 }
 
-func (f *fields) truth(to *bool, names ...string) bool {
-	v := f.take(names...)
-	if v.Kind() != reflect.Bool {
-		return false
-	}
-	*to = v.Bool()
-	return true
-}
-
-// fill reads the fields of Figures 2 and 13, and reports whether all are there.
-func (f *fields) fill(m *trace.Message, reply bool) bool {
-	known := f.number(&m.Term, "term", "currentterm", "leaderterm", "candidateterm")
-	switch {
-	case m.Type == trace.Other, m.Type == trace.PreVote:
-		return false
-	case reply:
-		switch m.Type {
-		case trace.AppendEntries:
-			f.number(&m.Index, "matchindex")
-			return f.truth(&m.OK, "success", "succ", "ok", "accept", "accepted") && known
-		case trace.RequestVote:
-			return f.truth(&m.OK, "votegranted", "granted", "grant", "grantvote", "voted") && known
-		}
-		return known
-	}
-	f.take("leaderid", "candidateid", "leader", "candidate", "id")
-	switch m.Type {
-	case trace.AppendEntries:
-		known = f.number(&m.Index, "prevlogindex", "previndex", "prelogindex", "preindex") && known
-		known = f.number(&m.LogTerm, "prevlogterm", "prevterm", "prelogterm", "preterm") && known
-		known = f.number(&m.Commit, "leadercommit", "commitindex", "leadercommitindex", "commit") && known
-		return f.entries(m, "entries", "logentries", "log", "logs", "entry") && known
-	case trace.RequestVote:
-		known = f.number(&m.Index, "lastlogindex", "lastindex") && known
-		return f.number(&m.LogTerm, "lastlogterm", "lastterm") && known
-	}
-	known = f.number(&m.Index, "lastincludedindex", "lastincludeindex", "lastindex", "snapshotindex", "lastsnapshotindex") && known
-	known = f.number(&m.LogTerm, "lastincludedterm", "lastincludeterm", "lastterm", "snapshotterm", "lastsnapshotterm") && known
-	f.take("data", "snapshot")
-	f.take("offset")
-	f.take("done")
-	return known
-}
-
-// entries reads how many entries there are, and the term of the last one.
-func (f *fields) entries(m *trace.Message, names ...string) bool {
-	v := f.take(names...)
-	if v.Kind() != reflect.Slice {
-		return false
-	}
-	m.Entries = v.Len()
-	if m.Entries == 0 {
+// readEntries reads the number of entries and the term of the last one. It returns
+// false if there is an entry whose term cannot be found.
+func (l *layout) readEntries(m *trace.Message, entries reflect.Value) bool {
+	last := entries
+	if entries.Kind() == reflect.Slice && entries.Len() > 0 {
+		m.Entries, last = entries.Len(), entries.Index(entries.Len()-1)
+	} else if entries.Kind() == reflect.Pointer && !entries.IsNil() {
+		m.Entries = 1
+	} else {
 		return true
 	}
-	last := v.Index(m.Entries - 1)
-	for last.Kind() == reflect.Pointer && !last.IsNil() {
-		last = last.Elem()
+	term, found := l.found[trace.FieldEntryTerm]
+	if last = indirect(last); !found || last.Kind() != reflect.Struct {
+		return false
 	}
-	return fieldsOf(last).number(&m.EntriesTerm, "term", "entryterm")
+	m.EntriesTerm = integer(term.in(last))
+	return true
 }
 
-// many is from how many elements on a slice is shown as their number alone.
-const many = 9
+func integer(v reflect.Value) uint64 {
+	if v.CanInt() {
+		return uint64(v.Int())
+	}
+	return v.Uint()
+}
 
-// String is the fields that nobody has taken.
-func (f *fields) String() string {
+func paths(leaves []leaf) string {
+	all := make([]string, len(leaves))
+	for i, l := range leaves {
+		all[i] = l.path
+	}
+	return strings.Join(all, ",")
+}
+
+// show formats fields of v as Name:value pairs.
+func show(leaves []leaf, v reflect.Value) string {
 	var text strings.Builder
-	for i, v := range f.values {
+	for i, l := range leaves {
 		if i > 0 {
 			text.WriteByte(' ')
 		}
-		text.WriteString(f.names[i] + ":")
-		switch kind := v.Kind(); {
-		case kind == reflect.Slice && (v.Type().Elem().Kind() == reflect.Uint8 || v.Len() >= many), kind == reflect.Map:
-			fmt.Fprintf(&text, "(%d)", v.Len())
-		default:
-			fmt.Fprintf(&text, "%+v", v.Interface())
-		}
+		text.WriteString(l.path + ":" + valueText(l.in(v)))
 	}
 	return shorten(text.String())
+}
+
+// many is the length from which a slice is shown as its length alone.
+const many = 9
+
+func valueText(v reflect.Value) string {
+	switch kind := v.Kind(); {
+	case v.CanInt():
+		return strconv.FormatInt(v.Int(), 10)
+	case v.CanUint():
+		return strconv.FormatUint(v.Uint(), 10)
+	case kind == reflect.Bool:
+		return strconv.FormatBool(v.Bool())
+	case kind == reflect.String:
+		return cmp.Or(v.String(), `""`)
+	case kind == reflect.Slice && (v.Type().Elem().Kind() == reflect.Uint8 || v.Len() >= many), kind == reflect.Map:
+		return fmt.Sprintf("(%d)", v.Len())
+	}
+	return fmt.Sprintf("%+v", v.Interface())
 }

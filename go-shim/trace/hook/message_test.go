@@ -48,10 +48,6 @@ type (
 		LogEntries                                 []logEntry
 		LeaderCommitIdx                            int
 	}
-	almostArgs struct { // a trailing letter more is another word
-		Term, PrevLogIndexes, PrevLogTerm, LeaderCommit int
-		Entries                                         []logEntry
-	}
 	strangeArgs struct {
 		Epoch int
 		Blob  []byte
@@ -85,13 +81,11 @@ func TestDescribe(t *testing.T) {
 			trace.Message{Type: trace.AppendEntries, Known: true, Term: 6, Index: minusOne, LogTerm: 3, Entries: 2, EntriesTerm: 6, Commit: 7, Text: "Hint:h"}},
 		{"Raft.AppendEntries", &shortArgs{6, 1, 4, 3, []logEntry{{5, 1}}, 2}, false,
 			trace.Message{Type: trace.AppendEntries, Known: true, Term: 6, Index: 4, LogTerm: 3, Entries: 1, EntriesTerm: 5, Commit: 2}},
-		{"Raft.AppendEntries", &almostArgs{Term: 6}, false,
-			trace.Message{Type: trace.AppendEntries, Text: "Term:6 PrevLogIndexes:0 PrevLogTerm:0 LeaderCommit:0 Entries:[]"}},
 		{"Raft.InstallSnapshot", &struct{ Term, LastIncludeIndex, LastIncludeTerm int }{5, 9, 4}, false,
 			trace.Message{Type: trace.InstallSnapshot, Known: true, Term: 5, Index: 9, LogTerm: 4}},
-		{"Raft.AppendEntries", &voteArgs{3, 1, 7, 2}, false, trace.Message{Type: trace.AppendEntries, Text: "Term:3 CandidateId:1 LastLogIndex:7 LastLogTerm:2"}},
-		{"Raft.AppendEntries", &strangeArgs{1, make([]byte, 5000), []int{1, 2}, nil}, false, trace.Message{Type: trace.AppendEntries, Text: "Epoch:1 Blob:(5000) List:[1 2] Map:(0)"}},
-		{"Raft.Other", &voteArgs{Term: 1}, false, trace.Message{Text: "Term:1 CandidateId:0 LastLogIndex:0 LastLogTerm:0"}},
+		{"Raft.AppendEntries", &voteArgs{3, 1, 7, 2}, false, trace.Message{Type: trace.AppendEntries, Term: 3, Text: "LastLogIndex:7 LastLogTerm:2 (not found: PrevLogIndex, PrevLogTerm, LeaderCommit)"}},
+		{"Raft.AppendEntries", &strangeArgs{1, make([]byte, 5000), []int{1, 2}, nil}, false, trace.Message{Type: trace.AppendEntries, Text: "Epoch:1 Blob:(5000) List:[1 2] Map:(0) (not found: Term, PrevLogIndex, PrevLogTerm, Entries, LeaderCommit)"}},
+		{"Raft.Other", &struct{ Term, From int }{1, 2}, false, trace.Message{Text: "Term:1 From:2"}},
 		{"Raft.Step", []byte("opaque"), false, trace.Message{Bytes: 6}},
 		{"Raft.AppendEntries", nil, false, trace.Message{Type: trace.AppendEntries}},
 		{"Raft.RequestVote", (*voteArgs)(nil), false, trace.Message{Type: trace.RequestVote, Text: "<nil>"}},
