@@ -198,7 +198,7 @@ func (p *parsed) typesOf(list *ast.FieldList) ([]string, bool) {
 	}
 	for _, field := range list.List {
 		text := p.source(field.Type)
-		if _, variadic := field.Type.(*ast.Ellipsis); variadic || text == "" {
+		if text == "" {
 			return nil, false
 		}
 		all = append(all, slices.Repeat([]string{text}, max(1, len(field.Names)))...)
@@ -230,6 +230,9 @@ func (p *parsed) wrap(file string, fn *ast.FuncDecl, params, results int, before
 	for i, t := range in {
 		arguments = append(arguments, "p"+strconv.Itoa(i))
 		declared = append(declared, arguments[i]+" "+t)
+		if strings.HasPrefix(t, "...") {
+			arguments[i] += "..."
+		}
 	}
 	for i := range out {
 		values = append(values, "r"+strconv.Itoa(i))

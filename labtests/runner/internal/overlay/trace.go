@@ -17,7 +17,9 @@ import (
 // with it.
 const hookPackage = shimModule + "/trace/hook"
 
-// hooked is how the edited files name it.
+// hooked is its name in the edited files. Added code uses no other package-level names
+// than those that start with "pontoon", and no predeclared ones, which a package may
+// redeclare. It must compile with any go line, so it uses no generics.
 const hooked = "pontoonhook"
 
 // trace lets copies of the tree's files record what happens: what the harness
@@ -34,8 +36,8 @@ func (o *Overlay) trace() error {
 			o.others = append(o.others, f)
 		}
 	}
-	if o.raft != nil && !o.raft.parse().traceRaft(o.Raft) {
-		o.Untraced = append(o.Untraced, "a trace will hold no messages and no server's start, because package raft has no func Make with the lab's parameters")
+	if o.raft != nil && !o.raft.parse().traceRaft(o.Raft, o.Tree.RaftHarness) {
+		o.Untraced = append(o.Untraced, "no rule of Raft will be checked, because package raft has no constructor that takes the peers, the server's ID and applyCh, as the lab's Make does")
 	}
 	o.traceNetwork(labrpc.parse())
 	for _, f := range o.packages() {
@@ -53,59 +55,16 @@ func (o *Overlay) trace() error {
 	return nil
 }
 
-// importHooks gives every file with edits the package that they call, on the
+// importHooks adds the import of the hooks to every file that now calls them, on the
 // line of its package clause.
 func (f *Files) importHooks() {
 	p := f.parse()
-	for name := range f.edits {
-		if file := p.files[name]; file != nil {
+	for name, edits := range f.edits {
+		calls := slices.ContainsFunc(edits, func(e edit) bool { return strings.Contains(e.text, hooked+".") })
+		if file := p.files[name]; file != nil && calls {
 			f.insert(name, p.offset(file.Name.End()), "; import "+hooked+" "+strconv.Quote(hookPackage))
 		}
 	}
-}
-
-// traceRaft follows a Raft's life: func Make, and the methods that the harness
-// calls of whatever type has them.
-func (p *parsed) traceRaft(raft Raft) bool {
-	file, fn := p.function("", "Make")
-	before := fmt.Sprintf("pontoonLife := %s.Make(%q, %v, p0, p1, p2, p3); ", hooked, raft.Label(), raft.pontoon())
-	if !p.wrap(file, fn, 4, 1, before, "pontoonLife.Is(r0); ") {
-		return false
-	}
-	for _, file := range p.names() {
-		for _, decl := range p.files[file].Decls {
-			fn, ok := decl.(*ast.FuncDecl)
-			if !ok || fn.Body == nil || strings.HasSuffix(file, "_test.go") || fn.Recv == nil {
-				continue
-			}
-			if _, pointer := fn.Recv.List[0].Type.(*ast.StarExpr); !pointer {
-				continue
-			}
-			// Other types than Raft may have methods of these names, of another kind.
-			results, _ := p.typesOf(fn.Type.Results)
-			switch fn.Name.Name + " " + strings.Join(results, " ") {
-			case "Start int int bool":
-				p.wrap(file, fn, 1, 3, "pontoonCommand := "+hooked+".Start(self, p0); ", hooked+".Propose(self, pontoonCommand, r0, r1, r2); ")
-			case "GetState int bool":
-				p.wrap(file, fn, 0, 2, enter("GetState", "0"), hooked+".State(self, pontoonCall, r0, r1); ")
-			case "Snapshot ":
-				p.wrap(file, fn, 2, 0, enter("Snapshot", "p0"), leave("Snapshot"))
-			case "CondInstallSnapshot bool":
-				p.wrap(file, fn, 3, 1, enter("CondInstallSnapshot", "p1"), leave("CondInstallSnapshot"))
-			case "Kill ":
-				p.wrap(file, fn, 0, 0, hooked+".Kill(self); "+enter("Kill", "0"), leave("Kill"))
-			}
-		}
-	}
-	return true
-}
-
-func enter(method, index string) string {
-	return fmt.Sprintf("pontoonCall := %s.Enter(self, %q, %s); ", hooked, method, index)
-}
-
-func leave(method string) string {
-	return fmt.Sprintf("%s.Leave(self, %q, pontoonCall); ", hooked, method)
 }
 
 // traceHarness follows what tests receive and find. Harness is its files, nil if they are
@@ -158,7 +117,7 @@ func (p *parsed) traceFatalf(name string, fn *ast.FuncDecl) {
 	if len(params) != 2 || len(params[0].Names) != 1 || len(params[1].Names) != 1 {
 		return
 	}
-	if _, variadic := params[1].Type.(*ast.Ellipsis); variadic {
+	if _, variadic := params[1].Type.(*ast.Ellipsis); variadic && params[0].Names[0].Name != "_" && params[1].Names[0].Name != "_" {
 		p.insert(name, p.offset(fn.Body.Lbrace)+1, fmt.Sprintf(" %s.Failed(%s, %s);", hooked, params[0].Names[0].Name, params[1].Names[0].Name))
 	}
 }

@@ -26,12 +26,15 @@ var networkHooks = []struct {
 	{"Cleanup", 0, 0, "Cleanup(self)", ""},
 }
 
+// withoutArrivals says which rules need to know when a handler ran.
+const withoutArrivals = "rules about how a server replies will not be checked"
+
 // traceNetwork follows messages. What is exported can be relied on; what is not
 // is looked for by what it does.
 func (o *Overlay) traceNetwork(p *parsed) {
 	file, call := p.function("ClientEnd", "Call")
 	if !p.wrap(file, call, 3, 1, "pontoonCall, p0 := "+hooked+".Send(self, p0, p1); ", "pontoonCall.Return(r0, p2); ") {
-		o.Untraced = append(o.Untraced, "a trace will hold no messages, because package labrpc has no method Call of ClientEnd with the lab's parameters")
+		o.Untraced = append(o.Untraced, "rules about messages will not be checked, because package labrpc has no method ClientEnd.Call with the lab's parameters")
 		return
 	}
 	missing := false
@@ -51,13 +54,13 @@ func (o *Overlay) traceNetwork(p *parsed) {
 	switch {
 	case o.Tree.Processes():
 		p.insert(file, end, "\nvar _, _ = "+hooked+".Apart(), "+hooked+".Blind()\n")
-		o.Untraced = append(o.Untraced, "of a message a trace will tell when its sender sent it and had an answer or none, and no more, because servers are processes")
+		o.Untraced = append(o.Untraced, "traces do not record when a message arrives, because servers are processes; "+withoutArrivals)
 	case !p.traceDispatch():
 		p.insert(file, end, "\nvar _ = "+hooked+".Blind()\n")
-		o.Untraced = append(o.Untraced, "a trace will not tell when a message arrives, because package labrpc has no place where a handler is called by reflection")
+		o.Untraced = append(o.Untraced, "traces do not record when a message arrives, because package labrpc does not call handlers by reflection; "+withoutArrivals)
 	}
 	if missing && !o.Tree.Processes() {
-		o.Untraced = append(o.Untraced, "a trace will not tell which ways are cut, because package labrpc has no method MakeEnd, Connect or Enable of Network with the lab's parameters")
+		o.Untraced = append(o.Untraced, "traces do not record partitions, because package labrpc has no method Network.MakeEnd, Connect or Enable with the lab's parameters")
 	}
 }
 
@@ -128,7 +131,7 @@ func (p *parsed) replyOf(stmt ast.Stmt) string {
 		}
 	case *ast.Ident:
 		if inner, ok := fun.X.(*ast.SelectorExpr); ok && inner.Sel.Name == "Func" {
-			return fmt.Sprintf("%s[len(%s)-1]", arg.Name, arg.Name)
+			return hooked + ".Last(" + arg.Name + ")"
 		}
 	}
 	return ""
@@ -147,13 +150,13 @@ func (p *parsed) texts(at token.Pos) []string {
 			}
 			hidden[name] = true
 			if isText(object.Type()) {
-				found = append(found, "string("+name+")")
+				found = append(found, asString(name, object.Type()))
 				continue
 			}
 			if body, ok := object.Type().Underlying().(*types.Struct); ok {
 				for i := range body.NumFields() {
 					if field := body.Field(i); isText(field.Type()) {
-						found = append(found, "string("+name+"."+field.Name()+")")
+						found = append(found, asString(name+"."+field.Name(), field.Type()))
 					}
 				}
 			}
@@ -161,6 +164,14 @@ func (p *parsed) texts(at token.Pos) []string {
 	}
 	slices.Sort(found)
 	return found
+}
+
+// asString returns an expression of type string for one of the string type t.
+func asString(expr string, t types.Type) string {
+	if _, basic := types.Unalias(t).(*types.Basic); basic {
+		return expr
+	}
+	return hooked + ".Text(" + expr + ")"
 }
 
 func isText(t types.Type) bool {
