@@ -20,6 +20,7 @@ type run struct {
 	drop       map[int]bool  // and those that do not count
 	events     []trace.Event // those from begin to end, with indexes that count from 1
 	indexes    indexes
+	decoded    *decoded // the same events with their messages completed, and indexes as they were sent
 
 	n int // servers; 0 if not known
 	// changes tells that these are servers of a service, whose members can change.
@@ -29,14 +30,22 @@ type run struct {
 	tells map[int]bool // the servers that record what goes on inside
 	bad   int          // index of the Failure or of a TestEnd without Flag, or -1
 	whole bool         // the recording goes on to the test's end
-	// noSnapshots tells that nobody takes snapshots in this test.
+	// clients is true if the test runs a service above Raft.
+	clients bool
+	// noSnapshots is true if no server takes a snapshot in this test.
 	noSnapshots bool
+	// hiddenSnapshots is true if a service may get snapshots that the trace does not show.
+	hiddenSnapshots bool
 	// looks tells that a follower has refused a heartbeat of its own term. Some Rafts
 	// say yes to every heartbeat and pay no heed to that answer: then it tells nothing.
 	looks bool
+	// acceptsHeartbeats is true if a follower has accepted a heartbeat. Some Rafts set
+	// Success only when they append entries, and their rejection of a heartbeat means nothing.
+	acceptsHeartbeats bool
 }
 
-// rafts matches the labs' tests of parts A to C of Raft, which take none.
+// rafts matches the tests of parts A to C of Raft, which take no snapshots. Until 2023
+// it also matches the key/value lab, which does; only that lab has clients.
 var rafts = regexp.MustCompile(`(2[ABC]|3[ABC])$`)
 
 func (r run) failed() bool { return r.bad >= 0 }
@@ -93,10 +102,11 @@ func runs(t *trace.Trace) []run {
 
 func newRun(t *trace.Trace, begin, end int) run {
 	r := run{t: t, begin: begin, end: end, drop: repeatedMakes(t, begin, end), tells: map[int]bool{}, bad: -1, whole: true}
-	r.indexes = indexesOf(t.Events[begin:end])
-	r.events = r.indexes.read(t.Events[begin:end])
+	r.decoded = decode(t.Events[begin:end])
+	r.indexes = indexesOf(r.decoded.events)
+	r.events = r.indexes.read(r.decoded.events)
 	made := map[int]bool{}
-	var named, received, snapshots bool
+	var named, received, delivered, snapshots bool
 	heartbeats := map[uint64]uint64{} // their terms, by the call's number
 	for at := begin; at < end; at++ {
 		e := &r.events[at-begin]
@@ -109,7 +119,9 @@ func newRun(t *trace.Trace, begin, end int) run {
 			named = rafts.MatchString(e.Text)
 		case trace.Receive:
 			received = true
-			snapshots = snapshots || e.Flag
+			delivered = delivered || e.Flag
+		case trace.Enter:
+			snapshots = snapshots || e.Text == "Snapshot"
 		case trace.Snapshot, trace.Install:
 			snapshots = true
 		case trace.Member:
@@ -123,14 +135,18 @@ func newRun(t *trace.Trace, begin, end int) run {
 		}
 		if m := e.Message; m != nil && e.Kind == trace.Send {
 			snapshots = snapshots || m.Type == trace.InstallSnapshot
+			r.clients = r.clients || !isRaft(m) && e.Server == trace.None
 			if m.Known && m.Type == trace.AppendEntries && m.Entries == 0 && m.Term > 0 {
 				heartbeats[m.ID] = m.Term
 			}
-		} else if m != nil && e.Kind == trace.Reply && m.Known && !m.OK && m.Term == heartbeats[m.ID] && m.Term > 0 {
-			r.looks = true
+		} else if m != nil && e.Kind == trace.Reply && m.Known && m.Term == heartbeats[m.ID] && m.Term > 0 {
+			r.looks, r.acceptsHeartbeats = r.looks || !m.OK, r.acceptsHeartbeats || m.OK
 		}
 	}
-	r.noSnapshots = named && received && !snapshots
+	r.noSnapshots = named && received && !r.clients && !delivered && !snapshots
+	if r.hiddenSnapshots = r.clients && !delivered && len(r.tells) == 0; r.hiddenSnapshots {
+		r.events = unmaskSnapshots(r.events)
+	}
 	if r.changes {
 		r.service()
 		return r

@@ -8,8 +8,8 @@
 // what the test saw of it counts. A rule that cannot be decided from what was
 // recorded is silent: no finding is a guess, but those marked as a suspicion.
 //
-// To read it, in this order: finding.go, clean.go and indexes.go (which events
-// count, and what their indexes mean), model.go, take.go and inside.go (the
+// To read it, in this order: finding.go, clean.go, decode*.go and indexes.go (which
+// events count, and what their messages mean), model.go, take.go and inside.go (the
 // cluster), message.go, watch.go, then any of the rules, in files rule_*.go, and
 // the suspicions, in files note_*.go. What is told first is decided in rank.go.
 package explain

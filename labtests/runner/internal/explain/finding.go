@@ -51,20 +51,17 @@ func Of(t *trace.Trace) []Finding {
 // judge is Of for one test and the servers of one group.
 func (r run) judge() []Finding {
 	c, said := newCluster(r), breaches{}
-	var watches []watch
-	for _, check := range checks {
-		watches = append(watches, check.begin(c, c.reporter(check.rule, false, said.add)))
+	remaining := checks
+	if events, partial := r.decoded.termsOnly(); partial || r.indexes.unknown {
+		terms := r
+		terms.indexes = indexes{}
+		terms.events = terms.indexes.read(events)
+		newCluster(terms).replay(termChecks, &said)
+		remaining = slices.DeleteFunc(slices.Clone(checks), func(c check) bool {
+			return slices.ContainsFunc(termChecks, func(t check) bool { return t.rule == c.rule })
+		})
 	}
-	for step := range r.steps {
-		c.arrive(step)
-		for _, see := range watches {
-			see(step)
-		}
-		c.take(step)
-		c.office.see(step)
-		said.see(step)
-	}
-	c.office.close()
+	c.replay(remaining, &said)
 	for _, check := range checks {
 		if all := said.all[check.rule.ID]; len(all) > 0 {
 			c.found = append(c.found, all[0].Finding)
@@ -81,6 +78,25 @@ func (r run) judge() []Finding {
 		c.found[i].Context = c.context(f)
 	}
 	return c.found
+}
+
+// replay runs the checks over all events and adds their violations to said.
+func (c *cluster) replay(checks []check, said *breaches) {
+	said.highest = 0
+	var watches []watch
+	for _, check := range checks {
+		watches = append(watches, check.begin(c, c.reporter(check.rule, false, said.add)))
+	}
+	for step := range c.run.steps {
+		c.arrive(step)
+		for _, see := range watches {
+			see(step)
+		}
+		c.take(step)
+		c.office.see(step)
+		said.see(step)
+	}
+	c.office.close()
 }
 
 func inOrder(all []Finding) {

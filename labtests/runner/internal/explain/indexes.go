@@ -155,11 +155,3 @@ func (i indexes) message(e *trace.Event) *trace.Event {
 	}
 	return &changed
 }
-
-// unknownIndexes reports whether there is a test of which no message was read
-// because of its indexes.
-func unknownIndexes(t *trace.Trace) bool {
-	return slices.ContainsFunc(Groups(t), func(g Group) bool {
-		return slices.ContainsFunc(runs(g.Trace), func(r run) bool { return r.indexes.unknown })
-	})
-}

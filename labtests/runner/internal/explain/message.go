@@ -62,8 +62,12 @@ func covered(m *trace.Message) uint64 {
 	if m.Type == trace.InstallSnapshot {
 		return m.Index
 	}
-	return m.Index + uint64(m.Entries)
+	return reaches(m)
 }
+
+// reaches is how far a leader's request can extend a log. Some Rafts send the entries
+// that follow a snapshot along with it.
+func reaches(m *trace.Message) uint64 { return m.Index + uint64(m.Entries) }
 
 // verified reports whether a yes means that the receiver has looked into its log.
 func (c *cluster) verified(k *call) bool { return k.request.Entries > 0 || c.looks || c.tells[k.to] }
@@ -95,7 +99,7 @@ func (k *call) acknowledged() uint64 {
 		}
 	case trace.InstallSnapshot:
 		if k.reply.Term <= k.request.Term {
-			return k.request.Index
+			return reaches(k.request)
 		}
 	}
 	return 0

@@ -16,6 +16,8 @@ type cluster struct {
 	// opaque tells that some of the Raft's messages cannot be read, so that what
 	// was not seen may have been said all the same.
 	opaque bool
+	// opaqueVotes is true if one of those messages may have been about a vote.
+	opaqueVotes bool
 	// What leaders that tell have committed, and up to where.
 	committed map[uint64]settled
 	highest   uint64
@@ -45,6 +47,7 @@ type server struct {
 	// after that may be lost.
 	spoken   uint64
 	spokenAt int
+	entered  map[uint64]methodEntry // calls of GetState and Start in progress, by number
 
 	// What messages tell of its log and commit index. All hold over restarts:
 	// what was acknowledged must have been durable.
@@ -147,7 +150,7 @@ func newCluster(r run) *cluster {
 func (c *cluster) server(id int) *server {
 	s := c.servers[id]
 	if s == nil {
-		s = &server{id: id, made: -1, shownAt: -1, tailAt: -1, countedAt: -1, roleAt: -1, votedAt: -1, persistedAt: -1, spokenAt: -1, disk: disk{dirty: 1}}
+		s = &server{id: id, made: -1, shownAt: -1, tailAt: -1, countedAt: -1, roleAt: -1, votedAt: -1, persistedAt: -1, spokenAt: -1, disk: disk{dirty: 1}, entered: map[uint64]methodEntry{}}
 		c.servers[id] = s
 	}
 	return s
@@ -175,7 +178,9 @@ func (c *cluster) arrive(e step) {
 		}
 		k.ghost, k.sentLate = !s.up || k.fromLife != s.life, s.left(k.fromLife)
 		c.calls[e.Message.ID] = k
-		c.opaque = c.opaque || isRaft(e.Message) && !plain(e.Message) && !extension(e.Message)
+		if isRaft(e.Message) && !plain(e.Message) && !extension(e.Message) {
+			c.unreadable(k)
+		}
 		return
 	}
 	k := c.calls[e.Message.ID]
@@ -197,10 +202,18 @@ func (c *cluster) arrive(e step) {
 		if !to.up || to.life != k.toLife {
 			k.toLife = 0
 		}
-		c.opaque = c.opaque || plain(k.request) && !e.Message.Known && !silent(e.Message)
+		if plain(k.request) && !e.Message.Known && !silent(e.Message) {
+			c.unreadable(k)
+		}
 	case trace.Return:
 		k.returned, k.arrived, k.returnedLate = e.at, e.Flag, c.server(k.from).left(k.fromLife)
 	}
+}
+
+// unreadable notes a call whose request or reply cannot be read.
+func (c *cluster) unreadable(k *call) {
+	c.opaque = true
+	c.opaqueVotes = c.opaqueVotes || k.request.Type == trace.RequestVote || k.request.Type == trace.Other
 }
 
 // left reports whether a life of s is over, 0 being one that is not known.

@@ -77,6 +77,8 @@ type delivery struct {
 	at    int
 	since uint64 // before the latest snapshot, if that may have been refused
 	any   bool
+	// unplaced is true after a snapshot whose index is not known, until the index jumps.
+	unplaced bool
 }
 
 func (d *delivery) fits(index uint64) bool {
@@ -87,8 +89,12 @@ func watchApplyOrder(c *cluster, report report) watch {
 	now := map[int]*delivery{}
 	most := map[int]uint64{}
 	sent := map[int]*call{} // by server: the latest snapshot that it was sent in this life, and has not handed over
+	snapshots := snapshotsSent{}
 	return func(e step) {
 		s := c.server(e.Server)
+		if k := c.calls[messageID(e)]; e.Kind == trace.Handle && k != nil {
+			snapshots.handle(k.to, k.request)
+		}
 		switch k := c.calls[messageID(e)]; {
 		case e.Kind == trace.Make:
 			delete(sent, e.Server)
@@ -110,6 +116,10 @@ func watchApplyOrder(c *cluster, report report) watch {
 		}
 		defer func() { most[s.id] = max(most[s.id], e.Index) }()
 		switch {
+		case e.Flag && e.Index == 0 && c.clients:
+			d.unplaced = true
+			delete(sent, s.id)
+			return
 		case e.Flag:
 			d.since, d.last, d.at, d.any = max(d.since, d.last), e.Index, e.at, true
 			delete(sent, s.id)
@@ -117,6 +127,8 @@ func watchApplyOrder(c *cluster, report report) watch {
 		case d.since > 0 && e.Index == d.since+1 && e.Index <= d.last: // it was refused, or the service passes over what is older
 			d.since = e.Index
 			return
+		case !d.fits(e.Index) && (d.unplaced && !d.any || (d.unplaced || c.hiddenSnapshots) && snapshots.of(s.id).explains(d.last, e.Index)):
+			d.unplaced = false
 		case !d.any && s.life > 1 && e.Index > 1 && sent[s.id] != nil && sent[s.id].request.Index+1 == e.Index && sent[s.id].request.Index > most[s.id]:
 			k := sent[s.id]
 			report(e, []int{s.id, k.from}, []int{k.sent, k.handled},
@@ -134,6 +146,7 @@ func watchApplyOrder(c *cluster, report report) watch {
 			report(e, []int{s.id}, []int{d.at}, "Server %d applies index %d, and had applied index %d already (%s).", s.id, e.Index, d.last, c.when(d.at))
 		}
 		d.last, d.at, d.since, d.any = e.Index, e.at, 0, true
+		snapshots.of(s.id).recent = false
 	}
 }
 

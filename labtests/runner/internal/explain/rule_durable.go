@@ -94,6 +94,9 @@ func (c *cluster) refusedOwn(k *call) bool {
 	if k == nil || k.request.Type != trace.AppendEntries || k.reply.OK || k.reply.Term != k.request.Term || !k.alone || k.overtaken {
 		return false
 	}
+	if k.request.Entries == 0 && !c.acceptsHeartbeats {
+		return false
+	}
 	s := c.server(k.to)
 	if k.changes != s.changes || s.tailTerm != k.request.Term || k.request.Index > k.tail.index {
 		return false

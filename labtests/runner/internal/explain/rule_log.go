@@ -195,7 +195,7 @@ func (c *cluster) raiseReach(reach map[int]uint64, e step) {
 		case e.Kind == trace.Send:
 			raise(k.from, covered(k.request)) // its own log
 		case k.request.Type == trace.InstallSnapshot, k.request.Index <= reach[k.to]: // no message vouches for itself
-			raise(k.to, covered(k.request))
+			raise(k.to, reaches(k.request))
 			c.goOn(reach, k.to)
 		}
 	}

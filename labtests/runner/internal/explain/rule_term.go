@@ -98,6 +98,7 @@ var higherTerm = check{
 const (
 	promptly   = 10 * time.Millisecond
 	enoughTold = 3
+	replyGrace = time.Second // for the caller to act on a reply
 )
 
 // told is the answers that told a server of a higher term, in one life and term.
@@ -111,7 +112,7 @@ func (t *told) enough(c *cluster, now time.Duration) bool {
 		return false
 	}
 	return !slices.ContainsFunc(append(t.underWay, t.calls...), func(k *call) bool {
-		return k.returned < 0 || now-c.t.Events[k.returned].At <= stateSlack
+		return k.returned < 0 || now-c.t.Events[k.returned].At <= replyGrace
 	})
 }
 
@@ -141,7 +142,7 @@ func watchHigherTerm(c *cluster, report report) watch {
 			}
 		}
 		if s := c.server(e.Server); (e.Kind == trace.State || e.Kind == trace.Propose) && e.Flag && s.up {
-			if t := learned[office{s.id, s.life, e.Term}]; t.enough(c, e.At) {
+			if t := learned[office{s.id, s.life, e.Term}]; t.enough(c, c.callBegan(e, 0)) {
 				k := t.calls[0]
 				report(e, []int{k.from, k.to}, []int{k.replied, k.returned},
 					"Server %d says that it leads term %d, although server %d had answered it in term %d (%s).",
@@ -201,9 +202,23 @@ var termFalls = check{
 	}, watchTermFalls,
 }
 
-// stateSlack is how long ago a term must have been seen to be held against what
-// GetState answers, whose caller may be slow to note it.
-const stateSlack = time.Second
+// callBegan returns when the call of GetState or Start began that ends with e. Its result
+// may describe any moment since then. If the start was not recorded, the call is assumed
+// to have taken the given time.
+func (c *cluster) callBegan(e step, assumed time.Duration) time.Duration {
+	if began, ok := c.server(e.Server).entered[e.Last]; ok {
+		return began.at
+	}
+	return e.At - assumed
+}
+
+// methodEntry is the start of such a call, with the highest term that the server had
+// been seen in by then.
+type methodEntry struct {
+	at      time.Duration
+	shown   uint64
+	shownAt int
+}
 
 func watchTermFalls(c *cluster, report report) watch {
 	fell := func(e step, id int, to, from uint64, at int) {
@@ -220,8 +235,14 @@ func watchTermFalls(c *cluster, report report) watch {
 			fell(e, s.id, e.Term, max(s.certain.term, s.spoken), max(s.certain.at, s.spokenAt))
 		case e.Kind == trace.RoleChange && s.up && e.Term < s.term:
 			fell(e, s.id, e.Term, s.term, s.roleAt)
-		case e.Kind == trace.State && s.up && !c.tells[s.id] && e.Term > 0 && e.Term < s.shown && e.At-c.t.Events[s.shownAt].At > stateSlack:
-			fell(e, s.id, e.Term, s.shown, s.shownAt)
+		case e.Kind == trace.State && s.up && !c.tells[s.id] && e.Term > 0:
+			shown, shownAt := s.shown, s.shownAt
+			if began, ok := s.entered[e.Last]; ok {
+				shown, shownAt = began.shown, began.shownAt
+			}
+			if e.Term < shown && c.t.Events[shownAt].At < c.callBegan(e, time.Second) {
+				fell(e, s.id, e.Term, shown, shownAt)
+			}
 		}
 		k := c.repliedBy(e)
 		if k != nil && k.reply.Term > 0 && k.reply.Term < k.shown && (k.reply.Term != k.request.Term || k.reply.OK && k.shownAt < c.server(k.to).made) {

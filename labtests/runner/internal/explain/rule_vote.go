@@ -148,7 +148,7 @@ func watchTally(c *cluster, report report, stale bool) watch {
 		judged[at] = true
 		grant(leader, leader, term)
 		have, q := votes[at], c.quorum(c.server(leader))
-		if !q.known() || c.opaque || c.asked == 0 && !c.told() && !c.changes || q.agrees(func(id int) bool { return have[id] || c.unseen(id) }) {
+		if !q.known() || c.opaqueVotes || c.asked == 0 && !c.told() && !c.changes || q.agrees(func(id int) bool { return have[id] || c.unseen(id) }) {
 			return
 		}
 		// Who voted in this term, too, has been counted twice.

@@ -24,3 +24,7 @@ var checks = []check{
 	startIndex, noNoop, applyOrder, applyCommitted, stateMachineSafety,
 	snapshotApplied, installForward, installTail, sameMembers, selfCheck,
 }
+
+// termChecks are the checks that use only terms and votes. They also run when the
+// indexes in messages cannot be read.
+var termChecks = []check{olderTerm, higherTerm, termFalls, oneVote, staleVotes, voteMajority, electionSafety}

@@ -56,12 +56,18 @@ func (c *cluster) takeTest(e step) {
 		}
 	case trace.Kill:
 		s.up = false
+	case trace.Enter:
+		if e.Text == "GetState" || e.Text == "Start" {
+			s.entered[e.Last] = methodEntry{e.At, s.shown, s.shownAt}
+		}
 	case trace.State:
+		delete(s.entered, e.Last)
 		s.show(e.Term, e.at)
 		if e.Flag {
 			c.reignOf(e.Term, s, e.at)
 		}
 	case trace.Propose:
+		delete(s.entered, e.Last)
 		if e.Flag {
 			s.show(e.Term, e.at)
 			s.propose(e)
@@ -250,6 +256,9 @@ func (c *cluster) takeReply(k *call, to *server, e step) {
 		to.busy--
 	}
 	to.latestCommit = max(to.latestCommit, k.commits())
+	if k.request.Entries == 0 && !c.acceptsHeartbeats {
+		to.latestCommit = max(to.latestCommit, k.request.Commit)
+	}
 	if !k.answered() {
 		return
 	}

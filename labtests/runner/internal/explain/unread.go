@@ -2,53 +2,89 @@ package explain
 
 import (
 	"fmt"
+	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/trace"
 )
 
-// figure2 are the fields that are looked for, by the kind of message: of requests, and
-// of answers.
-var figure2 = map[trace.Type][2]string{
-	trace.AppendEntries:   {"Term, PrevLogIndex, PrevLogTerm, Entries and LeaderCommit", "Term and Success"},
-	trace.RequestVote:     {"Term, LastLogIndex and LastLogTerm", "Term and VoteGranted"},
-	trace.InstallSnapshot: {"Term, LastIncludedIndex and LastIncludedTerm", "Term"},
+// Unread returns a notice for each reason why rules were not checked in t. The keys
+// identify the reasons, so that the notices of several traces can be merged.
+func Unread(t *trace.Trace) map[string]string {
+	notices := map[string]string{}
+	for _, g := range Groups(t) {
+		for _, r := range runs(g.Trace) {
+			r.unchecked(func(key, notice string) {
+				if notices[key] == "" {
+					notices[key] = notice
+				}
+			})
+		}
+	}
+	return notices
 }
 
-// Unread returns a sentence for each kind of Raft's messages of which none could be
-// read: what it has, and what was looked for.
-func Unread(t *trace.Trace) map[string]string {
-	methods, unread, read := map[uint64]*trace.Message{}, map[string]string{}, map[string]bool{}
-	for i := range t.Events {
-		e := &t.Events[i]
-		m, part := e.Message, 0
-		switch {
-		case m == nil:
-			continue
-		case e.Kind == trace.Send && isRaft(m) && !extension(m):
-			methods[m.ID] = m
-		case e.Kind == trace.Reply && methods[m.ID] != nil && !silent(m):
-			part = 1
-		default:
+func (r *run) unchecked(notify func(key, notice string)) {
+	d := r.decoded
+	if len(d.rpcs) > 0 && !slices.ContainsFunc(d.events, func(e trace.Event) bool { return begins(e.Kind) }) &&
+		!slices.ContainsFunc(d.rpcs, func(k *rpc) bool { return d.events[k.sent].Server != trace.None }) {
+		notify("Make", "No rule of Raft was checked: labrun did not see Make being called, and needs that call to tell the servers apart. "+
+			"The constructor may have any name, but must be a function of package raft that takes peers, me, persister and applyCh.")
+		return
+	}
+	if r.indexes.unknown {
+		notify("indexes", "The indexes in this Raft's messages do not fit the ones that Start returned, so rules about logs and commits were not checked. "+
+			"Start must count from 1, and messages must use absolute log indexes that count from 1 or from 0.")
+	}
+	if d.termless {
+		notify("reply term", "Some replies that reject an older term carry no term, so the rule higher-term was not checked for them. Set Term in every reply.")
+	}
+	for _, k := range d.rpcs {
+		request := d.message(k.sent)
+		if !request.Known || request.Type == trace.RequestVote && trial.MatchString(request.Text) {
+			notify(request.Method, unreadNotice(request.Method, request.Type, request))
+		}
+		if k.replied < 0 || request.Type == trace.Other {
 			continue
 		}
-		request := methods[m.ID]
-		kind, wanted := request.Method, figure2[request.Type][part]
-		if part == 1 {
-			kind = "The answer to " + kind
-		}
-		switch {
-		case m.Known:
-			read[kind] = true
-		case unread[kind] != "":
-		case wanted == "" && part == 0:
-			unread[kind] = fmt.Sprintf("%s could not be read, so that rules about majorities were not looked at: its name is not that of an RPC in Figure 2. It has the fields %s.", kind, m.Text)
-		case wanted != "" && m.Text != "":
-			unread[kind] = fmt.Sprintf("%s could not be read, so that most rules were not looked at: it has the fields %s. Give them the names of Figure 2, which are %s, and run the test again; docs/explain.md lists them.",
-				kind, m.Text, wanted)
+		if reply := d.message(k.replied); !reply.Known && !silent(reply) {
+			notify("The reply to "+request.Method, unreadNotice("The reply to "+request.Method, request.Type, reply))
 		}
 	}
-	for kind := range read {
-		delete(unread, kind)
+}
+
+// unreadNotice says why a message could not be read, and what to do about it.
+func unreadNotice(subject string, kind trace.Type, m *trace.Message) string {
+	rules := "rules about logs and commits"
+	switch missing, _ := m.Missing(); {
+	case kind == trace.Other:
+		rules = "rules about majorities"
+	case kind == trace.RequestVote, m.Term == 0, slices.Contains(missing, trace.FieldTerm):
+		rules = "most rules"
 	}
-	return unread
+	return fmt.Sprintf("%s could not be read, so %s were not checked: %s", subject, rules, unreadReason(kind, m))
+}
+
+func unreadReason(kind trace.Type, m *trace.Message) string {
+	missing, others := m.Missing()
+	switch {
+	case kind == trace.Other:
+		name := m.Method[strings.LastIndexByte(m.Method, '.')+1:]
+		return fmt.Sprintf("it was not recognised as an RPC of the paper. If it is one, pass for example -fields RequestVote=%s or -fields PreVote=%s to labrun test.", name, name)
+	case m.Known:
+		return fmt.Sprintf("it has a flag (%s) that may mark a pre-vote. Name the flag PreVote if it does.", m.Text)
+	case len(missing) == 0:
+		return fmt.Sprintf("its fields (%s) are not those of Figure 2.", m.Text)
+	}
+	names, example := make([]string, len(missing)), make([]string, len(missing))
+	for i, field := range missing {
+		names[i], example[i] = string(field), string(field)+"=YourField"
+		if field == trace.FieldEntryTerm {
+			names[i] = "the Term of a log entry"
+		}
+	}
+	if others != "" {
+		others = " among " + others
+	}
+	return fmt.Sprintf("labrun did not find %s%s. Use the paper's names, or pass -fields %s to labrun test.", strings.Join(names, ", "), others, strings.Join(example, ","))
 }

@@ -64,6 +64,9 @@ func Words(e *trace.Event, sent *trace.Message) string {
 		}
 		return fmt.Sprintf("GetState: term %d, no leader", e.Term)
 	case trace.Receive:
+		if e.Flag && e.Index == 0 {
+			return strings.TrimSpace("applyCh: a snapshot " + e.Text)
+		}
 		if e.Flag {
 			return strings.TrimSpace(fmt.Sprintf("applyCh: a snapshot up to index %d %s", e.Index, e.Text))
 		}
@@ -191,6 +194,9 @@ func requestName(m *trace.Message) string {
 
 func requestWords(m *trace.Message) string {
 	name := requestName(m)
+	if !m.Known && m.Term > 0 && !extension(m) {
+		name += fmt.Sprintf(", term %d,", m.Term)
+	}
 	if !m.Known {
 		return strings.TrimSpace(name + " " + m.Text)
 	}
@@ -213,6 +219,9 @@ func replyWords(m, sent *trace.Message) string {
 	if !m.Known {
 		if m.Text == "" {
 			return "unknown"
+		}
+		if m.Term > 0 && (sent == nil || !extension(sent)) {
+			return fmt.Sprintf("term %d, %s", m.Term, m.Text)
 		}
 		return m.Text
 	}

@@ -41,9 +41,7 @@ func WriteView(w io.Writer, t *trace.Trace, f []Finding, v View) error {
 		out.finding(f[0], v, !slices.ContainsFunc(f, func(f Finding) bool { return !f.Suspicion }))
 		out.others(f[1:])
 	}
-	if len(f) == 0 || f[0].Suspicion {
-		out.unread()
-	}
+	out.unread()
 	if t.Full {
 		out.wrap("", fmt.Sprintf("The recording stopped at its limit of size after %s, with the test still going on: what came then is not in it.", clock(out.end())))
 	}
@@ -120,12 +118,8 @@ func (w *writer) nothing() {
 	}
 }
 
-// unread says which messages were of no use, and what to do about it.
+// unread says which rules were not checked, and why.
 func (w *writer) unread() {
-	if unknownIndexes(w.t) {
-		w.line("")
-		w.wrap("", "The indexes in this Raft's messages do not fit the ones that Start returned, which count from 1. Does your log count from 0, or from the end of its snapshot? Most rules were not looked at because of that.")
-	}
 	all := Unread(w.t)
 	for _, kind := range slices.Sorted(maps.Keys(all)) {
 		w.line("")
