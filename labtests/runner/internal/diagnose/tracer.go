@@ -28,6 +28,7 @@ type Tracer struct {
 	most      int  // events of a trace that are looked into at once
 	passed    int  // the same of a test that passed; 0: none
 	title     string
+	fields    string // trace.FieldsEnv
 	pages     atomic.Int32
 	known     sync.Map // rules that broke in tests that passed, by ID
 }
@@ -53,11 +54,12 @@ type Options struct {
 	Passed bool           // check passed tests for rule violations
 	Real   bool           // the tests run in real time
 	Title  string         // name of the Raft under test
+	Fields string         // the Raft's own names for RPCs and fields, as trace.ParseFieldMap accepts them
 }
 
 // NewTracer creates the recording directory. The caller must call Close.
 func NewTracer(ctx context.Context, o Options) (*Tracer, error) {
-	t := &Tracer{ctx: ctx, keeper: o.Keeper, all: o.All, real: o.Real, title: o.Title, most: mostExplained}
+	t := &Tracer{ctx: ctx, keeper: o.Keeper, all: o.All, real: o.Real, title: o.Title, fields: o.Fields, most: mostExplained}
 	if o.Passed {
 		t.passed = mostPassed
 	}
@@ -75,7 +77,7 @@ func (t *Tracer) Begin(test string, pass int) []string {
 	if err := os.Mkdir(dir, 0o777); err != nil {
 		return nil
 	}
-	return []string{trace.DirEnv + "=" + dir}
+	return []string{trace.DirEnv + "=" + dir, trace.FieldsEnv + "=" + t.fields}
 }
 
 // End is of passes.Tracer.
@@ -124,11 +126,15 @@ func (t *Tracer) unnoticed(run *passes.Run, dir string) bool {
 	if t.passed == 0 || t.ctx.Err() != nil {
 		return false
 	}
-	recorded, _, err := trace.ReadFirst(dir, t.passed)
+	recorded, more, err := trace.ReadFirst(dir, t.passed)
 	if err != nil {
+		run.Unread = map[string]string{"trace": fmt.Sprintf("No rule of Raft was checked in %s: its trace could not be read: %v.", run.Test, err)}
 		return false
 	}
 	run.Unread = explain.Unread(recorded)
+	if more {
+		run.Unread["length"] = fmt.Sprintf("Rules were checked only in the first %d events of long runs that passed, such as %s. To check all events, use -trace DIR and labrun explain.", t.passed, run.Test)
+	}
 	found := explain.Of(recorded)
 	if len(found) == 0 || found[0].Suspicion {
 		return false

@@ -29,6 +29,7 @@ type options struct {
 	real         bool
 	json, out    string
 	trace        string
+	fields       string
 	given        map[string]bool // flags
 	args         []string
 	verbose      bool
@@ -75,6 +76,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.lib, "lib", "static", "how to link Pontoon's library: static or shared")
 	flags.StringVar(&o.cargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
 	flags.BoolVar(&o.verbose, "v", false, "print which files are replaced, the go commands, and all test output")
+	o.defineFields(flags)
 	var parts []string // a part may stand before, between and after the flags
 	for rest := args; ; rest = flags.Args()[1:] {
 		if err := cli.Parse(flags, help, rest); err != nil {

@@ -2,6 +2,12 @@ package testcmd
 
 import (
 	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/diagnose"
 	"pontoon.dev/labrun/internal/labtree"
@@ -15,6 +21,11 @@ const (
 	traceOff  = "off"
 )
 
+// defineFields defines the flag -fields.
+func (o *options) defineFields(flags *flag.FlagSet) {
+	flags.StringVar(&o.fields, "fields", "", "your Raft's names for RPCs and fields that labrun does not recognise, such as PrevLogIndex=Before,Success=Status:0,RequestVote=Elect")
+}
+
 // traced reports whether the runs are recorded. With the race detector they are
 // not unless asked for: the recorder's lock would put accesses in an order that
 // the Raft does not.
@@ -24,8 +35,11 @@ func (o *options) traced() bool {
 
 // newTracer returns a tracer that records next to where the traces are kept, so that it can rename them.
 func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagnose.Tracer, error) {
+	if err := s.checkFieldNames(); err != nil {
+		return nil, err
+	}
 	o := diagnose.Options{
-		Parent: s.work, Keeper: keeper, Real: s.real, Title: s.overlay.Raft.Label(),
+		Parent: s.work, Keeper: keeper, Real: s.real, Title: s.overlay.Raft.Label(), Fields: s.fields,
 		Passed: s.impl != overlay.Pontoon || s.cargoFeature != "", // Pontoon is known to be correct
 	}
 	switch {
@@ -37,8 +51,32 @@ func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagno
 	return diagnose.NewTracer(ctx, o)
 }
 
-// checkTrace makes sure that -trace's directory can be used.
+// checkFieldNames rejects a name in -fields that does not occur in the Raft.
+func (s *session) checkFieldNames() error {
+	mapped, _ := trace.ParseFieldMap(s.fields) // checkTrace has validated it
+	var names []string
+	for method := range mapped.Methods {
+		names = append(names, method)
+	}
+	for _, field := range mapped.Fields {
+		names = append(names, strings.Split(field.Path, ".")...)
+	}
+	for _, name := range names {
+		if !s.overlay.RaftMentions(name) {
+			return fmt.Errorf("package raft has no field or method %s, which -fields names", name)
+		}
+	}
+	return nil
+}
+
+// checkTrace validates -fields and makes sure that -trace's directory can be used.
 func (o *options) checkTrace(tree *labtree.Tree) error {
+	if _, err := trace.ParseFieldMap(o.fields); err != nil {
+		return fmt.Errorf("-fields: %w", err)
+	}
+	if o.fields != "" && !o.traced() {
+		return errors.New("-fields has no effect because this run records no trace: add -trace auto")
+	}
 	if o.trace == traceAuto || o.trace == traceOff {
 		return nil
 	}
