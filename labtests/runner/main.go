@@ -32,6 +32,7 @@ var subcommands = []subcommand{
 	{"compare", "compare Pontoon with etcd's, hashicorp's and a textbook Raft in a short run", compare.Command},
 	{"bench", "benchmark Pontoon against other Rafts or another Pontoon checkout", bench.Command},
 	{"mutants", "enable each deliberate bug in turn and report which tests detect it", mutants.Command},
+	{"version", "print labrun's version and platform", cli.VersionCommand},
 }
 
 func main() {
