@@ -4,6 +4,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"strings"
 	"testing"
 
@@ -71,7 +72,9 @@ func TestMakeParameters(t *testing.T) {
 		{"etcd", "MODULE=/a service", `"/a service"`},
 		{"etcd", "MODULE=~/service", `"` + os.Getenv("HOME") + `/service"`},
 		{"install", "PREFIX=~/bin", `"` + os.Getenv("HOME") + `/bin"`},
-		{"build", "CARGO=cargo", "cargo build --release --quiet --target-dir target"}, // whatever CARGO_TARGET_DIR says
+		{"test-2A", "LIB=shared", "-lib shared"},
+		{"compare", "LAB=/a checkout", `-lab "/a checkout"`},
+		{"dist", "PLATFORMS=linux-arm64 darwin-arm64", `" linux-arm64 darwin-arm64`},
 		{"sim", "STEPS=9", "-- --steps 9 --seeds"},
 		{"sim", "SEED=9", "--seed 9 --trace"},
 		{"search", "LIMIT=9", "--seconds 9"},
@@ -84,12 +87,41 @@ func TestMakeParameters(t *testing.T) {
 	}
 }
 
-func TestReleaseNeedsGoVersion(t *testing.T) {
+func TestReleaseRejectsBadArguments(t *testing.T) {
 	out := t.TempDir()
-	if words, err := exec.Command(filepath.Join(root(t), ".ci", "dist"), out, "1.2").CombinedOutput(); err == nil || !strings.Contains(string(words), "VERSION=v0.1.0") {
-		t.Errorf("%v: %s", err, words)
+	for args, want := range map[string]string{
+		"1.2":                  "VERSION=v0.1.0",
+		"v0.1.0 windows-amd64": "does not support windows-amd64",
+	} {
+		dist := exec.Command(filepath.Join(root(t), ".ci", "dist"), append([]string{out}, strings.Fields(args)...)...)
+		if output, err := dist.CombinedOutput(); err == nil || !strings.Contains(string(output), want) {
+			t.Errorf("%s: %v: %s", args, err, output)
+		}
 	}
 	if _, err := os.Stat(out); err != nil {
 		t.Error("the last release is gone:", err)
+	}
+}
+
+// The library is built in target, whatever CARGO_TARGET_DIR says.
+func TestLibraryIgnoresCargoTargetDir(t *testing.T) {
+	cargo := filepath.Join(t.TempDir(), "cargo")
+	if err := os.WriteFile(cargo, []byte("#!/bin/sh\necho \"$@\"; exit 1\n"), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	build := exec.Command(filepath.Join(root(t), ".ci", "shimlib"))
+	build.Env = append(os.Environ(), "CARGO="+cargo, "CARGO_TARGET_DIR="+t.TempDir())
+	if output, err := build.CombinedOutput(); err == nil || !strings.Contains(string(output), "--target-dir target ") {
+		t.Errorf("%v: %s", err, output)
+	}
+}
+
+func TestVersionCommand(t *testing.T) {
+	want := " " + runtime.GOOS + "/" + runtime.GOARCH + "\n"
+	if code, out, _ := result(t, command(t, nil, "version")); code != 0 || !strings.HasPrefix(out, "labrun ") || !strings.HasSuffix(out, want) {
+		t.Errorf("exit code %d, output %q", code, out)
+	}
+	if code, _, stderr := result(t, command(t, nil, "version", "2")); code != cli.ExitUsage || !strings.Contains(stderr, "takes no arguments") {
+		t.Errorf("with an argument: exit code %d, %s", code, stderr)
 	}
 }

@@ -1,17 +1,24 @@
 #!/bin/sh
-# pack.sh IN OUT: the static library as one object that has no symbols but the header's. It is a tenth as large, programs
-# link faster, and another Rust library in the same program does not collide with it. Without GNU ld it is copied as it is.
+# pack.sh IN OUT: copies a static or shared library without its debug information.
+#
+# With GNU ld, a static library also becomes one object that exports only the header's symbols. It is a
+# tenth as large, links faster, and does not collide with another Rust library in the same program.
+# BINUTILS is the prefix of the tools' names, for cross-compiling.
 set -eu
-in=$1 out=$2
-work=$(mktemp -d)
+in=$1 out=$2 tools=${BINUTILS:-}
+work=$(mktemp -d "$out.XXXXXX") # beside OUT, so that the final rename is atomic
 trap 'rm -rf "$work"' EXIT
-symbols=$(nm -g --defined-only "$in" 2>/dev/null | awk '$2 == "T" && $3 ~ /^pontoon_/ {print "-u " $3}' | sort -u)
-if ld --version 2>/dev/null | grep -q GNU && [ -n "$symbols" ]; then
-  # shellcheck disable=SC2086 # a word for each symbol
-  ld -r --gc-sections $symbols -o "$work/all.o" "$in"
-  objcopy --strip-debug -R .llvmbc -R .llvmcmd -w --keep-global-symbol='pontoon_*' "$work/all.o" "$work/pontoon.o"
-  ar crs "$work/libpontoon.a" "$work/pontoon.o"
-else
-  cp "$in" "$work/libpontoon.a"
+symbols=
+if [ "${in##*.}" = a ] && "${tools}ld" --version 2>/dev/null | grep -q '^GNU'; then
+  symbols=$("${tools}nm" -g --defined-only "$in" 2>/dev/null | awk '$2 == "T" && $3 ~ /^pontoon_/ {print "-u " $3}' | sort -u)
 fi
-mv "$work/libpontoon.a" "$out"
+if [ -n "$symbols" ]; then
+  # shellcheck disable=SC2086 # a word for each symbol
+  "${tools}ld" -r --gc-sections $symbols -o "$work/all.o" "$in"
+  "${tools}objcopy" --strip-debug -R .llvmbc -R .llvmcmd -w --keep-global-symbol='pontoon_*' "$work/all.o" "$work/pontoon.o"
+  "${tools}ar" crs "$work/library" "$work/pontoon.o"
+elif ! "${tools}strip" -S -o "$work/library" "$in" 2>"$work/log"; then
+  echo "${out##*/} keeps its debug information: $(tail -n 1 "$work/log")" >&2
+  cp "$in" "$work/library"
+fi
+mv "$work/library" "$out"

@@ -12,16 +12,24 @@ import (
 	"path/filepath"
 )
 
-// archive is what travels inside labrun, a .tar.gz file. It is empty unless make
-// labrun has built this program.
+// archive is the .tar.gz file that is bundled with labrun. It is empty after a plain
+// go build.
 var archive []byte
+
+// cacheDir is os.UserCacheDir, but follows XDG_CACHE_HOME on macOS too.
+func cacheDir() (string, error) {
+	if dir := os.Getenv("XDG_CACHE_HOME"); filepath.IsAbs(dir) {
+		return dir, nil
+	}
+	return os.UserCacheDir()
+}
 
 // unpacked returns the directory that holds the files of a .tar.gz archive. It is
 // in the user's cache, under the archive's hash, and the first call makes it.
 func unpacked(archive []byte) (string, error) {
-	cache, err := os.UserCacheDir()
+	cache, err := cacheDir()
 	if err != nil {
-		return "", fmt.Errorf("labrun has no place to unpack Pontoon's files to: %w", err)
+		return "", fmt.Errorf("labrun has no directory for Pontoon's files: %w", err)
 	}
 	parent := filepath.Join(cache, "labrun")
 	dir := filepath.Join(parent, fmt.Sprintf("%x", sha256.Sum256(archive))[:16])
@@ -33,7 +41,7 @@ func unpacked(archive []byte) (string, error) {
 	return filepath.EvalSymlinks(dir)
 }
 
-// unpack makes dir in one step, so that nobody sees a part of it.
+// unpack makes dir in one step, so that another process never sees a part of it.
 func unpack(archive []byte, parent, dir string) error {
 	if err := os.MkdirAll(parent, 0o777); err != nil {
 		return err
@@ -69,7 +77,7 @@ func extract(archive []byte, to string) error {
 			return err
 		}
 		path := filepath.Join(to, filepath.FromSlash(header.Name))
-		if header.Typeflag == tar.TypeDir { // an empty one tells that there is no library
+		if header.Typeflag == tar.TypeDir { // it may be empty
 			if err := os.MkdirAll(path, 0o777); err != nil {
 				return err
 			}

@@ -1,5 +1,5 @@
 // Package checkout finds the files of Pontoon that labrun works with: those of a
-// Pontoon checkout, or the copy that travels inside labrun.
+// Pontoon checkout, or the copy that is bundled with labrun.
 package checkout
 
 import (
@@ -9,11 +9,11 @@ import (
 	"path/filepath"
 )
 
-// errNone means that nobody has named a checkout, and that none is near.
+// errNone means that no checkout was named or found.
 var errNone = errors.New("no Pontoon checkout (with go-shim and labtests in it) above the working directory: set -root or PONTOON_ROOT to one")
 
 // Files returns the real path of a directory with go-shim and labtests in it: the
-// Pontoon checkout that Find finds, else the copy that travels inside labrun.
+// Pontoon checkout that Find finds, else the copy that is bundled with labrun.
 func Files(given string) (string, error) {
 	root, err := Find(given)
 	if errors.Is(err, errNone) && len(archive) > 0 {

@@ -1,5 +1,5 @@
-// Package rustlib has libpontoon: built with cargo from a Pontoon checkout, or as it
-// travels inside labrun. It says how to link the library.
+// Package rustlib provides libpontoon, built with cargo in a Pontoon checkout or
+// bundled with labrun, and the flags that link it.
 package rustlib
 
 import (
@@ -23,9 +23,9 @@ import (
 
 // Options is what to build.
 type Options struct {
-	Shared  bool      // libpontoon.so instead of libpontoon.a
+	Shared  bool      // the shared library instead of the static one
 	Feature string    // a cargo feature of pontoon-ffi; such a build has a target directory of its own
-	Log     io.Writer // what the user should read
+	Log     io.Writer // receives progress and cargo's errors
 }
 
 // Library is a built library.
@@ -41,15 +41,15 @@ func ShimPath(goos, goarch string) string {
 	return "internal/core/lib/libpontoon_" + goos + "_" + goarch + ".a"
 }
 
-// carried is where the files that travel inside labrun have the library, in a
-// directory for its system and processor. A checkout has no such directory.
-const carried = "libpontoon"
+// BundledDir is the directory of labrun's bundled files that holds the libraries,
+// in a subdirectory GOOS-GOARCH. A checkout has no such directory.
+const BundledDir = "libpontoon"
 
-// Build builds the library in the Pontoon checkout at root. Cargo's words are
-// shown only if it fails. If root has the files that travel inside labrun, the
-// library is among them.
+// Build builds the library in the Pontoon checkout at root, and shows cargo's
+// output only if that fails. If root holds labrun's bundled files, Build returns
+// the library among them.
 func Build(ctx context.Context, root string, o Options) (Library, error) {
-	if _, err := os.Stat(filepath.Join(root, carried)); err == nil {
+	if _, err := os.Stat(filepath.Join(root, BundledDir)); err == nil {
 		return find(root, o)
 	}
 	cargo, err := exec.LookPath("cargo")
@@ -75,7 +75,7 @@ func Build(ctx context.Context, root string, o Options) (Library, error) {
 			return Library{}, err
 		}
 		_, _ = io.Copy(o.Log, &words)
-		return Library{}, fmt.Errorf("cargo could not build the Rust library in %s (%w): its words are above", root, err)
+		return Library{}, fmt.Errorf("cargo could not build the Rust library in %s (%w): see its output above", root, err)
 	}
 	path, err := artifact(&out, o.Shared)
 	if err != nil {
@@ -84,15 +84,22 @@ func Build(ctx context.Context, root string, o Options) (Library, error) {
 	return library(path)
 }
 
-// find returns the library that travels inside labrun.
+// find returns the library that is bundled with labrun.
 func find(root string, o Options) (Library, error) {
-	if o.Shared || o.Feature != "" {
-		return Library{}, errors.New("-lib and -cargo-feature have cargo build Pontoon's library, from a Pontoon checkout: name one with -root")
+	if o.Feature != "" {
+		return Library{}, errors.New("-cargo-feature rebuilds Pontoon's library, which needs a Pontoon checkout: name one with -root")
+	}
+	name := "libpontoon.a"
+	if o.Shared {
+		name = "libpontoon.so"
+		if runtime.GOOS == "darwin" {
+			name = "libpontoon.dylib"
+		}
 	}
 	platform := runtime.GOOS + "-" + runtime.GOARCH
-	found, err := library(filepath.Join(root, carried, platform, "libpontoon.a"))
+	found, err := library(filepath.Join(root, BundledDir, platform, name))
 	if errors.Is(err, fs.ErrNotExist) {
-		err = fmt.Errorf("this labrun carries no Pontoon library for %s: say make install in a Pontoon checkout on this machine, with Rust installed, or name the checkout with -root; a Raft in Go, such as your own, needs no library", platform)
+		err = fmt.Errorf("this labrun has no Pontoon library for %s: install Rust and then labrun again, or name a Pontoon checkout with -root; a Raft in Go, such as your own, needs no library", platform)
 	}
 	return found, err
 }
@@ -121,7 +128,7 @@ func artifact(messages io.Reader, shared bool) (string, error) {
 			return "", fmt.Errorf("cargo built no libpontoon%s: crate-type in rust/ffi/Cargo.toml must name staticlib and cdylib", endings[0])
 		}
 		if err != nil {
-			return "", fmt.Errorf("cargo's messages are no JSON: %w", err)
+			return "", fmt.Errorf("cargo's messages are not JSON: %w", err)
 		}
 		if message.Reason != "compiler-artifact" || message.Target.Name != "pontoon" {
 			continue

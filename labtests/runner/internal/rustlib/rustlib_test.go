@@ -102,7 +102,7 @@ func TestArtifact(t *testing.T) {
 		{messages, false, "/t/libpontoon.a", ""},
 		{messages, true, "/t/libpontoon.so", ""},
 		{`{"reason":"build-finished"}`, false, "", "built no libpontoon.a"},
-		{"no JSON", false, "", "are no JSON"},
+		{"no JSON", false, "", "are not JSON"},
 	} {
 		got, err := artifact(strings.NewReader(c.messages), c.shared)
 		if got != c.want || (err == nil) != (c.fails == "") || err != nil && !strings.Contains(err.Error(), c.fails) {
@@ -133,14 +133,14 @@ func TestLinkFlags(t *testing.T) {
 	}
 }
 
-// What travels inside labrun has a library for one platform, if any.
-func TestCarriedLibrary(t *testing.T) {
+// labrun bundles the libraries of one platform, if any.
+func TestBundledLibrary(t *testing.T) {
 	fakeCargo(t, "")
 	root, platform := t.TempDir(), runtime.GOOS+"-"+runtime.GOARCH
 	if err := os.MkdirAll(filepath.Join(root, "libpontoon", platform), 0o777); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := Build(context.Background(), root, Options{}); err == nil || !strings.Contains(err.Error(), "no Pontoon library for "+platform+": say make install") {
+	if _, err := Build(context.Background(), root, Options{}); err == nil || !strings.Contains(err.Error(), "no Pontoon library for "+platform+": install Rust") {
 		t.Errorf("without a library: %v", err)
 	}
 	path := filepath.Join(root, "libpontoon", platform, "libpontoon.a")
@@ -150,10 +150,15 @@ func TestCarriedLibrary(t *testing.T) {
 	if got, err := Build(context.Background(), root, Options{}); err != nil || got.Path != path || len(got.Hash) != 64 {
 		t.Errorf("got %+v, %v", got, err)
 	}
-	for _, o := range []Options{{Shared: true}, {Feature: "mutants"}} {
-		if _, err := Build(context.Background(), root, o); err == nil || !strings.Contains(err.Error(), "name one with -root") {
-			t.Errorf("%+v: %v", o, err)
-		}
+	shared := strings.TrimSuffix(path, "a") + map[string]string{"linux": "so", "darwin": "dylib"}[runtime.GOOS]
+	if err := os.WriteFile(shared, []byte("abc"), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	if got, err := Build(context.Background(), root, Options{Shared: true}); err != nil || got.Path != shared {
+		t.Errorf("got %+v, %v", got, err)
+	}
+	if _, err := Build(context.Background(), root, Options{Feature: "mutants"}); err == nil || !strings.Contains(err.Error(), "name one with -root") {
+		t.Errorf("with a feature: %v", err)
 	}
 }
 

@@ -1,0 +1,69 @@
+// Command dist builds the Go parts of an installation or a release. The scripts in
+// .ci run it:
+//
+//	dist labrun [flags]   labrun as a single file
+//	dist modules [flags]  a directory that serves as a Go module proxy
+package main
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"io/fs"
+	"os"
+	"path"
+	"runtime"
+	"strings"
+)
+
+// options are the flags of both commands. Paths are absolute.
+type options struct {
+	root, libraries, version, out string
+	platforms                     []string
+}
+
+func main() {
+	if err := run(os.Args[1:]); err != nil {
+		fmt.Fprintln(os.Stderr, "dist:", err)
+		os.Exit(1)
+	}
+}
+
+func run(args []string) error {
+	commands := map[string]func(options) error{"labrun": buildLabrun, "modules": publishModules}
+	if len(args) == 0 || commands[args[0]] == nil {
+		return errors.New("usage: dist labrun|modules [flags]")
+	}
+	var o options
+	flags := flag.NewFlagSet("dist "+args[0], flag.ExitOnError)
+	flags.StringVar(&o.root, "root", "", "the Pontoon checkout")
+	flags.StringVar(&o.libraries, "libraries", "", "the directory with the libraries, in one subdirectory per platform")
+	flags.StringVar(&o.version, "version", "", "the version of the result")
+	flags.StringVar(&o.out, "o", "", "the file or directory to write")
+	platforms := flags.String("platform", runtime.GOOS+"-"+runtime.GOARCH, "OS-ARCH; for modules, several separated by spaces")
+	_ = flags.Parse(args[1:]) // exits on an error
+	o.platforms = strings.Fields(*platforms)
+	if o.root == "" || o.libraries == "" || o.out == "" || len(o.platforms) == 0 {
+		return errors.New("-root, -libraries, -platform and -o must not be empty")
+	}
+	return commands[args[0]](o)
+}
+
+// contents maps slash-separated file names to the data of the files.
+type contents map[string][]byte
+
+// add reads the file or directory name of from. It follows symbolic links to
+// files, and leaves out build products: libraries, plugins and test binaries.
+func (c contents) add(from fs.FS, name string) error {
+	return fs.WalkDir(from, name, func(name string, entry fs.DirEntry, err error) error {
+		if err != nil || entry.IsDir() {
+			return err
+		}
+		switch path.Ext(name) {
+		case ".a", ".so", ".test":
+			return nil
+		}
+		c[name], err = fs.ReadFile(from, name)
+		return err
+	})
+}
