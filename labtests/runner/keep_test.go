@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"strings"
@@ -121,6 +122,7 @@ func edited(t *testing.T, words ...string) func(dir string) error {
 func TestKeepAServiceWithWishes(t *testing.T) {
 	l := newLab(t, 2024, edited(t,
 		"\tkv.rf.Kill()\n", "\tkv.rf.Kill()\n\tif !kv.rf.Killed() || kv.rf.IsLeader() {\n\t\tpanic(\"it lives\")\n\t}\n",
+		"persister, applyCh)\n", "persister, applyCh)\n\tif kv.rf.GetId() != me {\n\t\tpanic(\"wrong index\")\n\t}\n",
 		"\t\tcase m := <-applyCh:\n", `		case m := <-applyCh:
 			if id := kv.rf.GetLeader(); m.CommandValid && m.CommandTerm == 0 || m.CommandTerm > kv.rf.CurrentTerm() || kv.rf.GetRaftStateSize() == 0 || id < -1 || id > 2 {
 				panic("a strange Raft")
@@ -174,7 +176,11 @@ func TestKeepAServiceThatWaitsForItsSnapshot(t *testing.T) {
 
 // The reason of a failure is a snapshot that the service did nothing with.
 func TestKeepAServiceThatIgnoresSnapshots(t *testing.T) {
-	change := edited(t, "} else if m.SnapshotValid && m.SnapshotIndex > kv.applied {\n\t\t\t\tkv.restore(m.Snapshot)\n", "")
+	testIgnoredSnapshot(t, edited(t, "} else if m.SnapshotValid && m.SnapshotIndex > kv.applied {\n\t\t\t\tkv.restore(m.Snapshot)\n", ""), 105)
+	testIgnoredSnapshot(t, edited(t, "\t\tcase m := <-applyCh:\n", "\t\tcase m := <-applyCh:\n\t\t\tif !m.CommandValid {\n\t\t\t\tcontinue\n\t\t\t}\n"), 104)
+}
+
+func testIgnoredSnapshot(t *testing.T, change func(dir string) error, line int) {
 	l := newLab(t, 2024, func(dir string) error {
 		return errors.Join(change(dir), os.WriteFile(filepath.Join(dir, "src", "kvraft", "more_test.go"), []byte(`package kvraft
 
@@ -202,7 +208,7 @@ func TestMissing4B(t *testing.T) {
 `), 0o666))
 	})
 	code, out, words := l.run(nil, "-run", "Missing4B", "-part", "kv", "-keep", "kvraft")
-	if code != 1 || !strings.Contains(out, `TestMissing4B: 1 time: "server.go:105: the service ignored a snapshot`) || !strings.Contains(out, "a is missing") {
+	if code != 1 || !strings.Contains(out, fmt.Sprintf(`TestMissing4B: 1 time: "server.go:%d: the service ignored a snapshot`, line)) || !strings.Contains(out, "a is missing") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }

@@ -45,6 +45,7 @@ var methods = []member{
 	named("CondInstallSnapshot", "(term int, index int, snapshot []byte) bool", "return rf.node().CondInstallSnapshot(term, index, snapshot)"),
 	named("(?i)(?:get|read)?(?:current)?(?:raft|persist(?:er|ed|ent)?|state|log)+(?:size|bytes)", "() int", "return rf.node().PersistBytes()"),
 	named("(?i)(?:get|read)?(?:current|cur|raft)?term", "() int", "term, _ := rf.GetState(); return term"),
+	named("(?i)(?:get|read)?(?:(?:my|own|self|server|peer|node|raft)?id|(?:my|own|self|server|peer|node)index|me)|whoami", "() int", "return rf.me"),
 	named("(?i)(?:is|am|ami)leader", "() bool", "_, leads := rf.GetState(); return leads"),
 	named("(?i)(?:has|contains)(?:log|logs|entry|entries)?(?:in|of)?(?:the)?(?:cur|current|this)term(?:log|logs|entry|entries)?", "() bool", "return rf.node().HasEntryOfTerm()").ofPontoon(),
 	named("(?i)(?:get)?(?:current)?leader(?:id)?", "() int", "return rf.node().Leader()").ofPontoon(),
@@ -83,11 +84,13 @@ type wish struct {
 	field, called bool
 	name          string
 	at            string // the first place, such as server.go:52
+	commandOnly   bool   // every use is in code that only messages with CommandValid reach
 }
 
 // wishes are what the files of a package that are no tests use of Raft.
 func (p *parsed) wishes() []wish {
 	var all []wish
+	commandOnly := p.commandOnly()
 	for _, file := range p.names() {
 		if strings.HasSuffix(file, "_test.go") {
 			continue
@@ -102,8 +105,16 @@ func (p *parsed) wishes() []wish {
 				return true
 			}
 			t := p.info.TypeOf(selector.X)
-			w := wish{ofRaft(t, "ApplyMsg"), called[selector], selector.Sel.Name, fmt.Sprint(file, ":", p.set.Position(selector.Sel.Pos()).Line)}
-			if (w.field || ofRaft(t, "Raft") || p.embedsRaft(t, w.name) || w.name == readSnapshot && !p.declares(t)) && !slices.ContainsFunc(all, func(old wish) bool { return old.field == w.field && old.name == w.name }) {
+			w := wish{
+				field: ofRaft(t, "ApplyMsg"), called: called[selector], name: selector.Sel.Name,
+				at: fmt.Sprint(file, ":", p.set.Position(selector.Sel.Pos()).Line), commandOnly: commandOnly.contain(selector.Pos()),
+			}
+			if !w.field && !ofRaft(t, "Raft") && !p.embedsRaft(t, w.name) && (w.name != readSnapshot || p.declares(t)) {
+				return true
+			}
+			if i := slices.IndexFunc(all, func(old wish) bool { return old.field == w.field && old.name == w.name }); i >= 0 {
+				all[i].commandOnly = all[i].commandOnly && w.commandOnly
+			} else {
 				all = append(all, w)
 			}
 			return true
@@ -208,6 +219,14 @@ func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
 // handSnapshots decides how a service is handed snapshots.
 func (s *shape) handSnapshots(wishes []wish) {
 	takes, looks := s.takesSnapshots(wishes), slices.IndexFunc(wishes, func(w wish) bool { return w.field })
+	if takes && !s.takesSnapshots(slices.DeleteFunc(slices.Clone(wishes), func(w wish) bool { return w.commandOnly })) {
+		// The service looks for a snapshot only in messages with CommandValid. That is
+		// its own convention in the years without one, and a bug in the others.
+		takes = s.FreeSnapshots
+		if i := slices.IndexFunc(s.Fields, func(m member) bool { return m.Name == "CommandValid" }); i >= 0 && takes {
+			s.Fields[i].Value = "true"
+		}
+	}
 	s.SnapshotAsCommand = !takes && s.FreeSnapshots
 	if i := slices.IndexFunc(s.Fields, func(m member) bool { return m.Name == "CommandIndex" }); i >= 0 && s.FreeSnapshots {
 		s.Fields[i].Value = "m.CommandIndex + m.SnapshotIndex"
