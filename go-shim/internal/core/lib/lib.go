@@ -6,10 +6,13 @@
 // copies no subdirectories. A release contains them, and make build adds the
 // host's to a checkout. A module fetched from git has none: the C compiler then
 // finds the library through -I in CGO_CPPFLAGS and -L in CGO_LDFLAGS.
+//
+// The go command expands -L. to this directory. Unlike ${SRCDIR}, that also works
+// in a path with parentheses or quotes.
 package lib
 
 /*
-#cgo LDFLAGS: -L${SRCDIR}
+#cgo LDFLAGS: -L.
 #cgo linux,amd64 LDFLAGS: -lpontoon_linux_amd64
 #cgo linux,arm64 LDFLAGS: -lpontoon_linux_arm64
 #cgo darwin,amd64 LDFLAGS: -lpontoon_darwin_amd64
