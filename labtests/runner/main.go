@@ -9,6 +9,7 @@ import (
 	"os"
 	"slices"
 
+	"pontoon.dev/labrun/internal/attach"
 	"pontoon.dev/labrun/internal/bench"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/compare"
@@ -28,6 +29,8 @@ type subcommand struct {
 var subcommands = []subcommand{
 	{"test", "run the tests of the current checkout, or one part: labrun test 2B", testcmd.Command},
 	{"explain", "name the first Raft rule that a recorded test violates", explaincmd.Command},
+	{"attach", "put Pontoon into the current checkout, so that plain go test uses it", attach.Attach},
+	{"detach", "undo attach", attach.Detach},
 	{"years", "test Pontoon in every checkout in a directory", years.Command},
 	{"compare", "compare Pontoon with etcd's, hashicorp's and a textbook Raft in a short run", compare.Command},
 	{"bench", "benchmark Pontoon against other Rafts or another Pontoon checkout", bench.Command},

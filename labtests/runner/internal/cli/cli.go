@@ -34,6 +34,17 @@ func Parse(flags *flag.FlagSet, help string, args []string) error {
 	return err
 }
 
+// ParseMixed is Parse for a command whose arguments may stand before, between and
+// after its flags. It returns those arguments.
+func ParseMixed(flags *flag.FlagSet, help string, args []string) (positional []string, err error) {
+	for ; ; args = flags.Args()[1:] {
+		if err := Parse(flags, help, args); err != nil || flags.NArg() == 0 {
+			return positional, err
+		}
+		positional = append(positional, flags.Arg(0))
+	}
+}
+
 // TempDir is the real path of the directory for temporary files.
 func TempDir() (string, error) {
 	dir, err := filepath.EvalSymlinks(os.TempDir())

@@ -22,7 +22,7 @@ func Find(dir string) (*Tree, error) { return find(dir, false) }
 func Open(dir string) (*Tree, error) { return find(dir, true) }
 
 func find(dir string, lenient bool) (*Tree, error) {
-	real, err := realPath(dir)
+	real, err := RealPath(dir)
 	if err != nil {
 		return nil, err
 	}
@@ -69,7 +69,7 @@ func isAttached(raft string) bool { return isFile(filepath.Join(raft, AttachedRa
 // Is reports whether dir looks like a lab, in whatever state: it has labrpc and a
 // directory for package raft.
 func Is(dir string) bool {
-	real, err := realPath(dir)
+	real, err := RealPath(dir)
 	if err != nil {
 		return false
 	}
@@ -80,7 +80,7 @@ func Is(dir string) bool {
 // FindRaft returns the directory of a package raft: that of the lab tree at
 // dir, and the tree, or dir itself, which is in no tree then.
 func FindRaft(dir string) (string, *Tree, error) {
-	real, err := realPath(dir)
+	real, err := RealPath(dir)
 	if err != nil {
 		return "", nil, err
 	}
@@ -97,7 +97,8 @@ func FindRaft(dir string) (string, *Tree, error) {
 	return tree.Raft, tree, nil
 }
 
-func realPath(dir string) (string, error) {
+// RealPath returns the absolute path, without symbolic links, of a checkout's directory.
+func RealPath(dir string) (string, error) {
 	abs, err := filepath.Abs(dir)
 	if err != nil {
 		return "", err

@@ -152,6 +152,44 @@ func (t *Tree) Packages() []string {
 	return names
 }
 
+// Services returns the trees of the checkout's packages other than Raft and MapReduce.
+// It leaves out packages whose harness is missing.
+func (t *Tree) Services() []*Tree {
+	var all []*Tree
+	for _, p := range t.known() {
+		if p.Lab == 1 || !t.has(p) {
+			continue
+		}
+		if at, err := t.at(p); err == nil {
+			all = append(all, at)
+		}
+	}
+	return all
+}
+
+// Dirs returns the directories of the checkout's packages that students write.
+func (t *Tree) Dirs() []string {
+	dirs := []string{t.Raft}
+	for _, p := range t.known() {
+		if t.has(p) {
+			dirs = append(dirs, filepath.Join(t.Src, p.Dir))
+		}
+	}
+	return dirs
+}
+
+// AllDaemons returns the names of all server programs whose source is in main.
+func (t *Tree) AllDaemons() []string {
+	names, _ := GoFiles(filepath.Join(t.Src, "main"))
+	var all []string
+	for _, name := range names {
+		if t.Processes() && strings.HasSuffix(name, "1d.go") {
+			all = append(all, strings.TrimSuffix(name, ".go"))
+		}
+	}
+	return all
+}
+
 // Imported returns the tree for a package of the course's students that a file of this
 // tree imports by this path; nil if it is none of them.
 func (t *Tree) Imported(path string) (*Tree, error) {

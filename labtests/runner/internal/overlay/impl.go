@@ -31,6 +31,7 @@ var peers = map[string]string{Etcd: "etcd-io/raft", Hashicorp: "hashicorp/raft"}
 type Raft struct {
 	own      bool
 	attached bool              // the tree is compiled as it is, but labrun attach has put Pontoon into it
+	partial  bool              // what a kept service uses and Pontoon lacks is left for the compiler to report
 	peer     string            // of peers
 	from     string            // the directory that texts are from, or another name for them
 	texts    map[string]string // by base name

@@ -72,9 +72,9 @@ func New(tree *labtree.Tree, options Options) (*Overlay, error) {
 }
 
 // stack decides about the package to test, then about those of the students' that its files
-// import, and so on down to Raft.
-func (o *Overlay) stack(tree *labtree.Tree) error {
-	trees := []*labtree.Tree{tree}
+// import, and so on down to Raft. more are further packages whose tests must compile.
+func (o *Overlay) stack(tree *labtree.Tree, more ...*labtree.Tree) error {
+	trees := append([]*labtree.Tree{tree}, more...)
 	var wishes []wish
 	wanted := map[string][]string{} // by directory, what kept packages name
 	for i := 0; i < len(trees); i++ {
@@ -88,7 +88,7 @@ func (o *Overlay) stack(tree *labtree.Tree) error {
 		}
 		o.below = append(o.below, f)
 		var kept []*parsed
-		paths := f.imports(i == 0)
+		paths := f.imports(i <= len(more))
 		if f.own {
 			kept = append(helpers(tree, &paths), f.parse())
 		}
@@ -321,7 +321,7 @@ func (o *Overlay) jsonFile() string { return filepath.Join(o.Work, "overlay.json
 // Flags are what go list, build and test need on the command line.
 func (o *Overlay) Flags() []string {
 	flags := []string{"-overlay=" + o.jsonFile()}
-	if !o.Library() {
+	if !o.Library() && !o.Raft.attached {
 		flags = append(flags, "-tags=pontoon_none")
 	}
 	return flags

@@ -209,7 +209,7 @@ func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
 		}
 		*have = append(*have, m)
 	}
-	if missing == nil {
+	if missing == nil || raft.partial {
 		s.handSnapshots(wishes)
 		return nil
 	}

@@ -14,7 +14,9 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 )
 
-// shimModule is the module line of Pontoon's Go side.
+// ShimModule is the module path of Pontoon's Go side.
+const ShimModule = shimModule
+
 const shimModule = "pontoon.dev/go-shim"
 
 // git refuses to speak of a checkout that is another user's, and go would give up

@@ -8,7 +8,6 @@ import (
 	"io"
 	"os/exec"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 
@@ -23,9 +22,6 @@ type compileError struct {
 }
 
 func (e *compileError) Error() string { return e.head + ":\n" + e.output }
-
-// sourceError matches a compiler error with its position; group 1 is the file.
-var sourceError = regexp.MustCompile(`(?m)^(\S.*?\.go):\d+(?::\d+)?: .*$`)
 
 // compileFailed turns the error of a go command that ran in dir and printed output into
 // a compileError. Errors other than go's own exit are returned unchanged.
@@ -43,8 +39,8 @@ func (s *session) compileFailed(ctx context.Context, err error, what, dir, outpu
 	}
 	output = strings.TrimSpace(gotool.Absolute(output, dir))
 	var generated []string
-	for _, match := range sourceError.FindAllStringSubmatch(output, -1) {
-		if name := filepath.Base(match[1]); s.overlay.Generated(match[1]) && !slices.Contains(generated, name) {
+	for _, path := range gotool.FilesWithErrors(output) {
+		if name := filepath.Base(path); s.overlay.Generated(path) && !slices.Contains(generated, name) {
 			generated = append(generated, name)
 		}
 	}
@@ -55,16 +51,6 @@ func (s *session) compileFailed(ctx context.Context, err error, what, dir, outpu
 		output = s.names.Replace(output)
 	}
 	return &compileError{head, output}
-}
-
-// firstLine returns the line of an error that is most likely its cause.
-func firstLine(err error) string {
-	text := err.Error()
-	if line := sourceError.FindString(text); line != "" {
-		return line
-	}
-	lines := strings.Split(strings.TrimSpace(text), "\n")
-	return lines[min(1, len(lines)-1)] // go's own output follows labrun's line
 }
 
 // buildFilter passes go test's standard error on, unless it begins with compiler errors.

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
@@ -59,7 +60,7 @@ func (s *session) compileInstrumented(ctx context.Context) (*virtual.Program, er
 	if _, err := s.compileWith(ctx, instruments{}); err != nil {
 		return nil, err
 	}
-	why := "labrun's instrumentation does not build with this checkout (the fault is labrun's, not yours): " + firstLine(cause)
+	why := "labrun's instrumentation does not build with this checkout (the fault is labrun's, not yours): " + gotool.FirstError(cause.Error())
 	var err error
 	for _, fewer := range wanted.fallbacks() {
 		if s.virtual && !fewer.virtual {

@@ -77,15 +77,9 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.cargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
 	flags.BoolVar(&o.verbose, "v", false, "print which files are replaced, the go commands, and all test output")
 	o.defineFields(flags)
-	var parts []string // a part may stand before, between and after the flags
-	for rest := args; ; rest = flags.Args()[1:] {
-		if err := cli.Parse(flags, help, rest); err != nil {
-			return nil, err
-		}
-		if flags.NArg() == 0 {
-			break
-		}
-		parts = append(parts, flags.Arg(0))
+	parts, err := cli.ParseMixed(flags, help, args)
+	if err != nil {
+		return nil, err
 	}
 	flags.Visit(func(f *flag.Flag) { o.given[f.Name] = true })
 	return o, o.check(parts)

@@ -1,0 +1,104 @@
+package attach
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/rustlib"
+)
+
+// detach enables the student's files and removes labrun's. It reports whether it changed anything.
+func detach(tree *labtree.Tree) (changed bool, err error) {
+	if changed, err = restoreDaemons(tree); err != nil {
+		return changed, err
+	}
+	var files []string
+	for _, dir := range tree.Dirs() {
+		names, err := labtree.GoFiles(dir)
+		if err != nil {
+			return changed, err
+		}
+		for _, name := range names {
+			files = append(files, filepath.Join(dir, name))
+		}
+	}
+	// The generated files go last: the checkout counts as attached until then.
+	for _, step := range []func(string) (bool, error){func(path string) (bool, error) { return rewrite(path, enable) }, removeGenerated} {
+		for _, path := range files {
+			did, err := step(path)
+			if err != nil && !errors.Is(err, fs.ErrNotExist) { // such as a dangling link
+				return changed, err
+			}
+			changed = changed || did
+		}
+	}
+	removed, err := removeShimCopy(filepath.Join(tree.Src, shimDir))
+	return changed || removed, err
+}
+
+// removeGenerated removes a file if labrun generated it. If it was edited since, it is
+// renamed instead, so that the edit is not lost.
+func removeGenerated(path string) (bool, error) {
+	text, err := os.ReadFile(path)
+	if err != nil {
+		return false, err
+	}
+	switch generated, edited := inspect(text); {
+	case !generated:
+		return false, nil
+	case !edited:
+		return true, os.Remove(path)
+	}
+	kept := path + editedSuffix
+	for n := 2; ; n++ {
+		if _, err := os.Lstat(kept); err != nil {
+			break
+		}
+		kept = fmt.Sprint(path, ".", n, editedSuffix)
+	}
+	warn("you edited the generated file %s: your version is kept as %s", filepath.Base(path), kept)
+	return true, os.Rename(path, kept)
+}
+
+const editedSuffix = ".edited"
+
+// removeShimCopy removes labrun's files from dir, and the directories that are empty then.
+func removeShimCopy(dir string) (changed bool, err error) {
+	var dirs []string
+	err = filepath.WalkDir(dir, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil {
+			return err
+		}
+		removed := false
+		library, _ := filepath.Match(filepath.FromSlash(rustlib.ShimPath("*", "*")), relative(dir, path))
+		switch {
+		case entry.IsDir():
+			dirs = append(dirs, path)
+		case library || entry.Name() == ".DS_Store":
+			removed, err = true, os.Remove(path)
+		case entry.Type().IsRegular() && filepath.Ext(path) != editedSuffix:
+			removed, err = removeGenerated(path)
+		}
+		changed = changed || removed
+		return err
+	})
+	if errors.Is(err, fs.ErrNotExist) && dirs == nil {
+		return false, nil
+	}
+	for _, path := range slices.Backward(dirs) {
+		if os.Remove(path) != nil && path == dir && changed && err == nil {
+			warn("%s is kept, because it has files that labrun did not write", dir)
+		}
+	}
+	return changed, err
+}
+
+func relative(base, path string) string {
+	rel, _ := filepath.Rel(base, path) // both are absolute
+	return rel
+}
