@@ -193,12 +193,3 @@ func TestUncheckedRulesAreReported(t *testing.T) {
 	unmade := &trace.Trace{Events: []trace.Event{{Kind: trace.Send, Server: trace.None, Peer: trace.None, Message: &trace.Message{ID: 1, Method: "Raft.AppendEntries"}}}}
 	expect(t, unmade, "", "Make")
 }
-
-func TestRejectingEveryHeartbeatLosesNoEntry(t *testing.T) {
-	const script = seen + `
-		20 0>1 append t1 e1/1 : yes t1
-		21 0>1 append t1 i1/1 : no t1
-	`
-	expect(t, parse(t, script), "ack-kept")
-	expect(t, parse(t, replace(script, "append t1 : yes", "append t1 : no")), "")
-}

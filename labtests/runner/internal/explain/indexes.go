@@ -102,6 +102,10 @@ func indexesOf(events []trace.Event) indexes {
 		return i
 	case !s.first && (!s.commitBelow || fromStart) && (from1 > 1 || from1 == 1 && from0 == 0 || len(s.sent) == 0):
 		return indexes{}
+	case s.first && s.below && s.commitBelow && len(s.installed) == 0:
+		// The messages alone show that they count from 0. Start does too, and usually
+		// returns 1 first because the Raft puts an entry of its own at 0.
+		return indexes{entries: 1, commit: 1}
 	}
 	return indexes{unknown: true}
 }

@@ -88,6 +88,14 @@ func (c *cluster) follows(r *reign, index uint64) bool {
 	return false
 }
 
+// everywhere reports whether every follower has acknowledged an index. No later leader
+// can overwrite such an entry, so §5.4.2 allows committing it whatever its term.
+func (c *cluster) everywhere(r *reign, index uint64) bool {
+	have := c.having(r, index)
+	have[r.leader] = true
+	return len(have) == c.n
+}
+
 func watchCommitTerm(c *cluster, report report) watch {
 	const because = "Server %d leads term %d and commits index %d, whose entry is of term %d: although a majority may have it, the leader of a later term can still overwrite it."
 	return func(e step) {
@@ -100,7 +108,7 @@ func watchCommitTerm(c *cluster, report report) watch {
 			return
 		}
 		r.say(e.Message, e.at)
-		if f, known := r.said[commit]; known && f.term < r.term && !c.follows(r, commit) {
+		if f, known := r.said[commit]; known && f.term < r.term && !c.follows(r, commit) && !c.everywhere(r, commit) {
 			report(e, []int{r.leader}, []int{r.at, f.at}, because, r.leader, r.term, commit, f.term)
 		}
 	}

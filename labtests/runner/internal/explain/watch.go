@@ -34,7 +34,7 @@ func (c *cluster) reporter(rule Rule, suspicion bool, keep func(e step, f Findin
 	return func(e step, servers, witnesses []int, because string, args ...any) {
 		slices.Sort(servers)
 		if because = fmt.Sprintf(because, args...); c.indexes.entries > 0 {
-			because += " (Indexes count from 1 here, as Start does; in this Raft's messages they count from 0.)"
+			because += " (This Raft's messages count indexes from 0; they are shown counting from 1.)"
 		}
 		keep(e, Finding{
 			Rule: rule, At: e.at, Servers: slices.Compact(servers), Because: because,
