@@ -61,7 +61,7 @@ func TestKeptTracesTellWhy(t *testing.T) {
 	keep := t.TempDir()
 	_, out, words := l.run(noTools(t), "-virtual", "-impl", "own", "-run", "Fatal2A|Panics2A|Exits2A|Hangs2A|Says2A", "-out", keep, "-json", "-")
 	why := map[string]string{
-		"TestFatal2A": "entry 7 is not in the log", "TestPanics2A": "panic: TestPontoonVirtual comes to nothing", "TestExits2A": "exit status 3",
+		"TestFatal2A": "entry 7 is not in the log", "TestPanics2A": "panic: TestPanics2A comes to nothing", "TestExits2A": "exit status 3",
 		"TestHangs2A": "the test has not ended after", "TestSays2A": "no agreement",
 	}
 	runs := decode(t, []byte(out)).Runs

@@ -3,18 +3,13 @@ package main
 import (
 	"errors"
 	"fmt"
-	"go/parser"
-	"go/token"
-	"maps"
 	"os"
-	"path"
 	"path/filepath"
 	"strings"
 	"testing"
 
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
-	"pontoon.dev/labrun/internal/virtual"
 )
 
 // replace2017 turns the textbook into what it would have been in 2017: with
@@ -261,65 +256,6 @@ func TestRaftsThatDoNotFit(t *testing.T) {
 	if code != cli.ExitUsage || !strings.Contains(words, "has no Rust library") {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
-}
-
-// Names of the runner's own files are the student's to take: every package that they
-// import is a constant, a type, a function or a variable here.
-func TestARaftWithTheRunnersNames(t *testing.T) {
-	raft := t.TempDir()
-	textbookRaft(t, 2023, raft)
-	l := newLab(t, 2023, nil)
-	taken := map[string]bool{} // by the lab's and the Raft's own files
-	for _, dir := range []string{raft, filepath.Join(l.dir, "src", "raft")} {
-		files, err := filepath.Glob(filepath.Join(dir, "*.go"))
-		if err != nil {
-			t.Fatal(err)
-		}
-		for _, file := range files {
-			text, err := os.ReadFile(file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			maps.Copy(taken, imports(t, string(text)))
-		}
-	}
-	entry, err := virtual.Entry("raft", nil)
-	probe, also := virtual.ProbeFile("raft")
-	if err := errors.Join(err, also); err != nil {
-		t.Fatal(err)
-	}
-	text, n := "package raft\n\n", 0
-	added := imports(t, entry)
-	maps.Copy(added, imports(t, probe))
-	for name := range added {
-		if !taken[name] {
-			text += fmt.Sprintf([]string{"const %s = true\n", "type %s struct{}\n", "func %s() {}\n", "var %s int\n"}[n%4], name)
-			n++
-		}
-	}
-	if err := os.WriteFile(filepath.Join(raft, "names.go"), []byte(text), 0o666); err != nil || n < 5 {
-		t.Fatalf("%v\n%s", err, text)
-	}
-	for _, clock := range []string{"-virtual", "-real"} {
-		code, out, words := l.run(noTools(t), clock, "-impl", raft, "-part", "2A", "-jobs", "1")
-		if code != 0 {
-			t.Errorf("exit code %d with\n%s\n%s%s", code, text, out, words)
-		}
-	}
-}
-
-// imports are the names under which a file imports packages.
-func imports(t *testing.T, text string) map[string]bool {
-	t.Helper()
-	file, err := parser.ParseFile(token.NewFileSet(), "", text, parser.ImportsOnly)
-	if err != nil {
-		t.Fatal(err)
-	}
-	names := map[string]bool{}
-	for _, spec := range file.Imports {
-		names[path.Base(strings.Trim(spec.Path.Value, `"`))] = true
-	}
-	return names
 }
 
 // What the compiler says of another Raft comes with whose files they are.

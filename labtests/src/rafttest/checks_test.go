@@ -140,14 +140,8 @@ func TestNobodyIsElected(t *testing.T) {
 	}
 }
 
-// In virtual time every test runs within one of another name.
-func TestOursIsSaidInVirtualTime(t *testing.T) {
-	t.Setenv("PONTOON_VIRTUAL_TEST", "TestHardVoteTwice2C")
-	if Ours("TestPontoonVirtual") == "" || Ours("TestHardVoteTwice2C") == "" {
-		t.Error("a test of ours is not called so")
-	}
-	t.Setenv("PONTOON_VIRTUAL_TEST", "")
+func TestOursNamesOnlyAddedTests(t *testing.T) {
 	if Ours("TestHardVoteTwice2C") == "" || Ours("TestBackup2B") != "" {
-		t.Error("in real time ours is mistaken")
+		t.Error("Ours confuses Pontoon's tests with the course's")
 	}
 }

@@ -6,16 +6,12 @@ package rafttest
 // passes: nothing is demanded that the course does not demand.
 
 import (
-	"os"
 	"strings"
 	"time"
 )
 
 // Ours is what a failure adds to its reason if the course does not have the test.
 func Ours(test string) string {
-	if inVirtualTime := os.Getenv("PONTOON_VIRTUAL_TEST"); inVirtualTime != "" {
-		test = inVirtualTime
-	}
 	if strings.HasPrefix(test, "TestHard") {
 		return " (this test is Pontoon's own, and not the course's)"
 	}

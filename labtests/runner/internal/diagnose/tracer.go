@@ -152,10 +152,10 @@ func sentence(f explain.Finding) string {
 // end is when a run ended, on the clock of its recording; zero if that has
 // another.
 func (t *Tracer) end(run *passes.Run) time.Time {
-	if !t.real {
+	if !t.real && run.Fallback == "" {
 		return time.Time{}
 	}
-	return run.Begin.Add(run.Wall)
+	return run.Started().Add(run.Wall)
 }
 
 // size is that of a trace, in bytes.

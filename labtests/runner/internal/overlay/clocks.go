@@ -1,62 +1,168 @@
 package overlay
 
 import (
-	"fmt"
 	"go/ast"
+	"go/token"
+	"go/types"
+	"path/filepath"
+	"slices"
+	"strconv"
+
+	"pontoon.dev/labrun/internal/virtual"
 )
 
-// clocksName is the file that spreadClocks adds to packages.
-const clocksName = "pontoon_clocks.go"
-
-const clocksText = `package %s
-
-import (
-	"hash/maphash"
-	"sync/atomic"
+// The names that the edits for virtual time use: of package clock, and of a local variable.
+const (
+	clockName = ownPrefix + "clock"
+	loopName  = ownPrefix + "loop"
 )
 
-var pontoonTicks atomic.Int64
-
-func init() { pontoonTicks.Store(int64(maphash.String(maphash.MakeSeed(), "") >> 45)) }
-
-// pontoonTick is never the same again.
-func pontoonTick() int64 { return pontoonTicks.Add(1) }
-`
-
-// ticks are what is added to the results of a time's methods.
-var ticks = map[string]string{"UnixNano": "pontoonTick()", "UnixMicro": "pontoonTick()", "Nanosecond": "int(pontoonTick())"}
-
-// spreadClocks makes two looks at the clock differ by a nanosecond at least, and runs
-// by half a millisecond. In virtual time it stands still while servers and clerks are made,
-// and many draw their seeds and their names from it.
-func (o *Overlay) spreadClocks() error {
-	for _, f := range append([]*Files{o.Files}, o.below...) {
-		p := f.parse()
-		found := false
-		for _, name := range p.names() {
-			ast.Inspect(p.files[name], func(n ast.Node) bool {
-				call, ok := n.(*ast.CallExpr)
-				if !ok || len(call.Args) > 0 {
-					return true
-				}
-				selector, ok := call.Fun.(*ast.SelectorExpr)
-				if !ok || p.declares(p.info.TypeOf(selector.X)) {
-					return true
-				}
-				if tick := ticks[selector.Sel.Name]; tick != "" {
-					f.insert(name, p.offset(call.Pos()), "(")
-					f.insert(name, p.offset(call.End()), "+"+tick+")")
-					found = true
-				}
-				return true
-			})
-		}
-		if !found {
-			continue
-		}
-		if err := f.add(clocksName, fmt.Sprintf(clocksText, f.Name)); err != nil {
-			return err
+// AddEntry adds the files through which the named tests run in virtual time.
+func (o *Overlay) AddEntry(names []string) error {
+	var external []string
+	for _, test := range o.Tree.Tests {
+		if slices.Contains(names, test.Name) && test.File != "" && packageOf(filepath.Join(o.Dir, test.File)) == o.Name+"_test" {
+			external = append(external, test.Name)
 		}
 	}
+	internal := slices.DeleteFunc(slices.Clone(names), func(name string) bool { return slices.Contains(external, name) })
+	text, err := virtual.Entry(o.Name, internal)
+	if err != nil {
+		return err
+	}
+	if err := o.Add(virtual.EntryName, text); err != nil || len(external) == 0 {
+		return err
+	}
+	if text, err = virtual.ExternalEntry(o.Name, external); err != nil {
+		return err
+	}
+	return o.Add(virtual.ExternalEntryName, text)
+}
+
+// clockImports returns the packages that the entry point or the probe imports.
+func (o *Overlay) clockImports() []string {
+	switch {
+	case slices.Contains(o.added, virtual.EntryName):
+		return []string{virtual.ClockPackage}
+	case slices.Contains(o.added, virtual.ProbeName):
+		return []string{virtual.ProbePackage}
+	}
 	return nil
+}
+
+// importClock imports package clock on the line of a file's package clause, which ends at an offset.
+func (f *Files) importClock(name string, at int) {
+	text := "; import " + clockName + " " + strconv.Quote(virtual.ClockPackage)
+	if !slices.Contains(f.edits[name], edit{at, at, text}) {
+		f.insert(name, at, text)
+	}
+}
+
+// startBlock inserts a statement at the start of the block whose brace is at an offset. It
+// replaces the brace, so that the statement precedes other edits' insertions after it.
+func (f *Files) startBlock(name string, brace int, statement string) {
+	f.replace(name, brace, brace+1, "{ "+statement+";")
+}
+
+// adaptToClock routes the loops, clock readings and timers of the packages under test
+// through package clock.
+func (o *Overlay) adaptToClock() {
+	for _, f := range append([]*Files{o.Files}, o.below...) {
+		p := f.parse()
+		for _, name := range p.names() {
+			if slices.Contains(f.added, name) {
+				continue
+			}
+			before := len(f.edits[name])
+			p.adaptFile(name)
+			if len(f.edits[name]) > before {
+				f.importClock(name, p.offset(p.files[name].Name.End()))
+			}
+		}
+	}
+}
+
+func (p *parsed) adaptFile(name string) {
+	micro := map[ast.Expr]bool{} // receivers of UnixMicro
+	ast.Inspect(p.files[name], func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncDecl:
+			p.adaptLoops(name, n.Body)
+		case *ast.FuncLit:
+			p.adaptLoops(name, n.Body)
+		case *ast.SelectorExpr:
+			micro[n.X] = n.Sel.Name == "UnixMicro"
+		case *ast.CallExpr:
+			p.adaptCall(name, n, micro[n])
+		}
+		return true
+	})
+}
+
+// adaptCall wraps time.Now() and the duration of a sleep, timer or ticker.
+func (p *parsed) adaptCall(name string, call *ast.CallExpr, micro bool) {
+	wrap := func(function string, from, to token.Pos) {
+		p.insert(name, p.offset(from), clockName+"."+function+"(")
+		p.insert(name, p.offset(to), ")")
+	}
+	switch function := p.timeFunction(call); {
+	case function == "Now" && micro:
+		wrap("NowMicro", call.Pos(), call.Rparen)
+	case function == "Now":
+		wrap("Now", call.Pos(), call.Rparen)
+	case function == "AfterFunc" && len(call.Args) == 2:
+		wrap("Timer", call.Lparen+1, call.Args[0].End())
+	case durationWrappers[function] != "" && len(call.Args) == 1:
+		wrap(durationWrappers[function], call.Lparen+1, call.Args[0].End())
+	}
+}
+
+// durationWrappers maps functions of package time to the functions of package clock that wrap
+// their only argument.
+var durationWrappers = map[string]string{"Sleep": "Sleep", "After": "Timer", "NewTimer": "Timer", "Tick": "Ticker", "NewTicker": "Ticker"}
+
+// timeFunction returns the name of the called function if it is in package time.
+func (p *parsed) timeFunction(call *ast.CallExpr) string {
+	selector, ok := call.Fun.(*ast.SelectorExpr)
+	if !ok {
+		return ""
+	}
+	ident, _ := selector.X.(*ast.Ident)
+	if pkg, ok := p.info.Uses[ident].(*types.PkgName); ok && pkg.Imported().Path() == "time" {
+		return selector.Sel.Name
+	}
+	return ""
+}
+
+// adaptLoops lets the loops of one function pause. Function literals in it are left out:
+// they have their own state, because they may run on another goroutine.
+func (p *parsed) adaptLoops(name string, body *ast.BlockStmt) {
+	if body == nil {
+		return
+	}
+	const turn, step = loopName + ".Turn()", clockName + ".Step()"
+	openEnded := false
+	ast.Inspect(body, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return false
+		case *ast.RangeStmt:
+			p.startBlock(name, p.offset(n.Body.Lbrace), step)
+		case *ast.ForStmt:
+			statement := step
+			if n.Cond == nil || n.Post == nil {
+				statement, openEnded = turn, true
+			}
+			p.startBlock(name, p.offset(n.Body.Lbrace), statement)
+		case *ast.BranchStmt:
+			if n.Tok == token.GOTO {
+				p.insert(name, p.offset(n.Pos()), turn+"; ")
+				openEnded = true
+			}
+		}
+		return true
+	})
+	if openEnded {
+		p.startBlock(name, p.offset(body.Lbrace), "var "+loopName+" "+clockName+".Loop")
+	}
 }

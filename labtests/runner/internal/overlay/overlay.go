@@ -197,7 +197,7 @@ func (o *Overlay) imports() []string {
 	if o.Trace {
 		paths = append(paths, hookPackage)
 	}
-	return paths
+	return append(paths, o.clockImports()...)
 }
 
 // packages are those that the overlay may change.

@@ -9,43 +9,10 @@ import (
 	"path/filepath"
 )
 
-// thinkName is the file that paceChecker adds to the package of the model.
-const thinkName = "pontoon_think.go"
-
-const thinkText = `
-
-import (
-	"sync/atomic"
-	"syscall"
-	"time"
-)
-
-var pontoonSteps, pontoonUsed int64
-
-// pontoonThink takes the time that was computed for, every few steps: some take a
-// microsecond, some a millisecond. The first may follow something else that took long.
-func pontoonThink() {
-	if atomic.AddInt64(&pontoonSteps, 1)%16 != 0 {
-		return
-	}
-	var usage syscall.Rusage
-	if syscall.Getrusage(syscall.RUSAGE_SELF, &usage) != nil {
-		return
-	}
-	used := usage.Utime.Nano() + usage.Stime.Nano()
-	since := time.Duration(used - atomic.SwapInt64(&pontoonUsed, used))
-	if since > 50*time.Millisecond {
-		since = 50 * time.Millisecond
-	}
-	time.Sleep(since)
-}
-`
-
-// paceChecker lets time pass while the key/value lab looks whether a history is
-// linearizable. That can take for ever, so the lab gives it a second, which in virtual
-// time would never be over. What the checker calls at every step is in the tree:
-// the Step of its model.
-func (o *Overlay) paceChecker() error {
+// paceChecker lets virtual time pass while the key/value lab checks a history for
+// linearizability. The check can take exponential time, so the lab gives it a timeout, which
+// would never expire. The checker calls the Step function of a model in the tree at every step.
+func (o *Overlay) paceChecker() {
 	paths, _ := filepath.Glob(filepath.Join(o.Tree.Src, "*", "*.go"))
 	for _, path := range paths {
 		dir, name := filepath.Dir(path), filepath.Base(path)
@@ -59,24 +26,23 @@ func (o *Overlay) paceChecker() error {
 			continue
 		}
 		f := o.packageIn(dir)
+		steps := map[*ast.BlockStmt]bool{} // several models may share one
 		ast.Inspect(file, func(n ast.Node) bool {
-			if body := stepOf(file, n); body != nil {
-				f.insert(name, set.Position(body.Lbrace).Offset+1, " pontoonThink();")
+			if body := stepOf(file, n); body != nil && !steps[body] {
+				steps[body] = true
+				f.insert(name, set.Position(body.Lbrace).Offset+1, " "+clockName+".CheckerStep();")
 			}
 			return true
 		})
-		if len(f.edits) == 0 || f.texts[thinkName] != "" {
+		if len(steps) == 0 {
 			continue
 		}
-		if err := f.add(thinkName, "package "+file.Name.Name+thinkText); err != nil {
-			return err
-		}
+		f.importClock(name, set.Position(file.Name.End()).Offset)
 		if f.Name == "" {
 			f.Name = file.Name.Name
 			o.others = append(o.others, f)
 		}
 	}
-	return nil
 }
 
 // packageIn is what becomes of the package in a directory; one without a name

@@ -83,7 +83,11 @@ func TestCallsOfARaftByAnotherName(t *testing.T) {
 	if err := o.Pace(); err != nil {
 		t.Fatal(err)
 	}
-	if text := o.labrpc.texts[paceName]; !strings.Contains(text, `"Peer."`) {
+	texts, err := o.labrpc.edited()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if text := texts["labrpc.go"]; !strings.Contains(text, `, "Peer");`) {
 		t.Errorf("clients and servers are not told apart in\n%s", text)
 	}
 }

@@ -87,6 +87,9 @@ type RunRecord struct {
 	Trace   string   `json:"trace,omitempty"`
 	Page    string   `json:"page,omitempty"`
 	Finding string   `json:"finding,omitempty"` // what the trace shows
+
+	Fallback string   `json:"fallback,omitempty"` // why this run was in real time although the clock is "virtual"
+	Notes    []string `json:"notes,omitempty"`    // warnings about virtual time
 }
 
 // MachineRecord is where it ran.
@@ -135,6 +138,7 @@ func (r *Run) record() RunRecord {
 		Test: r.Test, Pass: r.Pass, Verdict: r.Verdict, How: r.how, Wall: r.Wall.Seconds(), CPU: r.CPU.Seconds(),
 		Late: max(r.Load.Runner.Worst, r.Probe.Worst).Seconds(), Reason: r.Failure.Text, Blame: r.Blame,
 		Log: absolute(r.Log), Trace: absolute(r.Trace), Page: absolute(r.Page), Finding: r.Finding,
+		Fallback: r.Fallback, Notes: r.Notes,
 	}
 	if r.Ended {
 		rec.Seconds = seconds(r.Clock)

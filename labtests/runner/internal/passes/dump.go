@@ -90,7 +90,8 @@ func parseFrame(lines []string, i int, goRoot string) (frame, bool) {
 	}
 	file := match[1]
 	base := path.Base(file)
-	if goRoot != "" && strings.HasPrefix(file, goRoot+"/") || base == "_cgo_gotypes.go" || base == "_testmain.go" || base == virtual.EntryName || base == virtual.ProbeName {
+	if goRoot != "" && strings.HasPrefix(file, goRoot+"/") || base == "_cgo_gotypes.go" || base == "_testmain.go" || base == virtual.EntryName ||
+		strings.HasPrefix(strings.TrimSpace(lines[i]), virtual.ClockPackage) {
 		return frame{}, false
 	}
 	function := arguments.ReplaceAllString(strings.TrimSpace(lines[i]), "")
@@ -119,9 +120,6 @@ func (d *dump) lines(all bool) []string {
 	}
 	if d.title == virtual.Locked {
 		lines = append(lines, "    Whoever holds that lock sleeps, waits for an answer or a channel, or has returned without Unlock.")
-	}
-	if strings.Contains(d.title, "inside synctest bubble") {
-		lines = append(lines, "    Virtual time has no subtests and no t.Parallel: run this test with -real.")
 	}
 	return lines
 }

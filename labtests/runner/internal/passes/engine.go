@@ -27,6 +27,9 @@ type engine struct {
 	ended   chan *Run
 	seen    map[string]*durations
 	report  *Report
+
+	realTime  map[string]string // tests that fell back to real time, and why
+	fallbacks chan fallback
 }
 
 // durations of a test's runs so far, in wall time.
@@ -38,17 +41,18 @@ type durations struct {
 func (d *durations) mean() time.Duration { return d.sum / time.Duration(d.n) }
 
 // Do runs a job to its end. Once ctx ends no more runs are begun, and those that
-// run are stopped. So it is after the first test in virtual time in which the Raft never
-// waits: the others would take as long each, and end like it.
+// run are stopped.
 func Do(ctx context.Context, job *Job) *Report {
-	ctx, stop := context.WithCancel(ctx)
-	defer stop()
 	e := &engine{
 		Job: job, running: map[*Run]string{}, ended: make(chan *Run, job.Jobs), seen: map[string]*durations{},
 		probe: watch(), report: &Report{Job: job, CPUs: runtime.NumCPU()},
+		realTime: map[string]string{}, fallbacks: make(chan fallback),
 	}
 	defer e.probe.stop()
 	e.view = newView(job)
+	if job.Obstacle != "" {
+		e.view.warn("the tests run in real time: " + job.Obstacle)
+	}
 	begin := time.Now()
 	tick := time.NewTicker(refresh)
 	defer tick.Stop()
@@ -62,9 +66,8 @@ func Do(ctx context.Context, job *Job) *Report {
 		select {
 		case run := <-e.ended:
 			e.end(run)
-			if e.report.Loop != "" {
-				stop()
-			}
+		case f := <-e.fallbacks:
+			e.noteFallback(f)
 		case <-tick.C:
 		case <-stopped:
 			stopped, late = nil, time.After(patience)
@@ -92,12 +95,10 @@ func (e *engine) begin(ctx context.Context) bool {
 	run := &Run{Outcome: virtual.Outcome{Test: e.queue[0]}, Pass: e.pass, Begin: time.Now()}
 	e.queue = e.queue[1:]
 	e.running[run] = run.Test
-	var settings []string
-	if e.Tracer != nil {
-		settings = e.Tracer.Begin(run.Test, run.Pass)
-	}
+	run.Fallback = cmp.Or(e.Obstacle, e.realTime[run.Test])
+	settings := e.traceSettings(run)
 	go func() {
-		run.Outcome = e.Once(ctx, run.Test, settings...)
+		e.execute(ctx, run, settings)
 		if run.Verdict != virtual.Stopped {
 			e.complete(run)
 		}
@@ -132,8 +133,8 @@ func (e *engine) complete(run *Run) {
 	run.how = run.How()
 	run.Figures = ParseFigures(run.Output)
 	run.Load = Load{
-		Real: e.Real, Apart: e.Apart, Late: run.Late, Wall: run.Wall, CPU: run.CPU, CPUs: e.report.CPUs, Jobs: e.Jobs,
-		Runner: e.probe.between(run.Begin, run.Begin.Add(run.Wall)), Test: run.Probe,
+		Real: e.Real || run.Fallback != "", Apart: e.Apart || run.Fallback != "", Late: run.Late, Wall: run.Wall, CPU: run.CPU, CPUs: e.report.CPUs, Jobs: e.Jobs,
+		Runner: e.probe.between(run.Started(), run.Started().Add(run.Wall)), Test: run.Probe,
 	}
 	if run.Failed() {
 		run.Blame = Judge(run.Load)
@@ -160,7 +161,6 @@ func (e *engine) end(run *Run) {
 	d.sum += run.Wall
 	d.n++
 	e.report.Runs = append(e.report.Runs, run)
-	e.report.Loop = cmp.Or(e.report.Loop, run.Failure.Loop)
 	e.view.add(run)
 	run.Output = nil // of thousands of runs it would not fit
 }

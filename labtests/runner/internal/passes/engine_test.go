@@ -279,24 +279,6 @@ func TestInterruptIsHeeded(t *testing.T) {
 	}
 }
 
-// In virtual time a Raft that never waits ends all tests after a long time each: the
-// first is enough.
-func TestLoopEndsTheJob(t *testing.T) {
-	s := newScript(t, func(ctx context.Context, test string, n int) virtual.Outcome {
-		if test == "TestA" {
-			return virtual.Outcome{Verdict: virtual.Fail, Output: []byte("panic: the test has not ended after 30s " + virtual.Spins + "\n\n" + look(9, 98))}
-		}
-		<-ctx.Done()
-		return virtual.Outcome{Verdict: virtual.Stopped}
-	}, "TestA", "TestB", "TestC")
-	s.Jobs = 2
-	report := Do(context.Background(), s.Job)
-	s.want(t, s.out.String(), `This Raft never waits: the loop is at raft/raft.go:98  \(\*Raft\).ticker`, `time\.Sleep in that loop`, `with -real`, `2 runs of 3 left out`, `\nFAIL\n$`)
-	if strings.Contains(s.out.String(), "interrupted") || report.Failed() != 1 || report.Abandoned != 2 || len(s.order) > 2 {
-		t.Errorf("%d runs were begun, %+v\n%s", len(s.order), report, &s.out)
-	}
-}
-
 // Of a single pass that is interrupted, what ended out of order is told too.
 func TestInterruptedPass(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(context.Background())

@@ -14,7 +14,7 @@ type Failure struct {
 	Text   string   // in one line
 	Lines  []string // for the screen
 	Folded int      // lines of the output that are not among them
-	Loop   string   // where a loop never waits, if that is why
+	Loop   string   // where a goroutine stopped the virtual clock, if one did
 }
 
 // How many lines of each sort are shown.
@@ -135,8 +135,11 @@ func fold(o *virtual.Outcome, goRoot string) Failure {
 	loop, found := d.loop()
 	switch how := o.How(); {
 	case found && strings.Contains(d.title, virtual.Spins):
-		f.Loop = loop.String()
-		show(d.title, "    the loop is at "+f.Loop)
+		f.Loop = loop.place
+		show(d.title, "    the loop is at "+loop.String())
+	case found && strings.Contains(d.title, virtual.Waits):
+		f.Loop = loop.place
+		show(d.title, "    it waits at "+loop.String())
 	case len(s.dump) > 0:
 		show(d.lines(how == "hang" || d.title == virtual.Locked || strings.HasPrefix(d.title, "fatal error: "))...)
 	case how == "exit" || f.Lines == nil:

@@ -120,7 +120,7 @@ func Judge(l Load) string {
 	case !l.Real && !l.Late:
 		return "" // time stands still until every goroutine has had its turn
 	case !l.Real && l.CPU.Seconds() > busyShare*wall:
-		return fmt.Sprintf("its process computed for %.0f of the %.0f s: in virtual time no clock moves on while a goroutine has something to do, such as to send again at once what was refused", l.CPU.Seconds(), wall)
+		return fmt.Sprintf("its process computed for %.0f of the %.0f s: a common cause is a server or client that resends a rejected RPC immediately", l.CPU.Seconds(), wall)
 	case !l.Real && runner:
 		return fmt.Sprintf("load does not make a test fail in virtual time, but the limit that it exceeded is wall time, and timers were late by up to %v: run it again with a longer -timeout, or -jobs 1", ms(worst))
 	case !l.Real:

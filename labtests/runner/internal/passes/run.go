@@ -25,6 +25,12 @@ type Job struct {
 
 	// Once runs a test once.
 	Once func(ctx context.Context, test string, settings ...string) virtual.Outcome
+	// Fallback runs a test in real time if virtual time cannot run it. If it is nil, such a
+	// test fails.
+	Fallback func(ctx context.Context, test string, settings ...string) virtual.Outcome
+	// Obstacle is why no test can run in virtual time, if that is known in advance. It needs
+	// a Fallback.
+	Obstacle string
 	// Keeper keeps what there is of failed runs.
 	Keeper *Keeper
 	// Tracer records runs; nil if they are not recorded.
@@ -52,6 +58,9 @@ type Run struct {
 	Figures *Figures // nil if the test printed none
 	Load    Load
 	Blame   string // who else than the Raft may be at fault, if it failed
+	// Fallback is why the run was in real time although the job is in virtual time.
+	Fallback  string
+	restarted time.Time // when the second attempt started, if there was one
 
 	Failure Failure // if it failed
 	Log     string  // path of the whole output, if it failed
@@ -65,6 +74,14 @@ type Run struct {
 	Unread map[string]string
 }
 
+// Started returns when the process that produced the outcome started.
+func (r *Run) Started() time.Time {
+	if r.restarted.IsZero() {
+		return r.Begin
+	}
+	return r.restarted
+}
+
 // Failed tells whether the test did.
 func (r *Run) Failed() bool { return r.Verdict == virtual.Fail }
 
@@ -76,7 +93,6 @@ type Report struct {
 	Wall      time.Duration
 	Machine   Lateness // over the whole of it
 	CPUs      int
-	Loop      string // where the Raft never waits, which has ended the job
 }
 
 // Failed tells how many runs failed.

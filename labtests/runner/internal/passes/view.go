@@ -12,14 +12,14 @@ const plainEvery = 10 * time.Second
 
 // view says what happens, as it happens.
 type view struct {
-	job     *Job
-	next    int             // of a single pass: index of the test to be told of
-	early   map[string]*Run // of a single pass: ended before one that stands before it
-	groups  map[string]*group
-	failed  map[string]int
-	order   []string // the tests that failed
-	plain   time.Duration
-	written bool
+	job    *Job
+	next   int             // of a single pass: index of the test to be told of
+	early  map[string]*Run // of a single pass: ended before one that stands before it
+	groups map[string]*group
+	failed map[string]int
+	order  []string // the tests that failed
+	plain  time.Duration
+	warned map[string]bool
 }
 
 // state is what there is to tell in between.
@@ -36,7 +36,7 @@ type running struct {
 }
 
 func newView(job *Job) *view {
-	return &view{job: job, early: map[string]*Run{}, groups: map[string]*group{}, failed: map[string]int{}}
+	return &view{job: job, early: map[string]*Run{}, groups: map[string]*group{}, failed: map[string]int{}, warned: map[string]bool{}}
 }
 
 // write prints results, above what is drawn.
@@ -45,8 +45,20 @@ func (v *view) write(format string, args ...any) {
 	fmt.Fprintf(v.job.Out, format, args...)
 }
 
+// warn prints a line on standard error, unless it has been printed before.
+func (v *view) warn(text string) {
+	if !v.warned[text] {
+		v.warned[text] = true
+		v.job.Screen.Erase()
+		fmt.Fprintf(v.job.Err, "labrun: %s\n", text)
+	}
+}
+
 // add tells of a run, if it is worth telling.
 func (v *view) add(run *Run) {
+	for _, note := range run.Notes {
+		v.warn(note)
+	}
 	if run.Failed() {
 		if v.failed[run.Test] == 0 {
 			v.order = append(v.order, run.Test)
@@ -169,7 +181,7 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 
 func (v *view) times(run *Run) string {
 	wall := fmt.Sprintf("%.2fs wall", run.Wall.Seconds())
-	if v.job.Real {
+	if v.job.Real || run.Fallback != "" {
 		return wall
 	}
 	if !run.Ended {
@@ -239,14 +251,7 @@ func (v *view) close(r *Report) {
 	if v.job.Count > 1 || r.Abandoned > 0 || r.Failed() > 0 {
 		r.machine(&text)
 	}
-	switch {
-	case r.Loop != "":
-		fmt.Fprintf(&text, "This Raft never waits: the loop is at %s. In virtual time no clock moves on while a goroutine computes.\n"+
-			"Two ways out: a time.Sleep in that loop, such as time.Sleep(10 * time.Millisecond); or real time, with -real.\n", r.Loop)
-		if r.Abandoned > 0 {
-			fmt.Fprintf(&text, "The other tests would end like this one, so labrun has stopped: %s of %d left out\n", plural(r.Abandoned, "run"), len(r.Runs)+r.Abandoned)
-		}
-	case r.Abandoned > 0:
+	if r.Abandoned > 0 {
 		fmt.Fprintf(&text, "interrupted: %s abandoned, of %d\n", plural(r.Abandoned, "run"), len(r.Runs)+r.Abandoned)
 	}
 	seconds := r.Wall.Seconds()

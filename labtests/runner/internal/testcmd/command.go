@@ -22,6 +22,7 @@ import (
 // session is one run of labrun test.
 type session struct {
 	*options
+	realTime
 	tree    *labtree.Tree
 	base    overlay.Options // without instrumentation
 	goPath  string

@@ -17,7 +17,13 @@ import (
 	"pontoon.dev/labrun/internal/virtual"
 )
 
-// addFiles puts into the package what runs tests in processes of their own.
+// realTime is how a session in virtual time falls back to real time.
+type realTime struct {
+	fallback once   // nil with -virtual
+	obstacle string // why no test can run in virtual time, if that is known in advance
+}
+
+// addFiles adds to the package what runs each test in a process of its own.
 func (s *session) addFiles() error {
 	if s.real {
 		text, err := virtual.ProbeFile(s.overlay.Name)
@@ -26,20 +32,28 @@ func (s *session) addFiles() error {
 		}
 		return s.overlay.Add(virtual.ProbeName, text)
 	}
-	text, err := virtual.Entry(s.overlay.Name, s.sel.Names)
-	if err != nil {
-		return err
-	}
-	if err := s.overlay.Add(virtual.EntryName, text); err != nil {
+	if err := s.overlay.AddEntry(s.sel.Names); err != nil {
 		return err
 	}
 	if s.race {
-		patched := map[string]string{}
-		maps.Copy(patched, s.overlay.Patched)
-		maps.Copy(patched, virtual.RacePatch(gotool.Root("go")))
-		s.overlay.Patched = patched
+		s.patchForRace()
 	}
 	return s.overlay.Pace()
+}
+
+// patchForRace keeps the race detector from crashing in virtual time. If it cannot, the tests
+// run in real time, or with -virtual after a warning.
+func (s *session) patchForRace() {
+	patch, err := virtual.RacePatch(gotool.Root(s.goPath))
+	switch {
+	case err != nil && s.virtual:
+		fmt.Fprintf(os.Stderr, "labrun: %v: if a test crashes with SIGSEGV or a ThreadSanitizer error, use -real\n", err)
+	case err != nil:
+		s.obstacle = err.Error()
+	case patch != nil:
+		maps.Copy(patch, s.overlay.Patched)
+		s.overlay.Patched = patch
+	}
 }
 
 // runPasses runs every test of every pass in a process of its own.
@@ -47,6 +61,11 @@ func (s *session) runPasses(ctx context.Context) error {
 	program, err := s.compileInstrumented(ctx)
 	if err != nil {
 		return err
+	}
+	if s.real {
+		s.obstacle = "" // set by an attempt to compile for virtual time
+	} else if !s.virtual {
+		s.fallback = program.InRealTime(cmp.Or(s.timeout, realTimeout)).Once
 	}
 	return s.runJob(ctx, program.Once)
 }
@@ -58,7 +77,7 @@ type once = func(ctx context.Context, test string, settings ...string) virtual.O
 func (s *session) runJob(ctx context.Context, once once) error {
 	job := &passes.Job{
 		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.Processes(), InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose,
-		Pkg: s.pkg, GoRoot: gotool.Root(s.goPath), Once: once,
+		Pkg: s.pkg, GoRoot: gotool.Root(s.goPath), Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
 		Keeper: &passes.Keeper{Dir: s.out, Warn: func(reason string) { fmt.Fprintf(os.Stderr, "labrun: %s\n", reason) }},
 		Out:    os.Stdout, Err: os.Stderr, Screen: passes.NewScreen(os.Stderr),
 	}

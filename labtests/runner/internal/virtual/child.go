@@ -11,6 +11,7 @@ import (
 	"strings"
 	"time"
 
+	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/labrun/internal/gotool"
 )
 
@@ -24,7 +25,7 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 		return o
 	}
 	// The test may fill the disk: its verdict has its place already.
-	_, _ = said.Write(bytes.Repeat([]byte(" "), 64))
+	_, _ = said.Write(bytes.Repeat([]byte(" "), protocol.StatusSize))
 	_ = said.Close()
 	defer os.Remove(said.Name())
 
@@ -33,15 +34,15 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 	env := append(append([]string{}, p.Env...), settings...)
 	run := test
 	if p.Real {
-		env = append(env, probeEnv+"="+said.Name())
+		env = append(env, protocol.ProbeEnv+"="+said.Name())
 	} else {
 		run = entryTest
 		env = append(env,
-			"PONTOON_VIRTUAL_TEST="+test,
-			"PONTOON_VIRTUAL_LIMIT="+p.Limit.String(),
-			"PONTOON_VIRTUAL_STILL="+cmp.Or(p.Still, 10*time.Second).String(),
-			"PONTOON_VIRTUAL_WALL="+p.Wall.String(),
-			"PONTOON_VIRTUAL_VERDICT="+said.Name(),
+			protocol.TestEnv+"="+test,
+			protocol.LimitEnv+"="+p.Limit.String(),
+			protocol.StillEnv+"="+cmp.Or(p.Still, 10*time.Second).String(),
+			protocol.WallEnv+"="+p.Wall.String(),
+			protocol.StatusEnv+"="+said.Name(),
 			// A bubble needs the timers of Go 1.23, which the lab's go line predates.
 			"GODEBUG="+godebug(os.Getenv("GODEBUG")))
 	}
@@ -76,29 +77,38 @@ const stopGrace = time.Second
 // panicked is the exit code with which a Go program ends for a panic.
 const panicked = 2
 
-// read takes from what the process left behind what the test came to.
-func (o *Outcome) read(output *limited, said string, err error, p *Program) {
+// read completes the outcome from the process's output, status file and exit status.
+func (o *Outcome) read(output *limited, status string, err error, p *Program) {
 	all := output.bytes()
-	how := ""
-	if p.Real {
-		how, o.Clock = verdict(all, o.Test)
-		if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == panicked {
-			how = "" // the testing package calls this a failed test, too
-		}
-		o.Probe = parseProbe(said)
-		if o.Clock == 0 {
-			o.Clock = o.Wall
-		}
-	} else {
-		var clock string
-		how, clock, _ = strings.Cut(strings.TrimSpace(said), " ")
-		o.Clock, _ = time.ParseDuration(clock)
-	}
 	o.Output, o.Dropped = filter(all), output.dropped
-	o.judge(how, err, p.Wall)
-	if o.Late && !p.Real {
-		o.Reason += ": a goroutine of it computes without end, or waits for something outside of its bubble, such as a file"
+	if p.Real {
+		o.readReal(all, status, err, p.Wall)
+		return
 	}
+	state, clock, _ := strings.Cut(strings.TrimSpace(status), " ")
+	o.Clock, _ = time.ParseDuration(clock)
+	o.Notes = notes(all)
+	if state == Pass || state == Skip || state == Fail {
+		o.judge(state, err, p.Wall)
+	} else {
+		o.judge("", err, p.Wall)
+	}
+	if o.Late {
+		o.Reason += fmt.Sprintf(", and reached %v of virtual time: if the test only needs longer, raise -timeout or use -real", o.Clock.Round(time.Second/10))
+	} else if o.Verdict == Fail {
+		if o.Obstacle = obstacle(state, o.Output); o.Obstacle != "" {
+			o.Reason = "it cannot run in virtual time (use -real): " + o.Obstacle
+		}
+	}
+}
+
+func (o *Outcome) readReal(output []byte, probe string, err error, wall time.Duration) {
+	how, clock := verdict(output, o.Test)
+	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == panicked {
+		how = "" // the testing package calls this a failed test, too
+	}
+	o.Clock, o.Probe = cmp.Or(clock, o.Wall), parseProbe(probe)
+	o.judge(how, err, wall)
 }
 
 // godebug adds to the user's setting; the last of a key counts.

@@ -1,39 +1,59 @@
-// Package virtual runs a lab's tests in virtual time: each in a process of its
-// own, inside a bubble of testing/synctest, where no test waits longer than the
-// processor needs.
+// Package virtual runs a lab's tests, each in a process of its own: in virtual time, inside
+// a testing/synctest bubble, or in real time. The code that runs in that process is in
+// [ClockPackage] and [ProbePackage].
 package virtual
 
 import (
-	_ "embed"
+	"fmt"
+	"go/token"
 	"strings"
-	"text/template"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
-// EntryName is the file that Entry is for.
-const EntryName = "pontoon_virtual_test.go"
+// The packages that the files from Entry and ProbeFile import.
+const (
+	ClockPackage = "pontoon.dev/go-shim/lab/clock"
+	ProbePackage = ClockPackage + "/probe"
+)
+
+// The files that Entry and ExternalEntry are for.
+const (
+	EntryName         = "pontoon_virtual_test.go"
+	ExternalEntryName = "pontoon_external_test.go"
+)
 
 const entryTest = "TestPontoonVirtual"
 
-// What a process says of a test that goes wrong, before the stacks of its goroutines.
+// Marks in a failed test's output; see package protocol.
 const (
-	// Spins is in the line if one never waits. The stacks are of those that computed,
-	// several times over.
-	Spins = "of computing at one moment of its clock"
-	// Locked is the line if some had waited for a lock for long when the test failed.
-	Locked = "Before the test failed, somebody had waited for a lock for more than a second:"
+	Spins  = protocol.Spins
+	Waits  = protocol.Waits
+	Locked = protocol.Locked
 )
 
-// looks is how often a process that computes without end is asked where it is.
-const looks = 20
-
-//go:embed entry.go.tmpl
-var entryText string
-
-var entryTemplate = template.Must(template.New(EntryName).Parse(entryText))
-
-// Entry returns the file that, in the package pkg, calls the named tests.
+// Entry returns a file for package pkg through which the named tests run in virtual time.
+// The file uses no predeclared identifier, because the package may shadow any of them.
+// Overlay.Add renames its imports.
 func Entry(pkg string, names []string) (string, error) {
+	tests, err := registration(names)
+	return fmt.Sprintf("package %s\n\nimport (\n\t\"testing\"\n\n\t%q\n\t_ %q\n)\n\n%s\nfunc %s(t *testing.T) { clock.Run(t) }\n",
+		pkg, ClockPackage, ProbePackage, tests, entryTest), err
+}
+
+// ExternalEntry returns a file that adds the tests of package pkg_test to those of Entry.
+func ExternalEntry(pkg string, names []string) (string, error) {
+	tests, err := registration(names)
+	return fmt.Sprintf("package %s_test\n\nimport %q\n\n%s", pkg, ClockPackage, tests), err
+}
+
+func registration(names []string) (string, error) {
 	var text strings.Builder
-	err := entryTemplate.Execute(&text, map[string]any{"Package": pkg, "Names": names, "Spins": Spins, "Locked": Locked, "Looks": looks})
-	return text.String(), err
+	for _, name := range names {
+		if !token.IsIdentifier(name) {
+			return "", fmt.Errorf("%q is not the name of a test function", name)
+		}
+		fmt.Fprintf(&text, "\t\t%q: %s,\n", name, name)
+	}
+	return "func init() {\n\tclock.Register(clock.Tests{\n" + text.String() + "\t})\n}\n", nil
 }

@@ -10,14 +10,15 @@ import (
 	"strings"
 	"time"
 
+	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/labrun/internal/gotool"
 )
 
 // What a test came to.
 const (
-	Pass = "pass"
-	Skip = "skip"
-	Fail = "fail"
+	Pass = protocol.Pass
+	Skip = protocol.Skip
+	Fail = protocol.Fail
 	// Stopped is a test that a signal to labrun, or the caller, has ended.
 	Stopped = "stopped"
 )
@@ -39,6 +40,11 @@ type Outcome struct {
 	Wall    time.Duration // of its process
 	CPU     time.Duration // of its process
 	Probe   Probe         // of its process, in real time
+
+	// Obstacle is why virtual time could not run the test. The verdict is then Fail, but the
+	// test itself has reported no failure.
+	Obstacle string
+	Notes    []string // warnings from package clock
 }
 
 // How tells in a word how a test ended: "pass", "skip" or "stopped"; or "fail"

@@ -1,49 +1,36 @@
 package virtual
 
 import (
-	_ "embed"
 	"fmt"
-	"strings"
-	"text/template"
 	"time"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
 // ProbeName is the file that ProbeFile is for.
 const ProbeName = "pontoon_probe_test.go"
 
-const probeEnv = "PONTOON_PROBE"
-
-// Probe is how the machine treated a test's process: its own timers, measured
-// inside of it. It is zero if the process did not live long enough to tell.
+// Probe is the timer delay that a test's process measured in real time. It is zero if the
+// process exited before its first report.
 type Probe struct {
-	Worst  time.Duration // the latest timer's lateness
-	Late   time.Duration // how much of the run timers were late by more than LateFrom
-	Waited time.Duration // its threads were ready to run, and did not: all of them together
+	Worst  time.Duration // the longest delay
+	Late   time.Duration // the sum of the delays above LateFrom
+	Waited time.Duration // total time that its threads were runnable but not running
 }
 
-// LateFrom is from when on a timer counts as late, and ProbeEvery how often one
-// is set.
+// A timer is set every ProbeEvery. A delay above LateFrom counts as late.
 const (
-	LateFrom   = 50 * time.Millisecond
-	ProbeEvery = 10 * time.Millisecond
+	LateFrom   = protocol.LateFrom
+	ProbeEvery = protocol.ProbeEvery
 )
 
-//go:embed probe.go.tmpl
-var probeText string
-
-var probeTemplate = template.Must(template.New(ProbeName).Parse(probeText))
-
-// ProbeFile returns the file that, in the package pkg, measures the lateness of
-// timers while its tests run in real time.
+// ProbeFile returns a file for package pkg that measures timer delays while its tests run
+// in real time.
 func ProbeFile(pkg string) (string, error) {
-	var text strings.Builder
-	err := probeTemplate.Execute(&text, map[string]any{
-		"Package": pkg, "Env": probeEnv, "Every": int64(ProbeEvery), "LateFrom": int64(LateFrom),
-	})
-	return text.String(), err
+	return fmt.Sprintf("package %s\n\nimport _ %q\n", pkg, ProbePackage), nil
 }
 
-// parseProbe reads what that file writes.
+// parseProbe parses a report of the probe.
 func parseProbe(text string) Probe {
 	var p Probe
 	if n, err := fmt.Sscan(text, (*int64)(&p.Worst), (*int64)(&p.Late), (*int64)(&p.Waited)); n != 3 || err != nil {

@@ -5,6 +5,8 @@ import (
 	"path/filepath"
 	"testing"
 	"time"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
 // stallsAtStart holds Go's only processor for 300 ms after the probe's init,
@@ -29,7 +31,7 @@ func init() {
 
 func TestReported(t *testing.T) {
 	for range time.Tick(time.Millisecond) {
-		if text, err := os.ReadFile(os.Getenv("` + probeEnv + `")); err != nil || len(bytes.TrimSpace(text)) > 0 {
+		if text, err := os.ReadFile(os.Getenv("` + protocol.ProbeEnv + `")); err != nil || len(bytes.TrimSpace(text)) > 0 {
 			return
 		}
 	}
@@ -39,7 +41,6 @@ func TestReported(t *testing.T) {
 func TestProbeSeesAStallBeforeItsGoroutineRuns(t *testing.T) {
 	j, out := job(t, real, "TestReported")
 	j.Env = append(j.Env, "GOMAXPROCS=1")
-	// Go runs the init functions in the order of their files' names.
 	if err := os.WriteFile(filepath.Join(j.Dir, "stall_test.go"), []byte(stallsAtStart), 0o666); err != nil {
 		t.Fatal(err)
 	}

@@ -51,6 +51,14 @@ func Compile(ctx context.Context, job Job) (*Program, error) {
 	return p, gotool.Run(ctx, cmd)
 }
 
+// InRealTime returns a program that runs the same binary in real time, with another
+// wall-clock timeout.
+func (p *Program) InRealTime(wall time.Duration) *Program {
+	other := *p
+	other.Real, other.Wall = true, wall
+	return &other
+}
+
 // Run runs the job's tests once, several side by side, with settings added to
 // their environment, and shows each outcome in order. Once see returns false,
 // or ctx ends, what still runs is stopped and not shown.
@@ -80,7 +88,7 @@ func (p *Program) Run(ctx context.Context, settings []string, see func(Outcome) 
 	started.Wait()
 }
 
-// linkname lets Entry reach Go's runtime. Of several -ldflags go heeds the last.
+// linkname lets package clock reach Go's runtime. Of several -ldflags go heeds the last.
 func linkname(args []string) []string {
 	const flag = "-ldflags="
 	all := flag + "-checklinkname=0"

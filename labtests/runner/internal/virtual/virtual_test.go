@@ -16,6 +16,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/gotool"
 )
 
@@ -139,15 +140,26 @@ func TestRaces(t *testing.T) {
 // job writes labTests and returns a job whose programs run some of them.
 func job(t *testing.T, clock bool, tests ...string) (Job, *bytes.Buffer) {
 	t.Helper()
+	return jobOf(t, labTests, clock, tests...)
+}
+
+// jobOf is job for another file of tests.
+func jobOf(t *testing.T, text string, clock bool, tests ...string) (Job, *bytes.Buffer) {
+	t.Helper()
 	goPath, err := exec.LookPath("go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	root, err := checkout.Find("")
 	if err != nil {
 		t.Fatal(err)
 	}
 	dir := t.TempDir()
 	files := map[string]string{
 		"go.mod":       "module 6.5840\n\ngo 1.15\n",
+		"go.work":      fmt.Sprintf("go 1.25.0\n\ngodebug default=go1.15\n\nuse .\nuse %q\n", filepath.Join(root, "go-shim")),
 		"raft.go":      "package raft\n",
-		"test_test.go": labTests,
+		"test_test.go": text,
 	}
 	if clock == real {
 		files[ProbeName], err = ProbeFile("raft")
@@ -165,7 +177,7 @@ func job(t *testing.T, clock bool, tests ...string) (Job, *bytes.Buffer) {
 	out := &bytes.Buffer{}
 	return Job{
 		Go: goPath, Dir: dir, Work: t.TempDir(), Real: clock == real,
-		Env:   gotool.Environ("GOWORK=off", "GOFLAGS=-vet=off", "GO111MODULE=on", "GOTOOLCHAIN=local"),
+		Env:   gotool.Environ("GOWORK="+filepath.Join(dir, "go.work"), "GOFLAGS=-vet=off", "GO111MODULE=on", "GOTOOLCHAIN=local"),
 		Tests: tests, Jobs: 2, Wall: time.Hour, Limit: 2 * time.Hour,
 		Out: out, Err: out,
 	}, out
@@ -197,6 +209,9 @@ func (w want) check(t *testing.T, o Outcome) {
 	if o.Verdict != w.verdict || o.How() != w.how || o.Ended != w.ended || o.Wall <= 0 ||
 		!regexp.MustCompile(`(?s)`+w.output).Match(o.Output) || !regexp.MustCompile(w.why).MatchString(o.Why()) {
 		t.Errorf("%s: %s, %s, ended %v, because %q, want %+v, output:\n%s", o.Test, o.Verdict, o.How(), o.Ended, o.Why(), w, o.Output)
+	}
+	if o.Obstacle != "" && w.how != "hang" {
+		t.Errorf("%s would be repeated, because %s", o.Test, o.Obstacle)
 	}
 	if bytes.Contains(o.Output, []byte(mark)) || bytes.Contains(o.Output, []byte("--- ")) {
 		t.Errorf("%s: the testing package's lines are in the output:\n%s", o.Test, o.Output)
@@ -307,11 +322,14 @@ func TestSpinningIsNoticed(t *testing.T) {
 	j, out := job(t, bubbled, "TestSpins")
 	j.Still = time.Second
 	o := compiled(t, j, out).Once(context.Background(), "TestSpins")
-	want{Fail, "hang", false, `has not ended after 1s of computing at one moment of its clock.*TestSpins\(`, `does not end`}.check(t, o)
+	want{Fail, "hang", false, `has not ended after 1s ` + Spins + `.*TestSpins\(`, `does not end`}.check(t, o)
+	if o.Obstacle == "" {
+		t.Errorf("no obstacle: %+v", o)
+	}
 	// It is, too, if the machine has no more than that of processor time for it.
 	j.Still, j.Wall = time.Hour, 20*time.Second
 	o = compiled(t, j, out).Once(context.Background(), "TestSpins")
-	want{Fail, "hang", false, `has not ended after \S+ of computing at one moment of its clock.*TestSpins\(`, `does not end`}.check(t, o)
+	want{Fail, "hang", false, `has not ended after \S+ ` + Spins + `.*TestSpins\(`, `does not end`}.check(t, o)
 }
 
 // Time goes on while somebody waits for a lock. If that is for ever, a test that fails
@@ -331,7 +349,7 @@ func TestWallLimit(t *testing.T) {
 	j, out := job(t, bubbled, "TestHangs")
 	j.Wall = time.Nanosecond
 	o := compiled(t, j, out).Once(context.Background(), "TestHangs")
-	if o.Verdict != Fail || !o.Late || !strings.Contains(o.Reason, "did not end within 1ns of wall time: a goroutine") {
+	if o.Verdict != Fail || !o.Late || o.Obstacle != "" || !strings.Contains(o.Reason, "did not end within 1ns of wall time, and reached 0s of virtual time") {
 		t.Errorf("got %+v", o)
 	}
 }

@@ -1,0 +1,63 @@
+//go:build go1.25
+
+package clock
+
+import (
+	"bytes"
+	"fmt"
+	"os"
+	"runtime"
+	"sync"
+	"time"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
+)
+
+// lockRoom is not on the heap, which some tests measure.
+var lockRoom [stackRoom]byte
+
+// lockWatch periodically samples which goroutines wait for a lock. It runs inside the bubble.
+type lockWatch struct {
+	mu      sync.Mutex
+	since   map[string]time.Time // by stack
+	waiting string               // all waiting goroutines, if one has waited for a lock for long
+}
+
+func (l *lockWatch) sample() {
+	var all []goroutine
+	if dump := lockRoom[:runtime.Stack(lockRoom[:], true)]; bytes.Contains(dump, []byte("[sync.Mutex")) || bytes.Contains(dump, []byte("[sync.RWMutex")) {
+		all = parseStacks(dump)
+	}
+	since, now, long := map[string]time.Time{}, time.Now(), false
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for _, g := range all {
+		if !g.inBubble || !g.waitsForLock() {
+			continue
+		}
+		begin, seen := l.since[g.stack]
+		if !seen {
+			begin = now
+		}
+		since[g.stack] = begin
+		long = long || now.Sub(begin) > time.Second
+	}
+	l.since, l.waiting = since, ""
+	pause := 3 * time.Second // a sample costs as much CPU time as a second of Raft
+	switch {
+	case long:
+		l.waiting = stacksOf(all, func(g goroutine) bool { return !g.stopsClock() })
+	case len(since) > 0:
+		pause = 370 * time.Millisecond // not a divisor of a typical Raft's sleep
+	}
+	time.AfterFunc(pause, l.sample)
+}
+
+// print shows the last sample if it found a long wait.
+func (l *lockWatch) print() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.waiting != "" {
+		fmt.Fprint(os.Stderr, protocol.Locked+"\n\n", l.waiting)
+	}
+}

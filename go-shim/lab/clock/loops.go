@@ -1,0 +1,73 @@
+//go:build go1.25
+
+package clock
+
+import (
+	"path"
+	"runtime"
+	"time"
+)
+
+// The virtual clock advances only while all goroutines wait, so a loop that polls without
+// sleeping would stop it forever. Such a loop gets pauses. They start short, so that a long
+// loop that does end is hardly delayed, and grow while the loop continues.
+const (
+	checkEvery    = 1024 // iterations between two looks at the clock
+	pauseStep     = 4 * time.Microsecond
+	maxPause      = time.Millisecond
+	spinningFrom  = int(maxPause / pauseStep) // consecutive pauses
+	spinningEvery = 32                        // replaces checkEvery from then on
+	noteAt        = 1000                      // consecutive pauses
+)
+
+// Loop is the state of the open-ended loops in one call of a function.
+type Loop struct {
+	turns  int       // since the last look at the clock
+	pauses int       // since the loop last waited by itself
+	at     time.Time // after the last look
+}
+
+// Turn starts each iteration of a loop that may never end, and precedes each goto.
+func (l *Loop) Turn() {
+	l.turns++
+	if l.turns%spinningEvery == 0 && virtual {
+		l.check()
+	}
+}
+
+func (l *Loop) check() {
+	if l.turns < checkEvery && l.pauses < spinningFrom {
+		Step()
+		return
+	}
+	if time.Now().Equal(l.at) {
+		l.pauses++
+		if isStalled() { // the iterations are slow
+			l.pauses = max(l.pauses, spinningFrom)
+		}
+		if l.pauses == noteAt {
+			_, file, line, _ := runtime.Caller(2)
+			note("the loop at %s:%d runs without waiting, and would keep a CPU busy in real time: add a time.Sleep, or check its exit condition",
+				path.Join(path.Base(path.Dir(file)), path.Base(file)), line)
+		}
+		time.Sleep(min(time.Duration(l.pauses)*pauseStep, maxPause))
+	} else {
+		l.pauses = 0
+	}
+	l.turns, l.at = 0, time.Now()
+}
+
+// Step starts each iteration of a counting or range loop. It lets the virtual clock advance
+// by one tick after a long computation.
+func Step() {
+	if isStalled() {
+		time.Sleep(tickEvery)
+	}
+}
+
+func isStalled() bool {
+	ignoreSync()
+	is := stalled.Load()
+	observeSync()
+	return is
+}

@@ -1,0 +1,7 @@
+//go:build !race
+
+package clock
+
+func ignoreSync() {}
+
+func observeSync() {}

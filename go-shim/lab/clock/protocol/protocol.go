@@ -1,0 +1,51 @@
+// Package protocol defines how labrun and a test process communicate: environment
+// variables, a status file, and marked lines in the output.
+package protocol
+
+import "time"
+
+// Environment variables of a test in virtual time. Durations are in time.ParseDuration's format.
+const (
+	TestEnv   = "PONTOON_VIRTUAL_TEST"    // name of the test
+	LimitEnv  = "PONTOON_VIRTUAL_LIMIT"   // limit in virtual time
+	StillEnv  = "PONTOON_VIRTUAL_STILL"   // limit of CPU time while the virtual clock is stopped
+	WallEnv   = "PONTOON_VIRTUAL_WALL"    // wall-clock timeout, which labrun enforces
+	StatusEnv = "PONTOON_VIRTUAL_VERDICT" // path of the status file
+)
+
+// StatusSize is the size of the status file. It holds a state and the elapsed virtual time,
+// padded with spaces. labrun allocates it in advance, because the test may fill the disk.
+const StatusSize = 64
+
+// States in the status file.
+const (
+	Pass    = "pass"
+	Skip    = "skip"
+	Fail    = "fail"
+	Running = "running"
+	// Computing and Blocked mean that the virtual clock stopped before the test had failed:
+	// a goroutine kept running, or waited for something outside the bubble.
+	Computing = "computing"
+	Blocked   = "blocked"
+)
+
+// Marks in the output.
+const (
+	// Spins is part of the line that precedes several samples of the running goroutines.
+	Spins = "of CPU time in which the virtual clock could not advance"
+	// Waits is part of the line that precedes the goroutines that wait outside the bubble.
+	Waits = "of waiting for I/O, or for a timer or channel that was created outside the test"
+	// Locked precedes the waiting goroutines of a failed test.
+	Locked = "Before the test failed, a goroutine had waited for a lock for more than a second:"
+	// Note starts a warning, which ends at the next newline. labrun prints each one once.
+	Note = "\x16labrun: "
+)
+
+// ProbeEnv is the path of the file to which a test in real time reports timer delays.
+const ProbeEnv = "PONTOON_PROBE"
+
+// The probe sets a timer every ProbeEvery. A delay above LateFrom counts as late.
+const (
+	ProbeEvery = 10 * time.Millisecond
+	LateFrom   = 50 * time.Millisecond
+)

@@ -1,0 +1,66 @@
+//go:build go1.25
+
+package clock
+
+import (
+	"runtime"
+	"slices"
+	"strings"
+)
+
+// stackRoom limits a dump of all goroutines.
+const stackRoom = 4 << 20
+
+// goroutine is one stack of a dump.
+type goroutine struct {
+	stack    string // ends with an empty line
+	state    string // such as "sync.Mutex.Lock (durable), synctest bubble 1]:"
+	inBubble bool
+}
+
+func parseStacks(dump []byte) []goroutine {
+	var all []goroutine
+	for stack := range strings.SplitSeq(string(dump), "\n\n") {
+		head, _, _ := strings.Cut(stack, "\n")
+		_, state, _ := strings.Cut(head, " [")
+		all = append(all, goroutine{strings.TrimSpace(stack) + "\n\n", state, strings.Contains(state, ", synctest bubble ")})
+	}
+	return all
+}
+
+func allGoroutines() []goroutine {
+	room := make([]byte, stackRoom)
+	return parseStacks(room[:runtime.Stack(room, true)])
+}
+
+func (g goroutine) in(states ...string) bool {
+	return slices.ContainsFunc(states, func(state string) bool { return strings.HasPrefix(g.state, state) })
+}
+
+func (g goroutine) runs() bool { return g.in("run", "preempted", "GC ") }
+
+func (g goroutine) waitsForLock() bool { return g.in("sync.Mutex", "sync.RWMutex") }
+
+// stopsClock reports whether the goroutine keeps the virtual clock from advancing.
+func (g goroutine) stopsClock() bool { return !strings.Contains(g.state, "(durable)") }
+
+// stacksOf joins the stacks of the bubble's goroutines that match.
+func stacksOf(all []goroutine, match func(goroutine) bool) string {
+	var text strings.Builder
+	for _, g := range all {
+		if g.inBubble && match(g) {
+			text.WriteString(g.stack)
+		}
+	}
+	return text.String()
+}
+
+// goroutinesOutside reports whether package initialization or TestMain has started a
+// goroutine, such as a logger. Call it before the bubble exists.
+func goroutinesOutside() bool {
+	return slices.ContainsFunc(allGoroutines(), func(g goroutine) bool {
+		_, creator, found := strings.Cut(g.stack, "\ncreated by ")
+		known := func(prefix string) bool { return strings.HasPrefix(creator, prefix) }
+		return found && !slices.ContainsFunc([]string{"testing.", "runtime.", "os/signal.", "pontoon.dev/go-shim/"}, known)
+	})
+}

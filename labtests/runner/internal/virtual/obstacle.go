@@ -1,0 +1,45 @@
+package virtual
+
+import (
+	"bytes"
+	"regexp"
+	"slices"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
+)
+
+var (
+	// bubbleError matches how Go rejects an operation that crosses the boundary of a bubble.
+	bubbleError = regexp.MustCompile(`(?m)^(?:fatal error|panic): (.*(?:from outside bubble|and outside synctest bubble|from within a synctest bubble))`)
+	// failureSign matches a data race and what a test logs, which may be an error.
+	failureSign = regexp.MustCompile(`(?m)WARNING: DATA RACE|^` + Fatal + `| {4}\w[\w.-]*\.go:\d+: `)
+)
+
+// obstacle returns why virtual time could not run a test, given the last state that its
+// process reported. It returns "" if the test has a verdict or may have failed already.
+func obstacle(state string, output []byte) string {
+	switch state {
+	case protocol.Computing:
+		return "a long computation stops the virtual clock"
+	case protocol.Blocked:
+		return "the virtual clock stops while it waits for I/O, or for a timer or channel that was created outside the test"
+	case protocol.Fail:
+		return ""
+	}
+	if match := bubbleError.FindSubmatch(output); match != nil && !failureSign.Match(output) {
+		return "Go does not allow this in virtual time: " + string(match[1])
+	}
+	return ""
+}
+
+// notes returns the distinct warnings in a process's raw output.
+func notes(output []byte) []string {
+	var all []string
+	for line := range bytes.Lines(output) {
+		_, text, found := bytes.Cut(line, []byte(protocol.Note))
+		if note := string(bytes.TrimSpace(text)); found && !slices.Contains(all, note) {
+			all = append(all, note)
+		}
+	}
+	return all
+}
