@@ -23,7 +23,7 @@ const PROGRAMS: [&str; 8] = [
 ];
 const C_STANDARDS: [&str; 3] = ["-std=c99", "-std=c11", "-std=c17"];
 
-/// Where libpontoon.a and libpontoon.so are, built with the release profile:
+/// Where the static and the shared library are, built with the release profile:
 /// what is tested is what is shipped, its panic strategy above all.
 fn library_dir() -> &'static Path {
     static DIR: OnceLock<PathBuf> = OnceLock::new();
@@ -95,8 +95,9 @@ fn cplusplus() {
 fn the_shared_library() {
     let dir = library_dir();
     // Programs must not look for it where it was when they were linked.
-    let linked = scratch("linked").join("libpontoon.so");
-    std::fs::copy(dir.join("libpontoon.so"), &linked).unwrap();
+    let name = format!("libpontoon{}", std::env::consts::DLL_SUFFIX);
+    let linked = scratch("linked").join(&name);
+    std::fs::copy(dir.join(&name), &linked).unwrap();
     let binaries = PROGRAMS.map(|program| {
         let binary = scratch("programs").join(format!("{program}-shared"));
         run(cc()

@@ -8,6 +8,30 @@
 #define THREADS 4
 #define COMMANDS 200
 
+/* A barrier at which two threads meet once. macOS has no pthread_barrier_t. */
+typedef struct Barrier {
+    pthread_mutex_t lock;
+    pthread_cond_t changed;
+    int arrived;
+} Barrier;
+
+static void barrier_init(Barrier *barrier) {
+    CHECK(pthread_mutex_init(&barrier->lock, NULL) == 0 && pthread_cond_init(&barrier->changed, NULL) == 0);
+    barrier->arrived = 0;
+}
+
+static void barrier_wait(Barrier *barrier) {
+    CHECK(pthread_mutex_lock(&barrier->lock) == 0);
+    CHECK(++barrier->arrived <= 2);
+    CHECK(pthread_cond_signal(&barrier->changed) == 0);
+    while (barrier->arrived < 2) CHECK(pthread_cond_wait(&barrier->changed, &barrier->lock) == 0);
+    CHECK(pthread_mutex_unlock(&barrier->lock) == 0);
+}
+
+static void barrier_destroy(Barrier *barrier) {
+    CHECK(pthread_cond_destroy(&barrier->changed) == 0 && pthread_mutex_destroy(&barrier->lock) == 0);
+}
+
 static const uint64_t one_voter[] = {1};
 
 static PontoonNode make_leader(void) {
@@ -151,7 +175,7 @@ static const uint64_t two_voters[] = {1, 2};
 
 typedef struct Pair {
     PontoonNode nodes[2];
-    pthread_barrier_t meet;
+    Barrier meet;
     int met;
     uint64_t now_ms;
 } Pair;
@@ -168,7 +192,7 @@ static void send_across(void *context, const PontoonMessage *message) {
     PontoonNode own = side->pair->nodes[side->index], other = side->pair->nodes[message->to - 1];
     if (!side->met) {
         side->met = 1;
-        pthread_barrier_wait(&side->pair->meet);
+        barrier_wait(&side->pair->meet);
     }
     OK(pontoon_receive(other, side->pair->now_ms, 1, message->data.data, message->data.len, NULL));
     CHECK(state_of(other).id == message->to);
@@ -189,7 +213,7 @@ static void two_drains(void) {
     pthread_t threads[2];
     uint32_t at;
     memset(&pair, 0, sizeof pair);
-    CHECK(pthread_barrier_init(&pair.meet, NULL, 2) == 0);
+    barrier_init(&pair.meet);
     pair.now_ms = 10000;
     for (at = 0; at < 2; at++) {
         PontoonConfig config = config_of(at + 1, two_voters, 2);
@@ -205,21 +229,21 @@ static void two_drains(void) {
     for (at = 0; at < 2; at++) threads[at] = spawn(drain_across, &sides[at]);
     for (at = 0; at < 2; at++) join(threads[at]);
     for (at = 0; at < 2; at++) OK(pontoon_free(pair.nodes[at]));
-    CHECK(pthread_barrier_destroy(&pair.meet) == 0);
+    barrier_destroy(&pair.meet);
 }
 
 /* ---- outputs while another thread drains; free waits for that drain ---- */
 
 typedef struct Gate {
     PontoonNode node;
-    pthread_barrier_t inside, leave;
+    Barrier inside, leave;
     int left, applies;
 } Gate;
 
 static int persist_at_gate(void *context, const PontoonStored *change) {
     Gate *gate = (Gate *)context;
-    pthread_barrier_wait(&gate->inside);
-    pthread_barrier_wait(&gate->leave);
+    barrier_wait(&gate->inside);
+    barrier_wait(&gate->leave);
     /* Stay inside until pontoon_free has begun. */
     while (pontoon_last_error(gate->node, NULL, 0, NULL) != PONTOON_ERR_BAD_HANDLE) sched_yield();
     CHECK(change->entries_len == 1 && change->entries[0].data.data[0] == 'x');
@@ -243,11 +267,12 @@ static void free_waits(int applies) {
     PontoonCallbacks callbacks = {sizeof callbacks, persist_at_gate, on_send, NULL};
     memset(&gate, 0, sizeof gate);
     gate.applies = applies;
-    CHECK(pthread_barrier_init(&gate.inside, NULL, 2) == 0 && pthread_barrier_init(&gate.leave, NULL, 2) == 0);
+    barrier_init(&gate.inside);
+    barrier_init(&gate.leave);
     gate.node = make_leader();
     OK(pontoon_start(gate.node, 0, text("x"), 1, NULL, NULL));
     thread = spawn(drain_at_gate, &gate);
-    pthread_barrier_wait(&gate.inside);
+    barrier_wait(&gate.inside);
     /* Inputs go on, the outputs belong to the drain. */
     OK(pontoon_start(gate.node, 0, text("y"), 1, NULL, NULL));
     CHECK(state_of(gate.node).last_index == 2);
@@ -259,11 +284,12 @@ static void free_waits(int applies) {
     CHECK_STATUS(applies ? PONTOON_ERR_WORK_OUTSTANDING : PONTOON_ERR_NO_WORK, pontoon_apply(gate.node, 0, &apply));
     CHECK_STATUS(PONTOON_ERR_WORK_OUTSTANDING, pontoon_drain(gate.node, 0, &callbacks, &gate, NULL));
     check_error(gate.node, "another thread is draining");
-    pthread_barrier_wait(&gate.leave);
+    barrier_wait(&gate.leave);
     OK(pontoon_free(gate.node));
     CHECK(gate.left == 1);
     join(thread);
-    CHECK(pthread_barrier_destroy(&gate.inside) == 0 && pthread_barrier_destroy(&gate.leave) == 0);
+    barrier_destroy(&gate.inside);
+    barrier_destroy(&gate.leave);
 }
 
 /* ---- nodes killed and freed under everybody's feet ---- */

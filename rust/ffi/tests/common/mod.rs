@@ -42,6 +42,7 @@ fn compiler(variable: &str, default: &str) -> Command {
         "-Werror",
         "-g",
         "-D_POSIX_C_SOURCE=200809L",
+        "-D_DARWIN_C_SOURCE", // macOS hides mkdtemp otherwise
         "-I",
     ]);
     command.arg(include_dir());
