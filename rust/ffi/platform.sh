@@ -27,7 +27,7 @@ use_platform() {
     triple=$cpu-unknown-linux-gnu shared=libpontoon.so cc=$cpu-linux-gnu-gcc binutils=$cpu-linux-gnu-
   else
     triple=$cpu-apple-darwin shared=libpontoon.dylib cc=$PWD/rust/ffi/zig-cc.sh binutils=llvm-
-    export ZIG_TARGET=$cpu-macos
+    export ZIG_TARGET=$cpu-macos.11.0
   fi
   # Apple's tools handle both architectures.
   if [ "$1" = "$host" ] || [ "$os,${host%-*}" = darwin,darwin ]; then
