@@ -118,6 +118,9 @@ func (d *decoded) outcomes(calls []*rpc) map[string]bool {
 	return outcomes
 }
 
+// maxRepeats is how many requests appendEvidence skips to find the leader's reaction.
+const maxRepeats = 8
+
 // appendEvidence reports the AppendEntries calls whose outcome can be told from outside.
 func (d *decoded) appendEvidence(calls []*rpc, report func(k *rpc, accepted bool)) {
 	type link struct {
@@ -127,21 +130,26 @@ func (d *decoded) appendEvidence(calls []*rpc, report func(k *rpc, accepted bool
 	linkOf := func(k *rpc) link { return link{d.events[k.sent].Server, d.events[k.sent].Peer, d.message(k.sent).Term} }
 	sent := map[link][]int{}
 	for _, k := range d.rpcs {
-		if m := d.message(k.sent); m.Known && m.Type == trace.AppendEntries {
+		if m := d.message(k.sent); m.Known && m.Type != trace.RequestVote {
 			sent[linkOf(k)] = append(sent[linkOf(k)], k.sent)
 		}
 	}
 	for _, k := range calls {
 		request, reply, later := d.message(k.sent), d.message(k.replied), sent[linkOf(k)]
 		next, _ := slices.BinarySearch(later, k.returned)
+		movedOn := next > 0 && d.message(later[next-1]).Index != request.Index // because of another reply
+		// Requests that were prepared before the reply was handled repeat the index.
+		for limit := next + maxRepeats; next < min(limit, len(later)-1) && d.message(later[next]).Index == request.Index; {
+			next++
+		}
 		switch {
 		case reply.Term > request.Term:
 			report(k, false)
 		case !request.Known:
 		case int64(request.Index) <= 0 && int64(request.LogTerm) <= 0 && reply.Term == request.Term: // nothing can conflict
 			report(k, true)
-		case k.returned < 0 || next == len(later):
-		case int64(d.message(later[next]).Index) < int64(request.Index):
+		case k.returned < 0 || movedOn || next == len(later):
+		case int64(d.message(later[next]).Index) < int64(request.Index), d.message(later[next]).Type == trace.InstallSnapshot:
 			report(k, false)
 		case request.Entries > 0 && d.message(later[next]).Index >= covered(request):
 			report(k, true)

@@ -114,6 +114,20 @@ func TestStatusCodesAreInferredFromBehaviour(t *testing.T) {
 		expect(t, coded(replicates, trace.AppendEntries, trace.FieldSuccess, c[0], c[1]), "")
 		expect(t, coded(commitsEarly, trace.AppendEntries, trace.FieldSuccess, c[0], c[1]), "commit-majority")
 	}
+	// The leader reacts to this rejection with a snapshot, after one more heartbeat.
+	snapshot := replace(replicates, "25 1>2 append t2 e3/2 c1", "25 1>2 append t2 i3/2 c1\n25 1>2 install t2 i1/2")
+	expect(t, coded(snapshot, trace.AppendEntries, trace.FieldSuccess, "Status:0", "Status:2"), "")
+	// A second rejection arrives after the leader has already gone back.
+	late := replicates + `
+		30 1 propose ok t2 i4
+		30 1 propose ok t2 i5
+		31 1>0 #7 append t2 i4/2 e1/2 c1
+		31 1>0 #7 handle
+		31 1>0 #7 no t2
+		32 1>0 append t2 i3/2 e2/2 c1 : yes t2
+		33 1>0 #7 return
+		34 1>0 append t2 i5/2 c1 : yes t2`
+	expect(t, coded(late, trace.AppendEntries, trace.FieldSuccess, "Status:0", "Status:2"), "")
 	const unelected = replicates + "40 2>0 ask t3 : no t3\n41 2 state leader t3"
 	expect(t, coded(unelected, trace.RequestVote, trace.FieldVoteGranted, "Result:1", "Result:2"), "vote-majority")
 }

@@ -79,8 +79,11 @@ func unreadReason(kind trace.Type, m *trace.Message) string {
 	names, example := make([]string, len(missing)), make([]string, len(missing))
 	for i, field := range missing {
 		names[i], example[i] = string(field), string(field)+"=YourField"
-		if field == trace.FieldEntryTerm {
+		switch field {
+		case trace.FieldEntryTerm:
 			names[i] = "the Term of a log entry"
+		case trace.FieldSuccess, trace.FieldVoteGranted:
+			example[i] += ":ValueForYes"
 		}
 	}
 	if others != "" {
