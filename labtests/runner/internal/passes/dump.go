@@ -119,7 +119,7 @@ func (d *dump) lines(all bool) []string {
 		lines = append(lines, groups(rest)...)
 	}
 	if d.title == virtual.Locked {
-		lines = append(lines, "    Whoever holds that lock sleeps, waits for an answer or a channel, or has returned without Unlock.")
+		lines = append(lines, "    The goroutine that holds the lock is sleeping, is waiting for an RPC or a channel, or returned without Unlock.")
 	}
 	return lines
 }
@@ -199,7 +199,7 @@ func (g goroutine) String() string {
 	if inside == 0 || inside == len(g.frames) {
 		return fmt.Sprintf("%s at %v", g.state, g.frames[0])
 	}
-	return fmt.Sprintf("in a call of labrpc's at %v", g.frames[inside])
+	return fmt.Sprintf("in an RPC at %v", g.frames[inside])
 }
 
 // rank puts first who waits for a lock, and then whom of the Raft a channel keeps: it may

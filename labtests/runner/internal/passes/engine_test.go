@@ -122,7 +122,7 @@ func TestManyPasses(t *testing.T) {
 		case test == "TestB" && n <= 3:
 			return failed(fmt.Sprintf("Test (2B): b ...\nnoise\n    config.go:601: one(%d) failed to reach agreement\n", 100+n))
 		case test == "TestB" && n == 4:
-			o := virtual.Outcome{Verdict: virtual.Fail, Wall: time.Second, Output: []byte("panic: oh\n\ngoroutine 1 [running]:\nraft.f()\n\t/src/raft/raft.go:12 +0x1\n"), Reason: "the process ended before the test did: exit status 2"}
+			o := virtual.Outcome{Verdict: virtual.Fail, Wall: time.Second, Output: []byte("panic: oh\n\ngoroutine 1 [running]:\nraft.f()\n\t/src/raft/raft.go:12 +0x1\n"), Reason: "the process exited before the test finished: exit status 2"}
 			return o
 		}
 		o := passed(fmt.Sprintf("  ... Passed --   3.0  3   %d    1016    0\n", 36+n))
@@ -148,7 +148,7 @@ func TestManyPasses(t *testing.T) {
 		t.Errorf("%d tests that passed are told of in\n%s", n, text)
 	}
 	log, err := os.ReadFile(report.Runs[slices.IndexFunc(report.Runs, func(r *Run) bool { return r.how == "panic" })].Log)
-	if err != nil || !strings.HasSuffix(string(log), "raft.go:12 +0x1\nlabrun: the process ended before the test did: exit status 2\n") {
+	if err != nil || !strings.HasSuffix(string(log), "raft.go:12 +0x1\nlabrun: the process exited before the test finished: exit status 2\n") {
 		t.Errorf("the log is %q (%v)", log, err)
 	}
 	if s.most != 1 || len(report.Runs) != 10 || report.Failed() != 4 {

@@ -118,7 +118,7 @@ func TestFold(t *testing.T) {
 			lines:  "panic: the test has not ended after 30s " + virtual.Spins + ": a loop\n    the loop is at raft/raft.go:98  (*Raft).ticker", folded: 26,
 		},
 		"panic": {
-			output: panicked, reason: "the process ended before the test did: exit status 2",
+			output: panicked, reason: "the process exited before the test finished: exit status 2",
 			text: "panic: runtime error: index out of range at raft/raft.go:311", folded: 20,
 			lines: "Test (2B): basic agreement ...\npanic: runtime error: index out of range [7] with length 3 [recovered]\n" +
 				"\tpanic: runtime error: index out of range [7] with length 3\ngoroutine 41 [running]:\n" +
@@ -138,7 +138,7 @@ func TestFold(t *testing.T) {
 				"    Previous read by goroutine 8:\n        raft/raft.go:72  (*Raft).GetState\n        raft/config.go:411  (*config).checkOneLeader",
 		},
 		"log.Fatal": {
-			output: "Test (2B): x ...\n" + strings.Repeat("same\n", 40) + "2026/01/02 03:04:05 apply error: server 1 apply out of order 12\n", reason: "the process ended before the test did: exit status 1",
+			output: "Test (2B): x ...\n" + strings.Repeat("same\n", 40) + "2026/01/02 03:04:05 apply error: server 1 apply out of order 12\n", reason: "the process exited before the test finished: exit status 1",
 			text: "apply error: server 1 apply out of order 12", folded: 39,
 			lines: "Test (2B): x ...\nsame  (40 times)\n2026/01/02 03:04:05 apply error: server 1 apply out of order 12",
 		},
@@ -154,8 +154,8 @@ func TestFold(t *testing.T) {
 				"goroutine 5 [sleep (durable), synctest bubble 1]:\n6.5840/labrpc.(*ClientEnd).Call(0x1)\n\t/home/me/src/labrpc/labrpc.go:93 +0x2\n" +
 				"6.5840/raft.(*Raft).beat(0x1)\n\t/home/me/src/raft/raft.go:347 +0x2\n",
 			ended: true, text: "config.go:601: no leader",
-			lines: "    config.go:601: no leader\n" + virtual.Locked + "\n    1 goroutine: sync.Mutex.Lock at raft/raft.go:400  (*Raft).ticker\n    1 goroutine: in a call of labrpc's at raft/raft.go:347  (*Raft).beat\n" +
-				"    Whoever holds that lock sleeps, waits for an answer or a channel, or has returned without Unlock.",
+			lines: "    config.go:601: no leader\n" + virtual.Locked + "\n    1 goroutine: sync.Mutex.Lock at raft/raft.go:400  (*Raft).ticker\n    1 goroutine: in an RPC at raft/raft.go:347  (*Raft).beat\n" +
+				"    The goroutine that holds the lock is sleeping, is waiting for an RPC or a channel, or returned without Unlock.",
 			folded: 7,
 		},
 		"limit": {
@@ -164,7 +164,7 @@ func TestFold(t *testing.T) {
 			reason: "it did not end within 3m0s of wall time", text: "it did not end within 3m0s of wall time", late: true,
 			lines: "SIGQUIT: quit\n    1 goroutine: select at raft/raft.go:400  (*Raft).ticker", folded: 8,
 		},
-		"nothing": {reason: "the process ended well before the test did", text: "the process ended well before the test did"},
+		"nothing": {reason: "the process exited with status 0 before the test finished", text: "the process exited with status 0 before the test finished"},
 	} {
 		o := &virtual.Outcome{Test: "TestX", Verdict: virtual.Fail, Output: []byte(c.output), Ended: c.ended, Late: c.late, Reason: c.reason}
 		f := fold(o, "/usr/lib/go")

@@ -122,21 +122,21 @@ func Judge(l Load) string {
 	case !l.Real && l.CPU.Seconds() > busyShare*wall:
 		return fmt.Sprintf("its process computed for %.0f of the %.0f s: a common cause is a server or client that resends a rejected RPC immediately", l.CPU.Seconds(), wall)
 	case !l.Real && runner:
-		return fmt.Sprintf("load does not make a test fail in virtual time, but the limit that it exceeded is wall time, and timers were late by up to %v: run it again with a longer -timeout, or -jobs 1", ms(worst))
+		return fmt.Sprintf("the machine was busy (timers were late by up to %v), and the timeout is in wall-clock time: run it again with a longer -timeout, or -jobs 1", ms(worst))
 	case !l.Real:
 		return ""
 	case own || test && busy && !runner && !starved:
-		return fmt.Sprintf("its process kept %.1f of %d processors busy: a goroutine that does not sleep or wait is likely, and timers were late by up to %v", l.CPU.Seconds()/wall, l.CPUs, ms(worst))
+		return fmt.Sprintf("its process kept %.1f of %d CPUs busy, and timers were late by up to %v: look for a goroutine that never sleeps or waits", l.CPU.Seconds()/wall, l.CPUs, ms(worst))
 	case runner || test && !starved:
 		return fmt.Sprintf("this failure is likely the machine's: timers were late by up to %v, and by over %v for %.0f %% of the run; %s"+unlessWrong, ms(worst), virtual.LateFrom, min(100, 100*max(l.Runner.Late, l.Test.Late).Seconds()/wall), l.advice())
 	case starved:
-		return fmt.Sprintf("this failure is likely the machine's: the test's threads waited %.1f s for a processor, and got one for %.1f s; %s"+unlessWrong, l.Test.Waited.Seconds(), l.CPU.Seconds(), l.advice())
+		return fmt.Sprintf("this failure is likely the machine's: the test's threads waited %.1f s for a CPU, and ran for %.1f s; %s"+unlessWrong, l.Test.Waited.Seconds(), l.CPU.Seconds(), l.advice())
 	}
 	return ""
 }
 
 // unlessWrong ends what is said of a busy machine.
-const unlessWrong = "; but no load makes a correct program lose or repeat data"
+const unlessWrong = "; load never explains lost or duplicated data"
 
 func (l *Load) advice() string {
 	switch {
@@ -145,9 +145,9 @@ func (l *Load) advice() string {
 	case l.Jobs > 1:
 		return "run with -jobs 1 or in virtual time"
 	case l.Apart:
-		return "run it on a machine with less to do"
+		return "run it on a less busy machine"
 	}
-	return "run it on a machine with less to do, or in virtual time"
+	return "run it on a less busy machine, or in virtual time"
 }
 
 func ms(d time.Duration) time.Duration { return d.Round(time.Millisecond) }

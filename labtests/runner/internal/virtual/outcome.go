@@ -108,11 +108,11 @@ func (o *Outcome) judge(verdict string, err error, wall time.Duration) {
 	case errors.As(err, &interrupted) || errors.Is(err, context.Canceled):
 		o.Verdict, o.Ended = Stopped, false
 	case err == nil && verdict == "":
-		o.Verdict, o.Reason = Fail, "the process ended well before the test did"
+		o.Verdict, o.Reason = Fail, "the process exited with status 0 before the test finished"
 	case err != nil && !errors.As(err, &exit):
 		o.Verdict, o.Reason = Fail, err.Error()
 	case err != nil && verdict == "":
-		o.Verdict, o.Reason = Fail, fmt.Sprintf("the process ended before the test did: %v", err)
+		o.Verdict, o.Reason = Fail, fmt.Sprintf("the process exited before the test finished: %v", err)
 	case err != nil && verdict != Fail:
 		o.Verdict = Fail
 		o.Reason = fmt.Sprintf("the test passed, but its process ended with %v: its output says why, such as a data race", err)

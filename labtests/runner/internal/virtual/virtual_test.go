@@ -225,7 +225,7 @@ var outcomes = map[string]want{
 	"TestFails":       {Fail, "fail", true, `^    test_test\.go:\d+: expected a leader\n$`, `^test_test\.go:\d+: expected a leader$`},
 	"TestErrors":      {Fail, "fail", true, `not quite`, `^test_test\.go:\d+: not quite$`},
 	"TestDies":        {Fail, "exit", false, ` apply error\n$`, `apply error$`},
-	"TestLeavesEarly": {Fail, "exit", false, ``, `the process ended well before the test did`},
+	"TestLeavesEarly": {Fail, "exit", false, ``, `the process exited with status 0 before the test finished`},
 	"TestPanics":      {Fail, "panic", false, `panic: out of range.*test_test\.go:`, `^panic: out of range`},
 }
 
@@ -393,8 +393,8 @@ func TestJudge(t *testing.T) {
 		{"skip", nil, Skip, ""},
 		{"fail", exit, Fail, ""},
 		{"pass", exit, Fail, "such as a data race"},
-		{"", exit, Fail, "ended before the test did: exit status 66"},
-		{"", nil, Fail, "ended well before the test did"},
+		{"", exit, Fail, "exited before the test finished: exit status 66"},
+		{"", nil, Fail, "exited with status 0 before the test finished"},
 		{"", errors.New("no such program"), Fail, "no such program"},
 		{"pass", context.DeadlineExceeded, Fail, "did not end within"},
 		{"pass", gotool.Interrupted{Signal: syscall.SIGINT}, Stopped, ""},
