@@ -207,3 +207,13 @@ func TestUncheckedRulesAreReported(t *testing.T) {
 	unmade := &trace.Trace{Events: []trace.Event{{Kind: trace.Send, Server: trace.None, Peer: trace.None, Message: &trace.Message{ID: 1, Method: "Raft.AppendEntries"}}}}
 	expect(t, unmade, "", "Make")
 }
+
+func TestRaftWithoutALogIsNotCalledUnreadable(t *testing.T) {
+	recorded := change(parse(t, seen+"20 2>1 ask t1 : yes t1"), trace.Send, trace.RequestVote, func(_ *trace.Event, m *trace.Message) {
+		m.SetMissing([]trace.Field{trace.FieldLastLogIndex, trace.FieldLastLogTerm})
+	})
+	expect(t, recorded, "one-vote", "Raft.ask")
+	if got, want := Unread(recorded)["Raft.ask"], "Raft.ask has no LastLogIndex, LastLogTerm, so rules about logs and commits were not checked."; !strings.HasPrefix(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -55,14 +55,27 @@ func (r *run) unchecked(notify func(key, notice string)) {
 
 // unreadNotice says why a message could not be read, and what to do about it.
 func unreadNotice(subject string, kind trace.Type, m *trace.Message) string {
+	missing, others := m.Missing()
 	rules := "rules about logs and commits"
-	switch missing, _ := m.Missing(); {
+	switch {
 	case kind == trace.Other:
 		rules = "rules about majorities"
-	case kind == trace.RequestVote, m.Term == 0, slices.Contains(missing, trace.FieldTerm):
+	case m.Known, m.Term == 0, slices.Contains(missing, trace.FieldVoteGranted):
 		rules = "most rules"
+	case len(missing) > 0 && others == "" && m.Entries == 0 && m.Method != "": // every field of a request was read
+		return fmt.Sprintf("%s has no %s, so %s were not checked. Leader election (part A) does not need them.", subject, fieldNames(missing), rules)
 	}
 	return fmt.Sprintf("%s could not be read, so %s were not checked: %s", subject, rules, unreadReason(kind, m))
+}
+
+func fieldNames(fields []trace.Field) string {
+	names := make([]string, len(fields))
+	for i, field := range fields {
+		if names[i] = string(field); field == trace.FieldEntryTerm {
+			names[i] = "the Term of a log entry"
+		}
+	}
+	return strings.Join(names, ", ")
 }
 
 func unreadReason(kind trace.Type, m *trace.Message) string {
@@ -76,18 +89,14 @@ func unreadReason(kind trace.Type, m *trace.Message) string {
 	case len(missing) == 0:
 		return fmt.Sprintf("its fields (%s) are not those of Figure 2.", m.Text)
 	}
-	names, example := make([]string, len(missing)), make([]string, len(missing))
+	example := make([]string, len(missing))
 	for i, field := range missing {
-		names[i], example[i] = string(field), string(field)+"=YourField"
-		switch field {
-		case trace.FieldEntryTerm:
-			names[i] = "the Term of a log entry"
-		case trace.FieldSuccess, trace.FieldVoteGranted:
+		if example[i] = string(field) + "=YourField"; field == trace.FieldSuccess || field == trace.FieldVoteGranted {
 			example[i] += ":ValueForYes"
 		}
 	}
 	if others != "" {
 		others = " among " + others
 	}
-	return fmt.Sprintf("labrun did not find %s%s. Use the paper's names, or pass -fields %s to labrun test.", strings.Join(names, ", "), others, strings.Join(example, ","))
+	return fmt.Sprintf("labrun did not find %s%s. Use the paper's names, or pass -fields %s to labrun test.", fieldNames(missing), others, strings.Join(example, ","))
 }
