@@ -1,12 +1,14 @@
 #!/bin/sh
 # zig as a C cross-compiler for $ZIG_TARGET. Cargo takes only a single program as its linker.
+previous=
 for argument; do
   shift
-  # Rust and Go always name these libraries of Apple's SDK, which zig does not have. The link
+  # Rust and Go always name parts of Apple's SDK, which zig does not have. Without them the link
   # still fails if a program uses one of their symbols.
-  case $argument in
-    -liconv | -lresolv) ;;
+  case $previous,$argument in
+    *,-liconv | *,-lresolv | *,-framework | -framework,*) ;;
     *) set -- "$@" "$argument" ;;
   esac
+  previous=$argument
 done
 exec zig cc -target "$ZIG_TARGET" "$@"
