@@ -140,6 +140,32 @@ func TestObstacleIsReportedOnlyBeforeAFailure(t *testing.T) {
 	}
 }
 
+// The virtual clock must not run ahead of a ticker that runs in real time.
+func TestTickerFromInitIsAnObstacle(t *testing.T) {
+	const text = `package raft
+
+import (
+	"testing"
+	"time"
+
+	"` + ClockPackage + `"
+)
+
+var ticker = time.NewTicker(clock.Ticker(time.Hour))
+
+func TestTicks(t *testing.T) {
+	go func() { <-ticker.C }()
+	time.Sleep(90 * time.Minute)
+	t.Fatal("no tick")
+}
+`
+	j, out := jobOf(t, text, bubbled, "TestTicks")
+	j.Still = time.Second
+	if o := compiled(t, j, out).Once(t.Context(), "TestTicks"); !strings.Contains(o.Obstacle, "created outside the test") {
+		t.Errorf("obstacle %q\n%s", o.Obstacle, o.Output)
+	}
+}
+
 func TestEntryUsesNoPredeclaredIdentifier(t *testing.T) {
 	text := "package raft\n\nimport \"testing\"\n\nfunc TestEmpty(t *testing.T) {}\n"
 	for _, name := range types.Universe.Names() {
