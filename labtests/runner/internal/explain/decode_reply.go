@@ -238,20 +238,29 @@ func (s termSeen) certain(at time.Duration) bool {
 	return s.at+termLag < at && (s.until == 0 || at+termLag < s.until)
 }
 
-// termsSeen returns the increasing terms of each server.
+// termsSeen returns the increasing terms of each server. It leaves out the calls of
+// killed instances, which may keep running.
 func (d *decoded) termsSeen() map[int][]termSeen {
 	all, terms := map[int][]termSeen{}, map[uint64]uint64{}
+	lives, killed, ghosts := map[int]uint64{}, map[int]bool{}, map[uint64]bool{}
 	for i := range d.events {
 		e := &d.events[i]
 		term := uint64(0)
 		switch {
+		case e.Kind == trace.Make && !e.Flag:
+			lives[e.Server]++
+			killed[e.Server] = false
 		case e.Kind == trace.Kill:
+			killed[e.Server] = true
 			for i := len(all[e.Server]) - 1; i >= 0 && all[e.Server][i].until == 0; i-- {
 				all[e.Server][i].until = e.At
 			}
 		case e.Kind == trace.State:
 			term = e.Term
 		case e.Message == nil:
+		case e.Kind == trace.Send && (killed[e.Server] || e.Last != 0 && e.Last < lives[e.Server]):
+			ghosts[e.Message.ID], terms[e.Message.ID] = true, e.Message.Term
+		case e.Kind == trace.Return && ghosts[e.Message.ID]:
 		case e.Kind == trace.Send, e.Kind == trace.Reply:
 			term, terms[e.Message.ID] = e.Message.Term, e.Message.Term
 		case e.Kind == trace.Handle, e.Kind == trace.Return && e.Flag:

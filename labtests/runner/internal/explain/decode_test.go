@@ -156,6 +156,9 @@ func TestRepliesWithoutTermUseTheRequestTerm(t *testing.T) {
 	expect(t, termless(replace(truncates, "200 0>1", "100 1>2 ask t2 i3/1\n200 0>1")), "", "reply term")
 	// It may have lost term 2 in a crash, and then had no term to report.
 	expect(t, termless(replace(truncates, "200 0>1", "100 1>2 ask t2 i3/1\n110 1 kill\n120 1 make\n200 0>1")), "")
+	// Term 2 is that of a killed instance, which keeps running.
+	ghost := replace(truncates, "20 0>1", "13 1 kill\n14 1 make\n20 0>1", "200 0>1", "100 1>2 ask t2 L1\n200 0>1")
+	expect(t, termless(ghost), "keep-matching")
 	// Other replies have a term, so this handler returned early.
 	expect(t, parse(t, replace(truncates, "no t1", "no")), "")
 }

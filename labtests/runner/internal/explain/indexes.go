@@ -2,6 +2,7 @@ package explain
 
 import (
 	"slices"
+	"time"
 
 	"pontoon.dev/go-shim/trace"
 )
@@ -30,7 +31,13 @@ type sayings struct {
 
 func listen(events []trace.Event) *sayings {
 	s := &sayings{taken: map[uint64]uint64{}, sent: map[uint64]uint64{}}
-	compacted := map[int]bool{}
+	compacted := map[int]time.Duration{} // when each server first had a snapshot
+	compact := func(server int, at time.Duration) {
+		if _, before := compacted[server]; !before {
+			compacted[server] = at
+		}
+	}
+	installs := map[uint64]uint64{} // the terms of InstallSnapshot calls, by ID
 	for i := range events {
 		e := &events[i]
 		switch m := e.Message; {
@@ -38,14 +45,18 @@ func listen(events []trace.Event) *sayings {
 			s.taken[e.Term] = max(s.taken[e.Term], e.Index)
 			s.highest = max(s.highest, e.Index)
 		case e.Kind == trace.Enter && e.Text == "Snapshot":
-			compacted[e.Server] = true
+			compact(e.Server, e.At)
 			s.saved = append(s.saved, e.Index)
+		case e.Kind == trace.Reply && m != nil && installs[m.ID] > 0 && m.Term <= installs[m.ID]:
+			compact(e.Peer, e.At)
 		case e.Kind != trace.Send || m == nil || !m.Known:
 		case m.Type == trace.InstallSnapshot:
-			compacted[e.Peer] = true
+			installs[m.ID] = m.Term
 			s.installed = append(s.installed, m.Index)
 		case m.Type == trace.AppendEntries, m.Type == trace.RequestVote:
-			s.request(m, compacted[e.Server])
+			// A request may be prepared before a snapshot and sent a moment after it.
+			at, has := compacted[e.Server]
+			s.request(m, has && e.At-at >= time.Millisecond)
 		}
 	}
 	return s

@@ -38,6 +38,15 @@ func TestIndexes(t *testing.T) {
 			33 0>2 install t1 i2/1 : yes t1
 			34 2 receive snap i2
 			35 2 receive i3`, "", ""},
+		{"a snapshot is lost on its way to a server with one entry", from0 + `
+			31 0>1 append t1 i1/1 e1/1 c1 : yes t1
+			32 0 enter Snapshot i2
+			33 0>2 install t1 i1/1
+			40 2>1 ask t2 i0/1 : no t2`, "", ""},
+		{"a request was prepared just before a snapshot", from0 + `
+			31 0>1 append t1 i1/1 e1/1 c1 : yes t1
+			32 0 enter Snapshot i2
+			32 0>2 append t1 i0/1 e2/1 c1`, "", ""},
 		{"-1 is an empty log, and it counts from 1", `
 			servers 3
 			10 0>1 ask t1 i-1 : yes t1
