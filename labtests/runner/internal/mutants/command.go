@@ -30,14 +30,14 @@ type options struct {
 func parseOptions(args []string) (*options, error) {
 	o := &options{}
 	flags := flag.NewFlagSet("labrun mutants", flag.ContinueOnError)
-	suites := flags.String("suites", strings.Join(suiteNames, ","), "which tests to try: some of these, with commas")
-	flags.StringVar(&o.only, "only", "", "only these mutants, with commas (default all of "+source+")")
-	flags.IntVar(&o.passes, "passes", 3, "lab: whole passes over its tests before a mutant has survived")
-	flags.DurationVar(&o.wall, "wall", 3*time.Minute, "limit of one lab pass, one range of seeds, or the paper tests, in wall time; exceeding it is a kill by hanging")
-	flags.IntVar(&o.seeds, "seeds", 2000, "sim: seeds of a range before a mutant has survived it")
-	flags.IntVar(&o.ranges, "ranges", 5, "sim: ranges of seeds, of which medians are taken")
-	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "lab: tests side by side")
-	flags.BoolVar(&o.markdown, "markdown", false, "print the table as docs/mutants.md has it")
+	suites := flags.String("suites", strings.Join(suiteNames, ","), "comma-separated test suites to run")
+	flags.StringVar(&o.only, "only", "", "comma-separated mutants to run (default all in "+source+")")
+	flags.IntVar(&o.passes, "passes", 3, "lab: passes over the tests before a mutant counts as surviving")
+	flags.DurationVar(&o.wall, "wall", 3*time.Minute, "wall-clock timeout of one lab pass, one range of seeds, or the paper tests; a timeout counts as a kill")
+	flags.IntVar(&o.seeds, "seeds", 2000, "sim: seeds per range before a mutant counts as surviving")
+	flags.IntVar(&o.ranges, "ranges", 5, "sim: number of seed ranges; the table has their medians")
+	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "lab: number of tests to run in parallel")
+	flags.BoolVar(&o.markdown, "markdown", false, "print the table in the Markdown format of docs/mutants.md")
 	flags.StringVar(&o.json, "json", "", "write all results to this file")
 	flags.StringVar(&o.root, "root", "", "Pontoon checkout (default as in labrun test)")
 	if err := cli.Parse(flags, "", args); err != nil {

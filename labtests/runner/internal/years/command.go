@@ -33,23 +33,23 @@ type options struct {
 func parseOptions(args []string) (*options, error) {
 	o := &options{}
 	flags := flag.NewFlagSet("labrun years", flag.ContinueOnError)
-	flags.StringVar(&o.labs, "labs", "", "folder with lab checkouts, of any years")
-	flags.StringVar(&o.part, "part", "", "only this part or package, as for labrun test; all is all of Raft (default every lab that the checkout has)")
-	flags.BoolVar(&o.real, "real", false, "in real time (default virtual time, but for 2026, which has none)")
-	flags.IntVar(&o.jobs, "jobs", 0, "tests of a checkout side by side (default as many as there are processors; in real time 1)")
-	flags.BoolVar(&o.race, "race", false, "with go's race detector")
-	flags.StringVar(&o.root, "root", "", "Pontoon checkout, as for labrun test")
-	flags.BoolVar(&o.verbose, "v", false, "pass on all that is printed")
+	flags.StringVar(&o.labs, "labs", "", "directory with lab checkouts of any years")
+	flags.StringVar(&o.part, "part", "", "run only this part or package, as in labrun test; all is all of Raft (default every lab in the checkout)")
+	flags.BoolVar(&o.real, "real", false, "use the wall clock instead of virtual time, as the 2026 lab always does")
+	flags.IntVar(&o.jobs, "jobs", 0, "number of tests to run in parallel (default one per CPU; in real time 1)")
+	flags.BoolVar(&o.race, "race", false, "enable Go's race detector")
+	flags.StringVar(&o.root, "root", "", "Pontoon checkout (default as in labrun test)")
+	flags.BoolVar(&o.verbose, "v", false, "print all output of the tests")
 	if err := cli.Parse(flags, "", args); err != nil {
 		return nil, err
 	}
 	switch {
 	case flags.NArg() > 0:
-		return nil, fmt.Errorf("unexpected argument %q: the folder with the checkouts is given with -labs", flags.Arg(0))
+		return nil, fmt.Errorf("unexpected argument %q: name the directory of the checkouts with -labs", flags.Arg(0))
 	case o.jobs < 0:
 		return nil, fmt.Errorf("-jobs %d: must be at least 1", o.jobs)
 	case o.labs == "":
-		return nil, errors.New("which checkouts? Give the folder that holds them with -labs")
+		return nil, errors.New("no checkouts given: name the directory that holds them with -labs")
 	}
 	return o, nil
 }
@@ -125,7 +125,7 @@ func (o *options) rowsOf(c Checkout) []Row {
 func (o *options) runPackage(ctx context.Context, row *Row) {
 	how := ""
 	if !o.real && row.Tree.Processes() {
-		how = ", in real time: its servers are processes, and there is no virtual time across processes"
+		how = ", in real time: its servers are processes, and virtual time does not span processes"
 	}
 	fmt.Fprintf(os.Stderr, "labrun: %d, %s, package %s%s\n", row.Tree.Year, row.Dir, row.Package.Package, how)
 	if err := o.runTests(ctx, row); err != nil {
