@@ -82,7 +82,11 @@ func (f *Files) reaching(harness []string) []string {
 	var all []string
 	bad := f.complaints(harness, nil, inside)
 	for _, name := range slices.Sorted(maps.Keys(bad)) {
-		all = append(all, fmt.Sprintf("%s is a part of the lab, but uses what only your own code has (%v): restore this file, or run your own Raft with -impl own", name, bad[name]))
+		if own, borrowed := strings.CutPrefix(name, "pontoon_"); borrowed {
+			all = append(all, fmt.Sprintf("the tests use code in %s that needs the internals of your own Raft or service: restore the lab's tests, or test your own code", own))
+			continue
+		}
+		all = append(all, fmt.Sprintf("%s is a part of the lab, but uses what only your own code has (%v): restore this file, or test your own code", name, bad[name]))
 	}
 	return all
 }
