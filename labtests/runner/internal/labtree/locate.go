@@ -38,9 +38,9 @@ func Around(dir string) string {
 }
 
 // Nested returns the checkout in a subdirectory of dir, or "" if there is none. Several
-// checkouts are an error. The home directory and the root are not searched.
+// checkouts are an error. The home, temporary and root directories are not searched.
 func Nested(dir string) (string, error) {
-	if home, _ := os.UserHomeDir(); dir == realDir(home) || dir == filepath.Dir(dir) {
+	if home, _ := os.UserHomeDir(); slices.Contains([]string{realDir(home), realDir(filepath.Clean(os.TempDir())), filepath.Dir(dir)}, dir) {
 		return "", nil
 	}
 	switch found := below(dir, searchDepth); len(found) {
