@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/mirror"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -26,11 +25,10 @@ func (s *session) mapReduce(ctx context.Context, root string, tree *labtree.Tree
 		return errors.New("-virtual: in the MapReduce lab every worker is a process of its own, and virtual time does not span processes: leave out -virtual")
 	}
 	s.real, s.jobs, s.trace = true, 1, traceOff
-	copied, err := mirror.Make(tree, filepath.Join(s.work, "mirror"))
+	copied, err := s.mirror(tree)
 	if err != nil {
 		return err
 	}
-	s.names = strings.NewReplacer(copied.Src, tree.Src)
 	if err := s.begin(ctx, root, copied); err != nil {
 		return err
 	}

@@ -22,7 +22,16 @@ func (s *session) forProcesses(tree *labtree.Tree) (*labtree.Tree, error) {
 			return nil, fmt.Errorf("%s does not exist: restore it, it is a part of the lab that labrun needs", file)
 		}
 	}
-	return mirror.Make(tree, filepath.Join(s.work, "mirror"))
+	return s.mirror(tree)
+}
+
+// mirror copies the tree. Messages name the user's files instead of the copies.
+func (s *session) mirror(tree *labtree.Tree) (*labtree.Tree, error) {
+	copied, err := mirror.Make(tree, filepath.Join(s.work, "mirror"))
+	if err == nil {
+		s.names = strings.NewReplacer(copied.Src, tree.Src)
+	}
+	return copied, err
 }
 
 // buildDaemons compiles the servers' programs as the tests are compiled. If go
