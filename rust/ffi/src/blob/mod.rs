@@ -264,4 +264,6 @@ fn damaged<T>(text: String) -> Result<T, Failure> {
 }
 
 #[cfg(test)]
+mod fixture_tests;
+#[cfg(test)]
 mod tests;

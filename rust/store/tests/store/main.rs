@@ -3,5 +3,6 @@
 mod crashes;
 mod damage;
 mod failures;
+mod fixtures;
 mod kit;
 mod processes;

@@ -1,0 +1,116 @@
+package main
+
+import (
+	"archive/tar"
+	"compress/gzip"
+	"context"
+	"io"
+	"os"
+	"path/filepath"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/transport"
+)
+
+// fixtures are data directories of a one-server cluster that was killed, one for each store
+// format. testdata/write-fixture.py lists the commands. Never rewrite these files.
+var fixtures = []string{"store1"}
+
+// unpackFixture returns a copy of a fixture.
+func unpackFixture(t *testing.T, name string) string {
+	t.Helper()
+	must := func(err error) {
+		t.Helper()
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	file, err := os.Open(filepath.Join("testdata", name+".tar.gz"))
+	must(err)
+	defer file.Close()
+	plain, err := gzip.NewReader(file)
+	must(err)
+	dir := t.TempDir()
+	for archive := tar.NewReader(plain); ; {
+		header, err := archive.Next()
+		if err == io.EOF {
+			return dir
+		}
+		must(err)
+		path, mode := filepath.Join(dir, header.Name), header.FileInfo().Mode()
+		if mode.IsDir() {
+			must(os.MkdirAll(path, mode.Perm()))
+			continue
+		}
+		content, err := io.ReadAll(archive)
+		must(err)
+		must(os.WriteFile(path, content, mode.Perm()))
+	}
+}
+
+// loadDatabase runs a node on a data directory until it has applied its whole log.
+func loadDatabase(t *testing.T, dir string) *database {
+	t.Helper()
+	disk, err := storage.Open(filepath.Join(dir, "log"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer disk.Close()
+	db := newDatabase()
+	node, err := raft.New(raft.Config{ID: 1, SnapshotDir: filepath.Join(dir, "snapshots")}, db, disk.Group(1), (&transport.Network{}).Endpoint(1))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer node.Close()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	for node.State().Role != raft.Leader && node.Err() == nil && ctx.Err() == nil {
+		time.Sleep(10 * time.Millisecond)
+	}
+	if err := node.Read(ctx); err != nil {
+		t.Fatal(err)
+	}
+	if state := node.State(); state.SnapshotIndex == 0 || state.LastIndex < state.SnapshotIndex+7 {
+		t.Fatalf("the fixture must have a snapshot and entries after it: %+v", state)
+	}
+	return db
+}
+
+func TestReleasedDataDirectoriesOpenCompletely(t *testing.T) {
+	wantKeys := map[string]string{
+		"plain": "value+appended", "empty": "", "binary\xff\x00": "\xfe\r\n\x00", "counter": "42", "expiring": "soon",
+		"padding": strings.Repeat("p", 2000), "later": "\x80entry", "later expiring": "too",
+	}
+	wantAnswers := []answer{{"first", 7, []byte(":41\r\n")}, {"second", 1, []byte(":42\r\n")}}
+	const ttl = 1_000_000_000 // milliseconds; the fixture took less than a minute to write
+	for _, name := range fixtures {
+		dir := unpackFixture(t, name)
+		for _, start := range []string{"first start", "second start"} {
+			db, keys := loadDatabase(t, dir), map[string]string{}
+			for i := range db.buckets {
+				for key, v := range db.buckets[i].keys {
+					keys[key] = string(v.data)
+					left := v.expires - db.now
+					if expires := strings.HasSuffix(key, "expiring"); expires && (left > ttl || left < ttl-60_000) || !expires && v.expires != 0 {
+						t.Errorf("%s, %s: %q expires at %d, the time is %d", name, start, key, v.expires, db.now)
+					}
+				}
+			}
+			if !reflect.DeepEqual(keys, wantKeys) || db.keys != len(wantKeys) {
+				t.Errorf("%s, %s: %d keys: %q", name, start, db.keys, keys)
+			}
+			var answers []answer
+			for element := db.answers.Front(); element != nil; element = element.Next() {
+				answers = append(answers, element.Value.(answer))
+			}
+			if !reflect.DeepEqual(answers, wantAnswers) {
+				t.Errorf("%s, %s: the remembered replies are %+v", name, start, answers)
+			}
+		}
+	}
+}
