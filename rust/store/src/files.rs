@@ -2,8 +2,15 @@
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::FileExt;
+use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
+
+use crate::manifest;
+
+const LOCK_NAME: &str = "lock";
+/// Only the owner has access to a store.
+const FILE_MODE: u32 = 0o600;
+const DIRECTORY_MODE: u32 = 0o700;
 
 /// A folder of files.
 pub trait Folder {
@@ -48,7 +55,7 @@ pub struct Directory {
 }
 
 impl Directory {
-    /// Opens the folder, and makes it if it is not there.
+    /// Opens the directory, creates it if it does not exist, and makes it private to its owner.
     ///
     /// # Errors
     /// [`io::ErrorKind::WouldBlock`]: another process has it open, or this one.
@@ -58,7 +65,9 @@ impl Directory {
         // A process that made it may have ended just before it was durable. Where the folder
         // above cannot be synced, nobody has made one in it.
         let _ = sync_folder(&path.join(".."));
-        Directory::lock(path, true)
+        let directory = Directory::lock(path, true)?;
+        directory.make_private()?;
+        Ok(directory)
     }
 
     /// Opens a folder that is there, and adds no file to it.
@@ -69,6 +78,23 @@ impl Directory {
         Directory::lock(path.into(), false)
     }
 
+    /// Takes access away from other users, whom an older version or a copy may have given it.
+    /// A directory that also holds other files keeps its mode.
+    fn make_private(&self) -> io::Result<()> {
+        let is_own = |name: &String| {
+            [LOCK_NAME, manifest::NAME, manifest::NEW_NAME].contains(&name.as_str()) || manifest::is_segment(name)
+        };
+        let (own, others): (Vec<_>, Vec<_>) = self.files()?.into_iter().partition(is_own);
+        let files = own.iter().map(|name| (self.path.join(name), FILE_MODE));
+        for (path, mode) in files.chain(others.is_empty().then(|| (self.path.clone(), DIRECTORY_MODE))) {
+            if fs::metadata(&path).is_ok_and(|found| found.permissions().mode() & 0o077 != 0) {
+                // This fails for another user's files and on file systems without modes.
+                let _ = fs::set_permissions(path, fs::Permissions::from_mode(mode));
+            }
+        }
+        Ok(())
+    }
+
     fn lock(path: PathBuf, create: bool) -> io::Result<Directory> {
         // The process may go to another folder later.
         let path = std::path::absolute(path)?;
@@ -77,7 +103,8 @@ impl Directory {
             .write(true)
             .create(create)
             .truncate(false)
-            .open(path.join("lock"))?;
+            .mode(FILE_MODE)
+            .open(path.join(LOCK_NAME))?;
         match lock.try_lock() {
             Ok(()) => Ok(Directory { path, _lock: lock }),
             Err(fs::TryLockError::WouldBlock) => Err(io::ErrorKind::WouldBlock.into()),
@@ -93,7 +120,7 @@ fn create_folder(path: &Path) -> io::Result<()> {
     }
     let above = path.parent().unwrap_or(Path::new(""));
     create_folder(above)?;
-    fs::create_dir(path)?;
+    fs::DirBuilder::new().mode(DIRECTORY_MODE).create(path)?;
     sync_folder(if above.as_os_str().is_empty() {
         Path::new(".")
     } else {
@@ -123,7 +150,12 @@ impl Folder for Directory {
 
     fn create(&self, name: &str) -> io::Result<fs::File> {
         let mut options = fs::OpenOptions::new();
-        options.read(true).write(true).create(true).truncate(true);
+        options
+            .read(true)
+            .write(true)
+            .create(true)
+            .truncate(true)
+            .mode(FILE_MODE);
         options.open(self.path.join(name))
     }
 

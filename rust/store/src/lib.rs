@@ -12,20 +12,22 @@
 //! | `manifest` | the segments of the log, in order. It is replaced as a whole |
 //! | `log-N` | a segment: records, one after the other |
 //!
-//! # Format, version 1
+//! # Format, version 2
 //!
 //! Integers are little-endian. The manifest is 8 bytes `PNTNSTOR`; the version; the
 //! store's random id; the last record that was durable when the manifest was written; the
 //! number of segments; for each segment the number of its first record, the N of its file
-//! name, and its length; and a digest of all that. Each is 8 bytes long.
+//! name, and its length; the checksum of all that; and the format 1 checksum of everything
+//! before it, so that older versions recognize a newer store. Each is 8 bytes long.
 //!
-//! A record begins with 40 bytes: `PNTNREC1`; the record's number, which is one more than
+//! A record begins with 40 bytes: `PNTNREC2`; the record's number, which is one more than
 //! that of the record before; its length and the number of its parts, 4 bytes each; a
-//! digest of its parts' digests; and a digest of these fields. Then come the parts, one for
-//! each group that has changed. A part begins with 88 bytes:
+//! checksum of its parts' checksums; and a checksum of these fields. Then come the parts, one
+//! for each group that has changed. A part begins with 88 bytes:
 //!
 //! | bytes | field |
 //! |---|---|
+//! | 8 | checksum of the rest of the part |
 //! | 4 | length, a multiple of 8 |
 //! | 4 | flags: 1 a vote is held, 2 restated, 4 the group is dropped |
 //! | 8, 8, 8, 8 | group, term, voted for, commit index |
@@ -33,12 +35,14 @@
 //! | 8 | index from which on the log changes; 0 if the log stays |
 //! | 4, 4 | number of entries, length of the snapshot's membership |
 //! | 8 | length of the snapshot's data |
-//! | 8 | digest of the part |
 //!
 //! The membership, the data and the entries follow: term (8 bytes), length (4), kind (4) and
-//! bytes of each. Digests are seeded with the store's id, the segment and the position, so
-//! that a record is valid only where it was written. What follows the last record means
-//! nothing: segments are used again without being erased.
+//! bytes of each. Checksums are XXH3-64, seeded with the store's id, the segment and the
+//! position, so that a record is valid only where it was written. What follows the last record
+//! means nothing: segments are used again without being erased.
+//!
+//! Version 1 has the same layout with `PNTNREC1` and the weaker [`Format::V1`] checksum, which is
+//! also the only checksum of its manifest. [`Store::open`] migrates it.
 //!
 //! # After a crash
 //!
@@ -62,8 +66,10 @@
 mod batch;
 mod error;
 mod files;
+mod format;
 mod group;
 mod manifest;
+mod migration;
 mod record;
 mod recovery;
 mod report;
@@ -80,5 +86,6 @@ pub mod mutant;
 pub use batch::{Batch, Kind};
 pub use error::Error;
 pub use files::{Directory, File, Folder};
+pub use format::Format;
 pub use report::{GroupReport, Report, check};
 pub use store::{Options, Store};

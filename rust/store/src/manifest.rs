@@ -1,16 +1,15 @@
 //! The file that names the segments of the log.
 
-use pontoon_core::digest;
-
 use crate::error::Error;
 use crate::files::{File, Folder};
+use crate::format::Format;
+use crate::record::Home;
 use crate::rules;
 
 pub(crate) const NAME: &str = "manifest";
 /// Becomes the manifest when it is whole.
-const NEW_NAME: &str = "manifest.new";
+pub(crate) const NEW_NAME: &str = "manifest.new";
 const MAGIC: u64 = u64::from_le_bytes(*b"PNTNSTOR");
-const VERSION: u64 = 1;
 /// Far more than 2^20 segments of 16 MiB.
 const BYTES_MAX: u64 = 1 << 26;
 
@@ -34,6 +33,8 @@ impl SegmentAt {
 /// What is in the manifest.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Manifest {
+    /// The format of the manifest and of all its segments.
+    pub(crate) format: Format,
     /// The store's random id.
     pub(crate) id: u64,
     /// The number of a record that was durable; 0: there was none.
@@ -43,37 +44,62 @@ pub(crate) struct Manifest {
 }
 
 impl Manifest {
+    /// Encodes the manifest in the current format.
     fn encode(&self) -> Vec<u8> {
-        let mut words = vec![MAGIC, VERSION, self.id, self.durable, self.segments.len() as u64];
+        assert_eq!(self.format, Format::CURRENT, "older formats are only read");
+        let mut words = vec![
+            MAGIC,
+            self.format as u64,
+            self.id,
+            self.durable,
+            self.segments.len() as u64,
+        ];
         let segments = self.segments.iter();
         words.extend(segments.flat_map(|segment| [segment.first, segment.file, segment.bytes]));
         let mut bytes: Vec<u8> = words.iter().flat_map(|word| word.to_le_bytes()).collect();
-        let check = digest(0, &bytes);
-        bytes.extend_from_slice(&check.to_le_bytes());
+        // Every version ends with the checksum of format 1. Older libraries verify it before they
+        // look at the version, and would otherwise report a newer store as corrupt.
+        for format in [self.format, Format::V1] {
+            let checksum = format.checksum(0, &bytes);
+            bytes.extend_from_slice(&checksum.to_le_bytes());
+        }
         bytes
     }
 
-    /// `Err`: the version that wrote it. `Ok(None)`: it is damaged.
+    /// Returns `Ok(None)` if the manifest is corrupt, and `Err` with its version if that is unknown.
     fn decode(bytes: &[u8]) -> Result<Option<Manifest>, u64> {
-        let (words, rest) = bytes.as_chunks::<8>();
-        let words: Vec<u64> = words.iter().map(|word| u64::from_le_bytes(*word)).collect();
-        let [MAGIC, version, id, durable, count, segments @ .., check] = &words[..] else {
+        let Some(body) = verified(bytes, Format::V1) else {
             return Ok(None);
         };
-        if !rest.is_empty() || !rules::is_intact(digest(0, &bytes[..bytes.len() - 8]), *check) {
+        let [MAGIC, version, ..] = words(body)[..] else {
             return Ok(None);
-        }
-        if *version != VERSION {
-            return Err(*version);
-        }
+        };
+        let format = Format::from_version(version).ok_or(version)?;
+        let body = match format {
+            Format::V1 => Some(body),
+            Format::V2 => verified(body, format),
+        };
+        let [_, _, id, durable, count, segments @ ..] = &words(body.unwrap_or_default())[..] else {
+            return Ok(None);
+        };
         let (segments, rest) = segments.as_chunks::<3>();
         let segment = |&[first, file, bytes]: &[u64; 3]| SegmentAt { first, file, bytes };
-        let is_sound = rest.is_empty() && *count == segments.len() as u64;
+        let is_sound = bytes.len().is_multiple_of(8) && rest.is_empty() && *count == segments.len() as u64;
         Ok(is_sound.then(|| Manifest {
+            format,
             id: *id,
             durable: *durable,
             segments: segments.iter().map(segment).collect(),
         }))
+    }
+
+    /// Where the records of `segment` are valid.
+    pub(crate) fn home(&self, segment: &SegmentAt) -> Home {
+        Home {
+            store: self.id,
+            segment: segment.first,
+            format: self.format,
+        }
     }
 
     /// Reads the manifest; `None` in a folder that has no store yet.
@@ -101,7 +127,10 @@ impl Manifest {
         match Manifest::decode(&buffer) {
             Ok(Some(manifest)) => Ok(Some(manifest)),
             Ok(None) => Err(damaged("it is not as it was written")),
-            Err(found) => Err(Error::Version { found, known: VERSION }),
+            Err(found) => Err(Error::Version {
+                found,
+                known: Format::CURRENT as u64,
+            }),
         }
     }
 
@@ -116,10 +145,31 @@ impl Manifest {
     }
 }
 
+/// Returns `bytes` without the checksum at their end, if it matches.
+fn verified(bytes: &[u8], format: Format) -> Option<&[u8]> {
+    let (body, checksum) = bytes.split_last_chunk::<8>()?;
+    rules::is_intact(format.checksum(0, body), u64::from_le_bytes(*checksum)).then_some(body)
+}
+
+fn words(bytes: &[u8]) -> Vec<u64> {
+    let (words, _) = bytes.as_chunks::<8>();
+    words.iter().map(|word| u64::from_le_bytes(*word)).collect()
+}
+
 /// Whether a file of this name is a segment of the log.
 pub(crate) fn is_segment(name: &str) -> bool {
     let number = name.strip_prefix("log-");
     number.is_some_and(|number| number.parse::<u64>().is_ok())
+}
+
+/// Removes the segment files that are not in `used`.
+pub(crate) fn remove_unused(folder: &impl Folder, used: &[SegmentAt]) -> Result<(), Error> {
+    let files = folder.files().map_err(Error::io("list", folder.name()))?;
+    let is_used = |name: &str| used.iter().any(|segment| segment.file_name() == name);
+    for name in files.iter().filter(|name| is_segment(name) && !is_used(name)) {
+        folder.remove(name).map_err(Error::io("remove", path(folder, name)))?;
+    }
+    Ok(())
 }
 
 /// A file's name for error messages.

@@ -1,8 +1,9 @@
-//! How records look. The crate's first page has the format.
+//! The encoding of records. The crate documentation describes the format.
 
-use pontoon_core::{HardState, Index, Term, digest};
+use pontoon_core::{HardState, Index, Term};
 
 use crate::batch::Kind;
+use crate::format::Format;
 use crate::rules;
 
 pub(crate) const HEAD_BYTES: usize = 40;
@@ -17,7 +18,6 @@ pub(crate) const RECORD_BYTES_MAX: usize = (1 << 31) - 8;
 /// Far above any index, far enough below the largest number.
 pub(crate) const INDEX_MAX: Index = 1 << 62;
 
-const MAGIC: u64 = u64::from_le_bytes(*b"PNTNREC1");
 const HAS_VOTE: u32 = 1;
 const RESTATED: u32 = 2;
 const DROPPED: u32 = 4;
@@ -29,11 +29,28 @@ pub(crate) struct Home {
     pub(crate) store: u64,
     /// The number of the segment's first record.
     pub(crate) segment: u64,
+    /// The format of its records.
+    pub(crate) format: Format,
 }
 
 impl Home {
-    fn seed(self, offset: usize) -> u64 {
-        digest(digest(self.store, &self.segment.to_le_bytes()), &offset.to_le_bytes())
+    /// The first word of a record.
+    fn magic(self) -> u64 {
+        u64::from_le_bytes(match self.format {
+            Format::V1 => *b"PNTNREC1",
+            Format::V2 => *b"PNTNREC2",
+        })
+    }
+
+    /// The checksum of `bytes` at `offset`. It is valid only at that position of this segment.
+    fn checksum(self, offset: usize, bytes: &[u8]) -> u64 {
+        let seed = self.chain(self.chain(self.store, self.segment), offset as u64);
+        self.format.checksum(seed, bytes)
+    }
+
+    /// Adds a word to a running checksum.
+    fn chain(self, sum: u64, word: u64) -> u64 {
+        self.format.checksum(sum, &word.to_le_bytes())
     }
 }
 
@@ -52,7 +69,7 @@ impl Head {
     pub(crate) fn read(log: &[u8], offset: usize, home: Home) -> Option<Head> {
         let bytes = log.get(offset..)?.first_chunk::<HEAD_BYTES>()?;
         let [magic, number, lengths, sum, check] = words(bytes);
-        let is_head = magic == MAGIC && rules::is_intact(digest(home.seed(offset), &bytes[..HEAD_BYTES - 8]), check);
+        let is_head = magic == home.magic() && rules::is_intact(home.checksum(offset, &bytes[..HEAD_BYTES - 8]), check);
         is_head.then_some(Head {
             number,
             bytes: lengths as u32 as usize,
@@ -69,7 +86,7 @@ impl Head {
             let (part, check) = Part::read(&record[at..], at, home)?;
             parts.push((part, at));
             at += part.bytes as usize;
-            sum = digest(sum, &check.to_le_bytes());
+            sum = home.chain(sum, check);
         }
         (parts.len() == self.parts as usize && rules::is_intact(sum, self.sum)).then_some(parts)
     }
@@ -97,7 +114,7 @@ pub(crate) struct Part {
 }
 
 impl Part {
-    /// The part at the beginning of `bytes`, which stand at `offset`, and its digest.
+    /// The part at the beginning of `bytes`, which stand at `offset`, and its checksum.
     pub(crate) fn read(bytes: &[u8], offset: usize, home: Home) -> Option<(Part, u64)> {
         let head = bytes.first_chunk::<PART_BYTES>()?;
         let [
@@ -133,10 +150,10 @@ impl Part {
         };
         let is_aligned = (len as usize).is_multiple_of(ALIGNMENT);
         let is_part = len as usize >= PART_BYTES && is_aligned && index.max(from) <= 2 * INDEX_MAX;
-        (is_part && rules::is_intact(digest(home.seed(offset), rest), check)).then_some((part, check))
+        (is_part && rules::is_intact(home.checksum(offset, rest), check)).then_some((part, check))
     }
 
-    /// All but the digest.
+    /// Writes all fields but the checksum.
     pub(crate) fn write(&self, to: &mut [u8]) {
         let flag = |is_set: bool, flag: u32| if is_set { flag } else { 0 };
         let flags = flag(self.hard_state.voted_for.is_some(), HAS_VOTE)
@@ -210,22 +227,23 @@ pub(crate) fn seal(record: &mut [u8], number: u64, offset: usize, home: Home) {
     while at < record.len() {
         let [_, lengths] = words(record[at..].first_chunk::<16>().expect("parts have a head"));
         let part = &mut record[at..][..lengths as u32 as usize];
-        let check = digest(home.seed(offset + at), &part[8..]);
+        let check = home.checksum(offset + at, &part[8..]);
         put(part, &[check]);
-        sum = digest(sum, &check.to_le_bytes());
+        sum = home.chain(sum, check);
         (parts, at) = (parts + 1, at + part.len());
     }
     let lengths = record.len() as u64 | parts << 32;
-    put(record, &[MAGIC, number, lengths, sum]);
-    let check = digest(home.seed(offset), &record[..HEAD_BYTES - 8]);
+    put(record, &[home.magic(), number, lengths, sum]);
+    let check = home.checksum(offset, &record[..HEAD_BYTES - 8]);
     put(&mut record[HEAD_BYTES - 8..], &[check]);
 }
 
 /// Whether a record with this number, or a later one, begins at or behind `offset`.
 pub(crate) fn follows(log: &[u8], offset: usize, number: u64, home: Home) -> bool {
+    let magic = home.magic().to_le_bytes();
     let mut offsets = (offset..log.len()).step_by(ALIGNMENT);
     offsets.any(|at| {
-        log[at..].starts_with(&MAGIC.to_le_bytes()) && {
+        log[at..].starts_with(&magic) && {
             let head = Head::read(log, at, home);
             head.is_some_and(|head| head.number >= number)
         }

@@ -41,10 +41,7 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
     let mut segments = manifest.segments.iter().peekable();
     while let Some(segment) = segments.next() {
         let (file, bytes) = read_segment(folder, segment)?;
-        let home = Home {
-            store: manifest.id,
-            segment: segment.first,
-        };
+        let home = manifest.home(segment);
         log.scan(&bytes, home);
         log.files.push(file);
         let promised = segments.peek().map_or(manifest.durable + 1, |after| after.first);
@@ -76,7 +73,8 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
     }
 }
 
-fn read_segment<F: Folder>(folder: &F, segment: &SegmentAt) -> Result<(F::File, Vec<u8>), Error> {
+/// Opens a segment, checks its length and reads all of it.
+pub(crate) fn read_segment<F: Folder>(folder: &F, segment: &SegmentAt) -> Result<(F::File, Vec<u8>), Error> {
     let path = path(folder, &segment.file_name());
     let damaged = |offset, what: String| Error::Damaged {
         file: path.clone(),

@@ -1,19 +1,20 @@
 //! The store: saving, loading, and using segments again.
 
+mod open;
+
 use std::collections::BTreeMap;
-use std::hash::{BuildHasher, Hasher, RandomState};
-use std::io;
-use std::path::Path;
 
 use pontoon_core::{Bytes, Change, Entry, Index, Membership, Payload, Restored, Snapshot, Term};
 
 use crate::batch::{Batch, Kind};
 use crate::error::Error;
 use crate::files::{Directory, File, Folder};
+use crate::format::Format;
 use crate::group::{Extent, Group, Place};
-use crate::manifest::{self, Manifest, SegmentAt, path};
+use crate::manifest::{Manifest, SegmentAt, path};
 use crate::record::{HEAD_BYTES, Home, Part, RECORD_BYTES_MAX, seal};
 use crate::{recovery, rules};
+pub(crate) use open::not_opened;
 
 /// Whole pages are written, so that the system need not read them first.
 const PAGE_BYTES: u64 = 4096;
@@ -44,6 +45,9 @@ struct Segment<F> {
 /// chooses.
 pub struct Store<F: Folder = Directory> {
     folder: F,
+    /// Older than the current format only if the store is read-only.
+    format: Format,
+    is_read_only: bool,
     id: u64,
     segment_bytes: u64,
     groups: BTreeMap<u64, Group>,
@@ -61,84 +65,7 @@ pub struct Store<F: Folder = Directory> {
     failure: Option<Error>,
 }
 
-impl Store {
-    /// Opens the store in a folder; makes both if there are none.
-    ///
-    /// # Errors
-    /// [`Error::Locked`], [`Error::Damaged`], [`Error::Version`], [`Error::Io`].
-    pub fn open(folder: impl AsRef<Path>, options: Options) -> Result<Store, Error> {
-        let folder = folder.as_ref();
-        Store::open_in(Directory::open(folder).map_err(not_opened(folder))?, options)
-    }
-}
-
-/// Why a folder cannot be opened.
-pub(crate) fn not_opened(folder: &Path) -> impl FnOnce(io::Error) -> Error {
-    let folder = folder.display().to_string();
-    |error| match error.kind() {
-        io::ErrorKind::WouldBlock => Error::Locked { folder },
-        _ => Error::io("open", folder)(error),
-    }
-}
-
 impl<F: Folder> Store<F> {
-    /// Opens the store in a folder of any kind, which nobody else has open.
-    ///
-    /// # Errors
-    /// As for [`Store::open`].
-    pub fn open_in(folder: F, options: Options) -> Result<Store<F>, Error> {
-        let manifest = match Manifest::read(&folder)? {
-            Some(manifest) => manifest,
-            None => {
-                let new = Manifest {
-                    id: RandomState::new().build_hasher().finish(),
-                    durable: 0,
-                    segments: Vec::new(),
-                };
-                new.write(&folder)?;
-                new
-            }
-        };
-        let log = recovery::read(&folder, &manifest)?;
-        let segments = manifest.segments.iter().zip(log.files);
-        let mut store = Store {
-            id: manifest.id,
-            segment_bytes: options.segment_bytes.max(PAGE_BYTES),
-            groups: log.groups,
-            segments: segments.map(|(&at, file)| Segment { at, file }).collect(),
-            free: Vec::new(),
-            next: log.next,
-            end: log.end as u64,
-            prepared: log.end as u64,
-            failure: None,
-            folder,
-        };
-        store.settle(log.last as u64, log.remains_end as u64)?;
-        Ok(store)
-    }
-
-    /// Makes durable what was read: the process before may have ended between a write and
-    /// its sync. Removes what it left half done.
-    fn settle(&mut self, last: u64, remains_end: u64) -> Result<(), Error> {
-        rules::sync_folder(&self.folder).map_err(Error::io("sync", self.folder.name()))?;
-        if let Some(Segment { at, file }) = self.segments.last() {
-            let path = path(&self.folder, &at.file_name());
-            rules::sync_found(file, last, self.end).map_err(Error::io("sync", path.clone()))?;
-            if remains_end > self.end {
-                // No further, for that may take space that the disk does not have.
-                erase(file, self.end, remains_end).map_err(Error::io("write", path))?;
-                self.prepared = remains_end;
-            }
-        }
-        let files = self.folder.files().map_err(Error::io("list", self.folder.name()))?;
-        let is_used = |name: &str| self.segments.iter().any(|segment| segment.at.file_name() == name);
-        for name in files.iter().filter(|name| manifest::is_segment(name) && !is_used(name)) {
-            let path = path(&self.folder, name);
-            self.folder.remove(name).map_err(Error::io("remove", path))?;
-        }
-        Ok(())
-    }
-
     /// All that a group's server must find again: the sum of its changes. The default if
     /// it has none.
     ///
@@ -231,6 +158,7 @@ impl<F: Folder> Store<F> {
         Home {
             store: self.id,
             segment: segment.at.first,
+            format: self.format,
         }
     }
 
@@ -273,6 +201,9 @@ impl<F: Folder> Store<F> {
     /// [`Error::Io`].
     pub fn close(self) -> Result<(), Error> {
         self.check_alive()?;
+        if self.is_read_only {
+            return Ok(());
+        }
         self.write_manifest()
     }
 
@@ -303,6 +234,9 @@ impl<F: Folder> Store<F> {
     }
 
     fn write_all(&mut self, batch: &mut Batch) -> Result<(), Error> {
+        if self.is_read_only {
+            return Err(Error::Refused(format!("{} was opened read-only", self.folder.name())));
+        }
         if batch.record().1.is_empty() {
             return Ok(());
         }
@@ -408,6 +342,7 @@ impl<F: Folder> Store<F> {
 
     fn write_manifest(&self) -> Result<(), Error> {
         let manifest = Manifest {
+            format: self.format,
             id: self.id,
             durable: self.next - 1,
             segments: self.segments.iter().map(|segment| segment.at).collect(),
@@ -458,14 +393,4 @@ impl<F: Folder> Store<F> {
         }
         Ok(())
     }
-}
-
-/// Overwrites a part of a file with zeros.
-fn erase(file: &impl File, from: u64, to: u64) -> io::Result<()> {
-    let zeros = vec![0; STEP_BYTES as usize];
-    for offset in (from..to).step_by(zeros.len()) {
-        let bytes = (to - offset).min(STEP_BYTES) as usize;
-        file.write_at(offset, &zeros[..bytes])?;
-    }
-    rules::sync(file)
 }

@@ -135,10 +135,10 @@ fn an_error_says_where_and_what_to_do() {
 fn a_later_format_is_named() {
     let (mut files, ..) = small_store(false);
     let manifest = files.get_mut("manifest").expect("it is there");
-    manifest[8] = 2;
+    manifest[8] = 3;
     let end = manifest.len() - 8;
     let check = pontoon_core::digest(0, &manifest[..end]);
     manifest[end..].copy_from_slice(&check.to_le_bytes());
     let error = open(&Disk::with(&files)).err();
-    assert_eq!(error, Some(Error::Version { found: 2, known: 1 }));
+    assert_eq!(error, Some(Error::Version { found: 3, known: 2 }));
 }

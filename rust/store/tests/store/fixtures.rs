@@ -14,7 +14,7 @@ use crate::kit::*;
 
 /// The fixtures use groups 1 to 4.
 pub const GROUPS: u64 = 4;
-const VERSIONS: [u32; 1] = [1];
+const VERSIONS: [u32; 2] = [1, 2];
 
 /// One record of a fixture.
 enum Step {

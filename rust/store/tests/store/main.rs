@@ -1,8 +1,11 @@
 //! The store, on simulated disks and on real ones.
 
+mod access;
+mod bit_errors;
 mod crashes;
 mod damage;
 mod failures;
 mod fixtures;
 mod kit;
+mod migration;
 mod processes;

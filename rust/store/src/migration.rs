@@ -1,0 +1,78 @@
+//! Migration of a store from an older format to the current one.
+//!
+//! Each segment is copied to a new file with new checksums. One rename of the manifest then
+//! switches from the old files to the new ones, so a crash leaves one complete store or the other.
+
+use crate::error::Error;
+use crate::files::{File, Folder};
+use crate::format::Format;
+use crate::manifest::{self, Manifest, SegmentAt, path};
+use crate::record::{Head, Home, seal};
+use crate::{recovery, rules};
+
+/// Migrates the store and returns its new manifest. The caller removes the old segments.
+pub(crate) fn migrate(folder: &impl Folder, old: &Manifest) -> Result<Manifest, Error> {
+    // A corrupt store is rejected before anything changes.
+    let next = recovery::read(folder, old)?.next;
+    // A manifest that is not durable yet could give way to one that names the unused files.
+    rules::sync_folder(folder).map_err(Error::io("sync", folder.name()))?;
+    manifest::remove_unused(folder, &old.segments)?;
+    let last_file = old.segments.iter().map(|segment| segment.file).max().unwrap_or(0);
+    let copies = old.segments.iter().zip(last_file + 1..);
+    let new = Manifest {
+        format: Format::CURRENT,
+        id: old.id,
+        durable: next - 1,
+        segments: copies.map(|(segment, file)| SegmentAt { file, ..*segment }).collect(),
+    };
+    if let Err(error) = copy_segments(folder, old, &new) {
+        // The disk may be full. Copies that stay are removed by the next attempt.
+        let _ = manifest::remove_unused(folder, &old.segments);
+        return Err(error);
+    }
+    new.write(folder)?;
+    Ok(new)
+}
+
+/// Writes the segments of `new` and makes them durable.
+fn copy_segments(folder: &impl Folder, old: &Manifest, new: &Manifest) -> Result<(), Error> {
+    let ends = new.segments.iter().skip(1).map(|after| after.first);
+    for ((from, to), end) in old
+        .segments
+        .iter()
+        .zip(&new.segments)
+        .zip(ends.chain([new.durable + 1]))
+    {
+        let (_, mut bytes) = recovery::read_segment(folder, from)?;
+        let used = reseal(&mut bytes, end, old.home(from), new.home(to)).map_err(|offset| Error::Damaged {
+            file: path(folder, &from.file_name()),
+            offset: offset as u64,
+            what: "a record changed during the migration".into(),
+        })?;
+        let write = || {
+            let file = folder.create(&to.file_name())?;
+            file.set_bytes(to.bytes)?;
+            file.write_at(0, &bytes[..used])?;
+            rules::sync(&file)
+        };
+        write().map_err(Error::io(
+            "migrate the store to format 2 by writing",
+            path(folder, &to.file_name()),
+        ))?;
+    }
+    rules::sync_folder(folder).map_err(Error::io("sync", folder.name()))
+}
+
+/// Replaces the checksums of the records before number `end` and returns their total length.
+/// It verifies each record first, so that corrupt bytes never get a valid checksum. The error is
+/// the offset of a corrupt record.
+fn reseal(segment: &mut [u8], end: u64, old: Home, new: Home) -> Result<usize, usize> {
+    let mut offset = 0;
+    for number in old.segment..end {
+        let is_valid = |head: &Head| head.number == number && head.parts(segment, offset, old).is_some();
+        let head = Head::read(segment, offset, old).filter(is_valid).ok_or(offset)?;
+        seal(&mut segment[offset..][..head.bytes], number, offset, new);
+        offset += head.bytes;
+    }
+    Ok(offset)
+}

@@ -1,0 +1,121 @@
+//! Opening a store: creation, migration and recovery after a crash.
+
+use std::hash::{BuildHasher, Hasher, RandomState};
+use std::io;
+use std::path::Path;
+
+use super::{Options, PAGE_BYTES, STEP_BYTES, Segment, Store};
+use crate::error::Error;
+use crate::files::{Directory, File, Folder};
+use crate::format::Format;
+use crate::manifest::{self, Manifest, path};
+use crate::recovery::{self, Log};
+use crate::{migration, rules};
+
+impl Store {
+    /// Opens the store in a directory, and creates both if they do not exist. A store of an older
+    /// format is migrated, which needs free space for a second copy of the log.
+    ///
+    /// # Errors
+    /// [`Error::Locked`], [`Error::Damaged`], [`Error::Version`], [`Error::Io`].
+    pub fn open(folder: impl AsRef<Path>, options: Options) -> Result<Store, Error> {
+        let folder = folder.as_ref();
+        Store::open_in(Directory::open(folder).map_err(not_opened(folder))?, options)
+    }
+
+    /// Opens an existing store of any format for [`load`](Store::load). No file changes, and
+    /// every write is an [`Error::Refused`].
+    ///
+    /// # Errors
+    /// As for [`Store::open`].
+    pub fn open_read_only(folder: impl AsRef<Path>) -> Result<Store, Error> {
+        let folder = folder.as_ref();
+        let directory = Directory::open_existing(folder).map_err(not_opened(folder))?;
+        let manifest = Manifest::read(&directory)?.unwrap_or_default();
+        let log = recovery::read(&directory, &manifest)?;
+        Ok(Store {
+            is_read_only: true,
+            ..Store::new(directory, &manifest, log, Options::default())
+        })
+    }
+}
+
+/// Explains why a directory cannot be opened.
+pub(crate) fn not_opened(folder: &Path) -> impl FnOnce(io::Error) -> Error {
+    let folder = folder.display().to_string();
+    |error| match error.kind() {
+        io::ErrorKind::WouldBlock => Error::Locked { folder },
+        _ => Error::io("open", folder)(error),
+    }
+}
+
+impl<F: Folder> Store<F> {
+    /// Opens the store in any [`Folder`]. The caller makes sure that it is not open already.
+    ///
+    /// # Errors
+    /// As for [`Store::open`].
+    pub fn open_in(folder: F, options: Options) -> Result<Store<F>, Error> {
+        let manifest = match Manifest::read(&folder)? {
+            Some(manifest) if manifest.format == Format::CURRENT => manifest,
+            Some(old) => migration::migrate(&folder, &old)?,
+            None => {
+                let new = Manifest {
+                    id: RandomState::new().build_hasher().finish(),
+                    ..Manifest::default()
+                };
+                new.write(&folder)?;
+                new
+            }
+        };
+        let log = recovery::read(&folder, &manifest)?;
+        let (last, remains_end) = (log.last as u64, log.remains_end as u64);
+        let mut store = Store::new(folder, &manifest, log, options);
+        store.settle(last, remains_end)?;
+        manifest::remove_unused(&store.folder, &manifest.segments)?;
+        Ok(store)
+    }
+
+    fn new(folder: F, manifest: &Manifest, log: Log<F::File>, options: Options) -> Store<F> {
+        let segments = manifest.segments.iter().zip(log.files);
+        Store {
+            folder,
+            format: manifest.format,
+            is_read_only: false,
+            id: manifest.id,
+            segment_bytes: options.segment_bytes.max(PAGE_BYTES),
+            groups: log.groups,
+            segments: segments.map(|(&at, file)| Segment { at, file }).collect(),
+            free: Vec::new(),
+            next: log.next,
+            end: log.end as u64,
+            prepared: log.end as u64,
+            failure: None,
+        }
+    }
+
+    /// Makes the recovered records durable and erases an unfinished one. The previous process may
+    /// have stopped between a write and its sync.
+    fn settle(&mut self, last: u64, remains_end: u64) -> Result<(), Error> {
+        rules::sync_folder(&self.folder).map_err(Error::io("sync", self.folder.name()))?;
+        if let Some(Segment { at, file }) = self.segments.last() {
+            let path = path(&self.folder, &at.file_name());
+            rules::sync_found(file, last, self.end).map_err(Error::io("sync", path.clone()))?;
+            if remains_end > self.end {
+                // Erasing further could need space that the disk does not have.
+                erase(file, self.end, remains_end).map_err(Error::io("write", path))?;
+                self.prepared = remains_end;
+            }
+        }
+        Ok(())
+    }
+}
+
+/// Overwrites a part of a file with zeros.
+fn erase(file: &impl File, from: u64, to: u64) -> io::Result<()> {
+    let zeros = vec![0; STEP_BYTES as usize];
+    for offset in (from..to).step_by(zeros.len()) {
+        let bytes = (to - offset).min(STEP_BYTES) as usize;
+        file.write_at(offset, &zeros[..bytes])?;
+    }
+    rules::sync(file)
+}

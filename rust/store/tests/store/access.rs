@@ -1,0 +1,93 @@
+//! File modes and read-only access, on real files.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+
+use pontoon_store::{Batch, Error, Store, check};
+
+use crate::fixtures::{expected, files};
+use crate::kit::*;
+
+fn scratch(name: &str) -> PathBuf {
+    let path = Path::new(env!("CARGO_TARGET_TMPDIR")).join(format!("access-{name}-{}", std::process::id()));
+    let _ = fs::remove_dir_all(&path);
+    path
+}
+
+/// A copy of a fixture with the modes that format 1's library gave it.
+fn old_store(name: &str) -> PathBuf {
+    let directory = scratch(name);
+    fs::create_dir(&directory).unwrap();
+    fs::set_permissions(&directory, Permissions::from_mode(0o755)).unwrap();
+    for (file, bytes) in files("v1-crashed").into_iter().chain([("lock".into(), vec![])]) {
+        fs::write(directory.join(&file), bytes).unwrap();
+        fs::set_permissions(directory.join(file), Permissions::from_mode(0o644)).unwrap();
+    }
+    directory
+}
+
+fn mode(path: &Path) -> u32 {
+    fs::metadata(path).unwrap().permissions().mode() & 0o777
+}
+
+fn content(directory: &Path) -> BTreeMap<PathBuf, (u32, Vec<u8>)> {
+    let paths = fs::read_dir(directory).unwrap().map(|file| file.unwrap().path());
+    paths
+        .map(|path| (path.clone(), (mode(&path), fs::read(path).unwrap())))
+        .collect()
+}
+
+fn change() -> Batch {
+    let mut batch = Batch::default();
+    batch.persist(9, &entries(1, 1, vec![entry(1, vec![1; 10])]), 0);
+    batch
+}
+
+#[test]
+fn new_and_migrated_stores_are_private() {
+    let (parent, old) = (scratch("new"), old_store("old"));
+    for directory in [&parent.join("log"), &old] {
+        let mut store = Store::open(directory, SMALL).unwrap();
+        store.save(&mut change()).unwrap();
+        store.close().unwrap();
+        assert_eq!(mode(directory), 0o700, "{directory:?}");
+        for (path, (mode, _)) in content(directory) {
+            assert_eq!(mode, 0o600, "{path:?}");
+        }
+    }
+    assert_eq!(mode(&parent), 0o700);
+    [parent, old].iter().try_for_each(fs::remove_dir_all).unwrap();
+}
+
+#[test]
+fn a_directory_with_other_files_keeps_its_mode() {
+    let directory = old_store("shared");
+    let other = directory.join("notes");
+    fs::write(&other, "not the store's").unwrap();
+    fs::set_permissions(&other, Permissions::from_mode(0o644)).unwrap();
+    drop(Store::open(&directory, SMALL).unwrap());
+    assert_eq!(
+        [&directory, &other, &directory.join("lock")].map(|path| mode(path)),
+        [0o755, 0o644, 0o600]
+    );
+    fs::remove_dir_all(directory).unwrap();
+}
+
+#[test]
+fn reading_and_checking_do_not_migrate() {
+    let directory = old_store("read-only");
+    let before = content(&directory);
+    assert_eq!(check(&directory).unwrap().groups.len(), 3);
+    let mut store = Store::open_read_only(&directory).unwrap();
+    for (group, state) in expected().0 {
+        assert_eq!(store.load(group), Ok(state));
+    }
+    assert!(matches!(store.save(&mut change()), Err(Error::Refused(_))));
+    assert!(matches!(store.drop_group(1), Err(Error::Refused(_))));
+    assert!(matches!(Store::open(&directory, SMALL), Err(Error::Locked { .. })));
+    store.close().unwrap();
+    assert!(content(&directory) == before, "the files have changed");
+    fs::remove_dir_all(directory).unwrap();
+}
