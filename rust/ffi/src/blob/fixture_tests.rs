@@ -8,7 +8,7 @@ use super::{Blob, decode};
 
 const ID: u64 = 7;
 const SNAPSHOT: &[u8] = b"the service's bytes \xff\x00";
-const STATES: [&[u8]; 1] = [include_bytes!("fixtures/v1.state")];
+const STATES: [&[u8]; 2] = [include_bytes!("fixtures/v1.state"), include_bytes!("fixtures/v2.state")];
 
 fn content() -> Restored {
     let change = Change {

@@ -1,12 +1,12 @@
 //! The fixed part of the encoded state.
 
-use pontoon_core::{HardState, Snapshot, digest};
+use pontoon_core::{HardState, Snapshot};
+use pontoon_store::Format;
 
 use super::damaged;
 use crate::failure::Failure;
 
 const MAGIC: [u8; 4] = *b"PNTN";
-const VERSION: u8 = 1;
 const HAS_VOTE: u8 = 1;
 const HAS_SNAPSHOT: u8 = 2;
 const HAS_MEMBERS: u8 = 4;
@@ -19,6 +19,8 @@ pub(super) const HEADER_BYTES: usize = DIGEST_AT + 8;
 
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(super) struct Header {
+    /// Older than the current format only in a decoded header.
+    pub(super) format: Format,
     pub(super) id: u64,
     pub(super) hard_state: HardState,
     pub(super) has_snapshot: bool,
@@ -52,12 +54,12 @@ impl Header {
         ];
         let mut bytes = [0; HEADER_BYTES];
         bytes[..4].copy_from_slice(&MAGIC);
-        bytes[4] = VERSION;
+        bytes[4] = self.format as u8;
         bytes[5] = vote | snapshot | members;
         for (at, field) in fields.iter().enumerate() {
             bytes[8 + 8 * at..][..8].copy_from_slice(&field.to_le_bytes());
         }
-        let check = digest(0, &bytes[..DIGEST_AT]);
+        let check = self.format.checksum(0, &bytes[..DIGEST_AT]);
         bytes[DIGEST_AT..].copy_from_slice(&check.to_le_bytes());
         bytes
     }
@@ -67,15 +69,7 @@ impl Header {
         if state[..known] != MAGIC[..known] {
             return damaged("this is no state of a Pontoon server: pass the bytes that pontoon_work handed out".into());
         }
-        if let Some(&found) = state.get(MAGIC.len())
-            && found != VERSION
-        {
-            return Err(Failure::Version {
-                what: "the state",
-                found,
-                known: VERSION,
-            });
-        }
+        let format = format_of(state)?;
         let Some(bytes) = state.get(..HEADER_BYTES) else {
             return damaged(format!("the state was cut short: {} bytes are left", state.len()));
         };
@@ -83,6 +77,7 @@ impl Header {
         let field = |number: usize| word(8 + 8 * number);
         let flags = bytes[5];
         let header = Header {
+            format,
             id: field(0),
             hard_state: HardState {
                 term: field(1),
@@ -121,7 +116,7 @@ impl Header {
         self.snapshot_index = snapshot.index;
         self.snapshot_term = snapshot.term;
         self.snapshot_bytes = snapshot.data.len() as u64;
-        self.snapshot_digest = digest(0, &snapshot.data);
+        self.snapshot_digest = self.format.checksum(0, &snapshot.data);
     }
 
     /// State and snapshot must have been stored together.
@@ -133,7 +128,7 @@ impl Header {
                 snapshot.len()
             ));
         }
-        if self.has_snapshot && digest(0, snapshot) != self.snapshot_digest {
+        if self.has_snapshot && self.format.checksum(0, snapshot) != self.snapshot_digest {
             return damaged(
                 "the snapshot is damaged, or another one than the state belongs to: \
                  pass both as they were stored together"
@@ -144,6 +139,17 @@ impl Header {
     }
 }
 
+/// The format that a state names. A state that ends before its version counts as current.
+fn format_of(state: &[u8]) -> Result<Format, Failure> {
+    let known = Format::CURRENT as u8;
+    let found = state.get(MAGIC.len()).copied().unwrap_or(known);
+    Format::from_version(found.into()).ok_or(Failure::Version {
+        what: "the state",
+        found,
+        known,
+    })
+}
+
 /// Sets the digests right after somebody changed a state and its snapshot, and
 /// the counts too if `counts` says so. What is no state stays as it is.
 #[cfg(any(test, feature = "fuzzing"))]
@@ -151,23 +157,24 @@ pub(crate) fn seal(state: &mut [u8], snapshot: &[u8], counts: bool) {
     if state.len() < HEADER_BYTES {
         return;
     }
+    let format = format_of(state).unwrap_or_default();
     let (header, records) = state.split_at_mut(HEADER_BYTES);
     let field = |number: usize| 8 + 8 * number..16 + 8 * number;
     let base = u64::from_le_bytes(header[field(3)].try_into().expect("eight bytes"));
     let (mut used, mut count, mut sum) = (0, 0, 0_u64);
     while let Ok((_, len)) = crate::codec::decode_entry(&records[used..]) {
         count += 1;
-        sum = sum.wrapping_add(digest(base.wrapping_add(count), &records[used..used + len]));
+        sum = sum.wrapping_add(format.checksum(base.wrapping_add(count), &records[used..used + len]));
         used += len;
     }
     let mut put = |number: usize, value: u64| header[field(number)].copy_from_slice(&value.to_le_bytes());
     put(9, sum);
     if counts {
         put(5, snapshot.len() as u64);
-        put(6, digest(0, snapshot));
+        put(6, format.checksum(0, snapshot));
         put(7, count);
         put(8, records.len() as u64);
     }
-    let check = digest(0, &header[..DIGEST_AT]);
+    let check = format.checksum(0, &header[..DIGEST_AT]);
     header[DIGEST_AT..].copy_from_slice(&check.to_le_bytes());
 }

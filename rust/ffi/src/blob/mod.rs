@@ -7,7 +7,7 @@
 //! | offset | field |
 //! |---|---|
 //! | 0  | magic `PNTN` |
-//! | 4  | version |
+//! | 4  | version: 2 |
 //! | 5  | flags: 1 a vote is held, 2 there is a snapshot, 4 with a membership |
 //! | 6  | 0, 0 |
 //! | 8  | id of the server whose state this is |
@@ -27,12 +27,16 @@
 //! The header has a fixed size and is written anew with every change. A
 //! record's digest is seeded with its index, so that the sum can follow an
 //! append, a cut and a drop by looking at those records alone.
+//!
+//! Digests are XXH3-64. Version 1 has the same layout with [`Format::V1`]'s checksum. It is
+//! decoded, and the next change stores the whole state as version 2.
 
 mod header;
 
 use std::collections::VecDeque;
 
-use pontoon_core::{LogDelta, Membership, Persist, Restored, Snapshot, digest};
+use pontoon_core::{LogDelta, Membership, Persist, Restored, Snapshot};
+use pontoon_store::Format;
 
 use crate::codec;
 use crate::failure::Failure;
@@ -138,7 +142,7 @@ impl Blob {
         self.ends.drain(..dropped);
         self.header.set_snapshot(snapshot);
         let members = snapshot.members.as_deref().map_or(Vec::new(), Membership::to_bytes);
-        let (before, now) = (members_digest(&self.members), members_digest(&members));
+        let [before, now] = [&self.members, &members].map(|members| members_digest(self.header.format, members));
         self.header.record_sum = self.header.record_sum.wrapping_sub(before).wrapping_add(now);
         self.members = members;
         self.snapshot = Some(snapshot.clone());
@@ -156,7 +160,8 @@ impl Blob {
         for (index, entry) in (delta.from..).zip(&delta.entries) {
             let at = self.image.len();
             let len = codec::encode_entry(entry, &mut self.image).unwrap_or_else(|failure| panic!("{failure}"));
-            self.header.record_sum = self.header.record_sum.wrapping_add(digest(index, &self.image[at..]));
+            let checksum = self.header.format.checksum(index, &self.image[at..]);
+            self.header.record_sum = self.header.record_sum.wrapping_add(checksum);
             self.ends.push_back(self.end() + len as u64);
             #[cfg(test)]
             {
@@ -170,7 +175,8 @@ impl Blob {
         let begin = at.checked_sub(1).map_or(self.dropped, |before| self.ends[before]);
         let bytes = &self.image[self.position(begin)..self.position(self.ends[at])];
         let index = self.header.snapshot_index + 1 + at as u64;
-        self.header.record_sum = self.header.record_sum.wrapping_sub(digest(index, bytes));
+        let checksum = self.header.format.checksum(index, bytes);
+        self.header.record_sum = self.header.record_sum.wrapping_sub(checksum);
     }
 
     /// Where the last record ends.
@@ -226,12 +232,12 @@ pub(crate) fn decode(id: u64, state: &[u8], snapshot: &[u8]) -> Result<Restored,
             header.record_bytes.saturating_add(HEADER_BYTES as u64)
         ));
     };
-    let (mut entries, mut used, mut sum) = (vec![], 0, members_digest(members));
+    let (mut entries, mut used, mut sum) = (vec![], 0, members_digest(header.format, members));
     while used < records.len() {
         let (entry, len) = codec::decode_entry(&records[used..])?;
         entries.push(entry);
         let index = header.snapshot_index + entries.len() as u64;
-        sum = sum.wrapping_add(digest(index, &records[used..used + len]));
+        sum = sum.wrapping_add(header.format.checksum(index, &records[used..used + len]));
         used += len;
     }
     if entries.len() as u64 != header.entry_count || sum != header.record_sum {
@@ -252,10 +258,10 @@ pub(crate) fn decode(id: u64, state: &[u8], snapshot: &[u8]) -> Result<Restored,
 }
 
 /// What a membership adds to the sum of the records' digests.
-fn members_digest(members: &[u8]) -> u64 {
+fn members_digest(format: Format, members: &[u8]) -> u64 {
     match members.is_empty() {
         true => 0,
-        false => digest(u64::MAX, members),
+        false => format.checksum(u64::MAX, members),
     }
 }
 

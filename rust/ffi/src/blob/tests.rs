@@ -1,6 +1,6 @@
 use pontoon_core::{Bytes, Entry, HardState, Payload};
-use rand::SeedableRng;
 use rand::rngs::SmallRng;
+use rand::{Rng, SeedableRng};
 
 use super::*;
 use crate::fuzzing;
@@ -147,6 +147,34 @@ fn every_flipped_bit_is_refused() {
     }
 }
 
+/// In format 1, two bits that are 27 apart can cancel out.
+#[test]
+fn multi_bit_errors_and_bursts_are_rejected() {
+    let mut blob = sample();
+    let mut change = append(13, 1);
+    change.log.as_mut().unwrap().entries[0].payload = Payload::Command(vec![0; 64].into());
+    change.snapshot = compact(5).snapshot.map(|snapshot| Snapshot {
+        data: vec![0; 300].into(),
+        ..snapshot
+    });
+    blob.apply(&change);
+    let stored = [blob.state(), blob.snapshot()].concat();
+    let assert_rejected = |bits: &[usize]| {
+        let mut bytes = stored.clone();
+        bits.iter().for_each(|bit| bytes[bit / 8] ^= 1 << (bit % 8));
+        let (state, snapshot) = bytes.split_at(blob.state().len());
+        assert!(decode(ID, state, snapshot).is_err(), "bits {bits:?}");
+    };
+    let (mut rng, bits) = (SmallRng::seed_from_u64(1), 8 * stored.len());
+    for first in 0..bits - 27 {
+        assert_rejected(&[first, first + 27]);
+        assert_rejected(&[first, rng.random_range(first + 1..bits)]);
+        let end = bits.min(first + rng.random_range(2..200));
+        let burst: Vec<usize> = (first..end).filter(|bit| *bit == first || rng.random()).collect();
+        assert_rejected(&burst);
+    }
+}
+
 #[test]
 fn another_snapshot_is_refused() {
     let blob = sample();
@@ -169,9 +197,9 @@ fn a_future_version_is_refused_as_such() {
     // Also with a header of another length, of which only the start is known.
     for len in [5, 60, blob.state().len()] {
         let mut state = blob.state()[..len].to_vec();
-        state[4] = 2;
+        state[4] = 3;
         let failure = refused(&state, blob.snapshot());
-        assert!(matches!(failure, Failure::Version { found: 2, .. }), "{failure:?}");
+        assert!(matches!(failure, Failure::Version { found: 3, .. }), "{failure:?}");
     }
 }
 
