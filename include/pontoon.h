@@ -979,7 +979,9 @@ PontoonStatus pontoon_snapshot_sent(PontoonNode node,
 
 // Opens the store in a folder, which is made if it is not there. One process can have it
 // open, once. What a crash left unfinished is removed; if anything else is not as it was
-// written, the store is refused and stays as it is.
+// written, the store is refused and stays as it is. A store of format 1 is migrated to
+// format 2. That needs free space for a second copy of the log, and older libraries cannot
+// open the result. Only the owner has access to the files.
 //
 // On failure a sentence about it is written to `error`, unless that is NULL: at most
 // `error_len` bytes, with the final NUL. So do all functions of stores.
@@ -991,6 +993,16 @@ PontoonStatus pontoon_store_open(const char *folder,
                                  PontoonStore *store,
                                  char *error,
                                  size_t error_len);
+
+// Opens an existing store of any format for pontoon_store_load. No file changes:
+// pontoon_store_save and pontoon_store_drop fail with OUT_OF_RANGE.
+//
+// Errors: those of pontoon_store_open.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_open_read_only(const char *folder,
+                                           PontoonStore *store,
+                                           char *error,
+                                           size_t error_len);
 
 // Reads all that was saved for a group, for pontoon_make. A group without saves is a server
 // that never ran. What `*stored` points to is valid until the next pontoon_store_load or

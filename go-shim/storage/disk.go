@@ -45,11 +45,20 @@ func newBatch() *batch { return &batch{done: make(chan struct{})} }
 
 // Open opens the log in a folder, which is made if it is not there. What a crash left
 // unfinished is removed; any other difference to what was written is an ErrDamaged.
-func Open(folder string) (*Disk, error) {
+//
+// A log of format 1 is migrated to format 2. That needs free space for a second copy of the
+// log, and older versions cannot open the result. Only the owner has access to the files.
+func Open(folder string) (*Disk, error) { return open(folder, core.OpenStore) }
+
+// OpenReadOnly opens an existing log for Group.Load, while no other Disk has it open. No file
+// changes: the log is not migrated, and Save and Drop fail.
+func OpenReadOnly(folder string) (*Disk, error) { return open(folder, core.OpenStoreReadOnly) }
+
+func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, error) {
 	if strings.Contains(folder, "\x00") {
 		return nil, fmt.Errorf("storage: %q cannot be a folder", folder)
 	}
-	store, err := core.OpenStore(folder)
+	store, err := openStore(folder)
 	if err != nil {
 		return nil, openError(err)
 	}

@@ -124,3 +124,27 @@ func TestWholeStateIsRefused(t *testing.T) {
 		t.Error("a whole state is taken")
 	}
 }
+
+func TestReadOnlyDiskLoadsAndRejectsWrites(t *testing.T) {
+	dir := t.TempDir()
+	if _, err := storage.OpenReadOnly(dir); err == nil {
+		t.Error("a directory without a log opens")
+	}
+	disk := open(t, dir)
+	if err := errors.Join(disk.Group(1).Save(&raft.Change{Term: 3}), disk.Close()); err != nil {
+		t.Fatal(err)
+	}
+	disk, err := storage.OpenReadOnly(dir)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer disk.Close()
+	for _, err := range []error{disk.Group(1).Save(&raft.Change{Term: 4}), disk.Drop(1)} {
+		if err == nil || !strings.Contains(err.Error(), "read-only") {
+			t.Errorf("a write returns %v", err)
+		}
+	}
+	if stored, err := disk.Group(1).Load(); err != nil || stored.Term != 3 {
+		t.Errorf("Load returns %+v, %v", stored, err)
+	}
+}

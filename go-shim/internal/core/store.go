@@ -30,6 +30,15 @@ func OpenStore(folder string) (*Store, error) {
 	})
 }
 
+// OpenStoreReadOnly opens an existing store for Load. It neither migrates nor repairs it.
+func OpenStoreReadOnly(folder string) (*Store, error) {
+	s := &Store{}
+	path := append([]byte(folder), 0)
+	return s, said(func(text *C.char, size C.size_t) C.PontoonStatus {
+		return C.pontoon_store_open_read_only((*C.char)(pointer(path)), &s.handle, text, size)
+	})
+}
+
 // Load returns all that was saved for a group, copied.
 func (s *Store) Load(group uint64) (Stored, error) {
 	from := C.PontoonStored{}

@@ -1,10 +1,8 @@
 //! What a store's handle stands for, and the way from C into it.
 
-use std::path::Path;
-
 use parking_lot::{Mutex, RwLock};
 use pontoon_core::{LogDelta, Persist};
-use pontoon_store::{Batch, Options, Store};
+use pontoon_store::{Batch, Store};
 
 use crate::abi::*;
 use crate::boundary::caught;
@@ -28,15 +26,15 @@ pub(crate) struct Durable {
 // SAFETY: the pointers in `loaded` lead into itself.
 unsafe impl Send for Durable {}
 
-/// Opens the store in a folder and gives it a handle.
-pub(crate) fn open(folder: &Path) -> Result<PontoonStore, Failure> {
+/// Gives an open store a handle.
+pub(crate) fn register(store: Store) -> PontoonStore {
     let durable = Durable {
-        store: Store::open(folder, Options::default())?,
+        store,
         batch: Batch::default(),
         loaded: Change::default(),
         dead: None,
     };
-    Ok(STORES.write().insert(Mutex::new(Some(durable))))
+    STORES.write().insert(Mutex::new(Some(durable)))
 }
 
 /// Closes a store once calls in other threads have left it.

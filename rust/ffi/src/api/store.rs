@@ -5,6 +5,7 @@ use std::os::unix::ffi::OsStrExt;
 use std::path::Path;
 
 use libc::c_char;
+use pontoon_store::{Error, Options, Store};
 
 use super::info::{told, write_text};
 use crate::abi::*;
@@ -15,7 +16,9 @@ use crate::raw;
 
 /// Opens the store in a folder, which is made if it is not there. One process can have it
 /// open, once. What a crash left unfinished is removed; if anything else is not as it was
-/// written, the store is refused and stays as it is.
+/// written, the store is refused and stays as it is. A store of format 1 is migrated to
+/// format 2. That needs free space for a second copy of the log, and older libraries cannot
+/// open the result. Only the owner has access to the files.
 ///
 /// On failure a sentence about it is written to `error`, unless that is NULL: at most
 /// `error_len` bytes, with the final NUL. So do all functions of stores.
@@ -30,13 +33,43 @@ pub unsafe extern "C" fn pontoon_store_open(
     error: *mut c_char,
     error_len: usize,
 ) -> PontoonStatus {
+    let open = |folder: &Path| Store::open(folder, Options::default());
+    // SAFETY: the caller's pointers are valid during this call.
+    unsafe { open_with(open, folder, store, error, error_len) }
+}
+
+/// Opens an existing store of any format for pontoon_store_load. No file changes:
+/// pontoon_store_save and pontoon_store_drop fail with OUT_OF_RANGE.
+///
+/// Errors: those of pontoon_store_open.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_store_open_read_only(
+    folder: *const c_char,
+    store: *mut PontoonStore,
+    error: *mut c_char,
+    error_len: usize,
+) -> PontoonStatus {
+    // SAFETY: the caller's pointers are valid during this call.
+    unsafe { open_with(|folder| Store::open_read_only(folder), folder, store, error, error_len) }
+}
+
+/// # Safety
+/// The pointers are as [`pontoon_store_open`] requires.
+unsafe fn open_with(
+    open: impl FnOnce(&Path) -> Result<Store, Error>,
+    folder: *const c_char,
+    store: *mut PontoonStore,
+    error: *mut c_char,
+    error_len: usize,
+) -> PontoonStatus {
     let result = caught(|| {
         // SAFETY: the caller's string ends with a NUL.
         let folder = unsafe { read_path(folder)? };
         if store.is_null() {
             return Err(Failure::Null("store"));
         }
-        let opened = durable::open(folder)?;
+        let opened = durable::register(open(folder)?);
         // SAFETY: not NULL, and writable as the caller promises.
         unsafe { store.write_unaligned(opened) };
         Ok(())
