@@ -49,6 +49,8 @@ var metrics = []metric{
 	{"requests_lost_total", "Requests to other servers that were not answered.", counter, func(s *raft.Stats) float64 { return float64(s.Undelivered) }},
 	{"saves_total", "Writes to storage.", counter, func(s *raft.Stats) float64 { return float64(s.Saves) }},
 	{"save_seconds_total", "Time that storage has written.", counter, func(s *raft.Stats) float64 { return s.SaveTime.Seconds() }},
+	{"snapshots_total", "Snapshot files that this server has written.", counter, func(s *raft.Stats) float64 { return float64(s.Snapshots) }},
+	{"snapshot_failures_total", "Snapshots that could not be written.", counter, func(s *raft.Stats) float64 { return float64(s.SnapshotFailures) }},
 	{"timeouts_total", "Heartbeats and election timeouts that came due.", counter, func(s *raft.Stats) float64 { return float64(s.Ticks) }},
 }
 
@@ -57,6 +59,7 @@ type collector struct {
 	node                    *raft.Node
 	descriptions            []*prometheus.Desc
 	healthy, behind, active *prometheus.Desc
+	expiry                  *prometheus.Desc
 }
 
 // New returns a node's metrics, which begin with pontoon_raft_. The labels tell the nodes of a
@@ -69,6 +72,7 @@ func New(node *raft.Node, labels prometheus.Labels) prometheus.Collector {
 	c := &collector{
 		node:    node,
 		healthy: describe("healthy", "1 if the server takes part in its cluster."),
+		expiry:  describe("certificate_expiry_timestamp_seconds", "When this server's certificate expires, in Unix time."),
 		behind:  describe("peer_entries_behind", "Entries that another server has not stored yet, as the leader knows.", "peer"),
 		active:  describe("peer_active", "1 if another server answers the leader.", "peer"),
 	}
@@ -80,7 +84,7 @@ func New(node *raft.Node, labels prometheus.Labels) prometheus.Collector {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, description := range append(c.descriptions, c.healthy, c.behind, c.active) {
+	for _, description := range append(c.descriptions, c.healthy, c.expiry, c.behind, c.active) {
 		to <- description
 	}
 }
@@ -92,6 +96,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 		to <- prometheus.MustNewConstMetric(c.descriptions[i], m.kind, m.of(&stats))
 	}
 	to <- prometheus.MustNewConstMetric(c.healthy, gauge, truth(c.node.Health() == nil))
+	if !stats.CertificateExpiry.IsZero() {
+		to <- prometheus.MustNewConstMetric(c.expiry, gauge, float64(stats.CertificateExpiry.Unix()))
+	}
 	for _, peer := range stats.Peers {
 		id := fmt.Sprint(peer.ID)
 		to <- prometheus.MustNewConstMetric(c.behind, gauge, float64(stats.LastIndex-min(peer.MatchIndex, stats.LastIndex)), id)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/testutil"
@@ -19,6 +20,11 @@ type nothing struct{}
 func (nothing) Apply(raft.Entry) any        { return nil }
 func (nothing) Restore(raft.Snapshot) error { return nil }
 
+// certified is a transport with a valid certificate.
+type certified struct{ raft.Transport }
+
+func (certified) CheckCertificate() (time.Time, error) { return time.Unix(2_000_000_000, 0), nil }
+
 // A leader whose only learner never runs shows how far that is behind.
 func TestMetrics(t *testing.T) {
 	network := &transport.Network{}
@@ -26,7 +32,7 @@ func TestMetrics(t *testing.T) {
 	if err := raft.Bootstrap(store, raft.Member{ID: 1}); err != nil {
 		t.Fatal(err)
 	}
-	node, err := raft.New(raft.Config{ID: 1}, nothing{}, store, network.Endpoint(1))
+	node, err := raft.New(raft.Config{ID: 1}, nothing{}, store, certified{network.Endpoint(1)})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -40,6 +46,9 @@ func TestMetrics(t *testing.T) {
 		t.Fatal(err)
 	}
 	want := `
+# HELP pontoon_raft_certificate_expiry_timestamp_seconds When this server's certificate expires, in Unix time.
+# TYPE pontoon_raft_certificate_expiry_timestamp_seconds gauge
+pontoon_raft_certificate_expiry_timestamp_seconds{group="7"} 2e+09
 # HELP pontoon_raft_commands_total Commands that this server has put into the log as a leader.
 # TYPE pontoon_raft_commands_total counter
 pontoon_raft_commands_total{group="7"} 1
@@ -56,7 +65,7 @@ pontoon_raft_leader{group="7"} 1
 # TYPE pontoon_raft_peer_entries_behind gauge
 pontoon_raft_peer_entries_behind{group="7",peer="2"} 4
 `
-	names := []string{"pontoon_raft_commands_total", "pontoon_raft_healthy", "pontoon_raft_last_index", "pontoon_raft_leader", "pontoon_raft_peer_entries_behind"}
+	names := []string{"pontoon_raft_certificate_expiry_timestamp_seconds", "pontoon_raft_commands_total", "pontoon_raft_healthy", "pontoon_raft_last_index", "pontoon_raft_leader", "pontoon_raft_peer_entries_behind"}
 	if err := testutil.GatherAndCompare(registry, strings.NewReader(want), names...); err != nil {
 		t.Error(err)
 	}

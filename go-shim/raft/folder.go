@@ -42,6 +42,9 @@ func (c *Config) files(fsm FSM, transport Transport) (*files, error) {
 // close lets other nodes have the folder.
 func (f *files) close() {
 	if f != nil {
+		if f.pause != nil {
+			f.pause.Stop()
+		}
 		unlock(f.own)
 		f.own.Close()
 	}
@@ -64,7 +67,7 @@ func (c *Config) checkForm(stored *StoredSnapshot) error {
 
 // tidy removes the snapshots that a crash has left unfinished. To make one shows that the folder can be written to.
 func tidy(folder string) error {
-	probe, err := os.Create(filepath.Join(folder, unfinished))
+	probe, err := os.OpenFile(filepath.Join(folder, unfinished), os.O_CREATE|os.O_WRONLY, 0o600)
 	if err != nil {
 		return err
 	}

@@ -24,8 +24,9 @@ import (
 type Saver interface {
 	FSM
 	// Save returns a function that writes the state as it is now. The node calls Save
-	// between two calls of Apply, when the log has grown to Config.SnapshotBytes, and the
-	// function in a goroutine of its own, while Apply goes on.
+	// between two calls of Apply, when the log has grown to Config.SnapshotBytes or
+	// TakeSnapshot asks for it. Save never overlaps another call of the FSM, but it may come
+	// from another goroutine. The function runs in its own goroutine, while Apply goes on.
 	Save() (write func(w io.Writer) error, err error)
 }
 
@@ -42,12 +43,14 @@ type files struct {
 	folder string
 	own    *os.File // the folder, open and locked
 	// Guarded by the node's mu.
-	saving    bool          // a snapshot is being written
-	notBefore time.Duration // by the node's clock: the last one failed
+	saving    bool        // a snapshot file is being written
+	taken     uint64      // index of the latest snapshot that this node wrote
+	stored    uint64      // index of the latest snapshot that this node saved to storage
+	requested uint64      // TakeSnapshot waits for a snapshot that includes this index
+	announced uint64      // index of the latest snapshot that this node had to fetch
+	failure   error       // why the latest snapshot failed; nil after a success
+	pause     *time.Timer // runs for snapshotPause after a failure; nil otherwise
 }
-
-// snapshotPause follows a snapshot that could not be written.
-const snapshotPause = 10 * time.Second
 
 // snapshotName is the name of a snapshot: the last index, and the beginning of the digest,
 // for two servers may write the same state in different ways.
@@ -83,35 +86,6 @@ func decodeReference(b []byte) (*reference, error) {
 	return ref, nil
 }
 
-// saveIfDue begins a snapshot if the log has grown. mu is held, by the applier.
-func (n *Node) saveIfDue() {
-	if n.files == nil || n.files.saving || n.err != nil || n.clock < n.files.notBefore {
-		return
-	}
-	if n.look(); n.last.LogBytes < n.snapshotBytes || n.applied <= n.last.SnapshotIndex {
-		return
-	}
-	index := n.applied
-	n.files.saving = true
-	n.users++
-	n.mu.Unlock()
-	write, err := n.fsm.(Saver).Save()
-	go func() {
-		if err == nil {
-			err = n.save(index, write)
-		}
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		n.files.saving = false
-		if err != nil && n.err == nil {
-			n.files.notBefore = n.clock + snapshotPause
-			n.logger.Error("raft: no snapshot", "id", n.last.ID, "index", index, "error", err)
-		}
-		n.leave()
-	}()
-	n.mu.Lock()
-}
-
 func (n *Node) save(index uint64, write func(w io.Writer) error) error {
 	to, err := n.files.create(fileIndex(index) + unfinished)
 	if err != nil {
@@ -130,6 +104,9 @@ func (n *Node) save(index uint64, write func(w io.Writer) error) error {
 	if err := to.finish(ref.name); err != nil {
 		return err
 	}
+	n.mu.Lock()
+	n.stats.Snapshots++
+	n.mu.Unlock()
 	err = n.snapshot(index, ref.encode())
 	if errors.Is(err, ErrOutOfRange) { // a leader's snapshot was newer
 		return nil
@@ -247,6 +224,7 @@ func (n *Node) fetch(request []byte, address string) error {
 		return n.err
 	}
 	n.users++ // Close waits
+	n.files.announced = info.Index
 	if len(n.addresses) == 0 {
 		n.addresses = addresses
 	}
@@ -326,6 +304,7 @@ func fileIndex(index uint64) string { return fmt.Sprintf("%020d", index) }
 // applier may be about to open an older one, but none of what is applied. A server that is being
 // sent an older one, and is heard, still needs that. mu is held.
 func (n *Node) clean(index uint64) {
+	n.files.stored, n.files.failure = index, nil
 	peers, err := n.core.Peers()
 	if err != nil {
 		return
@@ -389,53 +368,12 @@ func (n *Node) restored(s *core.Snapshot) (Snapshot, error) {
 		snapshot.Data = clone(snapshot.Data)
 		return snapshot, nil
 	}
-	ref, err := decodeReference(snapshot.Data)
+	file, err := openChecked(n.files.folder, snapshot.Data)
 	if err != nil {
 		return snapshot, err
 	}
-	file, err := os.Open(filepath.Join(n.files.folder, ref.name))
-	if err != nil {
-		return snapshot, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: %s", ErrCorrupt, err, remedy)
-	}
-	snapshot.Data, snapshot.State = nil, &checked{file: file, digest: sha256.New(), ref: ref}
+	snapshot.Data, snapshot.State = nil, file
 	return snapshot, nil
-}
-
-// remedy is for a server whose snapshot is lost.
-const remedy = "take the server out and add a new one, or restore the file"
-
-// checked reads a snapshot's file. Its end is an error if the file is not what was written.
-type checked struct {
-	file   *os.File
-	digest hash.Hash
-	size   uint64
-	ref    *reference
-}
-
-// Read implements io.Reader.
-func (c *checked) Read(b []byte) (int, error) {
-	n, err := c.file.Read(b)
-	c.digest.Write(b[:n])
-	c.size += uint64(n)
-	if err == io.EOF && !c.isWhole() {
-		err = c.damaged()
-	}
-	return n, err
-}
-
-func (c *checked) isWhole() bool {
-	return c.size == c.ref.size && bytes.Equal(c.digest.Sum(nil), c.ref.digest)
-}
-
-func (c *checked) damaged() error {
-	return fmt.Errorf("%w: snapshot %s: %s", ErrCorrupt, c.file.Name(), remedy)
-}
-
-// close reads what the FSM has left over, for a damaged file may end early for it.
-func (c *checked) close() error {
-	defer c.file.Close()
-	_, err := io.Copy(io.Discard, c)
-	return err
 }
 
 // unwrap takes the addresses off again.

@@ -1,8 +1,6 @@
 package raft
 
 import (
-	"errors"
-	"fmt"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -23,6 +21,9 @@ type Counters struct {
 	SaveTime       time.Duration
 	// Ticks counts timeouts that came due: elections and heartbeats.
 	Ticks uint64
+	// Snapshots counts the snapshot files that this node wrote, and SnapshotFailures the attempts
+	// that failed.
+	Snapshots, SnapshotFailures uint64
 }
 
 // Stats are figures about a node.
@@ -37,6 +38,9 @@ type Stats struct {
 	Saving time.Duration
 	// Peers are the other servers, as a leader knows them; empty elsewhere.
 	Peers []Peer
+	// CertificateExpiry is when this server's certificate expires. It is zero unless the
+	// Transport is a CertificateChecker with a certificate.
+	CertificateExpiry time.Time
 }
 
 // Peer is another server, as the leader knows it.
@@ -52,6 +56,7 @@ type Peer struct {
 
 // Stats returns the node's figures.
 func (n *Node) Stats() Stats {
+	expiry, _ := n.checkCertificate()
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	stats := Stats{
@@ -60,6 +65,8 @@ func (n *Node) Stats() Stats {
 		Proposals: n.calls.Len(),
 		Handling:  len(n.waiting),
 		Saving:    n.savingFor(),
+
+		CertificateExpiry: expiry,
 	}
 	if stats.Role == Leader {
 		peers, _ := n.core.Peers()
@@ -76,29 +83,4 @@ func (n *Node) savingFor() time.Duration {
 		return 0
 	}
 	return time.Since(n.started) - n.saving
-}
-
-// What Health returns beside why the node ended, for errors.Is.
-var (
-	// ErrNoLeader: an election is under way, or this server reaches no majority.
-	ErrNoLeader = errors.New("raft: no leader is known")
-	// ErrDiskHangs: a Save has taken longer than an election timeout so far.
-	ErrDiskHangs = errors.New("raft: storage does not come to an end")
-)
-
-// Health is nil if the server takes part in its cluster: it runs, its storage writes, and
-// it leads or knows who does.
-func (n *Node) Health() error {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.err != nil {
-		return n.err
-	}
-	if saving := n.savingFor(); saving > n.patience {
-		return fmt.Errorf("%w: it has written for %v", ErrDiskHangs, saving.Round(time.Millisecond))
-	}
-	if n.look(); !n.last.HasLeader {
-		return ErrNoLeader
-	}
-	return nil
 }

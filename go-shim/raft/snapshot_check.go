@@ -1,0 +1,87 @@
+package raft
+
+import (
+	"bytes"
+	"crypto/sha256"
+	"fmt"
+	"hash"
+	"io"
+	"os"
+	"path/filepath"
+)
+
+// CheckSnapshot verifies the snapshot file that a stopped server needs to start, and returns its
+// path. The server has this storage and this Config.SnapshotDir. The path is empty if the server
+// has no snapshot. A missing or corrupt file is an ErrCorrupt. Nothing is changed.
+func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error) {
+	stored, err := storage.Load()
+	if err != nil {
+		return "", fmt.Errorf("raft: loading from storage: %w", err)
+	}
+	data := stored.Snapshot.Data
+	if len(stored.WholeState) > 0 {
+		data = stored.WholeSnapshot
+	}
+	if len(data) == 0 {
+		return "", nil
+	}
+	_, encoded, err := unwrap(data)
+	if err != nil {
+		return "", err
+	}
+	snapshot, err := openChecked(snapshotDir, encoded)
+	if err != nil {
+		return "", err
+	}
+	return snapshot.file.Name(), snapshot.close()
+}
+
+// remedy is the advice for a server whose snapshot is lost.
+const remedy = "take the server out and add a new one, or restore the file"
+
+// openChecked opens the snapshot file that an encoded reference names.
+func openChecked(dir string, encoded []byte) (*checked, error) {
+	ref, err := decodeReference(encoded)
+	if err != nil {
+		return nil, err
+	}
+	file, err := os.Open(filepath.Join(dir, ref.name))
+	if err != nil {
+		return nil, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: %s", ErrCorrupt, err, remedy)
+	}
+	return &checked{file: file, digest: sha256.New(), ref: ref}, nil
+}
+
+// checked reads a snapshot's file. Its end is an error if the file is not what was written.
+type checked struct {
+	file   *os.File
+	digest hash.Hash
+	size   uint64
+	ref    *reference
+}
+
+// Read implements io.Reader.
+func (c *checked) Read(b []byte) (int, error) {
+	n, err := c.file.Read(b)
+	c.digest.Write(b[:n])
+	c.size += uint64(n)
+	if err == io.EOF && !c.isWhole() {
+		err = c.damaged()
+	}
+	return n, err
+}
+
+func (c *checked) isWhole() bool {
+	return c.size == c.ref.size && bytes.Equal(c.digest.Sum(nil), c.ref.digest)
+}
+
+func (c *checked) damaged() error {
+	return fmt.Errorf("%w: snapshot %s: %s", ErrCorrupt, c.file.Name(), remedy)
+}
+
+// close reads what the FSM has left over, for a damaged file may end early for it.
+func (c *checked) close() error {
+	defer c.file.Close()
+	_, err := io.Copy(io.Discard, c)
+	return err
+}
