@@ -25,7 +25,7 @@ import (
 )
 
 const usage = `pontoon-kv certificates DIR 1 2 3   a folder with certificates for each server
-pontoon-kv check DIR                looks through the log of a server that does not run
+pontoon-kv check DIR                verifies the log and the snapshot of a stopped server
 pontoon-kv demo DIR                 three servers on this machine
 pontoon-kv -id 1 -data DIR -tls DIR/1 -listen HOST:7001 -clients HOST:6379 -found "1=…"
 `
@@ -50,9 +50,7 @@ func main() {
 			fmt.Println("Give each server its own folder. Keep authority.key away from the servers, but keep it: new certificates need it.")
 		}
 	case len(args) == 2 && args[0] == "check":
-		var report string
-		report, err = storage.Check(filepath.Join(args[1], "log"))
-		fmt.Print(report)
+		err = checkDirectory(args[1])
 	case len(args) == 2 && args[0] == "demo":
 		err = demo(args[1])
 	case len(args) > 0 && !strings.HasPrefix(args[0], "-"):
