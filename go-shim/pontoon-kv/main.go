@@ -137,9 +137,9 @@ func serve(o *options) error {
 	if err != nil {
 		return err
 	}
-	options := transport.Options{ID: o.id, Address: o.listen, InsecurePlainText: o.insecure}
-	if o.tls != "" {
-		if options.TLS, err = transport.LoadTLS(o.tls); err != nil {
+	options := transport.Options{ID: o.id, Address: o.listen, TLSDir: o.tls, InsecurePlainText: o.insecure}
+	if o.tls != "" { // report bad files before the data directory is created or migrated
+		if _, err := transport.LoadTLS(o.tls); err != nil {
 			return err
 		}
 	}

@@ -1,7 +1,6 @@
 package transport
 
 import (
-	"bufio"
 	"crypto/tls"
 	"encoding/binary"
 	"errors"
@@ -9,7 +8,6 @@ import (
 	"io"
 	"net"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/internal/stack"
@@ -38,7 +36,7 @@ type greeting struct {
 	purpose  purpose
 	from, to uint64
 	group    uint64 // whose snapshot
-	name     string // of the snapshot
+	name     string // of the snapshot; for requests, checksumOffer or empty
 	offset   int64
 }
 
@@ -141,10 +139,8 @@ func (t *TCP) answer(raw net.Conn) error {
 	raw.SetDeadline(time.Now().Add(handshakeTimeout))
 	conn := raw
 	var secure *tls.Conn
-	if t.options.TLS != nil {
-		config := t.options.TLS.Clone()
-		config.ClientAuth, config.ClientCAs, config.MinVersion = tls.RequireAndVerifyClientCert, config.RootCAs, tls.VersionTLS13
-		secure = tls.Server(raw, config)
+	if own := t.credentials.Load(); own != nil {
+		secure = tls.Server(raw, serverConfig(own.config))
 		if err := secure.Handshake(); err != nil {
 			return err
 		}
@@ -158,14 +154,14 @@ func (t *TCP) answer(raw net.Conn) error {
 	case hello.to != t.options.ID:
 		return fmt.Errorf("it looks for server %d, and this is server %d", hello.to, t.options.ID)
 	case secure != nil:
-		if err := secure.ConnectionState().PeerCertificates[0].VerifyHostname(ServerName(hello.from)); err != nil {
-			return fmt.Errorf("it says that it is server %d: %w", hello.from, err)
+		if err := verifyClient(secure, hello.from); err != nil {
+			return err
 		}
 	}
 	raw.SetDeadline(time.Time{})
 	switch hello.purpose {
 	case forRequests:
-		t.answerRequests(conn)
+		t.answerRequests(conn, hello.name == checksumOffer)
 	case forSnapshot:
 		upload(conn, t.peer(hello.group), hello)
 	default:
@@ -174,22 +170,35 @@ func (t *TCP) answer(raw net.Conn) error {
 	return nil
 }
 
+// logCorrupt logs err if it is a corrupt frame, which points to faulty hardware.
+func (t *TCP) logCorrupt(conn net.Conn, err error) {
+	if err == errCorrupt {
+		t.options.Logger.Warn("transport: connection closed", "address", conn.RemoteAddr(), "reason", err)
+	}
+}
+
 // answerRequests gives each request to its peer in a goroutine of its own.
-func (t *TCP) answerRequests(conn net.Conn) {
+func (t *TCP) answerRequests(conn net.Conn, withChecksum bool) {
 	replies, stop, broken := make(chan frame, queueLength), make(chan struct{}), make(chan struct{})
 	defer close(stop)
 	t.start(func() {
 		defer close(broken)
-		writeFrames(conn, replies, stop, new(atomic.Int64))
+		writeFrames(conn, replies, stop, withChecksum, nil)
 		conn.Close()
 	})
 	room := make(chan struct{}, answeringMax)
-	r := bufio.NewReaderSize(conn, 64<<10)
+	if withChecksum {
+		replies <- frame{} // makes the peer require a checksum of the first real reply
+	}
+	source := &requestReader{conn: conn, replies: replies}
+	r := newFrameReader(source, withChecksum)
 	for {
-		request, err := readFrame(r)
+		request, err := r.next()
 		if err != nil {
+			t.logCorrupt(conn, err)
 			return
 		}
+		source.since = time.Time{}
 		select {
 		case room <- struct{}{}:
 		case <-broken:

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"bytes"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -14,6 +15,7 @@ import (
 	"math/big"
 	"os"
 	"path/filepath"
+	"syscall"
 	"time"
 )
 
@@ -25,15 +27,21 @@ type Authority struct {
 }
 
 // OpenAuthority reads a cluster's authority from the files authority.crt and authority.key in
-// a folder. If there is no authority.crt, it makes an authority and writes both.
+// a directory. If neither exists, it creates an authority and writes both. It never overwrites one.
 func OpenAuthority(folder, cluster string) (*Authority, error) {
 	certificate, key := filepath.Join(folder, "authority.crt"), filepath.Join(folder, "authority.key")
 	if _, err := os.Stat(certificate); errors.Is(err, os.ErrNotExist) {
+		if exists(key) {
+			return nil, fmt.Errorf("transport: %s is missing, but its key exists: copy authority.crt back from a server's directory, or use an empty directory for a new authority", certificate)
+		}
 		a, err := NewAuthority(cluster)
 		if err != nil {
 			return nil, err
 		}
-		return a, write(folder, "authority", a.certificate.Raw, a.key)
+		if err := writePair(folder, "authority", a.certificate.Raw, a.key, renameToNew); err != nil {
+			return nil, fmt.Errorf("transport: creating an authority: %w", err)
+		}
+		return a, nil
 	}
 	pair, err := tls.LoadX509KeyPair(certificate, key)
 	if err != nil {
@@ -69,7 +77,8 @@ func certificate(name string, years int) *x509.Certificate {
 }
 
 // WriteServer writes what server id needs into a folder: server.crt, server.key and
-// authority.crt, which LoadTLS reads. The certificate is valid for two years.
+// authority.crt, which LoadTLS reads. The certificate is valid for two years. An
+// authority.crt that includes this authority is kept, so it can list a second one during a rotation.
 func (a *Authority) WriteServer(folder string, id uint64) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -82,30 +91,74 @@ func (a *Authority) WriteServer(folder string, id uint64) error {
 	if err != nil {
 		return err
 	}
-	if err := write(folder, "server", der, key); err != nil {
-		return err
+	trusted := filepath.Join(folder, "authority.crt")
+	if !a.isIn(trusted) {
+		if exists(filepath.Join(folder, "authority.key")) {
+			return fmt.Errorf("transport: %s holds another authority: write the server's files to another directory", folder)
+		}
+		if err := writePEM(trusted, "CERTIFICATE", a.certificate.Raw, os.Rename); err != nil {
+			return err
+		}
 	}
-	return writePEM(folder, "authority.crt", "CERTIFICATE", a.certificate.Raw)
+	return writePair(folder, "server", der, key, os.Rename)
 }
 
-// write puts a certificate and its key into a folder. The key is first, so that a certificate
-// always has one.
-func write(folder, name string, certificate []byte, key crypto.PrivateKey) error {
+// isIn reports whether a PEM file contains the authority's certificate.
+func (a *Authority) isIn(path string) bool {
+	content, _ := os.ReadFile(path)
+	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
+		if bytes.Equal(block.Bytes, a.certificate.Raw) {
+			return true
+		}
+	}
+	return false
+}
+
+// exists reports whether path may exist. A link counts even if its target is missing.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, os.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)
+}
+
+// writePair writes a key and then its certificate, so that a certificate always has a key.
+func writePair(dir, name string, certificate []byte, key crypto.PrivateKey, publish func(from, to string) error) error {
 	secret, err := x509.MarshalPKCS8PrivateKey(key)
 	if err != nil {
 		return err
 	}
-	if err := os.MkdirAll(folder, 0o700); err != nil {
+	if err := writePEM(filepath.Join(dir, name+".key"), "PRIVATE KEY", secret, publish); err != nil {
 		return err
 	}
-	if err := writePEM(folder, name+".key", "PRIVATE KEY", secret); err != nil {
-		return err
-	}
-	return writePEM(folder, name+".crt", "CERTIFICATE", certificate)
+	return writePEM(filepath.Join(dir, name+".crt"), "CERTIFICATE", certificate, publish)
 }
 
-func writePEM(folder, name, kind string, der []byte) error {
-	return os.WriteFile(filepath.Join(folder, name), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}), 0o600)
+// writePEM writes a private temporary file and gives it its name with publish, so that a running
+// server never reads half of it.
+func writePEM(path, kind string, der []byte, publish func(from, to string) error) error {
+	dir := filepath.Dir(path)
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return err
+	}
+	file, err := os.CreateTemp(dir, ".new-*")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	if err := errors.Join(pem.Encode(file, &pem.Block{Type: kind, Bytes: der}), file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	return publish(file.Name(), path)
+}
+
+// renameToNew is os.Rename, but fails if the target exists. It needs no hard links, which the
+// file systems of removable drives lack.
+func renameToNew(from, to string) error {
+	placeholder, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	placeholder.Close()
+	return os.Rename(from, to)
 }
 
 // LoadTLS reads a server's certificate, its key and its authority's certificate from a

@@ -3,7 +3,6 @@ package transport
 import (
 	"context"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
 	"fmt"
 	"io"
@@ -25,8 +24,16 @@ type Options struct {
 	// TLS has this server's certificate in Certificates, and in RootCAs those who sign
 	// the certificates of all servers of the cluster. A certificate is valid for
 	// ServerName(its server's ID) and for both ends of a connection. NewAuthority
-	// makes such certificates.
+	// makes such certificates. Accepted connections need TLS 1.3 and a client
+	// certificate, whatever GetConfigForClient returns.
 	TLS *tls.Config
+	// TLSDir, in place of TLS, is a directory with the files that LoadTLS reads. They are read
+	// again every second, so a renewed certificate or authority needs no restart. Invalid files
+	// are logged and not used. Established connections stay open.
+	TLSDir string
+	// ExpiryWarning is how long before its expiry a certificate is reported, in the log and by
+	// raft.Node.Health. 0 is DefaultExpiryWarning.
+	ExpiryWarning time.Duration
 	// InsecurePlainText does without TLS: whoever reaches the port can then read and
 	// change everything.
 	InsecurePlainText bool
@@ -52,17 +59,21 @@ type Peer interface {
 // requests and one for long ones, so that heartbeats do not wait behind data. Snapshots
 // have connections of their own.
 //
-// Goroutines: one that accepts connections, two for each connection, and one for each
-// request that is being answered. Close ends them all.
+// A connection is closed when requests wait on it and nothing has arrived for 10 seconds.
+//
+// Goroutines: one that accepts connections, one that watches the certificate, two or three for
+// each connection, and one for each request that is being answered. Close ends them all.
 type TCP struct {
 	options  Options
 	listener net.Listener
-	dialer   net.Dialer
+	connect  func(ctx context.Context, network, address string) (net.Conn, error)
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	// strangers counts connections that have not proved who they are.
 	strangers atomic.Int32
+	// credentials are nil for plain text.
+	credentials atomic.Pointer[credentials]
 
 	mu      sync.Mutex
 	remotes map[place]*remote
@@ -91,48 +102,37 @@ var ErrOptions = errors.New("transport: bad options")
 
 // Listen begins to listen. Requests to groups that are not served yet are lost.
 func Listen(options Options) (*TCP, error) {
-	switch {
-	case options.TLS == nil && !options.InsecurePlainText:
-		return nil, fmt.Errorf("%w: TLS is nil: give a certificate, or set InsecurePlainText", ErrOptions)
-	case options.TLS != nil && options.InsecurePlainText:
+	switch hasTLS := options.TLS != nil || options.TLSDir != ""; {
+	case !hasTLS && !options.InsecurePlainText:
+		return nil, fmt.Errorf("%w: TLS is nil: give a certificate in TLS or TLSDir, or set InsecurePlainText", ErrOptions)
+	case hasTLS && options.InsecurePlainText:
 		return nil, fmt.Errorf("%w: both TLS and InsecurePlainText are set", ErrOptions)
-	case options.TLS != nil && (len(options.TLS.Certificates) == 0 || options.TLS.RootCAs == nil):
-		return nil, fmt.Errorf("%w: TLS needs this server's certificate in Certificates, and the cluster's authority in RootCAs", ErrOptions)
+	case options.TLS != nil && options.TLSDir != "":
+		return nil, fmt.Errorf("%w: both TLS and TLSDir are set", ErrOptions)
+	case options.ExpiryWarning < 0:
+		return nil, fmt.Errorf("%w: ExpiryWarning is negative (%v)", ErrOptions, options.ExpiryWarning)
 	}
-	if options.TLS != nil {
-		if err := checkName(&options.TLS.Certificates[0], options.ID); err != nil {
-			return nil, err
-		}
+	own, err := options.load()
+	if err != nil {
+		return nil, err
 	}
 	if options.Logger == nil {
 		options.Logger = slog.Default()
 	}
 	listener := options.Listener
 	if listener == nil {
-		var err error
 		if listener, err = net.Listen("tcp", options.Address); err != nil {
 			return nil, fmt.Errorf("transport: %w", err)
 		}
 	}
-	t := &TCP{options: options, listener: listener, dialer: net.Dialer{Timeout: handshakeTimeout}, remotes: map[place]*remote{}, served: map[uint64]Peer{}, conns: map[net.Conn]bool{}}
+	t := &TCP{options: options, listener: listener, connect: (&net.Dialer{Timeout: handshakeTimeout}).DialContext, remotes: map[place]*remote{}, served: map[uint64]Peer{}, conns: map[net.Conn]bool{}}
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	if own != nil {
+		t.credentials.Store(own)
+		t.start(t.watchCredentials)
+	}
 	t.start(t.accept)
 	return t, nil
-}
-
-// checkName refuses another server's certificate: nobody would talk to this one.
-func checkName(own *tls.Certificate, id uint64) error {
-	if len(own.Certificate) == 0 {
-		return fmt.Errorf("%w: the certificate in TLS is empty", ErrOptions)
-	}
-	leaf, err := x509.ParseCertificate(own.Certificate[0])
-	if err == nil {
-		err = leaf.VerifyHostname(ServerName(id))
-	}
-	if err != nil {
-		return fmt.Errorf("%w: TLS has no certificate of server %d: %w", ErrOptions, id, err)
-	}
-	return nil
 }
 
 // Address is where the transport listens.
@@ -189,12 +189,12 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	conn, err := t.dialer.DialContext(ctx, "tcp", at.address)
+	conn, err := t.connect(ctx, "tcp", at.address)
 	if err != nil {
 		return nil, err
 	}
-	if t.options.TLS != nil {
-		config := t.options.TLS.Clone()
+	if own := t.credentials.Load(); own != nil {
+		config := own.config.Clone()
 		config.ServerName, config.MinVersion = ServerName(at.id), tls.VersionTLS13
 		secure := tls.Client(conn, config)
 		if err := secure.HandshakeContext(ctx); err != nil {

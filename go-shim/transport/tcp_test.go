@@ -379,7 +379,8 @@ func TestCertificatesThatDoNotFit(t *testing.T) {
 }
 
 func TestListenExplains(t *testing.T) {
-	for _, options := range []transport.Options{{}, {TLS: &tls.Config{}}, {TLS: &tls.Config{}, InsecurePlainText: true}} {
+	for _, options := range []transport.Options{{}, {TLS: &tls.Config{}}, {TLS: &tls.Config{}, InsecurePlainText: true},
+		{TLSDir: "any", InsecurePlainText: true}, {TLSDir: "any", TLS: &tls.Config{}}, {InsecurePlainText: true, ExpiryWarning: -1}} {
 		if _, err := transport.Listen(options); !errors.Is(err, transport.ErrOptions) {
 			t.Errorf("%+v: %v", options, err)
 		}

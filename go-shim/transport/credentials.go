@@ -1,0 +1,161 @@
+package transport
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"fmt"
+	"slices"
+	"time"
+)
+
+const (
+	// DefaultExpiryWarning is the meaning of 0 in Options.ExpiryWarning.
+	DefaultExpiryWarning = 14 * 24 * time.Hour
+	// reloadInterval is how often the files of Options.TLSDir are read.
+	reloadInterval = time.Second
+	// expiryLogInterval is how often the log repeats that a certificate needs renewal.
+	expiryLogInterval = time.Hour
+)
+
+// credentials are a server's TLS configuration. They are replaced as a whole.
+type credentials struct {
+	config *tls.Config
+	// expiry is when the certificate or its authority expires. It is zero if a hook of the
+	// configuration chooses the certificate.
+	expiry time.Time
+	// invalid is why the configuration's own authorities rejected the certificate when it was loaded.
+	invalid error
+}
+
+// newCredentials checks that config has a certificate of server id.
+func newCredentials(config *tls.Config, id uint64) (*credentials, error) {
+	if len(config.Certificates) == 0 || config.RootCAs == nil {
+		return nil, fmt.Errorf("%w: TLS needs this server's certificate in Certificates, and the cluster's authority in RootCAs", ErrOptions)
+	}
+	chain, err := x509.ParseCertificates(bytes.Join(config.Certificates[0].Certificate, nil))
+	if err == nil && len(chain) == 0 {
+		return nil, fmt.Errorf("%w: the certificate in TLS is empty", ErrOptions)
+	}
+	if err == nil {
+		err = chain[0].VerifyHostname(ServerName(id))
+	}
+	if err != nil {
+		return nil, fmt.Errorf("%w: TLS has no certificate of server %d: %w", ErrOptions, id, err)
+	}
+	c := &credentials{config: config}
+	if config.GetClientCertificate == nil {
+		c.expiry, c.invalid = chainExpiry(chain, config.RootCAs)
+	}
+	return c, nil
+}
+
+// chainExpiry returns when a certificate stops being valid, which is no later than its authority,
+// and an error if it is not valid now.
+func chainExpiry(chain []*x509.Certificate, roots *x509.CertPool) (time.Time, error) {
+	leaf := chain[0]
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+	paths, invalid := leaf.Verify(options)
+	if invalid != nil { // find an authority that has expired since it signed
+		options.CurrentTime = leaf.NotBefore
+		paths, _ = leaf.Verify(options)
+	}
+	if len(paths) == 0 {
+		return leaf.NotAfter, invalid
+	}
+	var ends []time.Time
+	for _, path := range paths {
+		ends = append(ends, slices.MinFunc(path, func(a, b *x509.Certificate) int { return a.NotAfter.Compare(b.NotAfter) }).NotAfter)
+	}
+	return slices.MaxFunc(ends, time.Time.Compare), invalid
+}
+
+// load reads the credentials that the options name. They are nil for plain text.
+func (o *Options) load() (*credentials, error) {
+	switch {
+	case o.TLS != nil:
+		return newCredentials(o.TLS, o.ID)
+	case o.TLSDir == "":
+		return nil, nil
+	}
+	config, err := LoadTLS(o.TLSDir)
+	if err != nil {
+		return nil, err
+	}
+	return newCredentials(config, o.ID)
+}
+
+// CheckCertificate implements raft.CertificateChecker. It returns when this server's certificate
+// or its authority expires, and an error if that is within Options.ExpiryWarning. The time is
+// zero for plain text, and if TLS.GetClientCertificate chooses the certificate.
+func (g *Group) CheckCertificate() (expiry time.Time, err error) { return g.tcp.checkCertificate() }
+
+func (t *TCP) checkCertificate() (time.Time, error) {
+	c := t.credentials.Load()
+	if c == nil || c.expiry.IsZero() {
+		return time.Time{}, nil
+	}
+	left := time.Until(c.expiry)
+	if left > cmp.Or(t.options.ExpiryWarning, DefaultExpiryWarning) {
+		return c.expiry, nil
+	}
+	verb := "expires"
+	if left < 0 {
+		verb = "expired"
+	}
+	return c.expiry, fmt.Errorf("the certificate of server %d or its authority %s at %s", t.options.ID, verb, c.expiry.UTC().Format(time.RFC3339))
+}
+
+// watchCredentials reloads Options.TLSDir and logs a certificate near expiry, until Close.
+func (t *TCP) watchCredentials() {
+	ticker := time.NewTicker(reloadInterval)
+	defer ticker.Stop()
+	var warned time.Time
+	var failures int
+	for {
+		if _, err := t.checkCertificate(); err != nil && time.Since(warned) >= expiryLogInterval {
+			warned = time.Now()
+			t.options.Logger.Warn("transport: certificate needs renewal", "reason", err)
+		}
+		select {
+		case <-ticker.C:
+		case <-t.ctx.Done():
+			return
+		}
+		if t.options.TLSDir == "" {
+			continue
+		}
+		if err := t.reload(); err == nil {
+			failures = 0
+		} else if failures++; failures%int(expiryLogInterval/reloadInterval) == 2 {
+			// A single failure is normal while the files are being replaced.
+			t.options.Logger.Warn("transport: certificate not reloaded, the previous one stays in use", "directory", t.options.TLSDir, "reason", err)
+		}
+	}
+}
+
+// reload puts the files of Options.TLSDir to use, if they have changed and are valid.
+func (t *TCP) reload() error {
+	config, err := LoadTLS(t.options.TLSDir)
+	if err != nil {
+		return err
+	}
+	old := t.credentials.Load().config
+	if config.RootCAs.Equal(old.RootCAs) && slices.EqualFunc(config.Certificates[0].Certificate, old.Certificates[0].Certificate, bytes.Equal) {
+		return nil
+	}
+	c, err := newCredentials(config, t.options.ID)
+	if err != nil {
+		return err
+	}
+	if c.invalid != nil {
+		return fmt.Errorf("server.crt is not valid with authority.crt: %w", c.invalid)
+	}
+	t.credentials.Store(c)
+	t.options.Logger.Info("transport: certificate reloaded", "directory", t.options.TLSDir, "expiry", c.expiry)
+	return nil
+}

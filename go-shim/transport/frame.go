@@ -1,0 +1,145 @@
+package transport
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"hash/crc32"
+	"io"
+	"net"
+	"runtime"
+	"time"
+)
+
+// A frame begins with a header, little-endian: the body's length (4 bytes), the request ID (4),
+// a checksum (4), the group (8) and flags (1). The checksum is the CRC-32C of the header, with a
+// zero checksum field, and of the body.
+//
+// Older versions have an ID of 8 bytes and no checksum. They ignore a request's flags and return
+// its ID unchanged, so they can reply to frames with checksums.
+const (
+	frameHeader = 4 + 4 + 4 + 8 + 1
+	// frameMax is the longest message, as in PONTOON_MESSAGE_BYTES_MAX.
+	frameMax = 64 << 20
+
+	flagFailed   = 1
+	flagChecksum = 2
+
+	// checksumOffer is the name in the handshake of a connection whose frames have checksums.
+	checksumOffer = "crc32c"
+)
+
+var castagnoli = crc32.MakeTable(crc32.Castagnoli)
+
+// frame is a request or its reply on a connection.
+type frame struct {
+	number uint64 // the request ID; 0 in a reply that only shows that the server is receiving
+	group  uint64
+	failed bool // the reply of a server that could not handle the request
+	body   []byte
+}
+
+// checksum returns a frame's checksum and clears that field of its header.
+func checksum(header *[frameHeader]byte, body []byte) uint32 {
+	clear(header[8:12])
+	return crc32.Update(crc32.Checksum(header[:], castagnoli), castagnoli, body)
+}
+
+func (f *frame) encodeHeader(header *[frameHeader]byte, withChecksum bool) {
+	binary.LittleEndian.PutUint32(header[:], uint32(len(f.body)))
+	binary.LittleEndian.PutUint64(header[4:], f.number)
+	binary.LittleEndian.PutUint64(header[12:], f.group)
+	header[20] = 0
+	if f.failed {
+		header[20] = flagFailed
+	}
+	if withChecksum {
+		header[20] |= flagChecksum
+		binary.LittleEndian.PutUint32(header[8:], checksum(header, f.body))
+	}
+}
+
+// writeFrames writes frames until stop is closed or a write fails. It flushes when no frame is
+// queued or about to be, because one system call costs as much as many frames. It reports its
+// progress to watch, unless that is nil.
+func writeFrames(conn net.Conn, frames <-chan frame, stop <-chan struct{}, withChecksum bool, watch *watchdog) error {
+	w := bufio.NewWriterSize(conn, 64<<10)
+	var header [frameHeader]byte
+	for {
+		var f frame
+		if len(frames) == 0 && w.Buffered() > 0 {
+			runtime.Gosched()
+		}
+		if len(frames) == 0 {
+			if err := w.Flush(); err != nil {
+				return err
+			}
+		}
+		select {
+		case f = <-frames:
+		case <-stop:
+			return nil
+		}
+		f.encodeHeader(&header, withChecksum)
+		isProgress := false
+		conn.SetWriteDeadline(time.Now().Add(silence))
+		if _, err := w.Write(header[:]); err != nil {
+			return err
+		}
+		// The timeout applies to each part, so that a slow link can carry a long frame.
+		for rest := f.body; len(rest) > 0; {
+			part := rest[:min(len(rest), 64<<10)]
+			conn.SetWriteDeadline(time.Now().Add(silence))
+			if _, err := w.Write(part); err != nil {
+				return err
+			}
+			rest = rest[len(part):]
+			if isProgress = isProgress || watch != nil && watch.claim(); isProgress {
+				watch.reset()
+			}
+		}
+	}
+}
+
+// errCorrupt is a frame that changed on its way. Its connection is closed.
+var errCorrupt = errors.New("transport: a frame has an invalid length or checksum")
+
+// frameReader reads the frames of one connection.
+type frameReader struct {
+	*bufio.Reader
+	// hasChecksums is true once the peer has announced or sent a checksum. Every later frame needs one.
+	hasChecksums bool
+	header       [frameHeader]byte
+}
+
+func newFrameReader(r io.Reader, hasChecksums bool) *frameReader {
+	return &frameReader{Reader: bufio.NewReaderSize(r, 64<<10), hasChecksums: hasChecksums}
+}
+
+// next reads a frame. It allocates memory only as the bytes arrive.
+func (r *frameReader) next() (frame, error) {
+	header := &r.header
+	if _, err := io.ReadFull(r, header[:]); err != nil {
+		return frame{}, err
+	}
+	length := int(binary.LittleEndian.Uint32(header[:]))
+	if length > frameMax {
+		return frame{}, errCorrupt
+	}
+	f := frame{number: binary.LittleEndian.Uint64(header[4:]), group: binary.LittleEndian.Uint64(header[12:]), failed: header[20]&flagFailed != 0}
+	const step = 1 << 20
+	for len(f.body) < length {
+		begin := len(f.body)
+		f.body = append(f.body, make([]byte, min(step, length-begin))...)
+		if _, err := io.ReadFull(r, f.body[begin:]); err != nil {
+			return frame{}, err
+		}
+	}
+	if r.hasChecksums = r.hasChecksums || header[20]&flagChecksum != 0; r.hasChecksums {
+		if uint32(f.number>>32) != checksum(header, f.body) {
+			return frame{}, errCorrupt
+		}
+		f.number = uint64(uint32(f.number))
+	}
+	return f, nil
+}
