@@ -59,10 +59,10 @@ func (r *RSM) apply(entry raft.Entry) outcome {
 
 // compact makes a snapshot if the log has grown to half of what it may. The
 // size that the log tells can lag behind a snapshot, so a new one also needs
-// some entries since the last.
+// some entries since the last. With a SnapshotDir the node decides, and calls Save.
 func (r *RSM) compact(index uint64) {
 	limit := r.config.MaxStateBytes
-	if limit <= 0 || r.grown < limit/8 {
+	if limit <= 0 || r.config.Raft.SnapshotDir != "" || r.grown < limit/8 {
 		return
 	}
 	<-r.ready
@@ -81,19 +81,34 @@ func (r *RSM) snapshot() []byte {
 	return append(r.sessions.appendSnapshot(make([]byte, 0, 64+len(machine))), machine...)
 }
 
-// Restore implements raft.FSM. If it fails, nothing has changed; the error is
-// ErrSnapshot or ErrVersion.
+// Restore implements raft.FSM. The error is ErrSnapshot or ErrVersion. After an error nothing has
+// changed, unless StreamMachine.Load has changed it.
 func (r *RSM) Restore(snapshot raft.Snapshot) error {
-	table, rest, err := readSnapshot(snapshot.Data)
+	var table *sessions
+	var err error
+	if snapshot.State != nil {
+		table, err = r.restoreFile(snapshot.State)
+	} else {
+		table, err = r.restoreBytes(snapshot.Data)
+	}
 	if err != nil {
 		return err
-	}
-	if err := r.machine.Restore(rest); err != nil {
-		return fmt.Errorf("%w: %w", ErrSnapshot, err)
 	}
 	r.grown = 0
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.sessions = table
 	return nil
+}
+
+// restoreBytes restores the machine from a snapshot in memory and returns the sessions.
+func (r *RSM) restoreBytes(snapshot []byte) (*sessions, error) {
+	table, rest, err := readSnapshot(snapshot)
+	if err != nil {
+		return nil, err
+	}
+	if err := r.machine.Restore(rest); err != nil {
+		return nil, fmt.Errorf("%w: %w", ErrSnapshot, err)
+	}
+	return table, nil
 }

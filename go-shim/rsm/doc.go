@@ -35,6 +35,12 @@
 // bound stands in the entry that opens the session, so that all servers agree
 // on what it ends, whatever their configurations say.
 //
+// # Snapshot files
+//
+// With a raft.Config.SnapshotDir, snapshots are files that are written in the
+// background. Any Machine works; a StreamMachine needs no copy of its state in
+// memory.
+//
 // # Encoding
 //
 // Commands and snapshots are varints and bytes: the package adds two to four

@@ -40,6 +40,9 @@ type Config struct {
 	// MaxStateBytes is how large the log may become in storage before a snapshot
 	// must have been made. Snapshots are made at half of it, for they take effect
 	// later and other entries arrive meanwhile. 0 or less: never.
+	//
+	// With a Raft.SnapshotDir, snapshots are files and Raft.SnapshotBytes decides. If that
+	// is 0, Start sets it to half of a positive MaxStateBytes. Else the node's default applies.
 	MaxStateBytes int
 	// MaxSessions is how many sessions there may be at once; 0 is 10,000. Each
 	// takes some 200 bytes and the latest answer.
@@ -71,6 +74,9 @@ func Start(config Config) (*RSM, *raft.Node, error) {
 		return nil, nil, err
 	}
 	config.Raft.NoSnapshotRestoreOnStart = false
+	if config.Raft.SnapshotBytes == 0 && config.MaxStateBytes > 0 {
+		config.Raft.SnapshotBytes = uint64(max(config.MaxStateBytes/2, 1))
+	}
 	node, err := raft.New(config.Raft, r, config.Storage, config.Transport)
 	if err != nil {
 		return nil, nil, err
@@ -81,7 +87,7 @@ func Start(config Config) (*RSM, *raft.Node, error) {
 }
 
 // New makes the replica of a log that exists already and delivers to the RSM.
-// Of the configuration it uses Machine, MaxStateBytes and MaxSessions.
+// Of the configuration it uses Machine, MaxStateBytes, MaxSessions and Raft.SnapshotDir.
 func New(log Log, config Config) (*RSM, error) {
 	r, err := newRSM(config)
 	if err != nil {
