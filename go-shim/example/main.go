@@ -13,6 +13,7 @@ import (
 	"log"
 	"net/http"
 	"sync"
+	"unicode/utf8"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -29,17 +30,34 @@ func (w *words) Apply(entry raft.Entry) any {
 	return nil
 }
 
+// Save writes two JSON values: an object with the words that are text, and a list of the others
+// as bytes. A JSON string cannot hold invalid UTF-8.
 func (w *words) Save() (func(to io.Writer) error, error) {
-	now := map[string]any{}
-	w.Range(func(word, meaning any) bool { now[word.(string)] = meaning; return true })
-	return func(to io.Writer) error { return json.NewEncoder(to).Encode(now) }, nil
+	text, binary := map[string]string{}, [][2][]byte{}
+	w.Range(func(key, value any) bool {
+		if word, meaning := key.(string), value.(string); utf8.ValidString(word) && utf8.ValidString(meaning) {
+			text[word] = meaning
+		} else {
+			binary = append(binary, [2][]byte{[]byte(word), []byte(meaning)})
+		}
+		return true
+	})
+	return func(to io.Writer) error {
+		return errors.Join(json.NewEncoder(to).Encode(text), json.NewEncoder(to).Encode(binary))
+	}, nil
 }
 
 func (w *words) Restore(snapshot raft.Snapshot) error {
-	now := map[string]any{}
-	err := json.NewDecoder(snapshot.State).Decode(&now)
-	for word, meaning := range now { // words are never taken out
+	text, binary, from := map[string]string{}, [][2][]byte{}, json.NewDecoder(snapshot.State)
+	err := from.Decode(&text)
+	if err == nil && from.More() { // older snapshots end after the object
+		err = from.Decode(&binary)
+	}
+	for word, meaning := range text { // words are never removed
 		w.Store(word, meaning)
+	}
+	for _, pair := range binary {
+		w.Store(string(pair[0]), string(pair[1]))
 	}
 	return err
 }
