@@ -100,7 +100,8 @@ impl Raft {
     /// cluster may have to wait for them.
     ///
     /// # Errors
-    /// This server does not lead, the change makes no sense, or it is too early for it.
+    /// This server does not lead, the change is invalid, or it is too early for it. In the lab
+    /// profile every change is invalid, because its snapshots do not hold the membership.
     pub fn propose_change(&mut self, now_ms: u64, change: Change, only_caught_up: bool) -> Result<Proposal, Refused> {
         self.begin_input(now_ms, self.config.id);
         self.check_change(&change, only_caught_up)?;
@@ -111,6 +112,9 @@ impl Raft {
     }
 
     fn check_change(&self, change: &Change, only_caught_up: bool) -> Result<(), Refused> {
+        if self.config.profile == Profile::Lab {
+            return Err(Refused::Invalid("only the service profile changes its members"));
+        }
         let RoleState::Leader { followers, office } = &self.role else {
             return Err(self.not_leader().into());
         };

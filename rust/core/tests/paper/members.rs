@@ -318,3 +318,12 @@ fn rule_46_a_removed_server_does_not_come_back() {
         Refused::Invalid("the id of a removed server cannot be used again")
     );
 }
+
+/// A lab's snapshots do not hold the membership, so the next one would undo the change.
+#[test]
+fn the_lab_profile_rejects_changes() {
+    let mut server = server().lead();
+    server.proposes("a");
+    server.is_acked_by(2);
+    assert!(matches!(server.refuses_change("!3"), Refused::Invalid(_)));
+}
