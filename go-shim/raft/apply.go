@@ -11,13 +11,13 @@ import (
 // applyBytes bounds what the applier takes from the core at once.
 const applyBytes = 64 << 10
 
-// apply is the applier: the goroutine that calls the FSM.
+// apply is the applier: the goroutine that calls the FSM. It does not defer the unlock,
+// because a panic of the FSM passes through here while mu is not held.
 func (n *Node) apply(restore *core.Snapshot) {
 	if restore != nil {
 		n.restore(restore)
 	}
 	n.mu.Lock()
-	defer n.mu.Unlock()
 	if restore != nil && n.err == nil {
 		n.applied = restore.Index
 		n.settleReads()
@@ -58,6 +58,7 @@ func (n *Node) apply(restore *core.Snapshot) {
 	}
 	n.mu.Lock()
 	n.leave()
+	n.mu.Unlock()
 }
 
 // hasApplied does what follows from a batch that the FSM has applied. mu is held.

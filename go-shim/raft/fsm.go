@@ -5,6 +5,8 @@ import "io"
 // FSM is the service's state machine. The node calls it from one goroutine,
 // one call at a time, holding no lock: an FSM may call any method of the node
 // but Close, and the node goes on replicating while it works.
+//
+// The node does not recover a panic of the FSM: the process exits with that panic.
 type FSM interface {
 	// Apply applies a committed entry. Indexes ascend, and each is applied once
 	// in a node's life; after a restart they begin again after the last
