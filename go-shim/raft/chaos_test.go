@@ -31,7 +31,8 @@ func TestProposeAtADeposedLeader(t *testing.T) {
 		}()
 		ctx, cancel := context.WithTimeout(context.Background(), 3*time.Second) // no election timeout is longer
 		defer cancel()
-		if _, err := old.Propose(ctx, []byte("lost too")); !errors.Is(err, context.DeadlineExceeded) {
+		// It steps down without seeing a new term, and must not leave its proposals waiting.
+		if _, err := old.Propose(ctx, []byte("lost too")); !errors.Is(err, raft.ErrLeadershipLost) {
 			t.Errorf("Propose without a majority: %v", err)
 		}
 		// Cut off for so long, it takes nothing more, and points at nobody.

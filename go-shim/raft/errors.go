@@ -27,8 +27,8 @@ var (
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.
 	ErrSuperseded = errors.New("raft: another leader's entry took the command's place")
-	// ErrLeadershipLost: a newer term began while the command was not yet
-	// applied. It may still be committed.
+	// ErrLeadershipLost: a newer term began, or this server stepped down, while
+	// the command was not yet applied. It may still be committed.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
 	// ErrOvertaken: a snapshot from another leader replaced the entries around
 	// the command's index. The command may be part of it.

@@ -330,5 +330,6 @@ func (n *Node) tick() {
 		step.DeadlineMS = max(step.DeadlineMS, now+1)
 	}
 	n.look()
+	n.failAfterStepDown()
 	n.advance(step, err)
 }

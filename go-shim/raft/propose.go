@@ -6,6 +6,7 @@ import (
 	"sync"
 	"sync/atomic"
 
+	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/pending"
 	"pontoon.dev/go-shim/internal/stack"
 )
@@ -177,5 +178,15 @@ func (n *Node) failEarlierTerms() {
 	if term := n.last.Term; term != n.callsTerm {
 		n.callsTerm = term
 		n.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool { return c.Term < term })
+	}
+	n.failAfterStepDown()
+}
+
+// failAfterStepDown settles the uncommitted calls of a leader that stepped down within its term,
+// because it lost its majority or was removed. No new term may ever reach it. mu is held and
+// last is current.
+func (n *Node) failAfterStepDown() {
+	if commit := n.last.CommitIndex; n.last.Role != core.Leader {
+		n.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool { return c.Index > commit })
 	}
 }
