@@ -91,6 +91,15 @@ mutants! {
     OldAnswerConfirms = "old-answer-confirms", "rule 50: an answer to an older heartbeat confirms a read";
     ReadUnconfirmed = "read-unconfirmed", "rule 51: a leader answers reads without making sure that it leads";
     LeaseFromAnswer = "lease-from-answer", "rule 52: a lease counts from the answer";
+    ReadUncommittedIndex = "read-uncommitted-index", "rule 49: a new leader answers a read with the index of its uncommitted no-op";
+    AnyOwner = "any-owner", "rule 64: a server starts on another server's storage";
+    AnyCluster = "any-cluster", "rule 65: messages of another cluster are accepted";
+    WipedServerVotes = "wiped-server-votes", "rule 66: the vote of a server that lost its storage counts";
+    WipedServerCommits = "wiped-server-commits", "rule 66: acknowledgements of a server that lost its storage count";
+    WipedMajorityCounts = "wiped-majority-counts", "rule 66: all voters together are a quorum, however many lost their storage";
+    AdmitsUncommitted = "admits-uncommitted", "rule 67: a leader admits a new storage without committing an entry";
+    BootstrapsAgain = "bootstraps-again", "rule 68: empty servers start a cluster that is known to exist";
+    ServesOtherHistory = "serves-other-history", "rule 69: a follower whose committed log contradicts its leader's goes on";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -335,6 +335,10 @@ pub(crate) fn read_index(commit_index: Index, first_index_of_term: Index) -> Ind
     }
 }
 
+pub(crate) fn holds_reads(profile: Profile, read_index: Index, commit_index: Index) -> bool {
+    !on(Mutant::ReadUncommittedIndex) && right::holds_reads(profile, read_index, commit_index)
+}
+
 pub(crate) fn is_later_answer(seq: u64, after_seq: u64) -> bool {
     on(Mutant::OldAnswerConfirms) || right::is_later_answer(seq, after_seq)
 }

@@ -14,7 +14,7 @@
 //! and the commit rule of §5.4.2) with `progress` (how far a follower is) and `pace`
 //! (when to send to it), and `snapshot` (§7). What services need beyond the labs:
 //! `membership` and `members` (§6), `transfer` (thesis §3.10) and `read` (thesis §6.4).
-//! `event` is what observers are told.
+//! `identity` detects lost and foreign storage. `event` is what observers are told.
 //!
 //! "Figure" and "§" are of *In Search of an Understandable Consensus Algorithm
 //! (Extended Version)*; "thesis" is Ongaro's.
@@ -32,6 +32,7 @@ mod config;
 mod digest;
 mod entry;
 mod event;
+mod identity;
 mod log;
 mod membership;
 mod message;
@@ -51,6 +52,7 @@ pub use config::{Config, ConfigError, Profile};
 pub use digest::digest;
 pub use entry::{Entry, HardState, Payload, Restored, Snapshot};
 pub use event::{Event, command_digest};
+pub use identity::{Conflict, Credentials, IdentityStatus, Label};
 pub use membership::{Change, Membership, Standing, Transition, seat};
 pub use message::*;
 pub use raft::{

@@ -2,7 +2,8 @@
 
 use std::collections::VecDeque;
 
-use crate::entry::Entry;
+use crate::entry::{Entry, Payload};
+use crate::membership::Change;
 use crate::work::LogDelta;
 use crate::{Index, Term, rules};
 
@@ -109,6 +110,15 @@ impl Log {
     pub(crate) fn first_change(&self, from: Index, to: Index) -> Option<Index> {
         let before = self.changes.partition_point(|index| *index < from);
         self.changes.get(before).copied().filter(|index| *index <= to)
+    }
+
+    /// The membership changes after `index`.
+    pub(crate) fn changes_after(&self, index: Index) -> impl Iterator<Item = &Change> {
+        let later = self.changes.iter().filter(move |at| **at > index);
+        later.filter_map(|at| match &self.entries[(at - self.base_index - 1) as usize].payload {
+            Payload::Change(change) => Some(&**change),
+            _ => None,
+        })
     }
 
     /// Appends one entry and returns its index.

@@ -366,6 +366,12 @@ pub(crate) fn read_index(commit_index: Index, first_index_of_term: Index) -> Ind
     commit_index.max(first_index_of_term)
 }
 
+/// A leader holds a read until its index is committed. If the leader were replaced before, the
+/// log might never reach that index (rule 49). In the lab profile no no-op would end the wait.
+pub(crate) fn holds_reads(profile: Profile, read_index: Index, commit_index: Index) -> bool {
+    profile == Profile::Service && commit_index < read_index
+}
+
 /// An answer counts if its request was sent after the poll began: an older one tells
 /// nothing of the time since (rule 50).
 pub(crate) fn is_later_answer(seq: u64, after_seq: u64) -> bool {

@@ -16,6 +16,8 @@ mod append_entries;
 mod by_reference;
 #[path = "paper/elections.rs"]
 mod elections;
+#[path = "paper/identity.rs"]
+mod identity;
 #[path = "paper/install_snapshot.rs"]
 mod install_snapshot;
 #[path = "paper/joint.rs"]
@@ -127,6 +129,15 @@ const NOTICED: &[(&str, &str)] = &[
     ("old-answer-confirms", "reads::rule_50_an_older_answer_confirms_no_read"),
     ("read-unconfirmed", "reads::rule_51_a_read_waits_for_a_majority"),
     ("lease-from-answer", "reads::rule_52_a_lease_counts_from_the_request"),
+    ("read-uncommitted-index", "reads::rule_49_a_read_fails_if_the_first_entry_is_never_committed"),
+    ("any-owner", "identity::rule_64_a_storage_belongs_to_one_server"),
+    ("any-cluster", "identity::rule_65_another_clusters_storage_is_rejected"),
+    ("wiped-server-votes", "identity::rule_66_a_wiped_server_elects_no_leader"),
+    ("wiped-server-commits", "identity::rule_66_a_wiped_server_commits_nothing"),
+    ("wiped-majority-counts", "identity::rule_66_a_wiped_majority_elects_no_leader"),
+    ("admits-uncommitted", "identity::rule_67_admission_needs_a_majority_of_the_others"),
+    ("bootstraps-again", "identity::rule_68_empty_servers_start_no_second_cluster"),
+    ("serves-other-history", "identity::rule_69_a_server_that_contradicts_its_leader_stops"),
 ];
 
 #[test]

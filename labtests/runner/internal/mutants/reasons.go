@@ -6,6 +6,7 @@ const (
 	slowOnly   = "what it costs is time, and the tests' limits leave enough of that"
 	noMembers  = "the lab's servers are the same all the time"
 	noService  = "it takes part in what services ask for, and the lab does not: PreVote, CheckQuorum, reads, transfers, snapshots by reference"
+	noIdentity = "only the service profile has identities"
 )
 
 // reasons says why a mutant survives a suite, as far as is understood.
@@ -63,5 +64,14 @@ var reasons = map[string]map[string]string{"lab": {
 	"old-answer-confirms":         noService,
 	"read-unconfirmed":            noService,
 	"lease-from-answer":           noService,
+	"read-uncommitted-index":      noService,
+	"any-owner":                   noIdentity,
+	"any-cluster":                 noIdentity,
+	"wiped-server-votes":          noIdentity,
+	"wiped-server-commits":        noIdentity,
+	"wiped-majority-counts":       noIdentity,
+	"admits-uncommitted":          noIdentity,
+	"bootstraps-again":            noIdentity,
+	"serves-other-history":        noIdentity,
 	"compact-under-transfer":      "the next snapshot brings what was compacted: " + slowOnly,
 }}

@@ -14,6 +14,10 @@ const STEPS_MAX: usize = 1024;
 const STANDINGS: [Standing; 3] = [Standing::Removed, Standing::Voter, Standing::Learner];
 const TRANSITIONS: [Transition; 3] = [Transition::Auto, Transition::Implicit, Transition::Explicit];
 
+/// Stands for the transition in a carrier of an identity. Versions without identities reject
+/// it, and so never mistake a carrier for a change.
+const CARRIER: u8 = 3;
+
 impl Membership {
     /// One byte for `auto_leave`; then for each server its id, and its [`seat`](super::seat)s.
     pub fn to_bytes(&self) -> Vec<u8> {
@@ -38,7 +42,11 @@ impl Change {
     /// One byte for the transition; the number of steps, in 4 bytes; for each step the
     /// server's id, and a byte for what it becomes; and the context.
     pub fn to_bytes(&self) -> Vec<u8> {
-        let mut bytes = vec![self.transition as u8];
+        let mut bytes = vec![if self.is_carrier() {
+            CARRIER
+        } else {
+            self.transition as u8
+        }];
         bytes.extend_from_slice(&(self.steps.len() as u32).to_le_bytes());
         for (id, standing) in &self.steps {
             put(&mut bytes, *id, *standing as u8);
@@ -55,11 +63,15 @@ impl Change {
         let (steps, context) = rest.split_at_checked(count.min(STEPS_MAX + 1) * SERVER_BYTES)?;
         let step = |step: &[u8; SERVER_BYTES]| Some((id(step), *STANDINGS.get(usize::from(step[8]))?));
         let steps = steps.as_chunks().0.iter().map(step).collect::<Option<Vec<_>>>()?;
-        (steps.len() <= STEPS_MAX).then_some(Change {
+        let change = Change {
             steps,
-            transition: *TRANSITIONS.get(usize::from(*transition))?,
+            transition: match *transition {
+                CARRIER => Transition::Explicit,
+                known => *TRANSITIONS.get(usize::from(known))?,
+            },
             context: Bytes::from(context),
-        })
+        };
+        (change.steps.len() <= STEPS_MAX && change.is_carrier() == (*transition == CARRIER)).then_some(change)
     }
 }
 

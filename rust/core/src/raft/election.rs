@@ -25,7 +25,10 @@ impl Raft {
         self.events.record(|_| Event::Timeout {
             term: self.hard_state.term,
         });
-        let is_alone = self.is_quorum(|_| false);
+        if let Some(state) = &mut self.identity {
+            state.timeouts += 1;
+        }
+        let is_alone = self.is_quorum(|_| false) && !self.delays_first_election(&[]);
         match rules::asks_before_standing(self.config.profile) && !is_alone {
             true => self.ask_for_votes(Ballot::PreVote),
             false => self.campaign(Ballot::Vote),
@@ -201,6 +204,7 @@ impl Raft {
             return;
         }
         match ballot {
+            Ballot::PreVote if self.delays_first_election(votes) => {}
             Ballot::PreVote => self.campaign(Ballot::Vote),
             _ => self.become_leader(),
         }
@@ -214,6 +218,7 @@ impl Raft {
         };
         self.note_role();
         self.events.caused_by(self.config.id); // the votes do not cause what a leader does
+        self.begin_trust();
         if rules::opens_term_with_noop(self.config.profile) {
             self.put(Entry {
                 term: self.hard_state.term,
@@ -229,9 +234,17 @@ impl Raft {
             return;
         };
         let vote = &mut votes[position];
-        if vote.ticket == ticket && vote.granted.is_none() && vote.repeats < REPEATS_MAX {
+        if vote.ticket != ticket || vote.granted.is_some() {
+            return;
+        }
+        if vote.repeats < REPEATS_MAX {
             vote.repeats += 1;
             self.request_vote(position);
+        } else if self.role() == Role::PreCandidate
+            && let RoleState::Candidate { votes, .. } = &mut self.role
+        {
+            votes[position].granted = Some(false); // a first election may have waited for this voter
+            self.count_votes();
         }
     }
 }

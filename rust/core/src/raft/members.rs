@@ -129,6 +129,9 @@ impl Raft {
             return Err(Refused::Busy("the membership change before it is not finished"));
         }
         members.after(change).map_err(Refused::Invalid)?;
+        if change.is_carrier() {
+            return Err(Refused::Invalid("this context is reserved for a storage's identity"));
+        }
         for (server, standing) in &change.steps {
             if *standing != Standing::Removed && !rules::may_join(members.removed.contains(server)) {
                 return Err(Refused::Invalid("the id of a removed server cannot be used again"));
@@ -136,7 +139,8 @@ impl Raft {
             let is_promoted = *standing == Standing::Voter && !members.is_voter(*server);
             let is_caught_up = || {
                 let position = self.peers.binary_search(server);
-                position.is_ok_and(|position| followers[position].round.is_caught_up(&self.config, self.now_ms))
+                let keeps_up = |position: usize| followers[position].round.is_caught_up(&self.config, self.now_ms);
+                position.is_ok_and(keeps_up) && !self.untrusted().contains(server)
             };
             if is_promoted && only_caught_up && !rules::may_become_voter(is_caught_up()) {
                 return Err(Refused::Behind { server: *server });
@@ -195,6 +199,7 @@ impl Raft {
         self.peers = peers;
         self.memberships.0.push((index, members));
         self.note_members();
+        self.forget_removed();
         self.begin_to_leave();
         // A smaller majority may have more, and have confirmed the leader.
         self.advance_commit();

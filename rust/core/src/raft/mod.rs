@@ -3,12 +3,16 @@
 
 mod append;
 mod election;
+mod identity;
+mod labels;
 mod members;
 mod office;
 mod read;
+mod recover;
 mod replicate;
 mod snapshot;
 mod status;
+mod trust;
 mod validate;
 mod work;
 
@@ -21,6 +25,7 @@ use crate::bytes::Bytes;
 use crate::config::{Config, ConfigError, Profile};
 use crate::entry::{Entry, HardState, Payload, Restored, Snapshot};
 use crate::event::{self, Event, Events};
+use crate::identity::Label;
 use crate::log::Log;
 use crate::membership::Change;
 use crate::message::{Ballot, Envelope, Message};
@@ -89,6 +94,8 @@ pub struct Raft {
     memberships: members::Memberships,
     /// The membership change that was delivered last, until the host has answered it.
     changing: Option<(Index, Change)>,
+    /// Only for a server that was made by [`with_identity`](Raft::with_identity).
+    identity: Option<Box<identity::Identified>>,
 
     /// When a follower or candidate starts an election.
     election_deadline_ms: u64,
@@ -143,6 +150,7 @@ impl Raft {
             delivered: snapshot.index,
             memberships,
             changing: None,
+            identity: None,
             snapshot,
             election_deadline_ms: 0,
             lateness_forgiven: false,
@@ -186,12 +194,15 @@ impl Raft {
     /// # Errors
     /// The message is not for this server or makes no sense; nothing changed.
     pub fn receive(&mut self, now_ms: u64, ticket: u64, envelope: Envelope) -> Result<(), ReceiveError> {
-        self.validate(&envelope)?;
-        let Envelope { from, message, .. } = envelope;
+        self.receive_labelled(now_ms, ticket, envelope, &Label::Absent)
+    }
+
+    /// Handles a message that is valid and accepted.
+    fn step(&mut self, now_ms: u64, ticket: u64, from: NodeId, message: Message) {
         self.begin_input(now_ms, from);
         let position = self.peers.binary_search(&from);
         if position.is_err() && !message.is_request() {
-            return Ok(()); // it belonged to the cluster when it was asked
+            return; // it belonged to the cluster when it was asked
         }
         let keeps_to_leader = self.keeps_to_leader(&message);
         let is_binding = !keeps_to_leader && rules::is_binding(&message);
@@ -215,7 +226,6 @@ impl Raft {
             self.draw_election_timeout();
             self.events.record(|peer| Event::TimerReset { peer });
         }
-        Ok(())
     }
 
     /// The server at `position` among the peers answered.

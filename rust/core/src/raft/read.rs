@@ -143,7 +143,8 @@ impl Raft {
         self.end_round();
     }
 
-    /// Answers the readers of the round if a majority has confirmed the leader.
+    /// Answers the readers of the round if a majority has confirmed the leader, and their
+    /// index is committed.
     pub(super) fn end_round(&mut self) {
         let RoleState::Leader { office, .. } = &self.role else {
             return;
@@ -152,7 +153,7 @@ impl Raft {
             return;
         };
         let is_confirmed = self.is_quorum(|position| round.poll.answered.contains(&self.peers[position]));
-        if !rules::may_answer_reads(is_confirmed) {
+        if !rules::may_answer_reads(is_confirmed) || rules::holds_reads(self.config.profile, round.index, self.commit) {
             return;
         }
         let lease_ms = self.config.election_timeout_ms_min;

@@ -304,7 +304,10 @@ impl Raft {
     pub(super) fn is_quorum(&self, has: impl Fn(usize) -> bool) -> bool {
         let own = self.config.id;
         let has = |id: NodeId| id == own || self.peers.binary_search(&id).is_ok_and(&has);
-        rules::is_quorum(self.members(), own, has)
+        match self.untrusted() {
+            [] => rules::is_quorum(self.members(), own, has),
+            _ => self.is_trusted_quorum(has),
+        }
     }
 
     /// Whether a majority answered within an election timeout: the shortest one, and the
@@ -331,7 +334,8 @@ impl Raft {
         };
         let has_answered = |follower: &Follower| follower.pace.answered_within(interval_ms, self.now_ms);
         // Every proposal asks, and mostly no voters need to be counted.
-        followers.iter().all(has_answered) || self.is_quorum(|position| has_answered(&followers[position]))
+        self.untrusted().is_empty() && followers.iter().all(has_answered)
+            || self.is_quorum(|position| has_answered(&followers[position]))
     }
 
     /// §5.3, §5.4.2: commits the highest index that a majority holds, and all before
@@ -351,11 +355,15 @@ impl Raft {
                 position.map_or(0, |position| followers[position].progress.match_index)
             }
         };
-        let index = rules::quorum_index(self.members(), own, held);
+        let index = match self.untrusted() {
+            [] => rules::quorum_index(self.members(), own, held),
+            _ => self.trusted_quorum_index(held),
+        };
         if index > self.commit && rules::may_commit_by_counting(self.log.term(index), self.hard_state.term) {
             self.commit_to(index);
             self.announce_commit();
             self.end_joint();
+            self.end_round();
         }
     }
 

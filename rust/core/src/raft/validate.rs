@@ -70,6 +70,10 @@ impl Raft {
             Message::AppendEntries(m) => {
                 check_position(m.prev_log_index, m.prev_log_term, term)?;
                 check(m.leader_commit < NUMBER_MAX, "commit index out of range")?;
+                check(
+                    !m.entries.iter().any(Entry::is_carrier),
+                    "an entry holds a storage's identity",
+                )?;
                 check_terms(&m.entries, m.prev_log_term, term)
             }
             Message::InstallSnapshot(m) => {
@@ -190,6 +194,11 @@ pub(super) fn check_restored(config: &Config, restored: &Restored) -> Result<(),
     // Storage may have written entries and lost the term that came with them.
     if let Err(what) = check_position(base, base_term, NUMBER_MAX - 1) {
         return corrupt(&format!("snapshot: {what}"));
+    }
+    if restored.entries.iter().any(Entry::is_carrier) {
+        return Err(ConfigError(
+            "the storage has an identity: start the server with identities, in the service profile".into(),
+        ));
     }
     let is_service = config.profile == Profile::Service;
     if is_service && restored.snapshot.as_ref().is_some_and(|s| s.members.is_none()) {

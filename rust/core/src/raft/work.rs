@@ -49,6 +49,7 @@ impl Raft {
                 || self.hard_state != self.pending.hard_state
                 || self.pending.is_snapshot_new
                 || self.pending.is_commit_new
+                || self.identity.as_ref().is_some_and(|state| state.is_dirty)
                 || self.is_log_due())
     }
 
@@ -75,14 +76,20 @@ impl Raft {
         let snapshot = self.pending.is_snapshot_new.then(|| self.snapshot.clone());
         let log = self.log.take_delta();
         let is_commit_new = std::mem::take(&mut self.pending.is_commit_new);
-        let is_changed =
-            is_commit_new || snapshot.is_some() || log.is_some() || self.hard_state != self.pending.hard_state;
-        let persist = is_changed.then(|| rules::to_persist(self.role(), self.hard_state, snapshot, log));
+        let is_changed = is_commit_new
+            || snapshot.is_some()
+            || log.is_some()
+            || self.hard_state != self.pending.hard_state
+            || self.is_identity_unstored();
+        let mut persist = is_changed.then(|| rules::to_persist(self.role(), self.hard_state, snapshot, log));
         self.pending.hard_state = self.hard_state;
         self.pending.is_snapshot_new = false;
         self.pending.is_outstanding = true;
         if self.config.trace_events > 0 {
             self.pending.done = persist.as_ref().map(|persist| self.persisted(persist));
+        }
+        if let Some(persist) = &mut persist {
+            self.store_identity(persist);
         }
         Some(Work {
             send_early,
@@ -130,6 +137,7 @@ impl Raft {
         }
         self.elect_alone(self.pending.hard_state);
         self.advance_commit();
+        self.review_trust();
     }
 
     /// Whether [`next_apply`](Raft::next_apply) would return something.

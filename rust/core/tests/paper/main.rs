@@ -9,6 +9,7 @@ mod kit;
 mod append_entries;
 mod by_reference;
 mod elections;
+mod identity;
 mod install_snapshot;
 mod joint;
 mod leaders;

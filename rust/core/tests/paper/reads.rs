@@ -61,7 +61,17 @@ fn rule_50_later_reads_wait_for_the_next_round() {
 fn rule_49_a_new_leaders_reads_wait_for_its_first_entry() {
     let mut server = server().service().log("1:- 1:a").lead();
     server.reads(7).hears(conflict(2, 99, 1, 1));
-    assert_eq!((server.commit(), server.may_read()), (0, vec![(7, Some(3))]));
+    assert_eq!((server.commit(), server.may_read()), (0, vec![]));
+    server.hears(matched(2, 100, 3));
+    assert_eq!((server.commit(), server.may_read()), (3, vec![(7, Some(3))]));
+}
+
+/// The next leader's log may never reach the index of the lost no-op.
+#[test]
+fn rule_49_a_read_fails_if_the_first_entry_is_never_committed() {
+    let mut server = server().service().log("1:- 1:a").lead();
+    server.reads(7).hears(conflict(2, 99, 1, 1)).follows(3);
+    assert_eq!(server.may_read(), [(7, None)]);
 }
 
 /// A single server needs nobody's word.

@@ -1,0 +1,133 @@
+//! Keeps the identity in the stored log, so that every storage can hold it.
+//!
+//! When the identity changes, or its stored copy is truncated or compacted, the next batch
+//! writes a *carrier*: an entry that looks like a membership change to storage. It wraps one
+//! of the batch's new entries. If the batch has none, it follows the end of the log, and the
+//! next entry replaces it. No stored entry is ever rewritten, and the log in memory and on
+//! the wire never has a carrier.
+//!
+//! A carrier's context is [`MAGIC`], the server ID, the credentials, one byte for what is
+//! wrapped, and the wrapped command.
+
+use super::Credentials;
+use super::bytes::{number, take};
+use crate::entry::{Entry, Payload};
+use crate::membership::{Change, Transition};
+use crate::work::{LogDelta, Persist};
+use crate::{Index, NodeId, Term};
+
+/// Begins a carrier's context. The last byte is the format's version.
+const MAGIC: &[u8] = b"\xff\xff\xff\xff\xff\xff\xff\xff\xff\xff\xffid\x01";
+
+/// Longer commands are not wrapped, because wrapping copies them.
+const WRAPPED_BYTES_MAX: usize = 1 << 20;
+
+const NOTHING: u8 = 0;
+const NOOP: u8 = 1;
+const COMMAND: u8 = 2;
+
+/// What a carrier stores.
+pub(crate) struct Stamp {
+    pub(crate) server: NodeId,
+    pub(crate) credentials: Credentials,
+}
+
+impl Change {
+    /// Whether this is a carrier and not a membership change.
+    pub(crate) fn is_carrier(&self) -> bool {
+        self.steps.is_empty() && self.transition == Transition::Explicit && self.context.starts_with(MAGIC)
+    }
+}
+
+impl Entry {
+    pub(crate) fn is_carrier(&self) -> bool {
+        matches!(&self.payload, Payload::Change(change) if change.is_carrier())
+    }
+}
+
+/// Whether `persist` removes the entry at `index` from storage.
+pub(crate) fn removes(persist: &Persist, index: Index) -> bool {
+    persist.log.as_ref().is_some_and(|delta| delta.from <= index)
+        || persist
+            .snapshot
+            .as_ref()
+            .is_some_and(|snapshot| snapshot.index >= index)
+}
+
+/// Adds a carrier to a batch that leaves the log ending at `last`. Returns its index.
+pub(crate) fn embed(persist: &mut Persist, stamp: &Stamp, (last_index, last_term): (Index, Term)) -> Index {
+    let delta = persist.log.get_or_insert_with(|| LogDelta {
+        from: last_index + 1,
+        entries: Vec::new(),
+    });
+    for (index, entry) in (delta.from..).zip(&mut delta.entries) {
+        entry.payload = match &entry.payload {
+            Payload::Noop => carrier(stamp, NOOP, &[]),
+            Payload::Command(command) if command.len() <= WRAPPED_BYTES_MAX => carrier(stamp, COMMAND, command),
+            _ => continue,
+        };
+        return index;
+    }
+    delta.entries.push(Entry {
+        term: last_term.max(1),
+        payload: carrier(stamp, NOTHING, &[]),
+    });
+    last_index + 1
+}
+
+fn carrier(stamp: &Stamp, kind: u8, command: &[u8]) -> Payload {
+    let mut context = [MAGIC, &stamp.server.to_le_bytes()].concat();
+    stamp.credentials.encode(&mut context);
+    context.push(kind);
+    context.extend_from_slice(command);
+    let change = Change {
+        steps: Vec::new(),
+        transition: Transition::Explicit,
+        context: context.into(),
+    };
+    Payload::Change(change.into())
+}
+
+/// The stamp and the wrapped payload of a carrier; `None` if it is corrupt.
+fn open(entry: &Entry) -> Option<(Stamp, Option<Payload>)> {
+    let Payload::Change(change) = &entry.payload else {
+        return None;
+    };
+    let mut rest = change.context.strip_prefix(MAGIC)?;
+    let server = number(&mut rest)?;
+    let (credentials, mut rest) = Credentials::decode(rest)?;
+    let payload = match take(&mut rest)? {
+        [NOTHING] if rest.is_empty() => None,
+        [NOOP] if rest.is_empty() => Some(Payload::Noop),
+        [COMMAND] => Some(Payload::Command(rest.into())),
+        _ => return None,
+    };
+    Some((Stamp { server, credentials }, payload))
+}
+
+/// The latest stamp in a stored log.
+pub(crate) fn latest(entries: &[Entry]) -> Option<Stamp> {
+    let carrier = entries.iter().rfind(|entry| entry.is_carrier())?;
+    open(carrier).map(|(stamp, _)| stamp)
+}
+
+/// Replaces every carrier by the entry that it wraps. Returns the latest stamp and the index
+/// of its carrier; `base` is the index before the first entry.
+pub(crate) fn extract(entries: &mut Vec<Entry>, base: Index) -> Result<Option<(Stamp, Index)>, String> {
+    let mut latest = None;
+    for at in 0..entries.len() {
+        if !entries[at].is_carrier() {
+            continue;
+        }
+        let index = base.saturating_add(at as Index + 1);
+        let corrupt = || format!("the restored state is corrupt: the identity in entry {index} is invalid");
+        let (stamp, payload) = open(&entries[at]).ok_or_else(corrupt)?;
+        match payload {
+            Some(payload) => entries[at].payload = payload,
+            None if at + 1 == entries.len() => entries.truncate(at),
+            None => return Err(corrupt()),
+        }
+        latest = Some((stamp, index));
+    }
+    Ok(latest)
+}

@@ -1,0 +1,326 @@
+//! Labels on messages: which label a message gets, which messages are accepted, and what a
+//! server learns from a label.
+//!
+//! A server without identity cannot read a label, so the first request to a server has none
+//! ([`Label::Withheld`]). A server with an identity rejects that request with its own label,
+//! and the sender repeats the request with one.
+
+use super::identity::Identified;
+use super::{Raft, ReceiveError, Role, RoleState};
+use crate::identity::{Conflict, Credentials, Identity, Label, Record, rules};
+use crate::message::{AppendEntriesReply, Appended, Envelope, Message};
+use crate::progress::Progress;
+use crate::work::{Outgoing, Work};
+use crate::{NodeId, Term};
+
+/// What happens to a message.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Verdict {
+    Accept,
+    /// The sender may belong to this cluster, but its label does not show that yet.
+    Reject,
+    /// The sender belongs to another cluster.
+    Foreign(Identity),
+}
+
+/// The reply to a request that was rejected for its label. No request has term 0.
+fn rejection(seq: u64) -> Message {
+    Message::AppendEntriesReply(AppendEntriesReply {
+        term: 1,
+        request_term: 0,
+        seq,
+        outcome: Appended::StaleTerm,
+    })
+}
+
+fn rejected_seq(message: &Message) -> Option<u64> {
+    match message {
+        Message::AppendEntriesReply(m) if m.request_term == 0 => Some(m.seq),
+        _ => None,
+    }
+}
+
+/// The number of a request that only a leader sends.
+fn leader_seq(message: &Message) -> Option<u64> {
+    match message {
+        Message::AppendEntries(m) => Some(m.seq),
+        Message::InstallSnapshot(m) => Some(m.seq),
+        _ => None,
+    }
+}
+
+/// The term and number of the leader's request that a follower replies to.
+fn replied_request(message: &Message) -> Option<(Term, u64)> {
+    match message {
+        Message::AppendEntriesReply(m) => Some((m.request_term, m.seq)),
+        Message::InstallSnapshotReply(m) => Some((m.request_term, m.seq)),
+        _ => None,
+    }
+}
+
+impl Identified {
+    fn label(&self, Envelope { to, message, .. }: &Envelope) -> Label {
+        let contact = self.contacts.get(to);
+        if rejected_seq(message).is_some() {
+            Label::Present(self.credentials(true))
+        } else if contact.is_some_and(|contact| contact.reads_labels) || self.roster.is_labelled(*to) {
+            let has_roster = contact.is_some_and(|contact| contact.digest == Some(self.digest));
+            Label::Present(self.credentials(!has_roster))
+        } else if message.is_request() {
+            Label::Withheld
+        } else {
+            Label::Absent
+        }
+    }
+}
+
+impl Raft {
+    /// Like [`take_work`](Raft::take_work). The labels belong to the messages of
+    /// `send_early` and then of `send`. There are none if the server has no identity.
+    pub fn take_labelled_work(&mut self, now_ms: u64) -> Option<(Work, Vec<Label>)> {
+        let work = self.take_work(now_ms)?;
+        let Some(state) = &self.identity else {
+            return Some((work, Vec::new()));
+        };
+        let label = |outgoing: &Outgoing| state.label(&outgoing.envelope);
+        let labels = work.send_early.iter().chain(&work.send).map(label).collect();
+        Some((work, labels))
+    }
+
+    /// Like [`receive`](Raft::receive), for a message and its label. A request that is rejected
+    /// for its label still gets one reply, unless the sender could not read it.
+    ///
+    /// # Errors
+    /// Those of `receive`. [`ReceiveError::UnknownSender`] also means that the message needs
+    /// a label and has none.
+    pub fn receive_labelled(
+        &mut self,
+        now_ms: u64,
+        ticket: u64,
+        envelope: Envelope,
+        label: &Label,
+    ) -> Result<(), ReceiveError> {
+        self.validate(&envelope)?;
+        let Envelope { from, message, .. } = envelope;
+        if self.identity.is_none() {
+            self.step(now_ms, ticket, from, message);
+            return Ok(());
+        }
+        let verdict = self.screen(from, &message, label);
+        if verdict != Verdict::Accept && *label == Label::Absent {
+            return Err(ReceiveError::UnknownSender { from });
+        }
+        self.begin_input(now_ms, from);
+        self.note_verdict(from, &message, label, verdict);
+        let sender = match label {
+            Label::Present(sender) => Some(sender),
+            _ => None,
+        };
+        if let Some(seq) = rejected_seq(&message) {
+            self.on_rejection(from, seq, sender.is_some());
+        } else if verdict == Verdict::Accept {
+            self.accept(ticket, from, message, sender);
+        } else if message.is_request() {
+            self.send(from, ticket, rejection(leader_seq(&message).unwrap_or(0)));
+        }
+        Ok(())
+    }
+
+    /// Whether [`receive_labelled`](Raft::receive_labelled) would accept the label. A host that
+    /// transfers snapshots itself asks before it fetches one.
+    pub fn accepts_label(&self, envelope: &Envelope, label: &Label) -> bool {
+        self.screen(envelope.from, &envelope.message, label) == Verdict::Accept
+    }
+
+    fn screen(&self, from: NodeId, message: &Message, label: &Label) -> Verdict {
+        let Some(state) = &self.identity else {
+            return Verdict::Accept;
+        };
+        let (own, record) = (&state.own, state.roster.get(from));
+        let is_accepted = match label {
+            Label::Withheld => false,
+            Label::Absent => match record {
+                None => !own.is_final() || self.peers.binary_search(&from).is_ok(),
+                Some(record) => record == Record::Unlabelled,
+            },
+            Label::Present(Credentials { identity, roster, .. }) => {
+                let own_record = roster.as_ref().and_then(|roster| roster.get(self.config.id));
+                if rules::is_foreign(own, identity, own_record, record) {
+                    return Verdict::Foreign(*identity);
+                }
+                if !message.is_request() || own.is_same_cluster(identity) {
+                    true
+                } else if own.is_final() {
+                    identity.has_unlabelled_history() || identity.is_final()
+                } else if leader_seq(message).is_some() {
+                    roster.is_some() // a server must not join without knowing whether it counts
+                } else {
+                    !identity.is_blank || rules::may_start_cluster(state.knows_cluster)
+                }
+            }
+        };
+        if is_accepted { Verdict::Accept } else { Verdict::Reject }
+    }
+
+    fn note_verdict(&mut self, from: NodeId, message: &Message, label: &Label, verdict: Verdict) {
+        let state = self.identity.as_mut().expect("the server has an identity");
+        let is_reply = !message.is_request();
+        if let Verdict::Foreign(other) = verdict {
+            let conflict = Conflict {
+                own: (self.config.id, state.own),
+                other: (from, other),
+                is_reply,
+            };
+            return state.note_conflict(conflict, self.now_ms, &self.config);
+        }
+        if is_reply {
+            state.end_conflict(from);
+        }
+        if let Label::Present(Credentials { identity, .. }) = label
+            && state.own.is_blank
+            && !state.knows_cluster
+            && (identity.is_final() || identity.has_unlabelled_history())
+        {
+            (state.knows_cluster, state.has_news) = (true, true);
+        }
+    }
+
+    /// A request was rejected for its label, so it counts as lost.
+    fn on_rejection(&mut self, from: NodeId, seq: u64, reads_labels: bool) {
+        let Ok(position) = self.peers.binary_search(&from) else {
+            return;
+        };
+        let contact = self.identified().contact(from);
+        let is_first = !std::mem::replace(&mut contact.reads_labels, reads_labels);
+        contact.digest = None;
+        let ticket = match &self.role {
+            RoleState::Candidate { votes, .. } => votes[position].ticket,
+            _ => seq,
+        };
+        self.undelivered(self.now_ms, from, ticket);
+        if is_first && self.is_leader() {
+            self.role.follower(position).pace.send_again();
+        }
+    }
+
+    fn accept(&mut self, ticket: u64, from: NodeId, message: Message, sender: Option<&Credentials>) {
+        let is_from_leader = leader_seq(&message).is_some() && message.term() >= self.hard_state.term;
+        if let Some(sender) = sender {
+            self.learn(sender, is_from_leader);
+        }
+        if is_from_leader && !self.untrusted().is_empty() {
+            // A follower counts no replies, so the storages that it saw in them may be outdated.
+            let contacts = self.identified().contacts.values_mut();
+            contacts.for_each(|contact| contact.identity = None);
+            self.refresh_trust();
+        }
+        let state = self.identified();
+        let member = sender.filter(|sender| state.own.is_same_cluster(&sender.identity));
+        let contact = state.contact(from);
+        (contact.reads_labels, contact.digest) = (sender.is_some(), member.map(|member| member.digest));
+        if !self.identify_reply(from, &message, sender.map(|sender| sender.identity)) {
+            return;
+        }
+        let leader_commit = match &message {
+            Message::AppendEntries(m) if is_from_leader => {
+                self.check_committed(from, m.prev_log_index, m.prev_log_term, &m.entries);
+                Some(m.leader_commit)
+            }
+            Message::InstallSnapshot(m) if is_from_leader => {
+                self.check_committed(from, m.last_included_index, m.last_included_term, &[]);
+                None
+            }
+            // A leader with an identity gives reads a committed entry of its own term.
+            Message::ReadIndexReply(m) if sender.is_some() => {
+                m.index.inspect(|index| self.check_committed(from, *index, m.term, &[]));
+                None
+            }
+            _ => None,
+        };
+        self.step(self.now_ms, ticket, from, message);
+        // A leader without identity admits no storage, so catching up with it has to do.
+        if sender.is_none() && leader_commit.is_some_and(|commit| commit <= self.commit) {
+            self.edit_identity(|own, _| own.is_blank = false);
+        }
+        self.review_trust();
+    }
+
+    /// Takes the cluster ID from the current leader, and the roster from any member.
+    fn learn(&mut self, sender: &Credentials, is_from_leader: bool) {
+        let id = self.config.id;
+        let state = self.identified();
+        let other = &sender.identity;
+        if !state.own.is_same_cluster(other) {
+            let (Some(cluster), Some(known)) = (other.cluster, &sender.roster) else {
+                return;
+            };
+            if !is_from_leader || state.own.is_final() {
+                return;
+            }
+            state.contacts.clear();
+            self.edit_identity(|own, roster| {
+                roster.retain(|server| server == id); // the rest describes another attempt at a cluster
+                // This server may have been a member before the cluster recorded storages.
+                if own.is_blank && (cluster.is_upgraded || known.get(id) == Some(Record::Unlabelled)) {
+                    roster.add(id, 0, Record::Revoked);
+                }
+                (own.cluster, own.is_blank) = (Some(cluster), false);
+            });
+        }
+        let own = self.identified().own;
+        if sender.roster.is_some() || other.is_final() && !own.is_final() {
+            self.edit_identity(|own, roster| {
+                if other.is_final() {
+                    own.cluster = other.cluster;
+                }
+                if own.origin == 0 {
+                    own.origin = other.origin;
+                }
+                sender.roster.iter().for_each(|known| roster.merge(known));
+            });
+        }
+    }
+
+    /// Notes which storage a reply came from, if the reply may count in a quorum. Returns
+    /// false for a late reply from a storage that has been replaced.
+    fn identify_reply(&mut self, from: NodeId, message: &Message, identity: Option<Identity>) -> bool {
+        let Ok(position) = self.peers.binary_search(&from) else {
+            return true;
+        };
+        let seq = match (self.role(), replied_request(message)) {
+            (Role::Leader, Some((term, seq))) if term == self.hard_state.term => seq,
+            (Role::Candidate | Role::PreCandidate, _) if matches!(message, Message::RequestVoteReply(_)) => u64::MAX,
+            _ => return true,
+        };
+        let state = self.identified();
+        if identity.is_none() && state.own.cluster.is_some() && state.roster.get(from).is_none() {
+            self.edit_identity(|_, roster| roster.add(from, 0, Record::Unlabelled));
+        }
+        let is_leader = self.is_leader();
+        let contact = self.identified().contact(from);
+        let storage = |identity: Option<Identity>| identity.map(|identity| identity.storage);
+        let is_replaced = storage(contact.identity) != storage(identity);
+        if is_replaced && seq <= contact.seq {
+            return false;
+        }
+        let has_replied = contact.seq > 0;
+        if is_leader {
+            contact.seq = contact.seq.max(seq);
+        }
+        if is_replaced {
+            contact.barrier = None;
+        }
+        if std::mem::replace(&mut contact.identity, identity) != identity {
+            self.refresh_trust();
+        }
+        // What one storage promised says nothing about another.
+        match &mut self.role {
+            RoleState::Leader { followers, .. } if is_replaced && has_replied => {
+                followers[position].progress = Progress::new(self.log.last_index());
+            }
+            RoleState::Candidate { votes, .. } if is_replaced => votes[position].granted = None,
+            _ => {}
+        }
+        true
+    }
+}

@@ -1,0 +1,199 @@
+//! Which servers count in a quorum, how a leader admits a new storage, and how a cluster gets
+//! its ID. `docs/operations.md` describes the same from the operator's side.
+
+use super::{Raft, RoleState, Vote};
+use crate::entry::{Entry, Payload};
+use crate::identity::{Cluster, Record, rules};
+use crate::membership::Change;
+use crate::{Index, NodeId, Term, digest};
+
+impl Raft {
+    /// Servers whose storage is not the one that the cluster knows (rule 66).
+    #[inline]
+    pub(super) fn untrusted(&self) -> &[NodeId] {
+        self.identity.as_ref().map_or(&[], |state| &state.untrusted)
+    }
+
+    /// Recomputes [`untrusted`](Raft::untrusted) after a change of the roster or of a contact.
+    pub(super) fn refresh_trust(&mut self) {
+        let id = self.config.id;
+        let state = self.identified();
+        let is_trusted = |server: NodeId| {
+            let contact = state.contacts.get(&server).and_then(|contact| contact.identity);
+            let shown = if server == id { Some(state.own) } else { contact };
+            let is_blank = shown.is_some_and(|shown| shown.is_blank);
+            match state.roster.get(server) {
+                Some(Record::Storage(storage)) => shown.is_none_or(|shown| shown.storage == storage),
+                Some(Record::Revoked) => false,
+                Some(Record::Unlabelled) => !is_blank,
+                // An initial member that starts late, unless the cluster predates its roster.
+                None => !(is_blank && state.own.has_unlabelled_history()),
+            }
+        };
+        let servers = state.roster.servers().chain(state.contacts.keys().copied());
+        let mut untrusted: Vec<NodeId> = servers.filter(|server| !is_trusted(*server)).collect();
+        untrusted.sort_unstable();
+        untrusted.dedup();
+        state.has_news |= untrusted != state.untrusted;
+        state.untrusted = untrusted;
+    }
+
+    /// [`is_quorum`](Raft::is_quorum) while some server is untrusted.
+    pub(super) fn is_trusted_quorum(&self, has: impl Fn(NodeId) -> bool) -> bool {
+        let counts = |id| has(id) && rules::counts_in_quorum(!self.untrusted().contains(&id));
+        crate::rules::is_quorum(self.members(), self.config.id, counts)
+            || self.voters().all(&has) && self.may_count_all_voters()
+    }
+
+    /// The highest index that a quorum holds while some server is untrusted.
+    pub(super) fn trusted_quorum_index(&self, held: impl Fn(NodeId) -> Index) -> Index {
+        let counted = |id| match rules::counts_for_commit(!self.untrusted().contains(&id)) {
+            true => held(id),
+            false => 0,
+        };
+        let by_all = self.voters().map(&held).min().filter(|_| self.may_count_all_voters());
+        crate::rules::quorum_index(self.members(), self.config.id, counted).max(by_all.unwrap_or(0))
+    }
+
+    fn voters(&self) -> impl Iterator<Item = NodeId> {
+        self.members().voters.iter().chain(&self.members().outgoing).copied()
+    }
+
+    /// Whether all voters together are a quorum although the trusted ones are no majority. That
+    /// fails if the log changes the voters, because the next voters may have decided alone.
+    fn may_count_all_voters(&self) -> bool {
+        let members = self.members();
+        let overlaps = |voters: &[NodeId]| {
+            let trusted = voters.iter().filter(|id| !self.untrusted().contains(id));
+            rules::overlaps_every_majority(trusted.count(), voters.len())
+        };
+        let keeps_voters = |change: &Change| members.after(change).is_ok_and(|next| next.voters == members.voters);
+        overlaps(&members.voters)
+            && overlaps(&members.outgoing)
+            && self.changing.iter().all(|(_, change)| keeps_voters(change))
+            && self.log.changes_after(self.delivered).all(keeps_voters)
+    }
+
+    /// Whether a PreVote that has a majority must still wait. An empty server cannot tell a new
+    /// cluster from one whose storage was lost, so it first asks every voter once (rule 68).
+    pub(super) fn delays_first_election(&self, votes: &[Vote]) -> bool {
+        let Some(state) = self.identity.as_ref().filter(|state| state.own.is_blank) else {
+            return false;
+        };
+        let is_open = |(id, vote): (&NodeId, &Vote)| vote.granted.is_none() && self.members().is_voter(*id);
+        !rules::may_start_cluster(state.knows_cluster)
+            || state.timeouts <= 1 && self.peers.iter().zip(votes).any(is_open)
+    }
+
+    /// A new leader forgets the replies to earlier leaders, and names the cluster if it has no
+    /// ID. The no-op of the term is not appended yet.
+    pub(super) fn begin_trust(&mut self) {
+        let Some(state) = &mut self.identity else { return };
+        for contact in state.contacts.values_mut() {
+            (contact.seq, contact.barrier) = (0, None);
+        }
+        let own_entries = Index::from(self.config.voters.is_empty()); // the entry that names the members
+        let cluster = Cluster {
+            id: digest(state.own.storage, &self.hard_state.term.to_le_bytes()),
+            is_final: false,
+            is_upgraded: !state.own.is_blank || self.log.last_index() > own_entries,
+        };
+        self.edit_identity(|own, _| (own.cluster, own.is_blank) = (own.cluster.or(Some(cluster)), false));
+    }
+
+    /// The leader finalizes the cluster ID and admits new storages when it can.
+    #[inline]
+    pub(super) fn review_trust(&mut self) {
+        let Some(state) = &self.identity else { return };
+        if self.is_leader() && !(state.own.is_final() && state.untrusted.is_empty()) {
+            self.finalize_cluster();
+            for server in self.untrusted().to_vec() {
+                self.admit(server);
+            }
+        }
+    }
+
+    /// The ID is final when every later leader must have it. In a new cluster a majority is
+    /// enough, because it stored the ID with a committed entry. In an upgraded cluster a server
+    /// without identity may pass that entry on, so every member has to store the ID.
+    fn finalize_cluster(&mut self) {
+        let (RoleState::Leader { office, .. }, Some(state)) = (&self.role, &self.identity) else {
+            return;
+        };
+        let has_id = |id: NodeId| {
+            self.member_storage(id)
+                .is_some_and(|(_, held)| held >= office.first_index)
+        };
+        let is_known = match state.own.has_unlabelled_history() {
+            true => self.peers.iter().all(|id| has_id(*id)),
+            false => self.is_quorum(|position| has_id(self.peers[position])),
+        };
+        if !state.own.is_final() && is_known && has_id(self.config.id) && self.commit >= office.first_index {
+            self.edit_identity(|own, _| own.cluster.iter_mut().for_each(|cluster| cluster.is_final = true));
+        }
+    }
+
+    /// For a leader: the storage ID of a server that has shown the cluster's ID in this term, and
+    /// the last index that it holds.
+    fn member_storage(&self, server: NodeId) -> Option<(u64, Index)> {
+        let (RoleState::Leader { followers, .. }, Some(state)) = (&self.role, &self.identity) else {
+            return None;
+        };
+        if server == self.config.id {
+            return Some((state.own.storage, self.log.stable()));
+        }
+        let shown = state
+            .contacts
+            .get(&server)
+            .filter(|contact| contact.seq > 0)?
+            .identity?;
+        let held = followers[self.peers.binary_search(&server).ok()?].progress.match_index;
+        state.own.is_same_cluster(&shown).then_some((shown.storage, held))
+    }
+
+    /// Takes the next step to admit the storage of an untrusted server (rule 67).
+    fn admit(&mut self, server: NodeId) {
+        let (Some((storage, held)), RoleState::Leader { office, .. }) = (self.member_storage(server), &self.role)
+        else {
+            return;
+        };
+        let takes_commands = office.takes_commands();
+        let barrier = self.identified().contact(server).barrier;
+        match barrier {
+            None if takes_commands => {
+                // Followers store the revocation with the barrier, so the old storage cannot return.
+                self.edit_identity(|_, roster| roster.replace(server, Record::Revoked));
+                self.events.caused_by(self.config.id);
+                let (term, payload) = (self.hard_state.term, Payload::Noop);
+                self.identified().contact(server).barrier = Some(self.put(Entry { term, payload }));
+            }
+            Some(barrier) if rules::may_admit(self.commit >= barrier, held >= barrier) => {
+                self.identified().contact(server).barrier = None;
+                self.edit_identity(|_, roster| roster.replace(server, Record::Storage(storage)));
+                self.advance_commit();
+            }
+            _ => {}
+        }
+    }
+
+    /// Stops this server if the leader's log, which has `prev_term` at `prev` and then
+    /// `entries`, contradicts a committed entry (rule 69).
+    pub(super) fn check_committed(&self, leader: NodeId, prev: Index, prev_term: Term, entries: &[Entry]) {
+        let terms = std::iter::once(prev_term).chain(entries.iter().map(|entry| entry.term));
+        let base = self.log.base_index();
+        for (index, leader_term) in (prev..=self.commit).zip(terms) {
+            // The term of a compacted entry is at most the term of the last compacted one.
+            let own_term = self
+                .log
+                .term(index.max(base))
+                .expect("committed entries are in the log");
+            assert!(
+                index < base && leader_term <= own_term || !rules::contradicts_commit(own_term, leader_term),
+                "server {} has committed entry {} of term {own_term}, but leader {leader} has entry {index} of term \
+                 {leader_term}: their histories differ, so start this server with an empty storage",
+                self.config.id,
+                index.max(base),
+            );
+        }
+    }
+}

@@ -1,0 +1,263 @@
+//! Lost, swapped and foreign storage (rules 64 to 69), on three servers with a perfect network.
+
+use std::collections::VecDeque;
+
+use pontoon_core::{Apply, Change, Config, Entry, IdentityStatus, Index, Label, NodeId, Payload, Raft, Restored, Role};
+
+use crate::kit::disk::Disk;
+
+/// Three servers. Index 0 is server 1.
+struct Trio {
+    servers: [Option<Raft>; 3],
+    disks: [Disk; 3],
+    /// Makes storage IDs and election timeouts differ.
+    seed: u64,
+    now_ms: u64,
+}
+
+fn config(at: usize, seed: u64) -> Config {
+    crate::kit::activate_mutant();
+    Config::service(at as NodeId + 1, vec![1, 2, 3], seed)
+}
+
+impl Trio {
+    /// Servers that have committed one command, and the leader followed by the other two.
+    fn new(seed: u64) -> (Trio, [usize; 3]) {
+        let mut trio = Trio {
+            servers: Default::default(),
+            disks: Default::default(),
+            seed,
+            now_ms: 0,
+        };
+        trio.start(&[0, 1, 2]);
+        trio.run(5000);
+        let leader = trio.propose();
+        (trio, [leader, (leader + 1) % 3, (leader + 2) % 3])
+    }
+
+    fn start(&mut self, servers: &[usize]) {
+        for &at in servers {
+            self.seed += 1;
+            let raft = Raft::with_identity(config(at, self.seed), self.disks[at].0.clone(), self.seed, self.now_ms);
+            self.servers[at] = Some(raft.unwrap());
+        }
+    }
+
+    fn wipe(&mut self, servers: &[usize]) {
+        servers.iter().for_each(|at| self.disks[*at] = Disk::default());
+        self.start(servers);
+    }
+
+    fn raft(&mut self, at: usize) -> &mut Raft {
+        self.servers[at].as_mut().unwrap()
+    }
+
+    fn identity(&mut self, at: usize) -> IdentityStatus {
+        self.raft(at).take_identity_status().unwrap()
+    }
+
+    fn commit(&mut self, at: usize) -> Index {
+        self.raft(at).status().commit_index
+    }
+
+    fn leader(&self) -> Option<usize> {
+        let leads = |server: &Option<Raft>| server.as_ref().is_some_and(|raft| raft.status().role == Role::Leader);
+        self.servers.iter().position(leads)
+    }
+
+    fn propose(&mut self) -> usize {
+        let (leader, now_ms) = (self.leader().expect("a leader"), self.now_ms);
+        self.raft(leader).propose(now_ms, "command".into()).unwrap();
+        self.run(300);
+        leader
+    }
+
+    fn run(&mut self, duration_ms: u64) {
+        for _ in 0..duration_ms / 10 {
+            self.now_ms += 10;
+            let mut network = VecDeque::new();
+            for at in 0..3 {
+                self.servers[at].iter_mut().for_each(|raft| raft.tick(self.now_ms));
+                self.work(at, &mut network);
+            }
+            while let Some((outgoing, label)) = network.pop_front() {
+                let at = outgoing.envelope.to as usize - 1;
+                if let Some(raft) = &mut self.servers[at] {
+                    let _ = raft.receive_labelled(self.now_ms, 0, outgoing.envelope, &label);
+                    self.work(at, &mut network);
+                }
+            }
+        }
+    }
+
+    fn work(&mut self, at: usize, network: &mut VecDeque<(pontoon_core::Outgoing, Label)>) {
+        let Some(raft) = &mut self.servers[at] else { return };
+        while let Some((work, labels)) = raft.take_labelled_work(self.now_ms) {
+            work.persist.iter().for_each(|persist| self.disks[at].write(persist));
+            network.extend(work.send_early.into_iter().chain(work.send).zip(labels));
+            raft.work_done(self.now_ms);
+        }
+    }
+
+    /// Runs for twenty election timeouts, and returns whether a server led meanwhile.
+    fn elects(&mut self) -> bool {
+        (0..400).any(|_| {
+            self.run(100);
+            self.leader().is_some()
+        })
+    }
+}
+
+#[test]
+fn rule_64_a_storage_belongs_to_one_server() {
+    let (trio, _) = Trio::new(0);
+    let error = Raft::with_identity(config(1, 0), trio.disks[0].0.clone(), 9, 0).unwrap_err();
+    assert!(error.to_string().contains("server 1, and this is server 2"), "{error}");
+    let error = Raft::new(config(0, 0), trio.disks[0].0.clone(), 0).unwrap_err();
+    assert!(error.to_string().contains("has an identity"), "{error}");
+}
+
+#[test]
+fn rule_65_another_clusters_storage_is_rejected() {
+    let ((mut trio, [leader, moved, _]), (mut other, _)) = (Trio::new(0), Trio::new(100));
+    trio.disks[moved] = other.disks[moved].clone();
+    trio.start(&[moved]);
+    trio.propose();
+    trio.run(5000);
+    let identity = trio.identity(moved);
+    assert!(identity.is_rejected && trio.commit(moved) == 0, "{identity:?}");
+    for cluster in [trio.identity(leader).cluster, other.identity(leader).cluster] {
+        let name = format!("cluster {:016x}", cluster.unwrap());
+        assert!(identity.conflicts[0].to_string().contains(&name), "{identity:?}");
+    }
+    assert!(!trio.identity(leader).is_rejected && trio.leader() == Some(leader));
+}
+
+#[test]
+fn rule_66_a_wiped_server_elects_no_leader() {
+    let (mut trio, [leader, wiped, stale]) = Trio::new(0);
+    trio.servers[stale] = None;
+    trio.propose();
+    trio.servers[leader] = None;
+    trio.wipe(&[wiped]);
+    trio.start(&[stale]);
+    assert!(!trio.elects());
+    trio.start(&[leader]);
+    assert!(trio.elects() && trio.leader() == Some(leader));
+}
+
+#[test]
+fn rule_66_a_wiped_server_commits_nothing() {
+    let (mut trio, [leader, wiped, down]) = Trio::new(0);
+    let before = trio.commit(leader);
+    trio.servers[down] = None;
+    trio.wipe(&[wiped]);
+    trio.propose();
+    trio.run(500);
+    assert!(trio.raft(wiped).status().stable_index > before);
+    assert_eq!(trio.commit(leader), before);
+}
+
+#[test]
+fn rule_66_a_wiped_majority_elects_no_leader() {
+    let (mut trio, [leader, other, stale]) = Trio::new(0);
+    trio.servers[stale] = None;
+    trio.propose();
+    trio.wipe(&[leader, other]);
+    trio.start(&[stale]);
+    assert!(!trio.elects());
+}
+
+#[test]
+fn rule_67_admission_needs_a_majority_of_the_others() {
+    let (mut trio, [leader, wiped, down]) = Trio::new(0);
+    trio.servers[down] = None;
+    trio.wipe(&[wiped]);
+    trio.run(800);
+    assert_eq!(trio.identity(leader).untrusted, [wiped as NodeId + 1]);
+    trio.start(&[down]);
+    trio.run(800);
+    assert!((0..3).all(|at| trio.identity(at).untrusted.is_empty()));
+    trio.servers[leader] = None;
+    assert!(trio.elects());
+}
+
+#[test]
+fn rule_68_empty_servers_start_no_second_cluster() {
+    let (mut trio, [leader, other, survivor]) = Trio::new(0);
+    trio.wipe(&[leader, other]);
+    assert!(!trio.elects() && trio.identity(leader).is_waiting);
+    trio.servers[survivor] = None;
+    assert!(!trio.elects());
+}
+
+#[test]
+#[should_panic(expected = "their histories differ")]
+fn rule_69_a_server_that_contradicts_its_leader_stops() {
+    let (mut trio, [leader, other, survivor]) = Trio::new(0);
+    let copies = trio.disks.clone();
+    for _ in 0..3 {
+        trio.propose();
+    }
+    let paused = trio.servers[survivor].take();
+    for at in [leader, other] {
+        trio.disks[at] = copies[at].clone();
+    }
+    trio.start(&[leader, other]);
+    trio.run(10_000);
+    trio.servers[survivor] = paused;
+    trio.run(1000);
+}
+
+#[test]
+fn a_recovered_server_leads_alone_and_rejects_the_old_cluster() {
+    let (mut trio, [leader, survivor, _]) = Trio::new(0);
+    let now_ms = trio.now_ms;
+    trio.raft(survivor).recover(now_ms, 77).unwrap();
+    trio.run(10);
+    trio.start(&[survivor]); // this disk keeps no commit index
+    while trio.raft(survivor).next_apply(usize::MAX).is_some() {
+        trio.raft(survivor).apply_change(now_ms, true);
+    }
+    trio.run(5000);
+    assert_eq!(trio.raft(survivor).members().members(), [survivor as NodeId + 1]);
+    assert_eq!(trio.identity(survivor).cluster, Some(77));
+    for at in [leader, survivor] {
+        assert_eq!(trio.raft(at).status().role, Role::Leader);
+        assert_eq!(trio.identity(at).conflicts.len(), 1);
+    }
+}
+
+#[test]
+fn the_identity_uses_no_index_and_survives_compaction() {
+    let (mut trio, [leader, ..]) = Trio::new(0);
+    let (before, now_ms) = (trio.identity(leader), trio.now_ms);
+    assert_eq!(trio.raft(leader).status().last_index, 2);
+    trio.raft(leader).next_apply(usize::MAX).unwrap();
+    trio.raft(leader).snapshot(now_ms, 2, "state".into()).unwrap();
+    trio.run(10);
+    trio.start(&[leader]);
+    assert_eq!(
+        (trio.identity(leader), trio.raft(leader).status().last_index),
+        (before, 2)
+    );
+}
+
+/// The file is the first format of a stored identity. It wraps a command.
+#[test]
+fn a_stored_identity_stays_readable() {
+    let bytes = include_bytes!("identity-v1.entry");
+    let carrier = Change::from_bytes(bytes).unwrap();
+    assert_eq!(carrier.to_bytes(), bytes);
+    let entry = |payload| vec![Entry { term: 1, payload }];
+    let restored = Restored {
+        entries: entry(Payload::Change(carrier.into())),
+        commit_index: 1,
+        ..Restored::default()
+    };
+    let mut raft = Raft::with_identity(config(0, 0), restored, 9, 0).unwrap();
+    let identity = raft.take_identity_status().unwrap();
+    assert_eq!((identity.storage, identity.cluster), (0x51, Some(0xc1)));
+    let (first_index, entries) = (1, entry(Payload::Command("command".into())));
+    assert_eq!(raft.next_apply(1), Some(Apply::Entries { first_index, entries }));
+}
