@@ -43,6 +43,8 @@ pub(crate) enum Purpose {
     /// What only the service profile has.
     Service,
     Operator,
+    /// Operator mistakes with storage.
+    Storage,
 }
 
 /// The generator for decision number `nth` of its kind.

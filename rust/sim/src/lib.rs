@@ -9,6 +9,7 @@
 //! - `scenario`: what is around them, a network, clients, state machines, the
 //!   faults; then everything is mended, and the cluster has to recover;
 //! - `invariant`: one property a file, with its section of the paper;
+//! - `storage_faults`: wiped, swapped and foreign disks, in a second run of each seed;
 //! - `run`, `shrink`, `report`: many seeds, and the least that makes one fail;
 //! - [`search`]: every order of events within small bounds, on the real core.
 //!
@@ -35,6 +36,7 @@ mod scenario;
 mod sealed;
 pub mod search;
 mod shrink;
+mod storage_faults;
 mod trace;
 
 pub use cluster::Stats;

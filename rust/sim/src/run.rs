@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::cluster::Stats;
 use crate::invariant::Violation;
 use crate::plan::{MessageFault, Plan};
-use crate::scenario;
+use crate::{scenario, storage_faults};
 
 /// What came of a run.
 pub(crate) struct Outcome {
@@ -64,10 +64,19 @@ pub struct Summary {
     pub failure: Option<Failure>,
 }
 
-/// Runs one seed, at most `steps_max` events of it, and returns the hash of its trace.
+/// Runs one seed, at most `steps_max` events of it, and returns the hash of its trace. Without a
+/// limit, the storage faults of the seed follow.
 pub fn run_seed(seed: u64, steps_max: u64) -> (u64, Stats, Option<Violation>) {
     let outcome = scenario::simulate(&Plan::of_seed(seed), steps_max, false);
-    (outcome.hash, outcome.stats, outcome.violation)
+    if outcome.violation.is_some() || steps_max < u64::MAX {
+        return (outcome.hash, outcome.stats, outcome.violation);
+    }
+    let storage = storage_faults::simulate(seed);
+    (
+        crate::dice::mix(outcome.hash, storage.hash),
+        outcome.stats,
+        storage.violation,
+    )
 }
 
 /// Runs the seeds on `jobs` threads up to the first that fails, at most `steps_max` events of each.

@@ -3,8 +3,8 @@
 use pontoon_core::{Change, Index, NodeId, Proposal, Refused, Role, Standing};
 
 use super::Cluster;
-use crate::invariant::name;
 use crate::invariant::seats::Seats;
+use crate::invariant::{name, reads};
 use crate::scenario::Scenario;
 
 impl Cluster {
@@ -91,10 +91,16 @@ impl Cluster {
         for answer in raft.take_reads() {
             self.trace.note(answer.index.unwrap_or(0));
             let confirmed = self.servers[at].watch.check_read(at, answer);
-            let checked = self.oracle.reads.check(at, answer).and(confirmed);
+            let ends = reads::check_reachable(at, answer, self.oracle.committed_index());
+            let checked = self.oracle.reads.check(at, answer).and(confirmed).and(ends);
             self.check(checked);
             scenario.read_answered(self, at, answer);
         }
+    }
+
+    /// A read that this server took as a leader and has not answered.
+    pub(crate) fn unanswered_read(&self, at: usize) -> Option<u64> {
+        self.servers[at].watch.unanswered_read()
     }
 
     /// The host has carried a snapshot to `to`, or failed to.

@@ -149,6 +149,10 @@ impl Watch {
         reads::check_confirmed(at, answer.read, holds)
     }
 
+    pub(super) fn unanswered_read(&self) -> Option<u64> {
+        self.reads.first().map(|(read, _)| *read)
+    }
+
     /// Whether a majority has answered requests that count, by their numbers and times.
     fn is_confirmed(&self, at: usize, counts: impl Fn((u64, u64)) -> bool) -> bool {
         let others = (0..SERVERS_MAX).filter(|peer| *peer != at && counts(self.answered[*peer]));

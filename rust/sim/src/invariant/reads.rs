@@ -44,6 +44,21 @@ pub(crate) fn check_confirmed(server: usize, read: u64, holds: bool) -> Checked 
     })
 }
 
+/// A read ends only if the log reaches its index, and only a committed index is sure to be reached.
+pub(crate) fn check_reachable(server: usize, answer: ReadState, committed: Index) -> Checked {
+    PROPERTY.require(answer.index.is_none_or(|index| index <= committed), || {
+        let (server, ReadState { read, index }) = (name(server), answer);
+        format!("read {read} on {server} may never end: it waits for {index:?}, and only {committed} is committed")
+    })
+}
+
+/// In an idle, healthy cluster no read waits for a leader's confirmation or for an entry.
+pub(crate) fn check_ended(server: usize, waiting: Option<u64>) -> Checked {
+    PROPERTY.require(waiting.is_none(), || {
+        format!("read {waiting:?} on {} still waits in an idle cluster", name(server))
+    })
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

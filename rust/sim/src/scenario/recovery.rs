@@ -7,7 +7,7 @@ use pontoon_core::{Proposal, Role};
 use super::Scenario;
 use super::service::Command;
 use crate::cluster::Cluster;
-use crate::invariant::{Action, Violation, liveness, name};
+use crate::invariant::{Action, Violation, liveness, name, reads};
 
 /// How often a phase looks whether it is over.
 pub(super) const LOOK_US: u64 = 20_000;
@@ -147,8 +147,17 @@ impl Scenario {
                 format!("an idle cluster sent {said} requests in {HEARTBEATS} heartbeats")
             })
         })
-        .and_then(|()| self.all_agree(cluster));
+        .and_then(|()| self.all_agree(cluster))
+        .and_then(|()| self.reads_have_ended(cluster));
         cluster.check(checked);
+    }
+
+    /// A read whose messages were lost is the host's to repeat. Every other read has to end.
+    fn reads_have_ended(&self, cluster: &Cluster) -> Result<(), Violation> {
+        self.members(cluster).try_for_each(|at| {
+            let answered = self.services[at].readers.iter().find(|reader| reader.index.is_some());
+            reads::check_ended(at, answered.map(|reader| reader.read).or(cluster.unanswered_read(at)))
+        })
     }
 
     fn all_agree(&self, cluster: &Cluster) -> Result<(), Violation> {
