@@ -1,6 +1,6 @@
 //! The outstanding batch of work and the memory behind its view.
 
-use pontoon_core::{Outgoing, Work};
+use pontoon_core::{Label, Outgoing, Work};
 
 use crate::abi::{PontoonBytes, PontoonMessage, PontoonWork};
 use crate::blob::Blob;
@@ -33,10 +33,16 @@ impl Batch {
     /// # Panics
     /// A message is longer than the limit, which the limits on commands,
     /// entries and chunks rule out.
-    pub(crate) fn fill(&mut self, work: Work, commit_index: u64, whole: Option<&Blob>) -> PontoonWork {
+    pub(crate) fn fill(
+        &mut self,
+        work: Work,
+        labels: &[Label],
+        commit_index: u64,
+        whole: Option<&Blob>,
+    ) -> PontoonWork {
         self.messages.clear();
-        for outgoing in work.send_early.iter().chain(&work.send) {
-            self.push(outgoing);
+        for (at, outgoing) in work.send_early.iter().chain(&work.send).enumerate() {
+            self.push(outgoing, labels.get(at).unwrap_or(&Label::Absent));
         }
         // The buffer no longer moves: the messages stand in it one after another.
         let mut rest = self.encoded.as_slice();
@@ -60,9 +66,9 @@ impl Batch {
         }
     }
 
-    fn push(&mut self, outgoing: &Outgoing) {
-        let len =
-            codec::encode_message(&outgoing.envelope, &mut self.encoded).unwrap_or_else(|failure| panic!("{failure}"));
+    fn push(&mut self, outgoing: &Outgoing, label: &Label) {
+        let len = codec::encode_labelled(&outgoing.envelope, label, &mut self.encoded)
+            .unwrap_or_else(|failure| panic!("{failure}"));
         self.messages.push(PontoonMessage {
             to: outgoing.envelope.to,
             ticket: outgoing.ticket,

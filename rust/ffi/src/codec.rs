@@ -4,10 +4,19 @@
 //! up its input exactly, and borrows from it, so that a hostile length costs
 //! nothing; encoding obeys the same limit, so that nothing is sent that cannot
 //! be read.
+//!
+//! | label | encoding |
+//! |---|---|
+//! | absent | version 2, the envelope |
+//! | withheld | the same, with the message's variant as a three-byte integer |
+//! | present | version 2 plus 16, the credentials, the envelope |
+//!
+//! bincode reads the long form of an integer like the short one, so a version without
+//! identities takes a withheld label for an absent one.
 
 use bincode::config::{Configuration, Limit, LittleEndian, Varint};
 use bincode::serde::{borrow_decode_from_slice, encode_into_std_write};
-use pontoon_core::{Entry, Envelope, Message, Payload};
+use pontoon_core::{Credentials, Entry, Envelope, Label, Message, Payload};
 use serde::{Deserialize, Serialize};
 
 use crate::abi::{PONTOON_COMMAND_BYTES_MAX, PONTOON_MESSAGE_BYTES_MAX};
@@ -16,15 +25,48 @@ use crate::failure::Failure;
 /// Version of the message encoding. A later version must still read this one.
 pub(crate) const MESSAGE_VERSION: u8 = 2;
 
+/// The version byte of a message with credentials.
+pub(crate) const LABELLED_VERSION: u8 = MESSAGE_VERSION + 16;
+
+/// bincode's prefix of an integer in two bytes.
+const TWO_BYTES: u8 = 251;
+
 const LIMIT: usize = PONTOON_MESSAGE_BYTES_MAX;
 const CONFIG: Configuration<LittleEndian, Varint, Limit<LIMIT>> = bincode::config::standard().with_limit::<LIMIT>();
 
-/// Appends the message; returns its length.
+/// Appends a message without a label; returns its length.
+#[cfg(any(test, feature = "fuzzing"))]
 pub(crate) fn encode_message(envelope: &Envelope, to: &mut Vec<u8>) -> Result<usize, Failure> {
+    encode_labelled(envelope, &Label::Absent, to)
+}
+
+/// Appends the message; returns its length.
+pub(crate) fn encode_labelled(envelope: &Envelope, label: &Label, to: &mut Vec<u8>) -> Result<usize, Failure> {
     let start = to.len();
-    to.push(MESSAGE_VERSION);
+    if let Label::Present(credentials) = label {
+        to.push(LABELLED_VERSION);
+        credentials.encode(to);
+    } else {
+        to.push(MESSAGE_VERSION);
+    }
     append(envelope, to);
+    if matches!(label, Label::Withheld) {
+        let at = start + 1 + variant_offset(envelope);
+        let variant = to[at];
+        to.splice(at..=at, [TWO_BYTES, variant, 0]);
+    }
     limited("the message", start, to)
+}
+
+/// Where the message's variant is in an encoded envelope: after the two server IDs.
+fn variant_offset(envelope: &Envelope) -> usize {
+    let len = |id: u64| match id {
+        0..=250 => 1,
+        251..=0xffff => 3,
+        0x1_0000..=0xffff_ffff => 5,
+        _ => 9,
+    };
+    len(envelope.from) + len(envelope.to)
 }
 
 /// Appends the entry; returns its length.
@@ -34,8 +76,26 @@ pub(crate) fn encode_entry(entry: &Entry, to: &mut Vec<u8>) -> Result<usize, Fai
     limited("the entry", start, to)
 }
 
-/// Reads one whole message.
+/// Reads one whole message, and ignores its label.
 pub(crate) fn decode_message(bytes: &[u8]) -> Result<Envelope, Failure> {
+    decode_labelled(bytes).map(|(envelope, _)| envelope)
+}
+
+/// Reads one whole message for a node. A node without identity cannot read a label.
+pub(crate) fn decode_for(has_identity: bool, bytes: &[u8]) -> Result<(Envelope, Label), Failure> {
+    if !has_identity && bytes.first() == Some(&LABELLED_VERSION) {
+        return Err(unknown_version(LABELLED_VERSION));
+    }
+    decode_labelled(bytes)
+}
+
+fn unknown_version(found: u8) -> Failure {
+    let (what, known) = ("the message", MESSAGE_VERSION);
+    Failure::Version { what, found, known }
+}
+
+/// Reads one whole message.
+fn decode_labelled(bytes: &[u8]) -> Result<(Envelope, Label), Failure> {
     if bytes.len() > LIMIT {
         return Err(Failure::TooLarge {
             what: "the message",
@@ -46,13 +106,17 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<Envelope, Failure> {
     let (&version, body) = bytes
         .split_first()
         .ok_or_else(|| Failure::Decode("the message is empty".into()))?;
-    if version != MESSAGE_VERSION {
-        return Err(Failure::Version {
-            what: "the message",
-            found: version,
-            known: MESSAGE_VERSION,
-        });
-    }
+    let (credentials, body) = match version {
+        MESSAGE_VERSION => (None, body),
+        LABELLED_VERSION => {
+            let corrupt = || Failure::Decode("the message's label is corrupt".into());
+            let (credentials, rest) = Credentials::decode(body).ok_or_else(corrupt)?;
+            (Some(credentials), rest)
+        }
+        found => {
+            return Err(unknown_version(found));
+        }
+    };
     let (envelope, used) = read::<Envelope>(body, "the message")?;
     if used != body.len() {
         let extra = body.len() - used;
@@ -61,7 +125,12 @@ pub(crate) fn decode_message(bytes: &[u8]) -> Result<Envelope, Failure> {
     if let Message::AppendEntries(append) = &envelope.message {
         append.entries.iter().try_for_each(limit_command)?;
     }
-    Ok(envelope)
+    let label = match credentials {
+        Some(credentials) => Label::Present(credentials),
+        None if envelope.message.is_request() && body[variant_offset(&envelope)] == TWO_BYTES => Label::Withheld,
+        None => Label::Absent,
+    };
+    Ok((envelope, label))
 }
 
 /// Reads one entry from the front; returns its length.

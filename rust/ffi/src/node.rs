@@ -34,12 +34,16 @@ pub(crate) struct Node {
     pub(crate) drain: Option<DrainKind>,
     /// What pontoon_reads handed out last.
     pub(crate) reads: Vec<PontoonRead>,
+    /// The untrusted servers and the conflicts that pontoon_get_identity returned last.
+    pub(crate) identity: (Vec<u64>, String),
     /// Why the node is of no further use. Its views stay valid until it is freed.
     pub(crate) dead: Option<Failure>,
     /// Of the lab profile, where they never change.
     pub(crate) voters: Option<Vec<u64>>,
     /// Whether the host brings the state of snapshots.
     pub(crate) carries_snapshots: bool,
+    /// Whether the node has an identity. One without reads no message with a label.
+    pub(crate) has_identity: bool,
     now_ms: u64,
 }
 
@@ -53,10 +57,12 @@ impl Node {
             applied: Applied::default(),
             events: Events::default(),
             reads: Vec::new(),
+            identity: Default::default(),
             drain: None,
             dead: None,
             voters,
             carries_snapshots: false,
+            has_identity: false,
             now_ms,
         }
     }
@@ -92,6 +98,9 @@ impl Node {
         if self.raft.has_reads() {
             ready |= PONTOON_READY_READS;
         }
+        if self.raft.has_identity_news() {
+            ready |= PONTOON_READY_IDENTITY;
+        }
         PontoonStep {
             struct_size: 0,
             deadline_ms: self.raft.deadline_ms(),
@@ -125,7 +134,7 @@ impl Node {
     pub(crate) fn take_work(&mut self, now_ms: u64) -> Result<PontoonWork, Failure> {
         self.check_no_batch()?;
         let now_ms = self.clock(now_ms);
-        let work = self.raft.take_work(now_ms).ok_or(Failure::NoWork)?;
+        let (work, labels) = self.raft.take_labelled_work(now_ms).ok_or(Failure::NoWork)?;
         if let Some(persist) = &work.persist {
             self.size.apply(persist);
             if let Some(whole) = &mut self.whole {
@@ -133,7 +142,7 @@ impl Node {
             }
         }
         let commit_index = self.raft.status().commit_index;
-        Ok(self.batch.fill(work, commit_index, self.whole.as_ref()))
+        Ok(self.batch.fill(work, &labels, commit_index, self.whole.as_ref()))
     }
 
     /// Ends the outstanding batch.

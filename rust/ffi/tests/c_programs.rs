@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 
 use common::{cc, cxx, include_dir, is_installed, run, scratch, source};
 
-const PROGRAMS: [&str; 8] = [
+const PROGRAMS: [&str; 9] = [
     "ownership",
     "misuse",
     "making",
@@ -19,6 +19,7 @@ const PROGRAMS: [&str; 8] = [
     "threads",
     "cluster",
     "store",
+    "identity",
     "panic",
 ];
 const C_STANDARDS: [&str; 3] = ["-std=c99", "-std=c11", "-std=c17"];

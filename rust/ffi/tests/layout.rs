@@ -67,11 +67,14 @@ fn facts() -> Vec<Fact> {
             struct_size, from, to, kind, is_reply, term, index, log_term, entries_len, entries_term, commit_index, ok,
             reserved
         }
+        PontoonIdentity {
+            struct_size, storage_id, cluster_id, is_waiting, is_rejected, untrusted, untrusted_len, conflicts
+        }
         PontoonCallbacks { struct_size, persist, send, apply }
     };
     let numbers: Vec<Fact> = numbers! {
         PONTOON_ABI_VERSION PONTOON_COMMAND_BYTES_MAX PONTOON_MESSAGE_BYTES_MAX PONTOON_VOTERS_MAX
-        PONTOON_PROFILE_LAB PONTOON_PROFILE_SERVICE PONTOON_READY_WORK PONTOON_READY_APPLY PONTOON_READY_EVENTS PONTOON_READY_READS
+        PONTOON_PROFILE_LAB PONTOON_PROFILE_SERVICE PONTOON_READY_WORK PONTOON_READY_APPLY PONTOON_READY_EVENTS PONTOON_READY_READS PONTOON_READY_IDENTITY
         PONTOON_ROLE_PRE_CANDIDATE PONTOON_ENTRY_CHANGE PONTOON_SEAT_VOTER PONTOON_SEAT_OUTGOING PONTOON_SEAT_LEARNER
         PONTOON_SEAT_DEMOTED PONTOON_SEAT_REMOVED PONTOON_PEER_PROBE PONTOON_PEER_REPLICATE PONTOON_PEER_SNAPSHOT
         PONTOON_EVENT_MEMBER PONTOON_MESSAGE_TIMEOUT_NOW PONTOON_MESSAGE_READ_INDEX PONTOON_MESSAGE_PRE_VOTE

@@ -27,6 +27,8 @@ pub const PONTOON_READY_APPLY: u32 = 2;
 pub const PONTOON_READY_EVENTS: u32 = 4;
 /// PontoonStep.ready: call pontoon_reads.
 pub const PONTOON_READY_READS: u32 = 8;
+/// PontoonStep.ready: the result of pontoon_get_identity has changed.
+pub const PONTOON_READY_IDENTITY: u32 = 16;
 
 /// PontoonState.role: answers candidates and leaders.
 pub const PONTOON_ROLE_FOLLOWER: u32 = 0;

@@ -31,12 +31,29 @@ pub unsafe extern "C" fn pontoon_make(
     error: *mut c_char,
     error_len: usize,
 ) -> PontoonStatus {
+    // SAFETY: the caller's pointers are valid during this call.
+    unsafe { make_node(config, stored, None, now_ms, node, error, error_len) }
+}
+
+/// Makes a node, with an identity if there is a `storage_id`.
+///
+/// # Safety
+/// The pointers are valid, as the header's first page demands.
+pub(super) unsafe fn make_node(
+    config: *const PontoonConfig,
+    stored: *const PontoonStored,
+    storage_id: Option<u64>,
+    now_ms: u64,
+    node: *mut PontoonNode,
+    error: *mut c_char,
+    error_len: usize,
+) -> PontoonStatus {
     let result = boundary::caught(|| {
         if node.is_null() {
             return Err(Failure::Null("node"));
         }
         // SAFETY: the caller's pointers are valid during this call.
-        let made = unsafe { make(config, stored, now_ms)? };
+        let made = unsafe { make(config, stored, storage_id, now_ms)? };
         // SAFETY: not NULL, and writable as the caller promises.
         unsafe { node.write_unaligned(boundary::add(made)) };
         Ok(())
@@ -47,7 +64,12 @@ pub unsafe extern "C" fn pontoon_make(
 
 /// # Safety
 /// The pointers are valid, as the header's first page demands.
-unsafe fn make(config: *const PontoonConfig, stored: *const PontoonStored, now_ms: u64) -> Result<Node, Failure> {
+unsafe fn make(
+    config: *const PontoonConfig,
+    stored: *const PontoonStored,
+    storage_id: Option<u64>,
+    now_ms: u64,
+) -> Result<Node, Failure> {
     #[cfg(feature = "mutants")]
     config::activate_mutant()?;
     // SAFETY: as promised by the caller.
@@ -65,9 +87,20 @@ unsafe fn make(config: *const PontoonConfig, stored: *const PontoonStored, now_m
     let voters = (config.profile == Profile::Lab).then(|| config.voters.clone());
     let now_ms = now_ms.min(TIME_MS_MAX);
     let carries_snapshots = config.snapshots_by_reference;
-    // The configuration was found good: what is refused here is the state.
-    let raft = Raft::new(config, restored, now_ms).map_err(|error| Failure::Decode(error.to_string()))?;
+    // The configuration itself is valid, so an error is about the state or how they fit together.
+    let failure = match (storage_id, restored.owner()) {
+        (Some(_), _) if config.profile == Profile::Lab => Failure::Config,
+        (None, Some(_)) => Failure::Config,
+        (_, Some(owner)) if owner != config.id => Failure::UnknownPeer,
+        _ => Failure::Decode,
+    };
+    let raft = match storage_id {
+        Some(storage_id) => Raft::with_identity(config, restored, storage_id, now_ms),
+        None => Raft::new(config, restored, now_ms),
+    };
+    let raft = raft.map_err(|error| failure(error.to_string()))?;
     let mut node = Node::new(raft, whole, size, voters, now_ms);
     node.carries_snapshots = carries_snapshots;
+    node.has_identity = storage_id.is_some();
     Ok(node)
 }

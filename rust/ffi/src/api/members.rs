@@ -51,7 +51,7 @@ fn check_service(node: &Node) -> Result<(), Failure> {
     }
 }
 
-fn refused(refused: Refused) -> Failure {
+pub(super) fn refused(refused: Refused) -> Failure {
     match refused {
         Refused::NotLeader(not_leader) => Failure::NotLeader {
             leader: not_leader.leader,

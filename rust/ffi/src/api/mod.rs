@@ -15,12 +15,15 @@ mod end;
 
 mod members;
 
+mod identity;
+
 mod store;
 
 mod info;
 
 pub use drain::*;
 pub use end::*;
+pub use identity::*;
 pub use info::*;
 pub use inputs::*;
 pub use make::*;

@@ -53,6 +53,44 @@ fn messages_survive() {
     }
 }
 
+/// A labelled heartbeat, from a cluster with a final ID and a roster of one server.
+const LABELLED: &[u8] = include_bytes!("labelled.message");
+
+fn encoded_with(envelope: &Envelope, label: &Label) -> Vec<u8> {
+    let mut bytes = Vec::new();
+    encode_labelled(envelope, label, &mut bytes).unwrap();
+    bytes
+}
+
+#[test]
+fn the_labelled_format_stays_readable() {
+    let (envelope, label) = decode_labelled(LABELLED).unwrap();
+    assert_eq!(envelope, append(Vec::new()));
+    assert!(matches!(label, Label::Present(_)));
+    assert_eq!(encoded_with(&envelope, &label), LABELLED);
+    for len in 0..LABELLED.len() {
+        assert!(
+            matches!(decode_labelled(&LABELLED[..len]), Err(Failure::Decode(_))),
+            "{len} bytes"
+        );
+    }
+}
+
+/// A version without identities checks the version byte and gives the rest to bincode.
+#[test]
+fn a_withheld_label_is_invisible_to_version_2() {
+    let ids = [0, 250, 251, 0xffff, 0x1_0000, 0xffff_ffff, 1 << 32, u64::MAX];
+    for (at, mut envelope) in samples(1000).filter(|(_, envelope)| envelope.message.is_request()) {
+        (envelope.from, envelope.to) = (ids[at % 8], ids[at / 8 % 8]);
+        for label in [Label::Absent, Label::Withheld] {
+            let bytes = encoded_with(&envelope, &label);
+            assert_eq!(bytes[0], MESSAGE_VERSION);
+            assert_eq!(read(&bytes[1..], "it").unwrap(), (envelope.clone(), bytes.len() - 1));
+            assert_eq!(decode_labelled(&bytes).unwrap(), (envelope.clone(), label));
+        }
+    }
+}
+
 #[test]
 fn entries_survive_and_say_how_long_they_are() {
     let mut rng = SmallRng::seed_from_u64(1);
@@ -90,7 +128,7 @@ fn damaged_messages_are_refused() {
             );
             bytes[bit / 8] ^= 1 << (bit % 8);
         }
-        for version in (0..=u8::MAX).filter(|&version| version != MESSAGE_VERSION) {
+        for version in (0..=u8::MAX).filter(|&version| version != MESSAGE_VERSION && version != LABELLED_VERSION) {
             bytes[0] = version;
             let result = decode_message(&bytes);
             assert!(
