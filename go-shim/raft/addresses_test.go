@@ -3,7 +3,9 @@
 package raft_test
 
 import (
+	"bytes"
 	"context"
+	"slices"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -104,7 +106,7 @@ func TestMovedServerIsReachedAtOnce(t *testing.T) {
 			start, stored := c.New, make(chan bool, 1)
 			c.New = func(config raft.Config) (*raft.Node, error) {
 				return raft.New(config, c.fsms[heir], watched{c.Stores[heir], func(entries []raft.LogEntry) {
-					if len(entries) > 0 && entries[len(entries)-1].Change {
+					if slices.ContainsFunc(entries, func(e raft.LogEntry) bool { return bytes.Contains(e.Data, []byte("host3")) }) {
 						c.Network.Isolate(leader, true) // for good
 						stored <- true
 					}

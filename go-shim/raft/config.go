@@ -127,7 +127,7 @@ func (c *Config) checkMembers(stored *Stored) error {
 		return nil
 	}
 	founding, err := core.DecodeChange(stored.Entries[0].Data)
-	if err == nil && !slices.ContainsFunc(founding.Steps, func(s core.ChangeStep) bool { return s.ID == c.ID }) {
+	if err == nil && founding.Transition != core.Carrier && !slices.ContainsFunc(founding.Steps, func(s core.ChangeStep) bool { return s.ID == c.ID }) {
 		return fmt.Errorf("%w: Bootstrap did not name this server, %d: start it with an empty storage and Join, and add it", ErrConfig, c.ID)
 	}
 	return nil
@@ -185,6 +185,9 @@ func (c Config) core() (core.Config, error) {
 	}
 	for config.Seed == 0 {
 		config.Seed = rand.Uint64()
+	}
+	for config.Service && config.StorageID == 0 {
+		config.StorageID = rand.Uint64() // not from Seed, which may be the same after the storage was lost
 	}
 	return config, errors.Join(errs...)
 }

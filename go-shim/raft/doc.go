@@ -22,6 +22,14 @@
 // whose storage failed, or in which an invariant of Raft was violated, dies
 // and stays dead: Done is closed, Err says why, and nothing more is sent.
 //
+// # Identity
+//
+// With ProfileService each storage has a random ID, and so has the cluster. A server
+// that restarts with an empty storage counts in no majority until a leader has brought
+// it up to date. A storage of another server or cluster is an ErrIdentity. A storage
+// that is restored from a copy is not detected: start such a server empty instead.
+// Recover starts a new cluster from one storage after a majority is lost.
+//
 // # Errors
 //
 // Errors are compared with errors.Is. For each that Propose returns it is

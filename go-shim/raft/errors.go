@@ -55,7 +55,7 @@ var (
 	// ErrRestore: FSM.Restore failed.
 	ErrRestore = errors.New("raft: restoring a snapshot failed")
 	// ErrInvariant: an invariant of Raft was violated, by a bug of Pontoon or
-	// because a server lost or shared its storage.
+	// because this server's committed log contradicts its leader's.
 	ErrInvariant = errors.New("raft: invariant violated")
 )
 
@@ -84,6 +84,8 @@ func makeError(err error) error {
 	switch {
 	case errors.Is(err, core.ErrDecode):
 		return fmt.Errorf("%w: %w", ErrCorrupt, err)
+	case errors.Is(err, core.ErrUnknownPeer):
+		return fmt.Errorf("%w: %w", ErrIdentity, err)
 	case errors.Is(err, core.ErrVersion):
 		return fmt.Errorf("%w: %w", ErrVersion, err)
 	case errors.Is(err, core.ErrConfig), errors.Is(err, core.ErrTooLarge):

@@ -58,6 +58,9 @@ func (n *Node) stepped(step core.Step) {
 		n.takeReads()
 	}
 	n.arm()
+	if step.Identity && n.err == nil {
+		n.updateIdentity()
+	}
 }
 
 // tell records what the core tells, before anything that follows from it leaves
@@ -179,7 +182,7 @@ func (n *Node) round() {
 func (n *Node) toSave(work *core.Work) *Change {
 	if work.Persist != nil {
 		n.saving = n.clock
-		change := n.changeOf(work.Persist)
+		change := n.change.set(work.Persist)
 		n.proposeAddresses(change.EntriesFrom, change.Entries)
 		return change
 	}

@@ -36,9 +36,9 @@ func (n *Node) checkCertificate() (time.Time, error) {
 }
 
 // Health returns nil if the server takes part in its cluster and needs no attention. Otherwise it
-// returns the reason why the node stopped, or every one of ErrDiskHangs, ErrNoLeader, ErrBehind,
-// ErrSnapshotFailed and ErrCertificate that applies. With only the last two, the server still
-// serves requests.
+// returns the reason why the node stopped, or every one of ErrDiskHangs, ErrNoLeader, ErrIdentity,
+// ErrNotAdmitted, ErrBehind, ErrSnapshotFailed and ErrCertificate that applies. With only the last
+// two, the server still serves requests.
 func (n *Node) Health() error {
 	_, certificateErr := n.checkCertificate()
 	n.mu.Lock()
@@ -50,8 +50,8 @@ func (n *Node) Health() error {
 	if saving := n.savingFor(); saving > n.patience {
 		problems = append(problems, fmt.Errorf("%w: it began %v ago", ErrDiskHangs, saving.Round(time.Millisecond)))
 	}
-	if n.look(); !n.last.HasLeader {
-		problems = append(problems, ErrNoLeader)
+	if err := n.clusterHealth(); err != nil {
+		problems = append(problems, err)
 	}
 	if n.files != nil && n.applied < n.files.announced {
 		problems = append(problems, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d", ErrBehind, n.applied, n.files.announced))

@@ -47,6 +47,9 @@ var (
 // members, into the storage of a server that never ran. It is called once for each of the
 // founding servers, with the same members. Config.Voters stays empty then. Servers that
 // are added later start with an empty storage and Config.Join.
+//
+// A service may call it at every start and ignore ErrNotEmpty. If a server's storage was lost,
+// the other members notice, and the server does not count until a leader has admitted it again.
 func Bootstrap(storage Storage, members ...Member) error {
 	stored, err := storage.Load()
 	if err != nil {
@@ -144,7 +147,7 @@ func (n *Node) AddServer(ctx context.Context, m Member) error {
 	if err := n.addLearner(ctx, m); err != nil || m.Learner {
 		return err
 	}
-	return n.changeMembers(ctx, changeTo(m), true)
+	return n.changeMembers(ctx, changeTo(m), onlyCaughtUp)
 }
 
 // addLearner makes sure that the server receives the log, and is found at its address.
@@ -158,36 +161,59 @@ func (n *Node) addLearner(ctx context.Context, m Member) error {
 	if at >= 0 && members[at] == learner {
 		return nil
 	}
-	return n.changeMembers(ctx, changeTo(learner), false)
+	return n.changeMembers(ctx, changeTo(learner), unconditional)
 }
 
 // RemoveServer takes a server out of the cluster. It may be this one: then another one
-// leads, and this one is to be closed.
+// leads, and this one is to be closed. The error is an ErrNoMajority if no majority of the
+// remaining voters has replied to the leader within an election timeout.
 func (n *Node) RemoveServer(ctx context.Context, id uint64) error {
-	return n.changeMembers(ctx, &core.Change{Steps: []core.ChangeStep{{ID: id, Standing: core.Removed}}}, false)
+	return n.changeMembers(ctx, removal(id), onlyWithMajority)
+}
+
+// ForceRemoveServer is RemoveServer without the check for a reachable majority. The cluster
+// then has no leader until enough of the remaining voters return.
+func (n *Node) ForceRemoveServer(ctx context.Context, id uint64) error {
+	return n.changeMembers(ctx, removal(id), unconditional)
+}
+
+func removal(id uint64) *core.Change {
+	return &core.Change{Steps: []core.ChangeStep{{ID: id, Standing: core.Removed}}}
 }
 
 // ReplaceServer puts a server in the place of another one: the cluster is never one
-// voter short. The new one receives the log first.
+// voter short. The new one receives the log first. If old is not a member, or m is already
+// a voter, the error is an ErrMembers and nothing has changed.
 func (n *Node) ReplaceServer(ctx context.Context, old uint64, m Member) error {
-	if old == m.ID {
-		return fmt.Errorf("%w: server %d cannot take its own place: give the new one another ID", ErrMembers, old)
+	change := changeTo(m)
+	change.Steps = append(change.Steps, removal(old).Steps...)
+	if err := n.checkReplacement(ctx, old, m, change); err != nil {
+		return err
 	}
 	if err := n.addLearner(ctx, Member{ID: m.ID, Address: m.Address, Learner: true}); err != nil {
 		return err
 	}
-	change := changeTo(m)
-	change.Steps = append(change.Steps, core.ChangeStep{ID: old, Standing: core.Removed})
-	return n.changeMembers(ctx, change, true)
+	return n.changeMembers(ctx, change, onlyCaughtUp|onlyWithMajority)
 }
+
+// conditions are what a change has to meet beyond the core's rules.
+type conditions int
+
+const (
+	unconditional    conditions = 0
+	onlyCaughtUp     conditions = 1 // new voters keep up with the log
+	onlyWithMajority conditions = 2 // a majority of the next voters is reachable
+)
+
+var errFixed = fmt.Errorf("%w: Config.Voters names them: found the cluster with Bootstrap", ErrMembers)
 
 // changePause is how long a change waits for what is in its way.
 const changePause = 20 * time.Millisecond
 
 // changeMembers proposes a change until the leader takes it, and waits for its end.
-func (n *Node) changeMembers(ctx context.Context, change *core.Change, onlyCaughtUp bool) error {
+func (n *Node) changeMembers(ctx context.Context, change *core.Change, only conditions) error {
 	for {
-		call, err := n.startChange(change, onlyCaughtUp)
+		call, err := n.startChange(change, only)
 		if err == nil {
 			if _, err = n.calls.Wait(ctx, call); err == nil {
 				err = n.untilSettled(ctx, change)
@@ -203,16 +229,21 @@ func (n *Node) changeMembers(ctx context.Context, change *core.Change, onlyCaugh
 	}
 }
 
-func (n *Node) startChange(change *core.Change, onlyCaughtUp bool) (*pending.Call, error) {
+func (n *Node) startChange(change *core.Change, only conditions) (*pending.Call, error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if n.err != nil {
 		return nil, n.err
 	}
 	if n.isFixed {
-		return nil, fmt.Errorf("%w: Config.Voters names them: found the cluster with Bootstrap", ErrMembers)
+		return nil, errFixed
 	}
-	if onlyCaughtUp { // since it became a learner, another call may have given it another address
+	if only&onlyWithMajority != 0 {
+		if err := n.checkMajority(change); err != nil {
+			return nil, err
+		}
+	}
+	if only&onlyCaughtUp != 0 { // since it became a learner, another call may have given it another address
 		latest := book{}
 		latest.add(change.Context)
 		for id, address := range latest {
@@ -221,7 +252,7 @@ func (n *Node) startChange(change *core.Change, onlyCaughtUp bool) (*pending.Cal
 			}
 		}
 	}
-	started, step, err := n.core.StartChange(n.now(), change, onlyCaughtUp)
+	started, step, err := n.core.StartChange(n.now(), change, only&onlyCaughtUp != 0)
 	switch {
 	case err == nil:
 		call := n.calls.Add(started.Index, started.Term)

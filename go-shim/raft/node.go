@@ -34,6 +34,7 @@ type machine interface {
 	Read(nowMS, read uint64) (core.Step, error)
 	Reads() ([]core.Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *core.Snapshot) (core.Step, error)
+	Identity() (core.Identity, error)
 	Free()
 }
 
@@ -71,6 +72,7 @@ type Node struct {
 	addresses book   // of the members
 	proposed  map[uint64]proposal
 	reads     reads
+	identity  core.Identity // as of the latest change
 
 	// Of the present or the latest Save: when it began, since started.
 	saving   time.Duration
@@ -107,8 +109,8 @@ type Node struct {
 }
 
 // New starts a server: a new one if storage is empty, else the one that it
-// kept. Validate explains errors of the configuration. Nothing of the node
-// runs if there is an error.
+// kept. Validate explains errors of the configuration. A storage that another
+// server has used is an ErrIdentity. Nothing of the node runs if there is an error.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)
@@ -155,6 +157,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 		restore = nil
 	}
 	n.proposeAddresses(1, stored.Entries)
+	n.updateIdentity()
 	n.advance(machine.Tick(n.now()))
 	go n.apply(restore)
 	return n, nil

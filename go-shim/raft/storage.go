@@ -81,7 +81,8 @@ type StoredSnapshot struct {
 type LogEntry struct {
 	Index, Term uint64
 	// Noop tells that the entry has no command, and Change that Data is no command but a
-	// change of the members.
+	// change of the members. The node also stores its identity in entries with Change set,
+	// so a Storage must return every entry exactly as it was saved.
 	Noop, Change bool
 	Data         []byte
 }
@@ -101,9 +102,8 @@ func (s *Stored) core() *core.Stored {
 	return stored
 }
 
-// changeOf is what a batch tells storage. Its memory is used again by the next.
-func (n *Node) changeOf(from *core.Stored) *Change {
-	c := &n.change
+// set makes c what a batch tells storage. It reuses the memory of c's entries.
+func (c *Change) set(from *core.Stored) *Change {
 	c.Term, c.HasVote, c.VotedFor = from.Term, from.HasVote, from.VotedFor
 	c.Snapshot = StoredSnapshot(from.Snapshot)
 	c.EntriesFrom, c.Entries = from.EntriesFrom, c.Entries[:0]

@@ -33,6 +33,7 @@ const (
 	Auto     Transition = 0 // in one step if only one server changes, else as Implicit
 	Implicit Transition = 1 // by a joint configuration, which the leader ends
 	Explicit Transition = 2 // by a joint configuration, which a change without steps ends
+	Carrier  Transition = 3 // not a change: the stored entry holds the storage's identity
 )
 
 // Change is an entry that changes the membership.

@@ -5,6 +5,8 @@ package core
 /*
 #cgo noescape pontoon_make
 #cgo nocallback pontoon_make
+#cgo noescape pontoon_make_with_identity
+#cgo nocallback pontoon_make_with_identity
 #cgo noescape pontoon_start
 #cgo nocallback pontoon_start
 #cgo noescape start_all
@@ -150,7 +152,12 @@ func Make(config Config, stored *Stored, nowMS uint64) (*Node, error) {
 	n.apply.struct_size = C.size_t(unsafe.Sizeof(n.apply))
 	text := make([]byte, 1024)
 	s := storedOf(&pin, stored)
-	status := C.pontoon_make(&c, &s, C.uint64_t(nowMS), &n.handle, (*C.char)(pointer(text)), C.size_t(len(text)))
+	var status C.PontoonStatus
+	if config.StorageID == 0 {
+		status = C.pontoon_make(&c, &s, C.uint64_t(nowMS), &n.handle, (*C.char)(pointer(text)), C.size_t(len(text)))
+	} else {
+		status = C.pontoon_make_with_identity(&c, &s, C.uint64_t(config.StorageID), C.uint64_t(nowMS), &n.handle, (*C.char)(pointer(text)), C.size_t(len(text)))
+	}
 	if status != C.PONTOON_OK {
 		return nil, &Error{Status: Status(status), Text: cString(text)}
 	}
@@ -305,6 +312,7 @@ func (n *Node) stepped() Step {
 		Work:       n.told.step.ready&C.PONTOON_READY_WORK != 0,
 		Apply:      n.told.step.ready&C.PONTOON_READY_APPLY != 0,
 		Reads:      n.told.step.ready&C.PONTOON_READY_READS != 0,
+		Identity:   n.told.step.ready&C.PONTOON_READY_IDENTITY != 0,
 	}
 }
 

@@ -77,5 +77,7 @@ type methods interface {
 	Read(nowMS, read uint64) (Step, error)
 	Reads() ([]Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *Snapshot) (Step, error)
+	Identity() (Identity, error)
+	Recover(nowMS, clusterID uint64) (Step, error)
 	Free()
 }

@@ -22,6 +22,17 @@ type Config struct {
 	WholeState           bool // Stored has the whole state as bytes, too
 	SnapshotsByReference bool // the host carries snapshots; their Data is a reference
 	ReadLease            bool // a leader answers reads for a while without asking anybody
+	// StorageID, unless it is 0, gives the node an identity. It is drawn at random for every
+	// Make, and used if the storage has no identity yet.
+	StorageID uint64
+}
+
+// Identity is PontoonIdentity.
+type Identity struct {
+	Storage, Cluster      uint64
+	IsWaiting, IsRejected bool
+	Untrusted             []uint64
+	Conflicts             string // one line each
 }
 
 // AtOnce is the Config.CoalesceMS that holds nothing back.
@@ -33,6 +44,7 @@ type Step struct {
 	Work       bool    // Work has something
 	Apply      bool    // Apply has something
 	Reads      bool    // Reads has something
+	Identity   bool    // the result of Identity has changed
 	Events     []Event // what happened, valid until the next call; never Start's, which come with its batch
 }
 

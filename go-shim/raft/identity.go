@@ -1,0 +1,92 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// Errors about a server's identity, for errors.Is.
+var (
+	// ErrIdentity: a storage belongs to another server or cluster. The text names both sides.
+	// New returns it for another server's storage. A node stops with it when a majority of
+	// its voters belongs to another cluster. Nothing in the storage is lost.
+	ErrIdentity = errors.New("raft: identity mismatch")
+	// ErrNotAdmitted: Health returns it for a server that has a new storage, until a leader
+	// has brought it up to date. Until then the server does not count in a majority.
+	ErrNotAdmitted = errors.New("raft: this server has a new storage and waits for a leader to admit it")
+)
+
+// Identity says which storage a server runs on, and which cluster that belongs to. It is
+// zero with ProfileLab.
+type Identity struct {
+	// Storage is drawn at random when the storage is first used.
+	Storage uint64
+	// Cluster is drawn at random by the first leader. It is 0 until the members have stored it.
+	Cluster uint64
+	// Untrusted are the servers that have a new storage and do not count in a majority yet,
+	// in ascending order. This server may be one of them.
+	Untrusted []uint64
+}
+
+// Identity returns the server's identity. After the node has stopped it is the last one.
+func (n *Node) Identity() Identity {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return Identity{Storage: n.identity.Storage, Cluster: n.identity.Cluster, Untrusted: slices.Clone(n.identity.Untrusted)}
+}
+
+// updateIdentity takes the core's identity, logs what changed, and stops a server that its
+// cluster rejects. mu is held and the node has not stopped.
+func (n *Node) updateIdentity() {
+	now, err := n.core.Identity()
+	if err != nil {
+		return // the lab profile has none
+	}
+	before, id := n.identity, n.last.ID
+	n.identity = now
+	for _, conflict := range strings.Split(now.Conflicts, "\n") {
+		if !strings.Contains(before.Conflicts, conflict) {
+			n.logger.Error("raft: rejected a server of another cluster", "id", id, "reason", conflict)
+		}
+	}
+	for _, server := range now.Untrusted {
+		if !slices.Contains(before.Untrusted, server) {
+			n.logger.Warn("raft: a server has a new storage and does not count until a leader admits it", "id", id, "server", server)
+		}
+	}
+	if now.IsRejected {
+		n.end(fmt.Errorf("%w: check the members' addresses and storages, and keep this storage until you know which one has the right data", conflictError(&now)))
+	}
+}
+
+func conflictError(identity *core.Identity) error {
+	return fmt.Errorf("%w: %s", ErrIdentity, strings.ReplaceAll(identity.Conflicts, "\n", "; "))
+}
+
+// clusterHealth is the part of Health that is about the server's place in its cluster. mu is
+// held and the node has not stopped.
+func (n *Node) clusterHealth() error {
+	n.look()
+	if n.updateIdentity(); n.err != nil {
+		return n.err
+	}
+	var err error
+	if n.identity.IsWaiting || slices.Contains(n.identity.Untrusted, n.last.ID) {
+		err = ErrNotAdmitted
+	}
+	switch {
+	case n.last.HasLeader:
+		return err
+	case n.identity.Conflicts != "":
+		return fmt.Errorf("%w: %w", ErrNoLeader, conflictError(&n.identity))
+	case err != nil:
+		return fmt.Errorf("%w: %w", ErrNoLeader, err)
+	case len(n.identity.Untrusted) > 0:
+		return fmt.Errorf("%w: servers %v have a new storage and do not count", ErrNoLeader, n.identity.Untrusted)
+	}
+	return ErrNoLeader
+}

@@ -1,0 +1,67 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+)
+
+func TestRecoverFromOneStorage(t *testing.T) {
+	for _, isCompacted := range []bool{false, true} {
+		founded(t, 3, func(c *cluster) {
+			c.propose("a")
+			c.agree("a")
+			if node := c.Nodes[3]; isCompacted {
+				if err := node.Snapshot(node.State().AppliedIndex, []byte("a")); err != nil {
+					t.Fatal(err)
+				}
+			}
+			c.Crash(3)
+			if err := raft.Recover(raft.Config{ID: 3}, c.Stores[3]); err != nil {
+				t.Fatal(err)
+			}
+			c.Start(3)
+			c.propose("old", 3) // the old majority goes on, and keeps sending to server 3
+			c.propose("new", 1, 2)
+			c.joins(4)
+			if err := c.Nodes[3].AddServer(context.Background(), member(4)); err != nil {
+				t.Fatal(err)
+			}
+			term := c.Nodes[3].State().Term
+			time.Sleep(time.Minute)
+			c.agree("a new", 3, 4)
+			c.agree("a old", 1, 2)
+			c.members(4, fmt.Sprint([]raft.Member{member(3), member(4)}))
+			if state := c.Nodes[3].State(); state.Term != term || c.Nodes[3].Health() != nil {
+				t.Errorf("the old servers disturbed the new cluster: %+v, %v", state, c.Nodes[3].Health())
+			}
+		})
+	}
+}
+
+func TestRecoverRejectsUnsuitableStorage(t *testing.T) {
+	founded(t, 1, func(c *cluster) {
+		c.propose("a")
+		c.Crash(1)
+		for _, test := range []struct {
+			config raft.Config
+			store  *storage.Memory
+			want   error
+		}{
+			{raft.Config{ID: 2}, c.Stores[1], raft.ErrIdentity},
+			{raft.Config{ID: 1, Voters: []uint64{1}}, c.Stores[1], raft.ErrConfig},
+			{raft.Config{ID: 1}, &storage.Memory{}, raft.ErrMembers},
+		} {
+			if err := raft.Recover(test.config, test.store); !errors.Is(err, test.want) || test.store.Saves() > 0 {
+				t.Errorf("%+v: %v after %d saves, want %v", test.config, err, test.store.Saves(), test.want)
+			}
+		}
+	})
+}
