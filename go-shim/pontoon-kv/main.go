@@ -26,6 +26,7 @@ import (
 
 const usage = `pontoon-kv certificates DIR 1 2 3   a folder with certificates for each server
 pontoon-kv check DIR                verifies the log and the snapshot of a stopped server
+pontoon-kv recover DIR              makes a stopped server the only member of a new cluster
 pontoon-kv demo DIR                 three servers on this machine
 pontoon-kv -id 1 -data DIR -tls DIR/1 -listen HOST:7001 -clients HOST:6379 -found "1=…"
 `
@@ -51,6 +52,8 @@ func main() {
 		}
 	case len(args) == 2 && args[0] == "check":
 		err = checkDirectory(args[1])
+	case len(args) == 2 && args[0] == "recover":
+		err = recoverDirectory(args[1])
 	case len(args) == 2 && args[0] == "demo":
 		err = demo(args[1])
 	case len(args) > 0 && !strings.HasPrefix(args[0], "-"):
@@ -121,14 +124,6 @@ func clients(address string) string {
 	return clients
 }
 
-// network is the transport, which is told only the servers' part of an address.
-type network struct{ *transport.Group }
-
-func (n network) SetAddress(id uint64, address string) {
-	listen, _, _ := strings.Cut(address, ",")
-	n.Group.SetAddress(id, listen)
-}
-
 func serve(o *options) error {
 	if err := o.check(); err != nil {
 		return err
@@ -150,14 +145,15 @@ func serve(o *options) error {
 	if err := o.own(); err != nil {
 		return err
 	}
-	if err := o.bootstrap(disk.Group(1)); err != nil {
+	found, err := o.bootstrap(disk.Group(1))
+	if err != nil {
 		return err
 	}
 	tcp, err := transport.Listen(options)
 	if err != nil {
 		return err
 	}
-	db, link := newDatabase(), network{tcp.Group(1)}
+	db, link := newDatabase(), &network{Group: tcp.Group(1)}
 	node, err := raft.New(raft.Config{
 		ID: o.id, Join: o.join != "", SnapshotDir: filepath.Join(o.data, "snapshots"), SnapshotBytes: o.snapshotBytes, ReadLease: o.readLease,
 	}, db, disk.Group(1), link)
@@ -176,6 +172,9 @@ func serve(o *options) error {
 		fmt.Fprintln(os.Stderr, "pontoon-kv: server", o.id, "ended:", node.Err())
 		os.Exit(1)
 	}()
+	if o.found != "" {
+		go followMove(o, found, node, link)
+	}
 	if o.join != "" {
 		go joined(o, string(password))
 	}
@@ -222,25 +221,25 @@ func (o *options) own() error {
 
 func (o *options) idFile() string { return filepath.Join(o.data, "id") }
 
-// bootstrap founds the cluster, unless this server has a log already.
-func (o *options) bootstrap(to raft.Storage) error {
+// bootstrap founds the cluster, unless this server has a log already. It returns the members of -found.
+func (o *options) bootstrap(to raft.Storage) ([]raft.Member, error) {
 	if o.found == "" {
-		return nil
+		return nil, nil
 	}
 	var members []raft.Member
 	for _, word := range strings.Fields(o.found) {
 		name, addresses, ok := strings.Cut(word, "=")
 		id, err := strconv.ParseUint(name, 10, 64)
 		if !ok || err != nil || clients(addresses) == "" {
-			return fmt.Errorf("-found has %q, which is not ID=LISTEN,CLIENTS", word)
+			return nil, fmt.Errorf("-found has %q, which is not ID=LISTEN,CLIENTS", word)
 		}
 		members = append(members, raft.Member{ID: id, Address: addresses})
 	}
 	err := raft.Bootstrap(to, members...)
 	if errors.Is(err, raft.ErrNotEmpty) {
-		return nil
+		return members, nil
 	}
-	return err
+	return members, err
 }
 
 // joined asks the cluster until it has added this server.

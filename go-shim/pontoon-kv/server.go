@@ -111,6 +111,8 @@ func (s *server) read(group [][][]byte) (replies [][]byte, ok bool) {
 func (s *server) refusal(args [][]byte, err error) string {
 	var notLeader *raft.NotLeaderError
 	switch {
+	case errors.Is(err, raft.ErrNoMajority):
+		return "ERR " + err.Error() + " with RAFT REMOVE id FORCE"
 	case errors.Is(err, errSyntax), errors.Is(err, errNumber), errors.Is(err, raft.ErrMembers):
 		return "ERR " + err.Error()
 	case !errors.As(err, &notLeader):
@@ -188,6 +190,9 @@ func (s *server) info() string {
 	text := fmt.Sprintf("# Server\r\npontoon_id:%d\r\ncluster_enabled:1\r\n# Replication\r\nrole:%s\r\nterm:%d\r\nleader:%d\r\n"+
 		"commit_index:%d\r\napplied_index:%d\r\nlog_bytes:%d\r\nstarted:%d\r\n",
 		state.ID, state.Role, state.Term, state.Leader, state.CommitIndex, state.AppliedIndex, state.StateBytes, state.Started)
+	identity := s.node.Identity()
+	text += fmt.Sprintf("cluster_id:%016x\r\nstorage_id:%016x\r\nuntrusted:%s\r\n", identity.Cluster, identity.Storage,
+		strings.ReplaceAll(strings.Trim(fmt.Sprint(identity.Untrusted), "[]"), " ", ","))
 	for _, p := range state.Peers {
 		text += fmt.Sprintf("peer_%d:match_index=%d,active=%t,needs_snapshot=%t\r\n", p.ID, p.MatchIndex, p.IsActive, p.NeedsSnapshot)
 	}
@@ -263,6 +268,8 @@ func (s *server) change(args [][]byte) error {
 	switch what := strings.ToUpper(string(args[0])); {
 	case what == "ADD" && len(args) == 4:
 		return s.node.AddServer(ctx, raft.Member{ID: id, Address: address(string(args[2]), string(args[3]))})
+	case what == "REMOVE" && len(args) == 3 && strings.EqualFold(string(args[2]), "FORCE"):
+		return s.node.ForceRemoveServer(ctx, id)
 	case what == "REMOVE":
 		return s.node.RemoveServer(ctx, id)
 	case what == "LEADER":

@@ -1,0 +1,118 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"reflect"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// until waits for a condition of real processes.
+func (c *cluster) until(what string, condition func() bool) {
+	c.Helper()
+	for deadline := time.Now().Add(time.Minute); !condition(); time.Sleep(20 * time.Millisecond) {
+		if time.Now().After(deadline) {
+			c.Fatalf("after a minute still not: %s", what)
+		}
+	}
+}
+
+// expect repeats a command at a server until the reply contains every part.
+func (c *cluster) expect(p *process, command string, parts ...string) {
+	c.Helper()
+	c.until(fmt.Sprintf("server %d replies %q to %s", p.id, parts, command), func() bool {
+		cl := &client{c: c, at: p.clients}
+		defer cl.hangUp()
+		reply, _, err := cl.do(strings.Fields(command)...)
+		reply = fmt.Sprint(reply, err)
+		for _, part := range parts {
+			if !strings.Contains(reply, part) {
+				return false
+			}
+		}
+		return true
+	})
+}
+
+// settled waits until a server follows a leader and trusts every storage.
+func (c *cluster) settled(p *process) {
+	c.Helper()
+	c.expect(p, "GET paid", "yes")
+	c.expect(p, "INFO", fmt.Sprintf("pontoon_id:%d\r\n", p.id), "untrusted:\r\n")
+}
+
+// The steps of docs/operations.md: a replaced disk, new addresses, recovery, and a wrong directory.
+func TestOperatorProcedures(t *testing.T) {
+	c := newCluster(t, 3)
+	first, second, third := c.all[0], c.all[1], c.all[2]
+	c.expect(first, "SET paid yes", "+OK")
+	for _, p := range c.all {
+		c.settled(p)
+	}
+
+	second.kill()
+	if err := os.RemoveAll(second.folder); err != nil {
+		t.Fatal(err)
+	}
+	c.start(second, "-found", c.found)
+	c.settled(second)
+
+	c.found = ""
+	for _, p := range c.all {
+		p.kill()
+		p.listen, p.clients = free(t), free(t)
+		c.found += fmt.Sprintf("%d=%s ", p.id, address(p.listen, p.clients))
+	}
+	for _, p := range c.all {
+		c.start(p, "-found", c.found)
+	}
+	for _, p := range c.all {
+		c.expect(p, "CLUSTER NODES", first.clients+"@", second.clients+"@", third.clients+"@")
+		c.settled(p)
+	}
+
+	if err := recoverDirectory(third.folder); err == nil {
+		t.Error("the directory of a running server was recovered")
+	}
+	third.kill()
+	if err := recoverDirectory(third.folder); err != nil {
+		t.Fatal(err)
+	}
+	c.start(third, "-found", c.found)
+	c.expect(third, "INFO", "pontoon_id:3\r\n", "role:leader")
+	c.expect(third, "SET paid twice", "+OK")
+	c.expect(first, "GET paid", "yes")
+	c.until("the old leader reports the new cluster", func() bool {
+		one, _ := os.ReadFile(c.path("log", 1))
+		two, _ := os.ReadFile(c.path("log", 2))
+		return strings.Contains(string(one)+string(two), "but server 3 replies from storage")
+	})
+}
+
+func TestOnlyAMovedMajorityOverridesStoredAddresses(t *testing.T) {
+	members := func(addresses ...string) (all []raft.Member) {
+		for i, address := range addresses {
+			all = append(all, raft.Member{ID: uint64(i + 1), Address: address})
+		}
+		return all
+	}
+	found := members("a", "b", "c")
+	for name, test := range map[string]struct {
+		own          string
+		stored, want []raft.Member
+	}{
+		"all moved":             {"a", members("x", "y", "z"), []raft.Member{found[1], found[2], found[0]}},
+		"none moved":            {"a", found, nil},
+		"only this one moved":   {"a", members("x", "b", "c"), nil},
+		"-found is outdated":    {"x", members("x", "y", "z"), nil},
+		"the others were moved": {"a", members("a", "y", "z"), nil},
+	} {
+		if got := movedMembers(&options{id: 1, address: test.own}, found, test.stored); !reflect.DeepEqual(got, test.want) {
+			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+}
