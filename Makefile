@@ -22,7 +22,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
 .PHONY: help tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
-        test-install test-go-versions test-platforms \
+        test-compat test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check fix header compare bench mutants sim fuzz sanitize search soak clean
 
 help: ## list the targets
@@ -158,6 +158,9 @@ test-2026: tools labrun ## the 2026 lab, whose servers are processes: about ten 
 	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part all $(if $(RUN),-run '$(value RUN)')
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part rsm)
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part kv)
+
+test-compat: ## check that the Go and C API and the make targets of the first release still hold
+	@.ci/compat
 
 test-install: build ## install from a git URL and from make dist, then run part 2A outside the checkout; also LIB=shared
 	@.ci/test-install
