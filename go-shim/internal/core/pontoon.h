@@ -66,6 +66,9 @@
  *                                             servers join, leave and become voters
  *   pontoon_read, pontoon_reads               linearizable reads without a log entry
  *   pontoon_transfer, pontoon_forget_leader   another server is to lead
+ *   pontoon_make_with_identity, pontoon_get_identity
+ *                                             detect lost, swapped and foreign storage
+ *   pontoon_recover                           start again from one surviving storage
  *   pontoon_get_peers                         how far each server is
  *   pontoon_snapshot_reference, pontoon_receive_snapshot, pontoon_snapshot_sent
  *                                             snapshots that the program carries itself
@@ -152,6 +155,9 @@
 
 // PontoonStep.ready: call pontoon_reads.
 #define PONTOON_READY_READS 8
+
+// PontoonStep.ready: the result of pontoon_get_identity has changed.
+#define PONTOON_READY_IDENTITY 16
 
 // PontoonState.role: answers candidates and leaders.
 #define PONTOON_ROLE_FOLLOWER 0
@@ -639,6 +645,28 @@ typedef struct PontoonReads {
     size_t reads_len;
 } PontoonReads;
 
+// The identity of a node that pontoon_make_with_identity made.
+typedef struct PontoonIdentity {
+    // sizeof(PontoonIdentity).
+    size_t struct_size;
+    // The ID of the node's storage.
+    uint64_t storage_id;
+    // The cluster's ID; 0 until it is final.
+    uint64_t cluster_id;
+    // 1 if the storage is empty and the cluster already exists. The node waits for a leader.
+    uint32_t is_waiting;
+    // 1 if a majority of the node's voters belongs to another cluster. Stop the node.
+    uint32_t is_rejected;
+    // Servers that have a new storage and do not count in a majority yet, in ascending
+    // order. This server may be one of them.
+    const uint64_t *untrusted;
+    // Number of such servers.
+    size_t untrusted_len;
+    // One line of UTF-8 for each server of another cluster that the node recently had
+    // contact with. It names both sides.
+    struct PontoonBytes conflicts;
+} PontoonIdentity;
+
 // A store's handle. It is never 0, and never used again after pontoon_store_close.
 typedef uint64_t PontoonStore;
 
@@ -977,9 +1005,51 @@ PontoonStatus pontoon_snapshot_sent(PontoonNode node,
                                     uint64_t to,
                                     struct PontoonStep *step);
 
+// Like pontoon_make, for a node of the service profile that detects lost and foreign
+// storage. A server that restarts with an empty storage does not count in a majority until
+// a leader has brought it up to date, and messages of other clusters are rejected.
+//
+// Draw `storage_id` at random for every call. It is used only if `stored` has no identity
+// yet. Storage needs no change: it keeps the identity in entries of kind
+// PONTOON_ENTRY_CHANGE whose first byte is 3. Such an entry stands in place of a new entry,
+// or after the last one, and pontoon_apply never returns it. The node works with nodes of
+// pontoon_make, so a cluster can switch one server at a time. A server cannot switch back.
+//
+// Errors: those of pontoon_make, UNKNOWN_PEER (the storage belongs to another server).
+PONTOON_MUST_USE
+PontoonStatus pontoon_make_with_identity(const struct PontoonConfig *config,
+                                         const struct PontoonStored *stored,
+                                         uint64_t storage_id,
+                                         uint64_t now_ms,
+                                         PontoonNode *node,
+                                         char *error,
+                                         size_t error_len);
+
+// Describes the node's identity, and clears PONTOON_READY_IDENTITY. What `*identity` points
+// to is valid until the next pontoon_get_identity or pontoon_free.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK (pontoon_make made the node).
+PONTOON_MUST_USE
+PontoonStatus pontoon_get_identity(PontoonNode node,
+                                   struct PontoonIdentity *identity);
+
+// Makes this server the only member of a new cluster, which starts with its whole log. It is
+// the last resort after a majority of the storages is lost: committed entries that this server
+// lacks are lost, and its uncommitted entries take effect. The next batch of work stores the
+// result. Draw `cluster_id` at random, and not 0. The old servers are rejected from then on.
+//
+// Errors: the usual, STRUCT_SIZE, MEMBERS (the node has no identity, or is not a member).
+PONTOON_MUST_USE
+PontoonStatus pontoon_recover(PontoonNode node,
+                              uint64_t now_ms,
+                              uint64_t cluster_id,
+                              struct PontoonStep *step);
+
 // Opens the store in a folder, which is made if it is not there. One process can have it
 // open, once. What a crash left unfinished is removed; if anything else is not as it was
-// written, the store is refused and stays as it is.
+// written, the store is refused and stays as it is. A store of format 1 is migrated to
+// format 2. That needs free space for a second copy of the log, and older libraries cannot
+// open the result. Only the owner has access to the files.
 //
 // On failure a sentence about it is written to `error`, unless that is NULL: at most
 // `error_len` bytes, with the final NUL. So do all functions of stores.
@@ -991,6 +1061,16 @@ PontoonStatus pontoon_store_open(const char *folder,
                                  PontoonStore *store,
                                  char *error,
                                  size_t error_len);
+
+// Opens an existing store of any format for pontoon_store_load. No file changes:
+// pontoon_store_save and pontoon_store_drop fail with OUT_OF_RANGE.
+//
+// Errors: those of pontoon_store_open.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_open_read_only(const char *folder,
+                                           PontoonStore *store,
+                                           char *error,
+                                           size_t error_len);
 
 // Reads all that was saved for a group, for pontoon_make. A group without saves is a server
 // that never ran. What `*stored` points to is valid until the next pontoon_store_load or
