@@ -1,0 +1,108 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"strings"
+	"time"
+)
+
+// Backup writes the state of a running cluster to w, as a stream for Restore. The backup includes
+// every command that was acknowledged before the call. The node may be any member that reaches a
+// leader, and snapshotDir is its Config.SnapshotDir. A service without one uses WriteBackup.
+//
+// Backup takes a snapshot and copies its file, so the node keeps serving and the memory use is
+// constant. A corrupt file is an ErrCorrupt. After any error, w has an incomplete backup, which
+// Restore rejects. ctx does not interrupt a blocked Write. The FSM must not call Backup.
+func Backup(ctx context.Context, node *Node, snapshotDir string, w io.Writer) (BackupInfo, error) {
+	if snapshotDir == "" {
+		return BackupInfo{}, fmt.Errorf("%w: Backup needs the node's SnapshotDir: without one, use WriteBackup", ErrConfig)
+	}
+	info := BackupInfo{Time: time.Now().UTC().Truncate(time.Millisecond)}
+	if err := node.Read(ctx); err != nil {
+		return BackupInfo{}, fmt.Errorf("raft: no leader confirmed that this server is up to date: %w", err)
+	}
+	file, err := openFreshSnapshot(ctx, node, snapshotDir)
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	defer file.Close()
+	info.Index, info.Term, info.Cluster, info.StateBytes = file.index, node.State().Term, node.Identity().Cluster, file.size
+	err = writeBackup(contextWriter{ctx, w}, info, file, func(digest []byte) error {
+		if fmt.Sprintf(snapshotName, file.index, digest[:8]) != file.name {
+			return fmt.Errorf("%w: snapshot %s in %s does not match its checksum: back up another server", ErrCorrupt, file.name, snapshotDir)
+		}
+		return nil
+	})
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	return info, nil
+}
+
+// backupSource is an open snapshot file. It stays readable when a newer snapshot removes it.
+type backupSource struct {
+	io.ReadCloser
+	name  string
+	index uint64
+	size  int64
+}
+
+// openFreshSnapshot opens a snapshot that includes everything that the node has applied.
+func openFreshSnapshot(ctx context.Context, node *Node, dir string) (*backupSource, error) {
+	index, err := node.TakeSnapshot(ctx)
+	if err != nil {
+		return nil, err
+	}
+	for {
+		file, err := openBackupSource(node, dir, index)
+		if !errors.Is(err, os.ErrNotExist) {
+			return file, err
+		}
+		newer := node.State().SnapshotIndex
+		if newer <= index {
+			return nil, fmt.Errorf("%w: %s does not have this node's snapshot at index %d: %w", ErrCorrupt, dir, index, err)
+		}
+		index = newer
+	}
+}
+
+func openBackupSource(node *Node, dir string, index uint64) (*backupSource, error) {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, err
+	}
+	for _, entry := range entries {
+		name := entry.Name()
+		if !strings.HasPrefix(name, fileIndex(index)) || !strings.HasSuffix(name, ".snapshot") {
+			continue
+		}
+		stat, err := entry.Info()
+		if err != nil {
+			return nil, err
+		}
+		// The node opens the file, so that another node's directory cannot yield the wrong state.
+		file, err := node.OpenSnapshot(name, 0)
+		if err != nil {
+			return nil, err
+		}
+		return &backupSource{ReadCloser: file, name: name, index: index, size: stat.Size()}, nil
+	}
+	return nil, os.ErrNotExist
+}
+
+// contextWriter fails once its context has ended.
+type contextWriter struct {
+	ctx context.Context
+	w   io.Writer
+}
+
+func (c contextWriter) Write(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.w.Write(p)
+}

@@ -1,0 +1,133 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/wire"
+)
+
+// restoreBytesMax is the core's limit for a snapshot that is not a file, less room for the address.
+const restoreBytesMax = 3<<29 - 1<<20
+
+// Restore starts a new cluster from a backup. Its only member is server config.ID, which the others
+// reach at address. Start that server with the same config and storage, then add servers with empty
+// storages and Config.Join. They may have the IDs of the old servers. The new cluster has a new ID, so
+// it rejects the old cluster's storages.
+//
+// The storage and config.SnapshotDir must be empty, else the error is an ErrNotEmpty. With a
+// SnapshotDir the memory use is constant. Without one the state is read into memory.
+//
+// The storage changes in one Save, after the whole backup is verified. After an ErrStorage or a crash,
+// empty both and call Restore again. Every other error, such as ErrBadBackup, leaves them empty.
+func Restore(config Config, storage Storage, address string, backup io.Reader) (BackupInfo, error) {
+	if len(config.Voters) > 0 || config.Profile != ProfileService {
+		return BackupInfo{}, fmt.Errorf("%w: Restore sets the members, so it needs ProfileService and empty Config.Voters", ErrConfig)
+	}
+	if err := config.Validate(); err != nil {
+		return BackupInfo{}, err
+	}
+	stored, err := storage.Load()
+	if err != nil {
+		return BackupInfo{}, fmt.Errorf("raft: loading from storage: %w", err)
+	}
+	if stored.Term > 0 || len(stored.Entries) > 0 || stored.Snapshot.Index > 0 || len(stored.WholeState) > 0 {
+		return BackupInfo{}, fmt.Errorf("%w: restore into a new storage", ErrNotEmpty)
+	}
+	state, err := OpenBackup(backup)
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	var data []byte
+	var path string
+	if config.SnapshotDir == "" {
+		data, err = restoreBytes(state)
+	} else {
+		data, path, err = restoreFile(state, config.SnapshotDir)
+	}
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	members := core.Membership{Voters: []uint64{config.ID}}
+	err = Recover(config, seededStorage{storage, StoredSnapshot{
+		Index: state.Info.Index, Term: state.Info.Term, Members: members.Encode(),
+		Data: append(wire.Append(nil, book{config.ID: address}.encode()), data...),
+	}})
+	if err != nil {
+		if path != "" && !errors.Is(err, ErrStorage) { // a failed Save may still refer to the file
+			os.Remove(path)
+		}
+		return BackupInfo{}, err
+	}
+	return state.Info, nil
+}
+
+// seededStorage shows an empty storage as if it held a snapshot, and stores that snapshot with the
+// next change. The restored state is therefore never on disk without its new cluster ID.
+type seededStorage struct {
+	empty    Storage
+	snapshot StoredSnapshot
+}
+
+func (s seededStorage) Load() (Stored, error) {
+	return Stored{Term: s.snapshot.Term, Snapshot: s.snapshot}, nil
+}
+
+func (s seededStorage) Save(change *Change) error {
+	change.Snapshot = s.snapshot
+	return s.empty.Save(change)
+}
+
+func restoreBytes(state *BackupReader) ([]byte, error) {
+	if size := state.Info.StateBytes; size > restoreBytesMax {
+		return nil, fmt.Errorf("%w: the backup has %d bytes of state, and the limit without a SnapshotDir is %d", ErrTooLarge, size, restoreBytesMax)
+	}
+	return io.ReadAll(state)
+}
+
+// restoreFile makes the state a durable snapshot file. It returns the encoded reference and the path.
+func restoreFile(state *BackupReader, dir string) (encoded []byte, path string, err error) {
+	if err := os.MkdirAll(dir, 0o700); err != nil {
+		return nil, "", fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return nil, "", fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
+	}
+	for _, entry := range entries {
+		if entry.Name() != "lost+found" {
+			return nil, "", fmt.Errorf("%w: %s has the file %s: restore into an empty SnapshotDir", ErrNotEmpty, dir, entry.Name())
+		}
+	}
+	file, err := os.OpenFile(filepath.Join(dir, "restore.part"), os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return nil, "", fmt.Errorf("raft: restoring the snapshot file: %w", err)
+	}
+	defer os.Remove(file.Name())
+	defer file.Close()
+	if _, err := io.Copy(file, state); err != nil {
+		return nil, "", err
+	}
+	ref := &reference{size: uint64(state.Info.StateBytes), digest: state.digest.Sum(nil)}
+	ref.name = fmt.Sprintf(snapshotName, state.Info.Index, ref.digest[:8])
+	path = filepath.Join(dir, ref.name)
+	if err := errors.Join(file.Sync(), os.Rename(file.Name(), path), syncRestored(dir), syncRestored(filepath.Join(dir, ".."))); err != nil {
+		os.Remove(path)
+		return nil, "", fmt.Errorf("raft: restoring the snapshot file: %w", err)
+	}
+	return ref.encode(), path, nil
+}
+
+// syncRestored makes the entries of a directory durable.
+func syncRestored(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}
