@@ -6,7 +6,6 @@
 package main
 
 import (
-	"bufio"
 	"bytes"
 	"cmp"
 	"errors"
@@ -24,11 +23,20 @@ import (
 	"pontoon.dev/go-shim/transport"
 )
 
-const usage = `pontoon-kv certificates DIR 1 2 3   a folder with certificates for each server
-pontoon-kv check DIR                verifies the log and the snapshot of a stopped server
+const usage = `pontoon-kv certificates DIR 1 2 3   writes a directory with certificates for each server
+pontoon-kv send HOST:PORT COMMAND…  sends a command to the cluster, and prints the reply
+pontoon-kv snapshot HOST:PORT       makes a running server take a snapshot
+pontoon-kv backup HOST:PORT FILE    writes a backup of a running cluster
+pontoon-kv restore -id 1 -address LISTEN,CLIENTS FILE DIR
+                                    starts a new cluster from a backup
+pontoon-kv check DIR|FILE           verifies the directory of a stopped server, or a backup
 pontoon-kv recover DIR              makes a stopped server the only member of a new cluster
 pontoon-kv demo DIR                 three servers on this machine
 pontoon-kv -id 1 -data DIR -tls DIR/1 -listen HOST:7001 -clients HOST:6379 -found "1=…"
+
+HOST:PORT is a server's -clients address. send, snapshot and backup take -password-file before it.
+FILE may be - for standard input or output.
+
 `
 
 type options struct {
@@ -50,8 +58,16 @@ func main() {
 		if err = certificates(args[1:]); err == nil {
 			fmt.Println("Give each server its own folder. Keep authority.key away from the servers, but keep it: new certificates need it.")
 		}
+	case len(args) > 0 && args[0] == "send":
+		err = sendCommand(args[1:])
+	case len(args) > 0 && args[0] == "snapshot":
+		err = snapshotCommand(args[1:])
+	case len(args) > 0 && args[0] == "backup":
+		err = backupCommand(args[1:])
+	case len(args) > 0 && args[0] == "restore":
+		err = restoreCommand(args[1:])
 	case len(args) == 2 && args[0] == "check":
-		err = checkDirectory(args[1])
+		err = checkPath(args[1])
 	case len(args) == 2 && args[0] == "recover":
 		err = recoverDirectory(args[1])
 	case len(args) == 2 && args[0] == "demo":
@@ -106,10 +122,20 @@ func (o *options) check() error {
 	if o.found != "" && !strings.Contains(" "+o.found, fmt.Sprintf(" %d=", o.id)) {
 		return fmt.Errorf("-found does not name server %d: use -join to add a server to a cluster", o.id)
 	}
-	listen, clients, _ := strings.Cut(o.address, ",")
+	if o.join != "" {
+		if err := checkReachable(o.address); err != nil {
+			return err
+		}
+	}
+	return checkNoRestore(o.data)
+}
+
+// checkReachable rejects a member's address that other machines cannot connect to.
+func checkReachable(address string) error {
+	listen, clients, _ := strings.Cut(address, ",")
 	for _, place := range []string{listen, clients} {
 		host, _, err := net.SplitHostPort(place)
-		if ip := net.ParseIP(host); o.join != "" && (err != nil || host == "" || ip.IsUnspecified()) {
+		if err != nil || host == "" || net.ParseIP(host).IsUnspecified() {
 			return fmt.Errorf("nobody reaches a server at %q: say -address HOST:PORT,HOST:PORT, for servers and for clients", place)
 		}
 	}
@@ -155,7 +181,7 @@ func serve(o *options) error {
 	}
 	db, link := newDatabase(), &network{Group: tcp.Group(1)}
 	node, err := raft.New(raft.Config{
-		ID: o.id, Join: o.join != "", SnapshotDir: filepath.Join(o.data, "snapshots"), SnapshotBytes: o.snapshotBytes, ReadLease: o.readLease,
+		ID: o.id, Join: o.join != "", SnapshotDir: o.snapshotDir(), SnapshotBytes: o.snapshotBytes, ReadLease: o.readLease,
 	}, db, disk.Group(1), link)
 	if errors.Is(err, raft.ErrConfig) && o.found == "" && o.join == "" {
 		return fmt.Errorf("%s has no log yet: give -found or -join", o.data)
@@ -182,6 +208,7 @@ func serve(o *options) error {
 		go func() { fmt.Fprintln(os.Stderr, "pontoon-kv:", showStatus(o.status, node)) }()
 	}
 	s := newServer(node, db, password)
+	s.snapshotDir = o.snapshotDir()
 	listener, err := net.Listen("tcp", o.clients)
 	if err != nil {
 		return err
@@ -221,6 +248,8 @@ func (o *options) own() error {
 
 func (o *options) idFile() string { return filepath.Join(o.data, "id") }
 
+func (o *options) snapshotDir() string { return filepath.Join(o.data, "snapshots") }
+
 // bootstrap founds the cluster, unless this server has a log already. It returns the members of -found.
 func (o *options) bootstrap(to raft.Storage) ([]raft.Member, error) {
 	if o.found == "" {
@@ -244,40 +273,15 @@ func (o *options) bootstrap(to raft.Storage) ([]raft.Member, error) {
 
 // joined asks the cluster until it has added this server.
 func joined(o *options, password string) {
-	for at := o.join; ; time.Sleep(time.Second) {
-		reply, err := ask(at, password, fmt.Sprintf("RAFT ADD %d %s", o.id, strings.Replace(o.address, ",", " ", 1)))
-		if words := strings.Fields(reply); len(words) == 3 && words[0] == "-MOVED" {
-			at = words[2]
-			continue
-		}
-		if reply == "+OK" {
+	listen, clients, _ := strings.Cut(o.address, ",")
+	for ; ; time.Sleep(time.Second) {
+		_, err := ask(o.join, password, "RAFT", "ADD", fmt.Sprint(o.id), listen, clients)
+		if err == nil {
 			fmt.Println("server", o.id, "has joined")
 			return
 		}
-		fmt.Fprintln(os.Stderr, "pontoon-kv: not joined yet:", cmp.Or(reply, fmt.Sprint(err)))
-		at = o.join
+		fmt.Fprintln(os.Stderr, "pontoon-kv: not joined yet:", err)
 	}
-}
-
-// ask sends one command to a server and returns the reply's line.
-func ask(at, password, command string) (string, error) {
-	conn, err := net.DialTimeout("tcp", at, timeout)
-	if err != nil {
-		return "", err
-	}
-	defer conn.Close()
-	r := bufio.NewReader(conn)
-	if password != "" {
-		command = fmt.Sprintf("*2\r\n$4\r\nAUTH\r\n$%d\r\n%s\r\n%s", len(password), password, command)
-	}
-	if _, err := fmt.Fprintf(conn, "%s\r\n", command); err != nil {
-		return "", err
-	}
-	line, err := r.ReadString('\n')
-	if password != "" && strings.HasPrefix(line, "+") {
-		line, err = r.ReadString('\n')
-	}
-	return strings.TrimSpace(line), err
 }
 
 func certificates(args []string) error {

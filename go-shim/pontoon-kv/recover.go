@@ -13,6 +13,9 @@ import (
 
 // recoverDirectory makes the stopped server of a data directory the only member of a new cluster.
 func recoverDirectory(dir string) error {
+	if err := checkNoRestore(dir); err != nil {
+		return err
+	}
 	text, err := os.ReadFile((&options{data: dir}).idFile())
 	if err != nil {
 		return fmt.Errorf("%s is not the data directory of a server: %w", dir, err)

@@ -23,6 +23,8 @@ type server struct {
 	db       *database
 	password []byte // empty: clients need none
 
+	snapshotDir string // the node's Config.SnapshotDir
+
 	writes together
 	reads  together // only waits until this server is up to date
 }
@@ -173,6 +175,10 @@ func (s *server) talk(conn *connection, args [][]byte) {
 		conn.WriteBulkString(s.info())
 	case name == "CLUSTER" && len(args) > 1:
 		s.cluster(conn, strings.ToUpper(string(args[1])))
+	case name == "RAFT" && len(args) == 2 && strings.EqualFold(string(args[1]), "SNAPSHOT"):
+		s.takeSnapshot(conn)
+	case name == "RAFT" && len(args) == 2 && strings.EqualFold(string(args[1]), "BACKUP"):
+		s.streamBackup(conn)
 	case name == "RAFT":
 		if err := s.change(args[1:]); err != nil {
 			conn.WriteError(s.refusal(nil, err))

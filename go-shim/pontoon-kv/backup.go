@@ -1,0 +1,138 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"os/signal"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// backupCommand is "pontoon-kv backup".
+func backupCommand(args []string) error {
+	password, args, err := parseRemote("backup", "HOST:PORT FILE", 2, 2, args)
+	if err != nil {
+		return err
+	}
+	var info raft.BackupInfo
+	at, path := args[0], args[1]
+	if path == "-" {
+		info, err = fetchBackup(context.Background(), at, password, os.Stdout)
+	} else {
+		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+		defer stop()
+		err = writeNewFile(path, func(file io.Writer) (err error) {
+			info, err = fetchBackup(ctx, at, password, file)
+			return err
+		})
+	}
+	if err != nil {
+		return fmt.Errorf("backup of %s failed: %w", at, err)
+	}
+	fmt.Fprintln(os.Stderr, "Wrote", describeBackup(info)+".")
+	return nil
+}
+
+func describeBackup(info raft.BackupInfo) string {
+	return fmt.Sprintf("a backup of cluster %016x from %s, up to entry %d, with %d bytes of state",
+		info.Cluster, info.Time.Format(time.RFC3339), info.Index, info.StateBytes)
+}
+
+// fetchBackup copies a server's backup to w, and verifies it on the way.
+func fetchBackup(ctx context.Context, at, password string, w io.Writer) (raft.BackupInfo, error) {
+	r, err := dial(at, password)
+	if err != nil {
+		return raft.BackupInfo{}, err
+	}
+	defer r.Close()
+	defer context.AfterFunc(ctx, func() { r.Close() })()
+	if err := r.request(timeout, "RAFT", "BACKUP"); err != nil {
+		return raft.BackupInfo{}, err
+	}
+	info, err := raft.CheckBackup(io.TeeReader(&chunkReader{remote: r}, w))
+	if err != nil && ctx.Err() != nil {
+		err = context.Cause(ctx)
+	}
+	return info, err
+}
+
+// chunkReader joins the bulk strings that reply to RAFT BACKUP.
+type chunkReader struct {
+	remote *remote
+	chunk  string
+	isDone bool
+}
+
+func (c *chunkReader) Read(p []byte) (int, error) {
+	for c.chunk == "" && !c.isDone {
+		var chunk strings.Builder
+		kind, err := c.remote.reply(backupSilence, &chunk)
+		if err != nil {
+			return 0, err
+		}
+		if c.isDone = kind != '$'; !c.isDone {
+			c.chunk = chunk.String()
+		}
+	}
+	if c.isDone {
+		return 0, io.EOF
+	}
+	n := copy(p, c.chunk)
+	c.chunk = c.chunk[n:]
+	return n, nil
+}
+
+// writeNewFile creates a private file that appears only when it is complete and durable. It never
+// replaces a file.
+func writeNewFile(path string, write func(io.Writer) error) error {
+	exists := fmt.Errorf("%s exists: choose another name, or - for standard output", path)
+	if _, err := os.Lstat(path); err == nil {
+		return exists
+	}
+	file, err := os.CreateTemp(filepath.Dir(path), filepath.Base(path)+".*.part")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(file.Name())
+	defer file.Close()
+	if err := write(file); err != nil {
+		return err
+	}
+	if err := errors.Join(file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	if err := os.Link(file.Name(), path); err != nil { // the file system may have no hard links
+		if _, err := os.Lstat(path); err == nil {
+			return exists
+		}
+		if err := os.Rename(file.Name(), path); err != nil {
+			return err
+		}
+	}
+	return syncPath(filepath.Dir(path))
+}
+
+// syncPath makes a file, or the entries of a directory, durable.
+func syncPath(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return file.Sync()
+}
+
+// openInput opens a file, or standard input for "-".
+func openInput(path string) (*os.File, error) {
+	if path == "-" {
+		return os.Stdin, nil
+	}
+	return os.Open(path)
+}

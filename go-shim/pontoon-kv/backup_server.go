@@ -1,0 +1,89 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+const (
+	// snapshotTimeout is how long RAFT SNAPSHOT waits for its snapshot.
+	snapshotTimeout = time.Hour
+	// backupSilence is how long either side of a backup waits for the other.
+	backupSilence = time.Minute
+	// backupHeartbeat is the interval of the empty chunks that show the client that the server is alive.
+	backupHeartbeat = time.Second
+)
+
+// takeSnapshot is RAFT SNAPSHOT. It replies with the snapshot's last index.
+func (s *server) takeSnapshot(conn *connection) {
+	ctx, cancel := context.WithTimeout(context.Background(), snapshotTimeout)
+	defer cancel()
+	index, err := s.node.TakeSnapshot(ctx)
+	if err != nil {
+		conn.WriteError("ERR " + err.Error())
+		return
+	}
+	conn.WriteInt64(int64(index))
+}
+
+// streamBackup is RAFT BACKUP. It replies with the backup as a sequence of bulk strings, and then
+// with OK or an error. It then closes the connection, because other clients expect a single reply.
+func (s *server) streamBackup(conn *connection) {
+	conn.hasQuit = true
+	if err := s.sendBackup(conn); err != nil {
+		conn.WriteError("ERR " + err.Error())
+		return
+	}
+	conn.WriteString("OK")
+}
+
+func (s *server) sendBackup(conn *connection) error {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	chunks, done := chunkWriter{ctx, make(chan []byte)}, make(chan error, 1)
+	go func() {
+		_, err := raft.Backup(ctx, s.node, s.snapshotDir, chunks)
+		done <- err
+	}()
+	heartbeat := time.NewTicker(backupHeartbeat)
+	defer heartbeat.Stop()
+	for hasBegun, leaderSeen := false, time.Now(); ; {
+		var chunk []byte
+		select {
+		case err := <-done:
+			return err
+		case chunk = <-chunks.to:
+			hasBegun = true
+		case <-heartbeat.C:
+			// A snapshot may take long, but the wait for a leader has the limit of other commands.
+			if hasBegun || s.node.State().HasLeader {
+				leaderSeen = time.Now()
+			} else if time.Since(leaderSeen) > timeout {
+				return fmt.Errorf("this server has had no leader for %v, so it may lack acknowledged writes", timeout)
+			}
+		}
+		conn.SetWriteDeadline(time.Now().Add(backupSilence))
+		conn.WriteBulk(chunk)
+		if err := conn.Flush(); err != nil {
+			return err
+		}
+	}
+}
+
+// chunkWriter passes a copy of each write to a channel, until its context ends.
+type chunkWriter struct {
+	ctx context.Context
+	to  chan []byte
+}
+
+func (w chunkWriter) Write(p []byte) (int, error) {
+	select {
+	case w.to <- append([]byte(nil), p...):
+		return len(p), nil
+	case <-w.ctx.Done():
+		return 0, w.ctx.Err()
+	}
+}
