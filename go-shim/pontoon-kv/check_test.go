@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"io/fs"
 	"maps"
@@ -10,14 +11,20 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 )
 
-func runCheck(dir string) (string, error) {
-	command := exec.Command(os.Args[0], "check", dir)
-	command.Env = append(os.Environ(), "PONTOON_KV_SERVER=1")
+// run runs a command of pontoon-kv to its end, and returns all that it printed.
+func run(program string, input []byte, args ...string) (string, error) {
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	command := exec.CommandContext(ctx, program, args...)
+	command.Env, command.Stdin = append(os.Environ(), "PONTOON_KV_SERVER=1"), bytes.NewReader(input)
 	output, err := command.CombinedOutput()
 	return string(output), err
 }
+
+func runCheck(path string) (string, error) { return run(os.Args[0], nil, "check", path) }
 
 // fileHashes returns the hash of each file below dir.
 func fileHashes(t *testing.T, dir string) map[string][32]byte {

@@ -8,9 +8,11 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -35,7 +37,18 @@ type process struct {
 	listen  string // its own address for servers
 	proxy   *proxy
 	clients string
+	program string   // the build of pontoon-kv
+	flags   []string // -found or -join, for every start
 	command *exec.Cmd
+	exited  chan struct{} // closed when command has exited
+}
+
+// address is where other servers and clients reach the server.
+func (p *process) address() string { return address(p.proxy.address, p.clients) }
+
+// join makes the server join the cluster of another one from its next start on.
+func (p *process) join(other *process) {
+	p.flags = []string{"-join", other.clients, "-address", p.address()}
 }
 
 // cluster is some of them, of which the first three have founded it.
@@ -53,16 +66,38 @@ func (c *cluster) path(what string, id int) string {
 	return filepath.Join(c.folder, fmt.Sprint(what, id))
 }
 
-func free(t *testing.T) string {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
+// loopback is an address of this process alone, if the system has more than one. Outgoing connections
+// use 127.0.0.1, so they cannot take the port of a server while it is down.
+var loopback = sync.OnceValue(func() string {
+	pid := os.Getpid()
+	host := fmt.Sprintf("127.%d.%d.%d", 1+pid>>16, byte(pid>>8), byte(pid))
+	listener, err := net.Listen("tcp", host+":0")
 	if err != nil {
-		t.Fatal(err)
+		return "127.0.0.1"
 	}
-	defer listener.Close()
-	return listener.Addr().String()
+	listener.Close()
+	return host
+})
+
+// ports counts the ports that free has tried. They are below the range of ephemeral ports.
+var ports atomic.Int32
+
+// free returns an unused address, and never the same one twice.
+func free(t *testing.T) string {
+	for port := ports.Add(1); port < 10_000; port = ports.Add(1) {
+		if listener, err := net.Listen("tcp", fmt.Sprint(loopback(), ":", 10_000+port)); err == nil {
+			listener.Close()
+			return listener.Addr().String()
+		}
+	}
+	t.Fatal("no port is free")
+	return ""
 }
 
-func newCluster(t *testing.T, size int) *cluster {
+func newCluster(t *testing.T, size int) *cluster { return newClusterOf(t, size, os.Args[0]) }
+
+// newClusterOf starts a cluster of a build of pontoon-kv.
+func newClusterOf(t *testing.T, size int, program string) *cluster {
 	c := &cluster{T: t, folder: t.TempDir()}
 	var err error
 	if c.authority, err = transport.NewAuthority("test"); err != nil {
@@ -72,32 +107,35 @@ func newCluster(t *testing.T, size int) *cluster {
 		t.Fatalf("cc: %v\n%s", err, said)
 	}
 	for range size {
-		c.add()
+		c.add(program)
 	}
 	for _, p := range c.all {
 		c.found += fmt.Sprintf("%d=%s,%s ", p.id, p.proxy.address, p.clients)
 	}
 	for _, p := range c.all {
-		c.start(p, "-found", c.found)
+		p.flags = []string{"-found", c.found}
+		c.start(p)
 	}
 	t.Cleanup(func() {
+		if t.Failed() {
+			for _, p := range c.all {
+				c.describe(p)
+			}
+		}
 		for _, p := range c.all {
 			p.kill()
 			p.proxy.listener.Close()
-			if log, _ := os.ReadFile(c.path("log", p.id)); t.Failed() {
-				t.Logf("server %d wrote:\n%s", p.id, log[max(0, len(log)-1500):])
-			}
 		}
 	})
 	return c
 }
 
 // add makes another server, which does not run yet.
-func (c *cluster) add() *process {
+func (c *cluster) add(program string) *process {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	id := len(c.all) + 1
-	p := &process{id: id, folder: c.path("data", id), fault: c.path("fault", id), listen: free(c.T), clients: free(c.T)}
+	p := &process{id: id, program: program, folder: c.path("data", id), fault: c.path("fault", id), listen: free(c.T), clients: free(c.T)}
 	if err := c.authority.WriteServer(c.path("tls", id), uint64(id)); err != nil {
 		c.Fatal(err)
 	}
@@ -112,19 +150,46 @@ func (c *cluster) start(p *process, more ...string) {
 		c.Fatal(err)
 	}
 	defer log.Close()
-	args := append([]string{"-id", fmt.Sprint(p.id), "-data", p.folder, "-tls", c.path("tls", p.id),
-		"-listen", p.listen, "-clients", p.clients, "-snapshot-bytes", "100000"}, more...)
-	p.command = exec.Command(os.Args[0], args...)
+	args := slices.Concat([]string{"-id", fmt.Sprint(p.id), "-data", p.folder, "-tls", c.path("tls", p.id),
+		"-listen", p.listen, "-clients", p.clients, "-snapshot-bytes", "100000"}, p.flags, more)
+	p.command = exec.Command(p.program, args...)
 	p.command.Env = append(os.Environ(), "PONTOON_KV_SERVER=1", "LD_PRELOAD="+c.path("disk.so", 0), "PONTOON_DISK="+p.fault)
 	p.command.Stdout, p.command.Stderr = log, log
 	if err := p.command.Start(); err != nil {
 		c.Fatal(err)
 	}
+	command, exited := p.command, make(chan struct{})
+	p.exited = exited
+	go func() {
+		command.Wait()
+		close(exited)
+	}()
+}
+
+func (c *cluster) startAll(servers []*process) {
+	for _, p := range servers {
+		c.start(p)
+	}
 }
 
 func (p *process) kill() {
 	p.command.Process.Kill()
-	p.command.Wait()
+	<-p.exited
+}
+
+func killAll(servers []*process) {
+	for _, p := range servers {
+		p.kill()
+	}
+}
+
+func (p *process) hasExited() bool {
+	select {
+	case <-p.exited:
+		return true
+	default:
+		return false
+	}
 }
 
 // disk lets a disk be hung, full or broken; "" makes it well again.
@@ -137,67 +202,6 @@ func (p *process) disk(fault string) {
 }
 
 func (p *process) signal(s syscall.Signal) { p.command.Process.Signal(s) }
-
-// proxy passes connections on, unless it is cut.
-type proxy struct {
-	address  string
-	listener net.Listener
-	mu       sync.Mutex
-	isCut    bool
-	conns    map[net.Conn]bool
-}
-
-func newProxy(t *testing.T, to string) *proxy {
-	listener, err := net.Listen("tcp", "127.0.0.1:0")
-	if err != nil {
-		t.Fatal(err)
-	}
-	p := &proxy{address: listener.Addr().String(), listener: listener, conns: map[net.Conn]bool{}}
-	go func() {
-		for {
-			conn, err := listener.Accept()
-			if err != nil {
-				return
-			}
-			go p.pass(conn, to)
-		}
-	}()
-	return p
-}
-
-func (p *proxy) pass(from net.Conn, address string) {
-	defer from.Close()
-	to, err := net.Dial("tcp", address)
-	if err != nil {
-		return
-	}
-	defer to.Close()
-	p.mu.Lock()
-	if p.isCut {
-		p.mu.Unlock()
-		return
-	}
-	p.conns[from] = true
-	p.mu.Unlock()
-	go func() {
-		io.Copy(from, to)
-		from.Close()
-	}()
-	io.Copy(to, from)
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	delete(p.conns, from)
-}
-
-// cut breaks all connections and refuses new ones, or ends that.
-func (p *proxy) cut(isCut bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.isCut = isCut
-	for conn := range p.conns {
-		conn.Close()
-	}
-}
 
 // client is a Redis client that follows MOVED.
 type client struct {

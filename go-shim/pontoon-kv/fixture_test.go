@@ -54,7 +54,7 @@ func unpackFixture(t *testing.T, name string) string {
 }
 
 // loadDatabase runs a node on a data directory until it has applied its whole log.
-func loadDatabase(t *testing.T, dir string) *database {
+func loadDatabase(t *testing.T, dir string) (*database, raft.State) {
 	t.Helper()
 	disk, err := storage.Open(filepath.Join(dir, "log"))
 	if err != nil {
@@ -75,42 +75,49 @@ func loadDatabase(t *testing.T, dir string) *database {
 	if err := node.Read(ctx); err != nil {
 		t.Fatal(err)
 	}
-	if state := node.State(); state.SnapshotIndex == 0 || state.LastIndex < state.SnapshotIndex+7 {
-		t.Fatalf("the fixture must have a snapshot and entries after it: %+v", state)
-	}
-	return db
+	return db, node.State()
 }
 
 func TestReleasedDataDirectoriesOpenCompletely(t *testing.T) {
+	for _, name := range fixtures {
+		dir := unpackFixture(t, name)
+		for _, start := range []string{"first start", "second start"} {
+			db, state := loadDatabase(t, dir)
+			if state.SnapshotIndex == 0 || state.LastIndex < state.SnapshotIndex+7 {
+				t.Fatalf("the fixture must have a snapshot and entries after it: %+v", state)
+			}
+			checkFixtureContent(t, name+", "+start, db)
+		}
+	}
+}
+
+// checkFixtureContent compares a database with the commands of testdata/write-fixture.py.
+func checkFixtureContent(t *testing.T, name string, db *database) {
+	t.Helper()
 	wantKeys := map[string]string{
 		"plain": "value+appended", "empty": "", "binary\xff\x00": "\xfe\r\n\x00", "counter": "42", "expiring": "soon",
 		"padding": strings.Repeat("p", 2000), "later": "\x80entry", "later expiring": "too",
 	}
 	wantAnswers := []answer{{"first", 7, []byte(":41\r\n")}, {"second", 1, []byte(":42\r\n")}}
 	const ttl = 1_000_000_000 // milliseconds; the fixture took less than a minute to write
-	for _, name := range fixtures {
-		dir := unpackFixture(t, name)
-		for _, start := range []string{"first start", "second start"} {
-			db, keys := loadDatabase(t, dir), map[string]string{}
-			for i := range db.buckets {
-				for key, v := range db.buckets[i].keys {
-					keys[key] = string(v.data)
-					left := v.expires - db.now
-					if expires := strings.HasSuffix(key, "expiring"); expires && (left > ttl || left < ttl-60_000) || !expires && v.expires != 0 {
-						t.Errorf("%s, %s: %q expires at %d, the time is %d", name, start, key, v.expires, db.now)
-					}
-				}
-			}
-			if !reflect.DeepEqual(keys, wantKeys) || db.keys != len(wantKeys) {
-				t.Errorf("%s, %s: %d keys: %q", name, start, db.keys, keys)
-			}
-			var answers []answer
-			for element := db.answers.Front(); element != nil; element = element.Next() {
-				answers = append(answers, element.Value.(answer))
-			}
-			if !reflect.DeepEqual(answers, wantAnswers) {
-				t.Errorf("%s, %s: the remembered replies are %+v", name, start, answers)
+	keys := map[string]string{}
+	for i := range db.buckets {
+		for key, v := range db.buckets[i].keys {
+			keys[key] = string(v.data)
+			left := v.expires - db.now
+			if expires := strings.HasSuffix(key, "expiring"); expires && (left > ttl || left < ttl-60_000) || !expires && v.expires != 0 {
+				t.Errorf("%s: %q expires at %d, the time is %d", name, key, v.expires, db.now)
 			}
 		}
+	}
+	if !reflect.DeepEqual(keys, wantKeys) || db.keys != len(wantKeys) {
+		t.Errorf("%s: %d keys: %q", name, db.keys, keys)
+	}
+	var answers []answer
+	for element := db.answers.Front(); element != nil; element = element.Next() {
+		answers = append(answers, element.Value.(answer))
+	}
+	if !reflect.DeepEqual(answers, wantAnswers) {
+		t.Errorf("%s: the remembered replies are %+v", name, answers)
 	}
 }
