@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -9,7 +10,7 @@ import (
 )
 
 const (
-	// snapshotTimeout is how long RAFT SNAPSHOT waits for its snapshot.
+	// snapshotTimeout is how long RAFT SNAPSHOT and RAFT BACKUP wait for their snapshot.
 	snapshotTimeout = time.Hour
 	// backupSilence is how long either side of a backup waits for the other.
 	backupSilence = time.Minute
@@ -50,7 +51,8 @@ func (s *server) sendBackup(conn *connection) error {
 	}()
 	heartbeat := time.NewTicker(backupHeartbeat)
 	defer heartbeat.Stop()
-	for hasBegun, leaderSeen := false, time.Now(); ; {
+	began := time.Now()
+	for hasBegun, healthy := false, began; ; {
 		var chunk []byte
 		select {
 		case err := <-done:
@@ -58,11 +60,15 @@ func (s *server) sendBackup(conn *connection) error {
 		case chunk = <-chunks.to:
 			hasBegun = true
 		case <-heartbeat.C:
-			// A snapshot may take long, but the wait for a leader has the limit of other commands.
-			if hasBegun || s.node.State().HasLeader {
-				leaderSeen = time.Now()
-			} else if time.Since(leaderSeen) > timeout {
-				return fmt.Errorf("this server has had no leader for %v, so it may lack acknowledged writes", timeout)
+			// A snapshot may take long, but the wait for a leader or the disk has the limit of other commands.
+			switch health := s.node.Health(); {
+			case hasBegun:
+			case time.Since(began) > snapshotTimeout:
+				return fmt.Errorf("the snapshot took over %v", snapshotTimeout)
+			case !errors.Is(health, raft.ErrNoLeader) && !errors.Is(health, raft.ErrDiskHangs):
+				healthy = time.Now()
+			case time.Since(healthy) > timeout:
+				return fmt.Errorf("for %v this server could not confirm that it has every acknowledged write: %w", timeout, health)
 			}
 		}
 		conn.SetWriteDeadline(time.Now().Add(backupSilence))

@@ -143,5 +143,11 @@ func TestBackupCommand(t *testing.T) {
 
 	// A server without a majority cannot know that it has every acknowledged write.
 	killAll(c.all[1:])
-	fails(path+".second", "has had no leader")
+	fails(path+".second", "no leader is known")
+
+	p.kill()
+	c.must(os.WriteFile(c.path("password", 0), []byte("secret"), 0o600))
+	c.start(p, "-password-file", c.path("password", 0))
+	c.expect(p, "PING", "NOAUTH")
+	fails(path+".third", "NOAUTH")
 }

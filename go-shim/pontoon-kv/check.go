@@ -11,7 +11,7 @@ import (
 
 // checkPath verifies a backup or a data directory.
 func checkPath(path string) error {
-	if stat, err := os.Stat(path); path != "-" && (err != nil || stat.IsDir()) {
+	if stat, err := os.Stat(path); path != "-" && err == nil && stat.IsDir() {
 		return checkDirectory(path)
 	}
 	backup, err := openInput(path)

@@ -70,7 +70,7 @@ func (r *remote) reply(limit time.Duration, w io.Writer) (kind byte, err error) 
 	r.SetReadDeadline(time.Now().Add(limit))
 	line, err := r.in.ReadSlice('\n')
 	if err != nil {
-		return 0, fmt.Errorf("no reply from %s: %w", r.RemoteAddr(), err)
+		return 0, fmt.Errorf("no reply from %s, which must be a server's -clients address: %w", r.RemoteAddr(), err)
 	}
 	kind, text := line[0], strings.TrimSpace(string(line[1:]))
 	n, notNumber := strconv.Atoi(text)
@@ -98,6 +98,10 @@ func (r *remote) reply(limit time.Duration, w io.Writer) (kind byte, err error) 
 // ask sends one command to a cluster and returns the reply. It follows redirects, and waits for a
 // leader as long as timeout. It repeats only a command that is known not to have been executed.
 func ask(first, password string, args ...string) (string, error) {
+	limit := changeTimeout + timeout
+	if isRaft(args, "SNAPSHOT") {
+		limit = snapshotTimeout + timeout
+	}
 	for at, deadline := first, time.Now().Add(timeout); ; time.Sleep(redirectPause) {
 		r, err := dial(at, password)
 		if err != nil {
@@ -107,7 +111,7 @@ func ask(first, password string, args ...string) (string, error) {
 			at = first // the leader that it named is down
 			continue
 		}
-		reply, err := r.call(snapshotTimeout+timeout, args...)
+		reply, err := r.call(limit, args...)
 		r.Close()
 		var rejected replyError
 		if !errors.As(err, &rejected) || time.Now().After(deadline) {
@@ -122,6 +126,11 @@ func ask(first, password string, args ...string) (string, error) {
 			return "", err
 		}
 	}
+}
+
+// isRaft reports whether a command is RAFT with this subcommand and no argument.
+func isRaft[T string | []byte](args []T, subcommand string) bool {
+	return len(args) == 2 && strings.EqualFold(string(args[0]), "RAFT") && strings.EqualFold(string(args[1]), subcommand)
 }
 
 // parseRemote parses the flags of a command that connects to a server. The command takes between
@@ -146,7 +155,7 @@ func sendCommand(args []string) error {
 	if err != nil {
 		return err
 	}
-	if len(args) > 2 && strings.EqualFold(args[1]+" "+args[2], "RAFT BACKUP") {
+	if isRaft(args[1:], "BACKUP") {
 		return errors.New("RAFT BACKUP replies with a stream: use pontoon-kv backup")
 	}
 	reply, err := ask(args[0], password, args[1:]...)

@@ -17,6 +17,9 @@ import (
 // timeout is how long a command waits for a majority.
 const timeout = 10 * time.Second
 
+// changeTimeout is how long a change of the members or of the leader may take.
+const changeTimeout = time.Minute
+
 // server answers clients in Redis' protocol.
 type server struct {
 	node     *raft.Node
@@ -175,9 +178,9 @@ func (s *server) talk(conn *connection, args [][]byte) {
 		conn.WriteBulkString(s.info())
 	case name == "CLUSTER" && len(args) > 1:
 		s.cluster(conn, strings.ToUpper(string(args[1])))
-	case name == "RAFT" && len(args) == 2 && strings.EqualFold(string(args[1]), "SNAPSHOT"):
+	case isRaft(args, "SNAPSHOT"):
 		s.takeSnapshot(conn)
-	case name == "RAFT" && len(args) == 2 && strings.EqualFold(string(args[1]), "BACKUP"):
+	case isRaft(args, "BACKUP"):
 		s.streamBackup(conn)
 	case name == "RAFT":
 		if err := s.change(args[1:]); err != nil {
@@ -262,7 +265,7 @@ var errRaft = fmt.Errorf("%w: say RAFT ADD id address clients-address, RAFT REMO
 
 // change is a command that begins with RAFT, for the leader.
 func (s *server) change(args [][]byte) error {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
 	defer cancel()
 	if len(args) < 2 {
 		return errRaft
