@@ -80,8 +80,12 @@ impl Raft {
         if ballot != Ballot::PreVote {
             self.note_vote(self.log.last_index(), self.log.last_term());
         }
+        let also_needed = match self.untrusted() {
+            [] => Vec::new(),
+            _ => self.unanimous_quorum().unwrap_or_default(),
+        };
         for position in 0..self.peers.len() {
-            if self.members().is_voter(self.peers[position]) {
+            if self.members().is_voter(self.peers[position]) || also_needed.contains(&self.peers[position]) {
                 self.request_vote(position);
             }
         }

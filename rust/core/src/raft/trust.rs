@@ -4,7 +4,6 @@
 use super::{Raft, RoleState, Vote};
 use crate::entry::{Entry, Payload};
 use crate::identity::{Cluster, Record, rules};
-use crate::membership::Change;
 use crate::{Index, NodeId, Term, digest};
 
 impl Raft {
@@ -42,7 +41,9 @@ impl Raft {
     pub(super) fn is_trusted_quorum(&self, has: impl Fn(NodeId) -> bool) -> bool {
         let counts = |id| has(id) && rules::counts_in_quorum(!self.untrusted().contains(&id));
         crate::rules::is_quorum(self.members(), self.config.id, counts)
-            || self.voters().all(&has) && self.may_count_all_voters()
+            || self
+                .unanimous_quorum()
+                .is_some_and(|all| !all.is_empty() && all.into_iter().all(&has))
     }
 
     /// The highest index that a quorum holds while some server is untrusted.
@@ -51,27 +52,29 @@ impl Raft {
             true => held(id),
             false => 0,
         };
-        let by_all = self.voters().map(&held).min().filter(|_| self.may_count_all_voters());
+        let by_all = self.unanimous_quorum().and_then(|all| all.into_iter().map(&held).min());
         crate::rules::quorum_index(self.members(), self.config.id, counted).max(by_all.unwrap_or(0))
     }
 
-    fn voters(&self) -> impl Iterator<Item = NodeId> {
-        self.members().voters.iter().chain(&self.members().outgoing).copied()
-    }
-
-    /// Whether all voters together are a quorum although the trusted ones are no majority. That
-    /// fails if the log changes the voters, because the next voters may have decided alone.
-    fn may_count_all_voters(&self) -> bool {
-        let members = self.members();
-        let overlaps = |voters: &[NodeId]| {
+    /// The servers that are a quorum if all of them agree, although the trusted ones are no
+    /// majority; `None` if too few are trusted. They include the voters after each change in the
+    /// log, because those may already have decided alone.
+    pub(super) fn unanimous_quorum(&self) -> Option<Vec<NodeId>> {
+        let changing = self.changing.iter().map(|(_, change)| change);
+        let mut memberships = vec![self.members().clone()];
+        for change in changing.chain(self.log.changes_after(self.delivered)) {
+            memberships.extend(memberships[memberships.len() - 1].after(change));
+        }
+        let sets = || {
+            memberships
+                .iter()
+                .flat_map(|members| [&members.voters, &members.outgoing])
+        };
+        let overlaps = |voters: &Vec<NodeId>| {
             let trusted = voters.iter().filter(|id| !self.untrusted().contains(id));
             rules::overlaps_every_majority(trusted.count(), voters.len())
         };
-        let keeps_voters = |change: &Change| members.after(change).is_ok_and(|next| next.voters == members.voters);
-        overlaps(&members.voters)
-            && overlaps(&members.outgoing)
-            && self.changing.iter().all(|(_, change)| keeps_voters(change))
-            && self.log.changes_after(self.delivered).all(keeps_voters)
+        sets().all(overlaps).then(|| sets().flatten().copied().collect())
     }
 
     /// Whether a PreVote that has a majority must still wait. An empty server cannot tell a new
