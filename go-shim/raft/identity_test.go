@@ -198,6 +198,28 @@ func TestWipedOnlyInitialMemberStartsNoSecondCluster(t *testing.T) {
 	})
 }
 
+// A Memory keeps no commit index, so after a restart the third server seems to be a learner still.
+func TestWipeOfOneOfTwoVotersDuringAChange(t *testing.T) {
+	founded(t, 2, func(c *cluster) {
+		c.propose("a")
+		c.joins(3)
+		if err := c.Leader().AddServer(context.Background(), member(3)); err != nil {
+			t.Fatal(err)
+		}
+		c.propose("b")
+		c.agree("a b", 1, 2, 3)
+		for id := range c.Stores {
+			c.Crash(id)
+		}
+		c.wipe(2, true)
+		for id := range c.Stores {
+			c.Start(id)
+		}
+		c.healthy()
+		c.agree("a b", 1, 2, 3)
+	})
+}
+
 func TestLateInitialMemberVotes(t *testing.T) {
 	clustertest.Run(t, 3, func(servers *clustertest.Cluster) {
 		c := &cluster{Cluster: servers, fsms: map[uint64]*journal{}}

@@ -13,11 +13,13 @@ pub(super) struct Disk {
     /// The cluster that the disk really belongs to.
     pub(super) cluster: usize,
     pub(super) contents: Contents,
+    /// Kept only where members change, as `Restored::commit_index` advises.
+    pub(super) commit_index: Option<Index>,
 }
 
 impl Disk {
     /// An empty disk, or one whose first entry names the initial members.
-    pub(super) fn new(cluster: usize, first: Option<Change>) -> Disk {
+    pub(super) fn new(cluster: usize, first: Option<Change>, keeps_commit: bool) -> Disk {
         let mut contents = Contents::default();
         if let Some(change) = first {
             let entries = vec![Entry {
@@ -33,7 +35,16 @@ impl Disk {
                 log: Some(LogDelta { from: 1, entries }),
             });
         }
-        Disk { cluster, contents }
+        Disk {
+            cluster,
+            contents,
+            commit_index: keeps_commit.then_some(0),
+        }
+    }
+
+    fn write(&mut self, (persist, commit_index): (Persist, Index)) {
+        self.contents.apply(persist);
+        self.commit_index = self.commit_index.and(Some(commit_index));
     }
 }
 
@@ -53,8 +64,8 @@ pub(super) struct Machine {
     pub(super) must_stop: bool,
     /// Its disk was rolled back, so it may contradict the cluster's history.
     pub(super) is_rolled_back: bool,
-    /// The batch that is being written, and the messages that wait for it.
-    pub(super) batch: Option<(Option<Persist>, Labelled)>,
+    /// The batch that is being written with its commit index, and the messages that wait for it.
+    pub(super) batch: Option<(Option<(Persist, Index)>, Labelled)>,
     /// The sender of each open request, by request ID.
     pub(super) requests: BTreeMap<u64, (usize, u32)>,
     /// For each open read, what was committed when it began.
@@ -69,7 +80,8 @@ impl Machine {
     }
 
     pub(super) fn start(&mut self, config: Config, storage_id: u64, now_ms: u64) {
-        let restored = self.disk.contents.restore();
+        let mut restored = self.disk.contents.restore();
+        restored.commit_index = self.disk.commit_index.unwrap_or(0);
         self.state = restored.snapshot.as_ref().map_or(0, Machine::state_of);
         self.incarnation += 1;
         let raft = match self.has_identity {
@@ -82,7 +94,7 @@ impl Machine {
     /// Stops the process. The batch in progress `is_written` or is lost.
     pub(super) fn crash(&mut self, is_written: bool) {
         if let Some((Some(persist), _)) = self.batch.take().filter(|_| is_written) {
-            self.disk.contents.apply(persist);
+            self.disk.write(persist);
         }
         self.raft = None;
         self.requests.clear();
@@ -94,9 +106,7 @@ impl Machine {
         let Some((persist, messages)) = self.batch.take() else {
             return Vec::new();
         };
-        persist
-            .into_iter()
-            .for_each(|persist| self.disk.contents.apply(persist));
+        persist.into_iter().for_each(|persist| self.disk.write(persist));
         self.raft.as_mut().expect("it runs").work_done(now_ms);
         messages
     }

@@ -108,7 +108,7 @@ impl World {
     pub(super) fn new_disk(&self, at: usize, is_bootstrapped: bool) -> Disk {
         let members = (1..=self.initial as NodeId).map(|id| (id, Standing::Voter));
         let first = (is_bootstrapped && !self.has_fixed_voters).then(|| Change::new(members.collect()));
-        Disk::new(at / self.size, first)
+        Disk::new(at / self.size, first, self.initial < self.size)
     }
 
     pub(super) fn start(&mut self, at: usize) {
@@ -257,6 +257,7 @@ impl World {
         };
         let mut labels = labels.into_iter().chain(std::iter::repeat(Label::Absent));
         let early: Vec<_> = send_early.into_iter().zip(&mut labels).collect();
+        let persist = persist.map(|persist| (persist, raft.status().commit_index));
         machine.batch = Some((persist, send.into_iter().zip(labels).collect()));
         for (outgoing, label) in early {
             self.send(at, outgoing, label);
