@@ -25,13 +25,18 @@ func New() *Call { return &Call{done: make(chan struct{})} }
 // that is applied at its index, or by an event after which nobody can tell. The
 // zero value is empty. Its methods may be called from any goroutine.
 type Calls struct {
-	count   atomic.Int64 // len(byIndex), to be read without the lock
-	mu      sync.Mutex
-	byIndex map[uint64]*Call
+	count    atomic.Int64 // len(byIndex), to be read without the lock
+	resuming atomic.Int64 // calls that are settled and whose Wait has not returned
+	mu       sync.Mutex
+	byIndex  map[uint64]*Call
 }
 
 // Len is the number of waiting calls.
 func (cs *Calls) Len() int { return int(cs.count.Load()) }
+
+// Resuming is the number of calls that are settled and whose Wait has not returned yet. It is
+// meaningful if Wait is called once for every call.
+func (cs *Calls) Resuming() int { return int(cs.resuming.Load()) }
 
 // Add registers a call, before its entry can be applied. The calls of earlier
 // terms have been failed by then.
@@ -68,13 +73,14 @@ func (cs *Calls) Refuse(c *Call, err error) {
 func (cs *Calls) Wait(ctx context.Context, c *Call) (value any, err error) {
 	if ctx.Done() == nil {
 		<-c.done // a select takes twice as long
-		return c.value, c.err
+	} else {
+		select {
+		case <-c.done:
+		case <-ctx.Done():
+			cs.Refuse(c, ctx.Err())
+		}
 	}
-	select {
-	case <-c.done:
-	case <-ctx.Done():
-		cs.Refuse(c, ctx.Err())
-	}
+	cs.resuming.Add(-1)
 	return c.value, c.err
 }
 
@@ -120,5 +126,6 @@ func (cs *Calls) settle(c *Call, value any, err error) {
 	}
 	cs.count.Store(int64(len(cs.byIndex)))
 	c.value, c.err = value, err
+	cs.resuming.Add(1)
 	close(c.done)
 }
