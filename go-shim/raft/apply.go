@@ -3,146 +3,193 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/pending"
 )
 
-// applyBytes bounds what the applier takes from the core at once.
+// applyBytes bounds the entries that the applier takes from the core at a time.
 const applyBytes = 64 << 10
 
-// apply is the applier: the goroutine that calls the FSM. It does not defer the unlock,
-// because a panic of the FSM passes through here while mu is not held.
-func (n *Node) apply(restore *core.Snapshot) {
-	if restore != nil {
-		n.restore(restore)
-	}
-	n.mu.Lock()
-	if restore != nil && n.err == nil {
-		n.applied = restore.Index
-		n.settleReads()
-	}
-	for n.err == nil {
-		batch, err := n.core.Apply(applyBytes)
-		if err != nil && err != core.ErrNoWork {
-			n.die(err)
-			break
-		}
-		n.idle = err != nil
-		if err == nil {
-			n.several = len(batch.Entries) > 1
-			if len(batch.Events) > 0 {
-				n.now()
-				n.tell(batch.Events)
-			}
-		}
-		n.mu.Unlock()
-		if err != nil {
-			<-n.wake
-		} else {
-			n.deliver(batch)
-		}
+// applierState is the replica's side of the applier. The queue between them holds one task; the
+// other committed entries wait in the log.
+type applierState struct {
+	wake      chan struct{}
+	applied   uint64        // the FSM has applied the log up to here
+	isBusy    bool          // the applier has a task
+	busySince time.Duration // when it took the task
+	hasGroup  bool          // the task is a batch of several entries
+}
+
+// applierTask is what the applier does next. The zero value means that it waits.
+type applierTask struct {
+	batch     *core.Apply // deliver this
+	saveIndex uint64      // or take a snapshot at this index
+}
+
+// apply is the applier goroutine, the only caller of the FSM. It first restores initial, unless
+// that is nil.
+func (n *Node) apply(initial *core.Snapshot) {
+	r := n.replica
+	var task applierTask
+	if initial != nil {
+		task.batch = &core.Apply{Snapshot: *initial}
 		n.mu.Lock()
-		if err == nil && n.err == nil {
-			n.hasApplied(batch)
-		}
-		n.core.ApplyDone()
+		r.applier.isBusy = true
+		n.mu.Unlock()
+		n.deliver(task.batch)
 	}
-	id, cause := n.last.ID, n.err
-	n.mu.Unlock()
-	if cause != ErrClosed {
-		n.logger.Error("raft: node died", "id", id, "error", cause)
-	}
-	if stopper, ok := n.fsm.(Stopper); ok {
-		stopper.Stopped()
-	}
-	n.mu.Lock()
-	n.leave()
-	n.mu.Unlock()
-}
-
-// hasApplied does what follows from a batch that the FSM has applied. mu is held.
-func (n *Node) hasApplied(batch *core.Apply) {
-	n.applied = batch.Snapshot.Index
-	if last := len(batch.Entries) - 1; last >= 0 {
-		entry := &batch.Entries[last]
-		n.applied = entry.Index
-		if entry.Change {
-			n.applyChange(entry)
+	for {
+		n.mu.Lock()
+		task = r.nextApplierTask(task)
+		isStopped := r.err != nil
+		n.mu.Unlock()
+		switch {
+		case isStopped:
+			if stopper, ok := n.fsm.(Stopper); ok {
+				stopper.Stopped()
+			}
+			return
+		case task.batch != nil:
+			n.deliver(task.batch)
+		case task.saveIndex > 0:
+			n.beginSnapshot(task.saveIndex)
+		default:
+			<-r.applier.wake
 		}
 	}
-	if len(n.reads.known) > 0 {
-		n.settleReads()
-	}
-	n.saveIfDue()
 }
 
-// wakeApplier wakes the applier if it waits. mu is held.
-func (n *Node) wakeApplier() {
-	if n.idle {
-		n.idle = false
-		n.wake <- struct{}{}
-	}
-}
-
-// deliver gives a batch to the FSM. mu is not held: the core keeps the batch
-// as it is until the applier, which is also a user of the core, asks for more.
+// deliver gives a batch to the FSM. The core keeps the batch's memory until the next task.
 func (n *Node) deliver(batch *core.Apply) {
+	calls := &n.replica.proposals.calls
 	if s := batch.Snapshot; s.Index > 0 {
-		n.restore(&s)
-		n.calls.Fail(ErrOvertaken, func(c *pending.Call) bool { return c.Index <= s.Index })
+		if err := n.restore(&s); err != nil {
+			n.stop(fmt.Errorf("%w: %w", ErrRestore, err))
+		}
+		calls.Fail(ErrOvertaken, func(c *pending.Call) bool { return c.Index <= s.Index })
 		return
 	}
 	for i := range batch.Entries {
 		entry := &batch.Entries[i]
-		if n.ended() {
-			return
+		if entry.Change || n.isStopped() {
+			return // a membership change is the last entry, and the replica applies it
 		}
 		var value any
-		if entry.Change {
-			return // it is the last one, and applied with the lock
-		}
 		if !entry.Noop {
 			value = n.fsm.Apply(Entry{Index: entry.Index, Term: entry.Term, Command: clone(entry.Data)})
 		}
-		n.calls.Applied(entry.Index, entry.Term, value, ErrSuperseded)
+		calls.Applied(entry.Index, entry.Term, value, ErrSuperseded)
 	}
 }
 
-// restore gives a snapshot to the FSM.
-func (n *Node) restore(stored *core.Snapshot) {
-	if n.ended() {
-		return
+// restore gives a snapshot to the FSM, and the addresses in it to the replica.
+func (n *Node) restore(stored *core.Snapshot) error {
+	if n.isStopped() {
+		return nil
 	}
-	snapshot, err := n.restored(stored)
-	if file, ok := snapshot.State.(*checked); ok {
-		_, stop := n.whileOpen(file.file)
-		defer stop()
+	snapshot := Snapshot{Index: stored.Index, Term: stored.Term}
+	data := stored.Data
+	if n.replica.isService {
+		addresses, state, err := unwrap(data)
+		if err != nil {
+			return err
+		}
+		data = state
+		err = n.locked(func(r *replica) error {
+			r.addresses.restore(stored.Index, addresses)
+			r.updateMembers()
+			r.schedule()
+			return nil
+		})
+		if err != nil {
+			return err
+		}
 	}
-	if err == nil {
-		err = n.fsm.Restore(snapshot)
+	if n.files == nil {
+		snapshot.Data = clone(data)
+		return n.fsm.Restore(snapshot)
 	}
-	if file, ok := snapshot.State.(*checked); ok {
-		err = errors.Join(err, file.close())
-	}
+	file, err := openChecked(n.files.folder, data)
 	if err != nil {
-		n.mu.Lock()
-		n.end(fmt.Errorf("%w: %w", ErrRestore, err))
-		n.mu.Unlock()
+		return err
+	}
+	_, cancel := n.whileOpen(file.file)
+	defer cancel()
+	snapshot.State = file
+	return errors.Join(n.fsm.Restore(snapshot), file.close())
+}
+
+// nextApplierTask finishes the applier's previous task and returns the next one.
+func (r *replica) nextApplierTask(previous applierTask) applierTask {
+	a := &r.applier
+	a.hasGroup = false
+	if previous.batch != nil {
+		if r.err == nil {
+			r.finishApply(previous.batch)
+		}
+		r.core.ApplyDone()
+		r.schedule()
+	}
+	var task applierTask
+	if r.err == nil {
+		if task.saveIndex = r.takeSnapshotTask(); task.saveIndex == 0 {
+			task.batch = r.takeCommitted()
+		}
+	}
+	if a.isBusy = task != (applierTask{}); a.isBusy {
+		r.now()
+		a.busySince = r.timer.elapsed
+	}
+	if task.batch != nil {
+		a.hasGroup = len(task.batch.Entries) > 1
+		r.trace(task.batch.Events)
+	}
+	return task
+}
+
+// takeCommitted returns the core's next batch for the FSM, or nil.
+func (r *replica) takeCommitted() *core.Apply {
+	batch, err := r.core.Apply(applyBytes)
+	if err != nil && err != core.ErrNoWork {
+		r.fail(err)
+	}
+	return batch
+}
+
+// finishApply does what follows from a batch that the FSM has applied.
+func (r *replica) finishApply(batch *core.Apply) {
+	r.applier.applied = batch.Snapshot.Index
+	if last := len(batch.Entries) - 1; last >= 0 {
+		entry := &batch.Entries[last]
+		r.applier.applied = entry.Index
+		if entry.Change {
+			r.applyChange(entry)
+		}
+	}
+	r.proposals.backlog.release(r.applier.applied)
+	r.reads.complete(r.applier.applied)
+	r.snapshots.needsCheck = true
+	r.notify()
+}
+
+// wakeApplier wakes an idle applier. A busy one looks for its next task anyway.
+func (r *replica) wakeApplier() {
+	if !r.applier.isBusy {
+		signal(r.applier.wake)
 	}
 }
 
-// ended tells whether done is closed.
-func (n *Node) ended() bool {
-	select {
-	case <-n.done:
-		return true
-	default:
-		return false
+// applyingFor returns how long the applier has had its current task, or 0 if it has none.
+func (r *replica) applyingFor() time.Duration {
+	if !r.applier.isBusy {
+		return 0
 	}
+	return time.Since(r.timer.started) - r.applier.busySince
 }
 
-// clone copies what the library owns; nil if it is empty.
+// clone copies memory that the core owns. It returns nil for an empty slice.
 func clone(b []byte) []byte {
 	if len(b) == 0 {
 		return nil

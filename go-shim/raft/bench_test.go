@@ -3,6 +3,8 @@ package raft_test
 import (
 	"context"
 	"errors"
+	"io"
+	"log/slog"
 	"sync"
 	"testing"
 	"time"
@@ -27,6 +29,7 @@ func (*discard) Save(*raft.Change) error { return nil }
 func benchLeader(b *testing.B, config raft.Config) *raft.Node {
 	b.Helper()
 	var network transport.Network
+	config.Logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 	var nodes []*raft.Node
 	for id := uint64(1); id <= 3; id++ {
 		config.ID, config.Voters = id, []uint64{1, 2, 3}

@@ -1,9 +1,11 @@
 package raft
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
+	"math"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -91,8 +93,16 @@ type Config struct {
 	// same trace.
 	TraceGroup uint16
 
-	// Logger is told when the node dies of an error. nil is slog.Default().
+	// Logger gets errors and warnings and, with ProfileService, changes of leadership and
+	// membership at level Info. A slow handler does not delay the node, but Close waits for it.
+	// nil is slog.Default().
 	Logger *slog.Logger
+
+	// MaxBacklogBytes bounds the commands that this server has accepted as leader and not applied
+	// yet, committed or not. Each counts with 32 extra bytes. At the bound, Propose and Start return
+	// ErrOverloaded, so the backlog exceeds it by at most one command. The default is 256 MiB.
+	// ProfileLab has no bound, and the field must be 0.
+	MaxBacklogBytes uint64
 }
 
 // Validate tells what is wrong with the configuration. The error is an
@@ -112,10 +122,39 @@ func (c Config) Validate() error {
 }
 
 const (
-	defaultSnapshotBytes = 64 << 20
-	defaultPatience      = 2 * time.Second
-	defaultBeat          = 100 * time.Millisecond
+	defaultSnapshotBytes   = 64 << 20
+	defaultBacklogBytes    = 256 << 20
+	defaultElectionTimeout = 2 * time.Second
+	defaultHeartbeat       = 100 * time.Millisecond
 )
+
+// settings are the parts of a Config that a running node needs. They never change, so reading
+// them needs no lock.
+type settings struct {
+	isService       bool   // ProfileService
+	isFixed         bool   // the members never change
+	probesStorage   bool   // an idle leader checks that storage still writes
+	snapshotBytes   uint64 // the log size that triggers a snapshot
+	backlogBytesMax uint64
+	electionTimeout time.Duration // the longest one
+	heartbeat       time.Duration // 0 with ProfileLab, whose timers are not aligned
+}
+
+func (c *Config) settings() settings {
+	s := settings{
+		isService:       c.Profile == ProfileService,
+		isFixed:         len(c.Voters) > 0,
+		snapshotBytes:   cmp.Or(c.SnapshotBytes, defaultSnapshotBytes),
+		backlogBytesMax: math.MaxUint64,
+		electionTimeout: cmp.Or(c.ElectionTimeoutMax, defaultElectionTimeout),
+	}
+	if s.isService {
+		s.probesStorage = !c.WholeState
+		s.backlogBytesMax = cmp.Or(c.MaxBacklogBytes, defaultBacklogBytes)
+		s.heartbeat = cmp.Or(c.HeartbeatInterval, defaultHeartbeat)
+	}
+	return s
+}
 
 // checkMembers refuses a server that could only wait for ever.
 func (c *Config) checkMembers(stored *Stored) error {
@@ -162,6 +201,9 @@ func (c Config) core() (core.Config, error) {
 	}
 	if c.Profile == ProfileLab && c.SnapshotDir != "" {
 		errs = append(errs, fmt.Errorf("%w: ProfileLab has no snapshots in files: leave SnapshotDir empty", ErrConfig))
+	}
+	if c.Profile == ProfileLab && c.MaxBacklogBytes != 0 {
+		errs = append(errs, fmt.Errorf("%w: ProfileLab does not bound the backlog: leave MaxBacklogBytes 0", ErrConfig))
 	}
 	if len(c.Voters) > 0 && !slices.Contains(c.Voters, c.ID) {
 		errs = append(errs, fmt.Errorf("%w: Voters does not name this server, %d", ErrConfig, c.ID))

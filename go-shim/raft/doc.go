@@ -30,27 +30,59 @@
 // that is restored from a copy is not detected: start such a server empty instead.
 // Recover starts a new cluster from one storage after a majority is lost.
 //
+// # Operation
+//
+// Health and Stats describe a node, and Subscribe reports changes of leadership and membership.
+// A leader that cannot commit or apply commands as fast as they arrive returns ErrOverloaded.
+// Shutdown transfers leadership and then closes the node.
+//
 // # Errors
 //
 // Errors are compared with errors.Is. For each that Propose returns it is
 // documented whether the command may still be committed.
 //
+// # Design
+//
+// One object, the replica, owns the core and all mutable state of a node. It is a monitor: an
+// input is one step under the node's lock, takes microseconds and never blocks. The replica cannot
+// reach the storage, the transport or the FSM. Two goroutines do that for it, without the lock.
+//
+//	Propose, Start ──────────┐
+//	 (Config.MaxBacklogBytes)│               one batch   ┌────────┐  1. Send early requests
+//	Handle ──────────────────┤  ┌─────────┐ ───────────► │ writer │  2. Storage.Save
+//	 (256 requests)          ├─►│ replica │ ◄─────────── └────────┘  3. Send the rest, reply
+//	replies of the Transport ┤  │         │   durable
+//	timer ───────────────────┤  │  core   │   64 KiB     ┌─────────┐
+//	Read, membership changes ┘  │         │ ───────────► │ applier │ FSM.Apply, Restore, Save
+//	                            └─────────┘ ◄─────────── └─────────┘
+//	                                          applied
+//
+// A leader sends a batch's entries before it saves them, so followers write while it does. During
+// the Save the replica keeps accepting commands, counting replies, advancing the commit index and
+// feeding the applier. The core issues one batch at a time, so messages that arise during a Save
+// leave with the next batch, and one write serves all of them. If a Save hangs, the leader's
+// heartbeats stop, another server is elected, and this one steps down and redirects its clients.
+//
+// While the FSM applies a group of commands, the writer waits for their clients' next commands,
+// for at most a millisecond.
+//
+// There is one inline fast path: if the writer of a follower is idle, Handle writes the one batch
+// that holds its own reply. No other caller waits for storage.
+//
 // # Goroutines
 //
-// A node has one goroutine of its own, the applier, which alone calls the FSM, and from
-// the first Propose on another one, which puts proposals into the log.
-// Everything else is done by the callers. The goroutine of a Handle, of a
-// transport's reply or of the timer takes the node's lock and tells the core what
-// happened. If no other goroutine is flushing, it then becomes the flusher: it
-// takes the core's batches of work one after the other, and sends and stores them
-// without the lock. Whatever the core is told meanwhile is in the next batch, so
-// that one write serves many callers. Start starts a goroutine for the flushing
-// instead, and a flusher that has done two batches hands over to one.
-// There is one timer, set with time.AfterFunc for when the core needs it.
+//	goroutine        runs                         owns
+//	writer           until the node stops         the current batch; Save, Send and SetAddress
+//	applier          until the node stops         the FSM and the entries being applied
+//	timer callback   for one step of the replica  nothing; there is one time.AfterFunc timer
+//	snapshot writer  for one snapshot file        that file
+//	pruner           after a snapshot is stored   the old snapshot files
+//	file watcher     while a snapshot is open     nothing; it closes the file if the node stops
+//	logger           while records are queued     the calls of Config.Logger
 //
-// The node's lock is held for microseconds only, and never while storage, the
-// transport or the FSM is called. Nothing of the package runs, and no timer or
-// channel of it exists, outside of a node's life, and all waiting is done on
-// channels, timers and locks of Go: a cluster can be tested in the virtual
-// time of testing/synctest, as this package's own tests do.
+// A snapshot file is downloaded by the Handle call that announces it.
+//
+// The package runs nothing outside the lifetime of a node, and waits only on Go's channels, timers
+// and locks. So a cluster can be tested in the virtual time of testing/synctest, as this package's
+// own tests do.
 package raft

@@ -24,6 +24,9 @@ var (
 	// heard from a majority. The command was not taken. errors.As with a
 	// *NotLeaderError tells who is the leader.
 	ErrNotLeader = errors.New("raft: not the leader")
+	// ErrOverloaded: the leader has Config.MaxBacklogBytes of commands that are not applied yet.
+	// The command was not appended. Retry at the same server after a pause.
+	ErrOverloaded = errors.New("raft: too many commands are pending")
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.
 	ErrSuperseded = errors.New("raft: another leader's entry took the command's place")

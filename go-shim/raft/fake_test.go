@@ -33,6 +33,7 @@ type fake struct {
 	log               []core.Entry
 	stable, delivered int // of log
 	install           *core.Apply
+	snapshot          uint64       // index of a snapshot for the next batch
 	endless           bool         // there is always work
 	events            []core.Event // what it tells after the next input
 
@@ -64,7 +65,7 @@ func (f *fake) step() (core.Step, error) {
 	if f.fail != nil {
 		return core.Step{}, f.fail
 	}
-	dirty := len(f.early)+len(f.messages) > 0 || f.stable < len(f.log) || f.endless
+	dirty := len(f.early)+len(f.messages) > 0 || f.stable < len(f.log) || f.snapshot > 0 || f.endless
 	events := f.events
 	f.events = nil
 	return core.Step{
@@ -114,6 +115,7 @@ func (f *fake) State() (core.State, error) {
 
 func (f *fake) Snapshot(nowMS, index uint64, data []byte) (core.Step, error) {
 	defer f.enter()()
+	f.snapshot = index
 	return f.step()
 }
 
@@ -163,10 +165,10 @@ func (f *fake) Work(nowMS uint64) (*core.Work, error) {
 	w := &core.Work{
 		Sequence: f.sequence,
 		Early:    f.early,
-		Persist:  &core.Stored{WholeState: fmt.Append(nil, len(f.log))},
+		Persist:  &core.Stored{WholeState: fmt.Append(nil, len(f.log)), Snapshot: core.Snapshot{Index: f.snapshot}},
 		Messages: f.messages,
 	}
-	f.early, f.messages = nil, nil
+	f.early, f.messages, f.snapshot = nil, nil, 0
 	for _, m := range append(w.Early[:len(w.Early):len(w.Early)], w.Messages...) {
 		f.workViews = append(f.workViews, m.Data)
 	}
@@ -261,8 +263,8 @@ func onFake(t *testing.T, f func(n *Node, machine *fake, h *host)) {
 		machine := &fake{T: t, deadline: 100}
 		machine.state.Role, machine.state.Term = core.Leader, 1
 		h := &host{}
-		n := newNode(h, h, h, machine)
-		go n.apply(nil)
+		n := newNode(&Config{Profile: ProfileLab}, h, h, h, machine, nil)
+		n.run(nil)
 		f(n, machine, h)
 		n.Close()
 		if !machine.freed {
@@ -272,10 +274,11 @@ func onFake(t *testing.T, f func(n *Node, machine *fake, h *host)) {
 	})
 }
 
-// with changes the fake as an input would.
+// with changes the fake as an input would, and waits until the node has reacted.
 func (n *Node) with(change func()) {
 	n.mu.Lock()
-	defer n.mu.Unlock()
 	change()
-	n.advance(n.core.(*fake).step())
+	n.replica.advance(n.replica.core.(*fake).step())
+	n.mu.Unlock()
+	synctest.Wait()
 }

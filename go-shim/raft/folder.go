@@ -42,9 +42,6 @@ func (c *Config) files(fsm FSM, transport Transport) (*files, error) {
 // close lets other nodes have the folder.
 func (f *files) close() {
 	if f != nil {
-		if f.pause != nil {
-			f.pause.Stop()
-		}
 		unlock(f.own)
 		f.own.Close()
 	}
@@ -87,7 +84,7 @@ func (n *Node) whileOpen(file *os.File) (context.Context, func()) {
 	ctx, cancel := context.WithCancel(context.Background())
 	go func() {
 		select {
-		case <-n.done:
+		case <-n.replica.done:
 			file.Close()
 			cancel()
 		case <-ctx.Done():

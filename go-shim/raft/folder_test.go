@@ -191,7 +191,7 @@ func TestCloseGivesSnapshotsUp(t *testing.T) {
 		d := &dawdler{c.Network.Endpoint(3), make(chan struct{}), make(chan struct{})}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.SnapshotDir, config.SnapshotBytes = folder(config.ID), 1000
-			config.Logger = slog.New(slog.NewTextHandler(&c.logs, nil))
+			config.Logger = slog.New(slog.NewTextHandler(&c.logs, &slog.HandlerOptions{Level: slog.LevelWarn}))
 			if config.ID == 3 {
 				return raft.New(config, &saver{}, c.Stores[3], d)
 			}

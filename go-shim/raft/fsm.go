@@ -2,9 +2,15 @@ package raft
 
 import "io"
 
-// FSM is the service's state machine. The node calls it from one goroutine,
-// one call at a time, holding no lock: an FSM may call any method of the node
-// but Close, and the node goes on replicating while it works.
+// FSM is the service's state machine. The node calls it from one goroutine, one call at a time,
+// holding no lock, and keeps replicating while it works.
+//
+// An FSM may call these methods of its node: Done, Err, Health, Identity, Members, OpenSnapshot,
+// Snapshot, Start, State, Stats, Stop, Subscribe, TransferLeadership.
+//
+// It must not call any other, or wait for a goroutine that does. Propose, Read, TakeSnapshot,
+// Shutdown and the membership changes wait for the FSM, so they would block it until their
+// context is done, and Close would block it forever. Health reports that as ErrApplyStalled.
 //
 // The node does not recover a panic of the FSM: the process exits with that panic.
 type FSM interface {

@@ -12,6 +12,9 @@ var (
 	ErrNoLeader = errors.New("raft: no leader is known")
 	// ErrDiskHangs: the current Storage.Save has taken longer than an election timeout.
 	ErrDiskHangs = errors.New("raft: storage write is stalled")
+	// ErrApplyStalled: the FSM has been busy with one batch of entries, or with one snapshot, for
+	// more than two election timeouts.
+	ErrApplyStalled = errors.New("raft: state machine is stalled")
 	// ErrBehind: this server needs the leader's snapshot file and has not restored it yet.
 	ErrBehind = errors.New("raft: server is far behind the leader")
 	// ErrSnapshotFailed: the latest snapshot could not be written, so the log keeps growing. The
@@ -36,28 +39,32 @@ func (n *Node) checkCertificate() (time.Time, error) {
 }
 
 // Health returns nil if the server takes part in its cluster and needs no attention. Otherwise it
-// returns the reason why the node stopped, or every one of ErrDiskHangs, ErrNoLeader, ErrIdentity,
-// ErrNotAdmitted, ErrBehind, ErrSnapshotFailed and ErrCertificate that applies. With only the last
-// two, the server still serves requests.
+// returns the reason why the node stopped, or every one of ErrDiskHangs, ErrApplyStalled,
+// ErrNoLeader, ErrIdentity, ErrNotAdmitted, ErrBehind, ErrSnapshotFailed and ErrCertificate that
+// applies. With only the last two, the server still serves requests.
 func (n *Node) Health() error {
 	_, certificateErr := n.checkCertificate()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.err != nil {
-		return n.err
+	r := n.replica
+	if r.err != nil {
+		return r.err
 	}
 	var problems []error
-	if saving := n.savingFor(); saving > n.patience {
+	if saving := r.savingFor(); saving > r.electionTimeout {
 		problems = append(problems, fmt.Errorf("%w: it began %v ago", ErrDiskHangs, saving.Round(time.Millisecond)))
 	}
-	if err := n.clusterHealth(); err != nil {
+	if applying := r.applyingFor(); applying > 2*r.electionTimeout {
+		problems = append(problems, fmt.Errorf("%w: busy for %v after index %d", ErrApplyStalled, applying.Round(time.Millisecond), r.applier.applied))
+	}
+	if err := r.clusterHealth(); err != nil {
 		problems = append(problems, err)
 	}
-	if n.files != nil && n.applied < n.files.announced {
-		problems = append(problems, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d", ErrBehind, n.applied, n.files.announced))
+	if r.applier.applied < r.snapshots.announced {
+		problems = append(problems, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d", ErrBehind, r.applier.applied, r.snapshots.announced))
 	}
-	if n.files != nil && n.files.failure != nil {
-		problems = append(problems, n.files.failure)
+	if r.snapshots.failure != nil {
+		problems = append(problems, r.snapshots.failure)
 	}
 	if certificateErr != nil {
 		problems = append(problems, fmt.Errorf("%w: %w", ErrCertificate, certificateErr))

@@ -76,3 +76,20 @@ func TestHealthReportsTheCertificateBesideOtherProblems(t *testing.T) {
 		}
 	})
 }
+
+func TestHealthReportsAStalledFSM(t *testing.T) {
+	runWith(t, 1, func(*raft.Node, *journal, raft.Entry) { time.Sleep(time.Minute) }, func(c *cluster) {
+		leader := c.Leader()
+		time.Sleep(time.Minute) // idle time does not count
+		leader.Start([]byte("slow"))
+		for _, step := range []struct {
+			wait time.Duration
+			want error
+		}{{time.Second, nil}, {9 * time.Second, raft.ErrApplyStalled}, {time.Minute, nil}} {
+			time.Sleep(step.wait)
+			if err := leader.Health(); !errors.Is(err, step.want) {
+				t.Errorf("after another %v: %v, want %v", step.wait, err, step.want)
+			}
+		}
+	})
+}

@@ -3,6 +3,7 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"slices"
 	"strings"
 
@@ -36,30 +37,31 @@ type Identity struct {
 func (n *Node) Identity() Identity {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	return Identity{Storage: n.identity.Storage, Cluster: n.identity.Cluster, Untrusted: slices.Clone(n.identity.Untrusted)}
+	identity := &n.replica.identity
+	return Identity{Storage: identity.Storage, Cluster: identity.Cluster, Untrusted: slices.Clone(identity.Untrusted)}
 }
 
 // updateIdentity takes the core's identity, logs what changed, and stops a server that its
-// cluster rejects. mu is held and the node has not stopped.
-func (n *Node) updateIdentity() {
-	now, err := n.core.Identity()
+// cluster rejects. The node has not stopped.
+func (r *replica) updateIdentity() {
+	now, err := r.core.Identity()
 	if err != nil {
 		return // the lab profile has none
 	}
-	before, id := n.identity, n.last.ID
-	n.identity = now
+	before := r.identity
+	r.identity = now
 	for _, conflict := range strings.Split(now.Conflicts, "\n") {
 		if !strings.Contains(before.Conflicts, conflict) {
-			n.logger.Error("raft: rejected a server of another cluster", "id", id, "reason", conflict)
+			r.logLater(slog.LevelError, "raft: rejected a server of another cluster", "reason", conflict)
 		}
 	}
 	for _, server := range now.Untrusted {
 		if !slices.Contains(before.Untrusted, server) {
-			n.logger.Warn("raft: a server has a new storage and does not count until a leader admits it", "id", id, "server", server)
+			r.logLater(slog.LevelWarn, "raft: a server has a new storage and does not count until a leader admits it", "server", server)
 		}
 	}
 	if now.IsRejected {
-		n.end(fmt.Errorf("%w: check the members' addresses and storages, and keep this storage until you know which one has the right data", conflictError(&now)))
+		r.stop(fmt.Errorf("%w: check the members' addresses and storages, and keep this storage until you know which one has the right data", conflictError(&now)))
 	}
 }
 
@@ -67,26 +69,26 @@ func conflictError(identity *core.Identity) error {
 	return fmt.Errorf("%w: %s", ErrIdentity, strings.ReplaceAll(identity.Conflicts, "\n", "; "))
 }
 
-// clusterHealth is the part of Health that is about the server's place in its cluster. mu is
-// held and the node has not stopped.
-func (n *Node) clusterHealth() error {
-	n.look()
-	if n.updateIdentity(); n.err != nil {
-		return n.err
+// clusterHealth is the part of Health that is about the server's place in its cluster.
+// The node has not stopped.
+func (r *replica) clusterHealth() error {
+	r.refresh()
+	if r.updateIdentity(); r.err != nil {
+		return r.err
 	}
 	var err error
-	if n.identity.IsWaiting || slices.Contains(n.identity.Untrusted, n.last.ID) {
+	if r.identity.IsWaiting || slices.Contains(r.identity.Untrusted, r.state.ID) {
 		err = ErrNotAdmitted
 	}
 	switch {
-	case n.last.HasLeader:
+	case r.state.HasLeader:
 		return err
-	case n.identity.Conflicts != "":
-		return fmt.Errorf("%w: %w", ErrNoLeader, conflictError(&n.identity))
+	case r.identity.Conflicts != "":
+		return fmt.Errorf("%w: %w", ErrNoLeader, conflictError(&r.identity))
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)
-	case len(n.identity.Untrusted) > 0:
-		return fmt.Errorf("%w: servers %v have a new storage and do not count", ErrNoLeader, n.identity.Untrusted)
+	case len(r.identity.Untrusted) > 0:
+		return fmt.Errorf("%w: servers %v have a new storage and do not count", ErrNoLeader, r.identity.Untrusted)
 	}
 	return ErrNoLeader
 }

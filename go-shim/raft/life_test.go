@@ -60,6 +60,7 @@ func TestDeath(t *testing.T) {
 			}
 		}, ErrStorage},
 		{"storage panics", func(n *Node, machine *fake, h *host) {
+			n.with(func() { machine.state.Role = core.Follower })
 			h.save = func([]byte) error { panic(errDisk) }
 			defer func() {
 				if recover() != errDisk {
@@ -84,7 +85,7 @@ func TestDeath(t *testing.T) {
 	for _, test := range cases {
 		t.Run(test.name, func(t *testing.T) {
 			onFake(t, func(n *Node, machine *fake, h *host) {
-				n.logger = slog.New(slog.NewTextHandler(io.Discard, nil))
+				n.replica.log.logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 				test.do(n, machine, h)
 				dead(t, n, test.want)
 			})
@@ -95,7 +96,7 @@ func TestDeath(t *testing.T) {
 func TestDeathIsLogged(t *testing.T) {
 	onFake(t, func(n *Node, machine *fake, h *host) {
 		var log strings.Builder
-		n.logger = slog.New(slog.NewTextHandler(&log, nil))
+		n.replica.log.logger = slog.New(slog.NewTextHandler(&log, nil))
 		n.with(func() { machine.fail = &core.Error{Status: core.ErrPanic, Text: "two leaders"} })
 		synctest.Wait()
 		if !strings.Contains(log.String(), "two leaders") {
@@ -107,7 +108,7 @@ func TestDeathIsLogged(t *testing.T) {
 func TestCloseIsNotADeath(t *testing.T) {
 	onFake(t, func(n *Node, machine *fake, h *host) {
 		var log strings.Builder
-		n.logger = slog.New(slog.NewTextHandler(&log, nil))
+		n.replica.log.logger = slog.New(slog.NewTextHandler(&log, nil))
 		if err := n.Close(); err != nil || n.Err() != nil {
 			t.Errorf("Close: %v, Err: %v", err, n.Err())
 		}
@@ -166,7 +167,7 @@ func TestStopDuringSave(t *testing.T) {
 		}
 		h.send = func(uint64, []byte, func([]byte, error)) { t.Error("Send after Stop") }
 		n.with(func() { machine.messages = []core.Message{{To: 2, Data: []byte("vote")}} })
-		if !n.ended() {
+		if !n.isStopped() {
 			t.Error("the node goes on")
 		}
 	})
@@ -175,11 +176,11 @@ func TestStopDuringSave(t *testing.T) {
 // A death in the middle of a batch: nothing of it leaves any more either.
 func TestDeathDuringSave(t *testing.T) {
 	onFake(t, func(n *Node, machine *fake, h *host) {
-		n.logger = slog.New(slog.NewTextHandler(io.Discard, nil))
+		n.replica.log.logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 		h.save = func([]byte) error {
 			n.mu.Lock()
 			defer n.mu.Unlock()
-			n.advance(core.Step{}, core.ErrPanic)
+			n.replica.advance(core.Step{}, core.ErrPanic)
 			return nil
 		}
 		h.send = func(uint64, []byte, func([]byte, error)) { t.Error("Send after death") }
@@ -248,14 +249,14 @@ func TestCloseDuringEverything(t *testing.T) {
 				func() { n.State() },
 				func() { n.Stats() },
 				func() { n.Err() },
-				func() { n.answered(2, 1, []byte("reply"), nil) },
-				func() { n.answered(2, 1, nil, errDisk) },
+				func() { n.onReply(2, 1, []byte("reply"), nil) },
+				func() { n.onReply(2, 1, nil, errDisk) },
 				func() {
 					n.mu.Lock()
 					defer n.mu.Unlock()
-					if n.err == nil {
+					if n.replica.err == nil {
 						machine.early = append(machine.early, core.Message{To: 2, Data: []byte("request")})
-						n.advance(machine.step())
+						n.replica.advance(machine.step())
 					}
 				},
 			}

@@ -108,24 +108,31 @@ func TestInputsDuringSaveShareABatch(t *testing.T) {
 	})
 }
 
-// A caller does not serve others for ever.
-func TestFlusherHandsOver(t *testing.T) {
+// Only a follower's Handle writes inline, and only the batch with its own reply.
+func TestCallersLeaveWritesToTheWriter(t *testing.T) {
 	onFake(t, func(n *Node, machine *fake, h *host) {
 		h.save = func([]byte) error {
 			time.Sleep(time.Millisecond)
 			return nil
 		}
 		begin := time.Now()
-		n.with(func() { machine.endless = true })
-		if took := time.Since(begin); took != flushRounds*time.Millisecond {
-			t.Errorf("the caller was kept for %v", took)
+		n.Start(nil)
+		n.onReply(2, 1, []byte("reply"), nil)
+		n.with(func() { machine.state.Role = core.Follower })
+		if took := time.Since(begin); took != 0 {
+			t.Errorf("Start and a reply waited %v for storage", took)
 		}
-		if _, err := n.Handle([]byte("request")); err != nil {
-			t.Error(err)
+		time.Sleep(time.Second)
+		n.mu.Lock()
+		machine.endless = true
+		n.mu.Unlock()
+		begin = time.Now()
+		if _, err := n.Handle([]byte("request")); err != nil || time.Since(begin) != time.Millisecond {
+			t.Errorf("Handle took %v, want one write: %v", time.Since(begin), err)
 		}
 		time.Sleep(time.Second)
 		if n.Stats().Saves < 900 {
-			t.Errorf("nobody goes on: %+v", n.Stats())
+			t.Errorf("the writer does not continue: %+v", n.Stats())
 		}
 	})
 }
@@ -163,13 +170,13 @@ func TestTicks(t *testing.T) {
 		}
 		// An input that puts the deadline off is enough to prevent them.
 		for range 100 {
-			n.with(func() { machine.deadline = n.now() + 100 })
+			n.with(func() { machine.deadline = n.replica.now() + 100 })
 			time.Sleep(50 * time.Millisecond)
 		}
 		if ticks := n.Stats().Ticks; ticks != 10 {
 			t.Errorf("%d ticks although none was due", ticks-10)
 		}
-		n.with(func() { machine.deadline = n.now() + 1 })
+		n.with(func() { machine.deadline = n.replica.now() + 1 })
 		time.Sleep(2 * time.Millisecond)
 		if ticks := n.Stats().Ticks; ticks != 11 {
 			t.Error("an earlier deadline has no effect")
@@ -192,7 +199,7 @@ func TestNoTicksDuringASave(t *testing.T) {
 		n.Start(nil)
 		synctest.Wait()
 		for range 10 {
-			n.with(func() { machine.deadline = n.now() })
+			n.with(func() { machine.deadline = n.replica.now() })
 			time.Sleep(50 * time.Millisecond)
 		}
 		if ticks := n.Stats().Ticks; ticks > 1 {
@@ -210,13 +217,13 @@ func TestNoTicksDuringASave(t *testing.T) {
 func TestTimersKeepTheBeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, role := range []core.Role{core.Leader, core.Follower} {
-			n := &Node{beat: time.Second, last: core.State{Role: role}}
+			r := &replica{settings: settings{heartbeat: time.Second}, state: core.State{Role: role}}
 			for wait := time.Second; wait < 2*time.Second; wait += 7 * time.Millisecond {
-				changed := n.onBeat(wait)
-				if at := time.Now().Add(changed); at.UnixNano()%int64(n.beat/16) != 0 {
+				changed := r.align(wait)
+				if at := time.Now().Add(changed); at.UnixNano()%int64(r.heartbeat/16) != 0 {
 					t.Errorf("%v, %v: a timer fires at %v", role, wait, at)
 				}
-				if late := changed - wait; late > n.beat/16 || late < -n.beat/16 || (late > 0) != (role == core.Leader) {
+				if late := changed - wait; late > r.heartbeat/16 || late < -r.heartbeat/16 || (late > 0) != (role == core.Leader) {
 					t.Errorf("%v, %v: a timer is late by %v", role, wait, late)
 				}
 			}

@@ -15,17 +15,17 @@ var ErrNoMajority = errors.New("no majority would be reachable")
 
 // checkMajority rejects a change that removes a voter, unless a majority of the remaining voters
 // replies to the leader. The error is a core.ErrBusy while that depends on a server that has not
-// caught up yet. mu is held.
-func (n *Node) checkMajority(change *core.Change) error {
-	members, err := n.core.Members()
+// caught up yet.
+func (r *replica) checkMajority(change *core.Change) error {
+	members, err := r.core.Members()
 	if err != nil {
 		return err
 	}
 	voters, removes := votersAfter(members.Voters, change)
-	if n.look(); !removes || len(voters) == 0 || n.last.Role != core.Leader {
+	if r.refresh(); !removes || len(voters) == 0 || r.state.Role != core.Leader {
 		return nil // the core decides
 	}
-	peers, err := n.core.Peers()
+	peers, err := r.core.Peers()
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (n *Node) checkMajority(change *core.Change) error {
 		case !slices.Contains(voters, peer.ID):
 		case !peer.Active:
 			silent = append(silent, peer.ID)
-		case peer.Match == 0 || slices.Contains(n.identity.Untrusted, peer.ID):
+		case peer.Match == 0 || slices.Contains(r.identity.Untrusted, peer.ID):
 			behind = append(behind, peer.ID) // a new leader takes every server for active at first
 		}
 	}
@@ -71,7 +71,9 @@ func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, chang
 		return fmt.Errorf("%w: server %d cannot take its own place: give the new one another ID", ErrMembers, old)
 	}
 	for last := n.State().LastIndex; ; {
-		isCurrent, err := n.replacementError(old, m, change, last)
+		n.mu.Lock()
+		isCurrent, err := n.replica.replacementError(old, m, change, last)
+		n.mu.Unlock()
 		if isCurrent || err == nil {
 			return err
 		}
@@ -83,23 +85,21 @@ func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, chang
 
 // replacementError checks a replacement against the present members. isCurrent is false if the
 // leader has yet to apply its log up to last.
-func (n *Node) replacementError(old uint64, m Member, change *core.Change, last uint64) (isCurrent bool, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.err != nil {
-		return true, n.err
+func (r *replica) replacementError(old uint64, m Member, change *core.Change, last uint64) (isCurrent bool, err error) {
+	if r.err != nil {
+		return true, r.err
 	}
-	if n.isFixed {
+	if r.isFixed {
 		return true, errFixed
 	}
-	if n.look(); n.last.Role != core.Leader {
-		return true, n.notLeader()
+	if r.refresh(); r.state.Role != core.Leader {
+		return true, r.notLeader()
 	}
-	members, err := n.core.Members()
+	members, err := r.core.Members()
 	if err != nil {
 		return true, err
 	}
-	isCurrent = n.applied >= last
+	isCurrent = r.applier.applied >= last
 	isMember := slices.Contains(slices.Concat(members.Voters, members.Learners), old)
 	wasMember := slices.Contains(slices.Concat(members.Removed, members.Outgoing), old)
 	isVoter := slices.Contains(members.Voters, m.ID)
@@ -112,7 +112,7 @@ func (n *Node) replacementError(old uint64, m Member, change *core.Change, last 
 	case len(voters) == 0:
 		return isCurrent, fmt.Errorf("%w: a learner cannot replace the only voter, server %d", ErrMembers, old)
 	}
-	if err := n.checkMajority(change); m.Learner && errors.Is(err, ErrNoMajority) {
+	if err := r.checkMajority(change); m.Learner && errors.Is(err, ErrNoMajority) {
 		return true, err
 	}
 	return true, nil

@@ -5,13 +5,11 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/pending"
-	"pontoon.dev/go-shim/internal/wire"
 )
 
 // Member is a server of a cluster.
@@ -25,12 +23,6 @@ type Member struct {
 }
 
 func byID(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
-
-// Addresser is a Transport that needs addresses. The node tells it those of all members,
-// and whenever one changes; an empty address takes a server out.
-type Addresser interface {
-	SetAddress(id uint64, address string)
-}
 
 // What methods about members return, for errors.Is, beside those of Propose.
 var (
@@ -86,53 +78,26 @@ func changeTo(members ...Member) *core.Change {
 	return change
 }
 
-// book has the members' addresses.
-type book map[uint64]string
-
-func (b book) encode() []byte {
-	ids := make([]uint64, 0, len(b))
-	for id := range b {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	var to []byte
-	for _, id := range ids {
-		to = wire.Append(appendNumber(to, id), b[id])
-	}
-	return to
-}
-
-// add takes over what encode wrote; false if it is damaged.
-func (b book) add(encoded []byte) bool {
-	r := wire.Reader{B: encoded}
-	for len(r.B) > 0 {
-		id, address := r.Uvarint(), r.Bytes()
-		if r.Bad {
-			return false
-		}
-		b[id] = string(address)
-	}
-	return true
-}
-
 // Members are the servers of the cluster as this server knows them, in order of ID.
-func (n *Node) Members() ([]Member, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.err != nil {
-		return nil, n.err
-	}
-	m, err := n.core.Members()
+func (n *Node) Members() (members []Member, err error) {
+	err = n.locked(func(r *replica) error {
+		members, err = r.members()
+		return err
+	})
+	return members, err
+}
+
+func (r *replica) members() ([]Member, error) {
+	m, err := r.core.Members()
 	if err != nil {
-		n.die(err)
-		return nil, n.err
+		return nil, r.fail(err)
 	}
 	var members []Member
 	for _, id := range m.Voters {
-		members = append(members, Member{ID: id, Address: n.addresses[id]})
+		members = append(members, Member{ID: id, Address: r.addresses.applied[id]})
 	}
 	for _, id := range m.Learners {
-		members = append(members, Member{ID: id, Address: n.addresses[id], Learner: true})
+		members = append(members, Member{ID: id, Address: r.addresses.applied[id], Learner: true})
 	}
 	slices.SortFunc(members, byID)
 	return members, nil
@@ -213,9 +178,13 @@ const changePause = 20 * time.Millisecond
 // changeMembers proposes a change until the leader takes it, and waits for its end.
 func (n *Node) changeMembers(ctx context.Context, change *core.Change, only conditions) error {
 	for {
-		call, err := n.startChange(change, only)
+		var call *pending.Call
+		err := n.locked(func(r *replica) (err error) {
+			call, err = r.startChange(change, only)
+			return err
+		})
 		if err == nil {
-			if _, err = n.calls.Wait(ctx, call); err == nil {
+			if _, err = n.wait(ctx, call); err == nil {
 				err = n.untilSettled(ctx, change)
 			}
 			return err
@@ -229,17 +198,12 @@ func (n *Node) changeMembers(ctx context.Context, change *core.Change, only cond
 	}
 }
 
-func (n *Node) startChange(change *core.Change, only conditions) (*pending.Call, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.err != nil {
-		return nil, n.err
-	}
-	if n.isFixed {
+func (r *replica) startChange(change *core.Change, only conditions) (*pending.Call, error) {
+	if r.isFixed {
 		return nil, errFixed
 	}
 	if only&onlyWithMajority != 0 {
-		if err := n.checkMajority(change); err != nil {
+		if err := r.checkMajority(change); err != nil {
 			return nil, err
 		}
 	}
@@ -247,41 +211,39 @@ func (n *Node) startChange(change *core.Change, only conditions) (*pending.Call,
 		latest := book{}
 		latest.add(change.Context)
 		for id, address := range latest {
-			if n.addresses[id] != address {
+			if r.addresses.applied[id] != address {
 				return nil, fmt.Errorf("%w: server %d was given another address meanwhile", ErrMembers, id)
 			}
 		}
 	}
-	started, step, err := n.core.StartChange(n.now(), change, only&onlyCaughtUp != 0)
+	started, step, err := r.core.StartChange(r.now(), change, only&onlyCaughtUp != 0)
 	switch {
 	case err == nil:
-		call := n.calls.Add(started.Index, started.Term)
-		n.advanceLater(step)
+		call := r.proposals.calls.Add(started.Index, started.Term)
+		r.advanceNow(step, nil)
 		return call, nil
 	case err == core.ErrNotLeader:
-		return nil, n.notLeader()
+		return nil, r.notLeader()
 	case errors.Is(err, core.ErrMembers):
 		return nil, fmt.Errorf("%w: %w", ErrMembers, err)
 	case errors.Is(err, core.ErrBusy):
 		return nil, err
 	}
-	n.die(err)
-	return nil, n.err
+	return nil, r.fail(err)
 }
 
 // untilSettled waits until no voters of before are needed any more (§6), and the others know
 // if this server is not one of them: it may be closed then.
 func (n *Node) untilSettled(ctx context.Context, change *core.Change) error {
 	for {
-		n.mu.Lock()
-		err := n.err
 		var m core.Membership
-		if err == nil {
-			m, err = n.core.Members()
-			n.look()
-		}
-		leaves := n.last.Role == core.Leader && !slices.Contains(m.Voters, n.last.ID)
-		n.mu.Unlock()
+		var leaves bool
+		err := n.locked(func(r *replica) (err error) {
+			m, err = r.core.Members()
+			r.refresh()
+			leaves = r.state.Role == core.Leader && !slices.Contains(m.Voters, r.state.ID)
+			return err
+		})
 		if err != nil {
 			return err
 		}
@@ -316,123 +278,60 @@ func pause(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// applyChange puts a change of the members into effect. mu is held.
-func (n *Node) applyChange(entry *core.Entry) {
+// applyChange puts a committed membership change into effect.
+func (r *replica) applyChange(entry *core.Entry) {
 	change, err := core.DecodeChange(entry.Data)
 	if err != nil {
-		n.die(err)
+		r.fail(err)
 		return
 	}
-	step, err := n.core.ApplyChange(n.now(), true)
-	if err != nil && err != core.ErrOutOfRange {
-		n.die(err)
+	step, err := r.core.ApplyChange(r.now(), true)
+	isCurrent := err == nil // otherwise the leader's snapshot has replaced the entry
+	if !isCurrent && err != core.ErrOutOfRange {
+		r.fail(err)
 		return
 	}
-	n.addresses.add(change.Context)
-	n.forgetProposed(entry.Index)
-	members, failed := n.core.Members()
-	if failed != nil {
-		n.die(failed)
+	members, err := r.core.Members()
+	if err != nil {
+		r.fail(err)
 		return
 	}
-	for id := range n.addresses { // the voters of before are needed until the change ends
-		if !slices.Contains(slices.Concat(members.Voters, members.Outgoing, members.Learners), id) {
-			n.addresses[id] = ""
-		}
-	}
-	n.tellAddresses()
-	n.calls.Applied(entry.Index, entry.Term, nil, ErrSuperseded)
-	if err == nil {
-		n.advanceLater(step)
+	r.addresses.apply(entry.Index, change.Context, &members)
+	r.updateMembers()
+	r.proposals.calls.Applied(entry.Index, entry.Term, nil, ErrSuperseded)
+	if isCurrent {
+		r.advanceNow(step, nil)
 	}
 }
 
-// tellAddresses tells the transport where the members are, and forgets those who left.
-func (n *Node) tellAddresses() {
-	told := maps.Clone(n.addresses)
-	for id, p := range n.proposed {
-		told[id] = p.address
-	}
-	transport, ok := n.transport.(Addresser)
-	for id, address := range told {
-		if ok && id != n.last.ID {
-			transport.SetAddress(id, address)
-		}
-	}
-	maps.DeleteFunc(n.addresses, func(_ uint64, address string) bool { return address == "" })
-}
-
-// proposal is a member's address according to an entry that is stored and may not be
-// committed. It counts already: it may take this member to commit the entry.
-type proposal struct {
-	index   uint64
-	address string
-}
-
-// forgetProposed forgets proposals up to entry index, which is applied. mu is held.
-func (n *Node) forgetProposed(index uint64) {
-	maps.DeleteFunc(n.proposed, func(_ uint64, p proposal) bool { return p.index <= index })
-}
-
-// proposeAddresses notes the addresses in entries, which replace those from index from on. mu is held.
-func (n *Node) proposeAddresses(from uint64, entries []LogEntry) {
-	before := len(n.proposed)
-	for id, p := range n.proposed {
-		if from > 0 && p.index >= from {
-			delete(n.proposed, id)
-			n.addresses[id] += "" // if nothing else is known, it has none
-		}
-	}
-	for i := range entries {
-		if !entries[i].Change {
-			continue
-		}
-		change, err := core.DecodeChange(entries[i].Data)
-		if err != nil {
-			continue // whoever applies it says so
-		}
-		addresses := book{}
-		addresses.add(change.Context)
-		for id, address := range addresses {
-			n.proposed[id] = proposal{entries[i].Index, address}
-		}
-	}
-	if before+len(n.proposed) > 0 {
-		n.tellAddresses()
-	}
-}
-
-// TransferLeadership hands leadership over to another voter and waits until this server
-// leads no more. Until then it takes no commands. If the other one does not take over
-// within an election timeout, it is ErrNotTransferred, and this server goes on.
+// TransferLeadership transfers leadership to another voter and waits until this server is no
+// longer the leader. It rejects commands in the meantime. If the target does not start its term
+// within an election timeout, the error is ErrNotTransferred and this server remains the leader.
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
-	n.mu.Lock()
-	if n.err != nil {
-		defer n.mu.Unlock()
-		return n.err
-	}
-	n.look()
-	term := n.last.Term
-	step, err := n.core.Transfer(n.now(), to)
-	switch {
-	case err == nil:
-		n.advanceLater(step)
-	case err == core.ErrNotLeader:
-		err = n.notLeader()
-	case errors.Is(err, core.ErrMembers):
-		err = fmt.Errorf("%w: %w", ErrMembers, err)
-	}
-	n.mu.Unlock()
-	for deadline := time.Now().Add(n.patience); err == nil; err = pause(ctx, changePause/4) {
-		n.mu.Lock()
-		s, ended := n.state(), n.err
-		n.mu.Unlock()
-		if ended != nil || s.Role != Leader || s.Term != term {
-			return ended
+	var term uint64
+	err := n.locked(func(r *replica) error {
+		term = r.publicState().Term
+		step, err := r.core.Transfer(r.now(), to)
+		switch {
+		case err == nil:
+			r.advanceNow(step, nil)
+		case err == core.ErrNotLeader:
+			return r.notLeader()
+		case errors.Is(err, core.ErrMembers):
+			return fmt.Errorf("%w: %w", ErrMembers, err)
 		}
-		if time.Now().After(deadline) {
-			return fmt.Errorf("%w: server %d did not take over", ErrNotTransferred, to)
-		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	isTransferred := false
+	err = n.awaitBriefly(ctx, func(r *replica) bool {
+		isTransferred = r.state.Role != core.Leader || r.state.Term != term
+		return isTransferred
+	})
+	if err == nil && !isTransferred {
+		return fmt.Errorf("%w: server %d did not take over", ErrNotTransferred, to)
 	}
 	return err
 }

@@ -2,6 +2,8 @@ package raft_test
 
 import (
 	"context"
+	"io"
+	"log/slog"
 	"os"
 	"os/exec"
 	"strings"
@@ -22,7 +24,8 @@ func (panicking) Restore(raft.Snapshot) error { return nil }
 func TestPanicInApplySurfacesAsItself(t *testing.T) {
 	if os.Getenv("PONTOON_TEST_PANIC") != "" {
 		config := raft.Config{ID: 1, Voters: []uint64{1}, HeartbeatInterval: time.Millisecond,
-			ElectionTimeoutMin: 2 * time.Millisecond, ElectionTimeoutMax: 4 * time.Millisecond}
+			ElectionTimeoutMin: 2 * time.Millisecond, ElectionTimeoutMax: 4 * time.Millisecond,
+			Logger: slog.New(slog.NewTextHandler(io.Discard, nil))}
 		node, err := raft.New(config, panicking{}, &storage.Memory{}, new(transport.Network).Endpoint(1))
 		if err == nil {
 			err = node.Read(context.Background()) // returns when the server leads

@@ -2,13 +2,12 @@ package raft
 
 import (
 	"context"
-	"math"
-	"sync"
+	"errors"
+	"fmt"
 	"sync/atomic"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/pending"
-	"pontoon.dev/go-shim/internal/stack"
 )
 
 // Result is an applied command.
@@ -18,175 +17,205 @@ type Result struct {
 	Value any
 }
 
-// Propose appends a command to the log, if this server is the leader, and
-// waits until it is applied here. The command is copied.
+// Propose appends a command to the log, if this server is the leader, and waits until it is
+// applied here. The command is copied.
 //
-// An error says that this is not known to have happened. After ErrNotLeader,
-// ErrTooLarge and ErrSuperseded it has not and will not; after all others,
-// those of ctx included, the command may still be committed and applied. A
-// client that repeats it then needs an FSM that recognises repeated commands,
-// such as package rsm's.
+// After ErrNotLeader, ErrOverloaded, ErrTooLarge and ErrSuperseded the command has not been and
+// will not be committed. After any other error, including those of ctx, it may still be committed
+// and applied. A client that then retries needs an FSM that detects duplicates, such as package
+// rsm's.
 func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
 	call := pending.New()
-	if n.proposals.add(command, call) {
-		n.bringing.Do(n.startBringer)
-		n.wakeBringer()
+	n.mu.Lock()
+	err := n.replica.propose(command, call)
+	n.mu.Unlock()
+	if err != nil {
+		return Result{}, err
 	}
-	if n.ended() {
-		n.refuseLate()
-	}
-	value, err := n.calls.Wait(ctx, call)
+	value, err := n.wait(ctx, call)
 	if err != nil {
 		return Result{}, err
 	}
 	return Result{Index: call.Index, Term: call.Term, Value: value}, nil
 }
 
-// proposals are commands on their way into the log. They gather while a batch is being
-// done, and then go in together.
+// wait waits for a call's entry. The last call of a group to resume closes the batching window.
+func (n *Node) wait(ctx context.Context, call *pending.Call) (any, error) {
+	p := &n.replica.proposals
+	value, err := p.calls.Wait(ctx, call)
+	if p.calls.Resuming() == 0 && p.isWindowOpen.Load() {
+		n.mu.Lock()
+		n.replica.schedule()
+		n.mu.Unlock()
+	}
+	return value, err
+}
+
+// Start appends a command to the log, if this server is the leader, and returns immediately. The
+// command is committed when the FSM gets an entry with this index and this term. If the entry at
+// the index has another term, the command is lost. The command is copied.
+//
+// After an error the command was not appended, and term is the current term. The error is a
+// *NotLeaderError, ErrOverloaded, ErrTooLarge, ErrClosed, or the failure that stopped the node.
+func (n *Node) Start(command []byte) (index, term uint64, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	started, err := n.replica.start(command)
+	if err != nil {
+		return 0, n.replica.state.Term, err
+	}
+	return started.Index, started.Term, nil
+}
+
+// proposals are the commands of this server's clients, from Propose or Start until they are applied.
 type proposals struct {
-	count    atomic.Int32 // len(calls), to be read without the lock
-	mu       sync.Mutex
-	commands []byte // one after the other
-	ends     []uint
+	queue      proposalQueue
+	backlog    backlog
+	window     alarm // when the open batching window closes at the latest
+	isDraining bool  // Shutdown has begun
+
+	// These two are also used without the lock.
+	calls        pending.Calls // whose entries are in the log
+	isWindowOpen atomic.Bool
+}
+
+// proposalQueue collects proposals while the batching window is open, so that one call of the
+// core appends them all. It never waits for storage.
+type proposalQueue struct {
+	commands []byte // concatenated
+	ends     []uint // the end of each command
 	calls    []*pending.Call
 }
 
-// add takes a command, and tells whether it is the first, for which somebody has to come.
-func (p *proposals) add(command []byte, call *pending.Call) (isFirst bool) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.commands = append(p.commands, command...)
-	p.ends = append(p.ends, uint(len(p.commands)))
-	p.calls = append(p.calls, call)
-	p.count.Store(int32(len(p.calls)))
-	return len(p.calls) == 1
-}
+// queueBytesKept is the largest buffer that an empty queue keeps.
+const queueBytesKept = 1 << 20
 
-// take moves everything to an empty other.
-func (p *proposals) take(to *proposals) {
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	p.count.Store(0)
-	p.commands, to.commands = to.commands, p.commands
-	p.ends, to.ends = to.ends, p.ends
-	p.calls, to.calls = to.calls, p.calls
-}
-
-// clear forgets what was taken, but keeps the memory, unless that is much.
-func (p *proposals) clear() {
-	clear(p.calls)
-	p.commands, p.ends, p.calls = p.commands[:0], p.ends[:0], p.calls[:0]
-	if cap(p.commands) > keptBytes {
-		p.commands = nil
+func (q *proposalQueue) reset() {
+	clear(q.calls)
+	q.commands, q.ends, q.calls = q.commands[:0], q.ends[:0], q.calls[:0]
+	if cap(q.commands) > queueBytesKept {
+		q.commands = nil
 	}
 }
 
-const keptBytes = 1 << 20
-
-// startBringer starts the goroutine that puts proposals into the log, with the first one.
-func (n *Node) startBringer() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.err == nil {
-		n.users++
-		go n.bring()
+// offset returns where command i begins.
+func (q *proposalQueue) offset(i int) int {
+	if i == 0 {
+		return 0
 	}
+	return int(q.ends[i-1])
 }
 
-// wakeBringer makes the bringer come, now or when it has done what it is at.
-func (n *Node) wakeBringer() {
-	select {
-	case n.come <- struct{}{}:
-	default:
-	}
+// bytes returns the size of the backlog, including the queue.
+func (p *proposals) bytes() uint64 {
+	return p.backlog.bytes + uint64(len(p.queue.commands)+len(p.queue.calls)*entryOverhead)
 }
 
-// bring comes for the first of some proposals, again and again, until the node ends.
-func (n *Node) bring() {
-	stack.Grow()
-	for range n.come {
-		n.mu.Lock()
-		if n.err != nil {
-			n.leave()
-			n.mu.Unlock()
-			return
-		}
-		n.yield()
-		n.startAll()
-		if n.ready && !n.flushing && n.err == nil {
-			n.enter()
-			n.flush(math.MaxInt)
-		}
-		n.mu.Unlock()
+func (p *proposals) rejectQueued(err error) {
+	for _, call := range p.queue.calls {
+		p.calls.Refuse(call, err)
 	}
+	p.queue.reset()
 }
 
-// startAll puts the proposals into the log. mu is held.
-func (n *Node) startAll() {
-	if n.proposals.count.Load() == 0 {
+// admit returns the reason to reject a new command before the core sees it, or nil.
+func (r *replica) admit() error {
+	switch p := &r.proposals; {
+	case r.err != nil:
+		return r.err
+	case p.isDraining:
+		return r.notLeader()
+	case p.bytes() >= r.backlogBytesMax && r.state.Role == core.Leader:
+		r.counters.Overloaded++
+		return fmt.Errorf("%w: %d bytes of commands are not applied yet and Config.MaxBacklogBytes is %d: retry later",
+			ErrOverloaded, p.bytes(), r.backlogBytesMax)
+	}
+	return nil
+}
+
+func (r *replica) propose(command []byte, call *pending.Call) error {
+	if err := r.admit(); err != nil {
+		return err
+	}
+	q := &r.proposals.queue
+	q.commands = append(q.commands, command...)
+	q.ends = append(q.ends, uint(len(q.commands)))
+	q.calls = append(q.calls, call)
+	r.schedule()
+	return nil
+}
+
+func (r *replica) start(command []byte) (core.Started, error) {
+	if err := r.admit(); err != nil {
+		return core.Started{}, err
+	}
+	started, step, err := r.core.Start(r.now(), command)
+	if err != nil {
+		return started, r.rejection(err)
+	}
+	r.counters.Started++
+	r.proposals.backlog.add(started.Index, 1, len(command))
+	r.record(step)
+	r.schedule()
+	return started, nil
+}
+
+// appendQueued moves the queued proposals into the log, or rejects them.
+func (r *replica) appendQueued() {
+	p := &r.proposals
+	q := &p.queue
+	if len(q.calls) == 0 {
 		return
 	}
-	p := &n.starting
-	n.proposals.take(p)
-	defer p.clear()
-	for next := 0; next < len(p.calls) && n.err == nil; {
-		first, after, step, err := n.core.StartAll(n.now(), p.commands, p.ends, next)
-		if after > next {
-			n.stats.Started += uint64(after - next)
-			n.calls.AddAll(first.Index, first.Term, p.calls[next:after])
-			n.stepped(step)
+	for next := 0; next < len(q.calls); { // stop empties the queue
+		first, after, step, err := r.core.StartAll(r.now(), q.commands, q.ends, next)
+		if count := after - next; count > 0 {
+			r.counters.Started += uint64(count)
+			p.backlog.add(first.Index+uint64(count)-1, count, q.offset(after)-q.offset(next))
+			p.calls.AddAll(first.Index, first.Term, q.calls[next:after])
+			r.record(step)
 		}
-		next = after
-		if err != nil {
-			n.calls.Refuse(p.calls[next], n.refusal(err))
+		if next = after; err != nil && r.err == nil {
+			call := q.calls[next]
+			p.calls.Refuse(call, r.rejection(err))
 			next++
 		}
 	}
-	if n.err != nil {
-		p.refuse(n)
-	}
+	q.reset()
 }
 
-// refuse tells all callers why the node has ended. mu is held.
-func (p *proposals) refuse(n *Node) {
-	for _, call := range p.calls {
-		n.calls.Refuse(call, n.err)
+// rejection translates the core's error for a command.
+func (r *replica) rejection(err error) error {
+	switch {
+	case err == core.ErrNotLeader:
+		return r.notLeader()
+	case errors.Is(err, core.ErrTooLarge):
+		return fmt.Errorf("%w: %w", ErrTooLarge, err)
 	}
+	return r.fail(err)
 }
 
-// refuseLate refuses the proposals that came after the node had ended.
-func (n *Node) refuseLate() {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	var late proposals
-	n.proposals.take(&late)
-	late.refuse(n)
+// notLeader returns an ErrNotLeader that names the leader.
+func (r *replica) notLeader() error {
+	r.refresh()
+	hint := &NotLeaderError{Term: r.state.Term}
+	// An isolated leader also rejects commands, and must not redirect to itself.
+	if r.state.HasLeader && r.state.Leader != r.state.ID {
+		hint.Known, hint.Leader = true, r.state.Leader
+	}
+	return hint
 }
 
-// failEarlierTerms settles the calls whose term is over. A new term is work: it has to be
-// stored. mu is held.
-func (n *Node) failEarlierTerms() {
-	if n.calls.Len() == 0 || !n.ready && !n.flushing {
-		return
-	}
-	n.look()
-	// Calls are added in the current term, so only a new term can outdate them.
-	if term := n.last.Term; term != n.callsTerm {
-		n.callsTerm = term
-		n.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool { return c.Term < term })
-	}
-	n.failAfterStepDown()
-}
-
-// failAfterStepDown settles the uncommitted calls of a leader that stepped down within its term,
-// because it lost its majority or was removed. No new term may ever reach it. mu is held and
-// last is current.
-func (n *Node) failAfterStepDown() {
-	if commit := n.last.CommitIndex; n.last.Role != core.Leader {
-		n.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool { return c.Index > commit })
-	}
+// failOrphanedProposals runs after a change of term or role. It fails the calls of earlier
+// terms. It also fails the uncommitted calls of a leader that stepped down within its term,
+// because no later term may ever reach that server.
+func (r *replica) failOrphanedProposals() {
+	s := &r.state
+	r.proposals.backlog.truncate(s.LastIndex)
+	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
+		return c.Term < s.Term || s.Role != core.Leader && c.Index > s.CommitIndex
+	})
 }

@@ -31,20 +31,20 @@ func TestProposalsAreSettled(t *testing.T) {
 			n.with(func() { machine.install = &core.Apply{Snapshot: core.Snapshot{Index: 1, Term: 9}} })
 		}, ErrOvertaken},
 		{"newer term", func(n *Node, machine *fake, cancel func()) {
-			n.answered(2, 1, []byte("term"), nil)
+			n.onReply(2, 1, []byte("term"), nil)
 		}, ErrLeadershipLost},
 		{"context", func(n *Node, machine *fake, cancel func()) { cancel() }, context.Canceled},
 		{"stop", func(n *Node, machine *fake, cancel func()) { n.Stop() }, ErrClosed},
 		{"death", func(n *Node, machine *fake, cancel func()) {
 			n.mu.Lock()
 			defer n.mu.Unlock()
-			n.advance(core.Step{}, core.ErrPanic)
+			n.replica.advance(core.Step{}, core.ErrPanic)
 		}, ErrInvariant},
 	}
 	for _, test := range cases {
 		t.Run(test.name, func(t *testing.T) {
 			onFake(t, func(n *Node, machine *fake, h *host) {
-				n.logger = slog.New(slog.NewTextHandler(io.Discard, nil))
+				n.replica.log.logger = slog.New(slog.NewTextHandler(io.Discard, nil))
 				gate := make(chan struct{})
 				h.save = func([]byte) error { <-gate; return nil }
 				h.apply = func(entry Entry) any { return fmt.Sprintf("applied %s", entry.Command) }

@@ -3,144 +3,130 @@ package raft
 import (
 	"context"
 	"time"
-
-	"pontoon.dev/go-shim/internal/core"
 )
 
-// reads are the Read calls that wait. The leader is asked for one set of them at a time:
-// an answer serves only who came before the question.
+// leaderlessRetry is the interval between ReadIndex attempts while no leader is known.
+const leaderlessRetry = 5 * time.Millisecond
+
+// reads are the waiting Read calls. One ReadIndex request is in flight at a time, and its reply
+// serves only the calls that began before it was sent.
 type reads struct {
-	coming  *reading   // since the question; nil if nobody came
-	asked   *reading   // the question; nil if there is none
-	known   []*reading // answered, while the FSM has yet to apply the log so far
-	number  uint64     // of the question
-	overdue *time.Timer
+	next     *readGroup   // the calls that began after the request in flight; nil if there are none
+	inFlight *readGroup   // nil if no request is in flight
+	indexed  []*readGroup // these have their index and wait for the FSM
+	id       uint64       // of the request in flight
+	retry    alarm        // when to repeat that request
 }
 
-// reading is what several Read calls wait for.
-type reading struct {
-	index   uint64        // up to which the FSM must have applied the log
+// readGroup is the Read calls that share a ReadIndex request.
+type readGroup struct {
+	index   uint64        // the FSM must have applied the log up to here
 	done    chan struct{} // closed when it has
-	waiting int           // calls that have not been given up
+	waiting int           // calls that were not canceled
 }
 
-// Read waits until the FSM of this server, which need not lead, has applied every
-// command that was acknowledged before Read was called: what the FSM says afterwards is
-// linearizable. Nothing is written to the log; the leader makes sure that it still leads,
-// once for all reads that wait (Raft thesis, §6.4).
+// Read waits until the FSM of this server, which need not be the leader, has applied every
+// command that was acknowledged before the call. Reading the FSM afterwards is linearizable.
+// Nothing is written to the log: the leader confirms its leadership, once for all waiting reads
+// (Raft thesis, §6.4).
 func (n *Node) Read(ctx context.Context) error {
-	r, err := n.join()
+	var group *readGroup
+	err := n.locked(func(r *replica) error {
+		group = r.addRead()
+		return nil
+	})
 	if err != nil {
 		return err
 	}
 	select {
-	case <-r.done:
+	case <-group.done:
 		return nil
 	case <-ctx.Done():
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		r.waiting--
+	case <-n.replica.done:
+	}
+	return n.locked(func(*replica) error {
+		group.waiting--
 		return ctx.Err()
-	case <-n.done:
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		return n.err
-	}
-}
-
-// join adds a call to those for which the leader will be asked next.
-func (n *Node) join() (*reading, error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.err != nil {
-		return nil, n.err
-	}
-	if n.reads.coming == nil {
-		n.reads.coming = &reading{done: make(chan struct{})}
-	}
-	r := n.reads.coming
-	r.waiting++
-	if n.reads.asked == nil {
-		n.askNext()
-	}
-	return r, nil
-}
-
-// askNext asks the leader for those who have come. mu is held.
-func (n *Node) askNext() {
-	n.reads.asked, n.reads.coming = n.reads.coming, nil
-	if n.reads.asked != nil {
-		n.ask()
-	}
-}
-
-// ask asks the leader, and again if there is no answer within an election timeout. mu is held.
-func (n *Node) ask() {
-	n.reads.number++
-	step, err := n.core.Read(n.now(), n.reads.number)
-	if err != nil {
-		n.die(err)
-		return
-	}
-	n.askAgainIn(n.patience)
-	n.advanceLater(step)
-}
-
-// askAgainIn sets the time for another question, if this one is not answered. mu is held.
-func (n *Node) askAgainIn(wait time.Duration) {
-	if n.reads.overdue != nil {
-		n.reads.overdue.Reset(wait)
-		return
-	}
-	n.reads.overdue = time.AfterFunc(wait, func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		switch {
-		case n.err != nil || n.reads.asked == nil:
-		case n.reads.asked.waiting == 0:
-			n.askNext()
-		default:
-			n.ask()
-		}
 	})
 }
 
-// takeReads takes the leader's answer. mu is held.
-func (n *Node) takeReads() {
-	answers, err := n.core.Reads()
+// addRead adds a call to the group of the next request.
+func (r *replica) addRead() *readGroup {
+	rs := &r.reads
+	if rs.next == nil {
+		rs.next = &readGroup{done: make(chan struct{})}
+	}
+	group := rs.next
+	group.waiting++
+	if rs.inFlight == nil {
+		r.requestNextRead()
+		r.schedule()
+	}
+	return group
+}
+
+// requestNextRead replaces the request in flight by one for the next group, if there is one.
+func (r *replica) requestNextRead() {
+	rs := &r.reads
+	rs.inFlight, rs.next, rs.retry = rs.next, nil, 0
+	if rs.inFlight != nil {
+		r.requestReadIndex()
+	}
+}
+
+func (r *replica) requestReadIndex() {
+	r.reads.id++
+	now := r.now()
+	step, err := r.core.Read(now, r.reads.id)
 	if err != nil {
+		r.fail(err)
 		return
 	}
-	for _, answer := range answers {
-		if answer.Read == n.reads.number && n.reads.asked != nil {
-			n.takeRead(answer)
+	r.reads.retry = alarmIn(now, r.electionTimeout)
+	r.writer.isUrgent = true
+	r.record(step)
+}
+
+// retryRead repeats a request that got no index, unless all its calls were canceled.
+func (r *replica) retryRead() {
+	if r.reads.inFlight.waiting == 0 {
+		r.requestNextRead()
+	} else {
+		r.requestReadIndex()
+	}
+}
+
+// takeReadIndexes takes the core's ReadIndex results.
+func (r *replica) takeReadIndexes() {
+	results, err := r.core.Reads()
+	if err != nil {
+		return // the next input reports the failure
+	}
+	rs := &r.reads
+	for _, result := range results {
+		switch {
+		case result.Read != rs.id || rs.inFlight == nil:
+		case result.HasIndex == 0:
+			rs.retry = alarmIn(milliseconds(r.timer.elapsed), leaderlessRetry)
+		default:
+			rs.inFlight.index = result.Index
+			rs.indexed = append(rs.indexed, rs.inFlight)
+			r.requestNextRead()
 		}
 	}
-	n.settleReads()
+	rs.complete(r.applier.applied)
 }
 
-// takeRead takes the answer to the present question. mu is held.
-func (n *Node) takeRead(answer core.Read) {
-	if answer.HasIndex == 0 { // nobody leads
-		n.askAgainIn(changePause / 4)
-		return
-	}
-	n.reads.asked.index = answer.Index
-	n.reads.known = append(n.reads.known, n.reads.asked)
-	n.reads.overdue.Stop()
-	n.askNext()
-}
-
-// settleReads ends the reads for which enough is applied. mu is held.
-func (n *Node) settleReads() {
-	left := n.reads.known[:0]
-	for _, r := range n.reads.known {
-		if r.index <= n.applied {
-			close(r.done)
+// complete releases the reads whose index is applied.
+func (rs *reads) complete(applied uint64) {
+	left := rs.indexed[:0]
+	for _, group := range rs.indexed {
+		if group.index <= applied {
+			close(group.done)
 		} else {
-			left = append(left, r)
+			left = append(left, group)
 		}
 	}
-	clear(n.reads.known[len(left):])
-	n.reads.known = left
+	clear(rs.indexed[len(left):])
+	rs.indexed = left
 }

@@ -33,9 +33,9 @@ func (l *leaderless) Reads() ([]core.Read, error) {
 func TestNobodyAsksForReadsThatWereGivenUp(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l, h := &leaderless{fake: &fake{T: t, deadline: 1 << 40}}, &host{}
-		n := newNode(h, h, h, l)
-		n.reads.number = 0
-		go n.apply(nil)
+		n := newNode(&Config{Profile: ProfileLab}, h, h, h, l, nil)
+		n.replica.reads.id = 0
+		n.run(nil)
 		defer n.Close()
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		defer cancel()

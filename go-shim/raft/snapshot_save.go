@@ -2,16 +2,76 @@ package raft
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
 	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/wire"
 )
 
-const (
-	// snapshotPause is the time between a failed snapshot and the next attempt.
-	snapshotPause = 10 * time.Second
-	// snapshotPoll is how often TakeSnapshot checks on its snapshot.
-	snapshotPoll = 10 * time.Millisecond
-)
+// snapshotPause is the time between a failed snapshot and the next attempt.
+const snapshotPause = 10 * time.Second
+
+// snapshotState tracks a node's snapshots. All fields but stored are for snapshot files only.
+type snapshotState struct {
+	files      *files // nil unless snapshots are files
+	stored     uint64 // index of the latest snapshot in storage
+	taken      uint64 // index of the latest snapshot file that this node wrote
+	requested  uint64 // TakeSnapshot waits for a snapshot that includes this index
+	announced  uint64 // index of the latest snapshot that this node had to fetch
+	needsCheck bool   // a snapshot may have become due
+	isWriting  bool   // a snapshot file is being written
+	failure    error  // why the latest snapshot failed; nil after a success
+	retry      alarm  // the end of the pause after a failure
+}
+
+// isBusy reports whether a snapshot is in progress. That lasts until storage has it: until then
+// the core still reports the size of the log from before the snapshot.
+func (s *snapshotState) isBusy() bool { return s.isWriting || s.stored < s.taken }
+
+// Snapshot passes the service's state after the entry at index, so that the log up to it can be
+// dropped. The index must be applied and later than the last snapshot's, otherwise the error is
+// ErrOutOfRange. The data is copied. It may not be durable yet when Snapshot returns, and need
+// not be. With ProfileLab it is, because the labs measure the size of the storage.
+//
+// With a Config.SnapshotDir the node calls Saver.Save instead, and Snapshot returns an ErrConfig.
+func (n *Node) Snapshot(index uint64, data []byte) error {
+	if n.files != nil {
+		return fmt.Errorf("%w: there is a SnapshotDir, so the node makes the snapshots, by Save", ErrConfig)
+	}
+	err := n.locked(func(r *replica) error { return r.compact(index, data) })
+	if err != nil || n.replica.isService {
+		return err
+	}
+	return n.await(context.Background(), func(r *replica) (bool, error) { return r.snapshots.stored >= index, nil })
+}
+
+// compact replaces the log up to index by a snapshot. A service's snapshot begins with the
+// members' addresses.
+func (r *replica) compact(index uint64, data []byte) error {
+	if r.isService {
+		data = append(wire.Append(nil, r.addresses.applied.encode()), data...)
+	}
+	step, err := r.core.Snapshot(r.now(), index, data)
+	switch {
+	case err == nil:
+		r.advanceNow(step, nil)
+		return nil
+	case err == core.ErrOutOfRange:
+		r.refresh()
+		return fmt.Errorf("%w: index %d, the last snapshot is at %d, applied is up to %d", ErrOutOfRange, index, r.state.SnapshotIndex, r.state.DeliveredIndex)
+	case errors.Is(err, core.ErrTooLarge):
+		return fmt.Errorf("%w: %w", ErrTooLarge, err)
+	}
+	return r.fail(err)
+}
 
 // TakeSnapshot takes a snapshot now, whatever the size of the log, and waits until it is stored.
 // It returns the snapshot's index, which includes every entry that this server had applied when
@@ -25,121 +85,145 @@ func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
 	if n.files == nil {
 		return 0, fmt.Errorf("%w: TakeSnapshot needs a SnapshotDir: without one, pass the state to Node.Snapshot", ErrConfig)
 	}
-	n.mu.Lock()
-	target, failures := n.applied, n.stats.SnapshotFailures
-	n.mu.Unlock()
-	poll := time.NewTicker(snapshotPoll)
-	defer poll.Stop()
-	for ctx.Err() == nil {
-		if index, isDone, err := n.requestSnapshot(target, failures); isDone {
-			return index, err
-		}
-		select {
-		case <-poll.C:
-		case <-n.done:
-		case <-ctx.Done():
-		}
+	if err := ctx.Err(); err != nil {
+		return 0, err
 	}
-	return 0, ctx.Err()
+	n.mu.Lock()
+	// A Propose returns before the rest of its batch is applied, so the target includes that batch.
+	target, failures := n.replica.publicState().AppliedIndex, n.replica.counters.SnapshotFailures
+	n.mu.Unlock()
+	err = n.await(ctx, func(r *replica) (bool, error) {
+		switch s := &r.snapshots; {
+		case s.stored >= target:
+			index = s.stored
+			return true, nil
+		case s.isBusy():
+		case s.failure != nil && r.counters.SnapshotFailures > failures:
+			return false, s.failure
+		default:
+			s.requested = max(s.requested, target)
+			r.checkSnapshotSoon()
+		}
+		return false, nil
+	})
+	return index, err
 }
 
-// requestSnapshot returns the result of a TakeSnapshot that waits for index target, or requests
-// the snapshot. failures is the count of failed snapshots from before that call.
-func (n *Node) requestSnapshot(target, failures uint64) (index uint64, isDone bool, err error) {
+// checkSnapshotSoon makes the applier check whether a snapshot is due.
+func (r *replica) checkSnapshotSoon() {
+	r.snapshots.needsCheck = true
+	r.wakeApplier()
+}
+
+// takeSnapshotTask returns the index at which the applier must take a snapshot now, or 0.
+func (r *replica) takeSnapshotTask() uint64 {
+	s := &r.snapshots
+	if s.files == nil || !s.needsCheck || s.isBusy() {
+		return 0
+	}
+	s.needsCheck = false
+	r.refresh()
+	isRequested := s.requested > r.state.SnapshotIndex
+	isDue := s.retry == 0 && (s.failure != nil || r.state.LogBytes >= r.snapshotBytes)
+	if r.applier.applied <= r.state.SnapshotIndex || !isRequested && !isDue {
+		return 0
+	}
+	s.isWriting, s.requested = true, 0
+	return r.applier.applied
+}
+
+// beginSnapshot runs on the applier. It captures the FSM's state and starts a goroutine that
+// writes the file.
+func (n *Node) beginSnapshot(index uint64) {
+	write, err := n.fsm.(Saver).Save()
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.err != nil {
-		return 0, true, n.err
-	}
-	n.look()
-	switch f := n.files; {
-	case n.last.SnapshotIndex >= target && (f.stored >= n.last.SnapshotIndex || !f.isBusy()):
-		return n.last.SnapshotIndex, true, nil
-	case f.isBusy():
-	case f.failure != nil && n.stats.SnapshotFailures > failures:
-		return 0, true, f.failure
-	default:
-		f.requested = max(f.requested, target)
-		n.saveIfIdle()
-	}
-	return 0, false, nil
-}
-
-// isBusy reports whether a snapshot is in progress. That lasts until storage has it: until then
-// the core still reports the size of the log from before the snapshot.
-func (f *files) isBusy() bool { return f.saving || f.stored < f.taken }
-
-// saveIfIdle runs saveIfDue in place of an idle applier, which stays asleep meanwhile. A busy
-// applier runs it after each batch. mu is held.
-func (n *Node) saveIfIdle() {
-	if !n.idle {
-		return
-	}
-	n.idle = false
-	go func() {
-		n.mu.Lock()
-		n.saveIfDue()
-		n.idle = true
-		n.wakeApplier()
-		n.mu.Unlock()
-	}()
-}
-
-// isSnapshotDue reports whether a snapshot should begin now. mu is held.
-func (n *Node) isSnapshotDue() bool {
-	f := n.files
-	if f == nil || f.isBusy() || n.err != nil {
-		return false
-	}
-	if n.look(); n.applied <= n.last.SnapshotIndex {
-		return false
-	}
-	return f.requested > n.last.SnapshotIndex || f.pause == nil && (f.failure != nil || n.last.LogBytes >= n.snapshotBytes)
-}
-
-// saveIfDue begins a snapshot if one is due. No other call of the FSM is in progress. mu is
-// held, and released while the FSM is called.
-func (n *Node) saveIfDue() {
-	if !n.isSnapshotDue() {
-		return
-	}
-	index := n.applied
-	n.files.saving, n.files.requested = true, 0
-	n.users++
-	n.mu.Unlock()
-	write, err := n.fsm.(Saver).Save()
-	go func() {
+	n.spawn(func() {
+		var ref *reference
 		if err == nil {
-			err = n.save(index, write)
+			ref, err = n.writeSnapshot(index, write)
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.files.saving = false
-		if err == nil {
-			n.files.taken = index
-		} else if n.err == nil {
-			n.snapshotFailed(index, err)
-		}
-		n.leave()
-	}()
-	n.mu.Lock()
-}
-
-// snapshotFailed records a failure for Health and schedules the next attempt. mu is held.
-func (n *Node) snapshotFailed(index uint64, err error) {
-	n.logger.Error("raft: no snapshot", "id", n.last.ID, "index", index, "error", err)
-	n.stats.SnapshotFailures++
-	f := n.files
-	if n.look(); n.last.SnapshotIndex < index { // else the leader's snapshot has replaced this one
-		f.failure = fmt.Errorf("%w: index %d: %w", ErrSnapshotFailed, index, err)
-	}
-	if f.pause != nil {
-		return
-	}
-	f.pause = time.AfterFunc(snapshotPause, func() {
-		n.mu.Lock()
-		defer n.mu.Unlock()
-		f.pause = nil
-		n.saveIfIdle()
+		n.replica.finishSnapshot(index, ref, err)
 	})
+}
+
+// writeSnapshot writes a snapshot file and makes it durable.
+func (n *Node) writeSnapshot(index uint64, write func(w io.Writer) error) (*reference, error) {
+	to, err := n.files.create(fileIndex(index) + unfinished)
+	if err != nil {
+		return nil, err
+	}
+	defer os.Remove(to.file.Name()) // it has another name once it is finished
+	defer to.file.Close()
+	_, cancel := n.whileOpen(to.file)
+	defer cancel()
+	if err := errors.Join(write(to), to.Flush()); err != nil {
+		return nil, err
+	}
+	ref := &reference{size: to.size, digest: to.digest.Sum(nil)}
+	ref.name = fmt.Sprintf(snapshotName, index, ref.digest[:8])
+	return ref, to.finish(ref.name)
+}
+
+// finishSnapshot takes the result of writing a snapshot file.
+func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {
+	s := &r.snapshots
+	s.isWriting = false
+	if r.err != nil {
+		return
+	}
+	r.notify()
+	if err == nil {
+		r.counters.Snapshots++
+		err = r.compact(index, ref.encode())
+	}
+	if err == nil || errors.Is(err, ErrOutOfRange) { // the latter: the leader's snapshot is newer
+		s.taken = index
+		return
+	}
+	r.logLater(slog.LevelError, "raft: no snapshot", "index", index, "error", err)
+	r.counters.SnapshotFailures++
+	if r.refresh(); r.state.SnapshotIndex < index { // otherwise the leader's snapshot has replaced this one
+		s.failure = fmt.Errorf("%w: index %d: %w", ErrSnapshotFailed, index, err)
+	}
+	if s.retry == 0 {
+		s.retry = alarmIn(r.now(), snapshotPause)
+		r.arm()
+	}
+}
+
+// snapshotStored notes that storage has the snapshot at index, and removes older files. It keeps
+// the ones that the applier may still open or that an active follower is fetching.
+func (r *replica) snapshotStored(index uint64) {
+	s := &r.snapshots
+	s.stored, s.failure = index, nil
+	if s.files == nil {
+		return
+	}
+	peers, err := r.core.Peers()
+	if err != nil {
+		return // the next input reports the failure
+	}
+	var inUse []uint64
+	for _, peer := range peers {
+		if peer.Mode == core.Snapshots && peer.Active {
+			inUse = append(inUse, peer.Next-1)
+		}
+	}
+	files, before := s.files, min(index, r.applier.applied+1)
+	r.spawn(func() { files.prune(before, inUse) }) // removing a large file takes a while
+}
+
+// prune removes the snapshots before an index, except those at the indexes in keep.
+func (f *files) prune(before uint64, keep []uint64) {
+	entries, _ := os.ReadDir(f.folder)
+	for _, entry := range entries {
+		name := entry.Name()
+		isKept := slices.ContainsFunc(keep, func(index uint64) bool { return strings.HasPrefix(name, fileIndex(index)) })
+		if strings.Contains(name, ".snapshot") && name < fileIndex(before) && !isKept {
+			os.Remove(filepath.Join(f.folder, name))
+		}
+	}
 }

@@ -24,6 +24,10 @@ type Counters struct {
 	// Snapshots counts the snapshot files that this node wrote, and SnapshotFailures the attempts
 	// that failed.
 	Snapshots, SnapshotFailures uint64
+	// Overloaded counts the commands that were rejected with ErrOverloaded.
+	Overloaded uint64
+	// LeaderChanges counts the LeaderChanged events.
+	LeaderChanges uint64
 }
 
 // Stats are figures about a node.
@@ -41,6 +45,10 @@ type Stats struct {
 	// CertificateExpiry is when this server's certificate expires. It is zero unless the
 	// Transport is a CertificateChecker with a certificate.
 	CertificateExpiry time.Time
+	// Applying is how long the FSM has been busy with its current batch or snapshot; 0 if it is idle.
+	Applying time.Duration
+	// BacklogBytes is the size that Config.MaxBacklogBytes bounds.
+	BacklogBytes uint64
 }
 
 // Peer is another server, as the leader knows it.
@@ -59,28 +67,22 @@ func (n *Node) Stats() Stats {
 	expiry, _ := n.checkCertificate()
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	r := n.replica
 	stats := Stats{
-		State:     n.state(),
-		Counters:  n.stats,
-		Proposals: n.calls.Len(),
-		Handling:  len(n.waiting),
-		Saving:    n.savingFor(),
-
+		State:             r.publicState(),
+		Counters:          r.counters,
+		Proposals:         r.proposals.calls.Len() + len(r.proposals.queue.calls),
+		Handling:          len(r.requests.waiting),
+		Saving:            r.savingFor(),
+		Applying:          r.applyingFor(),
+		BacklogBytes:      r.proposals.bytes(),
 		CertificateExpiry: expiry,
 	}
 	if stats.Role == Leader {
-		peers, _ := n.core.Peers()
+		peers, _ := r.core.Peers()
 		for _, p := range peers {
 			stats.Peers = append(stats.Peers, Peer{ID: p.ID, MatchIndex: p.Match, IsActive: p.Active, NeedsSnapshot: p.Mode == core.Snapshots})
 		}
 	}
 	return stats
-}
-
-// savingFor is for how long storage has been at the present Save. mu is held.
-func (n *Node) savingFor() time.Duration {
-	if !n.isSaving {
-		return 0
-	}
-	return time.Since(n.started) - n.saving
 }

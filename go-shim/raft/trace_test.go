@@ -39,7 +39,9 @@ func TestEventsComeBeforeTheirConsequences(t *testing.T) {
 		h.save = func([]byte) error { note("save"); return nil }
 		h.send = func(_ uint64, request []byte, _ func([]byte, error)) { note(string(request)) }
 		h.apply = func(Entry) any { note("apply"); return nil }
-		n.with(func() { n.observer = newObserver(&Config{ID: 30, Voters: []uint64{20, 30, 10}, Trace: recorder}) })
+		n.with(func() {
+			n.replica.observer = newObserver(&Config{ID: 30, Voters: []uint64{20, 30, 10}, Trace: recorder})
+		})
 		n.with(func() {
 			machine.events = []core.Event{
 				{Kind: 4, HasPeer: 1, Peer: 10, Term: 7, Index: 8, LogTerm: 9}, // PONTOON_EVENT_VOTE
@@ -51,7 +53,7 @@ func TestEventsComeBeforeTheirConsequences(t *testing.T) {
 		n.Start([]byte("command"))
 		synctest.Wait()
 		n.mu.Lock()
-		n.die(core.ErrPanic)
+		n.replica.fail(core.ErrPanic)
 		n.mu.Unlock()
 	})
 	var got []string

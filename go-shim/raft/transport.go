@@ -15,7 +15,7 @@ type Transport interface {
 	// the request or the reply is known to be lost, done is called with an
 	// error, which lets the leader repeat at once instead of after a heartbeat
 	// interval. done may be called from any goroutine, also from within Send,
-	// and may do a bounded amount of the node's work, Storage.Save included;
+	// and returns without waiting for storage or the network;
 	// calling it again does no harm, and never calling it is allowed.
 	// Send calls no method of the node.
 	Send(to uint64, request []byte, done func(reply []byte, err error))

@@ -1,0 +1,156 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"slices"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// EventKind says what an Event reports.
+type EventKind int
+
+const (
+	// LeaderChanged reports that this server became the leader, learned of a leader in a new
+	// term, or no longer knows a leader.
+	LeaderChanged EventKind = iota + 1
+	// MembersChanged reports that a server was added, removed, promoted, demoted or moved.
+	MembersChanged
+)
+
+// String returns the kind's name.
+func (k EventKind) String() string {
+	switch k {
+	case LeaderChanged:
+		return "leader changed"
+	case MembersChanged:
+		return "members changed"
+	}
+	return fmt.Sprintf("EventKind(%d)", int(k))
+}
+
+// Event is a change of leadership or membership, as this server sees it. Every event describes
+// both in full, whatever its kind.
+type Event struct {
+	Kind EventKind
+	Term uint64
+	// Leader is the leader of Term, if HasLeader. IsLeader is true if that is this server. An
+	// isolated leader learns late that it was replaced, so IsLeader is not a lock.
+	HasLeader, IsLeader bool
+	Leader              uint64
+	// Members is the result of Node.Members. It belongs to the receiver.
+	Members []Member
+}
+
+// subscriptionBuffer is the capacity of a subscription's channel.
+const subscriptionBuffer = 64
+
+// Subscribe returns a channel of leadership and membership events. The first two describe the
+// present: a LeaderChanged and a MembersChanged. The channel is closed when ctx is done or the node
+// stops.
+//
+// The node never waits for a receiver. If 64 events are unread, it drops the oldest, so the last
+// event is always current. After a restart, the membership changes in the log are reported again.
+func (n *Node) Subscribe(ctx context.Context) <-chan Event {
+	channel := make(chan Event, subscriptionBuffer)
+	err := n.locked(func(r *replica) error {
+		r.refresh()
+		channel <- r.event(LeaderChanged)
+		channel <- r.event(MembersChanged)
+		if r.events.subscribers == nil {
+			r.events.subscribers = map[chan Event]func() bool{}
+		}
+		r.events.subscribers[channel] = context.AfterFunc(ctx, func() {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			r.events.unsubscribe(channel)
+		})
+		return nil
+	})
+	if err != nil {
+		close(channel)
+	}
+	return channel
+}
+
+// events holds the subscriptions and what was last reported to them.
+type events struct {
+	subscribers map[chan Event]func() bool // each with the function that detaches it from its context
+	leader      leadership
+	members     []Member
+}
+
+// leadership is a leader and its term. The zero value means that no leader is known.
+type leadership struct{ term, id uint64 }
+
+func (e *events) unsubscribe(channel chan Event) {
+	if detach, ok := e.subscribers[channel]; ok {
+		detach()
+		delete(e.subscribers, channel)
+		close(channel)
+	}
+}
+
+func (e *events) closeAll() {
+	for channel := range e.subscribers {
+		e.unsubscribe(channel)
+	}
+}
+
+func (r *replica) event(kind EventKind) Event {
+	s := &r.state
+	return Event{
+		Kind: kind, Term: s.Term, HasLeader: s.HasLeader, IsLeader: s.Role == core.Leader, Leader: s.Leader,
+		Members: slices.Clone(r.events.members),
+	}
+}
+
+func (r *replica) publish(kind EventKind) {
+	for channel := range r.events.subscribers {
+		if len(channel) == cap(channel) {
+			select {
+			case <-channel:
+			default: // the receiver has emptied it
+			}
+		}
+		channel <- r.event(kind) // the replica is the only sender, so there is room
+	}
+}
+
+// updateLeader reports a change of the leader.
+func (r *replica) updateLeader() {
+	var leader leadership
+	if r.state.HasLeader {
+		leader = leadership{r.state.Term, r.state.Leader}
+	}
+	if leader == r.events.leader {
+		return
+	}
+	r.events.leader = leader
+	r.counters.LeaderChanges++
+	r.publish(LeaderChanged)
+	switch {
+	case !r.isService: // the labs' output belongs to the student
+	case r.state.Role == core.Leader:
+		r.logLater(slog.LevelInfo, "raft: became leader", "term", leader.term)
+	case r.state.HasLeader:
+		r.logLater(slog.LevelInfo, "raft: following a new leader", "term", leader.term, "leader", leader.id)
+	default:
+		r.logLater(slog.LevelInfo, "raft: no leader is known", "term", r.state.Term)
+	}
+}
+
+// updateMembers reports a change of the members or their addresses.
+func (r *replica) updateMembers() {
+	members, err := r.members()
+	if err != nil || slices.Equal(members, r.events.members) {
+		return
+	}
+	r.events.members = members
+	r.publish(MembersChanged)
+	if !r.isFixed {
+		r.logLater(slog.LevelInfo, "raft: members changed", "members", members)
+	}
+}

@@ -1,0 +1,253 @@
+package raft
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/observer"
+	"pontoon.dev/go-shim/internal/pending"
+)
+
+// machine is a Raft core. It is not safe for concurrent use.
+type machine interface {
+	Start(nowMS uint64, command []byte) (core.Started, core.Step, error)
+	StartAll(nowMS uint64, commands []byte, ends []uint, next int) (first core.Started, after int, step core.Step, err error)
+	State() (core.State, error)
+	Snapshot(nowMS, index uint64, data []byte) (core.Step, error)
+	Tick(nowMS uint64) (core.Step, error)
+	Receive(nowMS, ticket uint64, message []byte) (core.Step, error)
+	Undelivered(nowMS, to, ticket uint64) (core.Step, error)
+	Work(nowMS uint64) (*core.Work, error)
+	WorkDone(nowMS, sequence uint64) (core.Step, error)
+	Apply(maxBytes int) (*core.Apply, error)
+	ApplyDone()
+	ApplyChange(nowMS uint64, accepted bool) (core.Step, error)
+	StartChange(nowMS uint64, change *core.Change, onlyCaughtUp bool) (core.Started, core.Step, error)
+	Members() (core.Membership, error)
+	Peers() ([]core.Peer, error)
+	Transfer(nowMS, to uint64) (core.Step, error)
+	Read(nowMS, read uint64) (core.Step, error)
+	Reads() ([]core.Read, error)
+	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *core.Snapshot) (core.Step, error)
+	Identity() (core.Identity, error)
+	Free()
+}
+
+// replica owns the core and all mutable state of a node. Its methods run with Node.mu held and
+// never block. It has no reference to the lock, the FSM, the storage or the transport, so each
+// method is one atomic step.
+type replica struct {
+	settings
+	lifetime
+	core     machine
+	observer *observer.Node
+	log      *logQueue
+	spawn    func(task func()) // Node.spawn
+
+	state    core.State    // as of the latest refresh
+	identity core.Identity // as of its latest change
+	counters Counters
+
+	timer     timer
+	writer    writerState
+	applier   applierState
+	proposals proposals
+	requests  requests
+	reads     reads
+	snapshots snapshotState
+	addresses addressState
+	events    events
+}
+
+// lifetime tracks whether a node runs and which goroutines still use its core.
+type lifetime struct {
+	err        error         // why the node stopped; nil while it runs
+	done       chan struct{} // closed when err is set
+	references int           // the last release frees the core
+	released   chan struct{} // closed by the last release
+	changed    chan struct{} // closed by notify; nil if no call of Node.await waits
+}
+
+// newReplica returns a replica with two references: one that stop releases, and one for the caller.
+func newReplica(config *Config, machine machine, files *files) *replica {
+	r := &replica{
+		settings: config.settings(),
+		lifetime: lifetime{done: make(chan struct{}), references: 2, released: make(chan struct{})},
+		core:     machine,
+		log:      newLogQueue(config),
+	}
+	r.timer = timer{started: time.Now(), deadline: core.NoDeadline, armed: core.NoDeadline}
+	r.writer.wake = make(chan struct{}, 1)
+	r.applier.wake = make(chan struct{}, 1)
+	r.requests.waiting = map[uint64]*request{}
+	r.reads.id = uint64(time.Now().UnixNano()) // IDs from before a restart are not reused
+	r.snapshots.files = files
+	r.addresses = addressState{self: config.ID, applied: book{}, proposed: map[uint64]proposedAddress{}}
+	return r
+}
+
+// load initializes the replica from storage. It returns the snapshot that the FSM must restore,
+// or nil.
+func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
+	r.writer.batch.saved = Change{Term: stored.Term, HasVote: stored.HasVote, VotedFor: stored.VotedFor, CommitIndex: stored.CommitIndex}
+	r.refresh()
+	r.observer = newObserver(config)
+	r.observer.Made(&r.state)
+	r.snapshots.stored = r.state.SnapshotIndex
+	snapshot := &core.Snapshot{Index: r.state.SnapshotIndex, Term: r.state.SnapshotTerm, Data: stored.Snapshot.Data}
+	if len(stored.WholeState) > 0 {
+		snapshot.Data = stored.WholeSnapshot
+	}
+	if snapshot.Index == 0 || config.NoSnapshotRestoreOnStart {
+		if r.isService && snapshot.Index > 0 {
+			addresses, _, err := unwrap(snapshot.Data)
+			if err != nil {
+				return nil, err
+			}
+			r.addresses.restore(snapshot.Index, addresses)
+		}
+		r.applier.applied, snapshot = snapshot.Index, nil
+	}
+	r.addresses.propose(1, stored.Entries)
+	r.updateMembers()
+	if r.updateIdentity(); r.err == nil {
+		r.advance(r.core.Tick(r.now()))
+	}
+	return snapshot, nil
+}
+
+// advance takes the result of an input to the core and schedules the work that follows from it.
+func (r *replica) advance(step core.Step, err error) {
+	if err != nil {
+		r.fail(err)
+		return
+	}
+	r.record(step)
+	r.refresh()
+	r.schedule()
+}
+
+// advanceNow is advance for an input whose work must not wait for more proposals.
+func (r *replica) advanceNow(step core.Step, err error) {
+	r.writer.isUrgent = true
+	r.advance(step, err)
+}
+
+// record notes what the core needs after an input. The caller then calls schedule.
+func (r *replica) record(step core.Step) {
+	r.trace(step.Events)
+	r.writer.hasWork = step.Work
+	r.timer.deadline = step.DeadlineMS
+	if step.Apply {
+		r.wakeApplier()
+	}
+	if step.Reads {
+		r.takeReadIndexes()
+	}
+	if step.Identity && r.err == nil {
+		r.updateIdentity()
+	}
+}
+
+// refresh reads the core's state and reacts to a change of term, role or leader.
+func (r *replica) refresh() {
+	if r.err != nil {
+		return
+	}
+	state, err := r.core.State()
+	if err != nil {
+		return // the next input reports the failure
+	}
+	old := &r.state
+	isChanged := state.Term != old.Term || state.Role != old.Role || state.HasLeader != old.HasLeader || state.Leader != old.Leader
+	r.state = state
+	if isChanged {
+		r.failOrphanedProposals()
+		r.updateLeader()
+		r.notify()
+	}
+}
+
+// trace records the core's events before any of their consequences leaves the node. It uses the
+// time of the latest input, which saves a clock read.
+func (r *replica) trace(events []core.Event) {
+	if len(events) > 0 {
+		r.observer.Told(events, r.timer.started.Add(r.timer.elapsed))
+	}
+}
+
+// nextChange returns a channel that the next notify closes.
+func (r *replica) nextChange() <-chan struct{} {
+	if r.changed == nil {
+		r.changed = make(chan struct{})
+	}
+	return r.changed
+}
+
+// notify makes the calls of Node.await check their conditions. It follows each change of
+// leadership, each written or applied batch, and each snapshot attempt.
+func (r *replica) notify() {
+	if r.changed != nil {
+		close(r.changed)
+		r.changed = nil
+	}
+}
+
+// fail stops the node after a failure of the core, and returns why the node has stopped.
+func (r *replica) fail(err error) error {
+	r.stop(fmt.Errorf("%w: %w", ErrInvariant, err))
+	return r.err
+}
+
+// stop stops the node and fails every waiting call. Only the first cause counts.
+func (r *replica) stop(cause error) {
+	if r.err != nil {
+		return
+	}
+	if state, err := r.core.State(); err == nil {
+		r.state = state
+	}
+	if r.observer != nil {
+		// Collect the events that were left for the next batch. A time in the past has no other effect.
+		if step, err := r.core.Tick(0); err == nil {
+			r.trace(step.Events)
+		}
+	}
+	r.err = cause
+	close(r.done) // first, so that a caller that gets the error finds it closed
+	if cause != ErrClosed {
+		r.observer.Died(cause)
+		r.logLater(slog.LevelError, "raft: node died", "error", cause)
+	}
+	r.timer.stop()
+	for id := range r.requests.waiting {
+		r.requests.complete(id, nil, cause)
+	}
+	r.proposals.rejectQueued(cause)
+	r.proposals.calls.Fail(cause, func(*pending.Call) bool { return true })
+	r.events.closeAll()
+	signal(r.writer.wake)
+	signal(r.applier.wake)
+	r.release()
+}
+
+// retain keeps the core and the snapshot directory open until the matching release.
+func (r *replica) retain() { r.references++ }
+
+func (r *replica) release() {
+	if r.references--; r.references == 0 {
+		r.core.Free()
+		r.snapshots.files.close()
+		close(r.released)
+	}
+}
+
+// signal wakes the goroutine that receives from wake, a channel with capacity 1.
+func signal(wake chan<- struct{}) {
+	select {
+	case wake <- struct{}{}:
+	default:
+	}
+}

@@ -1,0 +1,169 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// requestsMax bounds the requests that wait for storage. A server with a hung disk rejects
+// further ones, so its leader sees that it is unreachable.
+const requestsMax = 256
+
+var (
+	errBusy       = errors.New("raft: too many requests wait for storage")
+	errNotRequest = fmt.Errorf("%w: it is a reply", ErrBadRequest)
+)
+
+// requests are the Handle calls that wait for their replies.
+type requests struct {
+	lastID  uint64
+	waiting map[uint64]*request
+}
+
+// request is one Handle call.
+type request struct {
+	message []byte
+	reply   []byte
+	err     error
+	done    chan struct{} // closed when reply or err is set; nil while Handle does not wait
+	isDone  bool
+}
+
+// complete gives a waiting Handle call its result.
+func (rs *requests) complete(id uint64, reply []byte, err error) {
+	req := rs.waiting[id]
+	if req == nil {
+		return
+	}
+	delete(rs.waiting, id)
+	req.isDone, req.reply, req.err = true, reply, err
+	if req.done != nil {
+		close(req.done)
+	}
+}
+
+// Handle takes a request from another server's transport and returns the reply for that server.
+// It waits until everything that the reply promises is durable. After an error there is no reply.
+// ErrBadRequest means that the bytes are not a valid request. Other errors mean that the node has
+// stopped, that 256 requests already wait for storage, or that a snapshot could not be fetched.
+// The request is not kept, and the reply belongs to the caller.
+func (n *Node) Handle(request []byte) (reply []byte, err error) {
+	address, isFile, request := introduced(request)
+	if isFile && n.files == nil {
+		n.delayAfterFailedFetch(errForm)
+		return nil, errForm
+	}
+	reply, err = n.handle(request, false)
+	if err != core.ErrSnapshot {
+		return reply, err
+	}
+	if err := n.fetch(request, address); err != nil {
+		n.delayAfterFailedFetch(err)
+		return nil, err
+	}
+	return n.handle(request, true)
+}
+
+// handle passes a request to the core and waits for the reply. isFetched is true if the request
+// announces a snapshot whose file has arrived.
+//
+// This is the one inline fast path. If the writer of a follower is idle, the caller writes the one
+// batch that holds its reply. It would wait for that write anyway, and it saves two goroutine
+// switches: without it, BenchmarkPropose1 takes about a sixth more CPU time.
+func (n *Node) handle(message []byte, isFetched bool) ([]byte, error) {
+	req := &request{message: message}
+	n.mu.Lock()
+	b, err := n.replica.receive(req, isFetched)
+	n.mu.Unlock()
+	if err != nil {
+		return nil, err
+	}
+	if b != nil {
+		n.writeBatch(b)
+	}
+	n.mu.Lock()
+	if !req.isDone {
+		req.done = make(chan struct{})
+	}
+	n.mu.Unlock()
+	if req.done != nil {
+		<-req.done
+	}
+	return req.reply, req.err
+}
+
+// receive passes a request to the core. It returns the batch that the caller must write, or nil.
+func (r *replica) receive(req *request, isFetched bool) (*batch, error) {
+	if r.err != nil {
+		return nil, r.err
+	}
+	rs := &r.requests
+	if len(rs.waiting) >= requestsMax {
+		return nil, errBusy
+	}
+	rs.lastID++
+	var step core.Step
+	var err error
+	if isFetched {
+		step, err = r.core.ReceiveSnapshot(r.now(), rs.lastID, req.message, nil)
+	} else {
+		step, err = r.core.Receive(r.now(), rs.lastID, req.message)
+	}
+	switch {
+	case err == nil:
+	case err == core.ErrSnapshot:
+		return nil, err
+	case fatal(err):
+		return nil, r.fail(err)
+	default:
+		return nil, fmt.Errorf("%w: %w", ErrBadRequest, err)
+	}
+	r.counters.Received++
+	rs.waiting[rs.lastID] = req
+	r.record(step)
+	r.refresh()
+	if r.state.Role == core.Follower {
+		if b := r.takeBatch(); b != nil {
+			return b, nil
+		}
+	}
+	r.writer.isUrgent = true
+	r.schedule()
+	r.rejectStrayReplies()
+	return nil, nil
+}
+
+// rejectStrayReplies fails the Handle calls that were given a reply instead of a request. The
+// core accepts those and has no reply to them. They show when the core has no more work, because
+// only a ReadIndex request waits longer than that.
+func (r *replica) rejectStrayReplies() {
+	if len(r.requests.waiting) == 0 || r.writer.hasWork || r.writer.isBusy {
+		return
+	}
+	for id, req := range r.requests.waiting {
+		if info, err := core.Describe(req.message); err != nil || info.IsReply {
+			r.requests.complete(id, nil, errNotRequest)
+		}
+	}
+}
+
+// onReply takes the transport's result for the request with this ID.
+func (n *Node) onReply(to, id uint64, reply []byte, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r := n.replica
+	if r.err != nil {
+		return
+	}
+	now := r.now()
+	if err == nil {
+		if step, err := r.core.Receive(now, 0, reply); err == nil || fatal(err) {
+			r.advance(step, err)
+			return
+		}
+	}
+	r.counters.Undelivered++
+	r.advance(r.core.Undelivered(now, to, id))
+}

@@ -1,0 +1,80 @@
+package raft
+
+import (
+	"fmt"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// Role is a server's role in its term.
+type Role uint32
+
+// The roles, §5.1.
+const (
+	Follower  = Role(core.Follower)
+	Candidate = Role(core.Candidate)
+	// PreCandidate asks whether it would be elected; its term is the old one.
+	PreCandidate = Role(core.PreCandidate)
+	Leader       = Role(core.Leader)
+)
+
+// String is the role's name.
+func (r Role) String() string {
+	switch r {
+	case Follower:
+		return "follower"
+	case Candidate:
+		return "candidate"
+	case PreCandidate:
+		return "pre-candidate"
+	case Leader:
+		return "leader"
+	}
+	return fmt.Sprintf("Role(%d)", uint32(r))
+}
+
+// State describes a server. After the node has stopped it is the last state, with the role
+// Follower.
+type State struct {
+	ID, Term uint64
+	Role     Role
+	// Leader is the leader of Term, if HasLeader.
+	HasLeader bool
+	Leader    uint64
+	// CommitIndex is the highest index known to be committed, AppliedIndex the
+	// highest handed to the FSM, LastIndex that of the log's last entry.
+	CommitIndex, AppliedIndex, LastIndex uint64
+	// SnapshotIndex is the last index that the snapshot replaces; 0 without one.
+	SnapshotIndex uint64
+	// StateBytes is the size of the stored log: its commands, with 32 bytes added for
+	// each.
+	StateBytes uint64
+}
+
+// State returns the server's state.
+func (n *Node) State() State {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.replica.publicState()
+}
+
+func (r *replica) publicState() State {
+	r.refresh()
+	s := &r.state
+	state := State{
+		ID:            s.ID,
+		Term:          s.Term,
+		Role:          Role(s.Role),
+		HasLeader:     s.HasLeader,
+		Leader:        s.Leader,
+		CommitIndex:   s.CommitIndex,
+		AppliedIndex:  s.DeliveredIndex,
+		LastIndex:     s.LastIndex,
+		SnapshotIndex: s.SnapshotIndex,
+		StateBytes:    s.LogBytes,
+	}
+	if r.err != nil {
+		state.Role, state.HasLeader, state.Leader = Follower, false, 0
+	}
+	return state
+}

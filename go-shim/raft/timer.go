@@ -1,0 +1,132 @@
+package raft
+
+import (
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// timer is a node's clock and its only timer. All times but elapsed are milliseconds since started.
+type timer struct {
+	started  time.Time
+	elapsed  time.Duration // at the latest input
+	deadline uint64        // when the core needs a tick
+	armed    uint64        // when handle fires; core.NoDeadline if it is not set
+	handle   *time.Timer
+	callback func() // Node.onTimer
+}
+
+func (t *timer) stop() {
+	if t.handle != nil {
+		t.handle.Stop()
+	}
+}
+
+// alarm is a time at which the node has something to do. The zero value is not set.
+type alarm uint64
+
+func alarmIn(now uint64, wait time.Duration) alarm { return alarm(now + max(milliseconds(wait), 1)) }
+
+// at returns the alarm's time, or core.NoDeadline.
+func (a alarm) at() uint64 {
+	if a == 0 {
+		return core.NoDeadline
+	}
+	return uint64(a)
+}
+
+// fire reports whether the alarm is due, and clears it if so.
+func (a *alarm) fire(now uint64) bool {
+	if now < a.at() {
+		return false
+	}
+	*a = 0
+	return true
+}
+
+func milliseconds(d time.Duration) uint64 { return uint64(d / time.Millisecond) }
+
+// now reads the clock.
+func (r *replica) now() uint64 {
+	r.timer.elapsed = time.Since(r.timer.started)
+	return milliseconds(r.timer.elapsed)
+}
+
+// nextTick returns when the core gets its next tick. During a write the core cannot send, so
+// ticks wait. The exception is a leader whose write has stalled: it needs them to step down.
+func (r *replica) nextTick() uint64 {
+	switch {
+	case !r.writer.isBusy:
+		return r.timer.deadline
+	case r.state.Role == core.Leader:
+		return max(r.timer.deadline, milliseconds(r.writer.busySince+r.electionTimeout))
+	}
+	return core.NoDeadline
+}
+
+// arm makes the timer fire at the next deadline or earlier. Most inputs only postpone the
+// deadline, and then cost no timer operation.
+func (r *replica) arm() {
+	t := &r.timer
+	next := min(r.nextTick(), r.proposals.window.at(), r.reads.retry.at(), r.snapshots.retry.at())
+	if next >= t.armed || r.err != nil {
+		return
+	}
+	t.armed = next
+	wait := time.Duration(next)*time.Millisecond - time.Since(t.started)
+	if r.heartbeat > 0 && wait > r.heartbeat/2 {
+		wait = r.align(wait)
+	}
+	// In a synctest bubble, a timer that is already due can crash Go's race detector.
+	wait = max(wait, time.Nanosecond)
+	if t.handle == nil {
+		t.handle = time.AfterFunc(wait, t.callback)
+	} else {
+		t.handle.Reset(wait)
+	}
+}
+
+// align rounds a wait so that the timers of many nodes fire together: their heartbeats share
+// the transport's writes, and the CPUs wake up once. A leader's timer fires slightly late. Any
+// other fires slightly early and is armed again for the rest.
+func (r *replica) align(wait time.Duration) time.Duration {
+	grid := max(r.heartbeat/16, 1)
+	past := time.Duration(time.Now().Add(wait).UnixNano()) % grid
+	if r.state.Role == core.Leader {
+		return wait + grid - past
+	}
+	return wait - past
+}
+
+func (n *Node) onTimer() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.replica.err == nil {
+		n.replica.onTimer()
+	}
+}
+
+// onTimer does everything that is due.
+func (r *replica) onTimer() {
+	r.timer.armed = core.NoDeadline
+	now := r.now()
+	if r.proposals.window.fire(now) {
+		r.writer.isUrgent = true
+	}
+	if r.snapshots.retry.fire(now) {
+		r.checkSnapshotSoon()
+	}
+	if r.reads.retry.fire(now) {
+		r.retryRead()
+	}
+	if r.err != nil || now < r.nextTick() {
+		r.schedule()
+		return
+	}
+	r.counters.Ticks++
+	step, err := r.core.Tick(now)
+	if err == nil && !step.Work {
+		step.DeadlineMS = max(step.DeadlineMS, now+1)
+	}
+	r.advanceNow(step, err)
+}

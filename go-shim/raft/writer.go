@@ -1,0 +1,242 @@
+package raft
+
+import (
+	"fmt"
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// writerState is the replica's side of the writer. The queue between them holds one batch: all
+// inputs that arrive during a write go into the next one.
+type writerState struct {
+	wake      chan struct{}
+	hasWork   bool          // the core has a batch
+	isUrgent  bool          // the next batch must not wait for more proposals
+	isBusy    bool          // batch is being written
+	busySince time.Duration // when batch was taken
+	lastSave  time.Duration // when the latest batch with a Save was taken
+	batch     batch
+}
+
+// batch is one round of output. Between takeBatch and finishBatch it belongs to the goroutine
+// that writes it.
+type batch struct {
+	addresses book       // for Addresser.SetAddress
+	work      *core.Work // nil if there are only addresses
+	change    *Change    // &saved, or nil if there is nothing to save
+	sender    string     // this server's address, for InstallSnapshot
+	replies   []reply    // copied out of work
+
+	saved Change // the latest change; its memory is reused
+}
+
+// reply is the reply to the request with this ID.
+type reply struct {
+	id   uint64
+	data []byte
+}
+
+// write is the writer goroutine.
+func (n *Node) write() {
+	r := n.replica
+	for range r.writer.wake {
+		n.mu.Lock()
+		b, isStopped := r.takeBatch(), r.err != nil
+		n.mu.Unlock()
+		if b != nil {
+			n.writeBatch(b)
+		} else if isStopped {
+			return
+		}
+	}
+}
+
+var errPanicked = fmt.Errorf("%w: the storage or the transport panicked", ErrStorage)
+
+// writeBatch sends and saves a batch, and returns it to the replica. It does so during a panic
+// too, so that a caller that recovers finds a stopped node instead of one that hangs.
+func (n *Node) writeBatch(b *batch) {
+	err := errPanicked
+	defer func() {
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		n.replica.finishBatch(err)
+	}()
+	err = n.sendAndSave(b)
+}
+
+// sendAndSave sends the early requests, saves the change, and then releases the messages that
+// depend on it.
+func (n *Node) sendAndSave(b *batch) error {
+	n.setAddresses(b.addresses)
+	if b.work == nil {
+		return nil
+	}
+	n.send(b.work.Early, b.sender)
+	if b.change != nil {
+		if err := n.storage.Save(b.change); err != nil {
+			return fmt.Errorf("%w: %w", ErrStorage, err)
+		}
+	}
+	n.send(b.work.Messages, b.sender)
+	for i := range b.work.Messages {
+		if m := &b.work.Messages[i]; m.IsReply {
+			b.replies = append(b.replies, reply{m.Ticket, clone(m.Data)})
+		}
+	}
+	return nil
+}
+
+func isRequest(m core.Message) bool { return !m.IsReply }
+
+// send gives the requests among messages to the transport. It copies them, because they outlive
+// the batch.
+func (n *Node) send(messages []core.Message, sender string) {
+	if !slices.ContainsFunc(messages, isRequest) {
+		return
+	}
+	n.sendMu.Lock()
+	defer n.sendMu.Unlock()
+	for i := range messages {
+		m := &messages[i]
+		if m.IsReply || n.isStopped() {
+			continue
+		}
+		to, id, request := m.To, m.Ticket, clone(m.Data)
+		if m.Kind == core.InstallSnapshot && n.files != nil {
+			request = introduce(sender, request)
+		}
+		n.transport.Send(to, request, func(reply []byte, err error) { n.onReply(to, id, reply, err) })
+	}
+}
+
+// schedule ends every step of the replica. It wakes the writer if there is output, unless the
+// batching window is open, and arms the timer.
+func (r *replica) schedule() {
+	if r.err != nil {
+		return
+	}
+	if w := &r.writer; !r.keepWindowOpen() {
+		r.appendQueued()
+		if !w.isBusy {
+			if w.hasWork || r.addresses.hasUpdates() {
+				signal(w.wake)
+			} else {
+				w.isUrgent = false
+			}
+		}
+	}
+	r.arm()
+}
+
+// takeBatch returns the next batch, or nil if there is none or one is being written. The caller
+// passes it to Node.writeBatch.
+func (r *replica) takeBatch() *batch {
+	w := &r.writer
+	if w.isBusy || r.err != nil {
+		return nil
+	}
+	r.appendQueued()
+	b := &w.batch
+	b.work, b.change, b.addresses = nil, nil, nil
+	if w.hasWork && r.err == nil {
+		w.hasWork = false
+		switch work, err := r.core.Work(milliseconds(r.timer.elapsed)); err {
+		case nil:
+			r.trace(work.Events)
+			b.work, b.change = work, r.changeFor(work)
+		case core.ErrNoWork:
+		default:
+			r.fail(err)
+		}
+	}
+	w.isUrgent = false
+	if r.err != nil || b.work == nil && !r.addresses.hasUpdates() {
+		return nil
+	}
+	b.addresses = r.addresses.takeUpdates()
+	if r.snapshots.files != nil {
+		b.sender = r.addresses.applied[r.state.ID]
+	}
+	w.isBusy, w.busySince = true, r.timer.elapsed
+	r.retain()
+	return b
+}
+
+// changeFor returns what storage must save for work, or nil. A server that sends requests and
+// has saved nothing for a while saves its term and vote again. If a leader's disk hangs, this
+// stops its heartbeats, and another server is elected.
+func (r *replica) changeFor(work *core.Work) *Change {
+	w := &r.writer
+	change := &w.batch.saved
+	switch {
+	case work.Persist != nil:
+		change.set(work.Persist)
+		r.addresses.propose(change.EntriesFrom, change.Entries)
+	case r.probesStorage && r.timer.elapsed-w.lastSave >= r.electionTimeout/2 &&
+		(slices.ContainsFunc(work.Early, isRequest) || slices.ContainsFunc(work.Messages, isRequest)):
+		change.Snapshot, change.EntriesFrom, change.Entries = StoredSnapshot{}, 0, change.Entries[:0]
+	default:
+		return nil
+	}
+	w.lastSave = r.timer.elapsed
+	return change
+}
+
+// finishBatch takes the result of writing the batch.
+func (r *replica) finishBatch(err error) {
+	defer r.release()
+	w := &r.writer
+	w.isBusy = false
+	if err != nil {
+		r.stop(err)
+	}
+	if r.err == nil && w.batch.work != nil {
+		r.acknowledge(&w.batch)
+	}
+	if r.err != nil {
+		signal(w.wake)
+		return
+	}
+	r.addresses.published = r.addresses.taken
+	r.rejectStrayReplies()
+	r.notify()
+	r.schedule()
+}
+
+// acknowledge reports to the core that the batch is durable, and delivers its replies.
+func (r *replica) acknowledge(b *batch) {
+	now := r.now()
+	r.counters.Batches++
+	if b.change != nil {
+		r.counters.Saves++
+		r.counters.SaveTime += r.timer.elapsed - r.writer.busySince
+		if index := b.change.Snapshot.Index; index > 0 {
+			r.snapshotStored(index)
+		}
+	}
+	step, err := r.core.WorkDone(now, b.work.Sequence)
+	if err != nil {
+		r.fail(err)
+		return
+	}
+	r.record(step) // first, so that a trace shows the write before the replies that depend on it
+	if r.state.Role != core.Follower && r.state.Role != core.Leader {
+		r.refresh() // a sole voter becomes leader when its vote is durable
+	}
+	for _, reply := range b.replies {
+		r.requests.complete(reply.id, reply.data, nil)
+	}
+	clear(b.replies)
+	b.replies = b.replies[:0]
+}
+
+// savingFor returns how long the current Save has taken, or 0 if there is none.
+func (r *replica) savingFor() time.Duration {
+	if !r.writer.isBusy || r.writer.batch.change == nil {
+		return 0
+	}
+	return time.Since(r.timer.started) - r.writer.busySince
+}
