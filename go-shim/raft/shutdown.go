@@ -1,0 +1,99 @@
+package raft
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// Shutdown closes the node gracefully, so that the cluster does not wait for an election timeout.
+// It rejects new commands with ErrNotLeader and waits, for at most an election timeout, until the
+// accepted ones are applied. A leader then transfers leadership to the most up-to-date voter that
+// it can reach, tries the other reachable voters if that fails, and waits until it knows the new
+// leader. The transport must keep running until Shutdown returns.
+//
+// The node is stopped in every case. The error is an ErrNotTransferred if there are other voters
+// and none became leader, or that of Close. If ctx is done first, Shutdown stops the node and returns
+// the error of ctx without waiting for the storage or the FSM; Close then waits for them.
+func (n *Node) Shutdown(ctx context.Context) error {
+	err := n.resign(ctx)
+	if n.isStopped() {
+		err = nil // Err has the cause
+	}
+	n.Stop()
+	select {
+	case <-n.replica.released:
+	case <-ctx.Done():
+		if !errors.Is(err, ctx.Err()) {
+			err = errors.Join(err, ctx.Err())
+		}
+	}
+	return errors.Join(err, n.Err())
+}
+
+// resign drains the proposals and transfers leadership.
+func (n *Node) resign(ctx context.Context) error {
+	err := n.awaitBriefly(ctx, func(r *replica) bool {
+		r.proposals.isDraining = true
+		r.refresh()
+		return r.state.Role != core.Leader || r.proposals.bytes() == 0
+	})
+	if err != nil {
+		return err
+	}
+	var targets []uint64
+	err = n.locked(func(r *replica) (err error) {
+		targets, err = r.transferTargets()
+		return err
+	})
+	if len(targets) == 0 {
+		return err
+	}
+	for _, target := range targets {
+		if err = n.TransferLeadership(ctx, target); err == nil || errors.Is(err, ErrNotLeader) {
+			break
+		}
+	}
+	if err != nil && !errors.Is(err, ErrNotLeader) {
+		return err
+	}
+	// The target may need this server's vote.
+	hasSuccessor := false
+	err = n.awaitBriefly(ctx, func(r *replica) bool {
+		hasSuccessor = r.state.HasLeader && r.state.Leader != r.state.ID
+		return hasSuccessor
+	})
+	if err == nil && !hasSuccessor {
+		return fmt.Errorf("%w: this server stepped down, but no other became leader within an election timeout", ErrNotTransferred)
+	}
+	return err
+}
+
+// transferTargets returns the reachable voters, the most up-to-date first. It returns none and no
+// error if this server is not the leader or is the only voter.
+func (r *replica) transferTargets() ([]uint64, error) {
+	peers, err := r.core.Peers()
+	if err != nil {
+		return nil, r.fail(err)
+	}
+	members, err := r.core.Members()
+	if err != nil {
+		return nil, r.fail(err)
+	}
+	peers = slices.DeleteFunc(peers, func(p core.Peer) bool { return !slices.Contains(members.Voters, p.ID) })
+	slices.SortStableFunc(peers, func(a, b core.Peer) int { return cmp.Compare(b.Match, a.Match) })
+	var targets []uint64
+	for _, peer := range peers {
+		if peer.Active && !slices.Contains(r.identity.Untrusted, peer.ID) {
+			targets = append(targets, peer.ID)
+		}
+	}
+	if len(targets) == 0 && len(peers) > 0 {
+		return nil, fmt.Errorf("%w: no other voter is reachable", ErrNotTransferred)
+	}
+	return targets, nil
+}
