@@ -13,6 +13,7 @@ import (
 	"flag"
 	"fmt"
 	"log"
+	"log/slog"
 	"sync/atomic"
 	"syscall"
 	"time"
@@ -33,6 +34,7 @@ func main() {
 	groups := flag.Uint64("groups", 1000, "how many")
 	every := flag.Duration("every", 0, "how often each leader writes a command; 0: never")
 	flag.Parse()
+	slog.SetLogLoggerLevel(slog.LevelWarn) // every group logs its elections at level Info
 	tcp, err := transport.Listen(transport.Options{ID: *id, Address: fmt.Sprint("localhost:", 7100+*id), InsecurePlainText: true})
 	check(err)
 	disk, err := storage.Open(fmt.Sprint("groups-", *id))
