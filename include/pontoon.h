@@ -72,9 +72,11 @@
  *   pontoon_get_peers                         how far each server is
  *   pontoon_snapshot_reference, pontoon_receive_snapshot, pontoon_snapshot_sent
  *                                             snapshots that the program carries itself
+ *   pontoon_set_log_tail                      keep some entries behind a snapshot
  *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
  *   pontoon_store_check                       whether one is in order, and what is in it
+ *   pontoon_store_open_read_only              read one without changing or migrating it
  *   pontoon_abi_version                       compare it with PONTOON_ABI_VERSION
  *
  * RULES for all of them:
@@ -1004,6 +1006,14 @@ PontoonStatus pontoon_snapshot_sent(PontoonNode node,
                                     uint64_t now_ms,
                                     uint64_t to,
                                     struct PontoonStep *step);
+
+// Keeps the last `bytes` of entries that a snapshot replaces, with 32 added for each entry. A
+// follower that is only slightly behind then gets entries instead of the snapshot. The default is
+// 0, and a change applies from the next snapshot. The tail is only in memory: it is empty after
+// pontoon_make, and after a snapshot from a leader.
+//
+// Errors: the usual.
+PONTOON_MUST_USE PontoonStatus pontoon_set_log_tail(PontoonNode node, size_t bytes);
 
 // Like pontoon_make, for a node of the service profile that detects lost and foreign
 // storage. A server that restarts with an empty storage does not count in a majority until

@@ -161,6 +161,10 @@ func Make(config Config, stored *Stored, nowMS uint64) (*Node, error) {
 	if status != C.PONTOON_OK {
 		return nil, &Error{Status: Status(status), Text: cString(text)}
 	}
+	if status = C.pontoon_set_log_tail(n.handle, C.size_t(config.LogTailBytes)); status != C.PONTOON_OK {
+		n.Free()
+		return nil, Status(status)
+	}
 	return n, nil
 }
 

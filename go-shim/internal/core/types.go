@@ -22,6 +22,7 @@ type Config struct {
 	WholeState           bool // Stored has the whole state as bytes, too
 	SnapshotsByReference bool // the host carries snapshots; their Data is a reference
 	ReadLease            bool // a leader answers reads for a while without asking anybody
+	LogTailBytes         uint // of entries that stay in memory behind a snapshot
 	// StorageID, unless it is 0, gives the node an identity. It is drawn at random for every
 	// Make, and used if the storage has no identity yet.
 	StorageID uint64

@@ -100,6 +100,7 @@ mutants! {
     AdmitsUncommitted = "admits-uncommitted", "rule 67: a leader admits a new storage without committing an entry";
     BootstrapsAgain = "bootstraps-again", "rule 68: empty servers start a cluster that is known to exist";
     ServesOtherHistory = "serves-other-history", "rule 69: a follower whose committed log contradicts its leader's goes on";
+    DropsLogTail = "drops-log-tail", "rule 70: a snapshot compacts the tail that should stay behind it";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

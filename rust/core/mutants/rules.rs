@@ -426,6 +426,13 @@ pub(crate) fn compaction_index(snapshot_index: Index, oldest_transfer: Index) ->
     }
 }
 
+pub(crate) fn before_tail(snapshot_index: Index, tail_entries: Index) -> Index {
+    match on(Mutant::DropsLogTail) {
+        true => snapshot_index,
+        false => right::before_tail(snapshot_index, tail_entries),
+    }
+}
+
 pub(crate) fn may_send_snapshot(by_host: bool, has_refused: bool) -> bool {
     on(Mutant::SnapshotToTheDead) || right::may_send_snapshot(by_host, has_refused)
 }

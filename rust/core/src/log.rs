@@ -97,6 +97,17 @@ impl Log {
         (self.cloned(skip, end), total)
     }
 
+    /// How many entries that end with `to` cost at most `max_bytes` together.
+    pub(crate) fn count_within(&self, to: Index, max_bytes: usize) -> Index {
+        let mut left = Some(max_bytes);
+        let fits = |entry: &&Entry| {
+            left = left.and_then(|left| left.checked_sub(entry.payload.cost()));
+            left.is_some()
+        };
+        let earlier = self.entries.range(..(to - self.base_index) as usize).rev();
+        earlier.take_while(fits).count() as Index
+    }
+
     /// Clones `entries[start..end]`. Slices are cloned into their place, an iterator's items are not.
     fn cloned(&self, start: usize, end: usize) -> Vec<Entry> {
         match self.entries.as_slices() {

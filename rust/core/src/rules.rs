@@ -466,6 +466,12 @@ pub(crate) fn compaction_index(snapshot_index: Index, oldest_transfer: Index) ->
     snapshot_index.min(oldest_transfer)
 }
 
+/// A snapshot leaves the last `tail_entries` that it replaces in the log, because a follower that
+/// is slightly behind would otherwise need the whole state (rule 70).
+pub(crate) fn before_tail(snapshot_index: Index, tail_entries: Index) -> Index {
+    snapshot_index - tail_entries
+}
+
 /// A host carries a snapshot only to a server that has just refused what stands before the
 /// log: each costs it much. One that is silent may be dead, and one whose answers are lost
 /// may lack nothing (rule 37).

@@ -26,6 +26,8 @@ mod joint;
 mod leaders;
 #[path = "paper/learners.rs"]
 mod learners;
+#[path = "paper/log_tail.rs"]
+mod log_tail;
 #[path = "paper/long_lines.rs"]
 mod long_lines;
 #[path = "paper/members.rs"]
@@ -91,6 +93,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("discard-matching-log", "install_snapshot::receiver_6_a_matching_log_is_kept"),
     ("boundary-term-lost", "snapshots::the_entry_before_the_log_is_known_from_the_snapshot"),
     ("heartbeat-aborts-transfer", "traps::rule_36_appends_do_not_abort_a_transfer"),
+    ("drops-log-tail", "log_tail::rule_70_a_follower_within_the_tail_gets_entries"),
     ("compact-under-transfer", "snapshots::the_log_after_a_snapshot_under_way_is_kept"),
     ("noop-in-lab", "traps::rule_57_commands_have_consecutive_indexes_from_1"),
     ("only-latest-answer", "long_lines::a_conflicting_log_is_repaired"),

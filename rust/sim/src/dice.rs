@@ -45,6 +45,8 @@ pub(crate) enum Purpose {
     Operator,
     /// Operator mistakes with storage.
     Storage,
+    /// The tail of the log behind a snapshot.
+    LogTail,
 }
 
 /// The generator for decision number `nth` of its kind.

@@ -21,6 +21,8 @@ impl Plan {
         let mut service_rng = dice(seed, Purpose::Service, 0, 0);
         if setup.profile == Profile::Service {
             changes::set_up(&mut service_rng, &mut setup);
+            let tails = [0, 0, 0, 0, 0, 100, 2000, usize::MAX];
+            setup.service.log_tail_bytes = pick(&mut dice(seed, Purpose::LogTail, 0, 0), &tails);
         }
         // Short and rough, or long and with room to breathe.
         let (length_us, every_us, think_us) = match rng.random_range(0..4) {
@@ -112,6 +114,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
             refused: 0,
             reads: 0,
             read_lease: false,
+            log_tail_bytes: 0,
             carry_us: None,
             tears_batches: false,
             keeps_commit: false,

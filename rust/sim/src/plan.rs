@@ -210,6 +210,8 @@ pub(crate) struct Service {
     /// Reads that do without an entry, per mille.
     pub(crate) reads: u32,
     pub(crate) read_lease: bool,
+    /// Entries that stay in memory behind a snapshot; `usize::MAX` keeps all.
+    pub(crate) log_tail_bytes: usize,
     /// Hosts carry snapshots, which takes so long.
     pub(crate) carry_us: Option<(u64, u64)>,
     /// See the simulated disk.

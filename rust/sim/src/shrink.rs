@@ -129,7 +129,7 @@ impl Shrinker {
 
     /// Plainer setups, each kept if it still fails.
     fn setup(&mut self, best: &mut Plan) {
-        let plainer: [fn(&mut Setup); 21] = [
+        let plainer: [fn(&mut Setup); 22] = [
             |setup| setup.clients = 0,
             |setup| setup.clients = 1,
             |setup| {
@@ -151,6 +151,7 @@ impl Shrinker {
             |setup| setup.service.refused = 0,
             |setup| setup.service.reads = 0,
             |setup| setup.service.read_lease = false,
+            |setup| setup.service.log_tail_bytes = 0,
             |setup| setup.service.carry_us = None,
             |setup| setup.service.tears_batches = false,
             |setup| setup.service.keeps_commit = false,

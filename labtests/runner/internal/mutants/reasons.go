@@ -73,5 +73,6 @@ var reasons = map[string]map[string]string{"lab": {
 	"admits-uncommitted":          noIdentity,
 	"bootstraps-again":            noIdentity,
 	"serves-other-history":        noIdentity,
+	"drops-log-tail":              "the lab profile keeps no tail of the log",
 	"compact-under-transfer":      "the next snapshot brings what was compacted: " + slowOnly,
 }}

@@ -12,6 +12,7 @@ mod recover;
 mod replicate;
 mod snapshot;
 mod status;
+mod tail;
 mod trust;
 mod validate;
 mod work;
@@ -89,6 +90,8 @@ pub struct Raft {
     role: RoleState,
     log: Log,
     snapshot: Snapshot,
+    /// Limit of the entries that stay in `log` behind the snapshot.
+    log_tail_bytes: usize,
     commit: Index,
     delivered: Index,
     memberships: members::Memberships,
@@ -152,6 +155,7 @@ impl Raft {
             changing: None,
             identity: None,
             snapshot,
+            log_tail_bytes: 0,
             election_deadline_ms: 0,
             lateness_forgiven: false,
             next_seq: 0,

@@ -96,7 +96,8 @@ impl Raft {
         self.pending.is_snapshot_new = true;
         self.events.record(|_| Event::Snapshot { index, log_term: term });
         let oldest_transfer = self.oldest_transfer();
-        self.log.compact(rules::compaction_index(index, oldest_transfer));
+        self.log
+            .compact(rules::compaction_index(self.before_tail(index), oldest_transfer));
         Ok(())
     }
 

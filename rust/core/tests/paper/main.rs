@@ -14,6 +14,7 @@ mod install_snapshot;
 mod joint;
 mod leaders;
 mod learners;
+mod log_tail;
 mod long_lines;
 mod malformed;
 mod members;

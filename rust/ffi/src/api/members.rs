@@ -254,3 +254,18 @@ pub unsafe extern "C" fn pontoon_snapshot_sent(
         })
     }
 }
+
+/// Keeps the last `bytes` of entries that a snapshot replaces, with 32 added for each entry. A
+/// follower that is only slightly behind then gets entries instead of the snapshot. The default is
+/// 0, and a change applies from the next snapshot. The tail is only in memory: it is empty after
+/// pontoon_make, and after a snapshot from a leader.
+///
+/// Errors: the usual.
+#[unsafe(no_mangle)]
+#[must_use]
+pub extern "C" fn pontoon_set_log_tail(node: PontoonNode, bytes: usize) -> PontoonStatus {
+    with_node(node, |node| {
+        node.raft.set_log_tail_bytes(bytes);
+        Ok(())
+    })
+}

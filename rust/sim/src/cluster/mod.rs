@@ -195,7 +195,14 @@ impl Cluster {
     }
 
     /// Starts a server from what is on its disk.
-    pub(crate) fn start(&mut self, scenario: &mut Scenario, at: usize, config: Config, clock_us: u64) {
+    pub(crate) fn start(
+        &mut self,
+        scenario: &mut Scenario,
+        at: usize,
+        config: Config,
+        tail_bytes: usize,
+        clock_us: u64,
+    ) {
         let server = &mut self.servers[at];
         assert!(server.raft.is_none(), "{} runs already", name(at));
         server.boot(self.now_us, clock_us, &config);
@@ -205,8 +212,10 @@ impl Cluster {
             return self.check(Err(violation));
         }
         let disk = restored.clone();
-        let raft = Raft::new(config, restored, now_ms).expect("a disk holds what was written to it");
+        let mut raft = Raft::new(config, restored, now_ms).expect("a disk holds what was written to it");
+        raft.set_log_tail_bytes(tail_bytes);
         let status = raft.status();
+        server.watch.has_whole_log = tail_bytes == usize::MAX && status.snapshot_index == 0;
         server.told = Told::new(at, &disk, status.commit_index);
         self.trace.say(|| {
             format!(

@@ -1,6 +1,6 @@
 //! One server as its host sees it.
 
-use pontoon_core::{Apply, Config, Index, Outgoing, Persist, Raft, Restored, Role, Status};
+use pontoon_core::{Apply, Config, Event, Index, Outgoing, Persist, Raft, Restored, Role, Status};
 
 use super::disk::Disk;
 use super::watch::Watch;
@@ -120,6 +120,7 @@ impl Server {
         let raft = self.raft.as_mut().expect("the caller saw it running");
         let disk = self.disk.contents().last();
         for event in raft.take_events().1 {
+            self.watch.has_whole_log &= !matches!(event, Event::Install { .. });
             self.told.happens(event, disk)?;
         }
         self.told.check_status(status)?;

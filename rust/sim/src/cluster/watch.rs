@@ -18,6 +18,8 @@ pub(super) struct Watch {
     /// It promises leaders to vote for nobody else, whatever happens to them.
     read_lease: bool,
     snapshots_by_reference: bool,
+    /// Its tail has no limit and reaches back to the first entry, so it never needs to send a snapshot.
+    pub(super) has_whole_log: bool,
     heartbeat_ms: u64,
     timeout_ms: u64,
     longest_timeout_ms: u64,
@@ -49,6 +51,7 @@ impl Watch {
             profile: config.profile,
             read_lease: config.read_lease,
             snapshots_by_reference: config.snapshots_by_reference,
+            has_whole_log: false,
             heartbeat_ms: config.heartbeat_interval_ms,
             timeout_ms: config.election_timeout_ms_min,
             longest_timeout_ms: config.election_timeout_ms_max,
@@ -85,6 +88,13 @@ impl Watch {
         if self.requests.len() > REQUESTS_MAX {
             self.requests.pop_front();
         }
+        liveness::require(!(is_snapshot && self.has_whole_log), || {
+            format!(
+                "{} sends {} a snapshot although its tail has every entry (rule 70)",
+                name(at),
+                name(to)
+            )
+        })?;
         let is_costly = is_snapshot && self.snapshots_by_reference;
         liveness::require(!is_costly || self.hears(to), || {
             format!(
