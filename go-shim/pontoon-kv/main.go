@@ -193,11 +193,6 @@ func serve(o *options) error {
 		return err
 	}
 	link.Serve(node)
-	go func() {
-		<-node.Done()
-		fmt.Fprintln(os.Stderr, "pontoon-kv: server", o.id, "ended:", node.Err())
-		os.Exit(1)
-	}()
 	if o.found != "" {
 		go followMove(o, found, node, link)
 	}
@@ -213,7 +208,7 @@ func serve(o *options) error {
 	if err != nil {
 		return err
 	}
-	return s.accept(listener)
+	return runUntilStopped(o.id, node, disk, func() error { return s.accept(listener) })
 }
 
 // readPassword also makes sure that nobody is let in by mistake.

@@ -52,6 +52,10 @@ var machineFaults = []fault{
 
 var operatorFaults = []fault{
 	{"replaced", (*fire).replace},
+	{"terminated", func(f *fire, p *process) {
+		f.terminate(p)
+		f.start(p)
+	}},
 	{"wiped", (*fire).wipe},
 	{"wiped beside stale", (*fire).wipeBesideStale},
 	{"swapped directory", (*fire).swapDirectory},

@@ -116,6 +116,8 @@ func (s *server) read(group [][][]byte) (replies [][]byte, ok bool) {
 func (s *server) refusal(args [][]byte, err error) string {
 	var notLeader *raft.NotLeaderError
 	switch {
+	case errors.Is(err, raft.ErrOverloaded):
+		return "TRYAGAIN " + err.Error() + ": the command was not executed"
 	case errors.Is(err, raft.ErrNoMajority):
 		return "ERR " + err.Error() + " with RAFT REMOVE id FORCE"
 	case errors.Is(err, errSyntax), errors.Is(err, errNumber), errors.Is(err, raft.ErrMembers):
