@@ -9,7 +9,7 @@ import "time"
 // call that it completed has resumed.
 
 // windowMax bounds the batching window, which matters when the FSM is slow.
-const windowMax = time.Millisecond
+const windowMax = 5 * time.Millisecond
 
 // keepWindowOpen opens or closes the batching window and reports whether it is open.
 func (r *replica) keepWindowOpen() bool {

@@ -64,7 +64,7 @@
 // heartbeats stop, another server is elected, and this one steps down and redirects its clients.
 //
 // While the FSM applies a group of commands, the writer waits for their clients' next commands,
-// for at most a millisecond.
+// for at most 5 ms.
 //
 // There is one inline fast path: if the writer of a follower is idle, Handle writes the one batch
 // that holds its own reply. No other caller waits for storage.
