@@ -34,7 +34,7 @@ func Find(given string) (string, error) {
 			real, err = filepath.Abs(real)
 		}
 		if err != nil || !isRoot(real) {
-			return "", fmt.Errorf("%s is no Pontoon checkout (with go-shim and labtests in it): set -root or PONTOON_ROOT to one", given)
+			return "", fmt.Errorf("%s is not a Pontoon checkout (with go-shim and labtests in it): set -root or PONTOON_ROOT to one", given)
 		}
 		return real, nil
 	}

@@ -55,11 +55,14 @@ func Nested(dir string) (string, error) {
 
 // below finds checkouts. It skips hidden directories, symbolic links and Pontoon's own labs.
 func below(dir string, depth int) (found []string) {
+	if isFile(filepath.Join(dir, "go-shim", "go.mod")) {
+		return nil
+	}
 	entries, _ := os.ReadDir(dir) // an unreadable directory holds nothing that could be tested
 	for _, entry := range entries {
 		path := filepath.Join(dir, entry.Name())
 		switch {
-		case !entry.IsDir() || strings.ContainsAny(entry.Name()[:1], "._") || isFile(filepath.Join(path, "go-shim", "go.mod")):
+		case !entry.IsDir() || strings.ContainsAny(entry.Name()[:1], "._"):
 		case Is(path) || hasRaftTests(path):
 			found = append(found, path)
 		case depth > 1:

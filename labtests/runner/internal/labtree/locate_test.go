@@ -4,6 +4,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/labtree"
 )
 
@@ -21,5 +22,15 @@ func TestNestedSkipsHomeAndTemporaryDirectory(t *testing.T) {
 				t.Errorf("got %q, %v", found, err)
 			}
 		})
+	}
+}
+
+func TestNestedSkipsPontoonsOwnLabs(t *testing.T) {
+	root, err := checkout.Find("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if found, err := labtree.Nested(root); found != "" || err != nil {
+		t.Errorf("got %q, %v", found, err)
 	}
 }
