@@ -253,7 +253,7 @@ func TestRaftsThatDoNotFit(t *testing.T) {
 		}
 	}
 	code, _, words := l.run(nil, "-impl", "own", "-cargo-feature", "mutants")
-	if code != cli.ExitUsage || !strings.Contains(words, "has no Rust library") {
+	if code != cli.ExitUsage || !strings.Contains(words, "-impl own: -lib and -cargo-feature apply to Pontoon only") {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 }
