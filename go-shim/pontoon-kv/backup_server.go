@@ -46,7 +46,7 @@ func (s *server) sendBackup(conn *connection) error {
 	defer cancel()
 	chunks, done := chunkWriter{ctx, make(chan []byte)}, make(chan error, 1)
 	go func() {
-		_, err := raft.Backup(ctx, s.node, s.snapshotDir, chunks)
+		_, err := s.node.Backup(ctx, chunks)
 		done <- err
 	}()
 	heartbeat := time.NewTicker(backupHeartbeat)

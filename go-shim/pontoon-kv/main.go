@@ -203,7 +203,6 @@ func serve(o *options) error {
 		go func() { fmt.Fprintln(os.Stderr, "pontoon-kv:", showStatus(o.status, node)) }()
 	}
 	s := newServer(node, db, password)
-	s.snapshotDir = o.snapshotDir()
 	listener, err := net.Listen("tcp", o.clients)
 	if err != nil {
 		return err

@@ -26,8 +26,6 @@ type server struct {
 	db       *database
 	password []byte // empty: clients need none
 
-	snapshotDir string // the node's Config.SnapshotDir
-
 	writes together
 	reads  together // only waits until this server is up to date
 }

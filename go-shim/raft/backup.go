@@ -6,34 +6,35 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"path/filepath"
 	"strings"
 	"time"
 )
 
 // Backup writes the state of a running cluster to w, as a stream for Restore. The backup includes
 // every command that was acknowledged before the call. The node may be any member that reaches a
-// leader, and snapshotDir is its Config.SnapshotDir. A service without one uses WriteBackup.
+// leader. It needs a Config.SnapshotDir; a service without one uses WriteBackup.
 //
 // Backup takes a snapshot and copies its file, so the node keeps serving and the memory use is
 // constant. A corrupt file is an ErrCorrupt. After any error, w has an incomplete backup, which
 // Restore rejects. ctx does not interrupt a blocked Write. The FSM must not call Backup.
-func Backup(ctx context.Context, node *Node, snapshotDir string, w io.Writer) (BackupInfo, error) {
-	if snapshotDir == "" {
+func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
+	if n.files == nil {
 		return BackupInfo{}, fmt.Errorf("%w: Backup needs the node's SnapshotDir: without one, use WriteBackup", ErrConfig)
 	}
 	info := BackupInfo{Time: time.Now().UTC().Truncate(time.Millisecond)}
-	if err := node.Read(ctx); err != nil {
+	if err := n.Read(ctx); err != nil {
 		return BackupInfo{}, fmt.Errorf("raft: no leader confirmed that this server is up to date: %w", err)
 	}
-	file, err := openFreshSnapshot(ctx, node, snapshotDir)
+	file, err := n.openFreshSnapshot(ctx)
 	if err != nil {
 		return BackupInfo{}, err
 	}
 	defer file.Close()
-	info.Index, info.Term, info.Cluster, info.StateBytes = file.index, node.State().Term, node.Identity().Cluster, file.size
+	info.Index, info.Term, info.Cluster, info.StateBytes = file.index, n.State().Term, n.Identity().Cluster, file.size
 	err = writeBackup(contextWriter{ctx, w}, info, file, func(digest []byte) error {
 		if fmt.Sprintf(snapshotName, file.index, digest[:8]) != file.name {
-			return fmt.Errorf("%w: snapshot %s in %s does not match its checksum: back up another server", ErrCorrupt, file.name, snapshotDir)
+			return fmt.Errorf("%w: snapshot %s in %s does not match its checksum: back up another server", ErrCorrupt, file.name, n.files.folder)
 		}
 		return nil
 	})
@@ -52,17 +53,18 @@ type backupSource struct {
 }
 
 // openFreshSnapshot opens a snapshot that includes everything that the node has applied.
-func openFreshSnapshot(ctx context.Context, node *Node, dir string) (*backupSource, error) {
-	index, err := node.TakeSnapshot(ctx)
+func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
+	dir := n.files.folder
+	index, err := n.TakeSnapshot(ctx)
 	if err != nil {
 		return nil, err
 	}
 	for {
-		file, err := openBackupSource(node, dir, index)
+		file, err := openBackupSource(dir, index)
 		if !errors.Is(err, os.ErrNotExist) {
 			return file, err
 		}
-		newer := node.State().SnapshotIndex
+		newer := n.State().SnapshotIndex
 		if newer <= index {
 			return nil, fmt.Errorf("%w: %s does not have this node's snapshot at index %d: %w", ErrCorrupt, dir, index, err)
 		}
@@ -70,7 +72,7 @@ func openFreshSnapshot(ctx context.Context, node *Node, dir string) (*backupSour
 	}
 }
 
-func openBackupSource(node *Node, dir string, index uint64) (*backupSource, error) {
+func openBackupSource(dir string, index uint64) (*backupSource, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return nil, err
@@ -84,8 +86,7 @@ func openBackupSource(node *Node, dir string, index uint64) (*backupSource, erro
 		if err != nil {
 			return nil, err
 		}
-		// The node opens the file, so that another node's directory cannot yield the wrong state.
-		file, err := node.OpenSnapshot(name, 0)
+		file, err := os.Open(filepath.Join(dir, name))
 		if err != nil {
 			return nil, err
 		}

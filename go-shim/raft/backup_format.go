@@ -48,7 +48,7 @@ func headerChecksum(header []byte) uint32 {
 
 // WriteBackup writes a backup of the first info.StateBytes of state. It is for a service without
 // Config.SnapshotDir: call Node.Read, then pass the bytes and the index that Node.Snapshot would
-// get, and the term of Node.State. Other services call Backup.
+// get, and the term of Node.State. Other services call Node.Backup.
 func WriteBackup(w io.Writer, info BackupInfo, state io.Reader) error {
 	return writeBackup(w, info, state, func([]byte) error { return nil })
 }

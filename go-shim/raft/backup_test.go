@@ -16,6 +16,14 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
+func TestBackupNeedsASnapshotDir(t *testing.T) {
+	run(t, 1, func(c *cluster) {
+		if _, err := c.Leader().Backup(context.Background(), io.Discard); !errors.Is(err, raft.ErrConfig) {
+			t.Errorf("got %v", err)
+		}
+	})
+}
+
 // stateOf returns the journal in the backup of a saver.
 func stateOf(t *testing.T, backup []byte) string {
 	t.Helper()
@@ -48,11 +56,11 @@ func TestBackupOfLaggingFollowerHasAcknowledgedWrites(t *testing.T) {
 		var backup bytes.Buffer
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		if _, err := raft.Backup(ctx, c.Nodes[slow], dir(slow), &backup); !errors.Is(err, context.DeadlineExceeded) || backup.Len() > 0 {
+		if _, err := c.Nodes[slow].Backup(ctx, &backup); !errors.Is(err, context.DeadlineExceeded) || backup.Len() > 0 {
 			c.Fatalf("an isolated server wrote %d bytes: %v", backup.Len(), err)
 		}
 		c.Network.Isolate(slow, false)
-		info, err := raft.Backup(context.Background(), c.Nodes[slow], dir(slow), &backup)
+		info, err := c.Nodes[slow].Backup(context.Background(), &backup)
 		if err != nil || info.Index < last.Index || info.Term < last.Term || info.Cluster == 0 || info.Cluster != c.Nodes[slow].Identity().Cluster {
 			c.Fatalf("%+v, %v", info, err)
 		}
@@ -71,7 +79,7 @@ func TestBackupOutlivesItsSnapshotFile(t *testing.T) {
 		c.propose("a")
 		node := c.Leader()
 		var backup bytes.Buffer
-		info, err := raft.Backup(context.Background(), node, dir(c.id(node)), writerFunc(func(p []byte) (int, error) {
+		info, err := node.Backup(context.Background(), writerFunc(func(p []byte) (int, error) {
 			for range 100 {
 				c.propose("later")
 			}
@@ -93,11 +101,11 @@ func TestFailedBackupIsIncomplete(t *testing.T) {
 				c.Fatal(err)
 			}
 		}
-		fails := func(name, dir string, want error, onWrite func(cancel func()) error) {
+		fails := func(name string, want error, onWrite func(cancel func()) error) {
 			ctx, cancel := context.WithCancel(context.Background())
 			defer cancel()
 			var backup bytes.Buffer
-			_, err := raft.Backup(ctx, c.Nodes[1], dir, writerFunc(func(p []byte) (int, error) {
+			_, err := c.Nodes[1].Backup(ctx, writerFunc(func(p []byte) (int, error) {
 				backup.Write(p)
 				return len(p), onWrite(cancel)
 			}))
@@ -106,14 +114,12 @@ func TestFailedBackupIsIncomplete(t *testing.T) {
 			}
 		}
 		accept := func(func()) error { return nil }
-		fails("no directory", "", raft.ErrConfig, accept)
-		fails("another node's directory", dir(2), raft.ErrCorrupt, accept)
-		fails("canceled", dir(1), context.Canceled, func(cancel func()) error { cancel(); return nil })
-		fails("write error", dir(1), io.ErrClosedPipe, func(func()) error { return io.ErrClosedPipe })
+		fails("canceled", context.Canceled, func(cancel func()) error { cancel(); return nil })
+		fails("write error", io.ErrClosedPipe, func(func()) error { return io.ErrClosedPipe })
 		files, _ := filepath.Glob(filepath.Join(dir(1), "*.snapshot"))
 		if len(files) != 1 || os.WriteFile(files[0], []byte("1:b"), 0o600) != nil {
 			c.Fatalf("cannot corrupt %q", files)
 		}
-		fails("corrupt snapshot", dir(1), raft.ErrCorrupt, accept)
+		fails("corrupt snapshot", raft.ErrCorrupt, accept)
 	})
 }
