@@ -48,6 +48,7 @@ type options struct {
 	password               string
 	insecure               bool
 	snapshotBytes          uint64
+	logTailBytes           int
 	readLease, anyoneMayIn bool
 }
 
@@ -98,6 +99,7 @@ func parse() *options {
 	flag.StringVar(&o.address, "address", "", "where others reach this server, if not at -listen and -clients: LISTEN,CLIENTS")
 	flag.StringVar(&o.join, "join", "", "join the cluster of the server with this clients' address")
 	flag.Uint64Var(&o.snapshotBytes, "snapshot-bytes", 0, "size of the log at which a snapshot is taken (64 MiB)")
+	flag.IntVar(&o.logTailBytes, "log-tail-bytes", 0, "size of the log that stays in memory behind a snapshot, for followers that are slightly behind")
 	flag.BoolVar(&o.readLease, "read-lease", false, "answer reads by the clock; give it to all servers")
 	flag.Usage = func() {
 		fmt.Fprint(flag.CommandLine.Output(), usage)
@@ -181,7 +183,7 @@ func serve(o *options) error {
 	}
 	db, link := newDatabase(), &network{Group: tcp.Group(1)}
 	node, err := raft.New(raft.Config{
-		ID: o.id, Join: o.join != "", SnapshotDir: o.snapshotDir(), SnapshotBytes: o.snapshotBytes, ReadLease: o.readLease,
+		ID: o.id, Join: o.join != "", SnapshotDir: o.snapshotDir(), SnapshotBytes: o.snapshotBytes, LogTailBytes: o.logTailBytes, ReadLease: o.readLease,
 	}, db, disk.Group(1), link)
 	if errors.Is(err, raft.ErrConfig) && o.found == "" && o.join == "" {
 		return fmt.Errorf("%s has no log yet: give -found or -join", o.data)

@@ -68,6 +68,9 @@ type Config struct {
 	SnapshotDir string
 	// SnapshotBytes is the size of the log at which the node takes a snapshot; 64 MiB if 0.
 	SnapshotBytes uint64
+	// LogTailBytes is how much of the log stays in memory behind a snapshot, so that a follower
+	// that is slightly behind gets entries instead. Each entry counts 32 extra bytes. 0 keeps none.
+	LogTailBytes int
 
 	// ReadLease lets a leader answer a Read for most of an election timeout without asking
 	// anybody. That relies on clocks: none may run a tenth faster than another, or stand
@@ -219,6 +222,7 @@ func (c Config) core() (core.Config, error) {
 		HeartbeatIntervalMS:  milliseconds("HeartbeatInterval", c.HeartbeatInterval),
 		CoalesceMS:           milliseconds("CoalesceDelay", c.CoalesceDelay),
 		MaxAppendBytes:       uint(count("MaxAppendBytes", c.MaxAppendBytes)),
+		LogTailBytes:         uint(count("LogTailBytes", c.LogTailBytes)),
 		SnapshotChunkBytes:   uint(count("SnapshotChunkBytes", c.SnapshotChunkBytes)),
 		Trace:                c.Trace != nil,
 		WholeState:           c.WholeState,
