@@ -187,7 +187,7 @@ func TestFindSaysWhatIsWrong(t *testing.T) {
 	if err == nil || !strings.Contains(err.Error(), "has a func Make") {
 		t.Errorf("an empty directory: %v", err)
 	}
-	b.tree = &labtree.Tree{Year: 2018, Layout: labtree.GOPATH, Src: "/x/src"}
+	b.tree = &labtree.Tree{Year: 2018, Layout: labtree.GOPATH, Src: "/x/src", GoPath: "/x"}
 	if _, err := b.find(own); err == nil || !strings.Contains(err.Error(), "give one of 2021 to 2025") {
 		t.Errorf("a tree of 2018: %v", err)
 	}
@@ -293,7 +293,7 @@ func TestCommandAgainstACheckout(t *testing.T) {
 	if err := Command(t.Context(), []string{"-from", page}); err == nil || !strings.Contains(err.Error(), "no document") {
 		t.Errorf("a page as a document: %v", err)
 	}
-	if err := Command(t.Context(), []string{"-root", t.TempDir()}); err == nil || !strings.Contains(err.Error(), "no Pontoon checkout") {
+	if err := Command(t.Context(), []string{"-root", t.TempDir()}); err == nil || !strings.Contains(err.Error(), "is not a Pontoon checkout") {
 		t.Errorf("without a checkout: %v", err)
 	}
 	if err := Command(t.Context(), []string{"-flag"}); err != cli.ErrSaid {
