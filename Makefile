@@ -181,10 +181,10 @@ test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robus
 	@$(ETCD) $(if $(SUITE),-suite $(SUITE)) $(if $(RUN),-run '$(value RUN)') $(if $(SKIP),-skip '$(value SKIP)') $(if $(COUNT),-count $(COUNT)) $(if $(filter-out 0,$(SHORT)),-short) test
 
 bench-etcd: shimlib ## benchmark etcd on its own Raft and on Pontoon; REPEATS=n
-	@$(ETCD) $(if $(REPEATS),-repeats $(REPEATS)) bench
+	@$(GO) -C go-shim/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) etcd
 
 bench-service: shimlib ## benchmark durable key/value servers on etcd, hashicorp's Raft and Pontoon; REPEATS=n
-	@$(ETCD) $(if $(REPEATS),-repeats $(REPEATS)) bench-service
+	@$(GO) -C go-shim/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) service
 
 ## Benchmarks and deeper testing
 compare: tools labrun ## compare Pontoon with etcd's, hashicorp's and a textbook Raft in a short run (LAB=/path/to/checkout)

@@ -8,13 +8,12 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
-	"strings"
 	"time"
 )
 
 const patience = 30 * time.Second // for an election, or a member that starts
 
-// system is what a benchmark runs: a server, and how clients speak to it.
+// system is what a cluster runs: a server, and how clients speak to it.
 type system struct {
 	name    string
 	program string
@@ -148,33 +147,4 @@ func (m *member) kill() {
 		_ = m.process.Wait()
 	}
 	m.client, m.process = nil, nil
-}
-
-// cpu is the processor time that all members have used.
-func (c *cluster) cpu() (total time.Duration) {
-	for _, m := range c.members {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.process.Process.Pid))
-		// After the name, which ends with the last parenthesis, fields 12 and 13 are
-		// user and system time in hundredths of a second.
-		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-		if len(fields) > 12 {
-			var user, system time.Duration
-			_, _ = fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
-			total += (user + system) * 10 * time.Millisecond
-		}
-	}
-	return total
-}
-
-// memoryMB is the most memory that a member has had resident.
-func (c *cluster) memoryMB() (most float64) {
-	for _, m := range c.members {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.process.Process.Pid))
-		if _, after, ok := strings.Cut(string(text), "VmHWM:"); ok {
-			var kB float64
-			_, _ = fmt.Sscan(after, &kB)
-			most = max(most, kB/1024)
-		}
-	}
-	return most
 }

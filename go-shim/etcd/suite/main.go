@@ -1,5 +1,5 @@
-// Command suite runs etcd's own tests, rounds of kill -9 and a benchmark on an etcd with
-// Pontoon's Raft or with its own. make test-etcd and make bench-etcd call it.
+// Command suite runs etcd's own tests and rounds of kill -9 on an etcd with
+// Pontoon's Raft or with its own. make etcd and make test-etcd call it.
 //
 // etcd itself is not in this repository: Go's module proxy has it, and go.mod
 // says which version. Each Raft gets a scratch module in the folder -work, with
@@ -38,9 +38,9 @@ func main() {
 		case "test":
 			return test(root, *raft, *name, tests)
 		case "bench":
-			return benchEtcd(root, *repeats)
+			return bench(root, *repeats, "etcd")
 		case "bench-service":
-			return benchService(root, *repeats)
+			return bench(root, *repeats, "service")
 		}
 		return fmt.Errorf("say build, test, bench or bench-service after the flags")
 	}()
@@ -62,37 +62,9 @@ func build(root, raft string) error {
 	return err
 }
 
-// benchEtcd compares etcd on its own Raft with etcd on Pontoon.
-func benchEtcd(root string, repeats int) error {
-	var systems []*system
-	for _, raft := range rafts {
-		s, err := etcdOn(root, raft)
-		if err != nil {
-			return err
-		}
-		systems = append(systems, s)
-	}
-	return bench(root, repeats, systems, 1, 3)
-}
-
-// benchService compares etcd, a small server on hashicorp's Raft, and pontoon-kv.
-func benchService(root string, repeats int) error {
-	etcd, err := etcdOn(root, own)
-	if err != nil {
-		return err
-	}
-	etcd.name = "etcd"
-	tls := filepath.Join(root, "tls")
-	kv, err := redisServer(root, "pontoon", "../../pontoon-kv", tls)
-	if err != nil {
-		return err
-	}
-	if err := command(".", kv.program, "certificates", tls, "1", "2", "3").Run(); err != nil {
-		return err
-	}
-	hashicorp, err := redisServer(root, "hashicorp", "hashicorp", tls)
-	if err != nil {
-		return err
-	}
-	return bench(root, repeats, []*system{etcd, hashicorp, kv}, 3)
+// bench runs a benchmark of the module go-shim/bench.
+func bench(root string, repeats int, name string) error {
+	cmd := command("../../bench", "go", "run", ".", "-work", root, "-repeats", fmt.Sprint(repeats), name)
+	cmd.Stdout = os.Stdout
+	return cmd.Run()
 }

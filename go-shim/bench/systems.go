@@ -19,14 +19,12 @@ import (
 
 // etcdOn builds etcd on one of the Rafts.
 func etcdOn(root, raft string) (*system, error) {
-	m, err := newModule(root, raft, false)
+	out, err := command("../etcd/suite", "go", "run", ".", "-work", root, "-raft", raft, "build").Output()
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("building etcd: %w", err)
 	}
-	if err := m.build(); err != nil {
-		return nil, err
-	}
-	return &system{name: raft, program: filepath.Join(m.bin(), "etcd"), args: etcdArgs, dial: dialEtcd}, nil
+	_, bin, _ := strings.Cut(string(out), "etcdutl are in ")
+	return &system{name: raft, program: filepath.Join(strings.TrimSpace(bin), "etcd"), args: etcdArgs, dial: dialEtcd}, nil
 }
 
 func etcdArgs(folder string, i int, addresses []string) []string {

@@ -1,4 +1,4 @@
-module pontoon.dev/go-shim/etcd/suite/hashicorp
+module pontoon.dev/go-shim/bench/hashicorp
 
 go 1.25.0
 
