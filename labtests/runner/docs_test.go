@@ -173,7 +173,7 @@ func gather(t *testing.T, root string) *facts {
 	for _, rule := range append(proofs, suspicions...) {
 		f.rules[rule.ID] = true
 	}
-	files, err := filepath.Glob(filepath.Join(root, "labtests/runner/internal/bench/_textbook/*.go"))
+	files, err := filepath.Glob(filepath.Join(root, "labtests/runner/internal/textbook/_raft/*.go"))
 	if err != nil || len(files) == 0 {
 		t.Fatal(files, err)
 	}

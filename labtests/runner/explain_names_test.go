@@ -15,7 +15,7 @@ import (
 func withTextbook(replacements ...string) func(dir string) error {
 	return func(dir string) error {
 		dir = filepath.Join(dir, "src", "raft")
-		textbook, _ := filepath.Glob("internal/bench/_textbook/*.go")
+		textbook, _ := filepath.Glob("internal/textbook/_raft/*.go")
 		harness := []string{filepath.Join(dir, "config.go")}
 		for _, path := range append(harness, textbook...) {
 			text, err := os.ReadFile(path)

@@ -41,7 +41,7 @@ func textbookRaft(t *testing.T, year int, dir string) {
 	if imports == "" {
 		imports = `"6.5840/`
 	}
-	from := filepath.Join(root(t), "labtests", "runner", "internal", "bench", "_textbook")
+	from := filepath.Join(root(t), "labtests", "runner", "internal", "textbook", "_raft")
 	names, err := filepath.Glob(filepath.Join(from, "*.go"))
 	if err != nil || len(names) < 5 {
 		t.Fatal(names, err)

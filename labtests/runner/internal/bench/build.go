@@ -20,6 +20,7 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/rustlib"
+	textbookraft "pontoon.dev/labrun/internal/textbook"
 )
 
 // The implementations that need no directory.
@@ -115,7 +116,7 @@ func (b *builder) identify(name string) (*implementation, error) {
 		if err := os.MkdirAll(impl.raft, 0o777); err != nil {
 			return nil, err
 		}
-		return impl, writeFiles(embedded("_textbook"), impl.raft, "", b.tree)
+		return impl, writeFiles(textbookraft.Files(), impl.raft, "", b.tree)
 	}
 	if impl.About != "" {
 		return impl, nil

@@ -21,11 +21,11 @@ import (
 	"pontoon.dev/labrun/internal/mirror"
 )
 
-// The probe and the textbook Raft are Go files of somebody else's package raft,
+// The probe consists of Go files for a lab's package raft,
 // so they lie in directories that go does not look into. They are written for a
 // tree whose imports begin with fileImports.
 //
-//go:embed _probe/*.go _probe_kv/*.go _textbook/*.go
+//go:embed _probe/*.go _probe_kv/*.go
 var treeFiles embed.FS
 
 const fileImports = `"6.5840/`

@@ -13,6 +13,7 @@ import (
 	"pontoon.dev/labrun/internal/fixture"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
+	textbookraft "pontoon.dev/labrun/internal/textbook"
 )
 
 // inLab returns a builder for the lab tree at dir, or for the one that comes along.
@@ -69,7 +70,7 @@ func textbookWith(t *testing.T, dir, old, new string) string {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		t.Fatal(err)
 	}
-	if err := writeFiles(embedded("_textbook"), dir, "", embeddedTree(t)); err != nil {
+	if err := writeFiles(textbookraft.Files(), dir, "", embeddedTree(t)); err != nil {
 		t.Fatal(err)
 	}
 	change(t, filepath.Join(dir, "raft.go"), old, new)

@@ -211,7 +211,7 @@ func renamed(t *testing.T, names *strings.Replacer) overlay.Raft {
 
 func textbookFiles(t *testing.T) map[string]string {
 	t.Helper()
-	paths, err := filepath.Glob("../bench/_textbook/*.go")
+	paths, err := filepath.Glob("../textbook/_raft/*.go")
 	if err != nil || len(paths) == 0 {
 		t.Fatal(paths, err)
 	}

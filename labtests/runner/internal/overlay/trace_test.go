@@ -21,7 +21,7 @@ import (
 // textbookOf is labrun bench's Raft as a student of the tree's year would have it.
 func textbookOf(t *testing.T, tree *labtree.Tree) Raft {
 	t.Helper()
-	paths, err := filepath.Glob("../bench/_textbook/*.go")
+	paths, err := filepath.Glob("../textbook/_raft/*.go")
 	if err != nil || len(paths) == 0 {
 		t.Fatal(paths, err)
 	}
