@@ -28,7 +28,7 @@ for run in message=500000 state=50000 calls=50000 threads=20000 cluster=10000; d
   FUZZ_TARGET=$target "$out/$host/release/pontoon-fuzz" -runs="$execs" -max_len=512 -timeout=60 \
     -artifact_prefix="$failed/$target-" "$found" "$seeds" >"$log" 2>&1 || {
     grep -aE 'panicked|ERROR' -A 2 "$log" | head -20 || true
-    echo "fuzz: $target failed. The input is in $failed; once the defect is mended, keep the input in $kept/$target ($0 says how)."
+    echo "fuzz: $target failed. The input is in $failed; after you fix the bug, add it to $kept/$target (see the top of $0)."
     exit 1
   }
   awk -v target="$target" '$2 == "DONE" {done = $0} END {

@@ -36,9 +36,8 @@ mod events;
 mod failure;
 #[cfg(any(test, feature = "fuzzing"))]
 #[doc(hidden)]
+#[path = "../fuzz_targets/mod.rs"]
 pub mod fuzzing;
-#[cfg(test)]
-mod hostile;
 mod node;
 mod raw;
 mod slab;

@@ -1,13 +1,13 @@
-//! Damaged messages, through the C functions: a status, no change, and no memory on
-//! their word. The tests of [`codec`](crate::codec) look closer.
+//! Passes corrupt messages to the C API. Each call must return an error, leave the node
+//! unchanged, and not allocate memory based on an unchecked length.
 
 use std::collections::BTreeSet;
 use std::ptr::null_mut;
 
+use super::host::{self, Disk};
+use super::outputs::messages;
 use crate::abi::{PontoonStatus::*, *};
 use crate::api::*;
-use crate::fuzzing::host::{self, Disk};
-use crate::fuzzing::messages;
 use crate::testing::allocated;
 
 fn make(id: u64) -> PontoonNode {
@@ -93,7 +93,7 @@ fn kind(message: &[u8]) -> u32 {
 }
 
 #[test]
-fn damaged_messages_are_refused_and_change_nothing() {
+fn corrupt_messages_are_rejected_and_change_nothing() {
     let (node, requests) = (make(1), requests());
     let fresh = observe(node);
     for message in &requests {
@@ -121,7 +121,7 @@ fn damaged_messages_are_refused_and_change_nothing() {
 
 /// A flipped bit may make another valid message. It costs no node.
 #[test]
-fn flipped_bits_in_messages_harm_nobody() {
+fn flipped_bits_cause_no_panic() {
     let bystander = make(3);
     let fresh = observe(bystander);
     for message in requests() {

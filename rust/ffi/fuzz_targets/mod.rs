@@ -1,32 +1,33 @@
-//! Fuzz targets: what `rust/fuzz` drives by coverage, and what a test here
-//! replays from `tests/corpus`. A target panics where the library is wrong.
+//! Fuzz targets. `rust/fuzz` runs them under libFuzzer, and `cargo test` replays
+//! `tests/corpus` through them. A target panics when it finds a bug in the library.
 //!
-//! - [`message`], [`state`]: the decoders, with bytes as they come and with
-//!   valid encodings that were tampered with
-//! - [`calls`], [`threads`]: any functions of the ABI in any order on handles in
-//!   any state, from one thread with the exact status known, and from two
-//! - [`cluster`]: three servers whose network, disks and crashes the input
-//!   chooses, with Raft's safety properties
+//! They are compiled as the library's module `fuzzing`, because they call its private decoders.
+//!
+//! - [`message`], [`state`]: the decoders, on raw bytes and on corrupted valid encodings
+//! - [`calls`], [`threads`]: arbitrary sequences of C API calls on handles in any state,
+//!   from one thread (with the exact expected status) and from two
+//! - [`cluster`]: three servers, checked for Raft's safety properties; the input
+//!   controls their network, disks and crashes
 
 mod calls;
 mod cluster;
+#[cfg(test)]
+mod corpus_tests;
+#[cfg(test)]
+mod corrupt_input_tests;
 mod decode;
 mod drain;
-pub(crate) mod host;
+mod host;
 mod input;
-mod lives;
+mod lifecycle;
 mod model;
 mod outputs;
-#[cfg(test)]
-mod tests;
 
 pub use calls::{calls, threads};
 pub use cluster::cluster;
 pub use decode::{message, state};
 #[cfg(test)]
 pub(crate) use input::Input;
-#[cfg(test)]
-pub(crate) use outputs::messages;
 
 /// A target by its name.
 pub type Target = (&'static str, fn(&[u8]));
