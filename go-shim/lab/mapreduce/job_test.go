@@ -10,6 +10,7 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 )
 
@@ -86,5 +87,16 @@ func TestOtherWorkersDoTheTasksOfThoseThatEnd(t *testing.T) {
 }
 
 func TestWorkerWithoutACoordinatorEnds(t *testing.T) {
-	Work(filepath.Join(t.TempDir(), "socket"), words, count)
+	socket := filepath.Join(t.TempDir(), "socket")
+	synctest.Test(t, func(t *testing.T) {
+		calls, start := 0, time.Now()
+		Work(socket, func(_, _ string) []KeyValue { calls++; return nil }, func(string, []string) string { calls++; return "" })
+		if calls != 0 {
+			t.Errorf("the worker called the application %d times without a task", calls)
+		}
+		// Long enough for a coordinator that is starting, short enough not to delay the lab's tests.
+		if waited := time.Since(start); waited < 500*time.Millisecond || waited > time.Second {
+			t.Errorf("the worker waited %v of virtual time for a coordinator, want 0.5 to 1 s", waited)
+		}
+	})
 }

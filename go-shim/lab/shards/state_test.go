@@ -5,6 +5,7 @@ import (
 	"encoding/binary"
 	"fmt"
 	"math/rand/v2"
+	"reflect"
 	"strings"
 	"testing"
 
@@ -202,9 +203,24 @@ func TestDamagedSnapshotsAreRefused(t *testing.T) {
 
 // Bytes that no group has sent do not end the server.
 func TestDamagedParcels(t *testing.T) {
-	s := &state{gid: 1}
-	s.config.Shards[0] = 1
-	for _, command := range [][]byte{{opInstall}, {opInstall, 0, 200, 1}, {opInstall, 0, 0, 0, 0, 200, 1}} {
-		s.apply(command)
+	for name, test := range map[string]struct {
+		command   []byte
+		installed bool // whether shard 0, which the group waits for, is there afterwards
+	}{
+		"no contents":                     {[]byte{opInstall}, false},
+		"shard 200":                       {[]byte{opInstall, 0, 200, 1}, false},
+		"an empty shard 0, and shard 200": {[]byte{opInstall, 0, 0, 0, 0, 200, 1}, true},
+	} {
+		got, want := &state{gid: 1}, &state{gid: 1}
+		got.config.Shards[0], want.config.Shards[0] = 1, 1
+		if test.installed {
+			want.shards[0] = newShard()
+		}
+		if reply := got.apply(test.command); !bytes.Equal(reply, []byte{done}) {
+			t.Errorf("%s: reply %v, want %v, so that the sender does not retry", name, reply, done)
+		}
+		if !reflect.DeepEqual(got, want) {
+			t.Errorf("%s: state %+v, want %+v", name, got, want)
+		}
 	}
 }
