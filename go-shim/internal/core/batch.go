@@ -5,6 +5,8 @@ package core
 /*
 #cgo noescape work
 #cgo nocallback work
+#cgo noescape early
+#cgo nocallback early
 #cgo noescape apply
 #cgo nocallback apply
 #include "pontoon.h"
@@ -13,6 +15,10 @@ package core
 // long as the call. It does not check a number.
 static PontoonStatus work(PontoonNode node, uint64_t now_ms, uintptr_t work, uintptr_t events) {
     PontoonStatus status = pontoon_work(node, now_ms, (PontoonWork *)work);
+    return status == PONTOON_OK && events != 0 ? pontoon_events(node, (PontoonEvents *)events) : status;
+}
+static PontoonStatus early(PontoonNode node, uint64_t now_ms, uintptr_t early, uintptr_t step, uintptr_t events) {
+    PontoonStatus status = pontoon_early(node, now_ms, (PontoonEarly *)early, (PontoonStep *)step);
     return status == PONTOON_OK && events != 0 ? pontoon_events(node, (PontoonEvents *)events) : status;
 }
 static PontoonStatus apply(PontoonNode node, size_t max_bytes, uintptr_t apply, uintptr_t events) {
@@ -47,6 +53,26 @@ func (n *Node) Work(nowMS uint64) (*Work, error) {
 		n.persist(w.persist)
 	}
 	return b, nil
+}
+
+// Early takes the requests that a leader would otherwise hold until the outstanding batch is
+// done; ErrNoWork if none are due. Send them like Work.Early. They are valid until the next
+// Early or Free. The outstanding Work is not changed, so another goroutine may be writing it.
+// The Step has the events that Start left for the next batch.
+func (n *Node) Early(nowMS uint64) ([]Message, Step, error) {
+	n.dropEarly()
+	step, err := n.result(C.early(n.handle, C.uint64_t(nowMS), address(&n.early), address(&n.told.step), n.eventsAddress(n.untold)))
+	if err != nil {
+		return nil, Step{}, err
+	}
+	n.earlyMessages = appendMessages(n.earlyMessages[:0], n.early.messages, int(n.early.messages_len))
+	return n.earlyMessages, step, nil
+}
+
+// dropEarly forgets the views of the last Early, as dropWork does.
+func (n *Node) dropEarly() {
+	clear(n.earlyMessages)
+	n.early = C.PontoonEarly{struct_size: C.sizeof_PontoonEarly}
 }
 
 // persist is what Work says of a change. Field by field: a whole one would be put

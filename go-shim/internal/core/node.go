@@ -90,6 +90,7 @@ type Node struct {
 	started C.PontoonStarted
 	state   C.PontoonState
 	work    C.PontoonWork
+	early   C.PontoonEarly
 	apply   C.PontoonApply
 
 	trace    bool
@@ -100,6 +101,8 @@ type Node struct {
 	entries  []Entry   // backs change.Entries
 	applying Apply
 	applied  []Entry // backs applying.Entries
+
+	earlyMessages []Message // backs the result of Early
 }
 
 // maxEvents is how many events the core keeps between two calls. One call causes far
@@ -161,7 +164,10 @@ func Make(config Config, stored *Stored, nowMS uint64) (*Node, error) {
 	if status != C.PONTOON_OK {
 		return nil, &Error{Status: Status(status), Text: cString(text)}
 	}
-	if status = C.pontoon_set_log_tail(n.handle, C.size_t(config.LogTailBytes)); status != C.PONTOON_OK {
+	if status = C.pontoon_set_log_tail(n.handle, C.size_t(config.LogTailBytes)); status == C.PONTOON_OK {
+		status = C.pontoon_enable_early(n.handle)
+	}
+	if status != C.PONTOON_OK {
 		n.Free()
 		return nil, Status(status)
 	}
@@ -295,6 +301,7 @@ func (n *Node) WorkDone(nowMS, sequence uint64) (Step, error) {
 // Free ends the node and all views of it. Safe to call again.
 func (n *Node) Free() {
 	n.dropWork()
+	n.dropEarly()
 	n.ApplyDone()
 	C.pontoon_free(n.handle)
 	n.handle = 0
@@ -314,6 +321,7 @@ func (n *Node) stepped() Step {
 	return Step{
 		DeadlineMS: uint64(n.told.step.deadline_ms),
 		Work:       n.told.step.ready&C.PONTOON_READY_WORK != 0,
+		Early:      n.told.step.ready&C.PONTOON_READY_EARLY != 0,
 		Apply:      n.told.step.ready&C.PONTOON_READY_APPLY != 0,
 		Reads:      n.told.step.ready&C.PONTOON_READY_READS != 0,
 		Identity:   n.told.step.ready&C.PONTOON_READY_IDENTITY != 0,

@@ -66,6 +66,7 @@ type methods interface {
 	Receive(nowMS, ticket uint64, message []byte) (Step, error)
 	Undelivered(nowMS, to, ticket uint64) (Step, error)
 	Work(nowMS uint64) (*Work, error)
+	Early(nowMS uint64) ([]Message, Step, error)
 	WorkDone(nowMS, sequence uint64) (Step, error)
 	Apply(maxBytes int) (*Apply, error)
 	ApplyDone()

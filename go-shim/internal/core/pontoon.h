@@ -62,6 +62,7 @@
  *   pontoon_last_error, pontoon_status_text   why a call failed
  *   pontoon_events, pontoon_describe          what happens in a node, and what a message says
  *   pontoon_undelivered                       a message was lost: saves a timeout
+ *   pontoon_enable_early, pontoon_early       replicate while the leader's own write is outstanding
  *   pontoon_start_change, pontoon_apply_change, pontoon_get_members
  *                                             servers join, leave and become voters
  *   pontoon_read, pontoon_reads               linearizable reads without a log entry
@@ -103,8 +104,8 @@
  * TIME. now_ms is your monotonic clock in milliseconds, the same for all calls on a node.
  * A time before the last one counts as the last one.
  *
- * LINK with libpontoon.so, or with libpontoon.a -lpthread -ldl -lm. The header is C99 to
- * C23, and C++11 or later.
+ * LINK with libpontoon.so, or with libpontoon.a -lpthread -ldl -lm. The header is tested as
+ * C99, C11, C17 and C++17.
  */
 
 
@@ -160,6 +161,9 @@
 
 // PontoonStep.ready: the result of pontoon_get_identity has changed.
 #define PONTOON_READY_IDENTITY 16
+
+// PontoonStep.ready: call pontoon_early. Set only after pontoon_enable_early.
+#define PONTOON_READY_EARLY 32
 
 // PontoonState.role: answers candidates and leaders.
 #define PONTOON_ROLE_FOLLOWER 0
@@ -574,6 +578,16 @@ typedef struct PontoonWork {
     size_t messages_len;
 } PontoonWork;
 
+// A leader's requests that need not wait for the outstanding batch.
+typedef struct PontoonEarly {
+    // sizeof(PontoonEarly).
+    size_t struct_size;
+    // Send them like PontoonWork.early.
+    const struct PontoonMessage *messages;
+    // Number of messages.
+    size_t messages_len;
+} PontoonEarly;
+
 // A node, seen from outside.
 typedef struct PontoonState {
     // sizeof(PontoonState).
@@ -874,6 +888,30 @@ PontoonStatus pontoon_work_done(PontoonNode node,
                                 uint64_t now_ms,
                                 uint64_t sequence,
                                 struct PontoonStep *step);
+
+// Makes later steps report PONTOON_READY_EARLY. A program that does not call this never
+// sees that flag.
+//
+// Errors: the usual.
+PONTOON_MUST_USE PontoonStatus pontoon_enable_early(PontoonNode node);
+
+// Takes the requests that a leader would otherwise hold until the outstanding batch is
+// done: new entries, the commit index, heartbeats, read confirmations and snapshots. They
+// may leave before that batch is durable (Raft thesis, section 10.2.1). The leader still
+// counts itself only for durable entries, and the next batch writes the entries that were
+// sent this way. Calling this is optional. Stop calling it when a write hangs: the
+// heartbeats would keep a leader in place that can apply nothing.
+//
+// What `*early` points to is valid until the next pontoon_early or pontoon_free. The
+// outstanding batch is not changed, so another thread may be writing it.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK (nothing is due, no batch is outstanding,
+// or this server is not the leader).
+PONTOON_MUST_USE
+PontoonStatus pontoon_early(PontoonNode node,
+                            uint64_t now_ms,
+                            struct PontoonEarly *early,
+                            struct PontoonStep *step);
 
 // Takes what the service is to do next: a snapshot, or at least one entry. There are
 // more entries while they have at most `max_bytes`, with 32 added for each. A node

@@ -43,6 +43,7 @@ const AtOnce = ^uint64(0)
 type Step struct {
 	DeadlineMS uint64  // when Tick is due; NoDeadline if never
 	Work       bool    // Work has something
+	Early      bool    // Early has something; only while a batch is outstanding
 	Apply      bool    // Apply has something
 	Reads      bool    // Reads has something
 	Identity   bool    // the result of Identity has changed

@@ -101,6 +101,7 @@ mutants! {
     BootstrapsAgain = "bootstraps-again", "rule 68: empty servers start a cluster that is known to exist";
     ServesOtherHistory = "serves-other-history", "rule 69: a follower whose committed log contradicts its leader's goes on";
     DropsLogTail = "drops-log-tail", "rule 70: a snapshot compacts the tail that should stay behind it";
+    EarlyEntriesUnwritten = "early-entries-unwritten", "rule 71: entries that were sent during a write are not written until the next heartbeat";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -440,3 +440,7 @@ pub(crate) fn may_send_snapshot(by_host: bool, has_refused: bool) -> bool {
 pub(crate) fn ends_carrying() -> bool {
     !on(Mutant::SnapshotFailsForEver) && right::ends_carrying()
 }
+
+pub(crate) fn writes_sent_entries(has_sent: bool) -> bool {
+    !on(Mutant::EarlyEntriesUnwritten) && right::writes_sent_entries(has_sent)
+}

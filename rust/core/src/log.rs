@@ -189,6 +189,11 @@ impl Log {
         self.dirty_from.is_some()
     }
 
+    /// Whether the entry at `index` changed since the last batch was taken.
+    pub(crate) fn is_dirty_at(&self, index: Index) -> bool {
+        self.dirty_from.is_some_and(|from| from <= index)
+    }
+
     /// What changed since the last call, to be written.
     pub(crate) fn take_delta(&mut self) -> Option<LogDelta> {
         self.writing_to = Some(self.last_index());

@@ -434,6 +434,11 @@ pub(crate) fn deliverable_index(commit_index: Index, stable_index: Index) -> Ind
     commit_index.min(stable_index)
 }
 
+/// The next batch writes the entries that left while a batch was outstanding (rule 71).
+pub(crate) fn writes_sent_entries(has_sent: bool) -> bool {
+    has_sent
+}
+
 // Snapshots
 
 /// A snapshot that does not reach beyond the commit index is old: the state

@@ -10,66 +10,45 @@ use crate::failure::Failure;
 use crate::raw;
 use crate::stored::Change;
 
-/// Buffers that every batch uses again. They change in [`Batch::fill`] and
-/// [`Batch::finish`] only, between which views are valid.
+/// Encoded messages and the views of them.
 #[derive(Default)]
-pub(crate) struct Batch {
-    sequence: u64,
-    outstanding: bool,
+pub(crate) struct Messages {
     encoded: Vec<u8>,
-    messages: Vec<PontoonMessage>,
-    change: Change,
+    views: Vec<PontoonMessage>,
 }
 
-// SAFETY: the pointers in `messages` lead into `encoded`, and those in `change`
-// into itself and into the node's state, which all move between threads together.
-unsafe impl Send for Batch {}
+// SAFETY: the pointers in `views` lead into `encoded`, and both move between threads together.
+unsafe impl Send for Messages {}
 
-impl Batch {
-    pub(crate) fn is_outstanding(&self) -> bool {
-        self.outstanding
-    }
-
+impl Messages {
+    /// Encodes messages into the released buffer. The views are valid until [`Messages::release`].
+    ///
     /// # Panics
     /// A message is longer than the limit, which the limits on commands,
     /// entries and chunks rule out.
-    pub(crate) fn fill(
+    pub(crate) fn encode<'a>(
         &mut self,
-        work: Work,
+        messages: impl Iterator<Item = &'a Outgoing>,
         labels: &[Label],
-        commit_index: u64,
-        whole: Option<&Blob>,
-    ) -> PontoonWork {
-        self.messages.clear();
-        for (at, outgoing) in work.send_early.iter().chain(&work.send).enumerate() {
+    ) -> &[PontoonMessage] {
+        self.views.clear();
+        for (at, outgoing) in messages.enumerate() {
             self.push(outgoing, labels.get(at).unwrap_or(&Label::Absent));
         }
-        // The buffer no longer moves: the messages stand in it one after another.
+        // The buffer no longer moves, and holds the messages one after another.
         let mut rest = self.encoded.as_slice();
-        for message in &mut self.messages {
+        for message in &mut self.views {
             let (bytes, after) = rest.split_at(message.data.len);
             message.data = raw::view(bytes);
             rest = after;
         }
-        self.sequence += 1;
-        self.outstanding = true;
-
-        let (early, messages) = self.messages.split_at(work.send_early.len());
-        PontoonWork {
-            struct_size: 0,
-            sequence: self.sequence,
-            early: raw::start(early),
-            early_len: early.len(),
-            persist: self.change.hold(work.persist, commit_index, whole),
-            messages: raw::start(messages),
-            messages_len: messages.len(),
-        }
+        &self.views
     }
 
     fn push(&mut self, outgoing: &Outgoing, label: &Label) {
         let len = codec::encode_labelled(&outgoing.envelope, label, &mut self.encoded)
             .unwrap_or_else(|failure| panic!("{failure}"));
-        self.messages.push(PontoonMessage {
+        self.views.push(PontoonMessage {
             to: outgoing.envelope.to,
             ticket: outgoing.ticket,
             is_reply: (!outgoing.envelope.message.is_request()).into(),
@@ -81,6 +60,54 @@ impl Batch {
         });
     }
 
+    /// Ends the views.
+    pub(crate) fn release(&mut self) {
+        raw::reuse(&mut self.encoded);
+    }
+}
+
+/// Buffers that every batch uses again. They change in [`Batch::fill`] and
+/// [`Batch::finish`] only, between which views are valid.
+#[derive(Default)]
+pub(crate) struct Batch {
+    sequence: u64,
+    outstanding: bool,
+    messages: Messages,
+    change: Change,
+}
+
+// SAFETY: the pointers in `change` lead into itself and into the node's state, which all move
+// between threads together.
+unsafe impl Send for Batch {}
+
+impl Batch {
+    pub(crate) fn is_outstanding(&self) -> bool {
+        self.outstanding
+    }
+
+    pub(crate) fn fill(
+        &mut self,
+        work: Work,
+        labels: &[Label],
+        commit_index: u64,
+        whole: Option<&Blob>,
+    ) -> PontoonWork {
+        let all = self.messages.encode(work.send_early.iter().chain(&work.send), labels);
+        self.sequence += 1;
+        self.outstanding = true;
+
+        let (early, messages) = all.split_at(work.send_early.len());
+        PontoonWork {
+            struct_size: 0,
+            sequence: self.sequence,
+            early: raw::start(early),
+            early_len: early.len(),
+            persist: self.change.hold(work.persist, commit_index, whole),
+            messages: raw::start(messages),
+            messages_len: messages.len(),
+        }
+    }
+
     /// Ends the batch `sequence`, if that is the outstanding one.
     pub(crate) fn finish(&mut self, sequence: u64) -> Result<(), Failure> {
         if !self.outstanding || self.sequence != sequence {
@@ -90,7 +117,7 @@ impl Batch {
             }));
         }
         self.outstanding = false;
-        raw::reuse(&mut self.encoded);
+        self.messages.release();
         self.change.release();
         Ok(())
     }

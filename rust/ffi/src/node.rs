@@ -4,10 +4,11 @@ use pontoon_core::Raft;
 
 use crate::abi::*;
 use crate::applied::Applied;
-use crate::batch::Batch;
+use crate::batch::{Batch, Messages};
 use crate::blob::Blob;
 use crate::events::Events;
 use crate::failure::Failure;
+use crate::raw;
 use crate::stored::Size;
 
 const DRAINING: Failure = Failure::WorkOutstanding("another thread is draining the node");
@@ -28,6 +29,10 @@ pub(crate) struct Node {
     whole: Option<Blob>,
     size: Size,
     batch: Batch,
+    /// What pontoon_early returned last.
+    early: Messages,
+    /// Whether steps report PONTOON_READY_EARLY.
+    pub(crate) reports_early: bool,
     applied: Applied,
     pub(crate) events: Events,
     /// The drain that owns the outputs, if there is one.
@@ -54,6 +59,8 @@ impl Node {
             whole,
             size,
             batch: Batch::default(),
+            early: Messages::default(),
+            reports_early: false,
             applied: Applied::default(),
             events: Events::default(),
             reads: Vec::new(),
@@ -88,6 +95,9 @@ impl Node {
         let mut ready = 0;
         if self.raft.has_work() && !self.batch.is_outstanding() {
             ready |= PONTOON_READY_WORK;
+        }
+        if self.reports_early && self.raft.has_early() {
+            ready |= PONTOON_READY_EARLY;
         }
         if self.raft.has_apply() {
             ready |= PONTOON_READY_APPLY;
@@ -143,6 +153,22 @@ impl Node {
         }
         let commit_index = self.raft.status().commit_index;
         Ok(self.batch.fill(work, &labels, commit_index, self.whole.as_ref()))
+    }
+
+    /// Takes the messages that need not wait for the outstanding batch, and leaves its view alone.
+    pub(crate) fn take_early(&mut self, now_ms: u64) -> Result<PontoonEarly, Failure> {
+        let now_ms = self.clock(now_ms);
+        let (early, labels) = self.raft.take_labelled_early(now_ms);
+        if early.is_empty() {
+            return Err(Failure::NoWork);
+        }
+        self.early.release();
+        let messages = self.early.encode(early.iter(), &labels);
+        Ok(PontoonEarly {
+            struct_size: 0,
+            messages: raw::start(messages),
+            messages_len: messages.len(),
+        })
     }
 
     /// Ends the outstanding batch.

@@ -41,7 +41,7 @@ macro_rules! sized {
 
 sized! {
     PontoonConfig PontoonStored PontoonStep PontoonStarted PontoonState PontoonWork PontoonApply PontoonCallbacks
-    PontoonEvents PontoonMessageInfo PontoonReads PontoonIdentity
+    PontoonEvents PontoonMessageInfo PontoonReads PontoonIdentity PontoonEarly
 }
 
 /// # Safety

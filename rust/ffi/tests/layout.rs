@@ -59,6 +59,7 @@ fn facts() -> Vec<Fact> {
         PontoonReads { struct_size, reads, reads_len }
         PontoonMessage { to, ticket, is_reply, kind, data }
         PontoonWork { struct_size, sequence, early, early_len, persist, messages, messages_len }
+        PontoonEarly { struct_size, messages, messages_len }
         PontoonEntry { index, term, kind, reserved, data }
         PontoonApply { struct_size, snapshot, entries, entries_len }
         PontoonEvent { kind, role, has_peer, reserved, peer, term, index, log_term, last, digest }
@@ -75,7 +76,7 @@ fn facts() -> Vec<Fact> {
     let numbers: Vec<Fact> = numbers! {
         PONTOON_ABI_VERSION PONTOON_COMMAND_BYTES_MAX PONTOON_MESSAGE_BYTES_MAX PONTOON_VOTERS_MAX
         PONTOON_PROFILE_LAB PONTOON_PROFILE_SERVICE PONTOON_READY_WORK PONTOON_READY_APPLY PONTOON_READY_EVENTS PONTOON_READY_READS PONTOON_READY_IDENTITY
-        PONTOON_ROLE_PRE_CANDIDATE PONTOON_ENTRY_CHANGE PONTOON_SEAT_VOTER PONTOON_SEAT_OUTGOING PONTOON_SEAT_LEARNER
+        PONTOON_READY_EARLY PONTOON_ROLE_PRE_CANDIDATE PONTOON_ENTRY_CHANGE PONTOON_SEAT_VOTER PONTOON_SEAT_OUTGOING PONTOON_SEAT_LEARNER
         PONTOON_SEAT_DEMOTED PONTOON_SEAT_REMOVED PONTOON_PEER_PROBE PONTOON_PEER_REPLICATE PONTOON_PEER_SNAPSHOT
         PONTOON_EVENT_MEMBER PONTOON_MESSAGE_TIMEOUT_NOW PONTOON_MESSAGE_READ_INDEX PONTOON_MESSAGE_PRE_VOTE
         PONTOON_ROLE_FOLLOWER PONTOON_ROLE_CANDIDATE PONTOON_ROLE_LEADER PONTOON_ENTRY_COMMAND PONTOON_ENTRY_NOOP

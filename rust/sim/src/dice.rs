@@ -47,6 +47,8 @@ pub(crate) enum Purpose {
     Storage,
     /// The tail of the log behind a snapshot.
     LogTail,
+    /// Whether hosts replicate while a batch is outstanding.
+    Early,
 }
 
 /// The generator for decision number `nth` of its kind.

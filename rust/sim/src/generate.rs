@@ -18,6 +18,7 @@ impl Plan {
     pub(crate) fn of_seed(seed: u64) -> Plan {
         let mut rng = dice(seed, Purpose::Plan, 0, 0);
         let mut setup = setup(&mut rng);
+        setup.sends_early = chance(&mut dice(seed, Purpose::Early, 0, 0), 400);
         let mut service_rng = dice(seed, Purpose::Service, 0, 0);
         if setup.profile == Profile::Service {
             changes::set_up(&mut service_rng, &mut setup);
@@ -108,6 +109,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
         command_padding: pick(rng, &[0, 0, 20, 200]),
         drift_ppm: pick(rng, &[0, 200, 20_000]),
         busy_recovery: false,
+        sends_early: false,
         service: Service {
             founders: 0,
             founded_by_entry: false,

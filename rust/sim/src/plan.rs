@@ -195,6 +195,8 @@ pub(crate) struct Setup {
     pub(crate) drift_ppm: i64,
     /// Clients go on while the cluster recovers.
     pub(crate) busy_recovery: bool,
+    /// Hosts replicate while a batch is outstanding (rule 71).
+    pub(crate) sends_early: bool,
     pub(crate) service: Service,
 }
 

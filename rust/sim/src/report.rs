@@ -138,7 +138,7 @@ fn describe_setup(setup: &Setup) -> String {
     format!(
         "  {servers} servers, {profile:?}, election timeout {}..{} ms, heartbeat {heartbeat_ms} ms, \
          coalesce {} ms, {} in flight of {} bytes, pieces of {} bytes\n  \
-         {}latency {:?} us, write {:?} us, done {:?} us, wake {:?} us, apply {:?} us, late {:?} us, {} clients, snapshot every {:?}\n",
+         {}latency {:?} us, write {:?} us, done {:?} us, wake {:?} us, apply {:?} us, late {:?} us, {} clients, snapshot every {:?}{}\n",
         election_ms.0,
         election_ms.1,
         setup.coalesce_ms,
@@ -153,7 +153,12 @@ fn describe_setup(setup: &Setup) -> String {
         setup.apply_us,
         setup.late_us,
         setup.clients,
-        setup.snapshot_every
+        setup.snapshot_every,
+        if setup.sends_early {
+            ", leaders send during a write"
+        } else {
+            ""
+        }
     )
 }
 

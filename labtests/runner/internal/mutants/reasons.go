@@ -74,5 +74,6 @@ var reasons = map[string]map[string]string{"lab": {
 	"bootstraps-again":            noIdentity,
 	"serves-other-history":        noIdentity,
 	"drops-log-tail":              "the lab profile keeps no tail of the log",
+	"early-entries-unwritten":     syncedDisk,
 	"compact-under-transfer":      "the next snapshot brings what was compacted: " + slowOnly,
 }}

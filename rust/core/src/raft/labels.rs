@@ -87,6 +87,17 @@ impl Raft {
         Some((work, labels))
     }
 
+    /// Like [`take_early`](Raft::take_early), with one label for each message. There are none if
+    /// the server has no identity.
+    pub fn take_labelled_early(&mut self, now_ms: u64) -> (Vec<Outgoing>, Vec<Label>) {
+        let early = self.take_early(now_ms);
+        let labels = match &self.identity {
+            Some(state) => early.iter().map(|outgoing| state.label(&outgoing.envelope)).collect(),
+            None => Vec::new(),
+        };
+        (early, labels)
+    }
+
     /// Like [`receive`](Raft::receive), for a message and its label. A request that is rejected
     /// for its label still gets one reply, unless the sender could not read it.
     ///

@@ -2,6 +2,7 @@
 //! snapshots each have a file of their own beside this one.
 
 mod append;
+mod early;
 mod election;
 mod identity;
 mod labels;

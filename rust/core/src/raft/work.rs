@@ -17,7 +17,9 @@ pub(super) struct Pending {
     /// Whether storage should write the commit index, if it keeps one.
     pub(super) is_commit_new: bool,
     /// Whether a batch is being worked on.
-    is_outstanding: bool,
+    pub(super) is_outstanding: bool,
+    /// Whether the leader has sent entries that no batch has taken yet (rule 71).
+    pub(super) is_log_sent: bool,
     /// A leader's snapshot that the state machine has not seen yet.
     pub(super) install: Option<Snapshot>,
     /// Last index that storage was given; known only while events are recorded.
@@ -33,6 +35,7 @@ impl Pending {
             is_snapshot_new: false,
             is_commit_new: false,
             is_outstanding: false,
+            is_log_sent: false,
             install: None,
             given_index: last_index,
             done: None,
@@ -49,6 +52,7 @@ impl Raft {
                 || self.hard_state != self.pending.hard_state
                 || self.pending.is_snapshot_new
                 || self.pending.is_commit_new
+                || self.pending.is_log_sent
                 || self.identity.as_ref().is_some_and(|state| state.is_dirty)
                 || self.is_log_due())
     }
@@ -84,6 +88,7 @@ impl Raft {
         let mut persist = is_changed.then(|| rules::to_persist(self.role(), self.hard_state, snapshot, log));
         self.pending.hard_state = self.hard_state;
         self.pending.is_snapshot_new = false;
+        self.pending.is_log_sent = false;
         self.pending.is_outstanding = true;
         if self.config.trace_events > 0 {
             self.pending.done = persist.as_ref().map(|persist| self.persisted(persist));

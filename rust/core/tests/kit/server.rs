@@ -183,7 +183,7 @@ impl Server {
         self.raft.work_done(self.now_ms);
     }
 
-    fn sends(&mut self, out: Vec<Outgoing>) {
+    pub fn sends(&mut self, out: Vec<Outgoing>) {
         for Outgoing { envelope, .. } in &out {
             self.latest.insert(envelope.to, envelope.message.clone());
         }

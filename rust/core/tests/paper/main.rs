@@ -8,6 +8,7 @@ mod kit;
 
 mod append_entries;
 mod by_reference;
+mod early;
 mod elections;
 mod identity;
 mod install_snapshot;

@@ -1,13 +1,14 @@
 //! The types that cross the boundary, as C sees them. Their documentation is
 //! the header's.
 
+mod early;
 mod identity;
 mod numbers;
 
 use libc::{c_int, c_void};
 use pontoon_core::Role;
 
-pub use {identity::*, numbers::*};
+pub use {early::*, identity::*, numbers::*};
 
 /// The result of a call. 0 is success.
 #[repr(i32)]

@@ -29,6 +29,8 @@ pub const PONTOON_READY_EVENTS: u32 = 4;
 pub const PONTOON_READY_READS: u32 = 8;
 /// PontoonStep.ready: the result of pontoon_get_identity has changed.
 pub const PONTOON_READY_IDENTITY: u32 = 16;
+/// PontoonStep.ready: call pontoon_early. Set only after pontoon_enable_early.
+pub const PONTOON_READY_EARLY: u32 = 32;
 
 /// PontoonState.role: answers candidates and leaders.
 pub const PONTOON_ROLE_FOLLOWER: u32 = 0;

@@ -45,6 +45,48 @@ pub unsafe extern "C" fn pontoon_work_done(
     })
 }
 
+/// Makes later steps report PONTOON_READY_EARLY. A program that does not call this never
+/// sees that flag.
+///
+/// Errors: the usual.
+#[unsafe(no_mangle)]
+#[must_use]
+pub extern "C" fn pontoon_enable_early(node: PontoonNode) -> PontoonStatus {
+    with_node(node, |node| {
+        node.reports_early = true;
+        Ok(())
+    })
+}
+
+/// Takes the requests that a leader would otherwise hold until the outstanding batch is
+/// done: new entries, the commit index, heartbeats, read confirmations and snapshots. They
+/// may leave before that batch is durable (Raft thesis, section 10.2.1). The leader still
+/// counts itself only for durable entries, and the next batch writes the entries that were
+/// sent this way. Calling this is optional. Stop calling it when a write hangs: the
+/// heartbeats would keep a leader in place that can apply nothing.
+///
+/// What `*early` points to is valid until the next pontoon_early or pontoon_free. The
+/// outstanding batch is not changed, so another thread may be writing it.
+///
+/// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK (nothing is due, no batch is outstanding,
+/// or this server is not the leader).
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_early(
+    node: PontoonNode,
+    now_ms: u64,
+    early: *mut PontoonEarly,
+    step: *mut PontoonStep,
+) -> PontoonStatus {
+    with_node(node, |node| {
+        // SAFETY: the caller's pointers are valid during this call.
+        let (out, step) = unsafe { (raw::output(early)?, step_out(step)?) };
+        out.write(node.take_early(now_ms)?);
+        write_step(step, node);
+        Ok(())
+    })
+}
+
 /// Takes what the service is to do next: a snapshot, or at least one entry. There are
 /// more entries while they have at most `max_bytes`, with 32 added for each. A node
 /// hands out every committed entry once, in order, beginning after the snapshot that

@@ -33,13 +33,13 @@ impl Cluster {
     fn begin_batch(&mut self, scenario: &mut Scenario, at: usize) -> bool {
         let server = &mut self.servers[at];
         if server.batch.is_some() {
-            return false;
+            return scenario.sends_early() && self.send_early(scenario, at);
         }
         let now_ms = server.clock.read_ms(self.now_us);
         server.watch.called(at, now_ms);
         let raft = server.raft.as_mut().expect("the caller saw it running");
         let Some(work) = raft.take_work(now_ms) else {
-            let checked = self.servers[at].check_idle(at);
+            let checked = self.servers[at].check_idle(at).and(self.oracle.idle(at));
             self.check(checked);
             return false;
         };
@@ -66,6 +66,21 @@ impl Cluster {
         }
         self.begin_persist(scenario, at);
         true
+    }
+
+    /// Sends what need not wait for the outstanding batch (rule 71). Returns whether there was any.
+    fn send_early(&mut self, scenario: &mut Scenario, at: usize) -> bool {
+        let early = self.input(at, |raft, now_ms| raft.take_early(now_ms));
+        let is_any = !early.is_empty();
+        for outgoing in early {
+            let checked = self.oracle.sent_early(at, &outgoing);
+            self.check(checked);
+            self.send(scenario, at, outgoing);
+            if self.springs(scenario, at, CrashPoint::AmidEarlySends) {
+                break;
+            }
+        }
+        is_any
     }
 
     fn begin_persist(&mut self, scenario: &mut Scenario, at: usize) {

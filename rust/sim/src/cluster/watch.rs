@@ -83,8 +83,10 @@ impl Watch {
     /// servers that answer: each costs it much (rule 37).
     pub(super) fn said(&mut self, at: usize, to: usize, seq: u64, is_snapshot: bool) -> Checked {
         self.said_ms[to] = self.called_ms;
-        self.last_seq = seq;
-        self.requests.push_back((seq, self.called_ms));
+        // A request that waited for a batch may have been overtaken (rule 71).
+        let later = self.requests.iter().rev().take_while(|(other, _)| *other > seq).count();
+        self.requests.insert(self.requests.len() - later, (seq, self.called_ms));
+        self.last_seq = self.last_seq.max(seq);
         if self.requests.len() > REQUESTS_MAX {
             self.requests.pop_front();
         }

@@ -51,6 +51,13 @@ pub(crate) fn check_acknowledged(server: usize, index: Index, disk: Option<Link>
     })
 }
 
+/// The next batch writes what a leader sent during a write (rule 71).
+pub(crate) fn check_sent_written(server: usize, index: Index, is_written: bool) -> Checked {
+    PROPERTY.require(is_written, || {
+        format!("{} has sent entry {index} and does not write it", name(server))
+    })
+}
+
 /// A server starts from what recovery found: all that was durable, and no more.
 pub(crate) fn check_recovered(server: usize, disk: &HardState, log: &Shadow, found: &Restored) -> Checked {
     PROPERTY.require(found.hard_state == *disk, || {

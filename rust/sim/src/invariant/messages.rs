@@ -9,6 +9,27 @@ use super::oracle::Oracle;
 use super::transfer;
 
 impl Oracle {
+    /// A leader's request leaves while a batch is outstanding. It may carry entries that no batch
+    /// has had yet, but its term must be durable (rule 71).
+    pub(crate) fn sent_early(&mut self, at: usize, outgoing: &Outgoing) -> Checked {
+        let view = &mut self.servers[at];
+        let message = &outgoing.envelope.message;
+        if let Message::AppendEntries(m) = message {
+            for (before, entry) in (m.prev_log_index..).zip(&m.entries) {
+                if let (Some(link), None) = (view.known(before), view.known(before + 1)) {
+                    view.unwritten.push(link.after(entry));
+                }
+            }
+        }
+        durability::check_term(at, message.term(), &view.durable_hard_state)
+    }
+
+    /// The server has no work, so it must have written all that it sent.
+    pub(crate) fn idle(&self, at: usize) -> Checked {
+        let view = &self.servers[at];
+        durability::check_sent_written(at, view.written.last_index() + 1, view.unwritten.is_empty())
+    }
+
     /// A message leaves.
     pub(crate) fn sent(&mut self, at: usize, outgoing: &Outgoing) -> Checked {
         let view = &self.servers[at];
@@ -16,17 +37,13 @@ impl Oracle {
         let to = outgoing.envelope.to as usize - 1;
         match &outgoing.envelope.message {
             Message::AppendEntries(m) => {
-                self.matching.sent(
-                    at,
-                    m.prev_log_index,
-                    m.prev_log_term,
-                    view.written.get(m.prev_log_index),
-                )?;
+                self.matching
+                    .sent(at, m.prev_log_index, m.prev_log_term, view.known(m.prev_log_index))?;
                 let (last, count) = (m.entries.last(), m.entries.len() as Index);
                 match last {
                     Some(last) => {
                         let index = m.prev_log_index + count;
-                        self.matching.sent(at, index, last.term, view.written.get(index))
+                        self.matching.sent(at, index, last.term, view.known(index))
                     }
                     None => Ok(()),
                 }
@@ -81,7 +98,7 @@ impl Oracle {
             return Ok(());
         }
         let theirs = match &self.servers[leader] {
-            view if view.leads_visibly && view.leads == Some(term) => view.written.get(index),
+            view if view.leads_visibly && view.leads == Some(term) => view.known(index),
             // Nobody counts it any more; what it says must be here all the same.
             _ => view.durable.get(index),
         };
@@ -95,13 +112,9 @@ impl Oracle {
         let (changed_at, members) = view.members;
         let is_voter = (members.voters | members.outgoing) >> at & 1 == 1;
         match view.handover {
-            Some(index) if is_voter && index < self.servers[to].lost_from => transfer::check_asked(
-                at,
-                to,
-                index,
-                self.servers[to].durable.get(index),
-                view.written.get(index),
-            ),
+            Some(index) if is_voter && index < self.servers[to].lost_from => {
+                transfer::check_asked(at, to, index, self.servers[to].durable.get(index), view.known(index))
+            }
             None if !is_voter => {
                 let aware = self
                     .servers

@@ -25,6 +25,8 @@ pub(super) struct View {
     /// The log as of the latest batch, and what of it is on disk.
     pub(super) written: Shadow,
     pub(super) durable: Shadow,
+    /// The entries after `written` that it has sent as a leader (rule 71).
+    pub(super) unwritten: Vec<Link>,
     hard_state: HardState,
     pub(super) durable_hard_state: HardState,
     /// The latest batch changed the log from here on.
@@ -46,6 +48,16 @@ pub(super) struct View {
     pub(super) lost_from: Index,
     /// Where its log ended when it was to hand leadership over, in its present office.
     pub(super) handover: Option<Index>,
+}
+
+impl View {
+    /// The entry at `index`, if it was in a batch or in a message.
+    pub(super) fn known(&self, index: Index) -> Option<Link> {
+        match index.checked_sub(self.written.last_index() + 1) {
+            Some(after) => self.unwritten.get(after as usize).copied(),
+            None => self.written.get(index),
+        }
+    }
 }
 
 /// All properties of one run.
@@ -70,6 +82,7 @@ impl Oracle {
         let view = || View {
             written: Shadow::new(),
             durable: Shadow::new(),
+            unwritten: Vec::new(),
             hard_state: HardState::default(),
             durable_hard_state: HardState::default(),
             changed_from: Index::MAX,
@@ -213,7 +226,7 @@ impl Oracle {
     /// The leader took `server` as a voter, if the change is committed; it was to keep up first.
     pub(crate) fn promoted(&self, leader: usize, server: usize) -> Checked {
         let joined_at = self.memberships.joined_at(server);
-        let log = self.servers[leader].written.get(joined_at);
+        let log = self.servers[leader].known(joined_at);
         membership::check_promoted(server, joined_at, self.servers[server].durable.get(joined_at), log)
     }
 
@@ -227,6 +240,7 @@ impl Oracle {
         let view = &mut self.servers[at];
         let from = view.changed_from;
         view.written.copy_from(&view.durable, from);
+        view.unwritten.clear();
         view.hard_state = view.durable_hard_state;
         view.changed_from = Index::MAX;
         view.leads = None;
@@ -326,7 +340,7 @@ impl Oracle {
     }
 
     fn leader_commits(&mut self, at: usize, term: Term, commit: Index) -> Checked {
-        let link = self.servers[at].written.get(commit);
+        let link = self.servers[at].known(commit);
         let holders = self.holders(commit, link);
         let members = self.servers[at].members.1;
         commit_rule::check(at, term, commit, link, holders, members)?;
@@ -334,12 +348,9 @@ impl Oracle {
             return state_machine_safety::check_commit(at, commit, link, &self.committed);
         }
         let known = self.committed.last_index();
-        state_machine_safety::check_commit(at, known, self.servers[at].written.get(known), &self.committed)?;
+        state_machine_safety::check_commit(at, known, self.servers[at].known(known), &self.committed)?;
         for index in known + 1..=commit {
-            let link = self.servers[at]
-                .written
-                .get(index)
-                .expect("the log reaches its commit index");
+            let link = self.servers[at].known(index).expect("the log reaches its commit index");
             self.committed.push(link, term);
             self.memberships.committed(index, link)?;
         }
@@ -370,10 +381,16 @@ impl Oracle {
         persist: Option<&Persist>,
         seen: Option<Link>,
     ) -> Checked {
+        let view = &mut self.servers[at];
+        let sent_index = view.written.last_index() + view.unwritten.len() as Index;
+        let sent = std::mem::take(&mut view.unwritten).pop();
         if let Some(persist) = persist {
             self.persisted(at, status.commit_index, persist, seen)?;
         }
         let view = &mut self.servers[at];
+        if sent.is_some() && view.leads.is_some() {
+            durability::check_sent_written(at, sent_index, view.written.get(sent_index) == sent)?;
+        }
         let commit = status.commit_index;
         state_machine_safety::check_commit(at, commit, view.written.get(commit), &self.committed)?;
         if let Some(term) = view.leads {

@@ -205,6 +205,10 @@ impl Scenario {
         self.draw(at, self.plan.setup.late_us)
     }
 
+    pub(crate) fn sends_early(&self) -> bool {
+        self.plan.setup.sends_early
+    }
+
     pub(crate) fn apply_bytes(&self) -> usize {
         self.plan.setup.apply_bytes
     }

@@ -44,6 +44,7 @@ pub(crate) fn simulate(seed: u64) -> Outcome {
         histories: Default::default(),
         loss: [0, 10, 80][rng.random_range(0..3)],
         has_clients: true,
+        sends_early: dice(seed, Purpose::Early, 1, 0).random(),
         packets: Default::default(),
         lines: Vec::new(),
         violation: None,

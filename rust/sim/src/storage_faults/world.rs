@@ -59,6 +59,8 @@ pub(super) struct World {
     /// Per mille of the messages that are lost, and of those that are repeated late.
     pub(super) loss: u32,
     pub(super) has_clients: bool,
+    /// Whether hosts replicate while a batch is outstanding (rule 71).
+    pub(super) sends_early: bool,
     pub(super) packets: Packets,
     pub(super) lines: Vec<String>,
     pub(super) violation: Option<Violation>,
@@ -236,7 +238,7 @@ impl World {
     /// Finishes the batch that is being written, and begins the next one.
     fn write(&mut self, at: usize) {
         if self.machines[at].batch.is_some() && chance(&mut self.rng, 300) {
-            return;
+            return self.send_early(at);
         }
         let now_ms = self.now_ms;
         for (outgoing, label) in self.machines[at].finish_batch(now_ms) {
@@ -260,6 +262,17 @@ impl World {
         let persist = persist.map(|persist| (persist, raft.status().commit_index));
         machine.batch = Some((persist, send.into_iter().zip(labels).collect()));
         for (outgoing, label) in early {
+            self.send(at, outgoing, label);
+        }
+    }
+
+    fn send_early(&mut self, at: usize) {
+        let Some(raft) = self.machines[at].raft.as_mut().filter(|_| self.sends_early) else {
+            return;
+        };
+        let (early, labels) = raft.take_labelled_early(self.now_ms);
+        let labels = labels.into_iter().chain(std::iter::repeat(Label::Absent));
+        for (outgoing, label) in early.into_iter().zip(labels) {
             self.send(at, outgoing, label);
         }
     }
