@@ -37,8 +37,13 @@ fn library_dir() -> &'static Path {
     })
 }
 
-/// Says aloud what was not checked: the test harness hides what print! writes.
+/// Reports a check that was skipped because a tool is missing. With `CI=true` that is a failure.
+/// It writes to stderr directly, because the test harness captures `eprintln!`.
 fn not_checked(what: &str) {
+    assert!(
+        std::env::var("CI").as_deref() != Ok("true"),
+        "CI=true, and a tool is missing. Not checked: {what}"
+    );
     let mut stderr = std::io::stderr();
     let _ = writeln!(stderr, "NOT CHECKED: {what}");
 }
@@ -188,5 +193,23 @@ fn the_example_in_the_header_runs() {
         compile.arg(standard).arg(&file).arg("-o").arg(&binary);
         run(link_static(&mut compile));
         assert_eq!(run(&mut Command::new(&binary)), "hello\n");
+    }
+}
+
+/// The example of docs/c.md keeps its log between runs, and prints what the page shows.
+#[test]
+fn the_three_node_example_restarts_from_disk() {
+    let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));
+    let page = std::fs::read_to_string(crate_dir.join("../../docs/c.md")).unwrap();
+    let (binary, data) = (scratch("programs").join("three_nodes"), scratch("three_nodes"));
+    let mut compile = cc();
+    compile.arg("-std=c99").arg(crate_dir.join("examples/three_nodes.c"));
+    run(link_static(compile.arg("-o").arg(&binary)));
+    std::fs::remove_dir_all(&data).unwrap();
+    for (word, state) in [("hello", "hello"), ("world", "hello world")] {
+        let output = run(Command::new(&binary).arg(&data).arg(word));
+        let want: String = (1..=3).map(|id| format!("server {id} applied: {state}\n")).collect();
+        assert_eq!(output, want);
+        assert!(page.contains(&output), "docs/c.md does not show:\n{output}");
     }
 }
