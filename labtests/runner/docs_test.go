@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -46,7 +47,8 @@ func (f *facts) check(root, dir, text string) (wrong []string) {
 	say := func(format string, args ...any) { wrong = append(wrong, fmt.Sprintf(format, args...)) }
 	for _, m := range docLink.FindAllStringSubmatch(text, -1) {
 		path, anchor, _ := strings.Cut(m[1], "#")
-		if path != "" && !strings.Contains(path, "://") && !leads(filepath.Join(root, dir, path), anchor) {
+		if path == "" && !hasHeading(text, anchor) ||
+			path != "" && !strings.Contains(path, "://") && !leads(filepath.Join(root, dir, path), anchor) {
 			say("the link %s leads nowhere", m[1])
 		}
 	}
@@ -131,9 +133,13 @@ func leads(path, anchor string) bool {
 		return err == nil
 	}
 	text, err := os.ReadFile(path)
-	for _, m := range docHeading.FindAllStringSubmatch(string(text), -1) {
+	return err == nil && hasHeading(string(text), anchor)
+}
+
+func hasHeading(text, anchor string) bool {
+	for _, m := range docHeading.FindAllStringSubmatch(text, -1) {
 		if docNoWord.ReplaceAllString(strings.ReplaceAll(strings.ToLower(m[1]), " ", "-"), "") == anchor {
-			return err == nil
+			return true
 		}
 	}
 	return false
@@ -219,25 +225,25 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-// What the documents name is there: files, mutants, rules, targets, flags, tests.
-func TestDocuments(t *testing.T) {
-	root := root(t)
-	f := gather(t, root)
-	pages := []string{"README.md"}
+// pages returns the paths of README.md and of all pages in docs, relative to root.
+func pages(t *testing.T, root string) []string {
+	t.Helper()
+	all := []string{"README.md"}
 	for _, pattern := range []string{"docs/*.md", "docs/guide/*.md"} {
-		files, err := filepath.Glob(filepath.Join(root, pattern))
+		files, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", pattern, len(files), err)
 		}
-		for _, file := range files {
-			page, err := filepath.Rel(root, file)
-			if err != nil {
-				t.Fatal(err)
-			}
-			pages = append(pages, page)
-		}
+		all = append(all, files...)
 	}
-	for _, page := range pages {
+	return all
+}
+
+// TestDocuments checks that the links, files, mutants, rules, make targets, flags and tests in the pages exist.
+func TestDocuments(t *testing.T) {
+	root := root(t)
+	f := gather(t, root)
+	for _, page := range pages(t, root) {
 		for _, wrong := range f.check(root, filepath.Dir(page), read(t, filepath.Join(root, page))) {
 			t.Errorf("%s: %s", page, wrong)
 		}
@@ -263,6 +269,7 @@ func TestDocuments(t *testing.T) {
 	for text, want := range map[string]string{
 		"[here](nowhere.md#top)":                        "the link nowhere.md#top leads nowhere",
 		"[here](index.md#nowhere)":                      "the link index.md#nowhere leads nowhere",
+		"# Top\n[here](#top) and [there](#bottom)":      "the link #bottom leads nowhere",
 		"PONTOON_MUTANT=no-such":                        "there is no mutant no-such",
 		"`rust/core/src/nothing.rs`":                    "there is no file rust/core/src/nothing.rs",
 		"the mutant `no-such`":                          "`no-such` is neither a mutant nor a rule",
