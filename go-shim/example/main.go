@@ -63,7 +63,7 @@ func (w *words) Restore(snapshot raft.Snapshot) error {
 }
 
 func main() {
-	id := flag.Uint64("id", 1, "which of the three servers this is")
+	id := flag.Uint64("id", 1, "server ID: 1, 2 or 3")
 	flag.Parse()
 	folder, w := fmt.Sprint("words-", *id), &words{}
 	disk, err := storage.Open(folder + "/log")

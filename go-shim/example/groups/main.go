@@ -30,8 +30,8 @@ func (c *counter) Apply(raft.Entry) any        { return c.applied.Add(1) }
 func (c *counter) Restore(raft.Snapshot) error { return nil }
 
 func main() {
-	id := flag.Uint64("id", 1, "which of the three servers this is")
-	groups := flag.Uint64("groups", 1000, "how many")
+	id := flag.Uint64("id", 1, "server ID: 1, 2 or 3")
+	groups := flag.Uint64("groups", 1000, "number of Raft groups")
 	every := flag.Duration("every", 0, "how often each leader writes a command; 0: never")
 	flag.Parse()
 	slog.SetLogLoggerLevel(slog.LevelWarn) // every group logs its elections at level Info
@@ -59,7 +59,7 @@ func main() {
 	for {
 		before, used := c.applied.Load(), processor()
 		time.Sleep(5 * time.Second)
-		fmt.Printf("%d commands/s, %.1f %% of a processor\n", (c.applied.Load()-before)/5, (processor()-used).Seconds()/5*100)
+		fmt.Printf("%d commands/s, %.1f %% of a CPU\n", (c.applied.Load()-before)/5, (processor()-used).Seconds()/5*100)
 	}
 }
 
