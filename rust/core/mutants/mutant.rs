@@ -1,8 +1,9 @@
 //! Deliberate bugs, one for each rule that matters, so that a test that cannot fail is
-//! found out. Only the feature `mutants` compiles them: `rules.rs` beside this file has
-//! the functions of `src/rules.rs` once more, each with its bugs.
+//! found out. Only the feature `mutants` compiles them. `substitutions.txt` has their code.
 
 use std::sync::atomic::{AtomicU32, Ordering::Relaxed};
+
+use crate::{Membership, NodeId};
 
 macro_rules! mutants {
     ($($variant:ident = $name:literal, $what:literal;)*) => {
@@ -117,4 +118,16 @@ pub fn activate(name: &str) -> bool {
 
 pub(crate) fn on(mutant: Mutant) -> bool {
     ACTIVE.load(Relaxed) == mutant as u32
+}
+
+/// `members` with `extra` among the voters, for the bugs that count the wrong servers.
+pub(crate) fn with_voters(members: &Membership, extra: &[NodeId]) -> Membership {
+    let mut members = members.clone();
+    for voters in [&mut members.voters, &mut members.outgoing] {
+        if !voters.is_empty() {
+            voters.retain(|id| !extra.contains(id));
+            voters.extend(extra);
+        }
+    }
+    members
 }

@@ -7,7 +7,7 @@ use std::collections::vec_deque::Drain;
 
 use crate::digest::digest;
 use crate::entry::Payload;
-use crate::raft::Role;
+use crate::role::Role;
 use crate::{Index, NodeId, Term};
 
 /// One event. It says what the code did, not what it should have done.

@@ -1,20 +1,19 @@
 //! Raft as a pure state machine: inputs in, one batch of work out.
 //!
-//! Nothing here reads a clock, starts a thread, takes a lock or does I/O. The
-//! host calls [`Raft::tick`], [`Raft::receive`] and [`Raft::propose`] with its
-//! own time, does the [`Work`] that [`Raft::take_work`] hands out *in the order
-//! of its fields* (persist, then send), says [`Raft::work_done`], and lets its
-//! state machine take committed entries with [`Raft::next_apply`] when it is
-//! free. The same inputs and the same seed give the same outputs, always.
+//! This crate reads no clock, starts no thread, takes no lock and does no I/O. The host calls
+//! [`Raft::tick`], [`Raft::receive`] and [`Raft::propose`] with its own time. It does the [`Work`]
+//! that [`Raft::take_work`] returns *in the order of its fields*, and then calls [`Raft::work_done`].
+//! Its state machine takes committed entries with [`Raft::next_apply`]. The same inputs and the same
+//! seed always give the same outputs.
 //!
-//! To read it, in this order: `message` (the RPCs of Figures 2 and 13), `entry` and
-//! `work` (what is stored and what is handed out), `log`, `rules` (what systems get
-//! wrong, a function a rule), `raft` (entry points and roles), then under it `election`
-//! (§5.2, §5.4.1), `append` (a follower's side of §5.3), `replicate` (a leader's side,
-//! and the commit rule of §5.4.2) with `progress` (how far a follower is) and `pace`
-//! (when to send to it), and `snapshot` (§7). What services need beyond the labs:
-//! `membership` and `members` (§6), `transfer` (thesis §3.10) and `read` (thesis §6.4).
-//! `identity` detects lost and foreign storage. `event` is what observers are told.
+//! Read the modules in this order:
+//! 1. `message`, `entry` and `work`: the RPCs, what is stored, and what the host is asked to do;
+//! 2. `log`, `membership` and `quorum`: the log, the members, and what a majority is;
+//! 3. `leadership`: the state that only a leader has;
+//! 4. `raft`: the server, with one file for each job. The commit rule is in `raft/leader/commit.rs`;
+//! 5. `identity`, which detects lost and foreign storage, and `event`, for observers.
+//!
+//! "Rule 22" refers to the list in `docs/rules.md`.
 //!
 //! "Figure" and "§" are of *In Search of an Understandable Consensus Algorithm
 //! (Extended Version)*; "thesis" is Ongaro's.
@@ -32,16 +31,24 @@ mod config;
 mod digest;
 mod entry;
 mod event;
-mod identity;
-mod log;
 mod membership;
 mod message;
-mod pace;
-mod progress;
-mod raft;
-#[cfg_attr(feature = "mutants", path = "../mutants/rules.rs")]
-mod rules;
+mod role;
 mod work;
+
+// The feature `mutants` compiles copies of these modules, with deliberate bugs (see `build.rs`).
+#[cfg(not(feature = "mutants"))]
+mod identity;
+#[cfg(not(feature = "mutants"))]
+mod leadership;
+#[cfg(not(feature = "mutants"))]
+mod log;
+#[cfg(not(feature = "mutants"))]
+mod quorum;
+#[cfg(not(feature = "mutants"))]
+mod raft;
+#[cfg(feature = "mutants")]
+include!(concat!(env!("OUT_DIR"), "/modules.rs"));
 
 #[cfg(feature = "mutants")]
 #[path = "../mutants/mutant.rs"]
@@ -56,6 +63,7 @@ pub use identity::{Conflict, Credentials, IdentityStatus, Label};
 pub use membership::{Change, Membership, Standing, Transition, seat};
 pub use message::*;
 pub use raft::{
-    NotLeader, PeerMode, PeerStatus, Proposal, Raft, ReadState, ReceiveError, Refused, Role, SnapshotError, Status,
+    NotLeader, PeerMode, PeerStatus, Proposal, Raft, ReadState, ReceiveError, Refused, SnapshotError, Status,
 };
+pub use role::Role;
 pub use work::{Apply, LogDelta, Outgoing, Persist, Work};

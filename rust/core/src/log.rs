@@ -5,7 +5,7 @@ use std::collections::VecDeque;
 use crate::entry::{Entry, Payload};
 use crate::membership::Change;
 use crate::work::LogDelta;
-use crate::{Index, Term, rules};
+use crate::{Index, Term};
 
 /// Entries `base_index + 1 ..= last_index()`.
 ///
@@ -166,7 +166,7 @@ impl Log {
         self.entries.drain(..(index - self.base_index) as usize);
         self.changes.retain(|change| *change > index);
         self.base_index = index;
-        self.base_term = rules::term_before_log(last_dropped);
+        self.base_term = last_dropped; // the next request's prevLogTerm may name it (rule 35)
     }
 
     /// Replaces everything by a snapshot up to `index` (Figure 13, step 7). The old log
@@ -206,7 +206,8 @@ impl Log {
     /// The batch taken last is durable.
     pub(crate) fn delta_written(&mut self) {
         if let Some(written) = self.writing_to.take() {
-            let stable = rules::stable_after_write(written, self.dirty_from);
+            // Entries that changed during the write are not durable by it (rule 4).
+            let stable = self.dirty_from.map_or(written, |from| written.min(from - 1));
             self.stable = self.stable.max(stable.min(self.last_index()));
         }
     }

@@ -16,12 +16,12 @@
 mod bytes;
 mod report;
 mod roster;
-#[cfg_attr(feature = "mutants", path = "../../mutants/identity_rules.rs")]
-pub(crate) mod rules;
+mod state;
 pub(crate) mod stored;
 
 pub use report::{Conflict, IdentityStatus};
 pub(crate) use roster::{Record, Roster};
+pub(crate) use state::{Identified, is_recent};
 
 use crate::entry::{Payload, Restored};
 use crate::{Change, Config, NodeId, Standing, digest};
@@ -92,6 +92,27 @@ impl Identity {
 
     pub(crate) fn is_same_cluster(&self, other: &Identity) -> bool {
         self.cluster.is_some() && self.cluster_id() == other.cluster_id()
+    }
+
+    /// Whether two storages cannot belong to one cluster (rule 65). `own_record` is what the
+    /// other server's roster says about this one, and `other_record` is the reverse.
+    ///
+    /// A cluster finalizes its ID when all members that predate it have stored it. A log without
+    /// that ID therefore has a history of its own, unless it has followed the cluster unlabelled.
+    pub(crate) fn is_foreign(
+        &self,
+        other: &Identity,
+        own_record: Option<Record>,
+        other_record: Option<Record>,
+    ) -> bool {
+        if self.origin != 0 && other.origin != 0 && self.origin != other.origin {
+            return true;
+        }
+        let excludes = |cluster: &Identity, storage: &Identity, record| {
+            let has_own_history = storage.has_unlabelled_history() && record != Some(Record::Unlabelled);
+            cluster.is_final() && (storage.is_final() || has_own_history)
+        };
+        !self.is_same_cluster(other) && (excludes(self, other, other_record) || excludes(other, self, own_record))
     }
 
     /// Whether the log may hold entries that were committed without a cluster ID.

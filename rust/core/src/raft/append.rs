@@ -1,22 +1,19 @@
 //! A follower's side of log replication (§5.3).
 
-use super::Raft;
+use super::state::{ElectionTimer, Raft};
 use crate::entry::Entry;
 use crate::message::{AppendEntries, AppendEntriesReply, Appended, Message};
-use crate::rules::{self, Heard};
 use crate::{Index, NodeId};
 
 impl Raft {
     /// Figure 2, AppendEntries RPC, receiver implementation.
-    pub(super) fn on_append_entries(&mut self, from: NodeId, ticket: u64, m: AppendEntries) -> Heard {
+    pub(super) fn on_append_entries(&mut self, from: NodeId, ticket: u64, m: AppendEntries) -> ElectionTimer {
         let (request_term, seq) = (m.term, m.seq);
-        let mut heard = Heard::Other;
-        let mut outcome = Appended::StaleTerm;
-        if rules::is_current_leader(self.role(), m.term, self.hard_state.term) {
-            // The leader lives, also if its entries are refused (rule 14).
-            heard = self.follow(from);
-            outcome = self.append(m);
-        }
+        // The leader is alive even if its entries are rejected (rule 14).
+        let (timer, outcome) = match self.accept_leader(from, m.term) {
+            true => (ElectionTimer::Reset, self.append(m)),
+            false => (ElectionTimer::Keep, Appended::StaleTerm),
+        };
         let reply = AppendEntriesReply {
             term: self.hard_state.term,
             request_term,
@@ -24,7 +21,7 @@ impl Raft {
             outcome,
         };
         self.send(from, ticket, Message::AppendEntriesReply(reply));
-        heard
+        timer
     }
 
     fn append(&mut self, m: AppendEntries) -> Appended {
@@ -45,7 +42,7 @@ impl Raft {
             0 => (m.prev_log_index, m.prev_log_term),
             _ => (self.commit, m.entries[committed - 1].term),
         };
-        if !rules::logs_agree(self.log.term(prev), prev_term) {
+        if self.log.term(prev) != Some(prev_term) {
             assert!(
                 prev > self.commit,
                 "the leader of term {} lacks committed entry {prev}",
@@ -61,27 +58,35 @@ impl Raft {
             return Appended::Conflict { hint_index, hint_term };
         }
         self.append_after(prev, m.entries, committed);
-        let last_index = self.log.last_index();
-        let commit = rules::follower_commit(m.leader_commit, covered, last_index).max(self.commit);
-        // A leader that is removed leaves when it is told that the others know: for good (rule 43).
+        // The log may continue beyond `covered` with entries that the leader does not have. They are
+        // neither committed (rule 24) nor acknowledged (rule 25).
+        let commit = m.leader_commit.min(covered).max(self.commit);
+        // A removed leader steps down on this reply, so a committed change must be durable (rule 43).
         self.pending.is_commit_new |= self.log.first_change(self.commit + 1, commit).is_some();
         self.commit_to(commit);
-        Appended::Success {
-            match_index: rules::acknowledged_index(covered, last_index),
-        }
+        Appended::Success { match_index: covered }
     }
 
-    /// Figure 2, AppendEntries RPC, steps 3 and 4: cuts the log at the first entry that
+    /// Figure 2, AppendEntries RPC, steps 3 and 4: truncates the log at the first entry that
     /// contradicts a new one, and appends what is not there yet. The first entry after
     /// `prev` is `entries[committed]`.
     fn append_after(&mut self, prev: Index, entries: Vec<Entry>, committed: usize) {
-        if let Some(index) = rules::first_conflict(&self.log, prev, &entries[committed..]) {
+        if let Some(index) = self.first_conflict(prev, &entries[committed..]) {
             assert!(index > self.commit, "committed entry {index} would be cut");
-            self.cut(index);
+            self.truncate(index);
         }
         let known = (self.log.last_index() - prev) as usize;
         for entry in entries.into_iter().skip(committed + known) {
-            self.put(entry);
+            self.append_entry(entry);
         }
+    }
+
+    /// The first index at which the log contradicts `entries`, which follow `prev`. A request that
+    /// merely ends before the log does may be outdated, and truncates nothing (rule 23).
+    fn first_conflict(&self, prev: Index, entries: &[Entry]) -> Option<Index> {
+        let contradicts = |index, entry: &Entry| self.log.term(index).is_some_and(|term| term != entry.term);
+        (prev + 1..)
+            .zip(entries)
+            .find_map(|(index, entry)| contradicts(index, entry).then_some(index))
     }
 }

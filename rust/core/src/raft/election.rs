@@ -1,25 +1,26 @@
 //! Leader election (§5.2) and its restriction to up-to-date logs (§5.4.1); in the service
 //! profile also PreVote (thesis §9.6).
 
-use super::office::Office;
-use super::replicate::Follower;
+use super::state::{ElectionTimer, Raft, RoleState, Vote};
 use super::validate::NUMBER_MAX;
-use super::{Raft, Role, RoleState, Vote};
-use crate::entry::{Entry, HardState, Payload};
+use crate::config::Profile;
+use crate::entry::{HardState, Payload};
 use crate::event::Event;
+use crate::leadership::Leadership;
 use crate::message::{Ballot, Message, RequestVote, RequestVoteReply};
-use crate::rules::{self, Heard};
+use crate::role::Role;
 use crate::{Index, NodeId, Term};
 
 /// How often one candidacy repeats a vote request that is known to be lost.
-const REPEATS_MAX: u32 = 3;
+const RETRIES_MAX: u32 = 3;
 
 impl Raft {
     /// The election timeout passed (§5.2).
-    pub(super) fn time_out(&mut self) {
-        self.leader_heard_ms = rules::leader_heard_after_timeout(self.now_ms);
-        if !self.may_stand() {
-            self.draw_election_timeout();
+    pub(super) fn on_election_timeout(&mut self) {
+        // Leader stickiness must not make this server reject other candidates now (rule 18).
+        self.leader_contact_ms = None;
+        if !self.can_campaign() {
+            self.reset_election_timer();
             return self.become_follower(self.hard_state.term, None);
         }
         self.events.record(|_| Event::Timeout {
@@ -29,15 +30,14 @@ impl Raft {
             state.timeouts += 1;
         }
         let is_alone = self.is_quorum(|_| false) && !self.delays_first_election(&[]);
-        match rules::asks_before_standing(self.config.profile) && !is_alone {
+        match self.config.profile == Profile::Service && !is_alone {
             true => self.ask_for_votes(Ballot::PreVote),
             false => self.campaign(Ballot::Vote),
         }
     }
 
-    /// The host knows that the leader is gone: a follower votes for others at once, and not
-    /// only when it misses its leader. With [`Config::read_lease`](crate::Config::read_lease)
-    /// it keeps its promise.
+    /// Makes a follower forget its leader, so that it grants votes without waiting for the election
+    /// timeout. It has no effect with [`Config::read_lease`](crate::Config::read_lease).
     pub fn forget_leader(&mut self, now_ms: u64) {
         self.begin_input(now_ms, self.config.id);
         if self.leader().is_some() && !self.is_leader() && !self.config.read_lease {
@@ -45,18 +45,30 @@ impl Raft {
         }
     }
 
-    /// Whether this server may lead: as a voter that knows who else is one.
-    pub(super) fn may_stand(&self) -> bool {
-        let unapplied = self.log.first_change(self.delivered + 1, self.commit).is_some();
-        self.members().is_voter(self.config.id) && rules::may_stand(unapplied || self.changing.is_some())
+    /// Leader stickiness (thesis §4.2.3): a server that has recent contact with its leader, or leads
+    /// a majority, ignores vote requests (rule 19), except those of a transfer target (rule 48).
+    pub(super) fn is_sticky(&self, ballot: Ballot) -> bool {
+        let is_recent = |contact_ms| self.now_ms < contact_ms + self.config.election_timeout_ms_min;
+        let has_leader = match self.is_leader() {
+            true => self.has_quorum_contact(),
+            false => self.leader_contact_ms.is_some_and(is_recent),
+        };
+        self.config.profile == Profile::Service && has_leader && ballot != Ballot::TakeOver
     }
 
-    /// Stands for a new term (§5.2).
+    /// Only a voter campaigns, and not with a committed membership change that it has not applied,
+    /// because it would count the wrong voters (rule 20).
+    pub(super) fn can_campaign(&self) -> bool {
+        let is_outdated = self.log.first_change(self.delivered + 1, self.commit).is_some() || self.changing.is_some();
+        self.members().is_voter(self.config.id) && !is_outdated
+    }
+
+    /// Starts an election in a new term (§5.2).
     pub(super) fn campaign(&mut self, ballot: Ballot) {
-        // No cluster reaches this term by elections. A damaged message may have
-        // brought it, and storage and peers would refuse the next one.
+        // No cluster reaches this term by elections. A corrupt message may have
+        // brought it, and storage and peers would reject the next one.
         if self.hard_state.term + 1 >= NUMBER_MAX {
-            return self.draw_election_timeout();
+            return self.reset_election_timer();
         }
         self.hard_state = HardState {
             term: self.hard_state.term + 1,
@@ -68,17 +80,17 @@ impl Raft {
     }
 
     fn ask_for_votes(&mut self, ballot: Ballot) {
-        self.draw_election_timeout();
+        self.reset_election_timer();
         let asks_again = ballot == Ballot::PreVote && self.role() == Role::PreCandidate;
         self.role = RoleState::Candidate {
             votes: vec![Vote::default(); self.peers.len()],
             ballot,
         };
         if !asks_again {
-            self.note_role();
+            self.record_role();
         }
         if ballot != Ballot::PreVote {
-            self.note_vote(self.log.last_index(), self.log.last_term());
+            self.record_vote(self.log.last_index(), self.log.last_term());
         }
         let also_needed = match self.untrusted() {
             [] => Vec::new(),
@@ -93,7 +105,7 @@ impl Raft {
 
     /// A batch is durable that had term and vote `written`. The only voter of a
     /// cluster leads once its own vote is: after a crash before that it could lead
-    /// the same term twice. Where there are others, their answers come later anyway.
+    /// the same term twice. Where there are others, their replies come later anyway.
     pub(super) fn elect_alone(&mut self, written: HardState) {
         if self.hard_state == written {
             self.count_votes();
@@ -105,7 +117,7 @@ impl Raft {
         let RoleState::Candidate { votes, ballot } = &mut self.role else {
             return;
         };
-        votes[position].ticket = ticket;
+        votes[position].seq = ticket;
         let ballot = *ballot;
         let (known_index, known_term) = self.known_change();
         let message = Message::RequestVote(RequestVote {
@@ -119,43 +131,37 @@ impl Raft {
         self.send(self.peers[position], ticket, message);
     }
 
-    /// Figure 2, RequestVote RPC, receiver implementation. `keeps_to_leader`: this server
-    /// hears a leader, and does not listen to others.
+    /// Figure 2, RequestVote RPC, receiver implementation. A server votes even if it does not know itself
+    /// as a voter, because the candidate may have a newer membership (rule 44).
     pub(super) fn on_request_vote(
         &mut self,
         from: NodeId,
         ticket: u64,
         m: RequestVote,
-        keeps_to_leader: bool,
-    ) -> Heard {
+        is_sticky: bool,
+    ) -> ElectionTimer {
         self.learn_of_change(m.known_index, m.known_term);
         let (known_index, known_term) = self.known_change();
         let term = self.hard_state.term;
         let is_free = match m.ballot {
-            // It would be another term, in which nobody has voted.
+            // It would be another term, in which no server has voted.
             Ballot::PreVote => m.term > term,
             // A candidate or leader has voted for itself.
-            _ => m.term == term && rules::may_vote_for(from, self.hard_state.voted_for),
+            _ => m.term == term && self.hard_state.voted_for.is_none_or(|voted| voted == from),
         };
-        let granted = is_free
-            && !keeps_to_leader
-            && rules::votes_outside(self.members().is_voter(self.config.id))
-            && rules::is_up_to_date(
-                m.last_log_term,
-                m.last_log_index,
-                self.log.last_term(),
-                self.log.last_index(),
-            );
+        // §5.4.1: logs are compared by last term, then by length (rule 11).
+        let is_up_to_date = (m.last_log_term, m.last_log_index) >= (self.log.last_term(), self.log.last_index());
+        let granted = is_free && is_up_to_date && !is_sticky;
         let is_elected = granted && m.ballot != Ballot::PreVote;
         if is_elected {
             if self.role() == Role::PreCandidate {
                 self.become_follower(term, None);
             }
             self.hard_state.voted_for = Some(from);
-            self.note_vote(m.last_log_index, m.last_log_term);
+            self.record_vote(m.last_log_index, m.last_log_term);
         }
         let reply = RequestVoteReply {
-            term: rules::answered_term(term, m.term),
+            term, // even for a PreVote, or a candidate with an old term could not catch up (rule 17)
             request_term: m.term,
             granted,
             ballot: m.ballot,
@@ -164,13 +170,13 @@ impl Raft {
         };
         self.send(from, ticket, Message::RequestVoteReply(reply));
         match is_elected {
-            true => Heard::Elected,
-            false => Heard::Other,
+            true => ElectionTimer::Reset,
+            false => ElectionTimer::Keep,
         }
     }
 
     /// Records a vote for the candidate that caused it, whose last entry is this one.
-    fn note_vote(&mut self, index: Index, log_term: Term) {
+    fn record_vote(&mut self, index: Index, log_term: Term) {
         let term = self.hard_state.term;
         self.events.record(|peer| Event::Vote {
             peer,
@@ -180,12 +186,12 @@ impl Raft {
         });
     }
 
-    /// The server at `position` answered a vote request.
-    pub(super) fn on_vote(&mut self, position: usize, m: RequestVoteReply) {
+    /// The server at `position` replied to a vote request.
+    pub(super) fn on_request_vote_reply(&mut self, position: usize, m: RequestVoteReply) {
         self.learn_of_change(m.known_index, m.known_term);
         let asked_term = self.hard_state.term + Term::from(m.ballot == Ballot::PreVote);
-        if !rules::vote_counts(m.request_term, asked_term) {
-            return;
+        if m.request_term != asked_term {
+            return; // rule 12
         }
         let RoleState::Candidate { votes, ballot } = &mut self.role else {
             return;
@@ -215,34 +221,28 @@ impl Raft {
     }
 
     fn become_leader(&mut self) {
-        let follower = Follower::new(self.log.last_index(), self.now_ms);
-        self.role = RoleState::Leader {
-            followers: vec![follower; self.peers.len()],
-            office: Office::new(self.log.last_index() + 1),
-        };
-        self.note_role();
+        self.role = RoleState::Leader(Leadership::new(self.peers.len(), self.log.last_index(), self.now_ms));
+        self.record_role();
         self.events.caused_by(self.config.id); // the votes do not cause what a leader does
         self.begin_trust();
-        if rules::opens_term_with_noop(self.config.profile) {
-            self.put(Entry {
-                term: self.hard_state.term,
-                payload: Payload::Noop,
-            });
+        // §8: the no-op commits the entries of earlier terms. The labs count every index (rule 57).
+        if self.config.profile == Profile::Service {
+            self.append_own(Payload::Noop);
         }
     }
 
     /// A vote request is known to be lost: asks again. The paper expects servers to
     /// retry indefinitely (§5.1), but a dead peer need not be flooded.
-    pub(super) fn vote_undelivered(&mut self, position: usize, ticket: u64) {
+    pub(super) fn on_vote_request_lost(&mut self, position: usize, ticket: u64) {
         let RoleState::Candidate { votes, .. } = &mut self.role else {
             return;
         };
         let vote = &mut votes[position];
-        if vote.ticket != ticket || vote.granted.is_some() {
+        if vote.seq != ticket || vote.granted.is_some() {
             return;
         }
-        if vote.repeats < REPEATS_MAX {
-            vote.repeats += 1;
+        if vote.retries < RETRIES_MAX {
+            vote.retries += 1;
             self.request_vote(position);
         } else if self.role() == Role::PreCandidate
             && let RoleState::Candidate { votes, .. } = &mut self.role

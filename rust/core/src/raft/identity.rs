@@ -2,94 +2,13 @@
 
 use std::collections::BTreeMap;
 
-use super::{Raft, RoleState};
+use super::state::{Raft, RoleState};
+use crate::NodeId;
 use crate::config::{Config, ConfigError, Profile};
 use crate::entry::Restored;
 use crate::identity::stored::{self, Stamp};
-use crate::identity::{self, Conflict, Credentials, Identity, IdentityStatus, Record, Roster, rules};
+use crate::identity::{self, Conflict, Identified, Identity, IdentityStatus, Record, Roster, is_recent};
 use crate::work::Persist;
-use crate::{Index, NodeId};
-
-/// Election timeouts for which a conflict is reported after the last contact.
-const CONFLICT_TIMEOUTS: u64 = 5;
-
-/// Most conflicts that are remembered.
-const CONFLICTS_MAX: usize = 16;
-
-/// The state of a server that has an identity.
-#[derive(Clone, Debug)]
-pub(super) struct Identified {
-    pub(super) own: Identity,
-    pub(super) roster: Roster,
-    pub(super) digest: u64,
-    /// Index of the stored entry that holds `own` and `roster`; `None` if they are not stored.
-    carrier: Option<Index>,
-    /// Whether they changed, so that a batch has to store them.
-    pub(super) is_dirty: bool,
-    /// What the messages of each server have shown since this one started.
-    pub(super) contacts: BTreeMap<NodeId, Contact>,
-    /// Servers that do not count, in ascending order.
-    pub(super) untrusted: Vec<NodeId>,
-    /// Another server has shown that the cluster already exists.
-    pub(super) knows_cluster: bool,
-    /// Election timeouts since this server started.
-    pub(super) timeouts: u64,
-    /// Each with the time of its last contact.
-    conflicts: Vec<(Conflict, u64)>,
-    /// Whether the status changed since the host took it.
-    pub(super) has_news: bool,
-}
-
-/// What a server's messages have shown.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Contact {
-    pub(super) reads_labels: bool,
-    /// The digest of its roster, if it belongs to this cluster.
-    pub(super) digest: Option<u64>,
-    /// Its identity in the reply that was counted last.
-    pub(super) identity: Option<Identity>,
-    /// For a leader: the latest request of this term that it replied to.
-    pub(super) seq: u64,
-    /// For a leader: the entry that admits its new storage (rule 67).
-    pub(super) barrier: Option<Index>,
-}
-
-impl Identified {
-    pub(super) fn credentials(&self, with_roster: bool) -> Credentials {
-        Credentials {
-            identity: self.own,
-            digest: self.digest,
-            roster: with_roster.then(|| self.roster.clone()),
-        }
-    }
-
-    pub(super) fn contact(&mut self, server: NodeId) -> &mut Contact {
-        self.contacts.entry(server).or_default()
-    }
-
-    pub(super) fn note_conflict(&mut self, conflict: Conflict, now_ms: u64, config: &Config) {
-        self.conflicts.retain(|(_, at_ms)| is_recent(*at_ms, now_ms, config));
-        let known = self.conflicts.iter().position(|(known, _)| *known == conflict);
-        match known {
-            Some(at) => self.conflicts[at].1 = now_ms,
-            None if self.conflicts.len() < CONFLICTS_MAX => self.conflicts.push((conflict, now_ms)),
-            None => return,
-        }
-        self.has_news |= known.is_none();
-    }
-
-    /// The server at this member's address belongs to the cluster.
-    pub(super) fn end_conflict(&mut self, server: NodeId) {
-        let before = self.conflicts.len();
-        self.conflicts
-            .retain(|(conflict, _)| conflict.other.0 != server || !conflict.is_reply);
-        self.has_news |= self.conflicts.len() != before;
-    }
-}
-
-fn is_recent(at_ms: u64, now_ms: u64, config: &Config) -> bool {
-    now_ms < at_ms + CONFLICT_TIMEOUTS * config.election_timeout_ms_max
-}
 
 impl Raft {
     /// Like [`new`](Raft::new), for a server that detects lost and foreign storage. The host
@@ -116,7 +35,8 @@ impl Raft {
         let found = stored::extract(&mut restored.entries, base).map_err(ConfigError)?;
         let carrier = found.as_ref().map(|(_, index)| *index);
         let (mut own, mut roster) = match found {
-            Some((Stamp { server, .. }, _)) if !rules::may_use_storage(server, config.id) => {
+            // A storage holds one server's votes (rule 64).
+            Some((Stamp { server, .. }, _)) if server != config.id => {
                 let id = config.id;
                 return Err(ConfigError(format!(
                     "the storage belongs to server {server}, and this is server {id}: give each server its own storage"
@@ -197,8 +117,8 @@ impl Raft {
         (state.own, state.digest, state.roster) = (own, roster.digest(), roster);
         (state.is_dirty, state.has_news) = (true, true);
         self.refresh_trust();
-        if let RoleState::Leader { followers, .. } = &mut self.role {
-            followers.iter_mut().for_each(|follower| follower.pace.hurry());
+        if let RoleState::Leader(leader) = &mut self.role {
+            leader.broadcast();
         }
     }
 

@@ -5,11 +5,12 @@
 //! ([`Label::Withheld`]). A server with an identity rejects that request with its own label,
 //! and the sender repeats the request with one.
 
-use super::identity::Identified;
-use super::{Raft, ReceiveError, Role, RoleState};
-use crate::identity::{Conflict, Credentials, Identity, Label, Record, rules};
+use super::state::{Raft, RoleState};
+use super::validate::ReceiveError;
+use crate::identity::{Conflict, Credentials, Identified, Identity, Label, Record};
+use crate::leadership::{Leadership, Progress};
 use crate::message::{AppendEntriesReply, Appended, Envelope, Message};
-use crate::progress::Progress;
+use crate::role::Role;
 use crate::work::{Outgoing, Work};
 use crate::{NodeId, Term};
 
@@ -156,7 +157,7 @@ impl Raft {
             },
             Label::Present(Credentials { identity, roster, .. }) => {
                 let own_record = roster.as_ref().and_then(|roster| roster.get(self.config.id));
-                if rules::is_foreign(own, identity, own_record, record) {
+                if own.is_foreign(identity, own_record, record) {
                     return Verdict::Foreign(*identity);
                 }
                 if !message.is_request() || own.is_same_cluster(identity) {
@@ -166,7 +167,7 @@ impl Raft {
                 } else if leader_seq(message).is_some() {
                     roster.is_some() // a server must not join without knowing whether it counts
                 } else {
-                    !identity.is_blank || rules::may_start_cluster(state.knows_cluster)
+                    !identity.is_blank || !state.knows_cluster // rule 68
                 }
             }
         };
@@ -205,12 +206,12 @@ impl Raft {
         let is_first = !std::mem::replace(&mut contact.reads_labels, reads_labels);
         contact.digest = None;
         let ticket = match &self.role {
-            RoleState::Candidate { votes, .. } => votes[position].ticket,
+            RoleState::Candidate { votes, .. } => votes[position].seq,
             _ => seq,
         };
         self.undelivered(self.now_ms, from, ticket);
         if is_first && self.is_leader() {
-            self.role.follower(position).pace.send_again();
+            self.role.follower(position).pace.resend_now();
         }
     }
 
@@ -326,7 +327,7 @@ impl Raft {
         }
         // What one storage promised says nothing about another.
         match &mut self.role {
-            RoleState::Leader { followers, .. } if is_replaced && has_replied => {
+            RoleState::Leader(Leadership { followers, .. }) if is_replaced && has_replied => {
                 followers[position].progress = Progress::new(self.log.last_index());
             }
             RoleState::Candidate { votes, .. } if is_replaced => votes[position].granted = None,

@@ -1,60 +1,22 @@
 //! Changes of the membership (§6). A change is an entry; it takes effect on each server
 //! when that server's host has applied the entry, and not, as in the paper, when it is
-//! appended: the host may still refuse it then.
+//! appended: the host may still reject it then.
 //!
 //! That is safe because at most two memberships, whose majorities overlap, can be in
 //! use for elections at a time. A leader proposes a change only when it has applied the
-//! one before (rule 40), so whoever has a change in its log has been told that the one
-//! before it is committed, and does not stand for election until it has applied that
+//! one before (rule 40), so a server that has a change in its log has been told that the one
+//! before it is committed, and does not start an election until it has applied that
 //! (rule 20).
 
-use super::replicate::Follower;
-use super::{Raft, Refused, Role, RoleState};
+use super::results::{Proposal, Refused};
+use super::state::{Raft, RoleState};
 use crate::config::Profile;
-use crate::entry::{Entry, Payload, Restored};
+use crate::entry::Payload;
 use crate::event::Event;
+use crate::leadership::{Follower, Leadership};
 use crate::membership::{Change, Membership, Standing};
-use crate::{Config, Index, NodeId, Proposal, Term, rules};
-
-/// The membership in effect, and those that a snapshot may still ask for.
-#[derive(Clone, Debug)]
-pub(super) struct Memberships(Vec<(Index, Membership)>);
-
-impl Memberships {
-    /// As storage gave it back (rule 10).
-    pub(super) fn new(config: &Config, restored: &Restored) -> Memberships {
-        let snapshot = restored.snapshot.as_ref();
-        let stored = snapshot.and_then(|snapshot| snapshot.members.as_deref().cloned());
-        let members = rules::restored_members(stored, || Membership::of(config.voters.clone()));
-        Memberships(vec![(snapshot.map_or(0, |snapshot| snapshot.index), members)])
-    }
-
-    fn latest(&self) -> &(Index, Membership) {
-        self.0.last().expect("there is always one")
-    }
-
-    /// The highest index that must have been committed, given the `entries` after the
-    /// snapshot alone: a change is proposed when the one before it is applied; and the
-    /// change that names the first members of a cluster founds it.
-    pub(super) fn known_commit(&self, entries: &[Entry]) -> Index {
-        let (base, members) = self.latest();
-        let changes = (base + 1..).zip(entries).filter(|(_, entry)| entry.is_change());
-        let changes: Vec<Index> = changes.map(|(index, _)| index).collect();
-        let founding = changes
-            .first()
-            .filter(|index| **index == 1 && members.voters.is_empty());
-        let before_last = changes.iter().rev().nth(1);
-        founding.max(before_last).copied().unwrap_or(0)
-    }
-
-    /// As of entry `index`. What was before that is needed no more.
-    pub(super) fn at(&mut self, index: Index) -> &Membership {
-        let after = self.0.iter().position(|(from, _)| *from > index);
-        let at = after.unwrap_or(self.0.len()) - 1;
-        self.0.drain(..at);
-        &self.0[0].1
-    }
-}
+use crate::role::Role;
+use crate::{Index, NodeId, Term};
 
 impl Raft {
     /// The membership in effect on this server.
@@ -90,7 +52,7 @@ impl Raft {
             return;
         }
         self.commit_to(index);
-        if self.role() != Role::Follower && !self.may_stand() {
+        if self.role() != Role::Follower && !self.can_campaign() {
             self.become_follower(self.hard_state.term, None); // until the change is applied
         }
     }
@@ -105,27 +67,26 @@ impl Raft {
     pub fn propose_change(&mut self, now_ms: u64, change: Change, only_caught_up: bool) -> Result<Proposal, Refused> {
         self.begin_input(now_ms, self.config.id);
         self.check_change(&change, only_caught_up)?;
-        let term = self.hard_state.term;
-        let payload = Payload::Change(change.into());
-        let index = self.put(Entry { term, payload });
-        Ok(Proposal { index, term })
+        Ok(self.append_own(Payload::Change(change.into())))
     }
 
     fn check_change(&self, change: &Change, only_caught_up: bool) -> Result<(), Refused> {
         if self.config.profile == Profile::Lab {
             return Err(Refused::Invalid("only the service profile changes its members"));
         }
-        let RoleState::Leader { followers, office } = &self.role else {
+        let RoleState::Leader(leader) = &self.role else {
             return Err(self.not_leader().into());
         };
-        if !office.takes_commands() {
+        if !leader.accepts_proposals() {
             return Err(Refused::Busy("another server is about to lead"));
         }
-        if !rules::may_change_members(self.log.term(self.commit), self.hard_state.term) {
+        // An earlier leader may have started a change that this one does not know (rule 39).
+        if !self.is_of_current_term(self.commit) {
             return Err(Refused::Busy("the leader has not committed an entry of its term yet"));
         }
         let members = self.members();
-        if !rules::may_begin_change(self.is_changing() || (members.is_joint() && !change.is_end())) {
+        // One change at a time (rule 40).
+        if self.is_changing() || (members.is_joint() && !change.is_end()) {
             return Err(Refused::Busy("the membership change before it is not finished"));
         }
         members.after(change).map_err(Refused::Invalid)?;
@@ -133,16 +94,17 @@ impl Raft {
             return Err(Refused::Invalid("this context is reserved for a storage's identity"));
         }
         for (server, standing) in &change.steps {
-            if *standing != Standing::Removed && !rules::may_join(members.removed.contains(server)) {
+            // The removed server may have voted under that ID (rule 46).
+            if *standing != Standing::Removed && members.removed.contains(server) {
                 return Err(Refused::Invalid("the id of a removed server cannot be used again"));
             }
             let is_promoted = *standing == Standing::Voter && !members.is_voter(*server);
             let is_caught_up = || {
                 let position = self.peers.binary_search(server);
-                let keeps_up = |position: usize| followers[position].round.is_caught_up(&self.config, self.now_ms);
+                let keeps_up = |position: usize| leader.followers[position].is_caught_up(&self.config, self.now_ms);
                 position.is_ok_and(keeps_up) && !self.untrusted().contains(server)
             };
-            if is_promoted && only_caught_up && !rules::may_become_voter(is_caught_up()) {
+            if is_promoted && only_caught_up && !is_caught_up() {
                 return Err(Refused::Behind { server: *server });
             }
         }
@@ -164,19 +126,19 @@ impl Raft {
         self.begin_input(now_ms, self.config.id);
         let (index, change) = self.changing.take()?;
         let next = self.members().after(&change);
-        // A server that was not told who founded the cluster cannot know who belongs to it,
+        // A server that was not told the initial members cannot know the membership,
         // until a snapshot says so.
-        let is_founded = index == 1 || !self.members().voters.is_empty();
-        if let Some(members) = next.ok().filter(|_| accepted && is_founded) {
+        let is_bootstrapped = index == 1 || !self.members().voters.is_empty();
+        if let Some(members) = next.ok().filter(|_| accepted && is_bootstrapped) {
             self.change_members(index, members);
             self.pending.is_commit_new = true;
         }
-        self.end_joint();
+        self.leave_joint();
         Some(self.members())
     }
 
-    /// Tells observers who belongs to the cluster now.
-    pub(super) fn note_members(&mut self) {
+    /// Records the current membership as events.
+    pub(super) fn record_members(&mut self) {
         let (index, members) = self.memberships.latest();
         let (index, seats) = (*index, members.seats());
         for (peer, seats) in seats {
@@ -189,39 +151,30 @@ impl Raft {
         let mut peers = members.members();
         peers.retain(|id| *id != self.config.id);
         if self.is_leader() {
-            self.say_farewell(&peers);
+            self.notify_removed(&peers);
         }
-        if let RoleState::Leader { followers, .. } = &mut self.role {
+        if let RoleState::Leader(Leadership { followers, .. }) = &mut self.role {
             let known = |id: &NodeId| self.peers.binary_search(id).ok().map(|at| followers[at].clone());
             let added = || Follower::new(self.log.last_index(), self.now_ms);
             *followers = peers.iter().map(|id| known(id).unwrap_or_else(added)).collect();
         }
         self.peers = peers;
-        self.memberships.0.push((index, members));
-        self.note_members();
+        self.memberships.push(index, members);
+        self.record_members();
         self.forget_removed();
-        self.begin_to_leave();
+        self.start_removal();
         // A smaller majority may have more, and have confirmed the leader.
         self.advance_commit();
-        self.end_round();
+        self.finish_read_round();
     }
 
     /// §6: once C_old,new is committed, and applied here, the leader appends C_new. A new
     /// leader does so too, for a change that another one began (rule 42).
-    pub(super) fn end_joint(&mut self) {
-        let (changed_at, members) = self.memberships.latest();
-        if !members.is_joint() || !members.auto_leave {
-            return;
-        }
-        let RoleState::Leader { office, .. } = &self.role else {
-            return;
-        };
-        let term = self.hard_state.term;
-        let is_first = !self.is_changing() && rules::may_change_members(self.log.term(self.commit), term);
-        if is_first && rules::ends_change(*changed_at >= office.first_index) {
-            let payload = Payload::Change(Change::default().into());
-            self.events.caused_by(self.config.id); // an answer may have committed what it ends
-            self.put(Entry { term, payload });
+    pub(super) fn leave_joint(&mut self) {
+        let must_leave = self.members().is_joint() && self.members().auto_leave && self.is_leader();
+        if must_leave && !self.is_changing() && self.is_of_current_term(self.commit) {
+            self.events.caused_by(self.config.id); // not the follower whose reply committed the change
+            self.append_own(Payload::Change(Change::default().into()));
         }
     }
 }

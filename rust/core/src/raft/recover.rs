@@ -1,6 +1,7 @@
 //! Recovery from one surviving storage, after a cluster has lost its majority for good.
 
-use super::{Raft, Refused};
+use super::results::Refused;
+use super::state::Raft;
 use crate::entry::{Entry, Payload};
 use crate::identity::{Cluster, Record, Roster};
 use crate::membership::{Change, Standing};
@@ -27,7 +28,7 @@ impl Raft {
         self.become_follower(term, None);
         for change in changes {
             let payload = Payload::Change(change.into());
-            self.put(Entry { term, payload });
+            self.append_entry(Entry { term, payload });
         }
         self.commit_to(self.log.last_index());
         self.identified().contacts.clear();

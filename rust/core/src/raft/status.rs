@@ -1,23 +1,9 @@
-//! What a server says of itself, and how it refuses.
+//! The status of a server, for observers.
 
-use std::fmt;
-
-use super::{Raft, RoleState};
-use crate::progress::Mode;
+use super::state::{Raft, RoleState};
+use crate::leadership::{Follower, Leadership, Mode};
+use crate::role::Role;
 use crate::{Index, NodeId, Term};
-
-/// A server's role, as seen from outside.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Role {
-    /// Answers candidates and leaders.
-    Follower,
-    /// Asks whether it would be elected; its term is the old one (thesis §9.6).
-    PreCandidate,
-    /// Asks for votes (§5.2).
-    Candidate,
-    /// Takes commands and replicates them.
-    Leader,
-}
 
 /// A snapshot of a server's state, for observers.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -74,71 +60,6 @@ pub struct PeerStatus {
     pub is_caught_up: bool,
 }
 
-/// Where a command was put: it is committed if this term's entry stays at this index.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Proposal {
-    /// Index of the new entry.
-    pub index: Index,
-    /// The leader's term.
-    pub term: Term,
-}
-
-/// The command was refused: this server is not the leader.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct NotLeader {
-    /// Who is, as far as known.
-    pub leader: Option<NodeId>,
-}
-
-impl fmt::Display for NotLeader {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.leader {
-            Some(leader) => write!(f, "not the leader: ask server {leader}"),
-            None => f.write_str("not the leader, and none is known"),
-        }
-    }
-}
-
-impl std::error::Error for NotLeader {}
-
-/// A leader refused a change of the membership or a transfer; nothing changed.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Refused {
-    /// Only the leader can do it.
-    NotLeader(NotLeader),
-    /// It is possible later; the text says what has to happen first.
-    Busy(&'static str),
-    /// It makes no sense; the text says why.
-    Invalid(&'static str),
-    /// This server would become a voter and does not keep up with the log yet.
-    Behind {
-        /// The server.
-        server: NodeId,
-    },
-}
-
-impl fmt::Display for Refused {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self {
-            Refused::NotLeader(not_leader) => not_leader.fmt(f),
-            Refused::Busy(text) => write!(f, "not now: {text}"),
-            Refused::Invalid(text) => f.write_str(text),
-            Refused::Behind { server } => write!(
-                f,
-                "server {server} does not keep up with the log yet: add it as a learner, and make it a voter later"
-            ),
-        }
-    }
-}
-
-impl std::error::Error for Refused {}
-
-impl From<NotLeader> for Refused {
-    fn from(not_leader: NotLeader) -> Refused {
-        Refused::NotLeader(not_leader)
-    }
-}
-
 impl Raft {
     /// What an observer may know.
     pub fn status(&self) -> Status {
@@ -160,10 +81,10 @@ impl Raft {
     /// What a leader knows of every other server, in order of id; nothing if this
     /// server does not lead.
     pub fn peers(&self) -> Vec<PeerStatus> {
-        let RoleState::Leader { followers, .. } = &self.role else {
+        let RoleState::Leader(Leadership { followers, .. }) = &self.role else {
             return Vec::new();
         };
-        let status = |(id, follower): (&NodeId, &super::replicate::Follower)| PeerStatus {
+        let status = |(id, follower): (&NodeId, &Follower)| PeerStatus {
             id: *id,
             match_index: follower.progress.match_index,
             next_index: match &follower.progress.mode {
@@ -175,8 +96,8 @@ impl Raft {
                 Mode::Replicate => PeerMode::Replicate,
                 Mode::Snapshot { .. } => PeerMode::Snapshot,
             },
-            is_active: follower.pace.is_recent(&self.config, self.now_ms),
-            is_caught_up: follower.round.is_caught_up(&self.config, self.now_ms),
+            is_active: follower.pace.is_active(&self.config, self.now_ms),
+            is_caught_up: follower.is_caught_up(&self.config, self.now_ms),
         };
         self.peers.iter().zip(followers).map(status).collect()
     }

@@ -1,10 +1,11 @@
 //! Which servers count in a quorum, how a leader admits a new storage, and how a cluster gets
 //! its ID. `docs/operations.md` describes the same from the operator's side.
 
-use super::{Raft, RoleState, Vote};
+use super::state::{Raft, RoleState, Vote};
 use crate::entry::{Entry, Payload};
-use crate::identity::{Cluster, Record, rules};
-use crate::{Index, NodeId, Term, digest};
+use crate::identity::{Cluster, Record};
+use crate::leadership::Leadership;
+use crate::{Index, NodeId, Term, digest, quorum};
 
 impl Raft {
     /// Servers whose storage is not the one that the cluster knows (rule 66).
@@ -37,23 +38,30 @@ impl Raft {
         state.untrusted = untrusted;
     }
 
-    /// [`is_quorum`](Raft::is_quorum) while some server is untrusted.
-    pub(super) fn is_trusted_quorum(&self, has: impl Fn(NodeId) -> bool) -> bool {
-        let counts = |id| has(id) && rules::counts_in_quorum(!self.untrusted().contains(&id));
-        crate::rules::is_quorum(self.members(), self.config.id, counts)
-            || self
-                .unanimous_quorum()
-                .is_some_and(|all| !all.is_empty() && all.into_iter().all(&has))
+    /// Whether this server and the peers at the positions for which `agrees` holds are a quorum. An
+    /// untrusted server does not count, because it has forgotten its votes and entries (rule 66).
+    pub(super) fn is_quorum(&self, agrees: impl Fn(usize) -> bool) -> bool {
+        let agrees = |id: NodeId| id == self.config.id || self.peers.binary_search(&id).is_ok_and(&agrees);
+        let untrusted = self.untrusted();
+        let counts = |id| agrees(id) && !untrusted.contains(&id);
+        let is_unanimous = |all: Vec<NodeId>| !all.is_empty() && all.into_iter().all(agrees);
+        quorum::is_quorum(self.members(), counts)
+            || !untrusted.is_empty() && self.unanimous_quorum().is_some_and(is_unanimous)
     }
 
-    /// The highest index that a quorum holds while some server is untrusted.
-    pub(super) fn trusted_quorum_index(&self, held: impl Fn(NodeId) -> Index) -> Index {
-        let counted = |id| match rules::counts_for_commit(!self.untrusted().contains(&id)) {
-            true => held(id),
-            false => 0,
-        };
-        let by_all = self.unanimous_quorum().and_then(|all| all.into_iter().map(&held).min());
-        crate::rules::quorum_index(self.members(), self.config.id, counted).max(by_all.unwrap_or(0))
+    /// The highest index that a quorum has stored. An untrusted server does not count, because it
+    /// has forgotten its term and may be following a deposed leader (rule 66).
+    pub(super) fn quorum_index(&self, stored: impl Fn(NodeId) -> Index) -> Index {
+        let untrusted = self.untrusted();
+        let counted = |id| if untrusted.contains(&id) { 0 } else { stored(id) };
+        let index = quorum::quorum_index(self.members(), counted);
+        if untrusted.is_empty() {
+            return index;
+        }
+        let by_all = self
+            .unanimous_quorum()
+            .and_then(|all| all.into_iter().map(&stored).min());
+        index.max(by_all.unwrap_or(0))
     }
 
     /// The servers that are a quorum if all of them agree, although the trusted ones are no
@@ -70,9 +78,10 @@ impl Raft {
                 .iter()
                 .flat_map(|members| [&members.voters, &members.outgoing])
         };
+        // The trusted voters need only overlap every majority, so two servers survive one lost storage.
         let overlaps = |voters: &Vec<NodeId>| {
             let trusted = voters.iter().filter(|id| !self.untrusted().contains(id));
-            rules::overlaps_every_majority(trusted.count(), voters.len())
+            2 * trusted.count() >= voters.len()
         };
         sets().all(overlaps).then(|| sets().flatten().copied().collect())
     }
@@ -84,8 +93,7 @@ impl Raft {
             return false;
         };
         let is_open = |(id, vote): (&NodeId, &Vote)| vote.granted.is_none() && self.members().is_voter(*id);
-        !rules::may_start_cluster(state.knows_cluster)
-            || state.timeouts <= 1 && self.peers.iter().zip(votes).any(is_open)
+        state.knows_cluster || state.timeouts <= 1 && self.peers.iter().zip(votes).any(is_open)
     }
 
     /// A new leader forgets the replies to earlier leaders, and names the cluster if it has no
@@ -120,18 +128,18 @@ impl Raft {
     /// enough, because it stored the ID with a committed entry. In an upgraded cluster a server
     /// without identity may pass that entry on, so every member has to store the ID.
     fn finalize_cluster(&mut self) {
-        let (RoleState::Leader { office, .. }, Some(state)) = (&self.role, &self.identity) else {
+        let (RoleState::Leader(leader), Some(state)) = (&self.role, &self.identity) else {
             return;
         };
         let has_id = |id: NodeId| {
             self.member_storage(id)
-                .is_some_and(|(_, held)| held >= office.first_index)
+                .is_some_and(|(_, held)| held >= leader.first_index)
         };
         let is_known = match state.own.has_unlabelled_history() {
             true => self.peers.iter().all(|id| has_id(*id)),
             false => self.is_quorum(|position| has_id(self.peers[position])),
         };
-        if !state.own.is_final() && is_known && has_id(self.config.id) && self.commit >= office.first_index {
+        if !state.own.is_final() && is_known && has_id(self.config.id) && self.commit >= leader.first_index {
             self.edit_identity(|own, _| own.cluster.iter_mut().for_each(|cluster| cluster.is_final = true));
         }
     }
@@ -139,7 +147,7 @@ impl Raft {
     /// For a leader: the storage ID of a server that has shown the cluster's ID in this term, and
     /// the last index that it holds.
     fn member_storage(&self, server: NodeId) -> Option<(u64, Index)> {
-        let (RoleState::Leader { followers, .. }, Some(state)) = (&self.role, &self.identity) else {
+        let (RoleState::Leader(Leadership { followers, .. }), Some(state)) = (&self.role, &self.identity) else {
             return None;
         };
         if server == self.config.id {
@@ -156,21 +164,21 @@ impl Raft {
 
     /// Takes the next step to admit the storage of an untrusted server (rule 67).
     fn admit(&mut self, server: NodeId) {
-        let (Some((storage, held)), RoleState::Leader { office, .. }) = (self.member_storage(server), &self.role)
-        else {
+        let (Some((storage, held)), RoleState::Leader(leader)) = (self.member_storage(server), &self.role) else {
             return;
         };
-        let takes_commands = office.takes_commands();
+        let accepts_proposals = leader.accepts_proposals();
         let barrier = self.identified().contact(server).barrier;
         match barrier {
-            None if takes_commands => {
+            None if accepts_proposals => {
                 // Followers store the revocation with the barrier, so the old storage cannot return.
                 self.edit_identity(|_, roster| roster.replace(server, Record::Revoked));
                 self.events.caused_by(self.config.id);
-                let (term, payload) = (self.hard_state.term, Payload::Noop);
-                self.identified().contact(server).barrier = Some(self.put(Entry { term, payload }));
+                self.identified().contact(server).barrier = Some(self.append_own(Payload::Noop).index);
             }
-            Some(barrier) if rules::may_admit(self.commit >= barrier, held >= barrier) => {
+            // The barrier was committed without the new storage, which now has all that the old one
+            // acknowledged. No candidate can win with a vote of the old one any more.
+            Some(barrier) if self.commit >= barrier && held >= barrier => {
                 self.identified().contact(server).barrier = None;
                 self.edit_identity(|_, roster| roster.replace(server, Record::Storage(storage)));
                 self.advance_commit();
@@ -191,7 +199,7 @@ impl Raft {
                 .term(index.max(base))
                 .expect("committed entries are in the log");
             assert!(
-                index < base && leader_term <= own_term || !rules::contradicts_commit(own_term, leader_term),
+                index < base && leader_term <= own_term || own_term == leader_term,
                 "server {} has committed entry {} of term {own_term}, but leader {leader} has entry {index} of term \
                  {leader_term}: their histories differ, so start this server with an empty storage",
                 self.config.id,

@@ -3,11 +3,11 @@
 
 use std::fmt;
 
-use super::{Raft, RoleState};
+use super::state::{Raft, RoleState};
 use crate::config::{Config, ConfigError, Profile};
 use crate::entry::{Entry, HardState, Restored};
+use crate::leadership::{Leadership, Mode};
 use crate::message::{Appended, Ballot, Envelope, Message};
-use crate::progress::Mode;
 use crate::{Index, NodeId, Term};
 
 /// Terms and indexes stay below, so that sums never overflow.
@@ -141,7 +141,9 @@ impl Raft {
     }
 
     fn check_offset(&self, from: NodeId, next_offset: u64, index: Index) -> Result<(), &'static str> {
-        let (RoleState::Leader { followers, .. }, Ok(position)) = (&self.role, self.peers.binary_search(&from)) else {
+        let (RoleState::Leader(Leadership { followers, .. }), Ok(position)) =
+            (&self.role, self.peers.binary_search(&from))
+        else {
             return Ok(());
         };
         match &followers[position].progress.mode {

@@ -1,46 +1,22 @@
-//! Handing out work in batches, and committed entries to the state machine.
+//! The outputs: batches of work, committed entries for the state machine, and events.
 
-use super::{Raft, RoleState};
-use crate::entry::{HardState, Payload, Snapshot};
+use std::collections::vec_deque;
+
+use super::state::{Raft, RoleState};
+use crate::Index;
+use crate::entry::Payload;
 use crate::event::{Event, command_digest};
 use crate::membership::Change;
+use crate::message::Message;
 use crate::work::{Apply, Outgoing, Persist, Work};
-use crate::{Index, rules};
 
-/// What waits to be written, being written, or to be delivered.
-#[derive(Clone, Debug)]
-pub(super) struct Pending {
-    /// Term and vote of the latest batch.
-    hard_state: HardState,
-    /// Whether the snapshot changed since the latest batch.
-    pub(super) is_snapshot_new: bool,
-    /// Whether storage should write the commit index, if it keeps one.
-    pub(super) is_commit_new: bool,
-    /// Whether a batch is being worked on.
-    pub(super) is_outstanding: bool,
-    /// Whether the leader has sent entries that no batch has taken yet (rule 71).
-    pub(super) is_log_sent: bool,
-    /// A leader's snapshot that the state machine has not seen yet.
-    pub(super) install: Option<Snapshot>,
-    /// Last index that storage was given; known only while events are recorded.
-    given_index: Index,
-    /// What observers are told when the outstanding batch is done.
-    done: Option<Event>,
-}
-
-impl Pending {
-    pub(super) fn new(hard_state: HardState, last_index: Index) -> Pending {
-        Pending {
-            hard_state,
-            is_snapshot_new: false,
-            is_commit_new: false,
-            is_outstanding: false,
-            is_log_sent: false,
-            install: None,
-            given_index: last_index,
-            done: None,
-        }
-    }
+/// Whether a message may be sent before its batch is durable. A leader's requests promise
+/// nothing, but vote requests and all replies do (rule 3).
+fn may_send_early(message: &Message) -> bool {
+    matches!(
+        message,
+        Message::AppendEntries(_) | Message::InstallSnapshot(_) | Message::TimeoutNow(_)
+    )
 }
 
 impl Raft {
@@ -58,11 +34,11 @@ impl Raft {
     }
 
     /// Whether the log has to be written or sent. A leader's new entries are written with the
-    /// batch that sends them, unless it needs nobody to commit them.
+    /// batch that sends them, unless it can commit them alone.
     fn is_log_due(&self) -> bool {
         match &self.role {
-            RoleState::Leader { followers, .. } => {
-                self.replication_due_ms(followers) <= self.now_ms || self.log.is_dirty() && self.is_quorum(|_| false)
+            RoleState::Leader(leader) => {
+                self.replication_due_ms(leader) <= self.now_ms || self.log.is_dirty() && self.is_quorum(|_| false)
             }
             _ => self.log.is_dirty(),
         }
@@ -85,7 +61,12 @@ impl Raft {
             || log.is_some()
             || self.hard_state != self.pending.hard_state
             || self.is_identity_unstored();
-        let mut persist = is_changed.then(|| rules::to_persist(self.role(), self.hard_state, snapshot, log));
+        // Term, vote and log become durable together (rules 1 and 3).
+        let mut persist = is_changed.then_some(Persist {
+            hard_state: self.hard_state,
+            snapshot,
+            log,
+        });
         self.pending.hard_state = self.hard_state;
         self.pending.is_snapshot_new = false;
         self.pending.is_log_sent = false;
@@ -106,7 +87,7 @@ impl Raft {
     /// The messages that may leave before the write, and the others. Most batches have one kind only.
     fn take_outbox(&mut self) -> (Vec<Outgoing>, Vec<Outgoing>) {
         let outbox = std::mem::take(&mut self.outbox);
-        let is_early = |outgoing: &Outgoing| rules::may_leave_early(&outgoing.envelope.message);
+        let is_early = |outgoing: &Outgoing| may_send_early(&outgoing.envelope.message);
         match outbox.iter().filter(|outgoing| is_early(outgoing)).count() {
             0 => (Vec::new(), outbox),
             early if early == outbox.len() => (outbox, Vec::new()),
@@ -145,6 +126,42 @@ impl Raft {
         self.review_trust();
     }
 
+    /// Whether [`take_early`](Raft::take_early) would return messages, as of the latest input.
+    #[inline]
+    pub fn has_early(&self) -> bool {
+        match &self.role {
+            RoleState::Leader(leader) => self.pending.is_outstanding && self.replication_due_ms(leader) <= self.now_ms,
+            _ => false,
+        }
+    }
+
+    /// The AppendEntries and InstallSnapshot requests that a leader would otherwise hold until the
+    /// outstanding batch is done: new entries, the commit index, heartbeats and read confirmations.
+    /// Send them like [`Work::send_early`](crate::Work::send_early). The result is empty if no
+    /// batch is outstanding or this server is not the leader.
+    ///
+    /// Calling this is optional. It is safe because a leader's term was durable before it asked
+    /// for votes. The leader still counts itself only for durable entries, and the next batch
+    /// writes the entries that were sent this way (thesis §10.2.1, rule 71).
+    ///
+    /// Stop calling it when a write hangs. The heartbeats would keep a leader in place that can
+    /// apply nothing.
+    pub fn take_early(&mut self, now_ms: u64) -> Vec<Outgoing> {
+        self.begin_input(now_ms, self.config.id);
+        if !self.has_early() {
+            return Vec::new();
+        }
+        let waiting = std::mem::take(&mut self.outbox);
+        self.replicate();
+        let early = std::mem::replace(&mut self.outbox, waiting);
+        let has_unwritten = |outgoing: &Outgoing| match &outgoing.envelope.message {
+            Message::AppendEntries(m) => self.log.is_dirty_at(m.prev_log_index + m.entries.len() as Index),
+            _ => false,
+        };
+        self.pending.is_log_sent |= early.iter().any(has_unwritten);
+        early
+    }
+
     /// Whether [`next_apply`](Raft::next_apply) would return something.
     #[inline]
     pub fn has_apply(&self) -> bool {
@@ -154,10 +171,10 @@ impl Raft {
         }
     }
 
-    /// Highest index that the state machine may see.
+    /// Highest index that the state machine may see. It must not run ahead of the disk (rule 6).
     #[inline]
     pub(super) fn deliverable(&self) -> Index {
-        rules::deliverable_index(self.commit, self.log.stable())
+        self.commit.min(self.log.stable())
     }
 
     /// What the state machine is to do next: each committed index once, in
@@ -188,5 +205,16 @@ impl Raft {
             });
         }
         Some(Apply::Entries { first_index, entries })
+    }
+
+    /// The number of events that were lost since the last call, and the others, oldest first. Call
+    /// it after every input to lose none.
+    pub fn take_events(&mut self) -> (u64, vec_deque::Drain<'_, Event>) {
+        self.events.take()
+    }
+
+    /// Whether [`take_events`](Raft::take_events) would return an event.
+    pub fn has_events(&self) -> bool {
+        !self.events.is_empty()
     }
 }

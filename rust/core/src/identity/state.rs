@@ -1,0 +1,88 @@
+//! What a server with an identity keeps in memory.
+
+use std::collections::BTreeMap;
+
+use super::{Conflict, Credentials, Identity, Roster};
+use crate::config::Config;
+use crate::{Index, NodeId};
+
+/// Election timeouts for which a conflict is reported after the last contact.
+const CONFLICT_TIMEOUTS: u64 = 5;
+
+/// Most conflicts that are remembered.
+const CONFLICTS_MAX: usize = 16;
+
+/// The state of a server that has an identity.
+#[derive(Clone, Debug)]
+pub(crate) struct Identified {
+    pub(crate) own: Identity,
+    pub(crate) roster: Roster,
+    pub(crate) digest: u64,
+    /// Index of the stored entry that holds `own` and `roster`; `None` if they are not stored.
+    pub(crate) carrier: Option<Index>,
+    /// Whether they changed, so that a batch has to store them.
+    pub(crate) is_dirty: bool,
+    /// What the messages of each server have shown since this one started.
+    pub(crate) contacts: BTreeMap<NodeId, Contact>,
+    /// Servers that do not count, in ascending order.
+    pub(crate) untrusted: Vec<NodeId>,
+    /// Another server has shown that the cluster already exists.
+    pub(crate) knows_cluster: bool,
+    /// Election timeouts since this server started.
+    pub(crate) timeouts: u64,
+    /// Each with the time of its last contact.
+    pub(crate) conflicts: Vec<(Conflict, u64)>,
+    /// Whether the status changed since the host took it.
+    pub(crate) has_news: bool,
+}
+
+/// What a server's messages have shown.
+#[derive(Clone, Debug, Default)]
+pub(crate) struct Contact {
+    pub(crate) reads_labels: bool,
+    /// The digest of its roster, if it belongs to this cluster.
+    pub(crate) digest: Option<u64>,
+    /// Its identity in the reply that was counted last.
+    pub(crate) identity: Option<Identity>,
+    /// For a leader: the latest request of this term that it replied to.
+    pub(crate) seq: u64,
+    /// For a leader: the entry that admits its new storage (rule 67).
+    pub(crate) barrier: Option<Index>,
+}
+
+impl Identified {
+    pub(crate) fn credentials(&self, with_roster: bool) -> Credentials {
+        Credentials {
+            identity: self.own,
+            digest: self.digest,
+            roster: with_roster.then(|| self.roster.clone()),
+        }
+    }
+
+    pub(crate) fn contact(&mut self, server: NodeId) -> &mut Contact {
+        self.contacts.entry(server).or_default()
+    }
+
+    pub(crate) fn note_conflict(&mut self, conflict: Conflict, now_ms: u64, config: &Config) {
+        self.conflicts.retain(|(_, at_ms)| is_recent(*at_ms, now_ms, config));
+        let known = self.conflicts.iter().position(|(known, _)| *known == conflict);
+        match known {
+            Some(at) => self.conflicts[at].1 = now_ms,
+            None if self.conflicts.len() < CONFLICTS_MAX => self.conflicts.push((conflict, now_ms)),
+            None => return,
+        }
+        self.has_news |= known.is_none();
+    }
+
+    /// The server at this member's address belongs to the cluster.
+    pub(crate) fn end_conflict(&mut self, server: NodeId) {
+        let before = self.conflicts.len();
+        self.conflicts
+            .retain(|(conflict, _)| conflict.other.0 != server || !conflict.is_reply);
+        self.has_news |= self.conflicts.len() != before;
+    }
+}
+
+pub(crate) fn is_recent(at_ms: u64, now_ms: u64, config: &Config) -> bool {
+    now_ms < at_ms + CONFLICT_TIMEOUTS * config.election_timeout_ms_max
+}

@@ -1,0 +1,138 @@
+//! What a leader knows of one follower, and which request it sends to it next.
+
+use super::pace::Pace;
+use super::progress::{Mode, Progress};
+use crate::Index;
+use crate::config::Config;
+use crate::entry::Snapshot;
+
+/// Heartbeat intervals after which an unacknowledged snapshot chunk is sent again.
+const CHUNK_RETRY_HEARTBEATS: u64 = 3;
+/// The same for a snapshot that the host has transferred out of band.
+const SNAPSHOT_RETRY_HEARTBEATS: u64 = 20;
+
+/// The kind of request that a follower gets next.
+#[derive(Clone, Copy, Debug)]
+pub(crate) enum Request {
+    /// AppendEntries with the entries after `prev`.
+    Entries { prev: Index },
+    /// AppendEntries without entries.
+    Heartbeat { prev: Index },
+    /// InstallSnapshot.
+    Chunk,
+}
+
+/// A leader's state for one other server.
+#[derive(Clone, Debug)]
+pub(crate) struct Follower {
+    pub(crate) progress: Progress,
+    pub(crate) pace: Pace,
+    catch_up: CatchUp,
+}
+
+/// Thesis §4.2.1: a learner receives the log in rounds, each up to the last index at the start
+/// of the round. It has caught up when a round takes less than an election timeout.
+#[derive(Clone, Debug)]
+struct CatchUp {
+    target: Index,
+    started_ms: u64,
+    was_last_short: bool,
+}
+
+impl CatchUp {
+    fn is_short(&self, config: &Config, now_ms: u64) -> bool {
+        now_ms < self.started_ms + config.election_timeout_ms_min
+    }
+}
+
+impl Follower {
+    pub(crate) fn new(last_index: Index, now_ms: u64) -> Follower {
+        Follower {
+            progress: Progress::new(last_index),
+            pace: Pace::new(now_ms),
+            catch_up: CatchUp {
+                target: last_index,
+                started_ms: now_ms,
+                was_last_short: false,
+            },
+        }
+    }
+
+    /// Falls back to probing if pipelined entries are overdue or known to be lost. Heartbeats do
+    /// not postpone that, because reads can cause any number of them (rule 62).
+    pub(crate) fn detect_lost_entries(&mut self, config: &Config, now_ms: u64) {
+        let Follower { progress, pace, .. } = self;
+        let is_overdue = progress.inflight() > 0 && pace.may_resend(config, now_ms, 1);
+        if progress.is_replicating() && (is_overdue || pace.is_unreachable()) {
+            progress.probe(progress.match_index + 1);
+        }
+    }
+
+    /// Starts a snapshot transfer if the follower needs entries up to `base_index`, which are compacted.
+    pub(crate) fn plan_snapshot(&mut self, config: &Config, now_ms: u64, base_index: Index, snapshot: &Snapshot) {
+        let is_out_of_band = config.snapshots_by_reference;
+        if is_out_of_band && self.progress.has_sent_snapshot() && self.may_send_chunk(config, now_ms) {
+            self.progress.probe(base_index + 1); // the transferred snapshot may be lost
+        }
+        let Follower { progress, pace, .. } = self;
+        if progress.next_index > base_index || matches!(progress.mode, Mode::Snapshot { .. }) {
+            return;
+        }
+        // An out-of-band transfer is expensive, so it waits for a fresh rejection. A silent
+        // follower may be down, and one whose replies are lost may lack nothing (rule 37).
+        let has_just_rejected = progress.has_rejected && pace.is_active(config, now_ms);
+        if !is_out_of_band || has_just_rejected {
+            progress.begin_snapshot(snapshot.clone());
+            pace.resend_now();
+        } else {
+            progress.probe(base_index + 1);
+        }
+    }
+
+    /// Chooses the request that is due, given the leader's last index and commit index.
+    pub(crate) fn next_request(&self, config: &Config, now_ms: u64, last_index: Index, commit: Index) -> Request {
+        let Follower { progress, pace, .. } = self;
+        let prev = progress.next_index - 1;
+        match progress.mode {
+            Mode::Replicate if prev < last_index && progress.inflight() < config.max_inflight => {
+                Request::Entries { prev }
+            }
+            Mode::Replicate => Request::Heartbeat {
+                prev: progress.heartbeat_index(config, commit),
+            },
+            // Entries that may still arrive are not sent twice. An unreachable follower gets
+            // none until it replies.
+            Mode::Probe if pace.may_resend(config, now_ms, 1) && !pace.is_unreachable() => Request::Entries { prev },
+            Mode::Probe => Request::Heartbeat { prev },
+            Mode::Snapshot { host_is_busy, .. } if !host_is_busy && self.may_send_chunk(config, now_ms) => {
+                Request::Chunk
+            }
+            // While a chunk is in flight, heartbeats keep the follower from starting an election.
+            Mode::Snapshot { .. } => Request::Heartbeat { prev: 0 },
+        }
+    }
+
+    fn may_send_chunk(&self, config: &Config, now_ms: u64) -> bool {
+        let heartbeats = match config.snapshots_by_reference {
+            true => SNAPSHOT_RETRY_HEARTBEATS,
+            false => CHUNK_RETRY_HEARTBEATS,
+        };
+        self.pace.may_resend(config, now_ms, heartbeats)
+    }
+
+    /// Starts a learner's next catch-up round if it has finished the current one.
+    pub(crate) fn advance_catch_up(&mut self, config: &Config, now_ms: u64, last_index: Index) {
+        if self.progress.match_index >= self.catch_up.target {
+            self.catch_up = CatchUp {
+                target: last_index,
+                started_ms: now_ms,
+                was_last_short: self.catch_up.is_short(config, now_ms),
+            };
+        }
+    }
+
+    /// Whether a learner keeps up with the log, so that it can become a voter (rule 45).
+    pub(crate) fn is_caught_up(&self, config: &Config, now_ms: u64) -> bool {
+        self.catch_up.was_last_short && self.catch_up.is_short(config, now_ms)
+    }
+}

@@ -1,0 +1,270 @@
+//! How much of the log a follower has, as far as its leader knows.
+
+use std::collections::VecDeque;
+
+use crate::config::Config;
+use crate::entry::Snapshot;
+use crate::log::Log;
+use crate::{Index, Term};
+
+/// How entries reach a follower.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(crate) enum Mode {
+    /// The leader does not know where the logs match, so every request starts at `next_index`.
+    Probe,
+    /// The logs match up to `next_index - 1`, and requests are pipelined.
+    Replicate,
+    /// The follower needs compacted entries. It gets this snapshot, and no newer one until this
+    /// one has arrived (rule 36).
+    Snapshot {
+        snapshot: Snapshot,
+        /// How many bytes of it the follower has.
+        offset: usize,
+        /// Sequence number of the latest chunk.
+        chunk_seq: u64,
+        /// Whether the host is transferring it out of band, which can take any time.
+        host_is_busy: bool,
+    },
+}
+
+/// An AppendEntries with entries that the follower has not acknowledged.
+#[derive(Clone, Debug)]
+struct Inflight {
+    seq: u64,
+    prev_log_index: Index,
+    last_index: Index,
+}
+
+/// Invariant: `next_index > match_index`.
+#[derive(Clone, Debug)]
+pub(crate) struct Progress {
+    /// Highest index known to be durable on the follower (Figure 2).
+    pub(crate) match_index: Index,
+    /// The next index to send (Figure 2). It runs ahead of acknowledgements.
+    pub(crate) next_index: Index,
+    pub(crate) mode: Mode,
+    /// Highest commit index that the follower was sent and can use.
+    pub(crate) commit_sent: Index,
+    /// Pipelined requests, oldest first.
+    inflight: VecDeque<Inflight>,
+    /// Sequence number of the latest request to this follower.
+    last_seq: u64,
+    /// Whether the follower rejected the entry before `next_index`, and nothing was sent since.
+    pub(crate) has_rejected: bool,
+    /// Sequence number of the first request after the leader last learned the follower's position.
+    /// Replies to earlier requests are stale.
+    since_seq: u64,
+}
+
+impl Progress {
+    /// A new leader tries the end of its own log first.
+    pub(crate) fn new(last_index: Index) -> Progress {
+        Progress {
+            match_index: 0,
+            next_index: last_index + 1,
+            mode: Mode::Probe,
+            commit_sent: 0,
+            inflight: VecDeque::new(),
+            last_seq: 0,
+            has_rejected: false,
+            since_seq: 0,
+        }
+    }
+
+    pub(crate) fn is_replicating(&self) -> bool {
+        matches!(self.mode, Mode::Replicate)
+    }
+
+    /// The highest commit index that a heartbeat can announce to this follower.
+    ///
+    /// A host that transfers snapshots itself may apply entries between two batches, which can
+    /// take any time. Its followers therefore learn of a commit before they have acknowledged the
+    /// entries, because there may be no later chance (rule 63).
+    pub(crate) fn announceable_index(&self, config: &Config) -> Index {
+        let announces_early = config.snapshots_by_reference && config.coalesce_ms == 0;
+        match announces_early && self.is_replicating() && self.inflight() < config.max_inflight {
+            true => self.next_index - 1,
+            false => self.match_index,
+        }
+    }
+
+    /// Whether the follower can use a higher commit index than it was sent.
+    pub(crate) fn lacks_commit(&self, config: &Config, commit: Index) -> bool {
+        commit.min(self.announceable_index(config)) > self.commit_sent
+    }
+
+    /// The prevLogIndex of a heartbeat. Unless there is a commit to announce it is `match_index`,
+    /// which the follower cannot reject whatever is still in flight.
+    pub(crate) fn heartbeat_index(&self, config: &Config, commit: Index) -> Index {
+        match self.lacks_commit(config, commit) {
+            true => self.announceable_index(config),
+            false => self.match_index,
+        }
+    }
+
+    /// How many requests with entries are unacknowledged.
+    pub(crate) fn inflight(&self) -> usize {
+        self.inflight.len()
+    }
+
+    /// Whether request `seq` carried entries that are unacknowledged.
+    pub(crate) fn is_inflight(&self, seq: u64) -> bool {
+        self.inflight.iter().any(|sent| sent.seq == seq)
+    }
+
+    /// Whether `seq` is the latest request to the follower.
+    pub(crate) fn is_latest(&self, seq: u64) -> bool {
+        self.last_seq == seq
+    }
+
+    /// Whether the reply to request `seq` shows the follower's current position. That holds for
+    /// more than the latest request, because a round trip can take many heartbeats (rule 61).
+    pub(crate) fn is_current(&self, seq: u64) -> bool {
+        seq >= self.since_seq
+    }
+
+    /// Records an AppendEntries that covers the log up to `last_index`.
+    pub(crate) fn sent(&mut self, seq: u64, prev_log_index: Index, last_index: Index) {
+        (self.last_seq, self.has_rejected) = (seq, false);
+        if self.is_replicating() && last_index > self.match_index {
+            self.next_index = self.next_index.max(last_index + 1);
+            self.inflight.push_back(Inflight {
+                seq,
+                prev_log_index,
+                last_index,
+            });
+        }
+    }
+
+    /// Records that the follower's log durably matches up to `index`. The leader's log starts
+    /// after `base_index`. Acknowledgements arrive in any order, so `match_index` never
+    /// decreases (rule 26).
+    pub(crate) fn acknowledged(&mut self, index: Index, base_index: Index) {
+        let before = self.match_index;
+        let matched = before.max(index);
+        self.match_index = matched;
+        self.next_index = self.next_index.max(matched + 1);
+        self.inflight.retain(|sent| sent.last_index > matched);
+        match self.mode {
+            Mode::Replicate if matched == before => return,
+            Mode::Replicate => {}
+            // The snapshot is still needed. Any acknowledgement that reaches the leader's log
+            // ends the transfer, even one for entries (rule 30).
+            Mode::Snapshot { .. } if matched < base_index => return,
+            Mode::Probe | Mode::Snapshot { .. } => {
+                self.mode = Mode::Replicate;
+                self.next_index = matched + 1;
+                self.inflight.clear();
+            }
+        }
+        self.position_learned();
+    }
+
+    /// Records that the follower rejected request `seq`. Its log has `hint_term` at `hint_index`,
+    /// and no later entry can match (§5.3). Returns whether that gave a new index to try.
+    pub(crate) fn rejected(&mut self, seq: u64, hint_index: Index, hint_term: Term, log: &Log) -> bool {
+        let Some(rejected) = self.rejected_index(seq) else {
+            return false;
+        };
+        // A follower that rejects an entry which it has acknowledged has lost its log (rule 31).
+        if rejected <= self.match_index {
+            self.match_index = 0;
+        }
+        // Whatever the hint says, the next attempt starts below the rejected one (rule 28).
+        let prev = log
+            .last_not_after(hint_index, hint_term)
+            .min(rejected.saturating_sub(1));
+        let next_index = prev.max(self.match_index) + 1;
+        let is_new = self.is_replicating() || next_index < self.next_index;
+        if is_new {
+            self.probe(next_index);
+            self.has_rejected = true;
+        }
+        is_new
+    }
+
+    /// The prevLogIndex of the rejected request `seq`; `None` if the rejection is stale.
+    fn rejected_index(&self, seq: u64) -> Option<Index> {
+        let is_current = self.is_current(seq);
+        match self.mode {
+            Mode::Probe => is_current.then_some(self.next_index - 1),
+            Mode::Replicate => match self.inflight.iter().find(|sent| sent.seq == seq) {
+                // An acknowledgement has overtaken the rejection, or the follower has lost its
+                // log. The reply to the next heartbeat shows which.
+                Some(sent) if sent.prev_log_index <= self.match_index => None,
+                Some(sent) => Some(sent.prev_log_index),
+                None => is_current.then_some(self.match_index), // a heartbeat
+            },
+            Mode::Snapshot { .. } => None,
+        }
+    }
+
+    /// Stops pipelining and looks for the follower's position, starting at `next_index` (rule 30).
+    pub(crate) fn probe(&mut self, next_index: Index) {
+        self.mode = Mode::Probe;
+        self.next_index = next_index.max(self.match_index + 1);
+        self.inflight.clear();
+        self.commit_sent = self.commit_sent.min(self.match_index);
+        self.position_learned();
+    }
+
+    /// Starts sending `snapshot`.
+    pub(crate) fn begin_snapshot(&mut self, snapshot: Snapshot) {
+        self.mode = Mode::Snapshot {
+            snapshot,
+            offset: 0,
+            chunk_seq: 0,
+            host_is_busy: false,
+        };
+        self.inflight.clear();
+        self.position_learned();
+    }
+
+    /// Records a chunk of the snapshot, or the start of its out-of-band transfer.
+    pub(crate) fn sent_chunk(&mut self, seq: u64, is_out_of_band: bool) {
+        self.last_seq = seq;
+        if let Mode::Snapshot {
+            chunk_seq,
+            host_is_busy,
+            ..
+        } = &mut self.mode
+        {
+            (*chunk_seq, *host_is_busy) = (seq, is_out_of_band);
+        }
+    }
+
+    /// Whether snapshot data was sent, and the host is not transferring any.
+    pub(crate) fn has_sent_snapshot(&self) -> bool {
+        matches!(self.mode, Mode::Snapshot { chunk_seq, host_is_busy, .. } if chunk_seq > 0 && !host_is_busy)
+    }
+
+    /// Ends the host's out-of-band transfer. Returns whether there was one.
+    pub(crate) fn end_host_transfer(&mut self) -> bool {
+        match &mut self.mode {
+            Mode::Snapshot { host_is_busy, .. } => std::mem::take(host_is_busy),
+            _ => false,
+        }
+    }
+
+    /// Records the reply to chunk `seq`: the follower has `next_offset` bytes of the snapshot at
+    /// `index`. Returns whether the offset changed.
+    pub(crate) fn chunk_acknowledged(&mut self, seq: u64, index: Index, next_offset: u64) -> bool {
+        let is_current = self.is_current(seq);
+        match &mut self.mode {
+            Mode::Snapshot { snapshot, offset, .. } if is_current && snapshot.index == index => {
+                let next_offset = (next_offset as usize).min(snapshot.data.len());
+                let is_new = std::mem::replace(offset, next_offset) != next_offset;
+                if is_new {
+                    self.position_learned();
+                }
+                is_new
+            }
+            _ => false,
+        }
+    }
+
+    /// Makes the replies to all earlier requests stale.
+    fn position_learned(&mut self) {
+        (self.since_seq, self.has_rejected) = (self.last_seq + 1, false);
+    }
+}

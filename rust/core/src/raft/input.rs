@@ -1,0 +1,230 @@
+//! The start of a server, its clock, and the dispatch of messages (Figure 2, *Rules for Servers*).
+
+use rand::SeedableRng;
+use rand::rngs::SmallRng;
+
+use super::memberships::Memberships;
+use super::state::{ElectionTimer, Pending, Raft, RoleState, hard_state_in};
+use super::validate::{ReceiveError, check_restored};
+use crate::bytes::Bytes;
+use crate::config::{Config, ConfigError, Profile};
+use crate::entry::{Restored, Snapshot};
+use crate::event::{Event, Events};
+use crate::identity::Label;
+use crate::log::Log;
+use crate::message::{Ballot, Envelope, Message};
+use crate::role::Role;
+use crate::{NodeId, Term};
+
+/// A timeout that never expires, yet is small enough to add to: 34 years.
+const NEVER_MS: u64 = 1 << 40;
+
+impl Raft {
+    /// Starts a server as a follower, from what its storage holds. `Restored::default()` is a
+    /// server that never ran.
+    ///
+    /// # Errors
+    /// The configuration or the restored state is inconsistent.
+    pub fn new(config: Config, restored: Restored, now_ms: u64) -> Result<Raft, ConfigError> {
+        config.validate()?;
+        check_restored(&config, &restored)?;
+        let memberships = Memberships::new(&config, &restored);
+        let known_commit = memberships.known_commit(&restored.entries).max(restored.commit_index);
+        let snapshot = restored.snapshot.unwrap_or(Snapshot {
+            index: 0,
+            term: 0,
+            members: None,
+            data: Bytes::default(),
+        });
+        let log = Log::new(snapshot.index, snapshot.term, restored.entries);
+        // A torn write may have kept entries and lost their term. No vote was cast in that term.
+        let hard_state = hard_state_in(restored.hard_state.term.max(log.last_term()), restored.hard_state);
+        let mut raft = Raft {
+            rng: SmallRng::seed_from_u64(config.seed ^ config.id.rotate_left(32)),
+            events: Events::new(config.trace_events),
+            pending: Pending {
+                hard_state: restored.hard_state,
+                given_index: log.last_index(),
+                ..Pending::default()
+            },
+            // A leader may still hold a lease that this server granted before the restart.
+            leader_contact_ms: config.read_lease.then_some(now_ms),
+            config,
+            peers: Vec::new(),
+            now_ms,
+            resumed_ms: 0,
+            hard_state,
+            role: RoleState::Follower { leader: None },
+            log,
+            commit: snapshot.index.max(known_commit),
+            delivered: snapshot.index,
+            memberships,
+            changing: None,
+            identity: None,
+            snapshot,
+            log_tail_bytes: 0,
+            election_deadline_ms: 0,
+            is_deadline_extended: false,
+            last_seq: 0,
+            incoming: None,
+            outbox: Vec::new(),
+            read_states: Vec::new(),
+        };
+        raft.peers = raft.members().members();
+        raft.peers.retain(|id| *id != raft.config.id);
+        raft.reset_election_timer();
+        if raft.config.profile == Profile::Service {
+            raft.record_members(); // in the lab profile they never change
+        }
+        Ok(raft)
+    }
+
+    /// When [`tick`](Raft::tick) is due, on the host's clock. Every input and
+    /// [`work_done`](Raft::work_done) can move it either way. An early tick is harmless.
+    pub fn deadline_ms(&self) -> u64 {
+        match &self.role {
+            RoleState::Leader(leader) => match self.replication_due_ms(leader) {
+                due_ms if due_ms > self.now_ms => due_ms.min(self.now_ms + NEVER_MS),
+                // Work is already due. Taking it sets the next deadline.
+                _ => self.now_ms + self.config.heartbeat_interval_ms,
+            },
+            _ => self.election_deadline_ms,
+        }
+    }
+
+    /// Advances the clock. Call it when [`deadline_ms`](Raft::deadline_ms) is reached.
+    pub fn tick(&mut self, now_ms: u64) {
+        self.begin_input(now_ms, self.config.id);
+        if self.is_leader() {
+            self.expire_transfer();
+            return self.check_quorum();
+        }
+        if self.now_ms < self.election_deadline_ms {
+            return;
+        }
+        // A late tick indicates a starved host, where messages from a live leader are probably
+        // queued behind it. Extend the deadline once to let them in.
+        let late_ms = self.now_ms - self.election_deadline_ms;
+        if late_ms > self.config.heartbeat_interval_ms / 4 && !self.is_deadline_extended {
+            self.is_deadline_extended = true;
+            self.election_deadline_ms = self.now_ms + self.config.heartbeat_interval_ms / 2;
+            return;
+        }
+        self.on_election_timeout();
+    }
+
+    /// Handles a message. A request gets exactly one reply with this `ticket`, in a later
+    /// [`Work::send`](crate::Work::send).
+    ///
+    /// # Errors
+    /// The message is invalid or is not for this server. Nothing changed.
+    pub fn receive(&mut self, now_ms: u64, ticket: u64, envelope: Envelope) -> Result<(), ReceiveError> {
+        self.receive_labelled(now_ms, ticket, envelope, &Label::Absent)
+    }
+
+    /// Reports that request `ticket`, or its reply, was lost. This is optional and only saves
+    /// time, because a leader retries unacknowledged requests.
+    pub fn undelivered(&mut self, now_ms: u64, to: NodeId, ticket: u64) {
+        self.begin_input(now_ms, self.config.id);
+        if let Ok(position) = self.peers.binary_search(&to) {
+            match self.role {
+                RoleState::Follower { .. } => {}
+                RoleState::Candidate { .. } => self.on_vote_request_lost(position, ticket),
+                RoleState::Leader(_) => self.on_request_lost(position, ticket),
+            }
+        }
+    }
+
+    /// Starts every input. `now_ms` is the host's clock, the only source of time (rule 58).
+    /// `cause` is the sender of the message, or this server.
+    pub(super) fn begin_input(&mut self, now_ms: u64, cause: NodeId) {
+        // A leader's host calls at least once per heartbeat interval unless it was paused. A host
+        // that is always late excuses the silence of its followers only once.
+        if now_ms > self.now_ms + self.config.heartbeat_interval_ms * 5 / 4 && self.has_quorum_replied() {
+            self.resumed_ms = now_ms;
+        }
+        self.now_ms = self.now_ms.max(now_ms); // time never goes backwards
+        self.events.caused_by(cause);
+    }
+
+    /// Handles a message that is valid and accepted.
+    pub(super) fn step(&mut self, now_ms: u64, ticket: u64, from: NodeId, message: Message) {
+        self.begin_input(now_ms, from);
+        let position = self.peers.binary_search(&from);
+        if position.is_err() && !message.is_request() {
+            return; // the sender was removed after the request was sent
+        }
+        let (is_pre_vote, is_sticky) = match &message {
+            Message::RequestVote(m) => (m.ballot == Ballot::PreVote, self.is_sticky(m.ballot)),
+            _ => (false, false),
+        };
+        // §5.1: a higher term in any message makes a server of any role a follower (rule 13). The
+        // term of a PreVote has not started yet (rule 17).
+        if message.term() > self.hard_state.term && !is_pre_vote && !is_sticky {
+            self.become_follower(message.term(), None);
+        }
+        let mut timer = ElectionTimer::Keep;
+        match message {
+            Message::RequestVote(m) => timer = self.on_request_vote(from, ticket, m, is_sticky),
+            Message::AppendEntries(m) => timer = self.on_append_entries(from, ticket, m),
+            Message::InstallSnapshot(m) => timer = self.on_install_snapshot(from, ticket, m),
+            Message::TimeoutNow(m) => self.on_timeout_now(from, ticket, m),
+            Message::ReadIndex(m) => self.on_read_index(from, ticket, m),
+            reply => self.on_reply(position.expect("replies of non-members were dropped"), reply),
+        }
+        if timer == ElectionTimer::Reset {
+            self.reset_election_timer();
+            self.events.record(|peer| Event::TimerReset { peer });
+        }
+    }
+
+    fn on_reply(&mut self, position: usize, message: Message) {
+        match message {
+            Message::RequestVoteReply(m) => self.on_request_vote_reply(position, m),
+            Message::AppendEntriesReply(m) => self.on_append_entries_reply(position, m),
+            Message::InstallSnapshotReply(m) => self.on_install_snapshot_reply(position, m),
+            Message::ReadIndexReply(m) => self.on_read_index_reply(m),
+            _ => {} // only its term matters
+        }
+    }
+
+    /// Follows the sender of an AppendEntries or InstallSnapshot. Returns false if its term is
+    /// stale (§5.1). A candidate follows the leader of its own term too (§5.2, rule 13).
+    pub(super) fn accept_leader(&mut self, leader: NodeId, request_term: Term) -> bool {
+        let term = self.hard_state.term;
+        if request_term < term {
+            return false;
+        }
+        // Two leaders in one term are a bug, and continuing would lose data (rule 15).
+        if let Some(known) = self.leader() {
+            assert!(known == leader, "servers {known} and {leader} both lead term {term}");
+        }
+        self.become_follower(term, Some(leader));
+        true
+    }
+
+    /// Becomes a follower in `term`, which is the current term or a higher one (§5.1).
+    pub(super) fn become_follower(&mut self, term: Term, leader: Option<NodeId>) {
+        assert!(term >= self.hard_state.term, "terms never decrease");
+        let before = (self.role(), self.hard_state.term);
+        // Only a new term aborts a snapshot transfer. Other requests of its leader do not (rule 36).
+        if term != self.hard_state.term {
+            self.incoming = None;
+        }
+        self.hard_state = hard_state_in(term, self.hard_state);
+        if self.is_leader() {
+            self.reset_election_timer(); // it was not running
+            self.fail_reads();
+            // Drop any queued AppendEntries to removed servers. This server is no longer the
+            // leader, and its log may change before they are sent.
+            self.drop_queued(|message| matches!(message, Message::AppendEntries(_)));
+        }
+        // A lease that this server granted outlasts the term (rule 52).
+        let lease_granted_ms = self.leader_contact_ms.filter(|_| self.config.read_lease);
+        self.leader_contact_ms = leader.map(|_| self.now_ms).or(lease_granted_ms);
+        self.role = RoleState::Follower { leader };
+        if before != (Role::Follower, term) {
+            self.record_role();
+        }
+    }
+}

@@ -1,0 +1,64 @@
+//! Proposals, and the rule by which a leader commits them (§5.3, §5.4.2).
+
+use crate::NodeId;
+use crate::bytes::Bytes;
+use crate::entry::Payload;
+use crate::raft::results::{NotLeader, Proposal};
+use crate::raft::state::{Raft, RoleState};
+
+impl Raft {
+    /// Appends a command to the leader's log. It is not durable yet, and it is committed only when
+    /// [`next_apply`](Raft::next_apply) returns it.
+    ///
+    /// # Errors
+    /// This server is not the leader, is about to step down, or has had no reply from a majority
+    /// for an election timeout while its host was running. Nothing changed.
+    pub fn propose(&mut self, now_ms: u64, command: Bytes) -> Result<Proposal, NotLeader> {
+        self.begin_input(now_ms, self.config.id);
+        self.expire_transfer();
+        let RoleState::Leader(leader) = &self.role else {
+            return Err(self.not_leader());
+        };
+        if !leader.accepts_proposals() || !self.has_quorum_contact() {
+            return Err(NotLeader { leader: None });
+        }
+        Ok(self.append_own(Payload::Command(command)))
+    }
+
+    /// The commit rule: commits the highest index that a quorum has stored, and everything before
+    /// it, if the entry there is from the leader's own term.
+    ///
+    /// An entry from an earlier term is never committed by counting replicas, because a later
+    /// leader could still replace it (§5.4.2, Figure 8, rule 22).
+    pub(crate) fn advance_commit(&mut self) {
+        let RoleState::Leader(leader) = &self.role else {
+            return;
+        };
+        if self.commit == self.log.last_index() {
+            return;
+        }
+        let stored = |id: NodeId| match id == self.config.id {
+            // The leader counts what it has written, not what it has sent (thesis §10.2.1, rule 5).
+            true => self.log.stable(),
+            false => {
+                let position = self.peers.binary_search(&id);
+                position.map_or(0, |position| leader.followers[position].progress.match_index)
+            }
+        };
+        let index = self.quorum_index(stored);
+        if index > self.commit && self.is_of_current_term(index) {
+            self.commit_to(index);
+            self.announce_commit();
+            self.leave_joint();
+            self.finish_read_round();
+        }
+    }
+
+    fn announce_commit(&mut self) {
+        if let RoleState::Leader(leader) = &mut self.role {
+            for follower in &mut leader.followers {
+                follower.pace.announce_commit(&self.config, self.now_ms);
+            }
+        }
+    }
+}

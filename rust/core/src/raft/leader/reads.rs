@@ -1,0 +1,151 @@
+//! Linearizable reads without a log entry (ReadIndex, thesis §6.4).
+//!
+//! The leader records its commit index, confirms with a quorum that it still leads, and returns
+//! the index. A state machine that has applied the log up to there reflects every write that was
+//! acknowledged before the read began.
+
+use crate::config::Profile;
+use crate::leadership::{Acks, Leadership, ReadRound, Reader, Reads};
+use crate::message::{Message, ReadIndex, ReadIndexReply};
+use crate::raft::results::ReadState;
+use crate::raft::state::{Raft, RoleState};
+use crate::{Index, NodeId};
+
+/// The index that a read waits for. A new leader's commit index may be behind until the first
+/// entry of its term is committed (rule 49).
+fn read_index(leader: &Leadership, commit: Index) -> Index {
+    commit.max(leader.first_index)
+}
+
+impl Raft {
+    /// Requests the index up to which the log must be applied for a linearizable read.
+    /// [`take_reads`](Raft::take_reads) returns the result, unless a message is lost: retry after
+    /// an election timeout. `read` identifies the request and must never be reused, even after a
+    /// restart, or a late reply could serve the wrong read.
+    pub fn read(&mut self, now_ms: u64, read: u64) {
+        self.begin_input(now_ms, self.config.id);
+        match self.leader() {
+            Some(leader) if leader != self.config.id => {
+                let seq = self.next_seq();
+                let term = self.hard_state.term;
+                self.send(leader, seq, Message::ReadIndex(ReadIndex { term, read }));
+            }
+            _ => self.add_read(Reader { peer: None, read }),
+        }
+    }
+
+    /// The results of [`read`](Raft::read) since the last call.
+    pub fn take_reads(&mut self) -> Vec<ReadState> {
+        std::mem::take(&mut self.read_states)
+    }
+
+    /// Whether [`take_reads`](Raft::take_reads) would return a result.
+    pub fn has_reads(&self) -> bool {
+        !self.read_states.is_empty()
+    }
+
+    pub(crate) fn on_read_index(&mut self, from: NodeId, ticket: u64, m: ReadIndex) {
+        self.add_read(Reader {
+            peer: Some((from, ticket)),
+            read: m.read,
+        });
+    }
+
+    pub(crate) fn on_read_index_reply(&mut self, m: ReadIndexReply) {
+        let ReadIndexReply { read, index, .. } = m;
+        self.read_states.push(ReadState { read, index });
+    }
+
+    fn add_read(&mut self, reader: Reader) {
+        match &mut self.role {
+            RoleState::Leader(leader) if leader.reads.has_lease(self.now_ms) => {
+                let index = read_index(leader, self.commit);
+                self.finish_read(reader, Some(index));
+            }
+            RoleState::Leader(leader) => {
+                leader.reads.waiting.push(reader);
+                self.start_read_round();
+            }
+            _ => self.finish_read(reader, None),
+        }
+    }
+
+    /// Starts a round for all waiting reads, unless one is in progress.
+    fn start_read_round(&mut self) {
+        let RoleState::Leader(leader) = &mut self.role else {
+            return;
+        };
+        if leader.reads.round.is_some() || leader.reads.waiting.is_empty() {
+            return;
+        }
+        leader.reads.round = Some(ReadRound {
+            index: read_index(leader, self.commit),
+            started_ms: self.now_ms,
+            acks: Acks::after(self.last_seq),
+            readers: std::mem::take(&mut leader.reads.waiting),
+        });
+        leader.broadcast();
+        self.finish_read_round();
+    }
+
+    /// Counts the follower's reply to request `seq` for the round in progress.
+    pub(super) fn confirm_reads(&mut self, position: usize, seq: u64) {
+        if let RoleState::Leader(leader) = &mut self.role
+            && let Some(round) = &mut leader.reads.round
+        {
+            round.acks.add(self.peers[position], seq);
+            self.finish_read_round();
+        }
+    }
+
+    /// Completes the reads of the round if they are ready, and starts the next round.
+    pub(crate) fn finish_read_round(&mut self) {
+        let is_ready = match &self.role {
+            RoleState::Leader(leader) => leader.reads.round.as_ref().is_some_and(|round| self.is_ready(round)),
+            _ => false,
+        };
+        if is_ready
+            && let RoleState::Leader(Leadership { reads, .. }) = &mut self.role
+            && let Some(round) = reads.round.take()
+        {
+            if self.config.read_lease {
+                reads.renew_lease(round.started_ms, self.config.election_timeout_ms_min);
+            }
+            for reader in round.readers {
+                self.finish_read(reader, Some(round.index));
+            }
+            self.start_read_round();
+        }
+    }
+
+    /// A round is ready when a quorum has confirmed the leader after the index was chosen
+    /// (rule 51), and the index is committed. If the leader were replaced before that, the log
+    /// might never reach the index (rule 49). The lab profile has no no-op that would end the wait.
+    fn is_ready(&self, round: &ReadRound) -> bool {
+        let is_confirmed = self.is_quorum(|position| round.acks.contains(self.peers[position]));
+        is_confirmed && (round.index <= self.commit || self.config.profile == Profile::Lab)
+    }
+
+    /// Fails all pending reads, because the leader steps down.
+    pub(crate) fn fail_reads(&mut self) {
+        let RoleState::Leader(leader) = &mut self.role else {
+            return;
+        };
+        let Reads { round, waiting, .. } = std::mem::take(&mut leader.reads);
+        let started = round.into_iter().flat_map(|round| round.readers);
+        for reader in started.chain(waiting) {
+            self.finish_read(reader, None);
+        }
+    }
+
+    fn finish_read(&mut self, Reader { peer, read }: Reader, index: Option<Index>) {
+        match peer {
+            None => self.read_states.push(ReadState { read, index }),
+            Some((peer, ticket)) => {
+                let term = self.hard_state.term;
+                let reply = ReadIndexReply { term, read, index };
+                self.send(peer, ticket, Message::ReadIndexReply(reply));
+            }
+        }
+    }
+}

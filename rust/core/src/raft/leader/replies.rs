@@ -1,0 +1,121 @@
+//! How a leader handles the replies of its followers, and the host's reports about its requests.
+
+use crate::leadership::{Follower, Mode};
+use crate::message::{AppendEntriesReply, Appended, InstallSnapshotReply};
+use crate::raft::state::{Raft, RoleState};
+use crate::{NodeId, Term};
+
+impl Raft {
+    pub(crate) fn on_append_entries_reply(&mut self, position: usize, m: AppendEntriesReply) {
+        if !self.accept_reply(position, m.request_term, m.seq) {
+            return;
+        }
+        let Follower { progress, pace, .. } = self.role.follower(position);
+        match m.outcome {
+            Appended::Success { match_index } => {
+                let is_new = match_index > progress.match_index || !matches!(progress.mode, Mode::Probe);
+                if is_new || !pace.awaits_long_message(&self.config, self.now_ms) {
+                    progress.acknowledged(match_index, self.log.base_index());
+                }
+                if self.commit > progress.commit_sent {
+                    pace.announce_commit(&self.config, self.now_ms);
+                }
+                self.on_match(position);
+            }
+            Appended::Conflict { hint_index, hint_term } => {
+                if progress.rejected(m.seq, hint_index, hint_term, &self.log) {
+                    pace.resend_now();
+                }
+            }
+            Appended::StaleTerm => {}
+        }
+        self.on_contact(position, m.seq);
+    }
+
+    pub(crate) fn on_install_snapshot_reply(&mut self, position: usize, m: InstallSnapshotReply) {
+        if !self.accept_reply(position, m.request_term, m.seq) {
+            return;
+        }
+        let Follower { progress, pace, .. } = self.role.follower(position);
+        let Some(index) = m.installed else {
+            if progress.chunk_acknowledged(m.seq, m.last_included_index, m.next_offset) {
+                pace.resend_now();
+            }
+            return;
+        };
+        // The transfer ends when its snapshot has arrived, even if the log has been compacted
+        // further since. The transfer of a newer snapshot then follows.
+        let has_arrived = matches!(&progress.mode, Mode::Snapshot { snapshot, .. } if snapshot.index <= index);
+        let base_index = if has_arrived { 0 } else { self.log.base_index() };
+        progress.acknowledged(index, base_index);
+        self.on_match(position);
+        self.on_contact(position, m.seq);
+    }
+
+    /// Records a reply to request `seq`. Returns false unless this server still leads the term of
+    /// that request, because other replies do not count (rule 12).
+    fn accept_reply(&mut self, position: usize, request_term: Term, seq: u64) -> bool {
+        let counts = request_term == self.hard_state.term && self.is_leader();
+        if counts {
+            self.role.follower(position).pace.replied(self.now_ms, seq);
+        }
+        counts
+    }
+
+    /// The follower's match index may have advanced.
+    fn on_match(&mut self, position: usize) {
+        if !self.members().is_voter(self.peers[position]) {
+            let learner = self.role.follower(position);
+            learner.advance_catch_up(&self.config, self.now_ms, self.log.last_index());
+        }
+        self.advance_commit();
+    }
+
+    /// The follower knew no later leader when it replied to request `seq`.
+    fn on_contact(&mut self, position: usize, seq: u64) {
+        self.confirm_reads(position, seq);
+        self.continue_transfer(position);
+        self.continue_removal(position, seq);
+    }
+
+    /// Reports that the host has finished transferring a snapshot to server `to`, or cannot tell
+    /// whether it arrived. With [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference)
+    /// that server gets only heartbeats until the host calls this, or
+    /// [`undelivered`](Raft::undelivered) if the transfer failed.
+    pub fn snapshot_sent(&mut self, now_ms: u64, to: NodeId) {
+        self.begin_input(now_ms, self.config.id);
+        if let (Ok(position), RoleState::Leader(leader)) = (self.peers.binary_search(&to), &mut self.role) {
+            let Follower { progress, pace, .. } = &mut leader.followers[position];
+            if progress.end_host_transfer() {
+                pace.snapshot_transferred(self.now_ms);
+            }
+        }
+    }
+
+    /// Handles the report that request `seq`, or its reply, was lost.
+    pub(crate) fn on_request_lost(&mut self, position: usize, seq: u64) {
+        let Follower { progress, pace, .. } = self.role.follower(position);
+        let may_retry = pace.lost(&self.config, self.now_ms);
+        let needs_retry = match progress.mode {
+            Mode::Snapshot { chunk_seq, .. } if chunk_seq == seq => {
+                // After a failed out-of-band transfer, the next heartbeat checks whether the
+                // follower still needs a snapshot.
+                let was_out_of_band = progress.end_host_transfer();
+                if was_out_of_band {
+                    progress.probe(progress.match_index + 1);
+                }
+                !was_out_of_band
+            }
+            Mode::Snapshot { .. } => false,
+            Mode::Replicate if progress.is_inflight(seq) => {
+                progress.probe(progress.match_index + 1);
+                true
+            }
+            // Only the latest probe or heartbeat needs a retry.
+            _ => progress.is_latest(seq),
+        };
+        if needs_retry && may_retry {
+            pace.resend_now();
+        }
+    }
+}

@@ -1,0 +1,121 @@
+//! The requests that a leader sends: AppendEntries (§5.3) and InstallSnapshot (§7).
+
+use crate::bytes::Bytes;
+use crate::leadership::{Follower, Leadership, Mode, Request};
+use crate::message::{AppendEntries, InstallSnapshot, Message};
+use crate::raft::state::{Raft, RoleState};
+use crate::{Index, NodeId};
+
+/// Limit of the entries in a request to a follower that has not replied recently. It is enough
+/// to catch up a follower that lacks little, and cheap if the follower is down.
+const INACTIVE_FOLLOWER_BYTES: usize = 4 << 10;
+
+impl Raft {
+    /// When the next request to any follower is due.
+    pub(crate) fn replication_due_ms(&self, leader: &Leadership) -> u64 {
+        let due_ms = |follower: &Follower| self.request_due_ms(follower);
+        leader.followers.iter().map(due_ms).min().unwrap_or(u64::MAX)
+    }
+
+    #[inline]
+    fn request_due_ms(&self, Follower { progress, pace, .. }: &Follower) -> u64 {
+        pace.due_ms(&self.config, progress, self.log.last_index(), self.commit)
+    }
+
+    /// Sends one request to every follower for which one is due, in order of ID.
+    pub(crate) fn replicate(&mut self) {
+        for position in 0..self.peers.len() {
+            let RoleState::Leader(leader) = &self.role else {
+                return;
+            };
+            if self.request_due_ms(&leader.followers[position]) <= self.now_ms {
+                self.replicate_to(position);
+            }
+        }
+    }
+
+    fn replicate_to(&mut self, position: usize) {
+        let seq = self.next_seq();
+        let (config, now_ms) = (&self.config, self.now_ms);
+        let follower = self.role.follower(position);
+        follower.detect_lost_entries(config, now_ms);
+        follower.plan_snapshot(config, now_ms, self.log.base_index(), &self.snapshot);
+        let message = match follower.next_request(config, now_ms, self.log.last_index(), self.commit) {
+            Request::Entries { prev } => self.append_entries(position, seq, prev, true),
+            Request::Heartbeat { prev } => self.append_entries(position, seq, prev, false),
+            Request::Chunk => self.install_snapshot(position, seq),
+        };
+        self.send(self.peers[position], seq, message);
+    }
+
+    /// Builds an AppendEntries and records it as in flight. Its entries follow `prev` without a
+    /// gap (rule 29).
+    fn append_entries(&mut self, position: usize, seq: u64, prev: Index, with_entries: bool) -> Message {
+        let Follower { progress, pace, .. } = self.role.follower(position);
+        // If the entry at `prev` is compacted, index 0 is used, where all logs match.
+        let (prev, prev_term) = self.log.term(prev).map_or((0, 0), |term| (prev, term));
+        let (mut entries, mut bytes) = (Vec::new(), 0);
+        if with_entries {
+            let limit = match pace.is_active(&self.config, self.now_ms) {
+                true => self.config.max_append_bytes,
+                false => self.config.max_append_bytes.min(INACTIVE_FOLLOWER_BYTES),
+            };
+            (entries, bytes) = self.log.slice(prev + 1, self.log.last_index(), limit);
+        }
+        let last = prev + entries.len() as Index;
+        progress.sent(seq, prev, last);
+        pace.sent(self.now_ms, seq, (bytes > 0).then_some(bytes));
+        // If the entry at match_index is compacted, this request cannot advance the follower's
+        // commit index. The next entries or the snapshot will.
+        let usable_commit = self.commit.min(last.max(progress.match_index));
+        progress.commit_sent = progress.commit_sent.max(usable_commit);
+        pace.commit_announced();
+        Message::AppendEntries(AppendEntries {
+            term: self.hard_state.term,
+            seq,
+            prev_log_index: prev,
+            prev_log_term: prev_term,
+            entries,
+            leader_commit: self.commit,
+        })
+    }
+
+    /// Builds an InstallSnapshot with the follower's next chunk, and records it as in flight.
+    fn install_snapshot(&mut self, position: usize, seq: u64) -> Message {
+        let is_out_of_band = self.config.snapshots_by_reference;
+        let Follower { progress, pace, .. } = self.role.follower(position);
+        progress.sent_chunk(seq, is_out_of_band);
+        let Mode::Snapshot { snapshot, offset, .. } = &progress.mode else {
+            unreachable!("a chunk is only sent during a snapshot transfer");
+        };
+        let end = match is_out_of_band {
+            true => snapshot.data.len(),
+            false => (offset.saturating_add(self.config.snapshot_chunk_bytes)).min(snapshot.data.len()),
+        };
+        pace.sent(self.now_ms, seq, Some(end - *offset));
+        Message::InstallSnapshot(InstallSnapshot {
+            term: self.hard_state.term,
+            seq,
+            last_included_index: snapshot.index,
+            last_included_term: snapshot.term,
+            members: snapshot.members.clone(),
+            offset: *offset as u64,
+            data: Bytes::from(&snapshot.data[*offset..end]),
+            done: end == snapshot.data.len(),
+        })
+    }
+
+    /// Sends a final AppendEntries to each peer that is not in `members`. A removed server that
+    /// has the change in its log learns from it that the change is committed. Replies are ignored.
+    pub(crate) fn notify_removed(&mut self, members: &[NodeId]) {
+        for position in 0..self.peers.len() {
+            let peer = self.peers[position];
+            if !members.contains(&peer) {
+                let seq = self.next_seq();
+                let prev = self.role.follower(position).progress.next_index - 1;
+                let message = self.append_entries(position, seq, prev, false);
+                self.send(peer, seq, message);
+            }
+        }
+    }
+}

@@ -1,0 +1,118 @@
+//! The results and errors of the calls that a host makes.
+
+use std::fmt;
+
+use crate::{Index, NodeId, Term};
+
+/// Where a command was put: it is committed if this term's entry stays at this index.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Proposal {
+    /// Index of the new entry.
+    pub index: Index,
+    /// The leader's term.
+    pub term: Term,
+}
+
+/// The command was rejected: this server is not the leader.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct NotLeader {
+    /// Who is, as far as known.
+    pub leader: Option<NodeId>,
+}
+
+impl fmt::Display for NotLeader {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self.leader {
+            Some(leader) => write!(f, "not the leader: ask server {leader}"),
+            None => f.write_str("not the leader, and none is known"),
+        }
+    }
+}
+
+impl std::error::Error for NotLeader {}
+
+/// A leader rejected a change of the membership or a transfer; nothing changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Refused {
+    /// Only the leader can do it.
+    NotLeader(NotLeader),
+    /// It is possible later; the text says what has to happen first.
+    Busy(&'static str),
+    /// It is invalid; the text says why.
+    Invalid(&'static str),
+    /// This server would become a voter and does not keep up with the log yet.
+    Behind {
+        /// The server.
+        server: NodeId,
+    },
+}
+
+impl fmt::Display for Refused {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Refused::NotLeader(not_leader) => not_leader.fmt(f),
+            Refused::Busy(text) => write!(f, "not now: {text}"),
+            Refused::Invalid(text) => f.write_str(text),
+            Refused::Behind { server } => write!(
+                f,
+                "server {server} does not keep up with the log yet: add it as a learner, and make it a voter later"
+            ),
+        }
+    }
+}
+
+impl std::error::Error for Refused {}
+
+impl From<NotLeader> for Refused {
+    fn from(not_leader: NotLeader) -> Refused {
+        Refused::NotLeader(not_leader)
+    }
+}
+
+/// A snapshot was rejected; nothing changed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SnapshotError {
+    /// A snapshot can hold only what was delivered, and has to hold more than the present one.
+    OutOfRange {
+        /// The present snapshot's last index: `index` must be above.
+        snapshot_index: Index,
+        /// Highest index delivered: `index` must not be above.
+        delivered_index: Index,
+    },
+    /// Followers would refuse it: it is longer than
+    /// [`Config::max_snapshot_bytes`](crate::Config::max_snapshot_bytes).
+    TooLarge {
+        /// Its length.
+        bytes: u64,
+        /// The limit.
+        max_bytes: u64,
+    },
+}
+
+impl fmt::Display for SnapshotError {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            SnapshotError::OutOfRange {
+                snapshot_index,
+                delivered_index,
+            } => write!(
+                f,
+                "a snapshot's index must be above {snapshot_index} and at most {delivered_index}"
+            ),
+            SnapshotError::TooLarge { bytes, max_bytes } => {
+                write!(f, "a snapshot of {bytes} bytes is too large: the limit is {max_bytes}")
+            }
+        }
+    }
+}
+
+impl std::error::Error for SnapshotError {}
+
+/// The result of a [`Raft::read`](crate::Raft::read).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct ReadState {
+    /// The host's ID for the read.
+    pub read: u64,
+    /// The read may be served when the log is applied up to here; `None`: no leader was found, retry.
+    pub index: Option<Index>,
+}

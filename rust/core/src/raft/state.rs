@@ -1,0 +1,261 @@
+//! The state of a server (Figure 2, *State*), and the basic operations on it.
+
+use rand::Rng;
+use rand::rngs::SmallRng;
+
+use super::memberships::Memberships;
+use super::results::{NotLeader, Proposal, ReadState};
+use crate::config::Config;
+use crate::entry::{Entry, HardState, Payload, Snapshot};
+use crate::event::{Event, Events, command_digest};
+use crate::identity::Identified;
+use crate::leadership::{Follower, Leadership};
+use crate::log::Log;
+use crate::membership::Change;
+use crate::message::{Ballot, Envelope, Message};
+use crate::role::Role;
+use crate::work::Outgoing;
+use crate::{Index, NodeId, Term};
+
+/// One Raft server. The host gives it inputs and does the work that it returns.
+///
+/// Invariants, which release builds assert too:
+/// - `delivered <= commit <= log.last_index()`, and only durable entries are delivered;
+/// - committed entries are never truncated;
+/// - a term has at most one leader (§5.2).
+///
+/// `Clone` is for the simulator's model search.
+#[derive(Clone, Debug)]
+pub struct Raft {
+    pub(super) config: Config,
+    /// The other members, in ascending order. A peer's "position" is its index here.
+    pub(super) peers: Vec<NodeId>,
+    pub(super) rng: SmallRng,
+    pub(super) now_ms: u64,
+    /// When the host last resumed after a pause longer than a heartbeat interval.
+    pub(super) resumed_ms: u64,
+
+    pub(super) hard_state: HardState,
+    pub(super) role: RoleState,
+    pub(super) log: Log,
+    pub(super) snapshot: Snapshot,
+    /// Limit of the entries that stay in `log` behind the snapshot.
+    pub(super) log_tail_bytes: usize,
+    pub(super) commit: Index,
+    /// Highest index that the state machine was given.
+    pub(super) delivered: Index,
+    pub(super) memberships: Memberships,
+    /// The membership change that was delivered last, until the host has applied it.
+    pub(super) changing: Option<(Index, Change)>,
+    /// Only for a server that was made by [`with_identity`](Raft::with_identity).
+    pub(super) identity: Option<Box<Identified>>,
+
+    /// When a follower or candidate starts an election.
+    pub(super) election_deadline_ms: u64,
+    /// Whether a late tick has extended that deadline since the timer was last reset.
+    pub(super) is_deadline_extended: bool,
+    /// When the last request from the leader arrived, for leader stickiness.
+    pub(super) leader_contact_ms: Option<u64>,
+    /// Sequence number of the latest request.
+    pub(super) last_seq: u64,
+
+    pub(super) incoming: Option<IncomingSnapshot>,
+    /// Messages for the next batch.
+    pub(super) outbox: Vec<Outgoing>,
+    pub(super) read_states: Vec<ReadState>,
+    pub(super) pending: Pending,
+    pub(super) events: Events,
+}
+
+/// A role with the state that only this role has.
+#[derive(Clone, Debug)]
+pub(super) enum RoleState {
+    Follower { leader: Option<NodeId> },
+    Candidate { votes: Vec<Vote>, ballot: Ballot },
+    Leader(Leadership),
+}
+
+impl RoleState {
+    /// A leader's state for the peer at `position`.
+    pub(super) fn follower(&mut self, position: usize) -> &mut Follower {
+        let RoleState::Leader(leader) = self else {
+            unreachable!("only a leader has followers");
+        };
+        &mut leader.followers[position]
+    }
+}
+
+/// What a candidate knows of one peer's vote.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Vote {
+    pub(super) granted: Option<bool>,
+    /// Sequence number of the latest request.
+    pub(super) seq: u64,
+    pub(super) retries: u32,
+}
+
+/// What a request does to its receiver's election timer. Only a request from the current leader
+/// and a granted vote reset it (§5.2, rule 14).
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(super) enum ElectionTimer {
+    Reset,
+    Keep,
+}
+
+/// The chunks of a leader's snapshot that have arrived.
+#[derive(Clone, Debug)]
+pub(super) struct IncomingSnapshot {
+    pub(super) index: Index,
+    pub(super) term: Term,
+    pub(super) data: Vec<u8>,
+}
+
+/// What is waiting to be written, being written, or waiting to be delivered.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Pending {
+    /// Term and vote of the latest batch.
+    pub(super) hard_state: HardState,
+    /// Whether the snapshot changed since the latest batch.
+    pub(super) is_snapshot_new: bool,
+    /// Whether storage should write the commit index, if it keeps one.
+    pub(super) is_commit_new: bool,
+    /// Whether the leader has sent entries that no batch has taken yet (rule 71).
+    pub(super) is_log_sent: bool,
+    /// Whether the host is working on a batch.
+    pub(super) is_outstanding: bool,
+    /// A leader's snapshot that the state machine has not been given yet.
+    pub(super) install: Option<Snapshot>,
+    /// Last index that storage was given. It is tracked only while events are recorded.
+    pub(super) given_index: Index,
+    /// The event to record when the outstanding batch is done.
+    pub(super) done: Option<Event>,
+}
+
+/// Term and vote in `term`. They change together (rule 1): a new term starts without a vote, and
+/// within a term the vote stays (rule 2).
+pub(super) fn hard_state_in(term: Term, before: HardState) -> HardState {
+    match term > before.term {
+        true => HardState { term, voted_for: None },
+        false => before,
+    }
+}
+
+impl Raft {
+    pub(super) fn role(&self) -> Role {
+        match self.role {
+            RoleState::Follower { .. } => Role::Follower,
+            RoleState::Candidate {
+                ballot: Ballot::PreVote,
+                ..
+            } => Role::PreCandidate,
+            RoleState::Candidate { .. } => Role::Candidate,
+            RoleState::Leader(_) => Role::Leader,
+        }
+    }
+
+    pub(super) fn is_leader(&self) -> bool {
+        matches!(self.role, RoleState::Leader(_))
+    }
+
+    pub(super) fn leader(&self) -> Option<NodeId> {
+        match self.role {
+            RoleState::Follower { leader } => leader,
+            RoleState::Candidate { .. } => None,
+            RoleState::Leader(_) => Some(self.config.id),
+        }
+    }
+
+    pub(super) fn not_leader(&self) -> NotLeader {
+        NotLeader { leader: self.leader() }
+    }
+
+    /// Records the current role and term as an event.
+    pub(super) fn record_role(&mut self) {
+        let (role, term) = (self.role(), self.hard_state.term);
+        self.events.record(|_| Event::RoleChange { role, term });
+    }
+
+    /// Restarts the election timer. The timeout is random, so that split votes are rare (§5.2).
+    pub(super) fn reset_election_timer(&mut self) {
+        let (min, max) = (self.config.election_timeout_ms_min, self.config.election_timeout_ms_max);
+        self.election_deadline_ms = self.now_ms + self.rng.random_range(min..max);
+        self.is_deadline_extended = false;
+    }
+
+    /// Whether the log has an entry of the current term at `index`.
+    pub(super) fn is_of_current_term(&self, index: Index) -> bool {
+        self.log.term(index) == Some(self.hard_state.term)
+    }
+
+    /// Appends an entry to the log and returns its index.
+    #[inline(always)]
+    pub(super) fn append_entry(&mut self, entry: Entry) -> Index {
+        let first = self.log.last_index() + 1;
+        self.events.record(|peer| Event::Append {
+            peer,
+            term: self.hard_state.term,
+            first,
+            last: first,
+            log_term: entry.term,
+            digest: command_digest(&entry.payload),
+        });
+        self.log.append(entry)
+    }
+
+    /// Appends a new entry of the current term.
+    #[inline(always)]
+    pub(super) fn append_own(&mut self, payload: Payload) -> Proposal {
+        let term = self.hard_state.term;
+        let index = self.append_entry(Entry { term, payload });
+        Proposal { index, term }
+    }
+
+    /// Removes the entry at `index` and all later ones.
+    pub(super) fn truncate(&mut self, index: Index) {
+        let last = self.log.last_index();
+        if index <= last {
+            self.events.record(|peer| Event::Truncate {
+                peer,
+                term: self.hard_state.term,
+                first: index,
+                last,
+                log_term: self.log.term(index).unwrap_or(0),
+            });
+        }
+        self.log.truncate(index);
+    }
+
+    /// Sets the commit index.
+    pub(super) fn commit_to(&mut self, index: Index) {
+        let (from, role) = (std::mem::replace(&mut self.commit, index), self.role());
+        if from != index {
+            self.events.record(|_| Event::Commit {
+                from,
+                to: index,
+                log_term: self.log.term(index).unwrap_or(0),
+                role,
+            });
+        }
+    }
+
+    pub(super) fn next_seq(&mut self) -> u64 {
+        self.last_seq += 1;
+        self.last_seq
+    }
+
+    /// Queues a message for the next batch. `ticket` is the sequence number of a request, or for
+    /// a reply the ticket that the host passed with the request.
+    pub(super) fn send(&mut self, to: NodeId, ticket: u64, message: Message) {
+        let envelope = Envelope {
+            from: self.config.id,
+            to,
+            message,
+        };
+        self.outbox.push(Outgoing { envelope, ticket });
+    }
+
+    /// Removes the queued messages for which `is_obsolete` holds.
+    pub(super) fn drop_queued(&mut self, is_obsolete: impl Fn(&Message) -> bool) {
+        self.outbox.retain(|outgoing| !is_obsolete(&outgoing.envelope.message));
+    }
+}
