@@ -5,14 +5,14 @@ import (
 	"strings"
 	"testing"
 
-	"pontoon.dev/labrun/internal/bench/report"
+	"pontoon.dev/labrun/benchreport"
 )
 
 // benchPage is the page of the runner's own sample, with an implementation
 // whose name tries to become markup.
 func benchPage(t *testing.T) string {
 	t.Helper()
-	d, err := report.Read("../runner/internal/bench/report/testdata/sample.json")
+	d, err := benchreport.Read("../runner/benchreport/testdata/sample.json")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,9 +7,13 @@ require pontoon.dev/go-shim v0.0.0
 
 require (
 	golang.org/x/mod v0.37.0
+	golang.org/x/perf v0.0.0-20250813145418-2f7363a06fe1
 	golang.org/x/term v0.43.0
 )
 
-require golang.org/x/sys v0.44.0 // indirect
+require (
+	github.com/aclements/go-moremath v0.0.0-20210112150236-f10218a38794 // indirect
+	golang.org/x/sys v0.44.0 // indirect
+)
 
 replace pontoon.dev/go-shim => ../../go-shim

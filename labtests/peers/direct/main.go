@@ -50,10 +50,10 @@ type result struct {
 
 func main() {
 	impl := flag.String("impl", "", "pontoon, etcd or hashicorp")
-	outstanding := flag.Int("outstanding", 1, "commands on their way at once")
-	ops := flag.Int("ops", 20000, "commands in all")
+	outstanding := flag.Int("outstanding", 1, "number of commands in flight")
+	ops := flag.Int("ops", 20000, "total number of commands")
 	size := flag.Int("size", 16, "bytes of a command")
-	limit := flag.Duration("limit", time.Minute, "after that what was reached counts")
+	limit := flag.Duration("limit", time.Minute, "time limit; the partial result counts")
 	flag.Parse()
 	r, err := run(*impl, *outstanding, *ops, *size, *limit)
 	if err != nil {

@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/labrun/internal/bench/report"
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/labtree"
 )
 
@@ -93,7 +93,7 @@ func TestRows(t *testing.T) {
 
 // The two programs print their figures in the same form.
 func TestParse(t *testing.T) {
-	for output, want := range map[string]report.Run{
+	for output, want := range map[string]benchreport.Run{
 		"":           {},
 		"{\nnull\n7": {},
 		"a warning\n\n" + probeMark + `{"ops_per_s":3.5,"timed_out":true}` + "\nPASS\n": {Values: map[string]float64{"ops_per_s": 3.5}, TimedOut: true},

@@ -14,7 +14,7 @@ import (
 	"slices"
 	"strings"
 
-	"pontoon.dev/labrun/internal/bench/report"
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
@@ -48,7 +48,7 @@ var about = map[string]string{
 
 // implementation is a Raft that is measured.
 type implementation struct {
-	report.Implementation
+	benchreport.Implementation
 	root     string             // the Pontoon checkout whose programs measure it
 	raft     string             // what labrun test -impl calls it
 	tree     *labtree.Tree      // that it is measured in
@@ -108,7 +108,7 @@ func (b *builder) find(name string) (*implementation, error) {
 // directory with another Pontoon checkout, a lab tree or a package raft.
 func (b *builder) identify(name string) (*implementation, error) {
 	impl := &implementation{
-		Implementation: report.Implementation{Name: name, About: about[name]},
+		Implementation: benchreport.Implementation{Name: name, About: about[name]},
 		root:           b.root, raft: name, tree: b.tree, programs: map[program]string{}, tests: map[string]string{},
 	}
 	if name == textbook {

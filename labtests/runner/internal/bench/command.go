@@ -5,26 +5,26 @@ import (
 	"errors"
 	"flag"
 	"fmt"
-	"io"
 	"os"
 	"runtime"
 	"slices"
 	"strings"
 	"time"
 
-	"pontoon.dev/labrun/internal/bench/report"
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
 )
 
 // options is what labrun bench was asked for.
 type options struct {
-	lab, root, only  string
-	html, json, from string
-	impls            []string
-	repeats          int
-	quick            bool
-	limit            time.Duration
+	lab, root, only string
+	from            string
+	files           benchreport.Files
+	impls           []string
+	repeats         int
+	quick, markdown bool
+	limit           time.Duration
 }
 
 const help = `usage: labrun bench [flags]
@@ -66,8 +66,8 @@ func (p Preset) parse(args []string) (*options, error) {
 	flags.StringVar(&o.only, "only", p.Only, "regular expression that selects rows, such as ^seq/, ^direct, ^kv, ^traced or ^test/; if empty, all rows except ^traced and the tests of parts C and D")
 	flags.IntVar(&o.repeats, "repeats", 0, "runs of each row; the report has their medians (default 3; with -quick 1)")
 	flags.BoolVar(&o.quick, "quick", false, "one run of each row, shorter time limits, and three of the lab's tests")
-	flags.StringVar(&o.html, "html", "", "write a page with plots to this file")
-	flags.StringVar(&o.json, "json", "", "write the results to this file as JSON")
+	o.files.AddFlags(flags)
+	flags.BoolVar(&o.markdown, "markdown", false, "print Markdown tables instead of text")
 	flags.StringVar(&o.from, "from", "", "print the results in this -json file instead of measuring")
 	flags.DurationVar(&o.limit, "limit", 0, fmt.Sprintf("time limit of one run, after which its partial result counts (default %v; with -quick %v)", p.Limit, quickLimit))
 	if err := cli.Parse(flags, p.Help, args); err != nil {
@@ -112,39 +112,30 @@ func (p Preset) Run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	var d *report.Document
+	var d *benchreport.Document
 	if o.from != "" {
-		d, err = report.Read(o.from)
+		d, err = benchreport.Read(o.from)
 	} else {
 		d, err = o.document(ctx)
 	}
 	if d == nil {
 		return err
 	}
-	d.Text(os.Stdout)
-	if o.json != "" {
-		err = errors.Join(err, d.Write(o.json))
+	if o.markdown {
+		d.Markdown(os.Stdout)
+	} else {
+		d.Text(os.Stdout)
 	}
-	if o.html != "" {
-		err = errors.Join(err, writeTo(o.html, d.HTML))
-	}
+	err = errors.Join(err, o.files.Write(d))
 	if err == nil && o.from == "" && d.FailedFirst() {
 		return cli.ErrFailed
 	}
 	return err
 }
 
-func writeTo(file string, write func(io.Writer) error) error {
-	out, err := os.Create(file)
-	if err != nil {
-		return err
-	}
-	return errors.Join(write(out), out.Close())
-}
-
 // document compiles everything, and then measures. What was measured before an
 // interrupt is in the document too.
-func (o *options) document(ctx context.Context) (*report.Document, error) {
+func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	var err error
 	if o.root, err = checkout.Find(o.root); err != nil {
 		return nil, err
@@ -173,8 +164,8 @@ func (o *options) document(ctx context.Context) (*report.Document, error) {
 	if err := b.buildAll(ctx, impls, rows); err != nil {
 		return nil, err
 	}
-	d := &report.Document{
-		Format: report.Format, Started: time.Now().UTC(), Go: runtime.Version(), OS: runtime.GOOS + "/" + runtime.GOARCH,
+	d := &benchreport.Document{
+		Format: benchreport.Format, Started: time.Now().UTC(), Go: runtime.Version(), OS: runtime.GOOS + "/" + runtime.GOARCH,
 		CPUs: runtime.NumCPU(), Repeats: o.repeats, Quick: o.quick,
 	}
 	for _, impl := range impls {

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/trace"
-	"pontoon.dev/labrun/internal/bench/report"
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
@@ -29,12 +29,12 @@ const (
 )
 
 // process runs the process that measures a row of an implementation.
-func (b *builder) process(ctx context.Context, impl *implementation, r row, limit time.Duration) report.Run {
+func (b *builder) process(ctx context.Context, impl *implementation, r row, limit time.Duration) benchreport.Run {
 	env, dir := r.env(limit), ""
 	if r.mode == "traced" {
 		var err error
 		if dir, err = os.MkdirTemp(b.work, "trace-"); err != nil {
-			return report.Run{Failure: err.Error()}
+			return benchreport.Run{Failure: err.Error()}
 		}
 		defer os.RemoveAll(dir)
 		env = append(env, trace.DirEnv+"="+dir)
@@ -78,7 +78,7 @@ func (impl *implementation) args(r row, limit time.Duration) ([]string, time.Dur
 
 // parse finds the line of JSON in what the probe or the bench without the lab has
 // printed. Its numbers are figures; faults are why they do not count.
-func parse(output []byte) (run report.Run, found bool) {
+func parse(output []byte) (run benchreport.Run, found bool) {
 	for line := range bytes.Lines(output) {
 		var fields map[string]any
 		if json.Unmarshal(bytes.TrimPrefix(line, []byte(probeMark)), &fields) != nil || fields == nil {
@@ -104,7 +104,7 @@ func parse(output []byte) (run report.Run, found bool) {
 
 // testRun is what a test of the lab that passed has printed of itself. Not every
 // year's tests tell everything.
-func testRun(output []byte, took, cpu time.Duration) report.Run {
+func testRun(output []byte, took, cpu time.Duration) benchreport.Run {
 	values := map[string]float64{"seconds": took.Seconds(), "cpu_s": cpu.Seconds()}
 	if f := passes.ParseFigures(output); f != nil {
 		values["seconds"], values["rpcs"] = f.Seconds, float64(f.RPCs)
@@ -112,7 +112,7 @@ func testRun(output []byte, took, cpu time.Duration) report.Run {
 			values["bytes"] = float64(f.Bytes)
 		}
 	}
-	return report.Run{Values: values}
+	return benchreport.Run{Values: values}
 }
 
 // reason says in a line why a process failed, which ended with err.
@@ -164,8 +164,8 @@ func (impl *implementation) can(r row) bool {
 
 // measure runs every row for every implementation that can, and puts what they
 // came to into the document. After an interrupt that is what was measured so far.
-func (b *builder) measure(ctx context.Context, impls []*implementation, sections []section, o *options, d *report.Document) error {
-	runs := map[string][]report.Run{}
+func (b *builder) measure(ctx context.Context, impls []*implementation, sections []section, o *options, d *benchreport.Document) error {
+	runs := map[string][]benchreport.Run{}
 	all := turns(impls, sections, o.repeats)
 	for n, t := range all {
 		impl, name := impls[t.implementation], t.row.name()
@@ -176,32 +176,18 @@ func (b *builder) measure(ctx context.Context, impls []*implementation, sections
 		run.Implementation, run.Repeat = t.implementation, t.repeat
 		runs[name] = append(runs[name], run)
 		d.Others = max(d.Others, run.Values["others"])
-		fmt.Fprintf(b.log, "[%d/%d] %s %s: %s\n", n+1, len(all), name, impl.Name, brief(run, t.section.Figures))
+		fmt.Fprintf(b.log, "[%d/%d] %s %s: %s\n", n+1, len(all), name, impl.Name, run.Brief(t.section.Figures))
 	}
 	for _, s := range sections {
-		var tests [][]report.Run
+		var tests [][]benchreport.Run
 		for _, r := range s.rows {
-			s.Rows = append(s.Rows, report.NewRow(r.name(), len(impls), runs[r.name()]))
+			s.Rows = append(s.Rows, benchreport.NewRow(r.name(), len(impls), runs[r.name()]))
 			tests = append(tests, runs[r.name()])
 		}
 		if s.ID == "tests" && len(tests) > 1 {
-			s.Rows = append(s.Rows, report.NewRow("sum of those that all passed", len(impls), report.Sum(tests)))
+			s.Rows = append(s.Rows, benchreport.NewRow("sum of those that all passed", len(impls), benchreport.Sum(tests)))
 		}
 		d.Sections = append(d.Sections, s.Section)
 	}
 	return context.Cause(ctx)
-}
-
-// brief says in a line how a run went.
-func brief(run report.Run, figures []report.Figure) string {
-	if run.Failure != "" {
-		return "FAILED: " + run.Failure
-	}
-	var words []string
-	for _, f := range figures {
-		if v, ok := run.Values[f.Key]; ok {
-			words = append(words, strings.TrimSpace(fmt.Sprintf("%s %.4g %s", f.Name, v, f.Unit)))
-		}
-	}
-	return strings.Join(words, ", ")
 }

@@ -8,7 +8,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/labrun/internal/bench/report"
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
 	"pontoon.dev/labrun/internal/gotool"
@@ -87,7 +87,7 @@ func change(t *testing.T, file, old, new string) {
 }
 
 // figures fails the test unless a row has all of them, above zero.
-func (b *builder) figures(t *testing.T, impl *implementation, r row, keys ...string) report.Run {
+func (b *builder) figures(t *testing.T, impl *implementation, r row, keys ...string) benchreport.Run {
 	t.Helper()
 	run := b.process(t.Context(), impl, r, 30*time.Second)
 	if run.Failure != "" || run.TimedOut || r.commands > 0 && r.mode != "traced" && run.Values["ops"] != float64(r.commands) {
@@ -231,7 +231,7 @@ func TestCommandKeepsTheRest(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	d, err := report.Read(file)
+	d, err := benchreport.Read(file)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -276,7 +276,7 @@ func TestCommandAgainstACheckout(t *testing.T) {
 	if err := Command(t.Context(), []string{"-root", root, "-impl", "pontoon," + other, "-quick", "-limit", "30s", "-only", "^(" + strings.Join(rows, "|") + ")$", "-json", file}); err != nil {
 		t.Fatal(err)
 	}
-	d, err := report.Read(file)
+	d, err := benchreport.Read(file)
 	if err != nil || len(d.Sections) != len(rows) {
 		t.Fatalf("%v: %+v", err, d)
 	}

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"pontoon.dev/labrun/internal/bench/report"
+	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/labtree"
 )
 
@@ -77,29 +77,29 @@ func (r row) env(limit time.Duration) []string {
 
 // section is rows that have the same figures.
 type section struct {
-	report.Section
+	benchreport.Section
 	rows []row
 }
 
 var (
-	throughput = report.Figure{Key: "ops_per_s", Name: "throughput", Unit: "ops/s", More: true, Log: true}
-	median     = report.Figure{Key: "p50_ms", Name: "median latency", Unit: "ms", Log: true}
-	slowest    = report.Figure{Key: "p99_ms", Name: "99th percentile", Unit: "ms", Log: true}
-	cpu        = report.Figure{Key: "cpu_us_per_op", Name: "CPU", Unit: "µs/op", Log: true}
-	rpcs       = report.Figure{Key: "rpcs_per_op", Name: "RPCs", Unit: "per op", Log: true}
-	memory     = report.Figure{Key: "max_rss_mb", Name: "peak memory", Unit: "MB"}
+	throughput = benchreport.Throughput
+	median     = benchreport.MedianLatency
+	slowest    = benchreport.TailLatency
+	cpu        = benchreport.CPU
+	rpcs       = benchreport.Figure{Key: "rpcs_per_op", Name: "RPCs", Unit: "per op", Log: true}
+	memory     = benchreport.PeakMemory
 )
 
 // sections are everything that can be measured but the lab's tests.
 var sections = []section{
-	{report.Section{
+	{benchreport.Section{
 		ID: "lab", Title: "Behind the lab interface",
 		Terms: []string{
 			"seq/3x2000x16: one client on 3 servers runs 2,000 commands of 16 B, each from Start until the leader has applied it. conc50: 50 clients. " +
 				"outstanding64: one client keeps 64 commands on their way.",
 			"The same for all: one process, a reliable labrpc, and the Persister, which copies the whole state with every save. CPU and RPCs are of all servers together, memory is the process's.",
 		},
-		Figures: []report.Figure{throughput, median, slowest, cpu, rpcs, memory},
+		Figures: []benchreport.Figure{throughput, median, slowest, cpu, rpcs, memory},
 	}, []row{
 		{mode: "seq", servers: 3, commands: 2000, size: 16},
 		{mode: "seq", servers: 5, commands: 2000, size: 16},
@@ -109,68 +109,68 @@ var sections = []section{
 		{mode: "outstanding", servers: 3, commands: 20000, size: 16, clients: 256},
 		{mode: "outstanding", servers: 3, commands: 20000, size: 16, clients: 1024},
 	}},
-	{report.Section{
+	{benchreport.Section{
 		ID: "pipe", Title: "Back to back, behind the lab interface",
 		Terms: []string{
 			"pipe/3x20000x16: one client starts 20,000 commands back to back, until the last one is applied on all servers. snap500: the service takes a snapshot every 500 commands.",
 		},
-		Figures: []report.Figure{throughput, cpu, rpcs, memory},
+		Figures: []benchreport.Figure{throughput, cpu, rpcs, memory},
 	}, []row{
 		{mode: "pipe", servers: 3, commands: 2000, size: 16},
 		{mode: "pipe", servers: 3, commands: 20000, size: 16},
 		{mode: "pipe", servers: 3, commands: 20000, size: 16, snapshot: 500},
 		{mode: "pipe", servers: 3, commands: 2000, size: 1024},
 	}},
-	{report.Section{
+	{benchreport.Section{
 		ID: "idle", Title: "A leader without commands, behind the lab interface",
 		Terms: []string{"All servers together; threads and goroutines are what each of them adds to the process."},
-		Figures: []report.Figure{
+		Figures: []benchreport.Figure{
 			{Key: "cpu_ms_per_10s", Name: "CPU", Unit: "ms/10 s"}, {Key: "rpcs_per_10s", Name: "RPCs", Unit: "per 10 s"},
 			{Key: "threads", Name: "threads", Unit: "per server"}, {Key: "goroutines", Name: "goroutines", Unit: "per server"},
 		},
 	}, []row{{mode: "idle", servers: 3, size: 16}}},
-	{report.Section{
+	{benchreport.Section{
 		ID: "direct", Title: "Without the lab, on each Raft's own transport in memory",
 		Terms: []string{
 			"direct64/3x100000x16: 64 goroutines on 3 servers in one process run 100,000 commands of 16 B. Each waits until the leader has applied its command, and then proposes the next.",
 			"Not the same for all: Pontoon encodes its messages and keeps its log twice, as entries and as the bytes that it would have on disk; etcd and hashicorp hand over pointers and keep their logs as they are.",
 		},
-		Figures: []report.Figure{throughput, median, slowest, cpu, memory},
+		Figures: []benchreport.Figure{throughput, median, slowest, cpu, memory},
 	}, []row{
 		{mode: "direct", servers: 3, commands: 10000, size: 16, clients: 1},
 		{mode: "direct", servers: 3, commands: 100000, size: 16, clients: 64},
 		{mode: "direct", servers: 3, commands: 100000, size: 16, clients: 256},
 		{mode: "direct", servers: 3, commands: 100000, size: 16, clients: 1024},
 	}},
-	{report.Section{
+	{benchreport.Section{
 		ID: "kv", Title: "The key/value service",
 		Terms: []string{
 			"One client appends 1,000 times to one key, as the lab's test of speed does. state1000: snapshots are taken at 1,000 B of Raft state.",
 			"On Pontoon's Raft runs Pontoon's service, on the others a student's.",
 		},
-		Figures: []report.Figure{throughput, median, slowest, cpu, rpcs, memory},
+		Figures: []benchreport.Figure{throughput, median, slowest, cpu, rpcs, memory},
 	}, []row{
 		{mode: "kv", servers: 3, commands: 1000},
 		{mode: "kv", servers: 3, commands: 1000, snapshot: 1000},
 	}},
-	{report.Section{
+	{benchreport.Section{
 		ID: "traced", Title: "What it costs that Pontoon's servers record",
 		Terms: []string{
 			"Two clusters in one process, of which one records, take turns every 250 commands. The ratios are the recording one's figures to the other's, medians of the turns that followed each other.",
 		},
-		Figures: []report.Figure{median, {Key: "p50_ratio", Name: "latency when recording", Unit: "×"}, cpu, {Key: "cpu_ratio", Name: "CPU when recording", Unit: "×"}},
+		Figures: []benchreport.Figure{median, {Key: "p50_ratio", Name: "latency when recording", Unit: "×"}, cpu, {Key: "cpu_ratio", Name: "CPU when recording", Unit: "×"}},
 	}, []row{{mode: "traced", servers: 3, commands: 50000, size: 16, snapshot: 500}}},
 }
 
 // testSection returns the tests of a tree, but for those that are Pontoon's own.
 func testSection(tree *labtree.Tree) section {
-	s := section{Section: report.Section{
+	s := section{Section: benchreport.Section{
 		ID: "tests", Title: "The lab's tests",
 		Terms: []string{
 			"Each test in a process of its own, in real time; seconds, RPCs and bytes as the test itself counts them, CPU of its whole process.",
 			"Seconds are mostly the tests' own waiting, and what an election takes with the Raft's timeouts.",
 		},
-		Figures: []report.Figure{
+		Figures: []benchreport.Figure{
 			{Key: "seconds", Name: "time", Unit: "s"}, {Key: "rpcs", Name: "RPCs", Log: true},
 			{Key: "bytes", Name: "bytes", Log: true}, {Key: "cpu_s", Name: "CPU", Unit: "s", Log: true},
 		},

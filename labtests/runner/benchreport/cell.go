@@ -1,9 +1,11 @@
-package report
+package benchreport
 
 import (
 	"cmp"
 	"maps"
 	"slices"
+
+	"golang.org/x/perf/benchmath"
 )
 
 // Run is one process that measured one row of one implementation.
@@ -26,11 +28,14 @@ type Cell struct {
 	// median of the ratios between runs of the same repeat, which took turns: a
 	// machine that is slower in one minute than in the next does not change it.
 	Ratios map[string]float64 `json:"ratios,omitempty"`
+	// Samples are the values of the runs that passed, in the order of the repeats.
+	Samples map[string][]float64 `json:"samples,omitempty"`
 }
 
 // NewRow reduces the runs of a row to a cell for each implementation.
 func NewRow(name string, implementations int, runs []Run) Row {
 	row := Row{Name: name, Cells: make([]Cell, implementations)}
+	runs = slices.SortedStableFunc(slices.Values(runs), func(a, b Run) int { return a.Repeat - b.Repeat })
 	first := map[int]map[string]float64{} // values of the first implementation by repeat
 	for _, run := range runs {
 		if run.Implementation == 0 && run.Failure == "" {
@@ -62,6 +67,9 @@ func NewRow(name string, implementations int, runs []Run) Row {
 		}
 		c.TimedOut = 2*late > c.Runs
 		c.Values, c.Ratios = medians(values), medians(ratios)
+		if len(values) > 0 {
+			c.Samples = values
+		}
 	}
 	return row
 }
@@ -72,19 +80,16 @@ func medians(columns map[string][]float64) map[string]float64 {
 	}
 	m := map[string]float64{}
 	for key, column := range columns {
-		m[key] = median(column)
+		m[key] = Median(column)
 	}
 	return m
 }
 
-// median of an even number of values is the mean of the two in the middle.
-func median(values []float64) float64 {
-	sorted := slices.Sorted(slices.Values(values))
-	middle := len(sorted) / 2
-	if len(sorted)%2 == 1 {
-		return sorted[middle]
-	}
-	return (sorted[middle-1] + sorted[middle]) / 2
+// Median returns the median of at least one value.
+func Median(values []float64) float64 {
+	const confidence = 0.95 // of an interval that is not used
+	sample := benchmath.NewSample(slices.Clone(values), &benchmath.DefaultThresholds)
+	return benchmath.AssumeNothing.Summary(sample, confidence).Center
 }
 
 // Sum adds up the runs of several rows, repeat by repeat. It leaves out a row that

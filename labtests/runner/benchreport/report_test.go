@@ -1,4 +1,4 @@
-package report
+package benchreport
 
 import (
 	"bytes"
@@ -221,9 +221,9 @@ func TestRowOfRuns(t *testing.T) {
 	}
 	runs[1].TimedOut, runs[3].TimedOut, runs[0].TimedOut = true, true, true
 	want := Row{Name: "r", Cells: []Cell{
-		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 140}},
-		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 70}, Ratios: map[string]float64{"ops": 0.5}, TimedOut: true},
-		{Runs: 4, Passed: 2, Values: map[string]float64{"ops": 1}, Ratios: map[string]float64{"ops": 0.0075}, Failure: "one"},
+		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 140}, Samples: map[string][]float64{"ops": {100, 200, 140}}},
+		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 70}, Ratios: map[string]float64{"ops": 0.5}, TimedOut: true, Samples: map[string][]float64{"ops": {50, 100, 70}}},
+		{Runs: 4, Passed: 2, Values: map[string]float64{"ops": 1}, Ratios: map[string]float64{"ops": 0.0075}, Failure: "one", Samples: map[string][]float64{"ops": {1, 1}}},
 		{},
 	}}
 	if got := NewRow("r", 4, runs); !reflect.DeepEqual(got, want) {

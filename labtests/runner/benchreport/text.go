@@ -1,4 +1,4 @@
-package report
+package benchreport
 
 import (
 	"fmt"
@@ -179,4 +179,18 @@ func number(x float64) string {
 		return whole + "." + rest
 	}
 	return whole
+}
+
+// Brief describes the run in one line, for progress output.
+func (run Run) Brief(figures []Figure) string {
+	if run.Failure != "" {
+		return "FAILED: " + run.Failure
+	}
+	var words []string
+	for _, f := range figures {
+		if v, ok := run.Values[f.Key]; ok {
+			words = append(words, strings.TrimSpace(fmt.Sprintf("%s %.4g %s", f.Name, v, f.Unit)))
+		}
+	}
+	return strings.Join(words, ", ")
 }

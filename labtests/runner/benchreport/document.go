@@ -1,6 +1,7 @@
-// Package report shows how several Rafts did at the same things: as text, as a
-// JSON document, and as one page that needs no network.
-package report
+// Package benchreport is the result format of labrun bench, make bench-service and make bench-etcd.
+// It reduces runs to medians and ratios, and writes them as text, Markdown, JSON, Go's benchmark
+// format, or a self-contained HTML page.
+package benchreport
 
 import (
 	"encoding/json"
@@ -11,7 +12,7 @@ import (
 	"time"
 )
 
-// Document is everything that one run of labrun bench measured.
+// Document is everything that one run of a benchmark measured.
 type Document struct {
 	Format          int              `json:"format"` // of the document; see Format
 	Started         time.Time        `json:"started"`

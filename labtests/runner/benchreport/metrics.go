@@ -1,0 +1,10 @@
+package benchreport
+
+// The metrics that several benchmarks report.
+var (
+	Throughput    = Figure{Key: "ops_per_s", Name: "throughput", Unit: "ops/s", More: true, Log: true}
+	MedianLatency = Figure{Key: "p50_ms", Name: "median latency", Unit: "ms", Log: true}
+	TailLatency   = Figure{Key: "p99_ms", Name: "99th percentile", Unit: "ms", Log: true}
+	CPU           = Figure{Key: "cpu_us_per_op", Name: "CPU", Unit: "µs/op", Log: true}
+	PeakMemory    = Figure{Key: "max_rss_mb", Name: "peak memory", Unit: "MB"}
+)
