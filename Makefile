@@ -180,19 +180,21 @@ etcd: shimlib ## build etcd, etcdctl and etcdutl; or switch your own program to 
 test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robustness; kill: COUNT rounds of kill -9) RUN=regexp SKIP=regexp COUNT=n SHORT=1 RAFT=own
 	@$(ETCD) $(if $(SUITE),-suite $(SUITE)) $(if $(RUN),-run '$(value RUN)') $(if $(SKIP),-skip '$(value SKIP)') $(if $(COUNT),-count $(COUNT)) $(if $(filter-out 0,$(SHORT)),-short) test
 
-bench-etcd: shimlib ## benchmark etcd on its own Raft and on Pontoon; REPEATS=n
-	@$(GO) -C go-shim/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) etcd
+BENCH = $(GO) -C go-shim/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) $(if $(ONLY),-only '$(value ONLY)') \
+        $(if $(SYSTEMS),-systems "$(SYSTEMS)") $(if $(DURATION),-duration $(DURATION)) $(if $(KILLS),-kills $(KILLS)) -json "$(TARGET)/$@.json"
+bench-etcd: shimlib ## benchmark etcd on Pontoon and on its own Raft: ONLY=regexp REPEATS=n DURATION=5s KILLS=n
+	@$(BENCH) etcd
 
-bench-service: shimlib ## benchmark durable key/value servers on etcd, hashicorp's Raft and Pontoon; REPEATS=n
-	@$(GO) -C go-shim/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) service
+bench-service: shimlib ## benchmark durable servers against dragonboat, hashicorp's Raft, etcd and Redis: as bench-etcd, and SYSTEMS=a,b KEYS=n PROFILE=directory
+	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(PROFILE),-cpuprofile "$(abspath $(call home,$(PROFILE)))") service
 
 ## Benchmarks and deeper testing
 compare: tools labrun ## compare Pontoon with etcd's, hashicorp's and a textbook Raft in a short run (LAB=/path/to/checkout)
 	@"$(LABRUN)" compare -root "$(CURDIR)" $(if $(LAB),-lab "$(LAB)")
 
 comma := ,
-bench: tools labrun ## benchmark Pontoon against other Rafts or another checkout: a table and target/bench.html (QUICK=1 IMPL=pontoon,etcd,PATH AGAINST=/other/checkout ONLY=regexp REPEATS=n)
-	@"$(LABRUN)" bench -root "$(CURDIR)" $(if $(QUICK),-quick) $(if $(ONLY),-only '$(value ONLY)') $(if $(REPEATS),-repeats $(REPEATS)) $(if $(LAB),-lab "$(LAB)") \
+bench: tools labrun ## benchmark Pontoon against other Rafts or another checkout: a table and target/bench.html (QUICK=1 IMPL=pontoon,etcd,PATH AGAINST=/other/checkout ONLY=regexp REPEATS=n MARKDOWN=1)
+	@"$(LABRUN)" bench -root "$(CURDIR)" $(if $(MARKDOWN),-markdown) $(if $(QUICK),-quick) $(if $(ONLY),-only '$(value ONLY)') $(if $(REPEATS),-repeats $(REPEATS)) $(if $(LAB),-lab "$(LAB)") \
 	  $(if $(IMPL)$(AGAINST),-impl "$(or $(IMPL),pontoon)$(if $(AGAINST),$(comma)$(AGAINST))") -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
 
 sim: tools ## the simulator: SEEDS=0..2000, or SEED=n to replay one with its transcript, up to event STEPS

@@ -9,82 +9,77 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
+	"syscall"
 	"time"
 )
 
-const patience = 30 * time.Second // for an election, or a member that starts
+const (
+	loopback = "127.0.0.1"
+	// waitTimeout limits the wait for elections or a restart.
+	waitTimeout = 2 * time.Minute
+	// pollInterval is also the resolution of failover and restart times.
+	pollInterval = 10 * time.Millisecond
+)
 
-// system is what a benchmark runs: a server, and how clients speak to it.
-type system struct {
-	name    string
-	program string
-	// args are those of server i, which has a folder; addresses has those of all servers
-	// for clients, and then those for each other.
-	args func(folder string, i int, addresses []string) []string
-	dial func(address string) (client, error)
-}
-
-// client writes to a server, and reads what is linearizable.
-type client interface {
-	put(ctx context.Context, key, value string) error
-	get(ctx context.Context, key string) error
-	// leads tells whether the server leads.
-	leads(ctx context.Context) bool
-	close()
-}
-
-// cluster is a running system on this machine.
+// cluster is a running system.
 type cluster struct {
-	dir     string // data and logs
-	members []*member
-}
-
-// member is a server, in a process of its own.
-type member struct {
 	*system
-	address string // for clients
-	args    []string
-	process *exec.Cmd
-	client  client
+	shape
+	dir           string
+	members       []*member
+	profilePrefix string // of the current row's CPU profiles; empty for none
 }
 
-// startCluster starts so many members with fresh data, and waits until each
-// answers and one leads.
-func startCluster(of *system, root string, size int) (*cluster, error) {
-	dir, err := os.MkdirTemp(root, "cluster-")
-	if err != nil {
-		return nil, err
+// member is a server in a process of its own.
+type member struct {
+	id          int // from 1
+	dir         string
+	address     string // for clients
+	raftAddress string
+	process     *exec.Cmd     // nil after kill
+	exited      chan struct{} // closed when the process has exited
+	client      client
+}
+
+func (m *member) dataDir() string    { return filepath.Join(m.dir, "data") }
+func (m *member) tlsDir() string     { return filepath.Join(m.dir, "tls") }
+func (m *member) outputFile() string { return filepath.Join(m.dir, "output") }
+
+// startCluster starts servers with empty directories, and waits until each group has a leader.
+// The caller must stop the cluster, also after an error.
+func startCluster(ctx context.Context, s *system, shape shape, work string) (c *cluster, err error) {
+	c = &cluster{system: s, shape: shape}
+	if c.dir, err = os.MkdirTemp(work, "cluster-"); err != nil {
+		return c, err
 	}
-	addresses, err := freeAddresses(2 * size)
+	addresses, err := freeAddresses(2 * shape.servers)
 	if err != nil {
-		return nil, err
+		return c, err
 	}
-	c := &cluster{dir: dir}
-	for i := range size {
-		folder := filepath.Join(dir, fmt.Sprint(i+1))
-		if err := os.Mkdir(folder, 0o700); err != nil {
-			return nil, err
+	for i := range shape.servers {
+		m := &member{id: i + 1, dir: filepath.Join(c.dir, fmt.Sprint(i+1)), address: addresses[2*i], raftAddress: addresses[2*i+1]}
+		c.members = append(c.members, m)
+		if err := os.MkdirAll(m.dataDir(), 0o700); err != nil {
+			return c, err
 		}
-		c.members = append(c.members, &member{system: of, address: addresses[i], args: of.args(folder, i, addresses)})
+	}
+	if err := writeCertificates(c.members); err != nil {
+		return c, err
 	}
 	for _, m := range c.members {
-		if err := m.start(); err != nil {
-			c.stop()
-			return nil, err
+		if err := c.start(m); err != nil {
+			return c, err
 		}
 	}
-	if _, err := c.leader(); err != nil {
-		c.stop()
-		return nil, err
-	}
-	return c, nil
+	_, err = c.leaders(ctx)
+	return c, err
 }
 
-// freeAddresses returns addresses of this machine on which nobody listens.
+// freeAddresses returns loopback addresses that have no listener.
 func freeAddresses(n int) ([]string, error) {
 	addresses := make([]string, n)
 	for i := range addresses {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
+		l, err := net.Listen("tcp", net.JoinHostPort(loopback, "0"))
 		if err != nil {
 			return nil, err
 		}
@@ -94,87 +89,107 @@ func freeAddresses(n int) ([]string, error) {
 	return addresses, nil
 }
 
-// stop ends the members and removes their data.
-func (c *cluster) stop() {
-	c.kill()
-	_ = os.RemoveAll(c.dir)
-}
-
-// kill ends the members.
-func (c *cluster) kill() {
-	for _, m := range c.members {
-		m.kill()
-	}
-}
-
-// others are all members but one.
-func (c *cluster) others(but *member) []*member {
-	return slices.DeleteFunc(slices.Clone(c.members), func(m *member) bool { return m == but })
-}
-
-// leader returns the member that leads.
-func (c *cluster) leader() (*member, error) {
-	for start := time.Now(); time.Since(start) < patience; time.Sleep(20 * time.Millisecond) {
-		for _, m := range c.members {
-			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-			leads := m.client.leads(ctx)
-			cancel()
-			if leads {
-				return m, nil
-			}
-		}
-	}
-	return nil, fmt.Errorf("no leader after %v", patience)
-}
-
-// start starts the process, also again after a kill.
-func (m *member) start() (err error) {
-	m.process = exec.Command(m.program, m.args...)
-	if err := m.process.Start(); err != nil {
-		m.process = nil
+// start starts or restarts a member. It gets a process group of its own, because Redis forks.
+func (c *cluster) start(m *member) error {
+	output, err := os.Create(m.outputFile())
+	if err != nil {
 		return err
 	}
-	m.client, err = m.dial(m.address)
+	defer output.Close()
+	process, exited := exec.Command(c.program, c.args(c, m)...), make(chan struct{})
+	process.Stdout, process.Stderr, process.SysProcAttr = output, output, processAttributes()
+	if err := process.Start(); err != nil {
+		return err
+	}
+	go func() {
+		_ = process.Wait()
+		close(exited)
+	}()
+	m.process, m.exited = process, exited
+	m.client, err = c.dial(m.address)
 	return err
 }
 
-// kill ends the process with SIGKILL.
+// kill sends SIGKILL and waits for the process to exit.
 func (m *member) kill() {
 	if m.client != nil {
 		m.client.close()
 	}
-	if m.process != nil {
-		_ = m.process.Process.Kill()
-		_ = m.process.Wait()
+	if m.process != nil && !m.hasCrashed() {
+		_ = syscall.Kill(-m.process.Process.Pid, syscall.SIGKILL)
+		<-m.exited
 	}
 	m.client, m.process = nil, nil
 }
 
-// cpu is the processor time that all members have used.
-func (c *cluster) cpu() (total time.Duration) {
-	for _, m := range c.members {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/stat", m.process.Process.Pid))
-		// After the name, which ends with the last parenthesis, fields 12 and 13 are
-		// user and system time in hundredths of a second.
-		fields := strings.Fields(string(text[strings.LastIndexByte(string(text), ')')+1:]))
-		if len(fields) > 12 {
-			var user, system time.Duration
-			_, _ = fmt.Sscan(fields[11]+" "+fields[12], &user, &system)
-			total += (user + system) * 10 * time.Millisecond
-		}
+// hasCrashed reports whether the process has exited without being killed.
+func (m *member) hasCrashed() bool {
+	select {
+	case <-m.exited:
+		return m.process != nil
+	default:
+		return false
 	}
-	return total
 }
 
-// memoryMB is the most memory that a member has had resident.
-func (c *cluster) memoryMB() (most float64) {
+// stop kills the members and removes their data.
+func (c *cluster) stop() {
 	for _, m := range c.members {
-		text, _ := os.ReadFile(fmt.Sprintf("/proc/%d/status", m.process.Process.Pid))
-		if _, after, ok := strings.Cut(string(text), "VmHWM:"); ok {
-			var kB float64
-			_, _ = fmt.Sscan(after, &kB)
-			most = max(most, kB/1024)
+		m.kill()
+	}
+	_ = os.RemoveAll(c.dir)
+}
+
+// lastOutput returns the end of a crashed member's output, to append to an error message.
+func (c *cluster) lastOutput() string {
+	for _, m := range c.members {
+		if m.hasCrashed() {
+			text, _ := os.ReadFile(m.outputFile())
+			return fmt.Sprintf("; server %d printed %q", m.id, strings.TrimSpace(string(text[max(0, len(text)-400):])))
 		}
 	}
-	return most
+	return ""
+}
+
+// await polls until done reports true. It fails early if a member crashes.
+func (c *cluster) await(ctx context.Context, what string, done func() bool) error {
+	for start := time.Now(); !done(); {
+		if i := slices.IndexFunc(c.members, (*member).hasCrashed); i >= 0 {
+			return fmt.Errorf("waiting for %s: server %d exited: %v", what, i+1, c.members[i].process.ProcessState)
+		}
+		if time.Since(start) > waitTimeout {
+			return fmt.Errorf("waiting for %s: timeout after %v", what, waitTimeout)
+		}
+		if err := sleep(ctx, pollInterval); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// leaders waits until every member replies and every group has a leader, and returns the leaders by group.
+func (c *cluster) leaders(ctx context.Context) (leaders []*member, err error) {
+	err = c.await(ctx, "a leader", func() bool {
+		leaders = make([]*member, c.groups)
+		for _, m := range c.members {
+			groups, err := m.client.ledGroups(time.Now().Add(time.Second))
+			if err != nil {
+				return false
+			}
+			for _, group := range groups {
+				leaders[group] = m
+			}
+		}
+		return !slices.Contains(leaders, nil)
+	})
+	return leaders, err
+}
+
+func sleep(ctx context.Context, d time.Duration) error {
+	select {
+	case <-time.After(d):
+		return nil
+	case <-ctx.Done():
+		return context.Cause(ctx)
+	}
 }

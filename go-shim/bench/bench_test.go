@@ -1,0 +1,117 @@
+package main
+
+import (
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+func mustParse(t *testing.T, args string) *options {
+	t.Helper()
+	o, err := parse(append([]string{"-work", t.TempDir()}, strings.Fields(args)...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
+}
+
+func TestBadArgumentsAreRejected(t *testing.T) {
+	for args, want := range map[string]string{
+		"":                                   "expected service or etcd",
+		"service -repeats 1":                 "after the flags",
+		"-repeats 0 service":                 "at least 1",
+		"-duration 0s service":               "-duration",
+		"-keys 5000001 service":              "-keys",
+		"-keys 5,5 service":                  "-keys",
+		"-only ( service":                    "-only",
+		"-systems redis,redis service":       "twice",
+		"-systems dragonboat etcd":           `unknown system "dragonboat"`,
+		"-systems /missing service":          `unknown system "/missing"`,
+		"-systems redis -only write service": "keys1000000",
+	} {
+		o, err := parse(strings.Fields(args))
+		if err == nil {
+			_, _, err = plan(o)
+		}
+		if err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want an error with %q", args, err, want)
+		}
+	}
+}
+
+func TestPlanDropsSystemsWithoutRows(t *testing.T) {
+	systems, scenarios, err := plan(mustParse(t, "-only idle service"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	var names []string
+	for _, s := range systems {
+		names = append(names, s.name)
+	}
+	if !slices.Equal(names, []string{"pontoon", "dragonboat", "dragonboat-tan"}) || len(scenarios) != 1 || len(scenarios[0].rows) != 1 {
+		t.Errorf("systems %q, scenarios %+v", names, scenarios)
+	}
+}
+
+func TestWorkerUsesOnlyItsGroups(t *testing.T) {
+	w := worker{groups: []int{7, 999}, groupCount: 1000}
+	for range 100 {
+		if key := w.randomKey(); !strings.HasSuffix(key, "007") && !strings.HasSuffix(key, "999") {
+			t.Fatalf("key %s belongs to another group", key)
+		}
+	}
+}
+
+// forgetful acknowledges writes and stores nothing.
+type forgetful struct{ client }
+
+func (forgetful) put(time.Time, string, string) error   { return nil }
+func (forgetful) get(time.Time, string) (string, error) { return "", nil }
+
+func TestLostWritesFailTheRun(t *testing.T) {
+	w := worker{forgetful{}, []int{0}, 1}
+	if w.checkWrite() == nil || checkKeys(forgetful{}, 10) == nil {
+		t.Error("a server that loses writes passes")
+	}
+}
+
+func TestCrashedServerIsReported(t *testing.T) {
+	s := &system{program: "sh", dial: dialMinimal, args: func(*cluster, *member) []string { return []string{"-c", "echo no disk; exit 3"} }}
+	c, err := startCluster(t.Context(), s, defaultShape(1, 1), t.TempDir())
+	defer c.stop()
+	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(c.lastOutput(), "no disk") {
+		t.Errorf("got %v%s", err, c.lastOutput())
+	}
+}
+
+func TestRowsRunOnRealServers(t *testing.T) {
+	profiles := t.TempDir()
+	o := mustParse(t, "-systems pontoon,pontoon-kv -only ^(write64|failover|keys) -keys 2500 -repeats 1 -kills 1 -duration 50ms service")
+	o.profiles = profiles
+	d, err := measure(t.Context(), o, io.Discard)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if len(d.Failures()) > 0 || len(d.Sections) != 2 {
+		t.Fatalf("failures %+v in %+v", d.Failures(), d.Sections)
+	}
+	service, keys := d.Sections[0].Rows, d.Sections[1].Rows
+	for i := range d.Implementations {
+		if service[0].Cells[i].Values["ops_per_s"] <= 0 || service[1].Cells[i].Values[failoverTime.Key] <= 0 {
+			t.Errorf("system %d lacks results: %+v", i, service)
+		}
+	}
+	if keys[0].Cells[0].Runs != 0 || keys[0].Cells[1].Values[restartTime.Key] <= 0 {
+		t.Errorf("only pontoon-kv should have a restart time: %+v", keys)
+	}
+	if info, err := os.Stat(filepath.Join(profiles, "pontoon-write64-1-leader.pprof")); err != nil || info.Size() == 0 {
+		t.Errorf("no CPU profile of the leader: %v", err)
+	}
+	if left, _ := filepath.Glob(filepath.Join(o.work, "cluster-*")); len(left) > 0 {
+		t.Errorf("data was left in %q", left)
+	}
+}

@@ -1,0 +1,12 @@
+//go:build !linux
+
+package main
+
+import "syscall"
+
+func processAttributes() *syscall.SysProcAttr { return &syscall.SysProcAttr{Setpgid: true} }
+
+// processUsage returns zeros: CPU time and memory are read from Linux's /proc.
+func processUsage(int) (resources, error) { return resources{}, nil }
+
+func watchOthers() func() float64 { return func() float64 { return 0 } }

@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"pontoon.dev/labrun/benchreport"
+)
+
+// metrics are the results of one run, by benchreport.Figure.Key.
+type metrics = map[string]float64
+
+// shape describes a cluster. Election timeouts are between election and twice that.
+type shape struct {
+	servers, groups     int
+	heartbeat, election time.Duration
+}
+
+// defaultShape has the timing that is the default of Pontoon and etcd.
+func defaultShape(servers, groups int) shape {
+	return shape{servers, groups, 100 * time.Millisecond, time.Second}
+}
+
+// scenario is a list of rows that are measured in order on one cluster.
+type scenario struct {
+	shape
+	section benchreport.Section
+	rows    []row
+}
+
+type row struct {
+	name    string
+	measure func(context.Context, *cluster) (metrics, error)
+}
+
+var (
+	failoverTime  = benchreport.Figure{Key: "failover_s", Name: "first write", Unit: "s"}
+	idleCPU       = benchreport.Figure{Key: "idle_cpu_percent", Name: "CPU per server", Unit: "% of a core"}
+	loadedMemory  = benchreport.Figure{Key: "rss_mb", Name: "memory after writing", Unit: "MB"}
+	restartMemory = benchreport.Figure{Key: "restart_rss_mb", Name: "memory after restart", Unit: "MB"}
+	restartTime   = benchreport.Figure{Key: "restart_s", Name: "restart", Unit: "s"}
+
+	clusterFigures = []benchreport.Figure{
+		benchreport.Throughput, benchreport.MedianLatency, benchreport.TailLatency, benchreport.CPU,
+		benchreport.PeakMemory, failoverTime,
+	}
+	oneGroup   = benchreport.Section{ID: "service", Title: "One group", Figures: clusterFigures}
+	manyGroups = benchreport.Section{ID: "groups", Title: "Many groups", Figures: append(clusterFigures[:4:4], idleCPU)}
+	etcdServer = benchreport.Section{ID: "etcd", Title: "etcd on both Rafts", Figures: clusterFigures}
+	manyKeys   = benchreport.Section{
+		ID: "keys", Title: "Memory and restart",
+		Figures: []benchreport.Figure{loadedMemory, benchreport.PeakMemory, restartMemory, restartTime},
+	}
+)
+
+func allScenarios(o *options) []scenario {
+	if o.suite == "etcd" {
+		return []scenario{singleGroup(o, etcdServer, "servers1/", 1), singleGroup(o, etcdServer, "servers3/", 3)}
+	}
+	all := []scenario{
+		singleGroup(o, oneGroup, "", 3),
+		{defaultShape(3, 16), manyGroups, []row{loadRow(o, "groups16/write", 256, write)}},
+		{shape{3, 1000, time.Second, 4 * time.Second}, manyGroups, []row{
+			{"groups1000/idle", func(ctx context.Context, c *cluster) (metrics, error) { return c.idle(ctx, o.duration) }},
+			loadRow(o, "groups1000/write", 256, write),
+		}},
+	}
+	for _, count := range o.keys {
+		all = append(all, scenario{defaultShape(1, 1), manyKeys, []row{
+			{fmt.Sprint("keys", count), func(ctx context.Context, c *cluster) (metrics, error) { return c.fillAndRestart(ctx, count) }},
+		}})
+	}
+	return all
+}
+
+func singleGroup(o *options, section benchreport.Section, prefix string, servers int) scenario {
+	rows := []row{
+		loadRow(o, prefix+"write", 1, write),
+		loadRow(o, prefix+"write", 64, write),
+		loadRow(o, prefix+"write", 256, write),
+		loadRow(o, prefix+"read", 64, read),
+		{prefix + "memory", func(_ context.Context, c *cluster) (metrics, error) {
+			used, err := c.usage()
+			return metrics{benchreport.PeakMemory.Key: used.peakMB}, err
+		}},
+	}
+	if servers >= 3 {
+		rows = append(rows, row{prefix + "failover", func(ctx context.Context, c *cluster) (metrics, error) { return c.failover(ctx, o.kills) }})
+	}
+	return scenario{defaultShape(servers, 1), section, rows}
+}
+
+func loadRow(o *options, name string, clients int, op operation) row {
+	return row{fmt.Sprint(name, clients), func(ctx context.Context, c *cluster) (metrics, error) { return c.load(ctx, clients, op, o.duration) }}
+}

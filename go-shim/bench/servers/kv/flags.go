@@ -1,0 +1,53 @@
+package kv
+
+import (
+	"flag"
+	"fmt"
+	"log"
+	"path/filepath"
+	"strings"
+	"time"
+)
+
+// Options are a server's flags.
+type Options struct {
+	ID      uint64
+	Data    string
+	TLS     string
+	Clients string
+	Peers   []string // Peers[0] is the Raft address of server 1
+	Groups  int
+	// Election timeouts are between Election and twice that. hashicorp/raft ignores both fields.
+	Heartbeat, Election time.Duration
+}
+
+// Main parses the flags, starts the groups and serves clients. It exits on any error.
+func Main(start func(*Options) ([]Group, error)) {
+	o := &Options{}
+	flag.Uint64Var(&o.ID, "id", 0, "server ID: the position in -peers, from 1")
+	flag.StringVar(&o.Data, "data", "", "directory for the log")
+	flag.StringVar(&o.TLS, "tls", "", "directory with server.crt, server.key and authority.crt")
+	flag.StringVar(&o.Clients, "clients", "127.0.0.1:6379", "address for clients")
+	peers := flag.String("peers", "", "comma-separated Raft addresses of all servers")
+	flag.IntVar(&o.Groups, "groups", 1, "number of Raft groups")
+	flag.DurationVar(&o.Heartbeat, "heartbeat", 100*time.Millisecond, "heartbeat interval")
+	flag.DurationVar(&o.Election, "election", time.Second, "shortest election timeout")
+	flag.Parse()
+	o.Peers = strings.FieldsFunc(*peers, func(r rune) bool { return r == ',' })
+	if o.ID < 1 || o.ID > uint64(len(o.Peers)) || o.Data == "" || o.Groups < 1 || o.Heartbeat < time.Millisecond {
+		log.Fatal("-data, -peers and an -id within -peers are required, -groups must be at least 1, and -heartbeat at least 1ms")
+	}
+	groups, err := start(o)
+	if err == nil {
+		err = Serve(o.Clients, groups)
+	}
+	log.Fatal(fmt.Errorf("server %d: %w", o.ID, err))
+}
+
+// Address is where this server listens for the others.
+func (o *Options) Address() string { return o.Peers[o.ID-1] }
+
+// TLSFiles returns the paths of the server's certificate, its key and the authority's certificate.
+func (o *Options) TLSFiles() (certificate, key, authority string) {
+	return filepath.Join(o.TLS, "server.crt"), filepath.Join(o.TLS, "server.key"), filepath.Join(o.TLS, "authority.crt")
+}
