@@ -52,7 +52,7 @@ func TestPlanDropsSystemsWithoutRows(t *testing.T) {
 	for _, s := range systems {
 		names = append(names, s.name)
 	}
-	if !slices.Equal(names, []string{"pontoon", "dragonboat", "dragonboat-tan"}) || len(scenarios) != 1 || len(scenarios[0].rows) != 1 {
+	if !slices.Equal(names, []string{"pontoon", "dragonboat"}) || len(scenarios) != 1 || len(scenarios[0].rows) != 1 {
 		t.Errorf("systems %q, scenarios %+v", names, scenarios)
 	}
 }

@@ -52,7 +52,9 @@ func findSystem(suite, name string) (*system, error) {
 	case "service dragonboat":
 		return minimalServer(name, "dragonboat v4 with Pebble", buildServer("dragonboat", thisCheckout)), nil
 	case "service dragonboat-tan":
-		return minimalServer(name, "dragonboat v4 with Tan", buildServer("dragonboat", thisCheckout), "-tan"), nil
+		// Tan preallocates a log file of 64 MiB for each group: 1,000 groups on three servers would fill the disk.
+		s = minimalServer(name, "dragonboat v4 with Tan", buildServer("dragonboat", thisCheckout), "-tan")
+		s.sections = []string{oneGroup.ID}
 	case "service hashicorp":
 		s = minimalServer(name, "hashicorp/raft with raft-wal", buildServer("hashicorp", thisCheckout))
 		s.sections = []string{oneGroup.ID}
