@@ -49,7 +49,7 @@ var (
 	manyGroups = benchreport.Section{ID: "groups", Title: "Many groups", Figures: append(clusterFigures[:4:4], idleCPU)}
 	etcdServer = benchreport.Section{ID: "etcd", Title: "etcd on both Rafts", Figures: clusterFigures}
 	manyKeys   = benchreport.Section{
-		ID: "keys", Title: "Memory and restart",
+		ID: "keys", Title: "One server with many keys",
 		Figures: []benchreport.Figure{loadedMemory, benchreport.PeakMemory, restartMemory, restartTime},
 	}
 )

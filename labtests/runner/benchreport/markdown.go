@@ -10,7 +10,7 @@ import (
 // Markdown writes one table for each section, with a line for each row and metric. An implementation
 // has a column if it ran in the section. The first such implementation is compared with the others.
 func (d *Document) Markdown(w io.Writer) {
-	fmt.Fprintf(w, "%s.\n", d.head())
+	fmt.Fprintf(w, "%s.\n", strings.Replace(d.head(), ": ", ":\n", 1)) // too long for one line of a page
 	for _, s := range d.Sections {
 		var shown []int
 		for i, ran := range s.ran() {

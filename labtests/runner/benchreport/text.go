@@ -42,9 +42,9 @@ func (d *Document) Text(w io.Writer) {
 
 // legend says what is beside and in place of figures.
 func (d *Document) legend() string {
-	return "Figures are medians of the runs. The number behind a figure is its ratio to that of " + d.Implementations[0].Name +
-		" in the same repeat. TO: the limit of time came first, and the figure is of what was done by then. " +
-		"–: there is no figure, or it does not count because a run of the row failed."
+	return "Values are medians of the runs. The number after a value is its ratio to the value of " + d.Implementations[0].Name +
+		" in the same repeat. TO: the limit on the run's time was reached, and the value is a partial result. " +
+		"–: there is no value, or a run of the row failed."
 }
 
 func (d *Document) head() string {

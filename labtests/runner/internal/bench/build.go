@@ -35,10 +35,10 @@ const (
 // about is what a reader has to know of an implementation.
 var about = map[string]string{
 	pontoon: "Pontoon with the settings of the lab: heartbeats every 100 ms, elections after 350 to 700 ms without one. " +
-		"Without the lab: the service profile as it comes, its transport in memory, and its storage.Memory, which copies what changed with every save.",
+		"Without the lab: the service profile with its defaults, its transport in memory, and its storage.Memory, which copies what changed with every save.",
 	etcd: "go.etcd.io/raft/v3 3.6 on a RawNode, MemoryStorage and the Persister, one save for each Ready: heartbeats every 100 ms, elections after 1 to 2 s, " +
-		"256 messages in flight, PreVote and CheckQuorum off (the library's defaults). Messages are etcd's protobuf; what goes to one server at once goes in one RPC, and answers come in its reply. " +
-		"Without the lab: the same RawNode with MemoryStorage alone; it comes with no transport, so messages are handed over in memory, unencoded, and proposals that came during a Ready go into the log together.",
+		"256 messages in flight, PreVote and CheckQuorum off (the library's defaults). Messages are etcd's protobuf; messages that are ready for one server share an RPC, and its reply carries the responses. " +
+		"Without the lab: the same RawNode with MemoryStorage alone; it has no transport, so messages are passed in memory, unencoded, and proposals that arrive during a Ready are appended together.",
 	hashi: "github.com/hashicorp/raft 1.8 with its defaults: timeouts of 1 s, 64 entries in an AppendEntries, PreVote; BatchApplyCh is on, and no log stays behind a snapshot. " +
 		"Its stores are in memory and in the Persister, messages are msgpack as on its network transport, and AppendEntries is not pipelined, for labrpc does not keep order. " +
 		"Without the lab: its InmemTransport, pipelined and unencoded, InmemStore and a BatchingFSM.",

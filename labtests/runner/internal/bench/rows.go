@@ -96,7 +96,7 @@ var sections = []section{
 		ID: "lab", Title: "Behind the lab interface",
 		Terms: []string{
 			"seq/3x2000x16: one client on 3 servers runs 2,000 commands of 16 B, each from Start until the leader has applied it. conc50: 50 clients. " +
-				"outstanding64: one client keeps 64 commands on their way.",
+				"outstanding64: one client keeps 64 commands in flight.",
 			"The same for all: one process, a reliable labrpc, and the Persister, which copies the whole state with every save. CPU and RPCs are of all servers together, memory is the process's.",
 		},
 		Figures: []benchreport.Figure{throughput, median, slowest, cpu, rpcs, memory},
@@ -133,7 +133,7 @@ var sections = []section{
 		ID: "direct", Title: "Without the lab, on each Raft's own transport in memory",
 		Terms: []string{
 			"direct64/3x100000x16: 64 goroutines on 3 servers in one process run 100,000 commands of 16 B. Each waits until the leader has applied its command, and then proposes the next.",
-			"Not the same for all: Pontoon encodes its messages and keeps its log twice, as entries and as the bytes that it would have on disk; etcd and hashicorp hand over pointers and keep their logs as they are.",
+			"Not the same for all: Pontoon encodes its messages and keeps its log twice, as entries and as the bytes that it would have on disk; etcd and hashicorp pass pointers and keep their logs as they are.",
 		},
 		Figures: []benchreport.Figure{throughput, median, slowest, cpu, memory},
 	}, []row{
@@ -146,7 +146,7 @@ var sections = []section{
 		ID: "kv", Title: "The key/value service",
 		Terms: []string{
 			"One client appends 1,000 times to one key, as the lab's test of speed does. state1000: snapshots are taken at 1,000 B of Raft state.",
-			"On Pontoon's Raft runs Pontoon's service, on the others a student's.",
+			"Pontoon runs its own service, and the others run a student-style one.",
 		},
 		Figures: []benchreport.Figure{throughput, median, slowest, cpu, rpcs, memory},
 	}, []row{
@@ -154,9 +154,9 @@ var sections = []section{
 		{mode: "kv", servers: 3, commands: 1000, snapshot: 1000},
 	}},
 	{benchreport.Section{
-		ID: "traced", Title: "What it costs that Pontoon's servers record",
+		ID: "traced", Title: "The cost of recording a trace",
 		Terms: []string{
-			"Two clusters in one process, of which one records, take turns every 250 commands. The ratios are the recording one's figures to the other's, medians of the turns that followed each other.",
+			"Two clusters in one process, of which one records, take turns every 250 commands. A ratio is the recording cluster's value divided by the other's, as the median over consecutive turns.",
 		},
 		Figures: []benchreport.Figure{median, {Key: "p50_ratio", Name: "latency when recording", Unit: "×"}, cpu, {Key: "cpu_ratio", Name: "CPU when recording", Unit: "×"}},
 	}, []row{{mode: "traced", servers: 3, commands: 50000, size: 16, snapshot: 500}}},
