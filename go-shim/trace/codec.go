@@ -12,16 +12,19 @@ import (
 // A file is a header and records, one after the other. Integers are varints,
 // but for those that say how many bytes they have, little endian.
 //
-//	header: magic (8 bytes), version (1), zeros (7), its time in Unix ns (8)
+//	header: magic (8 bytes), version (1), seed (7), its time in Unix ns (8)
 //	record: size of the rest (2), kind (1), mask (2), time since the record
 //	        before in ns (signed), server (signed), the fields in the mask
 //
 // A size of zero is the end, and so is the end of the file. The last record may
 // be of kind endOfSpace, which is no Event. A record's size is written after
 // its rest, so that a process that is killed leaves whole records.
+//
+// Version 2 is written for seeded runs only. In version 1 the seed is zero, and
+// there are no records of kind printed.
 const (
 	magic      = "PONTRACE"
-	version    = 1
+	version    = 2
 	headerSize = 24
 
 	// maxText bounds each text of a record, and with it the record's size.
@@ -69,11 +72,18 @@ const (
 	messageBits = 1<<iota - 1
 )
 
-func appendHeader(b []byte, unixNano int64) []byte {
+func appendHeader(b []byte, unixNano int64, seed uint64) []byte {
 	b = append(b, magic...)
-	b = append(b, version, 0, 0, 0, 0, 0, 0, 0)
+	if seed == 0 {
+		b = binary.LittleEndian.AppendUint64(b, 1)
+	} else {
+		b = binary.LittleEndian.AppendUint64(b, version|seed<<8)
+	}
 	return binary.LittleEndian.AppendUint64(b, uint64(unixNano))
 }
+
+// headerSeed returns the seed of a header that headerTime accepts.
+func headerSeed(b []byte) uint64 { return binary.LittleEndian.Uint64(b[len(magic):]) >> 8 }
 
 // headerTime takes a header apart. A header of zeros is what a process leaves
 // that is killed before it wrote one: blank.
@@ -83,8 +93,8 @@ func headerTime(b []byte) (unixNano int64, blank bool, err error) {
 		return 0, true, nil
 	case len(b) < headerSize || string(b[:len(magic)]) != magic:
 		return 0, false, errors.New("this is not a trace of Pontoon's")
-	case b[len(magic)] != version:
-		return 0, false, fmt.Errorf("the trace is of format %d, and this program reads format %d: read it with the build that recorded it", b[len(magic)], version)
+	case b[len(magic)] == 0 || b[len(magic)] > version:
+		return 0, false, fmt.Errorf("the trace is of format %d, and this program reads formats 1 to %d: read it with the build that recorded it", b[len(magic)], version)
 	}
 	unixNano = int64(binary.LittleEndian.Uint64(b[headerSize-8:]))
 	if unixNano < 0 || unixNano > maxStart {

@@ -220,6 +220,11 @@ type Trace struct {
 	// Full tells that the recording stopped at its limit of size, with the test
 	// still going on.
 	Full bool
+	// Seed repeats the run with labrun test -seed. It is 0 if the run had none.
+	Seed uint64
+	// Prints is the output of a seeded run. It is kept apart from Events, so that
+	// adding prints to a program does not change them.
+	Prints []Print
 }
 
 // Natural returns e, or a copy of it with zeros in the place of negative numbers.

@@ -12,6 +12,7 @@ import (
 // has millions of events, so that what several of them say is there once.
 type part struct {
 	events []Event
+	prints []Print
 	// requests are those of calls that have not returned, by ID.
 	requests map[uint64]*Message
 	room     []Message // for the next ones
@@ -37,6 +38,10 @@ func newPart(events int) part {
 // keep is for scan: it takes at most so many events.
 func (p *part) keep(limit int, beyond error) func(e Event) error {
 	return func(e Event) error {
+		if e.Kind == printed {
+			p.prints = append(p.prints, Print{At: e.At, Before: len(p.events), Text: e.Text})
+			return nil
+		}
 		if len(p.events) == limit {
 			return beyond
 		}

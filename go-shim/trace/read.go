@@ -57,7 +57,7 @@ func read(paths []string, most int, beyond error) (*Trace, bool, error) {
 	var parts []part
 	// What comes later is not known of each file: because it was not read, or not recorded.
 	until, end := time.Duration(math.MaxInt64), time.Duration(math.MaxInt64)
-	full, left := false, most
+	full, left, seed := false, most, uint64(0)
 	for _, path := range files {
 		p := newPart(countFile(path, left))
 		last, err := scanFile(path, p.keep(left, beyond))
@@ -75,7 +75,7 @@ func read(paths []string, most int, beyond error) (*Trace, bool, error) {
 		if last.full {
 			full, end = true, min(end, time.Duration(last.now))
 		}
-		parts = append(parts, p)
+		parts, seed = append(parts, p), last.seed
 	}
 	align(parts)
 	renumber(parts)
@@ -85,6 +85,12 @@ func read(paths []string, most int, beyond error) (*Trace, bool, error) {
 	more := until < math.MaxInt64
 	t := &Trace{Full: full && !more}
 	t.Events, t.Begin = merge(parts)
+	if len(parts) == 1 && len(t.Events) > 0 { // a seeded run is one process
+		t.Seed, t.Prints = seed, parts[0].prints
+		for i := range t.Prints {
+			t.Prints[i].At = max(0, t.Prints[i].At-time.Duration(t.Begin.UnixNano()))
+		}
+	}
 	return t, more, nil
 }
 
@@ -198,6 +204,7 @@ type tail struct {
 	at   int64 // offset
 	now  int64 // time of the last one, Unix ns
 	full bool  // the recording stopped at its limit
+	seed uint64
 }
 
 // scan shows each event of a file to see, At in Unix time. After an error the
@@ -212,7 +219,7 @@ func scan(r *bufio.Reader, see func(e Event) error) (t tail, err error) {
 	if blank || err != nil {
 		return t, err
 	}
-	t = tail{at: headerSize, now: start}
+	t = tail{at: headerSize, now: start, seed: headerSeed(header)}
 	record := make([]byte, 1<<16)
 	for {
 		if _, err := io.ReadFull(r, record[:sizeBytes]); err != nil {

@@ -15,7 +15,7 @@ import (
 
 // fileOf is what a recorder would have written, at given times after start.
 func fileOf(start int64, events ...Event) []byte {
-	b := appendHeader(nil, start)
+	b := appendHeader(nil, start, 0)
 	latest := int64(0)
 	for i := range events {
 		b = append(b, sized(appendRecord(make([]byte, sizeBytes), &events[i], int64(events[i].At)-latest))...)
@@ -129,7 +129,7 @@ func TestHostileFiles(t *testing.T) {
 	}{
 		"text":             {[]byte("hello, this is no trace at all"), 0, "not a trace"},
 		"short":            {[]byte("PONTRACE"), 0, "not a trace"},
-		"version":          {with(set(8, version+1)), 0, "format 2"},
+		"version":          {with(set(8, version+1)), 0, "format 3"},
 		"time":             {with(set(headerSize-1, 0xff)), 0, "begun"},
 		"kind":             {with(set(headerSize+2, 200)), headerSize, "kind of event 200"},
 		"zero kind":        {with(set(headerSize+2, 0)), headerSize, "kind of event 0"},

@@ -35,6 +35,9 @@ type Recorder struct {
 	closed bool
 	err    error
 
+	seed    uint64
+	printed int // bytes that prints take
+
 	numbers map[uint64]int // of servers, by ID: see Number
 
 	rotates     bool
@@ -44,7 +47,9 @@ type Recorder struct {
 
 // Create makes the file and records to it until it has limit bytes; 0 stands
 // for DefaultLimit. An existing file is an error.
-func Create(path string, limit int64) (*Recorder, error) {
+func Create(path string, limit int64) (*Recorder, error) { return createSeeded(path, limit, 0) }
+
+func createSeeded(path string, limit int64, seed uint64) (*Recorder, error) {
 	if limit == 0 {
 		limit = DefaultLimit
 	}
@@ -56,10 +61,10 @@ func Create(path string, limit int64) (*Recorder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("trace: %w", err)
 	}
-	r := &Recorder{file: f, path: path, limit: int(limit), latest: time.Now().UnixNano()}
+	r := &Recorder{file: f, path: path, limit: int(limit), seed: seed, latest: time.Now().UnixNano()}
 	space, err := f.space(0, headerSize)
 	if err == nil {
-		err = f.wrote(0, appendHeader(space[:0], r.latest))
+		err = f.wrote(0, appendHeader(space[:0], r.latest, seed))
 	}
 	if err != nil {
 		f.close(0)
@@ -104,7 +109,7 @@ func createIn(dir string, limit int64) (*Recorder, error) {
 		if n > 1 {
 			name = fmt.Sprintf("%d-%d%s", os.Getpid(), n, Extension)
 		}
-		r, err := Create(filepath.Join(dir, name), limit)
+		r, err := createSeeded(filepath.Join(dir, name), limit, seedOfProcess())
 		if err == nil || !errors.Is(err, fs.ErrExist) || n == 1000 {
 			return r, err
 		}

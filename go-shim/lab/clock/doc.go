@@ -6,5 +6,7 @@
 // the student declares and whatever go.mod says. If the same binary runs a test directly,
 // in real time, the inserted calls have no effect.
 //
+// With labrun's runtime patch and a seed, a run is repeatable, and [Point] varies its schedule.
+//
 // The package needs Go 1.25 or later and the linker flag -checklinkname=0.
 package clock

@@ -19,7 +19,7 @@ var lockRoom [stackRoom]byte
 // lockWatch periodically samples which goroutines wait for a lock. It runs inside the bubble.
 type lockWatch struct {
 	mu      sync.Mutex
-	since   map[string]time.Time // by stack
+	since   map[string]time.Time // by goroutine.place
 	waiting string               // all waiting goroutines, if one has waited for a lock for long
 }
 
@@ -35,11 +35,11 @@ func (l *lockWatch) sample() {
 		if !g.inBubble || !g.waitsForLock() {
 			continue
 		}
-		begin, seen := l.since[g.stack]
+		begin, seen := l.since[g.place()]
 		if !seen {
 			begin = now
 		}
-		since[g.stack] = begin
+		since[g.place()] = begin
 		long = long || now.Sub(begin) > time.Second
 	}
 	l.since, l.waiting = since, ""

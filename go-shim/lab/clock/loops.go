@@ -5,6 +5,7 @@ package clock
 import (
 	"path"
 	"runtime"
+	"sync/atomic"
 	"time"
 )
 
@@ -65,9 +66,16 @@ func Step() {
 	}
 }
 
+// unrepeatable is true once CPU time has affected a seeded run.
+var unrepeatable atomic.Bool
+
 func isStalled() bool {
 	ignoreSync()
 	is := stalled.Load()
+	first := is && seeded && !unrepeatable.Swap(true)
 	observeSync()
+	if first {
+		note("a computation took seconds of CPU time at one virtual instant, so labrun advanced the clock: a seed may not repeat this run")
+	}
 	return is
 }

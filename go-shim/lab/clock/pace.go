@@ -3,6 +3,7 @@
 package clock
 
 import (
+	"hash/crc32"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -21,6 +22,7 @@ var clientCalls atomic.Int64
 // first 3,000 are faster: the lab times 1,000 operations, and a clerk may try three servers.
 func Call(method, raft string) {
 	service, _, _ := strings.Cut(method, ".")
+	Point(crc32.ChecksumIEEE([]byte(method)))
 	switch {
 	case !virtual:
 	case service == "Raft" || service == raft:
@@ -49,12 +51,20 @@ func clientCall(first int64, later time.Duration) {
 	time.Sleep(delay + lag(time.Second, 100*time.Millisecond))
 }
 
+// chargedCPU is the part of estimatedCPU that due includes.
+var chargedCPU atomic.Int64
+
 // lag returns how far the virtual clock is behind the CPU time used, beyond an allowance and
 // up to a limit. Adding it to RPCs throttles expensive operations, as a real CPU does.
 // Clients have the smaller allowance, so they are throttled before Raft is.
 func lag(allowance, limit time.Duration) time.Duration {
+	now := time.Now().UnixNano()
 	ignoreSync()
-	behind := time.Duration(due.Load() - time.Now().UnixNano())
+	if seeded { // otherwise the watchdog sets due
+		used := int64(estimatedCPU())
+		due.Store(min(max(due.Load()+used-chargedCPU.Swap(used), now), now+int64(maxLag)))
+	}
+	behind := time.Duration(due.Load() - now)
 	observeSync()
 	return min(max(behind-allowance, 0), limit)
 }
@@ -65,7 +75,11 @@ var checkerSteps, checkerCPU atomic.Int64
 // for the CPU time used, so that the checker's timeout expires. The first sleep is limited,
 // because it follows the whole test.
 func CheckerStep() {
-	if virtual && checkerSteps.Add(1)%16 == 0 {
+	if seeded {
+		if checkerSteps.Add(1)%200 == 0 {
+			time.Sleep(time.Millisecond) // about their CPU time
+		}
+	} else if virtual && checkerSteps.Add(1)%16 == 0 {
 		used := cpuTime()
 		time.Sleep(min(used-time.Duration(checkerCPU.Swap(int64(used))), 50*time.Millisecond))
 	}

@@ -68,8 +68,16 @@ func Run(t *testing.T) {
 		t.Fatal(err)
 	}
 	s.begin = time.Now().Round(0)
+	if seeded {
+		s.begin = seedStart.Add(time.Millisecond)
+		s.timePrints()
+	}
 	go synctest.Test(t, func(*testing.T) {
-		s.done <- s.runTest()
+		r := s.runTest()
+		if seeded {
+			patch.freeze() // what ran until the process exits would differ between runs
+		}
+		s.done <- r
 		_, _ = never.Read(make([]byte, 1)) // waiting for I/O stops the clock
 		_ = writer.Close()                 // not reached; keeps the finalizer from closing it
 	})
@@ -86,6 +94,9 @@ func newSession() (*session, error) {
 	s := &session{name: os.Getenv(protocol.TestEnv), done: make(chan result, 1)}
 	if registered[s.name] == nil {
 		return nil, fmt.Errorf("%s=%q is not a test of this package", protocol.TestEnv, s.name)
+	}
+	if os.Getenv(protocol.SeedEnv) != "" && !seeded {
+		return nil, fmt.Errorf("%s is set, but the runtime does not have labrun's patch", protocol.SeedEnv)
 	}
 	var err error
 	for name, d := range map[string]*time.Duration{protocol.LimitEnv: &s.limit, protocol.StillEnv: &s.still, protocol.WallEnv: &s.wall} {

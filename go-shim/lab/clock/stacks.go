@@ -3,6 +3,7 @@
 package clock
 
 import (
+	"fmt"
 	"runtime"
 	"slices"
 	"strings"
@@ -16,14 +17,17 @@ type goroutine struct {
 	stack    string // ends with an empty line
 	state    string // such as "sync.Mutex.Lock (durable), synctest bubble 1]:"
 	inBubble bool
+	// waitsForTurn is true in a seeded run if the goroutine could run, but another has the turn.
+	waitsForTurn bool
 }
 
 func parseStacks(dump []byte) []goroutine {
 	var all []goroutine
 	for stack := range strings.SplitSeq(string(dump), "\n\n") {
 		head, _, _ := strings.Cut(stack, "\n")
-		_, state, _ := strings.Cut(head, " [")
-		all = append(all, goroutine{strings.TrimSpace(stack) + "\n\n", state, strings.Contains(state, ", synctest bubble ")})
+		name, state, _ := strings.Cut(head, " [")
+		waitsForTurn := seeded && strings.HasPrefix(state, "runnable") && !strings.HasPrefix(name+" ", fmt.Sprintf("goroutine %d ", patch.turn()))
+		all = append(all, goroutine{strings.TrimSpace(stack) + "\n\n", state, strings.Contains(state, ", synctest bubble "), waitsForTurn})
 	}
 	return all
 }
@@ -37,12 +41,26 @@ func (g goroutine) in(states ...string) bool {
 	return slices.ContainsFunc(states, func(state string) bool { return strings.HasPrefix(g.state, state) })
 }
 
-func (g goroutine) runs() bool { return g.in("run", "preempted", "GC ") }
+func (g goroutine) runs() bool { return g.in("run", "preempted", "GC ") && !g.waitsForTurn }
+
+// place is the goroutine's ID and its source lines. It leaves out arguments, whose addresses
+// change when the collector moves the stack.
+func (g goroutine) place() string {
+	place, _, _ := strings.Cut(g.stack, "[")
+	for line := range strings.Lines(g.stack) {
+		if strings.HasPrefix(line, "\t") {
+			place += line
+		}
+	}
+	return place
+}
 
 func (g goroutine) waitsForLock() bool { return g.in("sync.Mutex", "sync.RWMutex") }
 
 // stopsClock reports whether the goroutine keeps the virtual clock from advancing.
-func (g goroutine) stopsClock() bool { return !strings.Contains(g.state, "(durable)") }
+func (g goroutine) stopsClock() bool {
+	return !strings.Contains(g.state, "(durable)") && !g.waitsForTurn
+}
 
 // stacksOf joins the stacks of the bubble's goroutines that match.
 func stacksOf(all []goroutine, match func(goroutine) bool) string {

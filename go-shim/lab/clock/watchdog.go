@@ -17,6 +17,8 @@ const (
 	pollEvery = 20 * time.Millisecond
 	// stallFrom is the CPU time without a tick after which loops pause.
 	stallFrom = time.Second
+	// seededStallFrom replaces stallFrom in a seeded run, which such a pause makes unrepeatable.
+	seededStallFrom = 3 * time.Second
 	// maxLag limits how much CPU time the virtual clock has to catch up with.
 	maxLag = 5 * time.Second
 	// sampleEvery is the number of polls between two samples of a stopped bubble.
@@ -45,6 +47,13 @@ func cpuTime() time.Duration {
 // the virtual clock stops. It counts CPU time and its own polls, not wall-clock time, so
 // that a busy or suspended machine does not trigger it.
 func (s *session) watch() result {
+	if os.Getenv(protocol.DebugEnv) != "" {
+		return <-s.done
+	}
+	stallAfter := min(stallFrom, s.still/4)
+	if seeded {
+		stallAfter = min(seededStallFrom, s.still/3)
+	}
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
 	lastChance := time.Now().Add(s.wall * 3 / 4)
@@ -60,7 +69,9 @@ func (s *session) watch() result {
 		elapsed, before := time.Duration(s.elapsed.Load()), used
 		used = cpuTime()
 		paid = min(max(paid+used-before, elapsed), elapsed+maxLag)
-		due.Store(s.begin.Add(paid).UnixNano())
+		if !seeded {
+			due.Store(s.begin.Add(paid).UnixNano())
+		}
 		if polls%sampleEvery == 0 {
 			_ = s.report(protocol.Running, elapsed) // only for the message after a timeout
 		}
@@ -74,7 +85,7 @@ func (s *session) watch() result {
 		if busy > s.still || time.Now().After(lastChance) && busy > used/2 {
 			s.abort(protocol.Computing, min(s.still, busy), protocol.Spins, spinSamples)
 		}
-		if busy > min(stallFrom, s.still/4) {
+		if busy > stallAfter {
 			stalled.Store(true)
 		}
 		idlePolls++

@@ -1,7 +1,6 @@
 package hook
 
 import (
-	"fmt"
 	"reflect"
 	"unicode/utf8"
 
@@ -32,7 +31,7 @@ func (c *cluster) start(raft, command any) Command {
 
 // commandOf has the digest of what gob carries of a command.
 func commandOf(command any) Command {
-	return Command{text: shorten(fmt.Sprintf("%+v", command)), digest: max(digest(reflect.ValueOf(command), 0), 1)}
+	return Command{text: commandText(command), digest: max(digest(reflect.ValueOf(command), 0), 1)}
 }
 
 // shorten cuts a text, between two characters.

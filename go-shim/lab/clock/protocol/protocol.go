@@ -11,6 +11,8 @@ const (
 	StillEnv  = "PONTOON_VIRTUAL_STILL"   // limit of CPU time while the virtual clock is stopped
 	WallEnv   = "PONTOON_VIRTUAL_WALL"    // wall-clock timeout, which labrun enforces
 	StatusEnv = "PONTOON_VIRTUAL_VERDICT" // path of the status file
+	SeedEnv   = "PONTOON_SEED"            // seed, in decimal; the patched runtime and the trace read it
+	DebugEnv  = "PONTOON_VIRTUAL_DEBUG"   // if set, a debugger may stop the process: no watchdog
 )
 
 // StatusSize is the size of the status file. It holds a state and the elapsed virtual time,
@@ -39,6 +41,8 @@ const (
 	Locked = "Before the test failed, a goroutine had waited for a lock for more than a second:"
 	// Note starts a warning, which ends at the next newline. labrun prints each one once.
 	Note = "\x16labrun: "
+	// Stamp encloses the virtual time at the start of a line that a seeded test prints.
+	Stamp = "\x17"
 )
 
 // ProbeEnv is the path of the file to which a test in real time reports timer delays.

@@ -65,7 +65,7 @@ func (f *Files) startBlock(name string, brace int, statement string) {
 }
 
 // adaptToClock routes the loops, clock readings and timers of the packages under test
-// through package clock.
+// through package clock, and adds scheduling points.
 func (o *Overlay) adaptToClock() {
 	for _, f := range append([]*Files{o.Files}, o.below...) {
 		p := f.parse()
@@ -84,16 +84,27 @@ func (o *Overlay) adaptToClock() {
 
 func (p *parsed) adaptFile(name string) {
 	micro := map[ast.Expr]bool{} // receivers of UnixMicro
+	printEnd := token.NoPos      // end of the print call or printer function that is being visited
 	ast.Inspect(p.files[name], func(n ast.Node) bool {
 		switch n := n.(type) {
 		case *ast.FuncDecl:
 			p.adaptLoops(name, n.Body)
+			if isPrinter(n) {
+				printEnd = n.End()
+			} else if !p.isHarness(name) {
+				p.addPoints(name, n)
+			}
 		case *ast.FuncLit:
 			p.adaptLoops(name, n.Body)
 		case *ast.SelectorExpr:
 			micro[n.X] = n.Sel.Name == "UnixMicro"
 		case *ast.CallExpr:
-			p.adaptCall(name, n, micro[n])
+			if isPrint(n) {
+				printEnd = max(printEnd, n.End())
+			}
+			if n.Pos() >= printEnd || p.timeFunction(n) != "Now" {
+				p.adaptCall(name, n, micro[n])
+			}
 		}
 		return true
 	})

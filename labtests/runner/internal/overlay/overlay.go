@@ -293,7 +293,7 @@ func (o *Overlay) Write() error {
 		}
 	}
 	for path, text := range o.Patched {
-		file := filepath.Join(o.Work, "patched-"+filepath.Base(path))
+		file := filepath.Join(o.Work, fmt.Sprint("patched-", len(replace), "-", filepath.Base(path)))
 		if err := os.WriteFile(file, []byte(text), 0o666); err != nil {
 			return err
 		}

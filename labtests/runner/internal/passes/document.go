@@ -90,6 +90,10 @@ type RunRecord struct {
 
 	Fallback string   `json:"fallback,omitempty"` // why this run was in real time although the clock is "virtual"
 	Notes    []string `json:"notes,omitempty"`    // warnings about virtual time
+
+	Seed     uint64 `json:"seed,omitempty"`
+	Repeat   string `json:"repeat,omitempty"`   // the command that repeats a run that failed or has a finding
+	Diverged string `json:"diverged,omitempty"` // with -verify, the first difference from the second run
 }
 
 // MachineRecord is where it ran.
@@ -107,7 +111,7 @@ func (r *Report) Document(d Document) *Document {
 	}
 	d.Wall, d.Passes, d.Jobs = r.Wall.Seconds(), r.Job.Count, r.Job.Jobs
 	d.Abandoned = r.Abandoned
-	d.Passed = r.Failed() == 0 && r.Abandoned == 0
+	d.Passed = r.Failed() == 0 && r.Abandoned == 0 && len(r.Diverged()) == 0
 	d.Machine = MachineRecord{CPUs: r.CPUs, Late: r.Machine.Worst.Seconds()}
 	d.Tests, d.Failures, d.Runs = []TestRecord{}, []FailureRecord{}, []RunRecord{}
 	for _, row := range r.Rows() {
@@ -138,7 +142,10 @@ func (r *Run) record() RunRecord {
 		Test: r.Test, Pass: r.Pass, Verdict: r.Verdict, How: r.how, Wall: r.Wall.Seconds(), CPU: r.CPU.Seconds(),
 		Late: max(r.Load.Runner.Worst, r.Probe.Worst).Seconds(), Reason: r.Failure.Text, Blame: r.Blame,
 		Log: absolute(r.Log), Trace: absolute(r.Trace), Page: absolute(r.Page), Finding: r.Finding,
-		Fallback: r.Fallback, Notes: r.Notes,
+		Fallback: r.Fallback, Notes: r.Notes, Seed: r.Seed, Diverged: r.Diverged,
+	}
+	if r.Failed() || r.Finding != "" {
+		rec.Repeat = r.Repeat
 	}
 	if r.Ended {
 		rec.Seconds = seconds(r.Clock)

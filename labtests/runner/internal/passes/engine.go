@@ -77,7 +77,7 @@ func Do(ctx context.Context, job *Job) *Report {
 		e.view.progress(e.state(time.Since(begin)))
 	}
 	e.report.Wall = time.Since(begin)
-	e.report.Abandoned = e.Count*len(e.Tests) - len(e.report.Runs)
+	e.report.Abandoned = e.total() - len(e.report.Runs)
 	e.report.Machine = e.probe.between(begin, time.Now())
 	e.view.close(e.report)
 	return e.report
@@ -111,7 +111,7 @@ func (e *engine) begin(ctx context.Context) bool {
 // they take. From then on long ones come first, so that none is left alone at
 // the end.
 func (e *engine) order() []string {
-	tests := slices.Clone(e.Tests)
+	tests := slices.DeleteFunc(slices.Clone(e.Tests), func(test string) bool { return e.passesOf(test) < e.pass })
 	if e.InOrder {
 		return tests
 	}
@@ -162,13 +162,13 @@ func (e *engine) end(run *Run) {
 	d.n++
 	e.report.Runs = append(e.report.Runs, run)
 	e.view.add(run)
-	run.Output = nil // of thousands of runs it would not fit
+	run.Output, run.Timed = nil, nil // of thousands of runs it would not fit
 }
 
 // state is what progress shows.
 func (e *engine) state(elapsed time.Duration) state {
 	s := state{
-		done: len(e.report.Runs), total: e.Count * len(e.Tests), pass: e.pass, passes: e.Count,
+		done: len(e.report.Runs), total: e.total(), pass: e.pass, passes: e.Count,
 		elapsed: elapsed, left: e.left(),
 	}
 	now := time.Now()
@@ -212,8 +212,8 @@ func (e *engine) left() time.Duration {
 	for _, test := range e.queue {
 		add(expect(test))
 	}
-	if rest := e.Count - e.pass; rest > 0 {
-		for _, test := range e.Tests {
+	for _, test := range e.Tests {
+		if rest := e.passesOf(test) - e.pass; rest > 0 {
 			d := expect(test)
 			work += d * time.Duration(rest)
 			longest = max(longest, d)

@@ -17,12 +17,12 @@ func (e *engine) execute(ctx context.Context, run *Run, settings []string) {
 		run.Outcome = e.Fallback(ctx, run.Test, settings...)
 		return
 	}
-	run.Outcome = e.Once(ctx, run.Test, settings...)
+	run.Outcome = e.Once(ctx, run.Test, append(settings, e.Seeds.seed(run)...)...)
 	if run.Obstacle == "" || e.Fallback == nil {
 		return
 	}
 	first := *run
-	run.Fallback = run.Obstacle
+	run.Fallback, run.Seed, run.Repeat = run.Obstacle, 0, ""
 	if place := fold(&run.Outcome, e.GoRoot).Loop; place != "" {
 		run.Fallback += ", at " + place
 	}

@@ -83,6 +83,14 @@ func (r *Report) failures(text *strings.Builder) {
 		text.WriteByte('\n')
 		r.blames(text, g)
 		g.findings(text)
+		g.runs[0].repeat(text)
+	}
+}
+
+// repeat prints the command that repeats the run, if it had a seed.
+func (r *Run) repeat(text *strings.Builder) {
+	if r.Repeat != "" {
+		fmt.Fprintf(text, "    repeat it with: %s\n", r.Repeat)
 	}
 }
 
@@ -145,6 +153,7 @@ func (r *Report) unnoticed(text *strings.Builder) {
 	fmt.Fprintf(text, "a rule of Raft was broken in %s that passed; where it matters, the test will fail:\n", plural(n, "run"))
 	for _, run := range first(shown, mostUnnoticed) {
 		fmt.Fprintf(text, "  %s, pass %d: %s\n    for more: labrun explain %s\n", run.Test, run.Pass, run.Finding, run.Trace)
+		run.repeat(text)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"sync"
 	"time"
 )
@@ -65,12 +66,18 @@ func (k *Keeper) log(r *Run) string {
 	if path == "" {
 		return ""
 	}
-	text := append([]byte{}, r.Output...)
+	text := slices.Clone(r.Output)
+	if r.Timed != nil {
+		text = slices.Clone(r.Timed)
+	}
 	if r.Reason != "" {
 		text = fmt.Appendf(text, "labrun: %s\n", r.Reason)
 	}
 	if r.Blame != "" {
 		text = fmt.Appendf(text, "labrun: %s\n", r.Blame)
+	}
+	if r.Repeat != "" {
+		text = fmt.Appendf(text, "labrun: repeat it with: %s\n", r.Repeat)
 	}
 	if err := os.WriteFile(path, text, 0o666); err != nil {
 		k.mu.Lock()

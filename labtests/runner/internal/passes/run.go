@@ -31,6 +31,10 @@ type Job struct {
 	// Obstacle is why no test can run in virtual time, if that is known in advance. It needs
 	// a Fallback.
 	Obstacle string
+	// Seeds is nil if the runs have none.
+	Seeds *Seeds
+	// Verify is true if Once runs every seed twice.
+	Verify bool
 	// Keeper keeps what there is of failed runs.
 	Keeper *Keeper
 	// Tracer records runs; nil if they are not recorded.
@@ -54,6 +58,8 @@ type Run struct {
 	virtual.Outcome
 	Pass    int    // from 1
 	how     string // Outcome.How, which needs its output
+	Seed    uint64 // 0 if it had none
+	Repeat  string // the command that repeats it, if it had a seed
 	Begin   time.Time
 	Figures *Figures // nil if the test printed none
 	Load    Load

@@ -100,6 +100,8 @@ func (v *view) tell(run *Run) {
 		output := string(run.Output)
 		if !v.job.Verbose {
 			output = ofTheLab(output)
+		} else if run.Timed != nil && v.job.Seeds != nil && v.job.Seeds.Chosen {
+			output = string(run.Timed)
 		}
 		text.WriteString(output)
 		if output != "" && !strings.HasSuffix(output, "\n") {
@@ -110,6 +112,9 @@ func (v *view) tell(run *Run) {
 		fmt.Fprintf(&text, "--- %s: %s (%s)", strings.ToUpper(run.Verdict), run.Test, v.times(run))
 		if v.job.Count > 1 {
 			fmt.Fprintf(&text, ", pass %d", run.Pass)
+		}
+		if run.Seed != 0 {
+			fmt.Fprintf(&text, ", seed %d", run.Seed)
 		}
 		switch {
 		case !run.Failed():
@@ -176,6 +181,9 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 		fmt.Fprintf(text, "    labrun: and %s in %s\n", plural(run.Failure.Folded, "more line"), run.Log)
 	} else if run.Log != "" {
 		fmt.Fprintf(text, "    labrun: all of it in %s\n", run.Log)
+	}
+	if run.Repeat != "" {
+		fmt.Fprintf(text, "    labrun: repeat it with: %s\n", run.Repeat)
 	}
 }
 
@@ -248,6 +256,7 @@ func (v *view) close(r *Report) {
 	r.failures(&text)
 	r.unnoticed(&text)
 	r.unread(&text)
+	r.divergences(&text)
 	if v.job.Count > 1 || r.Abandoned > 0 || r.Failed() > 0 {
 		r.machine(&text)
 	}
@@ -256,7 +265,7 @@ func (v *view) close(r *Report) {
 	}
 	seconds := r.Wall.Seconds()
 	switch {
-	case r.Failed() > 0:
+	case r.Failed() > 0 || len(r.Diverged()) > 0:
 		fmt.Fprintf(&text, "FAIL\nFAIL\t%s\t%.3fs\nFAIL\n", v.job.Pkg, seconds)
 	case r.Abandoned > 0:
 	default:

@@ -113,6 +113,12 @@ func (s *session) load(ctx context.Context) error {
 	if s.race {
 		s.flags = append(s.flags, "-race")
 	}
+	if s.goRoot != "" {
+		settings = append(settings, "GOROOT="+s.goRoot)
+	}
+	if s.debug {
+		s.flags = append(s.flags, s.unoptimized())
+	}
 	s.env = gotool.Environ(slices.Concat(settings, []string{"GOTOOLCHAIN=local"})...)
 	if s.verbose {
 		fmt.Fprintf(os.Stderr, "labrun: in %s: %s\n", s.overlay.Dir, strings.Join(settings, " "))

@@ -16,6 +16,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
@@ -23,17 +24,20 @@ import (
 type session struct {
 	*options
 	realTime
-	tree    *labtree.Tree
-	base    overlay.Options // without instrumentation
-	goPath  string
-	library *rustlib.Library // nil if the run does not link it
-	overlay *overlay.Overlay
-	sel     labtree.Selection
-	env     []string // of go
-	flags   []string // of go
-	pkg     string   // import path of the package to test
-	work    string
-	names   *strings.Replacer // of files in a copy of the tree: the user's; nil if there is none
+	tree     *labtree.Tree
+	base     overlay.Options // without instrumentation
+	goPath   string
+	library  *rustlib.Library // nil if the run does not link it
+	overlay  *overlay.Overlay
+	sel      labtree.Selection
+	env      []string // of go
+	flags    []string // of go
+	pkg      string   // import path of the package to test
+	work     string
+	goRoot   string            // GOROOT of a build with a patched standard library, or ""
+	seeds    *passes.Seeds     // nil if the runs have none
+	debugger []string          // the command of -debug
+	names    *strings.Replacer // of files in a copy of the tree: the user's; nil if there is none
 }
 
 // Command runs labrun test.
@@ -55,8 +59,14 @@ func Command(ctx context.Context, args []string) error {
 		return err
 	}
 	var failed error
+	withoutSeeds := 0
 	for _, tree := range trees {
 		err := o.runPackage(ctx, root, tree)
+		if errors.Is(err, errNoFailedSeeds) {
+			if withoutSeeds++; withoutSeeds < len(trees) {
+				continue // another package of the part may have some
+			}
+		}
 		var exit *exec.ExitError
 		if ctx.Err() != nil || err != nil && !errors.Is(err, cli.ErrFailed) && !errors.As(err, &exit) {
 			return err
@@ -70,6 +80,8 @@ func Command(ctx context.Context, args []string) error {
 func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tree) error {
 	switch {
 	case !tree.Processes():
+	case o.needsSeeds() != "":
+		return fmt.Errorf("%s needs virtual time, and the tests of package %s run in real time because they start processes", o.needsSeeds(), tree.Package)
 	case o.virtual:
 		return errors.New("-virtual: in the 2026 lab every server is a process of its own, and virtual time does not span processes: leave out -virtual")
 	default:

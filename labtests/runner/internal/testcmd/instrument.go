@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/labrun/internal/gopatch"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/passes"
@@ -18,12 +19,16 @@ type instruments struct {
 	trace   bool
 	virtual bool
 	entry   bool // the entry point of virtual time, or the load probe in real time
+	seeds   bool // the runtime patch; it needs virtual
 }
 
 // fallbacks lists the smaller sets of instruments to try, the most useful first.
 func (i instruments) fallbacks() []instruments {
 	var all []instruments
-	for _, other := range []instruments{{false, i.virtual, true}, {i.trace, false, true}, {false, false, true}, {}} {
+	for _, other := range []instruments{
+		{i.trace, i.virtual, true, false}, {false, i.virtual, true, i.seeds}, {false, i.virtual, true, false},
+		{trace: i.trace, entry: true}, {entry: true}, {},
+	} {
 		if other != i && !slices.Contains(all, other) {
 			all = append(all, other)
 		}
@@ -36,10 +41,14 @@ func (i instruments) missing(wanted instruments) string {
 	switch trace, clock := wanted.trace && !i.trace, wanted.virtual && !i.virtual; {
 	case trace && clock:
 		return "tracing and virtual time are"
+	case trace && wanted.seeds && !i.seeds:
+		return "tracing and seeds are"
 	case trace:
 		return "tracing is"
 	case clock:
 		return "virtual time is"
+	case wanted.seeds && !i.seeds:
+		return "seeds are"
 	}
 	return "load detection is"
 }
@@ -51,7 +60,17 @@ func (s *session) compileInstrumented(ctx context.Context) (*virtual.Program, er
 		s.trace = traceOff
 		fmt.Fprintln(os.Stderr, "labrun: tracing is off, because Pontoon is attached to the checkout.")
 	}
-	wanted := instruments{trace: s.traced(), virtual: !s.real, entry: true}
+	wanted := instruments{trace: s.traced(), virtual: !s.real, entry: true, seeds: !s.real && !s.noSeeds}
+	if _, err := gopatch.Seeds(gotool.Root(s.goPath)); err != nil && wanted.seeds {
+		if s.needsSeeds() != "" {
+			return nil, fmt.Errorf("%s: %w; use Go 1.25, 1.26 or 1.27", s.needsSeeds(), err)
+		}
+		wanted.seeds = false
+		fmt.Fprintf(os.Stderr, "labrun: seeds are off, because %v\n", err)
+	}
+	if !wanted.seeds {
+		s.seeds = nil
+	}
 	program, cause := s.compileWith(ctx, wanted)
 	if cause == nil || ctx.Err() != nil {
 		return program, cause
@@ -63,11 +82,18 @@ func (s *session) compileInstrumented(ctx context.Context) (*virtual.Program, er
 	why := "labrun's instrumentation does not build with this checkout (the fault is labrun's, not yours): " + gotool.FirstError(cause.Error())
 	var err error
 	for _, fewer := range wanted.fallbacks() {
+		if s.needsSeeds() != "" && !fewer.seeds {
+			err = fmt.Errorf("%s: %s", s.needsSeeds(), why)
+			continue
+		}
 		if s.virtual && !fewer.virtual {
 			return nil, fmt.Errorf("-virtual: %s; run with -real", why)
 		}
 		if program, err = s.compileWith(ctx, fewer); err == nil {
 			fmt.Fprintf(os.Stderr, "labrun: %s off, because %s\n", fewer.missing(wanted), why)
+			if !fewer.seeds {
+				s.seeds = nil
+			}
 			break
 		}
 	}
@@ -82,9 +108,9 @@ func (s *session) compileWith(ctx context.Context, i instruments) (*virtual.Prog
 	if err != nil {
 		return nil, err
 	}
-	s.overlay, s.real = planned, !i.virtual
+	s.overlay, s.real, s.goRoot = planned, !i.virtual, ""
 	if i.entry {
-		if err := s.addFiles(); err != nil {
+		if err := s.addFiles(i.seeds); err != nil {
 			return nil, err
 		}
 	}
@@ -92,6 +118,7 @@ func (s *session) compileWith(ctx context.Context, i instruments) (*virtual.Prog
 		return nil, err
 	}
 	screen := passes.NewScreen(os.Stderr)
+	s.compilePatched(ctx, screen)
 	screen.Draw("compiling the tests")
 	program, err := s.compile(ctx)
 	screen.Erase()

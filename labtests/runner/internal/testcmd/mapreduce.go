@@ -33,7 +33,7 @@ func (s *session) mapReduce(ctx context.Context, root string, tree *labtree.Tree
 		return err
 	}
 	if !s.plain() {
-		if err := s.addFiles(); err != nil {
+		if err := s.addFiles(false); err != nil {
 			return err
 		}
 	}

@@ -18,6 +18,7 @@ import (
 
 // options is what labrun test was asked for.
 type options struct {
+	seedOptions
 	lab, root    string
 	part, run    string
 	stands       string // the working directory, if the checkout is that around it
@@ -77,11 +78,12 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.cargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
 	flags.BoolVar(&o.verbose, "v", false, "print which files are replaced, the go commands, and all test output")
 	o.defineFields(flags)
+	o.defineSeeds(flags)
 	parts, err := cli.ParseMixed(flags, help, args)
 	if err != nil {
 		return nil, err
 	}
-	flags.Visit(func(f *flag.Flag) { o.given[f.Name] = true })
+	flags.Visit(o.noteFlag)
 	return o, o.check(parts)
 }
 
@@ -114,7 +116,7 @@ func (o *options) check(parts []string) error {
 	case o.lib != "static" && o.lib != "shared":
 		return fmt.Errorf("-lib %q: must be static or shared", o.lib)
 	}
-	return nil
+	return o.checkSeeds()
 }
 
 // kept are the packages that -keep names.

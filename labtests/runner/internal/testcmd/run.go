@@ -5,15 +5,16 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"os"
 	"runtime"
 	"strings"
 	"time"
 
 	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/gopatch"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/seeds"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -24,7 +25,7 @@ type realTime struct {
 }
 
 // addFiles adds to the package what runs each test in a process of its own.
-func (s *session) addFiles() error {
+func (s *session) addFiles(seeded bool) error {
 	if s.real {
 		text, err := virtual.ProbeFile(s.overlay.Name)
 		if err != nil {
@@ -35,29 +36,21 @@ func (s *session) addFiles() error {
 	if err := s.overlay.AddEntry(s.sel.Names); err != nil {
 		return err
 	}
-	if s.race {
+	if seeded {
+		if err := s.patchGo(gopatch.Seeds); err != nil {
+			return err
+		}
+	} else if s.race {
 		s.patchForRace()
 	}
 	return s.overlay.Pace()
 }
 
-// patchForRace keeps the race detector from crashing in virtual time. If it cannot, the tests
-// run in real time, or with -virtual after a warning.
-func (s *session) patchForRace() {
-	patch, err := virtual.RacePatch(gotool.Root(s.goPath))
-	switch {
-	case err != nil && s.virtual:
-		fmt.Fprintf(os.Stderr, "labrun: %v: if a test crashes with SIGSEGV or a ThreadSanitizer error, use -real\n", err)
-	case err != nil:
-		s.obstacle = err.Error()
-	case patch != nil:
-		maps.Copy(patch, s.overlay.Patched)
-		s.overlay.Patched = patch
-	}
-}
-
 // runPasses runs every test of every pass in a process of its own.
 func (s *session) runPasses(ctx context.Context) error {
+	if err := s.planSeeds(); err != nil {
+		return err
+	}
 	program, err := s.compileInstrumented(ctx)
 	if err != nil {
 		return err
@@ -66,6 +59,15 @@ func (s *session) runPasses(ctx context.Context) error {
 		s.obstacle = "" // set by an attempt to compile for virtual time
 	} else if !s.virtual {
 		s.fallback = program.InRealTime(cmp.Or(s.timeout, realTimeout)).Once
+	}
+	switch {
+	case s.verify && !s.overlay.Trace:
+		return errors.New("-verify compares traces, and tracing is off")
+	case s.verify:
+		return s.runJob(ctx, seeds.Twice(program.Once, s.work))
+	case s.debug:
+		fmt.Fprintf(os.Stderr, "labrun: starting Delve. Set breakpoints, as in: break raft.(*Raft).Start, and then continue.\n")
+		ctx = context.WithoutCancel(ctx) // Ctrl-C belongs to Delve
 	}
 	return s.runJob(ctx, program.Once)
 }
@@ -77,9 +79,12 @@ type once = func(ctx context.Context, test string, settings ...string) virtual.O
 func (s *session) runJob(ctx context.Context, once once) error {
 	job := &passes.Job{
 		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.Processes(), InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose,
-		Pkg: s.pkg, GoRoot: gotool.Root(s.goPath), Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
+		Pkg: s.pkg, GoRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath)), Seeds: s.seeds, Verify: s.verify, Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
 		Keeper: &passes.Keeper{Dir: s.out, Warn: func(reason string) { fmt.Fprintf(os.Stderr, "labrun: %s\n", reason) }},
 		Out:    os.Stdout, Err: os.Stderr, Screen: passes.NewScreen(os.Stderr),
+	}
+	if s.debug {
+		job.Screen = nil
 	}
 	if s.json == "-" {
 		job.Out = os.Stderr
@@ -94,13 +99,14 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	}
 	started := time.Now().UTC()
 	report := passes.Do(ctx, job)
+	s.saveFailed(report)
 	if err := s.document(ctx, report, started); err != nil {
 		return err
 	}
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case report.Failed() > 0:
+	case report.Failed() > 0 || len(report.Diverged()) > 0:
 		return cli.ErrFailed
 	}
 	return nil
@@ -118,7 +124,7 @@ func (s *session) compile(ctx context.Context) (*virtual.Program, error) {
 	var output strings.Builder
 	program, err := virtual.Compile(ctx, virtual.Job{
 		Go: s.goPath, Dir: s.overlay.Dir, Env: s.env, Flags: s.flags, Work: s.work,
-		Real: s.real, Wall: wall, Limit: virtualLimit,
+		Real: s.real, Wall: wall, Limit: virtualLimit, Debugger: s.debugger,
 		Out: &output, Err: &output,
 	})
 	return program, s.compileFailed(ctx, err, "package "+s.overlay.Name, s.overlay.Dir, output.String())

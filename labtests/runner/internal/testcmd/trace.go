@@ -30,7 +30,7 @@ func (o *options) defineFields(flags *flag.FlagSet) {
 // not unless asked for: the recorder's lock would put accesses in an order that
 // the Raft does not.
 func (o *options) traced() bool {
-	return !o.plain() && o.trace != traceOff && (!o.race || o.given["trace"])
+	return !o.plain() && o.trace != traceOff && (!o.race || o.given["trace"] || o.verify)
 }
 
 // newTracer returns a tracer that records next to where the traces are kept, so that it can rename them.

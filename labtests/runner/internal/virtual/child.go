@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"slices"
 	"strings"
 	"time"
 
@@ -46,9 +47,15 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 			// A bubble needs the timers of Go 1.23, which the lab's go line predates.
 			"GODEBUG="+godebug(os.Getenv("GODEBUG")))
 	}
+	if p.Debugger != nil {
+		return p.debug(test, env, said.Name())
+	}
 	// -test.v, because a test's log would not be printed before its end, which
 	// may never come. p.Wall ends the test, or if labrun was killed, -test.timeout.
 	cmd := gotool.Command(timed, p.Dir, env, p.binary, "-test.run=^"+run+"$", "-test.v=test2json", "-test.timeout="+(p.Wall+time.Minute).String())
+	if slices.Contains(settings, oneThread) {
+		cmd.Args = append(cmd.Args, seededParallel)
+	}
 	var output limited
 	cmd.Stdout, cmd.Stderr = &output, &output
 	end := cmd.Cancel
@@ -70,6 +77,15 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 	return o
 }
 
+const (
+	oneThread = "GOMAXPROCS=1"
+	// seededParallel keeps parallel subtests concurrent on the one thread.
+	seededParallel = "-test.parallel=4"
+)
+
+// Seed returns the settings for a run with a seed. The program needs gopatch.Seeds.
+func Seed(seed uint64) []string { return []string{fmt.Sprint(protocol.SeedEnv, "=", seed), oneThread} }
+
 // stopGrace is how long a test's process may take to end when the whole run is
 // stopped. At the limit of its own time it may take longer, to print its stacks.
 const stopGrace = time.Second
@@ -80,7 +96,8 @@ const panicked = 2
 // read completes the outcome from the process's output, status file and exit status.
 func (o *Outcome) read(output *limited, status string, err error, p *Program) {
 	all := output.bytes()
-	o.Output, o.Dropped = filter(all), output.dropped
+	o.Output, o.Timed = splitStamps(filter(all))
+	o.Dropped = output.dropped
 	if p.Real {
 		o.readReal(all, status, err, p.Wall)
 		return

@@ -33,6 +33,7 @@ type Outcome struct {
 	Verdict string // Pass, Fail, Skip or Stopped
 	Reason  string // why it failed, where its own output does not say so
 	Output  []byte // without what the testing package adds
+	Timed   []byte // Output with the virtual time of each line; nil without a seed
 	Dropped int    // bytes of the output that are not there
 	Ended   bool   // by its own word: it neither hung nor took its process down
 	Late    bool   // stopped, because it exceeded the limit of wall time
@@ -45,6 +46,8 @@ type Outcome struct {
 	// test itself has reported no failure.
 	Obstacle string
 	Notes    []string // warnings from package clock
+	// Diverged is the first difference from a second run with the same seed, if there was one.
+	Diverged string
 }
 
 // How tells in a word how a test ended: "pass", "skip" or "stopped"; or "fail"

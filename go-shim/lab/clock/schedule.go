@@ -1,0 +1,104 @@
+//go:build go1.25
+
+package clock
+
+import (
+	"os"
+	"regexp"
+	"time"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
+)
+
+// A goroutine of a real program can lose its CPU anywhere. In a seeded run that happens at
+// scheduling points, which labrun inserts around locks, channel operations, go statements and
+// RPCs. Each seed picks a few of these places as slow ones, and delays only goroutines that
+// pass them, like the priority change points of PCT (Burckhardt et al., ASPLOS 2010).
+//
+// Raft needs some timeliness, so all delays fall into stalls. A stall lasts at most maxStall
+// and is followed by a rest that is restFactor times as long. However many slow places a chain
+// of goroutines and RPCs passes, it loses no more time than on a machine that pauses that way.
+const (
+	maxStall   = 20 * time.Millisecond
+	restFactor = 3
+)
+
+// timedTests measure speed or network traffic, which a correct Raft only achieves without stalls.
+var timedTests = regexp.MustCompile(`Speed|Count|Bytes`)
+
+// strategy is how one seed schedules. Rates are powers of two, and mean one in so many; 0 is never.
+type strategy struct {
+	yieldRate uint64 // of the visits of any place, to let other goroutines run first
+	slowRate  uint64 // of the places, to be slow
+	stallRate uint64 // of the visits of a slow place, to start a stall
+	longest   time.Duration
+}
+
+var (
+	plan              = newStrategy(seedKey, os.Getenv(protocol.TestEnv))
+	stallEnd, restEnd time.Time // only the goroutine that has the turn uses them
+)
+
+func newStrategy(key uint64, test string) strategy {
+	pick := func(choices ...uint64) uint64 {
+		key = mix(key)
+		return choices[key%uint64(len(choices))]
+	}
+	s := strategy{
+		yieldRate: pick(0, 2, 4, 16),
+		slowRate:  pick(0, 2, 4, 4, 4, 8, 8, 8),
+		stallRate: pick(1, 1, 2, 8),
+		longest:   maxStall / time.Duration(pick(1, 1, 1, 8)),
+	}
+	if timedTests.MatchString(test) {
+		s.slowRate = 0
+	}
+	return s
+}
+
+// mix is a step of SplitMix64.
+func mix(z uint64) uint64 {
+	z += 0x9e3779b97f4a7c15
+	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
+	z = (z ^ z>>27) * 0x94d049bb133111eb
+	return z ^ z>>31
+}
+
+func oneIn(rate, random uint64) bool { return rate != 0 && random&(rate-1) == 0 }
+
+// Point is a scheduling point. place identifies it, and does not depend on line numbers.
+func Point(place uint32) {
+	if !seeded {
+		return
+	}
+	now := time.Now()
+	if !inBubble(now) {
+		return
+	}
+	if oneIn(plan.slowRate, mix(seedKey^uint64(place))) {
+		if d := delay(now); d > 0 {
+			time.Sleep(d)
+			return
+		}
+	}
+	if oneIn(plan.yieldRate, patch.draw()) {
+		patch.yield()
+	}
+}
+
+// delay returns how long a goroutine waits at a slow place. It waits for a random part of the
+// current stall, so that goroutines overtake each other there.
+//
+//go:norace
+func delay(now time.Time) time.Duration {
+	upTo := func(d time.Duration) time.Duration { return 1 + time.Duration(patch.draw()%uint64(d)) }
+	switch {
+	case now.Before(stallEnd) && oneIn(2, patch.draw()):
+		return upTo(stallEnd.Sub(now))
+	case now.Before(restEnd) || !oneIn(plan.stallRate, patch.draw()):
+		return 0
+	}
+	d := upTo(plan.longest)
+	stallEnd, restEnd = now.Add(d), now.Add((1+restFactor)*d)
+	return d
+}

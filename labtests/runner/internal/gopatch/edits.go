@@ -1,0 +1,77 @@
+package gopatch
+
+// edit replaces text that occurs exactly once in a file below GOROOT/src. It adds no line,
+// so stack traces match the installed sources.
+type edit struct{ file, old, new string }
+
+func before(file, anchor, statement string) edit {
+	return edit{file, "\t" + anchor, "\t" + statement + "; " + anchor}
+}
+
+func after(file, anchor, statement string) edit {
+	return edit{file, anchor + "\n", anchor + " " + statement + "\n"}
+}
+
+func importRuntime(file, pkg string) edit {
+	return after(file, "\npackage "+pkg, `; import pontoonruntime "runtime"`)
+}
+
+func relink(file, function string) edit {
+	return edit{file, " runtime_rand runtime.rand\n", " runtime_rand runtime." + function + "\n"}
+}
+
+// seedEdits connect the standard library to replay.go.txt.
+var seedEdits = []edit{
+	// One goroutine of the bubble runs at a time.
+	before("runtime/proc.go", "gcenable()\n", "replayInit()"),
+	after("runtime/debug.go", "func GOMAXPROCS(n int) int {", "if replay.on { n = 0 }"),
+	before("runtime/synctest.go", "gp.bubble = bubble\n", "replayBegin(gp)"),
+	after("runtime/synctest.go", "\tbubble.now = next", "; if replay.on { replayAt(next) }"),
+	after("runtime/proc.go", "func runqput(pp *p, gp *g, next bool) {", "if replayHold(gp) { return }"),
+	{"runtime/proc.go", "bubble.decActive()\n\t}\n\n\tschedule()", "bubble.decActive(); replayParked(gp)\n\t}\n\n\tschedule()"},
+	before("runtime/proc.go", "gp.bubble = nil\n", "replayPass(gp)"),
+	before("runtime/coro.go", "gogo(&gnext.sched)\n", "replaySwitch(gp, gnext)"),
+
+	// Order of select cases and timers. Select would add its timers in the order of their addresses.
+	{"runtime/select.go", "cheaprandn(", "replayRandn("},
+	{"runtime/select.go", "\tblockTimerChan(c)\n", "\t\n"},
+	before("runtime/select.go", "nextp = &gp.waiting\n", "for _, i := range pollorder { if c := scases[i].c; c.timer != nil { blockTimerChan(c) } }"),
+	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = replayRandn(1<<32 - 1)"},
+
+	// Clocks: time.Now during initialization, and the starvation mode of sync.Mutex.
+	before("runtime/time.go", "return time_now()\n", "if replaySeeded() { return replay.start / 1e9, int32(replay.start % 1e9), nanotime() }"),
+	after("runtime/sema.go", "func internal_sync_nanotime() int64 {", "if replaySeeded() { return replay.now }"),
+
+	// Maps and random numbers.
+	after("runtime/rand.go", "func bootstrapRand() uint64 {", "if !replay.booted { return replayNext(&replay.boot) }"),
+	after("runtime/rand.go", "func mrandinit(mp *m) {", "replay.booted = true"),
+	after("runtime/rand.go", "func rand() uint64 {", "if replaySeeded() { return replay.mapRand }"),
+	relink("math/rand/rand.go", "replayUser"),
+	relink("math/rand/v2/rand.go", "replayUser"),
+	relink("os/tempfile.go", "replayUnseeded"),
+	importRuntime("crypto/internal/sysrand/rand.go", "sysrand"),
+	after("crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "if pontoonruntime.PontoonRead(b) { return }"),
+
+	// Real CPU time differs between runs, so package clock throttles by an estimate. Labs spend
+	// most of their time in gob, for RPCs and persistence: per message, byte and struct.
+	importRuntime("encoding/gob/encoder.go", "gob"),
+	before("encoding/gob/encoder.go", "message := b.Bytes()\n", "pontoonruntime.PontoonCharge(12000 + 2*b.Len())"),
+	importRuntime("encoding/gob/encode.go", "gob"),
+	after("encoding/gob/encode.go", "func (enc *Encoder) encodeStruct(b *encBuffer, engine *encEngine, value reflect.Value) {", "pontoonruntime.PontoonCharge(250)"),
+
+	// Prints get their virtual time.
+	importRuntime("os/file_posix.go", "os"),
+	after("os/file_posix.go", "func (f *File) write(b []byte) (n int, err error) {",
+		"if fd := f.pfd.Sysfd; fd == 1 || fd == 2 { if timed := pontoonruntime.PontoonOutput(b); timed != nil { n, err = f.pfd.Write(timed); return max(0, n+len(b)-len(timed)), err } }"),
+}
+
+// raceEdits keep the race detector of Go 1.25 and 1.26 from crashing in a bubble without a seed.
+//
+// These versions run all timers of a bubble in one context of the race detector, and run a
+// timer that is already due on the thread that sets or reads it. Two threads can then use that
+// context concurrently, which corrupts it. With the edits such a timer runs in the context of
+// its processor, as it does in real time and in Go 1.27.
+var raceEdits = []edit{
+	{"runtime/time.go", "if bubble == nil {\n\t\t\ttsLocal = ", "if bubble == nil || gp.m.curg != bubble.root {\n\t\t\ttsLocal = "},
+	{"runtime/time.go", "if bubble == nil {\n\t\t\tgp.racectx = ", "if bubble == nil || gp.m.curg != bubble.root {\n\t\t\tgp.racectx = "},
+}

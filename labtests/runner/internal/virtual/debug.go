@@ -1,0 +1,50 @@
+package virtual
+
+import (
+	"bytes"
+	"os"
+	"os/exec"
+	"os/signal"
+	"regexp"
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
+)
+
+// debug runs the test under Delve, on labrun's terminal and without time limits.
+func (p *Program) debug(test string, env []string, status string) Outcome {
+	args := slices.Concat([]string{"exec", p.binary, "--wd", p.Dir}, p.Debugger[1:], []string{"--", "-test.run=^" + entryTest + "$", "-test.v", seededParallel})
+	cmd := exec.Command(p.Debugger[0], args...)
+	cmd.Env = append(env, protocol.DebugEnv+"=1")
+	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
+	// In Delve, Ctrl-C pauses the test. It must not end labrun, however often it comes.
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
+	defer signal.Stop(interrupts)
+	begin := time.Now()
+	err := cmd.Run()
+	o := Outcome{Test: test, Verdict: Stopped, Wall: time.Since(begin)}
+	text, _ := os.ReadFile(status)
+	if state, clock, _ := bytes.Cut(bytes.TrimSpace(text), []byte(" ")); len(state) > 0 {
+		o.Verdict, o.Ended = string(state), true
+		o.Clock, _ = time.ParseDuration(string(clock))
+		if o.Verdict == Fail {
+			o.Reason = "the test failed under Delve; its output is above"
+		}
+	} else if err != nil {
+		o.Verdict, o.Reason = Fail, "Delve ended with "+err.Error()
+	}
+	return o
+}
+
+var stamp = regexp.MustCompile(protocol.Stamp + `[ 0-9.]*` + protocol.Stamp)
+
+// splitStamps returns output without the virtual times of its lines, and with them. The
+// second result is nil if there are none.
+func splitStamps(output []byte) (plain, timed []byte) {
+	if !bytes.Contains(output, []byte(protocol.Stamp)) {
+		return output, nil
+	}
+	return stamp.ReplaceAll(output, nil), bytes.ReplaceAll(output, []byte(protocol.Stamp), nil)
+}
