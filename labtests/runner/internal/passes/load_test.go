@@ -3,6 +3,7 @@ package passes
 import (
 	"strings"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"pontoon.dev/labrun/internal/virtual"
@@ -63,11 +64,16 @@ func TestLatenessBetween(t *testing.T) {
 	}
 }
 
-// The measurement itself goes on until it is stopped.
+// Timers are exact in a bubble, so the watch must cover every second until it is stopped and
+// find no delay.
 func TestWatch(t *testing.T) {
-	l := watch()
-	for l.between(l.origin, time.Now()) == (Lateness{}) {
-		time.Sleep(virtual.ProbeEvery)
-	}
-	l.stop()
+	synctest.Test(t, func(t *testing.T) {
+		l := watch()
+		time.Sleep(2500*time.Millisecond + virtual.ProbeEvery/2)
+		l.stop()
+		time.Sleep(time.Minute)
+		if got := l.between(l.origin, time.Now()); len(l.seconds) != 3 || got != (Lateness{}) {
+			t.Errorf("measured %d seconds and %+v, want 3 seconds and no delay", len(l.seconds), got)
+		}
+	})
 }

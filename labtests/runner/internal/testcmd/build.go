@@ -42,6 +42,9 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 	if s.overlay, err = overlay.New(tree, s.base); err != nil {
 		return err
 	}
+	if s.failed && s.run == "" {
+		s.run = "." // also tests that belong to no part
+	}
 	if s.sel, err = s.overlay.Tree.Select(s.part, s.run); err != nil {
 		for _, why := range s.overlay.Broken {
 			err = fmt.Errorf("%w; %s", err, why)

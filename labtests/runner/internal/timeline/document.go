@@ -20,6 +20,7 @@ const maxServers = 32
 type document struct {
 	Title    string         `json:"title"`
 	Impl     string         `json:"impl"`
+	Seed     uint64         `json:"seed"`  // 0 if the run had none
 	Names    string         `json:"names"` // of the servers, in a sentence
 	Servers  int            `json:"servers"`
 	Clients  bool           `json:"clients"`  // somebody who is no server calls them

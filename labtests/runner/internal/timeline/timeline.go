@@ -19,7 +19,7 @@ import (
 )
 
 // The scripts share one scope, in this order; the last one starts the page.
-var scripts = []string{"theme.js", "data.js", "text.js", "view.js", "draw.js", "marks.js", "overview.js", "pick.js", "card.js", "controls.js", "story.js", "app.js"}
+var scripts = []string{"theme.js", "data.js", "text.js", "view.js", "draw.js", "marks.js", "overview.js", "pick.js", "card.js", "controls.js", "story.js", "prints.js", "app.js"}
 
 //go:embed page/*.js page/style.css page/page.html.tmpl
 var page embed.FS
@@ -53,13 +53,20 @@ func Write(w io.Writer, t *trace.Trace, findings []explain.Finding, title string
 	if err != nil {
 		return err
 	}
+	prints := ""
+	if len(t.Prints) > 0 {
+		if prints, err = pack(newPrintLog(t.Prints)); err != nil {
+			return err
+		}
+	}
 	return html.Execute(w, struct {
 		Title   string
 		Style   template.CSS
 		D3, App template.JS
 		Hashes  template.HTMLAttr
 		Groups  []group
-	}{title, template.CSS(style), template.JS(d3), template.JS(app), template.HTMLAttr(hash(d3) + " " + hash(app)), groups})
+		Prints  string
+	}{title, template.CSS(style), template.JS(d3), template.JS(app), template.HTMLAttr(hash(d3) + " " + hash(app)), groups, prints})
 }
 
 // group is one group of servers: the page shows one at a time.
@@ -79,6 +86,7 @@ func newGroups(t *trace.Trace, findings []explain.Finding, title string) ([]grou
 		if err != nil {
 			return nil, err
 		}
+		doc.Seed = t.Seed
 		data, err := pack(doc)
 		if err != nil {
 			return nil, err

@@ -27,6 +27,7 @@ async function start() {
   if (!openLink(view)) firstSight(view);
   addEventListener("hashchange", () => openLink(view));
   setUpGroups();
+  await setUpPrints(view, go);
   draw.now();
   // For who looks at the page from outside: where things are.
   window.timeline = { domain: () => view.domain, where: (item) => pick.where(item), drawn: () => chart.drawn, marks: () => chart.marks, lane: (i) => chart.laneOf(i), run };

@@ -6,6 +6,7 @@ function tellFacts(run) {
   const tests = run.eventsOf(KIND.TestStart).map((i) => run.event(i).text);
   if (tests.length === 1 && !doc.title.includes(tests[0])) parts.unshift(tests[0]);
   else if (tests.length > 1) parts.unshift(plural(tests.length, "test"));
+  if (doc.seed) parts.push("seed " + doc.seed);
   d3.select("#facts").text(parts.join(" · "));
   const left = (doc.left || []).map((l) => count(l.count) + " " + l.what), notes = [];
   if (doc.names) notes.push(doc.names);

@@ -1,0 +1,63 @@
+package gopatch
+
+import (
+	"go/parser"
+	"go/token"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pontoon.dev/labrun/internal/gotool"
+)
+
+func TestPatchesFitTheGoInUse(t *testing.T) {
+	for _, patch := range []func(string) (Files, error){Seeds, Race} {
+		files, err := patch(gotool.Root("go"))
+		if err != nil {
+			t.Fatal(err)
+		}
+		for path, text := range files {
+			if _, err := parser.ParseFile(token.NewFileSet(), path, text, 0); err != nil {
+				t.Error(err)
+			}
+			if old, err := os.ReadFile(path); err == nil && strings.Count(string(old), "\n") != strings.Count(text, "\n") {
+				t.Errorf("the patch moves lines of %s", path)
+			}
+		}
+	}
+}
+
+func TestOtherRuntimeIsRejected(t *testing.T) {
+	root := t.TempDir()
+	if _, err := Seeds(root); err == nil || !strings.Contains(err.Error(), "cannot read Go's sources") {
+		t.Errorf("without sources: %v", err)
+	}
+	dir := filepath.Join(root, "src", "runtime")
+	if err := os.MkdirAll(dir, 0o777); err != nil {
+		t.Fatal(err)
+	}
+	for _, text := range []string{"", "\tgcenable()\n\tgcenable()\n"} {
+		for file, patch := range map[string]func(string) (Files, error){"proc.go": Seeds, "time.go": Race} {
+			if err := os.WriteFile(filepath.Join(dir, file), []byte(text), 0o666); err != nil {
+				t.Fatal(err)
+			}
+			if files, err := patch(root); files != nil || err == nil || !strings.Contains(err.Error(), "does not fit this Go: "+filepath.Join(dir, file)) {
+				t.Errorf("%s with %q: %v", file, text, err)
+			}
+		}
+	}
+}
+
+func TestDownloadedToolchainIsLinked(t *testing.T) {
+	cache, downloaded := t.TempDir(), filepath.Join(t.TempDir(), "toolchain@v0.0.1-go1.25.0.linux-amd64")
+	if root, err := Root("/usr/lib/go", cache); root != "/usr/lib/go" || err != nil {
+		t.Errorf("an installed Go: %s, %v", root, err)
+	}
+	for range 2 {
+		root, err := Root(downloaded, cache)
+		if target, _ := os.Readlink(root); err != nil || filepath.Dir(root) != cache || target != downloaded {
+			t.Errorf("%s links to %s (%v)", root, target, err)
+		}
+	}
+}

@@ -1,0 +1,86 @@
+package main
+
+import (
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"pontoon.dev/labrun/internal/fixture"
+)
+
+var plantedRuns = flag.Int("planted", 0, "compare the schedulers on the planted bugs, with this many runs each")
+
+const relock = "rf.mu.Unlock()\nrf.mu.Lock()\n"
+
+// plantedBug is an edit of the textbook Raft that only some schedules expose.
+type plantedBug struct{ name, test, file, old, new string }
+
+var plantedBugs = []plantedBug{
+	{"apply-in-goroutines", "TestUnreliableAgree2C", "raft.go", "\t\tfor _, m := range batch {\n",
+		"go func(batch []ApplyMsg) {\nfor _, m := range batch {\nrf.applyCh <- m\n}\n}(batch)\nfor _, m := range batch[:0] {\n"},
+	{"start-index-after-unlock", "TestConcurrentStarts2B", "raft.go", "\treturn rf.lastIndex(), rf.currentTerm, true\n",
+		relock + "return rf.lastIndex(), rf.currentTerm, true\n"},
+	{"vote-after-unlock", "TestManyElections2A", "election.go", "\trf.votedFor = args.Candidate\n", relock + "rf.votedFor = args.Candidate\n"},
+	{"lead-after-unlock", "TestManyElections2A", "election.go", "\tif *votes > len(rf.peers)/2 {\n", "if *votes == len(rf.peers)/2+1 {\n" + relock},
+	{"heartbeat-after-unlock", "TestManyElections2A", "append.go", "\t\tfor peer := range rf.peers {\n\t\t\tif peer != rf.me {\n\t\t\t\trf.send(",
+		relock + "for peer := range rf.peers {\nif peer != rf.me {\nrf.send("},
+	{"append-term-read-late", "TestManyElections2A", "append.go", "\t\tvar reply AppendEntriesReply\n",
+		"rf.mu.Lock()\nargs.Term = rf.currentTerm\nrf.mu.Unlock()\nvar reply AppendEntriesReply\n"},
+	{"vote-term-read-late", "TestManyElections2A", "election.go", "\tvar reply RequestVoteReply\n",
+		"rf.mu.Lock()\nargs.Term = rf.currentTerm\nrf.mu.Unlock()\nvar reply RequestVoteReply\n"},
+	{"vote-of-old-term-counts", "TestManyElections2A", "election.go", "rf.role != candidate || rf.currentTerm != args.Term ||", "rf.role != candidate ||"},
+	{"step-down-after-unlock", "TestManyElections2A", "election.go", "\tif args.Term > rf.currentTerm {\n\t\trf.becomeFollower(args.Term)\n",
+		"if args.Term > rf.currentTerm {\n" + relock + "rf.role, rf.currentTerm, rf.votedFor = follower, args.Term, -1\nrf.persist()\n"},
+	{"append-index-read-early", "TestConcurrentStarts2B", "raft.go", "\trf.log = append(rf.log, Entry{Term: rf.currentTerm, Command: command})\n",
+		"end := len(rf.log)\n" + relock + "rf.log = append(rf.log[:end], Entry{Term: rf.currentTerm, Command: command})\n"},
+}
+
+// editRaft replaces text in a file of the checkout's package raft.
+func (l *lab) editRaft(file, old, new string) {
+	l.t.Helper()
+	path := filepath.Join(l.dir, "src", "raft", file)
+	text, err := os.ReadFile(path)
+	if err != nil || !strings.Contains(string(text), old) {
+		l.t.Fatalf("%s does not contain %q (%v)", file, old, err)
+	}
+	if err = os.WriteFile(path, []byte(strings.ReplaceAll(string(text), old, new)), 0o666); err == nil {
+		l.hash, err = fixture.Hash(l.dir)
+	}
+	if err != nil {
+		l.t.Fatal(err)
+	}
+}
+
+// caught returns how many runs failed or had a finding.
+func (b plantedBug) caught(t *testing.T, seed string, runs int) (n int) {
+	l := wholeTree(t)
+	l.editRaft(b.file, b.old, b.new)
+	code, out, words := l.run(ownCache(t), "-impl", "own", "-run", b.test, "-seed", seed, "-count", fmt.Sprint(runs), "-json", "-")
+	if code > 1 {
+		t.Fatal(words)
+	}
+	for _, run := range decode(t, []byte(out)).Runs {
+		if run.Verdict == "fail" || run.Finding != "" {
+			n++
+		}
+	}
+	return n
+}
+
+// TestPlantedBugs checks the two bugs that cheap tests expose. With -planted it measures all.
+func TestPlantedBugs(t *testing.T) {
+	for _, b := range plantedBugs {
+		t.Run(b.name, func(t *testing.T) {
+			if *plantedRuns > 0 {
+				t.Logf("caught in %d runs: %d with Go's scheduler, %d with seeds", *plantedRuns, b.caught(t, "off", *plantedRuns), b.caught(t, "1", *plantedRuns))
+			} else if b.test != "TestConcurrentStarts2B" {
+				wholeTree(t).editRaft(b.file, b.old, b.new) // it still applies
+			} else if n := b.caught(t, "1", 20); n < 5 {
+				t.Errorf("%d of 20 seeds expose the bug", n)
+			}
+		})
+	}
+}
