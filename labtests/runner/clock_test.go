@@ -41,9 +41,11 @@ func runsByName(t *testing.T, document string) map[string]passes.RunRecord {
 
 func TestVirtualTimeBehavesLikeRealTime(t *testing.T) {
 	l, place := clockLab(t)
-	code, out, words := l.run(noTools(t), "-impl", "own", "-virtual", "-run", "TestClock", "-json", "-")
-	if code != 0 || len(runsByName(t, out)) != 7 || !strings.Contains(words, "labrun: the loop at "+place("polls")+" runs without waiting") {
-		t.Errorf("exit code %d\n%s", code, words)
+	for _, seed := range []string{"1", "off"} {
+		code, out, words := l.run(noTools(t), "-impl", "own", "-virtual", "-run", "TestClock", "-json", "-", "-seed", seed)
+		if code != 0 || len(runsByName(t, out)) != 7 || !strings.Contains(words, "labrun: the loop at "+place("polls")+" runs without waiting") {
+			t.Errorf("seed %s: exit code %d\n%s", seed, code, words)
+		}
 	}
 }
 

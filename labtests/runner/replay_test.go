@@ -2,6 +2,7 @@ package main
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,6 +66,22 @@ func TestPrintsDoNotChangeASeededRun(t *testing.T) {
 	printing, _ := record("-jobs", "1")
 	if difference := seeds.Difference(seven, printing); difference != "" || len(printing.Prints) < len(seven.Prints)+50 {
 		t.Errorf("%d prints; %s", len(printing.Prints), difference)
+	}
+}
+
+// -race and -debug record no trace, and must repeat a run that did.
+func TestTracingDoesNotChangeASeededRun(t *testing.T) {
+	l := wholeTree(t)
+	var results [2]map[uint64]string
+	for i, tracing := range []string{"auto", "off"} {
+		_, out, _ := l.run(nil, "-impl", "own", "-run", "TestManyElections2A", "-seed", "1", "-count", "10", "-trace", tracing, "-json", "-")
+		results[i] = map[uint64]string{}
+		for _, run := range decode(t, []byte(out)).Runs {
+			results[i][run.Seed] = fmt.Sprint(*run.Seconds, *run.RPCs, *run.Bytes)
+		}
+	}
+	if len(results[0]) != 10 || !maps.Equal(results[0], results[1]) {
+		t.Errorf("with a trace %v, without %v", results[0], results[1])
 	}
 }
 

@@ -11,7 +11,8 @@ import (
 
 // settle is the time in which a request reaches its handler, if it does: the
 // network delays it by up to 26 ms, and labrun a client's by 20 ms before that.
-const settle = 50 * time.Millisecond
+// The odd nanoseconds keep its timer apart from the lab's, so tracing does not change a seeded run.
+const settle = 50*time.Millisecond + 137*time.Nanosecond
 
 // Call is a labrpc call under way. Its methods do nothing on nil.
 type Call struct {

@@ -36,7 +36,7 @@ var seedEdits = []edit{
 	{"runtime/select.go", "cheaprandn(", "replayRandn("},
 	{"runtime/select.go", "\tblockTimerChan(c)\n", "\t\n"},
 	before("runtime/select.go", "nextp = &gp.waiting\n", "for _, i := range pollorder { if c := scases[i].c; c.timer != nil { blockTimerChan(c) } }"),
-	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = replayRandn(1<<32 - 1)"},
+	{"runtime/time.go", "t.rand = cheaprand()", "t.rand = replayTimerRank()"},
 
 	// Clocks: time.Now during initialization, and the starvation mode of sync.Mutex.
 	before("runtime/time.go", "return time_now()\n", "if replaySeeded() { return replay.start / 1e9, int32(replay.start % 1e9), nanotime() }"),

@@ -28,9 +28,10 @@ func (o *options) defineFields(flags *flag.FlagSet) {
 
 // traced reports whether the runs are recorded. With the race detector they are
 // not unless asked for: the recorder's lock would put accesses in an order that
-// the Raft does not.
+// the Raft does not. The same goes for Delve, which would stop in the wrappers
+// that tracing puts around Raft's methods.
 func (o *options) traced() bool {
-	return !o.plain() && o.trace != traceOff && (!o.race || o.given["trace"] || o.verify)
+	return !o.plain() && o.trace != traceOff && (!o.race && !o.debug || o.given["trace"] || o.verify)
 }
 
 // newTracer returns a tracer that records next to where the traces are kept, so that it can rename them.
