@@ -142,7 +142,7 @@ func TestManyPasses(t *testing.T) {
 		`(?m)^all      10       6       4$`,
 		`(?m)^5 passes of 2 tests in \S+: 6 passed, 4 failed$`,
 		`(?m)^failures, logs in \S+logs:\n  TestB: 3 times: "config.go:601: one\(…\) failed to reach agreement": TestB-001.log TestB-002.log TestB-003.log\n  TestB: 1 time: "panic: oh at raft/raft.go:12": TestB-004.log$`,
-		`(?m)^\d+ processors, one run at a time; labrun's own timers were late by up to \S+$`,
+		`(?m)^\d+ CPUs?, one run at a time; labrun's own timers were late by up to \S+$`,
 		`\nFAIL\nFAIL\t6.5840/raft\t\d+\.\d{3}s\nFAIL\n$`)
 	if n := strings.Count(text, "... Passed"); n != 0 {
 		t.Errorf("%d tests that passed are told of in\n%s", n, text)

@@ -150,7 +150,7 @@ func (r *Report) unnoticed(text *strings.Builder) {
 	if n == 0 {
 		return
 	}
-	fmt.Fprintf(text, "a rule of Raft was broken in %s that passed; where it matters, the test will fail:\n", plural(n, "run"))
+	fmt.Fprintf(text, "a rule of Raft was broken in %s that passed; the same bug can fail a test in another run:\n", plural(n, "run"))
 	for _, run := range first(shown, mostUnnoticed) {
 		fmt.Fprintf(text, "  %s, pass %d: %s\n    for more: labrun explain %s\n", run.Test, run.Pass, run.Finding, run.Trace)
 		run.repeat(text)

@@ -137,9 +137,9 @@ func align(text *strings.Builder, lines [][]string) {
 func (r *Report) machine(text *strings.Builder) {
 	jobs := "one run at a time"
 	if r.Job.Jobs > 1 {
-		jobs = fmt.Sprintf("%d runs side by side", r.Job.Jobs)
+		jobs = fmt.Sprintf("%d runs in parallel", r.Job.Jobs)
 	}
-	fmt.Fprintf(text, "%s, %s; labrun's own timers were late by up to %v\n", plural(r.CPUs, "processor"), jobs, ms(r.Machine.Worst))
+	fmt.Fprintf(text, "%s, %s; labrun's own timers were late by up to %v\n", plural(r.CPUs, "CPU"), jobs, ms(r.Machine.Worst))
 }
 
 func known(n int) string {
