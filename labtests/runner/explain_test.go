@@ -20,8 +20,8 @@ func TestExplainNamesTheRule(t *testing.T) {
 		code, out, words := result(t, command(t, nil, append([]string{"explain"}, args...)...))
 		for _, want := range []string{
 			"TestTwoLeaders2A failed at 0.0000 s: term 3 has 2 (>1) leaders.\n",
-			"Broken rule: One leader in a term (election-safety; §5.2, Figure 3 (Election Safety)), at 0.0000 s.\n",
-			"==>", "GetState: leader of term 3", "To read: §5.2, Figure 3",
+			"Cause: Two servers were leader in the same term (election-safety), at 0.0000 s.\n",
+			"==>", "GetState: leader of term 3", "See §5.2, Figure 3",
 		} {
 			if !strings.Contains(out, want) {
 				t.Errorf("explain %v does not say %q", args, want)
@@ -77,9 +77,9 @@ func TestExplainWithoutAFinding(t *testing.T) {
 	for _, test := range []struct {
 		file, want string
 	}{
-		{fixture.Record(t, filepath.Join(dir, "fine.trace"), 0, fixture.TwoLeaders[:5]), "No rule of Raft is broken in what was recorded (5 events"},
+		{fixture.Record(t, filepath.Join(dir, "fine.trace"), 0, fixture.TwoLeaders[:5]), "The trace shows no violation of Raft's rules (5 events"},
 		{fixture.Record(t, filepath.Join(dir, "empty.trace"), 0, nil), "The trace is empty: nothing was recorded."},
-		{fixture.Record(t, filepath.Join(dir, "full.trace"), 100, fixture.TwoLeaders), "The recording stopped at its limit of size"},
+		{fixture.Record(t, filepath.Join(dir, "full.trace"), 100, fixture.TwoLeaders), "The recording reached its size limit"},
 	} {
 		code, out, words := result(t, command(t, nil, "explain", test.file))
 		if code != 0 || words != "" || !strings.Contains(out, test.want) {
@@ -101,7 +101,7 @@ func TestExplainRefuses(t *testing.T) {
 		args []string
 		want string
 	}{
-		{nil, "say which trace"},
+		{nil, "no trace given"},
 		{[]string{file, "-html"}, "flags come before the trace"},
 		{[]string{filepath.Join(dir, "nothing")}, "there is no trace at"},
 		{[]string{dir}, "no .trace file in this directory"},

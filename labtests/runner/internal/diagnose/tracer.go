@@ -115,7 +115,7 @@ func (t *Tracer) End(run *passes.Run) {
 		t.explain(run)
 	}
 	if err != nil {
-		run.Explained = append(run.Explained, fmt.Sprintf("its trace does not say why the test failed: %v", err))
+		run.Explained = append(run.Explained, fmt.Sprintf("the failure could not be added to its trace: %v", err))
 	}
 }
 
@@ -186,7 +186,7 @@ func (t *Tracer) explain(run *passes.Run) {
 	if more {
 		title += ", the beginning"
 	}
-	if len(found) > 0 {
+	if len(found) > 0 && !found[0].Harmless {
 		run.Finding = sentence(found[0])
 		if !found[0].Suspicion {
 			run.Blame = "" // load breaks no rule
@@ -217,9 +217,9 @@ func beginning(t *trace.Trace, found []explain.Finding, path string) string {
 		until = t.Events[events-1].At.Seconds()
 	}
 	if len(found) > 0 {
-		return fmt.Sprintf("This is of its first %d events, until %.4f s; the whole trace has %d MB.\n", events, until, size)
+		return fmt.Sprintf("Only the first %d events were checked, up to %.4f s. The whole trace has %d MB.\n", events, until, size)
 	}
-	return fmt.Sprintf("No rule of Raft is broken in its first %d events, until %.4f s. To look at all of its %d MB takes some %d s and %d MB of memory:\n    labrun explain %s\n",
+	return fmt.Sprintf("No explanation found in the first %d events, up to %.4f s. Checking all %d MB takes about %d s and %d MB of memory:\n    labrun explain %s\n",
 		events, until, size, max(1, size*perMB.time/1000), size*perMB.memory, path)
 }
 

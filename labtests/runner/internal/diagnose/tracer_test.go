@@ -47,9 +47,9 @@ func ended(t *testing.T, most int) *passes.Run {
 // Of a long trace the beginning is looked at, and it is said what that was.
 func TestLongTraces(t *testing.T) {
 	for most, want := range map[int][]string{
-		5: {"No rule of Raft is broken in its first 5 events, until 0.0000 s. To look at all of its 0 MB takes some 1 s", "labrun explain ", "TestTwoLeaders2A-001.trace"},
-		6: {"Broken rule: One leader in a term", "This is of its first 6 events, until 0.0000 s; the whole trace has 0 MB."},
-		7: {"TestTwoLeaders2A failed at 0.0000 s: two leaders.", "Broken rule: One leader in a term"},
+		5: {"No explanation found in the first 5 events, up to 0.0000 s. Checking all 0 MB takes about 1 s", "labrun explain ", "TestTwoLeaders2A-001.trace"},
+		6: {"Violation: Two servers were leader in the same term", "Only the first 6 events were checked, up to 0.0000 s. The whole trace has 0 MB."},
+		7: {"TestTwoLeaders2A failed at 0.0000 s: two leaders.", "Cause: Two servers were leader in the same term"},
 	} {
 		run := ended(t, most)
 		said := strings.Join(run.Explained, "\n")
@@ -62,7 +62,7 @@ func TestLongTraces(t *testing.T) {
 		if (run.Blame == "") != (run.Finding != "") {
 			t.Errorf("%d events: finding %q, and to blame is %q", most, run.Finding, run.Blame)
 		}
-		if whole := most == 7; strings.Contains(said, "its first") == whole || (run.Finding == "") != (most == 5) {
+		if whole := most == 7; strings.Contains(said, "the first") == whole || (run.Finding == "") != (most == 5) {
 			t.Errorf("%d events: finding %q, and\n%s", most, run.Finding, said)
 		}
 		page, err := os.ReadFile(run.Page)
@@ -87,7 +87,7 @@ func TestPassedTestsAreLookedInto(t *testing.T) {
 	if run := tr.finish(t, 2, virtual.Pass, fixture.TwoLeaders[:4]); run.Finding != "" || run.Trace != "" {
 		t.Errorf("with nothing wrong: %+v", run)
 	}
-	if run := tr.finish(t, 3, virtual.Pass, fixture.TwoLeaders[:6]); !strings.HasPrefix(run.Finding, "One leader in a term") || run.Trace == "" {
+	if run := tr.finish(t, 3, virtual.Pass, fixture.TwoLeaders[:6]); !strings.HasPrefix(run.Finding, "Two servers were leader in the same term") || run.Trace == "" {
 		t.Errorf("the first time: %+v", run)
 	}
 	if run := tr.finish(t, 4, virtual.Pass, fixture.TwoLeaders[:6]); run.Finding == "" || run.Trace != "" {

@@ -11,5 +11,6 @@
 // To read it, in this order: finding.go, clean.go, decode*.go and indexes.go (which
 // events count, and what their messages mean), model.go, take.go and inside.go (the
 // cluster), message.go, watch.go, then any of the rules, in files rule_*.go, and
-// the suspicions, in files note_*.go. What is told first is decided in rank.go.
+// the suspicions, in files note_*.go. rank.go and symptom.go choose the headline.
+// service_*.go explain the wrong results of a key/value service.
 package explain

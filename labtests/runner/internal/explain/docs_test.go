@@ -46,16 +46,16 @@ func TestDocsListTheRules(t *testing.T) {
 func lists() string {
 	var b strings.Builder
 	proofs, suspicions := Rules()
-	fmt.Fprintf(&b, "\n## The %d rules\n", len(proofs))
+	fmt.Fprintf(&b, "\n## The %d violations\n", len(proofs))
 	table(&b, proofs)
-	fmt.Fprintf(&b, "\n## The %d suspicions\n", len(suspicions))
+	fmt.Fprintf(&b, "\n## The %d likely causes\n", len(suspicions))
 	table(&b, suspicions)
 	b.WriteString("\n")
 	return b.String()
 }
 
 func table(b *strings.Builder, rules []Rule) {
-	b.WriteString("| name | rule | where |\n|---|---|---|\n")
+	b.WriteString("| identifier | title and rule | reference |\n|---|---|---|\n")
 	for _, r := range rules {
 		where := r.Section
 		if r.Read != "" {

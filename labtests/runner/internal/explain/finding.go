@@ -9,9 +9,10 @@ import (
 // Rule is one thing that Raft demands.
 type Rule struct {
 	ID      string // such as "election-safety"
-	Title   string
+	Title   string // states what went wrong
 	Section string // of the paper: "§5.2, Figure 3"
 	Says    string // one sentence: what it wants
+	Check   string // what to check in the code; a finding may have a more specific text
 	Read    string // a page under docs/, or ""
 }
 
@@ -43,7 +44,7 @@ func Of(t *trace.Trace) []Finding {
 	}
 	var all []Finding
 	for _, run := range runs(t) {
-		all = append(all, run.findings()...)
+		all = append(all, run.withService(run.findings())...)
 	}
 	return all
 }
@@ -107,7 +108,7 @@ func inOrder(all []Finding) {
 func (c *cluster) suspect(notes []note) {
 	for _, note := range notes {
 		known := func() bool {
-			return slices.ContainsFunc(c.found, func(f Finding) bool { return f.Rule == note.rule })
+			return slices.ContainsFunc(c.found, func(f Finding) bool { return f.Rule.ID == note.rule.ID })
 		}
 		if known() {
 			continue
@@ -125,10 +126,10 @@ func Rules() (proofs, suspicions []Rule) {
 	for _, check := range checks {
 		proofs = append(proofs, check.rule)
 	}
-	for _, note := range slices.Concat(notes, ofServices) {
+	for _, note := range slices.Concat(notes, []note{logNotCompacted, slowReplication, snapshotNotDelivered}, ofServices) {
 		if !slices.Contains(suspicions, note.rule) {
 			suspicions = append(suspicions, note.rule)
 		}
 	}
-	return proofs, suspicions
+	return proofs, append(suspicions, serviceRules...)
 }

@@ -117,7 +117,7 @@ func (r run) findings() []Finding {
 	})
 	var all []Finding
 	for _, f := range slices.Concat(byGroup...) {
-		if !slices.ContainsFunc(all, func(other Finding) bool { return other.Rule == f.Rule }) {
+		if !slices.ContainsFunc(all, func(other Finding) bool { return other.Rule.ID == f.Rule.ID }) {
 			all = append(all, f)
 		}
 	}

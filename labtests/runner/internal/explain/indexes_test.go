@@ -28,7 +28,7 @@ func TestIndexes(t *testing.T) {
 			33 1 receive i2
 			33 1 receive i3`, "", ""},
 		{"it commits too early", from0 + `
-			31 0>1 append t1 i1/1 e1/1 c2 : yes t1`, "commit-majority", "index 3 is committed"},
+			31 0>1 append t1 i1/1 e1/1 c2 : yes t1`, "commit-majority", "leaderCommit 3."},
 		{"the commit index counts from 1", strings.ReplaceAll(from0, "c-1", "c0") + `
 			31 0>1 append t1 i1/1 e1/1 c2 : yes t1
 			32 0>1 append t1 i2/1 c3 : yes t1`, "", ""},
@@ -53,7 +53,7 @@ func TestIndexes(t *testing.T) {
 			20 0 propose ok t1 i1
 			21 0>1 append t1 i-1 e1/1 : yes t1
 			22 0>1 append t1 i1/1 c1 : yes t1
-			23 0>1 append t1 i1/1 c2 : yes t1`, "commit-majority", "index 2 is committed"},
+			23 0>1 append t1 i1/1 c2 : yes t1`, "commit-majority", "leaderCommit 2."},
 		{"it has an entry of its own at 0, and Start counts like its messages", `
 			servers 3
 			10 0>1 ask t1 i-1 : yes t1
@@ -62,7 +62,7 @@ func TestIndexes(t *testing.T) {
 			21 0>1 append t1 i0/1 e1/1 c0 : yes t1
 			22 1 receive i1
 			30 0 propose ok t1 i2
-			31 0>1 append t1 i1/1 e1/1 c2`, "commit-majority", "index 3 is committed"},
+			31 0>1 append t1 i1/1 e1/1 c2`, "commit-majority", "leaderCommit 3."},
 		{"it counts from its snapshot", `
 			servers 3
 			10 0>1 ask t1 : yes t1

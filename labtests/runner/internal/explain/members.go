@@ -97,8 +97,9 @@ func (c *cluster) unseen(id int) bool { return c.changes && c.server(id).made < 
 
 var sameMembers = check{
 	Rule{
-		ID: "same-members", Title: "Servers agree on who belongs to the cluster", Section: "§6",
-		Says: "The membership is part of the log and of snapshots: as of one entry all servers have the same one.",
+		ID: "same-members", Title: "Servers disagree about the membership", Section: "§6",
+		Says:  "At any given index, all servers have the same membership.",
+		Check: "Is the membership restored from both the snapshot and the log?",
 	}, watchMembers,
 }
 
@@ -125,7 +126,7 @@ func watchMembers(c *cluster, report report) watch {
 			first[seat{e.Index, e.Peer}] = e
 		case before.Last != e.Last:
 			report(e, []int{e.Server, before.Server}, []int{before.at},
-				"As of index %d server %d is %s to server %d (%s), and %s to server %d.",
+				"At index %d, server %d is %s according to server %d (%s), but %s according to server %d.",
 				e.Index, e.Peer, seatWords(before.Last), before.Server, c.when(before.at), seatWords(e.Last), e.Server)
 		}
 	}
@@ -134,13 +135,13 @@ func watchMembers(c *cluster, report report) watch {
 // seatWords names a sum of seats.
 func seatWords(seats uint64) string {
 	var words []string
-	for i, word := range []string{"a voter", "a voter until the change ends", "a learner", "a learner when the change ends", "removed"} {
+	for i, word := range []string{"a voter", "an outgoing voter", "a learner", "a learner when the change ends", "removed"} {
 		if seats&(1<<i) != 0 {
 			words = append(words, word)
 		}
 	}
 	if len(words) == 0 {
-		return "nobody"
+		return "not a member"
 	}
 	return strings.Join(words, " and ")
 }

@@ -31,6 +31,11 @@ type cluster struct {
 	found           []Finding
 	first           map[handed]step // that was applied there
 	office          *office
+
+	// Set by rank, for a failed test.
+	symptom  symptom
+	workedAt int  // see lastWorked
+	diverged bool // applyCh delivered different commands at one index
 }
 
 // server is one server, over all of its lives.

@@ -24,5 +24,5 @@ func Names(t *trace.Trace) string {
 	if len(names) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("Here %s, and 0 s is %s.", strings.Join(names, ", "), t.Begin.Format(clockFormat))
+	return fmt.Sprintf("In this trace, %s. Time 0 s is %s.", strings.Join(names, ", "), t.Begin.Format(clockFormat))
 }

@@ -12,9 +12,10 @@ import (
 
 var applyStalled = note{
 	Rule{
-		ID: "apply-stalled", Title: "Committed, and not handed over", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
-		Says: "What is committed reaches applyCh soon, from a goroutine that holds no lock while it sends: the receiver calls Snapshot from within.",
-		Read: pageApplies,
+		ID: "apply-stalled", Title: "Committed entries were not applied", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
+		Says:  "Committed entries are sent on applyCh promptly, without holding the lock.",
+		Check: "Is the applier woken whenever commitIndex advances, on followers too? Is the receiver of applyCh blocked?",
+		Read:  pageApplies,
 	}, lookForStalledApply,
 }
 
@@ -78,9 +79,10 @@ func (c *cluster) ownEntries() bool {
 
 var startsBehind = note{
 	Rule{
-		ID: "starts-behind", Title: "A log that begins behind a snapshot which is not there", Section: "§7, Figure 13",
-		Says: "Raft's state and the snapshot are saved together, each time: what the log does not have is in the snapshot, after a restart, too.",
-		Read: pageSnapshots,
+		ID: "starts-behind", Title: "A snapshot was missing", Section: "§7, Figure 13",
+		Says:  "Raft's state and the snapshot are always saved together.",
+		Check: "Does every save include the current snapshot? Saving nil erases it. Does Make read it back?",
+		Read:  pageSnapshots,
 	}, lookForMissingSnapshot,
 }
 
@@ -106,11 +108,11 @@ func lookForEmptySnapshots(c *cluster, report report) {
 		}
 		from, servers, witnesses := "", []int{e.Server}, []int(nil)
 		if k := installs[e.Server]; k != nil {
-			from = fmt.Sprintf(", which server %d has sent it (%s)", k.from, c.when(k.sent))
+			from = fmt.Sprintf(", sent by server %d (%s)", k.from, c.when(k.sent))
 			servers, witnesses = append(servers, k.from), []int{k.sent, k.handled}
 		}
 		report(e, servers, witnesses,
-			"The test fails as server %d hands over the snapshot up to index %d%s: there is no data in it. A leader sends what its persister has: is the snapshot saved again whenever the state is? Saving the state with nil in its place erases it.",
+			"The test failed when server %d delivered the snapshot up to index %d%s. The snapshot has no data.",
 			e.Server, e.Index, from)
 		return
 	}
@@ -140,8 +142,11 @@ func lookForMissingSnapshot(c *cluster, report report) {
 		return
 	}
 	report(latest, []int{latest.Server}, []int{made[latest.Server].at},
-		"The test fails as server %d hands over index %d, its first since it was started at %s. What is before that has to be in the snapshot that its persister has then: is it saved again whenever the state is? Saving the state with nil in its place erases it.",
-		latest.Server, latest.Index, c.when(made[latest.Server].at))
+		"The test failed when server %d applied index %d, its first since it started at %s. The earlier entries must come from a saved snapshot.",
+		latest.Server, latest.Index, c.when(made[latest.Server].at), adjustment(func(r *Rule) {
+			r.Title = "A restarted server skipped entries"
+			r.Check = "Does lastApplied start at the snapshot's index, or at 0 without a snapshot? It must not be persisted. " + r.Check
+		}))
 }
 
 // receives reports whether the test received anything before it failed.
@@ -155,7 +160,7 @@ func (c *cluster) receives() bool {
 }
 
 func lookForStalledApply(c *cluster, report report) {
-	if c.bad < 0 || !c.receives() || c.ownEntries() {
+	if c.bad < 0 || !c.receives() && c.symptom != noProgress || c.ownEntries() {
 		return
 	}
 	all, stuck := c.backlogs(), c.pending()
@@ -166,7 +171,7 @@ func lookForStalledApply(c *cluster, report report) {
 		p := all[id]
 		if p.commit > p.received && p.since.Event != nil && c.t.Events[c.bad].At-p.since.At > stall {
 			report(p.since, []int{id}, nil,
-				"Server %d knows that index %d is committed; the test has received what is up to %d from it, and nothing since %s, %v before it failed. Does a send on applyCh wait for somebody who waits for Raft's lock?",
+				"Server %d knew that index %d was committed, but applied only up to index %d. It applied nothing after %s, %v before the failure.",
 				id, p.commit, p.received, c.when(p.since.at), (c.t.Events[c.bad].At - p.since.At).Round(time.Millisecond))
 			return
 		}
@@ -175,9 +180,10 @@ func lookForStalledApply(c *cluster, report report) {
 
 var deposedStart = note{
 	Rule{
-		ID: "deposed-start", Title: "A command given to a leader of the past", Section: "§5.2, §8",
-		Says: "What a server takes as the leader of a term that is over is never committed; the client finds out when another command takes its index.",
-		Read: pageIsolated,
+		ID: "deposed-start", Title: "A deposed leader accepted the last command", Section: "§5.2, §8",
+		Says:  "A command accepted in an old term may never be committed.",
+		Check: "Does the leader step down when a reply has a higher term?",
+		Read:  pageIsolated,
 	}, lookForDeposedStart,
 }
 
@@ -198,7 +204,7 @@ func lookForDeposedStart(c *cluster, report report) {
 		r := c.reigns[term]
 		if term > latest.Term && r.at < latest.at && r.leader != latest.Server {
 			report(latest, []int{latest.Server, r.leader}, []int{r.at},
-				"Server %d took the last command before the failure, index %d in term %d, although server %d led term %d by then (%s): it did not know yet.",
+				"Server %d accepted the last command before the failure, at index %d in term %d. Server %d was already leader of term %d (%s).",
 				latest.Server, latest.Index, latest.Term, r.leader, term, c.when(r.at))
 			return
 		}

@@ -7,9 +7,10 @@ import (
 )
 
 var slowBackupRule = Rule{
-	ID: "slow-backup", Title: "Logs are compared entry by entry", Section: "§5.3 (end)",
-	Says: "A refusal tells the leader enough to skip a whole term at a time; going back one entry for each refusal takes too long for the labs.",
-	Read: pageBackingUp,
+	ID: "slow-backup", Title: "The leader backed up one entry at a time", Section: "§5.3 (end)",
+	Says:  "The labs require a leader to skip a whole term after each rejection.",
+	Check: "Does a rejection carry the conflicting term and its first index? Does the leader use them for nextIndex?",
+	Read:  pageBackingUp,
 }
 
 var (
@@ -89,26 +90,31 @@ func lookForSlowBackup(c *cluster, report report) {
 	}
 	first, last := longest.calls[0], longest.last()
 	took := c.t.Events[last.replied].At - c.t.Events[first.sent].At
-	effect := "It cannot commit anything of its term before it gets there."
+	effect := "It cannot commit until it finds the matching entry."
 	if 1+len(joined)-len(behind) >= c.majority() {
 		if took < long {
 			return
 		}
-		effect = "The others are a majority, so that it commits, but a test that waits for every server waits for this."
+		effect = "The other servers can commit, but the test may be waiting for all servers."
 	}
 	report(step{at: first.sent, Event: &c.t.Events[first.sent]}, []int{r.leader, last.to}, longest.witnesses(),
-		"When the test fails, server %d, leader of term %d, is still looking for where its log and those of %s agree, one entry back for each refusal. With server %d it has gone from index %d to %d in %v. %s",
+		"When the test failed, server %d, leader of term %d, was still lowering nextIndex for %s, by one for each rejection. For server %d, prevLogIndex went from %d to %d in %v. %s",
 		r.leader, r.term, serverList(behind), last.to, first.request.Index, last.request.Index, took.Round(time.Millisecond), effect)
 }
 
-// lookForDescents finds one that had an end.
+// lookForDescents finds a descent that had not finished when the test failed, even a short one.
 func lookForDescents(c *cluster, report report) {
+	var long []*descent
 	c.descents(func(d *descent) {
 		if len(d.calls) == slowSteps {
-			first, last := d.calls[0], d.last()
-			report(step{at: first.sent, Event: &c.t.Events[first.sent]}, []int{first.from, first.to}, d.witnesses(),
-				"Server %d refused %d requests of server %d in a row, after indexes %d, %d and so on down to %d: one entry less each time.",
-				first.to, len(d.calls), first.from, first.request.Index, d.calls[1].request.Index, last.request.Index)
+			long = append(long, d)
 		}
 	})
+	for _, d := range long {
+		if first, last := d.calls[0], d.last(); !d.done && c.lately(step{last.replied, &c.t.Events[last.replied]}) {
+			report(step{at: first.sent, Event: &c.t.Events[first.sent]}, []int{first.from, first.to}, d.witnesses(),
+				"Server %d rejected %d requests from server %d in a row. prevLogIndex was %d, then %d, and so on down to %d.",
+				first.to, len(d.calls), first.from, first.request.Index, d.calls[1].request.Index, last.request.Index)
+		}
+	}
 }

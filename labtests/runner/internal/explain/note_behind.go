@@ -11,9 +11,10 @@ import (
 
 var refusedAgain = note{
 	Rule{
-		ID: "refused-again", Title: "A refused AppendEntries is repeated unchanged", Section: "§5.3, Figure 2 (Leaders)",
-		Says: "After a refusal a leader goes back in the log before it sends again; the same request is refused again.",
-		Read: pageBackingUp,
+		ID: "refused-again", Title: "A rejected AppendEntries was resent unchanged", Section: "§5.3, Figure 2 (Leaders)",
+		Says:  "After a rejection, the leader lowers nextIndex before it retries.",
+		Check: "Does every rejection lower nextIndex? Is the follower's conflict hint correct?",
+		Read:  pageBackingUp,
 	}, lookForRepeats,
 }
 
@@ -40,7 +41,7 @@ func lookForRefusedStorm(c *cluster, report report) {
 func (c *cluster) tellRepeats(refused []*call, report report) {
 	first, second, last := refused[0], refused[1], refused[len(refused)-1]
 	report(step{first.sent, &c.t.Events[first.sent]}, []int{first.from, first.to}, []int{first.replied, second.sent, second.replied, last.replied},
-		"Server %d, leader of term %d, sends server %d what comes after index %d, is refused, and sends the same again: %d times in a row, until %s.%s",
+		"Server %d, leader of term %d, sent server %d an AppendEntries with prevLogIndex %d. It was rejected %d times in a row, until %s.%s",
 		first.from, first.request.Term, first.to, first.request.Index, len(refused), c.when(last.replied), refusalWords(first))
 }
 
@@ -52,10 +53,10 @@ func refusalWords(k *call) string {
 	if k.reply.Text == "" {
 		return ""
 	}
-	text := fmt.Sprintf(" The refusal says %s.", k.reply.Text)
+	text := fmt.Sprintf(" The rejection contains %s.", k.reply.Text)
 	for _, field := range numberField.FindAllStringSubmatch(k.reply.Text, -1) {
 		if strings.Contains(strings.ToLower(field[1]), "term") && k.request.LogTerm > 0 && field[2] == number(k.request.LogTerm) {
-			text += fmt.Sprintf(" %s is the term of the leader's own entry at index %d: it does not say where the follower's log differs.", field[0], k.request.Index)
+			text += fmt.Sprintf(" %s is the term of the leader's entry at index %d. It should be the term of the follower's entry.", field[0], k.request.Index)
 		}
 	}
 	return text
@@ -71,6 +72,12 @@ func lookForRepeats(c *cluster, report report) {
 		calls []*call
 	}
 	rows := map[pair]*row{}
+	accepted := map[int]int{} // by follower: its last successful reply
+	for _, k := range c.calls {
+		if k.answered() && k.request.Type == trace.AppendEntries && k.reply.OK && (k.request.Entries > 0 || c.looks && k.request.Index > 0) {
+			accepted[k.to] = max(accepted[k.to], k.replied)
+		}
+	}
 	for e := range c.steps {
 		k := c.calls[messageID(e)]
 		if e.Kind != trace.Reply || k == nil || !k.answered() || k.request.Type != trace.AppendEntries || k.reply.Term != k.request.Term {
@@ -88,7 +95,7 @@ func lookForRepeats(c *cluster, report report) {
 			if last := r.calls[len(r.calls)-1]; last.arrived && k.sent > last.returned {
 				r.calls = append(r.calls, k)
 			}
-			if len(r.calls) == repeats {
+			if len(r.calls) == repeats && accepted[k.to] < e.at {
 				c.tellRepeats(r.calls, report)
 				return
 			}
@@ -127,9 +134,10 @@ func (c *cluster) latestReign() (*reign, map[int]time.Duration) {
 
 var leftBehind = note{
 	Rule{
-		ID: "left-behind", Title: "A follower is not sent what it lacks", Section: "§5.3, Figure 2 (Leaders: nextIndex)",
-		Says: "A leader repeats what a follower has not acknowledged until the follower has it, also if a message or its answer was lost.",
-		Read: pageBackingUp,
+		ID: "left-behind", Title: "A follower never received the entries it was missing", Section: "§5.3, Figure 2 (Leaders: nextIndex)",
+		Says:  "A leader resends entries until the follower has acknowledged them.",
+		Check: "Does every AppendEntries carry the entries from nextIndex on? Does nextIndex advance only after a success?",
+		Read:  pageBackingUp,
 	}, lookForLeftBehind,
 }
 
@@ -184,17 +192,17 @@ func lookForLeftBehind(c *cluster, report report) {
 		}
 		if last > acked && sent > 0 && carried == 0 {
 			report(step{at: lastAt, Event: &c.t.Events[lastAt]}, []int{r.leader, id}, nil,
-				"Server %d, leader of term %d, has had index %d since %s at the latest; server %d has acknowledged what is up to %d, and was sent %d messages without entries in the last %v.",
+				"Server %d, leader of term %d, had index %d by %s. Server %d acknowledged only up to index %d. It was sent %d requests in the last %v, all without entries.",
 				r.leader, r.term, last, c.when(lastAt), id, acked, sent, overdue)
 			return
 		}
 		if last > acked && taken == 0 && refused >= enoughRefused {
-			why := "Does the leader go back far enough, and send its snapshot if its log does not reach there?"
+			why := "The leader may not lower nextIndex far enough, or may not send its snapshot."
 			if snapshot != nil && snapshot.request.Index == no.request.Index {
-				why = "They follow the snapshot that it was sent: has it kept a log with an entry of another term where that ends (Figure 13, 7)?"
+				why = "Their prevLogIndex is the end of a snapshot. The follower may have kept a conflicting log (Figure 13, step 7)."
 			}
 			report(step{at: lastAt, Event: &c.t.Events[lastAt]}, []int{r.leader, id}, nil,
-				"Server %d, leader of term %d, has had index %d since %s at the latest; server %d has acknowledged what is up to %d, and has refused all %d requests that it answered in the last %v. %s",
+				"Server %d, leader of term %d, had index %d by %s. Server %d acknowledged only up to index %d. It rejected all %d requests in the last %v. %s",
 				r.leader, r.term, last, c.when(lastAt), id, acked, refused, overdue, why)
 			return
 		}
@@ -203,8 +211,9 @@ func lookForLeftBehind(c *cluster, report report) {
 
 var commitStalled = note{
 	Rule{
-		ID: "commit-stalled", Title: "A majority has it, and it is not committed", Section: "§5.3, Figure 2 (Leaders)",
-		Says: "A leader commits an entry of its term as soon as more than half of all servers have it, and tells the others with the next message.",
+		ID: "commit-stalled", Title: "A majority had an entry, but the leader did not commit it", Section: "§5.3, Figure 2 (Leaders)",
+		Says:  "A leader commits an entry of its term once a majority has it, and sends the new commitIndex.",
+		Check: "Can a late reply lower matchIndex? Does the leader count itself, and recompute commitIndex after each reply?",
 	}, lookForStalledCommit,
 }
 
@@ -218,6 +227,7 @@ func lookForStalledCommit(c *cluster, report report) {
 	}
 	live := &reign{leader: r.leader, term: r.term, said: r.said, acked: map[int]uint64{}}
 	var stuck step
+	var late *call // a successful reply that covers less than an earlier one
 	commit := uint64(0)
 	for e := range c.steps {
 		k := c.calls[messageID(e)]
@@ -228,6 +238,9 @@ func lookForStalledCommit(c *cluster, report report) {
 			commit = max(commit, k.request.Commit)
 		}
 		if e.Kind == trace.Return && k.arrived {
+			if k.answered() && k.reply.OK && k.request.Entries > 0 && k.acknowledged() < live.acked[k.to] {
+				late = k
+			}
 			live.acked[k.to] = max(live.acked[k.to], k.acknowledged())
 		}
 		if c.agreed(live) <= commit {
@@ -238,8 +251,13 @@ func lookForStalledCommit(c *cluster, report report) {
 	}
 	agreed := c.agreed(live)
 	if f, known := r.said[agreed]; stuck.Event != nil && known && f.term == r.term && c.t.Events[c.bad].At-stuck.At > overdue {
-		report(stuck, append(sorted(c.having(live, agreed)), r.leader), []int{f.at},
-			"Server %d, leader of term %d, has had the answers that a majority holds index %d of that term since %s, and still says that what is committed ends at %d.",
-			r.leader, r.term, agreed, c.when(stuck.at), commit)
+		why, witnesses := "", []int{f.at}
+		if late != nil && late.returned > stuck.at {
+			why = fmt.Sprintf(" A reply from server %d for only index %d arrived last (%s). It may have lowered matchIndex.", late.to, late.acknowledged(), c.when(late.returned))
+			witnesses = append(witnesses, late.sent, late.returned)
+		}
+		report(stuck, append(sorted(c.having(live, agreed)), r.leader), witnesses,
+			"Server %d, leader of term %d, knew that a majority had index %d from %s on. Its leaderCommit stayed at %d.%s",
+			r.leader, r.term, agreed, c.when(stuck.at), commit, why)
 	}
 }

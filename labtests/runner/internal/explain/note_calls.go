@@ -9,9 +9,10 @@ import (
 
 var callStuck = note{
 	Rule{
-		ID: "call-stuck", Title: "A call that does not return", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
-		Says: "Start, GetState, Snapshot and Kill take Raft's lock for a moment and return; nobody holds it while sending on applyCh, whose receiver may call Snapshot or Start before it receives again.",
-		Read: pageApplies,
+		ID: "call-stuck", Title: "A call into Raft never returned", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
+		Says:  "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. The lock is not held while sending on applyCh.",
+		Check: "Look for a deadlock: a return without Unlock, a lock taken twice, or a lock held during an RPC or a send on applyCh.",
+		Read:  pageApplies,
 	}, lookForStuckCalls,
 }
 
@@ -71,17 +72,17 @@ func lookForStuckCalls(c *cluster, report report) {
 			if call.Event == nil || (p.commit > p.received) != holds {
 				continue
 			}
-			because := fmt.Sprintf("Server %d: %s is called at %s and has not returned when the test fails", id, called(call.Event), c.when(call.at))
+			because := fmt.Sprintf("On server %d, %s was called at %s and had not returned when the test failed", id, called(call.Event), c.when(call.at))
 			witnesses := []int{p.since.at}
 			if !holds {
-				report(call, []int{id}, nil, because+". Is it waiting for a lock that somebody has not given back, or that its own caller holds?")
+				report(call, []int{id}, nil, because+".")
 				return
 			}
-			waits := fmt.Sprintf("; committed there, and not come out of applyCh: %s. ", span(p.received+1, p.commit))
+			waits := fmt.Sprintf(". Committed but not yet delivered on applyCh: %s. ", span(p.received+1, p.commit))
 			if ofReceiver(call) {
-				waits += fmt.Sprintf("The service calls %s where it receives, and receives nothing meanwhile: if the sender on applyCh holds the lock that %s takes, each waits for the other for ever.", call.Text, call.Text)
+				waits += fmt.Sprintf("The service cannot receive from applyCh while it is in %s. If the sender holds the lock that %s needs, they deadlock.", call.Text, call.Text)
 			} else {
-				waits += fmt.Sprintf("If the sender on applyCh holds the lock that %s takes, and the service does not receive before %s returns, each waits for the other for ever.", call.Text, call.Text)
+				waits += fmt.Sprintf("If the sender holds the lock that %s needs, and the service does not receive until %s returns, they deadlock.", call.Text, call.Text)
 			}
 			report(call, []int{id}, witnesses, because+waits)
 			return

@@ -9,9 +9,10 @@ import (
 
 var timerEarly = note{
 	Rule{
-		ID: "timer-early", Title: "A timer that is not set anew", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
-		Says: "A follower that grants a vote, or hears from the leader of its term, waits for a whole election timeout from then on.",
-		Read: pageTimers,
+		ID: "timer-early", Title: "A server started elections too early", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
+		Says:  "A follower waits a full timeout after it grants a vote or receives a request from the current leader.",
+		Check: "Is the election timer reset when a vote is granted, and for every AppendEntries from the current leader?",
+		Read:  pageTimers,
 	}, lookForEarlyTimers,
 }
 
@@ -87,15 +88,47 @@ func lookForEarlyTimers(c *cluster, report report) {
 	tooEarly := slices.DeleteFunc(t.after, func(w waited) bool {
 		return w.length() < time.Millisecond || w.length()*underTimeout > shortest // the first: both at once
 	})
-	if len(tooEarly) < enoughEarly {
+	if len(tooEarly) < enoughEarly || tooEarly[len(tooEarly)-1].stands.at < c.workedAt {
 		return
 	}
 	first := tooEarly[0]
-	reason := "heard from its leader, server %d"
+	reason := "received a request from its leader, server %d"
 	if first.call.granted() {
-		reason = "given its vote to server %d"
+		reason = "voted for server %d"
 	}
 	report(first.stands, []int{first.stands.Server, first.call.from}, []int{first.call.sent, first.call.replied},
-		"Server %d stands for election in term %d, %v after it has "+reason+" (%s). Where nothing interrupts them, timeouts take %v or more in this test. %d elections begin so early: is the timer set anew then?",
+		"Server %d started an election in term %d, only %v after it "+reason+" (%s). Other timeouts in this test took at least %v. %d elections started this early.",
 		first.stands.Server, first.stands.Message.Term, first.length().Round(time.Millisecond), first.call.from, c.when(first.at), shortest.Round(time.Millisecond), len(tooEarly))
+}
+
+var repairInterrupted = note{timerEarly.rule, lookForInterruptedRepair}
+
+// shortestTimeout is below every election timeout that works with the labs' heartbeat rate.
+const shortestTimeout = 140 * time.Millisecond
+
+// lookForInterruptedRepair finds a follower that starts an election while it is rejecting
+// the AppendEntries of its current leader.
+func lookForInterruptedRepair(c *cluster, report report) {
+	rejected := map[int][]*call{} // by follower: its latest rejections in a row
+	for e := range c.steps {
+		switch k := c.calls[messageID(e)]; {
+		case k == nil || e.at >= c.bad:
+		case e.Kind == trace.Reply && k.answered() && fromLeader(k.request) && k.reply.Term == k.request.Term:
+			if rejected[k.to] = append(rejected[k.to], k); k.reply.OK || k.request.Type != trace.AppendEntries {
+				delete(rejected, k.to)
+			}
+		case e.Kind == trace.Send && plain(k.request) && k.request.Type == trace.RequestVote:
+			row := rejected[k.from]
+			if delete(rejected, k.from); len(row) < enoughEarly || !c.lately(e) {
+				continue
+			}
+			last := row[len(row)-1]
+			if wait := e.At - c.t.Events[last.replied].At; wait >= time.Millisecond && wait < shortestTimeout && k.request.Term == last.request.Term+1 {
+				report(e, []int{k.from, last.from}, []int{last.sent, last.replied},
+					"Server %d rejected %d AppendEntries from its leader, server %d. It started an election only %v after the last one.", k.from, len(row), last.from, wait.Round(time.Millisecond),
+					advice("Is the election timer reset when an AppendEntries from the current leader is rejected because the logs do not match?"))
+				return
+			}
+		}
+	}
 }

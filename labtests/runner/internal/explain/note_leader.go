@@ -14,9 +14,10 @@ const long = 2500 * time.Millisecond
 
 var noLeader = note{
 	Rule{
-		ID: "no-leader", Title: "No leader for long", Section: "§5.2, §5.6",
-		Says: "While more than half of all servers run and reach each other, they elect a leader soon.",
-		Read: pageTimers,
+		ID: "no-leader", Title: "No leader was elected for a long time", Section: "§5.2, §5.6",
+		Says:  "A connected majority elects a leader within a few election timeouts.",
+		Check: "Check the election timer, and the conditions for granting a vote.",
+		Read:  pageTimers,
 	}, lookForLeader,
 }
 
@@ -40,7 +41,7 @@ const patience = 10 * time.Second
 // lately reports whether the test may have failed because of what went on at e:
 // before that it got on.
 func (c *cluster) lately(e step) bool {
-	return c.bad < 0 || c.t.Events[c.bad].At-e.At <= patience
+	return c.bad < 0 || e.at >= c.workedAt && c.t.Events[c.bad].At-e.At <= patience
 }
 
 // longestLull finds that before the failure; its length is 0 if nothing can be
@@ -100,14 +101,14 @@ func lookForLeader(c *cluster, report report) {
 	var who []string
 	for _, id := range l.servers {
 		if tries[id] > 0 {
-			who = append(who, fmt.Sprintf("server %d stood %s", id, times(tries[id])))
+			who = append(who, fmt.Sprintf("server %d started an election %s", id, times(tries[id])))
 		}
 	}
-	because := "none of them stood for election"
+	because := "None of them started an election"
 	if len(who) > 0 {
-		because = strings.Join(who, ", ") + "; of their vote requests " + most(reasons)
+		because = "In that time, " + strings.Join(who, ", ") + ". Of their vote requests, " + most(reasons)
 	}
-	report(l.from, l.servers, witnesses, "For %s, from %s on, no leader's message arrived anywhere, although %s ran and could talk: %s.",
+	report(l.from, l.servers, witnesses, "For %s, from %s on, no server received a request from a leader, although %s were running and connected. %s.",
 		l.length().Round(time.Millisecond), c.when(l.from.at), serverList(l.servers), because)
 }
 
@@ -124,15 +125,15 @@ func (c *cluster) refusal(k *call) string {
 	case k.handled < 0 && k.reply == nil:
 		return "were lost"
 	case k.reply == nil || k.returned < 0:
-		return "had no answer"
+		return "got no reply"
 	case k.granted():
 		return "were granted"
 	case k.reply.Term > k.request.Term:
-		return "were refused by servers of a later term"
+		return "were rejected because of a higher term"
 	case position{k.request.LogTerm, k.request.Index}.less(k.tail):
-		return "were refused by servers with more in their logs"
+		return "were rejected because of a newer log"
 	}
-	return "were refused"
+	return "were rejected"
 }
 
 // most writes counted reasons, the most frequent first.

@@ -13,8 +13,9 @@ import (
 var leaderLost = note{
 	Rule{
 		ID: "leader-lost", Title: "The cluster had no leader", Section: "§5.2",
-		Says: "A service gets on while a leader reaches a majority of the voters. When they miss it for an election timeout, they elect another one.",
-		Read: pageTimers,
+		Says:  "A service makes progress only while a leader can reach a majority of the voters.",
+		Check: "Check the old leader's process, disk and network at that time.",
+		Read:  pageTimers,
 	}, lookForLostLeader,
 }
 
@@ -36,13 +37,13 @@ func lookForLostLeader(c *cluster, report report) {
 	}
 	more := ""
 	if n := len(others); n > 0 {
-		more = fmt.Sprintf(" So it was also %s.", strings.Join(others[max(0, n-mostOutages):], ", "))
+		more = fmt.Sprintf(" Other outages: %s.", strings.Join(others[max(0, n-mostOutages):], ", "))
 	}
 	servers := []int{o.before.leader}
 	if o.after.term > 0 {
 		servers = append(servers, o.after.leader)
 	}
-	report(o.from, servers, append(witnesses, at, o.to.at), "For %v, from %s on, no leader reached a majority of the voters. Server %d led term %d until then%s. %s%s",
+	report(o.from, servers, append(witnesses, at, o.to.at), "For %v, from %s on, no leader reached a majority of the voters. Server %d was leader of term %d until then%s. %s%s",
 		round(o.length()), c.when(o.from.at), o.before.leader, o.before.term, why, then, more)
 }
 
@@ -69,24 +70,24 @@ func (c *cluster) lost(o outage) (why string, at int) {
 		case e.Kind == trace.Kill:
 			return ", and was stopped at " + c.when(e.at), e.at
 		case e.Kind == trace.Failure:
-			return fmt.Sprintf(", and ended of itself at %s: %s", c.when(e.at), strings.TrimSuffix(sentence(e.Text), ".")), e.at
+			return fmt.Sprintf(", and stopped with an error at %s: %s", c.when(e.at), strings.TrimSuffix(sentence(e.Text), ".")), e.at
 		case e.Kind == trace.Make:
-			return fmt.Sprintf("; the last sign of its process is of %s, so that it was killed, or its machine went down. It was started again at %s", c.when(before.at), c.when(e.at)), e.at
+			return fmt.Sprintf(". Its last event is at %s, so it was killed or its machine went down. It restarted at %s", c.when(before.at), c.when(e.at)), e.at
 		case e.At-before.At > standstill && e.Kind == trace.Persist:
 			return fmt.Sprintf(", and was writing to its disk until %s, for %v: the disk was slow", c.when(e.at), round(e.At-before.At)), e.at
 		case e.At-before.At > standstill:
-			return fmt.Sprintf(", and did nothing until %s, for %v: its process, or its machine, stood still", c.when(e.at), round(e.At-before.At)), e.at
+			return fmt.Sprintf(", and did nothing until %s, for %v: its process or its machine was frozen", c.when(e.at), round(e.At-before.At)), e.at
 		case e.Kind == trace.RoleChange && e.Term == o.before.term:
-			return fmt.Sprintf(", and gave up at %s, because it heard no majority for an election timeout: the network kept them apart", c.when(e.at)), e.at
+			return fmt.Sprintf(", and stepped down at %s, because it had no contact with a majority: the network was partitioned", c.when(e.at)), e.at
 		case e.Kind == trace.RoleChange:
-			return fmt.Sprintf("; it ran until it heard of term %d at %s, and the others had not heard it: the network kept them apart", e.Term, c.when(e.at)), e.at
+			return fmt.Sprintf(". It ran until it saw term %d at %s, but its messages did not arrive: the network was partitioned", e.Term, c.when(e.at)), e.at
 		}
 		before = e
 	}
 	if last := c.t.Events[c.end-1].At; last-before.At > standstill {
-		return fmt.Sprintf("; the last sign of its process is of %s, so that it was killed, or its machine went down", c.when(before.at)), before.at
+		return fmt.Sprintf(". Its last event is at %s, so it was killed or its machine went down", c.when(before.at)), before.at
 	}
-	return ", and ran on without being heard: the network kept them apart", before.at
+	return ", and kept running, but its messages did not arrive: the network was partitioned", before.at
 }
 
 // elections says what the other servers did during an outage, and which events show it.
@@ -114,10 +115,10 @@ func (c *cluster) elections(o outage) (then string, witnesses []int) {
 	witnesses = witnesses[:min(len(witnesses), mostRefused)]
 	var parts []string
 	if missed.Event != nil {
-		parts = append(parts, fmt.Sprintf("Server %d was the first to miss it, at %s.", missed.Server, c.when(missed.at)))
+		parts = append(parts, fmt.Sprintf("Server %d timed out first, at %s.", missed.Server, c.when(missed.at)))
 	}
 	if !o.quorum.agrees(func(id int) bool { return ran[id] || c.unseen(id) }) {
-		parts = append(parts, fmt.Sprintf("Beside it only %s ran, and it takes %s to elect another one.", serverList(sorted(ran)), o.quorum))
+		parts = append(parts, fmt.Sprintf("Apart from the leader, only %s ran, and an election needs %s.", serverList(sorted(ran)), o.quorum))
 	}
 	delete(stood, o.after.term)
 	if len(stood) > 0 {
@@ -126,5 +127,5 @@ func (c *cluster) elections(o outage) (then string, witnesses []int) {
 	if o.after.term == 0 {
 		return strings.Join(append(parts, "The recording ends without a leader."), " "), witnesses
 	}
-	return strings.Join(append(parts, fmt.Sprintf("Server %d leads term %d, which a majority knows since %s.", o.after.leader, o.after.term, c.when(o.to.at))), " "), witnesses
+	return strings.Join(append(parts, fmt.Sprintf("Server %d is leader of term %d, and reached a majority at %s.", o.after.leader, o.after.term, c.when(o.to.at))), " "), witnesses
 }

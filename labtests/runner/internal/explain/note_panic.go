@@ -9,9 +9,10 @@ import (
 )
 
 var panicRule = Rule{
-	ID: "panic", Title: "A panic", Section: "§7, Figure 2 (AppendEntries 2)",
-	Says: "An index that comes with a message, or was noted before, is held against both ends of the log before it is used: the log may be shorter by now, or begin behind a snapshot.",
-	Read: pageSnapshots,
+	ID: "panic", Title: "An index was out of range", Section: "§7, Figure 2 (AppendEntries 2)",
+	Says:  "An index is checked against both ends of the log before it is used.",
+	Check: "Can the index be below the snapshot or past the end of the log? Look at the line that the panic names.",
+	Read:  pageSnapshots,
 }
 
 var (
@@ -21,8 +22,9 @@ var (
 
 var processEnds = note{
 	Rule{
-		ID: "process-ends", Title: "The code ends the process", Section: "Figure 2 (Rules for Servers)",
-		Says: "A server goes on whatever messages and restarts bring. All servers of a test are in one process: a panic, log.Fatal or os.Exit in one of them ends them all.",
+		ID: "process-ends", Title: "The code panicked or exited", Section: "Figure 2 (Rules for Servers)",
+		Says:  "All servers of a test run in one process. A panic, log.Fatal or os.Exit in one server stops them all.",
+		Check: "Look at the line that the message or the stack trace names.",
 	}, lookForExits,
 }
 
@@ -58,9 +60,12 @@ func (c *cluster) ending() ending {
 	return exited
 }
 
-// ofService reports whether a panic is in the code above Raft. Where the text does not
-// say where it is, it may be in Raft.
-func (c *cluster) ofService() bool { return inService.MatchString(c.t.Events[c.bad].Text) }
+// ofService reports whether a panic is in the code above Raft. A panic without a
+// location is in the test's own goroutine, which runs the clerks if there are any.
+func (c *cluster) ofService() bool {
+	text := c.t.Events[c.bad].Text
+	return inService.MatchString(text) || c.clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
+}
 
 // deed is what a server did last before the process ended.
 type deed struct {
@@ -136,7 +141,7 @@ func (c *cluster) deedWords(d deed) string {
 	case d.Kind == trace.Enter:
 		return "was in " + called(d.Event)
 	case d.Kind == trace.Receive:
-		return fmt.Sprintf("had handed over index %d", d.Index)
+		return fmt.Sprintf("had applied index %d", d.Index)
 	case k == nil:
 		return "was started"
 	case d.Kind == trace.Handle && k.from < 0:
@@ -144,7 +149,7 @@ func (c *cluster) deedWords(d deed) string {
 	case d.Kind == trace.Handle:
 		return fmt.Sprintf("began to handle server %d's %s", k.from, requestWords(k.request))
 	}
-	return fmt.Sprintf("was given server %d's answer to its %s", k.to, requestWords(k.request))
+	return fmt.Sprintf("received server %d's reply to its %s", k.to, requestWords(k.request))
 }
 
 // behind tells of the snapshot that a server's log begins behind.
@@ -152,7 +157,7 @@ func (c *cluster) behind(d deed) (why string, witnesses []int) {
 	if d.snapshot.Event == nil || d.snapshot.at == d.at {
 		return "", nil
 	}
-	return fmt.Sprintf(" Its log may begin behind index %d, of which it has a snapshot (%s).", d.snapshot.Index, c.when(d.snapshot.at)), []int{d.snapshot.at}
+	return fmt.Sprintf(" It has a snapshot up to index %d (%s).", d.snapshot.Index, c.when(d.snapshot.at)), []int{d.snapshot.at}
 }
 
 // tellPanic is for an index that is not in a log. With gone it speaks only where the
@@ -167,11 +172,28 @@ func (c *cluster) tellPanic(report report, gone bool) {
 	}
 	why, witnesses := c.behind(d)
 	if k := c.calls[messageID(d.step)]; k != nil && plain(k.request) && k.request.Type == trace.AppendEntries && d.snapshot.Event != nil && k.request.Index < d.snapshot.Index {
-		why += fmt.Sprintf(" Index %d is not in it any more: such a message is late, or the two have not agreed on more yet, and nothing is wrong with it.", k.request.Index)
+		why += fmt.Sprintf(" prevLogIndex %d is inside that snapshot. Such a request is valid, and the handler must expect it.", k.request.Index)
 	} else if gone {
 		return
 	}
-	report(d.step, []int{d.server}, witnesses, "Last before the panic, at %s, server %d %s.%s", c.when(d.at), d.server, c.deedWords(d), why)
+	report(d.step, []int{d.server}, witnesses, "The test ended with %q. Just before that, at %s, server %d %s.%s", c.failure(), c.when(d.at), d.server, c.deedWords(d), why, c.panicAdvice(d))
+}
+
+// negativeIndex matches a panic at an index below 0.
+var negativeIndex = regexp.MustCompile(`\[:?-\d+`)
+
+// panicAdvice fits the panic rule to the index, and to whether the server has a snapshot.
+func (c *cluster) panicAdvice(d deed) adjustment {
+	return func(r *Rule) {
+		if d.snapshot.Event != nil {
+			return
+		}
+		r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", pageBackingUp
+		r.Check = "Did nextIndex fall below 1, or is prevLogIndex or nextIndex past the end of the log? Look at the line that the panic names."
+		if negativeIndex.MatchString(c.failure()) {
+			r.Check = "The index is negative. Did nextIndex fall below 1? Look at the line that the panic names."
+		}
+	}
 }
 
 func lookForExits(c *cluster, report report) {
@@ -189,9 +211,9 @@ func lookForExits(c *cluster, report report) {
 	why, witnesses := "", []int(nil)
 	switch {
 	case isNil.MatchString(text):
-		why = " What is nil there: a field that is set after its goroutines have begun, a map that nobody has made, the answer of a call that failed?"
+		why = " Look for a field that is set after the goroutines start, a map that was never made, or the reply of a failed call."
 	case !c.ofService():
 		why, witnesses = c.behind(d)
 	}
-	report(d.step, []int{d.server}, witnesses, "It ends with %q. Last before that, at %s, server %d %s.%s", text, c.when(d.at), d.server, c.deedWords(d), why)
+	report(d.step, []int{d.server}, witnesses, "The test ended with %q. Just before that, at %s, server %d %s.%s", text, c.when(d.at), d.server, c.deedWords(d), why)
 }

@@ -8,9 +8,10 @@ import (
 
 var voteRefused = note{
 	Rule{
-		ID: "vote-refused", Title: "Votes refused without a reason", Section: "§5.2, Figure 2 (RequestVote 2)",
-		Says: "A server that learns of a new term has not voted in it: votedFor is null again, and the first candidate whose log is as up to date as its own gets the vote.",
-		Read: pageTimers,
+		ID: "vote-refused", Title: "A valid candidate was denied votes", Section: "§5.2, Figure 2 (RequestVote 2)",
+		Says:  "In a new term, a server votes for the first candidate whose log is at least as up to date as its own.",
+		Check: "Is votedFor cleared when the term increases? Is lastLogIndex compared only when the last terms are equal?",
+		Read:  pageTimers,
 	}, lookForRefusedVotes,
 }
 
@@ -88,8 +89,8 @@ func lookForRefusedVotes(c *cluster, report report) {
 		}
 		if v.groundless(e) {
 			k := c.calls[e.Message.ID]
-			if refused[k.to] = append(refused[k.to], k); len(refused[k.to]) == enoughRefused {
-				c.tellRefused(refused[k.to], report)
+			if refused[k.to] = append(refused[k.to], k); len(refused[k.to]) >= enoughRefused && e.at >= c.workedAt {
+				c.tellRefused(refused[k.to][len(refused[k.to])-enoughRefused:], report)
 				return
 			}
 		}
@@ -104,6 +105,6 @@ func (c *cluster) tellRefused(refused []*call, report report) {
 	}
 	k := refused[0]
 	report(step{at: k.replied, Event: &c.t.Events[k.replied]}, []int{k.from, k.to}, witnesses,
-		"Server %d refuses server %d its vote in term %d. It was in term %d before, so that it cannot have voted in the new one, and the candidate's log ends at index %d of term %d, beyond which it has nothing. It does so %d times, until %s. Does votedFor keep the vote of an older term, or does a candidate take no notice of a higher one?",
+		"Server %d denied server %d its vote in term %d. It was in term %d before, so it had not voted in the new term. The candidate's log was up to date (lastLogIndex %d, lastLogTerm %d). This happened %d times, until %s.",
 		k.to, k.from, k.request.Term, k.shown, k.request.Index, k.request.LogTerm, len(refused), c.when(refused[len(refused)-1].replied))
 }

@@ -1,12 +1,17 @@
 package explain
 
-import "pontoon.dev/go-shim/trace"
+import (
+	"time"
+
+	"pontoon.dev/go-shim/trace"
+)
 
 var leaderStands = note{
 	Rule{
-		ID: "leader-stands", Title: "A leader stands for election", Section: "§5.2, Figure 2 (Rules for Servers)",
-		Says: "The election timeout is a follower's and a candidate's: a leader leads until it learns of a higher term.",
-		Read: pageTimers,
+		ID: "leader-stands", Title: "A leader started an election", Section: "§5.2, Figure 2 (Rules for Servers)",
+		Says:  "Only followers and candidates start elections.",
+		Check: "Does the election timer still fire while the server is leader?",
+		Read:  pageTimers,
 	}, lookForStandingLeaders,
 }
 
@@ -32,9 +37,9 @@ func lookForStandingLeaders(c *cluster, report report) {
 		case e.Kind == trace.Send && fromLeader(k.request):
 			spoke[k.from] = e
 		case e.Kind == trace.Send:
-			if led := spoke[k.from]; led.Event != nil && k.request.Term == led.Message.Term+1 && e.At-led.At < stall && c.lately(e) {
+			if led := spoke[k.from]; led.Event != nil && k.request.Term == led.Message.Term+1 && e.At-led.At < stall && c.lately(e) && c.hadMajority(led) {
 				report(e, []int{k.from}, []int{c.reigns[led.Message.Term].at, led.at},
-					"Server %d leads term %d, sends its last request as a leader at %s, and stands for election in term %d %v later, although nobody has told it of another term. Does its election timer go on while it leads?",
+					"Server %d was leader of term %d and sent a request at %s. It started an election in term %d only %v later, without having seen a higher term.",
 					k.from, led.Message.Term, c.when(led.at), k.request.Term, e.At-led.At)
 				return
 			}
@@ -45,4 +50,19 @@ func lookForStandingLeaders(c *cluster, report report) {
 			learn(k.from, k.reply.Term)
 		}
 	}
+}
+
+// recentReply is shorter than any election timeout and longer than a heartbeat interval.
+const recentReply = 250 * time.Millisecond
+
+// hadMajority reports whether a leader had recent replies from a majority when it sent a
+// request. A leader without them may step down (CheckQuorum) and then start an election.
+func (c *cluster) hadMajority(request step) bool {
+	replied := map[int]bool{request.Server: true}
+	for _, k := range c.calls {
+		if k.from == request.Server && k.arrived && (c.t.Events[k.returned].At-request.At).Abs() <= recentReply {
+			replied[k.to] = true
+		}
+	}
+	return len(replied) >= c.majority()
 }

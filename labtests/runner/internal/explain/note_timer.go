@@ -8,9 +8,10 @@ import (
 )
 
 var timerHeldRule = Rule{
-	ID: "timer-held", Title: "A server that never stands for election", Section: "§5.2, Figure 2 (Followers)",
-	Says: "A follower stands for election when it has heard from no leader for its timeout; a vote request that it refuses does not put that off.",
-	Read: pageTimers,
+	ID: "timer-held", Title: "A server never started an election", Section: "§5.2, Figure 2 (Followers)",
+	Says:  "A follower starts an election when its timeout passes. A rejected request does not reset the timer.",
+	Check: "Does RequestVote reset the election timer even when it rejects the vote?",
+	Read:  pageTimers,
 }
 
 var (
@@ -146,7 +147,7 @@ func lookForHeldTimers(c *cluster, report report) {
 	timeout := slices.Max(t.timeouts)
 	var longest *wait
 	for _, w := range t.ended {
-		if !c.tells[w.refused[0].to] && (longest == nil || w.length() > longest.length()) { // see timerReset
+		if !c.tells[w.refused[0].to] && w.to.at >= c.workedAt && (longest == nil || w.length() > longest.length()) { // see timerReset
 			longest = w
 		}
 	}
@@ -160,7 +161,7 @@ func lookForHeldTimers(c *cluster, report report) {
 		witnesses = append(witnesses, k.handled, k.replied)
 	}
 	report(longest.from, []int{id}, witnesses,
-		"From %s on server %d heard from no leader and gave no vote for %v, and did not stand for election. The longest timeout that is seen to run out in this test, with nothing arriving meanwhile, is %v. It got and refused %d requests in that time, never as far apart as that: they seem to set its election timer anew.",
+		"From %s on, server %d had no leader and granted no vote for %v, but started no election. The longest timeout in this test is %v. It rejected %d requests in that time, and they seem to have reset its timer.",
 		c.when(longest.from.at), id, longest.length().Round(time.Millisecond), timeout.Round(time.Millisecond), len(longest.refused))
 }
 
@@ -189,7 +190,7 @@ func lookForLongHeldTimers(c *cluster, report report) {
 	for _, id := range l.servers {
 		if !stood[id] && refused[id] >= 2 && !c.tells[id] { // see timerReset
 			report(l.from, []int{id}, nil,
-				"From %s on server %d heard from no leader for %s and did not stand for election; it refused %d vote requests meanwhile. If those set its election timer anew, it waits for ever.",
+				"From %s on, server %d had no leader for %s, but started no election. It rejected %d vote requests in that time.",
 				c.when(l.from.at), id, l.length().Round(time.Millisecond), refused[id])
 			return
 		}

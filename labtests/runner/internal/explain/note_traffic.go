@@ -10,9 +10,10 @@ import (
 
 var noHeartbeats = note{
 	Rule{
-		ID: "no-heartbeats", Title: "A leader that falls silent", Section: "§5.2, Figure 2 (Leaders)",
-		Says: "A leader sends every server an AppendEntries, empty if there is nothing to send, more often than the shortest election timeout.",
-		Read: pageTimers,
+		ID: "no-heartbeats", Title: "A leader stopped sending heartbeats", Section: "§5.2, Figure 2 (Leaders)",
+		Says:  "A leader sends AppendEntries to every server more often than the shortest election timeout.",
+		Check: "Does each follower get heartbeats from its own goroutine, without waiting for earlier replies?",
+		Read:  pageTimers,
 	}, lookForHeartbeats,
 }
 
@@ -55,14 +56,14 @@ func lookForHeartbeats(c *cluster, report report) {
 		}
 		pair := [2]int{reign.leader, e.Server}
 		began := max(spoke[pair], joined[pair], c.t.Events[reign.at].At)
-		if net.joined(reign.leader, e.Server) && e.At-began > silence {
+		if net.joined(reign.leader, e.Server) && e.At-began > silence && e.at >= c.workedAt {
 			why, witnesses := "", []int{reign.at}
 			if k := open[pair]; k != nil && (k.returned < 0 || k.returned > e.at) {
-				why = fmt.Sprintf(" Its request of %s has not returned by then: does it wait for that before it sends the next?", c.when(k.sent))
+				why = fmt.Sprintf(" Its request from %s had not returned yet.", c.when(k.sent))
 				witnesses = append(witnesses, k.sent, k.returned)
 			}
 			report(e, []int{reign.leader, e.Server}, witnesses,
-				"Server %d led term %d and could reach server %d, and sent it nothing for %v, until that stood for election in term %d.%s",
+				"Server %d was leader of term %d and connected to server %d, but sent it nothing for %v. That server then started an election in term %d.%s",
 				reign.leader, reign.term, e.Server, (e.At - began).Round(time.Millisecond), e.Message.Term, why)
 			return
 		}
@@ -85,9 +86,10 @@ func (c *cluster) deposes(e step, r *reign) bool {
 }
 
 var manyRPCsRule = Rule{
-	ID: "many-rpcs", Title: "Too many messages", Section: "§5.2, §5.3",
-	Says: "A leader sends heartbeats at its interval and entries when there are new ones, not whatever it can.",
-	Read: pageBackingUp,
+	ID: "many-rpcs", Title: "Too many RPCs were sent", Section: "§5.2, §5.3",
+	Says:  "A leader sends heartbeats at a fixed interval, and entries only when a follower needs them.",
+	Check: "Check the heartbeat interval. Does a loop resend without waiting? Does nextIndex advance after a success?",
+	Read:  pageBackingUp,
 }
 
 var (
@@ -129,7 +131,7 @@ func lookForStorm(c *cluster, report report) {
 	first, last := calls[0], calls[len(calls)-1]
 	begins := &c.t.Events[first.sent]
 	report(step{first.sent, begins}, []int{first.from, first.to}, []int{last.sent},
-		"Server %d sends server %d the same %s %d times in %v, from %s on: as soon as it has an answer, it seems, instead of at its interval.",
+		"Server %d sent server %d the same %s %d times in %v, from %s on.",
 		first.from, first.to, requestName(first.request), len(calls), (c.t.Events[last.sent].At - begins.At).Round(time.Microsecond), c.when(first.sent))
 }
 
@@ -172,6 +174,6 @@ func lookForTraffic(c *cluster, report report) {
 	}
 	took := c.t.Events[c.end-1].At - c.t.Events[c.begin].At
 	report(step{at: c.bad, Event: &c.t.Events[c.bad]}, []int{best.from}, nil,
-		"The test counts messages. There were %d requests in %v; the most, %d, were server %d's, of kind %s.",
+		"There were %d requests in %v. The largest share, %d, came from server %d (%s).",
 		total, took.Round(time.Millisecond), counts[best], best.from, best.what)
 }

@@ -14,9 +14,10 @@ const (
 
 var splitVotes = note{
 	Rule{
-		ID: "split-votes", Title: "Votes are split again and again", Section: "§5.2 (randomized election timeouts)",
-		Says: "Election timeouts are drawn anew at random for every election, from a range that is wide enough that one server is usually well ahead of the others.",
-		Read: pageTimers,
+		ID: "split-votes", Title: "Elections kept ending in split votes", Section: "§5.2 (randomized election timeouts)",
+		Says:  "Election timeouts come from a range wide enough that one server usually starts well before the others.",
+		Check: "Is the random range of the election timeout wide enough?",
+		Read:  pageTimers,
 	}, lookForSplitVotes,
 }
 
@@ -24,15 +25,16 @@ func lookForSplitVotes(c *cluster, report report) {
 	lookAtRivals(c, func(rounds [][]*candidacy, witnesses []int) {
 		first := rounds[0]
 		report(first[0].begins, contenders(rounds), witnesses,
-			"In %d terms in a row, from term %d on, two or more servers stood for election and nobody won.", len(rounds), first[0].term)
+			"In %d terms in a row, from term %d on, several servers were candidates and none won.", len(rounds), first[0].term)
 	}, func([]*candidacy) bool { return true })
 }
 
 var sameTimeouts = note{
 	Rule{
-		ID: "same-timeouts", Title: "Election timeouts that are not random", Section: "§5.2 (randomized election timeouts)",
-		Says: "Each server draws its election timeout at random, so that rarely two of them run out at the same moment.",
-		Read: pageTimers,
+		ID: "same-timeouts", Title: "Election timeouts were not random", Section: "§5.2 (randomized election timeouts)",
+		Says:  "Each server chooses a new random timeout for every election.",
+		Check: "Is the timeout random, and chosen again for each election? Do all servers use the same seed?",
+		Read:  pageTimers,
 	}, lookForSameTimeouts,
 }
 
@@ -43,7 +45,7 @@ func lookForSameTimeouts(c *cluster, report report) {
 	lookAtRivals(c, func(rounds [][]*candidacy, witnesses []int) {
 		first := rounds[0]
 		report(first[0].begins, contenders(rounds), witnesses,
-			"In %d terms in a row, from term %d on, %s began their elections within %v of each other: their timeouts are the same, or nearly so.",
+			"In %d terms in a row, from term %d on, %s started their elections within %v of each other.",
 			len(rounds), first[0].term, serverList(contenders(rounds)), together)
 	}, atTheSameTime)
 }

@@ -8,9 +8,10 @@ import (
 
 var votesUnused = note{
 	Rule{
-		ID: "votes-unused", Title: "Elected, and it does not lead", Section: "§5.2, Figure 2 (Candidates)",
-		Says: "A candidate leads as soon as it has the votes of more than half of all servers, itself included, whatever the others do.",
-		Read: pageTimers,
+		ID: "votes-unused", Title: "A candidate won a majority but did not become leader", Section: "§5.2, Figure 2 (Candidates)",
+		Says:  "A candidate becomes leader as soon as it has the votes of a majority, including its own.",
+		Check: "Does the candidate count its own vote? Does it wait for all replies instead of a majority?",
+		Read:  pageTimers,
 	}, lookForUnusedVotes,
 }
 
@@ -75,11 +76,11 @@ func lookForUnusedVotes(c *cluster, report report) {
 	for id := range c.n {
 		leave(id, c.t.Events[c.bad].At)
 	}
-	if len(unused) < enoughWon {
+	if len(unused) < enoughWon || unused[len(unused)-1].call.returned < c.workedAt {
 		return
 	}
-	k := unused[0].call
+	k := unused[len(unused)-1].call
 	report(step{at: k.returned, Event: &c.t.Events[k.returned]}, []int{k.from, k.to}, []int{k.sent, k.replied},
-		"Server %d has the votes of %d of %d servers in term %d, the last of them since %s, and does not lead. So it is %d times in this test. Does it wait for the others' answers, or count otherwise?",
+		"Server %d had the votes of %d of %d servers in term %d (%s), but did not become leader. This happened %d times.",
 		k.from, c.majority(), c.n, k.request.Term, c.when(k.returned), len(unused))
 }

@@ -8,7 +8,7 @@ var ends = []note{callStuck, emptySnapshot, goneIndex}
 // have led to it: the more special ones first. A rule may stand there twice, with the
 // stronger evidence further ahead.
 var notes = []note{
-	callStuck, panicked, processEnds, refusedStorm, storm, voteRefused, votesUnused, leaderStands, startsBehind, sameTimeouts, slowBackup, timerHeld, timerEarly, splitVotes, noHeartbeats, timerHeldLong, noLeader,
+	callStuck, panicked, processEnds, refusedStorm, storm, voteRefused, votesUnused, leaderStands, startsBehind, sameTimeouts, repairInterrupted, slowBackup, timerHeld, timerEarly, splitVotes, noHeartbeats, timerHeldLong, noLeader,
 	manyRPCs, refusedAgain, commitStalled, leftBehind, applyStalled, deposedStart,
 }
 

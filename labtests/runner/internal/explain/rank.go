@@ -40,13 +40,17 @@ func (b *breaches) add(e step, f Finding) {
 func (c *cluster) rank(said breaches) {
 	broken := c.found
 	c.found = nil
-	c.suspect(ends)
+	c.symptom, c.workedAt = symptomOf(c.failure()), c.lastWorked()
+	c.diverged = len(said.all[stateMachineSafety.rule.ID]) > 0
+	if c.symptom != wrongResult && c.symptom != stateTooLarge {
+		c.suspect(ends)
+	}
 	explained := len(c.found) > 0
 	mayEnd := c.causes(said)
 	var led, later, harmless []Finding
 	for _, f := range broken {
 		all := said.all[f.Rule.ID]
-		first := slices.IndexFunc(all, mayEnd)
+		first := slices.IndexFunc(all, func(b breach) bool { return c.fitsSymptom(b) && mayEnd(b) })
 		switch {
 		case explained && f.At >= c.found[0].At:
 			later = append(later, f)
@@ -60,9 +64,9 @@ func (c *cluster) rank(said breaches) {
 	inOrder(led)
 	c.causesFirst(led)
 	if len(led) == 0 {
-		c.suspect(notes)
+		c.suspect(c.fittingNotes())
 	}
-	if len(led)+len(c.found) == 0 {
+	if len(led)+len(c.found) == 0 && (c.symptom == noProgress || c.symptom == otherSymptom) {
 		c.suspect(faint)
 	}
 	c.found = slices.Concat(led, c.found, later, harmless)

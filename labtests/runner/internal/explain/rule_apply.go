@@ -11,9 +11,10 @@ import (
 
 var stateMachineSafety = check{
 	Rule{
-		ID: "state-machine-safety", Title: "All servers apply the same", Section: "§5.4.3, Figure 3 (State Machine Safety)",
-		Says: "If a server has applied an entry at an index, no other server ever applies another one there.",
-		Read: pageOutdated,
+		ID: "state-machine-safety", Title: "Two servers applied different commands at the same index", Section: "§5.4.3, Figure 3 (State Machine Safety)",
+		Says:  "No two servers apply different commands at the same index.",
+		Check: "Check log truncation, the follower's commitIndex, the log comparison in RequestVote, and persistence.",
+		Read:  pageOutdated,
 	}, watchStateMachines,
 }
 
@@ -28,7 +29,7 @@ func watchStateMachines(c *cluster, report report) watch {
 			one, other = "one command", "another"
 		}
 		report(e, []int{e.Server, before.Server}, []int{before.at},
-			"At index %d server %d applied %s (%s), and server %d applies %s.",
+			"At index %d, server %d applied %s (%s), but server %d applied %s.",
 			e.Index, before.Server, one, c.when(before.at), e.Server, other)
 	}
 }
@@ -64,9 +65,10 @@ func command(e *trace.Event) string {
 
 var applyOrder = check{
 	Rule{
-		ID: "apply-order", Title: "Entries are applied in order, each once", Section: "§5.3, Figure 2 (Rules for Servers, lastApplied)",
-		Says: "A server applies entry after entry: without gaps and none twice, beginning after a restart with the entry behind its snapshot.",
-		Read: pageApplies,
+		ID: "apply-order", Title: "Entries were applied out of order", Section: "§5.3, Figure 2 (Rules for Servers, lastApplied)",
+		Says:  "A server applies each entry once, in index order. After a snapshot it continues with the next index.",
+		Check: "Does only one goroutine send on applyCh? Does lastApplied advance with every entry and snapshot, and never go back?",
+		Read:  pageApplies,
 	}, watchApplyOrder,
 }
 
@@ -104,7 +106,7 @@ func watchApplyOrder(c *cluster, report report) watch {
 			}
 		}
 		if e.Kind == trace.Apply && s.up && e.Index != s.applied+1 && (e.Index != s.installing+1 || s.installing < s.applied) {
-			report(e, []int{s.id}, nil, "Server %d applies index %d after index %d.", s.id, e.Index, s.applied)
+			report(e, []int{s.id}, nil, "Server %d applied index %d after index %d.", s.id, e.Index, s.applied)
 		}
 		if e.Kind != trace.Receive || e.Server < 0 || !s.up {
 			return
@@ -132,18 +134,18 @@ func watchApplyOrder(c *cluster, report report) watch {
 		case !d.any && s.life > 1 && e.Index > 1 && sent[s.id] != nil && sent[s.id].request.Index+1 == e.Index && sent[s.id].request.Index > most[s.id]:
 			k := sent[s.id]
 			report(e, []int{s.id, k.from}, []int{k.sent, k.handled},
-				"The first entry that server %d applies%s is that of index %d. It was sent a snapshot up to index %d (%s), and has not handed that over before.",
+				"The first entry that server %d applied%s has index %d. It was sent a snapshot up to index %d (%s), but did not deliver it first.",
 				s.id, afterRestart(s), e.Index, k.request.Index, c.when(k.handled))
 		case !d.any && (s.life == 1 && e.Index != 1 || e.Index > max(most[s.id], s.installed)+1 && !c.tells[s.id] || c.noSnapshots && e.Index != 1):
-			report(e, []int{s.id}, []int{s.made}, "The first entry that server %d applies%s is that of index %d.", s.id, afterRestart(s), e.Index)
+			report(e, []int{s.id}, []int{s.made}, "The first entry that server %d applied%s has index %d.", s.id, afterRestart(s), e.Index)
 		case d.since > d.last && e.Index == d.since+1 && c.wanted(e, d.last+1): // the service took the older snapshot
 			report(e, []int{s.id}, []int{d.at},
-				"Server %d had applied what is up to index %d when it handed over an older snapshot, up to index %d (%s). That took the service back, and now index %d follows: what is between them is missing there.",
+				"Server %d had applied up to index %d, and then delivered an older snapshot, up to index %d (%s). Next it applied index %d, so the service is missing the entries in between.",
 				s.id, d.since, d.last, c.when(d.at), e.Index)
 		case d.any && !d.fits(e.Index) && e.Index > d.last:
-			report(e, []int{s.id}, []int{d.at}, "Server %d applies index %d after index %d: what is between them was left out.", s.id, e.Index, d.last)
+			report(e, []int{s.id}, []int{d.at}, "Server %d applied index %d after index %d, and skipped the entries in between.", s.id, e.Index, d.last)
 		case d.any && !d.fits(e.Index):
-			report(e, []int{s.id}, []int{d.at}, "Server %d applies index %d, and had applied index %d already (%s).", s.id, e.Index, d.last, c.when(d.at))
+			report(e, []int{s.id}, []int{d.at}, "Server %d applied index %d, but had already applied index %d (%s).", s.id, e.Index, d.last, c.when(d.at))
 		}
 		d.last, d.at, d.since, d.any = e.Index, e.at, 0, true
 		snapshots.of(s.id).recent = false
@@ -168,9 +170,10 @@ func afterRestart(s *server) string {
 
 var applyCommitted = check{
 	Rule{
-		ID: "apply-committed", Title: "Only committed entries are applied", Section: "§5.3, Figure 2 (commitIndex, lastApplied)",
-		Says: "A server applies an entry only when it is committed.",
-		Read: pageApplies,
+		ID: "apply-committed", Title: "An uncommitted entry was applied", Section: "§5.3, Figure 2 (commitIndex, lastApplied)",
+		Says:  "A server applies an entry only after it is committed.",
+		Check: "Is matchIndex set only after a successful reply? Does the applier stop at commitIndex?",
+		Read:  pageApplies,
 	}, watchApplyCommitted,
 }
 
@@ -178,11 +181,11 @@ func watchApplyCommitted(c *cluster, report report) watch {
 	return func(e step) {
 		s := c.server(e.Server)
 		if e.Kind == trace.Apply && s.up && e.Index > s.commit {
-			report(e, []int{s.id}, nil, "Server %d applies index %d, and its commit index is %d.", s.id, e.Index, s.commit)
+			report(e, []int{s.id}, nil, "Server %d applied index %d, but its commitIndex is %d.", s.id, e.Index, s.commit)
 		}
 		if e.Kind == trace.Receive && !e.Flag && c.hearsAll() && e.Index > c.ceiling && c.announcing(e) == nil {
 			report(e, []int{e.Server}, nil,
-				"Server %d applies index %d. The highest index that %d of %d servers have acknowledged to any leader is %d, so that this one cannot be committed.",
+				"Server %d applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
 				e.Server, e.Index, c.majority(), c.n, c.ceiling)
 		}
 	}
@@ -190,8 +193,9 @@ func watchApplyCommitted(c *cluster, report report) watch {
 
 var startIndex = check{
 	Rule{
-		ID: "start-index", Title: "Start says where a command will stand", Section: "§5.3 (and the labs' interface)",
-		Says: "A leader's Start puts the command into its log and returns its index, which is 1 or more, and the term; any other server's returns false.",
+		ID: "start-index", Title: "Start returned a wrong index", Section: "§5.3 (and the labs' interface)",
+		Says:  "On a leader, Start appends the command and returns its index, counted from 1. On other servers it returns false.",
+		Check: "Does Start append the entry and compute its index under one lock? Is the first index 1?",
 	}, watchStart,
 }
 
@@ -213,22 +217,23 @@ func watchStart(c *cluster, report report) watch {
 		switch {
 		case !raw.Flag:
 		case again:
-			report(e, []int{e.Server}, []int{before}, "Server %d leads term %d, and its Start returns index %d, as it did at %s already.", e.Server, term, index, c.when(before))
+			report(e, []int{e.Server}, []int{before}, "On server %d, leader of term %d, Start returned index %d a second time (first at %s).", e.Server, term, index, c.when(before))
 		case index > 0:
 			taken[is] = e.at
 		case term > 0:
-			report(e, []int{e.Server}, nil, "Server %d leads term %d, and its Start returns index %d. The labs count commands from 1.", e.Server, term, index)
+			report(e, []int{e.Server}, nil, "On server %d, leader of term %d, Start returned index %d. The labs count from 1.", e.Server, term, index)
 		default:
-			report(e, []int{e.Server}, nil, "Start is not written yet: it returns index %d, term %d and says that it leads.", index, term)
+			report(e, []int{e.Server}, nil, "Start returned index %d, term %d and true. It seems to be unimplemented.", index, term)
 		}
 	}
 }
 
 var noNoop = check{
 	Rule{
-		ID: "no-noop", Title: "No entries of Raft's own in the labs", Section: "§8 (and the labs' tests)",
-		Says: "The labs want the first command at index 1 and every index to hold a command: a leader must not open its term with an empty entry, although §8 recommends it.",
-		Read: pageNoop,
+		ID: "no-noop", Title: "The first command did not get index 1", Section: "§8 (and the labs' tests)",
+		Says:  "The labs require the first command at index 1 and a command at every index, so a leader must not append a no-op.",
+		Check: "Does a new leader append an empty entry? Does Start return an index that is too high by one?",
+		Read:  pageNoop,
 	}, watchNoop,
 }
 
@@ -242,7 +247,7 @@ func watchNoop(c *cluster, report report) watch {
 	return func(e step) {
 		if e.Kind == trace.Propose && e.Flag && e.Index == lowest && lowest > 1 && !c.changes {
 			report(e, []int{e.Server}, nil,
-				"The first command that any server took has index %d, given by server %d in term %d: what is before it is no command of the test.", e.Index, e.Server, e.Term)
+				"The first command got index %d, from server %d in term %d.", e.Index, e.Server, e.Term)
 		}
 	}
 }

@@ -69,9 +69,10 @@ func (c *cluster) hearsAll() bool {
 
 var commitCurrentTerm = check{
 	Rule{
-		ID: "commit-current-term", Title: "Only entries of the present term are committed by counting", Section: "§5.4.2, Figure 8, Figure 2 (Leaders)",
-		Says: "A leader commits an entry because a majority has it only if the entry is of its own term; older ones are committed along with such an entry.",
-		Read: pageFigure8,
+		ID: "commit-current-term", Title: "A leader committed an entry of an older term by counting replicas", Section: "§5.4.2, Figure 8, Figure 2 (Leaders)",
+		Says:  "A leader commits by counting replicas only if the entry is from its current term.",
+		Check: "Before you set commitIndex to N, do you check that log[N].term equals currentTerm?",
+		Read:  pageFigure8,
 	}, watchCommitTerm,
 }
 
@@ -97,7 +98,7 @@ func (c *cluster) everywhere(r *reign, index uint64) bool {
 }
 
 func watchCommitTerm(c *cluster, report report) watch {
-	const because = "Server %d leads term %d and commits index %d, whose entry is of term %d: although a majority may have it, the leader of a later term can still overwrite it."
+	const because = "Server %d, leader of term %d, committed index %d, an entry of term %d. A later leader can still overwrite that entry."
 	return func(e step) {
 		s := c.server(e.Server)
 		if e.Kind == trace.Commit && s.up && e.Role == trace.Leader && e.LogTerm > 0 && e.LogTerm < s.term {
@@ -116,8 +117,9 @@ func watchCommitTerm(c *cluster, report report) watch {
 
 var commitMajority = check{
 	Rule{
-		ID: "commit-majority", Title: "Committed is what a majority holds", Section: "§5.3, §5.4.2, Figure 2 (Leaders)",
-		Says: "A leader commits an entry only once it is on the stable storage of more than half of all servers.",
+		ID: "commit-majority", Title: "A leader committed an entry that no majority had", Section: "§5.3, §5.4.2, Figure 2 (Leaders)",
+		Says:  "A leader commits an entry only when more than half of all servers have stored it.",
+		Check: "Is matchIndex set only after a successful reply, from that request's prevLogIndex and entries? Is it reset after an election?",
 	}, watchCommitMajority,
 }
 
@@ -136,13 +138,13 @@ func watchCommitMajority(c *cluster, report report) watch {
 			}
 			if !q.agrees(func(id int) bool { return have[id] }) {
 				report(e, append(sorted(have), s.id), []int{s.roleAt},
-					"Server %d, leader of term %d, commits index %d; its entry of term %d is durable on %s alone, and that takes %s.",
+					"Server %d, leader of term %d, committed index %d. That entry, of term %d, was stored only on %s. A commit needs %s.",
 					s.id, s.term, e.Index, e.LogTerm, serverList(sorted(have)), q)
 			}
 		}
 		if r := c.announcing(e); r != nil && e.Index > c.ceiling {
 			report(e, []int{r.leader}, []int{r.at},
-				"Server %d, leader of term %d, applies index %d and announces it as committed. A majority, %d of %d servers, has acknowledged its log up to index %d only.",
+				"Server %d, leader of term %d, committed and applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
 				r.leader, r.term, e.Index, c.majority(), c.n, c.ceiling)
 		}
 		r, commit := c.announced(e)
@@ -152,7 +154,7 @@ func watchCommitMajority(c *cluster, report report) watch {
 		if agreed := c.agreed(r); commit > agreed {
 			witnesses := slices.Sorted(maps.Values(r.ackAt))
 			report(e, append(sorted(c.having(r, commit)), r.leader), witnesses,
-				"Server %d, leader of term %d, says that index %d is committed. A majority, %d of %d servers, has acknowledged its log up to index %d only.",
+				"Server %d, leader of term %d, sent leaderCommit %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
 				r.leader, r.term, commit, c.majority(), c.n, agreed)
 		}
 	}
@@ -200,9 +202,10 @@ func (c *cluster) settle(s *server, e step) {
 
 var commitVerified = check{
 	Rule{
-		ID: "commit-verified", Title: "A follower commits what the message verified", Section: "§5.3, Figure 2 (AppendEntries 5)",
-		Says: "A follower's commit index is at most the smaller of leaderCommit and the index of the last entry that the same message brought or checked.",
-		Read: pageOutdated,
+		ID: "commit-verified", Title: "A follower committed an unverified entry", Section: "§5.3, Figure 2 (AppendEntries 5)",
+		Says:  "A follower's commitIndex is at most leaderCommit, and at most the last index that the request covered.",
+		Check: "Is commitIndex set to min(leaderCommit, prevLogIndex + number of entries)?",
+		Read:  pageOutdated,
 	}, watchCommitVerified,
 }
 
@@ -213,12 +216,12 @@ func watchCommitVerified(c *cluster, report report) watch {
 			return
 		}
 		if e.Index > c.highest && e.Index > c.snapshots {
-			report(e, []int{s.id}, nil, "Server %d, a follower, commits index %d; no leader has committed more than index %d so far.", s.id, e.Index, c.highest)
+			report(e, []int{s.id}, nil, "Server %d, a follower, committed index %d. No leader had committed past index %d.", s.id, e.Index, c.highest)
 			return
 		}
 		if done, known := c.committed[e.Index]; known && differ(done.term, s.log.term(e.Index)) {
 			report(e, []int{s.id, done.server}, []int{done.at},
-				"Server %d, a follower, commits its entry of term %d at index %d; what server %d committed there (%s) is of term %d. Its own entry was not verified by the message.",
+				"Server %d, a follower, committed its entry of term %d at index %d. The entry that server %d committed there (%s) has term %d.",
 				s.id, s.log.term(e.Index), e.Index, done.server, c.when(done.at), done.term)
 		}
 	}
@@ -226,8 +229,9 @@ func watchCommitVerified(c *cluster, report report) watch {
 
 var commitForward = check{
 	Rule{
-		ID: "commit-forward", Title: "The commit index moves forward, within the log", Section: "§5.3, Figure 2 (commitIndex)",
-		Says: "A server's commit index never falls, and never passes the end of its log.",
+		ID: "commit-forward", Title: "commitIndex went down or past the end of the log", Section: "§5.3, Figure 2 (commitIndex)",
+		Says:  "commitIndex never decreases and never passes the last log index.",
+		Check: "Can a stale request lower commitIndex? Is it limited to the last new entry?",
 	}, watchCommitForward,
 }
 
@@ -239,18 +243,19 @@ func watchCommitForward(c *cluster, report report) watch {
 		}
 		switch {
 		case e.Index < s.commit:
-			report(e, []int{s.id}, nil, "Server %d's commit index falls from %d to %d.", s.id, s.commit, e.Index)
+			report(e, []int{s.id}, nil, "Server %d's commitIndex went from %d to %d.", s.id, s.commit, e.Index)
 		case e.Index > s.log.last():
-			report(e, []int{s.id}, nil, "Server %d commits index %d, and its log ends at %d.", s.id, e.Index, s.log.last())
+			report(e, []int{s.id}, nil, "Server %d committed index %d, but its log ends at index %d.", s.id, e.Index, s.log.last())
 		}
 	}
 }
 
 var leaderCompleteness = check{
 	Rule{
-		ID: "leader-completeness", Title: "Leaders have all that is committed", Section: "§5.4, Figure 3 (Leader Completeness)",
-		Says: "What was committed in one term is in the log of the leader of every later term.",
-		Read: pageFigure8,
+		ID: "leader-completeness", Title: "A new leader was missing a committed entry", Section: "§5.4, Figure 3 (Leader Completeness)",
+		Says:  "The leader of a term has every entry that was committed in an earlier term.",
+		Check: "Check the log comparison in RequestVote, and the rule for advancing commitIndex.",
+		Read:  pageFigure8,
 	}, watchCompleteness,
 }
 
@@ -260,7 +265,7 @@ func watchCompleteness(c *cluster, report report) watch {
 			return
 		}
 		report(e, []int{r.leader, done.server}, witnesses,
-			"Server %d leads term %d, and its log %s; server %d had committed index %d, of term %d, in term %d.",
+			"Server %d is leader of term %d, and its log %s. Server %d had committed index %d, of term %d, in term %d.",
 			r.leader, r.term, has(log, index), done.server, index, done.term, done.by)
 	}
 	return func(e step) {

@@ -4,8 +4,9 @@ import "pontoon.dev/go-shim/trace"
 
 var durableAnswer = check{
 	Rule{
-		ID: "durable-answer", Title: "Durable before the answer", Section: "Figure 2 (State: updated on stable storage before responding to RPCs)",
-		Says: "A server's term, its vote and the entries that it acknowledges are on stable storage before its answer leaves.",
+		ID: "durable-answer", Title: "A server replied before it persisted its state", Section: "Figure 2 (State: updated on stable storage before responding to RPCs)",
+		Says:  "currentTerm, votedFor and the log are persisted before the reply is sent.",
+		Check: "Do you persist after every change of currentTerm, votedFor or the log, before you reply?",
 	}, watchDurableAnswer,
 }
 
@@ -19,19 +20,19 @@ func watchDurableAnswer(c *cluster, report report) watch {
 		switch {
 		case k.reply.Term > s.disk.term && k.reply.Term <= s.term:
 			report(e, []int{s.id, k.from}, []int{s.roleAt, k.handled},
-				"Server %d answers %s of server %d in term %d, and that term is not on its stable storage yet: a crash now would forget it.",
+				"Server %d replied to %s from server %d in term %d before it persisted that term.",
 				s.id, what, k.from, k.reply.Term)
 		case k.granted() && s.disk.voted && s.disk.term == k.request.Term && s.disk.vote != k.from:
 			report(e, []int{s.id, k.from}, []int{s.votedAt, s.persistedAt, k.handled},
-				"Server %d grants server %d its vote in term %d, and what it has on stable storage of that term is %s: a crash now would let it vote again.",
+				"Server %d voted for server %d in term %d, but its persisted state has %s. After a crash it could vote again.",
 				s.id, k.from, k.request.Term, votedFor(s.disk.vote))
 		case k.granted() && s.votedIn == k.request.Term && s.votedAt > k.handled && s.persistedAt < s.votedAt:
 			report(e, []int{s.id, k.from}, []int{s.votedAt, k.handled},
-				"Server %d grants server %d its vote in term %d before the vote is on stable storage: a crash now would let it vote again.",
+				"Server %d voted for server %d in term %d before it persisted the vote. After a crash it could vote again.",
 				s.id, k.from, k.request.Term)
 		case k.request.Type == trace.AppendEntries && k.reply.OK && k.request.Entries > 0 && covered(k.request) >= s.disk.dirty && covered(k.request) <= s.log.last() && s.term == k.request.Term:
 			report(e, []int{s.id, k.from}, []int{k.handled},
-				"Server %d acknowledges entries up to %d to server %d, and those from %d on are not on its stable storage yet: a crash now would lose them, after the leader has counted them.",
+				"Server %d acknowledged entries up to index %d to server %d before it persisted the entries from index %d on.",
 				s.id, covered(k.request), k.from, max(s.disk.dirty, k.request.Index+1))
 		}
 	}
@@ -46,8 +47,9 @@ func votedFor(id int) string {
 
 var durableLog = check{
 	Rule{
-		ID: "durable-log", Title: "What was acknowledged stays", Section: "§5.3, Figure 2 (log[] is persistent)",
-		Says: "Entries that a server has acknowledged are still in its log after a restart, and until a leader of a later term replaces them.",
+		ID: "durable-log", Title: "Acknowledged entries were lost in a restart", Section: "§5.3, Figure 2 (log[] is persistent)",
+		Says:  "Entries that a server has acknowledged are still in its log after a restart.",
+		Check: "Do Start and AppendEntries persist after they change the log? Does Make restore it? Are all fields of an entry exported?",
 	}, watchDurableLog,
 }
 
@@ -61,28 +63,28 @@ func watchDurableLog(c *cluster, report report) watch {
 			}
 			if e.Index < kept {
 				report(e, []int{s.id}, []int{s.tailAt, s.certain.at},
-					"Server %d had its log up to index %d on stable storage, comes back after a crash, and its log ends at index %d: a leader may have counted what it lost.",
+					"Server %d had persisted its log up to index %d. After a restart, its log ends at index %d.",
 					s.id, kept, e.Index)
 			}
 		}
 		if k := c.sentBy(e); k != nil && k.request.Type == trace.RequestVote && s.tailAt < s.made {
 			if now := (position{k.request.LogTerm, k.request.Index}); now.less(s.tail) {
 				report(e, []int{s.id}, []int{s.tailAt, s.made},
-					"Server %d acknowledged its log up to index %d, of term %d (%s), was restarted, and asks for votes with a log that ends at index %d of term %d: the log has to be on stable storage before the answer leaves.",
+					"Server %d acknowledged index %d, of term %d (%s). After a restart, it asked for votes with lastLogIndex %d and lastLogTerm %d.",
 					s.id, s.tail.index, s.tail.term, c.when(s.tailAt), now.index, now.term)
 			}
 		}
 		if k := c.sentBy(e); k != nil && k.request.Type == trace.RequestVote && s.countedAt >= 0 && s.countedAt < s.made {
 			if now := (position{k.request.LogTerm, k.request.Index}); now.less(s.counted) {
 				report(e, []int{s.id}, []int{s.countedAt, s.made},
-					"Server %d led term %d and committed index %d (%s), for which it had to count itself, was restarted, and asks for votes with a log that ends at index %d of term %d: what Start appends has to be on stable storage, too.",
+					"Server %d, leader of term %d, committed index %d (%s) by counting its own copy. After a restart, it asked for votes with lastLogIndex %d and lastLogTerm %d.",
 					s.id, s.counted.term, s.counted.index, c.when(s.countedAt), now.index, now.term)
 			}
 		}
 		k := c.repliedBy(e)
 		if gone := c.refusedOwn(k); gone && c.server(k.to).tailAt < c.server(k.to).made {
 			report(e, []int{k.to, k.from}, []int{c.server(k.to).tailAt, c.server(k.to).made, k.sent},
-				"Server %d acknowledged index %d to server %d (%s), was restarted, and says now that it has no such entry at index %d: the log has to be on stable storage before the answer leaves.",
+				"Server %d acknowledged index %d to server %d (%s). After a restart, it rejected prevLogIndex %d.",
 				k.to, k.tail.index, k.from, c.when(c.server(k.to).tailAt), k.request.Index)
 		}
 	}

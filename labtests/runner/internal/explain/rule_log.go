@@ -4,8 +4,9 @@ import "pontoon.dev/go-shim/trace"
 
 var leaderAppendOnly = check{
 	Rule{
-		ID: "leader-append-only", Title: "A leader only appends", Section: "§5.3, Figure 3 (Leader Append-Only)",
-		Says: "A leader never overwrites or deletes entries of its own log while it leads.",
+		ID: "leader-append-only", Title: "A leader changed its own log", Section: "§5.3, Figure 3 (Leader Append-Only)",
+		Says:  "A leader never overwrites or deletes entries in its log.",
+		Check: "Does the leader handle an AppendEntries without stepping down? Do you build requests under the lock, with a copy of the entries?",
 	}, watchLeaderLog,
 }
 
@@ -15,9 +16,9 @@ func watchLeaderLog(c *cluster, report report) watch {
 		if s.up && s.role == trace.Leader {
 			switch {
 			case e.Kind == trace.Truncate:
-				report(e, []int{s.id}, []int{s.roleAt}, "Server %d leads term %d and cuts its own log from index %d on.", s.id, s.term, e.Index)
+				report(e, []int{s.id}, []int{s.roleAt}, "Server %d, leader of term %d, truncated its log from index %d on.", s.id, s.term, e.Index)
 			case e.Kind == trace.Append && e.Index <= s.log.last():
-				report(e, []int{s.id}, []int{s.roleAt}, "Server %d leads term %d and overwrites index %d of its own log, which reaches to %d.", s.id, s.term, e.Index, s.log.last())
+				report(e, []int{s.id}, []int{s.roleAt}, "Server %d, leader of term %d, overwrote index %d of its log, which ends at index %d.", s.id, s.term, e.Index, s.log.last())
 			}
 		}
 		if e.Kind != trace.Send || !fromLeader(e.Message) || c.past(e) {
@@ -30,7 +31,7 @@ func watchLeaderLog(c *cluster, report report) watch {
 		differs := func(index, term uint64) {
 			if before, known := r.said[index]; known && term > 0 && before.term != term {
 				report(e, []int{e.Server}, []int{before.at},
-					"Server %d leads term %d; its entry at index %d was of term %d (in a message at %s) and is of term %d in this one.",
+					"Server %d is leader of term %d. Its entry at index %d had term %d in a request at %s, and has term %d in this request.",
 					e.Server, r.term, index, before.term, c.when(before.at), term)
 			}
 		}
@@ -52,9 +53,10 @@ func (c *cluster) leaderLog(s *server, peer int) *journal {
 
 var keepMatching = check{
 	Rule{
-		ID: "keep-matching", Title: "An outdated AppendEntries cuts nothing", Section: "§5.3, Figure 2 (AppendEntries 3)",
-		Says: "A follower deletes entries only where one of the leader's entries conflicts with its own; a short or late message is no conflict.",
-		Read: pageOutdated,
+		ID: "keep-matching", Title: "A stale AppendEntries truncated the log", Section: "§5.3, Figure 2 (AppendEntries 3)",
+		Says:  "A follower deletes entries only if one of them conflicts with a new entry.",
+		Check: "Does AppendEntries truncate only at the first entry that has the same index and a different term?",
+		Read:  pageOutdated,
 	}, watchKeepMatching,
 }
 
@@ -66,10 +68,10 @@ func watchKeepMatching(c *cluster, report report) watch {
 			switch {
 			case e.Index > log.last():
 				report(e, []int{s.id, e.Peer}, nil,
-					"Server %d cuts its log from index %d on because of server %d, whose log ends at %d: nothing there can conflict.", s.id, e.Index, e.Peer, log.last())
+					"Server %d truncated its log from index %d on, after a request from server %d. That leader's log ends at index %d, so there was no conflict.", s.id, e.Index, e.Peer, log.last())
 			case theirs != 0 && theirs == s.log.term(e.Index):
 				report(e, []int{s.id, e.Peer}, nil,
-					"Server %d cuts its log from index %d on because of server %d, whose entry there is the same, of term %d: only a conflicting one may be cut.", s.id, e.Index, e.Peer, theirs)
+					"Server %d truncated its log from index %d on, after a request from server %d. Both entries at that index have term %d, so there was no conflict.", s.id, e.Index, e.Peer, theirs)
 			}
 		}
 		k := c.repliedBy(e)
@@ -79,7 +81,7 @@ func watchKeepMatching(c *cluster, report report) watch {
 		to := c.server(k.to)
 		if old := to.shorter; c.refusedOwn(k) && to.tailAt > to.made && old != nil {
 			report(e, []int{k.to, k.from}, []int{to.tailAt, k.sent, old.sent, old.handled, old.replied},
-				"Server %d acknowledged its log up to index %d to server %d in term %d (%s), and refuses an AppendEntries of the same leader after index %d: the entry is gone. In between it took a message that ended at %d, and must have cut its log there.",
+				"Server %d acknowledged index %d to server %d in term %d (%s). Later it rejected prevLogIndex %d from the same leader, so the entry was gone. In between, it accepted a request that ended at index %d.",
 				k.to, k.tail.index, k.from, k.request.Term, c.when(to.tailAt), k.request.Index, covered(old.request))
 		}
 	}
@@ -97,8 +99,9 @@ func (c *cluster) installs(e step) bool {
 
 var consistencyCheck = check{
 	Rule{
-		ID: "consistency-check", Title: "The entry before the new ones must match", Section: "§5.3, Figure 2 (AppendEntries 2)",
-		Says: "A follower refuses an AppendEntries unless its log has an entry of prevLogTerm at prevLogIndex.",
+		ID: "consistency-check", Title: "A follower accepted an AppendEntries that did not match its log", Section: "§5.3, Figure 2 (AppendEntries 2)",
+		Says:  "A follower rejects an AppendEntries unless its entry at prevLogIndex has the term prevLogTerm.",
+		Check: "Do you check prevLogIndex and prevLogTerm for every AppendEntries, including heartbeats, before you update commitIndex?",
 	}, watchConsistency,
 }
 
@@ -114,10 +117,10 @@ func watchConsistency(c *cluster, report report) watch {
 			switch {
 			case prev > s.log.last():
 				report(e, []int{s.id, e.Peer}, nil,
-					"Server %d appends entry %d of server %d, and its log ends at %d: there is a gap.", s.id, e.Index, e.Peer, s.log.last())
+					"Server %d appended index %d from server %d, but its log ended at index %d.", s.id, e.Index, e.Peer, s.log.last())
 			case log != nil && differ(log.term(prev), s.log.term(prev)) && s.accepting(func(m *trace.Message) bool { return m.Index < prev }) == nil:
 				report(e, []int{s.id, e.Peer}, nil,
-					"Server %d appends entry %d of server %d; before it, at index %d, its own log has an entry of term %d and the leader's one of term %d.",
+					"Server %d appended index %d from server %d. At index %d, its own entry has term %d and the leader's has term %d.",
 					s.id, e.Index, e.Peer, prev, s.log.term(prev), log.term(prev))
 			}
 		}
@@ -127,7 +130,7 @@ func watchConsistency(c *cluster, report report) watch {
 			}
 			if k := s.accepting(wrong); k != nil {
 				report(e, []int{s.id, k.from}, []int{k.sent, k.handled},
-					"Server %d takes the commit index of %s of server %d, which comes after index %d of term %d; its own log %s, so that it should have said no.",
+					"Server %d used leaderCommit from %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log %s.",
 					s.id, request(k.request), k.from, k.request.Index, k.request.LogTerm, has(&s.log, k.request.Index))
 			}
 		}
@@ -140,7 +143,7 @@ func watchConsistency(c *cluster, report report) watch {
 		}
 		if k := unfit[s.id]; handsOver(e) && k != nil && k.toLife == s.life && (k.reply == nil || k.reply.OK) && !c.tells[s.id] && e.Index <= k.request.Commit && e.Index > max(lawful[s.id], s.ruled) {
 			report(e, []int{s.id, k.from}, []int{k.sent, k.handled},
-				"Server %d takes the commit index of %s of server %d, which comes after index %d of term %d, and applies index %d; its own log has an entry of term %d at index %d, so that it should have said no.",
+				"Server %d used leaderCommit from %s from server %d with prevLogIndex %d and prevLogTerm %d, and applied index %d. Its own log has an entry of term %d at index %d.",
 				s.id, request(k.request), k.from, k.request.Index, k.request.LogTerm, e.Index, k.tail.term, k.tail.index)
 		}
 		c.raiseReach(reach, e)
@@ -153,16 +156,16 @@ func watchConsistency(c *cluster, report report) watch {
 		case c.tells[k.to] && to.term == m.Term && m.Index > to.log.base &&
 			(m.Index > to.log.last() && m.Index > to.commit || differ(to.log.term(m.Index), m.LogTerm)):
 			report(e, []int{k.to, k.from}, []int{k.sent, k.handled},
-				"Server %d says yes to %s of server %d after index %d of term %d; its own log %s.",
+				"Server %d accepted %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log %s.",
 				k.to, request(m), k.from, m.Index, m.LogTerm, has(&to.log, m.Index))
 		case !c.tells[k.to] && !c.verified(k):
 		case !c.tells[k.to] && k.alone && c.mismatch(k):
 			report(e, []int{k.to, k.from}, []int{to.tailAt, k.sent, k.handled},
-				"Server %d says yes to %s of server %d after index %d of term %d; its own log has an entry of term %d at index %d (%s), so that it should have said no.",
+				"Server %d accepted %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log has an entry of term %d at index %d (%s).",
 				k.to, request(m), k.from, m.Index, m.LogTerm, k.tail.term, k.tail.index, c.when(to.tailAt))
 		case !c.tells[k.to] && !c.opaque && k.alone && to.busy == 1 && m.Index > reach[k.to]:
 			report(e, []int{k.to, k.from}, []int{k.sent, k.handled},
-				"Server %d says yes to %s of server %d after index %d, and nothing that it was sent so far reaches beyond index %d: it cannot have that entry.",
+				"Server %d accepted %s from server %d with prevLogIndex %d. It had received entries only up to index %d.",
 				k.to, request(m), k.from, m.Index, reach[k.to])
 		}
 	}

@@ -22,9 +22,10 @@ func has(j *journal, index uint64) string {
 
 var conflictReplaced = check{
 	Rule{
-		ID: "conflict-replaced", Title: "Conflicting entries are replaced", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
-		Says: "A follower that accepts an AppendEntries has all of its entries afterwards, in place of its own that conflict.",
-		Read: pageOutdated,
+		ID: "conflict-replaced", Title: "A follower kept a conflicting entry", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
+		Says:  "A follower that accepts an AppendEntries replaces its conflicting entries with the leader's.",
+		Check: "Does AppendEntries delete a conflicting entry and all entries after it?",
+		Read:  pageOutdated,
 	}, watchConflict,
 }
 
@@ -37,7 +38,7 @@ func watchConflict(c *cluster, report report) watch {
 			k := s.accepting(func(m *trace.Message) bool { return m.Index < prev })
 			if log := c.leaderLog(s, e.Peer); k != nil && log != nil && differ(log.term(prev), s.log.term(prev)) {
 				report(e, []int{s.id, k.from}, []int{k.sent, k.handled},
-					"Server %d is sent entries from index %d on by server %d, keeps its own of term %d at index %d, where the leader's is of term %d, and appends index %d behind it.",
+					"Server %d received entries from index %d on from server %d. It kept its entry of term %d at index %d, where the leader's has term %d, and appended index %d.",
 					s.id, k.request.Index+1, k.from, s.log.term(prev), prev, log.term(prev), e.Index)
 			}
 		}
@@ -51,7 +52,7 @@ func watchConflict(c *cluster, report report) watch {
 		}
 		if end > to.log.last() || differ(to.log.term(end), m.EntriesTerm) {
 			report(e, []int{k.to, k.from}, []int{k.sent, k.handled},
-				"Server %d says yes to entries up to index %d of term %d from server %d, and its own log %s.",
+				"Server %d accepted entries up to index %d, of term %d, from server %d. Its own log %s.",
 				k.to, end, m.EntriesTerm, k.from, has(&to.log, end))
 		}
 	}
@@ -85,16 +86,17 @@ func watchKept(c *cluster, report report) watch {
 			return
 		}
 		report(e, []int{e.Server, k.from}, []int{k.sent, k.handled, before.at},
-			"Server %d is sent %s by server %d, leader of term %d (%s). Index %d is %s there, which server %d has applied; server %d applies %s, and must have kept its own entry.",
+			"Server %d received %s from server %d, leader of term %d (%s). The leader's command at index %d is %s, which server %d applied. Server %d applied %s instead.",
 			e.Server, span(m.Index+1, covered(m)), k.from, m.Term, c.when(k.handled), e.Index, command(before.Event), before.Server, e.Server, command(e.Event))
 	}
 }
 
 var ackVerified = check{
 	Rule{
-		ID: "ack-verified", Title: "An answer speaks of what the message covered", Section: "§5.3, Figure 2 (matchIndex)",
-		Says: "A follower's yes to an AppendEntries stands for prevLogIndex and the entries sent, not for whatever its log has behind them.",
-		Read: pageOutdated,
+		ID: "ack-verified", Title: "A follower acknowledged more than the request covered", Section: "§5.3, Figure 2 (matchIndex)",
+		Says:  "A successful reply covers only prevLogIndex and the entries of the request.",
+		Check: "Is matchIndex computed as prevLogIndex plus the number of entries in that request?",
+		Read:  pageOutdated,
 	}, watchAck,
 }
 
@@ -107,7 +109,7 @@ func watchAck(c *cluster, report report) watch {
 		to := c.server(k.to)
 		if most := max(covered(k.request), to.commit); k.reply.Index > most {
 			report(e, []int{k.to, k.from}, []int{k.sent, k.handled},
-				"Server %d acknowledges index %d to server %d, whose message covered only what is up to %d: its entries behind that may be another leader's.",
+				"Server %d acknowledged index %d to server %d, but the request covered only up to index %d.",
 				k.to, k.reply.Index, k.from, most)
 		}
 	}
@@ -115,9 +117,10 @@ func watchAck(c *cluster, report report) watch {
 
 var ackKept = check{
 	Rule{
-		ID: "ack-kept", Title: "What was acknowledged is there", Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
-		Says: "A follower says yes to an AppendEntries only if it has all of its entries and the one before them, and says yes to what the same leader sends after them.",
-		Read: pageOutdated,
+		ID: "ack-kept", Title: "A follower rejected entries that it had acknowledged", Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
+		Says:  "A follower replies with success only if it has the entry at prevLogIndex and all entries of the request.",
+		Check: "Does AppendEntries store all entries before it replies with success? Does it check prevLogIndex for heartbeats too?",
+		Read:  pageOutdated,
 	}, watchAckKept,
 }
 
@@ -132,20 +135,21 @@ func watchAckKept(c *cluster, report report) watch {
 		if to.tailAt < to.made || to.shorter != nil || to.tailCall == nil {
 			return
 		}
-		how := "Has it looked for that entry in its log before it said yes to a heartbeat? If it has it, why does it refuse?"
+		how := "It may have accepted the heartbeat without checking its log."
 		if m := to.tailCall.request; m.Entries > 0 {
-			how = fmt.Sprintf("Has it put %s in the place of what it had there? If so, why does it refuse?", span(m.Index+1, covered(m)))
+			how = fmt.Sprintf("It may not have stored %s.", span(m.Index+1, covered(m)))
 		}
 		report(e, []int{k.to, k.from}, []int{to.tailCall.sent, to.tailCall.handled, to.tailAt, k.sent, k.handled},
-			"Server %d said yes to %s of server %d that reaches to index %d (%s), and says no to one after index %d. Nothing in between can have cut its log. %s",
+			"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. No request in between could truncate its log. %s",
 			k.to, request(to.tailCall.request), k.from, k.tail.index, c.when(to.tailAt), k.request.Index, how)
 	}
 }
 
 var logMatching = check{
 	Rule{
-		ID: "log-matching", Title: "Logs match", Section: "§5.3, Figure 3 (Log Matching)",
-		Says: "If two logs have an entry of the same index and term, it holds the same command, and all entries before it are the same.",
+		ID: "log-matching", Title: "Two logs differ at the same index and term", Section: "§5.3, Figure 3 (Log Matching)",
+		Says:  "If two logs have an entry with the same index and term, they are identical up to that index.",
+		Check: "Check the prevLogIndex test, and the position at which new entries are stored.",
 	}, watchLogMatching,
 }
 
@@ -166,11 +170,11 @@ func watchLogMatching(c *cluster, report report) watch {
 		switch {
 		case differ(old.digest, digest):
 			report(e, []int{e.Server, old.server}, []int{old.at},
-				"The entry at index %d of term %d is not the same on server %d (%s) and on server %d: they hold different commands.",
+				"The entry at index %d, of term %d, holds different commands on server %d (%s) and server %d.",
 				at.index, at.term, old.server, c.when(old.at), e.Server)
 		case differ(old.before, before):
 			report(e, []int{e.Server, old.server}, []int{old.at},
-				"Server %d (%s) and server %d have the same entry at index %d, of term %d; the one before it is of term %d there and of term %d here.",
+				"Server %d (%s) and server %d have the same entry at index %d, of term %d. The entries before it have terms %d and %d.",
 				old.server, c.when(old.at), e.Server, at.index, at.term, old.before, before)
 		}
 		if old.digest == 0 {

@@ -8,8 +8,9 @@ import (
 
 var selfCheck = check{
 	Rule{
-		ID: "self-check", Title: "A server that stops itself", Section: "Figure 3",
-		Says: "A server goes on unless it is told to stop; one that checks its own state stops when that cannot be, rather than do harm.",
+		ID: "self-check", Title: "A server stopped because an internal check failed", Section: "Figure 3",
+		Says:  "A server that finds its own state invalid stops.",
+		Check: "Read the server's error message, and the request that it was handling.",
 	}, watchSelf,
 }
 
@@ -22,10 +23,10 @@ func watchSelf(c *cluster, report report) watch {
 		servers, witnesses := []int{s.id}, []int{s.roleAt}
 		for _, k := range s.open {
 			if plain(k.request) {
-				doing = fmt.Sprintf(" It was handling %s of server %d in term %d.", request(k.request), k.from, k.request.Term)
+				doing = fmt.Sprintf(" It was handling %s from server %d in term %d.", request(k.request), k.from, k.request.Term)
 				servers, witnesses = append(servers, k.from), append(witnesses, k.sent, k.handled)
 			}
 		}
-		report(e, servers, witnesses, "Server %d, %s in term %d, ended of itself: %s%s", s.id, roleName(s.role), s.term, sentence(e.Text), doing)
+		report(e, servers, witnesses, "Server %d, %s in term %d, stopped with an error: %s%s", s.id, roleName(s.role), s.term, sentence(e.Text), doing)
 	}
 }

@@ -4,9 +4,10 @@ import "pontoon.dev/go-shim/trace"
 
 var snapshotApplied = check{
 	Rule{
-		ID: "snapshot-applied", Title: "A snapshot stands for applied entries", Section: "§7",
-		Says: "A server's own snapshot covers only entries that it has applied.",
-		Read: pageSnapshots,
+		ID: "snapshot-applied", Title: "A snapshot covered entries that were not applied", Section: "§7",
+		Says:  "A server's own snapshot covers only entries that it has applied.",
+		Check: "Does the service pass its last applied index to Snapshot?",
+		Read:  pageSnapshots,
 	}, watchSnapshot,
 }
 
@@ -14,16 +15,17 @@ func watchSnapshot(c *cluster, report report) watch {
 	return func(e step) {
 		s := c.server(e.Server)
 		if e.Kind == trace.Snapshot && s.up && e.Index > max(s.applied, s.installing) {
-			report(e, []int{s.id}, nil, "Server %d takes a snapshot up to index %d, and has applied only what is up to %d.", s.id, e.Index, s.applied)
+			report(e, []int{s.id}, nil, "Server %d took a snapshot up to index %d, but had applied only up to index %d.", s.id, e.Index, s.applied)
 		}
 	}
 }
 
 var installForward = check{
 	Rule{
-		ID: "install-forward", Title: "A snapshot never takes a server back", Section: "§7, Figure 13",
-		Says: "A server ignores a leader's snapshot that ends before what it has committed or applied.",
-		Read: pageSnapshots,
+		ID: "install-forward", Title: "A stale snapshot was installed", Section: "§7, Figure 13",
+		Says:  "A server ignores a snapshot that ends before its commitIndex or lastApplied.",
+		Check: "Does InstallSnapshot compare lastIncludedIndex with commitIndex?",
+		Read:  pageSnapshots,
 	}, watchInstall,
 }
 
@@ -32,7 +34,7 @@ func watchInstall(c *cluster, report report) watch {
 		s := c.server(e.Server)
 		if e.Kind == trace.Install && s.up && e.Index < max(s.commit, s.applied) {
 			report(e, []int{s.id, e.Peer}, nil,
-				"Server %d installs server %d's snapshot up to index %d, and had committed what is up to %d and applied what is up to %d.",
+				"Server %d installed server %d's snapshot up to index %d. Its commitIndex was %d and its lastApplied was %d.",
 				s.id, e.Peer, e.Index, s.commit, s.applied)
 		}
 	}
@@ -40,9 +42,10 @@ func watchInstall(c *cluster, report report) watch {
 
 var installTail = check{
 	Rule{
-		ID: "install-tail", Title: "Entries behind a snapshot", Section: "§7, Figure 13 (6 and 7)",
-		Says: "If the log has the snapshot's last entry, of the same term, what follows it stays; if not, the whole log goes.",
-		Read: pageSnapshots,
+		ID: "install-tail", Title: "The entries after a snapshot were handled wrongly", Section: "§7, Figure 13 (6 and 7)",
+		Says:  "If the log has the snapshot's last entry, the entries after it are kept. Otherwise the whole log is discarded.",
+		Check: "Does InstallSnapshot compare lastIncludedTerm with the term of the entry at lastIncludedIndex?",
+		Read:  pageSnapshots,
 	}, watchInstallTail,
 }
 
@@ -57,11 +60,11 @@ func watchInstallTail(c *cluster, report report) watch {
 		switch agrees := s.log.term(e.Index) == e.LogTerm; {
 		case cut && agrees && e.LogTerm > 0:
 			report(e, []int{s.id, e.Peer}, []int{before.at},
-				"Server %d installs server %d's snapshot up to index %d, with whose last entry its log agrees, and throws away what stands behind it, %s: Figure 13 has it keep that.",
+				"Server %d installed server %d's snapshot up to index %d. Its log matched at that index, but it discarded %s.",
 				s.id, e.Peer, e.Index, span(before.Index, before.Last))
 		case e.Index < s.log.last() && differ(s.log.term(e.Index), e.LogTerm):
 			report(e, []int{s.id, e.Peer}, nil,
-				"Server %d installs server %d's snapshot, which ends at index %d with an entry of term %d; its own there is of term %d, and what stands behind it, up to %d, stays: that is another history.",
+				"Server %d installed server %d's snapshot with lastIncludedIndex %d and lastIncludedTerm %d. Its own entry there has term %d, but it kept its log up to index %d.",
 				s.id, e.Peer, e.Index, e.LogTerm, s.log.term(e.Index), s.log.last())
 		}
 	}

@@ -9,9 +9,10 @@ import (
 
 var electionSafety = check{
 	Rule{
-		ID: "election-safety", Title: "One leader in a term", Section: "§5.2, Figure 3 (Election Safety)",
-		Says: "At most one server leads in a given term.",
-		Read: pageIsolated,
+		ID: "election-safety", Title: "Two servers were leader in the same term", Section: "§5.2, Figure 3 (Election Safety)",
+		Says:  "At most one server is leader in a term.",
+		Check: "Check votedFor and the vote count. Does a leader step down when it adopts a higher term?",
+		Read:  pageIsolated,
 	}, watchElectionSafety,
 }
 
@@ -23,7 +24,7 @@ func watchElectionSafety(c *cluster, report report) watch {
 		}
 		if r := c.reigns[term]; r != nil && r.leader != leader {
 			report(e, []int{leader, r.leader}, []int{r.at},
-				"Server %d leads term %d (seen at %s), and so does server %d: there are two leaders in one term, so that a majority must have voted twice or somebody miscounted.",
+				"Server %d was leader of term %d (%s), and so was server %d.",
 				r.leader, term, c.when(r.at), leader)
 		}
 	}
@@ -31,9 +32,10 @@ func watchElectionSafety(c *cluster, report report) watch {
 
 var olderTerm = check{
 	Rule{
-		ID: "older-term", Title: "Requests of an older term are refused", Section: "§5.1, Figure 2 (RequestVote 1, AppendEntries 1)",
-		Says: "A server refuses every request whose term is lower than its own.",
-		Read: pageIsolated,
+		ID: "older-term", Title: "A request from an older term was accepted", Section: "§5.1, Figure 2 (RequestVote 1, AppendEntries 1)",
+		Says:  "A server rejects every request whose term is lower than currentTerm.",
+		Check: "Does every handler first compare the request's term with currentTerm, and reject a lower one?",
+		Read:  pageIsolated,
 	}, watchOlderTerm,
 }
 
@@ -44,19 +46,19 @@ func watchOlderTerm(c *cluster, report report) watch {
 			// With a message of an older term being handled, and nothing else.
 			if k := s.open[0]; k.from == e.Peer && fromLeader(k.request) && k.request.Term < s.term && s.roleAt < k.handled {
 				report(e, []int{s.id, e.Peer}, []int{s.roleAt, k.sent, k.handled},
-					"Server %d is in term %d (since %s), is handling %s of server %d in term %d, and takes that for its leader's: it sets its election timer anew.",
+					"Server %d was in term %d (since %s), but reset its election timer for %s from server %d in term %d.",
 					s.id, s.term, c.when(s.roleAt), request(k.request), e.Peer, k.request.Term)
 			}
 		}
 		switch {
 		case e.Kind == trace.Vote && s.up && e.Term < s.term:
 			report(e, []int{e.Server, e.Peer}, []int{s.roleAt},
-				"Server %d is in term %d and grants server %d a vote in term %d.", e.Server, s.term, e.Peer, e.Term)
+				"Server %d was in term %d, but voted for server %d in term %d.", e.Server, s.term, e.Peer, e.Term)
 		case e.Kind == trace.Append && s.up && e.Peer >= 0 && e.Peer != e.Server:
 			// The event has the server's own term: what tells is who leads that.
 			if r := c.reigns[s.term]; r != nil && r.told && r.leader != e.Peer && c.tells[e.Peer] && c.server(e.Peer).term < s.term {
 				report(e, []int{e.Server, e.Peer}, []int{r.at},
-					"Server %d is in term %d, which server %d leads, and takes entries from server %d, which has only come to term %d.",
+					"Server %d was in term %d, whose leader is server %d. It accepted entries from server %d, which was in term %d.",
 					e.Server, s.term, r.leader, e.Peer, c.server(e.Peer).term)
 			}
 		}
@@ -66,7 +68,7 @@ func watchOlderTerm(c *cluster, report report) watch {
 		}
 		if k.reply.OK && k.request.Type != trace.InstallSnapshot {
 			report(e, []int{k.to, k.from}, []int{k.shownAt, k.sent},
-				"Server %d was in term %d (seen at %s) and said yes to %s of server %d, which is of term %d. Figure 2 has it answer false, with its own term.",
+				"Server %d was in term %d (%s), but accepted %s from server %d in term %d.",
 				k.to, k.shown, c.when(k.shownAt), request(k.request), k.from, k.request.Term)
 		}
 	}
@@ -86,9 +88,10 @@ func request(m *trace.Message) string {
 
 var higherTerm = check{
 	Rule{
-		ID: "higher-term", Title: "A higher term makes a follower", Section: "§5.1, Figure 2 (Rules for Servers, All Servers)",
-		Says: "A server that sees a higher term, in a request or in an answer, takes it over and becomes a follower.",
-		Read: pageIsolated,
+		ID: "higher-term", Title: "A server ignored a higher term", Section: "§5.1, Figure 2 (Rules for Servers, All Servers)",
+		Says:  "A server that sees a higher term in a request or a reply adopts it and becomes a follower.",
+		Check: "Do you compare the term of every request and every reply with currentTerm, before any other check?",
+		Read:  pageIsolated,
 	}, watchHigherTerm,
 }
 
@@ -123,7 +126,9 @@ func watchHigherTerm(c *cluster, report report) watch {
 	}
 	learned := map[office]*told{}
 	underWay := map[int][]*call{} // by who sent them
+	ignored := watchIgnoredTerm(c, report)
 	return func(e step) {
+		ignored(e)
 		switch k := c.calls[messageID(e)]; {
 		case k == nil:
 		case e.Kind == trace.Send:
@@ -145,7 +150,7 @@ func watchHigherTerm(c *cluster, report report) watch {
 			if t := learned[office{s.id, s.life, e.Term}]; t.enough(c, c.callBegan(e, 0)) {
 				k := t.calls[0]
 				report(e, []int{k.from, k.to}, []int{k.replied, k.returned},
-					"Server %d says that it leads term %d, although server %d had answered it in term %d (%s).",
+					"Server %d still claimed to be leader of term %d after server %d had replied with term %d (%s).",
 					e.Server, e.Term, k.to, k.reply.Term, c.when(k.returned))
 			}
 		}
@@ -155,8 +160,35 @@ func watchHigherTerm(c *cluster, report report) watch {
 		}
 		if s := c.server(k.to); s.term < k.request.Term {
 			report(e, []int{k.to, k.from}, []int{k.sent, k.handled},
-				"Server %d, %s in term %d, has answered %s of server %d in term %d, and is still in its old term.",
+				"Server %d, %s in term %d, replied to %s from server %d in term %d, and stayed in its old term.",
 				k.to, roleName(s.role), s.term, request(k.request), k.from, k.request.Term)
+		}
+	}
+}
+
+// watchIgnoredTerm finds a server that rejects a vote request of a higher term and stays in
+// its old term. The reply alone does not prove that, because many handlers fill in Term
+// before they update it. A later election in a term that is not higher does.
+func watchIgnoredTerm(c *cluster, report report) watch {
+	rejected := map[int]*call{}        // by voter
+	contact := map[int]time.Duration{} // with a leader, which allows ignoring candidates (thesis §4.2.3)
+	campaigned := map[voteKey]bool{}
+	return func(e step) {
+		if k := c.repliedBy(e); k != nil && fromLeader(k.request) {
+			contact[k.to], contact[k.from] = e.At, e.At
+		} else if k != nil && !k.reply.OK && k.reply.Term > 0 && k.reply.Term < k.request.Term && !c.tells[k.to] && e.At-contact[k.to] > silence {
+			rejected[k.to] = k
+		}
+		k := c.sentBy(e)
+		if k == nil || k.request.Type != trace.RequestVote || campaigned[voteKey{k.from, k.request.Term}] {
+			return
+		}
+		campaigned[voteKey{k.from, k.request.Term}] = true
+		if old := rejected[k.from]; old != nil && old.toLife == k.fromLife && k.request.Term <= old.request.Term && e.At-c.t.Events[old.replied].At > termLag {
+			report(e, []int{k.from, old.from}, []int{old.sent, old.replied},
+				"Server %d rejected a RequestVote of term %d and replied with the lower term %d (%s). It then started an election in term %d, so it had not adopted the higher term.",
+				k.from, old.request.Term, old.reply.Term, c.when(old.replied), k.request.Term,
+				advice("Does RequestVote adopt a higher term before it checks the log, even when it rejects the vote?"))
 		}
 	}
 }
@@ -175,8 +207,9 @@ func roleName(r trace.Role) string {
 
 var candidateFollows = check{
 	Rule{
-		ID: "candidate-follows", Title: "A candidate follows the leader of its term", Section: "§5.2, Figure 2 (Candidates)",
-		Says: "A candidate that hears from a leader of its own term becomes a follower.",
+		ID: "candidate-follows", Title: "A candidate ignored the leader of its term", Section: "§5.2, Figure 2 (Candidates)",
+		Says:  "A candidate that receives a request from the leader of its term becomes a follower.",
+		Check: "Does AppendEntries make a candidate a follower when the terms are equal?",
 	}, watchCandidate,
 }
 
@@ -189,7 +222,7 @@ func watchCandidate(c *cluster, report report) watch {
 		s := c.server(k.to)
 		if s.role == trace.Candidate && s.term == k.request.Term && s.roleAt < k.handled {
 			report(e, []int{k.to, k.from}, []int{s.roleAt, k.sent, k.handled},
-				"Server %d is a candidate in term %d, has answered %s of server %d, which leads that term, and is still a candidate.",
+				"Server %d, candidate in term %d, replied to %s from server %d, the leader of that term, and stayed a candidate.",
 				k.to, s.term, request(k.request), k.from)
 		}
 	}
@@ -197,8 +230,9 @@ func watchCandidate(c *cluster, report report) watch {
 
 var termFalls = check{
 	Rule{
-		ID: "term-falls", Title: "Terms never fall", Section: "§5.1, Figure 2 (currentTerm is persistent)",
-		Says: "A server's term only grows, also over a restart: it is on stable storage before anybody learns of it.",
+		ID: "term-falls", Title: "A server's term went down", Section: "§5.1, Figure 2 (currentTerm is persistent)",
+		Says:  "currentTerm only increases, also across a restart.",
+		Check: "Is currentTerm persisted after every change, before a message is sent? Is it restored in Make?",
 	}, watchTermFalls,
 }
 
@@ -224,9 +258,9 @@ func watchTermFalls(c *cluster, report report) watch {
 	fell := func(e step, id int, to, from uint64, at int) {
 		s, why := c.server(id), ""
 		if at < s.made || e.Kind == trace.Make {
-			why = " It was restarted in between: a term has to be on stable storage before a message tells of it."
+			why = " It restarted in between."
 		}
-		report(e, []int{id}, []int{at}, "Server %d was in term %d (seen at %s), and is in term %d now.%s", id, from, c.when(at), to, why)
+		report(e, []int{id}, []int{at}, "Server %d was in term %d (%s), and later in term %d.%s", id, from, c.when(at), to, why)
 	}
 	return func(e step) {
 		s := c.server(e.Server)

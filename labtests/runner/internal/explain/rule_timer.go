@@ -4,9 +4,10 @@ import "pontoon.dev/go-shim/trace"
 
 var timerReset = check{
 	Rule{
-		ID: "timer-reset", Title: "What sets the election timer anew", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
-		Says: "A follower sets its election timer anew when it grants a vote or hears from the leader of its term, and at nothing else.",
-		Read: pageTimers,
+		ID: "timer-reset", Title: "The election timer was reset for the wrong reason", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
+		Says:  "A follower resets its election timer only when it grants a vote or receives a request from the current leader.",
+		Check: "Is the timer reset before the request has been checked?",
+		Read:  pageTimers,
 	}, watchTimer,
 }
 
@@ -21,7 +22,7 @@ func watchTimer(c *cluster, report report) watch {
 			if e.Kind != trace.Vote || e.Peer != reset.Peer {
 				s := c.server(e.Server)
 				report(reset, []int{e.Server, reset.Peer}, nil,
-					"Server %d sets its election timer anew because of server %d, which neither leads term %d nor was given a vote: a server that cannot win thereby holds up those that could.",
+					"Server %d reset its election timer for a request from server %d. That server was not the leader of term %d and did not get a vote.",
 					e.Server, reset.Peer, s.term)
 			}
 		}

@@ -8,9 +8,10 @@ import (
 
 var appendOnce = check{
 	Rule{
-		ID: "append-once", Title: "An entry is appended once", Section: "§5.3, Figure 2 (AppendEntries 4)",
-		Says: "A follower appends those of the leader's entries that its log does not have yet: what it has already stays where it is.",
-		Read: pageOutdated,
+		ID: "append-once", Title: "An entry was appended twice", Section: "§5.3, Figure 2 (AppendEntries 4)",
+		Says:  "A follower appends only the entries that are not already in its log.",
+		Check: "Does AppendEntries skip the entries that the log already has?",
+		Read:  pageOutdated,
 	}, watchTwice,
 }
 
@@ -19,8 +20,18 @@ func watchTwice(c *cluster, report report) watch {
 	return func(e step) {
 		if d, is := all[e.at]; is {
 			report(e, []int{e.Server, d.start.Server}, []int{d.start.at, d.before.at},
-				"Server %d applies %s at index %d, and has applied it at index %d already (%s). The command was given to Start once (server %d, %s), and this log has it twice: does it append what a message repeats?",
-				e.Server, command(e.Event), e.Index, d.before.Index, c.when(d.before.at), d.start.Server, c.when(d.start.at))
+				"Server %d applied %s at index %d, and before that at index %d (%s). Start received the command only once (server %d, %s).",
+				e.Server, command(e.Event), e.Index, d.before.Index, c.when(d.before.at), d.start.Server, c.when(d.start.at), c.staleLogAdvice(e, d))
+		}
+	}
+}
+
+// staleLogAdvice points to InstallSnapshot if the server was sent a snapshot that covers the first copy.
+func (c *cluster) staleLogAdvice(e step, d double) adjustment {
+	return func(r *Rule) {
+		if c.server(e.Server).installed >= d.before.Index {
+			r.Title, r.Read = "An old entry reappeared after a snapshot", pageSnapshots
+			r.Check = "Does installing a snapshot discard the whole log when the log ends before lastIncludedIndex?"
 		}
 	}
 }
@@ -93,13 +104,13 @@ func (c *cluster) causesFirst(led []Finding) {
 // causeFirst puts cause before the faults of logs of servers that had accepted a message
 // which, to a log that reaches so far, may have done it.
 func (c *cluster) causeFirst(led []Finding, cause check, may func(m *trace.Message, reach uint64) bool) {
-	found := slices.IndexFunc(led, func(f Finding) bool { return f.Rule == cause.rule })
+	found := slices.IndexFunc(led, func(f Finding) bool { return f.Rule.ID == cause.rule.ID })
 	if found < 0 {
 		return
 	}
 	since := c.accepted(may)
 	first := slices.IndexFunc(led[:found], func(f Finding) bool {
-		return slices.ContainsFunc(ofLogs, func(of check) bool { return of.rule == f.Rule }) &&
+		return slices.ContainsFunc(ofLogs, func(of check) bool { return of.rule.ID == f.Rule.ID }) &&
 			slices.ContainsFunc(f.Servers, func(id int) bool { at, was := since[id]; return was && at < f.At })
 	})
 	if first >= 0 {

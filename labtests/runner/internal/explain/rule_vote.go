@@ -4,9 +4,10 @@ import "pontoon.dev/go-shim/trace"
 
 var oneVote = check{
 	Rule{
-		ID: "one-vote", Title: "One vote in a term", Section: "§5.2, Figure 2 (RequestVote 2; votedFor is persistent)",
-		Says: "A server votes for one candidate in a term at most, itself included, also if it is restarted in between.",
-		Read: pageTimers,
+		ID: "one-vote", Title: "A server voted twice in one term", Section: "§5.2, Figure 2 (RequestVote 2; votedFor is persistent)",
+		Says:  "A server votes for at most one candidate in a term, also across a restart.",
+		Check: "Is votedFor cleared only when the term increases? Is it checked in RequestVote, and persisted before the reply?",
+		Read:  pageTimers,
 	}, watchOneVote,
 }
 
@@ -35,7 +36,7 @@ func watchOneVote(c *cluster, report report) watch {
 		now := ballot{to, e.at, s.life, told}
 		if d := s.disk; d.kept && d.term == term && d.vote != to {
 			report(e, []int{voter, d.vote, to}, []int{d.voteAt, s.made},
-				"Server %d had its vote for %s in term %d on stable storage (%s), was restarted, and votes for %s in the same term: a server has one vote in a term, and reads votedFor when it starts.",
+				"Server %d had persisted its vote for %s in term %d (%s). After a restart, it voted for %s in the same term.",
 				voter, itself(voter, d.vote), term, c.when(d.voteAt), itself(voter, to))
 			return
 		}
@@ -48,12 +49,12 @@ func watchOneVote(c *cluster, report report) watch {
 		if before.to == to {
 			return
 		}
-		why := "a server has one vote in a term"
+		why := ""
 		if before.life != now.life {
-			why = "it was restarted in between, and the vote has to survive that: votedFor is written to stable storage before the answer leaves"
+			why = " It restarted in between."
 		}
 		report(e, []int{voter, before.to, to}, []int{before.at},
-			"Server %d voted for %s in term %d (%s), and for %s in the same term: %s.",
+			"Server %d voted for %s in term %d (%s), and then for %s in the same term.%s",
 			voter, itself(voter, before.to), term, c.when(before.at), itself(voter, to), why)
 	}
 	return func(e step) {
@@ -78,13 +79,14 @@ func itself(server, other int) string {
 
 var upToDateLog = check{
 	Rule{
-		ID: "up-to-date-log", Title: "Votes go to up-to-date logs only", Section: "§5.4.1, Figure 2 (RequestVote 2)",
-		Says: "A server refuses its vote to a candidate whose log ends in an earlier term than its own, or in the same term at a lower index.",
+		ID: "up-to-date-log", Title: "A candidate with an outdated log got a vote", Section: "§5.4.1, Figure 2 (RequestVote 2)",
+		Says:  "A server votes only for a candidate whose log is at least as up to date as its own.",
+		Check: "Does RequestVote compare lastLogTerm first, and lastLogIndex only if the terms are equal?",
 	}, watchUpToDate,
 }
 
 func watchUpToDate(c *cluster, report report) watch {
-	const because = "Server %d voted for server %d in term %d, whose log ends at index %d of term %d; its own %s index %d of term %d, which is more up to date: what it holds may be committed, and a leader without it would lose that."
+	const because = "Server %d voted for server %d in term %d. The candidate had lastLogIndex %d and lastLogTerm %d. The voter's log %s index %d of term %d, which is more up to date."
 	return func(e step) {
 		s := c.server(e.Server)
 		if e.Kind == trace.Vote && s.up && e.Peer >= 0 && e.Peer != e.Server {
@@ -102,7 +104,7 @@ func watchUpToDate(c *cluster, report report) watch {
 		if k.changes == voter.changes && theirs.less(k.tail) {
 			text := because
 			if voter.tailAt < voter.made {
-				text += " It was restarted after it had acknowledged that: or else it has lost its log."
+				text += " The voter restarted in between, so it may have lost its log."
 			}
 			report(e, []int{k.to, k.from}, []int{voter.tailAt, k.sent}, text,
 				k.to, k.from, k.request.Term, theirs.index, theirs.term, "reaches at least", k.tail.index, k.tail.term)
@@ -112,15 +114,17 @@ func watchUpToDate(c *cluster, report report) watch {
 
 var staleVotes = check{
 	Rule{
-		ID: "stale-replies", Title: "Answers of an older term do not count", Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
-		Says: "A candidate counts only votes that were given in answer to requests of its present term.",
+		ID: "stale-replies", Title: "A vote from an older term was counted", Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
+		Says:  "A candidate counts only votes for its current term.",
+		Check: "After the RPC returns, do you check that currentTerm still equals the term of the request?",
 	}, func(c *cluster, report report) watch { return watchTally(c, report, true) },
 }
 
 var voteMajority = check{
 	Rule{
-		ID: "vote-majority", Title: "A leader has the votes of a majority", Section: "§5.2, Figure 2 (Candidates)",
-		Says: "A candidate becomes leader only when more than half of all servers, itself included, voted for it in this term.",
+		ID: "vote-majority", Title: "A server became leader without a majority", Section: "§5.2, Figure 2 (Candidates)",
+		Says:  "A candidate becomes leader only with the votes of more than half of all servers.",
+		Check: "Is the vote count reset for each election? Is it compared with more than half of all servers?",
 	}, func(c *cluster, report report) watch { return watchTally(c, report, false) },
 }
 
@@ -163,11 +167,15 @@ func watchTally(c *cluster, report report, stale bool) watch {
 		switch fromOld := len(old) > 0 && counted >= c.majority(); {
 		case stale && fromOld:
 			report(e, append(sorted(old), leader), witnesses,
-				"Server %d leads term %d, in which only %s voted for it; the vote of %s, given in an earlier term, arrived after it had begun this one, and must have been counted. %s have to vote for a leader in its own term.",
+				"Server %d became leader of term %d with the votes of only %s. A vote from %s in an earlier term arrived late and was probably counted. An election needs %s.",
 				leader, term, serverList(sorted(have)), serverList(sorted(old)), q)
+		case !stale && !fromOld && !c.tells[leader] && !c.campaigned(leader, term):
+			report(e, []int{leader}, nil, "Server %d acted as leader of term %d, but never asked for votes in that term.", leader, term,
+				advice("Can a goroutine from an earlier term still send AppendEntries with the new currentTerm? Check the role and the term under the lock before each send."),
+				adjustment(func(r *Rule) { r.Title = "A server acted as leader without an election" }))
 		case !stale && !fromOld:
 			report(e, append(sorted(have), leader), nil,
-				"Server %d leads term %d, in which only %s voted for it. That takes %s.",
+				"Server %d became leader of term %d with the votes of only %s. An election needs %s.",
 				leader, term, serverList(sorted(have)), q)
 		}
 	}
@@ -190,6 +198,16 @@ func watchTally(c *cluster, report report, stale bool) watch {
 			judge(e, leader, term)
 		}
 	}
+}
+
+// campaigned reports whether a server has sent a RequestVote in a term.
+func (c *cluster) campaigned(server int, term uint64) bool {
+	for _, k := range c.calls {
+		if k.from == server && k.request.Type == trace.RequestVote && k.request.Term == term {
+			return true
+		}
+	}
+	return false
 }
 
 // leadership tells whether e shows that a server leads a term.

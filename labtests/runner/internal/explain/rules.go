@@ -9,6 +9,7 @@ const (
 	pageBackingUp = "docs/guide/backing-up.md"
 	pageIsolated  = "docs/guide/isolated-server.md"
 	pageSnapshots = "docs/guide/snapshot-meets-append.md"
+	pageServices  = "docs/guide/services.md"
 	pageNoop      = "docs/guide/no-op.md"
 	pageApplies   = "docs/guide/applych.md"
 )

@@ -56,6 +56,9 @@ const refused = seen + `
 
 func TestEachRule(t *testing.T) {
 	covered := map[string]bool{}
+	for _, rule := range serviceRules { // see TestServiceFailuresAreExplained
+		covered[rule.ID] = true
+	}
 	for _, ex := range examples() {
 		covered[ex.rule] = true
 		t.Run(ex.rule+"/"+ex.what, func(t *testing.T) {
@@ -65,7 +68,9 @@ func TestEachRule(t *testing.T) {
 			if at < 0 {
 				t.Fatalf("it is not found, but: %v", found)
 			}
-			t.Log(found[at].Because)
+			if t.Log(found[at].Because); strings.Contains(found[at].Because, "%!") {
+				t.Errorf("the format does not fit its arguments: %s", found[at].Because)
+			}
 			if at > 0 && !found[at].Suspicion {
 				t.Errorf("found before it: %s: %s", found[0].Rule.ID, found[0].Because)
 			}
@@ -81,7 +86,7 @@ func TestEachRule(t *testing.T) {
 		if !covered[rule.ID] {
 			t.Errorf("there is no example of %s", rule.ID)
 		}
-		for what, text := range map[string]string{"Title": rule.Title, "Section": rule.Section, "Says": rule.Says} {
+		for what, text := range map[string]string{"Title": rule.Title, "Section": rule.Section, "Says": rule.Says, "Check": rule.Check} {
 			if text == "" {
 				t.Errorf("%s has no %s", rule.ID, what)
 			}
@@ -94,7 +99,7 @@ func TestEachRule(t *testing.T) {
 
 func examples() []example {
 	var all []example
-	for _, group := range [][]example{elections, terms, logs, commits, applies, services, suspicions} {
+	for _, group := range [][]example{elections, terms, logs, commits, applies, services, suspicions, symptomExamples} {
 		all = append(all, group...)
 	}
 	return all

@@ -23,6 +23,12 @@ type check struct {
 // earlier events show it.
 type report func(e step, servers []int, witnesses []int, because string, args ...any)
 
+// adjustment is an argument of a report that adapts the rule's texts to one finding.
+type adjustment func(*Rule)
+
+// advice replaces what the reader is told to check.
+func advice(text string) adjustment { return func(r *Rule) { r.Check = text } }
+
 // note is a suspicion, which looks at a whole test that failed.
 type note struct {
 	rule Rule
@@ -33,6 +39,14 @@ type note struct {
 func (c *cluster) reporter(rule Rule, suspicion bool, keep func(e step, f Finding)) report {
 	return func(e step, servers, witnesses []int, because string, args ...any) {
 		slices.Sort(servers)
+		rule := rule
+		args = slices.DeleteFunc(args, func(arg any) bool {
+			adjust, is := arg.(adjustment)
+			if is {
+				adjust(&rule)
+			}
+			return is
+		})
 		if because = fmt.Sprintf(because, args...); c.indexes.entries > 0 {
 			because += " (This Raft's messages count indexes from 0; they are shown counting from 1.)"
 		}
@@ -130,11 +144,11 @@ func serverList(ids []int) string {
 }
 
 // when is an event's time, as the reader sees it everywhere.
-func (c *cluster) when(at int) string {
+func (r *run) when(at int) string {
 	if at < 0 {
 		return "before"
 	}
-	return clock(c.t.Events[at].At)
+	return clock(r.t.Events[at].At)
 }
 
 func clock(d time.Duration) string { return fmt.Sprintf("%.4f s", d.Seconds()) }

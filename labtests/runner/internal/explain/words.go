@@ -34,9 +34,9 @@ func Words(e *trace.Event, sent *trace.Message) string {
 		return e.Text + verdict(e.Flag)
 	case trace.Failure:
 		if e.Server >= 0 {
-			return "ends of itself: " + e.Text
+			return "stops with an error: " + e.Text
 		}
-		return "the test finds: " + e.Text
+		return "the test reports: " + e.Text
 	case trace.Make:
 		if restoredNothing(e) {
 			return "is started"
@@ -52,17 +52,17 @@ func Words(e *trace.Event, sent *trace.Message) string {
 		if e.Flag {
 			return fmt.Sprintf("is connected to %d", e.Peer)
 		}
-		return fmt.Sprintf("is cut off from %d", e.Peer)
+		return fmt.Sprintf("is disconnected from %d", e.Peer)
 	case trace.Propose:
 		if !e.Flag {
-			return "Start: no, it does not lead"
+			return "Start: not the leader"
 		}
 		return fmt.Sprintf("Start(%s): index %d in term %d", e.Text, int64(e.Index), int64(e.Term))
 	case trace.State:
 		if e.Flag {
 			return fmt.Sprintf("GetState: leader of term %d", e.Term)
 		}
-		return fmt.Sprintf("GetState: term %d, no leader", e.Term)
+		return fmt.Sprintf("GetState: term %d, not the leader", e.Term)
 	case trace.Receive:
 		if e.Flag && e.Index == 0 {
 			return strings.TrimSpace("applyCh: a snapshot " + e.Text)
@@ -104,34 +104,34 @@ func insideWords(e *trace.Event) string {
 		return fmt.Sprintf("election timeout in term %d", e.Term)
 	case trace.TimerReset:
 		if e.Peer >= 0 && e.Peer != e.Server {
-			return fmt.Sprintf("sets its election timer anew, because of %d", e.Peer)
+			return fmt.Sprintf("resets its election timer because of %d", e.Peer)
 		}
-		return "sets its election timer anew"
+		return "resets its election timer"
 	case trace.RoleChange:
 		return fmt.Sprintf("is %s in term %d", roleName(e.Role), e.Term)
 	case trace.Vote:
 		if e.Peer == e.Server {
 			return fmt.Sprintf("votes for itself in term %d", e.Term)
 		}
-		return fmt.Sprintf("votes for %d in term %d, whose log ends at %d (term %d)", e.Peer, e.Term, e.Index, e.LogTerm)
+		return fmt.Sprintf("votes for %d in term %d (lastLogIndex %d, lastLogTerm %d)", e.Peer, e.Term, e.Index, e.LogTerm)
 	case trace.Append:
 		if e.Peer == e.Server {
 			return fmt.Sprintf("appends %s of its own term %d", span(e.Index, e.Last), e.LogTerm)
 		}
-		return fmt.Sprintf("appends %s (term %d) of %d", span(e.Index, e.Last), e.LogTerm, e.Peer)
+		return fmt.Sprintf("appends %s (term %d) from %d", span(e.Index, e.Last), e.LogTerm, e.Peer)
 	case trace.Truncate:
-		return fmt.Sprintf("cuts %s (term %d), because of %d", span(e.Index, e.Last), e.LogTerm, e.Peer)
+		return fmt.Sprintf("truncates %s (term %d) because of %d", span(e.Index, e.Last), e.LogTerm, e.Peer)
 	case trace.Persist:
 		vote := ""
 		if e.Peer >= 0 {
 			vote = fmt.Sprintf(", its vote for %d", e.Peer)
 		}
-		return fmt.Sprintf("on stable storage: term %d%s, log up to %d (term %d)", e.Term, vote, e.Index, e.LogTerm)
+		return fmt.Sprintf("persists term %d%s, log up to %d (term %d)", e.Term, vote, e.Index, e.LogTerm)
 	case trace.Commit:
 		if e.Role == trace.Leader {
-			return fmt.Sprintf("commits up to %d (term %d), by counting", e.Index, e.LogTerm)
+			return fmt.Sprintf("commits up to %d (term %d) by counting replicas", e.Index, e.LogTerm)
 		}
-		return fmt.Sprintf("commits up to %d (term %d), as it was told", e.Index, e.LogTerm)
+		return fmt.Sprintf("commits up to %d (term %d) from leaderCommit", e.Index, e.LogTerm)
 	case trace.Apply:
 		return fmt.Sprintf("applies %d (term %d)", e.Index, e.LogTerm)
 	case trace.Snapshot:
@@ -158,18 +158,18 @@ func messageWords(e *trace.Event, sent *trace.Message) string {
 	case trace.Send:
 		return fmt.Sprintf("to %d: %s", e.Peer, requestWords(e.Message))
 	case trace.Handle:
-		return fmt.Sprintf("begins to handle %s of %d", name, e.Server)
+		return fmt.Sprintf("begins to handle %s from %d", name, e.Server)
 	case trace.Reply:
-		return fmt.Sprintf("answers %d's %s: %s", e.Server, name, replyWords(e.Message, sent))
+		return fmt.Sprintf("replies to %d's %s: %s", e.Server, name, replyWords(e.Message, sent))
 	case trace.Return:
 		if e.Flag {
-			return fmt.Sprintf("has %d's answer to %s", e.Peer, name)
+			return fmt.Sprintf("receives %d's reply to %s", e.Peer, name)
 		}
-		return fmt.Sprintf("gets no answer of %d to %s", e.Peer, name)
+		return fmt.Sprintf("gets no reply from %d to %s", e.Peer, name)
 	}
 	what := name + " to " + fmt.Sprint(e.Peer)
 	if e.Flag {
-		what = fmt.Sprintf("%d's answer to %s", e.Peer, name)
+		what = fmt.Sprintf("%d's reply to %s", e.Peer, name)
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s is lost: %s", what, e.Text), ": ")
 }
@@ -202,15 +202,15 @@ func requestWords(m *trace.Message) string {
 	}
 	switch m.Type {
 	case trace.RequestVote, trace.PreVote:
-		return fmt.Sprintf("%s, term %d, last entry %d (term %d)", name, m.Term, int64(m.Index), int64(m.LogTerm))
+		return fmt.Sprintf("%s, term %d, lastLogIndex %d, lastLogTerm %d", name, m.Term, int64(m.Index), int64(m.LogTerm))
 	case trace.InstallSnapshot:
-		return fmt.Sprintf("%s, term %d, up to %d (term %d)", name, m.Term, m.Index, m.LogTerm)
+		return fmt.Sprintf("%s, term %d, lastIncludedIndex %d, lastIncludedTerm %d", name, m.Term, m.Index, m.LogTerm)
 	case trace.AppendEntries:
 		entries := ""
 		if m.Entries > 0 {
-			entries = fmt.Sprintf(", %s (the last of term %d)", span(m.Index+1, covered(m)), m.EntriesTerm)
+			entries = fmt.Sprintf(", %s (last term %d)", span(m.Index+1, covered(m)), m.EntriesTerm)
 		}
-		return fmt.Sprintf("%s, term %d, after %d (term %d)%s, commit %d", name, m.Term, int64(m.Index), int64(m.LogTerm), entries, int64(m.Commit))
+		return fmt.Sprintf("%s, term %d, prevLogIndex %d, prevLogTerm %d%s, leaderCommit %d", name, m.Term, int64(m.Index), int64(m.LogTerm), entries, int64(m.Commit))
 	}
 	return name
 }
@@ -225,12 +225,12 @@ func replyWords(m, sent *trace.Message) string {
 		}
 		return m.Text
 	}
-	answer := "no"
+	answer := "rejected"
 	switch {
 	case m.OK:
-		answer = "yes"
+		answer = "accepted"
 	case sent != nil && sent.Type == trace.InstallSnapshot:
-		answer = "taken"
+		answer = "received"
 	}
 	if m.OK && m.Index > 0 {
 		answer += fmt.Sprintf(", up to %d", m.Index)

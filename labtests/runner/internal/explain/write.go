@@ -35,15 +35,16 @@ func WriteView(w io.Writer, t *trace.Trace, f []Finding, v View) error {
 		out.line("")
 	}
 	out.verdicts()
-	if len(f) == 0 {
-		out.nothing()
+	if len(f) == 0 || f[0].Harmless {
+		out.nothing(len(f) > 0)
+		out.others(f)
 	} else {
 		out.finding(f[0], v, !slices.ContainsFunc(f, func(f Finding) bool { return !f.Suspicion }))
 		out.others(f[1:])
 	}
 	out.unread()
 	if t.Full {
-		out.wrap("", fmt.Sprintf("The recording stopped at its limit of size after %s, with the test still going on: what came then is not in it.", clock(out.end())))
+		out.wrap("", fmt.Sprintf("The recording reached its size limit at %s, before the test ended. Later events are missing.", clock(out.end())))
 	}
 	return out.Flush()
 }
@@ -105,17 +106,44 @@ func (w *writer) verdicts() {
 	}
 }
 
-// nothing says that no rule is broken, and what that is worth.
-func (w *writer) nothing() {
+// nothing reports that there is no cause to name. Violations is true if harmless ones follow.
+func (w *writer) nothing(violations bool) {
 	if len(w.t.Events) == 0 {
 		w.line("The trace is empty: nothing was recorded.")
 		return
 	}
-	told := slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return inside(e.Kind) })
-	w.line("No rule of Raft is broken in what was recorded (%d events in %s).", len(w.t.Events), clock(w.end()))
-	if !told {
-		w.wrap("", "This Raft does not tell what goes on inside of it: only its messages and what the test saw of it were looked at.")
+	text := ""
+	if Failure(w.t) != "" {
+		text = "No explanation found. "
 	}
+	if !violations {
+		text += fmt.Sprintf("The trace shows no violation of Raft's rules (%d events in %s).", len(w.t.Events), clock(w.end()))
+	}
+	w.wrap("", text)
+	switch {
+	case violations || Failure(w.t) == "":
+	case w.raftWorks():
+		w.wrap("", "Raft looks correct: it applied the last command that it accepted. The fault is probably in the service or its clerk.")
+	case !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return inside(e.Kind) }):
+		w.wrap("", "labrun sees only this Raft's messages, method calls and applyCh, not its internal state.")
+	}
+}
+
+// raftWorks reports whether the test has clerks, and Raft applied the last command that Start accepted.
+func (w *writer) raftWorks() bool {
+	clerks, applied := false, false
+	var last *trace.Event
+	for i := range w.t.Events {
+		switch e := &w.t.Events[i]; {
+		case e.Kind == trace.Send && e.Message != nil && !isRaft(e.Message):
+			clerks = true
+		case e.Kind == trace.Propose && e.Flag:
+			last, applied = e, false
+		case e.Kind == trace.Receive && last != nil && e.Group == last.Group && e.Index == last.Index:
+			applied = true
+		}
+	}
+	return clerks && applied
 }
 
 // unread says which rules were not checked, and why.
@@ -127,43 +155,47 @@ func (w *writer) unread() {
 	}
 }
 
-// finding tells of the first one; sound is whether no rule is broken.
+// finding writes the headline in full. Sound is true if no rule of Raft was violated.
 func (w *writer) finding(f Finding, v View, sound bool) {
-	name := f.Rule.Title + " (" + f.Rule.ID + "; " + f.Rule.Section + ")"
+	label := "Violation"
 	switch {
-	case !f.Suspicion:
-		w.wrap("", "Broken rule: "+name+", at "+clock(w.t.Events[f.At].At)+".")
-	case sound && f.Rule.ID == leaderLost.rule.ID:
-		w.wrap("", "No rule of Raft is broken. What troubled the service: "+name+".")
-	case sound:
-		w.wrap("", "No rule is broken for certain. A suspicion: "+name+".")
-	default:
-		w.wrap("", "Why this test failed, it seems: "+name+".")
+	case f.Rule.ID == leaderLost.rule.ID:
+		label = "Outage"
+	case f.Suspicion:
+		label = "Likely cause"
+	case Failure(w.t) != "":
+		label = "Cause"
+	}
+	w.wrap("", fmt.Sprintf("%s: %s (%s), at %s.", label, f.Rule.Title, f.Rule.ID, clock(w.t.Events[f.At].At)))
+	ofService := slices.ContainsFunc(serviceRules, func(r Rule) bool { return r.ID == f.Rule.ID })
+	switch {
+	case f.Rule.ID == leaderLost.rule.ID && sound:
+		w.line("No rule of Raft was violated.")
+	case ofService && f.Rule.ID != serviceFault.ID:
+		w.line("Raft delivered the same log to every server, so the fault is probably in the service.")
 	}
 	w.line("")
-	w.wrap("  ", f.Rule.Says)
-	w.wrap("  ", f.Because)
-	if f.Harmless {
-		w.wrap("  ", "As far as can be seen the test did not fail because of that; why it did, the recording does not tell.")
-	}
+	w.wrap("  ", "What happened: "+f.Because)
+	w.wrap("  ", "What to check: "+f.Rule.Check)
 	w.line("")
 	w.events(f, v)
+	w.wrap("", "Rule: "+f.Rule.Says)
 	if f.Rule.Read != "" {
-		w.line("To read: %s of the paper, and %s.", f.Rule.Section, f.Rule.Read)
+		w.line("See %s of the paper, and %s.", f.Rule.Section, f.Rule.Read)
 	} else {
-		w.line("To read: %s of the paper.", f.Rule.Section)
+		w.line("See %s of the paper.", f.Rule.Section)
 	}
 }
 
-// others tells of the rest in a line each, below a heading for each sort.
+// others writes the remaining findings briefly, under a heading for each kind.
 func (w *writer) others(rest []Finding) {
 	before := ""
 	for _, f := range rest {
-		heading := "Broken as well, later, and maybe because of that:"
+		heading := "Other violations, possibly consequences:"
 		if f.Suspicion {
-			heading = "Also suspicious:"
+			heading = "Other warnings:"
 		} else if f.Harmless {
-			heading = "Broken as well, but older, and harmless to this failure as far as can be seen:"
+			heading = "Violations that probably did not cause this failure, but can fail another run:"
 		}
 		if heading != before {
 			w.line("")

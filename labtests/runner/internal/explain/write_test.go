@@ -29,45 +29,45 @@ func TestWrite(t *testing.T) {
 	Write(&b, tr, Of(tr))
 	want := `TestScript failed at 2.3000 s: one(5).
 
-Broken rule: An outdated AppendEntries cuts nothing (keep-matching; §5.3, Figure 2 (AppendEntries 3)), at
-0.0220 s.
+Cause: A stale AppendEntries truncated the log (keep-matching), at 0.0220 s.
 
-  A follower deletes entries only where one of the leader's entries conflicts with its own; a short or late
-  message is no conflict.
-  Server 1 cuts its log from index 3 on because of server 0, whose entry there is the same, of term 1: only a
-  conflicting one may be cut.
+  What happened: Server 1 truncated its log from index 3 on, after a request from server 0. Both entries at
+  that index have term 1, so there was no conflict.
+  What to check: Does AppendEntries truncate only at the first entry that has the same index and a different
+  term?
 
           time  server 0                                        server 1
       0.0000 s  is started
       0.0000 s                                                  is started
       0.0100 s  is candidate in term 1
       0.0100 s  votes for itself in term 1
-      0.0100 s  on stable storage: term 1, its vote for 0, log
-                  up to 0 (term 0)
+      0.0100 s  persists term 1, its vote for 0, log up to 0
+                  (term 0)
       0.0110 s                                                  is follower in term 1
-      0.0110 s                                                  votes for 0 in term 1, whose log ends at 0
+      0.0110 s                                                  votes for 0 in term 1 (lastLogIndex 0,
+                                                                  lastLogTerm 0)
+      0.0110 s                                                  persists term 1, its vote for 0, log up to 0
                                                                   (term 0)
-      0.0110 s                                                  on stable storage: term 1, its vote for 0, log
-                                                                  up to 0 (term 0)
       0.0120 s  is leader in term 1
       0.0200 s  appends indexes 1 to 3 of its own term 1
-      0.0200 s  on stable storage: term 1, its vote for 0, log
-                  up to 3 (term 1)
-      0.0210 s  to 1: AppendEntries, term 1, after 0 (term 0),
-                  indexes 1 to 3 (the last of term 1), commit 0
-      0.0210 s                                                  appends indexes 1 to 3 (term 1) of 0
-      0.0210 s                                                  on stable storage: term 1, its vote for 0, log
-                                                                  up to 3 (term 1)
-      0.0210 s                                                  answers 0's AppendEntries: yes, term 1
-==>   0.0220 s                                                  cuts index 3 (term 1), because of 0
+      0.0200 s  persists term 1, its vote for 0, log up to 3
+                  (term 1)
+      0.0210 s  to 1: AppendEntries, term 1, prevLogIndex 0,
+                  prevLogTerm 0, indexes 1 to 3 (last term 1),
+                  leaderCommit 0
+      0.0210 s                                                  appends indexes 1 to 3 (term 1) from 0
+      0.0210 s                                                  persists term 1, its vote for 0, log up to 3
+                                                                  (term 1)
+      0.0210 s                                                  replies to 0's AppendEntries: accepted, term 1
+==>   0.0220 s                                                  truncates index 3 (term 1) because of 0
 
-To read: §5.3, Figure 2 (AppendEntries 3) of the paper, and docs/guide/outdated-append.md.
+Rule: A follower deletes entries only if one of them conflicts with a new entry.
+See §5.3, Figure 2 (AppendEntries 3) of the paper, and docs/guide/outdated-append.md.
 
-Broken as well, later, and maybe because of that:
-  2.3000 s Only committed entries are applied (apply-committed): Server 1 applies index 1, and its commit
-  index is 0.
-The recording stopped at its limit of size after 2.3000 s, with the test still going on: what came then is not
-in it.
+Other violations, possibly consequences:
+  2.3000 s An uncommitted entry was applied (apply-committed): Server 1 applied index 1, but its commitIndex
+  is 0.
+The recording reached its size limit at 2.3000 s, before the test ended. Later events are missing.
 `
 	if got := b.String(); got != want {
 		t.Errorf("got:\n%s", got)
@@ -76,7 +76,7 @@ in it.
 	if err := WriteView(&b, tr, Of(tr), View{Around: 2e6, Servers: []int{2}}); err != nil {
 		t.Fatal(err)
 	}
-	if text := b.String(); !strings.Contains(text, "server 1 cuts index 3") || strings.Contains(text, "is candidate") {
+	if text := b.String(); !strings.Contains(text, "server 1 truncates index 3") || strings.Contains(text, "is candidate") {
 		t.Errorf("around server 2:\n%s", text)
 	}
 }
@@ -85,8 +85,8 @@ in it.
 func TestWriteHarmless(t *testing.T) {
 	const twice = "servers 3\n15 1>2 ask t2 : yes t2\n15 0>2 ask t2 : yes t2\n16 1>2 append t2 : yes t2\n"
 	for script, want := range map[string][]string{
-		twice + "- failure I give up": {"Why this test failed, it seems: The code ends the process", "\n\nBroken as well, but older, and harmless to this failure as far as can be seen:\n  0.0150 s One vote in a term"},
-		twice + "- end fail":          {"Broken rule: One vote in a term", "  As far as can be seen the test did not fail because of that;"},
+		twice + "- failure I give up": {"Likely cause: The code panicked or exited", "\n\nViolations that probably did not cause this failure, but can fail another run:\n  0.0150 s A server voted twice"},
+		twice + "- end fail":          {"No explanation found.", "0.0150 s A server voted twice"},
 	} {
 		var b strings.Builder
 		recorded := parse(t, script)
@@ -101,7 +101,7 @@ func TestWriteHarmless(t *testing.T) {
 
 // Who ended of itself says so, and the test what it finds.
 func TestWordsOfFailures(t *testing.T) {
-	for server, want := range map[int]string{trace.None: "the test finds: no", 1: "ends of itself: no"} {
+	for server, want := range map[int]string{trace.None: "the test reports: no", 1: "stops with an error: no"} {
 		if got := Words(&trace.Event{Kind: trace.Failure, Server: server, Text: "no"}, nil); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}

@@ -30,17 +30,17 @@ type options struct {
 func parseOptions(args []string) (*options, error) {
 	o := &options{}
 	flags := flag.NewFlagSet("labrun explain", flag.ContinueOnError)
-	server := flags.Int("server", trace.None, "show the events of this server instead of those of the servers that the finding is about")
-	flags.DurationVar(&o.view.Around, "around", 0, "show every event so long before and after the finding, such as 200ms, instead of those that matter most")
-	flags.StringVar(&o.html, "html", "", "also write the whole trace to this file, as an HTML page with the findings in it")
-	flags.BoolVar(&o.events, "events", false, "print all events instead, one JSON object a line")
+	server := flags.Int("server", trace.None, "show the events of this server instead of the servers in the finding")
+	flags.DurationVar(&o.view.Around, "around", 0, "show every event within this duration of the finding, such as 200ms")
+	flags.StringVar(&o.html, "html", "", "also write the trace and its findings to this file as an HTML page")
+	flags.BoolVar(&o.events, "events", false, "print all events instead, one JSON object per line")
 	const help = "usage: labrun explain [flags] TRACE...    (.trace files, or the directory that labrun test has kept)\n"
 	if err := cli.Parse(flags, help, args); err != nil {
 		return nil, err
 	}
 	switch {
 	case flags.NArg() == 0:
-		return nil, errors.New("say which trace: labrun explain TRACE, a .trace file or the directory that labrun test has kept")
+		return nil, errors.New("no trace given: run labrun explain TRACE, with a .trace file or a directory that labrun test kept")
 	case slices.ContainsFunc(flags.Args(), func(path string) bool { return strings.HasPrefix(path, "-") }):
 		return nil, errors.New("flags come before the trace: labrun explain -html page.html TRACE")
 	case o.view.Around < 0:

@@ -1,0 +1,247 @@
+package explain
+
+import (
+	"fmt"
+	"slices"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+// The rules of a key/value service on top of Raft.
+var (
+	appliedTwice = Rule{
+		ID: "applied-twice", Title: "A request was executed twice", Section: "§8", Read: pageServices,
+		Says:  "A service executes each request once, even if it is in the log several times.",
+		Check: "Does the service check for duplicates when it applies an entry, and not only in the RPC handler?",
+	}
+	writeLost = Rule{
+		ID: "write-lost", Title: "An acknowledged write was lost", Section: "§8", Read: pageServices,
+		Says:  "A write that was acknowledged is visible to every later Get.",
+		Check: "Can the service skip this command and still reply OK, for example as a false duplicate?",
+	}
+	staleRead = Rule{
+		ID: "stale-read", Title: "A Get returned a stale value", Section: "§8", Read: pageServices,
+		Says:  "A Get sees every write that was acknowledged before it began.",
+		Check: "Does Get go through the log? Does the service read the value when it applies that entry, and not before?",
+	}
+	replicasDiverge = Rule{
+		ID: "replicas-diverge", Title: "Replicas have different states after the same log", Section: "§2", Read: pageServices,
+		Says:  "Replicas that apply the same log reach the same state.",
+		Check: "Does applying a command depend on anything outside the log, such as leadership, time or the order of a map?",
+	}
+	serviceFault = Rule{
+		ID: "service-fault", Title: "Raft looks correct, so the fault is probably in the service", Section: "§8", Read: pageServices,
+		Says:  "If Raft delivers the same commands in the same order to every server, a wrong result comes from the service or its clerk.",
+		Check: "Check duplicate detection, the contents of snapshots, and how a reply is matched to its request.",
+	}
+	serviceRules = []Rule{appliedTwice, writeLost, staleRead, replicasDiverge, serviceFault}
+)
+
+// withService adds the explanation of a wrong result to the findings about Raft. It comes
+// first, unless a violation in Raft can be the cause.
+func (r *run) withService(found []Finding) []Finding {
+	if symptomOf(r.failure()) != wrongResult {
+		return found
+	}
+	raftAtFault := len(found) > 0 && !found[0].Harmless
+	h := newHistory(r)
+	f, explained := h.explain()
+	difference := ""
+	if m, named := mismatchOf(r.failure()); named {
+		difference = m.String() + " "
+	}
+	switch {
+	case explained:
+	case raftAtFault, !slices.ContainsFunc(r.events, func(e trace.Event) bool { return e.Kind == trace.Receive }):
+		return found
+	default:
+		f = Finding{Rule: serviceFault, At: r.bad, Because: "The trace does not show which request went wrong."}
+	}
+	f.Suspicion, f.Because = true, difference+f.Because
+	f.Context = slices.DeleteFunc(append(f.Context, f.At), func(at int) bool { return at < 0 })
+	slices.Sort(f.Context)
+	if f.Context = slices.Compact(f.Context); raftAtFault {
+		return append(found, f)
+	}
+	return append([]Finding{f}, found...)
+}
+
+func (h *history) explain() (Finding, bool) {
+	a, wrong := h.firstAnomaly()
+	if !wrong {
+		w := h.abandoned()
+		if w == nil {
+			return Finding{}, false
+		}
+		k := w.calls[len(w.calls)-1]
+		f := Finding{Rule: writeLost, At: k.sent, Servers: []int{k.server}, group: k.group, Context: []int{k.replied}}
+		f.Rule.Title, f.Rule.Check = "The clerk gave up on a write", "Does the clerk retry until a server replies OK? A timeout or a lost reply is not a success."
+		f.Because = fmt.Sprintf("The clerk sent %s %s and got no successful reply. The test still counts the write as done.", h.describe(w), times(len(w.calls)))
+		return f, true
+	}
+	r := a.read
+	f := Finding{At: r.replied, Servers: []int{r.server}, group: r.group, Context: []int{r.sent, a.write.calls[0].sent}}
+	entries := h.entriesOf(a.write, r.replied)
+	for _, l := range entries {
+		f.Context = append(f.Context, l.at)
+	}
+	if a.twice {
+		f.Rule = appliedTwice
+		f.Because = fmt.Sprintf("%s is twice in the value that %s returned at %s. ", quoted(a.write.value()), h.who(r.member), h.when(r.replied))
+		f.Because += h.whyTwice(&f, a, entries)
+		return f, true
+	}
+	ack := a.write.acked
+	f.Rule, f.Context = writeLost, append(f.Context, ack.replied)
+	f.Because = fmt.Sprintf("%s was acknowledged by %s at %s. It is missing from the value that %s returned at %s. ",
+		h.describe(a.write), h.who(ack.member), h.when(ack.replied), h.who(r.member), h.when(r.replied))
+	if a.count > 1 {
+		f.Because += fmt.Sprintf("In total, %d writes are missing. ", a.count)
+	}
+	f.Because += h.whyMissing(&f, a, entries)
+	return f, true
+}
+
+func (h *history) whyTwice(f *Finding, a anomaly, entries []logEntry) string {
+	switch len(entries) {
+	case 0:
+		return "The command could not be identified in the log."
+	case 1:
+		f.Rule.Check = "Does a snapshot or a shard contain this write while its entry is applied again? Check the index passed to Snapshot, and copy maps before sharing them."
+		return fmt.Sprintf("It is in the log only once, at %s.", h.place(entries[0]))
+	}
+	first, last := entries[0], entries[len(entries)-1]
+	text := fmt.Sprintf("The request is in the log at %s and at %s.", h.place(first), h.place(last))
+	calls, state := a.write.calls, h.replicaAt(a.read.member, a.read.replied)
+	switch retry := calls[len(calls)-1]; {
+	case retry.ids != calls[0].ids && first.ids != last.ids:
+		f.Rule.Check = "Does the clerk keep the same sequence number when it retries a request?"
+		return text + fmt.Sprintf(" The clerk sent it with different IDs: %s, then %s.", calls[0].ids, retry.ids)
+	case first.Group != last.Group:
+		f.Rule.Check = "Does the duplicate table move with the shard? When tables are merged, does the higher sequence number win? Does a group reject a write for a shard that it has given away?"
+		return text + " The shard moved between the two."
+	case state.restored.Event != nil && first.Index <= state.base && state.base < last.Index:
+		f.Rule.Check = "Is the duplicate table saved in the snapshot and restored from it?"
+		return text + " Between the two, " + h.restoredWords(f, a.read.member, state)
+	}
+	return text
+}
+
+func (h *history) whyMissing(f *Finding, a anomaly, entries []logEntry) string {
+	r, ack := a.read, a.write.acked
+	at := slices.IndexFunc(entries, func(l logEntry) bool { return l.Group == ack.group })
+	if at < 0 {
+		return h.whyNotInLog(f, a)
+	}
+	entry, state := entries[at], h.replicaAt(r.member, r.replied)
+	text := fmt.Sprintf("The write is in the log at %s.", h.place(entry))
+	witness := h.lastReadWith(a)
+	switch {
+	case h.moved(a):
+		f.Rule.Title = "An acknowledged write was lost when its shard moved"
+		f.Rule.Check = "Does the old group stop accepting writes before it sends the shard? Is the shard installed only once for each configuration? Is the configuration in the snapshot?"
+		return text + " The shard moved between groups in that time."
+	case state.applied < entry.Index:
+		f.Rule = staleRead
+		return text + fmt.Sprintf(" The server had applied only up to index %d when it replied.", state.applied)
+	case h.readBefore(r, entry):
+		f.Rule = staleRead
+		return text + " The server did not apply a new entry for this Get."
+	case state.restored.Event != nil && state.restored.at > entry.at && state.base > 0:
+		f.Rule.Title = "An acknowledged write was lost after a snapshot was restored"
+		f.Rule.Check = "Does the snapshot contain all state that decides how a command is applied, such as the configuration and the duplicate table?"
+		if state.rolledBack {
+			f.Rule.Check = "Does the service ignore a snapshot that is older than its last applied index?"
+		} else if state.base >= entry.Index {
+			f.Rule.Check = "Does the snapshot contain the whole state at its index, with exported fields? Does the service restore it when it starts and when applyCh delivers it?"
+		}
+		return text + " Later, " + h.restoredWords(f, r.member, state)
+	case h.replicaAt(r.member, r.sent).applied < entry.Index:
+		f.Rule = staleRead
+		return text + " The server applied that index only after the Get was sent, so it probably read the value too early."
+	case witness != nil && witness.member != r.member:
+		f.Rule, f.Context = replicasDiverge, append(f.Context, witness.replied)
+		return text + fmt.Sprintf(" Both servers applied that index, and %s returned the write at %s.", h.who(witness.member), h.when(witness.replied))
+	case witness != nil:
+		f.Context = append(f.Context, witness.replied)
+		f.Rule.Check = "Can a later command overwrite newer data, such as a repeated Put or a shard that arrives a second time?"
+		return text + fmt.Sprintf(" The same server still returned it at %s.", h.when(witness.replied))
+	case len(h.names) > 0:
+		f.Rule.Check += " Can a shard that arrives a second time overwrite newer data?"
+	}
+	return text + " The server applied that index."
+}
+
+func (h *history) whyNotInLog(f *Finding, a anomaly) string {
+	ack := a.write.acked
+	readable := slices.ContainsFunc(h.writes[a.read.key], func(w *write) bool { return len(h.entriesOf(w, h.bad)) > 0 })
+	for at := ack.sent; at < ack.replied; at++ {
+		if e := &h.t.Events[at]; e.Kind == trace.Propose && e.Flag && e.Group == ack.group && hasWrite(e.Text, a.write) {
+			f.Context = append(f.Context, at)
+			f.Rule.Check = "Does the handler wait until its entry is applied? Does it verify that the entry at that index is its own request?"
+			return fmt.Sprintf("Start returned index %d in term %d, but the write was not applied there.", e.Index, e.Term)
+		}
+	}
+	if !readable {
+		return "The command could not be identified in the log."
+	}
+	f.Rule.Check = "Does the handler take a new request for a duplicate? Check that client IDs are unique and that sequence numbers increase."
+	return "The write never reached the log."
+}
+
+// moved reports whether another group served the key after the write was acknowledged.
+func (h *history) moved(a anomaly) bool {
+	ack := a.write.acked
+	elsewhere := func(k *clientCall) bool {
+		return k != nil && k.key == ack.key && k.group != ack.group && k.replied > ack.replied && k.replied <= a.read.replied
+	}
+	return slices.ContainsFunc(h.reads, elsewhere) || slices.ContainsFunc(h.writes[ack.key], func(w *write) bool { return elsewhere(w.acked) })
+}
+
+// readBefore reports whether a server replied to a Get without applying anything after
+// the request arrived, although it had applied the write.
+func (h *history) readBefore(r *clientCall, write logEntry) bool {
+	return write.at < r.sent && h.replicaAt(r.member, r.sent).applied == h.replicaAt(r.member, r.replied).applied
+}
+
+// lastReadWith returns the last earlier Get whose result has the missing write.
+func (h *history) lastReadWith(a anomaly) *clientCall {
+	for _, r := range slices.Backward(h.reads) {
+		if r.key == a.read.key && r.replied < a.read.replied && r.replied > a.write.calls[0].sent && containsValue(r.result, a.write) {
+			return r
+		}
+	}
+	return nil
+}
+
+func (h *history) restoredWords(f *Finding, m member, state replica) string {
+	f.Context = append(f.Context, state.restored.at)
+	verb := "installed"
+	if state.restored.Kind == trace.Make {
+		verb = "restarted from"
+	}
+	return fmt.Sprintf("%s %s a snapshot up to index %d (%s).", h.who(m), verb, state.base, h.when(state.restored.at))
+}
+
+func (h *history) describe(w *write) string {
+	name := "Append"
+	if w.put {
+		name = "Put"
+	}
+	return fmt.Sprintf("%s(%q, %s)", name, w.calls[0].key, quoted(w.value()))
+}
+
+func (h *history) who(m member) string {
+	return fmt.Sprintf("server %d%s", m.server, h.ofGroup(m.group))
+}
+
+func (h *history) place(l logEntry) string {
+	return fmt.Sprintf("index %d%s", l.Index, h.ofGroup(l.Group))
+}
+
+func (h *history) ofGroup(group uint16) string {
+	if name := h.names[group]; name != "" {
+		return " of group " + name
+	}
+	return ""
+}
