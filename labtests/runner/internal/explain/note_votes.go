@@ -54,11 +54,13 @@ func atTheSameTime(round []*candidacy) bool {
 	return round[1].begins.At-round[0].begins.At <= together
 }
 
-// mostlyTogether reports whether rivals begin so more often than not.
+// mostlyTogether reports whether connected rivals mostly started together shortly before the failure.
 func (c *cluster) mostlyTogether() bool {
 	byTerm, all, same := map[uint64][]*candidacy{}, 0, 0
 	for _, one := range c.candidacies() {
-		byTerm[one.term] = append(byTerm[one.term], one)
+		if c.lately(one.begins) && slices.ContainsFunc(one.asked, func(k *call) bool { return k.handled >= 0 }) {
+			byTerm[one.term] = append(byTerm[one.term], one)
+		}
 	}
 	for _, round := range byTerm {
 		if len(round) >= 2 {
