@@ -74,6 +74,8 @@
  *   pontoon_snapshot_reference, pontoon_receive_snapshot, pontoon_snapshot_sent
  *                                             snapshots that the program carries itself
  *   pontoon_set_log_tail                      keep some entries behind a snapshot
+ *   pontoon_set_max_inflight_bytes            limit the entries in flight to a follower
+ *   pontoon_set_members                       replace the membership without a log entry
  *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
  *   pontoon_store_check                       whether one is in order, and what is in it
@@ -1052,6 +1054,25 @@ PontoonStatus pontoon_snapshot_sent(PontoonNode node,
 //
 // Errors: the usual.
 PONTOON_MUST_USE PontoonStatus pontoon_set_log_tail(PontoonNode node, size_t bytes);
+
+// Stops sending entries to a follower while `bytes` or more of them are in flight, with 32 added
+// for each entry. The last message may exceed the limit. The default is 0, which is no limit.
+//
+// Errors: the usual.
+PONTOON_MUST_USE PontoonStatus pontoon_set_max_inflight_bytes(PontoonNode node, size_t bytes);
+
+// Replaces the membership in effect, without a log entry: `len` bytes in the form of
+// PontoonSnapshot.members. This is for a program that keeps the membership itself, as those of
+// etcd's Raft do. Nothing is stored, and the program is responsible for safety: all servers must go
+// through the same memberships. Only in the service profile, and without identities.
+//
+// Errors: the usual, NULL, STRUCT_SIZE, DECODE, MEMBERS.
+PONTOON_MUST_USE
+PontoonStatus pontoon_set_members(PontoonNode node,
+                                  uint64_t now_ms,
+                                  const uint8_t *members,
+                                  size_t len,
+                                  struct PontoonStep *step);
 
 // Like pontoon_make, for a node of the service profile that detects lost and foreign
 // storage. A server that restarts with an empty storage does not count in a majority until

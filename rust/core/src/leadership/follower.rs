@@ -94,9 +94,7 @@ impl Follower {
         let Follower { progress, pace, .. } = self;
         let prev = progress.next_index - 1;
         match progress.mode {
-            Mode::Replicate if prev < last_index && progress.inflight() < config.max_inflight => {
-                Request::Entries { prev }
-            }
+            Mode::Replicate if prev < last_index && progress.has_room(config) => Request::Entries { prev },
             Mode::Replicate => Request::Heartbeat {
                 prev: progress.heartbeat_index(config, commit),
             },

@@ -73,7 +73,7 @@ impl Pace {
             if inflight == 0 {
                 return 0;
             }
-            if inflight < config.max_inflight {
+            if progress.has_room(config) {
                 due_ms = due_ms.min(self.data_sent_ms.map_or(0, |sent_ms| sent_ms + config.coalesce_ms));
             }
         }

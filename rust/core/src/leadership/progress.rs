@@ -33,6 +33,7 @@ struct Inflight {
     seq: u64,
     prev_log_index: Index,
     last_index: Index,
+    bytes: usize,
 }
 
 /// Invariant: `next_index > match_index`.
@@ -47,6 +48,8 @@ pub(crate) struct Progress {
     pub(crate) commit_sent: Index,
     /// Pipelined requests, oldest first.
     inflight: VecDeque<Inflight>,
+    /// The limit of their bytes, as of the latest request; 0 if there is none.
+    pub(crate) max_bytes: usize,
     /// Sequence number of the latest request to this follower.
     last_seq: u64,
     /// Whether the follower rejected the entry before `next_index`, and nothing was sent since.
@@ -65,6 +68,7 @@ impl Progress {
             mode: Mode::Probe,
             commit_sent: 0,
             inflight: VecDeque::new(),
+            max_bytes: 0,
             last_seq: 0,
             has_rejected: false,
             since_seq: 0,
@@ -82,7 +86,7 @@ impl Progress {
     /// entries, because there may be no later chance (rule 63).
     pub(crate) fn announceable_index(&self, config: &Config) -> Index {
         let announces_early = config.snapshots_by_reference && config.coalesce_ms == 0;
-        match announces_early && self.is_replicating() && self.inflight() < config.max_inflight {
+        match announces_early && self.is_replicating() && self.has_room(config) {
             true => self.next_index - 1,
             false => self.match_index,
         }
@@ -107,6 +111,13 @@ impl Progress {
         self.inflight.len()
     }
 
+    /// Whether the limits of requests and of bytes in flight allow another request with entries.
+    #[inline]
+    pub(crate) fn has_room(&self, config: &Config) -> bool {
+        let bytes = || self.inflight.iter().map(|sent| sent.bytes).sum::<usize>();
+        self.inflight() < config.max_inflight && (self.max_bytes == 0 || bytes() < self.max_bytes)
+    }
+
     /// Whether request `seq` carried entries that are unacknowledged.
     pub(crate) fn is_inflight(&self, seq: u64) -> bool {
         self.inflight.iter().any(|sent| sent.seq == seq)
@@ -124,7 +135,7 @@ impl Progress {
     }
 
     /// Records an AppendEntries that covers the log up to `last_index`.
-    pub(crate) fn sent(&mut self, seq: u64, prev_log_index: Index, last_index: Index) {
+    pub(crate) fn sent(&mut self, seq: u64, prev_log_index: Index, last_index: Index, bytes: usize) {
         (self.last_seq, self.has_rejected) = (seq, false);
         if self.is_replicating() && last_index > self.match_index {
             self.next_index = self.next_index.max(last_index + 1);
@@ -132,6 +143,7 @@ impl Progress {
                 seq,
                 prev_log_index,
                 last_index,
+                bytes,
             });
         }
     }

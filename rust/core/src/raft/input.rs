@@ -63,6 +63,7 @@ impl Raft {
             identity: None,
             snapshot,
             log_tail_bytes: 0,
+            max_inflight_bytes: 0,
             election_deadline_ms: 0,
             is_deadline_extended: false,
             last_seq: 0,

@@ -137,6 +137,31 @@ impl Raft {
         Some(self.members())
     }
 
+    /// Replaces the membership in effect, without a log entry. This is for a host that keeps the
+    /// membership itself, as the programs of etcd's Raft do. Nothing is stored, and the host is
+    /// responsible for safety: all servers must go through the same memberships.
+    ///
+    /// # Errors
+    /// `members` has no voter, or this server has an identity or the lab profile.
+    pub fn set_members(&mut self, now_ms: u64, members: Membership) -> Result<(), Refused> {
+        if self.config.profile == Profile::Lab || self.identity.is_some() {
+            return Err(Refused::Invalid(
+                "only a service without identities can set its members",
+            ));
+        }
+        if members.voters.is_empty() {
+            return Err(Refused::Invalid("no voter would be left"));
+        }
+        self.begin_input(now_ms, self.config.id);
+        if matches!(self.role(), Role::Candidate | Role::PreCandidate) {
+            self.become_follower(self.hard_state.term, None); // its votes belong to the old peers
+        }
+        let applied = self.delivered - Index::from(self.changing.is_some());
+        self.change_members(applied.max(self.changed_at()), members);
+        self.leave_joint();
+        Ok(())
+    }
+
     /// Records the current membership as events.
     pub(super) fn record_members(&mut self) {
         let (index, members) = self.memberships.latest();

@@ -41,6 +41,8 @@ pub struct Raft {
     pub(super) snapshot: Snapshot,
     /// Limit of the entries that stay in `log` behind the snapshot.
     pub(super) log_tail_bytes: usize,
+    /// Limit of the entries in flight to one follower; 0 if there is none.
+    pub(super) max_inflight_bytes: usize,
     pub(super) commit: Index,
     /// Highest index that the state machine was given.
     pub(super) delivered: Index,

@@ -327,3 +327,24 @@ fn the_lab_profile_rejects_changes() {
     server.is_acked_by(2);
     assert!(matches!(server.refuses_change("!3"), Refused::Invalid(_)));
 }
+
+/// A host that keeps the membership itself replaces it. A leader stays in office, and a candidate
+/// does not count the votes of the old members.
+#[test]
+fn a_host_sets_the_members_without_an_entry() {
+    let mut leader = leader();
+    let members = Membership {
+        learners: vec![4],
+        ..Membership::of(vec![1, 2])
+    };
+    leader.raft.set_members(leader.now_ms, members.clone()).unwrap();
+    assert_eq!((leader.raft.members(), leader.role()), (&members, Role::Leader));
+    assert_eq!(leader.work().append_to(4).prev_log_index, 1);
+    assert!(leader.raft.set_members(leader.now_ms, Membership::default()).is_err());
+
+    let mut candidate = server().service().start();
+    candidate.times_out();
+    candidate.raft.set_members(candidate.now_ms, members.clone()).unwrap();
+    assert_eq!(candidate.role(), Role::Follower);
+    assert!(server().start().raft.set_members(0, members).is_err());
+}

@@ -316,3 +316,17 @@ fn a_long_entry_is_not_repeated_at_once() {
     }
     assert_eq!(repeated, 2, "in nine seconds");
 }
+
+/// Rule 32: entries wait while the limit of bytes in flight is reached.
+#[test]
+fn rule_32_bytes_in_flight_are_limited() {
+    let mut server = server().tune(|c| c.coalesce_ms = 0).lead();
+    server.raft.set_max_inflight_bytes(2 * 33);
+    server.is_acked_by(2).is_acked_by(3).sent();
+    for (command, messages) in [("a", 1), ("b", 1), ("c", 0)] {
+        server.proposes(command);
+        assert_eq!(server.sent_to(3).len(), messages, "{command}");
+    }
+    server.is_acked_by(3);
+    assert_eq!(text(&server.append_to(3).entries), "1:c");
+}

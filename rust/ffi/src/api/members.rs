@@ -8,7 +8,7 @@ use crate::boundary::with_node;
 use crate::failure::Failure;
 use crate::node::Node;
 use crate::raw;
-use crate::stored::read_change;
+use crate::stored::{read_change, read_members};
 
 /// Gives the leader a change of the membership: `len` bytes, as PONTOON_ENTRY_CHANGE says.
 /// It takes effect on a server when pontoon_apply_change answers it there. With
@@ -268,4 +268,43 @@ pub extern "C" fn pontoon_set_log_tail(node: PontoonNode, bytes: usize) -> Ponto
         node.raft.set_log_tail_bytes(bytes);
         Ok(())
     })
+}
+
+/// Stops sending entries to a follower while `bytes` or more of them are in flight, with 32 added
+/// for each entry. The last message may exceed the limit. The default is 0, which is no limit.
+///
+/// Errors: the usual.
+#[unsafe(no_mangle)]
+#[must_use]
+pub extern "C" fn pontoon_set_max_inflight_bytes(node: PontoonNode, bytes: usize) -> PontoonStatus {
+    with_node(node, |node| {
+        node.raft.set_max_inflight_bytes(bytes);
+        Ok(())
+    })
+}
+
+/// Replaces the membership in effect, without a log entry: `len` bytes in the form of
+/// PontoonSnapshot.members. This is for a program that keeps the membership itself, as those of
+/// etcd's Raft do. Nothing is stored, and the program is responsible for safety: all servers must go
+/// through the same memberships. Only in the service profile, and without identities.
+///
+/// Errors: the usual, NULL, STRUCT_SIZE, DECODE, MEMBERS.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_set_members(
+    node: PontoonNode,
+    now_ms: u64,
+    members: *const u8,
+    len: usize,
+    step: *mut PontoonStep,
+) -> PontoonStatus {
+    // SAFETY: the caller's pointers are valid during this call.
+    unsafe {
+        input(node, now_ms, step, |node, now_ms| {
+            let members = read_members(raw::slice(members, len, "members")?)?;
+            node.raft
+                .set_members(now_ms, *members.unwrap_or_default())
+                .map_err(refused)
+        })
+    }
 }

@@ -11,6 +11,13 @@ use crate::{Index, NodeId};
 const INACTIVE_FOLLOWER_BYTES: usize = 4 << 10;
 
 impl Raft {
+    /// Stops sending entries to a follower while `bytes` or more of them are in flight, so the last
+    /// request may exceed the limit. An entry counts as its [`cost`](crate::Payload::cost). The default
+    /// is 0, which is no limit.
+    pub fn set_max_inflight_bytes(&mut self, bytes: usize) {
+        self.max_inflight_bytes = bytes;
+    }
+
     /// When the next request to any follower is due.
     pub(crate) fn replication_due_ms(&self, leader: &Leadership) -> u64 {
         let due_ms = |follower: &Follower| self.request_due_ms(follower);
@@ -63,7 +70,8 @@ impl Raft {
             (entries, bytes) = self.log.slice(prev + 1, self.log.last_index(), limit);
         }
         let last = prev + entries.len() as Index;
-        progress.sent(seq, prev, last);
+        progress.max_bytes = self.max_inflight_bytes;
+        progress.sent(seq, prev, last, bytes);
         pace.sent(self.now_ms, seq, (bytes > 0).then_some(bytes));
         // If the entry at match_index is compacted, this request cannot advance the follower's
         // commit index. The next entries or the snapshot will.
