@@ -68,7 +68,7 @@ func TestLostLongMessageIsRepeatedSoon(t *testing.T) {
 	leader := c.leader()
 	follower := c.servers[leader.id%3+1]
 	c.propose(leader, strings.Repeat("x", 1<<20))
-	c.loses = func(m pb.Message) bool { return m.To == follower.id && len(m.Context) > 1<<20 }
+	c.loses = func(m message) bool { return m.to == follower.id && len(m.context) > 1<<20 }
 	c.settle()
 	c.loses = nil
 	ticks := 0

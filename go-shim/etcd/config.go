@@ -2,9 +2,8 @@ package etcd
 
 import (
 	"errors"
+	"fmt"
 	"math"
-
-	pb "go.etcd.io/raft/v3/raftpb"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -35,11 +34,11 @@ type Config struct {
 	MaxUncommittedEntriesSize uint64
 	// MaxInflightMsgs is how many messages with entries a server may leave unanswered.
 	MaxInflightMsgs int
-	// MaxInflightBytes has no effect: MaxInflightMsgs and MaxSizePerMsg limit the bytes.
+	// MaxInflightBytes is the same limit in bytes; 0 is no limit. The last message may exceed it.
 	MaxInflightBytes uint64
-	// CheckQuorum has no effect: it is always on.
+	// CheckQuorum is always on. If this is false, the node logs a warning at start-up.
 	CheckQuorum bool
-	// PreVote has no effect: it is always on.
+	// PreVote is always on. If this is false, the node logs a warning at start-up.
 	PreVote bool
 	// ReadOnlyOption says how a leader makes sure that it still leads before it answers
 	// ReadIndex.
@@ -48,11 +47,12 @@ type Config struct {
 	Logger Logger
 	// DisableProposalForwarding makes followers drop proposals.
 	DisableProposalForwarding bool
-	// DisableConfChangeValidation has no effect: changes are always checked.
+	// DisableConfChangeValidation makes a leader queue a membership change that follows an
+	// unfinished one. Otherwise the leader drops it.
 	DisableConfChangeValidation bool
-	// StepDownOnRemoval has no effect: it is always on.
+	// StepDownOnRemoval is always on. If this is false, the node logs that at start-up.
 	StepDownOnRemoval bool
-	// TraceLogger has no effect.
+	// TraceLogger is not called, as in raft/v3 without the build tag with_tla.
 	TraceLogger any
 }
 
@@ -69,13 +69,13 @@ const (
 
 // Storage is what a program keeps of the log. raft.MemoryStorage is one.
 type Storage interface {
-	InitialState() (pb.HardState, pb.ConfState, error)
+	InitialState() (HardState, ConfState, error)
 	// Entries are those from lo on, before hi, up to maxSize bytes, but one at least.
-	Entries(lo, hi, maxSize uint64) ([]pb.Entry, error)
+	Entries(lo, hi, maxSize uint64) ([]Entry, error)
 	Term(i uint64) (uint64, error)
 	LastIndex() (uint64, error)
 	FirstIndex() (uint64, error)
-	Snapshot() (pb.Snapshot, error)
+	Snapshot() (Snapshot, error)
 }
 
 // Logger is where a node says what happens.
@@ -97,7 +97,7 @@ type Logger interface {
 func (c *Config) validate() error {
 	switch {
 	case c.ID == None || c.ID >= LocalApplyThread:
-		return errors.New("Config.ID is no server's number: use one from 1 on")
+		return errors.New("Config.ID is 0 or reserved: use a server ID from 1 on")
 	case c.HeartbeatTick <= 0:
 		return errors.New("Config.HeartbeatTick must be greater than 0")
 	case c.ElectionTick <= c.HeartbeatTick:
@@ -106,14 +106,32 @@ func (c *Config) validate() error {
 		return errors.New("Config.Storage and Config.Logger must be set")
 	case c.MaxInflightMsgs <= 0:
 		return errors.New("Config.MaxInflightMsgs must be greater than 0")
+	case c.MaxInflightBytes > 0 && c.MaxInflightBytes < c.MaxSizePerMsg:
+		return fmt.Errorf("Config.MaxInflightBytes (%d) must be 0 or at least MaxSizePerMsg (%d)", c.MaxInflightBytes, c.MaxSizePerMsg)
+	case c.ReadOnlyOption != ReadOnlySafe && c.ReadOnlyOption != ReadOnlyLeaseBased:
+		return fmt.Errorf("Config.ReadOnlyOption is %d: use ReadOnlySafe or ReadOnlyLeaseBased", c.ReadOnlyOption)
+	case c.ReadOnlyOption == ReadOnlyLeaseBased && !c.CheckQuorum:
+		return errors.New("Config.CheckQuorum must be true with ReadOnlyLeaseBased")
 	case c.AsyncStorageWrites:
 		return errors.New("Config.AsyncStorageWrites is not possible on Pontoon's Raft: set it to false, and call Advance")
 	}
 	return nil
 }
 
-// maxAppendBytes is the highest limit that the core takes.
-const maxAppendBytes = 32 << 20
+// logOverrides reports the options that cannot be turned off. They are off by default, so rejecting
+// them would reject most programs.
+func (c *Config) logOverrides() {
+	const text = "%x: Config.%s is false, but it is always on in Pontoon's Raft"
+	if !c.PreVote {
+		c.Logger.Warningf(text, c.ID, "PreVote")
+	}
+	if !c.CheckQuorum {
+		c.Logger.Warningf(text, c.ID, "CheckQuorum")
+	}
+	if !c.StepDownOnRemoval { // raft/v3 announces the same for itself, and etcd leaves it false
+		c.Logger.Infof(text, c.ID, "StepDownOnRemoval")
+	}
+}
 
 // tickMS is how long a tick is for the core: etcd's default. Programs do not say how long
 // theirs is. It matters only for the time that the core gives a long message to arrive.
@@ -132,7 +150,7 @@ func (c *Config) core(voters []uint64) core.Config {
 		ElectionTimeoutMSMax: 2 * election,
 		HeartbeatIntervalMS:  uint64(c.HeartbeatTick) * tickMS,
 		CoalesceMS:           core.AtOnce,
-		MaxAppendBytes:       uint(min(max(c.MaxSizePerMsg, 1), maxAppendBytes)),
+		MaxAppendBytes:       uint(min(max(c.MaxSizePerMsg, 1), maxEntryBytes)),
 		SnapshotsByReference: true,
 		ReadLease:            c.ReadOnlyOption == ReadOnlyLeaseBased,
 	}

@@ -9,6 +9,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"pontoon.dev/go-shim/internal/core"
 )
 
 // What the documentation of etcd's Raft allows its programs, and etcd's server does not do.
@@ -22,7 +24,7 @@ func TestApplyingLags(t *testing.T) {
 	for id, s := range c.servers {
 		s.lags = id != leader.id%3+1
 	}
-	c.change(leader, pb.ConfChange{Type: pb.ConfChangeAddLearnerNode, NodeID: 4})
+	c.change(leader, learner(4))
 	c.settle()
 	leader.TransferLeadership(context.Background(), leader.id, leader.id%3+1)
 	c.settle()
@@ -52,7 +54,7 @@ func TestSnapshotOvertakesChange(t *testing.T) {
 	}
 	c.settle()
 	before := leader.applied
-	c.change(leader, pb.ConfChange{Type: pb.ConfChangeAddLearnerNode, NodeID: 6})
+	c.change(leader, learner(6))
 	c.propose(leader, "b")
 	c.agree("b")
 	behind.Stop()
@@ -62,7 +64,7 @@ func TestSnapshotOvertakesChange(t *testing.T) {
 	leader.compact(c, 0)
 	small := config(behind.id, behind.storage)
 	small.MaxCommittedSizePerReady = 1
-	behind.Node, behind.applied, behind.log, behind.members = RestartNode(small), 0, nil, pb.ConfState{}
+	behind.Node, behind.applied, behind.log, behind.members = RestartNode(small), 0, nil, core.Membership{}
 	c.servers[behind.id] = behind
 	// Its program is slow: the others do all their work between two of its Readys.
 	n := behind.Node.(*node)
@@ -81,7 +83,7 @@ func TestSnapshotOvertakesChange(t *testing.T) {
 		t.Fatal("the change was applied before the snapshot came")
 	}
 	c.agree("c")
-	c.change(c.leader(), pb.ConfChange{Type: pb.ConfChangeAddLearnerNode, NodeID: 7})
+	c.change(c.leader(), learner(7))
 	c.propose(c.leader(), "d")
 	c.agree("d")
 	if !slices.Equal(behind.members.Learners, []uint64{6, 7}) {
@@ -106,7 +108,7 @@ func TestProposeFromLoop(t *testing.T) {
 		if rd.SoftState != nil && rd.SoftState.RaftState == StateLeader {
 			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 			defer cancel()
-			if err := s.ProposeConfChange(ctx, pb.ConfChange{Type: pb.ConfChangeAddLearnerNode, NodeID: 2}); err != nil {
+			if err := s.ProposeConfChange(ctx, learner(2)); err != nil {
 				t.Fatal(err)
 			}
 		}
@@ -164,7 +166,7 @@ func TestFirstReadyIsWhole(t *testing.T) {
 			rd := rn.Ready()
 			_ = storages[id-1].Append(rd.Entries)
 			for _, m := range rd.Messages {
-				_ = founders[m.To-1].Step(m)
+				_ = founders[fields(m).to-1].Step(m)
 			}
 			rn.Advance(rd)
 		}
@@ -176,8 +178,8 @@ func TestFirstReadyIsWhole(t *testing.T) {
 		founders[0].Tick()
 	}
 	rd := founders[2].Ready()
-	if last := rd.Entries[len(rd.Entries)-1].Index; rd.HardState.Commit > last || founders[2].state.CommitIndex <= last {
-		t.Errorf("commit index %d with entries up to %d, while the core knows of %d", rd.HardState.Commit, last, founders[2].state.CommitIndex)
+	if last := readEntry(rd.Entries[len(rd.Entries)-1]).index; readHardState(rd.HardState).commit > last || founders[2].state.CommitIndex <= last {
+		t.Errorf("commit index %d with entries up to %d, while the core knows of %d", readHardState(rd.HardState).commit, last, founders[2].state.CommitIndex)
 	}
 }
 
@@ -215,7 +217,7 @@ func TestLeaderAppliesSlowly(t *testing.T) {
 func TestFoundedBySnapshot(t *testing.T) {
 	c := newCluster(t)
 	c.asStored = true
-	founding := pb.Snapshot{Data: []byte("founded"), Metadata: pb.SnapshotMetadata{Index: 1, ConfState: pb.ConfState{Voters: []uint64{1, 2, 3}}}}
+	founding := newSnapshot([]byte("founded"), 1, 0, core.Membership{Voters: []uint64{1, 2, 3}})
 	for id := range uint64(3) {
 		s := c.add(id+1, func(config *Config) Node {
 			if err := config.Storage.(*raft.MemoryStorage).ApplySnapshot(founding); err != nil {
@@ -237,16 +239,21 @@ func TestFoundedBySnapshot(t *testing.T) {
 
 // A program may end a joint configuration itself, also while another change waits for that.
 func TestEndOfJointOvertakes(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	leader := c.leader()
-	learner := func(id uint64) pb.ConfChangeV2 {
-		return pb.ConfChangeV2{Transition: pb.ConfChangeTransitionJointExplicit, Changes: []pb.ConfChangeSingle{{Type: pb.ConfChangeAddLearnerNode, NodeID: id}}}
+	c := newCluster(t)
+	leader := c.add(1, func(config *Config) Node {
+		config.DisableConfChangeValidation = true
+		return StartNode(config, []Peer{{ID: 1}})
+	})
+	c.leader()
+	enter := func(id uint64) pb.ConfChangeI {
+		return changeV2(pb.ConfChangeTransitionJointExplicit, singleChange{pb.ConfChangeAddLearnerNode, id})
 	}
-	for _, change := range []pb.ConfChangeV2{learner(4), learner(5), {}, {}} {
+	leave := changeV2(pb.ConfChangeTransitionAuto)
+	for _, change := range []pb.ConfChangeI{enter(4), enter(5), leave, leave} {
 		c.change(leader, change)
 		c.settle()
 	}
-	if m := leader.members; len(m.VotersOutgoing) > 0 || !slices.Equal(m.Learners, []uint64{4, 5}) {
+	if m := leader.members; len(m.Outgoing) > 0 || !slices.Equal(m.Learners, []uint64{4, 5}) {
 		t.Errorf("members %v", m)
 	}
 }

@@ -20,46 +20,46 @@ var standings = map[pb.ConfChangeType]core.Standing{
 }
 
 // decodeChange reads the data of an entry that changes the membership.
-func decodeChange(e *pb.Entry) (pb.ConfChangeV2, error) {
-	if e.Type == pb.EntryConfChange {
-		var change pb.ConfChange
-		err := change.Unmarshal(e.Data)
-		return change.AsV2(), err
+func decodeChange(e entry) (confChange, error) {
+	cc, err := unmarshalConfChange(e)
+	if err != nil {
+		return confChange{}, fmt.Errorf("entry %d is a corrupt membership change: %w", e.index, err)
 	}
-	var change pb.ConfChangeV2
-	err := change.Unmarshal(e.Data)
-	return change, err
+	return readConfChange(cc), nil
 }
 
 // changeOf is a membership change for the core.
-func changeOf(e *pb.Entry) (*core.Change, error) {
+func changeOf(e entry) (*core.Change, error) {
 	from, err := decodeChange(e)
 	if err != nil {
-		return nil, fmt.Errorf("entry %d is a damaged membership change: %w", e.Index, err)
+		return nil, err
 	}
-	change := &core.Change{Transition: core.Transition(from.Transition)}
-	for _, single := range from.Changes {
-		standing, isKnown := standings[single.Type]
+	if from.transition < pb.ConfChangeTransitionAuto || from.transition > pb.ConfChangeTransitionJointExplicit {
+		return nil, fmt.Errorf("entry %d is a membership change with the unknown transition %v", e.index, from.transition)
+	}
+	change := &core.Change{Transition: core.Transition(from.transition)}
+	for _, single := range from.changes {
+		standing, isKnown := standings[single.typ]
 		if !isKnown {
-			return nil, fmt.Errorf("entry %d changes the membership in a way that is not known: %v", e.Index, single.Type)
+			return nil, fmt.Errorf("entry %d is a membership change of the unknown type %v", e.index, single.typ)
 		}
-		step := core.ChangeStep{ID: single.NodeID, Standing: standing}
-		if single.Type == pb.ConfChangeUpdateNode || step.ID == None {
+		step := core.ChangeStep{ID: single.id, Standing: standing}
+		if single.typ == pb.ConfChangeUpdateNode || step.ID == None {
 			step = core.ChangeStep{ID: None, Standing: core.Removed} // changes nothing, but is a step
 		}
 		change.Steps = append(change.Steps, step)
 	}
-	change.Context = append([]byte{byte(e.Type)}, e.Data...)
+	change.Context = append([]byte{byte(e.typ)}, e.data...)
 	return change, nil
 }
 
 // toCore are entries of a program's Storage. The data is not copied.
-func toCore(entries []pb.Entry) ([]core.Entry, error) {
+func toCore(entries []Entry) ([]core.Entry, error) {
 	to := make([]core.Entry, len(entries))
 	for i := range entries {
-		e := &entries[i]
-		to[i] = core.Entry{Index: e.Index, Term: e.Term, Data: e.Data, Noop: len(e.Data) == 0}
-		if e.Type != pb.EntryNormal {
+		e := readEntry(entries[i])
+		to[i] = core.Entry{Index: e.index, Term: e.term, Data: e.data, Noop: len(e.data) == 0}
+		if e.typ != pb.EntryNormal {
 			change, err := changeOf(e)
 			if err != nil {
 				return nil, err
@@ -71,7 +71,7 @@ func toCore(entries []pb.Entry) ([]core.Entry, error) {
 }
 
 // toStore are entries of the core for a program's Storage, with their data copied.
-func toStore(entries []core.Entry) ([]pb.Entry, error) {
+func toStore(entries []core.Entry) ([]Entry, error) {
 	if len(entries) == 0 {
 		return nil, nil
 	}
@@ -80,22 +80,22 @@ func toStore(entries []core.Entry) ([]pb.Entry, error) {
 		size += len(entries[i].Data)
 	}
 	data := make(arena, 0, size)
-	to := make([]pb.Entry, len(entries))
+	to := make([]Entry, len(entries))
 	for i := range entries {
 		e := &entries[i]
-		to[i] = pb.Entry{Index: e.Index, Term: e.Term}
 		if !e.Change {
-			to[i].Data = data.copy(e.Data)
+			to[i] = entry{e.Index, e.Term, pb.EntryNormal, data.copy(e.Data)}.wire()
 			continue
 		}
 		change, err := core.DecodeChange(e.Data)
 		if err != nil {
 			return nil, err
 		}
-		to[i].Type = pb.EntryConfChangeV2 // the core itself ends a joint configuration, without a context
+		stored := entry{e.Index, e.Term, pb.EntryConfChangeV2, nil} // the core itself ends a joint configuration, without a context
 		if len(change.Context) > 0 {
-			to[i].Type, to[i].Data = pb.EntryType(change.Context[0]), data.copy(change.Context[1:])
+			stored.typ, stored.data = pb.EntryType(change.Context[0]), data.copy(change.Context[1:])
 		}
+		to[i] = stored.wire()
 	}
 	return to, nil
 }
@@ -111,14 +111,4 @@ func (a *arena) copy(b []byte) []byte {
 	from := len(*a)
 	*a = append(*a, b...)
 	return (*a)[from:len(*a):len(*a)]
-}
-
-// confState is a membership as programs store it.
-func confState(m *core.Membership) *pb.ConfState {
-	return &pb.ConfState{Voters: m.Voters, VotersOutgoing: m.Outgoing, Learners: m.Learners, LearnersNext: m.Demoted, AutoLeave: m.AutoLeave}
-}
-
-// membership is the reverse of confState. Who was removed is not in it.
-func membership(s *pb.ConfState) *core.Membership {
-	return &core.Membership{Voters: s.Voters, Outgoing: s.VotersOutgoing, Learners: s.Learners, Demoted: s.LearnersNext, AutoLeave: s.AutoLeave}
 }

@@ -10,7 +10,7 @@ type catchUp struct {
 	leader  uint64 // None if the follower delays nothing
 	commit  uint64 // the leader's commit index when the follower found it
 	due     uint64 // the tick at which the proposals leave anyway
-	delayed []pb.Message
+	delayed []Message
 }
 
 // A follower delays at most so many proposals, for at most so many election timeouts.
@@ -20,15 +20,15 @@ const (
 )
 
 // foundLeader notes the message by which this follower has learned who leads.
-func (rn *RawNode) foundLeader(m *pb.Message) {
+func (rn *RawNode) foundLeader(m *message) {
 	c := &rn.catchUp
-	c.leader, c.commit, c.due = m.From, m.Commit, rn.in(delayedTimeouts)
+	c.leader, c.commit, c.due = m.from, m.commit, rn.in(delayedTimeouts)
 }
 
 // forward sends a proposal to the leader, now or once this follower has caught up.
-func (rn *RawNode) forward(m pb.Message) {
-	m.From, m.To = rn.config.ID, rn.state.Leader
-	rn.catchUp.delayed = append(rn.catchUp.delayed, m)
+func (rn *RawNode) forward(entries []Entry) {
+	m := message{typ: pb.MsgProp, from: rn.config.ID, to: rn.state.Leader, entries: entries}
+	rn.catchUp.delayed = append(rn.catchUp.delayed, m.wire())
 	rn.releaseDelayed()
 }
 

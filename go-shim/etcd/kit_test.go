@@ -11,6 +11,8 @@ import (
 
 	"go.etcd.io/raft/v3"
 	pb "go.etcd.io/raft/v3/raftpb"
+
+	"pontoon.dev/go-shim/internal/core"
 )
 
 var quiet = log.New(io.Discard, "", 0)
@@ -27,7 +29,7 @@ type server struct {
 	id      uint64
 	storage *raft.MemoryStorage
 	soft    SoftState
-	members pb.ConfState
+	members core.Membership
 	applied uint64
 	log     []string // the commands that it applied
 	reads   []ReadState
@@ -42,11 +44,11 @@ type cluster struct {
 	*testing.T
 	servers map[uint64]*server
 	cut     map[uint64]bool // whose messages are lost
-	queue   []pb.Message
+	queue   []Message
 	// swallows is whether MsgSnaps are lost, and nobody learns of it.
 	swallows bool
 	// loses picks other messages that are lost in the same way.
-	loses func(pb.Message) bool
+	loses func(message) bool
 	// asStored is whether MsgSnaps have the latest snapshot that was stored.
 	asStored bool
 	sent     map[pb.MessageType]int
@@ -65,7 +67,7 @@ func newCluster(t *testing.T, ids ...uint64) *cluster {
 }
 
 func config(id uint64, storage Storage) *Config {
-	return &Config{ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: storage, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, Logger: &raft.DefaultLogger{Logger: quiet}}
+	return &Config{ID: id, ElectionTick: 10, HeartbeatTick: 1, Storage: storage, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256, PreVote: true, CheckQuorum: true, Logger: &raft.DefaultLogger{Logger: quiet}}
 }
 
 func (c *cluster) add(id uint64, start func(*Config) Node) *server {
@@ -81,8 +83,8 @@ func (c *cluster) restart(id uint64) *server {
 	s := c.servers[id]
 	s.Stop()
 	snapshot, _ := s.storage.Snapshot()
-	s.soft, s.members, s.log, s.later = SoftState{}, snapshot.Metadata.ConfState, nil, nil
-	s.applied = snapshot.Metadata.Index
+	s.soft, s.members, s.log, s.later = SoftState{}, snapshotMembers(snapshot), nil, nil
+	s.applied, _ = snapshotPosition(snapshot)
 	if len(snapshot.Data) > 0 {
 		s.log = decode(snapshot.Data)
 	}
@@ -122,31 +124,33 @@ func (c *cluster) settle() {
 	}
 }
 
-func (c *cluster) deliver(m pb.Message) {
-	to := c.servers[m.To]
-	if m.Type == pb.MsgSnap && c.swallows || c.loses != nil && c.loses(m) {
+func fields(wire Message) message {
+	m, _ := readMessage(wire)
+	return m
+}
+
+func (c *cluster) deliver(wire Message) {
+	m := fields(wire)
+	to := c.servers[m.to]
+	if m.typ == pb.MsgSnap && c.swallows || c.loses != nil && c.loses(m) {
 		return
 	}
-	if to == nil || c.cut[m.To] || c.cut[m.From] {
-		c.servers[m.From].ReportUnreachable(m.To)
-		if m.Type == pb.MsgSnap {
-			c.servers[m.From].ReportSnapshot(m.To, SnapshotFailure)
+	if to == nil || c.cut[m.to] || c.cut[m.from] {
+		c.servers[m.from].ReportUnreachable(m.to)
+		if m.typ == pb.MsgSnap {
+			c.servers[m.from].ReportSnapshot(m.to, SnapshotFailure)
 		}
 		return
 	}
-	data, err := m.Marshal()
+	wire, err := overNetwork(wire)
 	if err != nil {
 		c.Fatal(err)
 	}
-	m = pb.Message{}
-	if err := m.Unmarshal(data); err != nil {
-		c.Fatal(err)
+	if err := to.Step(context.Background(), wire); err != nil {
+		c.Errorf("%v from %d to %d: %v", m.typ, m.from, m.to, err)
 	}
-	if err := to.Step(context.Background(), m); err != nil {
-		c.Errorf("%v from %d to %d: %v", m.Type, m.From, m.To, err)
-	}
-	if m.Type == pb.MsgSnap {
-		c.servers[m.From].ReportSnapshot(m.To, SnapshotFinish)
+	if m.typ == pb.MsgSnap {
+		c.servers[m.from].ReportSnapshot(m.to, SnapshotFinish)
 	}
 }
 
@@ -218,9 +222,9 @@ func (c *cluster) work(s *server, rd Ready) {
 	s.reads = append(s.reads, rd.ReadStates...)
 	leads := s.soft.RaftState == StateLeader
 	if leads {
-		for _, m := range rd.Messages {
-			if rd.MustSync && m.Type != pb.MsgApp && m.Type != pb.MsgSnap {
-				c.Errorf("leader %d sends a %v before it has stored what came with it", s.id, m.Type)
+		for _, wire := range rd.Messages {
+			if m := fields(wire); rd.MustSync && m.typ != pb.MsgApp && m.typ != pb.MsgSnap {
+				c.Errorf("leader %d sends a %v before it has stored what came with it", s.id, m.typ)
 			}
 		}
 		c.send(s, rd.Messages)
@@ -231,8 +235,8 @@ func (c *cluster) work(s *server, rd Ready) {
 		}
 	}
 	if !IsEmptyHardState(rd.HardState) {
-		if rd.HardState.Commit < s.applied {
-			c.Errorf("server %d stores commit index %d after it applied %d", s.id, rd.HardState.Commit, s.applied)
+		if readHardState(rd.HardState).commit < s.applied {
+			c.Errorf("server %d stores commit index %d after it applied %d", s.id, readHardState(rd.HardState).commit, s.applied)
 		}
 		_ = s.storage.SetHardState(rd.HardState)
 	}
@@ -252,36 +256,37 @@ func (c *cluster) work(s *server, rd Ready) {
 }
 
 // send loses what etcd's server loses.
-func (c *cluster) send(s *server, messages []pb.Message) {
+func (c *cluster) send(s *server, messages []Message) {
 	responses := 0
 	for i := len(messages) - 1; i >= 0; i-- {
-		if messages[i].Type == pb.MsgAppResp {
+		if fields(messages[i]).typ == pb.MsgAppResp {
 			responses++
 		}
 	}
-	for _, m := range messages {
-		if m.Type == pb.MsgAppResp && responses > 1 {
+	for _, wire := range messages {
+		m := fields(wire)
+		if m.typ == pb.MsgAppResp && responses > 1 {
 			responses--
 			continue
 		}
-		c.sent[m.Type]++
+		c.sent[m.typ]++
 		// etcd's server would lose the one's Context, and complain about the other.
-		if m.Type == pb.MsgApp && m.LogTerm == m.Term || m.Type == pb.MsgHeartbeat {
+		if m.typ == pb.MsgApp && logTerm(wire) == m.term || m.typ == pb.MsgHeartbeat {
 			c.Errorf("server %d sends %+v", s.id, m)
 		}
-		if m.Type == pb.MsgSnap && !c.asStored {
+		if m.typ == pb.MsgSnap && !c.asStored {
 			// etcd's server sends what it has applied by now.
-			m.Snapshot = &pb.Snapshot{Data: encode(s.log), Metadata: pb.SnapshotMetadata{Index: s.applied, ConfState: s.members}}
-			m.Snapshot.Metadata.Term, _ = s.storage.Term(s.applied)
+			term, _ := s.storage.Term(s.applied)
+			m.snapshot = snapshotPointer(newSnapshot(encode(s.log), s.applied, term, s.members))
 		}
-		c.queue = append(c.queue, m)
+		c.queue = append(c.queue, m.wire())
 	}
 }
 
 // compact stores a snapshot and drops the log but for the last entries.
 func (s *server) compact(c *cluster, keep uint64) {
 	c.Helper()
-	if _, err := s.storage.CreateSnapshot(s.applied, &s.members, encode(s.log)); err != nil {
+	if _, err := s.storage.CreateSnapshot(s.applied, newConfState(s.members), encode(s.log)); err != nil {
 		c.Fatal(err)
 	}
 	if err := s.storage.Compact(s.applied - keep); err != nil {
@@ -300,37 +305,31 @@ func (s *server) catchUp(c *cluster) {
 
 func (s *server) apply(c *cluster, rd Ready) {
 	if !IsEmptySnap(rd.Snapshot) {
-		s.applied, s.members, s.log = rd.Snapshot.Metadata.Index, rd.Snapshot.Metadata.ConfState, decode(rd.Snapshot.Data)
+		s.applied, _ = snapshotPosition(rd.Snapshot)
+		s.members, s.log = snapshotMembers(rd.Snapshot), decode(rd.Snapshot.Data)
 	}
-	for _, e := range rd.CommittedEntries {
-		if e.Index != s.applied+1 {
-			c.Fatalf("server %d applies entry %d after %d", s.id, e.Index, s.applied)
+	for _, wire := range rd.CommittedEntries {
+		e := readEntry(wire)
+		if e.index != s.applied+1 {
+			c.Fatalf("server %d applies entry %d after %d", s.id, e.index, s.applied)
 		}
-		s.applied = e.Index
-		if e.Type == pb.EntryNormal {
-			if len(e.Data) > 0 {
-				s.log = append(s.log, string(e.Data))
+		s.applied = e.index
+		if e.typ == pb.EntryNormal {
+			if len(e.data) > 0 {
+				s.log = append(s.log, string(e.data))
 			}
 			continue
 		}
-		var cc pb.ConfChange
-		if e.Type == pb.EntryConfChangeV2 {
-			var v2 pb.ConfChangeV2
-			if err := v2.Unmarshal(e.Data); err != nil {
-				c.Fatal(err)
-			}
-			s.members = *s.ApplyConfChange(v2)
-			continue
-		}
-		if err := cc.Unmarshal(e.Data); err != nil {
+		cc, err := unmarshalConfChange(e)
+		if err != nil {
 			c.Fatal(err)
 		}
 		if s.ignores != nil && s.ignores(cc) {
 			continue
 		}
 		if s.refuses != nil && s.refuses(cc) {
-			cc.NodeID = None
+			cc = add(None)
 		}
-		s.members = *s.ApplyConfChange(cc)
+		s.members = membersOf(s.ApplyConfChange(cc))
 	}
 }

@@ -1,182 +1,190 @@
 package etcd
 
 import (
-	"errors"
+	"bytes"
 	"slices"
 
+	"go.etcd.io/raft/v3/confchange"
 	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
 
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// The core waits for an answer to each membership change: accepted, or refused by the
-// program. Programs of etcd's Raft answer with ApplyConfChange, with no server in the
-// change if they refuse it, or do not answer then.
+// The core waits for a decision on each committed membership change. A program accepts the change
+// with ApplyConfChange. It rejects the change by passing server ID 0, or by not calling at all.
+//
+// After Node.Advance the program may still be applying, so a missing call counts as a rejection only
+// when the server cannot wait any longer: before it campaigns, or before it appends the next change.
+// A call that comes later still takes effect, like one for a change that is in no entry.
 
-// change is one that the program was handed and has not answered.
-type change struct {
-	index uint64
-	what  []pb.ConfChangeSingle
-	due   uint64 // the tick at which silence counts as refusal; 0 before Advance
+// openChange is a committed change that the program has received and not decided.
+type openChange struct {
+	index      uint64
+	change     confChange
+	isAdvanced bool   // Advance was called for its Ready
+	advancedAt uint64 // the tick of that call
 }
 
 type changes struct {
-	// Changes up to here needed no answer.
+	// Changes up to settled are in effect already, through Bootstrap or a snapshot.
 	settled uint64
-	open    []change
-	// changing is the index of the one for which the core waits; 0 if for none.
+	open    []openChange
+	// changing is the index of the change for which the core waits, or 0.
 	changing uint64
-	// late are those that were refused by silence.
-	late []change
-	// waiting are proposals for which it is too early.
-	waiting []pb.Message
+	// proposed is the index of the last change that this server appended in its current term.
+	proposed uint64
+	// waiting are proposed changes that the core cannot take yet.
+	waiting []entry
 }
 
-// waitingMax is how many proposals may wait.
-const waitingMax = 64
+// These limits count election timeouts.
+const (
+	// decisionTimeout is how long after Advance a change stays open if nothing waits for it.
+	decisionTimeout = 20
+	// lossTimeout is how long a MsgSnap or a read may take before it counts as lost.
+	lossTimeout = 100
+)
 
-// patience is how many election timeouts a program may take to answer after Advance. Until
-// then its server cannot lead.
-const patience = 20
-
-// forgotten is how many election timeouts a MsgSnap or a read may take before it counts as lost.
-const forgotten = 100
-
-// ProposeConfChange changes the membership, by way of the leader.
-func (rn *RawNode) ProposeConfChange(change pb.ConfChangeI) error {
-	m, err := changeProposal(change)
-	if err != nil {
-		return err
+// ApplyConfChange puts a membership change into effect and returns the new membership. To reject a
+// committed change, pass it with server ID 0, or do not call this.
+func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
+	change := readConfChange(cc)
+	hasServer := func(single singleChange) bool { return single.id != None }
+	switch at := rn.changes.find(change); {
+	case at >= 0:
+		rn.decide(at, false) // the program skipped these
+		rn.decide(1, true)
+	case len(change.changes) > 0 && !slices.ContainsFunc(change.changes, hasServer):
+		rn.decide(1, false)
+	default:
+		rn.applyWithoutEntry(cc)
 	}
-	return dropped(rn.propose(m))
+	rn.proposeWaiting()
+	return newConfState(rn.readMembers())
 }
 
-func changeProposal(change pb.ConfChangeI) (pb.Message, error) {
-	typ, data, err := pb.MarshalConfChange(change)
-	return pb.Message{Type: pb.MsgProp, Entries: []pb.Entry{{Type: typ, Data: data}}}, err
-}
-
-// appendChange is append for a membership change.
-func (rn *RawNode) appendChange(e *pb.Entry) error {
-	change, err := changeOf(e)
-	if err != nil {
-		return err
+// find returns the position of an equal open change, or -1. It prefers one that is not settled,
+// because a program may have skipped the others.
+func (c *changes) find(change confChange) int {
+	found := -1
+	for i, open := range c.open {
+		o := open.change
+		if o.transition != change.transition || !slices.Equal(o.changes, change.changes) || !bytes.Equal(o.context, change.context) {
+			continue
+		}
+		if open.index > c.settled {
+			return i
+		}
+		if found < 0 {
+			found = i
+		}
 	}
-	if len(rn.changes.waiting) == 0 || rn.endsJoint(change) { // else it is not this one's turn
-		var step core.Step
-		_, step, err = rn.core.StartChange(rn.now, change, false)
-		err = rn.took(step, err)
+	return found
+}
+
+// applyWithoutEntry applies a change for which the core does not wait. An invalid one panics, as in raft/v3.
+func (rn *RawNode) applyWithoutEntry(cc pb.ConfChangeI) {
+	next, err := membersAfter(rn.members, cc)
+	if err == nil && !bytes.Equal(next.Encode(), rn.members.Encode()) {
+		err = rn.setMembers(next)
+	}
+	if err != nil {
+		rn.config.Logger.Panicf("%x: ApplyConfChange(%v) failed: %v", rn.config.ID, cc, err)
+	}
+}
+
+// membersAfter computes a change's result with raft/v3's own rules.
+func membersAfter(members core.Membership, cc pb.ConfChangeI) (core.Membership, error) {
+	changer := confchange.Changer{Tracker: tracker.MakeProgressTracker(1, 0)}
+	config, progress, err := confchange.Restore(changer, wireConfState(members))
+	if err != nil {
+		return members, err
+	}
+	changer.Tracker.Config, changer.Tracker.Progress = config, progress
+	v2 := cc.AsV2()
+	if autoLeave, isJoint := v2.EnterJoint(); isJoint {
+		config, _, err = changer.EnterJoint(autoLeave, v2.Changes...)
+	} else if v2.LeaveJoint() {
+		config, _, err = changer.LeaveJoint()
 	} else {
-		err = core.ErrBusy
+		config, _, err = changer.Simple(v2.Changes...)
 	}
-	switch {
-	case errors.Is(err, core.ErrBusy) && len(rn.changes.waiting) < waitingMax:
-		rn.changes.waiting = append(rn.changes.waiting, pb.Message{Type: pb.MsgProp, Entries: []pb.Entry{*e}})
-		return nil
-	case errors.Is(err, core.ErrBusy), errors.Is(err, core.ErrNotLeader), errors.Is(err, core.ErrMembers):
-		rn.config.Logger.Warningf("%x: a membership change is dropped: %v", rn.config.ID, err)
-		return ErrProposalDropped
-	}
+	changer.Tracker.Config = config
+	return readConfState(changer.Tracker.ConfState()), err
+}
+
+func (rn *RawNode) setMembers(members core.Membership) error {
+	err := rn.took(rn.core.SetMembers(rn.now, &members))
+	rn.members = rn.readMembers()
 	return err
 }
 
-// endsJoint tells whether a change ends the joint configuration that is in effect. Those that
-// wait are waiting for it.
-func (rn *RawNode) endsJoint(change *core.Change) bool {
-	if len(change.Steps) > 0 {
-		return false
-	}
-	members, err := rn.core.Members()
-	return err == nil && len(members.Outgoing) > 0
-}
-
-// proposeWaiting tries the proposals again that wait. They are lost if there is no leader.
-func (rn *RawNode) proposeWaiting() {
-	waiting := rn.changes.waiting
-	rn.changes.waiting = nil
-	for _, m := range waiting {
-		_ = rn.propose(m)
-	}
-}
-
-// ApplyConfChange puts a change into effect that came with Ready.CommittedEntries. A
-// program that refuses the change passes it without a server, or does not call this.
-func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
-	what := cc.AsV2().Changes
-	is := func(c change) bool { return slices.Equal(c.what, what) }
-	hasServer := func(single pb.ConfChangeSingle) bool { return single.NodeID != None }
-	switch at := slices.IndexFunc(rn.changes.open, is); {
-	case at >= 0:
-		rn.answer(at, false) // the program was silent about these
-		rn.answer(1, true)
-	case slices.ContainsFunc(rn.changes.late, is):
-		rn.config.Logger.Panicf("%x: a membership change is applied that counts as refused: start this server again, and apply changes before RawNode.Advance, or up to %d election timeouts after Node.Advance", rn.config.ID, patience)
-	case !slices.ContainsFunc(what, hasServer):
-		rn.answer(1, false)
-	}
-	rn.proposeWaiting()
+// readMembers returns a copy of the membership in effect.
+func (rn *RawNode) readMembers() core.Membership {
 	members, err := rn.core.Members()
 	if err != nil {
-		rn.config.Logger.Panicf("%x: %v", rn.config.ID, err)
+		rn.config.Logger.Panicf("%x: reading the membership failed: %v", rn.config.ID, err)
 	}
-	return confState(&members)
+	return members
 }
 
-// answer gives the core the same answer to the first open changes, as many as count.
-func (rn *RawNode) answer(count int, accepted bool) {
+func (rn *RawNode) isVoter(id uint64) bool {
+	return slices.Contains(rn.members.Voters, id) || slices.Contains(rn.members.Outgoing, id)
+}
+
+func (rn *RawNode) isMember(id uint64) bool {
+	return rn.isVoter(id) || slices.Contains(rn.members.Learners, id)
+}
+
+// decide gives the core the same decision on the first count open changes.
+func (rn *RawNode) decide(count int, accepted bool) {
 	open := rn.changes.open[:min(count, len(rn.changes.open))]
 	for i := range open {
-		// A snapshot may have taken the change's place.
-		if open[i].index == rn.changes.changing {
-			rn.changes.changing = 0
-			_ = rn.took(rn.core.ApplyChange(rn.now, accepted))
-			rn.follow()
+		if open[i].index != rn.changes.changing {
+			continue // it is settled
 		}
+		rn.changes.changing = 0
+		_ = rn.took(rn.core.ApplyChange(rn.now, accepted))
+		if rn.members = rn.readMembers(); accepted && len(rn.members.Voters) == 0 {
+			rn.config.Logger.Warningf("%x: the membership change in entry %d has no effect until a snapshot names the initial members", rn.config.ID, open[i].index)
+		}
+		rn.follow()
 	}
 	rn.changes.open = slices.Delete(rn.changes.open, 0, len(open))
 }
 
-// opened notes the membership changes among entries that the program is being handed.
-func (rn *RawNode) opened(entries []pb.Entry) {
-	for i := range entries {
-		e := &entries[i]
-		if e.Type == pb.EntryNormal || e.Index <= rn.changes.settled {
-			continue
+// rejectSkipped rejects the open changes whose Advance was at least this many election timeouts ago.
+func (rn *RawNode) rejectSkipped(timeouts uint64) {
+	count := 0
+	for _, c := range rn.changes.open {
+		if !c.isAdvanced || rn.ticks-c.advancedAt < timeouts*uint64(rn.config.ElectionTick) {
+			break
 		}
-		what, err := decodeChange(e)
-		if err != nil {
-			rn.config.Logger.Panicf("%x: entry %d: %v", rn.config.ID, e.Index, err)
-		}
-		rn.changes.open = append(rn.changes.open, change{index: e.Index, what: what.Changes})
+		count++
 	}
+	rn.decide(count, false)
 }
 
-// in is the tick so many election timeouts from now.
+// opened notes the membership changes among entries that the program receives.
+func (rn *RawNode) opened(e entry) {
+	if e.typ == pb.EntryNormal {
+		return
+	}
+	change, err := decodeChange(e)
+	if err != nil {
+		rn.config.Logger.Panicf("%x: %v", rn.config.ID, err)
+	}
+	rn.changes.open = append(rn.changes.open, openChange{index: e.index, change: change})
+}
+
+// in is the tick that is this many election timeouts from now.
 func (rn *RawNode) in(timeouts uint64) uint64 {
 	return rn.ticks + timeouts*uint64(rn.config.ElectionTick)
 }
 
-// overdue ends the patience with changes that the program has not answered.
-func (rn *RawNode) overdue() {
-	count := 0
-	for _, c := range rn.changes.open {
-		if c.due == 0 || c.due > rn.ticks {
-			break
-		}
-		rn.config.Logger.Warningf("%x: the program has not answered the membership change in entry %d: it counts as refused", rn.config.ID, c.index)
-		count++
-	}
-	rn.giveUp(count)
-}
-
-// giveUp counts the first open changes as refused, as many as count, without an answer.
-func (rn *RawNode) giveUp(count int) {
-	rn.changes.late = append(rn.changes.late, rn.changes.open[:count]...)
-	rn.answer(count, false)
-}
-
-// follow lets the core hand out what is committed, up to the next membership change: the
-// program reads entries from its Storage.
+// follow takes committed entries from the core, up to the next membership change. The entries are
+// discarded, because the program gets them from its Storage.
 func (rn *RawNode) follow() {
 	for rn.step.Apply && rn.changes.changing == 0 {
 		apply, err := rn.core.Apply(1 << 20)
@@ -193,9 +201,10 @@ func (rn *RawNode) follow() {
 		if change > max(rn.changes.settled, rn.config.Applied) {
 			rn.changes.changing = change
 		} else if change > 0 {
-			// The members of a new cluster are known from the start. What was applied before
-			// a restart is in Storage's ConfState.
+			// The initial members are known from the start. Changes that were applied before a
+			// restart are in Storage's ConfState.
 			_ = rn.took(rn.core.ApplyChange(rn.now, change <= rn.changes.settled))
+			rn.members = rn.readMembers()
 		}
 	}
 }

@@ -27,66 +27,93 @@ var types = [...][2]pb.MessageType{
 }
 
 // outgoing appends the core's messages for the program to send.
-func (rn *RawNode) outgoing(to []pb.Message, messages []core.Message) []pb.Message {
+func (rn *RawNode) outgoing(to []Message, messages []core.Message) []Message {
 	for i := range messages {
 		m := &messages[i]
 		typ := types[m.Kind][0]
 		if m.IsReply {
 			typ = types[m.Kind][1]
 		} else if typ == pb.MsgSnap {
-			rn.snapshots[m.To] = carried{m.Ticket, rn.in(forgotten)}
+			rn.snapshots[m.To] = carried{request: m.Ticket, due: rn.in(lossTimeout)}
 		} else {
 			rn.requests[m.To] = m.Ticket
 		}
-		out := pb.Message{Type: typ, From: rn.config.ID, To: m.To, Term: rn.state.Term, Commit: rn.state.CommitIndex, Context: bytes.Clone(m.Data)}
+		out := message{typ: typ, from: rn.config.ID, to: m.To, term: rn.state.Term, commit: rn.state.CommitIndex, context: bytes.Clone(m.Data)}
 		if typ == pb.MsgSnap {
 			snapshot, err := rn.config.Storage.Snapshot()
-			if err != nil || snapshot.Metadata.Index < rn.state.SnapshotIndex {
+			index, _ := snapshotPosition(snapshot)
+			if err != nil || index < rn.state.SnapshotIndex {
 				rn.config.Logger.Infof("%x: no snapshot for %x yet: %v", rn.config.ID, m.To, err)
 				rn.ReportSnapshot(m.To, SnapshotFailure)
 				continue
 			}
-			out.Snapshot = &snapshot
+			out.snapshot = snapshotPointer(snapshot)
+			rn.snapshots[m.To] = carried{m.Ticket, rn.in(lossTimeout), index}
 		}
-		to = append(to, out)
+		to = append(to, out.wire())
 	}
 	return to
 }
 
 // Step takes a message from another server.
-func (rn *RawNode) Step(m pb.Message) error {
-	switch m.Type {
+func (rn *RawNode) Step(wire Message) error {
+	m, err := readMessage(wire)
+	if err != nil {
+		return err
+	}
+	return rn.stepMessage(&m)
+}
+
+func (rn *RawNode) stepMessage(m *message) error {
+	switch m.typ {
 	case pb.MsgHup, pb.MsgBeat, pb.MsgUnreachable, pb.MsgSnapStatus, pb.MsgCheckQuorum,
 		pb.MsgStorageAppend, pb.MsgStorageAppendResp, pb.MsgStorageApply, pb.MsgStorageApplyResp:
 		return ErrStepLocalMsg
+	case pb.MsgAppResp, pb.MsgVoteResp, pb.MsgHeartbeatResp, pb.MsgReadIndexResp, pb.MsgPreVoteResp:
+		if !rn.isMember(m.from) {
+			return ErrStepPeerNotFound
+		}
 	case pb.MsgProp:
-		return dropped(rn.propose(m))
+		return dropped(rn.propose(m.entries))
 	case pb.MsgTransferLeader:
-		rn.TransferLeader(m.From)
+		rn.TransferLeader(m.from)
 		return nil
+	case pb.MsgForgetLeader:
+		return rn.ForgetLeader()
+	case pb.MsgReadIndex:
+		if len(m.entries) > 0 && (m.from == None || m.from == rn.config.ID) { // the program made it
+			rn.ReadIndex(readEntry(m.entries[0]).data)
+			return nil
+		}
+	case pb.MsgTimeoutNow:
+		rn.rejectSkipped(0)
 	}
 	before := rn.lead()
-	err := rn.receive(&m)
-	if before != m.From && rn.lead() == m.From {
-		rn.foundLeader(&m)
+	err := rn.receive(m)
+	if before != m.from && rn.lead() == m.from {
+		rn.foundLeader(m)
 	}
 	if errors.Is(err, core.ErrDecode) || errors.Is(err, core.ErrVersion) {
-		rn.config.Logger.Warningf("%x: a %v from %x is not understood: do all servers of the cluster run on the same Raft? %v", rn.config.ID, m.Type, m.From, err)
+		rn.config.Logger.Warningf("%x: a %v from %x is not understood: do all servers of the cluster run on the same Raft? %v", rn.config.ID, m.typ, m.from, err)
+	} else if err != nil {
+		rn.config.Logger.Warningf("%x: dropping a %v from %x: %v", rn.config.ID, m.typ, m.from, err)
 	}
 	return err
 }
 
 // receive gives a message to the core. A snapshot that the program has fetched may be newer
 // than the one that the leader's core meant.
-func (rn *RawNode) receive(m *pb.Message) error {
-	if m.Type != pb.MsgSnap || m.Snapshot == nil {
-		return rn.took(rn.core.Receive(rn.now, 0, m.Context))
+func (rn *RawNode) receive(m *message) error {
+	if m.typ != pb.MsgSnap || m.snapshot == nil {
+		return rn.took(rn.core.Receive(rn.now, 0, m.context))
 	}
-	at := &m.Snapshot.Metadata
-	snapshot := snapshotAt(at.Index, at.Term, &at.ConfState)
-	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, m.Context, &snapshot))
-	if err == nil && rn.state.SnapshotIndex == at.Index {
-		rn.received = m.Snapshot
+	index, term := snapshotPosition(wireSnapshot(m.snapshot))
+	snapshot := snapshotAt(index, term, snapshotMembers(wireSnapshot(m.snapshot)))
+	before := rn.state.SnapshotIndex
+	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, m.context, &snapshot))
+	if err == nil && rn.state.SnapshotIndex == index && index > before {
+		rn.received, rn.members = m.snapshot, rn.readMembers()
+		rn.changes.settled, rn.changes.changing = index, 0
 	}
 	return err
 }
@@ -100,6 +127,7 @@ func (rn *RawNode) ReportUnreachable(id uint64) {
 type carried struct {
 	request uint64
 	due     uint64 // the tick at which it counts as lost
+	index   uint64
 }
 
 // ReportSnapshot says how the sending of a MsgSnap went.

@@ -17,19 +17,18 @@ type Node interface {
 	// Propose appends a command to the log, by way of the leader, for which it waits. The
 	// command may still be lost.
 	Propose(ctx context.Context, data []byte) error
-	// ProposeConfChange does the same with a membership change. If that is not possible yet,
-	// because the one before is under way, the leader keeps it until then.
+	// ProposeConfChange does the same with a membership change. The leader drops it if the
+	// previous change is unfinished.
 	ProposeConfChange(ctx context.Context, cc pb.ConfChangeI) error
 	// Step takes a message from another server.
-	Step(ctx context.Context, msg pb.Message) error
+	Step(ctx context.Context, msg Message) error
 	// Ready has the next work for the program, which then calls Advance.
 	Ready() <-chan Ready
 	// Advance says that everything of the last Ready is stored and sent. Its entries may
 	// still be being applied.
 	Advance()
-	// ApplyConfChange puts a membership change into effect that was committed. To refuse
-	// it, pass it without a server. A program that does not call this for a change refuses it,
-	// too, but only 20 election timeouts after Advance, and its server cannot lead before.
+	// ApplyConfChange puts a membership change into effect. To reject a committed change, pass it
+	// with server ID 0, or do not call this.
 	ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState
 	// TransferLeadership makes server lead hand over to transferee.
 	TransferLeadership(ctx context.Context, lead, transferee uint64)
@@ -178,14 +177,14 @@ func (n *node) Advance() {
 }
 
 // propose waits until the proposal is possible.
-func (n *node) propose(ctx context.Context, m pb.Message) error {
+func (n *node) propose(ctx context.Context, entries []Entry) error {
 	for {
 		var changed chan struct{}
 		err := n.take(func(rn *RawNode) error {
 			changed = n.changed
-			return rn.propose(m)
+			return rn.propose(entries)
 		}, n.gather)
-		if err != errNotYet {
+		if err != errNoLeader {
 			return err
 		}
 		select {
@@ -203,21 +202,29 @@ func (n *node) Propose(ctx context.Context, data []byte) error {
 }
 
 func (n *node) ProposeConfChange(ctx context.Context, cc pb.ConfChangeI) error {
-	m, err := changeProposal(cc)
+	entries, err := changeProposal(cc)
 	if err != nil {
 		return err
 	}
-	return n.propose(ctx, m)
+	return n.propose(ctx, entries)
 }
 
-func (n *node) Step(ctx context.Context, m pb.Message) error {
-	if m.Type == pb.MsgProp && len(m.Entries) > 0 && m.Entries[0].Type == pb.EntryNormal {
-		return n.propose(ctx, m)
-	}
-	if err := n.do(func(rn *RawNode) error { return rn.Step(m) }); err == ErrStopped {
+// Step returns only the errors of the context and of Stop. A message that cannot be used is logged
+// and counts as lost.
+func (n *node) Step(ctx context.Context, wire Message) error {
+	m, err := readMessage(wire)
+	if err != nil {
 		return err
 	}
-	return nil // a message that is not understood is a lost one
+	if m.typ == pb.MsgProp && len(m.entries) > 0 && readEntry(m.entries[0]).typ == pb.EntryNormal {
+		err = n.propose(ctx, m.entries)
+	} else {
+		err = n.do(func(rn *RawNode) error { return rn.stepMessage(&m) })
+	}
+	if err == ErrStopped || err == ctx.Err() {
+		return err
+	}
+	return nil
 }
 
 func (n *node) Tick() {

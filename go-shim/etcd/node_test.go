@@ -12,9 +12,10 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-func add(id uint64) pb.ConfChange { return pb.ConfChange{Type: pb.ConfChangeAddNode, NodeID: id} }
-func remove(id uint64) pb.ConfChange {
-	return pb.ConfChange{Type: pb.ConfChangeRemoveNode, NodeID: id}
+func add(id uint64) pb.ConfChangeI    { return singleChange{pb.ConfChangeAddNode, id}.wire(nil) }
+func remove(id uint64) pb.ConfChangeI { return singleChange{pb.ConfChangeRemoveNode, id}.wire(nil) }
+func learner(id uint64) pb.ConfChangeI {
+	return singleChange{pb.ConfChangeAddLearnerNode, id}.wire(nil)
 }
 
 // waits tells whether a server waits for its program's answer to a membership change.
@@ -66,7 +67,7 @@ func TestMembersComeAndGo(t *testing.T) {
 	c.agree("before")
 
 	c.add(4, RestartNode)
-	c.change(leader, pb.ConfChange{Type: pb.ConfChangeAddLearnerNode, NodeID: 4})
+	c.change(leader, learner(4))
 	c.agree("before")
 	status := leader.Status()
 	if p := status.Progress[4]; !p.IsLearner || p.Match != leader.applied || p.Match != status.Progress[leader.id].Match {
@@ -98,17 +99,17 @@ func TestJointChange(t *testing.T) {
 	if leader.id == 1 {
 		gone = 2
 	}
-	c.change(leader, pb.ConfChangeV2{Changes: []pb.ConfChangeSingle{{Type: pb.ConfChangeAddNode, NodeID: 4}, {Type: pb.ConfChangeRemoveNode, NodeID: gone}}})
+	c.change(leader, changeV2(pb.ConfChangeTransitionAuto, singleChange{pb.ConfChangeAddNode, 4}, singleChange{pb.ConfChangeRemoveNode, gone}))
 	c.tick("the change ends", func() bool {
 		m := leader.members
-		return len(m.Voters) == 3 && len(m.VotersOutgoing) == 0 && !slices.Contains(m.Voters, gone)
+		return len(m.Voters) == 3 && len(m.Outgoing) == 0 && !slices.Contains(m.Voters, gone)
 	})
 }
 
 // A program refuses a change by an answer without a server, or by none.
 func TestRefusedChanges(t *testing.T) {
 	of := func(id uint64) func(pb.ConfChangeI) bool {
-		return func(cc pb.ConfChangeI) bool { return cc.AsV2().Changes[0].NodeID == id }
+		return func(cc pb.ConfChangeI) bool { return readConfChange(cc).changes[0].id == id }
 	}
 	c := newCluster(t, 1, 2, 3)
 	leader := c.leader()
@@ -131,7 +132,7 @@ func TestRefusedChanges(t *testing.T) {
 
 	// After a restart the changes come all at once, or are behind the snapshot.
 	leader = c.leader()
-	c.change(leader, pb.ConfChange{Type: pb.ConfChangeAddLearnerNode, NodeID: 6})
+	c.change(leader, learner(6))
 	c.settle()
 	c.servers[1].compact(c, c.servers[1].applied-1)
 	for id := range c.servers {
@@ -150,7 +151,7 @@ func TestRefusedChanges(t *testing.T) {
 func TestChangesWithoutEffect(t *testing.T) {
 	c := newCluster(t, 1, 2, 3)
 	leader := c.leader()
-	for _, cc := range []pb.ConfChange{{Type: pb.ConfChangeUpdateNode, NodeID: 1}, add(None), add(2)} {
+	for _, cc := range []pb.ConfChangeI{singleChange{pb.ConfChangeUpdateNode, 1}.wire(nil), add(None), add(2)} {
 		c.change(leader, cc)
 		c.settle()
 		if want := []uint64{1, 2, 3}; !slices.Equal(leader.members.Voters, want) {
@@ -248,7 +249,7 @@ func TestSwallowedSnapshot(t *testing.T) {
 	c.agree("y")
 }
 
-// A read that is asked for again gets one answer.
+// On 3.6, a read that is requested again gets one answer.
 func TestReadIndex(t *testing.T) {
 	c := newCluster(t, 1, 2, 3)
 	leader := c.leader()
@@ -262,7 +263,7 @@ func TestReadIndex(t *testing.T) {
 			}
 		}
 		c.settle()
-		if len(s.reads) != 1 || string(s.reads[0].RequestCtx) != string(request) || s.reads[0].Index != leader.applied {
+		if len(s.reads) != map[bool]int{true: 1, false: 2}[mergesReads] || string(s.reads[0].RequestCtx) != string(request) || s.reads[0].Index != leader.applied {
 			t.Errorf("server %d: %+v", id, s.reads)
 		}
 	}
@@ -356,12 +357,12 @@ func TestTornFounding(t *testing.T) {
 	for range 100 {
 		n.Tick()
 	}
-	if status := n.Status(); status.RaftState != StateFollower || status.Term > 0 {
+	if status := n.Status(); status.RaftState != StateFollower || readHardState(status.HardState).term > 0 {
 		t.Errorf("%v", status)
 	}
 }
 
-// A change that counted as refused cannot be applied any more.
+// A change that counted as rejected still takes effect if the program applies it later.
 func TestLateAnswer(t *testing.T) {
 	c := newCluster(t, 1, 2, 3)
 	leader := c.leader()
@@ -371,10 +372,7 @@ func TestLateAnswer(t *testing.T) {
 	c.change(leader, add(4))
 	c.settle()
 	c.tick("silence counts", func() bool { return !leader.waits() })
-	defer func() {
-		if recover() == nil {
-			t.Error("the server goes on with the wrong members")
-		}
-	}()
-	leader.ApplyConfChange(add(4))
+	if voters := leader.ApplyConfChange(add(4)).Voters; len(voters) != 4 || len(leader.Status().Progress) != 4 {
+		t.Errorf("voters %v, status %v", voters, leader.Status())
+	}
 }

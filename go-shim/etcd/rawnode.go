@@ -21,28 +21,36 @@ type RawNode struct {
 	step     core.Step  // what the core waits for
 	state    core.State // as of the latest input
 
-	// What the program was last told.
-	soft    SoftState
-	hard    pb.HardState
-	applied uint64
+	members core.Membership // as of the latest input
+
+	// What the program has received.
+	soft      SoftState
+	hard      hardState
+	delivered uint64 // the last index in a Ready
+	applied   uint64 // the same, as of the latest Advance
 
 	term, vote  uint64             // as last stored
-	founding    []pb.Entry         // for the first Ready of a new cluster
-	messages    []pb.Message       // for the next Ready
-	held        []pb.Message       // for the Ready after this one: what was stored with it must be durable
+	founding    []Entry            // for the first Ready of a new cluster
+	messages    []Message          // for the next Ready
+	held        []Message          // for the Ready after this one: what was stored with it must be durable
 	received    *pb.Snapshot       // from the leader, for the next Ready
 	requests    map[uint64]uint64  // the latest request to each server but for MsgSnap
 	snapshots   map[uint64]carried // MsgSnaps that are being sent
 	isOut       bool               // the program works on a Ready
 	batch       uint64             // the core's batch in that Ready; 0 if it has none
 	uncommitted uint64             // bytes of proposals
+	applying    uint64             // bytes of the committed entries in the outstanding Ready
+	transfer    transfer
 	changes     changes
 	reads       reads
 	catchUp     catchUp
 }
 
-// errNotYet refuses a proposal that is possible later.
-var errNotYet = errors.New("not yet possible")
+// transfer is the latest leadership transfer of this term.
+type transfer struct {
+	to       uint64
+	deadline uint64 // on the core's clock
+}
 
 // NewRawNode makes a node out of what Storage holds.
 func NewRawNode(config *Config) (*RawNode, error) {
@@ -53,17 +61,25 @@ func NewRawNode(config *Config) (*RawNode, error) {
 	if rn.config.MaxCommittedSizePerReady == 0 {
 		rn.config.MaxCommittedSizePerReady = rn.config.MaxSizePerMsg
 	}
-	stored, voters, err := restored(config.Storage)
+	stored, members, err := restored(config.Storage)
 	if err != nil {
 		return nil, fmt.Errorf("Config.Storage: %w", err)
 	}
+	base := stored.Snapshot.Index
+	if commit := max(stored.CommitIndex, base); config.Applied > 0 && (config.Applied < base || config.Applied > commit) {
+		config.Logger.Panicf("applied(%d) is out of range [prevApplied(%d), committed(%d)]", config.Applied, base, commit)
+	}
+	config.logOverrides()
 	rn.observer = observer.Process(config.ID)
-	return rn, rn.start(stored, voters)
+	if err := rn.start(stored, members); err != nil {
+		return nil, err
+	}
+	return rn, nil
 }
 
 // start makes the core. Nothing up to Config.Applied is handed to the program again.
-func (rn *RawNode) start(stored *core.Stored, voters []uint64) (err error) {
-	config := rn.config.core(voters)
+func (rn *RawNode) start(stored *core.Stored, members core.Membership) (err error) {
+	config := rn.config.core(members.Voters)
 	config.Trace = rn.observer != nil
 	if rn.core, err = core.Make(config, stored, rn.now); err != nil {
 		return err
@@ -73,9 +89,20 @@ func (rn *RawNode) start(stored *core.Stored, voters []uint64) (err error) {
 		return err
 	}
 	rn.observer.Made(&rn.state)
+	if err = rn.core.SetMaxInflightBytes(uint(rn.config.MaxInflightBytes)); err != nil {
+		return err
+	}
+	// Without a snapshot, Make takes only voters.
+	if stored.Snapshot.Index == 0 && len(members.Learners)+len(members.Outgoing) > 0 {
+		if err = rn.setMembers(members); err != nil {
+			return fmt.Errorf("Config.Storage has an invalid ConfState: %w", err)
+		}
+	}
+	rn.members = rn.readMembers()
 	rn.term, rn.vote = stored.Term, stored.VotedFor
 	rn.applied = max(stored.Snapshot.Index, rn.config.Applied)
-	rn.hard = pb.HardState{Term: stored.Term, Vote: stored.VotedFor, Commit: stored.CommitIndex}
+	rn.delivered = rn.applied
+	rn.hard = hardState{stored.Term, stored.VotedFor, max(stored.CommitIndex, stored.Snapshot.Index)}
 	rn.tick()
 	rn.follow()
 	return nil
@@ -100,10 +127,10 @@ func (rn *RawNode) Bootstrap(peers []Peer) error {
 	}
 	rn.core.Free()
 	rn.changes.settled = uint64(len(entries))
-	if err = rn.start(&core.Stored{Term: 1, EntriesFrom: 1, Entries: entries, CommitIndex: rn.changes.settled}, nil); err != nil {
+	if err = rn.start(&core.Stored{Term: 1, EntriesFrom: 1, Entries: entries, CommitIndex: rn.changes.settled}, core.Membership{}); err != nil {
 		return err
 	}
-	rn.hard = pb.HardState{} // the program has stored nothing yet
+	rn.hard = hardState{} // the program has stored nothing yet
 	return nil
 }
 
@@ -112,7 +139,10 @@ func (rn *RawNode) took(step core.Step, err error) error {
 	if err == nil {
 		rn.step = step
 		rn.observe(step.Events)
-		rn.state, err = rn.core.State()
+		role, term := rn.state.Role, rn.state.Term
+		if rn.state, err = rn.core.State(); rn.state.Role != role || rn.state.Term != term {
+			rn.uncommitted, rn.transfer, rn.changes.proposed = 0, transfer{}, 0
+		}
 		rn.releaseDelayed()
 	}
 	if errors.Is(err, core.ErrPanic) {
@@ -132,12 +162,26 @@ func (rn *RawNode) Tick() {
 	rn.TickQuiesced()
 	// An election timeout is a whole number of ticks: the core's is rounded down.
 	if rn.state.Role != core.Leader && rn.step.DeadlineMS < rn.now+tickMS {
-		rn.now = max(rn.now, rn.step.DeadlineMS)
+		rn.timeOut()
+	} else {
+		rn.tick()
 	}
-	rn.tick()
-	rn.overdue()
+	if len(rn.changes.waiting) > 0 {
+		rn.rejectSkipped(1)
+	}
+	rn.rejectSkipped(decisionTimeout)
 	rn.proposeWaiting()
 	rn.loseSnapshots()
+}
+
+// timeOut moves the core's clock to the election deadline.
+func (rn *RawNode) timeOut() {
+	rn.rejectSkipped(0)
+	if rn.now > rn.step.DeadlineMS+uint64(rn.config.HeartbeatTick)*tickMS/4 {
+		rn.tick() // after TickQuiesced: the core postpones a timeout once if the tick is this late
+	}
+	rn.now = max(rn.now, rn.step.DeadlineMS)
+	rn.tick()
 }
 
 // TickQuiesced is a Tick with which nothing happens before the next one.
@@ -146,12 +190,17 @@ func (rn *RawNode) TickQuiesced() {
 	rn.now += tickMS
 }
 
-// Campaign makes a server stand for election now, as if its leader were silent.
+// Campaign starts an election now, as if the election timeout had passed.
 func (rn *RawNode) Campaign() error {
-	if rn.state.Role != core.Leader {
-		rn.now = max(rn.now, rn.step.DeadlineMS)
-		rn.tick()
+	if rn.state.Role == core.Leader {
+		return nil
 	}
+	rn.rejectSkipped(0)
+	if !rn.isVoter(rn.config.ID) || rn.changes.changing > 0 {
+		rn.config.Logger.Warningf("%x: cannot campaign: this server is not a voter, or has not applied a membership change", rn.config.ID)
+		return nil
+	}
+	rn.timeOut()
 	return nil
 }
 
@@ -159,68 +208,28 @@ func (rn *RawNode) Campaign() error {
 // leader.
 func (rn *RawNode) ForgetLeader() error { return rn.took(rn.core.ForgetLeader(rn.now)) }
 
-// Propose appends a command to the log, by way of the leader.
-func (rn *RawNode) Propose(data []byte) error { return dropped(rn.propose(proposal(data))) }
-
-func proposal(data []byte) pb.Message {
-	return pb.Message{Type: pb.MsgProp, Entries: []pb.Entry{{Data: data}}}
-}
-
-func dropped(err error) error {
-	if err == errNotYet {
-		return ErrProposalDropped
-	}
-	return err
-}
-
-// propose appends the message's entries to the log, or sends them on to the leader.
-func (rn *RawNode) propose(m pb.Message) error {
-	if rn.state.Role == core.Leader {
-		for i := range m.Entries {
-			if err := rn.append(&m.Entries[i]); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
-	if !rn.state.HasLeader {
-		return errNotYet
-	}
-	if rn.config.DisableProposalForwarding {
-		return ErrProposalDropped
-	}
-	rn.forward(m)
-	return nil
-}
-
-// append is propose on the leader.
-func (rn *RawNode) append(e *pb.Entry) error {
-	if e.Type != pb.EntryNormal {
-		return rn.appendChange(e)
-	}
-	size, limit := uint64(len(e.Data)), rn.config.MaxUncommittedEntriesSize
-	if limit > 0 && size > 0 && rn.uncommitted > 0 && rn.uncommitted+size > limit {
-		return ErrProposalDropped
-	}
-	_, step, err := rn.core.Start(rn.now, e.Data)
-	if err = rn.took(step, err); errors.Is(err, core.ErrNotLeader) {
-		return ErrProposalDropped // another server is to lead, or nobody hears this one
-	}
-	if err == nil {
-		rn.uncommitted += size
-	}
-	return err
-}
-
 // TransferLeader makes the leader hand over to another voter.
 func (rn *RawNode) TransferLeader(transferee uint64) {
 	if rn.state.Role != core.Leader {
 		if rn.state.HasLeader {
-			rn.messages = append(rn.messages, pb.Message{Type: pb.MsgTransferLeader, From: transferee, To: rn.state.Leader})
+			rn.messages = append(rn.messages, message{typ: pb.MsgTransferLeader, from: transferee, to: rn.state.Leader}.wire())
 		}
 		return
 	}
+	if transferee == rn.transferee() {
+		return // a repeated request does not extend the deadline
+	}
 	if err := rn.took(rn.core.Transfer(rn.now, transferee)); err != nil {
 		rn.config.Logger.Warningf("%x: leadership is not transferred to %x: %v", rn.config.ID, transferee, err)
+		return
 	}
+	rn.transfer = transfer{transferee, rn.now + 2*uint64(rn.config.ElectionTick)*tickMS}
+}
+
+// transferee is the target of the leadership transfer in progress, or None.
+func (rn *RawNode) transferee() uint64 {
+	if rn.now >= rn.transfer.deadline {
+		return None
+	}
+	return rn.transfer.to
 }

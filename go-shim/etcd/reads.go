@@ -9,7 +9,7 @@ import (
 
 // reads are those that wait for the leader. A program asks again with the same context if
 // it waits too long. It gets one answer all the same: etcd's server has room for one, and a
-// surplus one blocks it for a second.
+// surplus one blocks it for a second. That is raft/v3 3.6; 3.7 answers every request (mergesReads).
 type reads struct {
 	number  uint64 // of the latest, for the core
 	asked   []ask  // the numbers up to there, without gaps
@@ -46,13 +46,13 @@ func (rn *RawNode) ReadIndex(rctx []byte) {
 		r.asked = r.asked[1:]
 	}
 	asked := r.open[string(rctx)]
-	if asked == nil {
+	if asked == nil || !mergesReads {
 		asked = &request{context: bytes.Clone(rctx)}
 		r.open[string(rctx)] = asked
 	}
 	asked.asks++
 	r.number++
-	r.asked = append(r.asked, ask{asked, rn.in(forgotten)})
+	r.asked = append(r.asked, ask{asked, rn.in(lossTimeout)})
 	_ = rn.took(rn.core.Read(rn.now, r.number))
 }
 

@@ -3,15 +3,13 @@ package etcd
 import (
 	"errors"
 
-	pb "go.etcd.io/raft/v3/raftpb"
-
 	"pontoon.dev/go-shim/internal/core"
 )
 
 // HasReady tells whether Ready has something.
 func (rn *RawNode) HasReady() bool {
 	return !rn.isOut && (rn.step.Work || rn.founding != nil || len(rn.messages) > 0 || len(rn.reads.answers) > 0 ||
-		rn.deliverable() > rn.applied || rn.softState() != rn.soft || rn.hardState() != rn.hard)
+		rn.deliverable() > rn.delivered || rn.softState() != rn.soft || rn.hardState() != rn.hard)
 }
 
 // Ready is the next work for the program, which calls Advance when it is done.
@@ -25,7 +23,7 @@ func (rn *RawNode) Ready() Ready {
 	if rn.founding != nil {
 		// The core counts these entries as stored: it does nothing before they are.
 		rd.Entries, rn.founding = rn.founding, nil
-		hard.Commit = rn.changes.settled // a leader may have told of more, which is not here
+		hard.commit = rn.changes.settled // a leader may have told of more, which is not here
 	} else {
 		rn.compact()
 		rd.Messages, rn.messages = rn.messages, nil
@@ -36,26 +34,28 @@ func (rn *RawNode) Ready() Ready {
 	}
 	if soft := rn.softState(); soft != rn.soft {
 		rn.soft, rd.SoftState = soft, &soft
-		rn.uncommitted = 0
 	}
 	if hard != rn.hard {
-		rd.MustSync = MustSync(hard, rn.hard, 0)
-		rn.hard, rd.HardState = hard, hard
+		rd.MustSync = hard.term != rn.hard.term || hard.vote != rn.hard.vote
+		rn.hard, rd.HardState = hard, hard.wire()
 	}
 	rd.MustSync = rd.MustSync || len(rd.Entries) > 0
 	return rd
 }
 
 // Advance says that the program has done what the last Ready asked for, and also applied
-// its entries. It has refused the membership changes that it has not answered.
+// its entries. It has rejected the membership changes that it has skipped.
 func (rn *RawNode) Advance(Ready) {
 	rn.advance()
-	rn.giveUp(len(rn.changes.open))
+	rn.rejectSkipped(0)
+	rn.proposeWaiting()
 }
 
 // advance is Advance for a program that may still be applying the entries.
 func (rn *RawNode) advance() {
-	rn.isOut = false
+	rn.isOut, rn.applied = false, rn.delivered
+	rn.uncommitted -= min(rn.uncommitted, rn.applying)
+	rn.applying = 0
 	if rn.batch > 0 {
 		_ = rn.took(rn.core.WorkDone(rn.now, rn.batch))
 		rn.batch = 0
@@ -63,8 +63,8 @@ func (rn *RawNode) advance() {
 	rn.messages = append(rn.messages, rn.held...)
 	rn.held = nil
 	for i := range rn.changes.open {
-		if c := &rn.changes.open[i]; c.due == 0 {
-			c.due = rn.in(patience)
+		if c := &rn.changes.open[i]; !c.isAdvanced {
+			c.isAdvanced, c.advancedAt = true, rn.ticks
 		}
 	}
 	rn.proposeWaiting()
@@ -82,8 +82,8 @@ func (rn *RawNode) lead() uint64 {
 }
 
 // hardState has the term and vote of the latest batch, and the commit index of now.
-func (rn *RawNode) hardState() pb.HardState {
-	return pb.HardState{Term: rn.term, Vote: rn.vote, Commit: rn.state.CommitIndex}
+func (rn *RawNode) hardState() hardState {
+	return hardState{rn.term, rn.vote, rn.state.CommitIndex}
 }
 
 // deliverable is the last entry that is committed and stored.
@@ -93,7 +93,10 @@ func (rn *RawNode) deliverable() uint64 { return min(rn.state.CommitIndex, rn.st
 // it tells nobody.
 func (rn *RawNode) compact() {
 	first, err := rn.config.Storage.FirstIndex()
-	if err == nil && first > rn.state.SnapshotIndex+1 {
+	if err != nil {
+		rn.config.Logger.Panicf("%x: Storage.FirstIndex failed: %v", rn.config.ID, err)
+	}
+	if first > rn.state.SnapshotIndex+1 {
 		// Not yet possible while the program has a membership change to answer.
 		_ = rn.took(rn.core.Snapshot(rn.now, first-1, nil))
 	}
@@ -129,8 +132,10 @@ func (rn *RawNode) takeWork(rd *Ready) {
 func (rn *RawNode) persist(rd *Ready, change *core.Stored) {
 	rn.term, rn.vote = change.Term, change.VotedFor
 	// Other snapshots are those of compact.
-	if rn.received != nil && rn.received.Metadata.Index == change.Snapshot.Index {
-		rd.Snapshot, rn.received = *rn.received, nil
+	if rn.received != nil {
+		if index, _ := snapshotPosition(wireSnapshot(rn.received)); index == change.Snapshot.Index {
+			rd.Snapshot, rn.received = wireSnapshot(rn.received), nil
+		}
 	}
 	var err error
 	if rd.Entries, err = toStore(change.Entries); err != nil {
@@ -141,27 +146,24 @@ func (rn *RawNode) persist(rd *Ready, change *core.Stored) {
 // deliver adds what is to be applied.
 func (rn *RawNode) deliver(rd *Ready) {
 	if !IsEmptySnap(rd.Snapshot) {
-		rn.applied = rd.Snapshot.Metadata.Index
-		if rn.changes.changing <= rn.applied {
-			rn.changes.changing = 0 // the snapshot has taken its place
-		}
+		rn.delivered, _ = snapshotPosition(rd.Snapshot)
 		rn.follow()
 		return
 	}
 	last := rn.deliverable()
-	if last <= rn.applied {
+	if last <= rn.delivered {
 		return
 	}
-	entries, err := rn.config.Storage.Entries(rn.applied+1, last+1, rn.config.MaxCommittedSizePerReady)
+	entries, err := rn.config.Storage.Entries(rn.delivered+1, last+1, rn.config.MaxCommittedSizePerReady)
 	if err != nil || len(entries) == 0 {
-		rn.config.Logger.Panicf("%x: Storage lacks committed entry %d: %v", rn.config.ID, rn.applied+1, err)
+		rn.config.Logger.Panicf("%x: Storage lacks committed entry %d: %v", rn.config.ID, rn.delivered+1, err)
 	}
-	rd.CommittedEntries, rn.applied = entries, entries[len(entries)-1].Index
-	if rn.uncommitted > 0 {
-		for i := range entries {
-			rn.uncommitted -= min(rn.uncommitted, uint64(len(entries[i].Data)))
-		}
+	rd.CommittedEntries = entries
+	for i := range entries {
+		e := readEntry(entries[i])
+		rn.delivered = e.index
+		rn.applying += uint64(len(e.data))
+		rn.opened(e)
 	}
-	rn.opened(entries)
 	rn.follow()
 }

@@ -1,6 +1,9 @@
 package etcd
 
 import (
+	"maps"
+	"slices"
+
 	"go.etcd.io/raft/v3/quorum"
 	"go.etcd.io/raft/v3/tracker"
 
@@ -9,16 +12,20 @@ import (
 
 // BasicStatus describes the node.
 func (rn *RawNode) BasicStatus() BasicStatus {
-	return BasicStatus{ID: rn.config.ID, HardState: rn.hardState(), SoftState: rn.softState(), Applied: rn.applied}
+	hard := rn.hardState()
+	if hard.term != rn.state.Term { // the next Ready brings the new term
+		hard.term, hard.vote = rn.state.Term, None
+		if rn.state.Role == core.Candidate {
+			hard.vote = rn.config.ID
+		}
+	}
+	return BasicStatus{ID: rn.config.ID, HardState: hard.wire(), SoftState: rn.softState(), Applied: rn.applied, LeadTransferee: rn.transferee()}
 }
 
-// Status describes the node, its cluster, and on a leader how far the members are.
+// Status describes the node, its cluster, and on a leader the progress of the members.
 func (rn *RawNode) Status() Status {
 	s := Status{BasicStatus: rn.BasicStatus()}
-	members, err := rn.core.Members()
-	if err != nil {
-		return s
-	}
+	members := &rn.members
 	s.Config = tracker.Config{
 		Voters:       quorum.JointConfig{set(members.Voters), set(members.Outgoing)},
 		AutoLeave:    members.AutoLeave,
@@ -31,9 +38,21 @@ func (rn *RawNode) Status() Status {
 	return s
 }
 
-// WithProgress visits what a leader knows of the members.
+// WithProgress visits every member in order of ID. Only a leader knows their progress.
 func (rn *RawNode) WithProgress(visitor func(id uint64, typ ProgressType, pr tracker.Progress)) {
-	for id, pr := range rn.Status().Progress {
+	progress := rn.Status().Progress
+	if progress == nil {
+		progress = map[uint64]tracker.Progress{}
+		for _, id := range slices.Concat(rn.members.Voters, rn.members.Outgoing, rn.members.Learners) {
+			pr := tracker.Progress{Next: rn.state.LastIndex + 1, IsLearner: slices.Contains(rn.members.Learners, id)}
+			if id == rn.config.ID {
+				pr.Match = rn.state.StableIndex
+			}
+			progress[id] = pr
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(progress)) {
+		pr := progress[id]
 		typ := ProgressTypePeer
 		if pr.IsLearner {
 			typ = ProgressTypeLearner
@@ -57,15 +76,23 @@ func (rn *RawNode) progress(learners map[uint64]struct{}) map[uint64]tracker.Pro
 	}
 	own := core.Peer{ID: rn.config.ID, Match: rn.state.StableIndex, Next: rn.state.LastIndex + 1, Mode: core.Replicate, Active: true}
 	progress := make(map[uint64]tracker.Progress, len(peers)+1)
-	for _, peer := range append(peers, own) {
+	if rn.isMember(own.ID) {
+		peers = append(peers, own)
+	}
+	for _, peer := range peers {
+		var pending uint64
+		if peer.Mode == core.Snapshots {
+			pending = max(rn.snapshots[peer.ID].index, peer.Next-1)
+		}
 		_, isLearner := learners[peer.ID]
 		progress[peer.ID] = tracker.Progress{
-			Match:        peer.Match,
-			Next:         peer.Next,
-			State:        modes[peer.Mode],
-			RecentActive: peer.Active,
-			IsLearner:    isLearner,
-			Inflights:    tracker.NewInflights(rn.config.MaxInflightMsgs, 0),
+			Match:           peer.Match,
+			Next:            peer.Next,
+			State:           modes[peer.Mode],
+			PendingSnapshot: pending,
+			RecentActive:    peer.Active,
+			IsLearner:       isLearner,
+			Inflights:       tracker.NewInflights(rn.config.MaxInflightMsgs, rn.config.MaxInflightBytes),
 		}
 	}
 	return progress

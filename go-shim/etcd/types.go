@@ -6,7 +6,6 @@ import (
 	"math"
 	"strings"
 
-	pb "go.etcd.io/raft/v3/raftpb"
 	"go.etcd.io/raft/v3/tracker"
 )
 
@@ -27,7 +26,7 @@ var (
 	ErrProposalDropped = errors.New("raft proposal dropped")
 	// ErrStepLocalMsg: no server sends such a message.
 	ErrStepLocalMsg = errors.New("raft: cannot step raft local message")
-	// ErrStepPeerNotFound is returned by etcd's Raft alone.
+	// ErrStepPeerNotFound is returned for a reply from a server that is not a member.
 	ErrStepPeerNotFound = errors.New("raft: cannot step as peer not found")
 )
 
@@ -78,33 +77,20 @@ type SoftState struct {
 	RaftState StateType
 }
 
-// Ready is what a program has to do. It stores Snapshot, HardState and Entries, appends
-// Entries to its Storage, sends Messages, applies Snapshot or CommittedEntries, and calls
-// Advance. Messages leave after everything is stored; a leader's may leave before.
-type Ready struct {
-	// SoftState is nil if it has not changed.
-	*SoftState
-	// HardState is empty if it has not changed.
-	pb.HardState
-	ReadStates       []ReadState
-	Entries          []pb.Entry
-	Snapshot         pb.Snapshot // came from the leader; empty if none did
-	CommittedEntries []pb.Entry
-	Messages         []pb.Message
-	// MustSync is whether HardState and Entries must survive a crash.
-	MustSync bool
-}
-
 // MustSync is Ready.MustSync for a hard state, the one before, and a number of entries.
-func MustSync(st, prevst pb.HardState, entsnum int) bool {
-	return entsnum != 0 || st.Vote != prevst.Vote || st.Term != prevst.Term
+func MustSync(st, prevst HardState, entsnum int) bool {
+	now, before := readHardState(st), readHardState(prevst)
+	return entsnum != 0 || now.vote != before.vote || now.term != before.term
 }
 
-// IsEmptyHardState tells whether nothing was stored yet, or nothing has changed.
-func IsEmptyHardState(st pb.HardState) bool { return st == pb.HardState{} }
+// IsEmptyHardState reports whether nothing was stored yet, or nothing has changed.
+func IsEmptyHardState(st HardState) bool { return readHardState(st) == hardState{} }
 
-// IsEmptySnap tells whether there is no snapshot.
-func IsEmptySnap(sp pb.Snapshot) bool { return sp.Metadata.Index == 0 }
+// IsEmptySnap reports whether there is no snapshot.
+func IsEmptySnap(sp Snapshot) bool {
+	index, _ := snapshotPosition(sp)
+	return index == 0
+}
 
 // ProgressType is what a server counts for.
 type ProgressType byte
@@ -115,15 +101,6 @@ const (
 	ProgressTypeLearner
 )
 
-// BasicStatus is a node without its view of others.
-type BasicStatus struct {
-	ID uint64
-	pb.HardState
-	SoftState
-	Applied        uint64
-	LeadTransferee uint64
-}
-
 // Status is a node. Only a leader has a Progress, of all members.
 type Status struct {
 	BasicStatus
@@ -133,12 +110,13 @@ type Status struct {
 
 // MarshalJSON writes it as etcd's Raft does, for programs that read it.
 func (s Status) MarshalJSON() ([]byte, error) {
+	hard := readHardState(s.HardState)
 	progress := make([]string, 0, len(s.Progress))
 	for id, p := range s.Progress {
 		progress = append(progress, fmt.Sprintf(`"%x":{"match":%d,"next":%d,"state":%q}`, id, p.Match, p.Next, p.State))
 	}
 	return fmt.Appendf(nil, `{"id":"%x","term":%d,"vote":"%x","commit":%d,"lead":"%x","raftState":%q,"applied":%d,"progress":{%s},"leadtransferee":"%x"}`,
-		s.ID, s.Term, s.Vote, s.Commit, s.Lead, s.RaftState, s.Applied, strings.Join(progress, ","), s.LeadTransferee), nil
+		s.ID, hard.term, hard.vote, hard.commit, s.Lead, s.RaftState, s.Applied, strings.Join(progress, ","), s.LeadTransferee), nil
 }
 
 // String is the JSON.

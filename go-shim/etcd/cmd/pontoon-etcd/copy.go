@@ -4,10 +4,12 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
 	"runtime"
+	"slices"
 	"strings"
 )
 
@@ -21,6 +23,12 @@ const (
 // kept is what the copy has of raft/v3: its types, storage and tools. The
 // algorithm's files are not among them.
 var kept = []string{"LICENSE", "go.mod", "go.sum", "doc.go", "logger.go", "storage.go", "types.go", "util.go", "raftpb", "tracker", "quorum", "confchange"}
+
+// versionFiles names the adapter's file for each supported version of raft/v3.
+var versionFiles = map[string]string{"3.6": "raft36.go", "3.7": "raft37.go"}
+
+// buildConstraint selects a version's file in the checkout. The copy has only one, and needs no tag.
+var buildConstraint = regexp.MustCompile(`^//go:build .*\n\n`)
 
 // stateMethod is a method of raft/v3's StateType. The copy has Pontoon's type of
 // that name, which comes with the method.
@@ -41,7 +49,48 @@ func (m *module) write(shim string) error {
 	if err := m.copyRaft(shim, filepath.Join(to, "raft")); err != nil {
 		return err
 	}
+	if err := m.copyAdapter(filepath.Join(shim, "etcd"), filepath.Join(to, "etcd")); err != nil {
+		return err
+	}
 	return m.writeModfile(shim, to)
+}
+
+// copyAdapter copies the package go-shim/etcd, for the module's version of raft/v3.
+func (m *module) copyAdapter(from, to string) error {
+	if err := os.RemoveAll(to); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(to, 0o777); err != nil {
+		return err
+	}
+	files, err := os.ReadDir(from)
+	if err != nil {
+		return err
+	}
+	for _, file := range files {
+		name := file.Name()
+		isSource := strings.HasSuffix(name, ".go") && !strings.HasSuffix(name, "_test.go")
+		if !isSource && name != "go.mod" {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(from, name))
+		if err != nil {
+			return err
+		}
+		if name != versionFiles[m.minor] && slices.Contains(slices.Collect(maps.Values(versionFiles)), name) {
+			continue
+		}
+		if name == versionFiles[m.minor] {
+			text = buildConstraint.ReplaceAll(text, nil)
+		}
+		if err := os.WriteFile(filepath.Join(to, name), text, 0o666); err != nil {
+			return err
+		}
+	}
+	// The main module decides the versions of raft/v3's own requirements.
+	_, err = goCommand(to, "mod", "edit", "-dropreplace="+shimPath, "-droprequire=github.com/gogo/protobuf",
+		"-droprequire=github.com/golang/protobuf", "-droprequire=google.golang.org/protobuf")
+	return err
 }
 
 // copyRaft copies raft/v3 with Pontoon in it.
@@ -88,7 +137,7 @@ func (m *module) writeModfile(shim, to string) error {
 	modfile := filepath.Join(to, "go.mod")
 	if _, err := goCommand(m.root, "mod", "edit",
 		"-require="+shimPath+"@v0.0.0", "-replace="+shimPath+"="+shim,
-		"-require="+etcdPath+"@v0.0.0", "-replace="+etcdPath+"="+filepath.Join(shim, "etcd"),
+		"-require="+etcdPath+"@v0.0.0", "-replace="+etcdPath+"=./"+folder+"/etcd",
 		"-replace="+raftPath+"=./"+folder+"/raft", modfile); err != nil {
 		return err
 	}

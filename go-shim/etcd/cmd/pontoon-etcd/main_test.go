@@ -35,7 +35,7 @@ func main() {
 	node := raft.StartNode(&raft.Config{ID: 7, ElectionTick: 10, HeartbeatTick: 1, Storage: storage, MaxSizePerMsg: 1 << 20, MaxInflightMsgs: 256}, []raft.Peer{{ID: 7}})
 	defer node.Stop()
 	ready := <-node.Ready()
-	fmt.Println(len(ready.Entries), ready.Entries[0].Term)
+	fmt.Println(len(ready.Entries), ready.Entries[0].Type)
 }
 `
 )
@@ -46,12 +46,25 @@ func TestProgramBuildsOnPontoon(t *testing.T) {
 	if _, err := findCheckout(); err != nil {
 		t.Fatal(err)
 	}
-	sums, err := os.ReadFile("../../go.sum")
+	for version, files := range map[string]string{"3.6": "../../go", "3.7": "../../raft37"} {
+		t.Run(version, func(t *testing.T) { buildOnBothRafts(t, files) })
+	}
+}
+
+// buildOnBothRafts takes the program's requirements from the adapter's files.mod and files.sum.
+func buildOnBothRafts(t *testing.T, files string) {
+	sums, err := os.ReadFile(files + ".sum")
 	if err != nil {
 		t.Fatal(err)
 	}
-	dir := write(t, "main.go", program, "go.sum", string(sums), "go.mod", head+"require go.etcd.io/raft/v3 v3.6.0\n\nrequire (\n"+
-		"\tgithub.com/gogo/protobuf v1.3.2 // indirect\n\tgithub.com/golang/protobuf v1.5.4 // indirect\n\tgoogle.golang.org/protobuf v1.33.0 // indirect\n)\n")
+	modfile, err := os.ReadFile(files + ".mod")
+	if err != nil {
+		t.Fatal(err)
+	}
+	dir := write(t, "main.go", program, "go.sum", string(sums), "go.mod", string(modfile))
+	if _, err := goCommand(dir, "mod", "edit", "-module=example.com/program", "-droprequire="+shimPath, "-dropreplace="+shimPath); err != nil {
+		t.Fatal(err)
+	}
 	for range 2 { // the second time in place of the first
 		said, err := run(dir)
 		if err != nil || !strings.Contains(said, "go build -modfile="+filepath.Join(dir, ".pontoon", "go.mod")) {
@@ -71,7 +84,7 @@ func TestProgramBuildsOnPontoon(t *testing.T) {
 		if found := strings.Contains(string(symbols), "pontoon_make"); found != (flags != nil) {
 			t.Errorf("with the flags %v Pontoon's core is in the program: %v", flags, found)
 		}
-		if out, err := exec.Command(filepath.Join(dir, "program")).Output(); err != nil || string(out) != "1 1\n" {
+		if out, err := exec.Command(filepath.Join(dir, "program")).Output(); err != nil || string(out) != "1 EntryConfChange\n" {
 			t.Errorf("with the flags %v the program prints %q, %v", flags, out, err)
 		}
 	}
@@ -79,10 +92,10 @@ func TestProgramBuildsOnPontoon(t *testing.T) {
 
 func TestRefusals(t *testing.T) {
 	for _, c := range []struct{ name, dir, says string }{
-		{"no folder", "/nowhere", "there is no folder"},
+		{"no directory", "/nowhere", "there is no directory"},
 		{"no module", t.TempDir(), "has no go.mod"},
 		{"another program", write(t, "go.mod", head), "does not use go.etcd.io/raft/v3"},
-		{"etcd 3.7", write(t, "go.mod", head+"require go.etcd.io/raft/v3 v3.7.0\n"), "knows only 3.6"},
+		{"an unsupported version", write(t, "go.mod", head+"require go.etcd.io/raft/v3 v3.7.0-rc.1\n"), "only the releases of 3.6 and 3.7"},
 		{"a fork", write(t, "go.mod", head+"require go.etcd.io/raft/v3 v3.6.0\n\nreplace go.etcd.io/raft/v3 => ./mine\n", "mine", ""), "already replaces"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

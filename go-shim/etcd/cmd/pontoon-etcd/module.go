@@ -13,7 +13,7 @@ import (
 
 const (
 	raftPath  = "go.etcd.io/raft/v3"
-	getServer = "go get go.etcd.io/etcd/server/v3@v3.6.17"
+	getServer = "go get go.etcd.io/etcd/server/v3@v3.7.4"
 )
 
 // module is the user's main module.
@@ -21,6 +21,7 @@ type module struct {
 	root      string // where its go.mod is
 	raft      string // raft/v3 in Go's module cache
 	version   string // of raft/v3
+	minor     string // the key in versionFiles
 	workspace bool   // a go.work is in force, which excludes -modfile
 }
 
@@ -28,7 +29,7 @@ type module struct {
 // Pontoon cannot be put under.
 func findModule(dir string) (*module, error) {
 	if info, err := os.Stat(dir); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("there is no folder %s", dir)
+		return nil, fmt.Errorf("there is no directory %s", dir)
 	}
 	var env struct{ GOMOD, GOWORK, CGO_ENABLED string }
 	if err := ask(&env, dir, "env", "-json", "GOMOD", "GOWORK", "CGO_ENABLED"); err != nil {
@@ -59,8 +60,10 @@ func (m *module) findRaft() error {
 	if raft.Replace != nil {
 		return fmt.Errorf("%s already replaces %s by %s: take that line out first", filepath.Join(m.root, "go.mod"), raftPath, raft.Replace.Path)
 	}
-	if !strings.HasPrefix(raft.Version, "v3.6.") {
-		return fmt.Errorf("the module uses %s %s, and Pontoon knows only 3.6, the one of etcd 3.6. For that: %s", raftPath, raft.Version, getServer)
+	parts := strings.SplitN(strings.TrimPrefix(raft.Version, "v"), ".", 3)
+	m.minor = strings.Join(parts[:min(2, len(parts))], ".")
+	if versionFiles[m.minor] == "" || strings.Contains(raft.Version, "-") {
+		return fmt.Errorf("the module uses %s %s, but Pontoon supports only the releases of 3.6 and 3.7: run go get %s@v3.7.0, or for etcd's server %s", raftPath, raft.Version, raftPath, getServer)
 	}
 	if raft.Dir == "" { // not fetched yet
 		if err := ask(&raft, m.root, "mod", "download", "-json", raftPath); err != nil {

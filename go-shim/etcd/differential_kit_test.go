@@ -1,0 +1,246 @@
+package etcd
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"testing"
+
+	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
+	"go.etcd.io/raft/v3/tracker"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// anyRaft is a RawNode of this package or of raft/v3.
+type anyRaft interface {
+	Tick()
+	Campaign() error
+	ForgetLeader() error
+	Propose([]byte) error
+	ProposeConfChange(pb.ConfChangeI) error
+	ApplyConfChange(pb.ConfChangeI) *pb.ConfState
+	Step(Message) error
+	ReadIndex([]byte)
+	TransferLeader(uint64)
+	ReportUnreachable(uint64)
+	HasReady() bool
+	Ready() Ready
+	Advance(Ready)
+	ReportSnapshot(uint64, SnapshotStatus)
+	Bootstrap([]Peer) error
+	Status() Status
+}
+
+// ownRaft converts the types of raft/v3's RawNode.
+type ownRaft struct{ *raft.RawNode }
+
+func (o ownRaft) Ready() Ready {
+	rd := o.RawNode.Ready()
+	to := Ready{HardState: rd.HardState, Entries: rd.Entries, Snapshot: rd.Snapshot, CommittedEntries: rd.CommittedEntries, Messages: rd.Messages, MustSync: rd.MustSync}
+	if rd.SoftState != nil {
+		to.SoftState = &SoftState{rd.Lead, StateType(rd.RaftState)}
+	}
+	for _, read := range rd.ReadStates {
+		to.ReadStates = append(to.ReadStates, ReadState(read))
+	}
+	return to
+}
+
+func (o ownRaft) Advance(Ready) { o.RawNode.Advance(raft.Ready{}) }
+
+func (o ownRaft) ReportSnapshot(id uint64, status SnapshotStatus) {
+	o.RawNode.ReportSnapshot(id, raft.SnapshotStatus(status))
+}
+
+func (o ownRaft) Bootstrap(peers []Peer) error {
+	var converted []raft.Peer
+	for _, peer := range peers {
+		converted = append(converted, raft.Peer(peer))
+	}
+	return o.RawNode.Bootstrap(converted)
+}
+
+func (o ownRaft) Status() Status {
+	s := o.RawNode.Status()
+	basic := BasicStatus{ID: s.ID, HardState: s.HardState, SoftState: SoftState{s.Lead, StateType(s.RaftState)}, Applied: s.Applied, LeadTransferee: s.LeadTransferee}
+	return Status{BasicStatus: basic, Config: s.Config, Progress: s.Progress}
+}
+
+func newOwn(c *Config) (anyRaft, error) {
+	rn, err := raft.NewRawNode(&raft.Config{
+		ID: c.ID, ElectionTick: c.ElectionTick, HeartbeatTick: c.HeartbeatTick, Storage: c.Storage, Applied: c.Applied, Logger: c.Logger,
+		MaxSizePerMsg: c.MaxSizePerMsg, MaxCommittedSizePerReady: c.MaxCommittedSizePerReady, MaxUncommittedEntriesSize: c.MaxUncommittedEntriesSize,
+		MaxInflightMsgs: c.MaxInflightMsgs, MaxInflightBytes: c.MaxInflightBytes, ReadOnlyOption: raft.ReadOnlyOption(c.ReadOnlyOption),
+		CheckQuorum: c.CheckQuorum, PreVote: c.PreVote, StepDownOnRemoval: c.StepDownOnRemoval, DisableProposalForwarding: c.DisableProposalForwarding,
+	})
+	return ownRaft{rn}, err
+}
+
+func newPontoon(c *Config) (anyRaft, error) { return NewRawNode(c) }
+
+// program is a server's state machine and storage, around either Raft.
+type program struct {
+	anyRaft
+	storage *raft.MemoryStorage
+	soft    SoftState
+	hard    hardState
+	members core.Membership
+	applied uint64
+	log     []string // every applied entry, with its index, term and type
+	reads   []ReadState
+}
+
+// world is a cluster on one Raft. Only the leader's clock runs, because the two Rafts draw
+// different election timeouts.
+type world struct {
+	*testing.T
+	newRaft    func(*Config) (anyRaft, error)
+	config     Config
+	programs   map[uint64]*program
+	isolated   uint64
+	transcript []string
+}
+
+func (w *world) note(format string, args ...any) {
+	w.transcript = append(w.transcript, fmt.Sprintf(format, args...))
+}
+
+func (w *world) must(err error) {
+	if w.Helper(); err != nil {
+		w.Fatal(err)
+	}
+}
+
+func (w *world) ids() []uint64 { return slices.Sorted(maps.Keys(w.programs)) }
+
+// start starts or restarts a server. With replay it leaves Config.Applied at 0 and skips the
+// entries that it has applied before, as etcd 3.7 does.
+func (w *world) start(id uint64, replay bool) *program {
+	p := w.programs[id]
+	if p == nil {
+		p = &program{storage: raft.NewMemoryStorage()}
+		w.programs[id] = p
+	}
+	config := w.config
+	config.ID, config.Storage = id, p.storage
+	if !replay {
+		config.Applied = p.applied
+	}
+	var err error
+	p.anyRaft, err = w.newRaft(&config)
+	p.soft = SoftState{}
+	w.must(err)
+	return p
+}
+
+// settle processes Readys and delivers messages until there are none.
+func (w *world) settle() {
+	for busy := true; busy; {
+		busy = false
+		var queue []Message
+		for _, id := range w.ids() {
+			if p := w.programs[id]; p.HasReady() {
+				busy = true
+				queue = append(queue, w.work(p)...)
+			}
+		}
+		for _, wire := range queue {
+			m := fields(wire)
+			to, status := w.programs[m.to], SnapshotFinish
+			if to == nil || m.to == w.isolated || m.from == w.isolated {
+				status = SnapshotFailure
+				w.programs[m.from].ReportUnreachable(m.to)
+			} else {
+				received, err := overNetwork(wire)
+				w.must(err)
+				_ = to.Step(received) // a forwarded proposal may be dropped
+			}
+			if m.typ == pb.MsgSnap {
+				w.programs[m.from].ReportSnapshot(m.to, status)
+			}
+		}
+	}
+}
+
+func (w *world) work(p *program) []Message {
+	before := p.Status().Applied
+	rd := p.Ready()
+	if now := p.Status().Applied; now != before {
+		w.Fatalf("Status.Applied moved from %d to %d before Advance", before, now)
+	}
+	if rd.SoftState != nil {
+		p.soft = *rd.SoftState
+	}
+	hard := p.hard
+	if !IsEmptyHardState(rd.HardState) {
+		hard = readHardState(rd.HardState)
+		w.must(p.storage.SetHardState(rd.HardState))
+	}
+	if want := MustSync(hard.wire(), p.hard.wire(), len(rd.Entries)); want != rd.MustSync {
+		w.Fatalf("MustSync is %v after %v and with %v", rd.MustSync, p.hard, hard)
+	}
+	p.hard = hard
+	if !IsEmptySnap(rd.Snapshot) {
+		w.must(p.storage.ApplySnapshot(rd.Snapshot))
+		p.applied, _ = snapshotPosition(rd.Snapshot)
+		p.members, p.log = snapshotMembers(rd.Snapshot), decode(rd.Snapshot.Data)
+	}
+	w.must(p.storage.Append(rd.Entries))
+	p.reads = append(p.reads, rd.ReadStates...)
+	applied := p.applied
+	for _, wire := range rd.CommittedEntries {
+		if e := readEntry(wire); e.index > p.applied {
+			w.apply(p, e)
+		}
+	}
+	if p.applied > applied {
+		_, err := p.storage.CreateSnapshot(p.applied, newConfState(p.members), encode(p.log))
+		w.must(err)
+	}
+	p.Advance(rd)
+	return rd.Messages
+}
+
+// The contexts with which a change asks to be rejected, in the two documented ways.
+const skipChange, zeroChange = "skip", "zero"
+
+func (w *world) apply(p *program, e entry) {
+	p.applied, p.log = e.index, append(p.log, fmt.Sprintf("%d/%d %v %x", e.term, e.index, e.typ, e.data))
+	if e.typ == pb.EntryNormal {
+		return
+	}
+	cc, err := unmarshalConfChange(e)
+	w.must(err)
+	switch string(readConfChange(cc).context) {
+	case skipChange:
+	case zeroChange:
+		p.members = membersOf(p.ApplyConfChange(add(None)))
+	default:
+		p.members = membersOf(p.ApplyConfChange(cc))
+	}
+}
+
+// observe notes everything that the programs can see, except for messages.
+func (w *world) observe() {
+	for _, id := range w.ids() {
+		p := w.programs[id]
+		s := p.Status()
+		var progress strings.Builder
+		for _, id := range slices.Sorted(maps.Keys(s.Progress)) {
+			pr := s.Progress[id]
+			fmt.Fprintf(&progress, " %d:%d,%v", id, pr.Match, pr.IsLearner)
+			if id != w.isolated {
+				fmt.Fprintf(&progress, ",%d,%v", pr.Next, pr.State)
+			}
+		}
+		config := tracker.Config{Voters: s.Config.Voters, Learners: s.Config.Learners, LearnersNext: s.Config.LearnersNext}
+		last, _ := p.storage.LastIndex()
+		w.note("server %d: status %v %v applied %d transferee %d %v%s; ready %v %v last %d members %x reads %v log %q",
+			id, readHardState(s.HardState), s.SoftState, s.Applied, s.LeadTransferee, config, &progress,
+			p.hard, p.soft, last, p.members.Encode(), p.reads, p.log[max(0, len(p.log)-12):])
+		p.reads = nil
+	}
+}

@@ -1,0 +1,114 @@
+//go:build raft37
+
+package etcd
+
+import (
+	"errors"
+
+	pb "go.etcd.io/raft/v3/raftpb"
+	"google.golang.org/protobuf/proto"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// The protobuf types as raft/v3 3.7 passes them.
+type (
+	Entry     = *pb.Entry
+	Message   = *pb.Message
+	Snapshot  = *pb.Snapshot
+	HardState = *pb.HardState
+	ConfState = *pb.ConfState
+)
+
+// mergesReads is true if pending ReadIndex requests with the same context share one ReadState.
+const mergesReads = false
+
+// Ready is the next work for the program. It stores Snapshot, HardState and Entries, sends
+// Messages, applies Snapshot or CommittedEntries, and calls Advance. A follower sends after it has
+// stored everything; a leader may send before.
+type Ready struct {
+	*SoftState       // nil if unchanged
+	*pb.HardState    // nil if unchanged
+	ReadStates       []ReadState
+	Entries          []Entry
+	Snapshot         Snapshot // from the leader, or nil
+	CommittedEntries []Entry
+	Messages         []Message
+	MustSync         bool // HardState and Entries must be written durably
+}
+
+// BasicStatus describes a node, without its view of the other servers.
+type BasicStatus struct {
+	ID uint64
+	*pb.HardState
+	SoftState
+	Applied        uint64 // the last index of a Ready for which Advance was called
+	LeadTransferee uint64
+}
+
+func readEntry(e Entry) entry { return entry{e.GetIndex(), e.GetTerm(), e.GetType(), e.GetData()} }
+
+func (e entry) wire() Entry {
+	return &pb.Entry{Index: &e.index, Term: &e.term, Type: &e.typ, Data: e.data}
+}
+
+func readMessage(m Message) (message, error) {
+	if m == nil {
+		return message{}, errors.New("raft: Step was called with a nil message")
+	}
+	return message{m.GetType(), m.GetFrom(), m.GetTo(), m.GetTerm(), m.GetCommit(), m.Context, m.Entries, m.Snapshot}, nil
+}
+
+func (m message) wire() Message {
+	return &pb.Message{Type: &m.typ, From: &m.from, To: &m.to, Term: &m.term, Commit: &m.commit, Context: m.context, Entries: m.entries, Snapshot: m.snapshot}
+}
+
+func readHardState(h HardState) hardState { return hardState{h.GetTerm(), h.GetVote(), h.GetCommit()} }
+
+func (h hardState) wire() HardState {
+	return &pb.HardState{Term: &h.term, Vote: &h.vote, Commit: &h.commit}
+}
+
+func snapshotPointer(s Snapshot) *pb.Snapshot { return s }
+
+func wireSnapshot(s *pb.Snapshot) Snapshot { return s }
+
+func snapshotPosition(s Snapshot) (index, term uint64) {
+	return s.GetMetadata().GetIndex(), s.GetMetadata().GetTerm()
+}
+
+func readConfState(s ConfState) core.Membership {
+	return core.Membership{Voters: s.GetVoters(), Outgoing: s.GetVotersOutgoing(), Learners: s.GetLearners(), Demoted: s.GetLearnersNext(), AutoLeave: s.GetAutoLeave()}
+}
+
+func snapshotMembers(s Snapshot) core.Membership {
+	return readConfState(s.GetMetadata().GetConfState())
+}
+
+func newConfState(m core.Membership) *pb.ConfState {
+	return &pb.ConfState{Voters: m.Voters, VotersOutgoing: m.Outgoing, Learners: m.Learners, LearnersNext: m.Demoted, AutoLeave: &m.AutoLeave}
+}
+
+func wireConfState(m core.Membership) ConfState { return newConfState(m) }
+
+func readConfChange(cc pb.ConfChangeI) confChange {
+	v2 := cc.AsV2()
+	c := confChange{transition: v2.GetTransition(), context: v2.GetContext()}
+	for _, single := range v2.GetChanges() {
+		c.changes = append(c.changes, singleChange{single.GetType(), single.GetNodeId()})
+	}
+	return c
+}
+
+func (c singleChange) wire(context []byte) pb.ConfChangeI {
+	return &pb.ConfChange{Type: &c.typ, NodeId: &c.id, Context: context}
+}
+
+func unmarshalConfChange(e entry) (pb.ConfChangeI, error) {
+	if e.typ == pb.EntryConfChange {
+		cc := &pb.ConfChange{}
+		return cc, proto.Unmarshal(e.data, cc)
+	}
+	cc := &pb.ConfChangeV2{}
+	return cc, proto.Unmarshal(e.data, cc)
+}
