@@ -2,7 +2,7 @@
 // Pontoon's Raft or with its own. make etcd and make test-etcd call it.
 //
 // etcd itself is not in this repository: Go's module proxy has it, and go.mod
-// says which version. Each Raft gets a scratch module in the folder -work, with
+// (3.6) or etcd37.mod says which release. Each Raft gets a scratch module in the folder -work, with
 // this go.mod, and pontoon-etcd puts Pontoon under it as under anybody's module.
 package main
 
@@ -11,26 +11,37 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 )
 
 func main() {
-	work := flag.String("work", "", "folder for modules, programs and logs")
+	work := flag.String("work", "", "directory for modules, programs and logs")
 	raft := flag.String("raft", pontoon, "which Raft etcd runs on: pontoon or own")
+	flag.StringVar(&version, "etcd", defaultVersion, "version of etcd: 3.6 or 3.7")
 	name := flag.String("suite", "integration", "which tests: integration, common, e2e, robustness, or kill for rounds of kill -9")
 	var tests choice
 	flag.StringVar(&tests.run, "run", "", "only tests that match this regular expression")
 	flag.StringVar(&tests.skip, "skip", "", "all but the tests that match this regular expression")
-	flag.BoolVar(&tests.short, "short", false, "a selection of some three minutes")
-	flag.IntVar(&tests.count, "count", 1, "how many times")
-	repeats := flag.Int("repeats", 5, "bench: how many times each Raft is measured")
+	flag.BoolVar(&tests.short, "short", false, "run a selection that takes about three minutes")
+	flag.IntVar(&tests.count, "count", 1, "number of runs")
+	repeats := flag.Int("repeats", 5, "bench: number of measurements per Raft")
 	flag.Parse()
 	err := func() error {
 		if *raft != pontoon && *raft != own {
 			return fmt.Errorf("there is no Raft %q: say pontoon or own", *raft)
 		}
+		if modfiles[version] == "" {
+			return fmt.Errorf("etcd %q is not supported: use 3.6 or 3.7", version)
+		}
 		root, err := filepath.Abs(*work)
 		if err != nil {
 			return err
+		}
+		if version != defaultVersion {
+			if strings.HasPrefix(flag.Arg(0), "bench") {
+				return fmt.Errorf("the benchmarks run only on etcd %s", defaultVersion)
+			}
+			root = filepath.Join(root, version)
 		}
 		switch flag.Arg(0) {
 		case "build":

@@ -16,6 +16,14 @@ const (
 
 var rafts = []string{own, pontoon}
 
+const defaultVersion = "3.6"
+
+// version is the chosen version of etcd.
+var version = defaultVersion
+
+// modfiles names the .mod and .sum files that pin each version.
+var modfiles = map[string]string{"3.6": "go", "3.7": "etcd37"}
+
 const etcdPath = "go.etcd.io/etcd/"
 
 // failpoints are the folders of etcd's server that have places where the
@@ -38,12 +46,17 @@ func newModule(root, raft string, failing bool) (*module, error) {
 	if err := os.MkdirAll(m.bin(), 0o777); err != nil {
 		return nil, err
 	}
-	for _, name := range []string{"go.mod", "go.sum"} {
-		text, err := os.ReadFile(name)
+	for _, extension := range []string{".mod", ".sum"} {
+		text, err := os.ReadFile(modfiles[version] + extension)
 		if err == nil {
-			err = os.WriteFile(filepath.Join(m.dir, name), text, 0o666)
+			err = os.WriteFile(filepath.Join(m.dir, "go"+extension), text, 0o666)
 		}
 		if err != nil {
+			return nil, err
+		}
+	}
+	if version == "3.7" {
+		if err := m.dropCacheTests(); err != nil {
 			return nil, err
 		}
 	}
@@ -78,21 +91,41 @@ func (m *module) build() error {
 	return nil
 }
 
+// replaceByCopy replaces one of etcd's modules by a writable copy, and returns its directory.
+func (m *module) replaceByCopy(name string) (string, error) {
+	path := etcdPath + name + "/v3"
+	if err := command(m.dir, "go", "mod", "download", path).Run(); err != nil {
+		return "", fmt.Errorf("downloading %s failed: %w", path, err)
+	}
+	from, err := command(m.dir, "go", "list", "-m", "-f", "{{.Dir}}", path).Output()
+	if err != nil {
+		return "", fmt.Errorf("%s was not found: %w", path, err)
+	}
+	to := filepath.Join(m.dir, name)
+	if err := os.RemoveAll(to); err != nil {
+		return "", err
+	}
+	if err := os.CopyFS(to, os.DirFS(strings.TrimSpace(string(from)))); err != nil {
+		return "", err
+	}
+	return to, command(m.dir, "go", "mod", "edit", "-replace="+path+"=./"+name).Run()
+}
+
+// dropCacheTests leaves out the tests of etcd's client-side cache. They need the module
+// go.etcd.io/etcd/cache/v3, and without it their whole package would not compile.
+func (m *module) dropCacheTests() error {
+	tests, err := m.replaceByCopy("tests")
+	if err != nil {
+		return err
+	}
+	return os.Remove(filepath.Join(tests, "integration", "cache_test.go"))
+}
+
 // addFailpoints replaces etcd's server by a copy in which gofail has turned the
 // comments that name failpoints into code.
 func (m *module) addFailpoints() error {
-	from, err := command(m.dir, "go", "list", "-m", "-f", "{{.Dir}}", etcdPath+"server/v3").Output()
+	server, err := m.replaceByCopy("server")
 	if err != nil {
-		return fmt.Errorf("etcd's server was not found: %w", err)
-	}
-	server := filepath.Join(m.dir, "server")
-	if err := os.RemoveAll(server); err != nil {
-		return err
-	}
-	if err := command(m.dir, "cp", "-r", strings.TrimSpace(string(from)), server).Run(); err != nil {
-		return err
-	}
-	if err := command(m.dir, "chmod", "-R", "u+w", server).Run(); err != nil {
 		return err
 	}
 	args := []string{"run", "go.etcd.io/gofail", "enable"}
@@ -102,7 +135,7 @@ func (m *module) addFailpoints() error {
 	if err := command(m.dir, "go", args...).Run(); err != nil {
 		return fmt.Errorf("gofail: %w", err)
 	}
-	return command(m.dir, "go", "mod", "edit", "-replace="+etcdPath+"server/v3=./server").Run()
+	return nil
 }
 
 // command is a command in a folder, with its complaints on our standard error.
