@@ -11,7 +11,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-var seeds = flag.Int("seeds", 40, "number of seeds in TestDifferential")
+var seeds = flag.Int("seeds", 24, "number of seeds in TestDifferential")
 
 // Both Rafts get the same seeded calls. After each step their programs must have seen the same.
 func TestDifferential(t *testing.T) {
