@@ -6,7 +6,7 @@ import (
 )
 
 // Timers that are due at once, set by several goroutines, crash an unpatched race
-// detector in virtual time. A real race is still reported.
+// detector in virtual time without a seed. A real race is reported with a seed, too.
 func TestRaceDetectorWithTimersThatAreDue(t *testing.T) {
 	l := newLab(t, 2024, put("timers_test.go", `package raft
 
@@ -36,7 +36,7 @@ func TestRacy3A(t *testing.T) {
 	<-done
 }
 `))
-	if code, out, words := l.run(nil, "-virtual", "-race", "-run", "TestDue", "-count", "3", "-jobs", "1"); code != 0 {
+	if code, out, words := l.run(nil, "-virtual", "-race", "-seed", "off", "-run", "TestDue", "-count", "3", "-jobs", "1"); code != 0 {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 	if code, out, words := l.run(nil, "-virtual", "-race", "-run", "TestRacy"); code != 1 || !strings.Contains(out, "data race: raft/timers_test.go") {

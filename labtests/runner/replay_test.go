@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"os"
@@ -12,6 +13,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 
+	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/seeds"
 )
 
@@ -89,6 +91,7 @@ const seededTests = `package raft
 
 import (
 	crand "crypto/rand"
+	"errors"
 	"fmt"
 	"math/rand"
 	"os"
@@ -227,5 +230,41 @@ func TestSeedFlagsAreChecked(t *testing.T) {
 		if code, _, words := result(t, command(t, nil, strings.Fields("test "+args)...)); code != 2 || !strings.Contains(words, want) {
 			t.Errorf("%s: exit code %d, %s", args, code, words)
 		}
+	}
+}
+
+// otherGo returns a GOROOT of symbolic links to the Go in use, in which one line of gob differs.
+func otherGo(t *testing.T) string {
+	t.Helper()
+	root := t.TempDir()
+	from, to := gotool.Root("go"), root
+	for _, next := range []string{"src", "encoding", "gob", "encoder.go"} {
+		entries, err := os.ReadDir(from)
+		err = errors.Join(err, os.MkdirAll(to, 0o777))
+		for _, entry := range entries {
+			if entry.Name() != next {
+				err = errors.Join(err, os.Symlink(filepath.Join(from, entry.Name()), filepath.Join(to, entry.Name())))
+			}
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+		from, to = filepath.Join(from, next), filepath.Join(to, next)
+	}
+	text, err := os.ReadFile(from)
+	if err := errors.Join(err, os.WriteFile(to, []byte(strings.Replace(string(text), "message := b.Bytes()", "var message = b.Bytes()", 1)), 0o666)); err != nil {
+		t.Fatal(err)
+	}
+	return root
+}
+
+func TestGoThatThePatchDoesNotFitRunsWithoutSeeds(t *testing.T) {
+	l, env := wholeTree(t), []string{"GOROOT=" + otherGo(t)}
+	code, out, words := l.run(env, "-impl", "own", "-virtual", "-run", "TestInitialElection", "-json", "-")
+	if code != 0 || !strings.Contains(words, "labrun: seeds are off, because labrun's patch does not fit this Go: ") || decode(t, []byte(out)).Runs[0].Seed != 0 {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+	if code, _, words := l.run(env, "-impl", "own", "-seed", "5"); code != 2 || !strings.Contains(words, "-seed: labrun's patch does not fit") {
+		t.Errorf("exit code %d\n%s", code, words)
 	}
 }
