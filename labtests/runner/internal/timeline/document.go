@@ -81,12 +81,15 @@ type shownFinding struct {
 	Title   string `json:"title"`
 	Section string `json:"section"`
 	Says    string `json:"says"`
+	Check   string `json:"check"`
 	Read    string `json:"read"`
 	At      int    `json:"at"`
 	Servers []int  `json:"servers"`
 	Because string `json:"because"`
 	Context []int  `json:"context"`
 	Maybe   bool   `json:"maybe"` // a suspicion
+	// Harmless is true for a violation that probably did not cause the failure.
+	Harmless bool `json:"harmless"`
 }
 
 // check refuses an empty trace, and findings of events that it does not have.
@@ -126,8 +129,8 @@ func newDocument(t *trace.Trace, findings []explain.Finding, title string, limit
 	d.fill(t.Events, kept)
 	d.Arrows = newArrows(t.Events, kept, place)
 	for _, f := range findings {
-		s := shownFinding{ID: f.Rule.ID, Title: f.Rule.Title, Section: f.Rule.Section, Says: f.Rule.Says, Read: f.Rule.Read,
-			At: place[f.At], Servers: slices.Clone(f.Servers), Because: f.Because, Maybe: f.Suspicion}
+		s := shownFinding{ID: f.Rule.ID, Title: f.Rule.Title, Section: f.Rule.Section, Says: f.Rule.Says, Check: f.Rule.Check, Read: f.Rule.Read,
+			At: place[f.At], Servers: slices.Clone(f.Servers), Because: f.Because, Maybe: f.Suspicion, Harmless: f.Harmless}
 		for _, c := range f.Context {
 			s.Context = append(s.Context, place[c])
 		}
