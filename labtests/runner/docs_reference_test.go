@@ -66,7 +66,7 @@ func TestDocumentsListVariablesAndSimulatorFlags(t *testing.T) {
 	files := sourceFiles(t, root)
 	for _, kind := range []struct{ paths, lines, name string }{
 		{`\.(go|rs)$`, `.*`, `"((?:PONTOON|LABRUN)_[A-Z_]+)"`},
-		{`^Makefile$`, `.*## .*`, `\b([A-Z]{2,})=`},
+		{`^Makefile$`, `.*## .*`, `\b([A-Z][A-Z_]+)=`},
 		{`^rust/sim/src/`, `.*" =>.*`, `"(--[a-z-]+)"`},
 	} {
 		paths, lines, name := regexp.MustCompile(kind.paths), regexp.MustCompile(kind.lines), regexp.MustCompile(kind.name)
