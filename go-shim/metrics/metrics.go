@@ -8,6 +8,7 @@
 package metrics
 
 import (
+	"errors"
 	"fmt"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -58,12 +59,23 @@ var metrics = []metric{
 	{"timeouts_total", "Heartbeats and election timeouts that came due.", counter, func(s *raft.Stats) float64 { return float64(s.Ticks) }},
 }
 
+// CanServe reports whether a result of Node.Health is nil or has only warnings: ErrCertificate and
+// ErrSnapshotFailed. It is the value of the healthy metric, and suits a load balancer's check.
+func CanServe(health error) bool {
+	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind} {
+		if errors.Is(health, fault) {
+			return false
+		}
+	}
+	return health == nil || errors.Is(health, raft.ErrCertificate) || errors.Is(health, raft.ErrSnapshotFailed)
+}
+
 // collector is a node for Prometheus.
 type collector struct {
 	node                    *raft.Node
 	descriptions            []*prometheus.Desc
 	healthy, behind, active *prometheus.Desc
-	expiry                  *prometheus.Desc
+	expiry, warning         *prometheus.Desc
 }
 
 // New returns a node's metrics, which begin with pontoon_raft_. The labels tell the nodes of a
@@ -76,6 +88,7 @@ func New(node *raft.Node, labels prometheus.Labels) prometheus.Collector {
 	c := &collector{
 		node:    node,
 		healthy: describe("healthy", "1 if the server takes part in its cluster."),
+		warning: describe("warning", "1 if the server needs attention for this reason, which does not stop it from serving.", "reason"),
 		expiry:  describe("certificate_expiry_timestamp_seconds", "When this server's certificate expires, in Unix time."),
 		behind:  describe("peer_entries_behind", "Entries that another server has not stored yet, as the leader knows.", "peer"),
 		active:  describe("peer_active", "1 if another server answers the leader.", "peer"),
@@ -88,7 +101,7 @@ func New(node *raft.Node, labels prometheus.Labels) prometheus.Collector {
 
 // Describe implements prometheus.Collector.
 func (c *collector) Describe(to chan<- *prometheus.Desc) {
-	for _, description := range append(c.descriptions, c.healthy, c.expiry, c.behind, c.active) {
+	for _, description := range append(c.descriptions, c.healthy, c.warning, c.expiry, c.behind, c.active) {
 		to <- description
 	}
 }
@@ -99,7 +112,10 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for i, m := range metrics {
 		to <- prometheus.MustNewConstMetric(c.descriptions[i], m.kind, m.of(&stats))
 	}
-	to <- prometheus.MustNewConstMetric(c.healthy, gauge, truth(c.node.Health() == nil))
+	health := c.node.Health()
+	to <- prometheus.MustNewConstMetric(c.healthy, gauge, truth(CanServe(health)))
+	to <- prometheus.MustNewConstMetric(c.warning, gauge, truth(errors.Is(health, raft.ErrCertificate)), "certificate")
+	to <- prometheus.MustNewConstMetric(c.warning, gauge, truth(errors.Is(health, raft.ErrSnapshotFailed)), "snapshot")
 	if !stats.CertificateExpiry.IsZero() {
 		to <- prometheus.MustNewConstMetric(c.expiry, gauge, float64(stats.CertificateExpiry.Unix()))
 	}
