@@ -8,28 +8,28 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
-	"strings"
 	"syscall"
 	"time"
 
+	"github.com/gomodule/redigo/redis"
 	"pontoon.dev/go-shim/raft"
 )
 
 // backupCommand is "pontoon-kv backup".
 func backupCommand(args []string) error {
-	password, args, err := parseRemote("backup", "HOST:PORT FILE", 2, 2, args)
+	a, args, err := parseRemote("backup", "HOST:PORT FILE", 2, 2, args)
 	if err != nil {
 		return err
 	}
 	var info raft.BackupInfo
 	at, path := args[0], args[1]
 	if path == "-" {
-		info, err = fetchBackup(context.Background(), at, password, os.Stdout)
+		info, err = fetchBackup(context.Background(), at, a, os.Stdout)
 	} else {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
 		err = writeNewFile(path, func(file io.Writer) (err error) {
-			info, err = fetchBackup(ctx, at, password, file)
+			info, err = fetchBackup(ctx, at, a, file)
 			return err
 		})
 	}
@@ -46,14 +46,14 @@ func describeBackup(info raft.BackupInfo) string {
 }
 
 // fetchBackup copies a server's backup to w, and verifies it on the way.
-func fetchBackup(ctx context.Context, at, password string, w io.Writer) (raft.BackupInfo, error) {
-	r, err := dial(at, password)
+func fetchBackup(ctx context.Context, at string, a access, w io.Writer) (raft.BackupInfo, error) {
+	r, err := dial(at, a)
 	if err != nil {
 		return raft.BackupInfo{}, err
 	}
 	defer r.Close()
 	defer context.AfterFunc(ctx, func() { r.Close() })()
-	if err := r.request(timeout, "RAFT", "BACKUP"); err != nil {
+	if err := errors.Join(r.Send("RAFT", "BACKUP"), r.Flush()); err != nil {
 		return raft.BackupInfo{}, err
 	}
 	info, err := raft.CheckBackup(io.TeeReader(&chunkReader{remote: r}, w))
@@ -72,14 +72,12 @@ type chunkReader struct {
 
 func (c *chunkReader) Read(p []byte) (int, error) {
 	for c.chunk == "" && !c.isDone {
-		var chunk strings.Builder
-		kind, err := c.remote.reply(backupSilence, &chunk)
+		next, err := redis.ReceiveWithTimeout(c.remote.Conn, backupSilence)
 		if err != nil {
-			return 0, err
+			return 0, c.remote.explain(err)
 		}
-		if c.isDone = kind != '$'; !c.isDone {
-			c.chunk = chunk.String()
-		}
+		chunk, isChunk := next.([]byte)
+		c.chunk, c.isDone = string(chunk), !isChunk
 	}
 	if c.isDone {
 		return 0, io.EOF

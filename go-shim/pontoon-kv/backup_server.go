@@ -19,26 +19,24 @@ const (
 )
 
 // takeSnapshot is RAFT SNAPSHOT. It replies with the snapshot's last index.
-func (s *server) takeSnapshot(conn *connection) {
+func (s *server) takeSnapshot() reply {
 	ctx, cancel := context.WithTimeout(context.Background(), snapshotTimeout)
 	defer cancel()
 	index, err := s.node.TakeSnapshot(ctx)
 	if err != nil {
-		conn.WriteError("ERR " + err.Error())
-		return
+		return failure("ERR %v", err)
 	}
-	conn.WriteInt64(int64(index))
+	return integer(int64(index))
 }
 
 // streamBackup is RAFT BACKUP. It replies with the backup as a sequence of bulk strings, and then
 // with OK or an error. It then closes the connection, because other clients expect a single reply.
-func (s *server) streamBackup(conn *connection) {
+func (s *server) streamBackup(conn *connection) reply {
 	conn.hasQuit = true
 	if err := s.sendBackup(conn); err != nil {
-		conn.WriteError("ERR " + err.Error())
-		return
+		return failure("ERR %v", err)
 	}
-	conn.WriteString("OK")
+	return replyOK
 }
 
 func (s *server) sendBackup(conn *connection) error {
@@ -71,9 +69,9 @@ func (s *server) sendBackup(conn *connection) error {
 				return fmt.Errorf("for %v this server could not confirm that it has every acknowledged write: %w", timeout, health)
 			}
 		}
-		conn.SetWriteDeadline(time.Now().Add(backupSilence))
-		conn.WriteBulk(chunk)
-		if err := conn.Flush(); err != nil {
+		conn.socket.SetWriteDeadline(time.Now().Add(backupSilence))
+		conn.send(bulk(chunk))
+		if err := conn.out.Flush(); err != nil {
 			return err
 		}
 	}

@@ -2,238 +2,201 @@ package main
 
 import (
 	"bytes"
-	"errors"
 	"fmt"
 	"strconv"
 	"strings"
-
-	"github.com/tidwall/redcon"
 )
 
-// command is one of Redis' commands on keys.
+// command describes a command. It has run if it works on the database, and otherwise local.
 type command struct {
-	name     string
-	min, max int // arguments, the name included; max 0: any number
-	writes   bool
-	run      func(d *database, args [][]byte) []byte
+	name              string
+	arity             int // arguments with the name; negative: at least that many
+	flags             commandFlags
+	first, last, step int // positions of the keys; last -1 is the last argument
+	run               func(d view, args [][]byte) reply
+	local             func(c *connection, args [][]byte) reply
 }
 
-// commands has each by its name in small letters and in capitals: others are looked up more slowly.
-var commands = map[string]command{}
+type commandFlags int
+
+const (
+	writes    commandFlags = 1 << iota
+	noAuth                 // allowed before authentication
+	noMulti                // rejected in a transaction
+	immediate              // not queued by MULTI
+)
+
+// commands has each command under its name in lower and in upper case.
+var commands = map[string]*command{}
 
 func init() {
-	for _, c := range []command{
-		{"get", 2, 2, false, func(d *database, args [][]byte) []byte { return d.bulk(nil, args[1]) }},
-		{"mget", 2, 0, false, mget},
-		{"exists", 2, 0, false, func(d *database, args [][]byte) []byte { return d.count(args[1:], false) }},
-		{"ttl", 2, 2, true, ttl}, // the log's clock has to move for it
-		{"set", 3, 0, true, set},
-		{"append", 3, 3, true, appendTo},
-		{"del", 2, 0, true, func(d *database, args [][]byte) []byte { return d.count(args[1:], true) }},
-		{"incr", 2, 2, true, func(d *database, args [][]byte) []byte { return d.add(args[1], 1) }},
-		{"decr", 2, 2, true, func(d *database, args [][]byte) []byte { return d.add(args[1], -1) }},
-		{"incrby", 3, 3, true, incrBy},
-		{"once", 4, 0, true, nil},
-	} {
-		commands[c.name], commands[strings.ToUpper(c.name)] = c, c
+	add := func(c *command) { commands[c.name], commands[strings.ToUpper(c.name)] = c, c }
+	data := func(name string, arity int, flags commandFlags, first, last, step int, run func(view, [][]byte) reply) {
+		add(&command{name, arity, flags, first, last, step, run, nil})
 	}
+	data("get", 2, 0, 1, 1, 1, func(d view, args [][]byte) reply { return d.bulk(args[1]) })
+	data("mget", -2, 0, 1, -1, 1, view.mget)
+	data("strlen", 2, 0, 1, 1, 1, view.strlen)
+	data("set", -3, writes, 1, 1, 1, view.set)
+	data("setnx", 3, writes, 1, 1, 1, view.msetnx)
+	data("setex", 4, writes, 1, 1, 1, setex(seconds))
+	data("psetex", 4, writes, 1, 1, 1, setex(milliseconds))
+	data("mset", -3, writes, 1, -1, 2, view.mset)
+	data("msetnx", -3, writes, 1, -1, 2, view.msetnx)
+	data("getset", 3, writes, 1, 1, 1, view.getset)
+	data("getdel", 2, writes, 1, 1, 1, view.getdel)
+	data("getex", -2, writes, 1, 1, 1, view.getex)
+	data("append", 3, writes, 1, 1, 1, view.append)
+	data("incr", 2, writes, 1, 1, 1, increment(1))
+	data("decr", 2, writes, 1, 1, 1, increment(-1))
+	data("incrby", 3, writes, 1, 1, 1, increment(1))
+	data("decrby", 3, writes, 1, 1, 1, increment(-1))
+	data("exists", -2, 0, 1, -1, 1, view.exists)
+	data("touch", -2, 0, 1, -1, 1, view.exists)
+	data("del", -2, writes, 1, -1, 1, view.del)
+	data("unlink", -2, writes, 1, -1, 1, view.del)
+	data("type", 2, 0, 1, 1, 1, view.typeOf)
+	data("rename", 3, writes, 1, 2, 1, rename(true))
+	data("renamenx", 3, writes, 1, 2, 1, rename(false))
+	data("expire", -3, writes, 1, 1, 1, expire(seconds))
+	data("pexpire", -3, writes, 1, 1, 1, expire(milliseconds))
+	data("expireat", -3, writes, 1, 1, 1, expire(unixSeconds))
+	data("pexpireat", -3, writes, 1, 1, 1, expire(unixMilliseconds))
+	data("persist", 2, writes, 1, 1, 1, view.persist)
+	data("ttl", 2, 0, 1, 1, 1, ttl(seconds))
+	data("pttl", 2, 0, 1, 1, 1, ttl(milliseconds))
+	data("expiretime", 2, 0, 1, 1, 1, ttl(unixSeconds))
+	data("pexpiretime", 2, 0, 1, 1, 1, ttl(unixMilliseconds))
+	data("scan", -2, noMulti, 0, 0, 0, view.scan)
+	data("keys", 2, noMulti, 0, 0, 0, view.matching)
+	data("dbsize", 1, 0, 0, 0, 0, func(d view, _ [][]byte) reply { return integer(int64(d.keys.count)) })
+	data("flushdb", -1, writes, 0, 0, 0, view.flush)
+	data("flushall", -1, writes, 0, 0, 0, view.flush)
+	data("once", -4, writes, 4, 4, 1, view.onceCommand)
+
+	local := func(name string, arity int, flags commandFlags, run func(*connection, [][]byte) reply) {
+		add(&command{name: name, arity: arity, flags: flags, local: run})
+	}
+	accept := func(*connection, [][]byte) reply { return replyOK } // every server serves reads anyway
+	local("auth", -2, noAuth|noMulti, (*connection).auth)
+	local("hello", -1, noAuth|noMulti, (*connection).hello)
+	local("quit", -1, noAuth|immediate, (*connection).quit)
+	local("reset", 1, noAuth|immediate, (*connection).reset)
+	local("ping", -1, 0, (*connection).ping)
+	local("echo", 2, 0, func(_ *connection, args [][]byte) reply { return bulk(args[1]) })
+	local("select", 2, 0, (*connection).selectDatabase)
+	local("client", -2, 0, (*connection).client)
+	local("config", -2, 0, (*connection).config)
+	local("command", -1, 0, (*connection).describe)
+	local("info", -1, 0, (*connection).info)
+	local("cluster", -2, 0, (*connection).cluster)
+	local("readonly", 1, 0, accept)
+	local("readwrite", 1, 0, accept)
+	local("raft", -1, noMulti, (*connection).raft)
+	local("multi", 1, immediate, (*connection).multi)
+	local("exec", 1, immediate, (*connection).exec)
+	local("discard", 1, immediate, (*connection).discard)
+	local("unwatch", 1, 0, (*connection).unwatch)
+	add(&command{"watch", -2, immediate, 1, -1, 1, nil, (*connection).watchKeys})
 }
 
-var (
-	errSyntax = errors.New("syntax error")
-	errNumber = errors.New("value is not an integer or out of range")
-)
+// lower converts only ASCII letters, as Redis does. No name or option is longer than what it keeps.
+func lower(word []byte) string {
+	folded := []byte(string(word[:min(len(word), 128)]))
+	for i, b := range folded {
+		if 'A' <= b && b <= 'Z' {
+			folded[i] += 'a' - 'A'
+		}
+	}
+	return string(folded)
+}
 
-// find returns the command that the arguments are for.
-func find(args [][]byte) (command, error) {
+func lookup(name []byte) *command {
+	if c := commands[string(name)]; c != nil {
+		return c
+	}
+	return commands[lower(name)]
+}
+
+// resolve returns the command for the arguments, or nil and an error.
+func resolve(args [][]byte) (*command, reply) {
 	if len(args) == 0 {
-		return command{}, errSyntax
+		return nil, badSyntax
 	}
-	c, ok := commands[string(args[0])]
-	if !ok {
-		c, ok = commands[strings.ToLower(string(args[0]))]
+	c := lookup(args[0])
+	if c == nil {
+		rest := ""
+		for i := 1; i < len(args) && len(rest) < 128; i++ {
+			printable, _, _ := bytes.Cut(args[i], []byte{0})
+			rest += fmt.Sprintf("'%.*s' ", 128-len(rest), printable)
+		}
+		return nil, failure("ERR unknown command '%.128s', with args beginning with: %s", args[0], rest)
 	}
-	if !ok {
-		return c, fmt.Errorf("unknown command %.64q", args[0])
+	if len(args) < -c.arity || c.arity > 0 && len(args) != c.arity {
+		return nil, badArity(c.name)
 	}
-	if len(args) < c.min || c.max > 0 && len(args) > c.max {
-		return c, fmt.Errorf("wrong number of arguments for %q", c.name)
+	if c.name == "once" {
+		if inner := lookup(args[3]); inner == c || inner != nil && (inner.run == nil || inner.first == 0) || len(args[1]) > onceReplyMax {
+			return nil, failure("ERR ONCE takes a client name of at most 4 KiB, a number, and a command on keys")
+		}
+		if inner, problem := resolve(args[3:]); inner == nil {
+			return nil, problem
+		}
 	}
-	if c.name != "once" {
-		return c, nil
-	}
-	if bytes.EqualFold(args[3], args[0]) || len(args[1]) > answerMax {
-		return c, errors.New("once takes a client's short name, a number, and another command")
-	}
-	_, err := find(args[3:])
-	return c, err
+	return c, reply{}
 }
 
-// describe tells a client where the keys stand in each command, as Redis does.
-func describe(to *connection) {
-	to.WriteArray(len(commands) / 2)
-	for name, c := range commands {
-		if name != c.name {
-			continue // it is there by its other name
-		}
-		last, arity, flag := 1, -c.min, "readonly"
-		if c.max == c.min {
-			arity = c.min
-		} else if c.name != "set" {
-			last = -1
-		}
-		if c.writes {
-			flag = "write"
-		}
-		to.WriteArray(6)
-		to.WriteBulkString(c.name)
-		to.WriteInt(arity)
-		to.WriteArray(1)
-		to.WriteString(flag)
-		to.WriteInt(1)
-		to.WriteInt(last)
-		to.WriteInt(1)
-	}
+func badArity(name string) reply {
+	return failure("ERR wrong number of arguments for '%s' command", name)
 }
 
-func failed(err error) []byte { return redcon.AppendError(nil, "ERR "+err.Error()) }
+func (c *command) has(flags commandFlags) bool { return c.flags&flags != 0 }
 
-func number(arg []byte) (int64, error) {
+// keysOf returns the arguments from the first key to the last.
+func (c *command) keysOf(args [][]byte) [][]byte {
+	switch {
+	case c.first == 0:
+		return nil
+	case c.last < 0:
+		return args[c.first:]
+	}
+	return args[c.first : c.last+1]
+}
+
+// parseInteger accepts only the canonical form: no plus sign, leading zero or space.
+func parseInteger(arg []byte) (int64, bool) {
+	if len(arg) > 20 {
+		return 0, false
+	}
 	n, err := strconv.ParseInt(string(arg), 10, 64)
-	if err != nil {
-		return 0, errNumber
-	}
-	return n, nil
+	return n, err == nil && strconv.FormatInt(n, 10) == string(arg)
 }
 
-// bulk appends a key's value to a reply.
-func (d *database) bulk(reply, key []byte) []byte {
-	if v, ok := d.get(key); ok {
-		return redcon.AppendBulk(reply, v.data)
+// onceCommand is ONCE client number command…
+func (d view) onceCommand(args [][]byte) reply {
+	request, ok := parseInteger(args[2])
+	if !ok {
+		return badNumber
 	}
-	return redcon.AppendNull(reply)
+	return d.runOnce(args[1], request, func() reply { return lookup(args[3]).run(d, args[3:]) })
 }
 
-func mget(d *database, args [][]byte) []byte {
-	reply := redcon.AppendArray(nil, len(args)-1)
-	for _, key := range args[1:] {
-		if reply = d.bulk(reply, key); len(reply) > replyMax {
-			return failed(errors.New("the reply is too large: ask for fewer keys"))
-		}
+// runOnce executes a numbered request, or repeats its reply. Both entry versions depend on it.
+func (d *database) runOnce(client []byte, request int64, run func() reply) reply {
+	if last, ok := d.once.Peek(string(client)); ok && request == last.request {
+		return parseReply(last.reply)
+	} else if ok && request < last.request {
+		return failure("ERR a later request of this client was executed already")
 	}
-	return reply
-}
-
-// count replies how many of the keys there are, and removes them if remove is set.
-func (d *database) count(keys [][]byte, remove bool) []byte {
-	n := int64(0)
-	for _, key := range keys {
-		if _, ok := d.get(key); ok {
-			n++
-			if remove {
-				d.put(key, value{})
-			}
-		}
+	result := run()
+	var kept []byte
+	if result.size() <= onceReplyMax {
+		kept = result.resp2()
 	}
-	return redcon.AppendInt(nil, n)
-}
-
-func ttl(d *database, args [][]byte) []byte {
-	v, ok := d.get(args[1])
-	switch {
-	case !ok:
-		return redcon.AppendInt(nil, -2)
-	case v.expires == 0:
-		return redcon.AppendInt(nil, -1)
+	if kept == nil || len(kept) > onceReplyMax {
+		kept = failure("ERR executed already, but the reply was too large to be kept").resp2()
 	}
-	return redcon.AppendInt(nil, (v.expires-d.now+999)/1000)
-}
-
-// replyOK is never written to.
-var replyOK = redcon.AppendOK(nil)
-
-// set is SET key value [NX | XX] [GET] [EX seconds | PX milliseconds | KEEPTTL].
-func set(d *database, args [][]byte) []byte {
-	var before value
-	var exists bool
-	if len(args) > 3 { // the options ask for it
-		before, exists = d.get(args[1])
-	}
-	v := value{data: append([]byte{}, args[2]...)}
-	ok, get := true, false
-	for i := 3; i < len(args); i++ {
-		switch option := strings.ToUpper(string(args[i])); option {
-		case "NX":
-			ok = ok && !exists
-		case "XX":
-			ok = ok && exists
-		case "GET":
-			get = true
-		case "KEEPTTL":
-			v.expires = before.expires
-		case "EX", "PX":
-			i++
-			if i == len(args) {
-				return failed(errSyntax)
-			}
-			n, err := number(args[i])
-			if err != nil || n <= 0 || n > 1<<50 {
-				return failed(errors.New("invalid expire time in 'set' command"))
-			}
-			if option == "EX" {
-				n *= 1000
-			}
-			v.expires = d.now + n
-		default:
-			return failed(errSyntax)
-		}
-	}
-	if ok {
-		d.put(args[1], v)
-	}
-	switch {
-	case get && exists:
-		return redcon.AppendBulk(nil, before.data)
-	case get || !ok:
-		return redcon.AppendNull(nil)
-	}
-	return replyOK
-}
-
-func appendTo(d *database, args [][]byte) []byte {
-	v, _ := d.get(args[1])
-	if len(v.data)+len(args[2]) > valueMax {
-		return failed(errors.New("string exceeds maximum allowed size"))
-	}
-	v.data = append(bytes.Clone(v.data), args[2]...)
-	if v.data == nil {
-		v.data = []byte{}
-	}
-	d.put(args[1], v)
-	return redcon.AppendInt(nil, int64(len(v.data)))
-}
-
-func incrBy(d *database, args [][]byte) []byte {
-	n, err := number(args[2])
-	if err != nil {
-		return failed(err)
-	}
-	return d.add(args[1], n)
-}
-
-func (d *database) add(key []byte, n int64) []byte {
-	v, ok := d.get(key)
-	before := int64(0)
-	if ok {
-		var err error
-		if before, err = number(v.data); err != nil {
-			return failed(err)
-		}
-	}
-	sum := before + n
-	if (sum > before) != (n > 0) && n != 0 {
-		return failed(errors.New("increment or decrement would overflow"))
-	}
-	d.put(key, value{strconv.AppendInt(nil, sum, 10), v.expires})
-	return redcon.AppendInt(nil, sum)
+	name := string(client)
+	d.once.Add(name, onceReply{name, request, kept})
+	return result
 }

@@ -12,15 +12,27 @@ import (
 
 // do executes a command that comes through the log at a time in milliseconds.
 func do(d *database, now int64, line string) string {
-	var args [][]byte
-	for _, word := range strings.Fields(line) {
-		args = append(args, []byte(word))
-	}
-	replies := d.Apply(raft.Entry{Command: encode(now, [][][]byte{args})}).([][]byte)
-	return strings.TrimSpace(strings.ReplaceAll(string(replies[0]), "\r\n", " "))
+	return apply(d, encode(now, guard{}, parseLines(line)))
 }
 
-func TestCommands(t *testing.T) {
+func parseLines(lines ...string) (group [][][]byte) {
+	for _, line := range lines {
+		group = append(group, bytes.Fields([]byte(line)))
+	}
+	return group
+}
+
+func apply(d *database, entry []byte) string {
+	replies := d.Apply(raft.Entry{Command: entry}).([]reply)
+	return strings.TrimSpace(strings.ReplaceAll(string(replies[0].resp2()), "\r\n", " "))
+}
+
+// doV1 is do with an entry of version 1.
+func doV1(d *database, now int64, line string) string {
+	return apply(d, encodeV1(now, parseLines(line)))
+}
+
+func TestVersion1EntriesKeepTheirMeaning(t *testing.T) {
 	d := newDatabase()
 	for _, step := range []struct {
 		now        int64
@@ -60,8 +72,12 @@ func TestCommands(t *testing.T) {
 		{1001, "ONCE c1 3 once c2 1 INCR n", "-ERR once takes a client's short name, a number, and another command"},
 		{1001, "ONCE c1 3 INCR", `-ERR wrong number of arguments for "incr"`},
 		{1001, "ONCE c1 3 INCR n", ":3"},
+		{1001, "SET z 007 EX 10 KEEPTTL", "+OK"},
+		{1001, "TTL z", ":-1"},
+		{1001, "INCR z", ":8"},
+		{1001, "MSET z 1", `-ERR unknown command "MSET"`},
 	} {
-		if got := do(d, step.now, step.line); got != step.want {
+		if got := doV1(d, step.now, step.line); got != step.want {
 			t.Errorf("%s at %d: %s, not %s", step.line, step.now, got, step.want)
 		}
 	}
@@ -102,8 +118,8 @@ func TestSnapshotsStandStill(t *testing.T) {
 		if got := do(d, 1, "ONCE c 7 INCR n"); got != ":1" {
 			t.Errorf("a repeated request after a restore: %s", got)
 		}
-		if d.keys != 10_002 {
-			t.Errorf("%d keys", d.keys)
+		if d.keys.count != 10_002 {
+			t.Errorf("%d keys", d.keys.count)
 		}
 		for cut := range 100 { // between two records, and within one
 			part := snapshot.Bytes()[:snapshot.Len()/2+cut]
@@ -115,21 +131,21 @@ func TestSnapshotsStandStill(t *testing.T) {
 }
 
 // What a few commands can make is bounded.
-func TestLargeReplies(t *testing.T) {
+func TestVersion1RepliesAreBounded(t *testing.T) {
 	d := newDatabase()
 	mib := strings.Repeat("x", 1<<20)
-	do(d, 1, "SET k "+mib)
-	if got := do(d, 1, "ONCE c 1 MGET"+strings.Repeat(" k", 100)); !strings.HasPrefix(got, "-ERR the reply is too large") {
+	doV1(d, 1, "SET k "+mib)
+	if got := doV1(d, 1, "ONCE c 1 MGET"+strings.Repeat(" k", 100)); !strings.HasPrefix(got, "-ERR the reply is too large") {
 		t.Errorf("a hundred MiB: %.50s", got)
 	}
-	if got := do(d, 1, "ONCE c 2 GET k"); len(got) < 1<<20 {
+	if got := doV1(d, 1, "ONCE c 2 GET k"); len(got) < 1<<20 {
 		t.Errorf("one MiB: %.50s", got)
 	}
-	if got := do(d, 1, "ONCE c 2 GET k"); !strings.HasPrefix(got, "-ERR executed already") {
+	if got := doV1(d, 1, "ONCE c 2 GET k"); !strings.HasPrefix(got, "-ERR executed already") {
 		t.Errorf("one MiB, again: %.50s", got)
 	}
 	for range 20 {
-		do(d, 1, "APPEND k "+mib)
+		doV1(d, 1, "APPEND k "+mib)
 	}
 	if v, _ := d.get([]byte("k")); len(v.data) != valueMax {
 		t.Errorf("a value has grown to %d bytes", len(v.data))
@@ -138,7 +154,7 @@ func TestLargeReplies(t *testing.T) {
 	for range 10 {
 		group = append(group, [][]byte{[]byte("GET"), []byte("k")})
 	}
-	if replies := d.Apply(raft.Entry{Command: encode(1, group)}).([][]byte); len(replies) != 4 {
+	if replies := d.Apply(raft.Entry{Command: encodeV1(1, group)}).([]reply); len(replies) != 4 {
 		t.Errorf("%d replies of 16 MiB to one entry", len(replies))
 	}
 }
@@ -151,8 +167,8 @@ func TestExpiredKeysAreRemoved(t *testing.T) {
 			do(d, int64(i), fmt.Sprint("SET k", i, " x"))
 		}
 	}
-	if d.keys < 2000 || d.keys > 3000 {
-		t.Errorf("%d keys, of which 2100 have not expired", d.keys)
+	if d.keys.count < 2000 || d.keys.count > 3000 {
+		t.Errorf("%d keys, of which 2100 have not expired", d.keys.count)
 	}
 }
 

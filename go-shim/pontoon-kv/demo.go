@@ -31,7 +31,7 @@ func demo(folder string) error {
 		name := fmt.Sprint(id)
 		args := []string{"-id", name, "-data", filepath.Join(folder, name), "-tls", filepath.Join(folder, "tls", name),
 			"-listen", fmt.Sprint("127.0.0.1:", 7000+id), "-clients", fmt.Sprint("127.0.0.1:", 6378+id),
-			"-status", fmt.Sprint("127.0.0.1:", 8000+id), "-found", found}
+			"-status", fmt.Sprint("127.0.0.1:", 8000+id), "-bootstrap", found}
 		servers.Go(func() { keep(ctx, own, name, args) })
 	}
 	fmt.Print("\nTry:  redis-cli -c set greeting hello\n      redis-cli -c -p 6381 get greeting\n      kill -9 one of the processes: the others go on, and it comes back\n\nCtrl-C ends them; started again, they have everything that was written.\n\n")

@@ -98,25 +98,21 @@ func checkFixtureContent(t *testing.T, name string, db *database) {
 		"plain": "value+appended", "empty": "", "binary\xff\x00": "\xfe\r\n\x00", "counter": "42", "expiring": "soon",
 		"padding": strings.Repeat("p", 2000), "later": "\x80entry", "later expiring": "too",
 	}
-	wantAnswers := []answer{{"first", 7, []byte(":41\r\n")}, {"second", 1, []byte(":42\r\n")}}
+	wantAnswers := []onceReply{{"first", 7, []byte(":41\r\n")}, {"second", 1, []byte(":42\r\n")}}
 	const ttl = 1_000_000_000 // milliseconds; the fixture took less than a minute to write
 	keys := map[string]string{}
-	for i := range db.buckets {
-		for key, v := range db.buckets[i].keys {
-			keys[key] = string(v.data)
-			left := v.expires - db.now
-			if expires := strings.HasSuffix(key, "expiring"); expires && (left > ttl || left < ttl-60_000) || !expires && v.expires != 0 {
-				t.Errorf("%s: %q expires at %d, the time is %d", name, key, v.expires, db.now)
-			}
+	db.keys.scan(0, 1<<62, func(name []byte, v value) {
+		key := string(name)
+		keys[key] = string(v.data)
+		left := v.expires - db.now
+		if expires := strings.HasSuffix(key, "expiring"); expires && (left > ttl || left < ttl-60_000) || !expires && v.expires != 0 {
+			t.Errorf("%s: %q expires at %d, the time is %d", name, key, v.expires, db.now)
 		}
+	})
+	if !reflect.DeepEqual(keys, wantKeys) || db.keys.count != len(wantKeys) {
+		t.Errorf("%s: %d keys: %q", name, db.keys.count, keys)
 	}
-	if !reflect.DeepEqual(keys, wantKeys) || db.keys != len(wantKeys) {
-		t.Errorf("%s: %d keys: %q", name, db.keys, keys)
-	}
-	var answers []answer
-	for element := db.answers.Front(); element != nil; element = element.Next() {
-		answers = append(answers, element.Value.(answer))
-	}
+	answers := db.once.Values()
 	if !reflect.DeepEqual(answers, wantAnswers) {
 		t.Errorf("%s: the remembered replies are %+v", name, answers)
 	}

@@ -14,6 +14,13 @@ require (
 )
 
 require (
+	github.com/dchest/siphash v1.2.3
+	github.com/gomodule/redigo v1.9.3
+	github.com/hashicorp/golang-lru/v2 v2.0.7
+	github.com/sigurn/crc16 v0.0.0-20211026045750-20ab5afb07e3
+)
+
+require (
 	github.com/beorn7/perks v1.0.1 // indirect
 	github.com/cespare/xxhash/v2 v2.3.0 // indirect
 	github.com/munnerz/goautoneg v0.0.0-20191010083416-a7dc8b61c822 // indirect

@@ -14,6 +14,7 @@ import (
 	"net"
 	"os"
 	"path/filepath"
+	"runtime"
 	"strconv"
 	"strings"
 	"time"
@@ -32,24 +33,27 @@ pontoon-kv restore -id 1 -address LISTEN,CLIENTS FILE DIR
 pontoon-kv check DIR|FILE           verifies the directory of a stopped server, or a backup
 pontoon-kv recover DIR              makes a stopped server the only member of a new cluster
 pontoon-kv demo DIR                 three servers on this machine
-pontoon-kv -id 1 -data DIR -tls DIR/1 -listen HOST:7001 -clients HOST:6379 -found "1=…"
+pontoon-kv -id 1 -data DIR -tls DIR/1 -listen HOST:7001 -clients HOST:6379 -bootstrap "1=…"
 
-HOST:PORT is a server's -clients address. send, snapshot and backup take -password-file before it.
+HOST:PORT is a server's -clients address. send, snapshot and backup take -password-file and
+-clients-ca before it.
 FILE may be - for standard input or output.
 
 `
 
 type options struct {
-	id                     uint64
-	data, tls              string
-	listen, clients        string
-	status                 string
-	found, join, address   string
-	password               string
-	insecure               bool
-	snapshotBytes          uint64
-	logTailBytes           int
-	readLease, anyoneMayIn bool
+	id                                 uint64
+	data, tls                          string
+	listen, clients                    string
+	status                             string
+	found, join, address               string
+	password                           string
+	clientsCert, clientsKey, clientsCA string
+	showVersion                        bool
+	insecure                           bool
+	snapshotBytes                      uint64
+	logTailBytes                       int
+	readLease, anyoneMayIn             bool
 }
 
 func main() {
@@ -57,7 +61,7 @@ func main() {
 	switch args := os.Args[1:]; {
 	case len(args) > 0 && args[0] == "certificates":
 		if err = certificates(args[1:]); err == nil {
-			fmt.Println("Give each server its own folder. Keep authority.key away from the servers, but keep it: new certificates need it.")
+			fmt.Println("Give each server its own directory. Keep authority.key away from the servers, but keep it: new certificates need it.")
 		}
 	case len(args) > 0 && args[0] == "send":
 		err = sendCommand(args[1:])
@@ -86,21 +90,26 @@ func main() {
 
 func parse() *options {
 	o := &options{}
-	flag.Uint64Var(&o.id, "id", 0, "this server's number, never used again for another one")
-	flag.StringVar(&o.data, "data", "", "folder for the log and the snapshots")
-	flag.StringVar(&o.tls, "tls", "", "folder with this server's certificate, made by pontoon-kv certificates")
-	flag.BoolVar(&o.insecure, "insecure", false, "no TLS between the servers: whoever reaches -listen can change everything")
+	flag.Uint64Var(&o.id, "id", 0, "server ID, never reused for another server")
+	flag.StringVar(&o.data, "data", "", "directory for the log and the snapshots")
+	flag.StringVar(&o.tls, "tls", "", "directory with this server's certificate, made by pontoon-kv certificates")
+	flag.BoolVar(&o.insecure, "insecure", false, "no TLS between the servers: any host that reaches -listen can change the data")
 	flag.StringVar(&o.listen, "listen", "", "address for the other servers: HOST:PORT")
-	flag.StringVar(&o.clients, "clients", "127.0.0.1:6379", "address for Redis clients")
-	flag.StringVar(&o.status, "status", "", "address that answers /metrics, for Prometheus, and /health")
+	flag.StringVar(&o.clients, "clients", "127.0.0.1:6379", "address for Redis clients; a key or value has at most 16 MiB")
+	flag.StringVar(&o.status, "status", "", "address for /metrics (Prometheus), /health and /leader")
 	flag.StringVar(&o.password, "password-file", "", "file with the password that clients need")
 	flag.BoolVar(&o.anyoneMayIn, "no-password", false, "let clients of other machines in without a password")
-	flag.StringVar(&o.found, "found", "", `found a cluster: "ID=LISTEN,CLIENTS …" of all servers, the same on each`)
+	flag.StringVar(&o.found, "bootstrap", "", `initial members of a new cluster: "ID=LISTEN,CLIENTS …", the same on each server`)
+	flag.StringVar(&o.found, "found", "", "older name of -bootstrap")
+	flag.StringVar(&o.clientsCert, "clients-cert", "", "PEM certificate chain that enables TLS on -clients")
+	flag.StringVar(&o.clientsKey, "clients-key", "", "PEM private key of -clients-cert")
+	flag.StringVar(&o.clientsCA, "clients-ca", "", "PEM authorities of the other servers' -clients-cert (default: the system's)")
+	flag.BoolVar(&o.showVersion, "version", false, "print the version and exit")
 	flag.StringVar(&o.address, "address", "", "where others reach this server, if not at -listen and -clients: LISTEN,CLIENTS")
 	flag.StringVar(&o.join, "join", "", "join the cluster of the server with this clients' address")
 	flag.Uint64Var(&o.snapshotBytes, "snapshot-bytes", 0, "size of the log at which a snapshot is taken (64 MiB)")
 	flag.IntVar(&o.logTailBytes, "log-tail-bytes", 0, "size of the log that stays in memory behind a snapshot, for followers that are slightly behind")
-	flag.BoolVar(&o.readLease, "read-lease", false, "answer reads by the clock; give it to all servers")
+	flag.BoolVar(&o.readLease, "read-lease", false, "serve reads under a leader lease; needs bounded clock drift and must be set on every server")
 	flag.Usage = func() {
 		fmt.Fprint(flag.CommandLine.Output(), usage)
 		flag.PrintDefaults()
@@ -113,7 +122,7 @@ func parse() *options {
 // check refuses what could only go wrong later, or without a word.
 func (o *options) check() error {
 	if flag.NArg() > 0 {
-		return fmt.Errorf("%q belongs to no flag: put quotes around what -found is given", flag.Arg(0))
+		return fmt.Errorf("%q belongs to no flag: put quotes around what -bootstrap is given", flag.Arg(0))
 	}
 	if o.id == 0 || o.data == "" || o.listen == "" {
 		return errors.New("-id, -data and -listen are needed: see pontoon-kv -help")
@@ -122,7 +131,7 @@ func (o *options) check() error {
 		return errors.New("-tls is needed: pontoon-kv certificates makes the folder")
 	}
 	if o.found != "" && !strings.Contains(" "+o.found, fmt.Sprintf(" %d=", o.id)) {
-		return fmt.Errorf("-found does not name server %d: use -join to add a server to a cluster", o.id)
+		return fmt.Errorf("-bootstrap does not name server %d: use -join to add a server to a cluster", o.id)
 	}
 	if o.join != "" {
 		if err := checkReachable(o.address); err != nil {
@@ -153,10 +162,19 @@ func clients(address string) string {
 }
 
 func serve(o *options) error {
+	if o.showVersion {
+		_, err := fmt.Printf("pontoon-kv %s %s %s/%s\n", version(), runtime.Version(), runtime.GOOS, runtime.GOARCH)
+		return err
+	}
 	if err := o.check(); err != nil {
 		return err
 	}
-	password, err := o.readPassword()
+	secure, err := o.clientPortTLS()
+	if err != nil {
+		return err
+	}
+	go limitGarbage()
+	clientAccess, err := o.clientAccess()
 	if err != nil {
 		return err
 	}
@@ -186,7 +204,7 @@ func serve(o *options) error {
 		ID: o.id, Join: o.join != "", SnapshotDir: o.snapshotDir(), SnapshotBytes: o.snapshotBytes, LogTailBytes: o.logTailBytes, ReadLease: o.readLease,
 	}, db, disk.Group(1), link)
 	if errors.Is(err, raft.ErrConfig) && o.found == "" && o.join == "" {
-		return fmt.Errorf("%s has no log yet: give -found or -join", o.data)
+		return fmt.Errorf("%s has no log yet: give -bootstrap or -join", o.data)
 	}
 	if err != nil {
 		return err
@@ -199,17 +217,17 @@ func serve(o *options) error {
 		go followMove(o, found, node, link)
 	}
 	if o.join != "" {
-		go joined(o, string(password))
+		go joined(o, clientAccess)
 	}
 	if o.status != "" {
 		go func() { fmt.Fprintln(os.Stderr, "pontoon-kv:", showStatus(o.status, node)) }()
 	}
-	s := newServer(node, db, password)
+	s := newServer(node, db, clientAccess)
 	listener, err := net.Listen("tcp", o.clients)
 	if err != nil {
 		return err
 	}
-	return runUntilStopped(o.id, node, disk, func() error { return s.accept(listener) })
+	return runUntilStopped(o.id, node, disk, func() error { return s.accept(listener, secure) })
 }
 
 // readPassword also makes sure that nobody is let in by mistake.
@@ -256,7 +274,7 @@ func (o *options) bootstrap(to raft.Storage) ([]raft.Member, error) {
 		name, addresses, ok := strings.Cut(word, "=")
 		id, err := strconv.ParseUint(name, 10, 64)
 		if !ok || err != nil || clients(addresses) == "" {
-			return nil, fmt.Errorf("-found has %q, which is not ID=LISTEN,CLIENTS", word)
+			return nil, fmt.Errorf("-bootstrap has %q, which is not ID=LISTEN,CLIENTS", word)
 		}
 		members = append(members, raft.Member{ID: id, Address: addresses})
 	}
@@ -268,10 +286,10 @@ func (o *options) bootstrap(to raft.Storage) ([]raft.Member, error) {
 }
 
 // joined asks the cluster until it has added this server.
-func joined(o *options, password string) {
+func joined(o *options, a access) {
 	listen, clients, _ := strings.Cut(o.address, ",")
 	for ; ; time.Sleep(time.Second) {
-		_, err := ask(o.join, password, "RAFT", "ADD", fmt.Sprint(o.id), listen, clients)
+		_, err := ask(o.join, a, "RAFT", "ADD", fmt.Sprint(o.id), listen, clients)
 		if err == nil {
 			fmt.Println("server", o.id, "has joined")
 			return

@@ -23,7 +23,7 @@ func (c *cluster) output(p *process) string {
 
 // query sends a command to one server, and follows no redirect.
 func (c *cluster) query(p *process, args ...string) (string, error) {
-	r, err := dial(p.clients, "")
+	r, err := dial(p.clients, access{})
 	if err != nil {
 		return "", err
 	}

@@ -84,7 +84,7 @@ func (f *fire) backUp(p *process, operations int) []byte {
 	f.settle()
 	var backup bytes.Buffer
 	call := f.load.now()
-	_, err := fetchBackup(context.Background(), p.clients, "", &backup)
+	_, err := fetchBackup(context.Background(), p.clients, access{}, &backup)
 	end := f.load.now()
 	f.must(err)
 	f.load.recordState(f.databaseIn(bytes.NewReader(backup.Bytes())), operations, call, end)
@@ -148,11 +148,18 @@ func (f *fire) upgrade() {
 	old, last := servers[0].program, servers[len(servers)-1]
 	f.restartBehind(servers[0], os.Args[0], last)
 	f.restartBehind(last, old, servers[0])
+	f.expect(servers[0], "MSET upgraded yes", "needs every member to be upgraded")
 	for _, p := range servers[1:] {
 		f.inject(machineFaults[f.rng.IntN(len(machineFaults))])
 		f.restartBehind(p, os.Args[0], servers[0])
 	}
 	f.settle()
+	f.expect(last, "MSET upgraded yes", "+OK")
+	late := f.add(old)
+	late.join(last)
+	f.start(late)
+	f.until("the old build is not added", func() bool { return strings.Contains(f.output(late), "runs an older build") })
+	late.kill()
 	f.counts["upgraded"]++
 
 	last.kill()

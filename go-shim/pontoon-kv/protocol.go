@@ -5,177 +5,186 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
-	"net"
+	"regexp"
+	"slices"
 	"strconv"
-	"syscall"
-	"time"
-
-	"github.com/tidwall/redcon"
+	"strings"
 )
 
 const (
-	argumentsMax = 1 << 20
-	commandMax   = 16 << 20 // bytes of a command
-	strangerMax  = 16 << 10 // the same, before the client has given the password
-	lineMax      = 4 << 10  // bytes of a line: a length, or a command that somebody types
-	clientsMax   = 100_000  // connections
+	argumentsMax     = 1 << 20
+	argumentOverhead = 8         // bytes that an argument counts beside its length
+	commandMax       = 30 << 20  // bytes of a command or a transaction
+	anonymousMax     = 16 << 10  // bytes of a command before authentication
+	skipMax          = 512 << 20 // bytes of an argument that is skipped; a longer one closes the connection
+	lineMax          = 4 << 10   // bytes of an inline command
 )
 
-// connection is one with a client.
-type connection struct {
-	net.Conn
-	*redcon.Writer // replies, until Flush sends them
-	server         *server
-	in             *bufio.Reader // calls connection.Read
-	group          [][][]byte    // commands on keys that have not been answered yet
-	isKnown        bool          // the client has given the password, or needs none
-	hasQuit        bool
-}
-
-// protocolError tells a client what is wrong with its request, before it is disconnected.
+// protocolError is invalid input, which closes the connection.
 type protocolError string
 
 func (e protocolError) Error() string { return string(e) }
 
-// accept serves every client that connects, as long as the log is sure to get the files that
-// it opens.
-func (s *server) accept(listener net.Listener) error {
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return err
-	}
-	room := make(chan struct{}, min(files.Cur/2, clientsMax))
-	for {
-		socket, err := listener.Accept()
-		switch {
-		case errors.Is(err, net.ErrClosed):
-			return err
-		case err != nil:
-			time.Sleep(100 * time.Millisecond) // too many files are open, for example
-		default:
-			select {
-			case room <- struct{}{}:
-				go func() {
-					defer func() { <-room }()
-					s.serve(socket)
-				}()
-			default:
-				socket.Close()
-			}
+// limitError is a command that exceeds a limit and was skipped. The connection stays usable.
+type limitError string
+
+func (e limitError) Error() string { return string(e) }
+
+var errLargeArgument = limitError(fmt.Sprintf("a key or value exceeds the limit of %d MiB (%d bytes)", valueMax>>20, valueMax))
+
+func sizeOf(commands [][][]byte) (n int) {
+	for _, args := range commands {
+		for _, arg := range args {
+			n += len(arg) + argumentOverhead
 		}
 	}
+	return n
 }
 
-func (s *server) serve(socket net.Conn) {
-	defer socket.Close()
-	c := &connection{Conn: socket, Writer: redcon.NewWriter(socket), server: s, isKnown: len(s.password) == 0}
-	c.in = bufio.NewReaderSize(c, 16<<10)
-	var err error
-	for err == nil && !c.hasQuit {
-		var args [][]byte
-		if args, err = c.command(); err == nil && len(args) > 0 {
-			s.handle(c, args)
-		}
-	}
-	s.answer(c)
-	if wrong, ok := err.(protocolError); ok {
-		c.WriteError("ERR Protocol error: " + string(wrong))
-	}
-	c.Flush()
-}
-
-// Read is called when all that the client has sent so far is taken apart. It answers that
-// before it waits for more.
-func (c *connection) Read(b []byte) (int, error) {
-	c.server.answer(c)
-	if err := c.Flush(); err != nil {
-		return 0, err
-	}
-	if c.isKnown {
-		return c.Conn.Read(b)
-	}
-	// Whoever does not give the password soon makes room for others.
-	c.SetReadDeadline(time.Now().Add(timeout))
-	defer c.SetReadDeadline(time.Time{})
-	return c.Conn.Read(b)
-}
-
-// command reads a command: an array of strings, or a line that somebody has typed. An empty
-// line is no command.
-func (c *connection) command() ([][]byte, error) {
+// command reads an array of bulk strings or an inline command. The result may be empty.
+func (c *connection) command() (args [][]byte, exceeded error) {
 	line, err := c.line()
 	if err != nil {
 		return nil, err
 	}
 	if line[0] != '*' {
-		return typed(line)
+		return c.inline(bytes.TrimRight(line, "\r\n"))
 	}
-	room := commandMax
-	if !c.isKnown {
-		room = strangerMax
+	c.hasSpoken = true
+	count, ok := parseInteger(bytes.TrimSuffix(line[1:], []byte("\r\n")))
+	if !ok || count >= 1<<31 {
+		return nil, protocolError("invalid multibulk length")
+	} else if count > argumentsMax {
+		exceeded = limitError(fmt.Sprintf("the command exceeds the limit of %d arguments", argumentsMax))
 	}
-	count, err := length(line, '*', argumentsMax)
-	args := make([][]byte, 0, min(count, 8))
-	for ; count > 0 && err == nil; count-- {
-		var arg []byte
-		arg, err = c.argument(room)
-		args = append(args, arg)
-		room -= len(arg) + 8 // an empty one takes memory, too
+	args = make([][]byte, 0, min(max(count, 0), 8))
+	for size := 0; count > 0; count-- {
+		n, err := c.length()
+		switch size += n + argumentOverhead; {
+		case err != nil:
+			return nil, err
+		case !c.isAuthenticated && size > anonymousMax:
+			return nil, protocolError(fmt.Sprintf("a command before AUTH exceeds the limit of %d KiB", anonymousMax>>10))
+		case n > valueMax:
+			exceeded = errLargeArgument
+		case size > commandMax && exceeded == nil:
+			exceeded = limitError(fmt.Sprintf("the command exceeds the limit of %d MiB", commandMax>>20))
+		}
+		arg, err := c.argument(n, exceeded == nil)
+		if err != nil {
+			return nil, err
+		}
+		if exceeded == nil {
+			args = append(args, arg)
+		}
 	}
-	return args, err
-}
-
-func typed(line []byte) ([][]byte, error) {
-	if len(bytes.TrimSpace(line)) == 0 {
-		return nil, nil
-	}
-	command, err := redcon.Parse(line)
-	if err != nil {
-		return nil, protocolError("unbalanced quotes")
-	}
-	return command.Args, nil
+	return args, exceeded
 }
 
 // line reads a line, which is valid until the next read.
 func (c *connection) line() ([]byte, error) {
+	if first, err := c.in.Peek(1); err != nil {
+		return nil, err
+	} else if first[0] == 0x16 && !c.hasSpoken {
+		return nil, protocolError("this port does not use TLS")
+	}
 	line, err := c.in.ReadSlice('\n')
 	if errors.Is(err, bufio.ErrBufferFull) || len(line) > lineMax {
-		return nil, protocolError("a line is too long")
+		return nil, protocolError(fmt.Sprintf("a line exceeds the limit of %d KiB", lineMax>>10))
 	}
 	return line, err
 }
 
-// length takes the number from a line such as "$5".
-func length(line []byte, sign byte, most int) (int, error) {
-	n, err := strconv.Atoi(string(bytes.TrimSpace(line[1:])))
-	if line[0] != sign || err != nil || n < 0 || n > most {
-		return 0, protocolError(fmt.Sprintf("invalid length %.32q", line))
-	}
-	return n, nil
-}
-
-// argument reads a string. It takes memory only for what has arrived.
-func (c *connection) argument(most int) ([]byte, error) {
+// length reads the header of a bulk string.
+func (c *connection) length() (int, error) {
 	line, err := c.line()
 	if err != nil {
-		return nil, err
+		return 0, err
+	} else if line[0] != '$' {
+		return 0, protocolError(fmt.Sprintf("expected '$', got '%c'", line[0]))
 	}
-	n, err := length(line, '$', most)
-	if err != nil {
-		return nil, err
+	n, ok := parseInteger(bytes.TrimSuffix(line[1:], []byte("\r\n")))
+	if !ok || n < 0 {
+		return 0, protocolError("invalid bulk length")
+	} else if n > skipMax {
+		return 0, protocolError("invalid bulk length: " + errLargeArgument)
 	}
-	end := n + len("\r\n")
-	arg := make([]byte, 0, min(end, lineMax))
-	for len(arg) < end {
-		part, err := c.in.Peek(min(end-len(arg), c.in.Size()))
+	return int(n), nil
+}
+
+// argument reads or skips a bulk string. It allocates memory only for what has arrived.
+func (c *connection) argument(n int, keep bool) ([]byte, error) {
+	arg := make([]byte, 0, min(n, lineMax))
+	for n > 0 {
+		part, err := c.in.Peek(min(n, c.in.Size()))
 		if err != nil {
 			return nil, err
 		}
-		arg = append(arg, part...)
+		if keep {
+			arg = append(arg, part...)
+		}
+		n -= len(part)
 		c.in.Discard(len(part))
 	}
-	if string(arg[n:]) != "\r\n" {
+	if end, err := c.in.Peek(2); err != nil {
+		return nil, err
+	} else if string(end) != "\r\n" {
 		return nil, protocolError("a string is longer than its length says")
 	}
-	return arg[:n], nil
+	c.in.Discard(2)
+	return arg, nil
+}
+
+var httpLine = regexp.MustCompile(`^(?i:post\s|host:)|^[A-Z]+ \S+ [A-Z]+/\d\.\d$`)
+
+// inline parses a typed command. It rejects other protocols, whose later lines could be valid
+// commands: a web page can make a browser send them.
+func (c *connection) inline(line []byte) ([][]byte, error) {
+	args, ok := splitInline(line)
+	switch {
+	case !ok:
+		return nil, protocolError("unbalanced quotes in request")
+	case len(args) == 0:
+		return nil, nil
+	case lookup(args[0]) == nil && !c.hasSpoken, httpLine.Match(line) && (!c.hasSpoken || lookup(args[0]) == nil):
+		return nil, protocolError(fmt.Sprintf("unknown command %.32q: this port speaks the Redis protocol", line))
+	}
+	c.hasSpoken = true
+	return args, nil
+}
+
+// splitInline splits a line into words, with the quotes and escapes of Redis.
+func splitInline(line []byte) (args [][]byte, ok bool) {
+	const spaces = " \t\r\n"
+	isSpace := func(b byte) bool { return slices.Contains([]byte(spaces), b) }
+	for line = bytes.TrimLeft(line, spaces); len(line) > 0; line = bytes.TrimLeft(line, spaces) {
+		arg, quote := []byte{}, byte(0)
+		for len(line) > 0 && (quote != 0 || !isSpace(line[0])) {
+			b := line[0]
+			line = line[1:]
+			switch {
+			case quote == 0 && (b == '"' || b == '\''):
+				quote = b
+				continue
+			case quote != 0 && b == quote:
+				if quote = 0; len(line) > 0 && !isSpace(line[0]) {
+					return nil, false
+				}
+				continue
+			case b == '\\' && len(line) > 0 && (quote == '"' || quote == '\'' && line[0] == quote):
+				b, line = line[0], line[1:]
+				if at := strings.IndexByte("nrtba", b); at >= 0 {
+					b = "\n\r\t\b\a"[at]
+				} else if n, err := strconv.ParseUint(string(line[:min(2, len(line))]), 16, 8); b == 'x' && len(line) > 1 && err == nil {
+					b, line = byte(n), line[2:]
+				}
+			}
+			arg = append(arg, b)
+		}
+		if quote != 0 {
+			return nil, false
+		}
+		args = append(args, arg)
+	}
+	return args, true
 }

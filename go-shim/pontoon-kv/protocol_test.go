@@ -33,7 +33,7 @@ func alone(t *testing.T, password string) string {
 	for !node.State().HasLeader {
 		time.Sleep(10 * time.Millisecond)
 	}
-	go newServer(node, db, []byte(password)).accept(listener)
+	go newServer(node, db, access{password: password}).accept(listener, nil)
 	return listener.Addr().String()
 }
 
@@ -67,20 +67,20 @@ func TestProtocol(t *testing.T) {
 		parts []string
 		want  string
 	}{
-		{open, []string{"SET t x PX 1010\r\n", "TTL t\r\nDEL t\r\n"}, "+OK :1 :1 "},
+		{open, []string{"SET t x PX 100499\r\n", "TTL t\r\nDEL t\r\n"}, "+OK :100 :1 "},
 		{open, []string{"PING\r\n\r\n  \r\nset greeting \"hello world\"\n*2\r\n$3\r\nGET\r\n$8\r\ngreeting\r\n"}, "+PONG +OK $11 hello world "},
 		{open, []string{"*2\r\n$4\r\nIN", "CR\r\n$1\r", "\nn\r\nINCR n\r\nDBSIZE\r\nINCR n\r\nQUIT\r\nINCR n\r\n"}, ":1 :2 :2 :3 +OK "},
 		{open, []string{"*3\r\n$3\r\nSET\r\n$5\r\nlarge\r\n$1048576\r\n", large + "\r\n*2\r\n$3\r\nGET\r\n$5\r\nlarge\r\n"}, "+OK $1048576 " + large + " "},
-		{open, []string{"INCR n\r\n*1\r\n$9223372036854775807\r\n"}, `:4 -ERR Protocol error: invalid length "$9223372036854775807\r\n" `},
-		{open, []string{"*9223372036854775807\r\n"}, `-ERR Protocol error: invalid length "*9223372036854775807\r\n" `},
-		{open, []string{"*1\r\nPING\r\n"}, `-ERR Protocol error: invalid length "PING\r\n" `},
+		{open, []string{"INCR n\r\n*1\r\n$9223372036854775807\r\n"}, ":4 -ERR Protocol error: invalid bulk length: " + string(errLargeArgument) + " "},
+		{open, []string{"*9223372036854775807\r\n"}, `-ERR Protocol error: invalid multibulk length `},
+		{open, []string{"*1\r\nPING\r\n"}, `-ERR Protocol error: expected '$', got 'P' `},
 		{open, []string{"*1\r\n$2\r\nPING\r\n"}, "-ERR Protocol error: a string is longer than its length says "},
-		{open, []string{"GET \"n\r\n"}, "-ERR Protocol error: unbalanced quotes "},
-		{open, []string{strings.Repeat("PING ", 1000) + "\r\n"}, "-ERR Protocol error: a line is too long "},
-		{open, []string{"ONCE c 1 ONCE c 2 INCR n\r\n"}, "-ERR once takes a client's short name, a number, and another command "},
+		{open, []string{"GET \"n\r\n"}, "-ERR Protocol error: unbalanced quotes in request "},
+		{open, []string{strings.Repeat("PING ", 1000) + "\r\n"}, "-ERR Protocol error: a line exceeds the limit of 4 KiB "},
+		{open, []string{"ONCE c 1 ONCE c 2 INCR n\r\n"}, "-ERR ONCE takes a client name of at most 4 KiB, a number, and a command on keys "},
 		{open, []string{"RAFT\r\nRAFT ADD 4\r\n"}, strings.Repeat("-ERR syntax error: say RAFT ADD id address clients-address, RAFT REMOVE id or RAFT LEADER id ", 2)},
-		{closed, []string{"INCR n\r\nAUTH guess\r\nAUTH secret\r\nINCR n\r\n"}, "-NOAUTH Authentication required. -WRONGPASS invalid password +OK :1 "},
-		{closed, []string{"*1\r\n$1048576\r\n"}, `-ERR Protocol error: invalid length "$1048576\r\n" `},
+		{closed, []string{"INCR n\r\nAUTH guess\r\nAUTH secret\r\nINCR n\r\n"}, "-NOAUTH Authentication required. -WRONGPASS invalid username-password pair or user is disabled. +OK :1 "},
+		{closed, []string{"*1\r\n$1048576\r\n"}, `-ERR Protocol error: a command before AUTH exceeds the limit of 16 KiB `},
 	} {
 		if got := talk(t, step.at, step.parts...); got != step.want {
 			t.Errorf("%.99q: %.99q, not %.99q", step.parts, got, step.want)
@@ -113,10 +113,11 @@ func TestCommandLine(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                           "see pontoon-kv -help",
 		"-help":                      "pontoon-kv demo DIR",
+		"-version":                   "pontoon-kv ",
 		"check":                      `"check" is no command: see pontoon-kv -help`,
 		"certificates " + os.DevNull: "the servers' numbers",
 		here:                         "pontoon-kv certificates makes the folder",
-		here + " -insecure":          "give -found or -join",
+		here + " -insecure":          "give -bootstrap or -join",
 		here + " -insecure -found 1=:1,:2 2=:1,:2": "put quotes around",
 	} {
 		if output := said(strings.Fields(args)...); !strings.Contains(output, want) {

@@ -38,7 +38,7 @@ func TestTerminatedLeaderLeavesASuccessor(t *testing.T) {
 }
 
 func TestOverloadAsksTheClientToRetry(t *testing.T) {
-	if reply := new(server).refusal(nil, raft.ErrOverloaded); !strings.HasPrefix(reply, "TRYAGAIN ") || strings.Contains(reply, "may have been executed") {
+	if reply := string(new(server).rejection(nil, raft.ErrOverloaded).data); !strings.HasPrefix(reply, "TRYAGAIN ") || strings.Contains(reply, "may have been executed") {
 		t.Error(reply)
 	}
 }

@@ -5,88 +5,70 @@ import (
 	"encoding/binary"
 	"fmt"
 	"io"
-	"maps"
+	"slices"
 
 	"pontoon.dev/go-shim/internal/wire"
 	"pontoon.dev/go-shim/raft"
 )
 
 // A snapshot is a sequence of records, each a length and its bytes: first the two clocks and the
-// number of keys, then the remembered answers in their order, an empty record, and the keys.
+// number of keys, then the replies of ONCE in their order, an empty record, and the keys.
 
-// Save implements raft.Saver. Commands go on while the snapshot is written: memory is taken
-// only for what they change.
+// Save implements raft.Saver. Commands continue while the snapshot is written.
 func (d *database) Save() (func(w io.Writer) error, error) {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	d.saving++
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	keys, replies := d.keys.freeze(), d.once.Values()
 	var head []byte
-	for _, number := range []int64{d.now, d.latest, int64(d.keys)} {
+	for _, number := range []int64{d.now, d.latest, int64(keys.count)} {
 		head = binary.AppendUvarint(head, uint64(number))
 	}
-	answers := make([]answer, 0, d.answers.Len())
-	for element := d.answers.Front(); element != nil; element = element.Next() {
-		answers = append(answers, element.Value.(answer))
-	}
-	return func(w io.Writer) error {
-		if err := record(w, head); err != nil {
-			return err
-		}
-		for _, a := range answers {
-			if err := record(w, append(binary.AppendUvarint(wire.Append(nil, a.client), uint64(a.request)), a.reply...)); err != nil {
-				return err
-			}
-		}
-		if err := record(w, nil); err != nil {
-			return err
-		}
-		for i := range d.buckets {
-			for key, v := range d.frozen(&d.buckets[i]) {
-				if err := record(w, append(binary.AppendUvarint(wire.Append(nil, key), uint64(v.expires)), v.data...)); err != nil {
-					return err
+	return func(w io.Writer) (err error) {
+		var length [4]byte
+		record := func(head, rest []byte) {
+			binary.LittleEndian.PutUint32(length[:], uint32(len(head)+len(rest)))
+			for _, part := range [][]byte{length[:], head, rest} {
+				if err == nil && len(part) > 0 {
+					_, err = w.Write(part)
 				}
 			}
 		}
-		return nil
+		record(head, nil)
+		for _, r := range replies {
+			record(binary.AppendUvarint(wire.Append(head[:0], r.client), uint64(r.request)), r.reply)
+		}
+		record(nil, nil)
+		for cursor, isFirst := uint64(0), true; err == nil && (isFirst || cursor != 0); isFirst = false {
+			cursor = keys.scan(cursor, 1000, func(key []byte, v value) {
+				head = binary.AppendUvarint(wire.Append(head[:0], key), uint64(v.expires))
+				record(head, v.data)
+			})
+		}
+		return err
 	}, nil
 }
 
-// frozen is what a bucket was when Save was called.
-func (d *database) frozen(b *bucket) map[string]value {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	before := b.before
-	if b.saved != d.saving {
-		before = maps.Clone(b.keys)
-	}
-	b.before, b.saved = nil, d.saving
-	return before
-}
-
-func record(w io.Writer, body []byte) error {
-	var length [4]byte
-	binary.LittleEndian.PutUint32(length[:], uint32(len(body)))
-	if _, err := w.Write(length[:]); err != nil {
-		return err
-	}
-	_, err := w.Write(body)
-	return err
-}
+// recordMax bounds a record: a key and a value, or less.
+const recordMax = 2*valueMax + 32
 
 // Restore implements raft.FSM.
 func (d *database) Restore(snapshot raft.Snapshot) error {
 	r := bufio.NewReaderSize(snapshot.State, 256<<10)
-	next := func() (wire.Reader, error) {
-		var length [4]byte
+	var length [4]byte
+	var body []byte
+	next := func() (wire.Reader, error) { // the result is valid until the next call
 		if _, err := io.ReadFull(r, length[:]); err != nil {
 			return wire.Reader{}, err
 		}
-		body := make([]byte, binary.LittleEndian.Uint32(length[:]))
+		n := int(binary.LittleEndian.Uint32(length[:]))
+		if n > recordMax {
+			return wire.Reader{}, fmt.Errorf("a record has %d bytes: this is not a snapshot that this build can read", n)
+		}
+		body = slices.Grow(body[:0], n)[:n]
 		_, err := io.ReadFull(r, body)
 		return wire.Reader{B: body}, err
 	}
 	fresh := newDatabase()
-	fresh.seed = d.seed
 	head, err := next()
 	fresh.now, fresh.latest = int64(head.Uvarint()), int64(head.Uvarint())
 	keys := int(head.Uvarint())
@@ -96,16 +78,16 @@ func (d *database) Restore(snapshot raft.Snapshot) error {
 			break
 		}
 		name, request := string(client.Bytes()), int64(client.Uvarint())
-		fresh.remember(answer{name, request, client.B})
+		fresh.once.Add(name, onceReply{name, request, slices.Clone(client.B)})
 	}
 	for err == nil {
 		var key wire.Reader
 		if key, err = next(); err == nil {
 			name, expires := key.Bytes(), int64(key.Uvarint())
-			fresh.put(name, value{append([]byte{}, key.B...), expires})
+			fresh.keys.put(name, value{owned(name, key.B), expires})
 		}
 	}
-	if err == io.EOF && fresh.keys != keys {
+	if err == io.EOF && fresh.keys.count != keys {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != io.EOF {
@@ -113,9 +95,9 @@ func (d *database) Restore(snapshot raft.Snapshot) error {
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.buckets, d.keys, d.now, d.latest, d.once, d.answers = fresh.buckets, fresh.keys, fresh.now, fresh.latest, fresh.once, fresh.answers
-	for i := range d.buckets {
-		d.buckets[i].saved = d.saving
+	d.keys, d.now, d.latest, d.once = fresh.keys, fresh.now, fresh.latest, fresh.once
+	for key := range d.watches {
+		d.touch([]byte(key))
 	}
 	return nil
 }

@@ -14,7 +14,7 @@ import (
 func TestClientsShareRounds(t *testing.T) {
 	var mu sync.Mutex
 	rounds, begun, hangs := 0, make(chan struct{}), make(chan struct{})
-	shared := together{do: func(_ context.Context, group [][][]byte) (replies [][]byte, err error) {
+	shared := together{do: func(_ context.Context, group [][][]byte) (replies []reply, err error) {
 		mu.Lock()
 		rounds++
 		isFirst := rounds == 1
@@ -24,7 +24,7 @@ func TestClientsShareRounds(t *testing.T) {
 			<-hangs
 		}
 		for _, args := range group[:min(len(group), 50)] {
-			replies = append(replies, args[0])
+			replies = append(replies, bulk(args[0]))
 		}
 		return replies, nil
 	}}
@@ -40,8 +40,8 @@ func TestClientsShareRounds(t *testing.T) {
 					t.Error(err)
 				}
 				for j, reply := range replies {
-					if string(reply) != string(group[j][0]) {
-						t.Errorf("client %d gets %s, not %s", i, reply, group[j][0])
+					if string(reply.data) != string(group[j][0]) {
+						t.Errorf("client %d gets %s, not %s", i, reply.data, group[j][0])
 					}
 				}
 				group = group[len(replies):]
@@ -62,10 +62,10 @@ func TestRoundsWaitForClientsThatComeBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		const clients, commands = 16, 50
 		rounds := 0
-		shared := together{do: func(_ context.Context, group [][][]byte) ([][]byte, error) {
+		shared := together{do: func(_ context.Context, group [][][]byte) ([]reply, error) {
 			rounds++
 			time.Sleep(2 * time.Millisecond)
-			return make([][]byte, len(group)), nil
+			return make([]reply, len(group)), nil
 		}}
 		var all sync.WaitGroup
 		for i := range clients {

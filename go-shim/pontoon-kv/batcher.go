@@ -21,7 +21,7 @@ const (
 // together lets clients share the way to a majority and back: while a round is under way, their
 // commands gather for the next one.
 type together struct {
-	do func(ctx context.Context, group [][][]byte) ([][]byte, error)
+	do func(ctx context.Context, group [][][]byte) ([]reply, error)
 
 	mu     sync.Mutex
 	next   *round          // which others may join; nil if there is none
@@ -39,13 +39,13 @@ type round struct {
 	bytes   int
 	before  <-chan struct{} // closed when the round before is over; nil if it was
 	done    chan struct{}   // closed when replies and err are set
-	replies [][]byte        // fewer than commands if the others were not executed
+	replies []reply         // fewer than commands if the others were not executed
 	err     error
 }
 
 // execute returns the replies to a client's commands. There may be fewer, or none: then the
 // other commands have not been executed.
-func (t *together) execute(group [][][]byte) ([][]byte, error) {
+func (t *together) execute(group [][][]byte) ([]reply, error) {
 	r, begin := t.join(group)
 	if begin == 0 {
 		t.run(r) // the first client's goroutine does it for all
@@ -57,12 +57,7 @@ func (t *together) execute(group [][][]byte) ([][]byte, error) {
 
 // join adds commands to the next round, and tells how many stand before them.
 func (t *together) join(group [][][]byte) (r *round, begin int) {
-	bytes := 0
-	for _, args := range group {
-		for _, arg := range args {
-			bytes += len(arg) + 8 // an empty one takes memory, too
-		}
-	}
+	bytes := sizeOf(group)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	isFull := t.next != nil && t.next.bytes+bytes > togetherBytes

@@ -1,0 +1,181 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"github.com/sigurn/crc16"
+	"pontoon.dev/go-shim/raft"
+)
+
+const (
+	// slots is the number of hash slots of a Redis cluster. The leader has them all.
+	slots = 16384
+	// quorumTimeout is how long CLUSTER INFO waits for a majority.
+	quorumTimeout = 2 * time.Second
+)
+
+var slotTable = crc16.MakeTable(crc16.CRC16_XMODEM)
+
+// slot returns the hash slot of a key, or of the tag between its first braces.
+func slot(key []byte) int {
+	if _, rest, ok := bytes.Cut(key, []byte("{")); ok {
+		if tag, _, ok := bytes.Cut(rest, []byte("}")); ok && len(tag) > 0 {
+			key = tag
+		}
+	}
+	return int(crc16.Checksum(key, slotTable)) % slots
+}
+
+func nodeName(id uint64) string { return fmt.Sprintf("%040x", id) }
+
+// cluster presents the leader as the only master, and the other members as its replicas.
+func (c *connection) cluster(args [][]byte) reply {
+	node := c.server.node
+	members, err := node.Members()
+	if err != nil {
+		return failure("ERR %v", err)
+	}
+	state := node.State()
+	name, problem := subcommand(args, map[string]int{"slots": 2, "nodes": 2, "info": 2, "myid": 2, "keyslot": 3})
+	switch name {
+	case "slots":
+		return clusterSlots(state, members)
+	case "nodes":
+		return clusterNodes(state, members)
+	case "myid":
+		return text(nodeName(state.ID))
+	case "keyslot":
+		return integer(int64(slot(args[2])))
+	case "info":
+		ctx, cancel := context.WithTimeout(context.Background(), quorumTimeout)
+		defer cancel()
+		health, served := "fail", 0
+		if state.HasLeader && node.Read(ctx) == nil {
+			health, served = "ok", slots
+		}
+		return verbatim(fmt.Sprintf("cluster_state:%s\r\ncluster_slots_assigned:%d\r\ncluster_slots_ok:%d\r\ncluster_slots_fail:%d\r\n"+
+			"cluster_known_nodes:%d\r\ncluster_size:1\r\ncluster_current_epoch:%d\r\n", health, slots, served, slots-served, len(members), state.Term))
+	}
+	return problem
+}
+
+func clusterSlots(state raft.State, members []raft.Member) reply {
+	if len(members) == 0 {
+		return array()
+	}
+	// Clients give up on an empty table. Without a leader this server stands first, and replies
+	// CLUSTERDOWN or MOVED to their next command.
+	first := state.ID
+	if state.HasLeader {
+		first = state.Leader
+	}
+	row := []reply{integer(0), integer(slots - 1)}
+	for _, m := range members {
+		host, port, _ := net.SplitHostPort(clients(m.Address))
+		number, _ := strconv.ParseInt(port, 10, 64)
+		at := len(row)
+		if m.ID == first {
+			at = 2
+		}
+		row = slices.Insert(row, at, array(text(host), integer(number), text(nodeName(m.ID)), mapping()))
+	}
+	return array(array(row...))
+}
+
+func clusterNodes(state raft.State, members []raft.Member) reply {
+	var lines strings.Builder
+	for _, m := range members {
+		role, served := "slave "+nodeName(state.Leader), ""
+		if m.ID == state.Leader {
+			role, served = "master -", fmt.Sprintf(" 0-%d", slots-1)
+		}
+		if m.Learner {
+			role = strings.Replace(role, " ", ",nofailover ", 1)
+		}
+		if m.ID == state.ID {
+			role = "myself," + role
+		}
+		fmt.Fprintf(&lines, "%s %s@0 %s 0 0 %d connected%s\n", nodeName(m.ID), clients(m.Address), role, state.Term, served)
+	}
+	return verbatim(lines.String())
+}
+
+var errRaft = fmt.Errorf("%w: say RAFT ADD id address clients-address, RAFT REMOVE id or RAFT LEADER id", errSyntax)
+
+// raft executes the operator's commands.
+func (c *connection) raft(args [][]byte) reply {
+	switch {
+	case isRaft(args, "SNAPSHOT"):
+		return c.server.takeSnapshot()
+	case isRaft(args, "BACKUP"):
+		return c.server.streamBackup(c)
+	}
+	if err := c.server.change(args[1:]); err != nil {
+		return c.server.rejection(nil, err)
+	}
+	return replyOK
+}
+
+// change changes the members or the leader.
+func (s *server) change(args [][]byte) error {
+	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
+	defer cancel()
+	if len(args) < 2 {
+		return errRaft
+	}
+	id, err := strconv.ParseUint(string(args[1]), 10, 64)
+	if err != nil {
+		return errNumber
+	}
+	switch what := lower(args[0]); {
+	case what == "add" && len(args) == 4:
+		if s.checkLeader() == nil && s.clientAddress(id) == "" {
+			if err := s.checkBuild(ctx, string(args[3])); err != nil {
+				return fmt.Errorf("%w: server %d %v", raft.ErrMembers, id, err)
+			}
+		}
+		return s.node.AddServer(ctx, raft.Member{ID: id, Address: address(string(args[2]), string(args[3]))})
+	case what == "remove" && len(args) == 3 && lower(args[2]) == "force":
+		return s.node.ForceRemoveServer(ctx, id)
+	case what == "remove" && len(args) == 2:
+		return s.node.RemoveServer(ctx, id)
+	case what == "leader" && len(args) == 2:
+		return s.node.TransferLeadership(ctx, id)
+	}
+	return errRaft
+}
+
+// checkBuild waits for a new server, and rejects it if it runs f46fc80. That build would misread
+// entries of version 2 without an error. Its reply to an invalid HELLO is NOPROTO or NOAUTH.
+func (s *server) checkBuild(ctx context.Context, at string) error {
+	for attempt := 0; ; attempt++ {
+		a := access{tls: s.access.tls}
+		if attempt%2 == 1 { // the server may not use TLS yet
+			a.tls = nil
+		}
+		conn, err := dial(at, a)
+		if err == nil {
+			_, err = conn.call(timeout, "HELLO", "version")
+			conn.Close()
+		}
+		var rejected redis.Error
+		switch errors.As(err, &rejected); {
+		case string(rejected) == string(badProtocolVersion.data):
+			return nil
+		case strings.HasPrefix(string(rejected), "NO"):
+			return errors.New("runs an older build: upgrade it first")
+		case ctx.Err() != nil:
+			return fmt.Errorf("does not reply at %s: %v", at, err)
+		}
+		time.Sleep(redirectPause)
+	}
+}

@@ -1,0 +1,222 @@
+package main
+
+import (
+	"bufio"
+	"bytes"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net"
+	"os"
+	"sync/atomic"
+	"syscall"
+	"time"
+)
+
+const (
+	clientsMax = 100_000   // connections
+	backlogMax = 256 << 20 // bytes that a client may send ahead without reading replies
+	bufferSize = 16 << 10
+	stallDelay = 10 * time.Millisecond // a write that takes longer counts as blocked
+)
+
+// connection is the state of one client.
+type connection struct {
+	server *server
+	socket net.Conn
+	raw    *duplex       // socket without TLS
+	in     *bufio.Reader // calls connection.Read
+	out    *bufio.Writer
+	group  [][][]byte // pipelined commands on the database that are not executed yet
+
+	id, protocol    int64
+	name            []byte
+	tx              *transaction // nil outside MULTI
+	watch           watch
+	isAuthenticated bool
+	hasSpoken       bool // the client has sent a command
+	hasQuit         bool
+}
+
+// accept serves clients. It leaves half of the file descriptors to the log and the transport.
+func (s *server) accept(listener net.Listener, secure *tls.Config) error {
+	var files syscall.Rlimit
+	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
+		return err
+	}
+	room := make(chan struct{}, min(files.Cur/2, clientsMax))
+	for {
+		socket, err := listener.Accept()
+		switch {
+		case errors.Is(err, net.ErrClosed):
+			return err
+		case err != nil:
+			time.Sleep(100 * time.Millisecond) // too many files are open, for example
+		default:
+			select {
+			case room <- struct{}{}:
+				go func() {
+					defer func() { <-room }()
+					s.serve(socket, secure)
+				}()
+			default:
+				fmt.Fprintf(socket, "-ERR max number of clients reached (%d)\r\n", cap(room))
+				socket.Close()
+			}
+		}
+	}
+}
+
+func (s *server) serve(socket net.Conn, secure *tls.Config) {
+	c := &connection{server: s, raw: &duplex{Conn: socket}, id: s.clientIDs.Add(1)}
+	if c.socket = c.raw; secure != nil {
+		c.socket = tls.Server(c.raw, secure)
+		socket.SetDeadline(time.Now().Add(timeout))
+		if c.socket.(*tls.Conn).Handshake() != nil {
+			socket.Close()
+			return
+		}
+		socket.SetDeadline(time.Time{})
+	}
+	defer c.socket.Close()
+	c.in, c.out = bufio.NewReaderSize(c, bufferSize), bufio.NewWriterSize(c.socket, bufferSize)
+	c.reset(nil)
+	defer c.unwatch(nil)
+	var err error
+	for err == nil && !c.hasQuit {
+		var args [][]byte
+		args, err = c.command()
+		if exceeded, ok := err.(limitError); ok {
+			c.reject(failure("ERR %s", exceeded))
+			err = nil
+		} else if err == nil && len(args) > 0 {
+			c.handle(args)
+		}
+	}
+	c.finishGroup()
+	if wrong, ok := err.(protocolError); ok {
+		c.send(failure("ERR Protocol error: %s", wrong))
+	}
+	// Closing with unread input resets the connection, and the client would lose the last replies.
+	if half, ok := socket.(*net.TCPConn); c.out.Flush() == nil && ok && secure == nil {
+		half.CloseWrite()
+	}
+	socket.SetReadDeadline(time.Now().Add(time.Second))
+	io.Copy(io.Discard, socket)
+}
+
+func (c *connection) send(r reply) { r.write(c.out, c.protocol == 3) }
+
+// reject replies to a command that is not executed, which fails a transaction.
+func (c *connection) reject(problem reply) {
+	c.finishGroup()
+	if c.tx != nil {
+		c.tx.isFailed, c.tx.commands = true, nil
+	}
+	c.send(problem)
+}
+
+func (c *connection) handle(args [][]byte) {
+	cmd, problem := resolve(args)
+	switch {
+	case cmd == nil && lower(args[0]) == "exec":
+		c.reject(failure("EXECABORT Transaction discarded because of: %s", problem.data[len("ERR "):]))
+		c.discard(nil)
+	case cmd == nil:
+		c.reject(problem)
+	case !c.isAuthenticated && !cmd.has(noAuth):
+		c.reject(failure("NOAUTH Authentication required."))
+	case c.tx != nil && !cmd.has(immediate):
+		if result := c.enqueue(cmd, args); result.isError() {
+			c.reject(result)
+		} else {
+			c.send(result)
+		}
+	case cmd.local != nil:
+		c.finishGroup()
+		c.send(cmd.local(c, args))
+	case cmd.has(noMulti): // a scan must stay out of the log
+		c.finishGroup()
+		if cmd.name == "keys" || string(args[1]) == "0" {
+			c.server.expire()
+		}
+		c.group = append(c.group, args)
+		c.finishGroup()
+	default:
+		c.group = append(c.group, args)
+	}
+}
+
+// finishGroup executes the commands that arrived together, and writes their replies.
+func (c *connection) finishGroup() {
+	for len(c.group) > 0 {
+		replies, err := c.server.execute(c.group)
+		if err != nil {
+			replies = nil
+			for _, args := range c.group {
+				replies = append(replies, c.server.rejection(args, err))
+			}
+		}
+		for _, r := range replies {
+			c.send(r)
+		}
+		c.group = c.group[len(replies):]
+	}
+	c.group = nil
+}
+
+// Read is called when the input so far is parsed. It replies to that before it waits for more.
+func (c *connection) Read(b []byte) (int, error) {
+	c.finishGroup()
+	if err := c.out.Flush(); err != nil {
+		return 0, err
+	}
+	if c.raw.mayReadAhead.Store(c.isAuthenticated); !c.isAuthenticated {
+		c.socket.SetReadDeadline(time.Now().Add(timeout))
+		defer c.socket.SetReadDeadline(time.Time{})
+	}
+	return c.socket.Read(b)
+}
+
+// duplex keeps reading while a write is blocked. Many clients send a whole pipeline before they
+// read, so both sides would otherwise wait forever.
+type duplex struct {
+	net.Conn
+	backlog      bytes.Buffer
+	mayReadAhead atomic.Bool
+}
+
+func (d *duplex) Read(b []byte) (int, error) {
+	if d.backlog.Len() > 0 {
+		return d.backlog.Read(b)
+	}
+	d.backlog = bytes.Buffer{}
+	return d.Conn.Read(b)
+}
+
+func (d *duplex) Write(b []byte) (int, error) {
+	done, isFull := make(chan struct{}), false
+	stalled := time.AfterFunc(stallDelay, func() {
+		defer close(done)
+		room := int64(0)
+		if d.mayReadAhead.Load() {
+			room = int64(backlogMax - d.backlog.Len())
+		}
+		if _, err := io.CopyN(&d.backlog, d.Conn, room); err == nil {
+			isFull = true
+			d.SetWriteDeadline(time.Now().Add(timeout))
+		}
+	})
+	n, err := d.Conn.Write(b)
+	if !stalled.Stop() {
+		d.SetReadDeadline(time.Unix(1, 0))
+		<-done
+		d.SetDeadline(time.Time{})
+	}
+	if isFull && errors.Is(err, os.ErrDeadlineExceeded) {
+		slog.Warn("pontoon-kv: closing a connection that reads no replies", "client", d.RemoteAddr(), "backlog", d.backlog.Len(), "limit", backlogMax)
+	}
+	return n, err
+}

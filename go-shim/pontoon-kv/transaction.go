@@ -1,0 +1,154 @@
+package main
+
+import (
+	"context"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// transaction is the commands that a connection has queued since MULTI.
+type transaction struct {
+	commands [][][]byte
+	bytes    int
+	isFailed bool // a command was rejected, so EXEC executes none
+}
+
+var queued = status("QUEUED")
+
+func (c *connection) multi([][]byte) reply {
+	if c.tx != nil {
+		return failure("ERR MULTI calls can not be nested")
+	}
+	c.tx = &transaction{}
+	return replyOK
+}
+
+// enqueue adds a command to the transaction, or returns an error.
+func (c *connection) enqueue(cmd *command, args [][]byte) reply {
+	if cmd.has(noMulti) {
+		return failure("ERR Command not allowed inside a transaction")
+	}
+	// A client that follows a redirect would repeat the transaction without its WATCH.
+	if cmd.has(writes) && len(c.watch.keys) == 0 {
+		if err := c.server.checkLeader(); err != nil {
+			return c.server.rejection(args, err)
+		}
+	}
+	if c.tx.bytes += sizeOf([][][]byte{args}); c.tx.bytes > commandMax {
+		return failure("ERR the transaction exceeds the limit of %d MiB", commandMax>>20)
+	}
+	if !c.tx.isFailed {
+		c.tx.commands = append(c.tx.commands, args)
+	}
+	return queued
+}
+
+func (c *connection) discard([][]byte) reply {
+	if c.tx == nil {
+		return failure("ERR DISCARD without MULTI")
+	}
+	c.tx = nil
+	return c.unwatch(nil)
+}
+
+func (c *connection) unwatch([][]byte) reply {
+	c.server.db.unwatch(&c.watch)
+	return replyOK
+}
+
+func (c *connection) watchKeys(args [][]byte) reply {
+	if c.tx != nil {
+		return failure("ERR WATCH inside MULTI is not allowed")
+	}
+	if c.watch.bytes+sizeOf([][][]byte{args}) > commandMax {
+		return failure("ERR the watched keys exceed the limit of %d MiB", commandMax>>20)
+	}
+	err := c.server.checkLeader()
+	if err == nil { // catch up, and let the log decide which of the keys have expired
+		_, err = c.server.execute([][][]byte{append([][]byte{[]byte("exists")}, args[1:]...)})
+	}
+	if err != nil {
+		return c.server.rejection(args, err)
+	}
+	c.server.db.watch(&c.watch, args[1:])
+	return replyOK
+}
+
+func (c *connection) exec([][]byte) reply {
+	tx := c.tx
+	if tx == nil {
+		return failure("ERR EXEC without MULTI")
+	}
+	c.tx = nil
+	defer c.unwatch(nil)
+	if tx.isFailed {
+		return failure("EXECABORT Transaction discarded because of previous errors.")
+	}
+	var group [][][]byte
+	for _, args := range tx.commands {
+		if lookup(args[0]).run != nil {
+			group = append(group, args)
+		}
+	}
+	var results []reply
+	var err error
+	switch s := c.server; {
+	case len(group) == 0 && len(c.watch.keys) == 0:
+	case !s.awaitUpgrade():
+		if err = s.checkLeader(); err == nil {
+			err = errUpgrading
+		}
+	case len(c.watch.keys) == 0:
+		results, err = s.execute(group)
+	default:
+		var ok bool
+		if results, ok, err = s.executeWatched(group, &c.watch); !ok && err == nil {
+			return aborted
+		}
+	}
+	if err != nil {
+		return c.server.rejection(append(group, nil)[0], err)
+	}
+	replies := make([]reply, len(tx.commands))
+	for i, args := range tx.commands {
+		if local := lookup(args[0]).local; local != nil {
+			replies[i] = local(c, args)
+		} else {
+			replies[i], results = results[0], results[1:]
+		}
+	}
+	return array(replies...)
+}
+
+// executeWatched executes commands unless a watched key has changed or this server no longer leads.
+// It keeps other proposals out, so that the entry directly follows the state that it checked.
+func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok bool, err error) {
+	ctx, cancel := context.WithTimeout(context.Background(), timeout)
+	defer cancel()
+	s.proposing.Lock()
+	defer s.proposing.Unlock()
+	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
+		state := s.node.State()
+		if state.Role != raft.Leader {
+			return nil, false, nil
+		} else if state.CommitIndex < state.LastIndex {
+			continue
+		}
+		// After Read the database has applied LastIndex. AppliedIndex does not prove that.
+		if s.node.Read(ctx) != nil || s.db.isDirty(w) {
+			return nil, false, nil
+		}
+		result, err := s.node.Propose(ctx, encode(time.Now().UnixMilli(), guard{state.LastIndex + 1, w.expires}, group))
+		if isNotLeader(err) {
+			return nil, false, nil
+		} else if err != nil {
+			return nil, false, err
+		}
+		if result.Value != any(misplaced) {
+			replies, ok = result.Value.([]reply)
+			return replies, ok, nil
+		}
+	}
+	return nil, false, raft.ErrOverloaded
+}

@@ -1,0 +1,55 @@
+package main
+
+// watch is the state of a connection's WATCH. It is guarded by database.mu and is not replicated:
+// the leader checks it before it proposes the transaction.
+type watch struct {
+	keys    [][]byte
+	bytes   int   // their size in an entry
+	expires int64 // the earliest expiry of a key that existed; 0: never
+	isDirty bool  // a key has changed
+}
+
+func (d *database) watch(w *watch, keys [][]byte) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, key := range keys {
+		watches := d.watches[string(key)]
+		if watches == nil {
+			watches = map[*watch]bool{}
+			d.watches[string(key)] = watches
+		} else if watches[w] {
+			continue
+		}
+		watches[w], w.keys, w.bytes = true, append(w.keys, key), w.bytes+len(key)+argumentOverhead
+		if v, _ := d.get(key); v.expires != 0 && (w.expires == 0 || v.expires < w.expires) {
+			w.expires = v.expires
+		}
+	}
+}
+
+func (d *database) unwatch(w *watch) {
+	if len(w.keys) == 0 {
+		return
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for _, key := range w.keys {
+		if delete(d.watches[string(key)], w); len(d.watches[string(key)]) == 0 {
+			delete(d.watches, string(key))
+		}
+	}
+	*w = watch{}
+}
+
+// touch marks the watches of a key. The caller holds the lock.
+func (d *database) touch(key []byte) {
+	for w := range d.watches[string(key)] {
+		w.isDirty = true
+	}
+}
+
+func (d *database) isDirty(w *watch) bool {
+	d.mu.RLock()
+	defer d.mu.RUnlock()
+	return w.isDirty
+}
