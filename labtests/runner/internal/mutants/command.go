@@ -129,7 +129,7 @@ func (o *options) build(ctx context.Context, work string) (map[string]suite, err
 		if result.Killed || result.Own != "" {
 			return nil, fmt.Errorf("%s fails without any mutant (%s %s %s): what it says about mutants would mean nothing", name, result.By, result.Own, result.Reason)
 		}
-		fmt.Fprintf(os.Stderr, "labrun: %s passes without a bug, in %.1f s of processor time\n", name, result.Seconds)
+		fmt.Fprintf(os.Stderr, "labrun: %s passes without a bug, in %.1f s of CPU time\n", name, result.Seconds)
 		suites[name] = s
 	}
 	return suites, nil

@@ -80,7 +80,7 @@ func TestTable(t *testing.T) {
 		"| new-bug | *survived* 90 tests | *survived* 2000 seeds in every range | *survived* 3 passes | - | rule 0 |",
 		"lab, the course's tests: 0 of 2 killed",
 		"our own tests kill 1 more",
-		"new-bug survives the simulator: no explanation is known",
+		"## Survivors: simulator\n\n| mutants | why they survive |\n|---|---|\n| new-bug | no explanation is known |",
 	} {
 		if !strings.Contains(text.String(), want) {
 			t.Errorf("no %q in\n%s", want, &text)
