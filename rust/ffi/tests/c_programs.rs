@@ -11,7 +11,7 @@ use std::sync::OnceLock;
 
 use common::{cc, cxx, include_dir, is_installed, run, scratch, source};
 
-const PROGRAMS: [&str; 9] = [
+const PROGRAMS: [&str; 10] = [
     "ownership",
     "misuse",
     "making",
@@ -20,6 +20,7 @@ const PROGRAMS: [&str; 9] = [
     "cluster",
     "store",
     "identity",
+    "early",
     "panic",
 ];
 const C_STANDARDS: [&str; 3] = ["-std=c99", "-std=c11", "-std=c17"];
