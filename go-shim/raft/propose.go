@@ -28,7 +28,8 @@ func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
-	call := pending.New()
+	calls := &n.replica.proposals.calls
+	call := calls.New()
 	n.mu.Lock()
 	err := n.replica.propose(command, call)
 	n.mu.Unlock()
@@ -39,7 +40,9 @@ func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
 	if err != nil {
 		return Result{}, err
 	}
-	return Result{Index: call.Index, Term: call.Term, Value: value}, nil
+	result := Result{Index: call.Index, Term: call.Term, Value: value}
+	calls.Recycle(call)
+	return result, nil
 }
 
 // wait waits for a call's entry. The last call of a group to resume closes the batching window.

@@ -1,34 +1,53 @@
-// Package pending keeps the calls that wait until a log's entry is applied.
+// Package pending tracks the calls that wait until a log entry is applied.
 package pending
 
 import (
 	"context"
+	"slices"
+	"sort"
 	"sync"
 	"sync/atomic"
 )
 
-// Call waits for the entry that this server, as the leader of Term, appended at
-// Index.
+// Call waits for the entry that this server, as the leader of Term, appended at Index.
 type Call struct {
 	Index, Term uint64
 
-	done    chan struct{} // closed when value and err are set
-	settled bool          // guarded by Calls.mu
-	value   any
-	err     error
+	done     chan struct{} // receives one value when value and err are set
+	isListed bool          // in Calls.list and not settled; guarded by Calls.mu
+	settled  bool          // guarded by Calls.mu
+	value    any
+	err      error
 }
 
-// New makes a call whose entry is not in the log yet.
-func New() *Call { return &Call{done: make(chan struct{})} }
-
-// Calls are the waiting calls of a server. Each is settled once: by the entry
-// that is applied at its index, or by an event after which nobody can tell. The
-// zero value is empty. Its methods may be called from any goroutine.
+// Calls are the waiting calls of a server. Each is settled once: by the entry that is applied at
+// its index, or by an event that makes its outcome unknown. The zero value is empty. Its methods
+// may be called from any goroutine.
 type Calls struct {
-	count    atomic.Int64 // len(byIndex), to be read without the lock
+	count    atomic.Int64 // calls in list that are not settled
 	resuming atomic.Int64 // calls that are settled and whose Wait has not returned
-	mu       sync.Mutex
-	byIndex  map[uint64]*Call
+	// free is not a global pool, because a channel cannot move between synctest bubbles.
+	free sync.Pool
+
+	mu sync.Mutex
+	// list[head:] is ordered by index and begins with a call that is not settled. Entries are
+	// appended and applied in order, so the usual operations touch only its ends.
+	list []*Call
+	head int
+}
+
+// New returns a call whose entry is not in the log yet.
+func (cs *Calls) New() *Call {
+	if c, ok := cs.free.Get().(*Call); ok {
+		return c
+	}
+	return &Call{done: make(chan struct{}, 1)}
+}
+
+// Recycle lets New reuse a call. It is allowed only after Wait has returned without an error.
+func (cs *Calls) Recycle(c *Call) {
+	*c = Call{done: c.done}
+	cs.free.Put(c)
 }
 
 // Len is the number of waiting calls.
@@ -38,28 +57,40 @@ func (cs *Calls) Len() int { return int(cs.count.Load()) }
 // meaningful if Wait is called once for every call.
 func (cs *Calls) Resuming() int { return int(cs.resuming.Load()) }
 
-// Add registers a call, before its entry can be applied. The calls of earlier
-// terms have been failed by then.
+// Add registers a new call, before its entry can be applied.
 func (cs *Calls) Add(index, term uint64) *Call {
-	c := New()
+	c := cs.New()
 	cs.AddAll(index, term, []*Call{c})
 	return c
 }
 
-// AddAll is Add for calls whose entries stand one after the other, from an index on.
+// AddAll registers calls whose entries have consecutive indexes, beginning with index.
 func (cs *Calls) AddAll(index, term uint64, calls []*Call) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	if cs.byIndex == nil {
-		cs.byIndex = map[uint64]*Call{}
+	if cs.head > len(cs.list)/2 {
+		cs.list, cs.head = slices.Delete(cs.list, 0, cs.head), 0
 	}
+	added := 0
 	for i, c := range calls {
-		c.Index, c.Term = index+uint64(i), term
-		if !c.settled {
-			cs.byIndex[c.Index] = c
+		if c.Index, c.Term = index+uint64(i), term; c.settled {
+			continue
+		}
+		c.isListed = true
+		added++
+		if n := len(cs.list); n == cs.head || cs.list[n-1].Index <= c.Index {
+			cs.list = append(cs.list, c)
+		} else {
+			cs.list = slices.Insert(cs.list, cs.firstAfter(c.Index), c)
 		}
 	}
-	cs.count.Store(int64(len(cs.byIndex)))
+	cs.count.Add(int64(added))
+}
+
+// firstAfter returns the position in list of the first call with a higher index.
+func (cs *Calls) firstAfter(index uint64) int {
+	waiting := cs.list[cs.head:]
+	return cs.head + sort.Search(len(waiting), func(i int) bool { return waiting[i].Index > index })
 }
 
 // Refuse settles a call with an error, whether its entry is in the log or not.
@@ -67,9 +98,10 @@ func (cs *Calls) Refuse(c *Call, err error) {
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.settle(c, nil, err)
+	cs.trim()
 }
 
-// Wait returns what the call was settled with, or the error of ctx.
+// Wait returns what the call was settled with, or the error of ctx. It may be called once.
 func (cs *Calls) Wait(ctx context.Context, c *Call) (value any, err error) {
 	if ctx.Done() == nil {
 		<-c.done // a select takes twice as long
@@ -78,27 +110,43 @@ func (cs *Calls) Wait(ctx context.Context, c *Call) (value any, err error) {
 		case <-c.done:
 		case <-ctx.Done():
 			cs.Refuse(c, ctx.Err())
+			<-c.done
 		}
 	}
 	cs.resuming.Add(-1)
 	return c.value, c.err
 }
 
-// Applied settles the call at index after an entry of this term was applied
-// there. It fails with superseded if the call's entry was of another term.
+// Applied settles the call at index after an entry of this term was applied there. The call fails
+// with superseded if its entry was of another term.
 func (cs *Calls) Applied(index, term uint64, value any, superseded error) {
 	if cs.count.Load() == 0 {
 		return
 	}
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	switch c := cs.byIndex[index]; {
-	case c == nil:
-	case c.Term == term:
-		cs.settle(c, value, nil)
-	default:
-		cs.settle(c, nil, superseded)
+	at := cs.head
+	if at < len(cs.list) && cs.list[at].Index < index {
+		at = cs.firstAfter(index - 1)
 	}
+	for at < len(cs.list) && cs.list[at].Index == index {
+		c := cs.list[at]
+		if c.Term != term || c.settled {
+			cs.settle(c, nil, superseded)
+			at++
+			continue
+		}
+		// Its caller may recycle it as soon as it is settled, so it leaves the list first.
+		if at == cs.head {
+			cs.list[at] = nil
+			cs.head++
+			at++
+		} else {
+			cs.list = slices.Delete(cs.list, at, at+1)
+		}
+		cs.settle(c, value, nil)
+	}
+	cs.trim()
 }
 
 // Fail settles the calls for which the condition holds with an error.
@@ -108,24 +156,31 @@ func (cs *Calls) Fail(err error, condition func(*Call) bool) {
 	}
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
-	for _, c := range cs.byIndex {
-		if condition(c) {
+	for _, c := range cs.list[cs.head:] {
+		if !c.settled && condition(c) {
 			cs.settle(c, nil, err)
 		}
 	}
+	cs.trim()
 }
 
-// settle removes c and wakes its caller, once. mu is held.
+// settle wakes the caller of c, once. mu is held.
 func (cs *Calls) settle(c *Call, value any, err error) {
 	if c.settled {
 		return
 	}
-	c.settled = true
-	if cs.byIndex[c.Index] == c {
-		delete(cs.byIndex, c.Index)
+	if c.isListed {
+		cs.count.Add(-1)
 	}
-	cs.count.Store(int64(len(cs.byIndex)))
-	c.value, c.err = value, err
+	c.settled, c.isListed, c.value, c.err = true, false, value, err
 	cs.resuming.Add(1)
-	close(c.done)
+	c.done <- struct{}{}
+}
+
+// trim drops the settled calls from the front of the list. mu is held.
+func (cs *Calls) trim() {
+	for cs.head < len(cs.list) && cs.list[cs.head].settled {
+		cs.list[cs.head] = nil
+		cs.head++
+	}
 }
