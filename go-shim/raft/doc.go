@@ -59,9 +59,10 @@
 //
 // A leader sends a batch's entries before it saves them, so followers write while it does. During
 // the Save the replica keeps accepting commands, counting replies, advancing the commit index and
-// feeding the applier. The core issues one batch at a time, so messages that arise during a Save
-// leave with the next batch, and one write serves all of them. If a Save hangs, the leader's
-// heartbeats stop, another server is elected, and this one steps down and redirects its clients.
+// feeding the applier. Once a Save has lasted 2 ms, a leader of ProfileService also sends new entries
+// and confirms reads without waiting for it. Other messages leave with the next batch, and one write
+// serves all of them. If a Save lasts half an election timeout, the leader falls silent until it
+// ends. If it hangs, another server is elected, and this one steps down and redirects its clients.
 //
 // While the FSM applies a group of commands, the writer waits for their clients' next commands,
 // for at most 5 ms.
@@ -74,7 +75,7 @@
 //	goroutine        runs                         owns
 //	writer           until the node stops         the current batch; Save, Send and SetAddress
 //	applier          until the node stops         the FSM and the entries being applied
-//	timer callback   for one step of the replica  nothing; there is one time.AfterFunc timer
+//	timer callback   for one step of the replica  the requests that it sends during a slow Save
 //	snapshot writer  for one snapshot file        that file
 //	pruner           after a snapshot is stored   the old snapshot files
 //	file watcher     while a snapshot is open     nothing; it closes the file if the node stops

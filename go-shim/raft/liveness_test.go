@@ -73,12 +73,26 @@ func TestIsolatedLeaderStepsDownWhileTheDiskHangs(t *testing.T) {
 
 func TestLeaderReplicatesAndAcceptsCommandsDuringASave(t *testing.T) {
 	withHungLeader(t, func(c *clustertest.Cluster, leader *raft.Node) {
-		index, _, _ := leader.Start([]byte("first"))
-		time.Sleep(50 * time.Millisecond)
-		go proposeWithin(leader, time.Second)
-		synctest.Wait()
-		if stats := leader.Stats(); stats.Saving == 0 || stats.CommitIndex != index || stats.LastIndex != index+1 {
-			c.Errorf("want index %d committed by the followers and one more appended: %+v", index, stats)
+		for range 3 {
+			index, _, _ := leader.Start([]byte("command"))
+			time.Sleep(20 * time.Millisecond)
+			synctest.Wait()
+			if stats := leader.Stats(); stats.Saving == 0 || stats.CommitIndex != index || stats.AppliedIndex >= index {
+				c.Errorf("want index %d committed by the followers alone: %+v", index, stats)
+			}
+		}
+	})
+}
+
+func TestLeaderWithAHungDiskIsReplacedWhileCommandsArrive(t *testing.T) {
+	withHungLeader(t, func(c *clustertest.Cluster, old *raft.Node) {
+		term := old.State().Term
+		for range 1000 {
+			old.Start([]byte("command"))
+			time.Sleep(10 * time.Millisecond)
+		}
+		if state := old.State(); state.Role == raft.Leader || state.Term == term {
+			c.Errorf("after 10 s the server is %v in term %d, and it led term %d", state.Role, state.Term, term)
 		}
 	})
 }

@@ -20,6 +20,7 @@ type machine interface {
 	Receive(nowMS, ticket uint64, message []byte) (core.Step, error)
 	Undelivered(nowMS, to, ticket uint64) (core.Step, error)
 	Work(nowMS uint64) (*core.Work, error)
+	Early(nowMS uint64) ([]core.Message, core.Step, error)
 	WorkDone(nowMS, sequence uint64) (core.Step, error)
 	Apply(maxBytes int) (*core.Apply, error)
 	ApplyDone()
@@ -52,6 +53,7 @@ type replica struct {
 
 	timer     timer
 	writer    writerState
+	early     earlyState
 	applier   applierState
 	proposals proposals
 	requests  requests
@@ -138,7 +140,7 @@ func (r *replica) advanceNow(step core.Step, err error) {
 // record notes what the core needs after an input. The caller then calls schedule.
 func (r *replica) record(step core.Step) {
 	r.trace(step.Events)
-	r.writer.hasWork = step.Work
+	r.writer.hasWork, r.early.isDue = step.Work, step.Early
 	r.timer.deadline = step.DeadlineMS
 	if step.Apply {
 		r.wakeApplier()

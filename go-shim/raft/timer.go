@@ -52,8 +52,8 @@ func (r *replica) now() uint64 {
 	return milliseconds(r.timer.elapsed)
 }
 
-// nextTick returns when the core gets its next tick. During a write the core cannot send, so
-// ticks wait. The exception is a leader whose write has stalled: it needs them to step down.
+// nextTick returns when the core gets its next tick. Ticks wait during a write, because they
+// produce a batch. The exception is a leader whose write has stalled: it needs them to step down.
 func (r *replica) nextTick() uint64 {
 	switch {
 	case !r.writer.isBusy:
@@ -68,7 +68,7 @@ func (r *replica) nextTick() uint64 {
 // deadline, and then cost no timer operation.
 func (r *replica) arm() {
 	t := &r.timer
-	next := min(r.nextTick(), r.proposals.window.at(), r.reads.retry.at(), r.snapshots.retry.at())
+	next := min(r.nextTick(), r.proposals.window.at(), r.early.alarm.at(), r.reads.retry.at(), r.snapshots.retry.at())
 	if next >= t.armed || r.err != nil {
 		return
 	}
@@ -100,16 +100,30 @@ func (r *replica) align(wait time.Duration) time.Duration {
 
 func (n *Node) onTimer() {
 	n.mu.Lock()
-	defer n.mu.Unlock()
-	if n.replica.err == nil {
-		n.replica.onTimer()
+	requests, sender := n.replica.onTimer()
+	n.mu.Unlock()
+	if requests != nil {
+		n.send(requests, sender)
+		n.mu.Lock()
+		n.replica.finishEarly()
+		n.mu.Unlock()
 	}
 }
 
-// onTimer does everything that is due.
-func (r *replica) onTimer() {
+// onTimer does everything that is due. It returns the result of takeEarly.
+func (r *replica) onTimer() (requests []core.Message, sender string) {
+	if r.err != nil {
+		return nil, ""
+	}
 	r.timer.armed = core.NoDeadline
 	now := r.now()
+	requests, sender = r.takeEarly()
+	r.tick(now)
+	return requests, sender
+}
+
+// tick fires the other alarms, and gives the core its tick if that is due.
+func (r *replica) tick(now uint64) {
 	if r.proposals.window.fire(now) {
 		r.writer.isUrgent = true
 	}

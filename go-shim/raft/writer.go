@@ -128,6 +128,7 @@ func (r *replica) schedule() {
 			}
 		}
 	}
+	r.scheduleEarly()
 	r.arm()
 }
 
@@ -189,7 +190,7 @@ func (r *replica) changeFor(work *core.Work) *Change {
 func (r *replica) finishBatch(err error) {
 	defer r.release()
 	w := &r.writer
-	w.isBusy = false
+	w.isBusy, r.early.alarm = false, 0
 	if err != nil {
 		r.stop(err)
 	}

@@ -1,0 +1,67 @@
+package raft
+
+import (
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// A leader keeps replicating while its own Save is slow (Raft thesis, §10.2.1). The writer is inside
+// that Save, so the timer's goroutine sends the requests.
+
+// slowSave is how long a Save must last before requests overtake it. Behind a faster one they leave
+// with the next batch, which takes fewer messages and fewer syncs on the followers.
+const slowSave = 2 * time.Millisecond
+
+// earlyState tracks the requests that may leave during a Save.
+type earlyState struct {
+	isDue     bool  // the core has such requests
+	isSending bool  // a goroutine uses the core's views of the previous ones
+	alarm     alarm // when to take them
+}
+
+// maySendEarly reports whether requests are due that may overtake the current Save. After half an
+// election timeout the disk counts as hung: the leader falls silent, so that it is replaced.
+func (r *replica) maySendEarly() bool {
+	w := &r.writer
+	return r.early.isDue && !r.early.isSending && r.isService && r.err == nil && w.isBusy &&
+		r.timer.elapsed-w.busySince < r.electionTimeout/2 && !r.addresses.hasUpdates()
+}
+
+// scheduleEarly sets the alarm. It is at least a millisecond away, so that one request serves all
+// commands that arrive until then.
+func (r *replica) scheduleEarly() {
+	if r.early.alarm == 0 && r.maySendEarly() {
+		r.early.alarm = alarmIn(milliseconds(r.timer.elapsed), r.writer.busySince+slowSave-r.timer.elapsed)
+	}
+}
+
+// takeEarly returns the requests that are due and the sender's address. If there are any, the
+// caller sends them without the lock and then calls finishEarly.
+func (r *replica) takeEarly() (requests []core.Message, sender string) {
+	now := milliseconds(r.timer.elapsed)
+	if !r.early.alarm.fire(now) || !r.maySendEarly() {
+		return nil, ""
+	}
+	requests, step, err := r.core.Early(now)
+	switch err {
+	case nil:
+		r.record(step)
+	case core.ErrNoWork:
+		r.early.isDue = false
+	default:
+		r.fail(err)
+	}
+	if len(requests) == 0 || r.err != nil {
+		return nil, ""
+	}
+	r.early.isSending = true
+	r.retain()
+	return requests, r.writer.batch.sender
+}
+
+func (r *replica) finishEarly() {
+	r.early.isSending = false
+	r.schedule()
+	r.release()
+}
