@@ -100,40 +100,25 @@ ifeq ($(LONG),)
 	nice $(GO) -C go-shim/pontoon-kv $(GOTEST) ./...
 	nice $(GO) -C go-shim/metrics $(GOTEST) ./...
 	nice $(GO) -C go-shim/etcd $(GOTEST) ./...
+	nice $(GO) -C go-shim/etcd $(GOTEST) $(RAFT37) .
+	nice $(GO) -C go-shim/bench $(GOTEST) .
 	$(call TREES,)
 	nice $(GO) -C labtests/runner test -short ./...
 else
 	nice $(GO) -C go-shim $(GOTEST) -race ./...
+	nice $(GO) -C go-shim/etcd $(GOTEST) -race .
+	nice $(GO) -C go-shim/etcd $(GOTEST) -race $(RAFT37) .
 	GOEXPERIMENT=cgocheck2 nice $(GO) -C go-shim $(GOTEST) -exec 'env GOGC=1' ./...
 	$(call TREES,-race)
 	nice $(GO) -C labtests/runner test -count=1 -timeout=30m ./...
 	nice $(GO) -C labtests/runner test -count=1 -race ./internal/passes
 endif
+RAFT37 = -modfile=raft37.mod -tags=raft37
 TREES = $(GO) -C labtests/src test $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
   $(GO) -C labtests/src test $(1) -run Harness ./raft ./raft1 ./kvraft
 
 test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG=1: in real time, and with -race
-ifeq ($(LONG),)
-	"$(LABRUN)" test -root "$(CURDIR)" -part kv -lab labtests/src/raft1
-	"$(LABRUN)" test -root "$(CURDIR)" -part 5 -lab labtests/src/raft1
-	"$(LABRUN)" test -root "$(CURDIR)" -part lock -lab labtests/src/raft1
-	"$(LABRUN)" test -root "$(CURDIR)" -part kv
-	"$(LABRUN)" test -root "$(CURDIR)" -part 4
-	"$(LABRUN)" test -root "$(CURDIR)" -part kvsrv -run '2$$'
-	"$(LABRUN)" test -root "$(CURDIR)" -part all
-	"$(LABRUN)" test -root "$(CURDIR)" -part all -real -run 'Test(InitialElection2A|BasicAgree2B|Persist12C|SnapshotBasic2D)'
-else
-	"$(LABRUN)" test -root "$(CURDIR)" -part all -real
-	"$(LABRUN)" test -root "$(CURDIR)" -part all -race
-	"$(LABRUN)" test -root "$(CURDIR)" -part kv -race
-	"$(LABRUN)" test -root "$(CURDIR)" -part all -race -lab labtests/src/raft1
-	"$(LABRUN)" test -root "$(CURDIR)" -part rsm -race -lab labtests/src/raft1
-	"$(LABRUN)" test -root "$(CURDIR)" -part 5 -race -lab labtests/src/raft1
-	"$(LABRUN)" test -root "$(CURDIR)" -part 4 -race
-	"$(LABRUN)" test -root "$(CURDIR)" -part kvsrv
-	"$(LABRUN)" test -root "$(CURDIR)" -part 2 -lab labtests/src/raft1
-	"$(LABRUN)" test -root "$(CURDIR)" -part 1
-endif
+	@.ci/test-lab "$(LABRUN)" $(if $(LONG),long)
 
 test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interface (downloads their modules)
 	$(GO) -C labtests/peers test -count=1 ./...
@@ -141,20 +126,17 @@ test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interfa
 	"$(LABRUN)" test -root "$(CURDIR)" -impl hashicorp -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
 	"$(LABRUN)" bench -root "$(CURDIR)" -quick -only '^(seq/3x2000x16|outstanding64|direct64|test/BasicAgree)' -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
 
-CHROMIUM ?= $(firstword $(foreach c,chromium chromium-browser google-chrome,$(shell command -v $(c))))
 test-pages: tools ## the HTML pages, in a real headless Chromium without a network (CHROMIUM=/path/to/it)
-	@if [ -n "$(CHROMIUM)" ]; then page=$$(ls "$(TARGET)/bench.html" 2>/dev/null); cd labtests/browser && BENCH_PAGE="$$page" CHROMIUM="$(CHROMIUM)" $(GO) test -count=1 .; \
-	else echo "Chromium is missing, so the HTML pages are not tested in a browser: apt-get install chromium, or set CHROMIUM=/path/to/it."; [ "$$CI" != true ]; fi
+	@CHROMIUM="$(CHROMIUM)" .ci/test-pages
 
 FIXTURE_YEARS = 2017 2018 2020 2021 2022 2023 2024 2025 2026
 test-fixtures: tools labrun ## test a small lab tree of each year as a user's checkout and print one table
-	@rm -rf "$(TARGET)/fixtures"
-	@cd labtests/runner && for y in $(FIXTURE_YEARS); do $(GO) run ./internal/fixture/write $$y "$(TARGET)/fixtures/$$y" || exit 1; done
+	@.ci/fixtures "$(TARGET)/fixtures" $(FIXTURE_YEARS)
 	"$(LABRUN)" years -root "$(CURDIR)" -labs "$(TARGET)/fixtures" -real
 	$(MAKE) --no-print-directory test-2026 RUN='Persist13C|UnreliableAgree3C|SnapshotAllCrash3D'
 
 test-2026: tools labrun ## the 2026 lab, whose servers are processes: about ten minutes; RUN=regexp selects Raft tests
-	@rm -rf "$(TARGET)/suites" && cd labtests/runner && $(GO) run ./internal/fixture/write suites "$(TARGET)/suites"
+	@.ci/fixtures "$(TARGET)/suites" suites
 	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part all $(if $(RUN),-run '$(value RUN)')
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part rsm)
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part kv)
@@ -173,11 +155,11 @@ test-platforms: build ## link the tests for each other platform whose toolchain 
 
 ## etcd on Pontoon's Raft
 # etcd comes from Go's module proxy. RAFT=own is etcd on its own Raft, to compare with.
-ETCD = $(GO) -C go-shim/etcd/suite run . -work "$(TARGET)/etcd" $(if $(RAFT),-raft $(RAFT))
-etcd: shimlib ## build etcd, etcdctl and etcdutl; or switch your own program to Pontoon: MODULE=/path/to/it
+ETCD = $(GO) -C go-shim/etcd/suite run . -work "$(TARGET)/etcd" $(if $(RAFT),-raft $(RAFT)) $(if $(ETCD_VERSION),-etcd $(ETCD_VERSION))
+etcd: shimlib ## build etcd, etcdctl and etcdutl (ETCD_VERSION=3.6 or 3.7); or switch your own program to Pontoon: MODULE=/path/to/it
 	@$(if $(MODULE),$(GO) -C go-shim/etcd build -o "$(TARGET)/pontoon-etcd" ./cmd/pontoon-etcd && "$(TARGET)/pontoon-etcd" "$(call home,$(MODULE))",$(ETCD) build)
 
-test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robustness; kill: COUNT rounds of kill -9) RUN=regexp SKIP=regexp COUNT=n SHORT=1 RAFT=own
+test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robustness; kill: COUNT rounds of kill -9) RUN=regexp SKIP=regexp COUNT=n SHORT=1 RAFT=own ETCD_VERSION=3.7
 	@$(ETCD) $(if $(SUITE),-suite $(SUITE)) $(if $(RUN),-run '$(value RUN)') $(if $(SKIP),-skip '$(value SKIP)') $(if $(COUNT),-count $(COUNT)) $(if $(filter-out 0,$(SHORT)),-short) test
 
 BENCH = $(GO) -C go-shim/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) $(if $(ONLY),-only '$(value ONLY)') \
@@ -222,6 +204,7 @@ check: shimlib ## run the linters and check the formatting
 	$(CARGO) fmt --manifest-path rust/fuzz/Cargo.toml --check
 	$(CARGO) update --workspace --locked --quiet --manifest-path rust/fuzz/Cargo.toml
 	$(CARGO) clippy --workspace --all-targets --all-features --quiet -- -D warnings
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
 	$(CARGO) fmt --manifest-path rust/labrun/Cargo.toml --check
 	LABRUN_PROGRAM=/dev/null $(CARGO) clippy --manifest-path rust/labrun/Cargo.toml --target-dir target --locked --quiet -- -D warnings
 	@.ci/lint
