@@ -62,3 +62,11 @@ func TestBenchfmtHasEveryPassedRun(t *testing.T) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }
+
+func TestStandingsSkipMetricsThatARowLacks(t *testing.T) {
+	runs := []Run{{Values: map[string]float64{Throughput.Key: 2}}, {Implementation: 1, Values: map[string]float64{Throughput.Key: 1}}}
+	d := &Document{Sections: []Section{{ID: "s", Figures: []Figure{Throughput, PeakMemory}, Rows: []Row{NewRow("r", 2, runs)}}}}
+	if got, want := d.Standings(), []Standing{{Section: "s", Figure: Throughput.Name, Won: 1}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}

@@ -55,6 +55,7 @@ func (st *Standing) add(r Row, f Figure) {
 	_, mine := r.Cells[0].value(f.Key)
 	switch {
 	case !ran || r.Cells[0].Runs == 0: // nobody to compare
+	case !mine && !counts: // no implementation has this metric in this row
 	case !mine && counts:
 		st.Lost = append(st.Lost, r.Name+" failed")
 		st.Far++
