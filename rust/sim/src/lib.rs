@@ -41,4 +41,4 @@ mod trace;
 
 pub use cluster::Stats;
 pub use invariant::Violation;
-pub use run::{Failure, Summary, run_seed, run_seeds, silence_panics};
+pub use run::{Failure, Summary, plan_json, run_plan, run_seed, run_seeds, silence_panics};

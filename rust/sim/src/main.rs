@@ -9,6 +9,7 @@ use pontoon_sim::{report, run_seeds, silence_panics};
 
 const USAGE: &str = "\
 pontoon-sim --seed S [--steps N] [--trace]      replay one seed
+pontoon-sim --seed S --plan                     print its plan as JSON, for tests/regressions
 pontoon-sim --seeds A..B [--jobs J]             run many
 pontoon-sim --search [--servers N --depth D --elections N --proposals N --heartbeats N --crashes N --duplicates N
             --inflight N --seconds N --service --founders N --changes N --snapshots N --transfers N]
@@ -23,6 +24,7 @@ struct Options {
     steps: Option<u64>,
     jobs: Option<usize>,
     trace: bool,
+    plan: bool,
     mutant: Option<String>,
     mutants: bool,
     search: bool,
@@ -42,6 +44,7 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Options, String> {
             "--steps" => options.steps = Some(number(&arg, &value()?)?),
             "--jobs" => options.jobs = Some(number(&arg, &value()?)? as usize),
             "--trace" => options.trace = true,
+            "--plan" => options.plan = true,
             "--mutant" => options.mutant = Some(value()?),
             "--search" => options.search = true,
             "--servers" => options.bounds.servers = number(&arg, &value()?)? as usize,
@@ -114,6 +117,10 @@ fn main() -> ExitCode {
 
 fn run(options: &Options) -> ExitCode {
     let steps_max = options.steps.unwrap_or(u64::MAX);
+    if options.plan {
+        println!("{}", pontoon_sim::plan_json(options.seeds.start));
+        return ExitCode::SUCCESS;
+    }
     if options.trace {
         let (lines, violation) = report::transcript(options.seeds.start, steps_max);
         lines.iter().for_each(|line| println!("{line}"));

@@ -2,11 +2,12 @@
 //! from the seed before anything runs, so that any part can be left out.
 
 use pontoon_core::{Config, NodeId, Profile, Transition};
+use serde::{Deserialize, Serialize};
 
 use crate::cluster::CrashPoint;
 
 /// Whom a fault strikes, found out when it does.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Who {
     /// Whoever leads the latest term, or else this server.
     LeaderOr(usize),
@@ -14,7 +15,7 @@ pub(crate) enum Who {
 }
 
 /// How the network treats messages, per mille.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Weather {
     pub(crate) lost: u32,
     pub(crate) duplicated: u32,
@@ -39,7 +40,7 @@ impl Weather {
 }
 
 /// Something that goes wrong. Sets of servers are bit masks.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Trouble {
     /// A server stops and comes back after `down_us`.
     Crash {
@@ -123,7 +124,7 @@ pub(crate) enum Trouble {
 }
 
 /// Who is to belong to the cluster; servers that were removed stay so.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Wish {
     pub(crate) voters: u32,
     pub(crate) learners: u32,
@@ -132,14 +133,14 @@ pub(crate) struct Wish {
     pub(crate) only_caught_up: bool,
 }
 
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Fault {
     pub(crate) at_us: u64,
     pub(crate) trouble: Trouble,
 }
 
 /// What the network did to one message.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum Mishap {
     Lost,
     Duplicated { after_us: u64 },
@@ -148,7 +149,7 @@ pub(crate) enum Mishap {
 }
 
 /// A mishap of the `nth` message from one server to another.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct MessageFault {
     pub(crate) from: usize,
     pub(crate) to: usize,
@@ -157,7 +158,7 @@ pub(crate) struct MessageFault {
 }
 
 /// Where message faults come from.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum MessageFaults {
     /// Drawn as the weather has it.
     Drawn,
@@ -166,9 +167,10 @@ pub(crate) enum MessageFaults {
 }
 
 /// Everything about a cluster that is fixed for a run. Ranges are inclusive.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Setup {
     pub(crate) servers: usize,
+    #[serde(with = "StoredProfile")]
     pub(crate) profile: Profile,
     pub(crate) election_ms: (u64, u64),
     pub(crate) heartbeat_ms: u64,
@@ -201,7 +203,7 @@ pub(crate) struct Setup {
 }
 
 /// What only the service profile has.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Service {
     /// The cluster begins with the first servers; the others may join.
     pub(crate) founders: usize,
@@ -249,7 +251,7 @@ impl Setup {
 }
 
 /// A whole run.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Plan {
     pub(crate) seed: u64,
     pub(crate) setup: Setup,
@@ -258,4 +260,11 @@ pub(crate) struct Plan {
     pub(crate) messages: MessageFaults,
     /// When faults end.
     pub(crate) calm_us: u64,
+}
+
+#[derive(Serialize, Deserialize)]
+#[serde(remote = "Profile")]
+enum StoredProfile {
+    Lab,
+    Service,
 }

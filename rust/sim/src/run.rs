@@ -79,6 +79,21 @@ pub fn run_seed(seed: u64, steps_max: u64) -> (u64, Stats, Option<Violation>) {
     )
 }
 
+/// The plan of a seed as JSON. Unlike the seed, it stays the same run when the generator changes.
+pub fn plan_json(seed: u64) -> String {
+    serde_json::to_string(&Plan::of_seed(seed)).expect("a plan is plain data")
+}
+
+/// Runs a plan from [`plan_json`], and returns the hash of its trace and the violation, if any.
+///
+/// # Errors
+/// The text is not a plan.
+pub fn run_plan(json: &str) -> Result<(u64, Option<Violation>), String> {
+    let plan = serde_json::from_str(json).map_err(|error| format!("invalid plan: {error}"))?;
+    let outcome = scenario::simulate(&plan, u64::MAX, false);
+    Ok((outcome.hash, outcome.violation))
+}
+
 /// Runs the seeds on `jobs` threads up to the first that fails, at most `steps_max` events of each.
 /// The result does not depend on the number of threads or their order.
 pub fn run_seeds(seeds: std::ops::Range<u64>, jobs: usize, steps_max: u64) -> Summary {

@@ -36,6 +36,9 @@ fn bugs_are_noticed_and_boiled_down() {
             "{name}: 12 faults are left or more"
         );
     }
+    put_back("remembers-leader").expect("there is such a mutant");
+    let replayed = pontoon_sim::run_plan(include_str!("regressions/transfer-target-stays-sticky.json"));
+    assert!(replayed.unwrap().1.is_some(), "the stored plan misses its bug");
     let lab = Bounds::default();
     let members = Bounds {
         founders: 2,

@@ -1,7 +1,7 @@
 //! A fixed set of seeds, the seeds that ever failed, and that a seed is all
 //! that a run depends on.
 
-use pontoon_sim::{run_seed, run_seeds};
+use pontoon_sim::{plan_json, run_plan, run_seed, run_seeds};
 
 const STEPS_MAX: u64 = u64::MAX;
 
@@ -19,19 +19,23 @@ fn fixed_seeds_hold() {
     assert!(stats.changes > 40 && stats.reads > 400, "{stats:?}");
 }
 
-/// Lines of `seed S`; what follows a `#` is for people.
+/// Each file has the plan of a run that once failed, and is named after the bug.
 #[test]
-fn what_failed_once_holds() {
-    for line in include_str!("regressions.txt").lines() {
-        let words: Vec<&str> = line.split('#').next().unwrap_or("").split_whitespace().collect();
-        let number = |text: &str| text.parse().unwrap_or_else(|_| panic!("not a seed: {line}"));
-        let violation = match words[..] {
-            [] => None,
-            ["seed", seed] => run_seed(number(seed), STEPS_MAX).2,
-            _ => panic!("not a line of regressions: {line}"),
-        };
-        assert!(violation.is_none(), "{line}: {violation:?}");
+fn regression_plans_pass() {
+    let files = std::fs::read_dir(concat!(env!("CARGO_MANIFEST_DIR"), "/tests/regressions")).unwrap();
+    let paths: Vec<_> = files.map(|file| file.unwrap().path()).collect();
+    assert!(!paths.is_empty());
+    for path in paths {
+        let (_, violation) = run_plan(&std::fs::read_to_string(&path).unwrap()).unwrap();
+        assert_eq!(violation, None, "{path:?}");
     }
+}
+
+#[test]
+fn a_stored_plan_replays_its_seed() {
+    // A step limit leaves out the storage faults, which are not part of a plan.
+    assert_eq!(run_plan(&plan_json(0)), Ok((run_seed(0, u64::MAX - 1).0, None)));
+    assert!(run_plan("{}").unwrap_err().contains("missing field"));
 }
 
 #[test]

@@ -10,7 +10,7 @@ use crate::invariant::seats::Seats;
 use crate::invariant::{Checked, OpenRequests, Told, Violation};
 
 /// Where in a batch of work a server is made to crash.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
 pub(crate) enum CrashPoint {
     /// Right now, whatever it does.
     Anywhere,
