@@ -14,7 +14,7 @@ import (
 var (
 	fencedBlock = regexp.MustCompile("(?ms)^ *```(\\w*)\n(.*?)^ *```")
 	codeSpan    = regexp.MustCompile("`([^`]+)`")
-	identifier  = regexp.MustCompile(`^([A-Za-z_]\w*(?:(?:\.|::)\w+)*)(?:\(.*\))?$`)
+	identifier  = regexp.MustCompile(`^([A-Za-z_]\w*(?:(?:\.|::)\w+)*)(?:\(.*\)|=\S+)?$`)
 	compound    = regexp.MustCompile(`[a-z][A-Z]|\w_\w|\.|::|^[A-Z][a-z]`) // not a plain word such as "true"
 	sourceName  = regexp.MustCompile(`\w\.(go|rs|c|h|sh|toml|js|py|tmpl)$|^Makefile$`)
 	commentLine = regexp.MustCompile(`(?m)^\s*(//|/\*|\* ).*$`)
