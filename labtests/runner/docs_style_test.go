@@ -1,0 +1,123 @@
+package main
+
+import (
+	"fmt"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"unicode/utf8"
+)
+
+const columnsMax = 120
+
+// uncheckedPages still have style problems. Remove a page from this list when it passes.
+var uncheckedPages = []string{"docs/operations.md", "docs/pontoon-kv.md", "docs/replay.md"}
+
+// terms maps words that the documentation avoids to the standard term. Words that also have an
+// ordinary meaning, such as "line" or "end", cannot be checked.
+var terms = [][2]string{
+	{`refus(e[sd]?|ing|als?)`, "reject"},
+	{`hears?|heard|hearing`, "receive"},
+	{`cut off`, "partitioned"},
+	{`under way|on (its|their) way`, "in flight, in progress"},
+	{`founds|founded|founding|founders?|found (a|the) cluster`, "bootstrap, initial member"},
+	{`(stands?|stood|standing) for election`, "start an election"},
+	{`office`, "leadership"},
+	{`heirs?`, "transfer target"},
+	{`keeps? to (the|its) leader`, "leader stickiness"},
+	{`anew|afresh`, "again, reset"},
+	{`farewells?`, "final AppendEntries"},
+	{`seats?`, "membership flag"},
+	{`tickets?`, "request ID"},
+	{`hand(s|ed|ing)? out`, "return, deliver"},
+	{`parcels?`, "shard transfer"},
+	{`damage[ds]?`, "corrupt"},
+	{`folders?`, "directory"},
+	{`patience`, "timeout"},
+	{`strangers?`, "non-member"},
+	{`processors?`, "CPU"},
+	{`(stands?|stood|standing) still`, "stall, stop"},
+	{`wall's clock|limit of wall time`, "wall clock"},
+	{`side by side`, "in parallel"},
+	{`makes? no sense`, "is invalid"},
+	{`(comes?|came) along`, "bundled"},
+	{`stands? in for`, "replaces"},
+	{`mend(s|ed|ing)?`, "heal, fix"},
+	{`troubles?|mishaps?`, "fault"},
+	{`weather`, "network conditions"},
+	{`happenings`, "events"},
+	{`dice`, "random number generator"},
+	{`fates?`, "outcome"},
+	{`wish(es)?`, "target membership, optional API"},
+	{`breach(es)?`, "contract violation"},
+	{`suspicions?`, "warning"},
+	{`judge[sd]?`, "check"},
+	{`who(m|ever)|(no|some|any|every)body`, "the noun"},
+	{`tells? whether`, "reports whether"},
+	{`(that|those) of`, "the noun"},
+}
+
+var termPatterns = func() (patterns []*regexp.Regexp) {
+	for _, term := range terms {
+		// A hyphen joins the word to a flag or to the name of a rule or a mutant, which never change.
+		patterns = append(patterns, regexp.MustCompile(`(?i)(?:^|[^\w-])(`+strings.ReplaceAll(term[0], " ", `\s+`)+`)(?:$|[^\w-])`))
+	}
+	return patterns
+}()
+
+// Code spans and link targets hold names. Code blocks are checked, because they show what programs print.
+var nameInProse = regexp.MustCompile("`[^`\n]+`|\\]\\([^)\\s]+\\)|connection refused")
+
+// nonstandardTerms returns a message for each word of text that terms lists.
+func nonstandardTerms(text string) (problems []string) {
+	text = nameInProse.ReplaceAllString(text, "_")
+	for i, pattern := range termPatterns {
+		for _, at := range pattern.FindAllStringSubmatchIndex(text, -1) {
+			line := 1 + strings.Count(text[:at[2]], "\n")
+			problems = append(problems, fmt.Sprintf("%d: %q: use %s", line, text[at[2]:at[3]], terms[i][1]))
+		}
+	}
+	return problems
+}
+
+// longLines returns a message for each line of prose that is too wide. Tables and code cannot be wrapped.
+func longLines(page string) (problems []string) {
+	page = fencedBlock.ReplaceAllStringFunc(page, func(block string) string {
+		return strings.Repeat("\n", strings.Count(block, "\n"))
+	})
+	for i, line := range strings.Split(page, "\n") {
+		columns := utf8.RuneCountInString(line)
+		if columns > columnsMax && !strings.HasPrefix(line, "|") && !strings.HasPrefix(line, "![") && !strings.HasPrefix(line, "    ") {
+			problems = append(problems, fmt.Sprintf("%d: %d columns: wrap it at %d", i+1, columns, columnsMax))
+		}
+	}
+	return problems
+}
+
+func TestDocumentsUseStandardTermsAndShortLines(t *testing.T) {
+	root := root(t)
+	for _, page := range pages(t, root) {
+		if slices.Contains(uncheckedPages, page) {
+			continue
+		}
+		text := read(t, filepath.Join(root, page))
+		for _, problem := range slices.Concat(nonstandardTerms(text), longLines(text)) {
+			t.Errorf("%s:%s", page, problem)
+		}
+	}
+}
+
+func TestStyleProblemsAreReported(t *testing.T) {
+	long := strings.Repeat("é", columnsMax)
+	page := "`--founders` and [rules](folder.md) in host-refuses, connection refused\nThe Folder is under\nway.\n" +
+		"```\nnobody " + long + "\n```\n| " + long + " |\n" + long + "\n" + long + "."
+	want := []string{
+		`2: "under\nway": use in flight, in progress`, `2: "Folder": use directory`, `5: "nobody": use the noun`,
+		"9: 121 columns: wrap it at 120",
+	}
+	if got := slices.Concat(nonstandardTerms(page), longLines(page)); !slices.Equal(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
