@@ -191,3 +191,13 @@ func TestCertificateNearExpiryIsOnlyAWarning(t *testing.T) {
 		}
 	}
 }
+
+func TestClusterInfoFailsWithoutAMajority(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	c.expect(c.all[0], "CLUSTER INFO", "cluster_state:ok")
+	c.all[1].kill()
+	if got := connect(t, c.all[0].clients).call("CLUSTER", "INFO"); !strings.Contains(got, "cluster_state:fail") {
+		t.Error(got)
+	}
+}

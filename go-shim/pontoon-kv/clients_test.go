@@ -1,0 +1,94 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"io"
+	"net"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+)
+
+// TestRealClients runs client libraries with their default settings. Each sends a pipeline and a
+// transaction, prints "ready", and waits for a line. The leader is then killed, and the client repeats
+// its work until it succeeds. Clients begin at a load balancer that follows the leader; in cluster mode
+// they then connect to the servers. .ci/test-redis installs them in PONTOON_CLIENTS.
+func TestRealClients(t *testing.T) {
+	dir := os.Getenv("PONTOON_CLIENTS")
+	if dir == "" {
+		t.Skip("run .ci/test-redis")
+	}
+	programs := [][]string{
+		{"bash", "testdata/clients/client.sh"},
+		{"env", "PYTHONPATH=" + filepath.Join(dir, "py"), "python3", "testdata/clients/client.py"},
+		{"node", filepath.Join(dir, "client.mjs"), "ioredis"},
+		{"node", filepath.Join(dir, "client.mjs"), "node-redis"},
+		{filepath.Join(dir, "go-redis")},
+	}
+	for _, password := range []string{"", "secret"} {
+		t.Run("password="+password, func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, 3)
+			if password != "" {
+				c.must(os.WriteFile(c.path("password", 0), []byte(password), 0o600))
+				for _, p := range c.all {
+					p.kill()
+					c.start(p, "-password-file", c.path("password", 0))
+				}
+			}
+			var leader atomic.Pointer[process]
+			findLeader := func() {
+				c.until("a leader", func() bool {
+					return slices.ContainsFunc(c.all, func(p *process) bool {
+						info, _ := ask(p.clients, access{password: password}, "INFO")
+						if strings.Contains(info, "role:leader") {
+							leader.Store(p)
+						}
+						return leader.Load() == p && !p.hasExited()
+					})
+				})
+			}
+			findLeader()
+			balancer, err := net.Listen("tcp", free(t))
+			c.must(err)
+			defer balancer.Close()
+			go func() {
+				forwarder := &proxy{links: map[*link]bool{}}
+				for conn, err := balancer.Accept(); err == nil; conn, err = balancer.Accept() {
+					go forwarder.forward(conn, leader.Load().clients)
+				}
+			}()
+			host, port, _ := net.SplitHostPort(balancer.Addr().String())
+
+			ctx, cancel := context.WithTimeout(context.Background(), 3*time.Minute)
+			defer cancel()
+			var steps [2][]func()
+			for _, program := range programs {
+				for _, mode := range []string{"plain", "cluster"} {
+					client, log := exec.CommandContext(ctx, program[0], slices.Concat(program[1:], []string{mode, host, port, password})...), &strings.Builder{}
+					client.Stderr = log
+					in, _ := client.StdinPipe()
+					out, _ := client.StdoutPipe()
+					c.must(client.Start())
+					bufio.NewReader(out).ReadString('\n') // one at a time: they have short default timeouts
+					steps[0] = append(steps[0], func() { io.WriteString(in, "\n") })
+					steps[1] = append(steps[1], func() {
+						if err := client.Wait(); err != nil {
+							t.Errorf("%s, %s: %v\n%s", program, mode, err, log.String()[max(0, log.Len()-700):])
+						}
+					})
+				}
+			}
+			failover := []func(){func() { leader.Load().kill() }}
+			for _, step := range slices.Concat(failover, steps[0], []func(){findLeader}, steps[1]) {
+				step()
+			}
+		})
+	}
+}

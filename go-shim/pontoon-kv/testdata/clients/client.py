@@ -1,0 +1,28 @@
+"""usage: client.py plain|cluster HOST PORT PASSWORD. clients_test.go describes the dialogue."""
+import sys
+import time
+
+import redis
+
+mode, host, port, password = sys.argv[1:]
+kind = redis.RedisCluster if mode == "cluster" else redis.Redis
+client = kind(host=host, port=int(port), password=password or None)
+
+
+def work(key: str) -> None:
+    for transaction in (False, True):
+        replies = client.pipeline(transaction=transaction).set(key, "1").incr(key).get(key).execute()
+        assert replies[0] in (True, b"OK") and replies[1:] == [2, b"2"], replies
+
+
+work("python-" + mode)
+print("ready", flush=True)
+input()
+while True:
+    try:
+        assert client.get("python-" + mode) == b"2"
+        work("python-after-" + mode)
+        break
+    except (redis.RedisError, redis.exceptions.RedisClusterException) as error:
+        print(repr(error), file=sys.stderr)
+        time.sleep(0.2)
