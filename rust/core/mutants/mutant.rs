@@ -103,6 +103,7 @@ mutants! {
     ServesOtherHistory = "serves-other-history", "rule 69: a follower whose committed log contradicts its leader's keeps running";
     DropsLogTail = "drops-log-tail", "rule 70: a snapshot compacts the tail that should stay behind it";
     EarlyEntriesUnwritten = "early-entries-unwritten", "rule 71: entries that were sent during a write are not written until the next heartbeat";
+    IgnoresInflightBytes = "ignores-inflight-bytes", "rule 72: entries are sent beyond the limit of bytes in flight";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

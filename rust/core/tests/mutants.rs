@@ -97,6 +97,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("heartbeat-aborts-transfer", "traps::rule_36_appends_do_not_abort_a_transfer"),
     ("drops-log-tail", "log_tail::rule_70_a_follower_within_the_tail_gets_entries"),
     ("early-entries-unwritten", "early::rule_71_the_next_batch_writes_entries_that_were_sent_early"),
+    ("ignores-inflight-bytes", "pipeline::rule_72_bytes_in_flight_are_limited"),
     ("compact-under-transfer", "snapshots::the_log_after_a_snapshot_under_way_is_kept"),
     ("noop-in-lab", "traps::rule_57_commands_have_consecutive_indexes_from_1"),
     ("only-latest-answer", "long_lines::a_conflicting_log_is_repaired"),

@@ -49,6 +49,8 @@ pub(crate) enum Purpose {
     LogTail,
     /// Whether hosts replicate while a batch is outstanding.
     Early,
+    /// The limit of bytes in flight.
+    InflightBytes,
 }
 
 /// The generator for decision number `nth` of its kind.

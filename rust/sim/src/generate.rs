@@ -19,6 +19,8 @@ impl Plan {
         let mut rng = dice(seed, Purpose::Plan, 0, 0);
         let mut setup = setup(&mut rng);
         setup.sends_early = chance(&mut dice(seed, Purpose::Early, 0, 0), 400);
+        let limits = [0, 0, 0, 0, 0, 0, 1, 500];
+        setup.inflight_bytes = pick(&mut dice(seed, Purpose::InflightBytes, 0, 0), &limits);
         let mut service_rng = dice(seed, Purpose::Service, 0, 0);
         if setup.profile == Profile::Service {
             changes::set_up(&mut service_rng, &mut setup);
@@ -110,6 +112,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
         drift_ppm: pick(rng, &[0, 200, 20_000]),
         busy_recovery: false,
         sends_early: false,
+        inflight_bytes: 0,
         service: Service {
             founders: 0,
             founded_by_entry: false,

@@ -199,6 +199,9 @@ pub(crate) struct Setup {
     pub(crate) busy_recovery: bool,
     /// Hosts replicate while a batch is outstanding (rule 71).
     pub(crate) sends_early: bool,
+    /// The limit of bytes in flight to a follower; 0 is none (rule 72).
+    #[serde(default)]
+    pub(crate) inflight_bytes: usize,
     pub(crate) service: Service,
 }
 

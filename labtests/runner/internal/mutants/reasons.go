@@ -74,6 +74,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"bootstraps-again":            noIdentity,
 	"serves-other-history":        noIdentity,
 	"drops-log-tail":              "the lab profile keeps no tail of the log",
+	"ignores-inflight-bytes":      "the lab profile sets no limit of bytes in flight",
 	"early-entries-unwritten":     syncedDisk,
 	"compact-under-transfer":      "the next snapshot brings what was compacted: " + slowOnly,
 }}

@@ -62,7 +62,7 @@ impl Pace {
     }
 
     /// When the next request is due. Heartbeats continue when the pipeline is full (rule 32).
-    #[inline]
+    #[inline(always)]
     pub(crate) fn due_ms(&self, config: &Config, progress: &Progress, last_index: Index, commit: Index) -> u64 {
         let Some(sent_ms) = self.sent_ms.filter(|_| !self.is_urgent) else {
             return 0;

@@ -111,7 +111,7 @@ impl Progress {
         self.inflight.len()
     }
 
-    /// Whether the limits of requests and of bytes in flight allow another request with entries.
+    /// Whether the limits of requests and of bytes in flight allow another request with entries (rule 72).
     #[inline]
     pub(crate) fn has_room(&self, config: &Config) -> bool {
         let bytes = || self.inflight.iter().map(|sent| sent.bytes).sum::<usize>();

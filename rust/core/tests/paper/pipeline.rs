@@ -317,9 +317,9 @@ fn a_long_entry_is_not_repeated_at_once() {
     assert_eq!(repeated, 2, "in nine seconds");
 }
 
-/// Rule 32: entries wait while the limit of bytes in flight is reached.
+/// Rule 72: entries wait while the limit of bytes in flight is reached.
 #[test]
-fn rule_32_bytes_in_flight_are_limited() {
+fn rule_72_bytes_in_flight_are_limited() {
     let mut server = server().tune(|c| c.coalesce_ms = 0).lead();
     server.raft.set_max_inflight_bytes(2 * 33);
     server.is_acked_by(2).is_acked_by(3).sent();

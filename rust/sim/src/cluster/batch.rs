@@ -157,6 +157,9 @@ impl Cluster {
         if matches!(message, Message::AppendEntries(_) | Message::InstallSnapshot(_)) {
             let server = &mut self.servers[at];
             let is_snapshot = matches!(message, Message::InstallSnapshot(_));
+            if let (Message::AppendEntries(m), Some(longest)) = (message, &mut server.watch.longest_request) {
+                *longest = m.entries.len().max(*longest);
+            }
             let checked = server.watch.said(at, to, ticket, is_snapshot);
             self.check(checked);
         }

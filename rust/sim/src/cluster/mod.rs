@@ -200,7 +200,7 @@ impl Cluster {
         scenario: &mut Scenario,
         at: usize,
         config: Config,
-        tail_bytes: usize,
+        (tail_bytes, inflight_bytes): (usize, usize),
         clock_us: u64,
     ) {
         let server = &mut self.servers[at];
@@ -214,6 +214,8 @@ impl Cluster {
         let disk = restored.clone();
         let mut raft = Raft::new(config, restored, now_ms).expect("a disk holds what was written to it");
         raft.set_log_tail_bytes(tail_bytes);
+        raft.set_max_inflight_bytes(inflight_bytes);
+        server.watch.longest_request = (inflight_bytes == 1).then_some(0);
         let status = raft.status();
         server.watch.has_whole_log = tail_bytes == usize::MAX && status.snapshot_index == 0;
         server.told = Told::new(at, &disk, status.commit_index);

@@ -139,7 +139,10 @@ impl Server {
         self.open.check_idle(at)?;
         let raft = self.raft.as_ref().expect("the caller saw it running");
         match self.status.role {
-            Role::Leader => self.watch.check_idle(at, raft.deadline_ms(), Seats::of(raft.members())),
+            Role::Leader => {
+                self.watch.check_inflight(at, raft)?;
+                self.watch.check_idle(at, raft.deadline_ms(), Seats::of(raft.members()))
+            }
             _ => Ok(()),
         }
     }

@@ -2,7 +2,7 @@
 
 use std::collections::VecDeque;
 
-use pontoon_core::{Ballot, Config, NodeId, Profile, ReadState, RequestVote, Role, Status, Term};
+use pontoon_core::{Ballot, Config, NodeId, PeerMode, Profile, Raft, ReadState, RequestVote, Role, Status, Term};
 
 use crate::invariant::election_timer::Kind;
 use crate::invariant::seats::Seats;
@@ -20,6 +20,8 @@ pub(super) struct Watch {
     snapshots_by_reference: bool,
     /// Its tail has no limit and reaches back to the first entry, so it never needs to send a snapshot.
     pub(super) has_whole_log: bool,
+    /// The most entries that it has sent in one request, if its limit allows only one in flight.
+    pub(super) longest_request: Option<usize>,
     heartbeat_ms: u64,
     timeout_ms: u64,
     longest_timeout_ms: u64,
@@ -52,6 +54,7 @@ impl Watch {
             read_lease: config.read_lease,
             snapshots_by_reference: config.snapshots_by_reference,
             has_whole_log: false,
+            longest_request: None,
             heartbeat_ms: config.heartbeat_interval_ms,
             timeout_ms: config.election_timeout_ms_min,
             longest_timeout_ms: config.election_timeout_ms_max,
@@ -207,6 +210,21 @@ impl Watch {
             .filter(|peer| *peer != at && self.called_ms < self.heard_ms[*peer] + self.longest_timeout_ms);
         self.members
             .is_quorum(others.fold(1 << at, |heard, peer| heard | 1 << peer))
+    }
+
+    /// With a limit of one byte, a follower has at most one request of entries in flight (rule 72).
+    pub(super) fn check_inflight(&self, at: usize, raft: &Raft) -> Checked {
+        let Some(longest) = self.longest_request else {
+            return Ok(());
+        };
+        let mut pipelined = raft.peers().into_iter().filter(|peer| peer.mode == PeerMode::Replicate);
+        pipelined.try_for_each(|peer| {
+            let entries = peer.next_index - 1 - peer.match_index;
+            liveness::require(entries <= longest as u64, || {
+                let (leader, follower) = (name(at), name(peer.id as usize - 1));
+                format!("{leader} has {entries} entries in flight to {follower}, more than one request (rule 72)")
+            })
+        })
     }
 
     /// A leader without work means to be heard by every member in time (§5.2).

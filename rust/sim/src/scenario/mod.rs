@@ -140,7 +140,8 @@ impl Scenario {
         let clock_us = between(rng, (0, 1 << 40));
         let drift = self.plan.setup.drift_ppm;
         let ppm = between(rng, (0, 2 * drift.unsigned_abs())) as i64 - drift;
-        cluster.start(self, at, config, self.plan.setup.service.log_tail_bytes, clock_us);
+        let limits = (self.plan.setup.service.log_tail_bytes, self.plan.setup.inflight_bytes);
+        cluster.start(self, at, config, limits, clock_us);
         self.set_rate(cluster, at, ppm);
     }
 
