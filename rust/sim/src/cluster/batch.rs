@@ -70,10 +70,10 @@ impl Cluster {
 
     /// Sends what need not wait for the outstanding batch (rule 71). Returns whether there was any.
     fn send_early(&mut self, scenario: &mut Scenario, at: usize) -> bool {
-        let early = self.input(at, |raft, now_ms| raft.take_early(now_ms));
+        let (early, last_index) = self.input(at, |raft, now_ms| (raft.take_early(now_ms), raft.status().last_index));
         let is_any = !early.is_empty();
         for outgoing in early {
-            let checked = self.oracle.sent_early(at, &outgoing);
+            let checked = self.oracle.sent_early(at, &outgoing, last_index);
             self.check(checked);
             self.send(scenario, at, outgoing);
             if self.springs(scenario, at, CrashPoint::AmidEarlySends) {

@@ -58,9 +58,9 @@ impl LogMatching {
     }
 
     /// An AppendEntries shows what stands in its leader's log.
-    pub(crate) fn sent(&self, server: usize, index: Index, says: u64, log: Option<Link>) -> Checked {
-        PROPERTY.require(log.is_some_and(|link| link.term == says), || {
-            let (server, has) = (name(server), log.map(|link| link.term));
+    pub(crate) fn sent(&self, server: usize, index: Index, says: u64, has: Option<u64>) -> Checked {
+        PROPERTY.require(has == Some(says), || {
+            let server = name(server);
             format!("{server} sends term {says} at index {index}, where its log has {has:?}")
         })
     }
@@ -88,8 +88,8 @@ mod tests {
         assert!(matching.written(2, 1, link(2, 12)).is_ok());
         assert!(matching.written(2, 1, link(2, 13)).is_err());
         assert!(matching.written(0, 1, link(1, 13)).is_err());
-        assert!(matching.sent(0, 1, 2, Some(link(2, 12))).is_ok());
-        assert!(matching.sent(0, 1, 1, Some(link(2, 12))).is_err());
+        assert!(matching.sent(0, 1, 2, Some(2)).is_ok());
+        assert!(matching.sent(0, 1, 1, Some(2)).is_err());
         assert!(matching.sent(0, 1, 1, None).is_err());
     }
 }

@@ -11,9 +11,10 @@ use super::transfer;
 impl Oracle {
     /// A leader's request leaves while a batch is outstanding. It may carry entries that no batch
     /// has had yet, but its term must be durable (rule 71).
-    pub(crate) fn sent_early(&mut self, at: usize, outgoing: &Outgoing) -> Checked {
+    pub(crate) fn sent_early(&mut self, at: usize, outgoing: &Outgoing, last_index: Index) -> Checked {
         let view = &mut self.servers[at];
         let message = &outgoing.envelope.message;
+        view.early_end = (message.term(), last_index);
         if let Message::AppendEntries(m) = message {
             for (before, entry) in (m.prev_log_index..).zip(&m.entries) {
                 if let (Some(link), None) = (view.known(before), view.known(before + 1)) {
@@ -37,20 +38,29 @@ impl Oracle {
         let to = outgoing.envelope.to as usize - 1;
         match &outgoing.envelope.message {
             Message::AppendEntries(m) => {
-                self.matching
-                    .sent(at, m.prev_log_index, m.prev_log_term, view.known(m.prev_log_index))?;
+                self.matching.sent(
+                    at,
+                    m.prev_log_index,
+                    m.prev_log_term,
+                    view.term_at(m.prev_log_index, m.term),
+                )?;
                 let (last, count) = (m.entries.last(), m.entries.len() as Index);
                 match last {
                     Some(last) => {
                         let index = m.prev_log_index + count;
-                        self.matching.sent(at, index, last.term, view.known(index))
+                        self.matching.sent(at, index, last.term, view.term_at(index, m.term))
                     }
                     None => Ok(()),
                 }
             }
             Message::InstallSnapshot(m) => {
                 let log = self.committed.log.get(m.last_included_index);
-                self.matching.sent(at, m.last_included_index, m.last_included_term, log)
+                self.matching.sent(
+                    at,
+                    m.last_included_index,
+                    m.last_included_term,
+                    log.map(|link| link.term),
+                )
             }
             // A PreVote speaks of a term that has not begun, and binds nobody.
             Message::RequestVote(m) if m.ballot == Ballot::PreVote => Ok(()),

@@ -27,6 +27,8 @@ pub(super) struct View {
     pub(super) durable: Shadow,
     /// The entries after `written` that it has sent as a leader (rule 71).
     pub(super) unwritten: Vec<Link>,
+    /// Its term and last index when it last sent a request during a write.
+    pub(super) early_end: (Term, Index),
     hard_state: HardState,
     pub(super) durable_hard_state: HardState,
     /// The latest batch changed the log from here on.
@@ -58,6 +60,13 @@ impl View {
             None => self.written.get(index),
         }
     }
+
+    /// The term at `index` in the log of this server, which leads `term`. A probe that leaves during
+    /// a write can name an entry that was in no batch and no message yet. The leader appended that itself.
+    pub(super) fn term_at(&self, index: Index, term: Term) -> Option<Term> {
+        let is_own = index > self.written.last_index() && self.early_end.0 == term && index <= self.early_end.1;
+        self.known(index).map(|link| link.term).or(is_own.then_some(term))
+    }
 }
 
 /// All properties of one run.
@@ -83,6 +92,7 @@ impl Oracle {
             written: Shadow::new(),
             durable: Shadow::new(),
             unwritten: Vec::new(),
+            early_end: (0, 0),
             hard_state: HardState::default(),
             durable_hard_state: HardState::default(),
             changed_from: Index::MAX,
