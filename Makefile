@@ -22,7 +22,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
 .PHONY: help tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
-        test-compat test-install test-go-versions test-platforms \
+        test-redis test-compat test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check fix header compare bench mutants sim fuzz sanitize search soak clean
 
 help: ## list the targets
@@ -141,6 +141,9 @@ test-2026: tools labrun ## the 2026 lab, whose servers are processes: about ten 
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part rsm)
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part kv)
 
+test-redis: tools ## pontoon-kv against redis-server and five real clients, and with -race (needs pip and npm)
+	@.ci/test-redis
+
 test-compat: ## check that the Go and C API and the make targets of the first release still hold
 	@.ci/compat
 
@@ -204,6 +207,7 @@ check: shimlib ## run the linters and check the formatting
 	$(CARGO) fmt --manifest-path rust/fuzz/Cargo.toml --check
 	$(CARGO) update --workspace --locked --quiet --manifest-path rust/fuzz/Cargo.toml
 	$(CARGO) clippy --workspace --all-targets --all-features --quiet -- -D warnings
+	$(CARGO) clippy -p pontoon-core --quiet -- -D warnings
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
 	$(CARGO) fmt --manifest-path rust/labrun/Cargo.toml --check
 	LABRUN_PROGRAM=/dev/null $(CARGO) clippy --manifest-path rust/labrun/Cargo.toml --target-dir target --locked --quiet -- -D warnings
