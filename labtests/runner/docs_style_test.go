@@ -12,9 +12,6 @@ import (
 
 const columnsMax = 120
 
-// uncheckedPages still have style problems. Remove a page from this list when it passes.
-var uncheckedPages = []string{"docs/operations.md", "docs/pontoon-kv.md", "docs/replay.md"}
-
 // terms maps words that the documentation avoids to the standard term. Words that also have an
 // ordinary meaning, such as "line" or "end", cannot be checked.
 var terms = [][2]string{
@@ -99,9 +96,6 @@ func longLines(page string) (problems []string) {
 func TestDocumentsUseStandardTermsAndShortLines(t *testing.T) {
 	root := root(t)
 	for _, page := range pages(t, root) {
-		if slices.Contains(uncheckedPages, page) {
-			continue
-		}
 		text := read(t, filepath.Join(root, page))
 		for _, problem := range slices.Concat(nonstandardTerms(text), longLines(text)) {
 			t.Errorf("%s:%s", page, problem)
