@@ -18,7 +18,13 @@ var (
 	badName            = failure("ERR Client names cannot contain spaces, newlines or special characters.")
 )
 
+// release is the version that make dist sets through the linker.
+var release string
+
 func version() string {
+	if release != "" {
+		return release
+	}
 	if info, ok := debug.ReadBuildInfo(); ok {
 		for _, setting := range info.Settings {
 			if setting.Key == "vcs.revision" && info.Main.Version == "(devel)" {
