@@ -117,3 +117,23 @@ func TestExplainRefuses(t *testing.T) {
 		}
 	}
 }
+
+func TestExplainReadsTheLogNextToTheTrace(t *testing.T) {
+	dir := t.TempDir()
+	file := fixture.Record(t, filepath.Join(dir, "TestBasic-001.trace"), 0, []trace.Event{
+		{Kind: trace.Send, Server: trace.None, Peer: 0, Message: &trace.Message{ID: 1, Method: "KVServer.Get", Text: "Key:k"}},
+		{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: "panic: runtime error: index out of range"},
+	})
+	const want = "(*Clerk).Get used index 3 with length 3, at kvraft/client.go:9."
+	if code, out, words := result(t, command(t, nil, "explain", file)); code != 0 || strings.Contains(out, want) {
+		t.Errorf("without a log: exit code %d, %s%s", code, out, words)
+	}
+	const log = "panic: runtime error: index out of range [3] with length 3\n\ngoroutine 7 [running]:\n" +
+		"6.5840/kvraft.(*Clerk).Get(0x1)\n\t/lab/src/kvraft/client.go:9 +0x26\n"
+	if err := os.WriteFile(filepath.Join(dir, "TestBasic-001.log"), []byte(log), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	if code, out, words := result(t, command(t, nil, "explain", file)); code != 0 || !strings.Contains(out, want) {
+		t.Errorf("with a log: exit code %d, %s%s", code, out, words)
+	}
+}

@@ -14,9 +14,10 @@ import (
 	"pontoon.dev/labrun/internal/timeline"
 )
 
-// Findings are what is wrong in a trace. The pages to read are named by where they are.
-func Findings(t *trace.Trace) []explain.Finding {
-	found := explain.Of(t)
+// Findings returns what is wrong in a trace, with full paths of the pages to read. Output is
+// what the test printed, or nil.
+func Findings(t *trace.Trace, output []byte) []explain.Finding {
+	found := explain.WithOutput(t, string(output))
 	for i := range found {
 		if page := &found[i].Rule.Read; *page != "" {
 			*page = filepath.Join(documents(), *page)

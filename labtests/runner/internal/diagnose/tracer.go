@@ -181,7 +181,7 @@ func (t *Tracer) explain(run *passes.Run) {
 		return
 	}
 	run.Unread = explain.Unread(recorded)
-	found := Findings(recorded)
+	found := Findings(recorded, run.Output)
 	title := fmt.Sprintf("%s, pass %d, %s", run.Test, run.Pass, t.title)
 	if more {
 		title += ", the beginning"

@@ -20,6 +20,7 @@ type run struct {
 	drop       map[int]bool  // and those that do not count
 	events     []trace.Event // those from begin to end, with indexes that count from 1
 	indexes    indexes
+	output     output
 	decoded    *decoded // the same events with their messages completed, and indexes as they were sent
 
 	n int // servers; 0 if not known

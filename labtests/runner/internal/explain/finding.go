@@ -38,13 +38,20 @@ type Finding struct {
 // what follows from a broken rule breaks others: the later ones are often consequences.
 // Suspicions come the most telling first. There are some beside broken rules only if
 // those did not end the test, and then the suspicions come first.
-func Of(t *trace.Trace) []Finding {
+func Of(t *trace.Trace) []Finding { return WithOutput(t, "") }
+
+// WithOutput is Of for a test whose output is known. A panic or a goroutine dump in it is used as evidence.
+func WithOutput(t *trace.Trace, printed string) []Finding {
 	if t == nil {
 		return nil
 	}
 	var all []Finding
-	for _, run := range runs(t) {
-		all = append(all, run.withService(run.findings())...)
+	tests := runs(t)
+	for i, run := range tests {
+		if i == len(tests)-1 && run.failed() { // only the last test can have ended the process
+			run.output = parseOutput(printed)
+		}
+		all = append(all, run.withServiceFault(run.withService(run.findings()))...)
 	}
 	return all
 }

@@ -101,7 +101,7 @@ func (r run) findings() []Finding {
 	var byGroup [][]Finding
 	for _, g := range groups {
 		own := newRun(g.Trace, 0, len(g.Trace.Events))
-		own.whole = r.whole
+		own.whole, own.output = r.whole, r.output
 		var found []Finding
 		for _, f := range own.judge() {
 			f = f.moved(func(at int) int { return r.begin + g.places[at] })

@@ -31,6 +31,7 @@ type backlog struct {
 // backlogs are those of all servers as the test fails, by number.
 func (c *cluster) backlogs() map[int]backlog {
 	all := map[int]backlog{}
+	saved := map[int]uint64{} // how far a restarted service may get its state from a snapshot
 	knows := func(e step, id int, commit uint64) {
 		p := all[id]
 		if p.commit <= p.received && commit > p.received {
@@ -43,9 +44,14 @@ func (c *cluster) backlogs() map[int]backlog {
 		if c.bad >= 0 && e.at >= c.bad {
 			break
 		}
+		if e.Kind == trace.Enter && e.Text == "Snapshot" || e.Kind == trace.Receive && (e.Flag || c.hiddenSnapshots) {
+			saved[e.Server] = max(saved[e.Server], e.Index)
+		}
 		k := c.calls[messageID(e)]
 		switch {
-		case e.Kind == trace.Make || e.Kind == trace.Kill:
+		case e.Kind == trace.Make:
+			all[e.Server] = backlog{received: saved[e.Server]}
+		case e.Kind == trace.Kill:
 			delete(all, e.Server)
 		case e.Kind == trace.Receive:
 			p := all[e.Server]

@@ -163,7 +163,7 @@ func (c *cluster) behind(d deed) (why string, witnesses []int) {
 // tellPanic is for an index that is not in a log. With gone it speaks only where the
 // message names one that is in a snapshot: that happens with every other server in order.
 func (c *cluster) tellPanic(report report, gone bool) {
-	if c.bad < 0 || c.ending() != crashed || c.ofService() || !outOfRange.MatchString(c.t.Events[c.bad].Text) {
+	if c.bad < 0 || c.panicExplained() || c.ending() != crashed || c.ofService() || !outOfRange.MatchString(c.t.Events[c.bad].Text) {
 		return
 	}
 	d, known := c.lastDeed()
@@ -190,14 +190,14 @@ func (c *cluster) panicAdvice(d deed) adjustment {
 		}
 		r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", pageBackingUp
 		r.Check = "Did nextIndex fall below 1, or is prevLogIndex or nextIndex past the end of the log? Look at the line that the panic names."
-		if negativeIndex.MatchString(c.failure()) {
+		if negativeIndex.MatchString(c.failure() + c.output.panicText) {
 			r.Check = "The index is negative. Did nextIndex fall below 1? Look at the line that the panic names."
 		}
 	}
 }
 
 func lookForExits(c *cluster, report report) {
-	if c.bad < 0 {
+	if c.bad < 0 || c.panicExplained() {
 		return
 	}
 	text, how := c.t.Events[c.bad].Text, c.ending()

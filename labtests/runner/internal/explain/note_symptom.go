@@ -105,13 +105,19 @@ func lookForRejectedSnapshot(c *cluster, report report) {
 	id, _ := strconv.Atoi(m[1])
 	want, _ := strconv.ParseUint(m[2], 10, 64)
 	got, _ := strconv.ParseUint(m[3], 10, 64)
-	var snapshot step
+	var snapshot, asked step
 	for e := range c.steps {
+		if e.at < c.bad && e.Server == id && e.Kind == trace.Enter && e.Text == "CondInstallSnapshot" && e.Index+1 == got {
+			asked = e
+		}
 		if e.at < c.bad && e.Server == id && e.Kind == trace.Receive && e.Flag && e.Index+1 == got && want < got {
 			snapshot = e
 		}
 	}
-	if snapshot.Event != nil {
+	if snapshot.Event != nil && asked.Event != nil {
+		report(asked, []int{id}, []int{snapshot.at}, "Server %d delivered a snapshot up to index %d, and the test called CondInstallSnapshot. The test still expected index %d afterwards, so the call returned false. Raft continued with index %d as if the snapshot were installed.",
+			id, snapshot.Index, want, got, adjustment(func(r *Rule) { r.Title = "CondInstallSnapshot rejected a snapshot that Raft had installed" }))
+	} else if snapshot.Event != nil {
 		report(snapshot, []int{id}, nil, "Server %d delivered a snapshot up to index %d, and then index %d. The test still expected index %d, so it did not install the snapshot.", id, snapshot.Index, got, want)
 	}
 }

@@ -67,7 +67,7 @@ var applyOrder = check{
 	Rule{
 		ID: "apply-order", Title: "Entries were applied out of order", Section: "§5.3, Figure 2 (Rules for Servers, lastApplied)",
 		Says:  "A server applies each entry once, in index order. After a snapshot it continues with the next index.",
-		Check: "Does only one goroutine send on applyCh? Does lastApplied advance with every entry and snapshot, and never go back?",
+		Check: "Does only one goroutine send on applyCh, and only one receive? Does lastApplied advance with every entry and snapshot, and never go back?",
 		Read:  pageApplies,
 	}, watchApplyOrder,
 }

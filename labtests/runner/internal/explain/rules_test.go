@@ -56,8 +56,11 @@ const refused = seen + `
 
 func TestEachRule(t *testing.T) {
 	covered := map[string]bool{}
-	for _, rule := range serviceRules { // see TestServiceFailuresAreExplained
+	for _, rule := range serviceRules { // see TestServiceFailuresAreExplained and TestServiceFaultsAreNamed
 		covered[rule.ID] = true
+	}
+	for _, ex := range raftCauses {
+		covered[ex.rule] = true
 	}
 	for _, ex := range examples() {
 		covered[ex.rule] = true

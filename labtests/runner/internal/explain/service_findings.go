@@ -34,7 +34,10 @@ var (
 		Says:  "If Raft delivers the same commands in the same order to every server, a wrong result comes from the service or its clerk.",
 		Check: "Check duplicate detection, the contents of snapshots, and how a reply is matched to its request.",
 	}
-	serviceRules = []Rule{appliedTwice, writeLost, staleRead, replicasDiverge, serviceFault}
+	serviceRules = []Rule{
+		appliedTwice, writeLost, staleRead, replicasDiverge, getAbandoned, wrongOperation,
+		handlerStuck, requestRejected, snapshotUnwanted, serviceIndex, decodeFailed, serviceFault,
+	}
 )
 
 // withService adds the explanation of a wrong result to the findings about Raft. It comes
@@ -45,6 +48,9 @@ func (r *run) withService(found []Finding) []Finding {
 	}
 	raftAtFault := len(found) > 0 && !found[0].Harmless
 	h := newHistory(r)
+	if f, abandoned := h.abandonedRead(); abandoned {
+		return headline(f, found)
+	}
 	f, explained := h.explain()
 	difference := ""
 	if m, named := mismatchOf(r.failure()); named {
@@ -138,6 +144,9 @@ func (h *history) whyMissing(f *Finding, a anomaly, entries []logEntry) string {
 	witness := h.lastReadWith(a)
 	switch {
 	case h.moved(a):
+		if early, found := h.earlyHandover(f, a); found {
+			return text + early
+		}
 		f.Rule.Title = "An acknowledged write was lost when its shard moved"
 		f.Rule.Check = "Does the old group stop accepting writes before it sends the shard? Is the shard installed only once for each configuration? Is the configuration in the snapshot?"
 		return text + " The shard moved between groups in that time."

@@ -171,7 +171,7 @@ func (w *writer) finding(f Finding, v View, sound bool) {
 	switch {
 	case f.Rule.ID == leaderLost.rule.ID && sound:
 		w.line("No rule of Raft was violated.")
-	case ofService && f.Rule.ID != serviceFault.ID:
+	case ofService && sound && f.Rule.ID != serviceFault.ID:
 		w.line("Raft delivered the same log to every server, so the fault is probably in the service.")
 	}
 	w.line("")

@@ -73,13 +73,27 @@ func Command(_ context.Context, args []string) error {
 	if o.events {
 		return writeEvents(os.Stdout, t)
 	}
-	found := diagnose.Findings(t)
+	found := diagnose.Findings(t, readLog(o.paths[0]))
 	if o.html != "" {
 		if err := diagnose.WritePage(o.html, t, found, filepath.Base(o.paths[0])); err != nil {
 			return err
 		}
 	}
 	return explain.WriteView(os.Stdout, t, found, o.view)
+}
+
+// maxLog is the size above which a file is not a log of labrun test, which keeps 16 MB of output.
+const maxLog = 64 << 20
+
+// readLog returns the log that labrun test keeps next to a trace, or nil if there is none.
+func readLog(tracePath string) []byte {
+	tracePath = filepath.Clean(tracePath)
+	path := strings.TrimSuffix(tracePath, filepath.Ext(tracePath)) + ".log"
+	if info, err := os.Stat(path); err != nil || !info.Mode().IsRegular() || info.Size() > maxLog {
+		return nil
+	}
+	text, _ := os.ReadFile(path) // the trace can be explained without it
+	return text
 }
 
 // readTrace reads a trace of one test, or of one cluster, of which each process has

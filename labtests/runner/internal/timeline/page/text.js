@@ -30,7 +30,7 @@ function describeEvent(e) {
     case KIND.Enter: return who + ": a call of " + callOf(e) + " begins";
     case KIND.Leave: return who + ": a call of " + callOf(e) + " ends";
     case KIND.Timeout: return who + " waited too long for a leader of term " + e.term;
-    case KIND.TimerReset: return who + " sets its election timer anew" + (e.peer >= 0 && e.peer !== e.server ? ", because of " + server(e.peer) : "");
+    case KIND.TimerReset: return who + " resets its election timer" + (e.peer >= 0 && e.peer !== e.server ? ", because of " + server(e.peer) : "");
     case KIND.RoleChange: return who + " is now " + roleText({ role: e.role, term: e.term });
     case KIND.Vote: return who + " votes for " + (e.peer === e.server ? "itself" : server(e.peer)) + " in term " + e.term;
     case KIND.Append: return who + " appends " + entriesOf(e.index, e.last) + " of term " + e.logTerm + (e.peer >= 0 && e.peer !== e.server ? " from " + server(e.peer) : "");

@@ -1,0 +1,126 @@
+package explain
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// output is what a failed test printed when its process ended: a panic or a goroutine dump.
+type output struct {
+	panicText  string // the whole first line of the panic; the trace may have only a part of it
+	goroutines []goroutine
+}
+
+// goroutine is a stack without the frames of the runtime, the testing package and labrun.
+type goroutine struct {
+	state  string // such as "chan receive"
+	frames []frame
+}
+
+type frame struct {
+	function string // such as "(*Clerk).Get"
+	place    string // such as "kvraft/client.go:122"
+}
+
+var (
+	// timeStamp starts each line in the log of a seeded run.
+	timeStamp     = regexp.MustCompile(`^ *\d+\.\d{6} `)
+	goroutineLine = regexp.MustCompile(`^goroutine \d+ .*?\[([^\],(]+).*\]:$`)
+	placeLine     = regexp.MustCompile(`^\s+(\S.*\.go:\d+)( .*)?$`)
+	foreignFrame  = regexp.MustCompile(`^(created by |panic\(|(runtime|testing|sync|time|reflect|internal|pontoon)[./])`)
+	serviceFile   = regexp.MustCompile(`^(kv|shard|lock|rsm)[\w.-]*/`)
+	harnessFile   = regexp.MustCompile(`(/config|[/_]test)\.go:`)
+)
+
+func parseOutput(text string) output {
+	var o output
+	previous := ""
+	for line := range strings.Lines(text) {
+		line = strings.TrimRight(line, "\r\n")
+		if len(o.goroutines) == 0 && !strings.Contains(line, "panic: ") && !strings.Contains(line, "goroutine ") {
+			continue
+		}
+		line = timeStamp.ReplaceAllString(line, "")
+		if strings.HasPrefix(line, "panic: ") && o.panicText == "" {
+			o = output{panicText: line} // earlier stacks were printed by the code under test
+		} else if m := goroutineLine.FindStringSubmatch(line); m != nil {
+			o.goroutines = append(o.goroutines, goroutine{state: strings.TrimSpace(m[1])})
+		} else if m := placeLine.FindStringSubmatch(line); m != nil && len(o.goroutines) > 0 && !foreignFrame.MatchString(previous) {
+			g := &o.goroutines[len(o.goroutines)-1]
+			g.frames = append(g.frames, frame{functionName(previous), path.Join(path.Base(path.Dir(m[1])), path.Base(m[1]))})
+		}
+		previous = line
+	}
+	return o
+}
+
+// functionName removes the package and the arguments from a line of a stack trace.
+func functionName(line string) string {
+	if at := strings.LastIndexByte(line, '('); at > 0 {
+		line = line[:at]
+	}
+	_, name, _ := strings.Cut(path.Base(line), ".")
+	return name
+}
+
+// ofService reports whether a frame is in the student's service or clerk.
+func (f frame) ofService() bool {
+	return serviceFile.MatchString(f.place) && !harnessFile.MatchString(f.place)
+}
+
+// handlesRPC reports whether labrpc started the goroutine for a request.
+func (g goroutine) handlesRPC() bool {
+	return slices.ContainsFunc(g.frames, func(f frame) bool { return strings.HasSuffix(f.function, ".dispatch") })
+}
+
+// panicking returns the goroutine that panicked, if its stack was printed.
+func (o output) panicking() (goroutine, bool) {
+	if o.panicText == "" || len(o.goroutines) == 0 || len(o.goroutines[0].frames) == 0 {
+		return goroutine{}, false
+	}
+	return o.goroutines[0], true
+}
+
+var (
+	indexAndLength = regexp.MustCompile(`index out of range \[(\d+)\] with length (\d+)`)
+	negativeNumber = regexp.MustCompile(`(?i)(?:out of range \[:?|index[ :=(]*)(-\d+)`)
+)
+
+// indexPastEnd returns the numbers of a panic at an index that is too high.
+func (o output) indexPastEnd() (index, length uint64, found bool) {
+	m := indexAndLength.FindStringSubmatch(o.panicText)
+	if m == nil {
+		return 0, 0, false
+	}
+	index, _ = strconv.ParseUint(m[1], 10, 64)
+	length, _ = strconv.ParseUint(m[2], 10, 64)
+	return index, length, true
+}
+
+// indexBelowZero returns the index of a panic at a negative index.
+func (o output) indexBelowZero() (index int64, found bool) {
+	m := negativeNumber.FindStringSubmatch(o.panicText)
+	if m == nil {
+		return 0, false
+	}
+	index, err := strconv.ParseInt(m[1], 10, 64)
+	return index, err == nil
+}
+
+// blockedHandler returns where the handlers of an RPC method wait, if they all wait at one line.
+func (o output) blockedHandler(method string) (at frame, state string, found bool) {
+	name := ")." + method[strings.LastIndexByte(method, '.')+1:]
+	for _, g := range o.goroutines {
+		if !g.handlesRPC() || !slices.ContainsFunc(g.frames, func(f frame) bool { return f.ofService() && strings.HasSuffix(f.function, name) }) {
+			continue
+		}
+		if found && g.frames[0] != at {
+			return frame{}, "", false
+		}
+		at, state, found = g.frames[0], g.state, true
+	}
+	return at, state, found
+}
