@@ -185,7 +185,7 @@ var negativeIndex = regexp.MustCompile(`\[:?-\d+`)
 // panicAdvice fits the panic rule to the index, and to whether the server has a snapshot.
 func (c *cluster) panicAdvice(d deed) adjustment {
 	return func(r *Rule) {
-		if d.snapshot.Event != nil {
+		if d.snapshot.Event != nil || c.server(d.server).installed > 0 {
 			return
 		}
 		r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", pageBackingUp
