@@ -130,6 +130,7 @@ import (
 	"log"
 	"os"
 	"strings"
+	"time"
 )
 
 // planted tells whether a bug is among those that are asked for.
@@ -146,6 +147,14 @@ func saved(snapshot []byte) []byte {
 	return snapshot
 }
 
+// travel makes a vote request slower than the jitter of timers. Otherwise the first of the
+// servers with equal timeouts usually wins, and the test passes.
+func travel() {
+	if planted("one-timeout") {
+		time.Sleep(3 * time.Millisecond)
+	}
+}
+
 func odds() int64 {
 	if planted("one-timeout") {
 		return 0
@@ -157,7 +166,8 @@ func odds() int64 {
 // Of a Raft that tells nothing of itself the right rule is named, from what
 // labrpc and the harness saw.
 func TestPlantedBugs(t *testing.T) {
-	var edits []string
+	const handler = "func (rf *Raft) RequestVote(args *RequestVoteArgs, reply *RequestVoteReply) {\n"
+	edits := []string{handler, handler + "\ttravel()\n"}
 	for _, p := range plantings {
 		edits = append(edits, p.old, p.buggy)
 	}
