@@ -9,7 +9,7 @@ import (
 var lastLogWrong = note{
 	Rule{
 		ID: "last-log-wrong", Title: "A RequestVote did not describe the candidate's log", Section: "§5.4.1, Figure 2 (RequestVote)",
-		Says:  "lastLogIndex and lastLogTerm are those of the candidate's last entry, or of its snapshot if the log is empty.",
+		Says:  "lastLogIndex and lastLogTerm describe the candidate's last entry, or its snapshot if the log is empty.",
 		Check: "How does the candidate compute lastLogIndex and lastLogTerm? Check a log with one entry, and an empty log after a snapshot.",
 	}, lookForWrongLastLog,
 }
