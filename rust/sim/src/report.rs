@@ -138,7 +138,7 @@ fn describe_setup(setup: &Setup) -> String {
     format!(
         "  {servers} servers, {profile:?}, election timeout {}..{} ms, heartbeat {heartbeat_ms} ms, \
          coalesce {} ms, {} in flight of {} bytes, pieces of {} bytes\n  \
-         {}latency {:?} us, write {:?} us, done {:?} us, wake {:?} us, apply {:?} us, late {:?} us, {} clients, snapshot every {:?}{}\n",
+         {}latency {:?} us, write {:?} us, done {:?} us, wake {:?} us, apply {:?} us, late {:?} us, {} clients, snapshot every {:?}{}{}\n",
         election_ms.0,
         election_ms.1,
         setup.coalesce_ms,
@@ -158,6 +158,10 @@ fn describe_setup(setup: &Setup) -> String {
             ", leaders send during a write"
         } else {
             ""
+        },
+        match setup.inflight_bytes {
+            0 => String::new(),
+            bytes => format!(", at most {bytes} bytes in flight"),
         }
     )
 }

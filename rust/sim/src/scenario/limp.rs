@@ -100,7 +100,8 @@ impl Scenario {
     fn applies_for_long(&mut self, cluster: &mut Cluster, leader: usize, unheard: usize) {
         let (setup, round_us) = (&self.plan.setup, self.round_us());
         let is_repeated = round_us > 1000 * setup.heartbeat_ms; // the entry, before it is committed
-        if setup.service.carry_us.is_none() || setup.coalesce_ms > 0 || setup.max_inflight < 10 || is_repeated {
+        let may_be_full = setup.max_inflight < 10 || setup.inflight_bytes > 0;
+        if setup.service.carry_us.is_none() || setup.coalesce_ms > 0 || may_be_full || is_repeated {
             return; // it is told later
         }
         let others = 0..setup.servers;
