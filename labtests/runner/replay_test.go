@@ -91,7 +91,6 @@ const seededTests = `package raft
 
 import (
 	crand "crypto/rand"
-	"errors"
 	"fmt"
 	"math/rand"
 	"os"
@@ -169,6 +168,9 @@ func TestFailureIsRepeatedFromItsSeed(t *testing.T) {
 		t.Errorf("exit code %d\n%s", code, words)
 	}
 	_, out, words := run("-run", "TestChance|TestReplicas", "-seed", "1", "-count", "12", "-json", "-")
+	if out == "" {
+		t.Fatalf("no JSON document:\n%s", words)
+	}
 	logs, repeat := map[uint64]string{}, ""
 	for _, r := range decode(t, []byte(out)).Runs {
 		if r.Verdict == "fail" && r.Test == "TestChance" {
