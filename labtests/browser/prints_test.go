@@ -25,7 +25,7 @@ func TestTimelineShowsSeedAndPrintsInView(t *testing.T) {
 	if err := all(
 		b.holds(`document.getElementById("facts").textContent.includes("seed 4711")`),
 		b.click("#whole"), shows("<b>early</b>,late,later"),
-		b.do(`location.hash = "t=1000&span=50"`), b.drawn(), shows("late,later"),
+		b.follow("t=1000&span=50"), shows("late,later"),
 		b.do(`const f = document.getElementById("print-filter"); f.value = "LATER"; f.dispatchEvent(new Event("input"))`), shows("later"),
 		nothingIsSaid(b),
 	); err != nil {

@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/cdproto/input"
 	"github.com/chromedp/cdproto/log"
 	"github.com/chromedp/cdproto/network"
+	"github.com/chromedp/cdproto/page"
 	"github.com/chromedp/cdproto/runtime"
 	"github.com/chromedp/chromedp"
 )
@@ -59,6 +60,8 @@ type tab struct {
 	ctx context.Context
 	mu  sync.Mutex
 	bad []string // what the console had against it, and where it reached
+
+	onLoad func() // called with mu held when a page has loaded
 }
 
 // view is how a page is looked at.
@@ -111,15 +114,50 @@ func try(t *testing.T, html string, v view) (*tab, error) {
 		call(b, emulation.SetEmulatedMedia, media),
 		chromedp.Do(b.ctx, chromedp.EmulateViewport(v.width, v.height), chromedp.Navigate("file://"+file+v.hash)),
 	)
-	for ok := false; err == nil && !ok; {
-		if ok, err = eval[bool](b, ready); err == nil && !ok && len(b.complaints()) > 0 {
-			err = errors.New("it has complaints")
-		}
+	if err == nil {
+		err = b.waitUntilReady()
 	}
 	if err != nil {
 		err = fmt.Errorf("the page does not get ready: %w\nconsole: %s", err, strings.Join(b.complaints(), "\n"))
 	}
 	return b, err
+}
+
+func (b *tab) waitUntilReady() error {
+	for {
+		if ok, err := eval[bool](b, ready); ok || err != nil {
+			return err
+		}
+		if len(b.complaints()) > 0 {
+			return errors.New("it has complaints")
+		}
+	}
+}
+
+// follow changes the fragment of the page's address and waits until the page has drawn the result.
+func (b *tab) follow(fragment string) error {
+	return b.do(fmt.Sprintf(`location.hash = %q; new Promise((done) => addEventListener("hashchange", done))`, fragment))
+}
+
+// reloadsAfter runs a script that changes the fragment, and fails unless the page reloads in
+// response. A script that runs during a reload is aborted, so none is sent until the new page
+// has loaded.
+func (b *tab) reloadsAfter(script string) error {
+	loaded := make(chan struct{})
+	b.mu.Lock()
+	b.onLoad = sync.OnceFunc(func() { close(loaded) })
+	b.mu.Unlock()
+	err := b.holds(`new Promise((done) => {
+		let reloads = false;
+		navigation.addEventListener("navigate", (e) => { reloads ||= e.navigationType === "reload"; });
+		addEventListener("hashchange", () => done(reloads)); // after the page's own listeners
+		` + script + `
+	})`)
+	if err != nil {
+		return err
+	}
+	<-loaded
+	return b.waitUntilReady()
 }
 
 // ready looks for some frames whether a page says that it is drawn, or that it
@@ -142,6 +180,12 @@ func call[P, R any](b *tab, command cdp.Command[P, R], params P) error {
 func (b *tab) hear(event any) {
 	var said string
 	switch e := event.(type) {
+	case *page.EventLoadEventFired:
+		b.mu.Lock()
+		if b.onLoad != nil {
+			b.onLoad()
+		}
+		b.mu.Unlock()
 	case *runtime.EventExceptionThrown:
 		said = "exception: " + e.ExceptionDetails.Text
 	case *runtime.EventConsoleAPICalled:

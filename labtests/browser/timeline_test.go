@@ -127,27 +127,13 @@ func TestTimelineOfGroups(t *testing.T) {
 	}
 }
 
-// lanes waits some frames until a page has so many; it may be about to start anew.
-func (b *tab) lanes(n int) (err error) {
-	for range 5 {
-		if err = b.holds(`(` + waitForLanes + `)(` + fmt.Sprint(n) + `)`); err == nil {
-			break
-		}
-	}
-	return err
+func (b *tab) lanes(n int) error {
+	return b.holds(fmt.Sprintf(`document.querySelectorAll(".lane").length === %d`, n))
 }
-
-const waitForLanes = `(n) => new Promise((done) => {
-	const look = (frames) => {
-		const is = document.body?.dataset.ready === "true" && document.querySelectorAll(".lane").length === n;
-		is || !frames ? done(is) : requestAnimationFrame(() => look(frames - 1));
-	};
-	look(60);
-})`
 
 func groupsInTurn(b *tab) error {
 	return all(b.lanes(5), b.holds(`document.getElementById("group").selectedOptions[0].textContent === "ctrler"`),
-		b.do(`(() => { const g = document.getElementById("group"); g.value = "data-1"; g.dispatchEvent(new Event("change")); })()`),
+		b.reloadsAfter(`const g = document.getElementById("group"); g.value = "data-1"; g.dispatchEvent(new Event("change"))`),
 		b.lanes(3), lanesArePainted(b), b.holds(`document.getElementById("group").selectedOptions[0].textContent === "101"`))
 }
 
@@ -355,7 +341,7 @@ func answersHaveTheirLane(b *tab) error {
 
 func linkOpens(b *tab) error {
 	return all(b.holds(`Math.abs(window.timeline.domain()[0] - 1209) < 0.01 && Math.abs(window.timeline.domain()[1] - 1259) < 0.01`),
-		b.do(`location.hash = "#t=400&span=20"; new Promise((done) => addEventListener("hashchange", done))`), b.holds(`Math.abs(window.timeline.domain()[0] - 390) < 0.01`))
+		b.follow("t=400&span=20"), b.holds(`Math.abs(window.timeline.domain()[0] - 390) < 0.01`))
 }
 
 // do runs a script, and waits for the page.
