@@ -5,8 +5,13 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/fixture"
 )
@@ -70,17 +75,59 @@ func (b plantedBug) caught(t *testing.T, seed string, runs int) (n int) {
 	return n
 }
 
-// TestPlantedBugs checks the two bugs that cheap tests expose. With -planted it measures all.
+// TestPlantedBugs checks one bug that needs a yield and one that needs a long delay. With
+// -planted it measures all.
 func TestPlantedBugs(t *testing.T) {
 	for _, b := range plantedBugs {
 		t.Run(b.name, func(t *testing.T) {
-			if *plantedRuns > 0 {
+			switch {
+			case *plantedRuns > 0:
 				t.Logf("caught in %d runs: %d with Go's scheduler, %d with seeds", *plantedRuns, b.caught(t, "off", *plantedRuns), b.caught(t, "1", *plantedRuns))
-			} else if b.test != "TestConcurrentStarts2B" {
+			case b.name == "start-index-after-unlock" || b.name == "step-down-after-unlock":
+				if n := b.caught(t, "1", 30); n < 6 {
+					t.Errorf("%d of 30 seeds expose the bug", n)
+				}
+			default:
 				wholeTree(t).editRaft(b.file, b.old, b.new) // it still applies
-			} else if n := b.caught(t, "1", 20); n < 5 {
-				t.Errorf("%d of 20 seeds expose the bug", n)
 			}
 		})
+	}
+}
+
+// Long delays are recorded with their place, stay within windows of 800 ms that are 5 s apart,
+// and leave out the tests that expect a leader to stay.
+func TestLongDelaysAreBounded(t *testing.T) {
+	dir := t.TempDir()
+	if code, out, words := wholeTree(t).run(nil, "-impl", "own", "-run", "TestFigure82C|TestReElection2A", "-seed", "1", "-count", "3", "-trace", dir); code != 0 {
+		t.Fatalf("exit code %d\n%s%s", code, out, words)
+	}
+	line := regexp.MustCompile(`^labrun delays a goroutine for (\S+) (before an RPC|at (raft|election|append)\.go:\d+)\n$`)
+	delays := func(test string, pass int) []trace.Print {
+		prints := readTrace(t, filepath.Join(dir, fmt.Sprintf("%s-%03d.trace", test, pass))).Prints
+		return slices.DeleteFunc(prints, func(p trace.Print) bool { return !strings.HasPrefix(p.Text, "labrun delays") })
+	}
+	var longest time.Duration
+	for pass := 1; pass <= 3; pass++ {
+		if prints := delays("TestReElection2A", pass); len(prints) > 0 {
+			t.Errorf("TestReElection2A has %+v", prints[0])
+		}
+		first := -time.Hour // the first delay of the current window
+		for _, p := range delays("TestFigure82C", pass) {
+			match := line.FindStringSubmatch(p.Text)
+			if match == nil {
+				t.Fatalf("unexpected print %q", p.Text)
+			}
+			d, _ := time.ParseDuration(match[1])
+			if p.At-first > 5*time.Second {
+				first = p.At
+			}
+			if p.At+d-first > 801*time.Millisecond {
+				t.Fatalf("seed %d: a delay from %v to %v, in a window whose first began at %v", pass, p.At, p.At+d, first)
+			}
+			longest = max(longest, d)
+		}
+	}
+	if longest < 500*time.Millisecond {
+		t.Errorf("the longest delay is %v", longest)
 	}
 }

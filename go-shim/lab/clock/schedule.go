@@ -15,9 +15,10 @@ import (
 // RPCs. Each seed picks a few of these places as slow ones, and delays only goroutines that
 // pass them, like the priority change points of PCT (Burckhardt et al., ASPLOS 2010).
 //
-// Raft needs some timeliness, so all delays fall into stalls. A stall lasts at most maxStall
+// Raft needs some timeliness, so these delays fall into stalls. A stall lasts at most maxStall
 // and is followed by a rest that is restFactor times as long. However many slow places a chain
 // of goroutines and RPCs passes, it loses no more time than on a machine that pauses that way.
+// A few tests also get longer delays: see longDelay.
 const (
 	maxStall   = 20 * time.Millisecond
 	restFactor = 3
@@ -66,6 +67,9 @@ func mix(z uint64) uint64 {
 
 func oneIn(rate, random uint64) bool { return rate != 0 && random&(rate-1) == 0 }
 
+// upTo draws a duration from 1 ns to d.
+func upTo(d time.Duration) time.Duration { return 1 + time.Duration(patch.draw()%uint64(d)) }
+
 // Point is a scheduling point. place identifies it, and does not depend on line numbers.
 func Point(place uint32) {
 	if !seeded {
@@ -73,6 +77,11 @@ func Point(place uint32) {
 	}
 	now := time.Now()
 	if !inBubble(now) {
+		return
+	}
+	if d := longDelay(place, now); d > 0 {
+		recordDelay(d)
+		time.Sleep(d)
 		return
 	}
 	if oneIn(plan.slowRate, mix(seedKey^uint64(place))) {
@@ -91,7 +100,6 @@ func Point(place uint32) {
 //
 //go:norace
 func delay(now time.Time) time.Duration {
-	upTo := func(d time.Duration) time.Duration { return 1 + time.Duration(patch.draw()%uint64(d)) }
 	switch {
 	case now.Before(stallEnd) && oneIn(2, patch.draw()):
 		return upTo(stallEnd.Sub(now))
