@@ -16,6 +16,7 @@ import (
 
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/gopatch"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
@@ -69,6 +70,8 @@ func compileIn(t *testing.T, raft overlay.Raft, feature, lab string, real bool, 
 	if len(tests) == 0 {
 		tests = all.Names
 	}
+	goRoot, err := gopatch.Root(gotool.Root(goPath), work)
+	try(err)
 	if real {
 		entry, err := virtual.ProbeFile(plan.Name)
 		try(err)
@@ -78,6 +81,8 @@ func compileIn(t *testing.T, raft overlay.Raft, feature, lab string, real bool, 
 		try(err)
 		try(plan.Add(virtual.EntryName, entry))
 		try(plan.Pace())
+		plan.Patched, err = gopatch.Seeds(goRoot) // no effect on a run without a seed
+		try(err)
 	}
 	try(plan.Write())
 	settings, flags := plan.Env(), plan.Flags()
@@ -86,7 +91,7 @@ func compileIn(t *testing.T, raft overlay.Raft, feature, lab string, real bool, 
 		try(err)
 		settings, flags = append(settings, library.Env()...), append(flags, library.Flags()...)
 	}
-	env := gotool.Environ(append(settings, "GOTOOLCHAIN=local")...)
+	env := gotool.Environ(append(settings, "GOTOOLCHAIN=local", "GOROOT="+goRoot)...)
 	_, err = plan.Verify(ctx, goPath, env, flags)
 	try(err)
 	program, err := virtual.Compile(ctx, virtual.Job{
@@ -154,15 +159,15 @@ func text(o outcome) string {
 	return b.String()
 }
 
-// clean runs a Raft that is right: nothing is to be found.
+// clean runs a correct Raft with seeds from 1, and expects no failure and no finding.
 func (c *traced) clean(settings ...string) {
 	events, tests := 0, 0
-	for range passes() {
+	for pass := range uint64(passes()) {
 		for _, test := range c.program.Tests {
-			o := c.once(test, settings...)
+			o := c.once(test, append(virtual.Seed(pass+1), settings...)...)
 			tests, events = tests+1, events+len(o.trace.Events)
 			if len(o.found) > 0 || o.How() != virtual.Pass {
-				c.t.Error(text(o))
+				c.t.Errorf("seed %d: %s", pass+1, text(o))
 			}
 		}
 	}
