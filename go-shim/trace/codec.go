@@ -20,11 +20,11 @@ import (
 // be of kind endOfSpace, which is no Event. A record's size is written after
 // its rest, so that a process that is killed leaves whole records.
 //
-// Version 2 is written for seeded runs only. In version 1 the seed is zero, and
-// there are no records of kind printed.
+// The seed is zero if the run had none. Version 2 has no records of kind Save.
+// Version 1 also has no seed and no records of kind printed.
 const (
 	magic      = "PONTRACE"
-	version    = 2
+	version    = 3
 	headerSize = 24
 
 	// maxText bounds each text of a record, and with it the record's size.
@@ -74,11 +74,7 @@ const (
 
 func appendHeader(b []byte, unixNano int64, seed uint64) []byte {
 	b = append(b, magic...)
-	if seed == 0 {
-		b = binary.LittleEndian.AppendUint64(b, 1)
-	} else {
-		b = binary.LittleEndian.AppendUint64(b, version|seed<<8)
-	}
+	b = binary.LittleEndian.AppendUint64(b, version|seed<<8)
 	return binary.LittleEndian.AppendUint64(b, uint64(unixNano))
 }
 

@@ -73,6 +73,11 @@ const (
 	// Resume is what a server was when a file was begun because the one before it was full:
 	// the fields are those of a Make, and Role.
 	Resume
+	// Save is a write to the lab's persister by a Raft that records no Persist. Last is the
+	// size of the Raft state in bytes, or 0 if the call writes only a snapshot. Flag is true if
+	// the call replaces the snapshot, and LogTerm is then the new snapshot's size. Text is
+	// HasSnapshot if the Raft state contains the data of the server's latest snapshot.
+	Save
 )
 
 // What happens inside a server. Only a Raft that tells of it itself, such as
@@ -137,6 +142,9 @@ const None = -1
 
 // NoData is the Text of a Receive whose snapshot is nil or empty.
 const NoData = "without data"
+
+// HasSnapshot is the Text of a Save whose Raft state contains the snapshot.
+const HasSnapshot = "contains the snapshot"
 
 // Role is a server's role in its term.
 type Role uint8

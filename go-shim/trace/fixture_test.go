@@ -31,3 +31,21 @@ func TestFormat1IsReadCompletely(t *testing.T) {
 		}
 	}
 }
+
+// testdata/v3.trace was recorded from these events. Never rewrite it.
+func TestFormat3HasSaves(t *testing.T) {
+	want := []Event{
+		{Kind: Save, Server: 1, Peer: None, Last: 300},
+		{Kind: Save, Server: 2, Peer: None, Group: 1, Flag: true, Last: 2000, LogTerm: 1500, Text: HasSnapshot},
+	}
+	got, err := Read("testdata/v3.trace")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range got.Events {
+		got.Events[i].At = 0
+	}
+	if !reflect.DeepEqual(got.Events, want) {
+		t.Errorf("got %+v, want %+v", got.Events, want)
+	}
+}

@@ -40,6 +40,7 @@ type cluster struct {
 	groups   []group           // by number
 	rafts    map[any]*Life     // by *Raft
 	channels map[uintptr]*Life // by applyCh
+	savers   map[any]*Life     // by persister
 	links    map[way]bool      // those that are open
 	nets     map[any]*network  // by *Network
 	ends     map[any]*end      // by *ClientEnd
@@ -60,6 +61,7 @@ func newCluster(rec *trace.Recorder) *cluster {
 func (c *cluster) reset() {
 	c.begun = false
 	c.servers, c.groups, c.rafts, c.channels = map[member]*server{}, nil, map[any]*Life{}, map[uintptr]*Life{}
+	c.savers = map[any]*Life{}
 	c.links, c.nets, c.ends = map[way]bool{}, map[any]*network{}, map[any]*end{}
 	c.calls, c.services = map[*byte]*Call{}, map[string]bool{"Raft": true}
 }
@@ -77,6 +79,7 @@ type Life struct {
 	number  uint64
 	entered uint64 // calls of its methods
 	making  bool   // its constructor has not returned
+	data    []byte // of its latest call of Snapshot
 }
 
 // current tells that the server has not been made anew.
@@ -147,6 +150,9 @@ func (c *cluster) make(impl string, tells bool, peers any, me int, persister, ap
 	if tells {
 		trace.Join(persister, m.group)
 	} else {
+		if reflect.ValueOf(persister).Kind() == reflect.Pointer {
+			c.savers[persister] = life
+		}
 		c.record(trace.Event{Kind: trace.Make, Server: me, Peer: trace.None, Group: m.group})
 	}
 	for peer := range ends.Len() {

@@ -108,7 +108,7 @@ func (c *cluster) context(f Finding) []int {
 // servers say to others.
 func telling(e *trace.Event, servers []int) bool {
 	switch e.Kind {
-	case trace.Handle, trace.Return, trace.TimerReset, trace.Alive, trace.Member, trace.Enter, trace.Leave:
+	case trace.Handle, trace.Return, trace.TimerReset, trace.Alive, trace.Member, trace.Enter, trace.Leave, trace.Save:
 		return false
 	case trace.Propose:
 		return e.Flag

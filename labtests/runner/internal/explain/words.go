@@ -75,8 +75,20 @@ func Words(e *trace.Event, sent *trace.Message) string {
 		return called(e) + " is called"
 	case trace.Leave:
 		return e.Text + " returns"
+	case trace.Save:
+		return saveWords(e)
 	}
 	return fmt.Sprintf("event %d", e.Kind)
+}
+
+func saveWords(e *trace.Event) string {
+	switch {
+	case !e.Flag:
+		return fmt.Sprintf("persists %d bytes of state", e.Last)
+	case e.LogTerm == 0:
+		return fmt.Sprintf("persists %d bytes of state and no snapshot", e.Last)
+	}
+	return fmt.Sprintf("persists %d bytes of state and %d of snapshot", e.Last, e.LogTerm)
 }
 
 // called is a call of a Raft's method: "Snapshot(9)".

@@ -26,6 +26,9 @@ type eventLine struct {
 	Digest  string       `json:"digest,omitempty"`
 	Text    string       `json:"text,omitempty"`
 	Message *messageLine `json:"message,omitempty"`
+
+	StateBytes    uint64 `json:"state_bytes,omitempty"`
+	SnapshotBytes uint64 `json:"snapshot_bytes,omitempty"`
 }
 
 type messageLine struct {
@@ -69,6 +72,9 @@ func lineOf(e *trace.Event) eventLine {
 	}
 	if e.Kind == trace.RoleChange || e.Kind == trace.Commit {
 		line.Role = e.Role.String()
+	}
+	if e.Kind == trace.Save {
+		line.StateBytes, line.SnapshotBytes, line.Last, line.LogTerm = e.Last, e.LogTerm, 0, 0
 	}
 	if e.Digest != 0 {
 		line.Digest = fmt.Sprintf("%016x", e.Digest)

@@ -83,6 +83,9 @@ func (p *parsed) traceHarness(impl string, harness []string) {
 			if fn.Name.Name == "Fatalf" && receiverOf(fn) == "Config" {
 				p.traceFatalf(name, fn)
 			}
+			if receiverOf(fn) == "Persister" {
+				p.traceSave(name, fn)
+			}
 			ast.Inspect(fn, func(n ast.Node) bool {
 				switch n := n.(type) {
 				case *ast.RangeStmt:
@@ -119,6 +122,23 @@ func (p *parsed) traceFatalf(name string, fn *ast.FuncDecl) {
 	}
 	if _, variadic := params[1].Type.(*ast.Ellipsis); variadic && params[0].Names[0].Name != "_" && params[1].Names[0].Name != "_" {
 		p.insert(name, p.offset(fn.Body.Lbrace)+1, fmt.Sprintf(" %s.Failed(%s, %s);", hooked, params[0].Names[0].Name, params[1].Names[0].Name))
+	}
+}
+
+// saveHooks maps the methods that write to a persister, in any year, to their hooks.
+var saveHooks = map[string]string{
+	"SaveRaftState([]byte)":               "SaveState(self, p0)",
+	"SaveSnapshot([]byte)":                "SaveSnapshot(self, p0)",
+	"SaveStateAndSnapshot([]byte,[]byte)": "SaveBoth(self, p0, p1)",
+	"Save([]byte,[]byte)":                 "SaveBoth(self, p0, p1)",
+}
+
+// traceSave instruments a method of the persister if it is one of saveHooks.
+func (p *parsed) traceSave(name string, fn *ast.FuncDecl) {
+	params, _ := p.typesOf(fn.Type.Params)
+	_, pointer := fn.Recv.List[0].Type.(*ast.StarExpr)
+	if call := saveHooks[fn.Name.Name+"("+strings.Join(params, ",")+")"]; call != "" && pointer {
+		p.wrap(name, fn, len(params), 0, "", hooked+"."+call+"; ")
 	}
 }
 

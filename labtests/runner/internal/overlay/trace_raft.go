@@ -90,7 +90,7 @@ func (p *parsed) traceMethod(file string, fn *ast.FuncDecl) bool {
 	case "GetState int bool":
 		return p.wrap(file, fn, 0, 2, enter("GetState", "0"), hooked+".State(self, pontoonCall, r0, r1); ")
 	case "Snapshot ":
-		return p.wrap(file, fn, 2, 0, enter("Snapshot", "p0"), leave("Snapshot"))
+		return p.wrap(file, fn, 2, 0, hooked+".SnapshotData(self, p1); "+enter("Snapshot", "p0"), leave("Snapshot"))
 	case "CondInstallSnapshot bool":
 		return p.wrap(file, fn, 3, 1, enter("CondInstallSnapshot", "p1"), leave("CondInstallSnapshot"))
 	case "Kill ":

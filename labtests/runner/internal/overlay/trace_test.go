@@ -179,7 +179,7 @@ func TestTraceEachYear(t *testing.T) {
 					called[method] += methods[method]
 				}
 			}
-			for _, kind := range []trace.Kind{trace.Make, trace.Kill, trace.Link, trace.Propose, trace.State, trace.Receive, trace.Send, trace.Handle, trace.Reply, trace.Return, trace.Lost} {
+			for _, kind := range []trace.Kind{trace.Make, trace.Kill, trace.Link, trace.Propose, trace.State, trace.Receive, trace.Send, trace.Handle, trace.Reply, trace.Return, trace.Lost, trace.Save} {
 				if all[kind] < 3 {
 					t.Errorf("%d events of kind %v", all[kind], kind)
 				}

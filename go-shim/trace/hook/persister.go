@@ -1,0 +1,58 @@
+package hook
+
+import (
+	"bytes"
+	"reflect"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+// distinctive is the size from which a snapshot's bytes do not occur in a Raft state by chance.
+const distinctive = 16
+
+// SaveState records a call of a persister that replaces only the Raft state.
+func SaveState(persister any, state []byte) { global.save(persister, state, nil, false) }
+
+// SaveSnapshot records a call of a persister that replaces only the snapshot.
+func SaveSnapshot(persister any, snapshot []byte) { global.save(persister, nil, snapshot, true) }
+
+// SaveBoth records a call of a persister that replaces the Raft state and the snapshot.
+func SaveBoth(persister any, state, snapshot []byte) { global.save(persister, state, snapshot, true) }
+
+func (c *cluster) save(persister any, state, snapshot []byte, replaces bool) {
+	if c.rec == nil {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	life := c.savers[persister]
+	if !life.current() {
+		return
+	}
+	e := trace.Event{
+		Kind: trace.Save, Server: life.server, Peer: trace.None, Group: life.group,
+		Flag: replaces, Last: uint64(len(state)), LogTerm: uint64(len(snapshot)),
+	}
+	if len(snapshot) == 0 {
+		snapshot = life.data
+	}
+	if len(snapshot) >= distinctive && bytes.Contains(state, snapshot) {
+		e.Text = trace.HasSnapshot
+	}
+	c.record(e)
+}
+
+// SnapshotData notes the data that a Raft's method Snapshot is called with.
+func SnapshotData(raft, data any) { global.snapshotData(raft, data) }
+
+func (c *cluster) snapshotData(raft, data any) {
+	v := reflect.ValueOf(data)
+	if c.rec == nil || v.Kind() != reflect.Slice || v.Type().Elem().Kind() != reflect.Uint8 {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if life := c.lifeOf(raft); life != nil {
+		life.data = append(life.data[:0], v.Bytes()...) // the service may reuse its buffer
+	}
+}
