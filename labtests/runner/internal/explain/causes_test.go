@@ -75,12 +75,14 @@ var (
 	inApplier = stack("runtime error: index out of range [3] with length 3", "raft.(*Raft).applier", "raft/raft.go:64")
 )
 
-// raftCauses have a run whose headline is the rule, with a passage of its text, and similar runs without that passage.
-var raftCauses = []struct {
+// raftCause has a run whose headline is the rule, with a passage of its text, and similar runs without that passage.
+type raftCause struct {
 	rule, want string
 	breaks     printedRun
 	near       []printedRun
-}{
+}
+
+var raftCauses = []raftCause{
 	{"last-log-wrong", "lastLogTerm 0, as if its log were empty", printedRun{script: oneApplied + "400 1>2 ask t2 i1/0 : no t2" + failed}, []printedRun{
 		{script: oneApplied + "400 1>2 ask t2 i1/1 : no t2" + failed},
 		{script: oneApplied + "400 1>2 ask t2 i1/0 : no t3" + failed},                            // rejected for its term
@@ -126,15 +128,15 @@ var raftCauses = []struct {
 }
 
 func TestRaftCausesAreNamed(t *testing.T) {
-	for _, ex := range raftCauses {
+	for _, ex := range slices.Concat(raftCauses, refinedCauses) {
 		t.Run(ex.rule+"/"+ex.want, func(t *testing.T) {
 			found := WithOutput(parse(t, ex.breaks.script), ex.breaks.output)
-			if len(found) == 0 || found[0].Rule.ID != ex.rule || !strings.Contains(found[0].Because+found[0].Rule.Check, ex.want) {
+			if len(found) == 0 || found[0].Rule.ID != ex.rule || !strings.Contains(found[0].Rule.Title+found[0].Because+found[0].Rule.Check, ex.want) {
 				t.Errorf("got %+v", found)
 			}
 			for i, near := range ex.near {
 				for _, f := range WithOutput(parse(t, near.script), near.output) {
-					if strings.Contains(f.Because+f.Rule.Check, ex.want) || f.Rule.ID == ex.rule && slices.Contains(decisive, ex.rule) {
+					if strings.Contains(f.Rule.Title+f.Because+f.Rule.Check, ex.want) || f.Rule.ID == ex.rule && slices.Contains(decisive, ex.rule) {
 						t.Errorf("near miss %d: %s: %s", i, f.Rule.ID, f.Because)
 					}
 				}

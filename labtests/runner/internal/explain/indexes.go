@@ -13,6 +13,7 @@ import (
 type indexes struct {
 	// What to add to the indexes of entries, of leaderCommit and of snapshots: 0 or 1.
 	entries, commit, snapshot uint64
+	exclusive                 bool // leaderCommit is the first index that is not committed
 	unknown                   bool // none of that fits: messages are not read
 }
 
@@ -26,6 +27,7 @@ type sayings struct {
 	saved              []uint64          // and those that services took
 	below, commitBelow bool              // an index is negative, or a leaderCommit
 	first              bool              // an entry has index 0
+	commitAhead        bool              // leaderCommit was 1 before any entry existed
 	relative           bool              // and it was sent after a snapshot, which must have had that entry
 }
 
@@ -72,6 +74,9 @@ func (s *sayings) request(m *trace.Message, compacted bool) {
 	if m.Entries > 0 {
 		entry(covered(m), m.EntriesTerm)
 	}
+	if m.Type == trace.AppendEntries && m.Commit == 1 && m.Index == 0 && m.Entries == 0 && s.commit == 0 && s.highest == 0 && len(s.sent) == 0 {
+		s.commitAhead = true
+	}
 	s.below = s.below || int64(m.Index) < 0
 	if m.Index == 0 && int64(m.LogTerm) > 0 {
 		s.first, s.relative = true, s.relative || compacted
@@ -86,7 +91,7 @@ func (s *sayings) request(m *trace.Message, compacted bool) {
 func indexesOf(events []trace.Event) indexes {
 	s := listen(events)
 	if !s.below && !s.first && !s.commitBelow {
-		return indexes{}
+		return indexes{exclusive: s.commitAhead}
 	}
 	from0, from1 := 0, 0
 	for term, last := range s.taken {
@@ -160,6 +165,8 @@ func (i indexes) message(e *trace.Event) *trace.Event {
 	switch empty := m.Index == 0 && int64(m.LogTerm) <= 0; {
 	case i.unknown:
 		m.Known = false
+	case i.exclusive:
+		m.Commit -= min(m.Commit, 1)
 	case e.Kind == trace.Reply || !m.Known:
 		m.Index = 0 // where a follower's log agrees: the request tells that, too
 	case m.Type == trace.InstallSnapshot:

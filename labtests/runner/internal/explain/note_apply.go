@@ -112,14 +112,15 @@ func lookForEmptySnapshots(c *cluster, report report) {
 		if e.Kind != trace.Receive || !e.Flag || e.Text != trace.NoData || c.t.Events[c.bad].At-e.At > atOnce {
 			continue
 		}
-		from, servers, witnesses := "", []int{e.Server}, []int(nil)
+		from, servers, witnesses, source := "", []int{e.Server}, []int(nil), e.Server
 		if k := installs[e.Server]; k != nil {
+			source = k.from
 			from = fmt.Sprintf(", sent by server %d (%s)", k.from, c.when(k.sent))
 			servers, witnesses = append(servers, k.from), []int{k.sent, k.handled}
 		}
 		report(e, servers, witnesses,
 			"The test failed when server %d delivered the snapshot up to index %d%s. The snapshot has no data.",
-			e.Server, e.Index, from)
+			e.Server, e.Index, from, c.erasure(source, e.at))
 		return
 	}
 }
@@ -152,7 +153,7 @@ func lookForMissingSnapshot(c *cluster, report report) {
 		latest.Server, latest.Index, c.when(made[latest.Server].at), adjustment(func(r *Rule) {
 			r.Title = "A restarted server skipped entries"
 			r.Check = "Does lastApplied start at the snapshot's index, or at 0 without a snapshot? It must not be persisted. " + r.Check
-		}))
+		}), c.erasure(latest.Server, made[latest.Server].at))
 }
 
 // receives reports whether the test received anything before it failed.
@@ -199,8 +200,12 @@ func lookForDeposedStart(c *cluster, report report) {
 	}
 	var latest step
 	for e := range c.steps {
-		if e.Kind == trace.Propose && e.Flag && e.at < c.bad {
+		switch {
+		case e.Kind != trace.Propose || e.at >= c.bad:
+		case e.Flag:
 			latest = e
+		case latest.Event != nil && e.At-latest.At > atOnce: // the test tried again, and found no leader
+			latest = step{}
 		}
 	}
 	if latest.Event == nil {

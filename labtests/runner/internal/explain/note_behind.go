@@ -229,13 +229,16 @@ func lookForStalledCommit(c *cluster, report report) {
 	var stuck step
 	var late *call // a successful reply that covers less than an earlier one
 	commit := uint64(0)
+	fewest := c.n // the fewest followers that had acknowledged an index when leaderCommit reached it
 	for e := range c.steps {
 		k := c.calls[messageID(e)]
 		if k == nil || e.at >= c.bad || k.request.Term != r.term || k.from != r.leader || !fromLeader(k.request) {
 			continue
 		}
-		if e.Kind == trace.Send {
-			commit = max(commit, k.request.Commit)
+		if e.Kind == trace.Send && k.request.Commit > commit {
+			if commit = k.request.Commit; commit > r.floor {
+				fewest = min(fewest, len(c.having(live, commit)))
+			}
 		}
 		if e.Kind == trace.Return && k.arrived {
 			if k.answered() && k.reply.OK && k.request.Entries > 0 && k.acknowledged() < live.acked[k.to] {
@@ -251,13 +254,23 @@ func lookForStalledCommit(c *cluster, report report) {
 	}
 	agreed := c.agreed(live)
 	if f, known := r.said[agreed]; stuck.Event != nil && known && f.term == r.term && c.t.Events[c.bad].At-stuck.At > overdue {
-		why, witnesses := "", []int{f.at}
-		if late != nil && late.returned > stuck.at {
+		why, witnesses, adjust := "", []int{f.at}, func(*Rule) {}
+		switch have := len(c.having(live, agreed)); {
+		case late != nil && late.returned > stuck.at:
 			why = fmt.Sprintf(" A reply from server %d for only index %d arrived last (%s). It may have lowered matchIndex.", late.to, late.acknowledged(), c.when(late.returned))
 			witnesses = append(witnesses, late.sent, late.returned)
+		case have == c.n-1:
+			why = " Every server had acknowledged that index, so the size of the majority is not the problem."
+			adjust = advice("Is matchIndex set to the last index of the request? Is the search for the new commitIndex off by one, so that it misses the last entry? Does it run after each reply?")
+		case have < fewest && fewest < c.n:
+			why = fmt.Sprintf(" It had committed earlier entries only after %d followers had acknowledged them. This time %d had.", fewest, have)
+			adjust = func(r *Rule) {
+				r.Title = "A leader waited for more than a majority"
+				r.Check = "Does the leader count itself? Is a count of more than half of all servers enough?"
+			}
 		}
 		report(stuck, append(sorted(c.having(live, agreed)), r.leader), witnesses,
 			"Server %d, leader of term %d, knew that a majority had index %d from %s on. Its leaderCommit stayed at %d.%s",
-			r.leader, r.term, agreed, c.when(stuck.at), commit, why)
+			r.leader, r.term, agreed, c.when(stuck.at), commit, why, adjustment(adjust))
 	}
 }

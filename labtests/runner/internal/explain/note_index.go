@@ -67,6 +67,51 @@ func lookForCompactedNextIndex(c *cluster, report report) {
 	}
 }
 
+var lastAppliedCompacted = note{
+	Rule{
+		ID: "last-applied-compacted", Title: "A restarted server tried to apply an entry that its snapshot had replaced", Section: "§7",
+		Says:  "After a restart, a server applies entries from the end of its snapshot on.",
+		Check: "Does Make set lastApplied and commitIndex to lastIncludedIndex after it has read the persisted state?",
+		Read:  pageSnapshots,
+	}, lookForCompactedLastApplied,
+}
+
+// lookForCompactedLastApplied finds a panic in the applier when a server that has restarted
+// with a snapshot learns of its first committed entries.
+func lookForCompactedLastApplied(c *cluster, report report) {
+	g, printed := c.output.panicking()
+	_, negative := c.output.indexBelowZero()
+	if !printed || !negative && !isNil.MatchString(c.output.panicText) || c.ofService() ||
+		!slices.ContainsFunc(g.frames, func(f frame) bool { return applierName.MatchString(f.function) && !harnessFile.MatchString(f.place) }) {
+		return
+	}
+	snapshots, restarts := map[int]step{}, map[int]step{} // a restart counts until the server applies an entry
+	var woken step                                        // the last event that lets such a server apply
+	for e := range c.steps {
+		switch k := c.calls[messageID(e)]; {
+		case e.at >= c.bad:
+		case e.Kind == trace.Enter && e.Text == "Snapshot", e.Kind == trace.Receive && e.Flag:
+			snapshots[e.Server] = e
+		case e.Kind == trace.Make && snapshots[e.Server].Event != nil:
+			restarts[e.Server] = e
+		case e.Kind == trace.Receive, e.Kind == trace.Kill:
+			delete(restarts, e.Server)
+		case e.Kind == trace.Send || e.Kind == trace.Lost || k == nil || !fromLeader(k.request):
+		case e.Kind == trace.Return && e.Flag && restarts[k.from].Event != nil && k.acknowledged() > 0,
+			e.Kind != trace.Return && restarts[k.to].Event != nil && k.commits() > 0:
+			woken = e
+		}
+	}
+	if woken.Event == nil || c.t.Events[c.bad].At-woken.At > atOnce {
+		return
+	}
+	if id := Owner(woken.Event); restarts[id].Event != nil {
+		report(woken, []int{id}, []int{snapshots[id].at, restarts[id].at},
+			"Server %d restarted with a snapshot up to index %d (%s). When it first learned of committed entries, %s panicked at %s, before it had applied any.",
+			id, snapshots[id].Index, c.when(restarts[id].at), g.frames[0].function, g.frames[0].place)
+	}
+}
+
 var entriesNotStored = note{
 	Rule{
 		ID: "entries-not-stored", Title: "A follower acknowledged entries that it did not store", Section: "§5.3, Figure 2 (AppendEntries 4)",
@@ -112,6 +157,6 @@ func lookForUnstoredEntries(c *cluster, report report) {
 // panicExplained reports whether a finding already says why the process ended.
 func (c *cluster) panicExplained() bool {
 	return slices.ContainsFunc(c.found, func(f Finding) bool {
-		return f.Rule.ID == nextIndexCompacted.rule.ID || f.Rule.ID == entriesNotStored.rule.ID
+		return f.Rule.ID == nextIndexCompacted.rule.ID || f.Rule.ID == lastAppliedCompacted.rule.ID || f.Rule.ID == entriesNotStored.rule.ID
 	})
 }

@@ -1,6 +1,8 @@
 package explain
 
 import (
+	"cmp"
+	"fmt"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -42,6 +44,12 @@ func (v *voters) see(e step) {
 	switch {
 	case e.Kind == trace.Propose && e.Flag:
 		v.raise(e.Server, position{e.Term, e.Index})
+	case k != nil && isRaft(k.request) && !plain(k.request) && !extension(k.request):
+		// Its entries cannot be read, but none is from a later term than the request.
+		if e.Kind == trace.Handle {
+			v.raise(k.to, position{cmp.Or(k.request.Term, absurd), absurd})
+			v.heard[k.to] = e.At
+		}
 	case e.Kind == trace.Send && k != nil:
 		v.raise(k.from, lastOf(k.request))
 	case e.Kind == trace.Handle && k != nil && fromLeader(k.request):
@@ -75,7 +83,7 @@ func (v *voters) groundless(e step) bool {
 }
 
 func lookForRefusedVotes(c *cluster, report report) {
-	if c.opaque || c.bad < 0 {
+	if c.opaqueVotes || c.indexes.unknown || c.bad < 0 {
 		return
 	}
 	v := &voters{c: c, most: map[int]position{}, gave: map[voteKey]bool{}, heard: map[int]time.Duration{}, stood: map[voteKey]time.Duration{}}
@@ -90,7 +98,7 @@ func lookForRefusedVotes(c *cluster, report report) {
 		if v.groundless(e) {
 			k := c.calls[e.Message.ID]
 			if refused[k.to] = append(refused[k.to], k); len(refused[k.to]) >= enoughRefused && e.at >= c.workedAt {
-				c.tellRefused(refused[k.to][len(refused[k.to])-enoughRefused:], report)
+				c.tellRefused(refused[k.to][len(refused[k.to])-enoughRefused:], v.most[k.to], report)
 				return
 			}
 		}
@@ -98,13 +106,22 @@ func lookForRefusedVotes(c *cluster, report report) {
 	}
 }
 
-func (c *cluster) tellRefused(refused []*call, report report) {
+// tellRefused reports the votes that one server denied. Its log reaches at most to own.
+func (c *cluster) tellRefused(refused []*call, own position, report report) {
 	var witnesses []int
 	for _, k := range refused {
 		witnesses = append(witnesses, k.sent, k.replied)
 	}
 	k := refused[0]
+	why, adjust := "", func(*Rule) {}
+	if own.term < k.request.LogTerm && own.index > k.request.Index && own.index < absurd {
+		why = fmt.Sprintf(" The voter's log is longer but older: it ends at index %d, of term %d.", own.index, own.term)
+		adjust = func(r *Rule) {
+			r.Title = "A candidate with a newer log was denied votes because its log was shorter"
+			r.Check = "Is lastLogIndex compared only when the last terms are equal? A higher lastLogTerm wins, whatever the length."
+		}
+	}
 	report(step{at: k.replied, Event: &c.t.Events[k.replied]}, []int{k.from, k.to}, witnesses,
-		"Server %d denied server %d its vote in term %d. It was in term %d before, so it had not voted in the new term. The candidate's log was up to date (lastLogIndex %d, lastLogTerm %d). This happened %d times, until %s.",
-		k.to, k.from, k.request.Term, k.shown, k.request.Index, k.request.LogTerm, len(refused), c.when(refused[len(refused)-1].replied))
+		"Server %d denied server %d its vote in term %d. It was in term %d before, so it had not voted in the new term. The candidate's log was up to date (lastLogIndex %d, lastLogTerm %d). This happened %d times, until %s.%s",
+		k.to, k.from, k.request.Term, k.shown, k.request.Index, k.request.LogTerm, len(refused), c.when(refused[len(refused)-1].replied), why, adjustment(adjust))
 }

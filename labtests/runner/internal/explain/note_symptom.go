@@ -44,6 +44,9 @@ func lookForGrowingLog(c *cluster, report report) {
 			latest = s
 		}
 	}
+	if c.tellLargeState(report) {
+		return
+	}
 	if latest.Event != nil {
 		report(latest, []int{latest.Server}, nil, "Snapshot(%d) was called on server %d at %s, and the persisted state is still too large.", latest.Index, latest.Server, c.when(latest.at))
 		return

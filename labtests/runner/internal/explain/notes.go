@@ -2,13 +2,14 @@ package explain
 
 // ends are what explains the end of a test by itself, whatever happened before: the
 // rules that were broken until then are told after them.
-var ends = []note{callStuck, emptySnapshot, nextIndexCompacted, goneIndex}
+var ends = []note{callStuck, emptySnapshot, nextIndexCompacted, lastAppliedCompacted, goneIndex}
 
 // notes are what may be wrong with a test that failed although no rule broke that can
 // have led to it: the more special ones first. A rule may stand there twice, with the
 // stronger evidence further ahead.
 var notes = []note{
-	callStuck, nextIndexCompacted, entriesNotStored, panicked, processEnds, snapshotResent, snapshotEndRejected, refusedStorm, storm, lastLogWrong,
+	callStuck, nextIndexCompacted, lastAppliedCompacted, entriesNotStored, panicked, processEnds, appliedOnArrival,
+	snapshotResent, snapshotEndRejected, startRejected, refusedStorm, storm, lastLogWrong,
 	voteRefused, votesUnused, leaderStands, startsBehind, sameTimeouts, repairInterrupted, slowBackup, timerHeld, timerEarly, splitVotes, noHeartbeats, timerHeldLong, noLeader,
 	manyRPCs, refusedAgain, commitStalled, leftBehind, applyStalled, deposedStart,
 }

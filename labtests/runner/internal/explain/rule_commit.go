@@ -210,7 +210,9 @@ var commitVerified = check{
 }
 
 func watchCommitVerified(c *cluster, report report) watch {
+	unverified := watchUnverified(c, report)
 	return func(e step) {
+		unverified(e)
 		s := c.server(e.Server)
 		if e.Kind != trace.Commit || !s.up || e.Role == trace.Leader || !c.told() || s.restored(e) {
 			return

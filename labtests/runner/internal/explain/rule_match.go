@@ -58,12 +58,29 @@ func watchConflict(c *cluster, report report) watch {
 	}
 }
 
+// placed is a command at an index.
+type placed struct {
+	index   uint64
+	command string
+}
+
+// startedAt returns the commands that Start accepted, with their indexes.
+func (c *cluster) startedAt() map[placed]bool {
+	all := map[placed]bool{}
+	for e := range c.steps {
+		if e.Kind == trace.Propose && e.Flag {
+			all[placed{e.Index, e.Text}] = true
+		}
+	}
+	return all
+}
+
 // watchKept looks for a server that has been sent the entry which others apply,
 // and applies another one in its place.
 func watchKept(c *cluster, report report) watch {
 	taken := map[position]step{} // by Start, as the test tells
 	latest := map[int]*call{}    // by server: the latest entries that it was sent
-	twice := c.twice()
+	twice, started := c.twice(), c.startedAt()
 	return func(e step) {
 		k := c.calls[messageID(e)]
 		switch {
@@ -79,6 +96,9 @@ func watchKept(c *cluster, report report) watch {
 		}
 		if twice[e.at].start.Event != nil || twice[before.at].start.Event != nil {
 			return // see appendOnce
+		}
+		if e.Text != "" && !started[placed{e.Index, e.Text}] {
+			return // no leader had this command at this index, so it was stored at a wrong one
 		}
 		m, theirs := k.request, taken[position{k.request.Term, e.Index}]
 		own := theirs.Event != nil && theirs.Server == k.from && theirs.at < k.sent && theirs.Text == before.Text
@@ -135,6 +155,12 @@ func watchAckKept(c *cluster, report report) watch {
 		if to.tailAt < to.made || to.shorter != nil || to.tailCall == nil {
 			return
 		}
+		if later := c.nextAccepted(k); later.Event != nil && later.Message.Index >= k.request.Index && covered(k.request) < k.tail.index {
+			report(e, []int{k.to, k.from}, []int{to.tailAt, k.sent, k.handled, later.at},
+				"Server %d had acknowledged index %d to server %d. It then rejected a request that ended at index %d. Later it accepted prevLogIndex %d, so it still had that entry.",
+				k.to, k.tail.index, k.from, covered(k.request), later.Message.Index, adjustment(rejectsShorter))
+			return
+		}
 		how := "It may have accepted the heartbeat without checking its log."
 		if m := to.tailCall.request; m.Entries > 0 {
 			how = fmt.Sprintf("It may not have stored %s.", span(m.Index+1, covered(m)))
@@ -143,6 +169,40 @@ func watchAckKept(c *cluster, report report) watch {
 			"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. No request in between could truncate its log. %s",
 			k.to, request(to.tailCall.request), k.from, k.tail.index, c.when(to.tailAt), k.request.Index, how)
 	}
+}
+
+func rejectsShorter(r *Rule) {
+	r.Title = "A follower rejected a matching request because its own log was longer"
+	r.Check = "Does the follower accept whenever its entry at prevLogIndex has the term prevLogTerm? It may have more entries than the request, and keeps them."
+}
+
+// nextAccepted returns the Send of the next request with entries that the receiver of a
+// rejected call accepts, if that is in the same term.
+func (c *cluster) nextAccepted(rejected *call) step {
+	sent := map[uint64]step{}
+	for e := range c.after(rejected.replied) {
+		if e.Message == nil || e.Peer != rejected.to {
+			continue
+		}
+		if e.Kind == trace.Send {
+			sent[e.Message.ID] = e
+		}
+		if e.Kind != trace.Reply || !e.Message.OK {
+			continue
+		}
+		request := sent[e.Message.ID]
+		if k := c.calls[e.Message.ID]; request.Event == nil && k != nil {
+			request, _ = c.step(k.sent)
+		}
+		switch {
+		case request.Event == nil || !fromLeader(request.Message):
+		case request.Message.Term != rejected.request.Term:
+			return step{}
+		case request.Message.Entries > 0:
+			return request
+		}
+	}
+	return step{}
 }
 
 var logMatching = check{

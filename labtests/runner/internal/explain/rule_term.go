@@ -259,6 +259,14 @@ func watchTermFalls(c *cluster, report report) watch {
 		s, why := c.server(id), ""
 		if at < s.made || e.Kind == trace.Make {
 			why = " It restarted in between."
+			if save, saved := c.savedAfter(id, at); saved {
+				report(e, []int{id}, []int{at, save.at, s.made}, "Server %d was in term %d (%s), and persisted its state after that (%s). After a restart, it was in term %d.",
+					id, from, c.when(at), c.when(save.at), to, adjustment(func(r *Rule) {
+						r.Title = "The persisted term was not restored"
+						r.Check = "Does readPersist decode the same fields, in the same order, as persist encodes? Does Make overwrite currentTerm after readPersist?"
+					}))
+				return
+			}
 		}
 		report(e, []int{id}, []int{at}, "Server %d was in term %d (%s), and later in term %d.%s", id, from, c.when(at), to, why)
 	}

@@ -20,7 +20,7 @@ var checks = []check{
 	olderTerm, higherTerm, termFalls, candidateFollows,
 	oneVote, upToDateLog, staleVotes, voteMajority, electionSafety, timerReset,
 	durableAnswer, durableLog,
-	leaderAppendOnly, keepMatching, ackKept, consistencyCheck, appendOnce, conflictReplaced, ackVerified, logMatching,
+	leaderAppendOnly, keepMatching, ackKept, consistencyCheck, entriesShifted, appendOnce, entriesMisplaced, conflictReplaced, ackVerified, logMatching,
 	commitCurrentTerm, commitMajority, commitVerified, commitForward, leaderCompleteness,
 	startIndex, noNoop, applyOrder, applyCommitted, stateMachineSafety,
 	snapshotApplied, installForward, installTail, sameMembers, selfCheck,

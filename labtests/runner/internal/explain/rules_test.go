@@ -59,7 +59,7 @@ func TestEachRule(t *testing.T) {
 	for _, rule := range serviceRules { // see TestServiceFailuresAreExplained and TestServiceFaultsAreNamed
 		covered[rule.ID] = true
 	}
-	for _, ex := range raftCauses {
+	for _, ex := range slices.Concat(raftCauses, refinedCauses) {
 		covered[ex.rule] = true
 	}
 	for _, ex := range examples() {

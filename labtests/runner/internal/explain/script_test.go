@@ -22,10 +22,11 @@ import (
 //	20 0>1 #7 handle / yes t2 i5 / no t2 / return / lost
 //	20 0>1 append t2 i3/1 e2/2 c3 : yes t2       all of these in one
 //	30 1 enter Snapshot i9 l7                    the call 7 of server 1's method Snapshot, with 9; also: leave
+//	30 1 save l300 snap i0/80                    server 1 persists 300 bytes of state and 80 of snapshot; also: embedded
 //	30 1 died two leaders in term 4              server 1 stops itself
 //	- failure one(5) failed to reach agreement   what the test found; also: - start NAME, - end ok, - end fail
 //
-// t Term, i Index/LogTerm, l Last, p Peer, d Digest, c Commit, e Entries/EntriesTerm, L life.
+// t Term, i Index/LogTerm, l Last, p Peer, d Digest, c Commit, e Entries/EntriesTerm, L life, = Text.
 type script struct {
 	t      *testing.T
 	events []trace.Event
@@ -38,7 +39,7 @@ var (
 		"timeout": trace.Timeout, "timer": trace.TimerReset, "role": trace.RoleChange, "vote": trace.Vote, "append": trace.Append,
 		"truncate": trace.Truncate, "persist": trace.Persist, "commit": trace.Commit, "apply": trace.Apply,
 		"died": trace.Failure, "snapshot": trace.Snapshot, "install": trace.Install, "link": trace.Link,
-		"enter": trace.Enter, "leave": trace.Leave, "alive": trace.Alive,
+		"enter": trace.Enter, "leave": trace.Leave, "alive": trace.Alive, "save": trace.Save,
 	}
 	types = map[string]trace.Type{"append": trace.AppendEntries, "ask": trace.RequestVote, "install": trace.InstallSnapshot, "trial": trace.PreVote}
 )
@@ -146,8 +147,9 @@ func (s *script) message(e trace.Event, words []string) {
 			s.field(&e, m, word)
 		}
 	default:
-		e.Kind, m.Type, m.Known, m.Method = trace.Send, types[words[0]], true, "Raft."+words[0]
-		m.Known = m.Type != trace.Other && m.Type != trace.PreVote
+		name, encoded := strings.CutSuffix(words[0], "?") // its entries cannot be read
+		e.Kind, m.Type, m.Method = trace.Send, types[name], "Raft."+name
+		m.Known = m.Type != trace.Other && m.Type != trace.PreVote && !encoded
 		for i, word := range words[1:] {
 			if word == ":" {
 				s.events = append(s.events, e)
@@ -187,6 +189,14 @@ func (s *script) field(e *trace.Event, m *trace.Message, word string) {
 	}
 	if word == "empty" {
 		e.Text = trace.NoData
+		return
+	}
+	if word == "embedded" {
+		e.Text = trace.HasSnapshot
+		return
+	}
+	if text, is := strings.CutPrefix(word, "="); is {
+		e.Text = text
 		return
 	}
 	first, second, _ := strings.Cut(word[1:], "/")

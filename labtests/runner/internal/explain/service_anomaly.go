@@ -13,6 +13,8 @@ type anomaly struct {
 	write *write
 	twice bool // the write is in the result too often; otherwise it is missing
 	count int  // of missing writes
+	// old is set if the write is a Put that should have replaced this earlier write.
+	old *write
 }
 
 // mismatch is a wrong value as the test reports it.
@@ -114,6 +116,9 @@ func (h *history) checkRead(r *clientCall) (anomaly, bool) {
 		}
 		rest = rest[len(value):]
 	}
+	if put := unreplaced(r, writes, byValue[first], seen); put != nil {
+		return anomaly{read: r, write: put, old: byValue[first][0]}, true
+	}
 	if cut {
 		return anomaly{}, false
 	}
@@ -129,6 +134,18 @@ func (h *history) checkRead(r *clientCall) (anomaly, bool) {
 		}
 	}
 	return a, a.write != nil
+}
+
+// unreplaced returns a Put that was acknowledged before a Get began, and began after all writes
+// that can have produced the start of its result. The Put's own value must be empty or in the result.
+func unreplaced(r *clientCall, writes, starts []*write, seen map[string]int) *write {
+	for _, put := range slices.Backward(writes) {
+		if put.calls[0].kind == "put" && put.before(r.sent) && (put.value() == "" || seen[put.value()] > 0) && len(seen) > 0 &&
+			!slices.ContainsFunc(starts, func(w *write) bool { return !w.before(put.calls[0].sent) }) {
+			return put
+		}
+	}
+	return nil
 }
 
 // abandoned returns a write that the test expects in a value although no server acknowledged it.

@@ -36,7 +36,7 @@ type serviceCall struct {
 	fields            []field
 	sent              int
 	replied, returned int
-	status            string // of the reply
+	reply, status     string // the reply's text, and its status fields
 	start             step   // the accepted Start of its handler
 }
 
@@ -64,7 +64,7 @@ func (r *run) serviceCalls() []*serviceCall {
 			running[k.member] = append(running[k.member], k)
 		case e.Kind == trace.Reply:
 			k := byID[e.Message.ID]
-			k.replied, k.status = at, selected(fieldsOf(e.Message.Text), errName)
+			k.replied, k.reply, k.status = at, e.Message.Text, selected(fieldsOf(e.Message.Text), errName)
 			running[k.member] = slices.DeleteFunc(running[k.member], func(other *serviceCall) bool { return other == k })
 		case e.Kind == trace.Return:
 			byID[e.Message.ID].returned = at

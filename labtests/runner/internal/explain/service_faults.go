@@ -62,6 +62,9 @@ func (r *run) withServiceFault(found []Finding) []Finding {
 		if f, is = r.findStuckHandler(calls); !is {
 			f, is = r.findRejectedTransfer(calls)
 		}
+		if !is {
+			f, is = r.findUnservedShard(calls)
+		}
 	}
 	if !is {
 		return found

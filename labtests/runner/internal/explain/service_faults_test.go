@@ -71,6 +71,24 @@ func TestServiceFaultsAreNamed(t *testing.T) {
 	moves := func(first member, early string, second member, late string) *kvRun {
 		return newKVRun("100", "101", "102").append(a0, 1, x, 1, "OK").apply(first, 1, early).apply(second, 1, late).get(c0, 2, "")
 	}
+	const y = "x 0 1 y"
+	retried := func(r *kvRun, index uint64, value string) *kvRun {
+		return r.append(a0, index, value, int(index), "ErrTimeout").append(a0, index+1, value, int(index), "OK")
+	}
+	// The key k is in shard 7.
+	assigned := func(r *kvRun, owner string) *kvRun {
+		return r.call(a0, 1, "Query", "Num:-1", "Err:OK Config.Num:2 Config.Shards:["+strings.Repeat(owner+" ", 9)+owner+"]")
+	}
+	shards := func() *kvRun { return newKVRun("ctrler", "100", "101") }
+	refuses := func(r *kvRun) *kvRun { return r.call(b0, 12, "Get", "Key:k", "Err:ErrWrongGroup") }
+	down := func(r *kvRun) *kvRun {
+		for id := range 3 {
+			r.then(member{2, id}, trace.Event{Kind: trace.Kill})
+		}
+		return r
+	}
+	writes := func(owner string) *kvRun { return assigned(shards(), owner).append(b0, 1, x, 1, "OK") }
+	configured := func() *kvRun { return assigned(shards(), "100").apply(b0, 1, "Config:{Num:1}") }
 	const full, empty = "Op:Install Shard:4 ConfigNum:2 Data:map[k:" + x + "]", "Op:Install Shard:4 ConfigNum:3"
 	var (
 		hangs     = kvEnding{failure: "the test has not ended after 2m", output: dump, after: time.Minute}
@@ -116,6 +134,29 @@ func TestServiceFaultsAreNamed(t *testing.T) {
 			{rejects("ErrWrongConfig"), kvEnding{failure: hangs.failure}}, // only briefly
 			{rejects("ErrWrongConfig").call(a0, 1, "Pull", fmt.Sprintf(transfer, 2), "Err:OK"), stalls},
 			{rejects("ErrWrongConfig").append(a0, 1, x, 1, "OK"), stalls},
+		}},
+		{"put-not-replacing", "still starts with", run{written().put(a0, 2, y, 2).get(a0, 3, x+y), kvEnding{failure: wrongValue(y, x+y)}}, []run{
+			{written().put(a0, 2, y, 2).get(a0, 3, x), kvEnding{failure: wrongValue(y, x)}},
+			{written().put(a0, 2, y, 2).get(a0, 3, y), kvEnding{failure: notLinearizable}},
+		}},
+		{"put-not-replacing", "still starts with", run{written().put(a0, 2, "", 2).get(a0, 3, x), kvEnding{failure: wrongValue("", x)}}, []run{
+			{written().put(a0, 2, "", 2).get(a1, 0, x), kvEnding{failure: wrongValue("", x)}}, // a stale read
+			{written().put(a0, 2, "", 2).append(a0, 3, x, 3, "OK").get(a0, 4, x), kvEnding{failure: notLinearizable}},
+		}},
+		{"applied-twice", "first write to its key", run{retried(retried(one(), 1, x), 3, y).get(a0, 5, x+x+y), kvEnding{failure: notLinearizable}}, []run{
+			{retried(retried(one(), 1, x), 3, y).get(a0, 5, x+x+y+y), kvEnding{failure: notLinearizable}},
+			{retried(retried(one(), 1, x), 3, y).get(a0, 5, x+y+y), kvEnding{failure: notLinearizable}},
+		}},
+		{"shard-unserved", "no entry with a configuration", run{refuses(writes("100")), stalls}, []run{
+			{refuses(writes("101")), stalls},
+			{refuses(assigned(shards(), "100")), stalls}, // its applyCh may not be recorded
+			{refuses(configured()), stalls},
+			{refuses(writes("100")).get(b0, 1, ""), stalls},
+			{refuses(writes("100")), kvEnding{failure: hangs.failure}}, // only briefly
+		}},
+		{"shard-unserved", "servers of group 101 were down", run{refuses(down(configured().append(b0, 2, x, 1, "OK"))), stalls}, []run{
+			{refuses(configured().append(b0, 2, x, 1, "OK")), stalls},
+			{refuses(down(configured().append(c0, 1, x, 1, "OK"))), stalls}, // the shard has to come from there
 		}},
 		{"snapshot-unwanted", "called Snapshot(1)", run{written().then(a0, snapshot), unwanted}, []run{
 			{written(), unwanted}, {written().then(a0, snapshot), other},

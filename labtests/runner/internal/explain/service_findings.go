@@ -3,6 +3,7 @@ package explain
 import (
 	"fmt"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/trace"
 )
@@ -18,6 +19,11 @@ var (
 		ID: "write-lost", Title: "An acknowledged write was lost", Section: "§8", Read: pageServices,
 		Says:  "A write that was acknowledged is visible to every later Get.",
 		Check: "Can the service skip this command and still reply OK, for example as a false duplicate?",
+	}
+	putNotReplacing = Rule{
+		ID: "put-not-replacing", Title: "A Put did not replace the old value", Section: "§8", Read: pageServices,
+		Says:  "A Put replaces the value of its key. Only an Append adds to it.",
+		Check: "Does the applier treat Put and Append differently? Does the operation's type reach the log?",
 	}
 	staleRead = Rule{
 		ID: "stale-read", Title: "A Get returned a stale value", Section: "§8", Read: pageServices,
@@ -35,8 +41,8 @@ var (
 		Check: "Check duplicate detection, the contents of snapshots, and how a reply is matched to its request.",
 	}
 	serviceRules = []Rule{
-		appliedTwice, writeLost, staleRead, replicasDiverge, getAbandoned, wrongOperation,
-		handlerStuck, requestRejected, snapshotUnwanted, serviceIndex, decodeFailed, serviceFault,
+		appliedTwice, writeLost, putNotReplacing, staleRead, replicasDiverge, getAbandoned, wrongOperation,
+		handlerStuck, requestRejected, shardUnserved, snapshotUnwanted, serviceIndex, decodeFailed, serviceFault,
 	}
 )
 
@@ -99,6 +105,12 @@ func (h *history) explain() (Finding, bool) {
 	}
 	ack := a.write.acked
 	f.Rule, f.Context = writeLost, append(f.Context, ack.replied)
+	if a.old != nil && (a.write.value() != "" || h.appliedLast(a, entries)) {
+		f.Rule = putNotReplacing
+		f.Because = fmt.Sprintf("%s was acknowledged by %s at %s. The value that %s returned at %s still starts with %s, which was written before it.",
+			h.describe(a.write), h.who(ack.member), h.when(ack.replied), h.who(r.member), h.when(r.replied), quoted(a.old.value()))
+		return f, true
+	}
 	f.Because = fmt.Sprintf("%s was acknowledged by %s at %s. It is missing from the value that %s returned at %s. ",
 		h.describe(a.write), h.who(ack.member), h.when(ack.replied), h.who(r.member), h.when(r.replied))
 	if a.count > 1 {
@@ -106,6 +118,54 @@ func (h *history) explain() (Finding, bool) {
 	}
 	f.Because += h.whyMissing(&f, a, entries)
 	return f, true
+}
+
+// appliedLast reports whether the reading server applied a write, and then the Get, with no
+// snapshot or shard move in between.
+func (h *history) appliedLast(a anomaly, entries []logEntry) bool {
+	if len(entries) == 0 || entries[0].Group != a.read.group || h.moved(a) || h.readBefore(a.read, entries[0]) {
+		return false
+	}
+	state := h.replicaAt(a.read.member, a.read.sent)
+	return state.applied >= entries[0].Index && state.base < entries[0].Index
+}
+
+// filtered counts the other writes that are in the log more than once, and only once in a later Get's result.
+func (h *history) filtered(except *write) int {
+	type command struct {
+		key, value string
+		group      uint16
+	}
+	first, again := map[command]uint64{}, map[[2]string]int{} // the first index of a write, and the position of its repeat
+	for at := h.begin; at < h.bad; at++ {
+		e := &h.t.Events[at]
+		if e.Kind != trace.Receive || e.Flag {
+			continue
+		}
+		fields := fieldsOf(e.Text)
+		key, _ := lookup(fields, keyName)
+		value, _ := lookup(fields, valueName)
+		if is := (command{key, value, e.Group}); first[is] == 0 {
+			first[is] = e.Index
+		} else if pair := [2]string{key, value}; first[is] != e.Index && again[pair] == 0 {
+			again[pair] = at
+		}
+	}
+	count := 0
+	for key, writes := range h.writes {
+		for _, w := range writes {
+			at := again[[2]string{key, w.value()}]
+			if at == 0 || w.put || w == except || w.value() == "" || slices.ContainsFunc(writes, func(o *write) bool { return o != w && o.value() == w.value() }) {
+				continue
+			}
+			if slices.ContainsFunc(h.reads, func(r *clientCall) bool {
+				return r.key == key && r.sent > at && !strings.HasSuffix(r.result, "…") && strings.Count(r.result, w.value()) == 1
+			}) {
+				count++
+			}
+		}
+	}
+	return count
 }
 
 func (h *history) whyTwice(f *Finding, a anomaly, entries []logEntry) string {
@@ -129,6 +189,17 @@ func (h *history) whyTwice(f *Finding, a anomaly, entries []logEntry) string {
 	case state.restored.Event != nil && first.Index <= state.base && state.base < last.Index:
 		f.Rule.Check = "Is the duplicate table saved in the snapshot and restored from it?"
 		return text + " Between the two, " + h.restoredWords(f, a.read.member, state)
+	}
+	others := h.filtered(a.write)
+	if others == 0 {
+		return text
+	}
+	text += fmt.Sprintf(" The service did skip other duplicates (%d), so its check works for some requests.", others)
+	f.Rule.Check = "Is every applied request entered in the duplicate table, on every path? Can an older request overwrite a newer entry there?"
+	if strings.HasPrefix(a.read.result, a.write.value()) {
+		f.Rule.Title = "The Append that created a key was executed twice"
+		f.Rule.Check = "When an Append finds no old value, is the request still entered in the duplicate table? Look for an early return."
+		text += " This one was the first write to its key."
 	}
 	return text
 }

@@ -71,6 +71,12 @@ func (r *kvRun) append(m member, index uint64, value string, seq int, status str
 	return r
 }
 
+func (r *kvRun) put(m member, index uint64, value string, seq int) *kvRun {
+	args := fmt.Sprintf("Key:k Value:%s Op:Put ClientId:7 Seq:%d", cmp.Or(value, `""`), seq)
+	r.rpc(m, "PutAppend", args, "Err:OK", func() { r.apply(m, index, args) })
+	return r
+}
+
 func (r *kvRun) get(m member, index uint64, result string) *kvRun {
 	r.rpc(m, "Get", "Key:k", "Err:OK Value:"+cmp.Or(result, `""`), func() {
 		if index > 0 {

@@ -69,6 +69,9 @@ func (c *cluster) fitsSymptom(b breach) bool {
 		if is(commitCurrentTerm) || is(applyOrder) && c.repeatsEntry(b.step) {
 			return false
 		}
+		if is(olderTerm, termFalls) && b.at < c.workedAt && !c.superseded(b) {
+			return false
+		}
 		if is(noNoop) { // the test waits at the index that Start returned, so only a different index matters
 			first := c.first[handed{trace.Receive, b.Index - 1}]
 			return first.Event != nil && first.Text == b.Text
@@ -76,6 +79,18 @@ func (c *cluster) fitsSymptom(b breach) bool {
 		return is(startIndex) || !c.recovered(b)
 	}
 	return true
+}
+
+// superseded reports whether a term later than that of a violation already had a leader.
+// If none had, going back to the older term cannot have replaced any entry.
+func (c *cluster) superseded(b breach) bool {
+	old, _, _ := c.concerns(b.step)
+	for term, r := range c.reigns {
+		if term > old && r.at < b.at {
+			return true
+		}
+	}
+	return false
 }
 
 // repeatsEntry reports whether e delivers the command that was delivered at its index before.

@@ -49,6 +49,8 @@ func (c *cluster) reporter(rule Rule, suspicion bool, keep func(e step, f Findin
 		})
 		if because = fmt.Sprintf(because, args...); c.indexes.entries > 0 {
 			because += " (This Raft's messages count indexes from 0; they are shown counting from 1.)"
+		} else if c.indexes.exclusive {
+			because += " (This Raft's leaderCommit is 1 for an empty log; it is read as the first index that is not committed.)"
 		}
 		keep(e, Finding{
 			Rule: rule, At: e.at, Servers: slices.Compact(servers), Because: because,

@@ -1,0 +1,104 @@
+package explain
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+var shardUnserved = Rule{
+	ID: "shard-unserved", Title: "A group kept rejecting a key of its own shard", Section: "§8", Read: pageServices,
+	Says:  "A group serves every shard that the latest configuration assigns to it, once it has the shard's data.",
+	Check: "Does the group reach the latest configuration? Is the shard marked as ready when its data has arrived?",
+}
+
+var (
+	// assignment matches a configuration of the labs up to 2024, which have ten shards.
+	assignment = regexp.MustCompile(`Shards:\[((?:\d+ ){9}\d+)\]`)
+	rejection  = regexp.MustCompile(`:Err|(?i:(success|ok):false)`)
+	configText = regexp.MustCompile(`(?i)conf|cfg|Shards:`)
+)
+
+// findUnservedShard finds a clerk's request that the shard's owner rejects for a long time, until the failure.
+func (r *run) findUnservedShard(calls []*serviceCall) (Finding, bool) {
+	var owners []string
+	var row []*serviceCall // rejections of one key by one group, since the last success
+	served := map[string]*serviceCall{}
+	names, rowKey := r.groupNames(), ""
+	for _, k := range calls {
+		key, keyed := lookup(k.fields, keyName)
+		if key = strings.Trim(key, `",`); !keyed || key == "" {
+			if m := assignment.FindStringSubmatch(k.reply); m != nil && strings.Trim(m[1], "0 ") != "" && r.t.Events[k.sent].Server == trace.None && asksLatest(k) {
+				owners = strings.Fields(m[1])
+			}
+			continue
+		}
+		switch {
+		case k.replied == 0 || noVerdict.MatchString(k.reply):
+		case !rejection.MatchString(k.reply) || strings.Contains(k.reply, "NoKey"):
+			served[key], row = k, nil
+		case owners == nil || owners[int(key[0])%len(owners)] != names[k.group]:
+		case len(row) == 0 || key == rowKey && k.group == row[0].group:
+			row, rowKey = append(row, k), key
+		case r.t.Events[k.sent].At-r.t.Events[row[len(row)-1].sent].At > long:
+			row, rowKey = []*serviceCall{k}, key
+		}
+	}
+	if len(row) < repeats {
+		return Finding{}, false
+	}
+	first, last := row[0], row[len(row)-1]
+	if r.t.Events[last.sent].At-r.t.Events[first.sent].At < patience/2 || r.t.Events[r.bad].At-r.t.Events[last.sent].At > long {
+		return Finding{}, false
+	}
+	f := last.finding(shardUnserved, last.replied, "The controller assigns shard %d, with key %q, to group %s. That group rejected the key %d times, from %s until the test ended. Its last reply was %s.",
+		int(rowKey[0])%len(owners), rowKey, names[first.group], len(row), r.when(first.replied), last.reply)
+	r.whyUnserved(&f, served[rowKey], names)
+	return f, true
+}
+
+// asksLatest reports whether a query is for the controller's latest configuration.
+func asksLatest(k *serviceCall) bool { return strings.Contains(k.text, "Num:-1") }
+
+// whyUnserved adds to f what the group's log and the other groups show. Served is the
+// last successful request for the key, or nil.
+func (r *run) whyUnserved(f *Finding, served *serviceCall, names map[uint16]string) {
+	applied, configured, running := false, false, map[uint16]int{}
+	for at := r.begin; at < f.At; at++ {
+		switch e := &r.t.Events[at]; {
+		case e.Kind == trace.Make && !e.Flag:
+			running[e.Group]++
+		case e.Kind == trace.Kill:
+			running[e.Group]--
+		case e.Kind == trace.Receive && e.Group == f.group && !configured:
+			_, keyed := lookup(fieldsOf(e.Text), keyName)
+			applied, configured = true, !keyed || configText.MatchString(e.Text)
+		}
+	}
+	if applied && !configured {
+		f.Because += " Its log has no entry with a configuration."
+		f.Rule.Title = "A group never applied a configuration"
+		f.Rule.Check = "Does the leader put every new configuration into the log, also the first one, and one that brings no shard from another group?"
+		return
+	}
+	for group := range uint16(len(names)) {
+		if served != nil && served.group == f.group && group != f.group && running[group] == 0 {
+			f.Because += fmt.Sprintf(" It had served that key before (%s), and no other group has since. All servers of group %s were down.", r.when(served.replied), names[group])
+			f.Rule.Title = "A group stopped serving its own shard while it waited for another group"
+			f.Rule.Check = "During a configuration change, does the group keep serving the shards that do not move? Decide that for each shard, not for the whole group."
+			return
+		}
+	}
+}
+
+func (r *run) groupNames() map[uint16]string {
+	names := map[uint16]string{}
+	for at := r.begin; at < r.bad; at++ {
+		if e := &r.t.Events[at]; e.Kind == trace.Group {
+			names[e.Group] = e.Text
+		}
+	}
+	return names
+}
