@@ -1,6 +1,7 @@
 package main
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -101,7 +102,7 @@ func TestLongDelaysAreBounded(t *testing.T) {
 	if code, out, words := wholeTree(t).run(nil, "-impl", "own", "-run", "TestFigure82C|TestReElection2A", "-seed", "1", "-count", "3", "-trace", dir); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, out, words)
 	}
-	line := regexp.MustCompile(`^labrun delays a goroutine for (\S+) (before an RPC|at (raft|election|append)\.go:\d+)\n$`)
+	line := regexp.MustCompile(`^labrun delays a goroutine for up to (\S+) (before an RPC|at (raft|election|append)\.go:\d+)\n$`)
 	delays := func(test string, pass int) []trace.Print {
 		prints := readTrace(t, filepath.Join(dir, fmt.Sprintf("%s-%03d.trace", test, pass))).Prints
 		return slices.DeleteFunc(prints, func(p trace.Print) bool { return !strings.HasPrefix(p.Text, "labrun delays") })
@@ -131,3 +132,56 @@ func TestLongDelaysAreBounded(t *testing.T) {
 		t.Errorf("the longest delay is %v", longest)
 	}
 }
+
+// A correct Raft checks killed() and then sends on applyCh. The harness takes a message that
+// arrives after a restart for one of the new server, so no delay may outlast Kill.
+func TestNoDelayOutlastsKill(t *testing.T) {
+	l := newLab(t, 2023, func(dir string) error {
+		textbookRaft(t, 2023, filepath.Join(dir, "src", "raft"))
+		return errors.Join(put("sender.go", sender)(dir), put("sender_test.go", senderTest)(dir))
+	})
+	if code, out, words := l.run(ownCache(t), "-impl", "own", "-run", "TestReliableChurn9A", "-seed", "1", "-count", "10"); code != 0 {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+}
+
+const sender = `package raft
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+type sender struct{ dead int32 }
+
+func (s *sender) run(out chan bool) {
+	for atomic.LoadInt32(&s.dead) == 0 {
+		out <- true
+		time.Sleep(250 * time.Millisecond)
+	}
+}
+
+func (s *sender) Kill() { atomic.StoreInt32(&s.dead, 1) }
+`
+
+const senderTest = `package raft
+
+import (
+	"testing"
+	"time"
+)
+
+func TestReliableChurn9A(t *testing.T) {
+	for i := 0; i < 50; i++ {
+		s, out := &sender{}, make(chan bool, 10)
+		go s.run(out)
+		time.Sleep(time.Duration(i) * time.Millisecond)
+		s.Kill()
+		sent := len(out)
+		time.Sleep(time.Second)
+		if len(out) > sent {
+			t.Fatal("a message was sent after Kill")
+		}
+	}
+}
+`

@@ -85,5 +85,5 @@ func recordDelay(d time.Duration) {
 	if path.Base(path.Dir(file)) == "clock" {
 		where = "before an RPC"
 	}
-	recorder.Print(fmt.Sprintf("labrun delays a goroutine for %v %s\n", d.Round(time.Millisecond), where))
+	recorder.Print(fmt.Sprintf("labrun delays a goroutine for up to %v %s\n", d.Round(time.Millisecond), where))
 }

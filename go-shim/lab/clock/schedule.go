@@ -79,14 +79,15 @@ func Point(place uint32) {
 	if !inBubble(now) {
 		return
 	}
-	if d := longDelay(place, now); d > 0 {
-		recordDelay(d)
-		time.Sleep(d)
-		return
-	}
-	if oneIn(plan.slowRate, mix(seedKey^uint64(place))) {
-		if d := delay(now); d > 0 {
-			time.Sleep(d)
+	if mayDelay(now) {
+		d := longDelay(place, now)
+		if d > 0 {
+			recordDelay(d)
+		} else if oneIn(plan.slowRate, mix(seedKey^uint64(place))) {
+			d = delay(now)
+		}
+		if d > 0 {
+			wait(d)
 			return
 		}
 	}

@@ -26,6 +26,9 @@ func (p *parsed) addPoints(name string, fn *ast.FuncDecl) {
 		place := crc32.ChecksumIEEE(fmt.Append(nil, p.Name, " ", receiverOf(fn), " ", fn.Name.Name, " ", count))
 		p.insert(name, p.offset(at), fmt.Sprintf(format, fmt.Sprintf("%s.Point(%d)", clockName, place)))
 	}
+	if fn.Name.Name == "Kill" && fn.Recv != nil && fn.Body != nil {
+		p.insert(name, p.offset(fn.Body.Lbrace+1), "defer "+clockName+".Killed(); ")
+	}
 	statements := func(list []ast.Stmt) {
 		for _, statement := range list {
 			before, after := switchesAround(statement)
