@@ -145,6 +145,10 @@ func (rf *Raft) call(peer int, method string, args, reply interface{}) bool {
 	if patience() == 0 {
 		ok := rf.peers[peer].Call(method, args, reply)
 		if is("reads-late") {
+			if sent, _ := args.(*AppendEntriesArgs); ok && sent != nil && len(sent.Entries) > 0 {
+				unread.Store(line{rf, peer}, true)
+				defer unread.Delete(line{rf, peer})
+			}
 			time.Sleep(80 * time.Millisecond)
 		}
 		return ok
@@ -163,8 +167,15 @@ func (rf *Raft) call(peer int, method string, args, reply interface{}) bool {
 	}
 }
 
+// unread holds the peers whose reply to entries has arrived and is not read yet. Sending
+// those entries again would exceed the lab's limit of bytes.
+var unread sync.Map
+
 // shape changes what is sent.
 func (rf *Raft) shape(peer int, args *AppendEntriesArgs) {
+	if _, waiting := unread.Load(line{rf, peer}); waiting {
+		args.Entries = nil
+	}
 	if is("caps-commit") {
 		args.LeaderCommit = min(args.LeaderCommit, rf.matchIndex[peer])
 	}
