@@ -176,6 +176,9 @@ func (c *cluster) tellPanic(report report, gone bool) {
 	} else if gone {
 		return
 	}
+	if index, negative := c.output.indexBelowZero(); negative && !negativeIndex.MatchString(c.failure()) {
+		why += fmt.Sprintf(" The index was %d.", index)
+	}
 	report(d.step, []int{d.server}, witnesses, "The test ended with %q. Just before that, at %s, server %d %s.%s", c.failure(), c.when(d.at), d.server, c.deedWords(d), why, c.panicAdvice(d))
 }
 

@@ -1,6 +1,9 @@
 package explain
 
-import "testing"
+import (
+	"fmt"
+	"testing"
+)
 
 const (
 	// The request starts one entry too early, so the follower applies the leader's dummy entry.
@@ -92,6 +95,15 @@ const (
 
 var nilInApplier = stack("runtime error: nil pointer dereference", "raft.(*Raft).applier", "raft/raft.go:64")
 
+// reapplies has a server that takes a snapshot, and applies its first command again at a later index.
+func reapplies(snapshot string, index int) string {
+	script := seen + "20 0 propose ok t1 i1 =x\n20 0 propose ok t1 i9\n21 0>1 append t1 e9/1 : yes t1\n22 0 receive i1 d1 =x\n"
+	for i := 2; i < index; i++ {
+		script += fmt.Sprintf("22 0 receive i%d\n", i)
+	}
+	return script + fmt.Sprintf("23 0 enter Snapshot %s l1\n23 0 leave Snapshot l1\n24 0 receive i%d d1 =x", snapshot, index)
+}
+
 func scripts(all ...string) []printedRun {
 	runs := make([]printedRun, len(all))
 	for i, script := range all {
@@ -106,6 +118,12 @@ var refinedCauses = []raftCause{
 		replace(replace(shifted, "e2/1", "e1/1"), "e2/1", "e1/1")+failed,
 		replace(shifted, "=<nil>", "=z")+failed,
 	)},
+	{"append-once", "kept the wrong part", printedRun{script: reapplies("i3", 4) + failed}, scripts(reapplies("i3", 7)+failed, reapplies("i1", 4)+failed)},
+	{"append-once", "kept the entry at its own index", printedRun{script: reapplies("i1", 2) + failed}, scripts(reapplies("i3", 4) + failed)},
+	{"conflict-replaced", "before the prevLogIndex check",
+		printedRun{script: forked + "499 1>0 append t2 i1/2 c1 : no t2\n500 1>0 append t2 e1/2 c1 : yes t2" + appliesOld + failed},
+		scripts(forked + "500 1>0 append t2 e1/2 c1 : yes t2" + appliesOld + failed)},
+	{"panic", "The index was -4.", printedRun{seen + outOfRangeFailure, inSender}, scripts(seen + outOfRangeFailure)},
 	{"entries-misplaced", "Start returned index 2 for that command", printedRun{script: misplaced + failed}, scripts(
 		replace(misplaced, "d3 =z", "d1 =x")+failed, // its old entry
 		replace(misplaced, "e2/2 c2 : yes", "e2/2 c2 : no")+failed,

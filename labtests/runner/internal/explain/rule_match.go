@@ -80,6 +80,7 @@ func (c *cluster) startedAt() map[placed]bool {
 func watchKept(c *cluster, report report) watch {
 	taken := map[position]step{} // by Start, as the test tells
 	latest := map[int]*call{}    // by server: the latest entries that it was sent
+	rejected := map[int]*call{}  // by server: the latest request that it rejected
 	twice, started := c.twice(), c.startedAt()
 	return func(e step) {
 		k := c.calls[messageID(e)]
@@ -88,6 +89,8 @@ func watchKept(c *cluster, report report) watch {
 			taken[position{e.Term, e.Index}] = e
 		case e.Kind == trace.Handle && k != nil && fromLeader(k.request) && k.request.Term >= k.shown && k.request.Entries > 0:
 			latest[k.to] = k
+		case e.Kind == trace.Reply && k != nil && k.answered() && k.request.Type == trace.AppendEntries && !k.reply.OK:
+			rejected[k.to] = k
 		}
 		k = latest[e.Server]
 		before, differs := c.appliedOther(e)
@@ -107,7 +110,18 @@ func watchKept(c *cluster, report report) watch {
 		}
 		report(e, []int{e.Server, k.from}, []int{k.sent, k.handled, before.at},
 			"Server %d received %s from server %d, leader of term %d (%s). The leader's command at index %d is %s, which server %d applied. Server %d applied %s instead.",
-			e.Server, span(m.Index+1, covered(m)), k.from, m.Term, c.when(k.handled), e.Index, command(before.Event), before.Server, e.Server, command(e.Event))
+			e.Server, span(m.Index+1, covered(m)), k.from, m.Term, c.when(k.handled), e.Index, command(before.Event), before.Server, e.Server, command(e.Event), c.rejectedCommitAdvice(e, rejected[e.Server]))
+	}
+}
+
+// rejectedCommitAdvice allows for an applier that read the old entry before it was replaced,
+// because the request that the server had just rejected raised its commitIndex.
+func (c *cluster) rejectedCommitAdvice(e step, rejected *call) adjustment {
+	return func(r *Rule) {
+		if rejected != nil && rejected.request.Commit >= e.Index && e.At-c.t.Events[rejected.replied].At <= atOnce {
+			r.Title = "A follower applied its own old entry instead of the leader's"
+			r.Check += " Does it use leaderCommit before the prevLogIndex check has passed?"
+		}
 	}
 }
 

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"fmt"
 	"slices"
 
 	"pontoon.dev/go-shim/trace"
@@ -26,14 +27,38 @@ func watchTwice(c *cluster, report report) watch {
 	}
 }
 
-// staleLogAdvice points to InstallSnapshot if the server was sent a snapshot that covers the first copy.
+// staleLogAdvice points to InstallSnapshot or Snapshot if a snapshot of the server covers the first copy.
 func (c *cluster) staleLogAdvice(e step, d double) adjustment {
 	return func(r *Rule) {
 		if c.server(e.Server).installed >= d.before.Index {
 			r.Title, r.Read = "An old entry reappeared after a snapshot", pageSnapshots
 			r.Check = "Does installing a snapshot discard the whole log when the log ends before lastIncludedIndex?"
+			return
+		}
+		previous, last := c.ownSnapshots(e)
+		switch shift, dropped := e.Index-d.before.Index, last-previous; {
+		case last < d.before.Index:
+		case shift == 1 && last == d.before.Index:
+			r.Title, r.Read = "Snapshot kept the entry at its own index", pageSnapshots
+			r.Check = fmt.Sprintf("The repeat follows Snapshot(%d). Is the position at which Snapshot cuts the log off by one?", last)
+		case shift+1 >= dropped && shift <= dropped+1 && dropped > 2:
+			r.Title, r.Read = "Snapshot kept the wrong part of the log", pageSnapshots
+			r.Check = fmt.Sprintf("Snapshot(%d) moved old entries up by %d. Does it keep the entries after its index, and remove the ones up to it?", last, shift)
 		}
 	}
+}
+
+// ownSnapshots returns the indexes of the last two calls of Snapshot on a server before its event e.
+func (c *cluster) ownSnapshots(e step) (previous, last uint64) {
+	for call := range c.steps {
+		if call.at >= e.at {
+			break
+		}
+		if call.Kind == trace.Enter && call.Text == "Snapshot" && call.Server == e.Server && call.Index > last {
+			previous, last = last, call.Index
+		}
+	}
+	return previous, last
 }
 
 // double is why an event is the second time that a server hands over a command.

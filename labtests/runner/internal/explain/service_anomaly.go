@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -148,8 +149,19 @@ func unreplaced(r *clientCall, writes, starts []*write, seen map[string]int) *wr
 	return nil
 }
 
+var missingElement = regexp.MustCompile(`missing element (.+?) in Append result`)
+
 // abandoned returns a write that the test expects in a value although no server acknowledged it.
 func (h *history) abandoned() *write {
+	if element := missingElement.FindStringSubmatch(h.failure()); element != nil {
+		for _, key := range slices.Sorted(maps.Keys(h.writes)) {
+			for _, w := range h.writes[key] {
+				if w.acked == nil && w.value() == element[1] {
+					return w
+				}
+			}
+		}
+	}
 	m, named := mismatchOf(h.failure())
 	for _, w := range slices.Backward(h.writes[m.key]) {
 		if named && w.acked == nil && w.value() != "" && strings.Contains(m.want, w.value()) && !strings.Contains(m.got, w.value()) {

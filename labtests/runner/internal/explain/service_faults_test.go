@@ -89,6 +89,10 @@ func TestServiceFaultsAreNamed(t *testing.T) {
 	}
 	writes := func(owner string) *kvRun { return assigned(shards(), owner).append(b0, 1, x, 1, "OK") }
 	configured := func() *kvRun { return assigned(shards(), "100").apply(b0, 1, "Config:{Num:1}") }
+	const arrived = "Op:Install Shard:7 ConfigNum:2 Data:map[j:a]"
+	installs := func(first, second string) *kvRun {
+		return newKVRun("100", "101").apply(b0, 1, first).append(b0, 2, x, 1, "OK").apply(b0, 3, second).get(b0, 4, "")
+	}
 	const full, empty = "Op:Install Shard:4 ConfigNum:2 Data:map[k:" + x + "]", "Op:Install Shard:4 ConfigNum:3"
 	var (
 		hangs     = kvEnding{failure: "the test has not ended after 2m", output: dump, after: time.Minute}
@@ -173,6 +177,12 @@ func TestServiceFaultsAreNamed(t *testing.T) {
 			{written().call(a1, 3, "Get", "Key:k", "Err:ErrWrongLeader").get(a0, 2, ""), nothing},
 			{written().call(a1, 3, "Get", "Key:k", "Err:ErrNoKey"), nothing},
 			{written().call(a1, 3, "Get", "Key:k", "Err:ErrWrongLeader"), kvEnding{failure: wrongValue(x, x+x)}},
+		}},
+		{"write-lost", "a second time, without the write", run{installs(arrived, arrived), nothing}, []run{
+			{installs(arrived, replace(arrived, "Num:2", "Num:3")), nothing},
+			{installs(arrived, replace(arrived, "j:a", "k:"+x)), nothing},
+			{installs(replace(arrived, "Shard:7", "Shard:4"), replace(arrived, "Shard:7", "Shard:4")), nothing},
+			{installs("Op:Pull Shard:7 ConfigNum:2", "Op:Pull Shard:7 ConfigNum:2"), nothing},
 		}},
 		{"write-lost", "for configuration 2, with the write, only later", run{moves(c0, empty, b0, full), nothing}, []run{
 			{moves(b0, full, c0, empty), nothing},

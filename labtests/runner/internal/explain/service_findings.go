@@ -212,6 +212,9 @@ func (h *history) whyMissing(f *Finding, a anomaly, entries []logEntry) string {
 	}
 	entry, state := entries[at], h.replicaAt(r.member, r.replied)
 	text := fmt.Sprintf("The write is in the log at %s.", h.place(entry))
+	if again, found := h.secondInstall(f, a, entry); found {
+		return text + again
+	}
 	witness := h.lastReadWith(a)
 	switch {
 	case h.moved(a):

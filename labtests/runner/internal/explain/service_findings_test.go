@@ -139,6 +139,8 @@ func TestServiceFailuresAreExplained(t *testing.T) {
 			wrongValue(x, x+x), "applied-twice", []string{"restarted from a snapshot up to index 1"}},
 		"a timeout is taken for success": {one().append(a0, 1, x, 1, "OK").append(a0, 0, y, 2, "ErrTimeout").get(a0, 2, x),
 			wrongValue(x+y, x), "write-lost", []string{"7 characters are missing after position 7", "The clerk gave up"}},
+		"a timeout is taken for success, with concurrent clerks": {one().append(a0, 1, x, 1, "OK").append(a0, 0, y, 2, "ErrTimeout").get(a0, 2, x),
+			"0 missing element " + y + " in Append result " + x, "write-lost", []string{"The clerk gave up"}},
 		"a false duplicate": {one().append(a0, 1, x, 1, "OK").append(a0, 0, y, 1, "OK").get(a0, 2, x),
 			wrongValue(x+y, x), "write-lost", []string{"never reached the log"}},
 		"a shard moves without the write": {two().append(a0, 1, x, 1, "OK").append(a0, 2, y, 2, "OK").get(b0, 1, x),

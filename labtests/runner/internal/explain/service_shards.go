@@ -39,7 +39,7 @@ func (r *run) findUnservedShard(calls []*serviceCall) (Finding, bool) {
 		case k.replied == 0 || noVerdict.MatchString(k.reply):
 		case !rejection.MatchString(k.reply) || strings.Contains(k.reply, "NoKey"):
 			served[key], row = k, nil
-		case owners == nil || owners[int(key[0])%len(owners)] != names[k.group]:
+		case owners == nil || owners[key[0]%tenShards] != names[k.group]:
 		case len(row) == 0 || key == rowKey && k.group == row[0].group:
 			row, rowKey = append(row, k), key
 		case r.t.Events[k.sent].At-r.t.Events[row[len(row)-1].sent].At > long:
@@ -54,7 +54,7 @@ func (r *run) findUnservedShard(calls []*serviceCall) (Finding, bool) {
 		return Finding{}, false
 	}
 	f := last.finding(shardUnserved, last.replied, "The controller assigns shard %d, with key %q, to group %s. That group rejected the key %d times, from %s until the test ended. Its last reply was %s.",
-		int(rowKey[0])%len(owners), rowKey, names[first.group], len(row), r.when(first.replied), last.reply)
+		rowKey[0]%tenShards, rowKey, names[first.group], len(row), r.when(first.replied), last.reply)
 	r.whyUnserved(&f, served[rowKey], names)
 	return f, true
 }
@@ -101,4 +101,46 @@ func (r *run) groupNames() map[uint16]string {
 		}
 	}
 	return names
+}
+
+// tenShards is the number of shards in the labs up to 2024. A key's first byte selects its shard.
+const tenShards = 10
+
+// secondInstall explains a lost write by an entry that installs its shard again for the same
+// configuration, after the reading group had the write. It needs commands with a shard and a
+// configuration number.
+func (h *history) secondInstall(f *Finding, a anomaly, write logEntry) (string, bool) {
+	type transfer struct {
+		kind   string
+		config int
+	}
+	if a.read.key == "" {
+		return "", false
+	}
+	shard, first, has := int(a.read.key[0])%tenShards, map[transfer]step{}, false
+	applied := uint64(0)
+	for at := h.begin; at < a.read.replied; at++ {
+		e := &h.t.Events[at]
+		if e.Kind != trace.Receive || e.Flag || e.Group != a.read.group || e.Index <= applied {
+			continue
+		}
+		applied, has = e.Index, has || at == write.at
+		fields := fieldsOf(e.Text)
+		is := transfer{selected(fields, kindName), numberIn(fields, configName)}
+		if _, keyed := lookup(fields, keyName); keyed || numberIn(fields, shardName) != shard || is.config < 0 {
+			continue
+		}
+		before, carries := first[is], containsValue(e.Text, a.write)
+		switch {
+		case before.Event == nil && strings.Contains(e.Text, "map["):
+			first[is], has = step{at, e}, has || carries
+		case before.Event != nil && has && !carries && !strings.Contains(e.Text, "…") && (before.at < write.at || containsValue(before.Text, a.write)):
+			f.Context = append(f.Context, before.at, at)
+			f.Rule.Title = "A shard that arrived a second time probably overwrote newer data"
+			f.Rule.Check = "Does the applier ignore a shard that it has already installed for this configuration? Is that fact in the snapshot?"
+			return fmt.Sprintf(" Group %s installed shard %d for configuration %d at index %d. Index %d has that shard a second time, without the write.",
+				h.names[e.Group], shard, is.config, before.Index, e.Index), true
+		}
+	}
+	return "", false
 }
