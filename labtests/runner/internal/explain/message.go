@@ -19,6 +19,8 @@ type call struct {
 	sentLate, returnedLate bool
 	overtaken              bool // a later request of a leader was handled before
 	alone                  bool // as it was handled: no other request that may change the log was
+	followed               bool // another such request began to be handled before this one's reply
+	amidUnread             bool // a request that cannot be read was being handled when this one began
 	// What the receiver was known to be when it began to handle the request.
 	shown   uint64 // the highest term it had been seen in
 	shownAt int
@@ -55,6 +57,11 @@ func plain(m *trace.Message) bool {
 	}
 	// A trial vote follows other rules. It may be told by a field of its own.
 	return m.Type != trace.RequestVote || m.Text == "" || !trial.MatchString(m.Text)
+}
+
+// unreadChange reports whether a request may change a log in a way that cannot be read.
+func unreadChange(m *trace.Message) bool {
+	return isRaft(m) && !plain(m) && !extension(m) && m.Type != trace.RequestVote
 }
 
 // covered is how far the entries of an AppendEntries, or a snapshot, reach.

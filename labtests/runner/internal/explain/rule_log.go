@@ -134,14 +134,16 @@ func watchConsistency(c *cluster, report report) watch {
 					s.id, request(k.request), k.from, k.request.Index, k.request.LogTerm, has(&s.log, k.request.Index))
 			}
 		}
-		if k := c.calls[messageID(e)]; e.Kind == trace.Handle && k != nil && fromLeader(k.request) {
+		if k := c.calls[messageID(e)]; e.Kind == trace.Handle && k != nil && unreadChange(k.request) {
+			delete(unfit, k.to)
+		} else if e.Kind == trace.Handle && k != nil && fromLeader(k.request) {
 			if k.request.Type == trace.AppendEntries && k.alone && k.firm() && c.mismatch(k) {
 				unfit[k.to] = k
 			} else if lawful[k.to] = max(lawful[k.to], k.request.Commit); k.request.Type == trace.InstallSnapshot {
 				lawful[k.to] = max(lawful[k.to], k.request.Index)
 			}
 		}
-		if k := unfit[s.id]; handsOver(e) && k != nil && k.toLife == s.life && (k.reply == nil || k.reply.OK) && !c.tells[s.id] && e.Index <= k.request.Commit && e.Index > max(lawful[s.id], s.ruled) {
+		if k := unfit[s.id]; handsOver(e) && k != nil && !k.followed && k.toLife == s.life && (k.reply == nil || k.reply.OK) && !c.tells[s.id] && e.Index <= k.request.Commit && e.Index > max(lawful[s.id], s.ruled) {
 			report(e, []int{s.id, k.from}, []int{k.sent, k.handled},
 				"Server %d used leaderCommit from %s from server %d with prevLogIndex %d and prevLogTerm %d, and applied index %d. Its own log has an entry of term %d at index %d.",
 				s.id, request(k.request), k.from, k.request.Index, k.request.LogTerm, e.Index, k.tail.term, k.tail.index)
@@ -159,7 +161,7 @@ func watchConsistency(c *cluster, report report) watch {
 				"Server %d accepted %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log %s.",
 				k.to, request(m), k.from, m.Index, m.LogTerm, has(&to.log, m.Index))
 		case !c.tells[k.to] && !c.verified(k):
-		case !c.tells[k.to] && k.alone && c.mismatch(k):
+		case !c.tells[k.to] && k.alone && !k.followed && c.mismatch(k):
 			report(e, []int{k.to, k.from}, []int{to.tailAt, k.sent, k.handled},
 				"Server %d accepted %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log has an entry of term %d at index %d (%s).",
 				k.to, request(m), k.from, m.Index, m.LogTerm, k.tail.term, k.tail.index, c.when(to.tailAt))

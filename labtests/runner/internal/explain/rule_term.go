@@ -168,7 +168,8 @@ func watchHigherTerm(c *cluster, report report) watch {
 
 // watchIgnoredTerm finds a server that rejects a vote request of a higher term and stays in
 // its old term. The reply alone does not prove that, because many handlers fill in Term
-// before they update it. A later election in a term that is not higher does.
+// before they update it. A later election in a term that is not higher does. An election
+// in the reply's own term may have begun earlier, with its requests sent late.
 func watchIgnoredTerm(c *cluster, report report) watch {
 	rejected := map[int]*call{}        // by voter
 	contact := map[int]time.Duration{} // with a leader, which allows ignoring candidates (thesis §4.2.3)
@@ -184,7 +185,7 @@ func watchIgnoredTerm(c *cluster, report report) watch {
 			return
 		}
 		campaigned[voteKey{k.from, k.request.Term}] = true
-		if old := rejected[k.from]; old != nil && old.toLife == k.fromLife && k.request.Term <= old.request.Term && e.At-c.t.Events[old.replied].At > termLag {
+		if old := rejected[k.from]; old != nil && old.toLife == k.fromLife && old.reply.Term < k.request.Term && k.request.Term <= old.request.Term && e.At-c.t.Events[old.replied].At > termLag {
 			report(e, []int{k.from, old.from}, []int{old.sent, old.replied},
 				"Server %d rejected a RequestVote of term %d and replied with the lower term %d (%s). It then started an election in term %d, so it had not adopted the higher term.",
 				k.from, old.request.Term, old.reply.Term, c.when(old.replied), k.request.Term,

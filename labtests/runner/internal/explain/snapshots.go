@@ -32,7 +32,7 @@ func (all snapshotsSent) handle(server int, m *trace.Message) {
 	switch s := all.of(server); {
 	case plain(m) && m.Type == trace.InstallSnapshot:
 		s.ends[m.Index], s.recent = true, true
-	case !plain(m) && isRaft(m) && !extension(m) && m.Type != trace.RequestVote:
+	case unreadChange(m):
 		s.unreadable = true
 	}
 }

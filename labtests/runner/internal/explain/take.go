@@ -206,6 +206,12 @@ func (c *cluster) takeMessage(e step) {
 			return
 		}
 		to.busy++
+		for _, other := range to.open {
+			if other != k {
+				other.followed = true
+				k.amidUnread = k.amidUnread || unreadChange(other.request)
+			}
+		}
 		if fromLeader(k.request) {
 			to.led, to.latestSent = max(to.led, k.request.Term), max(to.latestSent, k.sent)
 		}
@@ -293,7 +299,8 @@ func (c *cluster) takeReply(k *call, to *server, e step) {
 	if m.Entries > 0 {
 		tail.term = m.EntriesTerm
 	}
-	if k.firm() && k.changes == to.changes && (to.tailTerm != m.Term || to.tail.less(tail)) {
+	// A request of a later term may have taken effect after this one, even if it arrived first.
+	if k.firm() && k.changes == to.changes && m.Term >= to.led && !k.amidUnread && (to.tailTerm != m.Term || to.tail.less(tail)) {
 		to.tail, to.tailTerm, to.tailAt, to.tailCall, to.shorter = tail, m.Term, e.at, k, nil
 	}
 }
