@@ -34,7 +34,7 @@ func thin(all []trace.Event, findings []explain.Finding, limit int) (kept []int,
 		drop("calls of Start, GetState and so on", func(i int) bool { return all[i].Kind == trace.Enter || all[i].Kind == trace.Leave })
 	}
 	if rest > limit {
-		drop("writes to disk", func(i int) bool { return all[i].Kind == trace.Persist })
+		drop("writes to disk", func(i int) bool { return all[i].Kind == trace.Persist || all[i].Kind == trace.Save })
 	}
 	if rest > limit {
 		idle := idleCalls(all)

@@ -34,6 +34,7 @@ const SHAPES = {
   Install(c, x, y) { square(c, x, y + BAR / 2, colours.snapshot, true); return y + BAR / 2; },
   TimerReset(c, x, y) { tick(c, x, y + BAR - 4, 4, colours.faint); return y + BAR - 3; },
   Persist(c, x, y) { tick(c, x, y + BAR + STRIP - 4, 4, colours.faint); return y + BAR + STRIP - 3; },
+  Save(c, x, y) { return SHAPES.Persist(c, x, y); },
   State(c, x, y) { dot(c, x, y + 4, 1.5, colours.faint); return y + 4; },
   Enter(c, x, y) { tick(c, x, y + 2, 6, colours.ink); return y + 5; },
   Leave(c, x, y) { tick(c, x, y + 2, 3, colours.faint); return y + 3; },
@@ -74,7 +75,7 @@ function square(c, x, y, colour, arrow) {
 
 // SMALL are the marks of the log. They are drawn where they have room: its
 // steps and numbers tell the same from farther away.
-const SMALL = new Set(["Append", "Commit", "Apply", "Receive", "Persist", "TimerReset", "Alive", "State", "Enter", "Leave"]);
+const SMALL = new Set(["Append", "Commit", "Apply", "Receive", "Persist", "Save", "TimerReset", "Alive", "State", "Enter", "Leave"]);
 
 function drawMarks(chart, c) {
   const { view } = chart, { run, x } = view, e = run.doc.events;

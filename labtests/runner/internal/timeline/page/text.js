@@ -35,6 +35,7 @@ function describeEvent(e) {
     case KIND.Vote: return who + " votes for " + (e.peer === e.server ? "itself" : server(e.peer)) + " in term " + e.term;
     case KIND.Append: return who + " appends " + entriesOf(e.index, e.last) + " of term " + e.logTerm + (e.peer >= 0 && e.peer !== e.server ? " from " + server(e.peer) : "");
     case KIND.Truncate: return who + " removes " + entriesOf(e.index, e.last) + ", in conflict with " + server(e.peer) + "'s";
+    case KIND.Save: return who + " persists " + e.last + " bytes of state" + (e.flag ? " and " + e.logTerm + " bytes of snapshot" : "");
     case KIND.Persist: return who + " has stored term " + e.term + " and its log up to " + e.index;
     case KIND.Commit: return who + " moves its commit index from " + e.last + " to " + e.index;
     case KIND.Apply: return who + " applies entry " + e.index;

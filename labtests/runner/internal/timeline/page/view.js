@@ -119,7 +119,7 @@ const KINDS = {
     ["timer", "timers", false], ["disk", "disk", false], ["state", "GetState", false], ["calls", "calls", false]],
 };
 const EVENT_KINDS = { Timeout: "election", RoleChange: "election", Vote: "election", Member: "election", Propose: "propose", Append: "log", Truncate: "log", Commit: "log", Apply: "apply",
-  Receive: "apply", Snapshot: "snapshots", Install: "snapshots", TimerReset: "timer", Alive: "timer", Persist: "disk", State: "state", Enter: "calls", Leave: "calls", Make: "always", Kill: "always" };
+  Receive: "apply", Snapshot: "snapshots", Install: "snapshots", TimerReset: "timer", Alive: "timer", Persist: "disk", Save: "disk", State: "state", Enter: "calls", Leave: "calls", Make: "always", Kill: "always" };
 
 function kindOfEvent(run, i) {
   const e = run.doc.events;
