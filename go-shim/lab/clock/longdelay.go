@@ -73,11 +73,11 @@ func longDelay(place uint32, now time.Time) time.Duration {
 	return upTo(left)
 }
 
-// recordDelay adds a line to the prints of the trace, for the caller of Point. Without it, a
-// reader could not explain the gap in that goroutine's work.
+// recordDelay adds a line to the prints of the trace, for the caller of Point, if d is longer
+// than a stall. Without it, a reader could not explain the gap in that goroutine's work.
 func recordDelay(d time.Duration) {
 	recorder := trace.Default()
-	if recorder == nil {
+	if recorder == nil || d <= maxStall {
 		return
 	}
 	_, file, line, _ := runtime.Caller(2)
