@@ -140,8 +140,12 @@ func TestNoDelayOutlastsKill(t *testing.T) {
 		textbookRaft(t, 2023, filepath.Join(dir, "src", "raft"))
 		return errors.Join(put("sender.go", sender)(dir), put("sender_test.go", senderTest)(dir))
 	})
-	if code, out, words := l.run(ownCache(t), "-impl", "own", "-run", "TestReliableChurn9A", "-seed", "1", "-count", "10"); code != 0 {
-		t.Errorf("exit code %d\n%s%s", code, out, words)
+	// With -race, the delays and their end must not look like data races either.
+	for _, race := range []string{"-race=false", "-race"} {
+		code, out, words := l.run(ownCache(t), race, "-impl", "own", "-run", "TestReliableChurn9A|TestPersist12C", "-seed", "1", "-count", "10")
+		if code != 0 {
+			t.Errorf("%s: exit code %d\n%s%s", race, code, out, words)
+		}
 	}
 }
 

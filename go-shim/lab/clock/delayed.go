@@ -2,12 +2,18 @@
 
 package clock
 
-import "time"
+import (
+	"sync"
+	"time"
+)
 
 // delayed lets Killed end all delays. Only the goroutine that has the turn uses it.
 var delayed struct {
-	resume   chan struct{} // closed by Killed; nil until a goroutine waits
-	killedAt time.Time     // no delay begins at this instant
+	// resume is made when the test starts, and closed and replaced by Killed. The race detector
+	// takes both make and close for writes, so killers orders them.
+	resume   chan struct{}
+	killers  sync.Mutex
+	killedAt time.Time // no delay begins at this instant
 }
 
 //go:norace
@@ -17,16 +23,13 @@ func mayDelay(now time.Time) bool { return !now.Equal(delayed.killedAt) }
 //
 //go:norace
 func wait(d time.Duration) {
+	timer := time.NewTimer(d) // uses a sync.Once, which the race detector must see
+	defer timer.Stop()
 	ignoreSync()
 	defer observeSync()
-	if delayed.resume == nil {
-		delayed.resume = make(chan struct{})
-	}
-	timer := time.NewTimer(d)
 	select {
 	case <-timer.C:
 	case <-delayed.resume:
-		timer.Stop()
 	}
 }
 
@@ -46,11 +49,9 @@ func Killed() {
 		return
 	}
 	delayed.killedAt = now
-	if delayed.resume != nil {
-		ignoreSync()
-		close(delayed.resume)
-		observeSync()
-		delayed.resume = nil
-	}
+	delayed.killers.Lock()
+	close(delayed.resume)
+	delayed.resume = make(chan struct{})
+	delayed.killers.Unlock()
 	time.Sleep(time.Nanosecond) // the clock advances only when all goroutines are blocked
 }

@@ -114,6 +114,7 @@ func (s *session) runTest() result {
 	// during package initialization lie in the past and seeds differ between runs.
 	time.Sleep(time.Until(s.begin))
 	s.tick()
+	delayed.resume = make(chan struct{})
 	var locks lockWatch
 	time.AfterFunc(0, locks.sample)
 	time.AfterFunc(s.limit, func() {
