@@ -79,7 +79,7 @@ type Life struct {
 	number  uint64
 	entered uint64 // calls of its methods
 	making  bool   // its constructor has not returned
-	data    []byte // of its latest call of Snapshot
+	data    string // of its latest call of Snapshot
 }
 
 // current tells that the server has not been made anew.
