@@ -12,7 +12,6 @@ import (
 	"strconv"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -64,34 +63,6 @@ type cluster struct {
 // path is a file or folder of a server's.
 func (c *cluster) path(what string, id int) string {
 	return filepath.Join(c.folder, fmt.Sprint(what, id))
-}
-
-// loopback is an address of this process alone, if the system has more than one. Outgoing connections
-// use 127.0.0.1, so they cannot take the port of a server while it is down.
-var loopback = sync.OnceValue(func() string {
-	pid := os.Getpid()
-	host := fmt.Sprintf("127.%d.%d.%d", 1+pid>>16, byte(pid>>8), byte(pid))
-	listener, err := net.Listen("tcp", host+":0")
-	if err != nil {
-		return "127.0.0.1"
-	}
-	listener.Close()
-	return host
-})
-
-// ports counts the ports that free has tried. They are below the range of ephemeral ports.
-var ports atomic.Int32
-
-// free returns an unused address, and never the same one twice.
-func free(t *testing.T) string {
-	for port := ports.Add(1); port < 10_000; port = ports.Add(1) {
-		if listener, err := net.Listen("tcp", fmt.Sprint(loopback(), ":", 10_000+port)); err == nil {
-			listener.Close()
-			return listener.Addr().String()
-		}
-	}
-	t.Fatal("no port is free")
-	return ""
 }
 
 func newCluster(t *testing.T, size int) *cluster { return newClusterOf(t, size, os.Args[0]) }
