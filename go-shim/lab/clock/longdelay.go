@@ -15,7 +15,7 @@ import (
 )
 
 // Many bugs need a goroutine that is delayed until the next election, which a stall is too
-// short for. Such long delays fall into windows. A window opens at a place that nobody has
+// short for. Such long delays fall into windows. A window opens at a place that no goroutine has
 // passed for a while, which usually means that an election begins. It delays goroutines at some
 // of the places, and all of them have resumed when it closes.
 const (
