@@ -12,15 +12,15 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/kv"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/rsm"
 )
 
 // service is some servers, in a bubble of virtual time.
 type service struct {
-	*clustertest.Cluster
+	*rafttest.Cluster
 	sessions int
 
 	mu      sync.Mutex
@@ -30,7 +30,7 @@ type service struct {
 }
 
 func run(t *testing.T, size int, s *service, f func(s *service)) {
-	clustertest.Run(t, size, func(c *clustertest.Cluster) {
+	rafttest.Run(t, size, func(c *rafttest.Cluster) {
 		s.Cluster, s.random, s.servers = c, rand.New(rand.NewPCG(5, 6)), make([]*kv.Server, size)
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			id := config.ID

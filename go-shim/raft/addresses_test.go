@@ -10,14 +10,14 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // reached calls f with three servers that reach only those of which they know the address.
 // The third was found at another one once.
 func reached(t *testing.T, f func(c *cluster)) {
-	clustertest.Run(t, 3, func(servers *clustertest.Cluster) {
+	rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
 		c := &cluster{Cluster: servers, fsms: map[uint64]*journal{}}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.Voters, config.Join = nil, true

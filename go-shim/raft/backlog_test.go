@@ -8,13 +8,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // withBacklogOfTen runs three servers whose backlog holds ten commands of 68 bytes.
-func withBacklogOfTen(t *testing.T, apply func(), f func(c *clustertest.Cluster, leader *raft.Node)) {
-	clustertest.Run(t, 3, func(c *clustertest.Cluster) {
+func withBacklogOfTen(t *testing.T, apply func(), f func(c *rafttest.Cluster, leader *raft.Node)) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.MaxBacklogBytes = 1000
 			fsm := &journal{after: func(*journal, raft.Entry) { apply() }}
@@ -28,7 +28,7 @@ func withBacklogOfTen(t *testing.T, apply func(), f func(c *clustertest.Cluster,
 }
 
 // fillBacklog fills the backlog through both Start and Propose, and checks that both then fail.
-func fillBacklog(c *clustertest.Cluster, leader *raft.Node) {
+func fillBacklog(c *rafttest.Cluster, leader *raft.Node) {
 	c.Helper()
 	before := leader.Stats()
 	for range 5 {
@@ -48,7 +48,7 @@ func fillBacklog(c *clustertest.Cluster, leader *raft.Node) {
 }
 
 func TestUnappliedBytesAreBounded(t *testing.T) {
-	withBacklogOfTen(t, func() { time.Sleep(time.Second) }, func(c *clustertest.Cluster, leader *raft.Node) {
+	withBacklogOfTen(t, func() { time.Sleep(time.Second) }, func(c *rafttest.Cluster, leader *raft.Node) {
 		for range 2 {
 			fillBacklog(c, leader)
 			if s := leader.State(); s.CommitIndex != s.LastIndex {
@@ -61,7 +61,7 @@ func TestUnappliedBytesAreBounded(t *testing.T) {
 }
 
 func TestUncommittedBytesAreBoundedAndFreedWhenOverwritten(t *testing.T) {
-	withBacklogOfTen(t, func() {}, func(c *clustertest.Cluster, old *raft.Node) {
+	withBacklogOfTen(t, func() {}, func(c *rafttest.Cluster, old *raft.Node) {
 		id := old.State().ID
 		c.Network.Isolate(id, true)
 		fillBacklog(c, old)
@@ -83,7 +83,7 @@ func TestUncommittedBytesAreBoundedAndFreedWhenOverwritten(t *testing.T) {
 }
 
 func TestCommandLargerThanTheBacklogIsAccepted(t *testing.T) {
-	withBacklogOfTen(t, func() {}, func(c *clustertest.Cluster, leader *raft.Node) {
+	withBacklogOfTen(t, func() {}, func(c *rafttest.Cluster, leader *raft.Node) {
 		_, err := leader.Propose(c.Context(), make([]byte, 5000))
 		if synctest.Wait(); err != nil || leader.Stats().BacklogBytes != 0 {
 			c.Errorf("%v, %+v", err, leader.Stats())

@@ -13,8 +13,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
 )
@@ -135,7 +135,7 @@ func (s *strict) Restore(snapshot raft.Snapshot) error {
 // A thousand incarnations are made and closed, with requests, commands and
 // snapshots inside at that moment; the bubble sees that no goroutine is left.
 func TestThousandLives(t *testing.T) {
-	clustertest.Run(t, 3, func(c *clustertest.Cluster) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		var servers [4]*strict
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			id := config.ID

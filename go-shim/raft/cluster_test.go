@@ -15,8 +15,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // journal is an FSM whose state is the sequence of its commands.
@@ -59,12 +59,30 @@ func (j *journal) String() string {
 	return strings.Join(j.commands, " ")
 }
 
+// logBuffer collects the output of concurrent loggers.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+func (l *logBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
+
 // cluster is one whose servers keep a journal.
 type cluster struct {
-	*clustertest.Cluster
+	*rafttest.Cluster
 	fsms  map[uint64]*journal
 	after func(node *raft.Node, j *journal, entry raft.Entry)
-	logs  clustertest.Logs
+	logs  logBuffer
 }
 
 // run calls f with a started cluster.
@@ -74,7 +92,7 @@ func run(t *testing.T, size int, f func(c *cluster)) {
 
 // runWith is run with a function that is called at the end of each Apply.
 func runWith(t *testing.T, size int, after func(node *raft.Node, j *journal, entry raft.Entry), f func(c *cluster)) {
-	clustertest.Run(t, size, func(servers *clustertest.Cluster) {
+	rafttest.Run(t, size, func(servers *rafttest.Cluster) {
 		c := &cluster{Cluster: servers, fsms: map[uint64]*journal{}, after: after}
 		c.New = c.journaled
 		c.StartAll()

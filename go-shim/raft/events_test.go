@@ -5,15 +5,14 @@ package raft_test
 import (
 	"context"
 	"fmt"
-	"log/slog"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // unreadEvents returns the events that a subscription holds.
@@ -58,10 +57,9 @@ func TestSubscribeReportsLeadership(t *testing.T) {
 }
 
 func TestSubscribeReportsMembersAndDropsTheOldestEvents(t *testing.T) {
-	clustertest.Run(t, 1, func(c *clustertest.Cluster) {
-		var logs clustertest.Logs
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
 		c.New = func(config raft.Config) (*raft.Node, error) {
-			config.Voters, config.Logger = nil, slog.New(slog.NewTextHandler(&logs, nil))
+			config.Voters = nil
 			return raft.New(config, &journal{}, c.Stores[1], c.Network.Endpoint(1))
 		}
 		if err := raft.Bootstrap(c.Stores[1], member(1)); err != nil {
@@ -77,8 +75,8 @@ func TestSubscribeReportsMembersAndDropsTheOldestEvents(t *testing.T) {
 			}
 		}
 		got := unreadEvents(events)
-		if len(got) != 64 || !strings.Contains(logs.String(), "address99") {
-			c.Fatalf("%d events, and the log is:\n%s", len(got), logs.String())
+		if len(got) != 64 || !strings.Contains(c.Logs(), "address99") {
+			c.Fatalf("%d events, and the log is:\n%s", len(got), c.Logs())
 		}
 		for i, event := range got {
 			if event.Kind != raft.MembersChanged || !slices.Equal(event.Members, []raft.Member{member(1), learner(36 + i)}) {

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
 )
@@ -161,7 +162,7 @@ func (e *endless) Save() (func(w io.Writer) error, error) {
 
 // dawdler is a transport whose snapshots never come, and take a second to be given up.
 type dawdler struct {
-	*transport.Endpoint
+	*rafttest.Endpoint
 	closed, over chan struct{}
 }
 
@@ -259,7 +260,7 @@ func TestCloseGivesRestoreUp(t *testing.T) {
 }
 
 // late is a transport that takes its time to fetch a snapshot.
-type late struct{ *transport.Endpoint }
+type late struct{ *rafttest.Endpoint }
 
 func (l late) FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
 	time.Sleep(time.Minute)

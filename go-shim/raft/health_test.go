@@ -10,8 +10,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 func TestHealthReportsAFollowerThatNeedsASnapshot(t *testing.T) {
@@ -59,7 +59,7 @@ func (e expiring) CheckCertificate() (time.Time, error) {
 
 // An expired certificate ends in a lost leader, and Health must still name the cause.
 func TestHealthReportsTheCertificateBesideOtherProblems(t *testing.T) {
-	clustertest.Run(t, 3, func(c *clustertest.Cluster) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		expiry := time.Now().Add(time.Hour + time.Minute)
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			return raft.New(config, &journal{}, c.Stores[config.ID], expiring{c.Network.Endpoint(config.ID), expiry})

@@ -11,9 +11,8 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // emptyStorages are the ways in which a server returns after its disk was replaced.
@@ -29,7 +28,7 @@ var emptyStorages = map[string]struct {
 // wipe replaces the storage of a server that does not run.
 func (c *cluster) wipe(id uint64, bootstrap bool) {
 	c.Helper()
-	c.Stores[id] = &storage.Memory{}
+	c.Stores[id] = &rafttest.Storage{}
 	var members []raft.Member
 	for _, id := range c.Voters {
 		members = append(members, member(id))
@@ -221,7 +220,7 @@ func TestWipeOfOneOfTwoVotersDuringAChange(t *testing.T) {
 }
 
 func TestLateInitialMemberVotes(t *testing.T) {
-	clustertest.Run(t, 3, func(servers *clustertest.Cluster) {
+	rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
 		c := &cluster{Cluster: servers, fsms: map[uint64]*journal{}}
 		c.New = c.journaled
 		c.Start(1)
@@ -253,7 +252,7 @@ func TestNewRejectsAnotherServersStorage(t *testing.T) {
 }
 
 func TestStorageOfAnotherClusterIsRejected(t *testing.T) {
-	var foreign *storage.Memory
+	var foreign *rafttest.Storage
 	var foreignID uint64
 	founded(t, 3, func(c *cluster) {
 		c.propose("staging")
@@ -286,7 +285,7 @@ func TestStorageOfAnotherClusterIsRejected(t *testing.T) {
 func TestServerWithItsOwnHistoryIsNotAdded(t *testing.T) {
 	founded(t, 1, func(c *cluster) {
 		c.propose("a")
-		c.Stores[2] = &storage.Memory{}
+		c.Stores[2] = &rafttest.Storage{}
 		if err := raft.Bootstrap(c.Stores[2], member(2)); err != nil {
 			t.Fatal(err)
 		}
@@ -308,7 +307,7 @@ func TestServerThatContradictsItsLeaderStops(t *testing.T) {
 	founded(t, 3, func(c *cluster) {
 		c.propose("a")
 		c.healthy()
-		copies := map[uint64]*storage.Memory{1: c.Stores[1].Copy(), 2: c.Stores[2].Copy()}
+		copies := map[uint64]*rafttest.Storage{1: c.Stores[1].Copy(), 2: c.Stores[2].Copy()}
 		for _, command := range []string{"b", "c", "d"} {
 			c.propose(command)
 		}

@@ -15,13 +15,13 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // withHungLeader calls f with a leader whose next Save hangs until f returns.
-func withHungLeader(t *testing.T, f func(c *clustertest.Cluster, leader *raft.Node)) {
-	clustertest.Run(t, 3, func(c *clustertest.Cluster) {
+func withHungLeader(t *testing.T, f func(c *rafttest.Cluster, leader *raft.Node)) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		disks := map[uint64]*disk{}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			disks[config.ID] = &disk{c.Stores[config.ID], make(chan struct{}, 1)}
@@ -47,7 +47,7 @@ func proposeWithin(node *raft.Node, timeout time.Duration) error {
 }
 
 func TestProposeRedirectsWhileTheDiskHangs(t *testing.T) {
-	withHungLeader(t, func(c *clustertest.Cluster, old *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node) {
 		if err := proposeWithin(old, time.Minute); !errors.Is(err, raft.ErrLeadershipLost) {
 			c.Errorf("the proposal whose write hangs: %v", err)
 		}
@@ -63,7 +63,7 @@ func TestProposeRedirectsWhileTheDiskHangs(t *testing.T) {
 }
 
 func TestIsolatedLeaderStepsDownWhileTheDiskHangs(t *testing.T) {
-	withHungLeader(t, func(c *clustertest.Cluster, old *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node) {
 		c.Network.Isolate(old.State().ID, true)
 		if err := proposeWithin(old, 10*time.Second); !errors.Is(err, raft.ErrLeadershipLost) || old.State().Role == raft.Leader {
 			c.Errorf("Propose returns %v, and the role is %v", err, old.State().Role)
@@ -72,7 +72,7 @@ func TestIsolatedLeaderStepsDownWhileTheDiskHangs(t *testing.T) {
 }
 
 func TestLeaderReplicatesAndAcceptsCommandsDuringASave(t *testing.T) {
-	withHungLeader(t, func(c *clustertest.Cluster, leader *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, leader *raft.Node) {
 		for range 3 {
 			index, _, _ := leader.Start([]byte("command"))
 			time.Sleep(20 * time.Millisecond)
@@ -85,7 +85,7 @@ func TestLeaderReplicatesAndAcceptsCommandsDuringASave(t *testing.T) {
 }
 
 func TestLeaderWithAHungDiskIsReplacedWhileCommandsArrive(t *testing.T) {
-	withHungLeader(t, func(c *clustertest.Cluster, old *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, old *raft.Node) {
 		term := old.State().Term
 		for range 1000 {
 			old.Start([]byte("command"))
@@ -106,7 +106,7 @@ type hookedAddresser struct {
 func (h hookedAddresser) SetAddress(id uint64, address string) { h.hook(id, address) }
 
 func TestSetAddressMayCallTheNode(t *testing.T) {
-	clustertest.Run(t, 1, func(c *clustertest.Cluster) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
 		var node atomic.Pointer[raft.Node]
 		var addresses sync.Map
 		transport := hookedAddresser{c.Network.Endpoint(1), func(id uint64, address string) {
@@ -137,16 +137,16 @@ func TestSetAddressMayCallTheNode(t *testing.T) {
 // blockedWriter is a log destination that accepts nothing until it is closed.
 type blockedWriter struct {
 	open chan struct{}
-	clustertest.Logs
+	logBuffer
 }
 
 func (w *blockedWriter) Write(b []byte) (int, error) {
 	<-w.open
-	return w.Logs.Write(b)
+	return w.logBuffer.Write(b)
 }
 
 func TestBlockedLoggerDoesNotStallTheNode(t *testing.T) {
-	clustertest.Run(t, 1, func(c *clustertest.Cluster) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
 		log := &blockedWriter{open: make(chan struct{})}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.Logger = slog.New(slog.NewTextHandler(log, nil))

@@ -5,13 +5,13 @@ package raft_test
 import (
 	"testing"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 func TestLogTailSparesAFollowerTheSnapshot(t *testing.T) {
 	for tail, restores := range map[int]int{0: 1, 1 << 10: 0} {
-		clustertest.Run(t, 3, func(servers *clustertest.Cluster) {
+		rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
 			c := &cluster{Cluster: servers, fsms: map[uint64]*journal{}}
 			c.New = func(config raft.Config) (*raft.Node, error) {
 				config.LogTailBytes = tail

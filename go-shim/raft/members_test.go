@@ -12,15 +12,15 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
 )
 
 // founded calls f with a cluster that Bootstrap founded, of so many servers.
 func founded(t *testing.T, size int, f func(c *cluster)) {
-	clustertest.Run(t, size, func(servers *clustertest.Cluster) {
+	rafttest.Run(t, size, func(servers *rafttest.Cluster) {
 		c := &cluster{Cluster: servers, fsms: map[uint64]*journal{}}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.Voters, config.Join = nil, true
@@ -48,7 +48,7 @@ func member(id uint64) raft.Member { return raft.Member{ID: id, Address: fmt.Spr
 // joins starts a server that knows nobody.
 func (c *cluster) joins(id uint64) {
 	c.Helper()
-	c.Stores[id] = &storage.Memory{}
+	c.Stores[id] = &rafttest.Storage{}
 	c.Start(id)
 }
 

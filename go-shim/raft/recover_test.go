@@ -6,11 +6,12 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"reflect"
 	"testing"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 func TestRecoverFromOneStorage(t *testing.T) {
@@ -52,15 +53,17 @@ func TestRecoverRejectsUnsuitableStorage(t *testing.T) {
 		c.Crash(1)
 		for _, test := range []struct {
 			config raft.Config
-			store  *storage.Memory
+			store  *rafttest.Storage
 			want   error
 		}{
 			{raft.Config{ID: 2}, c.Stores[1], raft.ErrIdentity},
 			{raft.Config{ID: 1, Voters: []uint64{1}}, c.Stores[1], raft.ErrConfig},
-			{raft.Config{ID: 1}, &storage.Memory{}, raft.ErrMembers},
+			{raft.Config{ID: 1}, &rafttest.Storage{}, raft.ErrMembers},
 		} {
-			if err := raft.Recover(test.config, test.store); !errors.Is(err, test.want) || test.store.Saves() > 0 {
-				t.Errorf("%+v: %v after %d saves, want %v", test.config, err, test.store.Saves(), test.want)
+			before, _ := test.store.Load()
+			err := raft.Recover(test.config, test.store)
+			if after, _ := test.store.Load(); !errors.Is(err, test.want) || !reflect.DeepEqual(before, after) {
+				t.Errorf("%+v: %v, want %v and an unchanged storage", test.config, err, test.want)
 			}
 		}
 	})

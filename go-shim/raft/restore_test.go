@@ -21,6 +21,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
 )
 
@@ -39,9 +40,10 @@ func TestRestoredClusterIgnoresOldServers(t *testing.T) {
 		c.propose("a")
 		c.agree("a")
 		c.Crash(3)
-		c.Stores[3] = &storage.Memory{}
-		if _, err := raft.Restore(raft.Config{ID: 3}, c.Stores[3], member(3).Address, bytes.NewReader(backupOf(c.T, "x y"))); err != nil || c.Stores[3].Saves() != 1 {
-			c.Fatalf("%v after %d saves", err, c.Stores[3].Saves())
+		memory := &storage.Memory{}
+		c.Stores[3] = &rafttest.Storage{Backend: memory}
+		if _, err := raft.Restore(raft.Config{ID: 3}, c.Stores[3], member(3).Address, bytes.NewReader(backupOf(c.T, "x y"))); err != nil || memory.Saves() != 1 {
+			c.Fatalf("%v after %d saves", err, memory.Saves())
 		}
 		c.Start(3)
 		if id := c.Nodes[3].Identity().Cluster; id == 0 || id == 9 || id == c.Nodes[1].Identity().Cluster {

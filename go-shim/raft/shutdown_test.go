@@ -9,8 +9,8 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 func TestShutdownTransfersLeadershipAndFinishesAcceptedCommands(t *testing.T) {
@@ -88,7 +88,7 @@ func TestShutdownOfAFollowerOrSoleVoterIsImmediate(t *testing.T) {
 }
 
 func TestShutdownEndsWithItsContextWhileTheDiskHangs(t *testing.T) {
-	withHungLeader(t, func(c *clustertest.Cluster, leader *raft.Node) {
+	withHungLeader(t, func(c *rafttest.Cluster, leader *raft.Node) {
 		leader.Start(nil)
 		ctx, cancel := context.WithTimeout(c.Context(), time.Second/2)
 		defer cancel()

@@ -14,9 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // steeredSaver is a saver whose Apply and snapshot writes a test can delay or fail.
@@ -43,29 +42,18 @@ func (s *steeredSaver) Save() (func(w io.Writer) error, error) {
 	}, err
 }
 
-// delayedStorage takes `delay` nanoseconds for each Save.
-type delayedStorage struct {
-	*storage.Memory
-	delay atomic.Int64
-}
-
-func (d *delayedStorage) Save(change *raft.Change) error {
-	time.Sleep(time.Duration(d.delay.Load()))
-	return d.Memory.Save(change)
-}
-
 // soloServer is a one-server cluster that takes a snapshot at 1000 bytes of log.
 type soloServer struct {
 	*raft.Node
 	t     *testing.T
 	dir   string
-	store *delayedStorage
+	store *rafttest.Storage
 }
 
 func withSoloServer(t *testing.T, fsm *steeredSaver, f func(s *soloServer)) {
 	dir := t.TempDir()
-	clustertest.Run(t, 1, func(c *clustertest.Cluster) {
-		s := &soloServer{t: c.T, dir: dir, store: &delayedStorage{Memory: c.Stores[1]}}
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+		s := &soloServer{t: c.T, dir: dir, store: c.Stores[1]}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.SnapshotDir, config.SnapshotBytes, config.Logger = dir, 1000, slog.New(slog.DiscardHandler)
 			return raft.New(config, fsm, s.store, c.Network.Endpoint(1))
@@ -99,7 +87,7 @@ func TestStaleLogSizeStartsNoSecondSnapshot(t *testing.T) {
 		synctest.Wait()
 		s.Start(make([]byte, 1)) // applied after 200 ms
 		synctest.Wait()
-		s.store.delay.Store(int64(300 * time.Millisecond))
+		s.store.SetDelay(300 * time.Millisecond)
 		s.Start(make([]byte, 2)) // keeps storage busy for 300 ms
 		time.Sleep(10 * time.Second)
 		if saves := fsm.saves.Load(); saves != 1 {
@@ -121,7 +109,7 @@ func (s *soloServer) takeSnapshot(atLeast uint64) uint64 {
 func TestTakeSnapshotOfAnIdleServer(t *testing.T) {
 	fsm := &steeredSaver{}
 	withSoloServer(t, fsm, func(s *soloServer) {
-		s.store.delay.Store(int64(100 * time.Millisecond))
+		s.store.SetDelay(100 * time.Millisecond)
 		for round := int32(1); round <= 3; round++ {
 			index := s.write(10)
 			synctest.Wait()

@@ -17,8 +17,8 @@ import (
 	"testing/synctest"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/transport"
 )
 
@@ -50,7 +50,7 @@ func (s *saver) Restore(snapshot raft.Snapshot) error {
 func filed(t *testing.T, f func(c *cluster, folder func(id uint64) string)) {
 	base := t.TempDir()
 	folder := func(id uint64) string { return filepath.Join(base, fmt.Sprint(id)) }
-	clustertest.Run(t, 3, func(servers *clustertest.Cluster) {
+	rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
 		c := &cluster{Cluster: servers, fsms: map[uint64]*journal{}}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			config.SnapshotDir, config.SnapshotBytes = folder(config.ID), 1000
@@ -145,7 +145,7 @@ func TestNewerSnapshotWhileOneIsRestored(t *testing.T) {
 
 // addressed is a transport that reaches only servers of which it was told the address.
 type addressed struct {
-	*transport.Endpoint
+	*rafttest.Endpoint
 	known sync.Map
 }
 

@@ -7,26 +7,25 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // disk is a storage that hangs while somebody has its only token.
 type disk struct {
-	*storage.Memory
+	raft.Storage
 	token chan struct{}
 }
 
 func (d *disk) Save(change *raft.Change) error {
 	token := <-d.token
 	defer func() { d.token <- token }()
-	return d.Memory.Save(change)
+	return d.Storage.Save(change)
 }
 
 // Nobody writes to the leader, and yet its disk is noticed.
 func TestALeaderWithAHungDiskIsReplaced(t *testing.T) {
-	clustertest.Run(t, 3, func(c *clustertest.Cluster) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		disks := map[uint64]*disk{}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			disks[config.ID] = &disk{c.Stores[config.ID], make(chan struct{}, 1)}

@@ -14,8 +14,8 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/rsm"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
@@ -65,14 +65,14 @@ func (l *lossy) Send(to uint64, request []byte, done func([]byte, error)) {
 
 // cluster is three servers that count.
 type cluster struct {
-	*clustertest.Cluster
+	*rafttest.Cluster
 	replicas map[uint64]*rsm.RSM
 }
 
 const limit = 1000 // bytes of state
 
 func run(t *testing.T, isLossy bool, f func(c *cluster)) {
-	clustertest.Run(t, 3, func(servers *clustertest.Cluster) {
+	rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
 		c := &cluster{servers, map[uint64]*rsm.RSM{}}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			id := config.ID

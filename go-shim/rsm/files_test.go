@@ -11,8 +11,8 @@ import (
 	"testing"
 	"testing/synctest"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/rsm"
 )
 
@@ -42,7 +42,7 @@ func TestSnapshotFilesKeepStateAndSessions(t *testing.T) {
 		func() rsm.Machine { return &streamedCounter{} },
 	} {
 		dir := t.TempDir()
-		clustertest.Run(t, 3, func(servers *clustertest.Cluster) {
+		rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
 			c := &cluster{servers, map[uint64]*rsm.RSM{}}
 			c.New = func(config raft.Config) (node *raft.Node, err error) {
 				id := config.ID

@@ -16,9 +16,26 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/clustertest"
 	"pontoon.dev/go-shim/transport"
 )
+
+// logBuffer collects the output of concurrent loggers.
+type logBuffer struct {
+	mu   sync.Mutex
+	text strings.Builder
+}
+
+func (l *logBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}
+
+func (l *logBuffer) String() string {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.String()
+}
 
 // mirror answers a request with itself, and has one snapshot.
 type mirror struct{ snapshot []byte }
@@ -325,7 +342,7 @@ func TestGroupsAreKeptApart(t *testing.T) {
 // Whoever is not of the cluster reaches no peer.
 func TestStrangersAreRefused(t *testing.T) {
 	config := certificates(t)
-	var logs clustertest.Logs
+	var logs logBuffer
 	server := listen(t, 1, config("ours1"), &logs)
 	server.Serve(mirror{})
 	liar := config("ours2") // to itself, and the server sees another certificate
@@ -367,7 +384,7 @@ func TestCertificatesThatDoNotFit(t *testing.T) {
 	if _, err := transport.Listen(transport.Options{ID: 1, Address: "127.0.0.1:0", TLS: config("ours2")}); !errors.Is(err, transport.ErrOptions) {
 		t.Errorf("another server's certificate: %v", err)
 	}
-	var logs clustertest.Logs
+	var logs logBuffer
 	one, two := listen(t, 1, config("ours1"), &logs), listen(t, 2, config("theirs2"), io.Discard)
 	one.SetAddress(2, two.Address())
 	if _, err := request(one, 2, []byte("x")); err == nil {

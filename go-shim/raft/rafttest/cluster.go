@@ -1,0 +1,199 @@
+//go:build go1.25
+
+package rafttest
+
+import (
+	"bytes"
+	"fmt"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// Cluster is a set of servers on one Network. Only the goroutine of the test may start and crash
+// servers or change the fields.
+type Cluster struct {
+	// T is the test inside the bubble. Report failures to it, and not to the outer one.
+	*testing.T
+	Network *Network
+	// Voters are the IDs of the initial servers, from 1 up.
+	Voters []uint64
+	// Stores has each server's storage. Replace one to give a stopped server another disk.
+	Stores map[uint64]*Storage
+	// Nodes has the servers that were started and not crashed.
+	Nodes map[uint64]*raft.Node
+	// New creates a server's node. The test sets it, usually to a function that returns
+	//
+	//	raft.New(config, fsm, c.Stores[config.ID], c.Network.Endpoint(config.ID))
+	//
+	// The config has ID, Voters, Seed and Logger. For a cluster whose members change, call
+	// raft.Bootstrap on the storages and clear config.Voters.
+	New func(config raft.Config) (*raft.Node, error)
+
+	random *rand.Rand
+	logs   logBuffer
+}
+
+// Run calls f in virtual time, with a cluster of size servers of which none runs yet. Afterwards it
+// crashes the servers that still run.
+func Run(t *testing.T, size int, f func(c *Cluster)) {
+	t.Helper()
+	seed := drawSeed(t)
+	defer func() {
+		if t.Failed() {
+			t.Log(replayHint(t, seed))
+		}
+	}()
+	run(t, size, seed, f)
+}
+
+func run(t *testing.T, size int, seed uint64, f func(c *Cluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		c := &Cluster{
+			T: t, Network: NewNetwork(seed), Stores: map[uint64]*Storage{}, Nodes: map[uint64]*raft.Node{},
+			random: rand.New(rand.NewPCG(seed, 0)),
+		}
+		for id := range uint64(max(size, 0)) {
+			c.Voters = append(c.Voters, id+1)
+			c.Stores[id+1] = &Storage{}
+		}
+		defer func() {
+			for id := range c.Nodes {
+				c.Crash(id)
+			}
+			time.Sleep(time.Minute) // for the timers of the test's own goroutines
+			c.Network.inFlight.Wait()
+		}()
+		f(c)
+	})
+}
+
+const seedVariable = "RAFTTEST_SEED"
+
+func drawSeed(t *testing.T) uint64 {
+	t.Helper()
+	text := os.Getenv(seedVariable)
+	if text == "" {
+		return uint64(rand.Uint32())
+	}
+	seed, err := strconv.ParseUint(text, 10, 64)
+	if err != nil {
+		t.Fatalf("rafttest: %s is %q: set it to the number that an earlier run printed", seedVariable, text)
+	}
+	return seed
+}
+
+func replayHint(t *testing.T, seed uint64) string {
+	pattern := "^" + strings.ReplaceAll(regexp.QuoteMeta(t.Name()), "/", "$/^") + "$"
+	return fmt.Sprintf("rafttest: replay with %s=%d go test -run '%s'", seedVariable, seed, strings.ReplaceAll(pattern, "'", `'\''`))
+}
+
+// Start starts a server on its storage, or on an empty one if Stores has none. If the server is
+// running, Start crashes it first.
+func (c *Cluster) Start(id uint64) {
+	c.Helper()
+	if c.New == nil {
+		c.Fatal("rafttest: set Cluster.New before starting a server")
+	}
+	c.Crash(id)
+	if c.Stores[id] == nil {
+		c.Stores[id] = &Storage{}
+	}
+	logger := slog.New(slog.NewTextHandler(&c.logs, nil))
+	node, err := c.New(raft.Config{ID: id, Voters: c.Voters, Seed: c.random.Uint64() | 1, Logger: logger})
+	if err != nil {
+		c.Fatalf("rafttest: starting server %d: %v", id, err)
+	}
+	c.Nodes[id] = node
+	c.Network.Attach(id, node)
+}
+
+// StartAll starts the servers in Voters.
+func (c *Cluster) StartAll() {
+	c.Helper()
+	for _, id := range c.Voters {
+		c.Start(id)
+	}
+}
+
+// Crash stops a server, if it runs. Its storage keeps only what was durable.
+func (c *Cluster) Crash(id uint64) {
+	node := c.Nodes[id]
+	if node == nil {
+		return
+	}
+	c.Network.Attach(id, nil)
+	node.Stop()
+	if store := c.Stores[id]; store != nil {
+		store.Crash()
+	}
+	node.Close()
+	delete(c.Nodes, id)
+}
+
+// Until lets virtual time pass until condition is true. After a minute it fails the test, and
+// prints what it was waiting for.
+func (c *Cluster) Until(what string, condition func() bool) {
+	c.Helper()
+	if !await(time.Minute, condition) {
+		c.Fatalf("rafttest: waited a minute for: %s", what)
+	}
+}
+
+func await(limit time.Duration, condition func() bool) bool {
+	for deadline := time.Now().Add(limit); time.Now().Before(deadline); time.Sleep(10 * time.Millisecond) {
+		if synctest.Wait(); condition() {
+			return true
+		}
+	}
+	return false
+}
+
+// Leader waits for a leader whose ID is not in except. Of several, it returns the one with the
+// highest term.
+func (c *Cluster) Leader(except ...uint64) (leader *raft.Node) {
+	c.Helper()
+	c.Until("a leader", func() bool {
+		leader = c.leader(except...)
+		return leader != nil
+	})
+	return leader
+}
+
+func (c *Cluster) leader(except ...uint64) (leader *raft.Node) {
+	var term uint64
+	for id, node := range c.Nodes {
+		if state := node.State(); state.Role == raft.Leader && state.Term > term && !slices.Contains(except, id) {
+			leader, term = node, state.Term
+		}
+	}
+	return leader
+}
+
+// Logs returns what the servers have written to the Logger that New was given.
+func (c *Cluster) Logs() string {
+	c.logs.mu.Lock()
+	defer c.logs.mu.Unlock()
+	return c.logs.text.String()
+}
+
+type logBuffer struct {
+	mu   sync.Mutex
+	text bytes.Buffer
+}
+
+func (l *logBuffer) Write(b []byte) (int, error) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.text.Write(b)
+}

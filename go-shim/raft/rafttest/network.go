@@ -1,0 +1,187 @@
+//go:build go1.25
+
+package rafttest
+
+import (
+	"math/rand/v2"
+	"slices"
+	"sync"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// Link describes one direction between two hosts. It applies to requests, replies and snapshot
+// files. The zero value delivers everything immediately.
+type Link struct {
+	// Down drops every message. The sender of the request learns that immediately.
+	Down bool
+	// Loss is the probability that a message is lost. The sender of the request learns that after
+	// a second. Duplication is the probability that a request arrives twice.
+	Loss, Duplication float64
+	// Each message takes Delay plus a random part of Jitter, so Jitter reorders messages.
+	Delay, Jitter time.Duration
+	// BytesPerSecond is the bandwidth, for which messages queue. 0 is unlimited.
+	BytesPerSecond int
+}
+
+// lossTimeout is how long a sender takes to notice a lost message.
+const lossTimeout = time.Second
+
+// Network connects numbered hosts, each of which runs at most one node. In a Cluster, a server's
+// host has the number of its ID. Its methods may be called from any goroutine.
+type Network struct {
+	seed     uint64
+	inFlight sync.WaitGroup
+
+	mu       sync.Mutex
+	nodes    map[uint64]attachment
+	standard Link
+	links    map[direction]Link
+	states   map[direction]*linkState
+	isolated map[uint64]bool
+	side     []uint64 // one side of the partition
+	filter   func(from, to uint64, request []byte) bool
+	requests int
+}
+
+type attachment struct {
+	node *raft.Node
+	id   uint64
+}
+
+type direction struct{ from, to uint64 }
+
+type linkState struct {
+	random    *rand.Rand
+	busyUntil time.Time
+}
+
+// NewNetwork returns a network without faults. The seed fixes each link's random choices.
+func NewNetwork(seed uint64) *Network {
+	return &Network{
+		seed: seed, nodes: map[uint64]attachment{}, links: map[direction]Link{},
+		states: map[direction]*linkState{}, isolated: map[uint64]bool{},
+	}
+}
+
+// Attach makes node receive the requests to a host. With nil, the host rejects them.
+func (n *Network) Attach(host uint64, node *raft.Node) {
+	attached := attachment{node: node}
+	if node != nil {
+		attached.id = node.State().ID
+	}
+	n.locked(func() { n.nodes[host] = attached })
+}
+
+// SetLink sets the link from one host to another. The opposite direction stays as it is.
+func (n *Network) SetLink(from, to uint64, link Link) {
+	n.locked(func() { n.links[direction{from, to}] = link })
+}
+
+// SetLinks sets all links, including the ones that SetLink has set.
+func (n *Network) SetLinks(link Link) {
+	n.locked(func() {
+		n.standard = link
+		clear(n.links)
+	})
+}
+
+// Isolate disconnects a host from all others, or ends that.
+func (n *Network) Isolate(host uint64, isolated bool) {
+	n.locked(func() { n.isolated[host] = isolated })
+}
+
+// Partition disconnects these hosts from all others. It replaces the previous partition, so a call
+// without hosts ends it.
+func (n *Network) Partition(hosts ...uint64) {
+	n.locked(func() { n.side = slices.Clone(hosts) })
+}
+
+// Filter drops each request for which allow returns false, as a firewall does: replies still
+// pass. The request is nil for a snapshot download, and raft.Describe decodes the others. allow is
+// called concurrently and may sleep. A nil function allows everything.
+func (n *Network) Filter(allow func(from, to uint64, request []byte) bool) {
+	n.locked(func() { n.filter = allow })
+}
+
+// Requests returns the number of requests that were sent.
+func (n *Network) Requests() (count int) {
+	n.locked(func() { count = n.requests })
+	return count
+}
+
+func (n *Network) locked(f func()) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f()
+}
+
+func (n *Network) attached(host uint64) (attached attachment) {
+	n.locked(func() { attached = n.nodes[host] })
+	return attached
+}
+
+func (n *Network) allows(d direction, request []byte) bool {
+	var allow func(from, to uint64, request []byte) bool
+	n.locked(func() { allow = n.filter })
+	return allow == nil || allow(d.from, d.to, request)
+}
+
+// link returns the present conditions in one direction. The caller holds mu.
+func (n *Network) link(d direction) Link {
+	link, ok := n.links[d]
+	if !ok {
+		link = n.standard
+	}
+	isSplit := slices.Contains(n.side, d.from) != slices.Contains(n.side, d.to)
+	link.Down = link.Down || isSplit || n.isolated[d.from] || n.isolated[d.to]
+	return link
+}
+
+// passage is what a link does to one message.
+type passage struct {
+	direction
+	delay                        time.Duration
+	isDown, isLost, isDuplicated bool
+}
+
+// plan draws the passage of a message, and reserves its bandwidth.
+func (n *Network) plan(d direction, bytes int) passage {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	link, state := n.link(d), n.states[d]
+	if link.Down {
+		return passage{direction: d, isDown: true}
+	}
+	if state == nil {
+		state = &linkState{random: rand.New(rand.NewPCG(n.seed, d.from<<32^d.to))}
+		n.states[d] = state
+	}
+	p := passage{
+		direction:    d,
+		delay:        link.Delay + time.Duration(state.random.Float64()*float64(link.Jitter)),
+		isLost:       state.random.Float64() < link.Loss,
+		isDuplicated: state.random.Float64() < link.Duplication,
+	}
+	if link.BytesPerSecond > 0 {
+		queued := max(time.Until(state.busyUntil), 0) + time.Duration(float64(bytes)/float64(link.BytesPerSecond)*float64(time.Second))
+		state.busyUntil = time.Now().Add(queued)
+		p.delay += queued
+	}
+	return p
+}
+
+// travel waits for a message's passage and reports whether it has arrived.
+func (n *Network) travel(p passage) (hasArrived bool) {
+	switch {
+	case p.isDown:
+		return false
+	case p.isLost:
+		time.Sleep(lossTimeout)
+		return false
+	}
+	time.Sleep(p.delay)
+	n.locked(func() { hasArrived = !n.link(p.direction).Down })
+	return hasArrived
+}
