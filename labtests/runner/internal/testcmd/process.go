@@ -1,6 +1,7 @@
 package testcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/mirror"
+	"pontoon.dev/labrun/internal/virtual"
 )
 
 // forProcesses prepares for a tree whose servers are processes: their programs
@@ -57,4 +59,9 @@ func (s *session) buildProgram(ctx context.Context, dir string, args ...string) 
 	cmd.Stdout, cmd.Stderr = &output, &output
 	err := gotool.Run(ctx, cmd)
 	return s.compileFailed(ctx, err, name, dir, output.String())
+}
+
+// inRealTime returns how a test runs that virtual time cannot run.
+func (s *session) inRealTime(program *virtual.Program) once {
+	return program.InRealTime(cmp.Or(s.timeout, realTimeout)).Once
 }
