@@ -23,6 +23,9 @@ type run struct {
 	output     output
 	decoded    *decoded // the same events with their messages completed, and indexes as they were sent
 
+	// termsRaised is true if the Raft counts terms from 0, and events count them from 1.
+	termsRaised bool
+
 	n int // servers; 0 if not known
 	// changes tells that these are servers of a service, whose members can change.
 	changes bool
@@ -103,7 +106,11 @@ func runs(t *trace.Trace) []run {
 
 func newRun(t *trace.Trace, begin, end int) run {
 	r := run{t: t, begin: begin, end: end, drop: repeatedMakes(t, begin, end), tells: map[int]bool{}, bad: -1, whole: true}
-	r.decoded = decode(t.Events[begin:end])
+	events := t.Events[begin:end]
+	if r.termsRaised = termsFromZero(events); r.termsRaised {
+		events = raiseTerms(events)
+	}
+	r.decoded = decode(events)
 	r.indexes = indexesOf(r.decoded.events)
 	r.events = r.indexes.read(r.decoded.events)
 	made := map[int]bool{}

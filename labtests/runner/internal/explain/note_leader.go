@@ -72,11 +72,18 @@ func (c *cluster) longestLull() lull {
 }
 
 func lookForLeader(c *cluster, report report) {
-	if c.requests+c.asked == 0 || c.opaque {
+	neverAsked := c.requests+c.asked == 0
+	if c.opaque && !neverAsked || neverAsked && (c.opaqueVotes || c.symptom != noProgress) {
 		return
 	}
 	l := c.longestLull()
 	if l.length() < long {
+		return
+	}
+	if neverAsked {
+		report(l.from, l.servers, nil, "No server ever sent a RequestVote, although %s were running and connected for %s.", serverList(l.servers), l.length().Round(time.Millisecond),
+			advice("Does Make start a goroutine that begins an election when no leader has sent anything for a while?"),
+			adjustment(func(r *Rule) { r.Title = "No server started an election" }))
 		return
 	}
 	tries, reasons := map[int]int{}, map[string]int{}

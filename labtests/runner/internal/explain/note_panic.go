@@ -23,10 +23,19 @@ var (
 var processEnds = note{
 	Rule{
 		ID: "process-ends", Title: "The code panicked or exited", Section: "Figure 2 (Rules for Servers)",
-		Says:  "All servers of a test run in one process. A panic, log.Fatal or os.Exit in one server stops them all.",
+		Says:  "A panic, log.Fatal or os.Exit ends the process, with all servers in it.",
 		Check: "Look at the line that the message or the stack trace names.",
 	}, lookForExits,
 }
+
+// serverPanicked is processEnds for the labs whose servers are processes.
+var serverPanicked = note{processEnds.rule, func(c *cluster, report report) {
+	where := ""
+	if g, known := c.output.panicking(); known {
+		where = fmt.Sprintf(" in %s (%s)", g.frames[0].function, g.frames[0].place)
+	}
+	report(step{c.bad, &c.t.Events[c.bad]}, nil, nil, "A server's process ended with %q%s. The test went on without that server, and then failed.", c.output.panicText, where)
+}}
 
 var (
 	outOfRange = regexp.MustCompile(`out of range|out of bounds`)

@@ -12,6 +12,7 @@ import (
 type output struct {
 	panicText  string // the whole first line of the panic; the trace may have only a part of it
 	goroutines []goroutine
+	survived   bool // the test went on after the panic, so a server's own process panicked
 }
 
 // goroutine is a stack without the frames of the runtime, the testing package and labrun.
@@ -30,6 +31,7 @@ var (
 	timeStamp     = regexp.MustCompile(`^ *\d+\.\d{6} `)
 	goroutineLine = regexp.MustCompile(`^goroutine \d+ .*?\[([^\],(]+).*\]:$`)
 	placeLine     = regexp.MustCompile(`^\s+(\S.*\.go:\d+)( .*)?$`)
+	testFailure   = regexp.MustCompile(`^(Fatal: | {4,}[\w.-]+\.go:\d+: )`)
 	foreignFrame  = regexp.MustCompile(`^(created by |panic\(|(runtime|testing|sync|time|reflect|internal|pontoon)[./])`)
 	serviceFile   = regexp.MustCompile(`^(kv|shard|lock|rsm)[\w.-]*/`)
 	harnessFile   = regexp.MustCompile(`(/config|[/_]test)\.go:`)
@@ -46,6 +48,9 @@ func parseOutput(text string) output {
 		line = timeStamp.ReplaceAllString(line, "")
 		if strings.HasPrefix(line, "panic: ") && o.panicText == "" {
 			o = output{panicText: line} // earlier stacks were printed by the code under test
+		} else if o.panicText != "" && testFailure.MatchString(line) {
+			o.survived = true
+			break
 		} else if m := goroutineLine.FindStringSubmatch(line); m != nil {
 			o.goroutines = append(o.goroutines, goroutine{state: strings.TrimSpace(m[1])})
 		} else if m := placeLine.FindStringSubmatch(line); m != nil && len(o.goroutines) > 0 && !foreignFrame.MatchString(previous) {

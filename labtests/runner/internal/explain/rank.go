@@ -42,7 +42,7 @@ func (c *cluster) rank(said breaches) {
 	c.found = nil
 	c.symptom, c.workedAt = symptomOf(c.failure()), c.lastWorked()
 	c.diverged = len(said.all[stateMachineSafety.rule.ID]) > 0
-	if c.symptom != wrongResult && c.symptom != stateTooLarge {
+	if c.symptom != wrongResult && c.symptom != stateTooLarge && c.symptom != wallTimeout && !c.output.survived {
 		c.suspect(ends)
 	}
 	explained := len(c.found) > 0

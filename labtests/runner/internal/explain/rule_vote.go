@@ -7,7 +7,7 @@ var oneVote = check{
 		ID: "one-vote", Title: "A server voted twice in one term", Section: "§5.2, Figure 2 (RequestVote 2; votedFor is persistent)",
 		Says:  "A server votes for at most one candidate in a term, also across a restart.",
 		Check: "Is votedFor cleared only when the term increases? Is it checked in RequestVote, and persisted before the reply?",
-		Read:  pageTimers,
+		Read:  pageVotes,
 	}, watchOneVote,
 }
 
@@ -46,7 +46,7 @@ func watchOneVote(c *cluster, report report) watch {
 			cast[key] = now
 			return
 		}
-		if before.to == to {
+		if before.to == to || c.knowsLeader(voter, to, term) {
 			return
 		}
 		why := ""
@@ -70,6 +70,13 @@ func watchOneVote(c *cluster, report report) watch {
 	}
 }
 
+// knowsLeader reports whether a voter has received a request from the leader of a term. That election
+// is over, so a late vote for its winner changes nothing, whatever the voter's log and earlier vote.
+func (c *cluster) knowsLeader(voter, leader int, term uint64) bool {
+	r := c.reigns[term]
+	return r != nil && r.leader == leader && c.server(voter).led >= term
+}
+
 func itself(server, other int) string {
 	if server == other {
 		return "itself"
@@ -82,6 +89,7 @@ var upToDateLog = check{
 		ID: "up-to-date-log", Title: "A candidate with an outdated log got a vote", Section: "§5.4.1, Figure 2 (RequestVote 2)",
 		Says:  "A server votes only for a candidate whose log is at least as up to date as its own.",
 		Check: "Does RequestVote compare lastLogTerm first, and lastLogIndex only if the terms are equal?",
+		Read:  pageVotes,
 	}, watchUpToDate,
 }
 
@@ -97,7 +105,7 @@ func watchUpToDate(c *cluster, report report) watch {
 			}
 		}
 		k := c.repliedBy(e)
-		if k == nil || !k.granted() {
+		if k == nil || !k.granted() || c.knowsLeader(k.to, k.from, k.request.Term) {
 			return
 		}
 		theirs, voter := position{k.request.LogTerm, k.request.Index}, c.server(k.to)
@@ -117,6 +125,7 @@ var staleVotes = check{
 		ID: "stale-replies", Title: "A vote from an older term was counted", Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
 		Says:  "A candidate counts only votes for its current term.",
 		Check: "After the RPC returns, do you check that currentTerm still equals the term of the request?",
+		Read:  pageVotes,
 	}, func(c *cluster, report report) watch { return watchTally(c, report, true) },
 }
 
@@ -125,6 +134,7 @@ var voteMajority = check{
 		ID: "vote-majority", Title: "A server became leader without a majority", Section: "§5.2, Figure 2 (Candidates)",
 		Says:  "A candidate becomes leader only with the votes of more than half of all servers.",
 		Check: "Is the vote count reset for each election? Is it compared with more than half of all servers?",
+		Read:  pageVotes,
 	}, func(c *cluster, report report) watch { return watchTally(c, report, false) },
 }
 

@@ -4,6 +4,7 @@ package explain
 // are there.
 const (
 	pageTimers    = "docs/guide/timers.md"
+	pageVotes     = "docs/guide/votes.md"
 	pageOutdated  = "docs/guide/outdated-append.md"
 	pageFigure8   = "docs/guide/figure-8.md"
 	pageBackingUp = "docs/guide/backing-up.md"

@@ -41,7 +41,7 @@ var (
 // withServiceFault puts a fault of the service before the findings about Raft, for failures
 // other than a wrong value. A violation in Raft or a call into Raft that hangs stays first.
 func (r *run) withServiceFault(found []Finding) []Finding {
-	if !r.failed() || !r.clients || symptomOf(r.failure()) != otherSymptom {
+	if s := symptomOf(r.failure()); !r.failed() || !r.clients || s != otherSymptom && s != wallTimeout {
 		return found
 	}
 	if f, is := r.findUnwantedSnapshot(); is {

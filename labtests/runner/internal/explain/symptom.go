@@ -17,6 +17,7 @@ const (
 	stateTooLarge
 	wrongResult // a client of a service got a wrong value
 	tooSlow
+	wallTimeout // labrun stopped the test, which says nothing about what the test would have found
 )
 
 // symptoms match the failure texts of every year's tests and of the bundled tests.
@@ -24,6 +25,7 @@ var symptoms = []struct {
 	kind symptom
 	text *regexp.Regexp
 }{
+	{wallTimeout, regexp.MustCompile(`did not end within \S+ of wall`)},
 	{noProgress, regexp.MustCompile(`failed to reach agreement|expected one leader, got none|no connected server became leader|only \d+ (decided|servers applied)`)},
 	{outOfOrder, regexp.MustCompile(`out of order|comes next`)},
 	{stateTooLarge, regexp.MustCompile(`Log size too large|logs were not trimmed|RaftStateSize\(\)|Raft state of \d+ bytes`)},
@@ -59,7 +61,7 @@ func (c *cluster) fitsSymptom(b breach) bool {
 		return slices.ContainsFunc(checks, func(k check) bool { return k.rule.ID == b.Rule.ID })
 	}
 	switch c.symptom {
-	case stateTooLarge, tooSlow:
+	case stateTooLarge, tooSlow, wallTimeout:
 		return false
 	case outOfOrder:
 		return is(applyOrder, startIndex, noNoop, installForward, snapshotApplied, selfCheck)
@@ -129,6 +131,9 @@ func (c *cluster) lastWorked() int {
 
 // fittingNotes returns the suspicions that can produce the failure that the test reported.
 func (c *cluster) fittingNotes() []note {
+	if c.output.survived {
+		return []note{serverPanicked}
+	}
 	switch c.symptom {
 	case stateTooLarge:
 		return []note{logNotCompacted}
@@ -138,6 +143,8 @@ func (c *cluster) fittingNotes() []note {
 		return []note{startsBehind, snapshotNotDelivered}
 	case wrongResult:
 		return nil // see serviceFindings
+	case wallTimeout:
+		return nil
 	}
 	return notes
 }

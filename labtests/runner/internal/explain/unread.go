@@ -60,7 +60,7 @@ func unreadNotice(subject string, kind trace.Type, m *trace.Message) string {
 	switch {
 	case kind == trace.Other:
 		rules = "rules about majorities"
-	case m.Known, m.Term == 0, slices.Contains(missing, trace.FieldVoteGranted):
+	case m.Known, !hasField(m, trace.FieldTerm), slices.Contains(missing, trace.FieldVoteGranted):
 		rules = "most rules"
 	case len(missing) > 0 && others == "" && m.Entries == 0 && m.Method != "": // every field of a request was read
 		return fmt.Sprintf("%s has no %s, so %s were not checked. Leader election (part A) does not need them.", subject, fieldNames(missing), rules)
@@ -86,6 +86,8 @@ func unreadReason(kind trace.Type, m *trace.Message) string {
 		return fmt.Sprintf("it was not recognised as an RPC of the paper. If it is one, pass for example -fields RequestVote=%s or -fields PreVote=%s to labrun test.", name, name)
 	case m.Known:
 		return fmt.Sprintf("it has a flag (%s) that may mark a pre-vote. Name the flag PreVote if it does.", m.Text)
+	case len(missing) == 0 && m.Text == "":
+		return "it has no fields. Add those of Figure 2."
 	case len(missing) == 0:
 		return fmt.Sprintf("its fields (%s) are not those of Figure 2.", m.Text)
 	}
@@ -94,6 +96,9 @@ func unreadReason(kind trace.Type, m *trace.Message) string {
 		if example[i] = string(field) + "=YourField"; field == trace.FieldSuccess || field == trace.FieldVoteGranted {
 			example[i] += ":ValueForYes"
 		}
+	}
+	if others == "" && m.Entries == 0 { // -fields has nothing to map
+		return fmt.Sprintf("labrun did not find %s, and it has no other fields.", fieldNames(missing))
 	}
 	if others != "" {
 		others = " among " + others

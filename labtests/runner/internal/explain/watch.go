@@ -52,6 +52,9 @@ func (c *cluster) reporter(rule Rule, suspicion bool, keep func(e step, f Findin
 		} else if c.indexes.exclusive {
 			because += " (This Raft's leaderCommit is 1 for an empty log; it is read as the first index that is not committed.)"
 		}
+		if c.termsRaised {
+			because += " (This Raft counts terms from 0; they are shown counting from 1.)"
+		}
 		keep(e, Finding{
 			Rule: rule, At: e.at, Servers: slices.Compact(servers), Because: because,
 			Context: witnesses, Suspicion: suspicion,

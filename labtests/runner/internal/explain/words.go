@@ -2,6 +2,7 @@ package explain
 
 import (
 	"fmt"
+	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
@@ -170,9 +171,9 @@ func messageWords(e *trace.Event, sent *trace.Message) string {
 	case trace.Send:
 		return fmt.Sprintf("to %d: %s", e.Peer, requestWords(e.Message))
 	case trace.Handle:
-		return fmt.Sprintf("begins to handle %s from %d", name, e.Server)
+		return fmt.Sprintf("begins to handle %s from %s", name, sender(e))
 	case trace.Reply:
-		return fmt.Sprintf("replies to %d's %s: %s", e.Server, name, replyWords(e.Message, sent))
+		return fmt.Sprintf("replies to %s's %s: %s", sender(e), strings.TrimPrefix(name, "a "), replyWords(e.Message, sent))
 	case trace.Return:
 		if e.Flag {
 			return fmt.Sprintf("receives %d's reply to %s", e.Peer, name)
@@ -184,6 +185,14 @@ func messageWords(e *trace.Event, sent *trace.Message) string {
 		what = fmt.Sprintf("%d's reply to %s", e.Peer, name)
 	}
 	return strings.TrimSuffix(fmt.Sprintf("%s is lost: %s", what, e.Text), ": ")
+}
+
+// sender names the sender of a request.
+func sender(e *trace.Event) string {
+	if e.Server < 0 {
+		return "a client"
+	}
+	return strconv.Itoa(e.Server)
 }
 
 func requestName(m *trace.Message) string {

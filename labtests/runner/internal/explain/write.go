@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -20,11 +22,27 @@ type View struct {
 	Around time.Duration
 	// Servers, if not nil: those of these servers instead of the finding's.
 	Servers []int
+	// Embedded leaves out the test's failure and the notices of Unread, which the caller prints.
+	Embedded bool
 }
 
 // Write says what f, the findings of t, are about: the first one with the
 // events around it, the others in a line each.
 func Write(w io.Writer, t *trace.Trace, f []Finding) { WriteView(w, t, f, View{}) }
+
+// Headline returns the line that names a finding as the result of t, without its time.
+func Headline(t *trace.Trace, f Finding) string {
+	label := "Violation"
+	switch {
+	case f.Rule.ID == leaderLost.rule.ID:
+		label = "Outage"
+	case f.Suspicion && f.Rule.ID != processEnds.rule.ID:
+		label = "Likely cause"
+	case Failure(t) != "":
+		label = "Cause"
+	}
+	return fmt.Sprintf("%s: %s (%s)", label, f.Rule.Title, f.Rule.ID)
+}
 
 // WriteView is Write with the events that v asks for. It returns the first
 // error of w.
@@ -34,7 +52,9 @@ func WriteView(w io.Writer, t *trace.Trace, f []Finding, v View) error {
 		out.wrap("", names)
 		out.line("")
 	}
-	out.verdicts()
+	if !v.Embedded {
+		out.verdicts()
+	}
 	if len(f) == 0 || f[0].Harmless {
 		out.nothing(len(f) > 0)
 		out.others(f)
@@ -42,7 +62,9 @@ func WriteView(w io.Writer, t *trace.Trace, f []Finding, v View) error {
 		out.finding(f[0], v, !slices.ContainsFunc(f, func(f Finding) bool { return !f.Suspicion }))
 		out.others(f[1:])
 	}
-	out.unread()
+	if !v.Embedded {
+		out.unread()
+	}
 	if t.Full {
 		out.wrap("", fmt.Sprintf("The recording reached its size limit at %s, before the test ended. Later events are missing.", clock(out.end())))
 	}
@@ -112,21 +134,39 @@ func (w *writer) nothing(violations bool) {
 		w.line("The trace is empty: nothing was recorded.")
 		return
 	}
-	text := ""
-	if Failure(w.t) != "" {
+	failure, text := Failure(w.t), ""
+	switch {
+	case symptomOf(failure) == wallTimeout:
+		w.wrap("", "The test was stopped at its wall-clock timeout, so the trace cannot show a cause. If it was still making progress, use a longer -timeout.")
+		return
+	case crash.MatchString(failure):
+		w.wrap("", "Cause: The code panicked. Look at the first line of the stack trace.")
+		return
+	case !slices.ContainsFunc(w.t.Events, ofRaft):
+		w.line("No Raft server ran in this test.")
+		return
+	case failure != "":
 		text = "No explanation found. "
 	}
 	if !violations {
-		text += fmt.Sprintf("The trace shows no violation of Raft's rules (%d events in %s).", len(w.t.Events), clock(w.end()))
+		text += fmt.Sprintf("The trace shows no violation of Raft's rules in %s.", clock(w.end()))
 	}
 	w.wrap("", text)
 	switch {
-	case violations || Failure(w.t) == "":
+	case violations || failure == "":
 	case w.raftWorks():
 		w.wrap("", "Raft looks correct: it applied the last command that it accepted. The fault is probably in the service or its clerk.")
 	case !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return inside(e.Kind) }):
 		w.wrap("", "labrun sees only this Raft's messages, method calls and applyCh, not its internal state.")
 	}
+}
+
+// crash matches the failure of a test whose code panicked.
+var crash = regexp.MustCompile(`: (panic|fatal error): `)
+
+// ofRaft reports whether an event shows that a Raft server ran.
+func ofRaft(e trace.Event) bool {
+	return begins(e.Kind) || inside(e.Kind) || e.Kind == trace.State || e.Kind == trace.Propose || e.Kind == trace.Send && e.Message != nil && isRaft(e.Message)
 }
 
 // raftWorks reports whether the test has clerks, and Raft applied the last command that Start accepted.
@@ -157,16 +197,7 @@ func (w *writer) unread() {
 
 // finding writes the headline in full. Sound is true if no rule of Raft was violated.
 func (w *writer) finding(f Finding, v View, sound bool) {
-	label := "Violation"
-	switch {
-	case f.Rule.ID == leaderLost.rule.ID:
-		label = "Outage"
-	case f.Suspicion:
-		label = "Likely cause"
-	case Failure(w.t) != "":
-		label = "Cause"
-	}
-	w.wrap("", fmt.Sprintf("%s: %s (%s), at %s.", label, f.Rule.Title, f.Rule.ID, clock(w.t.Events[f.At].At)))
+	w.wrap("", fmt.Sprintf("%s, at %s.", Headline(w.t, f), clock(w.t.Events[f.At].At)))
 	ofService := slices.ContainsFunc(serviceRules, func(r Rule) bool { return r.ID == f.Rule.ID })
 	switch {
 	case f.Rule.ID == leaderLost.rule.ID && sound:
@@ -179,9 +210,12 @@ func (w *writer) finding(f Finding, v View, sound bool) {
 	w.wrap("  ", "What to check: "+f.Rule.Check)
 	w.line("")
 	w.events(f, v)
+	if f.Rule.ID == processEnds.rule.ID {
+		return // the paper has nothing to say about it
+	}
 	w.wrap("", "Rule: "+f.Rule.Says)
 	if f.Rule.Read != "" {
-		w.line("See %s of the paper, and %s.", f.Rule.Section, f.Rule.Read)
+		w.line("See %s of the paper, and run: labrun guide %s", f.Rule.Section, strings.TrimSuffix(filepath.Base(f.Rule.Read), ".md"))
 	} else {
 		w.line("See %s of the paper.", f.Rule.Section)
 	}
