@@ -15,6 +15,7 @@ import (
 	"pontoon.dev/labrun/internal/compare"
 	"pontoon.dev/labrun/internal/explaincmd"
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/guide"
 	"pontoon.dev/labrun/internal/mutants"
 	"pontoon.dev/labrun/internal/testcmd"
 	"pontoon.dev/labrun/internal/years"
@@ -29,6 +30,7 @@ type subcommand struct {
 var subcommands = []subcommand{
 	{"test", "run the tests of the current checkout, or one part: labrun test 2B", testcmd.Command},
 	{"explain", "name the first Raft rule that a recorded test violates", explaincmd.Command},
+	{"guide", "print a page of the guide to common Raft bugs", guide.Command},
 	{"attach", "put Pontoon into the current checkout, so that plain go test uses it", attach.Attach},
 	{"detach", "undo attach", attach.Detach},
 	{"years", "test Pontoon in every checkout in a directory", years.Command},

@@ -20,7 +20,11 @@ import (
 // leaves the checkout detached.
 func attach(ctx context.Context, root string, tree *labtree.Tree, packages []string) error {
 	if tree.NoGoMod {
-		return fmt.Errorf("%s has no go.mod, so go test does not work there: restore go.mod, or use labrun test -impl pontoon", tree.Src)
+		fix := "restore go.mod"
+		if tree.Year < 2021 { // these years came without one
+			fix = fmt.Sprintf("run go mod init %s in that directory", tree.Module)
+		}
+		return fmt.Errorf("%s has no go.mod and is not where GOPATH would find it, so go test does not work there: %s, or use labrun test -impl pontoon", tree.Src, fix)
 	}
 	if err := errors.Join(tree.Supported(), overlay.CheckReplaceable(tree, packages)); err != nil {
 		return err

@@ -31,6 +31,9 @@ type Tracer struct {
 	fields    string // trace.FieldsEnv
 	pages     atomic.Int32
 	known     sync.Map // rules that broke in tests that passed, by ID
+
+	mu      sync.Mutex
+	soonest map[string]time.Duration // by passes.Run.Kind
 }
 
 // mostPages is how many pages are written by themselves: labrun explain -html
@@ -187,26 +190,43 @@ func (t *Tracer) explain(run *passes.Run) {
 		title += ", the beginning"
 	}
 	if len(found) > 0 && !found[0].Harmless {
-		run.Finding = sentence(found[0])
+		run.Finding, run.Cause = sentence(found[0]), explain.Headline(recorded, found[0])
 		if !found[0].Suspicion {
 			run.Blame = "" // load breaks no rule
 		}
 	}
 	var text bytes.Buffer
 	if !more || len(found) > 0 {
-		explain.Write(&text, recorded, found)
+		_ = explain.WriteView(&text, recorded, found, explain.View{Embedded: true}) // a buffer does not fail
 	}
 	if more {
 		text.WriteString(beginning(recorded, found, run.Trace))
 	}
 	run.Explained = strings.Split(strings.TrimRight(text.String(), "\n"), "\n")
-	if t.pages.Add(1) > mostPages {
+	if n := len(recorded.Events); n > 0 {
+		run.Reached = recorded.Events[n-1].At
+	}
+	if soonest := t.isSoonest(run); t.pages.Add(1) > mostPages && !soonest {
 		return
 	}
 	page := strings.TrimSuffix(run.Trace, filepath.Ext(run.Trace)) + ".html"
 	if err := WritePage(page, recorded, found, title); err == nil {
 		run.Page = page
 	}
+}
+
+// isSoonest reports whether no earlier run failed sooner in the same way. The report shows that run.
+func (t *Tracer) isSoonest(run *passes.Run) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if before, known := t.soonest[run.Kind()]; known && before <= run.FailedAfter() {
+		return false
+	}
+	if t.soonest == nil {
+		t.soonest = map[string]time.Duration{}
+	}
+	t.soonest[run.Kind()] = run.FailedAfter()
+	return true
 }
 
 // beginning says that no more than a trace's beginning was looked at.

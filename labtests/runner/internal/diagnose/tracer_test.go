@@ -49,7 +49,7 @@ func TestLongTraces(t *testing.T) {
 	for most, want := range map[int][]string{
 		5: {"No explanation found in the first 5 events, up to 0.0000 s. Checking all 0 MB takes about 1 s", "labrun explain ", "TestTwoLeaders2A-001.trace"},
 		6: {"Violation: Two servers were leader in the same term", "Only the first 6 events were checked, up to 0.0000 s. The whole trace has 0 MB."},
-		7: {"TestTwoLeaders2A failed at 0.0000 s: two leaders.", "Cause: Two servers were leader in the same term"},
+		7: {"Cause: Two servers were leader in the same term"},
 	} {
 		run := ended(t, most)
 		said := strings.Join(run.Explained, "\n")

@@ -27,6 +27,7 @@ type Document struct {
 	Passed      bool            `json:"passed"`      // every run did
 	Interrupted bool            `json:"interrupted"` // by a signal
 	Abandoned   int             `json:"abandoned"`   // runs that were not begun or not finished, and are not below
+	Violations  int             `json:"violations"`  // runs that passed although they broke a rule of Raft
 	Tests       []TestRecord    `json:"tests"`
 	Failures    []FailureRecord `json:"failures"`
 	Runs        []RunRecord     `json:"runs"`
@@ -110,8 +111,8 @@ func (r *Report) Document(d Document) *Document {
 		d.Clock = "real"
 	}
 	d.Wall, d.Passes, d.Jobs = r.Wall.Seconds(), r.Job.Count, r.Job.Jobs
-	d.Abandoned = r.Abandoned
-	d.Passed = r.Failed() == 0 && r.Abandoned == 0 && len(r.Diverged()) == 0
+	d.Abandoned, d.Violations = r.Abandoned, r.Violations()
+	d.Passed = !r.Unsuccessful() && r.Abandoned == 0
 	d.Machine = MachineRecord{CPUs: r.CPUs, Late: r.Machine.Worst.Seconds()}
 	d.Tests, d.Failures, d.Runs = []TestRecord{}, []FailureRecord{}, []RunRecord{}
 	for _, row := range r.Rows() {

@@ -78,10 +78,13 @@ func parseDump(lines []string, goRoot string) *dump {
 	return d
 }
 
+// tracePackage is the code that labrun adds to record a test.
+const tracePackage = "pontoon.dev/go-shim/trace"
+
 // parseFrame reads a function and the place in the line below it. Frames of
 // Go's own packages, and of the files that labrun adds, are none.
 func parseFrame(lines []string, i int, goRoot string) (frame, bool) {
-	if i+1 >= len(lines) || strings.HasPrefix(lines[i], "\t") {
+	if i+1 >= len(lines) || strings.HasPrefix(lines[i], "\t") || !strings.HasSuffix(lines[i], ")") {
 		return frame{}, false
 	}
 	match := placeLine.FindStringSubmatch(lines[i+1])
@@ -91,7 +94,7 @@ func parseFrame(lines []string, i int, goRoot string) (frame, bool) {
 	file := match[1]
 	base := path.Base(file)
 	if goRoot != "" && strings.HasPrefix(file, goRoot+"/") || base == "_cgo_gotypes.go" || base == "_testmain.go" || base == virtual.EntryName ||
-		strings.HasPrefix(strings.TrimSpace(lines[i]), virtual.ClockPackage) {
+		strings.HasPrefix(strings.TrimSpace(lines[i]), virtual.ClockPackage) || strings.HasPrefix(strings.TrimSpace(lines[i]), tracePackage) {
 		return frame{}, false
 	}
 	function := arguments.ReplaceAllString(strings.TrimSpace(lines[i]), "")
@@ -123,6 +126,14 @@ func (d *dump) lines(all bool) []string {
 	}
 	return lines
 }
+
+// crashed reports whether the dump is of a panic or a fatal error, rather than one that labrun asked for.
+func (d *dump) crashed() bool {
+	return d.title != "" && d.title != quit && d.title != virtual.Locked
+}
+
+// text is the dump's reason and place in one line.
+func (d *dump) text() string { return strings.SplitN(d.title, " [", 2)[0] + d.at() }
 
 // at is where a panic belongs, "" if that is not known. Who calls panic may do so in a
 // function for it, or in a logger: the Raft's line is the one that called that.

@@ -137,8 +137,8 @@ func (e *engine) complete(run *Run) {
 		Runner: e.probe.between(run.Started(), run.Started().Add(run.Wall)), Test: run.Probe,
 	}
 	if run.Failed() {
-		run.Blame = Judge(run.Load)
 		run.Failure = fold(&run.Outcome, e.GoRoot)
+		run.Blame = e.blame(run)
 	}
 	if e.Tracer != nil {
 		e.Tracer.End(run) // it may know better who is to blame

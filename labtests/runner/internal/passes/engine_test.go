@@ -133,8 +133,8 @@ func TestManyPasses(t *testing.T) {
 	report := Do(context.Background(), s.Job)
 	text := s.out.String()
 	s.want(t, text,
-		`(?m)^--- FAIL: TestB \(3s virtual, 0.02s wall\), pass 1\nTest \(2B\): b ...\n    config.go:601: one\(101\) failed to reach agreement\n    labrun: and 1 more line in \S+TestB-001.log$`,
-		`(?m)^--- FAIL: TestB \(3s virtual, 0.02s wall\), pass 2, as in pass 1: config.go:601: one\(10[12]\) failed to reach agreement$`,
+		`(?m)^--- FAIL: TestB \(3s virtual, 0.02s wall\), pass 1, the shortest of 3 such failures\nTest \(2B\): b ...\n    config.go:601: one\(101\) failed to reach agreement\n    labrun: and 1 more line in \S+TestB-001.log$`,
+		`(?m)^--- FAIL: TestB \(3s virtual, 0.02s wall\), pass 2: config.go:601: one\(102\) failed to reach agreement$`,
 		`(?m)^--- FAIL: TestB \(unfinished, 1.00s wall\), pass 4\npanic: oh\n`,
 		`(?m)^test   runs  passed  failed  virtual p50 s  p99 s  wall p50 s  p99 s  RPCs  bytes$`,
 		`(?m)^TestA     5       5       0            6.0    8.0        0.02   0.02    39   1016$`,
@@ -142,7 +142,6 @@ func TestManyPasses(t *testing.T) {
 		`(?m)^all      10       6       4$`,
 		`(?m)^5 passes of 2 tests in \S+: 6 passed, 4 failed$`,
 		`(?m)^failures, logs in \S+logs:\n  TestB: 3 times: "config.go:601: one\(…\) failed to reach agreement": TestB-001.log TestB-002.log TestB-003.log\n  TestB: 1 time: "panic: oh at raft/raft.go:12": TestB-004.log$`,
-		`(?m)^\d+ CPUs?, one run at a time; labrun's own timers were late by up to \S+$`,
 		`\nFAIL\nFAIL\t6.5840/raft\t\d+\.\d{3}s\nFAIL\n$`)
 	if n := strings.Count(text, "... Passed"); n != 0 {
 		t.Errorf("%d tests that passed are told of in\n%s", n, text)
@@ -193,7 +192,8 @@ func TestBlameIsTold(t *testing.T) {
 	s.Real, s.Count = true, 2
 	report := Do(context.Background(), s.Job)
 	s.want(t, s.out.String(), `\n    labrun: TestA: this failure is likely the machine's: the test's threads waited 5.0 s`,
-		`(?m)^  TestA: 2 times: .*\n    in 2 of them, such as: this failure is likely`, `--- FAIL: TestA \(10.00s wall\), pass 1\n`)
+		`(?m)^  TestA: 2 times: .*\n    in 2 of them, such as: this failure is likely`, `--- FAIL: TestA \(10.00s wall\), pass 1, `,
+		`(?m)^\d+ CPUs?, one run at a time; labrun's own timers were late by up to \S+$`)
 	if log, err := os.ReadFile(report.Runs[0].Log); err != nil || !strings.Contains(string(log), "likely the machine's") {
 		t.Errorf("the log is %q (%v)", log, err)
 	}

@@ -15,6 +15,8 @@ type Failure struct {
 	Lines  []string // for the screen
 	Folded int      // lines of the output that are not among them
 	Loop   string   // where a goroutine stopped the virtual clock, if one did
+	// Bug is true after a panic or a data race, which a busy machine does not explain.
+	Bug bool
 }
 
 // How many lines of each sort are shown.
@@ -38,8 +40,15 @@ type sorted struct {
 	log   []string // of the testing package
 	races []race
 	dump  []string // from a panic on
-	plain []string // all else
-	lines int
+	// survived is true if the test failed after the dump, which is then of a server's process.
+	survived bool
+	plain    []string // all else
+	lines    int
+}
+
+// reportsFailure reports whether the test itself printed a line, through t.Fatal or the like.
+func reportsFailure(line string) bool {
+	return strings.HasPrefix(line, virtual.Fatal) || logLine.MatchString(line)
 }
 
 func sortLines(output []byte) *sorted {
@@ -51,15 +60,19 @@ func sortLines(output []byte) *sorted {
 		text := strings.TrimRight(all[i], "\r\n")
 		s.lines++
 		switch {
-		case s.dump != nil:
+		case s.dump != nil && !s.survived && !reportsFailure(text):
 			s.dump = append(s.dump, text)
+		case s.dump != nil && !s.survived:
+			s.survived = true
+			s.lines--
+			i-- // read the line again
 		case text == raceRule && inRace:
 			s.races, inRace = append(s.races, parseRace(block)), false
 		case inRace:
 			block = append(block, text)
 		case text == raceRule:
 			block, inRace = nil, true
-		case startsDump(text):
+		case startsDump(text) && s.dump == nil:
 			s.dump = []string{text}
 		case strings.HasPrefix(text, virtual.Fatal):
 			reason, places := fatal(text, all[i+1:])
@@ -145,7 +158,7 @@ func fold(o *virtual.Outcome, goRoot string) Failure {
 	case how == "exit" || f.Lines == nil:
 		show(repeats(last(s.plain, mostPlain))...)
 	}
-	f.Text = text(o, s, d, races)
+	f.Text, f.Bug = text(o, s, d, races), len(races) > 0 || d.crashed() && o.How() != "hang"
 	if f.Loop != "" {
 		f.Text += ", at " + loop.place
 	}
@@ -160,6 +173,8 @@ func Reason(o *virtual.Outcome, goRoot string) string { return fold(o, goRoot).T
 // text is Reason.
 func text(o *virtual.Outcome, s *sorted, d *dump, races []*race) string {
 	switch how := o.How(); {
+	case s.survived && d.crashed() && how != "hang":
+		return d.text()
 	case how == "hang" && o.Late:
 		return o.Reason
 	case how == "hang":
@@ -172,7 +187,7 @@ func text(o *virtual.Outcome, s *sorted, d *dump, races []*race) string {
 	}
 	switch plain := last(s.plain, 1); {
 	case d.title != "":
-		return strings.SplitN(d.title, " [", 2)[0] + d.at()
+		return d.text()
 	case len(races) > 0:
 		return races[0].text()
 	case (o.How() == "exit" || o.Reason == "") && len(plain) > 0:

@@ -1,6 +1,7 @@
 package passes
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"path/filepath"
@@ -14,13 +15,13 @@ type group struct {
 	runs []*Run
 }
 
-// groupKey is the same for failures that differ in figures at most.
-func groupKey(run *Run) string {
-	if !run.Failed() {
-		return ""
-	}
-	return run.Test + "\n" + general(run.Failure.Text)
-}
+// Kind is the same for failures of one test that differ only in numbers.
+func (r *Run) Kind() string { return r.Test + "\n" + general(r.Failure.Text) }
+
+// soonest returns the run that failed after the shortest time, which is the easiest to debug.
+func (g *group) soonest() *Run { return slices.MinFunc(g.runs, sooner) }
+
+func sooner(a, b *Run) int { return cmp.Compare(a.FailedAfter(), b.FailedAfter()) }
 
 // text is what the failures say; where they differ there is an ellipsis.
 func (g *group) text() string {
@@ -42,7 +43,7 @@ func (r *Report) groups() []*group {
 		if !run.Failed() {
 			continue
 		}
-		key := groupKey(run)
+		key := run.Kind()
 		if byKey[key] == nil {
 			byKey[key] = &group{test: run.Test}
 			all = append(all, byKey[key])
@@ -55,8 +56,8 @@ func (r *Report) groups() []*group {
 	return all
 }
 
-// failures lists what failed, and where its logs are.
-func (r *Report) failures(text *strings.Builder) {
+// failures lists what failed, and where its logs are. The causes in explained are only named.
+func (r *Report) failures(text *strings.Builder, explained map[string]string) {
 	groups := r.groups()
 	if len(groups) == 0 {
 		return
@@ -82,8 +83,8 @@ func (r *Report) failures(text *strings.Builder) {
 		}
 		text.WriteByte('\n')
 		r.blames(text, g)
-		g.findings(text)
-		g.runs[0].repeat(text)
+		g.findings(text, explained)
+		g.soonest().repeat(text)
 	}
 }
 
@@ -98,19 +99,24 @@ func (r *Run) repeat(text *strings.Builder) {
 const mostLogs = 8
 
 // findings tells what the traces of alike failures show, and how often.
-func (g *group) findings(text *strings.Builder) {
+func (g *group) findings(text *strings.Builder, explained map[string]string) {
 	times := map[string]int{}
-	var order []string
-	for _, run := range g.runs {
-		if key := general(run.Finding); run.Finding != "" {
-			if times[key] == 0 {
-				order = append(order, run.Finding)
-			}
-			times[key]++
+	var distinct []*Run
+	for _, run := range slices.SortedStableFunc(slices.Values(g.runs), sooner) {
+		if run.Cause == "" {
+			continue
+		}
+		if times[run.Cause]++; times[run.Cause] == 1 {
+			distinct = append(distinct, run)
 		}
 	}
-	for _, finding := range first(order, mostFindings) {
-		fmt.Fprintf(text, "    in %s: %s\n", plural(times[general(finding)], "trace"), finding)
+	for _, run := range first(distinct, mostFindings) {
+		finding := run.Cause
+		if explained[run.Cause] == "" {
+			explained[run.Cause] = run.Test
+			finding = fmt.Sprintf("%s\n      for more: labrun explain %s", run.Finding, run.Trace)
+		}
+		fmt.Fprintf(text, "    in %s: %s\n", plural(times[run.Cause], "trace"), finding)
 	}
 }
 
@@ -137,16 +143,16 @@ func (r *Report) blames(text *strings.Builder, g *group) {
 
 // unnoticed tells of the rules that broke in tests which passed: of each once.
 func (r *Report) unnoticed(text *strings.Builder) {
-	n := 0
 	var shown []*Run
 	for _, run := range r.Runs {
 		if run.Failed() || run.Finding == "" {
 			continue
 		}
-		if n++; run.Trace != "" && !slices.ContainsFunc(shown, func(other *Run) bool { return general(other.Finding) == general(run.Finding) }) {
+		if run.Trace != "" && !slices.ContainsFunc(shown, func(other *Run) bool { return general(other.Finding) == general(run.Finding) }) {
 			shown = append(shown, run)
 		}
 	}
+	n := r.Violations()
 	if n == 0 {
 		return
 	}

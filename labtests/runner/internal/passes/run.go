@@ -3,6 +3,7 @@
 package passes
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"time"
@@ -19,6 +20,7 @@ type Job struct {
 	Apart   bool // servers are processes, for which there is no other
 	InOrder bool // every pass has the tests' order
 	Verbose bool // whole logs, and a line for each run
+	Strict  bool // a rule that was broken in a run that passed fails the job
 
 	Pkg    string // the package's import path, for the last line
 	GoRoot string // frames below it are not worth showing
@@ -73,8 +75,12 @@ type Run struct {
 	Trace   string  // path of its trace, if kept
 	Page    string  // path of the page of its trace
 	Finding string  // what the trace shows, in one sentence
+	// Cause is the headline of Explained. Failures with the same Cause are explained once.
+	Cause string
 	// Explained is what to print of it.
 	Explained []string
+	// Reached is the time of the last event in its trace; 0 if that is not known.
+	Reached time.Duration
 	// Unread is a sentence for each kind of Raft's messages that the trace does not
 	// understand, by the kind.
 	Unread map[string]string
@@ -90,6 +96,14 @@ func (r *Run) Started() time.Time {
 
 // Failed tells whether the test did.
 func (r *Run) Failed() bool { return r.Verdict == virtual.Fail }
+
+// FailedAfter returns how far a failed run got, on the clock in use if that is known.
+func (r *Run) FailedAfter() time.Duration {
+	if r.Ended {
+		return r.Clock
+	}
+	return cmp.Or(r.Reached, r.Wall)
+}
 
 // Report is what came of a job.
 type Report struct {
@@ -110,4 +124,20 @@ func (r *Report) Failed() int {
 		}
 	}
 	return n
+}
+
+// Violations returns the number of runs that passed although they broke a rule of Raft.
+func (r *Report) Violations() int {
+	n := 0
+	for _, run := range r.Runs {
+		if !run.Failed() && run.Finding != "" {
+			n++
+		}
+	}
+	return n
+}
+
+// Unsuccessful reports whether labrun must exit with 1.
+func (r *Report) Unsuccessful() bool {
+	return r.Failed() > 0 || len(r.Diverged()) > 0 || r.Job.Strict && r.Violations() > 0
 }

@@ -10,16 +10,20 @@ import (
 // plainEvery is how often progress is told where there is no terminal.
 const plainEvery = 10 * time.Second
 
+// mostAnnounced is how many failures of one test get a line while the passes run.
+const mostAnnounced = 10
+
 // view says what happens, as it happens.
 type view struct {
-	job    *Job
-	next   int             // of a single pass: index of the test to be told of
-	early  map[string]*Run // of a single pass: ended before one that stands before it
-	groups map[string]*group
-	failed map[string]int
-	order  []string // the tests that failed
-	plain  time.Duration
-	warned map[string]bool
+	job   *Job
+	next  int             // of a single pass: index of the test to be told of
+	early map[string]*Run // of a single pass: ended before one that stands before it
+	// explained has, for each Cause that was printed in full, the test whose failure it explained.
+	explained map[string]string
+	failed    map[string]int
+	order     []string // the tests that failed
+	plain     time.Duration
+	warned    map[string]bool
 }
 
 // state is what there is to tell in between.
@@ -36,7 +40,7 @@ type running struct {
 }
 
 func newView(job *Job) *view {
-	return &view{job: job, early: map[string]*Run{}, groups: map[string]*group{}, failed: map[string]int{}, warned: map[string]bool{}}
+	return &view{job: job, early: map[string]*Run{}, explained: map[string]string{}, failed: map[string]int{}, warned: map[string]bool{}}
 }
 
 // write prints results, above what is drawn.
@@ -66,9 +70,11 @@ func (v *view) add(run *Run) {
 		v.failed[run.Test]++
 	}
 	if v.job.Count > 1 {
-		// Of many passes only the failures are worth reading.
-		if run.Failed() || v.job.Verbose {
+		// Details wait for the end, when it is known which run failed soonest.
+		if v.job.Verbose {
 			v.tell(run)
+		} else if run.Failed() && v.failed[run.Test] <= mostAnnounced {
+			v.write("%s: %s\n", v.heading(run), run.Failure.Text)
 		}
 		return
 	}
@@ -88,114 +94,6 @@ func (v *view) flush() {
 			v.tell(run)
 		}
 	}
-}
-
-// tell prints one run as go test would, with the clock in use.
-func (v *view) tell(run *Run) {
-	var text strings.Builder
-	key := groupKey(run)
-	before := v.groups[key]
-	whole := v.job.Verbose || !run.Failed()
-	if whole {
-		output := string(run.Output)
-		if !v.job.Verbose {
-			output = ofTheLab(output)
-		} else if run.Timed != nil && v.job.Seeds != nil && v.job.Seeds.Chosen {
-			output = string(run.Timed)
-		}
-		text.WriteString(output)
-		if output != "" && !strings.HasSuffix(output, "\n") {
-			text.WriteByte('\n')
-		}
-	}
-	if run.Failed() || v.job.Verbose {
-		fmt.Fprintf(&text, "--- %s: %s (%s)", strings.ToUpper(run.Verdict), run.Test, v.times(run))
-		if v.job.Count > 1 {
-			fmt.Fprintf(&text, ", pass %d", run.Pass)
-		}
-		if run.Seed != 0 {
-			fmt.Fprintf(&text, ", seed %d", run.Seed)
-		}
-		switch {
-		case !run.Failed():
-			text.WriteByte('\n')
-		case before != nil && !v.job.Verbose:
-			fmt.Fprintf(&text, ", as in pass %d: %s\n", before.runs[0].Pass, before.text())
-		default:
-			text.WriteByte('\n')
-			v.explain(&text, run, whole)
-		}
-	}
-	if run.Failed() {
-		if before == nil {
-			before = &group{test: run.Test}
-			v.groups[key] = before
-		}
-		before.runs = append(before.runs, run)
-	}
-	v.write("%s", text.String())
-}
-
-// mostPassed is how many lines a test that passes may print. More than that is what a
-// Raft or a service prints for debugging.
-const mostPassed = 20
-
-// ofTheLab leaves of a long output the lines that the lab prints.
-func ofTheLab(output string) string {
-	folded, kept := 0, ""
-	for line := range strings.Lines(output) {
-		if strings.HasPrefix(line, "Test") && strings.Contains(line, "...") || strings.Contains(line, "... Passed") {
-			kept += line
-		} else {
-			folded++
-		}
-	}
-	if folded <= mostPassed {
-		return output
-	}
-	return kept + fmt.Sprintf("    labrun: and %d more lines: -v prints them\n", folded)
-}
-
-// explain prints what matters of a failure.
-func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
-	if !whole {
-		for _, line := range run.Failure.Lines {
-			fmt.Fprintln(text, line)
-		}
-	}
-	for _, reason := range []string{run.Reason, run.Blame} {
-		if reason != "" {
-			fmt.Fprintf(text, "    labrun: %s: %s\n", run.Test, reason)
-		}
-	}
-	for _, line := range run.Explained {
-		fmt.Fprintln(text, strings.TrimRight("    "+line, " "))
-	}
-	if run.Trace != "" {
-		fmt.Fprintf(text, "    labrun: trace %s\n", run.Trace)
-	}
-	if run.Page != "" {
-		fmt.Fprintf(text, "    labrun: its page %s\n", run.Page)
-	}
-	if run.Log != "" && run.Failure.Folded > 0 && !whole {
-		fmt.Fprintf(text, "    labrun: and %s in %s\n", plural(run.Failure.Folded, "more line"), run.Log)
-	} else if run.Log != "" {
-		fmt.Fprintf(text, "    labrun: all of it in %s\n", run.Log)
-	}
-	if run.Repeat != "" {
-		fmt.Fprintf(text, "    labrun: repeat it with: %s\n", run.Repeat)
-	}
-}
-
-func (v *view) times(run *Run) string {
-	wall := fmt.Sprintf("%.2fs wall", run.Wall.Seconds())
-	if v.job.Real || run.Fallback != "" {
-		return wall
-	}
-	if !run.Ended {
-		return "unfinished, " + wall
-	}
-	return fmt.Sprintf("%v virtual, %s", run.Clock.Round(time.Millisecond), wall)
 }
 
 // progress tells how far the job is.
@@ -249,15 +147,18 @@ func (v *view) failures() string {
 // close prints the results.
 func (v *view) close(r *Report) {
 	v.flush()
+	if v.job.Count > 1 && !v.job.Verbose {
+		v.tellSoonest(r)
+	}
 	var text strings.Builder
 	if v.job.Count > 1 || r.Abandoned > 0 {
 		r.table(&text)
 	}
-	r.failures(&text)
+	r.failures(&text, v.explained)
 	r.unnoticed(&text)
 	r.unread(&text)
 	r.divergences(&text)
-	if v.job.Count > 1 || r.Abandoned > 0 || r.Failed() > 0 {
+	if v.job.Real && (v.job.Count > 1 || r.Abandoned > 0 || r.Failed() > 0) {
 		r.machine(&text)
 	}
 	if r.Abandoned > 0 {
@@ -265,9 +166,11 @@ func (v *view) close(r *Report) {
 	}
 	seconds := r.Wall.Seconds()
 	switch {
-	case r.Failed() > 0 || len(r.Diverged()) > 0:
+	case r.Unsuccessful():
 		fmt.Fprintf(&text, "FAIL\nFAIL\t%s\t%.3fs\nFAIL\n", v.job.Pkg, seconds)
 	case r.Abandoned > 0:
+	case r.Violations() > 0:
+		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs [but %s broke a rule of Raft; -strict makes that a failure]\n", v.job.Pkg, seconds, plural(r.Violations(), "run"))
 	default:
 		fmt.Fprintf(&text, "PASS\nok  \t%s\t%.3fs\n", v.job.Pkg, seconds)
 	}

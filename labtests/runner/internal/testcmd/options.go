@@ -34,6 +34,7 @@ type options struct {
 	given        map[string]bool // flags
 	args         []string
 	verbose      bool
+	strict       bool
 	timeout      time.Duration
 	lib          string
 	cargoFeature string
@@ -66,7 +67,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.run, "run", "", "run only tests whose names match this regular expression")
 	flags.IntVar(&o.count, "count", 1, "run each test this many times")
 	flags.BoolVar(&o.race, "race", false, "enable Go's race detector")
-	flags.BoolVar(&o.real, "real", false, "use the wall clock instead of virtual time; with -count 1 and no -jobs, -json, -out or -trace, this runs plain go test")
+	flags.BoolVar(&o.real, "real", false, "use the wall clock instead of virtual time; with -count 1 and no -jobs, -json, -out, -strict or -trace, this runs plain go test")
 	flags.BoolVar(&o.virtual, "virtual", false, "require virtual time: fail instead of falling back to real time")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of tests to run in parallel, each in its own process")
 	flags.DurationVar(&o.timeout, "timeout", 0, "wall-clock timeout of each test (default 3m; in real time 20m)")
@@ -77,6 +78,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.lib, "lib", "static", "how to link Pontoon's library: static or shared")
 	flags.StringVar(&o.cargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
 	flags.BoolVar(&o.verbose, "v", false, "print which files are replaced, the go commands, and all test output")
+	flags.BoolVar(&o.strict, "strict", false, "exit with 1 if a rule of Raft was broken, also when every test passed")
 	o.defineFields(flags)
 	o.defineSeeds(flags)
 	parts, err := cli.ParseMixed(flags, help, args)
@@ -109,6 +111,8 @@ func (o *options) check(parts []string) error {
 		return errors.New("-json needs a file to write to, or - for standard output")
 	case o.trace == "":
 		return errors.New("-trace needs auto, off or a directory")
+	case o.strict && o.trace == traceOff:
+		return errors.New("-strict checks traces: leave out -trace off")
 	case o.timeout < 0:
 		return fmt.Errorf("-timeout %v: must not be negative", o.timeout)
 	case o.impl != "" && o.impl != overlay.Pontoon && (o.cargoFeature != "" || o.lib != "static"):
@@ -126,7 +130,7 @@ func (o *options) kept() []string {
 
 // plain tells that what is wanted is one pass of the lab's own go test.
 func (o *options) plain() bool {
-	return o.real && o.count == 1 && !o.given["jobs"] && !o.given["json"] && !o.given["out"] && !o.given["trace"]
+	return o.real && o.count == 1 && !o.given["jobs"] && !o.given["json"] && !o.given["out"] && !o.given["trace"] && !o.strict
 }
 
 // prepare makes sure, before anything takes time, that results can be written:

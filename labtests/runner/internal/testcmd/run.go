@@ -63,6 +63,8 @@ func (s *session) runPasses(ctx context.Context) error {
 	switch {
 	case s.verify && !s.overlay.Trace:
 		return errors.New("-verify compares traces, and tracing is off")
+	case s.strict && !s.overlay.Trace:
+		return errors.New("-strict checks traces, and tracing is off")
 	case s.verify:
 		return s.runJob(ctx, seeds.Twice(program.Once, s.work))
 	case s.debug:
@@ -78,7 +80,7 @@ type once = func(ctx context.Context, test string, settings ...string) virtual.O
 // runJob runs all passes, and tells what came of them.
 func (s *session) runJob(ctx context.Context, once once) error {
 	job := &passes.Job{
-		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.Processes(), InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose,
+		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.Processes(), InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose, Strict: s.strict,
 		Pkg: s.pkg, GoRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath)), Seeds: s.seeds, Verify: s.verify, Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
 		Keeper: &passes.Keeper{Dir: s.out, Warn: func(reason string) { fmt.Fprintf(os.Stderr, "labrun: %s\n", reason) }},
 		Out:    os.Stdout, Err: os.Stderr, Screen: passes.NewScreen(os.Stderr),
@@ -106,7 +108,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	switch {
 	case ctx.Err() != nil:
 		return context.Cause(ctx)
-	case report.Failed() > 0 || len(report.Diverged()) > 0:
+	case report.Unsuccessful():
 		return cli.ErrFailed
 	}
 	return nil

@@ -31,7 +31,7 @@ func (o *options) defineFields(flags *flag.FlagSet) {
 // the Raft does not. The same goes for Delve, which would stop in the wrappers
 // that tracing puts around Raft's methods.
 func (o *options) traced() bool {
-	return !o.plain() && o.trace != traceOff && (!o.race && !o.debug || o.given["trace"] || o.verify)
+	return !o.plain() && o.trace != traceOff && (!o.race && !o.debug || o.given["trace"] || o.verify || o.strict)
 }
 
 // newTracer returns a tracer that records next to where the traces are kept, so that it can rename them.
@@ -41,7 +41,7 @@ func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagno
 	}
 	o := diagnose.Options{
 		Parent: s.work, Keeper: keeper, Real: s.real, Title: s.overlay.Raft.Label(), Fields: s.fields,
-		Passed: s.impl != overlay.Pontoon || s.cargoFeature != "", // Pontoon is known to be correct
+		Passed: s.impl != overlay.Pontoon || s.cargoFeature != "" || s.strict, // Pontoon is known to be correct
 	}
 	switch {
 	case s.trace != traceAuto:

@@ -1,0 +1,90 @@
+package passes
+
+import (
+	"context"
+	"fmt"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/labrun/internal/virtual"
+)
+
+// explainer finds the same cause in every failed run.
+type explainer struct{}
+
+func (explainer) Begin(string, int) []string { return nil }
+
+func (explainer) End(run *Run) {
+	run.Cause, run.Finding = "Cause: Start is wrong (start-index)", fmt.Sprintf("Start is wrong: details of %s", run.Base())
+	run.Explained = []string{run.Cause, "details of " + run.Base()}
+}
+
+func TestShortestFailureIsExplainedOnce(t *testing.T) {
+	s := newScript(t, func(_ context.Context, test string, n int) virtual.Outcome {
+		o := failed(fmt.Sprintf("    config.go:601: one(%d) failed\n", 100+n))
+		o.Clock = map[string][]time.Duration{"TestA": {9, 7, 8}, "TestB": {6, 5, 2}}[test][n-1] * time.Second
+		return o
+	}, "TestA", "TestB")
+	s.Count, s.Tracer = 3, explainer{}
+	s.Seeds = &Seeds{First: 1, Command: func(test string, seed uint64) string { return fmt.Sprint(test, " ", seed) }}
+	Do(context.Background(), s.Job)
+	text := s.out.String()
+	s.want(t, text,
+		`(?m)^--- FAIL: TestA \(7s .*, pass 2, seed 2: config.go:601: one\(102\) failed$`,
+		`(?m)^--- FAIL: TestB \(2s .*, pass 3, seed 3, the shortest of 3 such failures\n.*one\(103\) failed\n    Cause: .*\n    details of TestB-003$`,
+		`(?m)^--- FAIL: TestA \(7s .*such failures\n.*\n    Cause: Start is wrong \(start-index\), as explained for TestB above.$`,
+		`(?m)^  TestA: 3 times: .*\n    in 3 traces: Cause: Start is wrong \(start-index\)\n    repeat it with: TestA 2$`)
+	if n := strings.Count(text, "details of"); n != 1 {
+		t.Errorf("%d explanations in\n%s", n, text)
+	}
+}
+
+func TestBrokenRuleIsInTheLastLine(t *testing.T) {
+	for strict, last := range map[bool]string{false: `\nPASS\nok .*s \[but 2 runs broke a rule of Raft; -strict .*\]\n$`, true: `\nFAIL\n$`} {
+		s := newScript(t, func(context.Context, string, int) virtual.Outcome { return passed("") }, "TestA")
+		s.Count, s.Tracer, s.Strict = 2, finder{"traces"}, strict
+		report := Do(context.Background(), s.Job)
+		s.want(t, s.out.String(), last)
+		if d := report.Document(Document{}); report.Unsuccessful() != strict || d.Passed == strict || d.Violations != 2 || strings.Contains(s.out.String(), "timers") {
+			t.Errorf("strict %v: %+v\n%s", strict, d, &s.out)
+		}
+	}
+}
+
+const serverPanic = "panic: runtime error: index out of range [3] with length 3\n\ngoroutine 9 [running]:\n" +
+	"pontoon.dev/go-shim/trace/hook.Test.func1()\n\t/cache/go-shim/trace/hook/test.go:31 +0x1\n" +
+	"6.5840/raft1.(*Raft).applier(0x1)\n\t/src/raft1/raft.go:353 +0x1\n" +
+	"created by 6.5840/raft1.Make in goroutine 1\n\t/src/raft1/raft.go:400 +0x1\n"
+
+func TestBugsAreNotBlamedOnTheMachine(t *testing.T) {
+	const goesOn = "Fatal: one(7) failed to reach agreement\n        /src/raft1/test.go:353\n        /src/raft1/raft_test.go:963\n"
+	const panicText = "panic: runtime error: index out of range at raft1/raft.go:353"
+	for output, want := range map[string]string{
+		serverPanic:          panicText,
+		serverPanic + goesOn: panicText,
+		raced:                "data race: raft/raft.go:71 and raft/raft.go:72",
+	} {
+		s := newScript(t, func(context.Context, string, int) virtual.Outcome {
+			o := failed(output)
+			o.Wall, o.CPU, o.Probe = 10*time.Second, time.Second, virtual.Probe{Waited: 5 * time.Second}
+			return o
+		}, "TestA")
+		s.Real, s.GoRoot = true, "/usr/lib/go"
+		run := Do(context.Background(), s.Job).Runs[0]
+		if run.Blame != "" || run.Failure.Text != want || strings.Contains(s.out.String(), "go:963  ") {
+			t.Errorf("blame %q, text %q:\n%s", run.Blame, run.Failure.Text, &s.out)
+		}
+	}
+}
+
+func TestConflictBetweenProcessesIsNamed(t *testing.T) {
+	s := newScript(t, func(_ context.Context, test string, _ int) virtual.Outcome {
+		if test == "TestA" {
+			return passed("")
+		}
+		return virtual.Outcome{Verdict: virtual.Fail, Output: []byte("2026/01/02 03:04:05 open raft.log: file exists\n")}
+	}, "TestA", "TestB")
+	Do(context.Background(), s.Job)
+	s.want(t, s.out.String(), "labrun runs each test in its own process")
+}
