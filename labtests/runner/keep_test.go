@@ -85,10 +85,11 @@ func TestKeepAServiceWithSnapshotsOfItsOwn(t *testing.T) {
 		if err := fixture.AddStudentKV(root(t), 2020, dir); err != nil {
 			return err
 		}
-		own := "\n\nfunc (rf *Raft) TakeSnapshot(data []byte, index int) {}\n"
+		own := "\n\nfunc (rf *Raft) TakeSnapshot(data []byte, lastTerm, lastIndex int) {}\n"
 		return errors.Join(
-			edit(t, filepath.Join(dir, "src", "raft", "raft.go"), "\n\n// Start asks", own+"\n// Start asks"),
-			edit(t, filepath.Join(dir, "src", "kvraft", "server.go"), "kv.rf.Snapshot(index, kv.snapshot())", "kv.rf.TakeSnapshot(kv.snapshot(), index)",
+			edit(t, filepath.Join(dir, "src", "raft", "raft.go"), "\n\n// Start asks", own+"\n// Start asks", "type Raft struct {", "type Raft struct {\n\tStore *Persister\n\tMe int\n"),
+			edit(t, filepath.Join(dir, "src", "kvraft", "server.go"), "kv.rf.Snapshot(index, kv.snapshot())", "kv.rf.TakeSnapshot(kv.snapshot(), 0, index)",
+				"persister, applyCh)\n", "persister, applyCh)\n\tif kv.rf.Store != persister || kv.rf.Me != me {\n\t\tpanic(\"wrong fields\")\n\t}\n",
 				"m.SnapshotValid && m.SnapshotIndex > kv.applied", "!m.CommandValid && m.CommandIndex > kv.applied", "kv.restore(m.Snapshot)", "kv.restore(m.Command.([]byte))"))
 	})
 	if code, out, words := l.run(nil, "-part", "kv", "-keep", "kvraft"); code != 0 || strings.Count(out, "... Passed --") != 2 {

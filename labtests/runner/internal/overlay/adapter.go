@@ -34,6 +34,7 @@ type shape struct {
 	ApplyMsg   string   // the message type; ApplyMsg if the adapter declares it
 	Fields     []member // of that
 	Methods    []member // of Raft, beyond those of all years
+	RaftFields []member // exported fields of Raft, with values in terms of Make's arguments
 	Result     string   // what Make returns
 	Persister  string   // the type of Make's third argument
 	OneProcess bool     // all servers are in the process of the tests

@@ -12,27 +12,30 @@ import (
 // ownRaft is what the student's own Raft has for a kept service. It tells what a name means
 // that nobody else has: until 2020 the lab does not say how a service and Raft exchange snapshots.
 type ownRaft struct {
-	fields  map[string]string   // types of ApplyMsg's, by name
-	methods map[string][]string // types of the parameters of Raft's methods without results
+	fields  map[string]string     // types of ApplyMsg's, by name
+	state   map[string]string     // types of Raft's fields, by name
+	methods map[string][]variable // parameters of Raft's methods without results
 }
 
+// variable is a field or a parameter.
+type variable struct{ name, typ string }
+
 func readOwnRaft(tree *labtree.Tree) ownRaft {
-	own := ownRaft{map[string]string{}, map[string][]string{}}
+	own := ownRaft{map[string]string{}, map[string]string{}, map[string][]variable{}}
+	structs := map[string]map[string]string{"ApplyMsg": own.fields, "Raft": own.state}
 	f := &Files{Dir: tree.Raft, Name: "raft"}
 	for _, l := range f.lenders(tree.RaftHarness) {
 		ast.Inspect(l.file, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.TypeSpec:
-				if body, ok := n.Type.(*ast.StructType); ok && n.Name.Name == "ApplyMsg" {
-					for _, field := range body.Fields.List {
-						for _, name := range field.Names {
-							own.fields[name.Name] = types.ExprString(field.Type)
-						}
+				if body, ok := n.Type.(*ast.StructType); ok && structs[n.Name.Name] != nil {
+					for _, field := range variablesIn(body.Fields) {
+						structs[n.Name.Name][field.name] = field.typ
 					}
 				}
 			case *ast.FuncDecl:
 				if receiverOf(n) == "Raft" && n.Type.Results == nil {
-					own.methods[n.Name.Name] = typesIn(n.Type.Params)
+					own.methods[n.Name.Name] = variablesIn(n.Type.Params)
 				}
 			}
 			return true
@@ -41,11 +44,11 @@ func readOwnRaft(tree *labtree.Tree) ownRaft {
 	return own
 }
 
-// typesIn has an element for each name in a list of parameters.
-func typesIn(list *ast.FieldList) (all []string) {
+// variablesIn has an element for each name in a list of fields or parameters.
+func variablesIn(list *ast.FieldList) (all []variable) {
 	for _, field := range list.List {
-		for range field.Names {
-			all = append(all, types.ExprString(field.Type))
+		for _, name := range field.Names {
+			all = append(all, variable{name.Name, types.ExprString(field.Type)})
 		}
 	}
 	return all
@@ -69,16 +72,29 @@ func (own ownRaft) field(name string) (member, bool) {
 	return m, ok
 }
 
-// method returns the method of Raft that takes a snapshot and its index, in whatever order.
+// raftField returns a field of Raft that holds one of Make's arguments: the persister, or the server's index.
+func (own ownRaft) raftField(name, persister string) (member, bool) {
+	switch t := own.state[name]; {
+	case strings.HasPrefix(t, "*") && strings.HasSuffix(t, "Persister"):
+		return member{Name: name, Type: persister, Value: "persister"}, true
+	case t == "int" && ownIndex.names.MatchString(name):
+		return member{Name: name, Type: t, Value: "me"}, true
+	}
+	return member{}, false
+}
+
+// method returns the method of Raft that takes a snapshot and its index, in any order. It may
+// also take the snapshot's term, which Pontoon knows already.
 func (own ownRaft) method(name string) (member, bool) {
 	params, index, snapshot := []string{}, "", ""
-	for i, t := range own.methods[name] {
+	for i, p := range own.methods[name] {
 		param := fmt.Sprint("p", i)
-		params = append(params, param+" "+t)
+		params = append(params, param+" "+p.typ)
 		switch {
-		case t == "int" && index == "":
+		case p.typ == "int" && strings.Contains(strings.ToLower(p.name), "term"):
+		case p.typ == "int" && index == "":
 			index = param
-		case t == "[]byte" && snapshot == "":
+		case p.typ == "[]byte" && snapshot == "":
 			snapshot = param
 		default:
 			return member{}, false

@@ -41,11 +41,13 @@ var fields = []member{
 	named("(?:Command)?Term", "int", "m.CommandTerm + m.SnapshotTerm").ofPontoon(),
 }
 
+var ownIndex = named("(?i)(?:get|read)?(?:(?:my|own|self|server|peer|node|raft)?id|(?:my|own|self|server|peer|node)index|me)|whoami", "() int", "return rf.me")
+
 var methods = []member{
 	named("CondInstallSnapshot", "(term int, index int, snapshot []byte) bool", "return rf.node().CondInstallSnapshot(term, index, snapshot)"),
 	named("(?i)(?:get|read)?(?:current)?(?:raft|persist(?:er|ed|ent)?|state|log)+(?:size|bytes)", "() int", "return rf.node().PersistBytes()"),
 	named("(?i)(?:get|read)?(?:current|cur|raft)?term", "() int", "term, _ := rf.GetState(); return term"),
-	named("(?i)(?:get|read)?(?:(?:my|own|self|server|peer|node|raft)?id|(?:my|own|self|server|peer|node)index|me)|whoami", "() int", "return rf.me"),
+	ownIndex,
 	named("(?i)(?:is|am|ami)leader", "() bool", "_, leads := rf.GetState(); return leads"),
 	named("(?i)(?:has|contains)(?:log|logs|entry|entries)?(?:in|of)?(?:the)?(?:cur|current|this)term(?:log|logs|entry|entries)?", "() bool", "return rf.node().HasEntryOfTerm()").ofPontoon(),
 	named("(?i)(?:get)?(?:current)?leader(?:id)?", "() int", "return rf.node().Leader()").ofPontoon(),
@@ -186,6 +188,10 @@ func (s *shape) grant(wishes []wish, raft Raft, own ownRaft) error {
 	var missing []string
 	for _, w := range wishes {
 		if w.name == readSnapshot {
+			continue
+		}
+		if m, ok := own.raftField(w.name, s.Persister); ok && !w.field && !w.called {
+			s.RaftFields = append(s.RaftFields, m)
 			continue
 		}
 		have, all, find := &s.Methods, methods, own.method
