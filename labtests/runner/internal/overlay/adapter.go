@@ -99,7 +99,7 @@ func shapeOf(tree *labtree.Tree) shape {
 		s.Imports = []string{`"encoding/gob"`, in("labrpc")}
 	}
 	if tree.Year >= 2025 {
-		s.Imports = append(s.Imports, in("raftapi"), "tester "+in("tester1"))
+		s.Imports = append(s.Imports, in("raftapi"), "tester "+in(tree.Directory("tester1")))
 		s.ApplyMsg, s.Result, s.Persister = "raftapi.ApplyMsg", "raftapi.Raft", "*tester.Persister"
 		s.CloseOnKill = true
 		raft = "PersistBytes"

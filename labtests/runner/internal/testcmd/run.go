@@ -58,7 +58,7 @@ func (s *session) runPasses(ctx context.Context) error {
 	if s.real {
 		s.obstacle = "" // set by an attempt to compile for virtual time
 	} else if !s.virtual {
-		s.fallback = program.InRealTime(cmp.Or(s.timeout, realTimeout)).Once
+		s.fallback = s.inRealTime(program)
 	}
 	switch {
 	case s.verify && !s.overlay.Trace:
