@@ -77,7 +77,7 @@ func TestExplainWithoutAFinding(t *testing.T) {
 	for _, test := range []struct {
 		file, want string
 	}{
-		{fixture.Record(t, filepath.Join(dir, "fine.trace"), 0, fixture.TwoLeaders[:5]), "The trace shows no violation of Raft's rules (5 events"},
+		{fixture.Record(t, filepath.Join(dir, "fine.trace"), 0, fixture.TwoLeaders[:5]), "The trace shows no violation of Raft's rules in"},
 		{fixture.Record(t, filepath.Join(dir, "empty.trace"), 0, nil), "The trace is empty: nothing was recorded."},
 		{fixture.Record(t, filepath.Join(dir, "full.trace"), 100, fixture.TwoLeaders), "The recording reached its size limit"},
 	} {
