@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"pontoon.dev/labrun/internal/explain/decode"
 )
 
 // printedRun is a script and the output of its test.
@@ -152,10 +154,10 @@ func TestOutputIsParsed(t *testing.T) {
 	printed := "my log mentions panic: no\n" + stack("boom [recovered]", "kvraft.(*Clerk).Get", "kvraft/client.go:9", "kvraft.TestBasic.func1", "kvraft/test_test.go:5") +
 		"created by 6.5840/kvraft.spawn in goroutine 1\n\t/lab/src/kvraft/test_test.go:3 +0x1\n"
 	seeded := "  0.420000 " + strings.ReplaceAll(printed, "\n", "\n  0.420000 ")
-	want := []frame{{"(*Clerk).Get", "kvraft/client.go:9"}, {"TestBasic.func1", "kvraft/test_test.go:5"}}
+	want := []decode.Frame{{Function: "(*Clerk).Get", Place: "kvraft/client.go:9"}, {Function: "TestBasic.func1", Place: "kvraft/test_test.go:5"}}
 	for _, text := range []string{printed, seeded} {
-		o := parseOutput(text)
-		if g, found := o.panicking(); !found || o.panicText != "panic: boom [recovered]" || g.state != "running" || !slices.Equal(g.frames, want) {
+		o := decode.ParseOutput(text)
+		if g, found := o.Panicking(); !found || o.PanicText != "panic: boom [recovered]" || g.State != "running" || !slices.Equal(g.Frames, want) {
 			t.Errorf("got %+v from\n%s", o, text)
 		}
 	}

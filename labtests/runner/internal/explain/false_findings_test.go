@@ -3,6 +3,8 @@ package explain
 import (
 	"strings"
 	"testing"
+
+	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
 func written(t *testing.T, script string) string {
@@ -111,7 +113,7 @@ func TestPanicOfAServerProcessIsTheCause(t *testing.T) {
 
 func TestClientIsNotCalledAServer(t *testing.T) {
 	for _, e := range parse(t, "10 -1>0 get : yes").Events {
-		if words := Words(&e, nil); strings.Contains(words, "-1") {
+		if words := phrase.Event(&e, nil); strings.Contains(words, "-1") {
 			t.Error(words)
 		}
 	}

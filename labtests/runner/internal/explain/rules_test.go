@@ -4,6 +4,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"pontoon.dev/labrun/internal/explain/service"
 )
 
 // example is a script that breaks a rule, and one that comes close.
@@ -56,7 +58,7 @@ const refused = seen + `
 
 func TestEachRule(t *testing.T) {
 	covered := map[string]bool{}
-	for _, rule := range serviceRules { // see TestServiceFailuresAreExplained and TestServiceFaultsAreNamed
+	for _, rule := range service.Rules { // see TestServiceFailuresAreExplained and TestServiceFaultsAreNamed
 		covered[rule.ID] = true
 	}
 	for _, ex := range slices.Concat(raftCauses, refinedCauses) {

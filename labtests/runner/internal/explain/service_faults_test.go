@@ -8,19 +8,20 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/service"
 )
 
 // handle records a request whose handler calls Start with a command, and does not reply.
-func (r *kvRun) handle(m member, method, args string, index uint64, command string) *kvRun {
+func (r *kvRun) handle(m service.Member, method, args string, index uint64, command string) *kvRun {
 	r.calls++
 	for _, kind := range []trace.Kind{trace.Send, trace.Handle} {
-		r.add(trace.Event{Kind: kind, Server: trace.None, Peer: m.server, Group: m.group, Message: &trace.Message{ID: r.calls, Method: method, Text: args}})
+		r.add(trace.Event{Kind: kind, Server: trace.None, Peer: m.Server, Group: m.Group, Message: &trace.Message{ID: r.calls, Method: method, Text: args}})
 	}
 	return r.then(m, trace.Event{Kind: trace.Propose, Flag: true, Term: 1, Index: index, Text: "{" + command + "}"})
 }
 
 // call records an RPC that gets a reply, n times.
-func (r *kvRun) call(m member, n int, method, args, reply string) *kvRun {
+func (r *kvRun) call(m service.Member, n int, method, args, reply string) *kvRun {
 	for range n {
 		r.rpc(m, method, args, reply, func() {})
 	}
@@ -67,8 +68,8 @@ func TestServiceFaultsAreNamed(t *testing.T) {
 		return r
 	}
 	// The shard goes from group 100 to 101 and on to 102.
-	c0 := member{2, 0}
-	moves := func(first member, early string, second member, late string) *kvRun {
+	c0 := service.Member{Group: 2, Server: 0}
+	moves := func(first service.Member, early string, second service.Member, late string) *kvRun {
 		return newKVRun("100", "101", "102").append(a0, 1, x, 1, "OK").apply(first, 1, early).apply(second, 1, late).get(c0, 2, "")
 	}
 	const y = "x 0 1 y"
@@ -83,7 +84,7 @@ func TestServiceFaultsAreNamed(t *testing.T) {
 	refuses := func(r *kvRun) *kvRun { return r.call(b0, 12, "Get", "Key:k", "Err:ErrWrongGroup") }
 	down := func(r *kvRun) *kvRun {
 		for id := range 3 {
-			r.then(member{2, id}, trace.Event{Kind: trace.Kill})
+			r.then(service.Member{Group: 2, Server: id}, trace.Event{Kind: trace.Kill})
 		}
 		return r
 	}

@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/service"
 )
 
 // kvRun builds the trace of a key/value test. Its commands and RPCs all use the key k.
@@ -17,8 +18,8 @@ type kvRun struct {
 }
 
 var (
-	a0, a1 = member{0, 0}, member{0, 1}
-	b0     = member{1, 0}
+	a0, a1 = service.Member{Group: 0, Server: 0}, service.Member{Group: 0, Server: 1}
+	b0     = service.Member{Group: 1, Server: 0}
 )
 
 func newKVRun(groups ...string) *kvRun {
@@ -43,11 +44,11 @@ func (r *kvRun) add(e trace.Event) {
 }
 
 // rpc records a clerk's call. The server runs during before it replies.
-func (r *kvRun) rpc(m member, method, args, reply string, during func()) {
+func (r *kvRun) rpc(m service.Member, method, args, reply string, during func()) {
 	r.calls++
 	event := func(kind trace.Kind, message trace.Message) {
 		message.ID = r.calls
-		r.add(trace.Event{Kind: kind, Server: trace.None, Peer: m.server, Group: m.group, Flag: kind == trace.Return, Message: &message})
+		r.add(trace.Event{Kind: kind, Server: trace.None, Peer: m.Server, Group: m.Group, Flag: kind == trace.Return, Message: &message})
 	}
 	event(trace.Send, trace.Message{Method: "KVServer." + method, Text: args})
 	during()
@@ -55,13 +56,13 @@ func (r *kvRun) rpc(m member, method, args, reply string, during func()) {
 	event(trace.Return, trace.Message{})
 }
 
-func (r *kvRun) apply(m member, index uint64, command string) *kvRun {
-	r.add(trace.Event{Kind: trace.Receive, Group: m.group, Server: m.server, Index: index, Text: "{" + command + "}"})
+func (r *kvRun) apply(m service.Member, index uint64, command string) *kvRun {
+	r.add(trace.Event{Kind: trace.Receive, Group: m.Group, Server: m.Server, Index: index, Text: "{" + command + "}"})
 	return r
 }
 
 // append applies the write at index, unless that is 0.
-func (r *kvRun) append(m member, index uint64, value string, seq int, status string) *kvRun {
+func (r *kvRun) append(m service.Member, index uint64, value string, seq int, status string) *kvRun {
 	args := fmt.Sprintf("Key:k Value:%s Op:Append ClientId:7 Seq:%d", value, seq)
 	r.rpc(m, "PutAppend", args, "Err:"+status, func() {
 		if index > 0 {
@@ -71,13 +72,13 @@ func (r *kvRun) append(m member, index uint64, value string, seq int, status str
 	return r
 }
 
-func (r *kvRun) put(m member, index uint64, value string, seq int) *kvRun {
+func (r *kvRun) put(m service.Member, index uint64, value string, seq int) *kvRun {
 	args := fmt.Sprintf("Key:k Value:%s Op:Put ClientId:7 Seq:%d", cmp.Or(value, `""`), seq)
 	r.rpc(m, "PutAppend", args, "Err:OK", func() { r.apply(m, index, args) })
 	return r
 }
 
-func (r *kvRun) get(m member, index uint64, result string) *kvRun {
+func (r *kvRun) get(m service.Member, index uint64, result string) *kvRun {
 	r.rpc(m, "Get", "Key:k", "Err:OK Value:"+cmp.Or(result, `""`), func() {
 		if index > 0 {
 			r.apply(m, index, "Key:k Op:Get")
@@ -87,7 +88,7 @@ func (r *kvRun) get(m member, index uint64, result string) *kvRun {
 }
 
 // catchUp is a Get that returns nothing, although the server applies the log up to index before it replies.
-func (r *kvRun) catchUp(m member, index uint64) *kvRun {
+func (r *kvRun) catchUp(m service.Member, index uint64) *kvRun {
 	r.rpc(m, "Get", "Key:k", `Err:OK Value:""`, func() {
 		for i := range index {
 			r.apply(m, i+1, "")
@@ -96,13 +97,13 @@ func (r *kvRun) catchUp(m member, index uint64) *kvRun {
 	return r
 }
 
-func (r *kvRun) then(m member, e trace.Event) *kvRun {
-	e.Group, e.Server = m.group, m.server
+func (r *kvRun) then(m service.Member, e trace.Event) *kvRun {
+	e.Group, e.Server = m.Group, m.Server
 	r.add(e)
 	return r
 }
 
-func (r *kvRun) restart(m member) *kvRun {
+func (r *kvRun) restart(m service.Member) *kvRun {
 	return r.then(m, trace.Event{Kind: trace.Kill}).then(m, trace.Event{Kind: trace.Make})
 }
 

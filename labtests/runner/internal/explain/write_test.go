@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
 // What is printed is a text that can be read from top to bottom.
@@ -102,7 +103,7 @@ func TestWriteHarmless(t *testing.T) {
 // Who ended of itself says so, and the test what it finds.
 func TestWordsOfFailures(t *testing.T) {
 	for server, want := range map[int]string{trace.None: "the test reports: no", 1: "stops with an error: no"} {
-		if got := Words(&trace.Event{Kind: trace.Failure, Server: server, Text: "no"}, nil); got != want {
+		if got := phrase.Event(&trace.Event{Kind: trace.Failure, Server: server, Text: "no"}, nil); got != want {
 			t.Errorf("%q, want %q", got, want)
 		}
 	}

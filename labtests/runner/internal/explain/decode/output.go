@@ -1,0 +1,131 @@
+package decode
+
+import (
+	"path"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+// Output is what a failed test printed when its process ended: a panic or a goroutine dump.
+type Output struct {
+	PanicText  string // the whole first line of the panic; the trace may have only a part of it
+	goroutines []goroutine
+	Survived   bool // the test went on after the panic, so a server's own process panicked
+}
+
+// goroutine is a stack without the frames of the runtime, the testing package and labrun.
+type goroutine struct {
+	State  string // such as "chan receive"
+	Frames []Frame
+}
+
+type Frame struct {
+	Function string // such as "(*Clerk).Get"
+	Place    string // such as "kvraft/client.go:122"
+}
+
+var (
+	// timeStamp starts each line in the log of a seeded run.
+	timeStamp     = regexp.MustCompile(`^ *\d+\.\d{6} `)
+	goroutineLine = regexp.MustCompile(`^goroutine \d+ .*?\[([^\],(]+).*\]:$`)
+	placeLine     = regexp.MustCompile(`^\s+(\S.*\.go:\d+)( .*)?$`)
+	testFailure   = regexp.MustCompile(`^(Fatal: | {4,}[\w.-]+\.go:\d+: )`)
+	foreignFrame  = regexp.MustCompile(`^(created by |panic\(|(runtime|testing|sync|time|reflect|internal|pontoon)[./])`)
+	serviceFile   = regexp.MustCompile(`^(kv|shard|lock|rsm)[\w.-]*/`)
+	HarnessFile   = regexp.MustCompile(`(/config|[/_]test)\.go:`)
+)
+
+func ParseOutput(text string) Output {
+	var o Output
+	previous := ""
+	for line := range strings.Lines(text) {
+		line = strings.TrimRight(line, "\r\n")
+		if len(o.goroutines) == 0 && !strings.Contains(line, "panic: ") && !strings.Contains(line, "goroutine ") {
+			continue
+		}
+		line = timeStamp.ReplaceAllString(line, "")
+		if strings.HasPrefix(line, "panic: ") && o.PanicText == "" {
+			o = Output{PanicText: line} // earlier stacks were printed by the code under test
+		} else if o.PanicText != "" && testFailure.MatchString(line) {
+			o.Survived = true
+			break
+		} else if m := goroutineLine.FindStringSubmatch(line); m != nil {
+			o.goroutines = append(o.goroutines, goroutine{State: strings.TrimSpace(m[1])})
+		} else if m := placeLine.FindStringSubmatch(line); m != nil && len(o.goroutines) > 0 && !foreignFrame.MatchString(previous) {
+			g := &o.goroutines[len(o.goroutines)-1]
+			g.Frames = append(g.Frames, Frame{functionName(previous), path.Join(path.Base(path.Dir(m[1])), path.Base(m[1]))})
+		}
+		previous = line
+	}
+	return o
+}
+
+// functionName removes the package and the arguments from a line of a stack trace.
+func functionName(line string) string {
+	if at := strings.LastIndexByte(line, '('); at > 0 {
+		line = line[:at]
+	}
+	_, name, _ := strings.Cut(path.Base(line), ".")
+	return name
+}
+
+// OfService reports whether a frame is in the student's service or clerk.
+func (f Frame) OfService() bool {
+	return serviceFile.MatchString(f.Place) && !HarnessFile.MatchString(f.Place)
+}
+
+// HandlesRPC reports whether labrpc started the goroutine for a request.
+func (g goroutine) HandlesRPC() bool {
+	return slices.ContainsFunc(g.Frames, func(f Frame) bool { return strings.HasSuffix(f.Function, ".dispatch") })
+}
+
+// Panicking returns the goroutine that panicked, if its stack was printed.
+func (o Output) Panicking() (goroutine, bool) {
+	if o.PanicText == "" || len(o.goroutines) == 0 || len(o.goroutines[0].Frames) == 0 {
+		return goroutine{}, false
+	}
+	return o.goroutines[0], true
+}
+
+var (
+	indexAndLength = regexp.MustCompile(`index out of range \[(\d+)\] with length (\d+)`)
+	negativeNumber = regexp.MustCompile(`(?i)(?:out of range \[:?|index[ :=(]*)(-\d+)`)
+)
+
+// IndexPastEnd returns the numbers of a panic at an index that is too high.
+func (o Output) IndexPastEnd() (index, length uint64, found bool) {
+	m := indexAndLength.FindStringSubmatch(o.PanicText)
+	if m == nil {
+		return 0, 0, false
+	}
+	index, _ = strconv.ParseUint(m[1], 10, 64)
+	length, _ = strconv.ParseUint(m[2], 10, 64)
+	return index, length, true
+}
+
+// IndexBelowZero returns the index of a panic at a negative index.
+func (o Output) IndexBelowZero() (index int64, found bool) {
+	m := negativeNumber.FindStringSubmatch(o.PanicText)
+	if m == nil {
+		return 0, false
+	}
+	index, err := strconv.ParseInt(m[1], 10, 64)
+	return index, err == nil
+}
+
+// BlockedHandler returns where the handlers of an RPC method wait, if they all wait at one line.
+func (o Output) BlockedHandler(method string) (at Frame, state string, found bool) {
+	name := ")." + method[strings.LastIndexByte(method, '.')+1:]
+	for _, g := range o.goroutines {
+		if !g.HandlesRPC() || !slices.ContainsFunc(g.Frames, func(f Frame) bool { return f.OfService() && strings.HasSuffix(f.Function, name) }) {
+			continue
+		}
+		if found && g.Frames[0] != at {
+			return Frame{}, "", false
+		}
+		at, state, found = g.Frames[0], g.State, true
+	}
+	return at, state, found
+}

@@ -1,0 +1,16 @@
+package finding
+
+// Pages that explain what a rule is about; a test of package main sees that they
+// are there.
+const (
+	PageTimers    = "docs/guide/timers.md"
+	PageVotes     = "docs/guide/votes.md"
+	PageOutdated  = "docs/guide/outdated-append.md"
+	PageFigure8   = "docs/guide/figure-8.md"
+	PageBackingUp = "docs/guide/backing-up.md"
+	PageIsolated  = "docs/guide/isolated-server.md"
+	PageSnapshots = "docs/guide/snapshot-meets-append.md"
+	PageServices  = "docs/guide/services.md"
+	PageNoop      = "docs/guide/no-op.md"
+	PageApplies   = "docs/guide/applych.md"
+)

@@ -1,0 +1,133 @@
+package hints
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+var LeaderLost = Hint{
+	finding.Rule{
+		ID: "leader-lost", Title: "The cluster had no leader", Section: "§5.2",
+		Says:  "A service makes progress only while a leader can reach a majority of the voters.",
+		Check: "Check the old leader's process, disk and network at that time.",
+		Read:  finding.PageTimers,
+	}, lookForLostLeader,
+}
+
+// maxIdle is longer than a server that runs is silent: see trace.Alive.
+const maxIdle = 600 * time.Millisecond
+
+func lookForLostLeader(c *model.Cluster, report model.Report) {
+	if len(c.OutageTracker.Outages) == 0 {
+		return
+	}
+	o := slices.MaxFunc(c.OutageTracker.Outages, func(a, b model.Outage) int { return cmp.Compare(a.Length(), b.Length()) })
+	why, at := leaderOutcome(c, o)
+	then, witnesses := describeElections(c, o)
+	var others []string
+	for _, other := range c.OutageTracker.Outages {
+		if other.From.Pos != o.From.Pos {
+			others = append(others, fmt.Sprintf("from %s on for %v", c.When(other.From.Pos), phrase.Round(other.Length())))
+		}
+	}
+	more := ""
+	if n := len(others); n > 0 {
+		more = fmt.Sprintf(" Other outages: %s.", strings.Join(others[max(0, n-maxOutagesShown):], ", "))
+	}
+	servers := []int{o.Before.Leader}
+	if o.After.Term > 0 {
+		servers = append(servers, o.After.Leader)
+	}
+	report(o.From, servers, append(witnesses, at, o.To.Pos), "For %v, from %s on, no leader reached a majority of the voters. Server %d was leader of term %d until then%s. %s%s",
+		phrase.Round(o.Length()), c.When(o.From.Pos), o.Before.Leader, o.Before.Term, why, then, more)
+}
+
+// maxOutagesShown is how many others are told, the latest.
+const maxOutagesShown = 5
+
+// leaderOutcome says what became of the leader before an outage, and which event shows it.
+func leaderOutcome(c *model.Cluster, o model.Outage) (why string, at int) {
+	id, before := o.Before.Leader, model.Step{}
+	if c.Unrecorded(id) {
+		return ", and is not in the recording", -1
+	}
+	for e := range c.Run.Steps {
+		if e.Server != id || e.Kind != trace.Make && e.Kind != trace.Kill && e.Kind != trace.Failure && !decode.IsInternal(e.Kind) {
+			continue
+		}
+		if e.Pos <= o.From.Pos || before.Event == nil {
+			before = e
+			continue
+		}
+		switch {
+		case e.Kind == trace.Kill:
+			return ", and was stopped at " + c.When(e.Pos), e.Pos
+		case e.Kind == trace.Failure:
+			return fmt.Sprintf(", and stopped with an error at %s: %s", c.When(e.Pos), strings.TrimSuffix(phrase.Sentence(e.Text), ".")), e.Pos
+		case e.Kind == trace.Make:
+			return fmt.Sprintf(". Its last event is at %s, so it was killed or its machine went down. It restarted at %s", c.When(before.Pos), c.When(e.Pos)), e.Pos
+		case e.At-before.At > maxIdle && e.Kind == trace.Persist:
+			return fmt.Sprintf(", and was writing to its disk until %s, for %v: the disk was slow", c.When(e.Pos), phrase.Round(e.At-before.At)), e.Pos
+		case e.At-before.At > maxIdle:
+			return fmt.Sprintf(", and did nothing until %s, for %v: its process or its machine was frozen", c.When(e.Pos), phrase.Round(e.At-before.At)), e.Pos
+		case e.Kind == trace.RoleChange && e.Term == o.Before.Term:
+			return fmt.Sprintf(", and stepped down at %s, because it had no contact with a majority: the network was partitioned", c.When(e.Pos)), e.Pos
+		case e.Kind == trace.RoleChange:
+			return fmt.Sprintf(". It ran until it saw term %d at %s, but its messages did not arrive: the network was partitioned", e.Term, c.When(e.Pos)), e.Pos
+		}
+		before = e
+	}
+	if last := c.Trace.Events[c.End-1].At; last-before.At > maxIdle {
+		return fmt.Sprintf(". Its last event is at %s, so it was killed or its machine went down", c.When(before.Pos)), before.Pos
+	}
+	return ", and kept running, but its messages did not arrive: the network was partitioned", before.Pos
+}
+
+// describeElections says what the other servers did during an outage, and which events show it.
+func describeElections(c *model.Cluster, o model.Outage) (then string, witnesses []int) {
+	ran, campaignedAt := map[int]bool{}, map[uint64]bool{}
+	missed := model.Step{}
+	for e := range c.After(o.From.Pos) {
+		if e.Pos > o.To.Pos {
+			break
+		}
+		if decode.IsInternal(e.Kind) {
+			ran[e.Server] = true
+		}
+		switch {
+		case e.Kind == trace.Timeout && missed.Event == nil:
+			missed, witnesses = e, append(witnesses, e.Pos)
+		case e.Kind == trace.RoleChange && e.Role == trace.Candidate:
+			campaignedAt[e.Term] = true
+			witnesses = append(witnesses, e.Pos)
+		case e.Kind == trace.RoleChange && e.Role == trace.Leader:
+			witnesses = append(witnesses, e.Pos)
+		}
+	}
+	delete(ran, o.Before.Leader)
+	witnesses = witnesses[:min(len(witnesses), maxShown)]
+	var parts []string
+	if missed.Event != nil {
+		parts = append(parts, fmt.Sprintf("Server %d timed out first, at %s.", missed.Server, c.When(missed.Pos)))
+	}
+	if !o.Quorum.Agrees(func(id int) bool { return ran[id] || c.Unrecorded(id) }) {
+		parts = append(parts, fmt.Sprintf("Apart from the leader, only %s ran, and an election needs %s.", phrase.ServerList(model.SortedIDs(ran)), o.Quorum))
+	}
+	delete(campaignedAt, o.After.Term)
+	if len(campaignedAt) > 0 {
+		parts = append(parts, "An election failed "+phrase.Times(len(campaignedAt))+".")
+	}
+	if o.After.Term == 0 {
+		return strings.Join(append(parts, "The recording ends without a leader."), " "), witnesses
+	}
+	return strings.Join(append(parts, fmt.Sprintf("Server %d is leader of term %d, and reached a majority at %s.", o.After.Leader, o.After.Term, c.When(o.To.Pos))), " "), witnesses
+}

@@ -1,0 +1,58 @@
+package model
+
+import (
+	"slices"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+)
+
+// MajorityAcked is the highest index that a majority's logs share with the leader's,
+// as far as answers tell.
+func (c *Cluster) MajorityAcked(r *Leadership) uint64 {
+	others := c.Majority() - 1
+	if others <= 0 {
+		return decode.Implausible
+	}
+	var acked []uint64
+	for id, index := range r.Acked {
+		if id != r.Leader {
+			acked = append(acked, index)
+		}
+	}
+	if len(acked) < others {
+		return 0
+	}
+	slices.Sort(acked)
+	return acked[len(acked)-others]
+}
+
+func (c *Cluster) AckedBy(r *Leadership, index uint64) map[int]bool {
+	have := map[int]bool{}
+	for id, acked := range r.Acked {
+		if acked >= index {
+			have[id] = true
+		}
+	}
+	return have
+}
+
+// CommittedEntry is a committed entry: its term, and the leader's term and the event
+// that committed it.
+type CommittedEntry struct {
+	Term, LeaderTerm uint64
+	Server, Pos      int
+}
+
+// recordCommit keeps what leaders that tell commit. Call it after the rules.
+func (c *Cluster) recordCommit(s *Server, e Step) {
+	if e.Role != trace.Leader || e.Index > s.Log.Last() || e.Index-min(e.Index, e.Last) > MaxEntries {
+		return
+	}
+	for index := e.Last + 1; index <= e.Index; index++ {
+		if _, done := c.Committed[index]; !done {
+			c.Committed[index] = CommittedEntry{s.Log.Term(index), s.Term, s.ID, e.Pos}
+		}
+	}
+	c.HighestCommitted = max(c.HighestCommitted, e.Index)
+}

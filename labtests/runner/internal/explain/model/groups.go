@@ -1,0 +1,84 @@
+package model
+
+import (
+	"cmp"
+	"slices"
+	"strconv"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/finding"
+)
+
+// Group is what a trace has of one group of servers. In the sharded labs several groups
+// live in one process, each is a Raft of its own, and their servers have the same numbers.
+type Group struct {
+	Name   string // "" if there is but one group
+	Trace  *trace.Trace
+	Number uint16
+	Places []int // of its events in the whole trace; nil if this is the whole one
+}
+
+// Groups splits a trace by group. What concerns no server, such as a test's end, is in
+// each of them.
+func Groups(t *trace.Trace) []Group {
+	var all []Group
+	for i := range t.Events {
+		e := &t.Events[i]
+		if e.Kind == trace.Group && !slices.ContainsFunc(all, func(g Group) bool { return g.Number == e.Group }) {
+			all = append(all, Group{Name: cmp.Or(e.Text, strconv.Itoa(int(e.Group))), Number: e.Group})
+		}
+	}
+	if len(all) < 2 {
+		return []Group{{Trace: t}}
+	}
+	for i := range all {
+		all[i].take(t)
+	}
+	return all
+}
+
+// take fills g with its events.
+func (g *Group) take(t *trace.Trace) {
+	g.Trace = &trace.Trace{Full: t.Full}
+	servers := uint64(0)
+	for at := range t.Events {
+		e := t.Events[at]
+		ofNone := e.Server == trace.None && e.Peer == trace.None
+		switch {
+		case e.Kind == trace.Group:
+			if e.Group == g.Number {
+				servers = e.Index
+			}
+			continue
+		case ofNone && e.Message != nil: // to a server without a Raft
+			continue
+		case !ofNone && e.Group != g.Number:
+			continue
+		}
+		g.Places = append(g.Places, at)
+		g.Trace.Events = append(g.Trace.Events, e)
+	}
+	for i := range g.Trace.Events {
+		if e := &g.Trace.Events[i]; e.Kind == trace.Run {
+			e.Index = servers
+		}
+	}
+}
+
+// Findings are those of the whole trace's that are about this group, with the places that
+// their events have in the group's trace.
+func (g *Group) Findings(whole []finding.Finding) []finding.Finding {
+	if g.Places == nil {
+		return whole
+	}
+	var own []finding.Finding
+	for _, f := range whole {
+		if f.Group == g.Number {
+			own = append(own, f.Moved(func(at int) int {
+				place, _ := slices.BinarySearch(g.Places, at)
+				return place
+			}))
+		}
+	}
+	return own
+}

@@ -1,0 +1,265 @@
+package model
+
+import (
+	"iter"
+	"regexp"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+// Step is an event that counts, and its place in the trace.
+type Step struct {
+	Pos int
+	*trace.Event
+}
+
+// Run is one test's part of a trace.
+type Run struct {
+	Trace      *trace.Trace
+	Begin, End int           // places in it
+	skipped    map[int]bool  // and those that do not count
+	Events     []trace.Event // those from begin to end, with indexes that count from 1
+	Indexes    decode.Indexes
+	Output     decode.Output
+	Decoded    *decode.Decoded // the same events with their messages completed, and indexes as they were sent
+
+	// termsRaised is true if the Raft counts terms from 0, and events count them from 1.
+	termsRaised bool
+
+	Size int // servers; 0 if not known
+	// Dynamic tells that these are servers of a service, whose members can change.
+	Dynamic bool
+	// startedLate tells that a server of a service did something before its recording began.
+	startedLate bool
+	SelfReports map[int]bool // the servers that record what goes on inside
+	FailedAt    int          // index of the Failure or of a TestEnd without Flag, or -1
+	Complete    bool         // the recording goes on to the test's end
+	// Clients is true if the test runs a service above Raft.
+	Clients bool
+	// NoSnapshots is true if no server takes a snapshot in this test.
+	NoSnapshots bool
+	// HiddenSnapshots is true if a service may get snapshots that the trace does not show.
+	HiddenSnapshots bool
+	// ChecksHeartbeats tells that a follower has refused a heartbeat of its own term. Some Rafts
+	// say yes to every heartbeat and pay no heed to that answer: then it tells nothing.
+	ChecksHeartbeats bool
+	// AcceptsHeartbeats is true if a follower has accepted a heartbeat. Some Rafts set
+	// Success only when they append entries, and their rejection of a heartbeat means nothing.
+	AcceptsHeartbeats bool
+}
+
+// raftTests matches the tests of parts A to C of Raft, which take no snapshots. Until 2023
+// it also matches the key/value lab, which does; only that lab has clients.
+var raftTests = regexp.MustCompile(`(2[ABC]|3[ABC])$`)
+
+func (r Run) Failed() bool { return r.FailedAt >= 0 }
+
+// AllSelfReport reports whether every server tells, all the time.
+func (r Run) AllSelfReport() bool {
+	if r.Dynamic {
+		return !r.startedLate
+	}
+	for id := range r.Size {
+		if !r.SelfReports[id] {
+			return false
+		}
+	}
+	return r.Size > 0
+}
+
+// Runs splits a trace into its tests. Without a TestStart all is one.
+func Runs(t *trace.Trace) []Run {
+	var all []Run
+	begin, started := 0, false
+	cut := func(end int) {
+		if begin < end {
+			all = append(all, NewRun(t, begin, end))
+		}
+		begin, started = end, false
+	}
+	for at := range t.Events {
+		switch t.Events[at].Kind {
+		case trace.TestStart:
+			if started && t.Events[at-1].Kind == trace.Run {
+				cut(at - 1)
+			} else if started {
+				cut(at)
+			}
+			started = true
+		case trace.TestEnd:
+			// A failure may be said after the end of the test.
+			end := at + 1
+			for end < len(t.Events) && t.Events[end].Kind == trace.Failure {
+				end++
+			}
+			cut(end)
+		}
+	}
+	cut(len(t.Events))
+	if len(all) > 0 && t.Full {
+		all[len(all)-1].Complete = false
+	}
+	return all
+}
+
+func NewRun(t *trace.Trace, begin, end int) Run {
+	r := Run{Trace: t, Begin: begin, End: end, skipped: repeatedMakes(t, begin, end), SelfReports: map[int]bool{}, FailedAt: -1, Complete: true}
+	events := t.Events[begin:end]
+	if r.termsRaised = decode.TermsFromZero(events); r.termsRaised {
+		events = decode.RaiseTerms(events)
+	}
+	r.Decoded = decode.Messages(events)
+	r.Indexes = decode.IndexesOf(r.Decoded.Events)
+	r.Events = r.Indexes.Normalize(r.Decoded.Events)
+	made := map[int]bool{}
+	var named, received, delivered, snapshots bool
+	heartbeats := map[uint64]uint64{} // their terms, by the call's number
+	for at := begin; at < end; at++ {
+		e := &r.Events[at-begin]
+		switch e.Kind {
+		case trace.Run:
+			r.Size = max(r.Size, SmallInt(e.Index))
+		case trace.Make:
+			made[e.Server] = true
+		case trace.TestStart:
+			named = raftTests.MatchString(e.Text)
+		case trace.Receive:
+			received = true
+			delivered = delivered || e.Flag
+		case trace.Enter:
+			snapshots = snapshots || e.Text == "Snapshot"
+		case trace.Snapshot, trace.Install:
+			snapshots = true
+		case trace.Member:
+			r.Dynamic = true
+		}
+		if e.Server == trace.None && r.FailedAt < 0 && (e.Kind == trace.Failure || e.Kind == trace.TestEnd && !e.Flag) {
+			r.FailedAt = at
+		}
+		if decode.IsInternal(e.Kind) {
+			r.SelfReports[e.Server] = true
+		}
+		if m := e.Message; m != nil && e.Kind == trace.Send {
+			snapshots = snapshots || m.Type == trace.InstallSnapshot
+			r.Clients = r.Clients || !decode.IsRaft(m) && e.Server == trace.None
+			if m.Known && m.Type == trace.AppendEntries && m.Entries == 0 && m.Term > 0 {
+				heartbeats[m.ID] = m.Term
+			}
+		} else if m != nil && e.Kind == trace.Reply && m.Known && m.Term == heartbeats[m.ID] && m.Term > 0 {
+			r.ChecksHeartbeats, r.AcceptsHeartbeats = r.ChecksHeartbeats || !m.OK, r.AcceptsHeartbeats || m.OK
+		}
+	}
+	r.NoSnapshots = named && received && !r.Clients && !delivered && !snapshots
+	if r.HiddenSnapshots = r.Clients && !delivered && len(r.SelfReports) == 0; r.HiddenSnapshots {
+		r.Events = decode.UnmaskSnapshots(r.Events)
+	}
+	if r.Dynamic {
+		r.measureService()
+		return r
+	}
+	if r.Size == 0 {
+		r.Size = len(made)
+	}
+	for id := range made {
+		if id >= r.Size || id < 0 { // numbered otherwise than expected: no majority is known
+			r.Size = 0
+			break
+		}
+	}
+	return r
+}
+
+// measureService finds out how much is recorded of a service: maybe not of all servers, and of
+// some only from a restart on.
+func (r *Run) measureService() {
+	made := map[int]bool{}
+	for i := range r.Events {
+		e := &r.Events[i]
+		if decode.IsStart(e.Kind) {
+			made[e.Server] = true
+		}
+		if !decode.IsInternal(e.Kind) || e.Server >= maxServers || e.Peer >= maxServers {
+			continue
+		}
+		r.Size = max(r.Size, e.Server+1, e.Peer+1)
+		r.startedLate = r.startedLate || e.Peer >= 0 && !made[e.Peer] && e.Kind != trace.Member
+	}
+}
+
+// maxServers is beyond every number of a server: the trace is damaged there.
+const maxServers = 1000
+
+// StepAt returns the event at a place, and whether it counts.
+func (r *Run) StepAt(at int) (Step, bool) {
+	e := &r.Events[at-r.Begin]
+	return Step{at, e}, !r.skipped[at] && plausible(e)
+}
+
+// Steps are all that count, in order.
+func (r *Run) Steps(yield func(Step) bool) { r.After(r.Begin - 1)(yield) }
+
+// After are those behind a place.
+func (r *Run) After(at int) iter.Seq[Step] {
+	return func(yield func(Step) bool) {
+		for at := at + 1; at < r.End; at++ {
+			if e, counts := r.StepAt(at); counts && !yield(e) {
+				return
+			}
+		}
+	}
+}
+
+// plausible leaves out what no test comes to: the trace is damaged there.
+func plausible(e *trace.Event) bool {
+	return e.Term < decode.Implausible && e.Index < decode.Implausible && e.LogTerm < decode.Implausible && e.Last < decode.Implausible
+}
+
+func SmallInt(n uint64) int {
+	if n > 1000 {
+		return 0
+	}
+	return int(n)
+}
+
+// repeatedMakes finds the Makes that say no more than another one of the same
+// life: the node's own, with Flag, tells what was restored.
+func repeatedMakes(t *trace.Trace, begin, end int) map[int]bool {
+	drop := map[int]bool{}
+	bare, reported := map[int]int{}, map[int]bool{} // by server, in its present life
+	for at := begin; at < end; at++ {
+		e := &t.Events[at]
+		switch {
+		case e.Kind == trace.Kill:
+			delete(bare, e.Server)
+			delete(reported, e.Server)
+		case e.Kind == trace.Make && e.Flag:
+			if before, also := bare[e.Server]; also && !reported[e.Server] {
+				drop[before] = true
+			}
+			reported[e.Server] = true
+		case e.Kind == trace.Make:
+			if reported[e.Server] {
+				drop[at] = true
+			}
+			bare[e.Server] = at
+		}
+	}
+	return drop
+}
+
+func MessageID(e Step) uint64 {
+	if e.Message == nil {
+		return 0
+	}
+	return e.Message.ID
+}
+
+// When is an event's time, as the reader sees it everywhere.
+func (r *Run) When(at int) string {
+	if at < 0 {
+		return "before"
+	}
+	return phrase.Clock(r.Trace.Events[at].At)
+}

@@ -1,0 +1,137 @@
+package model
+
+import (
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+)
+
+// restore is a start of a server that tells: e is the node's own Make.
+func (s *Server) restore(e Step) {
+	memory := s.Log
+	s.Log, s.members = s.Disk.log.clone(), membership{}
+	if e.Last > s.Log.Last() { // the recording begins later than the log
+		s.Log.compact(e.Last, 0)
+	}
+	switch {
+	case e.Index < s.Log.Last():
+		s.Log.truncate(e.Index + 1)
+	case e.Index > s.Log.Last() && e.Index-s.Log.Last() < MaxEntries:
+		// Written at the very end, and not recorded any more.
+		if memory.Term(e.Index) == e.LogTerm {
+			s.Log.copyFrom(&memory, min(s.Disk.Dirty, s.Log.Last()+1), e.Index)
+		}
+		for s.Log.Last() < e.Index {
+			s.Log.entries = append(s.Log.entries, entry{})
+		}
+	}
+	if s.Log.Term(e.Index) != e.LogTerm {
+		s.Log.forget(e.Last + 1)
+		if len(s.Log.entries) > 0 && e.Index == s.Log.Last() {
+			s.Log.entries[len(s.Log.entries)-1].term = e.LogTerm
+		}
+	}
+	if e.Last > s.Log.Base {
+		s.Log.compact(e.Last, s.Log.Term(e.Last))
+	}
+	s.Term, s.Role, s.RoleAt = e.Term, e.Role, e.Pos
+	s.VotedAt, s.PersistedAt, s.Latest, s.Installing = -1, -1, e, 0
+	kept := s.Durable
+	s.Durable = durableState{Term: e.Term, Last: e.Index, At: e.Pos}
+	s.Commit, s.Applied = e.Last, e.Last
+	s.Disk = disk{Term: e.Term, log: s.Log.clone(), Dirty: s.Log.Last() + 1}
+	if kept.voted && kept.Term == e.Term {
+		s.Disk.Vote, s.Disk.Voted, s.Disk.VoteAt, s.Disk.Kept = kept.vote, true, kept.voteAt, true
+		s.Durable.vote, s.Durable.voted, s.Durable.voteAt = kept.vote, true, kept.voteAt
+	}
+	// What it was in and nobody was told of may be forgotten.
+	s.SeenTerm, s.SeenTermAt = e.Term, e.Pos
+}
+
+// Restored reports whether a Commit tells what storage knew when the server started: the
+// entry's term is not told then.
+func (s *Server) Restored(e Step) bool {
+	return e.Kind == trace.Commit && e.LogTerm == 0 && s.Latest.Event != nil && decode.IsStart(s.Latest.Kind)
+}
+
+// updateInternal is take for what a living server tells itself.
+func (c *Cluster) updateInternal(s *Server, e Step) {
+	if s.Restored(e) {
+		c.HighestSnapshot = max(c.HighestSnapshot, e.Index)
+	}
+	s.Latest = e
+	switch e.Kind {
+	case trace.RoleChange:
+		s.Term, s.Role, s.RoleAt = e.Term, e.Role, e.Pos
+		s.observeTerm(e.Term, e.Pos)
+		if e.Role == trace.Leader {
+			if r := c.leadershipOf(e.Term, s, e.Pos); r != nil && !r.LogKnown {
+				r.Log, r.LogKnown = s.Log.clone(), true
+			}
+		}
+	case trace.Member:
+		s.members.update(e)
+	case trace.Vote:
+		s.observeTerm(e.Term, e.Pos)
+		if e.Term > s.VotedIn || e.Term == s.VotedIn && e.Peer != s.VotedTo {
+			s.VotedIn, s.VotedAt, s.VotedTo = e.Term, e.Pos, e.Peer
+		}
+	case trace.Append:
+		s.Log.put(e.Index, e.Last, e.LogTerm, e.Digest)
+		s.Disk.Dirty = min(s.Disk.Dirty, e.Index)
+		if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader == s.ID && e.Peer == s.ID {
+			r.Log.put(e.Index, e.Last, e.LogTerm, e.Digest)
+		}
+	case trace.Truncate:
+		s.Log.truncate(e.Index)
+		s.Durable.Last = min(s.Durable.Last, e.Index-min(e.Index, 1))
+		s.Disk.Dirty = min(s.Disk.Dirty, e.Index)
+	case trace.Persist:
+		s.Disk.persist(s, e)
+		s.PersistedAt = e.Pos
+		c.markDurable(s, e.Pos)
+	case trace.Commit:
+		c.recordCommit(s, e)
+		s.Commit = max(s.Commit, e.Index)
+	case trace.Apply:
+		s.Applied = max(s.Applied, e.Index)
+	case trace.Snapshot:
+		s.Log.compact(e.Index, e.LogTerm)
+	case trace.Install:
+		c.HighestSnapshot = max(c.HighestSnapshot, e.Index)
+		s.install(e)
+	}
+}
+
+// install lets a snapshot take the place of the log up to there. What stood
+// behind stays: if it goes, a Truncate came before.
+func (s *Server) install(e Step) {
+	if e.Index > s.Log.Base {
+		s.Log.compact(e.Index, e.LogTerm)
+		s.Disk.Dirty = min(s.Disk.Dirty, e.Index+1)
+	}
+	s.Commit, s.Installing = max(s.Commit, e.Index), max(s.Installing, e.Index)
+}
+
+// persist makes durable what e says. What was overwritten meanwhile, so that
+// nobody knows what was written, becomes unknown.
+func (d *disk) persist(s *Server, e Step) {
+	if !d.Kept || e.Term > d.Term || e.Peer != d.Vote {
+		d.Vote, d.VoteAt, d.Kept = e.Peer, e.Pos, false
+	}
+	d.Term, d.Voted = max(d.Term, e.Term), true
+	if e.Index > s.Log.Last() || s.Log.Term(e.Index) != e.LogTerm && e.Index >= s.Log.Base {
+		d.log.forget(d.Dirty)
+		return
+	}
+	d.log.copyFrom(&s.Log, d.Dirty, e.Index)
+	d.Dirty = max(d.Dirty, e.Index+1)
+}
+
+// Has reports whether the entry at index, of term, is durable, as far as known.
+func (d *disk) Has(index, term uint64) bool {
+	if index <= d.log.Base {
+		return true
+	}
+	found := d.log.Term(index)
+	return index <= d.log.Last() && (found == 0 || found == term)
+}

@@ -1,0 +1,303 @@
+// Package report writes findings as text.
+package report
+
+import (
+	"bufio"
+	"fmt"
+	"io"
+	"maps"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/hints"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+	"pontoon.dev/labrun/internal/explain/service"
+)
+
+// clockFormat is how etcd writes times into its log.
+const clockFormat = "2006-01-02T15:04:05.000Z"
+
+// Names says for which servers the numbers stand, and when it was, if the servers are known
+// by IDs: those of a service. Otherwise it is empty.
+func Names(t *trace.Trace) string {
+	var names []string
+	known := map[int]bool{}
+	for i := range t.Events {
+		if e := &t.Events[i]; e.Kind == trace.Name && !known[e.Server] {
+			known[e.Server] = true
+			names = append(names, fmt.Sprintf("server %d is %x", e.Server, e.Digest))
+		}
+	}
+	if len(names) == 0 {
+		return ""
+	}
+	return fmt.Sprintf("In this trace, %s. Time 0 s is %s.", strings.Join(names, ", "), t.Begin.Format(clockFormat))
+}
+
+// View says which events of a finding to show.
+type View struct {
+	// Around, if not 0: every event so long before and after, instead of the
+	// finding's Context.
+	Around time.Duration
+	// Servers, if not nil: those of these servers instead of the finding's.
+	Servers []int
+	// Embedded leaves out the test's failure and the notices of Unread, which the caller prints.
+	Embedded bool
+}
+
+// Write says what f, the findings of t, are about: the first one with the
+// events around it, the others in a line each.
+func Write(w io.Writer, t *trace.Trace, f []finding.Finding) { WriteView(w, t, f, View{}) }
+
+// Headline returns the line that names a finding as the result of t, without its time.
+func Headline(t *trace.Trace, f finding.Finding) string {
+	label := "Violation"
+	switch {
+	case f.Rule.ID == hints.LeaderLost.Rule.ID:
+		label = "Outage"
+	case f.Suspicion && f.Rule.ID != hints.ProcessEnds.Rule.ID:
+		label = "Likely cause"
+	case Failure(t) != "":
+		label = "Cause"
+	}
+	return fmt.Sprintf("%s: %s (%s)", label, f.Rule.Title, f.Rule.ID)
+}
+
+// WriteView is Write with the events that v asks for. It returns the first
+// error of w.
+func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
+	out := &writer{Writer: bufio.NewWriter(w), t: t}
+	if names := Names(t); names != "" {
+		out.wrap("", names)
+		out.line("")
+	}
+	if !v.Embedded {
+		out.verdicts()
+	}
+	if len(f) == 0 || f[0].Harmless {
+		out.nothing(len(f) > 0)
+		out.others(f)
+	} else {
+		out.finding(f[0], v, !slices.ContainsFunc(f, func(f finding.Finding) bool { return !f.Suspicion }))
+		out.others(f[1:])
+	}
+	if !v.Embedded {
+		out.unread()
+	}
+	if t.Full {
+		out.wrap("", fmt.Sprintf("The recording reached its size limit at %s, before the test ended. Later events are missing.", phrase.Clock(out.end())))
+	}
+	return out.Flush()
+}
+
+type writer struct {
+	*bufio.Writer
+	t *trace.Trace
+}
+
+func (w *writer) line(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
+
+func (w *writer) end() time.Duration {
+	if len(w.t.Events) == 0 {
+		return 0
+	}
+	return w.t.Events[len(w.t.Events)-1].At
+}
+
+// Failure says in a sentence what the test itself found wrong, "" if nothing.
+// Why it failed may be known only after its end.
+func Failure(t *trace.Trace) string {
+	name, ended := "The test", -1
+	for i := range t.Events {
+		e := &t.Events[i]
+		switch {
+		case e.Kind == trace.TestStart && ended >= 0:
+			return fmt.Sprintf("%s failed at %s.", name, phrase.Clock(t.Events[ended].At))
+		case e.Kind == trace.TestStart && e.Text != "":
+			name = e.Text
+		case e.Kind == trace.Failure && e.Server == trace.None:
+			at := e.At
+			if ended >= 0 {
+				at = t.Events[ended].At
+			}
+			return fmt.Sprintf("%s failed at %s: %s", name, phrase.Clock(at), phrase.Sentence(e.Text))
+		case e.Kind == trace.TestEnd && !e.Flag:
+			ended = i
+		}
+	}
+	if ended >= 0 {
+		return fmt.Sprintf("%s failed at %s.", name, phrase.Clock(t.Events[ended].At))
+	}
+	return ""
+}
+
+func (w *writer) verdicts() {
+	if failure := Failure(w.t); failure != "" {
+		w.wrap("", failure)
+		w.line("")
+	}
+}
+
+// nothing reports that there is no cause to name. Violations is true if harmless ones follow.
+func (w *writer) nothing(violations bool) {
+	if len(w.t.Events) == 0 {
+		w.line("The trace is empty: nothing was recorded.")
+		return
+	}
+	failure, text := Failure(w.t), ""
+	switch {
+	case model.SymptomOf(failure) == model.WallTimeout:
+		w.wrap("", "The test was stopped at its wall-clock timeout, so the trace cannot show a cause. If it was still making progress, use a longer -timeout.")
+		return
+	case crash.MatchString(failure):
+		w.wrap("", "Cause: The code panicked. Look at the first line of the stack trace.")
+		return
+	case !slices.ContainsFunc(w.t.Events, ofRaft):
+		w.line("No Raft server ran in this test.")
+		return
+	case failure != "":
+		text = "No explanation found. "
+	}
+	if !violations {
+		text += fmt.Sprintf("The trace shows no violation of Raft's rules in %s.", phrase.Clock(w.end()))
+	}
+	w.wrap("", text)
+	switch {
+	case violations || failure == "":
+	case w.raftWorks():
+		w.wrap("", "Raft looks correct: it applied the last command that it accepted. The fault is probably in the service or its clerk.")
+	case !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }):
+		w.wrap("", "labrun sees only this Raft's messages, method calls and applyCh, not its internal state.")
+	}
+}
+
+// crash matches the failure of a test whose code panicked.
+var crash = regexp.MustCompile(`: (panic|fatal error): `)
+
+// ofRaft reports whether an event shows that a Raft server ran.
+func ofRaft(e trace.Event) bool {
+	return decode.IsStart(e.Kind) || decode.IsInternal(e.Kind) || e.Kind == trace.State || e.Kind == trace.Propose || e.Kind == trace.Send && e.Message != nil && decode.IsRaft(e.Message)
+}
+
+// raftWorks reports whether the test has clerks, and Raft applied the last command that Start accepted.
+func (w *writer) raftWorks() bool {
+	clerks, applied := false, false
+	var last *trace.Event
+	for i := range w.t.Events {
+		switch e := &w.t.Events[i]; {
+		case e.Kind == trace.Send && e.Message != nil && !decode.IsRaft(e.Message):
+			clerks = true
+		case e.Kind == trace.Propose && e.Flag:
+			last, applied = e, false
+		case e.Kind == trace.Receive && last != nil && e.Group == last.Group && e.Index == last.Index:
+			applied = true
+		}
+	}
+	return clerks && applied
+}
+
+// unread says which rules were not checked, and why.
+func (w *writer) unread() {
+	all := Unread(w.t)
+	for _, kind := range slices.Sorted(maps.Keys(all)) {
+		w.line("")
+		w.wrap("", all[kind])
+	}
+}
+
+// finding writes the headline in full. Sound is true if no rule of Raft was violated.
+func (w *writer) finding(f finding.Finding, v View, sound bool) {
+	w.wrap("", fmt.Sprintf("%s, at %s.", Headline(w.t, f), phrase.Clock(w.t.Events[f.At].At)))
+	ofService := slices.ContainsFunc(service.Rules, func(r finding.Rule) bool { return r.ID == f.Rule.ID })
+	switch {
+	case f.Rule.ID == hints.LeaderLost.Rule.ID && sound:
+		w.line("No rule of Raft was violated.")
+	case ofService && sound && f.Rule.ID != service.ServiceFault.ID:
+		w.line("Raft delivered the same log to every server, so the fault is probably in the service.")
+	}
+	w.line("")
+	w.wrap("  ", "What happened: "+f.Because)
+	w.wrap("  ", "What to check: "+f.Rule.Check)
+	w.line("")
+	w.events(f, v)
+	if f.Rule.ID == hints.ProcessEnds.Rule.ID {
+		return // the paper has nothing to say about it
+	}
+	w.wrap("", "Rule: "+f.Rule.Says)
+	if f.Rule.Read != "" {
+		w.line("See %s of the paper, and run: labrun guide %s", f.Rule.Section, strings.TrimSuffix(filepath.Base(f.Rule.Read), ".md"))
+	} else {
+		w.line("See %s of the paper.", f.Rule.Section)
+	}
+}
+
+// others writes the remaining findings briefly, under a heading for each kind.
+func (w *writer) others(rest []finding.Finding) {
+	before := ""
+	for _, f := range rest {
+		heading := "Other violations, possibly consequences:"
+		if f.Suspicion {
+			heading = "Other warnings:"
+		} else if f.Harmless {
+			heading = "Violations that probably did not cause this failure, but can fail another run:"
+		}
+		if heading != before {
+			w.line("")
+			w.line("%s", heading)
+		}
+		before = heading
+		w.wrap("  ", fmt.Sprintf("%s  %s (%s): %s", phrase.Clock(w.t.Events[f.At].At), f.Rule.Title, f.Rule.ID, f.Because))
+	}
+}
+
+// Widths of the text: a line, and a column of two.
+const (
+	wide   = 110
+	column = 46
+)
+
+// wrap writes text with indent before each line.
+func (w *writer) wrap(indent, text string) {
+	for _, line := range wrapped(text, wide-len(indent)) {
+		w.line("%s%s", indent, line)
+	}
+}
+
+func wrapped(text string, width int) []string {
+	var lines []string
+	line := ""
+	for _, word := range strings.Fields(text) {
+		if line != "" && utf8.RuneCountInString(line)+1+utf8.RuneCountInString(word) > width {
+			lines, line = append(lines, line), ""
+		}
+		if line != "" {
+			line += " "
+		}
+		line += word
+	}
+	return append(lines, line)
+}
+
+// Unread returns a notice for each reason why rules were not checked in t. The keys
+// identify the reasons, so that the notices of several traces can be merged.
+func Unread(t *trace.Trace) map[string]string {
+	notices := map[string]string{}
+	for _, g := range model.Groups(t) {
+		for _, r := range model.Runs(g.Trace) {
+			r.Decoded.Unchecked(r.Indexes, func(key, notice string) {
+				if notices[key] == "" {
+					notices[key] = notice
+				}
+			})
+		}
+	}
+	return notices
+}

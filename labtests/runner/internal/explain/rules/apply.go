@@ -1,0 +1,167 @@
+package rules
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"unicode"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+var StateMachineSafety = Check{
+	finding.Rule{
+		ID: "state-machine-safety", Title: "Two servers applied different commands at the same index", Section: "§5.4.3, Figure 3 (State Machine Safety)",
+		Says:  "No two servers apply different commands at the same index.",
+		Check: "Check log truncation, the follower's commitIndex, the log comparison in RequestVote, and persistence.",
+		Read:  finding.PageOutdated,
+	}, watchStateMachines,
+}
+
+func watchStateMachines(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		before, differs := c.AppliedOther(e)
+		if !differs {
+			return
+		}
+		one, other := phrase.Command(before.Event), phrase.Command(e.Event)
+		if one == other { // their texts are not recorded
+			one, other = "one command", "another"
+		}
+		report(e, []int{e.Server, before.Server}, []int{before.Pos},
+			"At index %d, server %d applied %s (%s), but server %d applied %s.",
+			e.Index, before.Server, one, c.When(before.Pos), e.Server, other)
+	}
+}
+
+var ApplyOrder = Check{
+	finding.Rule{
+		ID: "apply-order", Title: "Entries were applied out of order", Section: "§5.3, Figure 2 (Rules for Servers, lastApplied)",
+		Says:  "A server applies each entry once, in index order. After a snapshot it continues with the next index.",
+		Check: "Does only one goroutine send on applyCh, and only one receive? Does lastApplied advance with every entry and snapshot, and never go back?",
+		Read:  finding.PageApplies,
+	}, watchApplyOrder,
+}
+
+// delivery is where one life of a server is with what it hands over.
+type delivery struct {
+	incarnation int
+	last        uint64
+	at          int
+	since       uint64 // before the latest snapshot, if that may have been refused
+	any         bool
+	// unplaced is true after a snapshot whose index is not known, until the index jumps.
+	unplaced bool
+}
+
+func (d *delivery) fits(index uint64) bool {
+	return index == d.last+1 || d.since > 0 && index == d.since+1
+}
+
+func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
+	now := map[int]*delivery{}
+	most := map[int]uint64{}
+	sent := map[int]*model.Call{} // by server: the latest snapshot that it was sent in this life, and has not handed over
+	snapshots := decode.SnapshotsSent{}
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil {
+			snapshots.Handle(k.To, k.Request)
+		}
+		switch k := c.Calls[model.MessageID(e)]; {
+		case e.Kind == trace.Make:
+			delete(sent, e.Server)
+		case e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.InstallSnapshot && k.Request.Term >= k.SeenTerm:
+			if k.Request.Index > c.Server(k.To).Installed { // or an earlier life may have saved it
+				sent[k.To] = k
+			}
+		}
+		if e.Kind == trace.Apply && s.Up && e.Index != s.Applied+1 && (e.Index != s.Installing+1 || s.Installing < s.Applied) {
+			report(e, []int{s.ID}, nil, "Server %d applied index %d after index %d.", s.ID, e.Index, s.Applied)
+		}
+		if e.Kind != trace.Receive || e.Server < 0 || !s.Up {
+			return
+		}
+		d := now[s.ID]
+		if d == nil || d.incarnation != s.Incarnation {
+			d = &delivery{incarnation: s.Incarnation, at: -1}
+			now[s.ID] = d
+		}
+		defer func() { most[s.ID] = max(most[s.ID], e.Index) }()
+		switch {
+		case e.Flag && e.Index == 0 && c.Clients:
+			d.unplaced = true
+			delete(sent, s.ID)
+			return
+		case e.Flag:
+			d.since, d.last, d.at, d.any = max(d.since, d.last), e.Index, e.Pos, true
+			delete(sent, s.ID)
+			return
+		case d.since > 0 && e.Index == d.since+1 && e.Index <= d.last: // it was refused, or the service passes over what is older
+			d.since = e.Index
+			return
+		case !d.fits(e.Index) && (d.unplaced && !d.any || (d.unplaced || c.HiddenSnapshots) && snapshots.Of(s.ID).Explains(d.last, e.Index)):
+			d.unplaced = false
+		case !d.any && s.Incarnation > 1 && e.Index > 1 && sent[s.ID] != nil && sent[s.ID].Request.Index+1 == e.Index && sent[s.ID].Request.Index > most[s.ID]:
+			k := sent[s.ID]
+			report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
+				"The first entry that server %d applied%s has index %d. It was sent a snapshot up to index %d (%s), but did not deliver it first.",
+				s.ID, afterRestart(s), e.Index, k.Request.Index, c.When(k.Handled))
+		case !d.any && (s.Incarnation == 1 && e.Index != 1 || e.Index > max(most[s.ID], s.Installed)+1 && !c.SelfReports[s.ID] || c.NoSnapshots && e.Index != 1):
+			report(e, []int{s.ID}, []int{s.StartedAt}, "The first entry that server %d applied%s has index %d.", s.ID, afterRestart(s), e.Index)
+		case d.since > d.last && e.Index == d.since+1 && testExpected(c, e, d.last+1): // the service took the older snapshot
+			report(e, []int{s.ID}, []int{d.at},
+				"Server %d had applied up to index %d, and then delivered an older snapshot, up to index %d (%s). Next it applied index %d, so the service is missing the entries in between.",
+				s.ID, d.since, d.last, c.When(d.at), e.Index)
+		case d.any && !d.fits(e.Index) && e.Index > d.last:
+			report(e, []int{s.ID}, []int{d.at}, "Server %d applied index %d after index %d, and skipped the entries in between.", s.ID, e.Index, d.last)
+		case d.any && !d.fits(e.Index):
+			report(e, []int{s.ID}, []int{d.at}, "Server %d applied index %d, but had already applied index %d (%s).", s.ID, e.Index, d.last, c.When(d.at))
+		}
+		d.last, d.at, d.since, d.any = e.Index, e.Pos, 0, true
+		snapshots.Of(s.ID).Recent = false
+	}
+}
+
+// testExpected reports whether the test ended because e was handed over in place of index.
+func testExpected(c *model.Cluster, e model.Step, index uint64) bool {
+	if c.FailedAt < e.Pos || c.Trace.Events[c.FailedAt].At-e.At > model.Instant {
+		return false
+	}
+	words := strings.FieldsFunc(c.Trace.Events[c.FailedAt].Text, func(r rune) bool { return !unicode.IsDigit(r) })
+	return slices.Contains(words, fmt.Sprint(index)) && slices.Contains(words, fmt.Sprint(e.Index))
+}
+
+func afterRestart(s *model.Server) string {
+	if s.Incarnation > 1 {
+		return " after its restart"
+	}
+	return ""
+}
+
+var ApplyCommitted = Check{
+	finding.Rule{
+		ID: "apply-committed", Title: "An uncommitted entry was applied", Section: "§5.3, Figure 2 (commitIndex, lastApplied)",
+		Says:  "A server applies an entry only after it is committed.",
+		Check: "Is matchIndex set only after a successful reply? Does the applier stop at commitIndex?",
+		Read:  finding.PageApplies,
+	}, watchApplyCommitted,
+}
+
+func watchApplyCommitted(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if e.Kind == trace.Apply && s.Up && e.Index > s.Commit {
+			report(e, []int{s.ID}, nil, "Server %d applied index %d, but its commitIndex is %d.", s.ID, e.Index, s.Commit)
+		}
+		if e.Kind == trace.Receive && !e.Flag && c.SeesAllAcks() && e.Index > c.HighestAcked && announcing(c, e) == nil {
+			report(e, []int{e.Server}, nil,
+				"Server %d applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
+				e.Server, e.Index, c.Majority(), c.Size, c.HighestAcked)
+		}
+	}
+}

@@ -1,0 +1,242 @@
+package rules
+
+import (
+	"maps"
+	"slices"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+// announcedCommit returns the reign and the commit index that a leader's message
+// tells, if it is higher than what the leader can have come with.
+func announcedCommit(c *model.Cluster, e model.Step) (*model.Leadership, uint64) {
+	if e.Kind != trace.Send || !decode.FromLeader(e.Message) || e.Message.Type != trace.AppendEntries || c.SelfReports[e.Server] || c.Opaque || c.FromOldTerm(e) {
+		return nil, 0
+	}
+	r := c.Leaders[e.Message.Term]
+	if r == nil || r.Leader != e.Server || e.Message.Commit <= max(r.Floor, c.Server(e.Server).CommitReceived) {
+		return nil, 0
+	}
+	return r, e.Message.Commit
+}
+
+// announcing returns the reign of a leader that hands over an entry, and says
+// in its next message that it has committed it.
+func announcing(c *model.Cluster, e model.Step) *model.Leadership {
+	if e.Kind != trace.Receive || e.Flag || !c.SeesAllAcks() {
+		return nil
+	}
+	r := c.Leaders[c.Server(e.Server).SeenTerm]
+	if r == nil || r.Leader != e.Server {
+		return nil
+	}
+	for next := range c.After(e.Pos) {
+		if next.Kind == trace.Send && next.Server == e.Server && !c.Server(e.Server).Ended(model.SmallInt(next.Last)) && decode.FromLeader(next.Message) && next.Message.Type == trace.AppendEntries {
+			if next.Message.Term == r.Term && next.Message.Commit >= e.Index {
+				return r
+			}
+			return nil
+		}
+	}
+	return nil
+}
+
+var CommitCurrentTerm = Check{
+	finding.Rule{
+		ID: "commit-current-term", Title: "A leader committed an entry of an older term by counting replicas", Section: "§5.4.2, Figure 8, Figure 2 (Leaders)",
+		Says:  "A leader commits by counting replicas only if the entry is from its current term.",
+		Check: "Before you set commitIndex to N, do you check that log[N].term equals currentTerm?",
+		Read:  finding.PageFigure8,
+	}, watchCommitTerm,
+}
+
+// laterEntryCommitted reports whether an entry behind index, of the leader's own term, may
+// be committed, so that those before it are: a leader may tell a follower of the
+// part that it has.
+func laterEntryCommitted(c *model.Cluster, r *model.Leadership, index uint64) bool {
+	agreed := c.MajorityAcked(r)
+	for other, f := range r.EntryTerms {
+		if f.Term == r.Term && other > index && other <= agreed {
+			return true
+		}
+	}
+	return false
+}
+
+// everywhere reports whether every follower has acknowledged an index. No later leader
+// can overwrite such an entry, so §5.4.2 allows committing it whatever its term.
+func everywhere(c *model.Cluster, r *model.Leadership, index uint64) bool {
+	have := c.AckedBy(r, index)
+	have[r.Leader] = true
+	return len(have) == c.Size
+}
+
+func watchCommitTerm(c *model.Cluster, report model.Report) Watcher {
+	const because = "Server %d, leader of term %d, committed index %d, an entry of term %d. A later leader can still overwrite that entry."
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if e.Kind == trace.Commit && s.Up && e.Role == trace.Leader && e.LogTerm > 0 && e.LogTerm < s.Term {
+			report(e, []int{s.ID}, []int{s.RoleAt}, because, s.ID, s.Term, e.Index, e.LogTerm)
+		}
+		r, commit := announcedCommit(c, e)
+		if r == nil {
+			return
+		}
+		r.RecordTerms(e.Message, e.Pos)
+		if f, known := r.EntryTerms[commit]; known && f.Term < r.Term && !laterEntryCommitted(c, r, commit) && !everywhere(c, r, commit) {
+			report(e, []int{r.Leader}, []int{r.Pos, f.Pos}, because, r.Leader, r.Term, commit, f.Term)
+		}
+	}
+}
+
+var CommitMajority = Check{
+	finding.Rule{
+		ID: "commit-majority", Title: "A leader committed an entry that no majority had", Section: "§5.3, §5.4.2, Figure 2 (Leaders)",
+		Says:  "A leader commits an entry only when more than half of all servers have stored it.",
+		Check: "Is matchIndex set only after a successful reply, from that request's prevLogIndex and entries? Is it reset after an election?",
+	}, watchCommitMajority,
+}
+
+func watchCommitMajority(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if q := c.Quorum(s); e.Kind == trace.Commit && s.Up && e.Role == trace.Leader && (c.Dynamic || c.AllSelfReport()) && q.Known() {
+			r := c.Leaders[s.Term]
+			have := map[int]bool{}
+			for id := range c.Size {
+				other := c.Server(id)
+				acked := r != nil && r.Leader == s.ID && id != s.ID && r.Acked[id] >= e.Index
+				if holds(c, other, e) || acked || other.PersistedAfterKill >= e.Index {
+					have[id] = true
+				}
+			}
+			if !q.Agrees(func(id int) bool { return have[id] }) {
+				report(e, append(model.SortedIDs(have), s.ID), []int{s.RoleAt},
+					"Server %d, leader of term %d, committed index %d. That entry, of term %d, was stored only on %s. A commit needs %s.",
+					s.ID, s.Term, e.Index, e.LogTerm, phrase.ServerList(model.SortedIDs(have)), q)
+			}
+		}
+		if r := announcing(c, e); r != nil && e.Index > c.HighestAcked {
+			report(e, []int{r.Leader}, []int{r.Pos},
+				"Server %d, leader of term %d, committed and applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
+				r.Leader, r.Term, e.Index, c.Majority(), c.Size, c.HighestAcked)
+		}
+		r, commit := announcedCommit(c, e)
+		if r == nil || c.Majority() == 0 {
+			return
+		}
+		if agreed := c.MajorityAcked(r); commit > agreed {
+			witnesses := slices.Sorted(maps.Values(r.AckAt))
+			report(e, append(model.SortedIDs(c.AckedBy(r, commit)), r.Leader), witnesses,
+				"Server %d, leader of term %d, sent leaderCommit %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
+				r.Leader, r.Term, commit, c.Majority(), c.Size, agreed)
+		}
+	}
+}
+
+// holds reports whether a server may have the entry that e is about on stable storage. One
+// of a service may tell that only after its answer has left, so that it is enough if the
+// entry is in its log.
+func holds(c *model.Cluster, s *model.Server, e model.Step) bool {
+	if s.Disk.Has(e.Index, e.LogTerm) || c.Unrecorded(s.ID) {
+		return true
+	}
+	return c.Dynamic && s.ID != e.Server && e.Index <= s.Log.Last() && !decode.Differ(s.Log.Term(e.Index), e.LogTerm)
+}
+
+var commitVerified = Check{
+	finding.Rule{
+		ID: "commit-verified", Title: "A follower committed an unverified entry", Section: "§5.3, Figure 2 (AppendEntries 5)",
+		Says:  "A follower's commitIndex is at most leaderCommit, and at most the last index that the request covered.",
+		Check: "Is commitIndex set to min(leaderCommit, prevLogIndex + number of entries)?",
+		Read:  finding.PageOutdated,
+	}, watchCommitVerified,
+}
+
+func watchCommitVerified(c *model.Cluster, report model.Report) Watcher {
+	unverified := watchUnverified(c, report)
+	return func(e model.Step) {
+		unverified(e)
+		s := c.Server(e.Server)
+		if e.Kind != trace.Commit || !s.Up || e.Role == trace.Leader || !c.AllSelfReport() || s.Restored(e) {
+			return
+		}
+		if e.Index > c.HighestCommitted && e.Index > c.HighestSnapshot {
+			report(e, []int{s.ID}, nil, "Server %d, a follower, committed index %d. No leader had committed past index %d.", s.ID, e.Index, c.HighestCommitted)
+			return
+		}
+		if done, known := c.Committed[e.Index]; known && decode.Differ(done.Term, s.Log.Term(e.Index)) {
+			report(e, []int{s.ID, done.Server}, []int{done.Pos},
+				"Server %d, a follower, committed its entry of term %d at index %d. The entry that server %d committed there (%s) has term %d.",
+				s.ID, s.Log.Term(e.Index), e.Index, done.Server, c.When(done.Pos), done.Term)
+		}
+	}
+}
+
+var commitForward = Check{
+	finding.Rule{
+		ID: "commit-forward", Title: "commitIndex went down or past the end of the log", Section: "§5.3, Figure 2 (commitIndex)",
+		Says:  "commitIndex never decreases and never passes the last log index.",
+		Check: "Can a stale request lower commitIndex? Is it limited to the last new entry?",
+	}, watchCommitForward,
+}
+
+func watchCommitForward(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if e.Kind != trace.Commit || !s.Up {
+			return
+		}
+		switch {
+		case e.Index < s.Commit:
+			report(e, []int{s.ID}, nil, "Server %d's commitIndex went from %d to %d.", s.ID, s.Commit, e.Index)
+		case e.Index > s.Log.Last():
+			report(e, []int{s.ID}, nil, "Server %d committed index %d, but its log ends at index %d.", s.ID, e.Index, s.Log.Last())
+		}
+	}
+}
+
+var LeaderCompleteness = Check{
+	finding.Rule{
+		ID: "leader-completeness", Title: "A new leader was missing a committed entry", Section: "§5.4, Figure 3 (Leader Completeness)",
+		Says:  "The leader of a term has every entry that was committed in an earlier term.",
+		Check: "Check the log comparison in RequestVote, and the rule for advancing commitIndex.",
+		Read:  finding.PageFigure8,
+	}, watchCompleteness,
+}
+
+func watchCompleteness(c *model.Cluster, report model.Report) Watcher {
+	lacks := func(e model.Step, r *model.Leadership, log *model.Log, index uint64, done model.CommittedEntry, witnesses ...int) {
+		if index <= log.Base || done.LeaderTerm >= r.Term || index <= log.Last() && !decode.Differ(log.Term(index), done.Term) {
+			return
+		}
+		report(e, []int{r.Leader, done.Server}, witnesses,
+			"Server %d is leader of term %d, and its log %s. Server %d had committed index %d, of term %d, in term %d.",
+			r.Leader, r.Term, describeEntry(log, index), done.Server, index, done.Term, done.LeaderTerm)
+	}
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		switch {
+		case e.Kind == trace.RoleChange && s.Up && e.Role == trace.Leader:
+			for index := s.Log.Base + 1; index <= c.HighestCommitted; index++ {
+				if done, known := c.Committed[index]; known {
+					lacks(e, &model.Leadership{Leader: s.ID, Term: e.Term}, &s.Log, index, done, done.Pos)
+				}
+			}
+		case e.Kind == trace.Commit && s.Up && e.Role == trace.Leader && e.Index <= s.Log.Last() && e.Index-min(e.Index, e.Last) < model.MaxEntries:
+			for _, term := range slices.Sorted(maps.Keys(c.Leaders)) {
+				r := c.Leaders[term]
+				if term <= s.Term || !r.LogKnown {
+					continue
+				}
+				for index := e.Last + 1; index <= e.Index; index++ {
+					lacks(e, r, &r.Log, index, model.CommittedEntry{Term: s.Log.Term(index), LeaderTerm: s.Term, Server: s.ID, Pos: e.Pos}, r.Pos)
+				}
+			}
+		}
+	}
+}

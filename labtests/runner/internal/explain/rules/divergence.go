@@ -1,0 +1,155 @@
+package rules
+
+import (
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+// The checks of this file say why two servers applied different commands, for a Raft that
+// records nothing itself. They report only where the commands do differ.
+
+var entriesShifted = Check{
+	finding.Rule{
+		ID: "entries-shifted", Title: "A leader sent entries that start too early", Section: "§5.3, Figure 2 (AppendEntries: entries)",
+		Says:  "The first entry of an AppendEntries is the one at prevLogIndex + 1.",
+		Check: "Does the slice of entries start at prevLogIndex + 1, which is nextIndex, and not at prevLogIndex?",
+		Read:  finding.PageBackingUp,
+	}, watchShifted,
+}
+
+// watchShifted finds a request with one entry more than the leader's log has, whose receiver
+// applies the leader's previous command.
+func watchShifted(c *model.Cluster, report model.Report) Watcher {
+	last := map[decode.ServerTerm]uint64{} // the highest index that Start returned, by leader and term
+	for e := range c.Steps {
+		if key := (decode.ServerTerm{Server: e.Server, Term: e.Term}); e.Kind == trace.Propose && e.Flag {
+			last[key] = max(last[key], e.Index)
+		}
+	}
+	tooLong := map[int]*model.Call{} // the latest such request, by receiver
+	return func(e model.Step) {
+		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Entries > 0 {
+			if end := last[decode.ServerTerm{Server: k.From, Term: k.Request.Term}]; end > 0 && decode.LastCovered(k.Request) == end+1 {
+				tooLong[k.To] = k
+			}
+		}
+		before, differs := c.AppliedOther(e)
+		if !differs || e.Kind != trace.Receive {
+			return
+		}
+		for _, applied := range []model.Step{e, before} {
+			k, previous := tooLong[applied.Server], c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: e.Index - 1}]
+			late := e.Index == 1 && applied.Text == "<nil>" || previous.Event != nil && previous.Digest == applied.Digest
+			if k == nil || !late || k.Request.Index >= e.Index || k.Reply != nil && !k.Reply.OK {
+				continue
+			}
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled, before.Pos},
+				"Server %d sent prevLogIndex %d and %d entries. They would end at index %d, but the leader's log ends at index %d. Server %d then applied %s at index %d, which is the entry before that index.",
+				k.From, k.Request.Index, k.Request.Entries, decode.LastCovered(k.Request), decode.LastCovered(k.Request)-1, k.To, phrase.Command(applied.Event), e.Index)
+			return
+		}
+	}
+}
+
+var entriesMisplaced = Check{
+	finding.Rule{
+		ID: "entries-misplaced", Title: "A follower stored an entry at the wrong index", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
+		Says:  "A follower stores the entries of a request at prevLogIndex + 1, prevLogIndex + 2 and so on.",
+		Check: "Is the position at which AppendEntries compares, truncates and appends off by one? Does it account for the dummy entry and the snapshot?",
+		Read:  finding.PageOutdated,
+	}, watchMisplaced,
+}
+
+// watchMisplaced finds a follower that applies a command of the latest request that it has
+// accepted at an index that Start never returned for it.
+func watchMisplaced(c *model.Cluster, report model.Report) Watcher {
+	started, twice := startedAt(c), duplicates(c)
+	latest, starts := map[int]*model.Call{}, map[string]model.Step{}
+	return func(e model.Step) {
+		if e.Kind == trace.Propose && e.Flag {
+			starts[e.Text] = e
+		}
+		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Term >= k.SeenTerm && k.Request.Entries > 0 {
+			latest[k.To] = k
+		}
+		before, differs := c.AppliedOther(e)
+		k, start := latest[e.Server], starts[e.Text]
+		if !differs || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK ||
+			start.Event == nil || started[placed{e.Index, e.Text}] || twice[e.Pos].start.Event != nil {
+			return
+		}
+		if k.Request.Index < start.Index && start.Index <= decode.LastCovered(k.Request) && started[placed{e.Index, before.Text}] {
+			report(e, []int{k.To, k.From}, []int{start.Pos, k.Sent, k.Handled, before.Pos},
+				"Server %d received %s from server %d (%s), and applied %s at index %d. Start returned index %d for that command.",
+				k.To, phrase.Span(k.Request.Index+1, decode.LastCovered(k.Request)), k.From, c.When(k.Handled), phrase.Command(e.Event), e.Index, start.Index)
+		}
+	}
+}
+
+// watchUnverified finds a follower that applies an old entry of its own because of a
+// leaderCommit, although no accepted request had covered that index.
+func watchUnverified(c *model.Cluster, report model.Report) Watcher {
+	type delivery struct {
+		server int
+		index  uint64
+	}
+	verified := map[int]uint64{}    // by server: the highest commit index that finished requests allow
+	latest := map[int]*model.Call{} // by server: the latest request with a leaderCommit above that
+	unverified := map[delivery]*model.Call{}
+	digests := map[delivery]uint64{}
+	allows := func(k *model.Call) uint64 {
+		if !decode.FromLeader(k.Request) {
+			return 0
+		}
+		return min(k.Commits(), max(decode.LastCovered(k.Request), k.Acknowledged()))
+	}
+	return func(e model.Step) {
+		if k := c.Calls[model.MessageID(e)]; k != nil && decode.FromLeader(k.Request) {
+			if e.Kind == trace.Reply {
+				verified[k.To] = max(verified[k.To], allows(k))
+			} else if e.Kind == trace.Handle && k.Request.Term >= k.SeenTerm && k.Request.Commit > verified[k.To] {
+				latest[k.To] = k
+			}
+		}
+		if e.Kind != trace.Receive || e.Flag || c.SelfReports[e.Server] || c.Opaque {
+			return
+		}
+		s := c.Server(e.Server)
+		allowed := max(verified[s.ID], s.CommitAsLeader, s.Installed)
+		for _, k := range s.Open {
+			allowed = max(allowed, allows(k))
+		}
+		digests[delivery{s.ID, e.Index}] = e.Digest
+		if k := latest[s.ID]; k != nil && e.Index > allowed && e.Index <= k.Request.Commit {
+			unverified[delivery{s.ID, e.Index}] = k
+		}
+		before, differs := c.AppliedOther(e)
+		for _, applied := range []model.Step{e, before} {
+			if !differs {
+				return
+			}
+			if k := unverified[delivery{applied.Server, e.Index}]; k != nil && decode.Differ(digests[delivery{k.From, e.Index}], applied.Digest) {
+				reportUnverified(c, report, e, applied, k)
+				return
+			}
+		}
+	}
+}
+
+func reportUnverified(c *model.Cluster, report model.Report, e, applied model.Step, k *model.Call) {
+	const because = "Server %d applied its own old entry %s at index %d, after %s from server %d with leaderCommit %d. "
+	servers, witnesses := []int{k.To, k.From}, []int{k.Sent, k.Handled, k.Replied, applied.Pos}
+	if k.HasReply() && !k.Reply.OK {
+		report(e, servers, witnesses, because+"It rejected that request, so its log does not match the leader's.",
+			k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit, finding.Adjustment(func(r *finding.Rule) {
+				r.Title = "A follower used the leaderCommit of a request that it rejected"
+				r.Check = "Does AppendEntries update commitIndex only after the prevLogIndex check has passed and the entries are stored?"
+			}))
+		return
+	}
+	report(e, servers, witnesses, because+"That request covered only up to index %d.",
+		k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit, decode.LastCovered(k.Request))
+}

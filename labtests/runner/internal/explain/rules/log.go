@@ -1,0 +1,226 @@
+package rules
+
+import (
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+var leaderAppendOnly = Check{
+	finding.Rule{
+		ID: "leader-append-only", Title: "A leader changed its own log", Section: "§5.3, Figure 3 (Leader Append-Only)",
+		Says:  "A leader never overwrites or deletes entries in its log.",
+		Check: "Does the leader handle an AppendEntries without stepping down? Do you build requests under the lock, with a copy of the entries?",
+	}, watchLeaderLog,
+}
+
+func watchLeaderLog(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if s.Up && s.Role == trace.Leader {
+			switch {
+			case e.Kind == trace.Truncate:
+				report(e, []int{s.ID}, []int{s.RoleAt}, "Server %d, leader of term %d, truncated its log from index %d on.", s.ID, s.Term, e.Index)
+			case e.Kind == trace.Append && e.Index <= s.Log.Last():
+				report(e, []int{s.ID}, []int{s.RoleAt}, "Server %d, leader of term %d, overwrote index %d of its log, which ends at index %d.", s.ID, s.Term, e.Index, s.Log.Last())
+			}
+		}
+		if e.Kind != trace.Send || !decode.FromLeader(e.Message) || c.FromOldTerm(e) {
+			return
+		}
+		r := c.Leaders[e.Message.Term]
+		if r == nil || r.Leader != e.Server {
+			return
+		}
+		differs := func(index, term uint64) {
+			if before, known := r.EntryTerms[index]; known && term > 0 && before.Term != term {
+				report(e, []int{e.Server}, []int{before.Pos},
+					"Server %d is leader of term %d. Its entry at index %d had term %d in a request at %s, and has term %d in this request.",
+					e.Server, r.Term, index, before.Term, c.When(before.Pos), term)
+			}
+		}
+		differs(e.Message.Index, e.Message.LogTerm)
+		if e.Message.Type == trace.AppendEntries && e.Message.Entries > 0 {
+			differs(decode.LastCovered(e.Message), e.Message.EntriesTerm)
+		}
+	}
+}
+
+// leaderLog returns the log of the leader whose message s is handling, if it
+// tells and is peer.
+func leaderLog(c *model.Cluster, s *model.Server, peer int) *model.Log {
+	if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader == peer {
+		return &r.Log
+	}
+	return nil
+}
+
+var KeepMatching = Check{
+	finding.Rule{
+		ID: "keep-matching", Title: "A stale AppendEntries truncated the log", Section: "§5.3, Figure 2 (AppendEntries 3)",
+		Says:  "A follower deletes entries only if one of them conflicts with a new entry.",
+		Check: "Does AppendEntries truncate only at the first entry that has the same index and a different term?",
+		Read:  finding.PageOutdated,
+	}, watchKeepMatching,
+}
+
+func watchKeepMatching(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if log := leaderLog(c, s, e.Peer); e.Kind == trace.Truncate && s.Up && log != nil && !precedesInstall(c, e) {
+			theirs := log.Term(e.Index)
+			switch {
+			case e.Index > log.Last():
+				report(e, []int{s.ID, e.Peer}, nil,
+					"Server %d truncated its log from index %d on, after a request from server %d. That leader's log ends at index %d, so there was no conflict.", s.ID, e.Index, e.Peer, log.Last())
+			case theirs != 0 && theirs == s.Log.Term(e.Index):
+				report(e, []int{s.ID, e.Peer}, nil,
+					"Server %d truncated its log from index %d on, after a request from server %d. Both entries at that index have term %d, so there was no conflict.", s.ID, e.Index, e.Peer, theirs)
+			}
+		}
+		k := c.RepliedBy(e)
+		if k == nil || k.Request.Type != trace.AppendEntries || c.SelfReports[k.To] {
+			return
+		}
+		to := c.Server(k.To)
+		if old := to.Shorter; rejectedAcked(c, k) && to.TailAt > to.StartedAt && old != nil {
+			report(e, []int{k.To, k.From}, []int{to.TailAt, k.Sent, old.Sent, old.Handled, old.Replied},
+				"Server %d acknowledged index %d to server %d in term %d (%s). Later it rejected prevLogIndex %d from the same leader, so the entry was gone. In between, it accepted a request that ended at index %d.",
+				k.To, k.Tail.Index, k.From, k.Request.Term, c.When(to.TailAt), k.Request.Index, decode.LastCovered(old.Request))
+		}
+	}
+}
+
+// precedesInstall reports whether a Truncate makes room for a snapshot.
+func precedesInstall(c *model.Cluster, e model.Step) bool {
+	for next := range c.After(e.Pos) {
+		if decode.IsInternal(next.Kind) && next.Server == e.Server {
+			return next.Kind == trace.Install && next.Index+1 == e.Index
+		}
+	}
+	return false
+}
+
+var ConsistencyCheck = Check{
+	finding.Rule{
+		ID: "consistency-check", Title: "A follower accepted an AppendEntries that did not match its log", Section: "§5.3, Figure 2 (AppendEntries 2)",
+		Says:  "A follower rejects an AppendEntries unless its entry at prevLogIndex has the term prevLogTerm.",
+		Check: "Do you check prevLogIndex and prevLogTerm for every AppendEntries, including heartbeats, before you update commitIndex?",
+	}, watchConsistency,
+}
+
+func watchConsistency(c *model.Cluster, report model.Report) Watcher {
+	reach := map[int]uint64{}           // by server: no message and no Start can have brought its log further
+	allowedCommit := map[int]uint64{}   // and the highest commit index that it may take over
+	mustReject := map[int]*model.Call{} // the latest AppendEntries that it has to refuse
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if e.Kind == trace.Append && s.Up && e.Peer >= 0 && e.Peer != s.ID && e.Index > 0 {
+			prev := e.Index - 1
+			log := leaderLog(c, s, e.Peer)
+			switch {
+			case prev > s.Log.Last():
+				report(e, []int{s.ID, e.Peer}, nil,
+					"Server %d appended index %d from server %d, but its log ended at index %d.", s.ID, e.Index, e.Peer, s.Log.Last())
+			case log != nil && decode.Differ(log.Term(prev), s.Log.Term(prev)) && s.Accepting(func(m *trace.Message) bool { return m.Index < prev }) == nil:
+				report(e, []int{s.ID, e.Peer}, nil,
+					"Server %d appended index %d from server %d. At index %d, its own entry has term %d and the leader's has term %d.",
+					s.ID, e.Index, e.Peer, prev, s.Log.Term(prev), log.Term(prev))
+			}
+		}
+		if e.Kind == trace.Commit && s.Up && e.Role != trace.Leader {
+			wrong := func(m *trace.Message) bool {
+				return m.Index > s.Log.Base && decode.Differ(s.Log.Term(m.Index), m.LogTerm)
+			}
+			if k := s.Accepting(wrong); k != nil {
+				report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
+					"Server %d used leaderCommit from %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log %s.",
+					s.ID, phrase.Request(k.Request), k.From, k.Request.Index, k.Request.LogTerm, describeEntry(&s.Log, k.Request.Index))
+			}
+		}
+		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil && decode.UnreadableChange(k.Request) {
+			delete(mustReject, k.To)
+		} else if e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) {
+			if k.Request.Type == trace.AppendEntries && k.Alone && k.ReceiverAlive() && mismatch(c, k) {
+				mustReject[k.To] = k
+			} else if allowedCommit[k.To] = max(allowedCommit[k.To], k.Request.Commit); k.Request.Type == trace.InstallSnapshot {
+				allowedCommit[k.To] = max(allowedCommit[k.To], k.Request.Index)
+			}
+		}
+		if k := mustReject[s.ID]; model.AppliesEntry(e) && k != nil && !k.Followed && k.ToIncarnation == s.Incarnation && (k.Reply == nil || k.Reply.OK) && !c.SelfReports[s.ID] && e.Index <= k.Request.Commit && e.Index > max(allowedCommit[s.ID], s.CommitAsLeader) {
+			report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
+				"Server %d used leaderCommit from %s from server %d with prevLogIndex %d and prevLogTerm %d, and applied index %d. Its own log has an entry of term %d at index %d.",
+				s.ID, phrase.Request(k.Request), k.From, k.Request.Index, k.Request.LogTerm, e.Index, k.Tail.Term, k.Tail.Index)
+		}
+		raiseReach(c, reach, e)
+		k := c.RepliedBy(e)
+		if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK {
+			return
+		}
+		to, m := c.Server(k.To), k.Request
+		switch {
+		case c.SelfReports[k.To] && to.Term == m.Term && m.Index > to.Log.Base &&
+			(m.Index > to.Log.Last() && m.Index > to.Commit || decode.Differ(to.Log.Term(m.Index), m.LogTerm)):
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+				"Server %d accepted %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log %s.",
+				k.To, phrase.Request(m), k.From, m.Index, m.LogTerm, describeEntry(&to.Log, m.Index))
+		case !c.SelfReports[k.To] && !c.Verified(k):
+		case !c.SelfReports[k.To] && k.Alone && !k.Followed && mismatch(c, k):
+			report(e, []int{k.To, k.From}, []int{to.TailAt, k.Sent, k.Handled},
+				"Server %d accepted %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log has an entry of term %d at index %d (%s).",
+				k.To, phrase.Request(m), k.From, m.Index, m.LogTerm, k.Tail.Term, k.Tail.Index, c.When(to.TailAt))
+		case !c.SelfReports[k.To] && !c.Opaque && k.Alone && to.Busy == 1 && m.Index > reach[k.To]:
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+				"Server %d accepted %s from server %d with prevLogIndex %d. It had received entries only up to index %d.",
+				k.To, phrase.Request(m), k.From, m.Index, reach[k.To])
+		}
+	}
+}
+
+// mismatch reports whether the entry before those of an AppendEntries is another
+// one in the receiver's log. Terms do not fall along a log.
+func mismatch(c *model.Cluster, k *model.Call) bool {
+	m := k.Request
+	if k.Tail.Index == 0 || m.Index > k.Tail.Index || m.LogTerm <= k.Tail.Term && (m.Index < k.Tail.Index || !decode.Differ(m.LogTerm, k.Tail.Term)) {
+		return false
+	}
+	return !c.HasNoOps() // whose indexes Start does not tell
+}
+
+// raiseReach keeps the bound of what each server's log can hold.
+func raiseReach(c *model.Cluster, reach map[int]uint64, e model.Step) {
+	raise := func(id int, index uint64) { reach[id] = max(reach[id], index) }
+	switch e.Kind {
+	case trace.Propose:
+		raise(e.Server, e.Index)
+	case trace.Receive:
+		raise(e.Server, e.Index)
+	case trace.Send, trace.Handle:
+		k := c.Calls[model.MessageID(e)]
+		if k == nil || !decode.Readable(k.Request) {
+			return
+		}
+		switch {
+		case e.Kind == trace.Send:
+			raise(k.From, decode.LastCovered(k.Request)) // its own log
+		case k.Request.Type == trace.InstallSnapshot, k.Request.Index <= reach[k.To]: // no message vouches for itself
+			raise(k.To, decode.LastCarried(k.Request))
+			extendReach(c, reach, k.To)
+		}
+	}
+}
+
+// extendReach raises the bound by what is being handled at the same time, and goes on
+// from there.
+func extendReach(c *model.Cluster, reach map[int]uint64, id int) {
+	for before := uint64(0); before != reach[id]; {
+		before = reach[id]
+		for _, k := range c.Server(id).Open {
+			if m := k.Request; decode.Readable(m) && m.Type == trace.AppendEntries && m.Index <= reach[id] {
+				reach[id] = max(reach[id], decode.LastCovered(m))
+			}
+		}
+	}
+}

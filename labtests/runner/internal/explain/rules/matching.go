@@ -1,0 +1,283 @@
+package rules
+
+import (
+	"fmt"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+// describeEntry says what a log has at index.
+func describeEntry(j *model.Log, index uint64) string {
+	switch term := j.Term(index); {
+	case index > j.Last():
+		return fmt.Sprintf("ends at index %d", j.Last())
+	case term == 0:
+		return fmt.Sprintf("has an unknown entry at index %d", index)
+	default:
+		return fmt.Sprintf("has an entry of term %d there", term)
+	}
+}
+
+var ConflictReplaced = Check{
+	finding.Rule{
+		ID: "conflict-replaced", Title: "A follower kept a conflicting entry", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
+		Says:  "A follower that accepts an AppendEntries replaces its conflicting entries with the leader's.",
+		Check: "Does AppendEntries delete a conflicting entry and all entries after it?",
+		Read:  finding.PageOutdated,
+	}, watchConflict,
+}
+
+func watchConflict(c *model.Cluster, report model.Report) Watcher {
+	seen := watchKept(c, report)
+	return func(e model.Step) {
+		seen(e)
+		if s := c.Server(e.Server); e.Kind == trace.Append && s.Up && e.Index > 0 {
+			prev := e.Index - 1
+			k := s.Accepting(func(m *trace.Message) bool { return m.Index < prev })
+			if log := leaderLog(c, s, e.Peer); k != nil && log != nil && decode.Differ(log.Term(prev), s.Log.Term(prev)) {
+				report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
+					"Server %d received entries from index %d on from server %d. It kept its entry of term %d at index %d, where the leader's has term %d, and appended index %d.",
+					s.ID, k.Request.Index+1, k.From, s.Log.Term(prev), prev, log.Term(prev), e.Index)
+			}
+		}
+		k := c.RepliedBy(e)
+		if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK || k.Request.Entries == 0 || !c.SelfReports[k.To] {
+			return
+		}
+		to, m, end := c.Server(k.To), k.Request, decode.LastCovered(k.Request)
+		if to.Term != m.Term || end <= to.Log.Base || end <= to.Commit && to.Log.Term(end) == 0 {
+			return
+		}
+		if end > to.Log.Last() || decode.Differ(to.Log.Term(end), m.EntriesTerm) {
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+				"Server %d accepted entries up to index %d, of term %d, from server %d. Its own log %s.",
+				k.To, end, m.EntriesTerm, k.From, describeEntry(&to.Log, end))
+		}
+	}
+}
+
+// placed is a command at an index.
+type placed struct {
+	index   uint64
+	command string
+}
+
+// startedAt returns the commands that Start accepted, with their indexes.
+func startedAt(c *model.Cluster) map[placed]bool {
+	all := map[placed]bool{}
+	for e := range c.Steps {
+		if e.Kind == trace.Propose && e.Flag {
+			all[placed{e.Index, e.Text}] = true
+		}
+	}
+	return all
+}
+
+// watchKept looks for a server that has been sent the entry which others apply,
+// and applies another one in its place.
+func watchKept(c *model.Cluster, report model.Report) Watcher {
+	taken := map[decode.Position]model.Step{} // by Start, as the test tells
+	latest := map[int]*model.Call{}           // by server: the latest entries that it was sent
+	rejected := map[int]*model.Call{}         // by server: the latest request that it rejected
+	twice, started := duplicates(c), startedAt(c)
+	return func(e model.Step) {
+		k := c.Calls[model.MessageID(e)]
+		switch {
+		case e.Kind == trace.Propose && e.Flag:
+			taken[decode.Position{Term: e.Term, Index: e.Index}] = e
+		case e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Term >= k.SeenTerm && k.Request.Entries > 0:
+			latest[k.To] = k
+		case e.Kind == trace.Reply && k != nil && k.HasReply() && k.Request.Type == trace.AppendEntries && !k.Reply.OK:
+			rejected[k.To] = k
+		}
+		k = latest[e.Server]
+		before, differs := c.AppliedOther(e)
+		if !differs || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK {
+			return
+		}
+		if twice[e.Pos].start.Event != nil || twice[before.Pos].start.Event != nil {
+			return // see appendOnce
+		}
+		if e.Text != "" && !started[placed{e.Index, e.Text}] {
+			return // no leader had this command at this index, so it was stored at a wrong one
+		}
+		m, theirs := k.Request, taken[decode.Position{Term: k.Request.Term, Index: e.Index}]
+		own := theirs.Event != nil && theirs.Server == k.From && theirs.Pos < k.Sent && theirs.Text == before.Text
+		if m.Index >= e.Index || e.Index > decode.LastCovered(m) || !own && c.Server(k.From).Delivered < e.Index {
+			return
+		}
+		report(e, []int{e.Server, k.From}, []int{k.Sent, k.Handled, before.Pos},
+			"Server %d received %s from server %d, leader of term %d (%s). The leader's command at index %d is %s, which server %d applied. Server %d applied %s instead.",
+			e.Server, phrase.Span(m.Index+1, decode.LastCovered(m)), k.From, m.Term, c.When(k.Handled), e.Index, phrase.Command(before.Event), before.Server, e.Server, phrase.Command(e.Event), rejectedCommitAdvice(c, e, rejected[e.Server]))
+	}
+}
+
+// rejectedCommitAdvice allows for an applier that read the old entry before it was replaced,
+// because the request that the server had just rejected raised its commitIndex.
+func rejectedCommitAdvice(c *model.Cluster, e model.Step, rejected *model.Call) finding.Adjustment {
+	return func(r *finding.Rule) {
+		if rejected != nil && rejected.Request.Commit >= e.Index && e.At-c.Trace.Events[rejected.Replied].At <= model.Instant {
+			r.Title = "A follower applied its own old entry instead of the leader's"
+			r.Check += " Does it use leaderCommit before the prevLogIndex check has passed?"
+		}
+	}
+}
+
+var ackVerified = Check{
+	finding.Rule{
+		ID: "ack-verified", Title: "A follower acknowledged more than the request covered", Section: "§5.3, Figure 2 (matchIndex)",
+		Says:  "A successful reply covers only prevLogIndex and the entries of the request.",
+		Check: "Is matchIndex computed as prevLogIndex plus the number of entries in that request?",
+		Read:  finding.PageOutdated,
+	}, watchAck,
+}
+
+func watchAck(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		k := c.RepliedBy(e)
+		if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK || !c.SelfReports[k.To] {
+			return
+		}
+		to := c.Server(k.To)
+		if most := max(decode.LastCovered(k.Request), to.Commit); k.Reply.Index > most {
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+				"Server %d acknowledged index %d to server %d, but the request covered only up to index %d.",
+				k.To, k.Reply.Index, k.From, most)
+		}
+	}
+}
+
+var AckKept = Check{
+	finding.Rule{
+		ID: "ack-kept", Title: "A follower rejected entries that it had acknowledged", Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
+		Says:  "A follower replies with success only if it has the entry at prevLogIndex and all entries of the request.",
+		Check: "Does AppendEntries store all entries before it replies with success? Does it check prevLogIndex for heartbeats too?",
+		Read:  finding.PageOutdated,
+	}, watchAckKept,
+}
+
+// watchAckKept is for what no shorter message explains, see keepMatching.
+func watchAckKept(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		k := c.RepliedBy(e)
+		if !rejectedAcked(c, k) || c.SelfReports[k.To] {
+			return
+		}
+		to := c.Server(k.To)
+		if to.TailAt < to.StartedAt || to.Shorter != nil || to.TailCall == nil {
+			return
+		}
+		if later := nextAccepted(c, k); later.Event != nil && later.Message.Index >= k.Request.Index && decode.LastCovered(k.Request) < k.Tail.Index {
+			report(e, []int{k.To, k.From}, []int{to.TailAt, k.Sent, k.Handled, later.Pos},
+				"Server %d had acknowledged index %d to server %d. It then rejected a request that ended at index %d. Later it accepted prevLogIndex %d, so it still had that entry.",
+				k.To, k.Tail.Index, k.From, decode.LastCovered(k.Request), later.Message.Index, finding.Adjustment(rejectsShorter))
+			return
+		}
+		how := "It may have accepted the heartbeat without checking its log."
+		if m := to.TailCall.Request; m.Entries > 0 {
+			how = fmt.Sprintf("It may not have stored %s.", phrase.Span(m.Index+1, decode.LastCovered(m)))
+		}
+		report(e, []int{k.To, k.From}, []int{to.TailCall.Sent, to.TailCall.Handled, to.TailAt, k.Sent, k.Handled},
+			"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. No request in between could truncate its log. %s",
+			k.To, phrase.Request(to.TailCall.Request), k.From, k.Tail.Index, c.When(to.TailAt), k.Request.Index, how)
+	}
+}
+
+func rejectsShorter(r *finding.Rule) {
+	r.Title = "A follower rejected a matching request because its own log was longer"
+	r.Check = "Does the follower accept whenever its entry at prevLogIndex has the term prevLogTerm? It may have more entries than the request, and keeps them."
+}
+
+// nextAccepted returns the Send of the next request with entries that the receiver of a
+// rejected call accepts, if that is in the same term.
+func nextAccepted(c *model.Cluster, rejected *model.Call) model.Step {
+	sent := map[uint64]model.Step{}
+	for e := range c.After(rejected.Replied) {
+		if e.Message == nil || e.Peer != rejected.To {
+			continue
+		}
+		if e.Kind == trace.Send {
+			sent[e.Message.ID] = e
+		}
+		if e.Kind != trace.Reply || !e.Message.OK {
+			continue
+		}
+		request := sent[e.Message.ID]
+		if k := c.Calls[e.Message.ID]; request.Event == nil && k != nil {
+			request, _ = c.StepAt(k.Sent)
+		}
+		switch {
+		case request.Event == nil || !decode.FromLeader(request.Message):
+		case request.Message.Term != rejected.Request.Term:
+			return model.Step{}
+		case request.Message.Entries > 0:
+			return request
+		}
+	}
+	return model.Step{}
+}
+
+var LogMatching = Check{
+	finding.Rule{
+		ID: "log-matching", Title: "Two logs differ at the same index and term", Section: "§5.3, Figure 3 (Log Matching)",
+		Says:  "If two logs have an entry with the same index and term, they are identical up to that index.",
+		Check: "Check the prevLogIndex test, and the position at which new entries are stored.",
+	}, watchLogMatching,
+}
+
+// knownEntry is what some log holds at an index and term.
+type knownEntry struct {
+	digest, before uint64 // 0: not known
+	server, at     int
+}
+
+func watchLogMatching(c *model.Cluster, report model.Report) Watcher {
+	entries := map[decode.Position]*knownEntry{}
+	meet := func(e model.Step, at decode.Position, digest, before uint64) {
+		old := entries[at]
+		if old == nil {
+			entries[at] = &knownEntry{digest, before, e.Server, e.Pos}
+			return
+		}
+		switch {
+		case decode.Differ(old.digest, digest):
+			report(e, []int{e.Server, old.server}, []int{old.at},
+				"The entry at index %d, of term %d, holds different commands on server %d (%s) and server %d.",
+				at.Index, at.Term, old.server, c.When(old.at), e.Server)
+		case decode.Differ(old.before, before):
+			report(e, []int{e.Server, old.server}, []int{old.at},
+				"Server %d (%s) and server %d have the same entry at index %d, of term %d. The entries before it have terms %d and %d.",
+				old.server, c.When(old.at), e.Server, at.Index, at.Term, old.before, before)
+		}
+		if old.digest == 0 {
+			old.digest = digest
+		}
+		if old.before == 0 {
+			old.before = before
+		}
+	}
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if e.Kind == trace.Append && s.Up && e.LogTerm > 0 && e.Index > 0 && e.Last >= e.Index && e.Last-e.Index < model.MaxEntries {
+			before := s.Log.Term(e.Index - 1)
+			for index := e.Index; index <= e.Last; index++ {
+				digest := uint64(0)
+				if index == e.Last {
+					digest = e.Digest
+				}
+				meet(e, decode.Position{Term: e.LogTerm, Index: index}, digest, before)
+				before = e.LogTerm
+			}
+		}
+		if e.Kind == trace.Apply && s.Up && e.LogTerm > 0 { // it came with others, whose last alone was told
+			meet(e, decode.Position{Term: e.LogTerm, Index: e.Index}, e.Digest, 0)
+		}
+		if e.Kind == trace.Send && decode.FromLeader(e.Message) && e.Message.Type == trace.AppendEntries && e.Message.Entries == 1 && e.Message.EntriesTerm > 0 {
+			meet(e, decode.Position{Term: e.Message.EntriesTerm, Index: decode.LastCovered(e.Message)}, 0, e.Message.LogTerm)
+		}
+	}
+}
