@@ -53,11 +53,13 @@ var seedEdits = []edit{
 	after("crypto/internal/sysrand/rand.go", "func Read(b []byte) {", "if pontoonruntime.PontoonRead(b) { return }"),
 
 	// Real CPU time differs between runs, so package clock throttles by an estimate. Labs spend
-	// most of their time in gob, for RPCs and persistence: per message, byte and struct.
+	// most of their time in gob, for RPCs and persistence: per message, byte, interface value and
+	// struct. gob writes an interface value as a message into the buffer of the enclosing one.
 	importRuntime("encoding/gob/encoder.go", "gob"),
-	before("encoding/gob/encoder.go", "message := b.Bytes()\n", "pontoonruntime.PontoonCharge(12000 + 2*b.Len())"),
+	before("encoding/gob/encoder.go", "message := b.Bytes()\n",
+		"if _, nested := w.(*encBuffer); nested { pontoonruntime.PontoonCharge(1000) } else { pontoonruntime.PontoonCharge(12000 + 2*b.Len()) }"),
 	importRuntime("encoding/gob/encode.go", "gob"),
-	after("encoding/gob/encode.go", "func (enc *Encoder) encodeStruct(b *encBuffer, engine *encEngine, value reflect.Value) {", "pontoonruntime.PontoonCharge(250)"),
+	after("encoding/gob/encode.go", "func (enc *Encoder) encodeStruct(b *encBuffer, engine *encEngine, value reflect.Value) {", "pontoonruntime.PontoonCharge(100)"),
 
 	// Prints get their virtual time.
 	importRuntime("os/file_posix.go", "os"),
