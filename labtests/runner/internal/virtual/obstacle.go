@@ -11,6 +11,8 @@ import (
 var (
 	// bubbleError matches how Go rejects an operation that crosses the boundary of a bubble.
 	bubbleError = regexp.MustCompile(`(?m)^(?:fatal error|panic): (.*(?:from outside bubble|and outside synctest bubble|from within a synctest bubble))`)
+	// needsProcesses matches how a harness in one process gives up a test that needs real ones.
+	needsProcesses = regexp.MustCompile(`labrun: not in one process: (.*)`)
 	// failureSign matches a data race and what a test logs, which may be an error.
 	failureSign = regexp.MustCompile(`(?m)WARNING: DATA RACE|^` + Fatal + `| {4}\w[\w.-]*\.go:\d+: `)
 )
@@ -25,6 +27,9 @@ func obstacle(state string, output []byte) string {
 		return "the virtual clock stops while it waits for I/O, or for a timer or channel that was created outside the test"
 	case protocol.Fail:
 		return ""
+	}
+	if match := needsProcesses.FindSubmatch(output); match != nil && !failureSign.Match(output) {
+		return string(match[1])
 	}
 	if match := bubbleError.FindSubmatch(output); match != nil && !failureSign.Match(output) {
 		return "Go does not allow this in virtual time: " + string(match[1])
