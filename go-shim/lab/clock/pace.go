@@ -4,13 +4,19 @@ package clock
 
 import (
 	"hash/crc32"
+	"os"
 	"strings"
 	"sync/atomic"
 	"time"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
 // On a reliable network an RPC takes no virtual time, so clients that retry immediately
 // would stop the clock. These functions start labrpc's Call and give it a duration.
+
+// rpcTime is about how long an RPC takes in real time.
+const rpcTime = 100 * time.Microsecond
 
 // clientCalls counts the RPCs of clients.
 var clientCalls atomic.Int64
@@ -26,7 +32,7 @@ func Call(method, raft string) {
 	switch {
 	case !virtual:
 	case service == "Raft" || service == raft:
-		time.Sleep(100*time.Microsecond + lag(2*time.Second, 10*time.Millisecond))
+		paceCall(cluster.lag(2*time.Second, 10*time.Millisecond))
 	default:
 		clientCall(3000, 20*time.Millisecond)
 	}
@@ -48,25 +54,53 @@ func clientCall(first int64, later time.Duration) {
 		delay = later
 	}
 	observeSync()
-	time.Sleep(delay + lag(time.Second, 100*time.Millisecond))
+	cpus := &workload
+	if isTimed {
+		cpus = &cluster
+	}
+	paceCall(delay - rpcTime + cpus.lag(time.Second, 100*time.Millisecond))
 }
 
-// chargedCPU is the part of estimatedCPU that due includes.
-var chargedCPU atomic.Int64
+// paceCall waits for the duration of an RPC, and for extra unless the run is unpaced.
+func paceCall(extra time.Duration) {
+	if extra == 0 || unpaced(0) {
+		time.Sleep(rpcTime)
+	} else {
+		time.Sleep(rpcTime + held.add(extra))
+	}
+}
 
-// lag returns how far the virtual clock is behind the CPU time used, beyond an allowance and
-// up to a limit. Adding it to RPCs throttles expensive operations, as a real CPU does.
-// Clients have the smaller allowance, so they are throttled before Raft is.
-func lag(allowance, limit time.Duration) time.Duration {
+// capacity is a number of CPUs that work off the process's CPU time in virtual time.
+type capacity struct {
+	cpus    float64
+	charged atomic.Int64 // the part of usedCPU that due includes
+	due     atomic.Int64 // when they finish the work so far, in Unix nanoseconds
+}
+
+var (
+	// cluster has one CPU for each server of the smallest cluster.
+	cluster = capacity{cpus: 3}
+	// workload limits the clients of a test that does not measure speed. Most such tests run for
+	// a fixed time, so fewer operations save CPU time.
+	workload = capacity{cpus: 1.0 / 3}
+	isTimed  = timedTests.MatchString(os.Getenv(protocol.TestEnv))
+)
+
+// maxBacklog limits how much work the virtual clock has to catch up with.
+const maxBacklog = 5 * time.Second
+
+// lag returns how far the CPUs are behind the virtual clock, beyond an allowance and up to a
+// limit. Adding it to RPCs throttles expensive operations, as a real CPU does. Clients have
+// the smaller allowance, so they are throttled before Raft is.
+func (c *capacity) lag(allowance, limit time.Duration) time.Duration {
 	now := time.Now().UnixNano()
 	ignoreSync()
-	if seeded { // otherwise the watchdog sets due
-		used := int64(estimatedCPU())
-		due.Store(min(max(due.Load()+used-chargedCPU.Swap(used), now), now+int64(maxLag)))
-	}
-	behind := time.Duration(due.Load() - now)
-	observeSync()
-	return min(max(behind-allowance, 0), limit)
+	defer observeSync()
+	used := int64(usedCPU())
+	work := int64(float64(used-c.charged.Swap(used)) / c.cpus)
+	due := min(max(c.due.Load()+work, now), now+int64(maxBacklog))
+	c.due.Store(due)
+	return min(max(time.Duration(due-now)-allowance, 0), limit)
 }
 
 var checkerSteps, checkerCPU atomic.Int64
@@ -77,10 +111,17 @@ var checkerSteps, checkerCPU atomic.Int64
 func CheckerStep() {
 	if seeded {
 		if checkerSteps.Add(1)%200 == 0 {
-			time.Sleep(time.Millisecond) // about their CPU time
+			paceChecker(time.Millisecond) // about their CPU time
 		}
 	} else if virtual && checkerSteps.Add(1)%16 == 0 {
 		used := cpuTime()
-		time.Sleep(min(used-time.Duration(checkerCPU.Swap(int64(used))), 50*time.Millisecond))
+		paceChecker(min(used-time.Duration(checkerCPU.Swap(int64(used))), 50*time.Millisecond))
+	}
+}
+
+// paceChecker charges the checker for d of CPU time, unless the run is unpaced.
+func paceChecker(d time.Duration) {
+	if !unpaced(d) {
+		time.Sleep(held.add(d))
 	}
 }

@@ -13,6 +13,8 @@ const (
 	StatusEnv = "PONTOON_VIRTUAL_VERDICT" // path of the status file
 	SeedEnv   = "PONTOON_SEED"            // seed, in decimal; the patched runtime and the trace read it
 	DebugEnv  = "PONTOON_VIRTUAL_DEBUG"   // if set, a debugger may stop the process: no watchdog
+	// UnpacedEnv is the virtual time from which labrun adds no charges, pacing or delays.
+	UnpacedEnv = "PONTOON_VIRTUAL_UNPACED"
 )
 
 // StatusSize is the size of the status file. It holds a state and the elapsed virtual time,
@@ -41,8 +43,27 @@ const (
 	Locked = "Before the test failed, a goroutine had waited for a lock for more than a second:"
 	// Note starts a warning, which ends at the next newline. labrun prints each one once.
 	Note = "\x16labrun: "
+	// Expired starts a line with an Expiry in JSON.
+	Expired = "\x16expired: "
 	// Stamp encloses the virtual time at the start of a line that a seeded test prints.
 	Stamp = "\x17"
+)
+
+// Expiry is a time limit on which a test fails before it has failed in any other way.
+type Expiry struct {
+	Start, End time.Duration // of the limited time, since the start of the test
+	Added      time.Duration // the part of that time in which labrun held a goroutine back
+	Kind       LimitKind
+}
+
+// LimitKind is how a time limit ends.
+type LimitKind string
+
+// Kinds of time limits.
+const (
+	Measured LimitKind = "measured" // the work finished, and took too long
+	Wait     LimitKind = "wait"     // the test gave up waiting
+	Hang     LimitKind = "hang"     // the test itself did not end within LimitEnv
 )
 
 // ProbeEnv is the path of the file to which a test in real time reports timer delays.

@@ -30,6 +30,7 @@ type engine struct {
 
 	realTime  map[string]string // tests that fell back to real time, and why
 	fallbacks chan fallback
+	unpaced   map[string]bool // tests that were repeated without labrun's delays
 }
 
 // durations of a test's runs so far, in wall time.
@@ -46,7 +47,7 @@ func Do(ctx context.Context, job *Job) *Report {
 	e := &engine{
 		Job: job, running: map[*Run]string{}, ended: make(chan *Run, job.Jobs), seen: map[string]*durations{},
 		probe: watch(), report: &Report{Job: job, CPUs: runtime.NumCPU()},
-		realTime: map[string]string{}, fallbacks: make(chan fallback),
+		realTime: map[string]string{}, fallbacks: make(chan fallback), unpaced: map[string]bool{},
 	}
 	defer e.probe.stop()
 	e.view = newView(job)
@@ -161,6 +162,7 @@ func (e *engine) end(run *Run) {
 	d.sum += run.Wall
 	d.n++
 	e.report.Runs = append(e.report.Runs, run)
+	e.noteUnpaced(run)
 	e.view.add(run)
 	run.Output, run.Timed = nil, nil // of thousands of runs it would not fit
 }

@@ -1,7 +1,10 @@
 package passes
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"slices"
 	"time"
 
 	"pontoon.dev/labrun/internal/virtual"
@@ -10,37 +13,75 @@ import (
 // fallback is a test that virtual time cannot run.
 type fallback struct{ test, reason string }
 
-// execute runs a test, and repeats it in real time if virtual time could not run it. A run
-// that failed, hung or timed out has no obstacle, so it is never repeated.
+// execute runs a test. It repeats the test without labrun's charges, pacing and delays if they
+// made it exceed a time limit, and in real time if virtual time could not run it.
 func (e *engine) execute(ctx context.Context, run *Run, settings []string) {
 	if run.Fallback != "" {
 		run.Outcome = e.Fallback(ctx, run.Test, settings...)
 		return
 	}
-	run.Outcome = e.Once(ctx, run.Test, append(settings, e.Seeds.seed(run)...)...)
-	if run.Obstacle == "" || e.Fallback == nil {
+	seed := e.Seeds.seed(run)
+	run.Outcome = e.Once(ctx, run.Test, append(settings, seed...)...)
+	reason := ""
+	if over := run.Overrun; over != nil {
+		why := fmt.Sprintf("it failed with %q, and %v", fold(&run.Outcome, e.GoRoot).Text, over)
+		e.again(run, func(settings []string) virtual.Outcome {
+			return e.Once(ctx, run.Test, slices.Concat(settings, seed, over.Unpaced(seed != nil))...)
+		})
+		run.Unpaced = why
+		if over.Finished() && (run.Late || run.Overrun != nil && run.Overrun.Finished()) {
+			reason = "it needs too much CPU time to be timed on the virtual clock"
+		}
+	}
+	if run.Obstacle != "" {
+		reason = run.Obstacle
+		if place := fold(&run.Outcome, e.GoRoot).Loop; place != "" {
+			reason += ", at " + place
+		}
+	}
+	if reason == "" || e.Fallback == nil {
 		return
 	}
-	first := *run
-	run.Fallback, run.Seed, run.Repeat = run.Obstacle, 0, ""
-	if place := fold(&run.Outcome, e.GoRoot).Loop; place != "" {
-		run.Fallback += ", at " + place
-	}
 	select {
-	case e.fallbacks <- fallback{run.Test, run.Fallback}:
+	case e.fallbacks <- fallback{run.Test, reason}:
 	case <-ctx.Done():
 		run.Verdict = virtual.Stopped
 		return
 	}
+	e.again(run, func(settings []string) virtual.Outcome { return e.Fallback(ctx, run.Test, settings...) })
+	run.Fallback, run.Seed, run.Repeat = reason, 0, ""
+}
+
+// again replaces a run's outcome by the outcome of another attempt. It keeps the warnings of the
+// abandoned attempt, and checks its trace for rule violations as if it had passed.
+func (e *engine) again(run *Run, attempt func(settings []string) virtual.Outcome) {
+	first := *run
 	if e.Tracer != nil {
-		// Check the first attempt for rule violations, like a run that passed.
 		first.Verdict = virtual.Skip
 		e.Tracer.End(&first)
 		run.Finding, run.Trace = first.Finding, first.Trace
 	}
 	run.restarted = time.Now()
-	run.Outcome = e.Fallback(ctx, run.Test, e.traceSettings(run)...)
-	run.Notes = first.Notes
+	run.Outcome = attempt(e.traceSettings(run))
+	run.Unpaced, run.Diverged = first.Unpaced, cmp.Or(first.Diverged, run.Diverged)
+	for _, note := range first.Notes {
+		if !slices.Contains(run.Notes, note) {
+			run.Notes = append(run.Notes, note)
+		}
+	}
+}
+
+// noteUnpaced reports the first run of each test that was repeated without labrun's delays.
+func (e *engine) noteUnpaced(run *Run) {
+	if run.Unpaced == "" || e.unpaced[run.Test] {
+		return
+	}
+	e.unpaced[run.Test] = true
+	name := run.Test
+	if run.Seed != 0 {
+		name += fmt.Sprintf(" with seed %d", run.Seed)
+	}
+	e.view.warn(name + " was repeated without labrun's delays: " + run.Unpaced)
 }
 
 // noteFallback makes the later passes of a test start in real time, and reports it once.

@@ -48,6 +48,9 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 			"GODEBUG="+godebug(os.Getenv("GODEBUG")))
 	}
 	if p.Debugger != nil {
+		if first, overran := p.rehearse(ctx, test, settings); overran {
+			return first
+		}
 		return p.debug(test, env, said.Name())
 	}
 	// -test.v, because a test's log would not be printed before its end, which
@@ -109,6 +112,9 @@ func (o *Outcome) read(output *limited, status string, err error, p *Program) {
 		o.judge(state, err, p.Wall)
 	} else {
 		o.judge("", err, p.Wall)
+	}
+	if o.Verdict == Fail {
+		o.Overrun = overrun(all)
 	}
 	if o.Late {
 		o.Reason += fmt.Sprintf(", and reached %v of virtual time: if the test only needs longer, raise -timeout or use -real", o.Clock.Round(time.Second/10))

@@ -2,15 +2,30 @@ package virtual
 
 import (
 	"bytes"
+	"context"
 	"os"
 	"os/exec"
 	"os/signal"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/go-shim/trace"
 )
+
+// rehearse runs the test without Delve, and reports whether that is a first attempt that labrun
+// repeats. Delve then gets the second attempt, which is the reported one.
+func (p *Program) rehearse(ctx context.Context, test string, settings []string) (first Outcome, overran bool) {
+	if slices.ContainsFunc(settings, func(s string) bool { return strings.HasPrefix(s, protocol.UnpacedEnv) }) {
+		return first, false
+	}
+	plain := *p
+	plain.Debugger = nil
+	first = plain.Once(ctx, test, append(slices.Clone(settings), trace.DirEnv+"=")...)
+	return first, first.Overrun != nil
+}
 
 // debug runs the test under Delve, on labrun's terminal and without time limits.
 func (p *Program) debug(test string, env []string, status string) Outcome {

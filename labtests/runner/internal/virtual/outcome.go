@@ -46,6 +46,10 @@ type Outcome struct {
 	// test itself has reported no failure.
 	Obstacle string
 	Notes    []string // warnings from package clock
+	// Overrun is the time limit on which the test failed, if labrun added a large part of that time.
+	Overrun *Overrun
+	// Unpaced is why this run repeats another one without labrun's charges, pacing and delays.
+	Unpaced string
 	// Diverged is the first difference from a second run with the same seed, if there was one.
 	Diverged string
 }
