@@ -48,10 +48,11 @@ func newBatch() *batch { return &batch{done: make(chan struct{})} }
 //
 // A log of format 1 is migrated to format 2. That needs free space for a second copy of the
 // log, and older versions cannot open the result. Only the owner has access to the files.
+// If root opens another user's log, new files belong to that user.
 func Open(folder string) (*Disk, error) { return open(folder, core.OpenStore) }
 
-// OpenReadOnly opens an existing log for Group.Load, while no other Disk has it open. No file
-// changes: the log is not migrated, and Save and Drop fail.
+// OpenReadOnly opens an existing log for Group.Load, while no Disk has it open for writing. It needs
+// no write access and changes no file: the log is not migrated, and Save and Drop fail.
 func OpenReadOnly(folder string) (*Disk, error) { return open(folder, core.OpenStoreReadOnly) }
 
 func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, error) {
@@ -66,7 +67,7 @@ func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, er
 }
 
 // Check checks the log in a folder, which must not be open, and tells what is in it: a line
-// for the log and one for each group. It changes nothing.
+// for the log and one for each group. It changes nothing and needs no write access.
 func Check(folder string) (string, error) {
 	report, err := core.CheckStore(folder)
 	return report, openError(err)

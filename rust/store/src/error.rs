@@ -79,9 +79,10 @@ impl fmt::Display for Error {
             ),
             Error::Damaged { file, offset, what } => write!(
                 f,
-                "{file} is damaged at byte {offset}: {what}. Nothing was changed. Restore the whole folder from a copy \
-                 made since this server last ran, or remove the server from its cluster and add a new one with an \
-                 empty folder. Do not remove single files: the server would forget what it has promised"
+                "{file} is damaged at byte {offset}: {what}. Nothing was changed. Keep this directory: it may hold the \
+                 last copy of some data. Put back the files as this server last wrote them. If the other servers have \
+                 a leader, you can instead move the directory aside and start this server with a new one. Do not \
+                 remove single files: the server would forget its votes and acknowledged entries"
             ),
             Error::Version { found, known } => write!(
                 f,

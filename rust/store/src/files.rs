@@ -2,12 +2,12 @@
 
 use std::fs;
 use std::io;
-use std::os::unix::fs::{DirBuilderExt, FileExt, OpenOptionsExt, PermissionsExt};
+use std::os::unix::fs::{DirBuilderExt, FileExt, MetadataExt, OpenOptionsExt, PermissionsExt, fchown};
 use std::path::{Path, PathBuf};
 
 use crate::manifest;
 
-const LOCK_NAME: &str = "lock";
+pub(crate) const LOCK_NAME: &str = "lock";
 /// Only the owner has access to a store.
 const FILE_MODE: u32 = 0o600;
 const DIRECTORY_MODE: u32 = 0o700;
@@ -46,12 +46,22 @@ pub trait File {
     fn sync(&self) -> io::Result<()>;
 }
 
-/// A folder of the file system, which belongs to this process until it is dropped.
+/// A directory of the file system, which is locked until it is dropped.
 #[derive(Debug)]
 pub struct Directory {
     path: PathBuf,
-    /// Open for its lock, which the system takes back when the process ends.
-    _lock: fs::File,
+    /// `None` only for a read-only directory without a lock file.
+    lock: Option<fs::File>,
+    is_read_only: bool,
+}
+
+impl Drop for Directory {
+    fn drop(&mut self) {
+        // Closing the file is not enough: a child process shares the lock between fork and exec.
+        if let Some(lock) = &self.lock {
+            let _ = lock.unlock();
+        }
+    }
 }
 
 impl Directory {
@@ -60,12 +70,17 @@ impl Directory {
     /// # Errors
     /// [`io::ErrorKind::WouldBlock`]: another process has it open, or this one.
     pub fn open(path: impl Into<PathBuf>) -> io::Result<Directory> {
-        let path = path.into();
-        create_folder(&path)?;
+        let mut directory = Directory::unlocked(path.into())?;
+        create_folder(&directory.path)?;
         // A process that made it may have ended just before it was durable. Where the folder
         // above cannot be synced, nobody has made one in it.
-        let _ = sync_folder(&path.join(".."));
-        let directory = Directory::lock(path, true)?;
+        let _ = sync_folder(&directory.path.join(".."));
+        if !directory.files()?.iter().any(|name| is_own(name)) {
+            // A new store never consists of the lock alone, which therefore proves that files are missing.
+            directory.open_or_create(manifest::NEW_NAME)?;
+            directory.sync()?;
+        }
+        directory.lock(directory.open_or_create(LOCK_NAME)?)?;
         directory.make_private()?;
         Ok(directory)
     }
@@ -75,16 +90,28 @@ impl Directory {
     /// # Errors
     /// As for [`open`](Directory::open).
     pub fn open_existing(path: impl Into<PathBuf>) -> io::Result<Directory> {
-        Directory::lock(path.into(), false)
+        let mut directory = Directory::unlocked(path.into())?;
+        directory.lock(Folder::open(&directory, LOCK_NAME)?)?;
+        Ok(directory)
+    }
+
+    /// Opens a directory without write access. Other readers may have it open, but no writer.
+    pub(crate) fn open_read_only(path: &Path) -> io::Result<Directory> {
+        let mut directory = Directory::unlocked(path.into())?;
+        directory.is_read_only = true;
+        match Folder::open(&directory, LOCK_NAME) {
+            Ok(file) => directory.lock(file)?,
+            // Copies often leave the lock file out, and a writer would have created it.
+            Err(error) if error.kind() == io::ErrorKind::NotFound => drop(directory.files()?),
+            Err(error) => return Err(error),
+        }
+        Ok(directory)
     }
 
     /// Takes access away from other users, whom an older version or a copy may have given it.
     /// A directory that also holds other files keeps its mode.
     fn make_private(&self) -> io::Result<()> {
-        let is_own = |name: &String| {
-            [LOCK_NAME, manifest::NAME, manifest::NEW_NAME].contains(&name.as_str()) || manifest::is_segment(name)
-        };
-        let (own, others): (Vec<_>, Vec<_>) = self.files()?.into_iter().partition(is_own);
+        let (own, others): (Vec<_>, Vec<_>) = self.files()?.into_iter().partition(|name| is_own(name));
         let files = own.iter().map(|name| (self.path.join(name), FILE_MODE));
         for (path, mode) in files.chain(others.is_empty().then(|| (self.path.clone(), DIRECTORY_MODE))) {
             if fs::metadata(&path).is_ok_and(|found| found.permissions().mode() & 0o077 != 0) {
@@ -95,22 +122,50 @@ impl Directory {
         Ok(())
     }
 
-    fn lock(path: PathBuf, create: bool) -> io::Result<Directory> {
-        // The process may go to another folder later.
-        let path = std::path::absolute(path)?;
-        let mut options = fs::OpenOptions::new();
-        let lock = options
-            .write(true)
-            .create(create)
-            .truncate(false)
-            .mode(FILE_MODE)
-            .open(path.join(LOCK_NAME))?;
-        match lock.try_lock() {
-            Ok(()) => Ok(Directory { path, _lock: lock }),
-            Err(fs::TryLockError::WouldBlock) => Err(io::ErrorKind::WouldBlock.into()),
-            Err(fs::TryLockError::Error(error)) => Err(error),
+    fn unlocked(path: PathBuf) -> io::Result<Directory> {
+        Ok(Directory {
+            // The process may change its working directory later.
+            path: std::path::absolute(path)?,
+            lock: None,
+            is_read_only: false,
+        })
+    }
+
+    fn lock(&mut self, file: fs::File) -> io::Result<()> {
+        match self.is_read_only {
+            true => file.try_lock_shared()?,
+            false => file.try_lock()?,
+        }
+        self.lock = Some(file);
+        Ok(())
+    }
+
+    fn open_or_create(&self, name: &str) -> io::Result<fs::File> {
+        match self.create_new(name) {
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => Folder::open(self, name),
+            result => result,
         }
     }
+
+    /// Creates a file with the manifest's owner, so that a tool that runs as root does not lock the
+    /// server out. It never follows a link, whose target would get that owner.
+    fn create_new(&self, name: &str) -> io::Result<fs::File> {
+        let mut options = fs::OpenOptions::new();
+        options.read(true).write(true).create_new(true).mode(FILE_MODE);
+        let file = options.open(self.path.join(name))?;
+        if let Ok(manifest) = fs::symlink_metadata(self.path.join(manifest::NAME))
+            && manifest.uid() != file.metadata()?.uid()
+        {
+            // Only root may do this. Other users share a store through its group.
+            let _ = fchown(&file, Some(manifest.uid()), Some(manifest.gid()));
+        }
+        Ok(file)
+    }
+}
+
+/// Whether a store has files of this name.
+fn is_own(name: &str) -> bool {
+    [LOCK_NAME, manifest::NAME, manifest::NEW_NAME].contains(&name) || manifest::is_segment(name)
 }
 
 /// Makes a folder and those above it, each durable in the one above.
@@ -145,18 +200,26 @@ impl Folder for Directory {
     }
 
     fn open(&self, name: &str) -> io::Result<fs::File> {
-        fs::OpenOptions::new().read(true).write(true).open(self.path.join(name))
+        fs::OpenOptions::new()
+            .read(true)
+            .write(!self.is_read_only)
+            .open(self.path.join(name))
     }
 
     fn create(&self, name: &str) -> io::Result<fs::File> {
-        let mut options = fs::OpenOptions::new();
-        options
-            .read(true)
-            .write(true)
-            .create(true)
-            .truncate(true)
-            .mode(FILE_MODE);
-        options.open(self.path.join(name))
+        match self.create_new(name) {
+            // A file that another user left is replaced. The first manifest stays: see `Directory::open`.
+            Err(error) if error.kind() == io::ErrorKind::AlreadyExists => {
+                if self.path.join(manifest::NAME).exists() {
+                    self.remove(name)?;
+                    return self.create_new(name);
+                }
+                let file = Folder::open(self, name)?;
+                file.set_len(0)?;
+                Ok(file)
+            }
+            result => result,
+        }
     }
 
     fn rename(&self, from: &str, to: &str) -> io::Result<()> {

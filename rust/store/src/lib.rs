@@ -8,7 +8,7 @@
 //!
 //! | file | what |
 //! |---|---|
-//! | `lock` | keeps a second process out |
+//! | `lock` | excludes other processes. It is created after the first `manifest.new`, so it is never the only file |
 //! | `manifest` | the segments of the log, in order. It is replaced as a whole |
 //! | `log-N` | a segment: records, one after the other |
 //!

@@ -111,19 +111,17 @@ impl Manifest {
             offset: 0,
             what: what.into(),
         };
-        if !files.iter().any(|file| file == NAME) {
-            return match files.iter().find(|file| is_segment(file)) {
-                Some(file) => Err(damaged(&format!("it is missing, but there is {file}"))),
-                None => Ok(None),
-            };
+        let has = |name: &str| files.iter().any(|file| file == name);
+        if !has(NAME) {
+            let mut witness = files.iter().map(String::as_str).find(|file| is_segment(file));
+            if witness.is_none() && has(NEW_NAME) {
+                // The first manifest of a store names nothing. A crash may leave any part of it.
+                let left = content(folder, NEW_NAME)?.and_then(|bytes| Manifest::decode(&bytes).ok()?);
+                witness = left.filter(|left| !left.segments.is_empty()).map(|_| NEW_NAME);
+            }
+            return witness.map_or(Ok(None), |file| Err(missing(folder, file)));
         }
-        let file = folder.open(NAME).map_err(Error::io("open", path.clone()))?;
-        let bytes = file.bytes().map_err(Error::io("read", path.clone()))?;
-        if bytes > BYTES_MAX {
-            return Err(damaged("it is longer than any manifest"));
-        }
-        let mut buffer = vec![0; bytes as usize];
-        file.read_at(0, &mut buffer).map_err(Error::io("read", path.clone()))?;
+        let buffer = content(folder, NAME)?.ok_or_else(|| damaged("it is longer than any manifest"))?;
         match Manifest::decode(&buffer) {
             Ok(Some(manifest)) => Ok(Some(manifest)),
             Ok(None) => Err(damaged("it is not as it was written")),
@@ -142,6 +140,28 @@ impl Manifest {
         written.map_err(Error::io("write", path.clone()))?;
         folder.rename(NEW_NAME, NAME).map_err(Error::io("rename", path))?;
         rules::sync_folder(folder).map_err(Error::io("sync", folder.name()))
+    }
+}
+
+/// Reads a manifest's file, unless it is too long to be one.
+fn content(folder: &impl Folder, name: &str) -> Result<Option<Vec<u8>>, Error> {
+    let path = path(folder, name);
+    let file = folder.open(name).map_err(Error::io("open", path.clone()))?;
+    let bytes = file.bytes().map_err(Error::io("read", path.clone()))?;
+    if bytes > BYTES_MAX {
+        return Ok(None);
+    }
+    let mut buffer = vec![0; bytes as usize];
+    file.read_at(0, &mut buffer).map_err(Error::io("read", path))?;
+    Ok(Some(buffer))
+}
+
+/// The error for a missing manifest, where the file `witness` shows that there was a store.
+pub(crate) fn missing(folder: &impl Folder, witness: &str) -> Error {
+    Error::Damaged {
+        file: path(folder, NAME),
+        offset: 0,
+        what: format!("it is missing, but there is {witness}"),
     }
 }
 

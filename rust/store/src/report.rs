@@ -6,11 +6,10 @@ use std::path::Path;
 use pontoon_core::{HardState, Index, Term};
 
 use crate::error::Error;
-use crate::files::{Directory, Folder};
+use crate::files::Folder;
 use crate::group::Group;
-use crate::manifest::Manifest;
 use crate::recovery;
-use crate::store::not_opened;
+use crate::store::open_to_read;
 
 /// What [`check`] found. Its text has a line for each group.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -44,14 +43,13 @@ pub struct GroupReport {
     pub bytes: u64,
 }
 
-/// Checks every record of the store in a folder, and tells what is in it. Changes nothing.
+/// Checks every record of the store in a folder, and reports its content. It changes nothing and
+/// needs no write access.
 ///
 /// # Errors
 /// As for [`Store::open`](crate::Store::open).
 pub fn check(folder: impl AsRef<Path>) -> Result<Report, Error> {
-    let folder = folder.as_ref();
-    let directory = Directory::open_existing(folder).map_err(not_opened(folder))?;
-    let manifest = Manifest::read(&directory)?.unwrap_or_default();
+    let (directory, manifest) = open_to_read(folder.as_ref())?;
     let log = recovery::read(&directory, &manifest)?;
     Ok(Report {
         folder: directory.name(),

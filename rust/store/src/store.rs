@@ -14,7 +14,7 @@ use crate::group::{Extent, Group, Place};
 use crate::manifest::{Manifest, SegmentAt, path};
 use crate::record::{HEAD_BYTES, Home, Part, RECORD_BYTES_MAX, seal};
 use crate::{recovery, rules};
-pub(crate) use open::not_opened;
+pub(crate) use open::open_to_read;
 
 /// Whole pages are written, so that the system need not read them first.
 const PAGE_BYTES: u64 = 4096;

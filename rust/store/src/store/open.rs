@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::{Options, PAGE_BYTES, STEP_BYTES, Segment, Store};
 use crate::error::Error;
-use crate::files::{Directory, File, Folder};
+use crate::files::{Directory, File, Folder, LOCK_NAME};
 use crate::format::Format;
 use crate::manifest::{self, Manifest, path};
 use crate::recovery::{self, Log};
@@ -20,18 +20,18 @@ impl Store {
     /// [`Error::Locked`], [`Error::Damaged`], [`Error::Version`], [`Error::Io`].
     pub fn open(folder: impl AsRef<Path>, options: Options) -> Result<Store, Error> {
         let folder = folder.as_ref();
-        Store::open_in(Directory::open(folder).map_err(not_opened(folder))?, options)
+        let directory = Directory::open(folder).map_err(not_opened(folder))?;
+        read_manifest(&directory)?;
+        Store::open_in(directory, options)
     }
 
     /// Opens an existing store of any format for [`load`](Store::load). No file changes, and
-    /// every write is an [`Error::Refused`].
+    /// every write is an [`Error::Refused`]. It needs no write access, and excludes only writers.
     ///
     /// # Errors
     /// As for [`Store::open`].
     pub fn open_read_only(folder: impl AsRef<Path>) -> Result<Store, Error> {
-        let folder = folder.as_ref();
-        let directory = Directory::open_existing(folder).map_err(not_opened(folder))?;
-        let manifest = Manifest::read(&directory)?.unwrap_or_default();
+        let (directory, manifest) = open_to_read(folder.as_ref())?;
         let log = recovery::read(&directory, &manifest)?;
         Ok(Store {
             is_read_only: true,
@@ -40,8 +40,26 @@ impl Store {
     }
 }
 
+/// Opens a directory that has a store, without write access.
+pub(crate) fn open_to_read(path: &Path) -> Result<(Directory, Manifest), Error> {
+    let directory = Directory::open_read_only(path).map_err(not_opened(path))?;
+    let manifest = read_manifest(&directory)?.ok_or_else(|| not_opened(path)(io::Error::other("it has no store")))?;
+    Ok((directory, manifest))
+}
+
+/// Like [`Manifest::read`], but also rejects a directory in which only the lock file is left.
+fn read_manifest(directory: &Directory) -> Result<Option<Manifest>, Error> {
+    let manifest = Manifest::read(directory)?;
+    let files = directory.files().map_err(Error::io("list", directory.name()))?;
+    let has = |name: &str| files.iter().any(|file| file == name);
+    if manifest.is_none() && has(LOCK_NAME) && !has(manifest::NEW_NAME) {
+        return Err(manifest::missing(directory, "a lock file"));
+    }
+    Ok(manifest)
+}
+
 /// Explains why a directory cannot be opened.
-pub(crate) fn not_opened(folder: &Path) -> impl FnOnce(io::Error) -> Error {
+fn not_opened(folder: &Path) -> impl FnOnce(io::Error) -> Error {
     let folder = folder.display().to_string();
     |error| match error.kind() {
         io::ErrorKind::WouldBlock => Error::Locked { folder },

@@ -2,10 +2,10 @@
 
 use std::collections::BTreeMap;
 use std::fs::{self, Permissions};
-use std::os::unix::fs::PermissionsExt;
+use std::os::unix::fs::{MetadataExt, PermissionsExt, chown};
 use std::path::{Path, PathBuf};
 
-use pontoon_store::{Batch, Error, Store, check};
+use pontoon_store::{Batch, Directory, Error, Store, check};
 
 use crate::fixtures::{expected, files};
 use crate::kit::*;
@@ -89,5 +89,85 @@ fn reading_and_checking_do_not_migrate() {
     assert!(matches!(Store::open(&directory, SMALL), Err(Error::Locked { .. })));
     store.close().unwrap();
     assert!(content(&directory) == before, "the files have changed");
+    fs::remove_dir_all(directory).unwrap();
+}
+
+#[test]
+fn readers_share_a_store_and_need_no_lock_file() {
+    let directory = old_store("readers");
+    let reader = Store::open_read_only(&directory).unwrap();
+    assert_eq!(check(&directory).unwrap().groups.len(), 3);
+    drop(reader);
+    fs::remove_file(directory.join("lock")).unwrap();
+    let before = content(&directory);
+    assert_eq!(check(&directory).unwrap().groups.len(), 3);
+    assert!(content(&directory) == before, "the files have changed");
+    fs::remove_dir_all(directory).unwrap();
+}
+
+#[test]
+fn no_subset_of_the_files_is_taken_for_an_empty_or_shorter_store() {
+    let mut all = files("v2-closed");
+    // A crash before the rename leaves a second manifest.
+    all.extend([
+        ("lock".into(), vec![]),
+        ("manifest.new".into(), all["manifest"].clone()),
+    ]);
+    let mut complete = 0;
+    for subset in 1..1u32 << all.len() {
+        let directory = scratch("subset");
+        fs::create_dir(&directory).unwrap();
+        for (_, (name, bytes)) in all.iter().enumerate().filter(|(at, _)| subset >> at & 1 == 1) {
+            fs::write(directory.join(name), bytes).unwrap();
+        }
+        let (before, checked) = (content(&directory), check(&directory));
+        match Store::open(&directory, SMALL) {
+            Ok(store) => {
+                assert!(checked.is_ok(), "{:?}: {checked:?}", before.keys());
+                for (group, state) in expected().0 {
+                    assert!(store.load(group) == Ok(state), "{:?}", before.keys());
+                }
+                complete += 1;
+            }
+            Err(error) => {
+                assert!(matches!(error, Error::Damaged { .. }), "{:?}: {error}", before.keys());
+                assert_eq!(checked, Err(error));
+                let after = content(&directory);
+                assert!(before.iter().all(|(path, (_, bytes))| after[path].1 == *bytes));
+                assert!(Store::open(&directory, SMALL).is_err(), "{:?} again", before.keys());
+            }
+        }
+        fs::remove_dir_all(directory).unwrap();
+    }
+    assert!(complete >= 4, "the lock and the second manifest hold no data");
+}
+
+#[test]
+fn a_store_whose_creation_was_interrupted_opens() {
+    let directory = scratch("interrupted");
+    drop(Directory::open(&directory).unwrap());
+    assert!(matches!(check(&directory), Err(Error::Io { .. })));
+    Store::open(&directory, SMALL).unwrap().close().unwrap();
+    assert_eq!(check(&directory).unwrap().last_record, 0);
+    fs::remove_dir_all(directory).unwrap();
+}
+
+/// Only root can give the store to another user. Others check that their files stay theirs.
+#[test]
+fn new_files_get_the_owner_of_the_store() {
+    let directory = old_store("owner");
+    let owner = |path: &Path| fs::metadata(path).map(|found| (found.uid(), found.gid())).unwrap();
+    fs::remove_file(directory.join("lock")).unwrap();
+    for path in content(&directory).keys() {
+        let _ = chown(path, Some(4321), Some(8765));
+    }
+    let before = owner(&directory.join("manifest"));
+    fs::write(directory.join("manifest.new"), "left by a crash").unwrap();
+    let mut store = Store::open(&directory, SMALL).unwrap();
+    store.save(&mut change()).unwrap();
+    store.close().unwrap();
+    for path in content(&directory).keys() {
+        assert_eq!(owner(path), before, "{path:?}");
+    }
     fs::remove_dir_all(directory).unwrap();
 }

@@ -128,7 +128,7 @@ fn an_error_says_where_and_what_to_do() {
         text.starts_with("disk/log-1 is damaged at byte 648: record 2 is "),
         "{text}"
     );
-    assert!(text.contains("Restore the whole folder"), "{text}");
+    assert!(text.contains("Keep this directory"), "{text}");
 }
 
 #[test]
