@@ -90,6 +90,7 @@ type RunRecord struct {
 	Finding string   `json:"finding,omitempty"` // what the trace shows
 
 	Fallback string   `json:"fallback,omitempty"` // why this run was in real time although the clock is "virtual"
+	Unpaced  string   `json:"unpaced,omitempty"`  // why this run was repeated without labrun's charges, pacing and delays
 	Notes    []string `json:"notes,omitempty"`    // warnings about virtual time
 
 	Seed     uint64 `json:"seed,omitempty"`
@@ -143,7 +144,7 @@ func (r *Run) record() RunRecord {
 		Test: r.Test, Pass: r.Pass, Verdict: r.Verdict, How: r.how, Wall: r.Wall.Seconds(), CPU: r.CPU.Seconds(),
 		Late: max(r.Load.Runner.Worst, r.Probe.Worst).Seconds(), Reason: r.Failure.Text, Blame: r.Blame,
 		Log: absolute(r.Log), Trace: absolute(r.Trace), Page: absolute(r.Page), Finding: r.Finding,
-		Fallback: r.Fallback, Notes: r.Notes, Seed: r.Seed, Diverged: r.Diverged,
+		Fallback: r.Fallback, Unpaced: r.Unpaced, Notes: r.Notes, Seed: r.Seed, Diverged: r.Diverged,
 	}
 	if r.Failed() || r.Finding != "" {
 		rec.Repeat = r.Repeat
