@@ -17,6 +17,8 @@ import (
 	"path/filepath"
 	"syscall"
 	"time"
+
+	"pontoon.dev/go-shim/internal/textfile"
 )
 
 // Authority signs the certificates of a cluster's servers. Whoever has its key can add
@@ -43,7 +45,7 @@ func OpenAuthority(folder, cluster string) (*Authority, error) {
 		}
 		return a, nil
 	}
-	pair, err := tls.LoadX509KeyPair(certificate, key)
+	pair, err := textfile.ReadKeyPair(certificate, key)
 	if err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
@@ -105,7 +107,7 @@ func (a *Authority) WriteServer(folder string, id uint64) error {
 
 // isIn reports whether a PEM file contains the authority's certificate.
 func (a *Authority) isIn(path string) bool {
-	content, _ := os.ReadFile(path)
+	content, _ := textfile.ReadPEM(path)
 	for block, rest := pem.Decode(content); block != nil; block, rest = pem.Decode(rest) {
 		if bytes.Equal(block.Bytes, a.certificate.Raw) {
 			return true
@@ -164,18 +166,13 @@ func renameToNew(from, to string) error {
 // LoadTLS reads a server's certificate, its key and its authority's certificate from a
 // folder, for Options.TLS.
 func LoadTLS(folder string) (*tls.Config, error) {
-	own, err := tls.LoadX509KeyPair(filepath.Join(folder, "server.crt"), filepath.Join(folder, "server.key"))
+	own, err := textfile.ReadKeyPair(filepath.Join(folder, "server.crt"), filepath.Join(folder, "server.key"))
 	if err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
-	file := filepath.Join(folder, "authority.crt")
-	authority, err := os.ReadFile(file)
+	pool, err := textfile.ReadAuthorities(filepath.Join(folder, "authority.crt"))
 	if err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
-	}
-	pool := x509.NewCertPool()
-	if !pool.AppendCertsFromPEM(authority) {
-		return nil, fmt.Errorf("transport: %s has no certificate", file)
 	}
 	return &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: pool}, nil
 }
