@@ -1,11 +1,18 @@
+//go:build go1.25
+
+//go:debug asynctimerchan=0
+
 package main
 
 import (
 	"context"
+	"fmt"
+	"math/rand/v2"
 	"path/filepath"
 	"testing"
 
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
 )
@@ -65,4 +72,16 @@ func TestDocumentedCodeCommits(t *testing.T) {
 	if result.Value != "x = 1" {
 		t.Errorf("Propose returned %q, want the command", result.Value)
 	}
+}
+
+// docs/service.md shows this test.
+func TestWordsSurviveAnHourOfFaults(t *testing.T) {
+	rafttest.Check(t, rafttest.Spec[*words]{
+		New: func(*raft.Node) *words { return &words{} },
+		Command: func(random *rand.Rand) []byte {
+			word := fmt.Sprint("word", random.IntN(20))
+			meaning := []byte{byte(random.Uint32()), byte(random.Uint32())} // not always UTF-8
+			return fmt.Appendf(nil, "%q=%q", word, meaning)
+		},
+	})
 }

@@ -1,0 +1,234 @@
+//go:build go1.25
+
+package rafttest
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// Spec describes an FSM of type F to Check. New and Command are required.
+type Spec[F raft.FSM] struct {
+	// New returns an empty FSM for a node that has not called it yet. If the FSM is a raft.Saver,
+	// the node gets a SnapshotDir. To find that out, Check first calls New once for an idle node.
+	New func(node *raft.Node) F
+	// Command returns a random command. Few distinct keys make commands meet.
+	Command func(random *rand.Rand) []byte
+
+	// State returns the part of an FSM that must be equal on all replicas. The default is the whole
+	// FSM, so set it if the FSM has fields of its own, such as a cache, a counter of restores or a
+	// tree whose shape a restore changes. It is called between two calls of the FSM.
+	//
+	// States and the results of Apply are compared by content, unexported fields included. The order
+	// of a map or sync.Map does not matter, a nil map or slice equals an empty one, times are
+	// compared as instants and errors by their text. Functions, channels, locks, loggers and nodes
+	// are ignored.
+	State func(fsm F) any
+	// Snapshot returns the data for Node.Snapshot. Check then takes snapshots between two calls of
+	// Apply. Leave it nil for a raft.Saver, and for an FSM that calls Node.Snapshot itself.
+	Snapshot func(fsm F) []byte
+	// Submit sends a command through the leader's FSM, for a service that wraps its commands, as
+	// package rsm does. It must return when ctx is done. The default is Node.Propose.
+	Submit func(ctx context.Context, fsm F, command []byte) error
+
+	// Servers is the size of the cluster. The default is 3.
+	Servers int
+	// Duration is the virtual time with faults. The default is an hour, with about 8,000 commands.
+	Duration time.Duration
+	// Config is each node's configuration. Check sets ID, Voters, Seed, Logger and SnapshotDir, and
+	// a small SnapshotBytes if that is 0.
+	Config raft.Config
+}
+
+// Check runs random commands on a cluster of FSMs while it crashes servers, partitions them, loses,
+// duplicates and delays messages, and slows and fails storage. At the end it restarts all servers.
+// It fails the test, with the first index and command at which that shows, if:
+//
+//   - two replicas return different results, or have different states, after the same command
+//   - a snapshot restores another state than the one at its index, or cannot be saved or restored
+//   - a node stops without a storage fault, or the cluster does not commit once the faults end
+//
+// It does not know what the right result of a command is, and it does not change the members.
+// States are compared after every command while their text is below 2 KiB. Larger ones are compared
+// at snapshots and at intervals; after a difference Check runs the seed again to find the command.
+func Check[F raft.FSM](t *testing.T, spec Spec[F]) {
+	t.Helper()
+	seed := drawSeed(t)
+	t.Log(replayHint(t, seed))
+	if err := check(t, spec, seed); err != nil {
+		t.Fatal("rafttest:", err)
+	}
+}
+
+func check[F raft.FSM](t *testing.T, spec Spec[F], seed uint64) error {
+	t.Helper()
+	spec.Servers, spec.Duration = cmp.Or(spec.Servers, 3), cmp.Or(spec.Duration, time.Hour)
+	switch {
+	case spec.New == nil || spec.Command == nil:
+		return errors.New("set Spec.New and Spec.Command")
+	case spec.Servers < 0 || spec.Duration < 0:
+		return fmt.Errorf("Spec.Servers (%d) and Spec.Duration (%v) must not be negative", spec.Servers, spec.Duration)
+	case spec.Config.WholeState || spec.Config.NoSnapshotRestoreOnStart:
+		return errors.New("Check provides the storage and restores its snapshots: leave Config.WholeState and Config.NoSnapshotRestoreOnStart false")
+	}
+	first := newHistory(0)
+	summary := runOnce(t, spec, seed, first)
+	if first.failure() == nil {
+		t.Log("rafttest:", summary)
+	} else if first.vagueUntil > 0 {
+		second := newHistory(first.vagueUntil)
+		if runOnce(t, spec, seed, second); second.failure() != nil && second.vagueUntil == 0 {
+			return second.failure()
+		}
+	}
+	return first.failure()
+}
+
+// trial is one run of Check.
+type trial[F raft.FSM] struct {
+	*Cluster
+	spec     Spec[F]
+	history  *history
+	dir      string // of the snapshot files; empty unless the FSM is a Saver
+	replicas map[uint64]*replica[F]
+	faults   *rand.Rand
+	commands *rand.Rand
+}
+
+func runOnce[F raft.FSM](t *testing.T, spec Spec[F], seed uint64, h *history) (summary string) {
+	run(t, spec.Servers, seed, func(c *Cluster) {
+		tr := &trial[F]{
+			Cluster: c, spec: spec, history: h, replicas: map[uint64]*replica[F]{},
+			faults: rand.New(rand.NewPCG(seed, 1)), commands: rand.New(rand.NewPCG(seed, 2)),
+		}
+		c.New = tr.newNode
+		if tr.isSaver() && spec.Snapshot == nil && spec.Config.Profile == raft.ProfileService {
+			tr.dir = c.TempDir()
+		}
+		c.StartAll()
+		faults := tr.disturb()
+		tr.finish()
+		summary = fmt.Sprintf("%d commands, %d faults and %d restored snapshots in %v", h.commandCount(), faults, h.restores.Load(), spec.Duration)
+	})
+	return summary
+}
+
+// isSaver asks an FSM, because F may be an interface.
+func (tr *trial[F]) isSaver() bool {
+	r := &replica[F]{spec: &tr.spec, ready: make(chan struct{})}
+	node, err := raft.New(raft.Config{Join: true}, r, &Storage{}, NewNetwork(0).Endpoint(0))
+	if err != nil {
+		tr.Fatal("rafttest:", err)
+	}
+	defer node.Close()
+	r.attach(node)
+	_, ok := any(r.fsm).(raft.Saver)
+	return ok
+}
+
+func (tr *trial[F]) newNode(given raft.Config) (*raft.Node, error) {
+	config := tr.spec.Config
+	config.ID, config.Voters, config.Seed, config.Logger, config.SnapshotDir = given.ID, given.Voters, given.Seed, given.Logger, ""
+	if tr.dir != "" {
+		config.SnapshotDir = filepath.Join(tr.dir, fmt.Sprint(config.ID))
+		config.SnapshotBytes = cmp.Or(config.SnapshotBytes, 2048+config.Seed%8192)
+	}
+	r := &replica[F]{spec: &tr.spec, history: tr.history, id: config.ID, ready: make(chan struct{}), snapshotInterval: 30 + int(config.Seed%100)}
+	node, err := raft.New(config, r, tr.Stores[config.ID], tr.Network.Endpoint(config.ID))
+	if err == nil {
+		tr.replicas[config.ID] = r
+		r.attach(node)
+	}
+	return node, err
+}
+
+// submit sends a command to the leader, if there is one, and does not wait.
+func (tr *trial[F]) submit(command []byte) {
+	leader := tr.leader()
+	if leader == nil {
+		return
+	}
+	fsm := tr.replicas[leader.State().ID].fsm
+	go func() {
+		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+		defer cancel()
+		var err error
+		if tr.spec.Submit != nil {
+			err = tr.spec.Submit(ctx, fsm, command)
+		} else {
+			_, err = leader.Propose(ctx, command)
+		}
+		if err != nil {
+			tr.history.lastRejection.Store(&err) // expected during faults
+		}
+	}()
+}
+
+// finish ends the faults, and lets every server apply the whole log, restart and apply it again.
+func (tr *trial[F]) finish() {
+	tr.heal()
+	for round := 0; round < 2 && tr.history.failure() == nil; round++ {
+		before := tr.history.commandCount()
+		isDone := func() bool {
+			if tr.history.commandCount() == before {
+				return false
+			}
+			for _, r := range tr.replicas {
+				if r.applied.Load() < tr.history.lastIndex() {
+					return false
+				}
+			}
+			return true
+		}
+		for attempt := 0; tr.history.failure() == nil && !await(time.Second, isDone); attempt++ {
+			if tr.checkNodes(); attempt == 300 {
+				tr.history.fail(fmt.Errorf("five minutes after the last fault, not every server has applied a new command%s", tr.describeNodes()))
+			}
+			if tr.history.commandCount() == before {
+				tr.submit(tr.spec.Command(tr.commands))
+			}
+		}
+		if round == 0 && tr.history.failure() == nil {
+			tr.snapshotOne()
+			tr.StartAll()
+		}
+	}
+}
+
+// snapshotOne makes sure that even a short run restores a snapshot file.
+func (tr *trial[F]) snapshotOne() {
+	if tr.dir != "" {
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		tr.Nodes[1].TakeSnapshot(ctx) // the replica reports a failure
+	}
+}
+
+// checkNodes restarts the nodes that a storage fault has stopped. No other node may stop.
+func (tr *trial[F]) checkNodes() {
+	for id, node := range tr.Nodes {
+		if err := node.Err(); errors.Is(err, errInjected) {
+			tr.Start(id)
+		} else if err != nil {
+			tr.history.fail(fmt.Errorf("server %d has stopped: %w", id, err))
+		}
+	}
+}
+
+func (tr *trial[F]) describeNodes() (text string) {
+	for _, id := range tr.Voters {
+		text += fmt.Sprintf("\n\tserver %d: applied index %d, health: %v", id, tr.replicas[id].applied.Load(), tr.Nodes[id].Health())
+	}
+	if err := tr.history.lastRejection.Load(); err != nil {
+		text += fmt.Sprint("\n\tthe last command that failed: ", *err)
+	}
+	return text
+}
