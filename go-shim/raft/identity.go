@@ -28,8 +28,8 @@ type Identity struct {
 	Storage uint64
 	// Cluster is drawn at random by the first leader. It is 0 until the members have stored it.
 	Cluster uint64
-	// Untrusted are the servers that have a new storage and do not count in a majority yet,
-	// in ascending order. This server may be one of them.
+	// Untrusted are the servers that have a new or rolled-back storage and do not count in a
+	// majority yet, in ascending order. This server may be one of them.
 	Untrusted []uint64
 }
 
@@ -55,9 +55,12 @@ func (r *replica) updateIdentity() {
 			r.logLater(slog.LevelError, "raft: rejected a server of another cluster", "reason", conflict)
 		}
 	}
+	for _, server := range now.RolledBack {
+		r.logLater(slog.LevelWarn, "raft: a follower lost entries that it had acknowledged: its storage was rolled back, or does not make writes durable", "server", server)
+	}
 	for _, server := range now.Untrusted {
 		if !slices.Contains(before.Untrusted, server) {
-			r.logLater(slog.LevelWarn, "raft: a server has a new storage and does not count until a leader admits it", "server", server)
+			r.logLater(slog.LevelWarn, "raft: a server has a new or rolled-back storage and does not count until a leader admits it", "server", server)
 		}
 	}
 	if now.IsRejected {

@@ -12,14 +12,37 @@ import (
 // in its storage. It is the last resort after a majority of the storages is lost for good. Start
 // the server with the same config afterwards, and add new servers with new IDs.
 //
+// It works on every storage that has an entry of a cluster, whatever its members are: the server
+// may be a learner, removed, or not yet added or admitted. With Config.Voters it stays the only
+// member; Backup and Restore turn it into a cluster that can grow.
+//
 // Commands that were acknowledged without this server are lost, and commands in its log that were
 // never acknowledged take effect. The new cluster has a new ID, so it rejects the old servers. If a
 // majority of them still runs, the old cluster goes on separately.
 //
+// The server keeps the last address that its storage has for it. For a copy of a storage that
+// address leads to the original, so use RecoverAt.
+//
 // The storage changes in one Save. After an ErrConfig, ErrIdentity or ErrMembers it is unchanged.
 func Recover(config Config, storage Storage) error {
-	if len(config.Voters) > 0 || config.Profile != ProfileService {
-		return fmt.Errorf("%w: Recover changes the members, so the cluster must come from Bootstrap and not from Config.Voters", ErrConfig)
+	return recoverStorage(config, storage, func(stored *Stored) book {
+		if address := lastAddress(stored, config.ID); address != "" {
+			return book{config.ID: address}
+		}
+		return nil
+	})
+}
+
+// RecoverAt is Recover for a server that runs at address from now on. The new cluster keeps no
+// address of the old one. If address is empty the server has none: give it one with AddServer
+// before other servers join.
+func RecoverAt(config Config, storage Storage, address string) error {
+	return recoverStorage(config, storage, func(*Stored) book { return book{config.ID: address} })
+}
+
+func recoverStorage(config Config, storage Storage, addresses func(*Stored) book) error {
+	if config.Profile != ProfileService {
+		return fmt.Errorf("%w: Recover needs ProfileService", ErrConfig)
 	}
 	c, err := config.core()
 	if err != nil {
@@ -29,12 +52,15 @@ func Recover(config Config, storage Storage) error {
 	if err != nil {
 		return fmt.Errorf("raft: loading from storage: %w", err)
 	}
+	if len(config.Voters) > 0 && isBootstrapped(&stored) {
+		return fmt.Errorf("%w: the storage comes from Bootstrap, so Config.Voters must be empty", ErrConfig)
+	}
 	machine, err := core.Make(c, stored.core(), 0)
 	if err != nil {
 		return makeError(err)
 	}
 	defer machine.Free()
-	if _, err := machine.Recover(0, rand.Uint64()|1); errors.Is(err, core.ErrMembers) {
+	if _, err := machine.Recover(0, rand.Uint64()|1, addresses(&stored).encode()); errors.Is(err, core.ErrMembers) {
 		return fmt.Errorf("%w: server %d: %w", ErrMembers, config.ID, err)
 	} else if err != nil {
 		return fmt.Errorf("raft: %w", err)
@@ -47,4 +73,31 @@ func Recover(config Config, storage Storage) error {
 		return fmt.Errorf("%w: %w", ErrStorage, err)
 	}
 	return nil
+}
+
+// isBootstrapped reports whether the log starts with the entry that names the initial members.
+func isBootstrapped(stored *Stored) bool {
+	if stored.Snapshot.Index > 0 || len(stored.Entries) == 0 || !stored.Entries[0].Change {
+		return false
+	}
+	change, err := core.DecodeChange(stored.Entries[0].Data)
+	return err == nil && change.Transition != core.Carrier
+}
+
+// lastAddress returns the latest address of a server in a storage, even if the server was removed
+// after that. It is empty if there is none.
+func lastAddress(stored *Stored, id uint64) string {
+	addresses := book{}
+	if known, _, err := unwrap(stored.Snapshot.Data); err == nil {
+		addresses = known
+	}
+	for _, entry := range stored.Entries {
+		if !entry.Change {
+			continue
+		}
+		if change, err := core.DecodeChange(entry.Data); err == nil && change.Transition != core.Carrier {
+			addresses.add(change.Context)
+		}
+	}
+	return addresses[id]
 }

@@ -6,7 +6,8 @@ import "pontoon.dev/go-shim/internal/core"
 // and one in memory.
 //
 // Neither method writes to what it is given, or keeps it, after it has returned. The
-// node calls one of them at a time, and holds no lock meanwhile.
+// node calls one of them at a time, and holds no lock meanwhile. It does not recover from a panic
+// in either: Save runs on the node's goroutines, so a panic there ends the process.
 type Storage interface {
 	// Load returns the result of all Saves so far: the zero Stored if there was none.
 	// New calls it once.
@@ -41,7 +42,8 @@ type Stored struct {
 	// Entries are the log after the snapshot. The first has Snapshot.Index + 1.
 	Entries []LogEntry
 	// CommitIndex is that of the last Change, or 0 if the Storage does not keep it. With
-	// it, entries up to there are applied at once.
+	// it, entries up to there are applied immediately. It is optional, because the node also
+	// stores with its identity which membership changes are committed.
 	CommitIndex uint64
 
 	// WholeState and WholeSnapshot are what the last Change had there. A Storage that

@@ -79,6 +79,8 @@ type methods interface {
 	Reads() ([]Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *Snapshot) (Step, error)
 	Identity() (Identity, error)
-	Recover(nowMS, clusterID uint64) (Step, error)
+	Probe(to uint64) ([]byte, error)
+	CheckProbe(to uint64, reply []byte) (Probed, error)
+	Recover(nowMS, clusterID uint64, context []byte) (Step, error)
 	Free()
 }

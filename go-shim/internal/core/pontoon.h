@@ -675,8 +675,8 @@ typedef struct PontoonIdentity {
     uint32_t is_waiting;
     // 1 if a majority of the node's voters belongs to another cluster. Stop the node.
     uint32_t is_rejected;
-    // Servers that have a new storage and do not count in a majority yet, in ascending
-    // order. This server may be one of them.
+    // Servers that have a new or rolled-back storage and do not count in a majority yet, in
+    // ascending order. This server may be one of them.
     const uint64_t *untrusted;
     // Number of such servers.
     size_t untrusted_len;
@@ -684,6 +684,22 @@ typedef struct PontoonIdentity {
     // contact with. It names both sides.
     struct PontoonBytes conflicts;
 } PontoonIdentity;
+
+// What a node with an identity knows about storages that lost data.
+typedef struct PontoonLosses {
+    // sizeof(PontoonLosses).
+    size_t struct_size;
+    // 1 if so many voters have lost their storage that no leader can be elected, even with
+    // all servers running. pontoon_recover is the way out.
+    uint32_t needs_recovery;
+    // 0.
+    uint32_t reserved;
+    // Followers that have lost entries after acknowledging them to this leader, since the
+    // last pontoon_take_losses.
+    const uint64_t *rolled_back;
+    // Number of such servers.
+    size_t rolled_back_len;
+} PontoonLosses;
 
 // A store's handle. It is never 0, and never used again after pontoon_store_close.
 typedef uint64_t PontoonStore;
@@ -1082,7 +1098,11 @@ PontoonStatus pontoon_set_members(PontoonNode node,
 // yet. Storage needs no change: it keeps the identity in entries of kind
 // PONTOON_ENTRY_CHANGE whose first byte is 3. Such an entry stands in place of a new entry,
 // or after the last one, and pontoon_apply never returns it. The node works with nodes of
-// pontoon_make, so a cluster can switch one server at a time. A server cannot switch back.
+// pontoon_make, so a cluster can switch one server at a time. A server cannot switch back,
+// and no node of pontoon_make can join once the cluster has its ID.
+//
+// A replaced storage may be bootstrapped with other members than the initial ones. The node
+// then discards that entry, and pontoon_apply returns index 1 again with the cluster's.
 //
 // Errors: those of pontoon_make, UNKNOWN_PEER (the storage belongs to another server).
 PONTOON_MUST_USE
@@ -1102,17 +1122,62 @@ PONTOON_MUST_USE
 PontoonStatus pontoon_get_identity(PontoonNode node,
                                    struct PontoonIdentity *identity);
 
+// Describes storages that lost data. Call it with pontoon_get_identity. What `*losses` points to
+// is valid until the next pontoon_take_losses or pontoon_free.
+//
+// Errors: the usual, NULL, STRUCT_SIZE.
+PONTOON_MUST_USE PontoonStatus pontoon_take_losses(PontoonNode node, struct PontoonLosses *losses);
+
+// Writes a request that finds out which server replies at an address. It changes nothing at its
+// receiver, and every version of the service profile replies to it. `to` may be this server.
+// Pass the reply to pontoon_check_probe, not to pontoon_receive.
+//
+// At most `len` bytes are written, and `*needed` is the request's length, which is below 64.
+//
+// Errors: the usual, NULL.
+PONTOON_MUST_USE
+PontoonStatus pontoon_probe(PontoonNode node,
+                            uint64_t to,
+                            uint8_t *buffer,
+                            size_t len,
+                            size_t *needed);
+
+// Checks that the reply to pontoon_probe is from server `to` of this cluster, or from one that
+// can join it. `*is_new` is 1 if that server counts only after a leader has admitted its
+// storage, and otherwise 0. Nothing changes.
+//
+// Errors: the usual, NULL, DECODE, VERSION, TOO_LARGE, UNKNOWN_PEER (another server replied;
+// pontoon_last_error says which).
+PONTOON_MUST_USE
+PontoonStatus pontoon_check_probe(PontoonNode node,
+                                  uint64_t to,
+                                  const uint8_t *data,
+                                  size_t len,
+                                  uint32_t *is_new);
+
 // Makes this server the only member of a new cluster, which starts with its whole log. It is
 // the last resort after a majority of the storages is lost: committed entries that this server
 // lacks are lost, and its uncommitted entries take effect. The next batch of work stores the
 // result. Draw `cluster_id` at random, and not 0. The old servers are rejected from then on.
 //
-// Errors: the usual, STRUCT_SIZE, MEMBERS (the node has no identity, or is not a member).
+// Errors: the usual, STRUCT_SIZE, MEMBERS (the node has no identity, or no entry of a cluster).
 PONTOON_MUST_USE
 PontoonStatus pontoon_recover(PontoonNode node,
                               uint64_t now_ms,
                               uint64_t cluster_id,
                               struct PontoonStep *step);
+
+// Like pontoon_recover. The last change, which names only this server, has these bytes as its
+// context, for instance the server's new address.
+//
+// Errors: those of pontoon_recover, NULL, TOO_LARGE.
+PONTOON_MUST_USE
+PontoonStatus pontoon_recover_with_context(PontoonNode node,
+                                           uint64_t now_ms,
+                                           uint64_t cluster_id,
+                                           const uint8_t *context,
+                                           size_t len,
+                                           struct PontoonStep *step);
 
 // Opens the store in a folder, which is made if it is not there. One process can have it
 // open, once. What a crash left unfinished is removed; if anything else is not as it was

@@ -33,8 +33,19 @@ type Identity struct {
 	Storage, Cluster      uint64
 	IsWaiting, IsRejected bool
 	Untrusted             []uint64
-	Conflicts             string // one line each
+	Conflicts             string   // one line each
+	NeedsRecovery         bool     // too many voters have lost their storage to elect a leader
+	RolledBack            []uint64 // followers that lost acknowledged entries, since the last call
 }
+
+// Probed is the server that replied to a probe.
+type Probed int
+
+// The results of CheckProbe.
+const (
+	ProbedKnown      Probed = iota + 1 // it would count in a majority
+	ProbedNewStorage                   // it counts only after a leader has admitted it
+)
 
 // AtOnce is the Config.CoalesceMS that holds nothing back.
 const AtOnce = ^uint64(0)

@@ -104,6 +104,13 @@ mutants! {
     DropsLogTail = "drops-log-tail", "rule 70: a snapshot compacts the tail that should stay behind it";
     EarlyEntriesUnwritten = "early-entries-unwritten", "rule 71: entries that were sent during a write are not written until the next heartbeat";
     IgnoresInflightBytes = "ignores-inflight-bytes", "rule 72: entries are sent beyond the limit of bytes in flight";
+    CommitWithoutTerm = "commit-without-term", "rule 73: a server learns a commit index from a PreVote and keeps its old term";
+    SnapshotHidesHistory = "snapshot-hides-history", "rule 74: a snapshot replaces a committed log that contradicts it";
+    ForgetsCommittedChange = "forgets-committed-change", "rule 75: a storage without a commit index forgets that a change is committed";
+    RolledBackCounts = "rolled-back-counts", "rule 76: a follower that lost acknowledged entries keeps counting";
+    KeepsOwnFirstEntry = "keeps-own-first-entry", "rule 77: a replaced storage keeps a first entry that names other members";
+    AdmitsOldVersion = "admits-old-version", "rule 78: a server without identity joins a cluster that has its ID";
+    RecoversOnlyMembers = "recovers-only-members", "rule 79: recovery rejects a server that its log does not name as a member";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -87,6 +87,7 @@ pub struct Restored {
     /// An index that was committed; 0 if storage does not keep one. No server needs it to
     /// be safe. Where members change, storage should keep it: the log alone does not tell
     /// that the last change is committed, and a server that restarts after it might wait
-    /// for votes of servers that have left.
+    /// for votes of servers that have left. A server [with an identity](crate::Raft::with_identity)
+    /// stores that itself, and needs none.
     pub commit_index: Index,
 }

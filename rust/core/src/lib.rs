@@ -63,7 +63,7 @@ pub use identity::{Conflict, Credentials, IdentityStatus, Label};
 pub use membership::{Change, Membership, Standing, Transition, seat};
 pub use message::*;
 pub use raft::{
-    NotLeader, PeerMode, PeerStatus, Proposal, Raft, ReadState, ReceiveError, Refused, SnapshotError, Status,
+    NotLeader, PeerMode, PeerStatus, Probed, Proposal, Raft, ReadState, ReceiveError, Refused, SnapshotError, Status,
 };
 pub use role::Role;
 pub use work::{Apply, LogDelta, Outgoing, Persist, Work};

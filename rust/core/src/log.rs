@@ -123,6 +123,11 @@ impl Log {
         self.changes.get(before).copied().filter(|index| *index <= to)
     }
 
+    /// Index of the last membership change up to `to`, if there is one.
+    pub(crate) fn last_change(&self, to: Index) -> Option<Index> {
+        self.changes.iter().copied().rfind(|index| *index <= to)
+    }
+
     /// The membership changes after `index`.
     pub(crate) fn changes_after(&self, index: Index) -> impl Iterator<Item = &Change> {
         let later = self.changes.iter().filter(move |at| **at > index);

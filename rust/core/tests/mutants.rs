@@ -32,6 +32,8 @@ mod learners;
 mod log_tail;
 #[path = "paper/long_lines.rs"]
 mod long_lines;
+#[path = "paper/lost_data.rs"]
+mod lost_data;
 #[path = "paper/members.rs"]
 mod members;
 #[path = "paper/persistence.rs"]
@@ -42,6 +44,8 @@ mod pipeline;
 mod prevote;
 #[path = "paper/reads.rs"]
 mod reads;
+#[path = "paper/recovery.rs"]
+mod recovery;
 #[path = "paper/replication.rs"]
 mod replication;
 #[path = "paper/request_vote.rs"]
@@ -145,6 +149,13 @@ const NOTICED: &[(&str, &str)] = &[
     ("admits-uncommitted", "identity::rule_67_admission_needs_a_majority_of_the_others"),
     ("bootstraps-again", "identity::rule_68_empty_servers_start_no_second_cluster"),
     ("serves-other-history", "identity::rule_69_a_server_that_contradicts_its_leader_stops"),
+    ("commit-without-term", "members::rule_73_a_commit_index_comes_with_its_term"),
+    ("snapshot-hides-history", "lost_data::rule_74_a_snapshot_does_not_replace_a_contradicting_log"),
+    ("forgets-committed-change", "lost_data::rule_75_the_last_voter_restarts_without_a_commit_index"),
+    ("rolled-back-counts", "lost_data::rule_76_a_rolled_back_follower_counts_only_after_admission"),
+    ("keeps-own-first-entry", "lost_data::rule_77_a_replaced_storage_may_name_later_members"),
+    ("admits-old-version", "lost_data::rule_78_a_late_server_without_identity_is_excluded"),
+    ("recovers-only-members", "recovery::rule_79_every_storage_can_be_recovered_during_and_after_a_change"),
 ];
 
 #[test]

@@ -1,5 +1,9 @@
 //! Bytes of messages and entries. The only module that names bincode.
 //!
+//! bincode is no longer maintained: 2.0.1 is its last usable release. A hand-written codec of
+//! the same bytes would replace it here, because other serde formats encode integers differently.
+//! The fixtures of messages and of the whole state would check that replacement.
+//!
 //! A message is one version byte, then the envelope. Decoding is limited, uses
 //! up its input exactly, and borrows from it, so that a hostile length costs
 //! nothing; encoding obeys the same limit, so that nothing is sent that cannot

@@ -41,6 +41,8 @@ pub(crate) struct Node {
     pub(crate) reads: Vec<PontoonRead>,
     /// The untrusted servers and the conflicts that pontoon_get_identity returned last.
     pub(crate) identity: (Vec<u64>, String),
+    /// The servers that pontoon_take_losses returned last.
+    pub(crate) rolled_back: Vec<u64>,
     /// Why the node is of no further use. Its views stay valid until it is freed.
     pub(crate) dead: Option<Failure>,
     /// Of the lab profile, where they never change.
@@ -65,6 +67,7 @@ impl Node {
             events: Events::default(),
             reads: Vec::new(),
             identity: Default::default(),
+            rolled_back: Vec::new(),
             drain: None,
             dead: None,
             voters,

@@ -41,7 +41,7 @@ macro_rules! sized {
 
 sized! {
     PontoonConfig PontoonStored PontoonStep PontoonStarted PontoonState PontoonWork PontoonApply PontoonCallbacks
-    PontoonEvents PontoonMessageInfo PontoonReads PontoonIdentity PontoonEarly
+    PontoonEvents PontoonMessageInfo PontoonReads PontoonIdentity PontoonLosses PontoonEarly
 }
 
 /// # Safety

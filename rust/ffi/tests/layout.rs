@@ -71,6 +71,7 @@ fn facts() -> Vec<Fact> {
         PontoonIdentity {
             struct_size, storage_id, cluster_id, is_waiting, is_rejected, untrusted, untrusted_len, conflicts
         }
+        PontoonLosses { struct_size, needs_recovery, reserved, rolled_back, rolled_back_len }
         PontoonCallbacks { struct_size, persist, send, apply }
     };
     let numbers: Vec<Fact> = numbers! {

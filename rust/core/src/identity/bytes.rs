@@ -6,8 +6,12 @@
 //! | 8 each | storage ID, origin, cluster ID, digest of the roster |
 //! | 4 | number of records, only if there is a roster |
 //! | 25 each | server ID, generation, storage ID, kind of record |
+//! | 25 each | the last server ID again, 0, one extra number, 0 |
+//!
+//! The extra numbers are the commit index, and then index and term of each of the [`Terms`]. They
+//! count as records. Version 0.1.1 merges them into the server's real record, which has no effect.
 
-use super::{Cluster, Credentials, Identity, Record, Roster};
+use super::{Cluster, Credentials, Identity, Record, Roster, Terms};
 use crate::digest;
 
 const BLANK: u8 = 1;
@@ -37,7 +41,12 @@ impl Credentials {
             to.extend_from_slice(&number.to_le_bytes());
         }
         if let Some(roster) = &self.roster {
-            roster.encode(to);
+            let mut extra = Vec::new();
+            if self.commit > 0 || !self.terms.0.is_empty() {
+                extra.push(self.commit);
+                extra.extend(self.terms.starts().flat_map(|(index, term)| [index, term]));
+            }
+            roster.encode(&extra, to);
         }
     }
 
@@ -58,14 +67,19 @@ impl Credentials {
             cluster: (flags & HAS_CLUSTER != 0).then_some(cluster),
             is_blank: flags & BLANK != 0,
         };
+        let mut extra = Vec::new();
         let roster = match flags & HAS_ROSTER {
             0 => None,
-            _ => Some(Roster::decode(from)?),
+            _ => Some(Roster::decode(from, &mut extra)?),
         };
+        let (commit, starts) = extra.split_first().unwrap_or((&0, &[]));
+        let starts = starts.as_chunks().0.iter().map(|[index, term]| (*index, *term));
         let credentials = Credentials {
             identity,
             digest,
             roster,
+            commit: *commit,
+            terms: Terms(starts.collect()),
         };
         Some((credentials, bytes))
     }
@@ -74,26 +88,27 @@ impl Credentials {
 impl Roster {
     pub(crate) fn digest(&self) -> u64 {
         let mut bytes = Vec::new();
-        self.encode(&mut bytes);
+        self.encode(&[], &mut bytes);
         digest(0, &bytes)
     }
 
-    fn encode(&self, to: &mut Vec<u8>) {
-        to.extend_from_slice(&(self.0.len() as u32).to_le_bytes());
-        for (server, (generation, record)) in &self.0 {
-            let (storage, kind) = match record {
-                Record::Unlabelled => (0, 0),
-                Record::Storage(storage) => (*storage, 1),
-                Record::Revoked => (0, 2),
-            };
-            for number in [*server, *generation, storage] {
-                to.extend_from_slice(&number.to_le_bytes());
-            }
+    fn encode(&self, extra: &[u64], to: &mut Vec<u8>) {
+        let records = self.0.iter().map(|(server, (generation, record))| match record {
+            Record::Unlabelled => ([*server, *generation, 0], 0),
+            Record::Storage(storage) => ([*server, *generation, *storage], 1),
+            Record::Revoked => ([*server, *generation, 0], 2),
+        });
+        let last = self.servers().last();
+        let extra = extra.iter().filter_map(|number| Some(([last?, 0, *number], 0)));
+        let records: Vec<([u64; 3], u8)> = records.chain(extra).collect();
+        to.extend_from_slice(&(records.len() as u32).to_le_bytes());
+        for (numbers, kind) in records {
+            to.extend(numbers.iter().flat_map(|number| number.to_le_bytes()));
             to.push(kind);
         }
     }
 
-    fn decode(from: &mut &[u8]) -> Option<Roster> {
+    fn decode(from: &mut &[u8], extra: &mut Vec<u64>) -> Option<Roster> {
         let mut roster = Roster::default();
         for _ in 0..u32::from_le_bytes(take(from)?) {
             let (server, generation, storage) = (number(from)?, number(from)?, number(from)?);
@@ -103,7 +118,10 @@ impl Roster {
                 [2] => Record::Revoked,
                 _ => return None,
             };
-            roster.add(server, generation, record);
+            match roster.get(server) {
+                None => roster.add(server, generation, record),
+                Some(_) => extra.push(storage),
+            }
         }
         Some(roster)
     }

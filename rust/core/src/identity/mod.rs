@@ -18,13 +18,15 @@ mod report;
 mod roster;
 mod state;
 pub(crate) mod stored;
+mod terms;
 
 pub use report::{Conflict, IdentityStatus};
 pub(crate) use roster::{Record, Roster};
 pub(crate) use state::{Identified, is_recent};
+pub(crate) use terms::Terms;
 
 use crate::entry::{Payload, Restored};
-use crate::{Change, Config, NodeId, Standing, digest};
+use crate::{Change, Config, Index, NodeId, Standing, digest};
 
 /// What a message says about the identity of its sender.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +48,10 @@ pub struct Credentials {
     pub(crate) digest: u64,
     /// The sender's roster, unless the receiver has reported the same digest.
     pub(crate) roster: Option<Roster>,
+    /// Only in storage: the index of the last committed membership change (rule 75).
+    pub(crate) commit: Index,
+    /// Only in storage and with a snapshot: the terms of the compacted entries.
+    pub(crate) terms: Terms,
 }
 
 /// The identity of one storage.
@@ -94,25 +100,39 @@ impl Identity {
         self.cluster.is_some() && self.cluster_id() == other.cluster_id()
     }
 
+    /// Whether the two storages were bootstrapped with different members, and have not joined
+    /// one cluster since.
+    pub(crate) fn has_other_origin(&self, other: &Identity) -> bool {
+        self.origin != 0 && other.origin != 0 && self.origin != other.origin && !self.is_same_cluster(other)
+    }
+
     /// Whether two storages cannot belong to one cluster (rule 65). `own_record` is what the
     /// other server's roster says about this one, and `other_record` is the reverse.
-    ///
-    /// A cluster finalizes its ID when all members that predate it have stored it. A log without
-    /// that ID therefore has a history of its own, unless it has followed the cluster unlabelled.
     pub(crate) fn is_foreign(
         &self,
         other: &Identity,
         own_record: Option<Record>,
         other_record: Option<Record>,
     ) -> bool {
-        if self.origin != 0 && other.origin != 0 && self.origin != other.origin {
-            return true;
-        }
-        let excludes = |cluster: &Identity, storage: &Identity, record| {
-            let has_own_history = storage.has_unlabelled_history() && record != Some(Record::Unlabelled);
-            cluster.is_final() && (storage.is_final() || has_own_history)
-        };
-        !self.is_same_cluster(other) && (excludes(self, other, other_record) || excludes(other, self, own_record))
+        let is_replacement =
+            self.takes_as_replacement(other, other_record) || other.takes_as_replacement(self, own_record);
+        let is_excluded = self.excludes(other, other_record) || other.excludes(self, own_record);
+        self.has_other_origin(other) && !is_replacement || is_excluded
+    }
+
+    /// Whether `other` replaces a storage that this cluster has on `record`. It may have been
+    /// bootstrapped with later members than the initial ones (rule 77).
+    fn takes_as_replacement(&self, other: &Identity, record: Option<Record>) -> bool {
+        self.is_final() && other.is_blank && record.is_some()
+    }
+
+    /// A cluster finalizes its ID when all members that predate it have stored it. A log without
+    /// that ID therefore has a history of its own, unless it has followed the cluster unlabelled,
+    /// or it is the storage on `record` in a delayed message.
+    fn excludes(&self, other: &Identity, record: Option<Record>) -> bool {
+        let is_member = record == Some(Record::Unlabelled) || record == Some(Record::Storage(other.storage));
+        let has_own_history = other.has_unlabelled_history() && !is_member;
+        self.is_final() && !self.is_same_cluster(other) && (other.is_final() || has_own_history)
     }
 
     /// Whether the log may hold entries that were committed without a cluster ID.

@@ -16,8 +16,8 @@ pub struct IdentityStatus {
     /// Servers whose storage this one has on record, in ascending order. It cannot tell when
     /// another server loses its storage.
     pub recorded: Vec<NodeId>,
-    /// Servers that have a new storage and do not count yet, in ascending order. This server
-    /// may be one of them.
+    /// Servers that have a new or rolled-back storage and do not count yet, in ascending order.
+    /// This server may be one of them.
     pub untrusted: Vec<NodeId>,
     /// This server's storage is empty and its cluster already exists, so it waits for a leader.
     pub is_waiting: bool,
@@ -50,7 +50,7 @@ impl fmt::Display for Conflict {
             describe(own),
             describe(other)
         )?;
-        if own.origin != 0 && other.origin != 0 && own.origin != other.origin {
+        if own.has_other_origin(other) {
             f.write_str(", and they were bootstrapped with different members")?;
         }
         Ok(())

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{Conflict, Credentials, Identity, Roster};
+use super::{Conflict, Credentials, Identity, Record, Roster, Terms};
 use crate::config::Config;
 use crate::{Index, NodeId};
 
@@ -18,7 +18,11 @@ pub(crate) struct Identified {
     pub(crate) own: Identity,
     pub(crate) roster: Roster,
     pub(crate) digest: u64,
-    /// Index of the stored entry that holds `own` and `roster`; `None` if they are not stored.
+    /// The terms of the entries in the snapshot.
+    pub(crate) terms: Terms,
+    /// The last committed membership change that was stored with the identity.
+    pub(crate) commit: Index,
+    /// Index of the stored entry that holds the fields above; `None` if they are not stored.
     pub(crate) carrier: Option<Index>,
     /// Whether they changed, so that a batch has to store them.
     pub(crate) is_dirty: bool,
@@ -26,6 +30,8 @@ pub(crate) struct Identified {
     pub(crate) contacts: BTreeMap<NodeId, Contact>,
     /// Servers that do not count, in ascending order.
     pub(crate) untrusted: Vec<NodeId>,
+    /// Followers that lost acknowledged entries, until the host takes them.
+    pub(crate) rolled_back: Vec<NodeId>,
     /// Another server has shown that the cluster already exists.
     pub(crate) knows_cluster: bool,
     /// Election timeouts since this server started.
@@ -56,6 +62,41 @@ impl Identified {
             identity: self.own,
             digest: self.digest,
             roster: with_roster.then(|| self.roster.clone()),
+            commit: 0,
+            terms: Terms::default(),
+        }
+    }
+
+    /// The credentials that go with a snapshot.
+    pub(crate) fn credentials_with_terms(&self) -> Credentials {
+        Credentials {
+            terms: self.terms.clone(),
+            ..self.credentials(true)
+        }
+    }
+
+    pub(crate) fn set_terms(&mut self, terms: Terms) {
+        self.is_dirty |= terms != self.terms;
+        self.terms = terms;
+    }
+
+    /// Whether a server counts in a quorum, given the identity that it has `shown` (rule 66).
+    pub(crate) fn is_trusted(&self, server: NodeId, shown: Option<Identity>) -> bool {
+        let is_blank = shown.is_some_and(|shown| shown.is_blank);
+        match self.roster.get(server) {
+            Some(Record::Storage(storage)) => shown.is_none_or(|shown| shown.storage == storage),
+            Some(Record::Revoked) => false,
+            Some(Record::Unlabelled) => !is_blank,
+            // An initial member that starts late, unless the cluster predates its roster.
+            None => !(is_blank && self.own.has_unlabelled_history()),
+        }
+    }
+
+    /// Whether a server has shown that it runs a version without identities.
+    pub(crate) fn is_unlabelled(&self, server: NodeId) -> bool {
+        match self.roster.get(server) {
+            Some(record) => record == Record::Unlabelled,
+            None => self.contacts.get(&server).is_some_and(|contact| !contact.reads_labels),
         }
     }
 

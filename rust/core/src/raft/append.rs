@@ -28,9 +28,8 @@ impl Raft {
         let covered = m.prev_log_index + m.entries.len() as Index;
         if covered <= self.commit {
             // The message is outdated. Every later leader has our committed entries
-            // (§5.4), so the logs agree at least up to there. A server that checks this
-            // lets a new leader send them, or it would never see a contradiction (rule 69).
-            let is_unchecked = self.identity.is_some() && self.log.term(self.commit) != Some(m.term);
+            // (§5.4), so the logs agree at least up to there.
+            let is_unchecked = self.is_history_unchecked(m.term);
             return Appended::Success {
                 match_index: if is_unchecked { covered } else { self.commit },
             };

@@ -26,9 +26,7 @@ impl Raft {
         self.events.record(|_| Event::Timeout {
             term: self.hard_state.term,
         });
-        if let Some(state) = &mut self.identity {
-            state.timeouts += 1;
-        }
+        self.note_election_timeout();
         let is_alone = self.is_quorum(|_| false) && !self.delays_first_election(&[]);
         match self.config.profile == Profile::Service && !is_alone {
             true => self.ask_for_votes(Ballot::PreVote),
@@ -92,10 +90,7 @@ impl Raft {
         if ballot != Ballot::PreVote {
             self.record_vote(self.log.last_index(), self.log.last_term());
         }
-        let also_needed = match self.untrusted() {
-            [] => Vec::new(),
-            _ => self.unanimous_quorum().unwrap_or_default(),
-        };
+        let also_needed = self.extra_voters();
         for position in 0..self.peers.len() {
             if self.members().is_voter(self.peers[position]) || also_needed.contains(&self.peers[position]) {
                 self.request_vote(position);
@@ -140,7 +135,10 @@ impl Raft {
         m: RequestVote,
         is_sticky: bool,
     ) -> ElectionTimer {
-        self.learn_of_change(m.known_index, m.known_term);
+        let sender_term = m.term - Term::from(m.ballot == Ballot::PreVote);
+        if !is_sticky || sender_term <= self.hard_state.term {
+            self.learn_of_change(m.known_index, m.known_term, sender_term);
+        }
         let (known_index, known_term) = self.known_change();
         let term = self.hard_state.term;
         let is_free = match m.ballot {
@@ -188,7 +186,7 @@ impl Raft {
 
     /// The server at `position` replied to a vote request.
     pub(super) fn on_request_vote_reply(&mut self, position: usize, m: RequestVoteReply) {
-        self.learn_of_change(m.known_index, m.known_term);
+        self.learn_of_change(m.known_index, m.known_term, m.term);
         let asked_term = self.hard_state.term + Term::from(m.ballot == Ballot::PreVote);
         if m.request_term != asked_term {
             return; // rule 12

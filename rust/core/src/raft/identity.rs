@@ -2,13 +2,16 @@
 
 use std::collections::BTreeMap;
 
+use super::memberships::Memberships;
 use super::state::{Raft, RoleState};
-use crate::NodeId;
 use crate::config::{Config, ConfigError, Profile};
 use crate::entry::Restored;
 use crate::identity::stored::{self, Stamp};
-use crate::identity::{self, Conflict, Identified, Identity, IdentityStatus, Record, Roster, is_recent};
+use crate::identity::{
+    self, Conflict, Credentials, Identified, Identity, IdentityStatus, Record, Roster, Terms, is_recent,
+};
 use crate::work::Persist;
+use crate::{Index, NodeId};
 
 impl Raft {
     /// Like [`new`](Raft::new), for a server that detects lost and foreign storage. The host
@@ -18,6 +21,9 @@ impl Raft {
     ///
     /// `storage_id` is used if `restored` has no identity yet. Draw it at random for every
     /// call: a storage that was emptied must not get its earlier ID.
+    ///
+    /// A replaced storage may be bootstrapped with other members than the initial ones. The server
+    /// then discards that entry, and delivers index 1 again when it has the cluster's.
     ///
     /// # Errors
     /// Those of `new`; the profile is not [`Profile::Service`]; the storage belongs to
@@ -34,6 +40,7 @@ impl Raft {
         let base = restored.snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
         let found = stored::extract(&mut restored.entries, base).map_err(ConfigError)?;
         let carrier = found.as_ref().map(|(_, index)| *index);
+        let (mut commit, mut terms) = (0, Terms::default());
         let (mut own, mut roster) = match found {
             // A storage holds one server's votes (rule 64).
             Some((Stamp { server, .. }, _)) if server != config.id => {
@@ -42,22 +49,30 @@ impl Raft {
                     "the storage belongs to server {server}, and this is server {id}: give each server its own storage"
                 )));
             }
-            Some((Stamp { credentials, .. }, _)) => (credentials.identity, credentials.roster.unwrap_or_default()),
+            Some((Stamp { credentials, .. }, _)) => {
+                (commit, terms) = (credentials.commit, credentials.terms);
+                (credentials.identity, credentials.roster.unwrap_or_default())
+            }
             None => (Identity::new(storage_id, &config, &restored), Roster::default()),
         };
         if own.is_blank {
             own.origin = identity::origin(&config, &restored); // the operator may have corrected the voters
         }
         roster.add(config.id, 0, Record::Storage(own.storage));
+        let commit = commit.min(base.saturating_add(restored.entries.len() as Index));
+        restored.commit_index = restored.commit_index.max(commit);
         let mut raft = Raft::new(config, restored, now_ms)?;
         raft.identity = Some(Box::new(Identified {
             own,
             digest: roster.digest(),
             roster,
+            terms: terms.ending_at(raft.snapshot.index, raft.snapshot.term),
+            commit,
             carrier,
             is_dirty: false,
             contacts: BTreeMap::new(),
             untrusted: Vec::new(),
+            rolled_back: Vec::new(),
             knows_cluster: false,
             timeouts: 0,
             conflicts: Vec::new(),
@@ -92,7 +107,22 @@ impl Raft {
         })
     }
 
-    /// Whether [`take_identity_status`](Raft::take_identity_status) has changed.
+    /// The followers that have lost entries after acknowledging them to this leader, since the
+    /// last call. One with an identity does not count until it is admitted again.
+    pub fn take_rolled_back(&mut self) -> Vec<NodeId> {
+        let state = self.identity.as_mut();
+        state.map_or(Vec::new(), |state| std::mem::take(&mut state.rolled_back))
+    }
+
+    /// Whether so many voters have lost their storage that no leader can be elected, even with
+    /// all servers running. [`recover`](Raft::recover) is the way out.
+    pub fn needs_recovery(&self) -> bool {
+        let has_lost_voter = self.untrusted().iter().any(|id| self.members().is_voter(*id));
+        self.leader().is_none() && has_lost_voter && !self.is_quorum(|_| true)
+    }
+
+    /// Whether [`take_identity_status`](Raft::take_identity_status) or
+    /// [`take_rolled_back`](Raft::take_rolled_back) has changed.
     #[inline]
     pub fn has_identity_news(&self) -> bool {
         self.identity.as_ref().is_some_and(|state| state.has_news)
@@ -109,7 +139,8 @@ impl Raft {
         let Some(state) = &self.identity else { return };
         let (mut own, mut roster) = (state.own, state.roster.clone());
         edit(&mut own, &mut roster);
-        roster.retain(|server| !self.members().removed.contains(&server));
+        // A removed server keeps its own record, because recovery makes it a member again.
+        roster.retain(|server| server == self.config.id || !self.members().removed.contains(&server));
         if own == state.own && roster == state.roster {
             return;
         }
@@ -120,6 +151,24 @@ impl Raft {
         if let RoleState::Leader(leader) = &mut self.role {
             leader.broadcast();
         }
+    }
+
+    /// Whether the log holds nothing but the entry with which the host bootstrapped this server.
+    pub(super) fn has_only_initial_entry(&self) -> bool {
+        let is_bootstrapped = self.config.voters.is_empty() && self.log.first_change(1, 1).is_some();
+        is_bootstrapped && self.snapshot.index == 0 && self.log.last_index() == 1
+    }
+
+    /// Turns a server that was bootstrapped with other members than its cluster into one that joins
+    /// with an empty log. The cluster's own entry 1 is delivered afterwards (rule 77).
+    pub(super) fn discard_initial_entry(&mut self) {
+        self.become_follower(self.hard_state.term, None);
+        self.commit_to(0);
+        self.truncate(1);
+        (self.delivered, self.changing) = (0, None);
+        self.memberships = Memberships::new(&self.config, &Restored::default());
+        self.peers.clear();
+        self.edit_identity(|own, _| own.origin = 0);
     }
 
     /// Drops what is known about removed servers.
@@ -138,13 +187,20 @@ impl Raft {
         state.is_some_and(|state| state.is_dirty || state.carrier.is_none())
     }
 
-    /// Adds the identity to a batch, unless storage still holds it after the batch.
+    /// Adds the identity to a batch, unless storage still holds it after the batch. It includes
+    /// the index of the last committed change, because a storage need not keep a commit index (rule 75).
     pub(super) fn store_identity(&mut self, persist: &mut Persist) {
         let Some(state) = &mut self.identity else { return };
-        if state.is_dirty || state.carrier.is_none_or(|index| stored::removes(persist, index)) {
+        let commit = self.log.last_change(self.commit).unwrap_or(0);
+        if state.is_dirty || commit > state.commit || state.carrier.is_none_or(|index| stored::removes(persist, index))
+        {
+            state.commit = commit;
             let stamp = Stamp {
                 server: self.config.id,
-                credentials: state.credentials(true),
+                credentials: Credentials {
+                    commit,
+                    ..state.credentials_with_terms()
+                },
             };
             let last = (self.log.last_index(), self.log.last_term());
             (state.carrier, state.is_dirty) = (Some(stored::embed(persist, &stamp, last)), false);

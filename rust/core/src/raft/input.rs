@@ -3,6 +3,7 @@
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 
+use super::history::stop_contradicted;
 use super::memberships::Memberships;
 use super::state::{ElectionTimer, Pending, Raft, RoleState, hard_state_in};
 use super::validate::{ReceiveError, check_restored};
@@ -196,9 +197,9 @@ impl Raft {
         if request_term < term {
             return false;
         }
-        // Two leaders in one term are a bug, and continuing would lose data (rule 15).
-        if let Some(known) = self.leader() {
-            assert!(known == leader, "servers {known} and {leader} both lead term {term}");
+        // Two leaders in one term take a bug or forgotten votes, and continuing would lose data (rule 15).
+        if let Some(known) = self.leader().filter(|known| *known != leader) {
+            stop_contradicted(format!("servers {known} and {leader} both lead term {term}"));
         }
         self.become_follower(term, Some(leader));
         true

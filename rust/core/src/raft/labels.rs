@@ -3,7 +3,8 @@
 //!
 //! A server without identity cannot read a label, so the first request to a server has none
 //! ([`Label::Withheld`]). A server with an identity rejects that request with its own label,
-//! and the sender repeats the request with one.
+//! and the sender repeats the request with one. Once the cluster's ID is final, a server that is not
+//! on record as unlabelled gets only labelled requests, which excludes it if it cannot read them.
 
 use super::state::{Raft, RoleState};
 use super::validate::ReceiveError;
@@ -16,7 +17,7 @@ use crate::{NodeId, Term};
 
 /// What happens to a message.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Verdict {
+pub(super) enum Verdict {
     Accept,
     /// The sender may belong to this cluster, but its label does not show that yet.
     Reject,
@@ -60,11 +61,24 @@ fn replied_request(message: &Message) -> Option<(Term, u64)> {
 }
 
 impl Identified {
+    /// Whether a server may take part without an identity. A final cluster ID tells the host that
+    /// every member is upgraded, so no such server joins afterwards (rule 78).
+    fn allows_unlabelled(&self, server: NodeId) -> bool {
+        match self.roster.get(server) {
+            None => !self.own.is_final(),
+            Some(record) => record == Record::Unlabelled,
+        }
+    }
+
     fn label(&self, Envelope { to, message, .. }: &Envelope) -> Label {
         let contact = self.contacts.get(to);
+        let reads_labels = contact.is_some_and(|contact| contact.reads_labels) || self.roster.is_labelled(*to);
         if rejected_seq(message).is_some() {
             Label::Present(self.credentials(true))
-        } else if contact.is_some_and(|contact| contact.reads_labels) || self.roster.is_labelled(*to) {
+        } else if reads_labels || message.is_request() && !self.allows_unlabelled(*to) {
+            if matches!(message, Message::InstallSnapshot(_)) {
+                return Label::Present(self.credentials_with_terms());
+            }
             let has_roster = contact.is_some_and(|contact| contact.digest == Some(self.digest));
             Label::Present(self.credentials(!has_roster))
         } else if message.is_request() {
@@ -144,20 +158,21 @@ impl Raft {
         self.screen(envelope.from, &envelope.message, label) == Verdict::Accept
     }
 
-    fn screen(&self, from: NodeId, message: &Message, label: &Label) -> Verdict {
+    pub(super) fn screen(&self, from: NodeId, message: &Message, label: &Label) -> Verdict {
         let Some(state) = &self.identity else {
             return Verdict::Accept;
         };
         let (own, record) = (&state.own, state.roster.get(from));
         let is_accepted = match label {
             Label::Withheld => false,
-            Label::Absent => match record {
-                None => !own.is_final() || self.peers.binary_search(&from).is_ok(),
-                Some(record) => record == Record::Unlabelled,
-            },
+            Label::Absent => state.allows_unlabelled(from),
             Label::Present(Credentials { identity, roster, .. }) => {
                 let own_record = roster.as_ref().and_then(|roster| roster.get(self.config.id));
-                if own.is_foreign(identity, own_record, record) {
+                if own.is_blank && identity.is_final() && roster.is_none() {
+                    return Verdict::Reject; // only the roster shows whether this storage replaces a known one
+                }
+                let keeps_origin = !self.config.voters.is_empty() || own.is_blank && !self.has_only_initial_entry();
+                if own.is_foreign(identity, own_record, record) || keeps_origin && own.has_other_origin(identity) {
                     return Verdict::Foreign(*identity);
                 }
                 if !message.is_request() || own.is_same_cluster(identity) {
@@ -233,23 +248,16 @@ impl Raft {
         if !self.identify_reply(from, &message, sender.map(|sender| sender.identity)) {
             return;
         }
+        self.check_history(from, &message, sender);
         let leader_commit = match &message {
-            Message::AppendEntries(m) if is_from_leader => {
-                self.check_committed(from, m.prev_log_index, m.prev_log_term, &m.entries);
-                Some(m.leader_commit)
-            }
-            Message::InstallSnapshot(m) if is_from_leader => {
-                self.check_committed(from, m.last_included_index, m.last_included_term, &[]);
-                None
-            }
-            // A leader with an identity gives reads a committed entry of its own term.
-            Message::ReadIndexReply(m) if sender.is_some() => {
-                m.index.inspect(|index| self.check_committed(from, *index, m.term, &[]));
-                None
-            }
+            Message::AppendEntries(m) if is_from_leader => Some(m.leader_commit),
             _ => None,
         };
+        let snapshot_index = self.snapshot.index;
         self.step(self.now_ms, ticket, from, message);
+        if self.snapshot.index != snapshot_index {
+            self.adopt_terms(sender);
+        }
         // A leader without identity admits no storage, so catching up with it has to do.
         if sender.is_none() && leader_commit.is_some_and(|commit| commit <= self.commit) {
             self.edit_identity(|own, _| own.is_blank = false);
@@ -270,6 +278,9 @@ impl Raft {
                 return;
             }
             state.contacts.clear();
+            if state.own.is_blank && state.own.origin != other.origin && self.has_only_initial_entry() {
+                self.discard_initial_entry();
+            }
             self.edit_identity(|own, roster| {
                 roster.retain(|server| server == id); // the rest describes another attempt at a cluster
                 // This server may have been a member before the cluster recorded storages.

@@ -47,9 +47,15 @@ impl Raft {
     /// Another server knows that this entry is committed. If it is in this log too, so is every
     /// change before it. Otherwise servers that restarted, and do not know that another one was
     /// removed, would need its vote, which it refuses if its log is longer.
-    pub(super) fn learn_of_change(&mut self, index: Index, term: Term) {
+    ///
+    /// The commit index comes with the sender's term, even in a PreVote. The leader of an earlier
+    /// term may lack the entry, so its requests must be stale from now on (rule 73).
+    pub(super) fn learn_of_change(&mut self, index: Index, term: Term, sender_term: Term) {
         if self.is_leader() || index <= self.commit || self.log.term(index) != Some(term) {
             return;
+        }
+        if sender_term > self.hard_state.term {
+            self.become_follower(sender_term, None);
         }
         self.commit_to(index);
         if self.role() != Role::Follower && !self.can_campaign() {

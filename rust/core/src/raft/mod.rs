@@ -9,18 +9,20 @@
 //! | `work` | batches for storage and the network, and entries for the state machine |
 //! | `snapshot` | taking and installing snapshots (§7) |
 //! | `members`, `memberships` | membership changes (§6) |
-//! | `identity`, `labels`, `trust`, `recover` | lost and foreign storage |
+//! | `identity`, `labels`, `trust`, `history`, `probe`, `recover` | lost, rolled-back and foreign storage |
 //! | `validate` | checks of messages and of the restored state |
 //! | `status`, `results` | what the host sees |
 
 mod append;
 mod election;
+mod history;
 mod identity;
 mod input;
 mod labels;
 mod leader;
 mod members;
 mod memberships;
+mod probe;
 mod recover;
 mod results;
 mod snapshot;
@@ -30,6 +32,7 @@ mod trust;
 mod validate;
 mod work;
 
+pub use probe::Probed;
 pub use results::{NotLeader, Proposal, ReadState, Refused, SnapshotError};
 pub use state::Raft;
 pub use status::{PeerMode, PeerStatus, Status};

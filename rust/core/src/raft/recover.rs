@@ -2,6 +2,8 @@
 
 use super::results::Refused;
 use super::state::Raft;
+use crate::Index;
+use crate::bytes::Bytes;
 use crate::entry::{Entry, Payload};
 use crate::identity::{Cluster, Record, Roster};
 use crate::membership::{Change, Standing};
@@ -14,16 +16,32 @@ impl Raft {
     /// This is not safe in Raft's sense. Committed entries that this server lacks are lost, and
     /// its uncommitted entries take effect. The host must accept every change in the log.
     ///
+    /// The log need not name this server as a member: it may have been removed, or not added yet
+    /// (rule 79).
+    ///
     /// # Errors
-    /// The server has no identity, or its log does not name it as a member. Nothing changed.
+    /// The server has no identity, or has no entry of a cluster, or does not know the initial
+    /// members. Nothing changed.
     pub fn recover(&mut self, now_ms: u64, cluster_id: u64) -> Result<(), Refused> {
+        self.recover_with_context(now_ms, cluster_id, Bytes::default())
+    }
+
+    /// Like [`recover`](Raft::recover). The last change, which names only this server, has this
+    /// [`context`](Change::context), for instance the server's new address.
+    ///
+    /// # Errors
+    /// Those of `recover`.
+    pub fn recover_with_context(&mut self, now_ms: u64, cluster_id: u64, context: Bytes) -> Result<(), Refused> {
         self.begin_input(now_ms, self.config.id);
-        if self.identity.as_ref().is_none_or(|state| state.own.is_blank) {
+        let Some(state) = &self.identity else {
+            return Err(Refused::Invalid("only a server with an identity can be recovered"));
+        };
+        if self.log.last_index() <= Index::from(state.own.is_blank) {
             return Err(Refused::Invalid(
-                "the storage has never been part of a cluster, so it has nothing to recover",
+                "the storage has no entry of a cluster, so it has nothing to recover: recover another server",
             ));
         }
-        let changes = self.recovery_changes()?;
+        let changes = self.recovery_changes(context)?;
         let (id, term) = (self.config.id, self.hard_state.term + 1);
         self.become_follower(term, None);
         for change in changes {
@@ -38,6 +56,7 @@ impl Raft {
                 is_final: true,
                 is_upgraded: false,
             });
+            own.is_blank = false;
             *roster = Roster::default();
             roster.add(id, 0, Record::Storage(own.storage));
         });
@@ -45,15 +64,15 @@ impl Raft {
     }
 
     /// The changes that leave only this server, when they follow those in the log.
-    fn recovery_changes(&self) -> Result<Vec<Change>, Refused> {
+    fn recovery_changes(&self, context: Bytes) -> Result<Vec<Change>, Refused> {
         let id = self.config.id;
         let mut members = self.members().clone();
         for change in self.log.changes_after(self.changed_at()) {
             members = members.after(change).unwrap_or(members);
         }
-        if !members.members().contains(&id) {
+        if members.voters.is_empty() {
             return Err(Refused::Invalid(
-                "the log does not name this server as a member: recover another server",
+                "the log does not name the initial members: configure the voters that the server ran with",
             ));
         }
         // An empty change ends a joint configuration, and has no effect outside of one.
@@ -61,8 +80,10 @@ impl Raft {
         let steps = others
             .map(|other| (other, Standing::Removed))
             .chain([(id, Standing::Voter)]);
-        // A storage without a commit index shows that a change is committed by holding the next.
-        let last = Change::new(vec![(id, Standing::Voter)]);
+        let last = Change {
+            context,
+            ..Change::new(vec![(id, Standing::Voter)])
+        };
         Ok(vec![
             Change::default(),
             Change::new(steps.collect()),

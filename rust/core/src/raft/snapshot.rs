@@ -35,6 +35,7 @@ impl Raft {
             .log
             .term(index)
             .expect("what is delivered and not compacted is in the log");
+        self.remember_terms(index);
         // A joint configuration is stored with both sets of voters (rule 38).
         let members = (self.config.profile == Profile::Service).then(|| self.memberships.at(index).clone().into());
         self.snapshot = Snapshot {

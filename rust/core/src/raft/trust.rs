@@ -2,10 +2,10 @@
 //! its ID. `docs/operations.md` describes the same from the operator's side.
 
 use super::state::{Raft, RoleState, Vote};
-use crate::entry::{Entry, Payload};
+use crate::entry::Payload;
 use crate::identity::{Cluster, Record};
 use crate::leadership::Leadership;
-use crate::{Index, NodeId, Term, digest, quorum};
+use crate::{Index, NodeId, digest, quorum};
 
 impl Raft {
     /// Servers whose storage is not the one that the cluster knows (rule 66).
@@ -20,15 +20,7 @@ impl Raft {
         let state = self.identified();
         let is_trusted = |server: NodeId| {
             let contact = state.contacts.get(&server).and_then(|contact| contact.identity);
-            let shown = if server == id { Some(state.own) } else { contact };
-            let is_blank = shown.is_some_and(|shown| shown.is_blank);
-            match state.roster.get(server) {
-                Some(Record::Storage(storage)) => shown.is_none_or(|shown| shown.storage == storage),
-                Some(Record::Revoked) => false,
-                Some(Record::Unlabelled) => !is_blank,
-                // An initial member that starts late, unless the cluster predates its roster.
-                None => !(is_blank && state.own.has_unlabelled_history()),
-            }
+            state.is_trusted(server, if server == id { Some(state.own) } else { contact })
         };
         let servers = state.roster.servers().chain(state.contacts.keys().copied());
         let mut untrusted: Vec<NodeId> = servers.filter(|server| !is_trusted(*server)).collect();
@@ -67,7 +59,7 @@ impl Raft {
     /// The servers that are a quorum if all of them agree, although the trusted ones are no
     /// majority; `None` if too few are trusted. They include the voters after each change in the
     /// log, because those may already have decided alone.
-    pub(super) fn unanimous_quorum(&self) -> Option<Vec<NodeId>> {
+    fn unanimous_quorum(&self) -> Option<Vec<NodeId>> {
         let changing = self.changing.iter().map(|(_, change)| change);
         let mut memberships = vec![self.members().clone()];
         for change in changing.chain(self.log.changes_after(self.delivered)) {
@@ -84,6 +76,21 @@ impl Raft {
             2 * trusted.count() >= voters.len()
         };
         sets().all(overlaps).then(|| sets().flatten().copied().collect())
+    }
+
+    /// The servers whose votes a candidate needs although they may not be voters yet.
+    pub(super) fn extra_voters(&self) -> Vec<NodeId> {
+        match self.untrusted() {
+            [] => Vec::new(),
+            _ => self.unanimous_quorum().unwrap_or_default(),
+        }
+    }
+
+    /// Counts an election timeout, for [`delays_first_election`](Raft::delays_first_election).
+    pub(super) fn note_election_timeout(&mut self) {
+        if let Some(state) = &mut self.identity {
+            state.timeouts += 1;
+        }
     }
 
     /// Whether a PreVote that has a majority must still wait. An empty server cannot tell a new
@@ -126,7 +133,8 @@ impl Raft {
 
     /// The ID is final when every later leader must have it. In a new cluster a majority is
     /// enough, because it stored the ID with a committed entry. In an upgraded cluster a server
-    /// without identity may pass that entry on, so every member has to store the ID.
+    /// without identity may pass that entry on, so every member has to store the ID. The same holds
+    /// for a new cluster that is known to have such a server (rule 78).
     fn finalize_cluster(&mut self) {
         let (RoleState::Leader(leader), Some(state)) = (&self.role, &self.identity) else {
             return;
@@ -135,7 +143,8 @@ impl Raft {
             self.member_storage(id)
                 .is_some_and(|(_, held)| held >= leader.first_index)
         };
-        let is_known = match state.own.has_unlabelled_history() {
+        let is_mixed = self.peers.iter().any(|id| state.is_unlabelled(*id));
+        let is_known = match state.own.has_unlabelled_history() || is_mixed {
             true => self.peers.iter().all(|id| has_id(*id)),
             false => self.is_quorum(|position| has_id(self.peers[position])),
         };
@@ -187,24 +196,18 @@ impl Raft {
         }
     }
 
-    /// Stops this server if the leader's log, which has `prev_term` at `prev` and then
-    /// `entries`, contradicts a committed entry (rule 69).
-    pub(super) fn check_committed(&self, leader: NodeId, prev: Index, prev_term: Term, entries: &[Entry]) {
-        let terms = std::iter::once(prev_term).chain(entries.iter().map(|entry| entry.term));
-        let base = self.log.base_index();
-        for (index, leader_term) in (prev..=self.commit).zip(terms) {
-            // The term of a compacted entry is at most the term of the last compacted one.
-            let own_term = self
-                .log
-                .term(index.max(base))
-                .expect("committed entries are in the log");
-            assert!(
-                index < base && leader_term <= own_term || own_term == leader_term,
-                "server {} has committed entry {} of term {own_term}, but leader {leader} has entry {index} of term \
-                 {leader_term}: their histories differ, so start this server with an empty storage",
-                self.config.id,
-                index.max(base),
-            );
+    /// The follower at `position` rejected an entry that it had acknowledged. Its storage was rolled
+    /// back and may have lost votes too, so it is treated like a new one (rule 76).
+    pub(crate) fn on_lost_entries(&mut self, position: usize) {
+        let server = self.peers[position];
+        let can_be_admitted = self.member_storage(server).is_some();
+        let Some(state) = &mut self.identity else { return };
+        if !state.rolled_back.contains(&server) {
+            state.rolled_back.push(server);
+        }
+        (state.has_news, state.contact(server).barrier) = (true, None);
+        if can_be_admitted {
+            self.edit_identity(|_, roster| roster.replace(server, Record::Revoked));
         }
     }
 }

@@ -7,6 +7,7 @@ pub mod prose;
 pub mod say;
 pub mod script;
 pub mod server;
+pub mod trio;
 
 pub use say::*;
 pub use server::*;

@@ -147,6 +147,12 @@ impl Said<RequestVote> {
     }
 
     /// What the vote is for.
+    /// The candidate knows that this entry is committed.
+    pub fn knows(mut self, index: Index, term: Term) -> Self {
+        (self.message.known_index, self.message.known_term) = (index, term);
+        self
+    }
+
     pub fn ballot(mut self, ballot: Ballot) -> Self {
         self.message.ballot = ballot;
         self

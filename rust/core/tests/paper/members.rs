@@ -348,3 +348,23 @@ fn a_host_sets_the_members_without_an_entry() {
     assert_eq!(candidate.role(), Role::Follower);
     assert!(server().start().raft.set_members(0, members).is_err());
 }
+
+/// Rule 73: entry 2 was committed in term 3. The leader of term 2 lacks it, and its request is late.
+#[test]
+fn rule_73_a_commit_index_comes_with_its_term() {
+    let mut server = server().service().log("1:a 1:b").start();
+    server.hears(ask(4).by(3).ballot(Ballot::PreVote).log(3, 3).knows(2, 1));
+    assert_eq!((server.commit(), server.persisted_vote()), (2, (3, None)));
+    assert!(server.grants());
+    server.hears(append(2).by(2).prev(1, 1).entries("2:c 2:d"));
+    assert_eq!(server.outcome(), Appended::StaleTerm);
+}
+
+/// Rule 73: a server that has a leader keeps its term, so it cannot take the commit index either.
+#[test]
+fn rule_73_a_sticky_server_learns_no_commit_of_a_later_term() {
+    let mut server = server().service().log("1:a 1:b").start();
+    server.hears(append(2).by(2).prev(1, 1));
+    server.hears(ask(4).by(3).log(3, 3).knows(2, 1));
+    assert_eq!((server.commit(), server.term()), (0, 2));
+}

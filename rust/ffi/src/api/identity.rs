@@ -1,6 +1,7 @@
 //! Nodes that detect lost and foreign storage.
 
 use libc::c_char;
+use pontoon_core::Probed;
 
 use super::input;
 use super::make::make_node;
@@ -8,7 +9,7 @@ use super::members::refused;
 use crate::abi::*;
 use crate::boundary::with_node;
 use crate::failure::Failure;
-use crate::raw;
+use crate::{codec, raw};
 
 /// Like pontoon_make, for a node of the service profile that detects lost and foreign
 /// storage. A server that restarts with an empty storage does not count in a majority until
@@ -18,7 +19,11 @@ use crate::raw;
 /// yet. Storage needs no change: it keeps the identity in entries of kind
 /// PONTOON_ENTRY_CHANGE whose first byte is 3. Such an entry stands in place of a new entry,
 /// or after the last one, and pontoon_apply never returns it. The node works with nodes of
-/// pontoon_make, so a cluster can switch one server at a time. A server cannot switch back.
+/// pontoon_make, so a cluster can switch one server at a time. A server cannot switch back,
+/// and no node of pontoon_make can join once the cluster has its ID.
+///
+/// A replaced storage may be bootstrapped with other members than the initial ones. The node
+/// then discards that entry, and pontoon_apply returns index 1 again with the cluster's.
 ///
 /// Errors: those of pontoon_make, UNKNOWN_PEER (the storage belongs to another server).
 #[unsafe(no_mangle)]
@@ -64,12 +69,90 @@ pub unsafe extern "C" fn pontoon_get_identity(node: PontoonNode, identity: *mut 
     })
 }
 
+/// Describes storages that lost data. Call it with pontoon_get_identity. What `*losses` points to
+/// is valid until the next pontoon_take_losses or pontoon_free.
+///
+/// Errors: the usual, NULL, STRUCT_SIZE.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_take_losses(node: PontoonNode, losses: *mut PontoonLosses) -> PontoonStatus {
+    with_node(node, |node| {
+        // SAFETY: the caller's pointer is valid during this call.
+        let out = unsafe { raw::output(losses)? };
+        node.rolled_back = node.raft.take_rolled_back();
+        out.write(PontoonLosses {
+            struct_size: 0,
+            needs_recovery: node.raft.needs_recovery().into(),
+            reserved: 0,
+            rolled_back: raw::start(&node.rolled_back),
+            rolled_back_len: node.rolled_back.len(),
+        });
+        Ok(())
+    })
+}
+
+/// Writes a request that finds out which server replies at an address. It changes nothing at its
+/// receiver, and every version of the service profile replies to it. `to` may be this server.
+/// Pass the reply to pontoon_check_probe, not to pontoon_receive.
+///
+/// At most `len` bytes are written, and `*needed` is the request's length, which is below 64.
+///
+/// Errors: the usual, NULL.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_probe(
+    node: PontoonNode,
+    to: u64,
+    buffer: *mut u8,
+    len: usize,
+    needed: *mut usize,
+) -> PontoonStatus {
+    with_node(node, |node| {
+        let ((envelope, label), mut request) = (node.raft.probe(to), Vec::new());
+        codec::encode_labelled(&envelope, &label, &mut request)?;
+        // SAFETY: the caller's pointers are valid during this call.
+        unsafe { raw::write_array(&request, buffer, len, needed) }
+    })
+}
+
+/// Checks that the reply to pontoon_probe is from server `to` of this cluster, or from one that
+/// can join it. `*is_new` is 1 if that server counts only after a leader has admitted its
+/// storage, and otherwise 0. Nothing changes.
+///
+/// Errors: the usual, NULL, DECODE, VERSION, TOO_LARGE, UNKNOWN_PEER (another server replied;
+/// pontoon_last_error says which).
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_check_probe(
+    node: PontoonNode,
+    to: u64,
+    data: *const u8,
+    len: usize,
+    is_new: *mut u32,
+) -> PontoonStatus {
+    with_node(node, |node| {
+        if is_new.is_null() {
+            return Err(Failure::Null("is_new"));
+        }
+        // SAFETY: the caller's pointers are valid during this call.
+        let data = unsafe { raw::slice(data, len, "data")? };
+        let (envelope, label) = codec::decode_for(node.has_identity, data)?;
+        let probed = node.raft.check_probe(to, &envelope, &label);
+        if let Probed::Rejected(reason) = probed {
+            return Err(Failure::UnknownPeer(reason));
+        }
+        // SAFETY: not NULL, and writable as the caller promises.
+        unsafe { is_new.write_unaligned((probed != Probed::Known).into()) };
+        Ok(())
+    })
+}
+
 /// Makes this server the only member of a new cluster, which starts with its whole log. It is
 /// the last resort after a majority of the storages is lost: committed entries that this server
 /// lacks are lost, and its uncommitted entries take effect. The next batch of work stores the
 /// result. Draw `cluster_id` at random, and not 0. The old servers are rejected from then on.
 ///
-/// Errors: the usual, STRUCT_SIZE, MEMBERS (the node has no identity, or is not a member).
+/// Errors: the usual, STRUCT_SIZE, MEMBERS (the node has no identity, or no entry of a cluster).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_recover(
@@ -82,6 +165,31 @@ pub unsafe extern "C" fn pontoon_recover(
     unsafe {
         input(node, now_ms, step, |node, now_ms| {
             node.raft.recover(now_ms, cluster_id).map_err(refused)
+        })
+    }
+}
+
+/// Like pontoon_recover. The last change, which names only this server, has these bytes as its
+/// context, for instance the server's new address.
+///
+/// Errors: those of pontoon_recover, NULL, TOO_LARGE.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_recover_with_context(
+    node: PontoonNode,
+    now_ms: u64,
+    cluster_id: u64,
+    context: *const u8,
+    len: usize,
+    step: *mut PontoonStep,
+) -> PontoonStatus {
+    // SAFETY: the caller's pointers are valid during this call.
+    unsafe {
+        input(node, now_ms, step, |node, now_ms| {
+            let context = raw::slice(context, len, "context")?;
+            codec::check_command(context)?;
+            let recovered = node.raft.recover_with_context(now_ms, cluster_id, context.into());
+            recovered.map_err(refused)
         })
     }
 }

@@ -30,6 +30,10 @@ int main(void) {
     static Server server;
     PontoonIdentity identity;
     PontoonStep step = {sizeof step, 0, 0, 0};
+    PontoonLosses losses = {sizeof losses, 0, 0, NULL, 0};
+    uint8_t probe[64];
+    size_t probe_len = 0;
+    uint32_t is_new = 0;
     char error[512] = "";
     server.id = 1;
     CHECK_STATUS(PONTOON_ERR_CONFIG, make(&server, 7, PONTOON_PROFILE_LAB, error));
@@ -60,6 +64,19 @@ int main(void) {
     CHECK(identity_of(&server).storage_id == 7 && identity_of(&server).cluster_id == identity.cluster_id);
     CHECK(state_of(server.node).last_index == 1);
 
+    CHECK_STATUS(PONTOON_ERR_NULL, pontoon_take_losses(server.node, NULL));
+    OK(pontoon_take_losses(server.node, &losses));
+    CHECK(!losses.needs_recovery && losses.rolled_back_len == 0);
+
+    /* A probe is a request, so it does not pass for its own reply. */
+    OK(pontoon_probe(server.node, 2, probe, sizeof probe, &probe_len));
+    CHECK(probe_len > 0 && probe_len < sizeof probe);
+    CHECK_STATUS(PONTOON_ERR_NULL, pontoon_check_probe(server.node, 2, probe, probe_len, NULL));
+    CHECK_STATUS(PONTOON_ERR_DECODE, pontoon_check_probe(server.node, 2, probe, probe_len - 1, &is_new));
+    CHECK_STATUS(PONTOON_ERR_UNKNOWN_PEER, pontoon_check_probe(server.node, 1, probe, probe_len, &is_new));
+
+    CHECK_STATUS(PONTOON_ERR_NULL, pontoon_recover_with_context(server.node, 0, 98, NULL, 1, NULL));
+    OK(pontoon_recover_with_context(server.node, 0, 98, (const uint8_t *)"address", 7, NULL));
     OK(pontoon_recover(server.node, 0, 99, NULL));
     drain(&server, 0);
     crash(&server);

@@ -23,8 +23,12 @@ impl Raft {
                 self.on_match(position);
             }
             Appended::Conflict { hint_index, hint_term } => {
+                let acknowledged = progress.match_index;
                 if progress.rejected(m.seq, hint_index, hint_term, &self.log) {
                     pace.resend_now();
+                }
+                if progress.match_index < acknowledged {
+                    self.on_lost_entries(position);
                 }
             }
             Appended::StaleTerm => {}

@@ -1,0 +1,86 @@
+//! Detects a leader whose history contradicts what this server has committed. That takes a
+//! storage that lost entries unnoticed, so this server may have their last copy.
+
+use super::state::Raft;
+use crate::entry::Entry;
+use crate::identity::{Credentials, Terms};
+use crate::message::Message;
+use crate::{Index, NodeId, Term};
+
+/// Stops the server. It unwinds like a panic, but the panic hook does not print a source
+/// location, because the cause is not a bug.
+#[cold]
+pub(super) fn stop_contradicted(evidence: String) -> ! {
+    std::panic::resume_unwind(Box::new(format!(
+        "{evidence}: their histories differ. Keep this server's storage: it may have the only copy of acknowledged \
+         writes, and you can recover a cluster from it"
+    )))
+}
+
+impl Raft {
+    /// Stops this server if a message contradicts a committed entry (rule 69).
+    pub(super) fn check_history(&self, from: NodeId, message: &Message, sender: Option<&Credentials>) {
+        let is_current = message.term() >= self.hard_state.term;
+        match message {
+            Message::AppendEntries(m) if is_current => {
+                self.check_committed(from, m.prev_log_index, m.prev_log_term, &m.entries);
+            }
+            Message::InstallSnapshot(m) if is_current => {
+                self.check_committed(from, m.last_included_index, m.last_included_term, &[]);
+                if let Some(sender) = sender {
+                    self.check_compacted(from, &sender.terms, m.last_included_index);
+                }
+            }
+            // A leader with an identity gives reads a committed entry of its own term.
+            Message::ReadIndexReply(m) if sender.is_some() => {
+                m.index.inspect(|index| self.check_committed(from, *index, m.term, &[]));
+            }
+            _ => {}
+        }
+    }
+
+    /// Compares the committed entries with the terms in a snapshot that would replace them (rule 74).
+    fn check_compacted(&self, leader: NodeId, terms: &Terms, snapshot_index: Index) {
+        let last = self.commit.min(snapshot_index);
+        for (index, term) in terms.starts().chain(terms.at(last).map(|term| (last, term))) {
+            self.check_committed(leader, index, term, &[]);
+        }
+    }
+
+    /// The leader's log has `prev_term` at `prev`, and then `entries`.
+    fn check_committed(&self, leader: NodeId, prev: Index, prev_term: Term, entries: &[Entry]) {
+        let terms = std::iter::once(prev_term).chain(entries.iter().map(|entry| entry.term));
+        let base = self.log.base_index();
+        for (index, leader_term) in (prev..=self.commit).zip(terms) {
+            // The term of a compacted entry is at most the term of the last compacted one.
+            let (id, own_index) = (self.config.id, index.max(base));
+            let own_term = self.log.term(own_index).expect("committed entries are in the log");
+            if !(index < base && leader_term <= own_term || own_term == leader_term) {
+                stop_contradicted(format!(
+                    "server {id} has committed entry {own_index} of term {own_term}, but leader {leader} has entry \
+                     {index} of term {leader_term}"
+                ));
+            }
+        }
+    }
+
+    /// Whether the leader of `term` has yet to show that its log has this server's committed
+    /// entries. Until then it must send them, or a contradiction would stay unnoticed (rule 69).
+    pub(super) fn is_history_unchecked(&self, term: Term) -> bool {
+        self.identity.is_some() && self.log.term(self.commit) != Some(term)
+    }
+
+    /// Remembers the terms of the entries that a new snapshot up to `index` replaces.
+    pub(super) fn remember_terms(&mut self, index: Index) {
+        if let Some(state) = &mut self.identity {
+            state.set_terms(state.terms.extended(&self.log, self.snapshot.index + 1, index));
+        }
+    }
+
+    /// Takes the terms of the snapshot that was just installed from its sender.
+    pub(super) fn adopt_terms(&mut self, sender: Option<&Credentials>) {
+        let sent = sender.map(|sender| sender.terms.clone()).unwrap_or_default();
+        let terms = sent.ending_at(self.snapshot.index, self.snapshot.term);
+        self.identified().set_terms(terms);
+    }
+}

@@ -1,0 +1,181 @@
+//! Rolled-back and replaced storage, and servers without identity (rules 74 to 78).
+
+use pontoon_core::{Label, NodeId, Standing};
+
+use crate::kit::trio::Trio;
+
+/// Two servers are rolled back, go on without the third, and compact their logs beyond its end.
+/// Returns the third, which is stopped and has entries that the others lack.
+fn compacted_after_rollback() -> (Trio, [usize; 3]) {
+    let (mut trio, [first, second, survivor]) = Trio::bootstrapped(0);
+    let copies = trio.disks.clone();
+    trio.propose();
+    trio.propose();
+    trio.snapshot(survivor);
+    trio.servers[survivor] = None;
+    for at in [first, second] {
+        trio.disks[at] = copies[at].clone();
+    }
+    trio.start(&[first, second]);
+    trio.run(10_000);
+    (0..5).for_each(|_| _ = trio.propose());
+    trio.snapshot(first);
+    trio.snapshot(second);
+    (trio, [first, second, survivor])
+}
+
+#[test]
+#[should_panic(expected = "their histories differ. Keep this server's storage")]
+fn rule_74_a_snapshot_does_not_replace_a_contradicting_log() {
+    let (mut trio, [.., survivor]) = compacted_after_rollback();
+    trio.start(&[survivor]);
+    trio.run(5000);
+}
+
+#[test]
+#[should_panic(expected = "their histories differ")]
+fn rule_74_the_terms_survive_restarts_and_transfers() {
+    let (mut trio, [first, second, survivor]) = compacted_after_rollback();
+    let behind = first + second - trio.leader().unwrap();
+    let copy = trio.disks[behind].clone();
+    trio.propose();
+    trio.snapshot(first + second - behind);
+    trio.servers[behind] = None;
+    trio.disks[behind] = copy;
+    trio.start(&[first, second]);
+    trio.run(10_000);
+    assert_eq!(trio.disks[first].base(), trio.disks[second].base());
+    trio.start(&[first, second]);
+    trio.run(10_000);
+    let (leader, now_ms) = (trio.leader().unwrap(), trio.now_ms);
+    let _ = trio.raft(leader).transfer(now_ms, behind as NodeId + 1);
+    trio.run(1000);
+    assert_eq!(trio.leader(), Some(behind));
+    trio.start(&[survivor]);
+    trio.run(5000);
+}
+
+#[test]
+fn rule_74_a_server_that_is_only_behind_installs_the_snapshot() {
+    let (mut trio, [first, second, behind]) = Trio::bootstrapped(0);
+    trio.snapshot(behind);
+    trio.servers[behind] = None;
+    for _ in 0..3 {
+        trio.propose();
+        trio.start(&[first, second]);
+        trio.run(10_000);
+    }
+    let leader = trio.propose();
+    trio.snapshot(leader);
+    trio.start(&[behind]);
+    trio.run(1000);
+    assert_eq!(trio.disks[behind].base(), trio.commit(leader));
+}
+
+#[test]
+fn rule_75_the_last_voter_restarts_without_a_commit_index() {
+    let (mut trio, [leader, second, third]) = Trio::bootstrapped(0);
+    for removed in [second, third] {
+        trio.change(&[(removed, Standing::Removed)]);
+        trio.servers[removed] = None;
+    }
+    trio.start(&[leader]);
+    assert!(trio.elects());
+}
+
+#[test]
+fn rule_76_a_rolled_back_follower_counts_only_after_admission() {
+    let (mut trio, [leader, rolled_back, down]) = Trio::bootstrapped(0);
+    let copy = trio.disks[rolled_back].clone();
+    trio.propose();
+    let before = trio.commit(leader);
+    trio.servers[down] = None;
+    trio.disks[rolled_back] = copy;
+    trio.start(&[rolled_back]);
+    trio.propose();
+    assert_eq!(trio.raft(leader).take_rolled_back(), [rolled_back as NodeId + 1]);
+    assert_eq!(trio.commit(leader), before);
+    trio.start(&[down]);
+    trio.run(10_000);
+    assert!((0..3).all(|at| trio.identity(at).untrusted.is_empty() && trio.commit(at) > before));
+}
+
+#[test]
+fn rule_77_a_replaced_storage_may_name_later_members() {
+    let (mut trio, [leader, replaced, removed]) = Trio::bootstrapped(0);
+    trio.change(&[(removed, Standing::Removed)]);
+    trio.servers[removed] = None;
+    trio.bootstrap(replaced, &[leader as NodeId + 1, replaced as NodeId + 1]);
+    trio.start(&[replaced]);
+    trio.run(10_000);
+    assert_eq!(trio.disks[replaced].entry(1), trio.disks[leader].entry(1));
+    for at in [leader, replaced] {
+        assert_eq!(trio.raft(at).members().removed, [removed as NodeId + 1]);
+        let identity = trio.identity(at);
+        assert!(
+            identity.untrusted.is_empty() && identity.conflicts.is_empty(),
+            "{identity:?}"
+        );
+    }
+}
+
+#[test]
+fn rule_77_a_first_storage_must_name_the_initial_members() {
+    let mut trio = Trio::stopped(0, Vec::new());
+    (0..2).for_each(|at| trio.bootstrap(at, &[1, 2, 3]));
+    trio.start(&[0, 1]);
+    trio.run(10_000);
+    trio.bootstrap(2, &[2, 3]);
+    trio.start(&[2]);
+    trio.run(5000);
+    let conflicts = trio.identity(2).conflicts;
+    assert!(conflicts[0].to_string().contains("different members") && trio.commit(2) == 1);
+}
+
+#[test]
+fn rule_78_a_late_server_without_identity_is_excluded() {
+    let mut trio = Trio::stopped(0, vec![1, 2, 3]);
+    trio.start(&[0, 1]);
+    trio.run(10_000);
+    trio.start_without_identity(2);
+    trio.run(10_000);
+    let status = trio.raft(2).status();
+    assert_eq!((status.leader, status.last_index), (None, 0));
+    trio.start(&[2]);
+    let leader = trio.propose();
+    assert_eq!(trio.commit(2), trio.commit(leader));
+}
+
+#[test]
+fn rule_78_a_mixed_cluster_gets_its_id_after_the_upgrade() {
+    let mut trio = Trio::stopped(0, vec![1, 2, 3]);
+    trio.start(&[0, 1]);
+    while trio.leader().is_none() {
+        trio.start_without_identity(2); // resets its election timer, so that another server leads
+        trio.run(100);
+    }
+    let leader = trio.propose();
+    assert_eq!((trio.commit(2), trio.identity(leader).cluster), (2, None));
+    trio.start(&[2]);
+    trio.run(1000);
+    assert!((0..3).all(|at| trio.identity(at).cluster.is_some()));
+}
+
+/// The message left before its sender had the cluster's ID, and looks like one of another cluster.
+#[test]
+fn a_message_that_an_upgrade_delayed_is_no_conflict() {
+    let mut trio = Trio::stopped(0, vec![1, 2, 3]);
+    (0..3).for_each(|at| trio.start_without_identity(at));
+    trio.run(5000);
+    trio.start(&[0, 1, 2]);
+    let ((request, label), now_ms) = (trio.raft(0).probe(2), trio.now_ms);
+    trio.raft(1).receive_labelled(now_ms, 0, request, &label).unwrap();
+    let (mut work, labels) = trio.raft(1).take_labelled_work(now_ms).unwrap();
+    trio.disks[1].write(&work.persist.unwrap());
+    trio.raft(1).work_done(now_ms);
+    trio.run(10_000);
+    assert!(trio.identity(0).cluster.is_some() && matches!(labels[0], Label::Present(_)));
+    let (reply, now_ms) = (work.send.remove(0).envelope, trio.now_ms);
+    trio.raft(0).receive_labelled(now_ms, 0, reply, &labels[0]).unwrap();
+    assert_eq!(trio.identity(0).conflicts, []);
+}

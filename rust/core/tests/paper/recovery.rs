@@ -1,0 +1,66 @@
+//! Recovery from one storage, whatever its membership (rule 79).
+
+use pontoon_core::{NodeId, Refused, Standing};
+
+use crate::kit::trio::Trio;
+
+/// Stops all servers and recovers one. It must lead alone with its whole log.
+fn recovers(trio: &mut Trio, at: usize) {
+    trio.servers = Default::default();
+    trio.start(&[at]);
+    let (last_index, now_ms) = (trio.raft(at).status().last_index, trio.now_ms);
+    trio.raft(at).recover(now_ms, 77).unwrap();
+    trio.run(10);
+    trio.start(&[at]);
+    assert!(trio.elects() && trio.commit(at) > last_index);
+    assert_eq!(trio.raft(at).members().members(), [at as NodeId + 1]);
+    let identity = trio.identity(at);
+    assert_eq!(
+        (identity.cluster, identity.recorded),
+        (Some(77), vec![at as NodeId + 1])
+    );
+}
+
+#[test]
+fn rule_79_every_storage_can_be_recovered_during_and_after_a_change() {
+    let standings = [Standing::Removed, Standing::Learner];
+    let changes = standings
+        .iter()
+        .flat_map(|new| [vec![(0, *new)], vec![(1, *new)], vec![(0, *new), (1, *new)]]);
+    for steps in changes {
+        for (is_committed, survivor) in [(false, 0), (true, 0), (true, 1), (true, 2)] {
+            let (mut trio, roles) = Trio::bootstrapped(0);
+            if !is_committed {
+                (trio.servers[roles[1]], trio.servers[roles[2]]) = (None, None);
+            }
+            let steps: Vec<_> = steps.iter().map(|(role, new)| (roles[*role], *new)).collect();
+            trio.change(&steps);
+            recovers(&mut trio, roles[survivor]);
+        }
+    }
+}
+
+#[test]
+fn rule_79_a_server_that_is_not_admitted_can_be_recovered() {
+    let (mut trio, [_, wiped, down]) = Trio::bootstrapped(0);
+    trio.servers[down] = None;
+    trio.wipe(&[wiped]);
+    trio.run(800);
+    assert_eq!(trio.identity(wiped).untrusted, [wiped as NodeId + 1]);
+    recovers(&mut trio, wiped);
+}
+
+#[test]
+fn the_survivor_of_a_lost_majority_reports_that_it_needs_recovery() {
+    let (mut trio, [survivor, second, third]) = Trio::bootstrapped(0);
+    trio.servers[third] = None;
+    trio.wipe(&[second]);
+    trio.run(10_000);
+    assert!(trio.leader().is_none() && !trio.raft(survivor).needs_recovery());
+    trio.wipe(&[third]);
+    trio.run(10_000);
+    assert!(trio.raft(survivor).needs_recovery());
+    let now_ms = trio.now_ms;
+    assert!(matches!(trio.raft(third).recover(now_ms, 77), Err(Refused::Invalid(_))));
+    recovers(&mut trio, survivor);
+}
