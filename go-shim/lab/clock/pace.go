@@ -32,7 +32,11 @@ func Call(method, raft string) {
 	switch {
 	case !virtual:
 	case service == "Raft" || service == raft:
-		paceCall(cluster.lag(2*time.Second, 10*time.Millisecond))
+		cpus := &cluster
+		if !isTimed && usedCPU() > throttleRaftFrom {
+			cpus = &workload
+		}
+		paceCall(cpus.lag(2*time.Second, 10*time.Millisecond))
 	default:
 		clientCall(3000, 20*time.Millisecond)
 	}
@@ -85,6 +89,10 @@ var (
 	workload = capacity{cpus: 1.0 / 3}
 	isTimed  = timedTests.MatchString(os.Getenv(protocol.TestEnv))
 )
+
+// throttleRaftFrom is the CPU time after which workload limits Raft too. A server that resends an
+// RPC without a pause would otherwise make the test exceed its wall-clock timeout.
+const throttleRaftFrom = 5 * time.Second
 
 // maxBacklog limits how much work the virtual clock has to catch up with.
 const maxBacklog = 5 * time.Second
