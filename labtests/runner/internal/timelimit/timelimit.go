@@ -42,11 +42,11 @@ func Find(files []*ast.File) map[*ast.File][]Limit {
 	return limits
 }
 
-var failureName = regexp.MustCompile(`^(?i:fatal|fail|panic)|^(Errorf?|Exit)$`)
+var failureName = regexp.MustCompile(`^(?i:(fatal|error|panic)(f|ln)?|failf|failnow|exit)$`)
 
 func fails(statement *ast.ExprStmt) bool {
 	call, ok := statement.X.(*ast.CallExpr)
-	return ok && failureName.MatchString(nameOf(call.Fun))
+	return ok && (failureName.MatchString(nameOf(call.Fun)) || nameOf(call.Fun) == "Fail" && len(call.Args) == 0)
 }
 
 // limitAt classifies the statement at the end of a path from its declaration. It walks outwards

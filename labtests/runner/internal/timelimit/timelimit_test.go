@@ -113,6 +113,7 @@ func TestOtherFailuresAreNotTimeLimits(t *testing.T) {
 		`if within(done, limit) { t.Fatal() }`,
 		`err := await(ready); err = put(); if err != nil { t.Fatal() }`,
 		`time.Sleep(pause); if t.Fail(); x {}`,
+		`time.Sleep(pause); failLeader(); network.Fail(2)`,
 		`a, b = b, a; if a > b { t.Fatal() }`,
 	} {
 		if kind, _ := find(t, body); kind != "" {
