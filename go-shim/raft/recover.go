@@ -77,27 +77,9 @@ func recoverStorage(config Config, storage Storage, addresses func(*Stored) book
 
 // isBootstrapped reports whether the log starts with the entry that names the initial members.
 func isBootstrapped(stored *Stored) bool {
-	if stored.Snapshot.Index > 0 || len(stored.Entries) == 0 || !stored.Entries[0].Change {
+	if stored.Snapshot.Index > 0 || len(stored.Entries) == 0 {
 		return false
 	}
-	change, err := core.DecodeChange(stored.Entries[0].Data)
-	return err == nil && change.Transition != core.Carrier
-}
-
-// lastAddress returns the latest address of a server in a storage, even if the server was removed
-// after that. It is empty if there is none.
-func lastAddress(stored *Stored, id uint64) string {
-	addresses := book{}
-	if known, _, err := unwrap(stored.Snapshot.Data); err == nil {
-		addresses = known
-	}
-	for _, entry := range stored.Entries {
-		if !entry.Change {
-			continue
-		}
-		if change, err := core.DecodeChange(entry.Data); err == nil && change.Transition != core.Carrier {
-			addresses.add(change.Context)
-		}
-	}
-	return addresses[id]
+	_, ok := membershipChange(&stored.Entries[0])
+	return ok
 }

@@ -63,7 +63,8 @@ impl Raft {
         Ok(())
     }
 
-    /// The changes that leave only this server, when they follow those in the log.
+    /// The changes that leave only this server, when they follow those in the log. Package `raft`
+    /// recognizes a recovery by these four.
     fn recovery_changes(&self, context: Bytes) -> Result<Vec<Change>, Refused> {
         let id = self.config.id;
         let mut members = self.members().clone();
