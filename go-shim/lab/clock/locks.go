@@ -10,6 +10,7 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/lab/clock/process"
 	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
@@ -32,7 +33,7 @@ func (l *lockWatch) sample() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, g := range all {
-		if !g.inBubble || !g.waitsForLock() {
+		if !g.inBubble || !g.waitsForLock() || process.Stopped(g.id) {
 			continue
 		}
 		begin, seen := l.since[g.place()]
@@ -46,7 +47,7 @@ func (l *lockWatch) sample() {
 	pause := 3 * time.Second // a sample costs as much CPU time as a second of Raft
 	switch {
 	case long:
-		l.waiting = stacksOf(all, func(g goroutine) bool { return !g.stopsClock() })
+		l.waiting = stacksOf(all, func(g goroutine) bool { return !g.stopsClock() && !process.Stopped(g.id) })
 	case len(since) > 0:
 		pause = 370 * time.Millisecond // not a divisor of a typical Raft's sleep
 	}

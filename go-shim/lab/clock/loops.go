@@ -7,6 +7,8 @@ import (
 	"runtime"
 	"sync/atomic"
 	"time"
+
+	"pontoon.dev/go-shim/lab/clock/process"
 )
 
 // The virtual clock advances only while all goroutines wait, so a loop that polls without
@@ -52,6 +54,7 @@ func (l *Loop) check() {
 				path.Join(path.Base(path.Dir(file)), path.Base(file)), line)
 		}
 		time.Sleep(min(time.Duration(l.pauses)*pauseStep, maxPause))
+		process.Check()
 	} else {
 		l.pauses = 0
 	}

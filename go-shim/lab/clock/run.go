@@ -15,6 +15,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/lab/clock/process"
 	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
@@ -126,6 +127,7 @@ func (s *session) runTest() result {
 	all := func(_, _ string) (bool, error) { return true, nil }
 	ok := testing.RunTests(all, []testing.InternalTest{{Name: s.name, F: func(t *testing.T) {
 		s.test.Store(t)
+		process.Begin()
 		registered[s.name](t)
 	}}})
 	r := result{protocol.Pass, time.Since(s.begin)}

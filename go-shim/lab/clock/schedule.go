@@ -7,6 +7,7 @@ import (
 	"regexp"
 	"time"
 
+	"pontoon.dev/go-shim/lab/clock/process"
 	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
@@ -72,6 +73,7 @@ func upTo(d time.Duration) time.Duration { return 1 + time.Duration(patch.draw()
 
 // Point is a scheduling point. place identifies it, and does not depend on line numbers.
 func Point(place uint32) {
+	defer process.Check()
 	if !seeded {
 		return
 	}
@@ -79,6 +81,7 @@ func Point(place uint32) {
 	if !inBubble(now) {
 		return
 	}
+	process.Identify(patch.turn())
 	if mayDelay(now) {
 		d := longDelay(place, now)
 		if d > 0 {

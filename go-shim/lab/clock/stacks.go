@@ -14,6 +14,7 @@ const stackRoom = 4 << 20
 
 // goroutine is one stack of a dump.
 type goroutine struct {
+	id       uint64
 	stack    string // ends with an empty line
 	state    string // such as "sync.Mutex.Lock (durable), synctest bubble 1]:"
 	inBubble bool
@@ -26,8 +27,10 @@ func parseStacks(dump []byte) []goroutine {
 	for stack := range strings.SplitSeq(string(dump), "\n\n") {
 		head, _, _ := strings.Cut(stack, "\n")
 		name, state, _ := strings.Cut(head, " [")
-		waitsForTurn := seeded && strings.HasPrefix(state, "runnable") && !strings.HasPrefix(name+" ", fmt.Sprintf("goroutine %d ", patch.turn()))
-		all = append(all, goroutine{strings.TrimSpace(stack) + "\n\n", state, strings.Contains(state, ", synctest bubble "), waitsForTurn})
+		var id uint64
+		_, _ = fmt.Sscanf(name, "goroutine %d", &id) // a truncated dump may end without one
+		waitsForTurn := seeded && strings.HasPrefix(state, "runnable") && id != patch.turn()
+		all = append(all, goroutine{id, strings.TrimSpace(stack) + "\n\n", state, strings.Contains(state, ", synctest bubble "), waitsForTurn})
 	}
 	return all
 }

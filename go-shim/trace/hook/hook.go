@@ -49,6 +49,8 @@ type cluster struct {
 	calledID uint64            // of the latest call
 	blind    bool              // nobody tells when a handler runs
 	apart    bool              // servers are processes: which life this is, is not known
+
+	withoutKill bool // a server stops when it is deleted from the network
 }
 
 func newCluster(rec *trace.Recorder) *cluster {
@@ -106,6 +108,15 @@ func Apart() bool {
 	global.mu.Lock()
 	defer global.mu.Unlock()
 	global.apart, global.calledID = true, uint64(os.Getpid())<<24
+	return true
+}
+
+// WithoutKill declares that the harness does not call Kill. A server then counts as killed
+// when it is deleted from the network.
+func WithoutKill() bool {
+	global.mu.Lock()
+	defer global.mu.Unlock()
+	global.withoutKill = true
 	return true
 }
 

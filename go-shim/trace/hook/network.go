@@ -44,6 +44,9 @@ func MakeEnd(net, name, clientEnd any) { global.makeEnd(net, name, clientEnd) }
 
 func (c *cluster) makeEnd(net, name, clientEnd any) {
 	c.change(net, func(n *network) {
+		if c.ends[clientEnd] != nil {
+			return // a simulated process has been given the tester's end
+		}
 		e := &end{net: n}
 		n.ends[name] = e
 		c.ends[clientEnd] = e
@@ -100,7 +103,12 @@ func AddServer(net, name, server any) {
 
 // DeleteServer is the beginning of Network.DeleteServer.
 func DeleteServer(net, name any) {
-	global.change(net, func(n *network) { n.servers[name] = nil })
+	global.change(net, func(n *network) {
+		n.servers[name] = nil
+		if m, ok := n.members[name]; ok && global.withoutKill && global.servers[m] != nil {
+			global.kill(m)
+		}
+	})
 }
 
 // Reliable is the beginning of Network.Reliable.

@@ -35,10 +35,10 @@ func (t *Tree) readModified(why error) error {
 	}
 	t.OldMessage = h.selectors["UseSnapshot"] && !h.selectors["CommandValid"]
 	t.CondInstall = h.selectors["CondInstallSnapshot"]
-	switch {
-	case !slices.ContainsFunc(h.imports, func(imported string) bool { return path.Base(imported) == "tester1" }):
+	switch processes := t.readTester(); {
+	case !slices.ContainsFunc(h.imports, func(imported string) bool { return path.Base(imported) == "tester1" }) && !processes:
 		t.Year = t.yearOf(h)
-	case slices.ContainsFunc(files, func(f sourceFile) bool { return declaresFunc(f.File, processEntry) }):
+	case processes:
 		t.Year = 2026
 	default:
 		t.Year = 2025

@@ -220,7 +220,7 @@ func (t *Tree) Directory(name string) string {
 			return p.Dir
 		}
 	}
-	return name
+	return cmp.Or(t.moved[name], name)
 }
 
 // Holds returns the name of the package in whose directory dir is; "" if it is in none's.
@@ -305,15 +305,6 @@ func (t *Tree) Name() string {
 
 // Student returns the files of the package to test that the lab asks its students for.
 func (t *Tree) Student() []string { return strings.Fields(t.entry.Student) }
-
-// Daemons are the names of the programs in main whose processes are the servers of the
-// package to test.
-func (t *Tree) Daemons() []string {
-	if t.entry != nil && t.entry.Daemons != "" {
-		return strings.Fields(t.entry.Daemons)
-	}
-	return []string{t.Package + "1d"}
-}
 
 // nameParts gives the tests whose names tell no part the one that the year has for
 // them. The second lab is one part, and the key/value lab of 2017 has those about

@@ -31,9 +31,10 @@ type Tree struct {
 	Package string // its name
 	Origin  string // the user's directory, if Dir is a mirror's; else empty
 
-	entry     *Package // of the package to test; nil: raft
-	raftName  string   // of the package in Raft, if the harness is modified
-	raftDigit byte     // Digit of package raft, if that is not the package to test
+	entry     *Package          // of the package to test; nil: raft
+	moved     map[string]string // the directories of tester1 and raftapi, if they have other names
+	raftName  string            // of the package in Raft, if the harness is modified
+	raftDigit byte              // Digit of package raft, if that is not the package to test
 
 	// Modified says how the harness differs from the course's; nil if it does not. Then
 	// the harness files are unknown, and only the checkout's own code can be tested.

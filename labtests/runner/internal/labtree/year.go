@@ -1,6 +1,7 @@
 package labtree
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -74,13 +75,23 @@ func (h *harness) losesSnapshot() bool {
 	return h.selectors["SnapshotValid"] && h.selectors["SaveRaftState"] || h.selectors["CondInstallSnapshot"] && !h.functions["ingestSnap"]
 }
 
-// recognise2025 handles the trees whose harness is a package of its own.
+// recognise2025 handles the trees whose harness is a package of its own. A later year counts
+// as 2026 if its servers are processes, and as 2025 otherwise.
 func (t *Tree) recognise2025() error {
-	t.Year = 2025
-	t.Harness = []string{"server.go", "test.go", "raft_test.go"}
-	if t.startsProcesses() {
-		t.Year = 2026
-		t.Harness = []string{"server.go", "proxy.go", "test.go", "raft_test.go"}
+	labrpc := (&harness{imports: importsOf(parseDir(t.Raft))}).labrpc()
+	t.Import = prefix(labrpc)
+	t.Year, t.Harness = 2025, []string{"server.go", "test.go", "raft_test.go"}
+	if t.readTester() {
+		t.Year, t.Harness = 2026, []string{"server.go", "proxy.go", "test.go", "raft_test.go"}
+	}
+	if byUse := t.harnessByUse(); byUse != nil {
+		// If usual files are missing, others have taken their place.
+		usual := slices.DeleteFunc(slices.Clone(t.Harness), func(name string) bool { return !isFile(t.file(name)) })
+		others := slices.DeleteFunc(byUse, func(name string) bool { return slices.Contains(usual, name) })
+		if len(usual) < len(t.Harness) && len(others) > 0 {
+			t.Harness = append(usual, others...)
+			slices.SortStableFunc(t.Harness, func(a, b string) int { return cmp.Compare(strings.Count(a, "_test.go"), strings.Count(b, "_test.go")) })
+		}
 	}
 	t.RaftHarness = t.Harness
 	h := &harness{}
@@ -91,25 +102,13 @@ func (t *Tree) recognise2025() error {
 		}
 		h.addImports(file)
 	}
-	labrpc := h.labrpc()
-	if labrpc == "" {
+	if h.labrpc() == "" {
 		return fmt.Errorf("no harness file in %s imports labrpc: restore %s, they are a part of the lab that labrun needs unchanged", t.Raft, strings.Join(t.Harness, ", "))
 	}
-	if err := t.readLayout(labrpc, "1.22"); err != nil {
+	if err := t.readLayout(h.labrpc(), "1.22"); err != nil {
 		return err
 	}
 	return t.readTests()
-}
-
-// processEntry is the harness function by which a server process starts its Raft.
-const processEntry = "NewRfsrv"
-
-// startsProcesses reports whether the harness runs its servers as processes.
-func (t *Tree) startsProcesses() bool {
-	return slices.ContainsFunc([]string{"proxy.go", "server.go", "test.go"}, func(name string) bool {
-		file, err := t.parse(name)
-		return err == nil && declaresFunc(file, processEntry)
-	})
 }
 
 // labrpc returns the path by which the harness imports labrpc, or "".

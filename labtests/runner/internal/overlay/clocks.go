@@ -67,6 +67,9 @@ func (f *Files) startBlock(name string, brace int, statement string) {
 // adaptToClock routes the loops, clock readings and timers of the packages under test
 // through package clock, and adds scheduling points.
 func (o *Overlay) adaptToClock() {
+	if o.raft != nil {
+		o.raft.harness = o.Tree.RaftHarness
+	}
 	for _, f := range append([]*Files{o.Files}, o.below...) {
 		p := f.parse()
 		for _, name := range p.names() {

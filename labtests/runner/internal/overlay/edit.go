@@ -53,8 +53,8 @@ func (f *Files) edited() (map[string]string, error) {
 		if err != nil {
 			return nil, err
 		}
-		// Of two at one offset, the one that was asked for first comes first.
-		slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Compare(a.from, b.from) })
+		// Of two at one offset, an insertion comes first, or else the one that was asked for first.
+		slices.SortStableFunc(edits, func(a, b edit) int { return cmp.Or(cmp.Compare(a.from, b.from), cmp.Compare(a.to, b.to)) })
 		var out bytes.Buffer
 		at := 0
 		for _, e := range edits {

@@ -42,6 +42,8 @@ type Options struct {
 	Keep  []string // packages above Raft that stay the tree's own, as all do above its own Raft
 	Trace bool     // a trace is recorded, where $PONTOON_TRACE says
 
+	OneProcess bool // servers that are processes will run in the process of the tests: see JoinProcesses
+
 	Patched map[string]string // files of Shim or of Go, by their paths, and what stands there instead
 }
 
@@ -89,6 +91,9 @@ func (o *Overlay) stack(tree *labtree.Tree, more ...*labtree.Tree) error {
 		o.below = append(o.below, f)
 		var kept []*parsed
 		paths := f.imports(i <= len(more))
+		if i == 0 && tree.Processes() && !tree.MapReduce() {
+			paths = append(paths, o.daemonImports()...)
+		}
 		if f.own {
 			kept = append(helpers(tree, &paths), f.parse())
 		}

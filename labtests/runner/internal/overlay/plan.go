@@ -29,7 +29,8 @@ type Files struct {
 	Broken []string // a sentence for each file that does not compile with what stands in
 	own    bool     // all of it is the tree's
 
-	wanted []string // what kept packages above name of this one
+	harness []string // the lab's own files, if this is package raft
+	wanted  []string // what kept packages above name of this one
 
 	texts map[string]string // base name to what stands there
 	added []string          // of those, what Add was given

@@ -13,7 +13,7 @@ import (
 // isHarness reports whether a file is the course's. Its goroutines get no scheduling points,
 // because a delay there could fail a correct Raft.
 func (p *parsed) isHarness(name string) bool {
-	return strings.HasSuffix(name, "_test.go") || slices.Contains([]string{"config.go", "persister.go", "test.go"}, name) ||
+	return strings.HasSuffix(name, "_test.go") || slices.Contains(p.harness, name) || slices.Contains([]string{"config.go", "persister.go", "test.go"}, name) ||
 		name == "server.go" && (p.Name == "raft" || p.Name == "rsm")
 }
 

@@ -31,8 +31,9 @@ func (o *Overlay) trace() error {
 		return err
 	}
 	for _, dir := range []string{"tester1", "kvtest1"} {
-		f, err := keepAll(filepath.Join(o.Tree.Src, dir), strings.TrimSuffix(dir, "1"))
+		f, err := keepAll(filepath.Join(o.Tree.Src, o.Tree.Directory(dir)), "")
 		if err == nil && len(f.Kept) > 0 {
+			f.Name = strings.TrimSuffix(packageOf(filepath.Join(f.Dir, f.Kept[0])), "_test")
 			o.others = append(o.others, f)
 		}
 	}

@@ -51,15 +51,19 @@ func (o *Overlay) traceNetwork(p *parsed) {
 		}
 	}
 	end := len(o.endOf(p, file))
+	apart := o.Tree.Processes() && !o.OneProcess
+	if o.OneProcess {
+		p.insert(file, end, "\nvar _ = "+hooked+".WithoutKill()\n")
+	}
 	switch {
-	case o.Tree.Processes():
+	case apart:
 		p.insert(file, end, "\nvar _, _ = "+hooked+".Apart(), "+hooked+".Blind()\n")
 		o.Untraced = append(o.Untraced, "traces do not record when a message arrives, because servers are processes; "+withoutArrivals)
 	case !p.traceDispatch():
 		p.insert(file, end, "\nvar _ = "+hooked+".Blind()\n")
 		o.Untraced = append(o.Untraced, "traces do not record when a message arrives, because package labrpc does not call handlers by reflection; "+withoutArrivals)
 	}
-	if missing && !o.Tree.Processes() {
+	if missing && !apart {
 		o.Untraced = append(o.Untraced, "traces do not record partitions, because package labrpc has no method Network.MakeEnd, Connect or Enable with the lab's parameters")
 	}
 }

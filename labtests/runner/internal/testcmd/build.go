@@ -38,7 +38,7 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 	if s.race {
 		build.Default.BuildTags = append(build.Default.BuildTags, "race") // selects the lab's files
 	}
-	s.tree, s.base = tree, overlay.Options{Shim: shim, Work: s.work, Raft: raft, Keep: s.kept(), Patched: patched}
+	s.tree, s.base = tree, overlay.Options{Shim: shim, Work: s.work, Raft: raft, Keep: s.kept(), Patched: patched, OneProcess: s.oneProcess}
 	if s.overlay, err = overlay.New(tree, s.base); err != nil {
 		return err
 	}
@@ -51,7 +51,15 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 		}
 		return err
 	}
-	s.announce()
+	if s.oneProcess {
+		if err := s.checkFit(); err != nil {
+			return err
+		}
+	}
+	if !s.announced {
+		s.announce()
+	}
+	s.announced = true
 	return s.findTools(ctx, root)
 }
 
@@ -127,7 +135,7 @@ func (s *session) load(ctx context.Context) error {
 		fmt.Fprintf(os.Stderr, "labrun: in %s: %s\n", s.overlay.Dir, strings.Join(settings, " "))
 	}
 	var err error
-	if s.pkg, err = s.overlay.Verify(ctx, s.goPath, s.env, s.flags); err != nil || !s.tree.Processes() || s.tree.MapReduce() {
+	if s.pkg, err = s.overlay.Verify(ctx, s.goPath, s.env, s.flags); err != nil || !s.tree.Processes() || s.tree.MapReduce() || s.oneProcess {
 		return err
 	}
 	return s.buildDaemons(ctx)

@@ -24,6 +24,7 @@ import (
 type session struct {
 	*options
 	realTime
+	servers
 	tree     *labtree.Tree
 	base     overlay.Options // without instrumentation
 	goPath   string
@@ -78,15 +79,13 @@ func Command(ctx context.Context, args []string) error {
 
 // runPackage runs the tests of one package.
 func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tree) error {
-	switch {
-	case !tree.Processes():
-	case o.needsSeeds() != "":
-		return fmt.Errorf("%s needs virtual time, and the tests of package %s run in real time because they start processes", o.needsSeeds(), tree.Package)
-	case o.virtual:
-		return errors.New("-virtual: in the 2026 lab every server is a process of its own, and virtual time does not span processes: leave out -virtual")
-	default:
-		o.real = true
+	own := *o // a fallback in one package does not apply to the next
+	if tree.Processes() && tree.MapReduce() {
+		if err := own.useProcesses("the tests of package " + tree.Package + " start processes"); err != nil {
+			return err
+		}
 	}
+	o = &own
 	if err := o.prepare(tree); err != nil {
 		return err
 	}
@@ -95,20 +94,22 @@ func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tre
 		return err
 	}
 	defer os.RemoveAll(work)
-	own := *o // a fallback in one package does not apply to the next
-	s := &session{options: &own, work: work}
-	if tree.MapReduce() {
+	s := &session{options: o, work: work}
+	switch {
+	case tree.MapReduce():
 		return s.mapReduce(ctx, root, tree)
+	case tree.Processes():
+		return s.runServers(ctx, root, tree)
 	}
-	if tree.Processes() {
-		if tree, err = s.forProcesses(tree); err != nil {
-			return err
-		}
-	}
+	return s.runTests(ctx, root, tree)
+}
+
+// runTests runs the tests of a package other than MapReduce.
+func (s *session) runTests(ctx context.Context, root string, tree *labtree.Tree) error {
 	if err := s.begin(ctx, root, tree); err != nil {
 		return err
 	}
-	if o.plain() {
+	if s.plain() {
 		return s.runPlain(ctx)
 	}
 	return s.runPasses(ctx)

@@ -9,6 +9,7 @@ import (
 
 	"pontoon.dev/labrun/internal/gopatch"
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/oneprocess"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
@@ -82,6 +83,9 @@ func (s *session) compileInstrumented(ctx context.Context) (*virtual.Program, er
 	why := "labrun's instrumentation does not build with this checkout (the fault is labrun's, not yours): " + gotool.FirstError(cause.Error())
 	var err error
 	for _, fewer := range wanted.fallbacks() {
+		if s.oneProcess && !fewer.virtual {
+			return nil, oneprocess.Misfit("the harness does not build in one process: " + gotool.FirstError(cause.Error()))
+		}
 		if s.needsSeeds() != "" && !fewer.seeds {
 			err = fmt.Errorf("%s: %s", s.needsSeeds(), why)
 			continue
@@ -111,6 +115,11 @@ func (s *session) compileWith(ctx context.Context, i instruments) (*virtual.Prog
 	s.overlay, s.real, s.goRoot = planned, !i.virtual, ""
 	if i.entry {
 		if err := s.addFiles(i.seeds); err != nil {
+			return nil, err
+		}
+	}
+	if s.oneProcess && i.virtual {
+		if err := s.overlay.JoinProcesses(); err != nil {
 			return nil, err
 		}
 	}

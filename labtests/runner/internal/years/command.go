@@ -123,11 +123,7 @@ func (o *options) rowsOf(c Checkout) []Row {
 
 // runPackage runs the parts of one package with labrun test.
 func (o *options) runPackage(ctx context.Context, row *Row) {
-	how := ""
-	if !o.real && row.Tree.Processes() {
-		how = ", in real time: its servers are processes, and virtual time does not span processes"
-	}
-	fmt.Fprintf(os.Stderr, "labrun: %d, %s, package %s%s\n", row.Tree.Year, row.Dir, row.Package.Package, how)
+	fmt.Fprintf(os.Stderr, "labrun: %d, %s, package %s\n", row.Tree.Year, row.Dir, row.Package.Package)
 	if err := o.runTests(ctx, row); err != nil {
 		row.Remark = err.Error()
 	}
@@ -169,16 +165,15 @@ func (o *options) arguments(row Row, file string) []string {
 	if sel, err := row.Package.Select(o.part, ""); err == nil && o.part != "" { // a part may be in several packages
 		args = append(args, "-run", "^("+strings.Join(sel.Names, "|")+")$")
 	}
-	real := o.real || row.Tree.Processes()
 	jobs := o.jobs
 	if jobs == 0 {
 		jobs = runtime.NumCPU()
-		if real {
+		if o.real {
 			jobs = 1
 		}
 	}
 	args = append(args, "-jobs", strconv.Itoa(jobs))
-	for flag, given := range map[string]bool{"-race": o.race, "-real": real, "-v": o.verbose} {
+	for flag, given := range map[string]bool{"-race": o.race, "-real": o.real, "-v": o.verbose} {
 		if given {
 			args = append(args, flag)
 		}

@@ -1,0 +1,182 @@
+//go:build go1.25
+
+package process
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"runtime/pprof"
+	"sync"
+	"sync/atomic"
+	"time"
+	"unsafe"
+)
+
+// Unsupported begins the line with which a test gives up because it needs real processes.
+const Unsupported = "labrun: not in one process: "
+
+// startup is how long a program takes to reach main.
+const startup = 3 * time.Millisecond
+
+// programs are the main functions of the servers, by the names of their programs.
+var programs = map[string]func(){}
+
+// Register makes a program known to [Cmd.Start]. Call it from an init function.
+func Register(name string, main func()) { programs[name] = main }
+
+// Process is the tester or a server. It replaces os.Process.
+type Process struct {
+	Pid int
+
+	args      []string
+	dead      atomic.Bool
+	exited    chan struct{}
+	status    error    // of Wait; set before exited is closed
+	variables sync.Map // the address of a package-level variable to the address of its copy
+	flags     flagSet
+
+	// With system.mu:
+	resources map[io.Closer]int // open sockets and Rafts to stop, with their order
+	services  map[string]Dispatch
+	routed    bool // the tester's network leads to it
+}
+
+// system is the state that all processes share.
+var system struct {
+	mu        sync.Mutex
+	processes []*Process // by Pid; the first is the tester
+	listeners map[string]*listener
+	opened    int
+}
+
+// role is what a goroutine's label stands for.
+type role struct {
+	process *Process
+	child   *Process // the latest that this goroutine has started
+	label   context.Context
+}
+
+var roles sync.Map // by label
+
+//go:linkname currentLabel runtime/pprof.runtime_getProfLabel
+func currentLabel() unsafe.Pointer
+
+// assume gives the calling goroutine a new role. The label is empty, so that tracebacks do
+// not change; its address identifies it.
+func assume(p, child *Process) *role {
+	r := &role{p, child, pprof.WithLabels(context.Background(), pprof.Labels())}
+	pprof.SetGoroutineLabels(r.label)
+	roles.Store(currentLabel(), r)
+	return r
+}
+
+// current returns the caller's role. Its process is nil outside the test, as during
+// package initialization.
+func current() *role {
+	if label := currentLabel(); label != nil {
+		if r, ok := roles.Load(label); ok {
+			return r.(*role)
+		}
+	}
+	return &noRole
+}
+
+var noRole = role{label: context.Background()}
+
+// server returns the caller's process if that is a server, and nil otherwise.
+func server() *Process {
+	if p := current().process; p != nil && p.Pid > 0 {
+		return p
+	}
+	return nil
+}
+
+func newProcess(args []string) *Process {
+	system.mu.Lock()
+	defer system.mu.Unlock()
+	p := &Process{Pid: len(system.processes), args: args, exited: make(chan struct{}), resources: map[io.Closer]int{}, services: map[string]Dispatch{}}
+	system.processes = append(system.processes, p)
+	return p
+}
+
+// Begin makes the calling goroutine the tester's. It has no effect if no program is registered.
+func Begin() {
+	if len(programs) > 0 {
+		assume(newProcess(os.Args), nil)
+	}
+}
+
+// unsupported ends the test, which labrun then repeats with real processes.
+func unsupported(format string, args ...any) {
+	fmt.Fprintf(os.Stderr, "\n"+Unsupported+format+"\n", args...)
+	os.Exit(2)
+}
+
+// Cmd replaces exec.Cmd. All processes write to the test's own output.
+type Cmd struct {
+	Path           string
+	Args           []string
+	Stdout, Stderr io.Writer
+	Process        *Process
+}
+
+// Command replaces exec.Command.
+func Command(name string, args ...string) *Cmd {
+	return &Cmd{Path: name, Args: append([]string{name}, args...)}
+}
+
+// Start runs the program's main function as a new process.
+func (c *Cmd) Start() error {
+	main, parent := programs[filepath.Base(c.Path)], current().process
+	if main == nil || parent == nil {
+		unsupported("the harness starts the program %s, which is not one of its servers", filepath.Base(c.Path))
+	}
+	p := newProcess(c.Args)
+	c.Process = p
+	assume(parent, p)
+	go func() {
+		assume(p, nil)
+		time.Sleep(startup)
+		Check()
+		main()
+		p.exit(nil)
+	}()
+	return nil
+}
+
+// Wait blocks until the process has exited.
+func (c *Cmd) Wait() error {
+	<-c.Process.exited
+	return c.Process.status
+}
+
+// Args replaces os.Args.
+func Args() []string {
+	if p := server(); p != nil {
+		return p.args
+	}
+	return os.Args
+}
+
+// firstPid is the ID that Getpid reports for the tester.
+const firstPid = 1000
+
+// Getpid replaces os.Getpid.
+func Getpid() int {
+	if p := current().process; p != nil {
+		return firstPid + p.Pid
+	}
+	return os.Getpid()
+}
+
+// FindProcess replaces os.FindProcess, for a server that looks for itself.
+func FindProcess(pid int) (*Process, error) {
+	p := server()
+	if p == nil || pid != Getpid() {
+		unsupported("the harness looks for another process by its ID")
+	}
+	return p, nil
+}
