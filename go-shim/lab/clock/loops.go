@@ -53,7 +53,7 @@ func (l *Loop) check() {
 			note("the loop at %s:%d runs without waiting, and would keep a CPU busy in real time: add a time.Sleep, or check its exit condition",
 				path.Join(path.Base(path.Dir(file)), path.Base(file)), line)
 		}
-		time.Sleep(min(time.Duration(l.pauses)*pauseStep, maxPause))
+		pauseLoop(min(time.Duration(l.pauses)*pauseStep, maxPause))
 		process.Check()
 	} else {
 		l.pauses = 0

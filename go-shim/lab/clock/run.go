@@ -114,6 +114,7 @@ func (s *session) runTest() result {
 	// A bubble starts in the year 2000. Catch up with the wall clock, so that times taken
 	// during package initialization lie in the past and seeds differ between runs.
 	time.Sleep(time.Until(s.begin))
+	s.watchLimits()
 	s.tick()
 	delayed.resume = make(chan struct{})
 	var locks lockWatch

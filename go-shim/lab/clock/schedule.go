@@ -82,7 +82,7 @@ func Point(place uint32) {
 		return
 	}
 	process.Identify(patch.turn())
-	if mayDelay(now) {
+	if mayDelay(now) && !unpaced(0) {
 		d := longDelay(place, now)
 		if d > 0 {
 			recordDelay(d)
@@ -90,7 +90,7 @@ func Point(place uint32) {
 			d = delay(now)
 		}
 		if d > 0 {
-			wait(d)
+			wait(held.add(d))
 			return
 		}
 	}

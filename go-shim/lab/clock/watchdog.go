@@ -19,8 +19,6 @@ const (
 	stallFrom = time.Second
 	// seededStallFrom replaces stallFrom in a seeded run, which such a pause makes unrepeatable.
 	seededStallFrom = 3 * time.Second
-	// maxLag limits how much CPU time the virtual clock has to catch up with.
-	maxLag = 5 * time.Second
 	// sampleEvery is the number of polls between two samples of a stopped bubble.
 	sampleEvery = 25
 	// spinSamples is how many samples locate a loop. One may show a function that it calls.
@@ -29,13 +27,9 @@ const (
 
 // The watchdog shares only atomic variables with the bubble. If a goroutine waited for a
 // lock that the watchdog holds, the virtual clock would jump.
-var (
-	// stalled is true from stallFrom until the next tick.
-	stalled atomic.Bool
-	// due is the virtual time, in Unix nanoseconds, at which one CPU would have finished
-	// the work done so far.
-	due atomic.Int64
-)
+//
+// stalled is true from stallFrom until the next tick.
+var stalled atomic.Bool
 
 func cpuTime() time.Duration {
 	var usage syscall.Rusage
@@ -57,7 +51,7 @@ func (s *session) watch() result {
 	poll := time.NewTicker(pollEvery)
 	defer poll.Stop()
 	lastChance := time.Now().Add(s.wall * 3 / 4)
-	var seen, paid time.Duration // virtual times: the last tick, and due
+	var seen time.Duration // the virtual time of the last tick
 	used := cpuTime()
 	usedAtTick, idlePolls := used, 0
 	for polls := 1; ; polls++ {
@@ -66,12 +60,8 @@ func (s *session) watch() result {
 			return r
 		case <-poll.C:
 		}
-		elapsed, before := time.Duration(s.elapsed.Load()), used
+		elapsed := time.Duration(s.elapsed.Load())
 		used = cpuTime()
-		paid = min(max(paid+used-before, elapsed), elapsed+maxLag)
-		if !seeded {
-			due.Store(s.begin.Add(paid).UnixNano())
-		}
 		if polls%sampleEvery == 0 {
 			_ = s.report(protocol.Running, elapsed) // only for the message after a timeout
 		}

@@ -15,6 +15,7 @@ import (
 // get the entry point too.
 func (o *Overlay) Pace() error {
 	o.adaptToClock()
+	o.markTimeLimits()
 	if !o.Tree.OfRaft() {
 		o.paceChecker()
 	}
