@@ -73,7 +73,7 @@ func TestTraceOfPontoonIn2017(t *testing.T) {
 // labrun says so.
 func TestTraceOfProcesses(t *testing.T) {
 	l, dir := newLab(t, 2026, nil), t.TempDir()
-	code, out, words := l.run(nil, "-part", "2A", "-trace", dir)
+	code, out, words := l.run(nil, "-real", "-part", "2A", "-trace", dir)
 	traces := keptTraces(t, dir)
 	if code != 0 || len(traces) != 1 || strings.Count(words, "because servers are processes") != 1 {
 		t.Fatalf("exit code %d, %d traces\n%s%s", code, len(traces), out, words)

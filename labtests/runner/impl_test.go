@@ -157,9 +157,6 @@ func TestOtherRaftsInEachYear(t *testing.T) {
 	for _, year := range fixture.Years() {
 		t.Run(fmt.Sprint(year), func(t *testing.T) {
 			how, tests := []string{"-virtual", "-impl"}, 3
-			if year >= 2026 {
-				how, tests = []string{"-part", "2A", "-impl"}, 1 // in real time: servers are processes
-			}
 			raft := t.TempDir()
 			textbookRaft(t, year, raft)
 			l := newLab(t, year, nil)

@@ -123,9 +123,6 @@ func put(name, text string) func(dir string) error {
 
 func TestEachYearInVirtualTime(t *testing.T) {
 	for _, year := range fixture.Years() {
-		if year >= 2026 {
-			continue // servers are processes
-		}
 		t.Run(fmt.Sprint(year), func(t *testing.T) {
 			l := newLab(t, year, nil)
 			code, out, words := l.run(nil, "-virtual")
@@ -141,9 +138,6 @@ func TestEachYearInVirtualTime(t *testing.T) {
 
 func TestKeyValueLabInVirtualTime(t *testing.T) {
 	for _, year := range fixture.Years() {
-		if year >= 2026 {
-			continue // servers are processes
-		}
 		t.Run(fmt.Sprint(year), func(t *testing.T) {
 			l := newLab(t, year, nil)
 			code, out, words := l.run(nil, "-virtual", "-part", "kv")

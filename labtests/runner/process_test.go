@@ -12,16 +12,12 @@ func TestServersAsProcesses(t *testing.T) {
 	l := newLab(t, 2026, func(dir string) error {
 		return os.WriteFile(filepath.Join(dir, "src", "main", "raft1d"), []byte("#!/bin/false\n"), 0o777)
 	})
-	code, out, words := l.run(nil)
+	code, out, words := l.run(nil, "-real")
 	if code != 0 || strings.Count(out, "... Passed --") != 3 || !strings.Contains(out, "\nPASS\nok  \t") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 	if !strings.HasPrefix(words, "labrun: testing Pontoon in "+l.dir) || strings.Count(words, "\n") != 1 {
 		t.Errorf("labrun said %q", words)
-	}
-	code, out, words = l.run(nil, "-virtual")
-	if code != 2 || out != "" || strings.Count(words, "\n") != 1 || !strings.Contains(words, "a process of its own") {
-		t.Errorf("-virtual: exit code %d\n%s%s", code, out, words)
 	}
 }
 
