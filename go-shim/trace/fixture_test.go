@@ -32,20 +32,26 @@ func TestFormat1IsReadCompletely(t *testing.T) {
 	}
 }
 
-// testdata/v3.trace was recorded from these events. Never rewrite it.
+// testdata/v3.trace was recorded from these events. Commit 9c687ee recorded them again in
+// testdata/9c687ee.trace, with a seed and a print. Never rewrite these files.
 func TestFormat3HasSaves(t *testing.T) {
 	want := []Event{
 		{Kind: Save, Server: 1, Peer: None, Last: 300},
 		{Kind: Save, Server: 2, Peer: None, Group: 1, Flag: true, Last: 2000, LogTerm: 1500, Text: HasSnapshot},
 	}
-	got, err := Read("testdata/v3.trace")
-	if err != nil {
-		t.Fatal(err)
-	}
-	for i := range got.Events {
-		got.Events[i].At = 0
-	}
-	if !reflect.DeepEqual(got.Events, want) {
-		t.Errorf("got %+v, want %+v", got.Events, want)
+	for _, path := range []string{"testdata/v3.trace", "testdata/9c687ee.trace"} {
+		got, err := Read(path)
+		if err != nil {
+			t.Fatal(err)
+		}
+		for i := range got.Events {
+			got.Events[i].At = 0
+		}
+		if !reflect.DeepEqual(got.Events, want) {
+			t.Errorf("%s: got %+v, want %+v", path, got.Events, want)
+		}
+		if path == "testdata/9c687ee.trace" && (got.Seed != 77 || len(got.Prints) != 1 || got.Prints[0].Text != "between\n") {
+			t.Errorf("%s: seed %d, prints %+v", path, got.Seed, got.Prints)
+		}
 	}
 }

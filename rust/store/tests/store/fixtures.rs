@@ -1,6 +1,7 @@
 //! Stores written by released versions open with their whole content.
 //!
-//! `tests/fixtures/vN-closed` and `vN-crashed` hold [`history`] in format N. Never rewrite them.
+//! `tests/fixtures/vN-closed` and `vN-crashed` hold [`history`] in format N. Commit f46fc80
+//! wrote format 1, and 9c687ee wrote format 2 again under its own name. Never rewrite them.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -14,7 +15,7 @@ use crate::kit::*;
 
 /// The fixtures use groups 1 to 4.
 pub const GROUPS: u64 = 4;
-const VERSIONS: [u32; 2] = [1, 2];
+const WRITERS: [&str; 3] = ["v1", "v2", "9c687ee"];
 
 /// One record of a fixture.
 enum Step {
@@ -84,9 +85,9 @@ pub fn files(name: &str) -> BTreeMap<String, Vec<u8>> {
 
 #[test]
 fn every_released_format_opens_and_accepts_writes() {
-    for name in VERSIONS
+    for name in WRITERS
         .iter()
-        .flat_map(|version| [format!("v{version}-closed"), format!("v{version}-crashed")])
+        .flat_map(|writer| [format!("{writer}-closed"), format!("{writer}-crashed")])
     {
         let (disk, mut model) = (Disk::with(&files(&name)), expected());
         let mut store = open(&disk).expect(&name);
