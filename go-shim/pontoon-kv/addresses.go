@@ -4,10 +4,10 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
 )
@@ -18,12 +18,11 @@ type network struct {
 	moved sync.Map // from a raft.Member with an outdated address to its new address
 }
 
-func (n *network) SetAddress(id uint64, address string) {
-	if moved, ok := n.moved.Load(raft.Member{ID: id, Address: address}); ok {
-		address = moved.(string)
+func (n *network) SetAddress(id uint64, pair string) {
+	if moved, ok := n.moved.Load(raft.Member{ID: id, Address: pair}); ok {
+		pair = moved.(string)
 	}
-	listen, _, _ := strings.Cut(address, ",")
-	n.Group.SetAddress(id, listen)
+	n.Group.SetAddress(id, address.Servers(pair))
 }
 
 // movedMembers returns the members that -found names with a new address, this server last. It
@@ -43,23 +42,14 @@ func movedMembers(o *options, found, stored []raft.Member) []raft.Member {
 	return slices.Concat(moved[:own], moved[own+1:], moved[own:own+1])
 }
 
-// followMove lets a cluster meet again at the addresses of -found, and stores them when this
-// server leads.
-func followMove(o *options, found []raft.Member, node *raft.Node, link *network) {
-	const interval = 50 * time.Millisecond
-	member := func(id uint64) raft.Member {
-		members, _ := node.Members()
-		if at := slices.IndexFunc(members, func(m raft.Member) bool { return m.ID == id }); at >= 0 {
-			return members[at]
-		}
-		return raft.Member{}
+// followMove lets a cluster meet again at the addresses of -bootstrap, and stores them when this
+// server leads. The committed part of the log must be applied.
+func (s *server) followMove(o *options, link *network) {
+	for s.member(o.id).Address == "" {
+		time.Sleep(redirectPause)
 	}
-	// The stored addresses are known once the committed part of the log is applied.
-	for commit := node.State().CommitIndex; node.State().AppliedIndex < commit || member(o.id).Address == ""; {
-		time.Sleep(interval)
-	}
-	stored, _ := node.Members()
-	moved, outdated := movedMembers(o, found, stored), map[uint64]raft.Member{}
+	stored, _ := s.node.Members()
+	moved, outdated := movedMembers(o, o.members, stored), map[uint64]raft.Member{}
 	for _, m := range stored {
 		outdated[m.ID] = raft.Member{ID: m.ID, Address: m.Address}
 	}
@@ -70,14 +60,18 @@ func followMove(o *options, found []raft.Member, node *raft.Node, link *network)
 			link.SetAddress(m.ID, m.Address)
 		}
 	}
-	for _, m := range moved {
-		for now := member(m.ID); now.Address == outdated[m.ID].Address; now = member(m.ID) {
-			ctx, cancel := context.WithTimeout(context.Background(), timeout)
-			if node.AddServer(ctx, raft.Member{ID: m.ID, Address: m.Address, Learner: now.Learner}) != nil {
-				time.Sleep(interval) // another server leads, or none does yet
+	// A member that is down cannot move yet, and must not hold up the others.
+	for ; len(moved) > 0; time.Sleep(redirectPause) {
+		moved = slices.DeleteFunc(moved, func(m raft.Member) bool {
+			now := s.member(m.ID)
+			if now.Address != outdated[m.ID].Address {
+				link.moved.Delete(outdated[m.ID])
+				return true
 			}
-			cancel()
-		}
-		link.moved.Delete(outdated[m.ID])
+			ctx, cancel := context.WithTimeout(context.Background(), timeout)
+			defer cancel()
+			s.node.AddServer(ctx, raft.Member{ID: m.ID, Address: m.Address, Learner: now.Learner}) // it fails unless this server leads
+			return false
+		})
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -114,17 +115,7 @@ func writeNewFile(path string, write func(io.Writer) error) error {
 			return err
 		}
 	}
-	return syncPath(filepath.Dir(path))
-}
-
-// syncPath makes a file, or the entries of a directory, durable.
-func syncPath(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return file.Sync()
+	return datadir.Sync(filepath.Dir(path))
 }
 
 // openInput opens a file, or standard input for "-".

@@ -81,7 +81,7 @@ func TestRestoreKeepsExistingData(t *testing.T) {
 
 func TestInterruptedRestoreIsRejected(t *testing.T) {
 	dir := t.TempDir()
-	if err := os.Mkdir(filepath.Join(dir, stagingDir), 0o700); err != nil {
+	if err := os.Mkdir(filepath.Join(dir, "restore.part"), 0o700); err != nil {
 		t.Fatal(err)
 	}
 	at := free(t) + "," + free(t)
@@ -89,7 +89,7 @@ func TestInterruptedRestoreIsRejected(t *testing.T) {
 		{"check", dir},
 		{"recover", dir},
 		{"restore", "-id", "1", "-address", at, backupFixture, dir},
-		{"-id", "1", "-data", dir, "-insecure", "-listen", strings.Split(at, ",")[0], "-clients", clients(at), "-found", "1=" + at},
+		{"-id", "1", "-data", dir, "-insecure", "-listen", strings.Split(at, ",")[0], "-clients", strings.Split(at, ",")[1], "-found", "1=" + at},
 	} {
 		output, err := run(os.Args[0], nil, args...)
 		if left, _ := os.ReadDir(dir); err == nil || !strings.Contains(output, "was interrupted") || len(left) != 1 {

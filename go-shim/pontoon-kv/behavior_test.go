@@ -182,9 +182,11 @@ func TestCertificateNearExpiryIsOnlyAWarning(t *testing.T) {
 		}
 		defer node.Close()
 		(&cluster{T: t}).until("a leader", func() bool { return want == 503 || node.State().HasLeader })
+		s := newServer(node, newDatabase(), access{})
+		close(s.located)
 		for path, part := range map[string]string{"/health": "certificate", "/leader": "certificate", "/metrics": `warning{reason="certificate"} 1`} {
 			got := httptest.NewRecorder()
-			statusHandler(node).ServeHTTP(got, httptest.NewRequest("GET", path, nil))
+			s.statusHandler().ServeHTTP(got, httptest.NewRequest("GET", path, nil))
 			if path != "/metrics" && got.Code != want || !strings.Contains(got.Body.String(), part) {
 				t.Errorf("%s with %d voters: %d %.100s", path, len(voters), got.Code, got.Body)
 			}

@@ -3,8 +3,8 @@ package main
 import (
 	"fmt"
 	"os"
-	"path/filepath"
 
+	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 )
@@ -12,7 +12,9 @@ import (
 // checkPath verifies a backup or a data directory.
 func checkPath(path string) error {
 	if stat, err := os.Stat(path); path != "-" && err == nil && stat.IsDir() {
-		return checkDirectory(path)
+		report, err := verifyDirectory(datadir.Dir(path))
+		fmt.Print(report)
+		return err
 	}
 	backup, err := openInput(path)
 	if err != nil {
@@ -27,29 +29,31 @@ func checkPath(path string) error {
 	return nil
 }
 
-// checkDirectory verifies the log and the snapshot in a stopped server's data directory. It
-// changes nothing, and prints its report only if both are intact.
-func checkDirectory(dir string) error {
-	if err := checkNoRestore(dir); err != nil {
-		return err
+// verifyDirectory checks the log and the snapshot in a stopped server's data directory. It needs no
+// write access, and returns a report only if both are intact.
+func verifyDirectory(dir datadir.Dir) (report string, err error) {
+	if hasLog, err := dir.HasLog(); err != nil {
+		return "", err
+	} else if !hasLog {
+		return "", fmt.Errorf("%s is not the data directory of a server: it has no log", dir)
 	}
-	log := filepath.Join(dir, "log")
-	report, err := storage.Check(log)
-	if err != nil {
-		return err
+	if report, err = storage.Check(dir.Log()); err != nil {
+		return "", err
 	}
-	disk, err := storage.OpenReadOnly(log)
+	disk, err := storage.OpenReadOnly(dir.Log())
 	if err != nil {
-		return err
+		return "", err
 	}
 	defer disk.Close()
-	snapshot, err := raft.CheckSnapshot(disk.Group(1), filepath.Join(dir, "snapshots"))
-	if err != nil {
-		return err
+	if snapshot, err := raft.CheckSnapshot(disk.Group(1), dir.Snapshots()); err != nil {
+		return "", err
+	} else if snapshot != "" {
+		report += snapshot + ": in order.\n"
 	}
-	fmt.Print(report)
-	if snapshot != "" {
-		fmt.Printf("%s: in order.\n", snapshot)
+	if id, err := dir.ID(); err != nil {
+		return "", err
+	} else if id == 0 {
+		report += dir.IDFile() + " is missing or empty. It holds no data: the next start writes it, and recover takes -id instead.\n"
 	}
-	return nil
+	return report, nil
 }

@@ -3,16 +3,14 @@ package main
 import (
 	"bytes"
 	"context"
-	"errors"
 	"fmt"
-	"net"
 	"slices"
 	"strconv"
 	"strings"
 	"time"
 
-	"github.com/gomodule/redigo/redis"
 	"github.com/sigurn/crc16"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -39,12 +37,11 @@ func nodeName(id uint64) string { return fmt.Sprintf("%040x", id) }
 
 // cluster presents the leader as the only master, and the other members as its replicas.
 func (c *connection) cluster(args [][]byte) reply {
-	node := c.server.node
-	members, err := node.Members()
-	if err != nil {
-		return failure("ERR %v", err)
+	if !c.server.isLocated(timeout) {
+		return failure("CLUSTERDOWN %v", errStarting)
 	}
-	state := node.State()
+	node := c.server.node
+	members, state := c.server.shownMembers(), node.State()
 	name, problem := subcommand(args, map[string]int{"slots": 2, "nodes": 2, "info": 2, "myid": 2, "keyslot": 3})
 	switch name {
 	case "slots":
@@ -80,13 +77,12 @@ func clusterSlots(state raft.State, members []raft.Member) reply {
 	}
 	row := []reply{integer(0), integer(slots - 1)}
 	for _, m := range members {
-		host, port, _ := net.SplitHostPort(clients(m.Address))
-		number, _ := strconv.ParseInt(port, 10, 64)
+		host, port := address.Split(address.Clients(m.Address))
 		at := len(row)
 		if m.ID == first {
 			at = 2
 		}
-		row = slices.Insert(row, at, array(text(host), integer(number), text(nodeName(m.ID)), mapping()))
+		row = slices.Insert(row, at, array(text(host), integer(int64(port)), text(nodeName(m.ID)), mapping()))
 	}
 	return array(array(row...))
 }
@@ -104,12 +100,12 @@ func clusterNodes(state raft.State, members []raft.Member) reply {
 		if m.ID == state.ID {
 			role = "myself," + role
 		}
-		fmt.Fprintf(&lines, "%s %s@0 %s 0 0 %d connected%s\n", nodeName(m.ID), clients(m.Address), role, state.Term, served)
+		fmt.Fprintf(&lines, "%s %s@0 %s 0 0 %d connected%s\n", nodeName(m.ID), address.Redis(address.Clients(m.Address)), role, state.Term, served)
 	}
 	return verbatim(lines.String())
 }
 
-var errRaft = fmt.Errorf("%w: say RAFT ADD id address clients-address, RAFT REMOVE id or RAFT LEADER id", errSyntax)
+var errRaft = fmt.Errorf("%w: say RAFT ADD id address clients-address, RAFT REMOVE id, RAFT LEADER id or RAFT CLOCK", errSyntax)
 
 // raft executes the operator's commands.
 func (c *connection) raft(args [][]byte) reply {
@@ -125,25 +121,22 @@ func (c *connection) raft(args [][]byte) reply {
 	return replyOK
 }
 
-// change changes the members or the leader.
+// change changes the members, the leader or the log's clock.
 func (s *server) change(args [][]byte) error {
 	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
 	defer cancel()
-	if len(args) < 2 {
+	if len(args) == 1 && lower(args[0]) == "clock" {
+		return s.resetClock(ctx)
+	} else if len(args) < 2 {
 		return errRaft
 	}
-	id, err := strconv.ParseUint(string(args[1]), 10, 64)
+	id, err := strconv.ParseUint(string(args[1]), 10, 64) // earlier releases could add a server 0
 	if err != nil {
 		return errNumber
 	}
 	switch what := lower(args[0]); {
-	case what == "add" && len(args) == 4:
-		if s.checkLeader() == nil && s.clientAddress(id) == "" {
-			if err := s.checkBuild(ctx, string(args[3])); err != nil {
-				return fmt.Errorf("%w: server %d %v", raft.ErrMembers, id, err)
-			}
-		}
-		return s.node.AddServer(ctx, raft.Member{ID: id, Address: address(string(args[2]), string(args[3]))})
+	case what == "add" && (len(args) == 4 || len(args) == 5 && lower(args[4]) == "force"):
+		return s.add(ctx, id, string(args[2]), string(args[3]), len(args) == 5)
 	case what == "remove" && len(args) == 3 && lower(args[2]) == "force":
 		return s.node.ForceRemoveServer(ctx, id)
 	case what == "remove" && len(args) == 2:
@@ -154,28 +147,31 @@ func (s *server) change(args [][]byte) error {
 	return errRaft
 }
 
-// checkBuild waits for a new server, and rejects it if it runs f46fc80. That build would misread
-// entries of version 2 without an error. Its reply to an invalid HELLO is NOPROTO or NOAUTH.
-func (s *server) checkBuild(ctx context.Context, at string) error {
-	for attempt := 0; ; attempt++ {
-		a := access{tls: s.access.tls}
-		if attempt%2 == 1 { // the server may not use TLS yet
-			a.tls = nil
-		}
-		conn, err := dial(at, a)
-		if err == nil {
-			_, err = conn.call(timeout, "HELLO", "version")
-			conn.Close()
-		}
-		var rejected redis.Error
-		switch errors.As(err, &rejected); {
-		case string(rejected) == string(badProtocolVersion.data):
-			return nil
-		case strings.HasPrefix(string(rejected), "NO"):
-			return errors.New("runs an older build: upgrade it first")
-		case ctx.Err() != nil:
-			return fmt.Errorf("does not reply at %s: %v", at, err)
-		}
-		time.Sleep(redirectPause)
+// add is RAFT ADD. The node verifies the address for servers. Unless isForced, this verifies the one
+// for clients.
+func (s *server) add(ctx context.Context, id uint64, listen, clients string, isForced bool) error {
+	listen, err := address.Dial(listen)
+	if err == nil {
+		clients, err = address.Dial(clients)
 	}
+	if err == nil {
+		_, err = address.Pair(address.Join(listen, clients))
+	}
+	if err == nil {
+		_, err = address.ID(fmt.Sprint(id))
+	}
+	if err != nil {
+		return fmt.Errorf("%w: %v", errSyntax, err)
+	}
+	if !s.isLocated(timeout) {
+		return &raft.NotLeaderError{}
+	} else if err := s.checkLeader(); err != nil {
+		return err
+	}
+	if known := s.member(id); address.Clients(known.Address) != clients && !isForced {
+		if err := s.checkClientAddress(ctx, id, clients, known.ID != id); err != nil {
+			return fmt.Errorf("%w: server %d %v", raft.ErrMembers, id, err)
+		}
+	}
+	return s.node.AddServer(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
 }

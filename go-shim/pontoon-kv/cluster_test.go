@@ -16,12 +16,19 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/transport"
 )
 
 // The test binary is also the server, so that there is nothing else to build.
 func TestMain(m *testing.M) {
 	if os.Getenv("PONTOON_KV_SERVER") != "" {
+		if skew, err := time.ParseDuration(os.Getenv("PONTOON_KV_SKEW")); err == nil {
+			wallClock = func() time.Time { return time.Now().Add(skew) }
+		}
+		if files, err := strconv.ParseUint(os.Getenv("PONTOON_KV_FILES"), 10, 64); err == nil {
+			syscall.Setrlimit(syscall.RLIMIT_NOFILE, &syscall.Rlimit{Cur: files, Max: files})
+		}
 		main()
 		return
 	}
@@ -38,12 +45,13 @@ type process struct {
 	clients string
 	program string   // the build of pontoon-kv
 	flags   []string // -found or -join, for every start
+	env     []string // additional variables, which TestMain reads
 	command *exec.Cmd
 	exited  chan struct{} // closed when command has exited
 }
 
 // address is where other servers and clients reach the server.
-func (p *process) address() string { return address(p.proxy.address, p.clients) }
+func (p *process) address() string { return address.Join(p.proxy.address, p.clients) }
 
 // join makes the server join the cluster of another one from its next start on.
 func (p *process) join(other *process) {
@@ -125,6 +133,7 @@ func (c *cluster) start(p *process, more ...string) {
 		"-listen", p.listen, "-clients", p.clients, "-snapshot-bytes", "100000"}, p.flags, more)
 	p.command = exec.Command(p.program, args...)
 	p.command.Env = append(os.Environ(), "PONTOON_KV_SERVER=1", "LD_PRELOAD="+c.path("disk.so", 0), "PONTOON_DISK="+p.fault)
+	p.command.Env = append(p.command.Env, p.env...)
 	p.command.Stdout, p.command.Stderr = log, log
 	if err := p.command.Start(); err != nil {
 		c.Fatal(err)

@@ -11,8 +11,9 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
-	"syscall"
 	"time"
+
+	"pontoon.dev/go-shim/pontoon-kv/internal/listen"
 )
 
 const (
@@ -31,22 +32,19 @@ type connection struct {
 	out    *bufio.Writer
 	group  [][][]byte // pipelined commands on the database that are not executed yet
 
-	id, protocol    int64
-	name            []byte
-	tx              *transaction // nil outside MULTI
-	watch           watch
-	isAuthenticated bool
-	hasSpoken       bool // the client has sent a command
-	hasQuit         bool
+	id, protocol            int64
+	name                    []byte
+	library, libraryVersion []byte       // of CLIENT SETINFO
+	tx                      *transaction // nil outside MULTI
+	watch                   watch
+	isAuthenticated         bool
+	hasSpoken               bool // the client has sent a command
+	hasQuit                 bool
 }
 
 // accept serves clients. It leaves half of the file descriptors to the log and the transport.
 func (s *server) accept(listener net.Listener, secure *tls.Config) error {
-	var files syscall.Rlimit
-	if err := syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files); err != nil {
-		return err
-	}
-	room := make(chan struct{}, min(files.Cur/2, clientsMax))
+	room := make(chan struct{}, listen.Share(2, clientsMax))
 	for {
 		socket, err := listener.Accept()
 		switch {
@@ -70,7 +68,7 @@ func (s *server) accept(listener net.Listener, secure *tls.Config) error {
 }
 
 func (s *server) serve(socket net.Conn, secure *tls.Config) {
-	c := &connection{server: s, raw: &duplex{Conn: socket}, id: s.clientIDs.Add(1)}
+	c := &connection{server: s, raw: &duplex{Conn: socket, idleTimeout: s.idleTimeout}, id: s.clientIDs.Add(1)}
 	if c.socket = c.raw; secure != nil {
 		c.socket = tls.Server(c.raw, secure)
 		socket.SetDeadline(time.Now().Add(timeout))
@@ -173,8 +171,12 @@ func (c *connection) Read(b []byte) (int, error) {
 	if err := c.out.Flush(); err != nil {
 		return 0, err
 	}
+	limit := c.server.idleTimeout
 	if c.raw.mayReadAhead.Store(c.isAuthenticated); !c.isAuthenticated {
-		c.socket.SetReadDeadline(time.Now().Add(timeout))
+		limit = timeout
+	}
+	if limit > 0 {
+		c.socket.SetReadDeadline(time.Now().Add(limit))
 		defer c.socket.SetReadDeadline(time.Time{})
 	}
 	return c.socket.Read(b)
@@ -184,6 +186,7 @@ func (c *connection) Read(b []byte) (int, error) {
 // read, so both sides would otherwise wait forever.
 type duplex struct {
 	net.Conn
+	idleTimeout  time.Duration
 	backlog      bytes.Buffer
 	mayReadAhead atomic.Bool
 }
@@ -198,8 +201,12 @@ func (d *duplex) Read(b []byte) (int, error) {
 
 func (d *duplex) Write(b []byte) (int, error) {
 	done, isFull := make(chan struct{}), false
+	var idle *time.Timer
 	stalled := time.AfterFunc(stallDelay, func() {
 		defer close(done)
+		if d.idleTimeout > 0 { // a timer, because the caller may have set a deadline
+			idle = time.AfterFunc(d.idleTimeout, func() { d.Close() })
+		}
 		room := int64(0)
 		if d.mayReadAhead.Load() {
 			room = int64(backlogMax - d.backlog.Len())
@@ -213,6 +220,9 @@ func (d *duplex) Write(b []byte) (int, error) {
 	if !stalled.Stop() {
 		d.SetReadDeadline(time.Unix(1, 0))
 		<-done
+		if idle != nil {
+			idle.Stop()
+		}
 		d.SetDeadline(time.Time{})
 	}
 	if isFull && errors.Is(err, os.ErrDeadlineExceeded) {

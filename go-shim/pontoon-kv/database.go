@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"github.com/hashicorp/golang-lru/v2/simplelru"
+	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
 )
 
 // Limits that decide what commands do, and are therefore part of the entry format.
@@ -26,10 +27,11 @@ type database struct {
 	mu     sync.RWMutex
 	keys   *keyspace
 	now    int64 // the clock in milliseconds, which never goes back
-	latest int64 // the leader's wall clock at that time
+	latest int64 // the time in the latest entry
 	once   *simplelru.LRU[string, onceReply]
 
 	// The rest is not replicated.
+	clock   *logclock.Clock
 	watches map[string]map[*watch]bool // by key
 	swept   int                        // the shard at which sweep continues
 	credit  int                        // the work that sweep may do; negative after a large shard
@@ -37,7 +39,7 @@ type database struct {
 
 func newDatabase() *database {
 	once, _ := simplelru.NewLRU[string, onceReply](onceMax, nil) // fails only for a size below 1
-	return &database{keys: newKeyspace(), once: once, watches: map[string]map[*watch]bool{}}
+	return &database{keys: newKeyspace(), once: once, clock: logclock.New(wallClock), watches: map[string]map[*watch]bool{}}
 }
 
 // get finds a key that has not expired.
@@ -87,7 +89,7 @@ func (d *database) sweep(commands int) {
 	d.credit = min(d.credit, 0)
 }
 
-// at estimates the database's time from a wall clock. Clocks differ and are corrected, so only the
+// at converts the time of an entry to the database's. Clocks differ and are corrected, so only the
 // time since the latest entry counts.
 func (d *database) at(wall int64) int64 { return d.now + max(0, wall-d.latest) }
 

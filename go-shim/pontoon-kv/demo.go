@@ -19,7 +19,7 @@ func demo(folder string) error {
 		return err
 	}
 	if _, err := os.Stat(filepath.Join(folder, "tls")); err != nil {
-		if err := certificates([]string{filepath.Join(folder, "tls"), "1", "2", "3"}); err != nil {
+		if err := certificates(filepath.Join(folder, "tls"), "1", "2", "3"); err != nil {
 			return err
 		}
 	}

@@ -10,8 +10,8 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// An entry of version 2 is entryMark, then as varints the version, the leader's wall clock in
-// milliseconds, the required index (0: any) and the earliest expiry of a watched key (0: none). The
+// An entry of version 2 is entryMark, then as varints the version, the leader's time in
+// milliseconds (see logclock), the required index (0: any) and the earliest expiry of a watched key (0: none). The
 // commands follow, each as the number of arguments and the arguments with their lengths.
 //
 // A version fixes what its commands do. A new or changed command that writes needs a new version.
@@ -81,7 +81,9 @@ func (d *database) Apply(entry raft.Entry) any {
 	body, isMarked := bytes.CutPrefix(entry.Command, []byte(entryMark))
 	r := &wire.Reader{B: body}
 	if !isMarked {
-		return v1{d}.apply(r)
+		replies := v1{d}.apply(r)
+		d.clock.Observe(d.latest)
+		return replies
 	}
 	if version := r.Uvarint(); version != entryVersion {
 		halt(fmt.Errorf("entry %d has version %d, and this build reads up to %d: upgrade this server", entry.Index, version, entryVersion))
@@ -91,6 +93,7 @@ func (d *database) Apply(entry raft.Entry) any {
 	if wall > d.latest || wall < d.latest-clockJitter {
 		d.now, d.latest = d.at(wall), wall
 	}
+	d.clock.Observe(d.latest)
 	switch {
 	case g.index != 0 && g.index != entry.Index:
 		return misplaced

@@ -2,8 +2,10 @@ package main
 
 import (
 	"archive/tar"
+	"bytes"
 	"compress/gzip"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -47,9 +49,11 @@ func unpackFixture(t *testing.T, name string) string {
 			must(os.MkdirAll(path, mode.Perm()))
 			continue
 		}
-		content, err := io.ReadAll(archive)
+		content := make([]byte, header.Size)
+		_, err = io.ReadFull(archive, content)
 		must(err)
-		must(os.WriteFile(path, content, mode.Perm()))
+		must(os.WriteFile(path, bytes.TrimRight(content, "\x00"), mode.Perm()))
+		must(os.Truncate(path, header.Size)) // a segment is mostly zeros
 	}
 }
 
@@ -89,6 +93,47 @@ func TestReleasedDataDirectoriesOpenCompletely(t *testing.T) {
 			checkFixtureContent(t, name+", "+start, db)
 		}
 	}
+}
+
+// Commit 9c687ee wrote this fixture: two servers with store 2, identity 1, entries 2 and snapshots, their
+// INFO, and a backup. Never rewrite it.
+func TestReleasedClusterKeepsItsDataAndIdentity(t *testing.T) {
+	t.Parallel()
+	c, root, network := &cluster{T: t}, unpackFixture(t, "9c687ee"), &transport.Network{}
+	nodes, databases := map[uint64]*raft.Node{}, map[uint64]*database{}
+	for id := uint64(1); id <= 2; id++ {
+		dir := filepath.Join(root, fmt.Sprint(id))
+		disk, err := storage.Open(filepath.Join(dir, "log"))
+		c.must(err)
+		defer disk.Close()
+		databases[id] = newDatabase()
+		nodes[id], err = raft.New(raft.Config{ID: id, SnapshotDir: filepath.Join(dir, "snapshots")}, databases[id], disk.Group(1), network.Endpoint(id))
+		c.must(err)
+		defer nodes[id].Close()
+		info, err := os.ReadFile(dir + ".info")
+		identity := nodes[id].Identity()
+		if want := fmt.Sprintf("cluster_id:%016x\r\nstorage_id:%016x\r\n", identity.Cluster, identity.Storage); err != nil || !strings.Contains(string(info), want) {
+			t.Errorf("server %d has %+v, and had %s (%v)", id, identity, info, err)
+		}
+		network.Attach(id, nodes[id])
+	}
+	ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+	defer cancel()
+	for id, node := range nodes {
+		c.must(node.Read(ctx))
+		checkFixtureContent(t, fmt.Sprint("server ", id), databases[id])
+	}
+	if state := nodes[1].State(); state.LastIndex < state.SnapshotIndex+10 {
+		t.Errorf("the fixture must have entries after the snapshot: %+v", state)
+	}
+	restored := filepath.Join(root, "restored")
+	backup, err := os.ReadFile(filepath.Join(root, "backup"))
+	c.must(err)
+	if output, err := runRestore(backup, restored); err != nil {
+		t.Fatal(output)
+	}
+	db, _ := loadDatabase(t, restored)
+	checkFixtureContent(t, "backup", db)
 }
 
 // checkFixtureContent compares a database with the commands of testdata/write-fixture.py.

@@ -15,6 +15,7 @@ require (
 
 require (
 	github.com/dchest/siphash v1.2.3
+	github.com/dustin/go-humanize v1.0.1
 	github.com/gomodule/redigo v1.9.3
 	github.com/hashicorp/golang-lru/v2 v2.0.7
 	github.com/sigurn/crc16 v0.0.0-20211026045750-20ab5afb07e3

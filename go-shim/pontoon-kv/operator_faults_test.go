@@ -13,6 +13,7 @@ import (
 	"strings"
 	"sync"
 
+	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -114,7 +115,7 @@ func (f *fire) restore(first *process) {
 	}
 	others := slices.DeleteFunc(f.shuffled(), func(p *process) bool { return p == first })
 	retire(first)
-	_, err := restoreDirectory(&options{id: uint64(first.id), data: first.folder, address: first.address()}, bytes.NewReader(backup))
+	_, err := restoreDirectory(&options{id: uint64(first.id), data: datadir.Dir(first.folder), address: first.address()}, bytes.NewReader(backup))
 	f.must(err)
 	first.join(others[0])
 	f.start(first)
@@ -140,7 +141,7 @@ func (f *fire) blackHole(p *process) {
 
 // upgrade replaces the old build one server at a time, with a fault after each step. Snapshots go
 // from an old leader to a new follower, and from a new leader to an old one.
-func (f *fire) upgrade() {
+func (f *fire) upgrade(release string) {
 	servers := f.shuffled()
 	for _, p := range servers {
 		f.catchUp(p)
@@ -148,25 +149,62 @@ func (f *fire) upgrade() {
 	old, last := servers[0].program, servers[len(servers)-1]
 	f.restartBehind(servers[0], os.Args[0], last)
 	f.restartBehind(last, old, servers[0])
-	f.expect(servers[0], "MSET upgraded yes", "needs every member to be upgraded")
+	if release == firstRelease {
+		f.expect(servers[0], "MSET upgraded yes", "needs every member to be upgraded")
+	} else {
+		f.mixClocks(servers[0], last)
+	}
 	for _, p := range servers[1:] {
 		f.inject(machineFaults[f.rng.IntN(len(machineFaults))])
 		f.restartBehind(p, os.Args[0], servers[0])
 	}
 	f.settle()
 	f.expect(last, "MSET upgraded yes", "+OK")
+	f.counts["upgraded from "+release]++
+	if release != firstRelease { // it has the same formats, so a server can go back
+		f.restartBehind(last, old, servers[0])
+		f.settle()
+		return
+	}
 	late := f.add(old)
 	late.join(last)
 	f.start(late)
 	f.until("the old build is not added", func() bool { return strings.Contains(f.output(late), "runs an older build") })
 	late.kill()
-	f.counts["upgraded"]++
 
 	last.kill()
 	if output, err := run(old, nil, "check", last.folder); err == nil || !strings.Contains(output, "the store has format") {
 		f.Fatalf("the old build must reject an upgraded directory: %v\n%s", err, output)
 	}
 	f.start(last)
+}
+
+// mixClocks lets a new build with a slow clock and an old one lead in turn. All servers must agree on
+// when the keys expire.
+func (f *fire) mixClocks(upgraded, old *process) {
+	upgraded.kill()
+	upgraded.env = []string{"PONTOON_KV_SKEW=-1h"}
+	f.start(upgraded)
+	upgraded.env = nil
+	keys := []string{"first", "second", "third"}
+	for i, leader := range []*process{upgraded, old, upgraded} {
+		f.lead(leader)
+		f.expect(leader, "SETEX "+keys[i]+" 1000000 x", "+OK")
+	}
+	expiries := map[string]bool{}
+	for _, p := range f.members {
+		db, expiry := f.databaseIn(bytes.NewReader(f.backUp(p, 2000))), ""
+		for _, key := range keys {
+			v, ok := db.get([]byte(key))
+			if expiry += fmt.Sprint(v.expires, " "); !ok {
+				f.Fatalf("server %d lacks the key %s", p.id, key)
+			}
+		}
+		expiries[expiry] = true
+	}
+	if len(expiries) != 1 {
+		f.Fatalf("the servers disagree on when the keys expire: %v", expiries)
+	}
 }
 
 // restartBehind restarts a server with a program once it needs a snapshot from the leader.

@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -65,7 +67,7 @@ func TestOperatorProcedures(t *testing.T) {
 	for _, p := range c.all {
 		p.kill()
 		p.listen, p.clients = free(t), free(t)
-		c.found += fmt.Sprintf("%d=%s ", p.id, address(p.listen, p.clients))
+		c.found += fmt.Sprintf("%d=%s ", p.id, address.Join(p.listen, p.clients))
 	}
 	for _, p := range c.all {
 		c.start(p, "-found", c.found)
@@ -75,11 +77,11 @@ func TestOperatorProcedures(t *testing.T) {
 		c.settled(p)
 	}
 
-	if err := recoverDirectory(third.folder); err == nil {
+	if err := recoverDirectory(&options{data: datadir.Dir(third.folder)}); err == nil {
 		t.Error("the directory of a running server was recovered")
 	}
 	third.kill()
-	if err := recoverDirectory(third.folder); err != nil {
+	if err := recoverDirectory(&options{data: datadir.Dir(third.folder)}); err != nil {
 		t.Fatal(err)
 	}
 	c.start(third, "-found", c.found)

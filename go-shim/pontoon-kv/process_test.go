@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"fmt"
 	"math/rand/v2"
 	"os"
@@ -68,7 +69,8 @@ var operatorFaults = []fault{
 // TestServersUnderFire injects the faults above for 15 s, and checks that clients see one
 // linearizable database. These variables change it:
 //
-//	PONTOON_SOAK=1h        the length; the run then begins with a rolling upgrade from f46fc80
+//	PONTOON_SOAK=1h        the length; the run then begins with a rolling upgrade
+//	PONTOON_RELEASE=commit the release that the upgrade starts from: f46fc80 (default) or 9c687ee
 //	PONTOON_SEED=n         repeats the choices of a run
 //	PONTOON_FAULTS=regexp  selects faults by name; "upgraded" selects the rolling upgrade
 func TestServersUnderFire(t *testing.T) {
@@ -82,8 +84,9 @@ func TestServersUnderFire(t *testing.T) {
 	}
 	faults := slices.DeleteFunc(slices.Concat(machineFaults, operatorFaults), func(f fault) bool { return !selected.MatchString(f.name) })
 	program, upgrades := os.Args[0], soak+selected.String() != "" && selected.MatchString("upgraded")
+	release := cmp.Or(os.Getenv("PONTOON_RELEASE"), firstRelease)
 	if upgrades {
-		program = buildRelease(t, "f46fc80")
+		program = buildRelease(t, release)
 	} else if len(faults) == 0 {
 		t.Fatalf("PONTOON_FAULTS=%s selects no fault", selected)
 	}
@@ -95,7 +98,7 @@ func TestServersUnderFire(t *testing.T) {
 	end := time.Now().Add(length)
 	f.rest(1000, 1500)
 	if upgrades {
-		f.upgrade()
+		f.upgrade(release)
 	}
 	for i := 0; len(faults) > 0 && time.Now().Before(end); i = (i + 1) % len(faults) {
 		if i == 0 { // every fault occurs once before any occurs again
@@ -108,6 +111,9 @@ func TestServersUnderFire(t *testing.T) {
 	t.Logf("%d operations, %v", len(f.load.history), f.counts)
 	f.load.check(c)
 }
+
+// firstRelease has no identities, and only version 1 of the store and the entries.
+const firstRelease = "f46fc80"
 
 // buildRelease returns the path of pontoon-kv as built from a commit of the git history.
 func buildRelease(t *testing.T, commit string) string {

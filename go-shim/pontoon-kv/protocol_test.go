@@ -4,7 +4,6 @@ import (
 	"io"
 	"net"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -16,7 +15,9 @@ import (
 )
 
 // alone starts a server without others, and returns its address for clients.
-func alone(t *testing.T, password string) string {
+func alone(t *testing.T, password string) string { return aloneWithin(t, password, time.Hour) }
+
+func aloneWithin(t *testing.T, password string, idleTimeout time.Duration) string {
 	db := newDatabase()
 	node, err := raft.New(raft.Config{ID: 1, Voters: []uint64{1}}, db, &storage.Memory{}, new(transport.Network).Endpoint(1))
 	if err != nil {
@@ -33,7 +34,10 @@ func alone(t *testing.T, password string) string {
 	for !node.State().HasLeader {
 		time.Sleep(10 * time.Millisecond)
 	}
-	go newServer(node, db, access{password: password}).accept(listener, nil)
+	s := newServer(node, db, access{password: password})
+	s.idleTimeout = idleTimeout
+	close(s.located)
+	go s.accept(listener, nil)
 	return listener.Addr().String()
 }
 
@@ -78,7 +82,13 @@ func TestProtocol(t *testing.T) {
 		{open, []string{"GET \"n\r\n"}, "-ERR Protocol error: unbalanced quotes in request "},
 		{open, []string{strings.Repeat("PING ", 1000) + "\r\n"}, "-ERR Protocol error: a line exceeds the limit of 4 KiB "},
 		{open, []string{"ONCE c 1 ONCE c 2 INCR n\r\n"}, "-ERR ONCE takes a client name of at most 4 KiB, a number, and a command on keys "},
-		{open, []string{"RAFT\r\nRAFT ADD 4\r\n"}, strings.Repeat("-ERR syntax error: say RAFT ADD id address clients-address, RAFT REMOVE id or RAFT LEADER id ", 2)},
+		{open, []string{"RAFT\r\nRAFT ADD 4\r\n"}, strings.Repeat("-ERR syntax error: say RAFT ADD id address clients-address, RAFT REMOVE id, RAFT LEADER id or RAFT CLOCK ", 2)},
+		{open, []string{"CLIENT SETINFO LIB-NAME go\r\nCLIENT SETINFO lib-ver \"1 2\"\r\nCLIENT SETINFO x y\r\n"},
+			"+OK -ERR lib-ver cannot contain spaces, newlines or special characters. -ERR Unrecognized option 'x' "},
+		{open, []string{"CLIENT NO-EVICT on\r\nCLIENT NO-TOUCH off\r\nCLIENT REPLY ON\r\nCLIENT TRACKING off\r\nCLIENT UNPAUSE\r\nCONFIG RESETSTAT\r\n"}, strings.Repeat("+OK ", 6)},
+		{open, []string{"CLIENT TRACKING on\r\nCLIENT NO-EVICT x\r\n"}, "-ERR CLIENT TRACKING ON is not supported -ERR syntax error "},
+		{open, []string{"COMMAND DOCS fly\r\nCOMMAND GETKEYS ONCE c 1 MSET a 1 b 2\r\n"}, "*0 *2 $1 a $1 b "},
+		{open, []string{"RAFT ADD 4 a b:1\r\n"}, `-ERR syntax error: "a" is not HOST:PORT: the port is missing `},
 		{closed, []string{"INCR n\r\nAUTH guess\r\nAUTH secret\r\nINCR n\r\n"}, "-NOAUTH Authentication required. -WRONGPASS invalid username-password pair or user is disabled. +OK :1 "},
 		{closed, []string{"*1\r\n$1048576\r\n"}, `-ERR Protocol error: a command before AUTH exceeds the limit of 16 KiB `},
 	} {
@@ -88,57 +98,11 @@ func TestProtocol(t *testing.T) {
 	}
 }
 
-// said is what a server says that ends by itself.
-func said(args ...string) string {
-	command := exec.Command(os.Args[0], args...)
-	command.Env = append(os.Environ(), "PONTOON_KV_SERVER=1")
-	output, _ := command.CombinedOutput()
-	return string(output)
-}
-
-// A server is not started on the log of another one. Both end at the latest at their clients' address.
-func TestFolderOfAnotherServer(t *testing.T) {
-	args := strings.Fields("-insecure -listen 127.0.0.1:0 -clients 127.0.0.1:none -data " + t.TempDir())
-	args = append(args, "-found", "1=127.0.0.1:1,127.0.0.1:2 2=127.0.0.1:3,127.0.0.1:4", "-id")
-	for _, step := range [][2]string{{"1", "unknown port"}, {"2", "belongs to server 1"}, {"1", "unknown port"}} {
-		if output := said(append(args, step[0])...); !strings.Contains(output, step[1]) {
-			t.Errorf("server %s: %s", step[0], output)
-		}
-	}
-}
-
-// What is missing on the command line is said in its own terms.
-func TestCommandLine(t *testing.T) {
-	here := "-listen 127.0.0.1:0 -clients 127.0.0.1:0 -id 1 -data " + t.TempDir()
-	for args, want := range map[string]string{
-		"":                           "see pontoon-kv -help",
-		"-help":                      "pontoon-kv demo DIR",
-		"-version":                   "pontoon-kv ",
-		"check":                      `"check" is no command: see pontoon-kv -help`,
-		"certificates " + os.DevNull: "the servers' numbers",
-		here:                         "pontoon-kv certificates makes the folder",
-		here + " -insecure":          "give -bootstrap or -join",
-		here + " -insecure -found 1=:1,:2 2=:1,:2": "put quotes around",
-	} {
-		if output := said(strings.Fields(args)...); !strings.Contains(output, want) {
-			t.Errorf("%s: %s", args, output)
-		}
-	}
-}
-
-func TestEmptyPasswordIsRefused(t *testing.T) {
-	file := filepath.Join(t.TempDir(), "password")
-	os.WriteFile(file, []byte("\n"), 0o600)
-	if _, err := (&options{clients: "0.0.0.0:6379", password: file}).readPassword(); err == nil {
-		t.Error("everybody is let in")
-	}
-}
-
 func TestLaterServersHaveTheSameAuthority(t *testing.T) {
 	folder := t.TempDir()
 	var authorities []string
 	for _, id := range []string{"1", "4"} {
-		if err := certificates([]string{folder, id}); err != nil {
+		if err := certificates(folder, id); err != nil {
 			t.Fatal(err)
 		}
 		authority, _ := os.ReadFile(filepath.Join(folder, id, "authority.crt"))

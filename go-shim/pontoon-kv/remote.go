@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 )
 
 // redirectPause is the time between two attempts to reach the leader.
@@ -20,9 +21,18 @@ type remote struct {
 }
 
 // dial connects to a server, and authenticates if there is a password.
-func dial(at string, a access) (*remote, error) {
+func dial(at string, a access) (*remote, error) { return dialWithin(timeout, at, a) }
+
+func dialWithin(limit time.Duration, at string, a access) (*remote, error) {
+	at, err := address.Dial(at)
+	if err != nil {
+		return nil, err
+	}
 	conn, err := redis.Dial("tcp", at, redis.DialPassword(a.password), redis.DialUseTLS(a.tls != nil), redis.DialTLSConfig(a.tls),
-		redis.DialConnectTimeout(timeout), redis.DialReadTimeout(timeout), redis.DialWriteTimeout(timeout))
+		redis.DialConnectTimeout(limit), redis.DialTLSHandshakeTimeout(limit), redis.DialReadTimeout(limit), redis.DialWriteTimeout(limit))
+	if rejected, ok := err.(redis.Error); ok && a.undecoded != "" && strings.HasPrefix(string(rejected), "WRONGPASS") {
+		return dialWithin(limit, at, access{password: a.undecoded, tls: a.tls})
+	}
 	return &remote{conn, at}, err
 }
 
@@ -102,12 +112,14 @@ func parseRemote(name, form string, least, most int, args []string) (a access, r
 	o := &options{}
 	flags.StringVar(&o.password, "password-file", "", "file with the password that clients need")
 	flags.StringVar(&o.clientsCA, "clients-ca", "", "use TLS, and trust the authorities in this PEM file")
-	flags.Parse(args)
-	if flags.NArg() < least || flags.NArg() > most {
-		return a, nil, fmt.Errorf("usage: pontoon-kv %s [-password-file FILE] [-clients-ca FILE] %s", name, form)
+	if rest, err = parseCommand(flags, "[-password-file FILE] [-clients-ca FILE] "+form, least, most, args); err != nil {
+		return a, nil, err
+	}
+	if rest[0], err = address.Dial(rest[0]); err != nil {
+		return a, nil, err
 	}
 	a, err = o.clientAccess()
-	return a, flags.Args(), err
+	return a, rest, err
 }
 
 // sendCommand is "pontoon-kv send".

@@ -8,13 +8,12 @@ import (
 	"os"
 	"path/filepath"
 
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
+	"pontoon.dev/go-shim/pontoon-kv/internal/owner"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 )
-
-// stagingDir is where a restore builds the files, inside the data directory because that may be a
-// mount point. A server does not start while it exists.
-const stagingDir = "restore.part"
 
 // restoreCommand is "pontoon-kv restore".
 func restoreCommand(args []string) error {
@@ -22,22 +21,25 @@ func restoreCommand(args []string) error {
 	flags := flag.NewFlagSet("restore", flag.ExitOnError)
 	flags.Uint64Var(&o.id, "id", 0, "ID of the new cluster's first server")
 	flags.StringVar(&o.address, "address", "", "where other servers and clients reach it: LISTEN,CLIENTS")
-	flags.Parse(args)
-	if flags.NArg() != 2 || o.id == 0 || o.address == "" {
-		return errors.New("usage: pontoon-kv restore -id ID -address LISTEN,CLIENTS FILE DIR")
-	}
-	if err := checkReachable(o.address); err != nil {
+	const form = "-id ID -address LISTEN,CLIENTS FILE DIR"
+	args, err := parseCommand(flags, form, 2, 2, args)
+	if err != nil {
 		return err
+	} else if o.id == 0 || o.address == "" {
+		return errors.New("-id (above 0) and -address are needed\nusage: pontoon-kv restore " + form)
 	}
-	backup, err := openInput(flags.Arg(0))
+	if o.address, err = address.Reachable(o.address); err != nil {
+		return fmt.Errorf("-address: %w", err)
+	}
+	backup, err := openInput(args[0])
 	if err != nil {
 		return err
 	}
 	defer backup.Close()
-	o.data = flags.Arg(1)
+	o.data = datadir.Dir(args[1])
 	info, err := restoreDirectory(o, backup)
 	if err != nil {
-		return fmt.Errorf("restore of %s failed: %w", flags.Arg(0), err)
+		return fmt.Errorf("restore of %s failed: %w", args[0], err)
 	}
 	fmt.Printf("Restored %s.\nServer %d is the only member of a new cluster. Start it, then add servers with empty directories and -join.\n", describeBackup(info), o.id)
 	return nil
@@ -46,12 +48,16 @@ func restoreCommand(args []string) error {
 // restoreDirectory fills an empty data directory from a backup. If the backup is invalid or cannot be
 // written, the directory is left as it was.
 func restoreDirectory(o *options, backup io.Reader) (raft.BackupInfo, error) {
-	entries, err := os.ReadDir(o.data)
+	dir := string(o.data)
+	if _, err := o.data.HasLog(); err != nil {
+		return raft.BackupInfo{}, err
+	}
+	entries, err := os.ReadDir(dir)
 	isNew := errors.Is(err, os.ErrNotExist)
 	if isNew {
-		err = os.MkdirAll(o.data, 0o700)
+		err = owner.MkdirAll(dir)
 	}
-	if err = errors.Join(err, checkNoRestore(o.data)); err != nil {
+	if err != nil {
 		return raft.BackupInfo{}, err
 	}
 	for _, entry := range entries {
@@ -59,38 +65,38 @@ func restoreDirectory(o *options, backup io.Reader) (raft.BackupInfo, error) {
 			return raft.BackupInfo{}, fmt.Errorf("%s is not empty, it has %q: restore into a new directory", o.data, entry.Name())
 		}
 	}
-	staged := &options{id: o.id, address: o.address, data: filepath.Join(o.data, stagingDir)}
-	if err := os.Mkdir(staged.data, 0o700); err != nil {
+	staged := &options{id: o.id, address: o.address, data: o.data.Staging()}
+	if err := os.Mkdir(string(staged.data), 0o700); err != nil {
 		return raft.BackupInfo{}, err
 	}
 	info, err := stage(staged, backup)
 	if err != nil {
-		err = errors.Join(err, os.RemoveAll(staged.data))
+		err = errors.Join(err, os.RemoveAll(string(staged.data)))
 		if isNew {
-			os.Remove(o.data)
+			os.Remove(dir)
 		}
 		return raft.BackupInfo{}, err
 	}
-	return info, publish(staged.data, o.data)
+	return info, publish(string(staged.data), dir)
 }
 
 // stage writes a complete data directory.
 func stage(o *options, backup io.Reader) (raft.BackupInfo, error) {
-	disk, err := storage.Open(filepath.Join(o.data, "log"))
+	disk, err := storage.Open(o.data.Log())
 	if err != nil {
 		return raft.BackupInfo{}, err
 	}
-	info, err := raft.Restore(raft.Config{ID: o.id, SnapshotDir: o.snapshotDir()}, disk.Group(1), o.address, backup)
+	info, err := raft.Restore(raft.Config{ID: o.id, SnapshotDir: o.data.Snapshots()}, disk.Group(1), o.address, backup)
 	if err = errors.Join(err, disk.Close()); err != nil {
 		return raft.BackupInfo{}, err
 	}
-	return info, errors.Join(os.WriteFile(o.idFile(), fmt.Append(nil, o.id), 0o600), syncPath(o.idFile()))
+	return info, errors.Join(o.data.SetID(o.id), owner.Inherit(string(o.data)))
 }
 
 // publish moves the staged files into the data directory. The staging directory is durable before the
 // first move and is removed after the last, so a crash in between cannot go unnoticed.
 func publish(staged, dir string) error {
-	if err := errors.Join(syncPath(dir), syncPath(filepath.Join(dir, ".."))); err != nil {
+	if err := errors.Join(datadir.Sync(dir), datadir.Sync(filepath.Join(dir, ".."))); err != nil {
 		return err
 	}
 	for _, name := range []string{"log", "snapshots", "id"} {
@@ -98,16 +104,8 @@ func publish(staged, dir string) error {
 			return err
 		}
 	}
-	if err := syncPath(dir); err != nil {
+	if err := datadir.Sync(dir); err != nil {
 		return err
 	}
-	return errors.Join(os.Remove(staged), syncPath(dir))
-}
-
-// checkNoRestore rejects a data directory with a restore that has not finished.
-func checkNoRestore(dir string) error {
-	if _, err := os.Lstat(filepath.Join(dir, stagingDir)); err == nil {
-		return fmt.Errorf("a restore into %s is running or was interrupted: if it was interrupted, empty the directory and restore again", dir)
-	}
-	return nil
+	return errors.Join(os.Remove(staged), datadir.Sync(dir))
 }

@@ -8,6 +8,9 @@ import (
 	"sync/atomic"
 	"time"
 
+	"pontoon.dev/go-shim/metrics"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -28,6 +31,14 @@ type server struct {
 	db     *database
 	access access // what clients need, and what this server presents to other members
 
+	idleTimeout time.Duration // of a client connection; 0: none
+	located     chan struct{} // closed when the members' addresses may be shown
+	wasMember   atomic.Bool
+
+	leading     sync.Mutex    // held while the clock begins a term
+	stampedTerm atomic.Uint64 // the latest such term
+	clocks      atomic.Pointer[logclock.Survey]
+
 	writes    together
 	reads     together     // only waits until this server is up to date
 	proposing sync.RWMutex // held exclusively for a transaction with WATCH
@@ -35,11 +46,13 @@ type server struct {
 	clientIDs atomic.Int64
 }
 
+// newServer returns a server that shows no address until located is closed.
 func newServer(node *raft.Node, db *database, a access) *server {
-	s := &server{node: node, db: db, access: a}
+	s := &server{node: node, db: db, access: a, located: make(chan struct{})}
 	s.writes.do = s.write
 	s.reads.do = func(ctx context.Context, _ [][][]byte) ([]reply, error) { return nil, node.Read(ctx) }
 	go s.tick()
+	go s.watchClocks()
 	return s
 }
 
@@ -90,7 +103,7 @@ func (s *server) tick() {
 }
 
 func (s *server) expire() {
-	if s.checkLeader() == nil && s.isUpgraded() && s.db.isSweepDue(time.Now().UnixMilli()) {
+	if s.checkLeader() == nil && s.isUpgraded() && s.db.isSweepDue(s.db.clock.Now()) {
 		ctx, cancel := context.WithTimeout(context.Background(), timeout)
 		defer cancel()
 		s.write(ctx, nil) // after a failure the next tick tries again
@@ -104,7 +117,7 @@ func (s *server) execute(group [][][]byte) ([]reply, error) {
 		if _, err := s.reads.execute(group); err != nil {
 			return nil, errors.Join(&raft.NotLeaderError{}, err)
 		}
-		if replies, ok := s.db.read(group, time.Now().UnixMilli()); ok {
+		if replies, ok := s.db.read(group, s.db.clock.Now()); ok {
 			return replies, nil
 		}
 	}
@@ -124,11 +137,15 @@ func (s *server) execute(group [][][]byte) ([]reply, error) {
 func (s *server) write(ctx context.Context, group [][][]byte) ([]reply, error) {
 	s.proposing.RLock()
 	defer s.proposing.RUnlock()
+	now, err := s.stamp(ctx)
+	if err != nil {
+		return nil, err
+	}
 	var entry []byte
 	if s.isUpgraded() {
-		entry = encode(time.Now().UnixMilli(), guard{}, group)
+		entry = encode(now, guard{}, group)
 	} else {
-		entry = encodeV1(time.Now().UnixMilli(), group)
+		entry = encodeV1(now, group)
 	}
 	result, err := s.node.Propose(ctx, entry)
 	if err != nil {
@@ -159,6 +176,9 @@ func (s *server) rejection(args [][]byte, err error) reply {
 	case !errors.As(err, &notLeader):
 		return failure("ERR %v: the command may have been executed", err)
 	case !notLeader.Known || s.clientAddress(notLeader.Leader) == "":
+		if health := s.node.Health(); !metrics.CanServe(health) {
+			return failure("CLUSTERDOWN no leader is known to serve this command: %v", health)
+		}
 		return failure("CLUSTERDOWN no leader is known: an election is in progress, or a majority is down")
 	}
 	var key []byte
@@ -170,12 +190,15 @@ func (s *server) rejection(args [][]byte, err error) reply {
 	return failure("MOVED %d %s", slot(key), s.clientAddress(notLeader.Leader))
 }
 
+// clientAddress returns where clients are sent for a member, or "".
 func (s *server) clientAddress(id uint64) string {
+	m, _ := findMember(s.shownMembers(), id)
+	return address.Redis(address.Clients(m.Address))
+}
+
+// member returns a member, or the zero value.
+func (s *server) member(id uint64) raft.Member {
 	members, _ := s.node.Members()
-	for _, m := range members {
-		if m.ID == id {
-			return clients(m.Address)
-		}
-	}
-	return ""
+	m, _ := findMember(members, id)
+	return m
 }

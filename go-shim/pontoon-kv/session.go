@@ -49,8 +49,9 @@ func subcommand(args [][]byte, arities map[string]int) (string, reply) {
 }
 
 func (c *connection) login(user, password []byte) bool {
-	want := c.server.access.password
-	ok := string(user) == "default" && (want == "" || subtle.ConstantTimeCompare(password, []byte(want)) == 1)
+	a := c.server.access
+	is := func(want string) bool { return want != "" && subtle.ConstantTimeCompare(password, []byte(want)) == 1 }
+	ok := string(user) == "default" && (a.password == "" || is(a.password) || is(a.undecoded))
 	c.isAuthenticated = c.isAuthenticated || ok
 	return ok
 }
@@ -143,8 +144,11 @@ func (c *connection) selectDatabase(args [][]byte) reply {
 	return replyOK
 }
 
+// client is CLIENT. It accepts the settings that make no difference here, since no key is evicted.
 func (c *connection) client(args [][]byte) reply {
-	name, problem := subcommand(args, map[string]int{"id": 2, "getname": 2, "setname": 3})
+	name, problem := subcommand(args, map[string]int{
+		"id": 2, "getname": 2, "setname": 3, "setinfo": 4, "info": 2, "no-evict": 3, "no-touch": 3, "reply": 3, "tracking": -3, "unpause": 2,
+	})
 	switch {
 	case name == "id":
 		return integer(c.id)
@@ -157,22 +161,50 @@ func (c *connection) client(args [][]byte) reply {
 	case name == "setname":
 		c.name = args[2]
 		return replyOK
+	case name == "setinfo":
+		return c.setInfo(args[2], args[3])
+	case name == "info":
+		return verbatim(fmt.Sprintf("id=%d addr=%s laddr=%s name=%s db=0 user=default resp=%d lib-name=%s lib-ver=%s\n",
+			c.id, c.socket.RemoteAddr(), c.socket.LocalAddr(), c.name, c.protocol, c.library, c.libraryVersion))
+	case name == "":
+		return problem
+	case name == "unpause":
+		return replyOK
 	}
-	return problem
+	switch mode := lower(args[2]); {
+	case name == "tracking" && mode == "on", name == "reply" && (mode == "off" || mode == "skip"):
+		return failure("ERR CLIENT %s %s is not supported", strings.ToUpper(name), strings.ToUpper(mode))
+	case mode == "on" || mode == "off":
+		return replyOK
+	}
+	return badSyntax
+}
+
+func (c *connection) setInfo(attribute, value []byte) reply {
+	field := map[string]*[]byte{"lib-name": &c.library, "lib-ver": &c.libraryVersion}[lower(attribute)]
+	if field == nil {
+		return failure("ERR Unrecognized option '%.128s'", attribute)
+	} else if !isName(value) {
+		return failure("ERR %s cannot contain spaces, newlines or special characters.", attribute)
+	}
+	*field = value
+	return replyOK
 }
 
 // settings are the parameters of Redis that describe this server. None can be changed.
 var settings = [][2]string{
 	{"appendfsync", "always"}, {"appendonly", "yes"}, {"cluster-enabled", "yes"}, {"databases", "1"}, {"maxmemory", "0"},
-	{"maxmemory-policy", "noeviction"}, {"proto-max-bulk-len", fmt.Sprint(valueMax)}, {"save", ""}, {"timeout", "0"},
+	{"maxmemory-policy", "noeviction"}, {"proto-max-bulk-len", fmt.Sprint(valueMax)}, {"save", ""},
 }
 
 func (c *connection) config(args [][]byte) reply {
-	if name, problem := subcommand(args, map[string]int{"get": -3}); name == "" {
+	if name, problem := subcommand(args, map[string]int{"get": -3, "resetstat": 2}); name == "" {
 		return problem
+	} else if name == "resetstat" { // INFO has no statistics
+		return replyOK
 	}
 	var pairs []reply
-	for _, s := range settings {
+	for _, s := range append(slices.Clip(settings), [2]string{"timeout", fmt.Sprint(int64(c.server.idleTimeout.Seconds()))}) {
 		if slices.ContainsFunc(args[2:], func(pattern []byte) bool { return matches([]byte(lower(pattern)), []byte(s[0])) }) {
 			pairs = append(pairs, text(s[0]), text(s[1]))
 		}
@@ -184,12 +216,15 @@ func (c *connection) config(args [][]byte) reply {
 func (c *connection) describe(args [][]byte) reply {
 	name, problem := "info", reply{}
 	if len(args) > 1 {
-		name, problem = subcommand(args, map[string]int{"info": -2, "count": 2})
+		name, problem = subcommand(args, map[string]int{"info": -2, "count": 2, "docs": -2, "list": 2, "getkeys": -3})
 	}
-	if name == "count" {
-		return integer(int64(len(commands) / 2))
-	} else if name == "" {
+	switch name {
+	case "":
 		return problem
+	case "count":
+		return integer(int64(len(commands) / 2))
+	case "getkeys":
+		return commandKeys(args[2:])
 	}
 	names := args[min(2, len(args)):]
 	if len(names) == 0 {
@@ -200,6 +235,19 @@ func (c *connection) describe(args [][]byte) reply {
 		}
 	}
 	var rows []reply
+	if name == "docs" || name == "list" {
+		for _, known := range names {
+			if cmd := lookup(known); cmd != nil && name == "list" {
+				rows = append(rows, text(cmd.name))
+			} else if cmd != nil {
+				rows = append(rows, text(cmd.name), mapping(text("summary"), text(""), text("since"), text(redisVersion), text("group"), text("generic")))
+			}
+		}
+		if name == "docs" {
+			return mapping(rows...)
+		}
+		return array(rows...)
+	}
 	for _, name := range names {
 		cmd, flags := lookup(name), set()
 		if cmd == nil {
@@ -216,6 +264,27 @@ func (c *connection) describe(args [][]byte) reply {
 	return array(rows...)
 }
 
+// commandKeys is COMMAND GETKEYS.
+func commandKeys(args [][]byte) reply {
+	cmd, _ := resolve(args)
+	if known := lookup(args[0]); known == nil {
+		return failure("ERR Invalid command specified")
+	} else if known.first == 0 {
+		return failure("ERR The command has no key arguments")
+	} else if cmd == nil {
+		return failure("ERR Invalid number of arguments specified for command")
+	} else if cmd.name == "once" {
+		return commandKeys(args[3:])
+	}
+	var keys []reply
+	for i, key := range cmd.keysOf(args) {
+		if i%cmd.step == 0 {
+			keys = append(keys, bulk(key))
+		}
+	}
+	return array(keys...)
+}
+
 func (c *connection) info(args [][]byte) reply {
 	state, identity := c.server.node.Stats(), c.server.node.Identity()
 	replication := fmt.Sprintf("role:%s\r\nterm:%d\r\nleader:%d\r\ncommit_index:%d\r\napplied_index:%d\r\nlog_bytes:%d\r\nstarted:%d\r\n"+
@@ -229,6 +298,7 @@ func (c *connection) info(args [][]byte) reply {
 	for _, s := range [][2]string{
 		{"Server", fmt.Sprintf("redis_version:%s\r\nredis_mode:cluster\r\nprocess_id:%d\r\npontoon_version:%s\r\npontoon_id:%d\r\n",
 			redisVersion, os.Getpid(), version(), state.ID)},
+		{"Persistence", fmt.Sprintf("loading:%d\r\n", boolean(!c.server.isLocated(0)).number)},
 		{"Cluster", "cluster_enabled:1\r\n"},
 		{"Replication", replication},
 	} {

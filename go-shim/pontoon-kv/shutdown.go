@@ -13,21 +13,20 @@ import (
 	"pontoon.dev/go-shim/storage"
 )
 
-// runUntilStopped serves clients until the node fails or a signal asks the server to stop. After a
+// runUntilStopped waits until the node or another part fails, or a signal asks the server to stop. After a
 // signal it transfers leadership and closes the log. A second signal ends the process immediately.
-func runUntilStopped(id uint64, node *raft.Node, disk *storage.Disk, accept func() error) error {
+func runUntilStopped(id uint64, node *raft.Node, disk *storage.Disk, failed <-chan error) error {
 	signaled, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM, os.Interrupt)
 	defer stop()
-	result := make(chan error, 2)
-	go func() { result <- accept() }()
 	select {
-	case err := <-result:
+	case err := <-failed:
 		return err
 	case <-node.Done():
 		return fmt.Errorf("server %d ended: %w", id, node.Err())
 	case <-signaled.Done():
 		stop()
 	}
+	result := make(chan error, 1)
 	go func() {
 		err := node.Shutdown(context.Background())
 		if errors.Is(err, raft.ErrNotTransferred) { // as for the last server of a cluster that is stopped

@@ -96,6 +96,7 @@ func (d *database) Restore(snapshot raft.Snapshot) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.keys, d.now, d.latest, d.once = fresh.keys, fresh.now, fresh.latest, fresh.once
+	d.clock.Observe(d.latest)
 	for key := range d.watches {
 		d.touch([]byte(key))
 	}

@@ -2,33 +2,56 @@ package main
 
 import (
 	"fmt"
+	"net"
 	"net/http"
+	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"pontoon.dev/go-shim/metrics"
+	"pontoon.dev/go-shim/pontoon-kv/internal/listen"
 	"pontoon.dev/go-shim/raft"
 )
 
-// showStatus serves /metrics, /health and /leader.
-func showStatus(at string, node *raft.Node) error {
-	return http.ListenAndServe(at, statusHandler(node))
+const (
+	statusConnectionsMax = 256
+	statusIdleTimeout    = time.Minute
+)
+
+// serveStatus serves /metrics, /health and /leader. The port has no authentication, so it gets only a
+// small part of the file descriptors.
+func (s *server) serveStatus(listener net.Listener) error {
+	web := &http.Server{Handler: s.statusHandler(), ReadTimeout: timeout, WriteTimeout: timeout, IdleTimeout: statusIdleTimeout, MaxHeaderBytes: 64 << 10}
+	return fmt.Errorf("-status: %w", web.Serve(listen.Newest(listener, listen.Share(16, statusConnectionsMax))))
 }
 
 // statusHandler returns 503 at /health only if the server cannot serve. A warning, such as a
 // certificate near expiry, often affects all servers, and a load balancer must keep them.
-func statusHandler(node *raft.Node) http.Handler {
-	registry := prometheus.NewRegistry()
+func (s *server) statusHandler() http.Handler {
+	node, registry := s.node, prometheus.NewRegistry()
+	registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+		Name: "pontoon_kv_clock_skew_seconds", Help: "Largest difference between this server's clock and another member's or the log's.",
+	}, func() float64 {
+		skew, _ := s.skew()
+		return skew.Seconds()
+	}))
 	registry.MustRegister(metrics.New(node, nil), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	check := func(to http.ResponseWriter, request *http.Request) {
+		_, skew := s.skew()
 		switch err := node.Health(); {
 		case !metrics.CanServe(err):
 			http.Error(to, err.Error(), http.StatusServiceUnavailable)
+		case !s.isLocated(0):
+			http.Error(to, errStarting.Error(), http.StatusServiceUnavailable)
 		case request.URL.Path == "/leader" && node.State().Role != raft.Leader:
 			http.Error(to, "not the leader", http.StatusServiceUnavailable)
+		case err != nil && skew != "":
+			fmt.Fprintf(to, "warning: %v; %s\n", err, skew)
+		case skew != "":
+			fmt.Fprintln(to, "warning:", skew)
 		case err != nil:
 			fmt.Fprintln(to, "warning:", err)
 		default:

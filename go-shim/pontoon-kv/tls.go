@@ -1,20 +1,31 @@
 package main
 
 import (
+	"bytes"
 	"crypto/tls"
-	"crypto/x509"
 	"errors"
+	"flag"
 	"fmt"
 	"log/slog"
-	"os"
+	"math"
+	"path/filepath"
+	"strings"
 	"sync"
 	"time"
+
+	"pontoon.dev/go-shim/internal/textfile"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/pontoon-kv/internal/owner"
+	"pontoon.dev/go-shim/transport"
 )
 
 // access is what a client needs to use a server's client port.
 type access struct {
 	password string
-	tls      *tls.Config // nil: plain text
+	// undecoded is the password with its file's byte order mark or in UTF-16, or "". Earlier releases
+	// and clients that read the same file use that.
+	undecoded string
+	tls       *tls.Config // nil: plain text
 }
 
 // clientAccess reads the password and the authority of the client port. Without -clients-ca, a
@@ -24,20 +35,36 @@ func (o *options) clientAccess() (a access, err error) {
 		a.tls = &tls.Config{}
 	}
 	if o.clientsCA != "" {
-		authority, err := os.ReadFile(o.clientsCA)
-		if err != nil {
-			return a, err
-		}
-		if a.tls.RootCAs = x509.NewCertPool(); !a.tls.RootCAs.AppendCertsFromPEM(authority) {
-			return a, fmt.Errorf("-clients-ca: %s has no PEM certificate", o.clientsCA)
+		if a.tls.RootCAs, err = textfile.ReadAuthorities(o.clientsCA); err != nil {
+			return a, fmt.Errorf("-clients-ca: %w", err)
 		}
 	}
-	if o.password == "" && o.clients == "" {
-		return a, nil
+	if o.password != "" {
+		if err := a.readPassword(o.password); err != nil {
+			return a, fmt.Errorf("-password-file: %w", err)
+		}
+	} else if o.clients != "" && !o.anyoneMayIn && !address.IsLoopback(o.clients) {
+		return a, fmt.Errorf("other machines reach %s: give -password-file, or -no-password if that is meant", o.clients)
 	}
-	password, err := o.readPassword()
-	a.password = string(password)
-	return a, err
+	return a, nil
+}
+
+// readPassword takes all of a file but the white space around it.
+func (a *access) readPassword(path string) error {
+	text, raw, err := textfile.Read(path)
+	if err != nil {
+		return err
+	}
+	if a.password = strings.TrimSpace(text); a.password == "" {
+		return fmt.Errorf("%s is empty: write the password into it, or give -no-password instead", path)
+	}
+	if undecoded := string(bytes.TrimSpace(raw)); undecoded != a.password {
+		a.undecoded = undecoded
+	}
+	if isQuoted := strings.Trim(a.password, `"'`) != a.password; isQuoted || strings.ContainsAny(a.password, "\r\n") {
+		slog.Warn("pontoon-kv: the file has quotation marks or several lines, which are part of the password", "file", path)
+	}
+	return nil
 }
 
 // clientPortTLS returns the TLS configuration of the client port, or nil. It rereads the files at
@@ -48,7 +75,7 @@ func (o *options) clientPortTLS() (*tls.Config, error) {
 	} else if o.clientsCert == "" || o.clientsKey == "" {
 		return nil, errors.New("-clients-cert and -clients-key must be given together")
 	}
-	first, err := tls.LoadX509KeyPair(o.clientsCert, o.clientsKey)
+	first, err := textfile.ReadKeyPair(o.clientsCert, o.clientsKey)
 	if err != nil {
 		return nil, fmt.Errorf("-clients-cert and -clients-key: %w", err)
 	}
@@ -59,7 +86,7 @@ func (o *options) clientPortTLS() (*tls.Config, error) {
 		defer mu.Unlock()
 		if time.Since(loaded) >= time.Second {
 			loaded = time.Now()
-			if next, err := tls.LoadX509KeyPair(o.clientsCert, o.clientsKey); err == nil {
+			if next, err := textfile.ReadKeyPair(o.clientsCert, o.clientsKey); err == nil {
 				current = &next
 			} else {
 				slog.Warn("pontoon-kv: keeping the previous certificate of the client port", "reason", err)
@@ -67,4 +94,39 @@ func (o *options) clientPortTLS() (*tls.Config, error) {
 		}
 		return current, nil
 	}}, nil
+}
+
+// certificatesCommand is "pontoon-kv certificates".
+func certificatesCommand(args []string) error {
+	args, err := parseCommand(flag.NewFlagSet("certificates", flag.ExitOnError), "DIR ID…", 2, math.MaxInt, args)
+	if err != nil {
+		return err
+	}
+	if err := certificates(args[0], args[1:]...); err != nil {
+		return err
+	}
+	fmt.Println("Give each server its own directory. Keep authority.key away from the servers, but keep it: new certificates need it.")
+	return nil
+}
+
+// certificates writes a directory for each server below the authority's directory.
+func certificates(dir string, servers ...string) error {
+	ids := make([]uint64, len(servers))
+	paths := []string{filepath.Join(dir, "authority.crt"), filepath.Join(dir, "authority.key")}
+	for i, name := range servers {
+		var err error
+		if ids[i], err = address.ID(name); err != nil {
+			return fmt.Errorf("%w, as in: pontoon-kv certificates DIR 1 2 3", err)
+		}
+		for _, file := range []string{"", "authority.crt", "server.crt", "server.key"} {
+			paths = append(paths, filepath.Join(dir, strings.TrimSpace(name), file))
+		}
+	}
+	return owner.Keep(paths, func() error {
+		authority, err := transport.OpenAuthority(dir, "pontoon-kv")
+		for i := 0; i < len(ids) && err == nil; i++ {
+			err = authority.WriteServer(filepath.Join(dir, strings.TrimSpace(servers[i])), ids[i])
+		}
+		return err
+	})
 }

@@ -139,7 +139,11 @@ func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok
 		if s.node.Read(ctx) != nil || s.db.isDirty(w) {
 			return nil, false, nil
 		}
-		result, err := s.node.Propose(ctx, encode(time.Now().UnixMilli(), guard{state.LastIndex + 1, w.expires}, group))
+		now, err := s.stamp(ctx)
+		if err != nil {
+			return nil, false, nil
+		}
+		result, err := s.node.Propose(ctx, encode(now, guard{state.LastIndex + 1, w.expires}, group))
 		if isNotLeader(err) {
 			return nil, false, nil
 		} else if err != nil {

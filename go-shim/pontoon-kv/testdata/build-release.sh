@@ -14,6 +14,11 @@ if [ ! -x "$dir/pontoon-kv" ]; then
   work=$(mktemp -d "$dir/build.XXXXXX")
   trap 'rm -rf "$work"' EXIT
   git archive "$release" | tar -x -C "$work"
+  if [ -d target/release ]; then # reuse the compiled dependencies, but none of today's crates
+    mkdir "$work/target"
+    cp -pR target/release "$work/target/"
+    rm -rf "$work"/target/release/{.fingerprint/pontoon-*,libpontoon.*}
+  fi
   make --no-print-directory -C "$work" shimlib >&2
   go -C "$work/go-shim/pontoon-kv" build -buildvcs=false -o "$work/pontoon-kv" .
   mv "$work/pontoon-kv" "$dir/"

@@ -1,0 +1,137 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"sync"
+	"time"
+
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
+	"pontoon.dev/go-shim/raft"
+)
+
+// surveyInterval is how often a server compares its clock with the other members'.
+const surveyInterval = 5 * time.Second
+
+// wallClock is replaced by tests.
+var wallClock = time.Now
+
+// stamp returns the time for a new entry. In each term it first waits until the entries of earlier
+// leaders are applied, because it continues their times. The caller holds s.proposing.
+func (s *server) stamp(ctx context.Context) (int64, error) {
+	state := s.node.State()
+	if state.Role != raft.Leader {
+		return 0, &raft.NotLeaderError{Term: state.Term, Leader: state.Leader, Known: state.HasLeader}
+	}
+	if s.stampedTerm.Load() != state.Term {
+		if err := s.node.Read(ctx); err != nil {
+			return 0, errors.Join(&raft.NotLeaderError{}, err)
+		}
+		s.leading.Lock()
+		defer s.leading.Unlock()
+		if s.stampedTerm.Load() < state.Term {
+			s.db.clock.Lead()
+			s.stampedTerm.Store(state.Term)
+		}
+	}
+	return s.db.clock.Stamp(), nil
+}
+
+// resetClock sets the log's clock to this leader's wall clock. Keys keep their remaining lifetimes.
+func (s *server) resetClock(ctx context.Context) error {
+	if !s.awaitUpgrade() && s.checkLeader() == nil {
+		return errUpgrading
+	}
+	s.proposing.Lock() // an entry with a later time would move the clock forward again
+	defer s.proposing.Unlock()
+	before, err := s.stamp(ctx)
+	if err != nil {
+		return err
+	}
+	// The first entry counts the time since the latest one, which the step back would otherwise hide.
+	if _, err := s.node.Propose(ctx, encode(before, guard{}, nil)); err != nil {
+		return err
+	}
+	s.db.clock.Reset()
+	now := s.db.clock.Stamp()
+	slog.Info("pontoon-kv: setting the log's clock back to this server's", "by", time.Duration(max(0, before-now))*time.Millisecond)
+	_, err = s.node.Propose(ctx, encode(now, guard{}, nil))
+	return err
+}
+
+// watchClocks reports skew, and on the leader follows a correction. It surveys the clocks at
+// intervals, and whenever the leader changes.
+func (s *server) watchClocks() {
+	ticker := time.NewTicker(tickInterval)
+	defer ticker.Stop()
+	var term uint64
+	var last time.Time
+	for reported := time.Duration(0); ; {
+		select {
+		case <-s.node.Done():
+			return
+		case <-ticker.C:
+		}
+		state := s.node.State()
+		if !state.HasLeader || !s.isLocated(0) || state.Term == term && time.Since(last) < surveyInterval {
+			continue
+		}
+		term, last = state.Term, time.Now()
+		survey := s.surveyClocks()
+		if survey.IsLogAheadOfAll() && state.Role == raft.Leader {
+			ctx, cancel := context.WithTimeout(context.Background(), timeout)
+			if s.resetClock(ctx) == nil { // after a failure the next survey tries again
+				survey.Log = 0
+			}
+			cancel()
+		}
+		s.clocks.Store(&survey)
+		if skew, warning := survey.Skew(); warning != "" && (reported == 0 || (skew-reported).Abs() > reported/2) {
+			reported = skew
+			slog.Warn("pontoon-kv: " + warning)
+		} else if reported != 0 && skew < logclock.Tolerance/2 && survey.Missing == 0 {
+			reported = 0
+			slog.Info("pontoon-kv: the clocks agree again")
+		}
+	}
+}
+
+func (s *server) surveyClocks() (survey logclock.Survey) {
+	members := s.shownMembers()
+	if len(members) == 0 {
+		return logclock.Survey{Missing: 1}
+	}
+	own, cluster := s.node.State().ID, s.node.Identity().Cluster
+	var mu sync.Mutex
+	var probes sync.WaitGroup
+	for _, m := range members {
+		if m.ID == own {
+			continue
+		}
+		probes.Go(func() {
+			found, err := s.probe(address.Clients(m.Address), s.access.tls)
+			mu.Lock()
+			defer mu.Unlock()
+			if err == nil && found.server == m.ID && found.is(m.ID, cluster) == nil {
+				survey.Readings = append(survey.Readings, found.clock)
+			} else {
+				survey.Missing++
+			}
+		})
+	}
+	// The log's lead is read before the members' clocks, and is too small if anything.
+	lead := time.Duration(s.db.clock.Now()-s.db.clock.Wall()) * time.Millisecond
+	probes.Wait()
+	survey.Log = max(0, lead)
+	return survey
+}
+
+// skew returns the result of the latest survey.
+func (s *server) skew() (time.Duration, string) {
+	if survey := s.clocks.Load(); survey != nil {
+		return survey.Skew()
+	}
+	return 0, ""
+}

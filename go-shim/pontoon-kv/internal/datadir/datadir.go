@@ -1,0 +1,139 @@
+// Package datadir knows the layout of a server's data directory, and notices when a part is missing.
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"pontoon.dev/go-shim/internal/textfile"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+)
+
+// Dir is the path of a data directory. A server creates the log, the snapshot directory and the ID
+// file, in this order.
+type Dir string
+
+// Log returns the directory of the store.
+func (d Dir) Log() string { return filepath.Join(string(d), "log") }
+
+// Snapshots returns the directory of the snapshot files.
+func (d Dir) Snapshots() string { return filepath.Join(string(d), "snapshots") }
+
+// IDFile returns the file that names the server.
+func (d Dir) IDFile() string { return filepath.Join(string(d), "id") }
+
+// Staging returns where a restore builds the files. It is inside the data directory, which may be a
+// mount point.
+func (d Dir) Staging() Dir { return Dir(filepath.Join(string(d), "restore.part")) }
+
+// HasLog reports whether the directory has any file of a log. The store checks that those are complete.
+// It is an error if there is none, but other files show that there was a log.
+func (d Dir) HasLog() (bool, error) {
+	if _, err := os.Lstat(string(d.Staging())); err == nil {
+		return false, fmt.Errorf("a restore into %s is running or was interrupted: if it was interrupted, keep the backup and restore it into a new directory", d)
+	}
+	top, err := names(string(d))
+	if err != nil {
+		return false, err
+	}
+	log, err := names(d.Log())
+	if err != nil {
+		return false, err
+	}
+	snapshots, err := names(d.Snapshots())
+	if err != nil {
+		return false, err
+	}
+	if find(log, "manifest") != "" {
+		return true, nil
+	}
+	if name := find(top, "manifest", "*.snapshot"); name != "" {
+		return false, fmt.Errorf("%s has the file %s, so it is a part of a data directory: give the directory that contains log and snapshots", d, name)
+	}
+	if name := find(top, "id"); name != "" {
+		return false, d.lostLog(d.IDFile())
+	}
+	if name := find(snapshots, "*.snapshot", "*.part"); name != "" {
+		return false, d.lostLog(filepath.Join(d.Snapshots(), name))
+	}
+	return find(log, "lock", "manifest.new", "log-*") != "", nil
+}
+
+func (d Dir) lostLog(witness string) error {
+	return fmt.Errorf("%s is missing, but %s shows that a server has run here. Nothing was changed. Keep this directory: it may hold "+
+		"the last copy of some data. Mount or put back the log as this server last wrote it. If the other servers have a leader, "+
+		"you can instead move the directory aside and start this server with a new one", filepath.Join(d.Log(), "manifest"), witness)
+}
+
+// names lists a directory. One that does not exist is empty, unless it is a link to a missing target.
+func names(dir string) ([]os.DirEntry, error) {
+	entries, err := os.ReadDir(dir)
+	if errors.Is(err, os.ErrNotExist) {
+		if target, err := os.Readlink(dir); err == nil {
+			return nil, fmt.Errorf("%s is a link to %s, which is missing: mount it", dir, target)
+		}
+		return nil, nil
+	}
+	return entries, err
+}
+
+// find returns the first name that matches a pattern, or "".
+func find(entries []os.DirEntry, patterns ...string) string {
+	for _, pattern := range patterns {
+		for _, entry := range entries {
+			if ok, _ := filepath.Match(pattern, entry.Name()); ok {
+				return entry.Name()
+			}
+		}
+	}
+	return ""
+}
+
+// ID returns the server that the directory belongs to, or 0 if the ID file is missing or empty.
+func (d Dir) ID() (uint64, error) {
+	text, _, err := textfile.Read(d.IDFile())
+	if errors.Is(err, os.ErrNotExist) || err == nil && strings.Trim(text, "\x00 \t\r\n") == "" { // a crash can leave zeros
+		return 0, nil
+	} else if err != nil {
+		return 0, err
+	}
+	id, err := address.ID(text)
+	if err != nil {
+		return 0, fmt.Errorf("%s: %w", d.IDFile(), err)
+	}
+	return id, nil
+}
+
+// CheckID rejects another server's directory. Two servers with one ID and a log each can both be
+// elected, which loses acknowledged writes.
+func (d Dir) CheckID(id uint64) error {
+	known, err := d.ID()
+	if known != 0 && known != id {
+		return fmt.Errorf("%s belongs to server %d: give server %d a directory of its own", d, known, id)
+	}
+	return err
+}
+
+// SetID writes the ID file durably, unless it names the server already.
+func (d Dir) SetID(id uint64) error {
+	if known, err := d.ID(); known == id || err != nil {
+		return err
+	}
+	if err := os.WriteFile(d.IDFile(), fmt.Append(nil, id), 0o600); err != nil {
+		return err
+	}
+	return errors.Join(Sync(d.IDFile()), Sync(string(d)))
+}
+
+// Sync makes a file, or the entries of a directory, durable.
+func Sync(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	return file.Sync()
+}

@@ -1,0 +1,204 @@
+package main
+
+import (
+	"fmt"
+	"io"
+	"net"
+	"net/http"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// A rejected command line names its mistake and leaves no data directory.
+func TestCommandLineMistakesAreNamed(t *testing.T) {
+	t.Parallel()
+	dir, listen, clients := t.TempDir(), free(t), free(t)
+	busy, err := net.Listen("tcp", free(t))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer busy.Close()
+	data, empty := filepath.Join(dir, "data"), filepath.Join(dir, "empty")
+	os.WriteFile(empty, []byte("\ufeff\r\n"), 0o600)
+	own := listen + "," + clients
+	bare := fmt.Sprintf("-id 1 -data %s -listen %s -clients %s", data, listen, clients)
+	server := bare + " -insecure -bootstrap 1=" + own
+	for args, want := range map[string]string{
+		"":                                "see pontoon-kv -help",
+		"-help":                           "pontoon-kv demo DIR",
+		"help":                            "pontoon-kv demo DIR",
+		"-version":                        "pontoon-kv ",
+		"chek":                            `"chek" is not a command`,
+		"check":                           "usage: pontoon-kv check DIR|FILE",
+		"demo -help":                      "usage: pontoon-kv demo DIR",
+		"certificates " + data:            "usage: pontoon-kv certificates DIR ID",
+		"certificates " + data + " 1 2,3": `"2,3" is not a server ID`,
+		"send " + clients + " -password-file p GET k":  "put -password-file before",
+		"backup " + clients + " - -clients-ca ca":      "put -clients-ca before",
+		"snapshot redis://" + clients:                  "scheme",
+		"recover " + data:                              "has no log",
+		"recover -address " + listen + " " + data:      "-address: ",
+		"restore -id 1 -address a,b - " + data:         "port is missing",
+		"restore -id 1 -address :1,:2 - " + data:       "cannot connect",
+		bare:                                           "pontoon-kv certificates makes the directory",
+		bare + " -insecure":                            "give -bootstrap or -join",
+		bare + " -insecure true":                       "equals sign",
+		bare + " -insecure -join " + own:               "-join: ",
+		server + " 2=:1,:2":                            "put quotes around",
+		server + ",2=127.0.0.1:1,127.0.0.1:2":          "separate the members by spaces",
+		server + " -id 2":                              "does not name server 2",
+		server + " -found 1=" + clients + "," + listen: "the order is",
+		server + " -address " + listen:                 "-address: ",
+		server + " -clients 6379":                      "host is missing",
+		server + " -snapshot-bytes 1,5GB":              "such as",
+		server + " -data=~/data":                       "not expanded",
+		server + " -password-file " + empty:            "is empty",
+		server + " -clients-ca " + empty:               "no complete PEM block",
+		server + " -listen " + busy.Addr().String():    "in use",
+		server + " -clients " + busy.Addr().String():   "in use",
+		server + " -status " + busy.Addr().String():    "-status: ",
+	} {
+		if output, _ := run(os.Args[0], nil, strings.Fields(args)...); !strings.Contains(output, want) {
+			t.Errorf("%s: %s", args, output)
+		}
+		if _, err := os.Stat(data); err == nil {
+			t.Fatalf("%s has created the directory", args)
+		}
+	}
+}
+
+func TestSizesTakeUnits(t *testing.T) {
+	for text, want := range map[string]byteCount{"5000": 5000, "0x10": 16, "1_000": 1000, "64MiB": 64 << 20, "1.5 GB": 1_500_000_000} {
+		if got := byteCount(0); got.Set(text) != nil || got != want {
+			t.Errorf("%s: %d", text, got)
+		}
+	}
+}
+
+// Earlier releases took the byte order mark for a part of the password, and so may their clients.
+func TestPasswordWithAByteOrderMark(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "password")
+	os.WriteFile(path, []byte("\ufeffsecret\r\n"), 0o600)
+	a, err := (&options{password: path}).clientAccess()
+	if err != nil {
+		t.Fatal(err)
+	}
+	for password, want := range map[string]bool{"secret": true, "\ufeffsecret": true, "": false, "\ufeff": false} {
+		if c := (&connection{server: &server{access: a}}); c.login([]byte("default"), []byte(password)) != want {
+			t.Errorf("%q: want %t", password, want)
+		}
+	}
+	if reply, err := ask(alone(t, "\ufeffsecret"), a, "PING"); reply != "PONG" {
+		t.Errorf("a server of an earlier release: %v", err)
+	}
+}
+
+func TestInvalidBootstrapDoesNotStopAServerWithALog(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	p := c.all[0]
+	c.expect(p, "SET paid yes", "+OK")
+	p.kill()
+	c.start(p, "-bootstrap", "1=a,b")
+	c.expect(p, "GET paid", "yes")
+	if output := c.output(p); !strings.Contains(output, "ignoring -bootstrap") {
+		t.Error(output)
+	}
+}
+
+func TestRedirectsWriteIPv6AsRedisDoes(t *testing.T) {
+	t.Parallel()
+	var at []string
+	for range 2 {
+		listener, err := net.Listen("tcp", "[::1]:0")
+		if err != nil {
+			t.Skip("this machine has no IPv6: ", err)
+		}
+		listener.Close()
+		_, port, _ := net.SplitHostPort(free(t))
+		at = append(at, "[::1]:"+port)
+	}
+	c := newCluster(t, 2)
+	killAll(c.all)
+	var members []string
+	for i, p := range c.all {
+		c.must(os.RemoveAll(p.folder))
+		p.clients = at[i]
+		members = append(members, fmt.Sprintf("%d = %s, %s\r\n", p.id, p.listen, p.clients))
+	}
+	for _, p := range c.all {
+		c.start(p, "-bootstrap", strings.Join(members, ""))
+	}
+	c.settleAll(c.all)
+	plain := strings.NewReplacer("[", "", "]", "")
+	c.until("a redirect without brackets", func() bool {
+		return slices.ContainsFunc(c.all, func(p *process) bool {
+			_, err := c.query(p, "SET", "k", "v")
+			return err != nil && strings.HasSuffix(err.Error(), " "+plain.Replace(c.all[2-p.id].clients))
+		})
+	})
+	for _, p := range c.all {
+		if nodes, err := ask(plain.Replace(p.clients), access{}, "CLUSTER", "NODES"); err != nil || !strings.Contains(nodes, " "+plain.Replace(p.clients)+"@") {
+			t.Errorf("%s, %v", nodes, err)
+		}
+		if reply, err := ask(p.clients, access{}, "SET", "k", "v"); reply != "OK" {
+			t.Error(err)
+		}
+	}
+}
+
+// get returns the body of a page of -status, or "".
+func get(at, path string) string {
+	web := http.Client{Timeout: timeout, Transport: &http.Transport{DisableKeepAlives: true}}
+	response, err := web.Get("http://" + at + path)
+	if err != nil {
+		return ""
+	}
+	defer response.Body.Close()
+	body, _ := io.ReadAll(response.Body)
+	return string(body)
+}
+
+func TestForgottenConnectionsLeaveDescriptorsForTheLog(t *testing.T) {
+	t.Parallel()
+	c, status := newCluster(t, 1), free(t)
+	p := c.all[0]
+	p.kill()
+	p.env = []string{"PONTOON_KV_FILES=256"}
+	c.start(p, "-status", status)
+	c.expect(p, "SET paid yes", "+OK")
+	writer := connect(t, p.clients)
+	writer.call("PING")
+	for range 300 {
+		io.WriteString(connect(t, status), "GET /health HTTP/1.1\r\nHost: kv\r\n\r\n")
+		connect(t, p.clients)
+	}
+	c.until("a new monitor is served", func() bool { return get(status, "/health") == "ok\n" })
+	if got := writer.call("SET", "k", "v") + writer.call("RAFT", "SNAPSHOT"); !strings.HasPrefix(got, "+OK:") {
+		t.Errorf("a snapshot needs a new file: %s", got)
+	}
+}
+
+func TestIdleClientsAreClosed(t *testing.T) {
+	t.Parallel()
+	at := aloneWithin(t, "", 200*time.Millisecond)
+	for _, input := range []string{"", "PING\r\n", "*2\r\n$3\r\nGET"} {
+		s := connect(t, at)
+		s.SetDeadline(time.Now().Add(time.Minute))
+		io.WriteString(s, input)
+		if _, err := io.ReadAll(s); os.IsTimeout(err) {
+			t.Errorf("after %q: %v", input, err)
+		}
+	}
+	server, client := net.Pipe() // a client that reads no reply
+	defer client.Close()
+	d := &duplex{Conn: server, idleTimeout: time.Millisecond}
+	d.mayReadAhead.Store(true)
+	if _, err := d.Write([]byte("+OK\r\n")); err == nil {
+		t.Error("the write has succeeded")
+	}
+}

@@ -1,0 +1,170 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/raft"
+)
+
+// pollInterval is the time between two looks at the node while a server starts.
+const pollInterval = 20 * time.Millisecond
+
+var errStarting = errors.New("this server is replaying its log or storing its address")
+
+// takePlace makes the cluster know this server at its address: after a recovery, a move or with -join.
+func (s *server) takePlace(o *options, link *network) error {
+	// A recovered log names the old cluster's servers until its end is applied.
+	for commit := s.node.State().CommitIndex; s.node.State().AppliedIndex < commit; {
+		time.Sleep(pollInterval)
+	}
+	own, isAlone := s.onlyMember()
+	for isCurrent := false; isAlone && !isCurrent; own, isAlone = s.onlyMember() {
+		ctx, cancel := context.WithTimeout(context.Background(), quorumTimeout)
+		isCurrent = s.node.Read(ctx) == nil // the entry with its address may be uncommitted until it leads
+		cancel()
+	}
+	if isAlone {
+		if err := s.storeOwnAddress(o, own.Address); err != nil {
+			return err
+		}
+	}
+	close(s.located)
+	if len(o.members) > 0 {
+		go s.followMove(o, link)
+	}
+	if o.join != "" && isAlone {
+		slog.Info("pontoon-kv: ignoring -join, because this server is the only member of its own cluster")
+	} else if o.join != "" {
+		s.join(o)
+	}
+	return nil
+}
+
+// isLocated reports whether the members' addresses may be shown. It waits for that at most limit.
+func (s *server) isLocated(limit time.Duration) bool {
+	select {
+	case <-s.located:
+		return true
+	default:
+	}
+	wait(s.located, limit)
+	return limit > 0 && s.isLocated(0)
+}
+
+// shownMembers returns the members that clients may be sent to. A new server shows none until it is a
+// member itself: the log that it replays may name the cluster that this one was recovered from.
+func (s *server) shownMembers() []raft.Member {
+	members, _ := s.node.Members()
+	if _, ok := findMember(members, s.node.State().ID); ok {
+		s.wasMember.Store(true)
+	}
+	if !s.wasMember.Load() || !s.isLocated(0) {
+		return nil
+	}
+	return members
+}
+
+func (s *server) onlyMember() (own raft.Member, ok bool) {
+	members, _ := s.node.Members()
+	own, ok = findMember(members, s.node.State().ID)
+	return own, ok && len(members) == 1 && !own.Learner
+}
+
+// storeOwnAddress corrects the address of an only member, so that a copy of a directory does not send
+// clients and new servers to its original.
+func (s *server) storeOwnAddress(o *options, stored string) error {
+	own, err := o.ownAddress()
+	if stored == o.address || stored == own {
+		return nil
+	}
+	// A proxy or NAT may lead from the stored address to this server.
+	if clients := address.Clients(stored); stored != "" && !o.givesAddress {
+		if clients == o.clients {
+			return nil
+		}
+		found, silent := s.probe(clients, s.access.tls)
+		if silent == nil && found.server == o.id && found.cluster == s.node.Identity().Cluster {
+			return nil
+		} else if silent != nil && (err != nil || !address.IsLocal(clients)) {
+			slog.Warn("pontoon-kv: this server does not reply at the address that it gives to clients: if that is wrong, set -address", "address", clients, "reason", silent)
+			return nil
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("server %d is the only member of its cluster and needs an address of its own: give -address HOST:PORT,HOST:PORT, because %w", o.id, err)
+	}
+	for ; s.node.Err() == nil; time.Sleep(pollInterval) {
+		ctx, cancel := context.WithTimeout(context.Background(), timeout)
+		err := s.node.AddServer(ctx, raft.Member{ID: o.id, Address: own})
+		cancel()
+		if err == nil {
+			fmt.Printf("server %d has the address %s\n", o.id, own)
+			return nil
+		} else if errors.Is(err, raft.ErrMembers) {
+			return fmt.Errorf("server %d cannot take the address %s: %w", o.id, own, err)
+		}
+	}
+	return nil // the node's error ends the process
+}
+
+// ownAddress returns an address that leads to this process. An entry of -bootstrap may be the
+// original's, so it counts only if it names this machine and the ports that this process has bound.
+func (o *options) ownAddress() (string, error) {
+	own, err := address.Reachable(o.address)
+	if m, ok := findMember(o.members, o.id); ok && err != nil && !o.givesAddress {
+		_, listen := address.Split(o.listen)
+		_, clients := address.Split(o.clients)
+		isLocal := address.IsLocal(address.Servers(m.Address)) && address.IsLocal(address.Clients(m.Address))
+		if hasPorts(m.Address, listen, clients) && (isLocal || m.Address == o.address) {
+			return m.Address, nil
+		}
+	}
+	return own, err
+}
+
+// join asks the cluster of -join until it has added this server.
+func (s *server) join(o *options) {
+	for reported := ""; ; time.Sleep(time.Second) {
+		err := s.askToJoin(o)
+		if err == nil {
+			fmt.Println("server", o.id, "has joined")
+			return
+		} else if errors.Is(err, errOtherCluster) {
+			slog.Warn("pontoon-kv: ignoring -join", "reason", err)
+			return
+		} else if err.Error() != reported {
+			reported = err.Error()
+			slog.Warn("pontoon-kv: not joined yet, and trying every second", "reason", err)
+		}
+	}
+}
+
+var errOtherCluster = errors.New("it belongs to another cluster than this server's directory")
+
+func (s *server) askToJoin(o *options) error {
+	if own := s.node.Identity().Cluster; own != 0 {
+		// -join may stay on the command line, also after a recovery has made it name the old cluster.
+		ctx, cancel := context.WithTimeout(context.Background(), quorumTimeout)
+		defer cancel()
+		if want := (raft.Member{ID: o.id, Address: o.address}); s.member(o.id) == want && s.node.Read(ctx) == nil && s.member(o.id) == want {
+			return nil
+		}
+		info, err := ask(o.join, s.access, "INFO")
+		if err != nil {
+			return err
+		}
+		var theirs uint64
+		_, field, _ := strings.Cut(info, "cluster_id:")
+		if fmt.Sscanf(field, "%x", &theirs); theirs != 0 && theirs != own {
+			return fmt.Errorf("the server at %s: %w: %016x, not %016x", o.join, errOtherCluster, theirs, own)
+		}
+	}
+	_, err := ask(o.join, s.access, "RAFT", "ADD", fmt.Sprint(o.id), address.Servers(o.address), address.Clients(o.address))
+	return err
+}

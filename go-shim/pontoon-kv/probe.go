@@ -1,0 +1,96 @@
+package main
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"fmt"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
+)
+
+// probeTimeout is how long a server waits for another's reply to PROBE.
+const probeTimeout = 2 * time.Second
+
+// probe is PROBE: this server's ID, its cluster's ID, and its wall clock in milliseconds. It needs no
+// password, so that a server can ask a doubtful address without giving the password away.
+func (c *connection) probe([][]byte) reply {
+	s := c.server
+	return text(fmt.Sprintf("%d %016x %d", s.node.State().ID, s.node.Identity().Cluster, s.db.clock.Wall()))
+}
+
+// probed is a reply to PROBE. It is zero for a build without that command.
+type probed struct {
+	server, cluster uint64
+	clock           logclock.Reading
+	isFirstRelease  bool // f46fc80
+}
+
+// probe asks the server at a client address who it is.
+func (s *server) probe(at string, secure *tls.Config) (p probed, err error) {
+	conn, err := dialWithin(probeTimeout, at, access{tls: secure})
+	if err != nil {
+		return p, err
+	}
+	defer conn.Close()
+	before := s.db.clock.Wall()
+	answer, err := conn.call(probeTimeout, "PROBE")
+	var rejected redis.Error
+	if errors.As(err, &rejected) {
+		// Only f46fc80 replies NOPROTO or NOAUTH to an invalid HELLO.
+		if _, err = conn.call(probeTimeout, "HELLO", "version"); errors.As(err, &rejected) {
+			p.isFirstRelease = strings.HasPrefix(string(rejected), "NO")
+			if p.isFirstRelease || string(rejected) == string(badProtocolVersion.data) {
+				return p, nil
+			}
+		}
+	}
+	var wall int64
+	if err == nil {
+		_, err = fmt.Sscanf(answer, "%d %x %d", &p.server, &p.cluster, &wall)
+	}
+	p.clock = logclock.NewReading(p.server, before, wall, s.db.clock.Wall())
+	return p, err
+}
+
+// is returns an error if the reply shows that it comes from another server than id of this cluster.
+func (p probed) is(id, cluster uint64) error {
+	switch {
+	case p.server != 0 && p.server != id:
+		return fmt.Errorf("server %d replies there", p.server)
+	case p.cluster != 0 && cluster != 0 && p.cluster != cluster:
+		return fmt.Errorf("a server of cluster %016x replies there, and this is cluster %016x", p.cluster, cluster)
+	}
+	return nil
+}
+
+// checkClientAddress waits until server id replies at a client address, which clients will be
+// redirected to. A new server must not run f46fc80, which would misread entries of version 2.
+func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, isNew bool) error {
+	if !isNew {
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, probeTimeout)
+		defer cancel()
+	}
+	for secure := s.access.tls; ; time.Sleep(redirectPause) {
+		found, err := s.probe(at, secure)
+		if err == nil && found.isFirstRelease && isNew {
+			return errors.New("runs an older build: upgrade it first")
+		} else if err == nil {
+			if err = found.is(id, s.node.Identity().Cluster); err == nil {
+				return nil
+			}
+			return fmt.Errorf("is not at %s: %v. If that is a load balancer, add FORCE", at, err)
+		} else if ctx.Err() != nil {
+			return fmt.Errorf("does not reply at %s: %v. If only clients can reach that address, add FORCE", at, err)
+		}
+		if secure == nil {
+			secure = s.access.tls
+		} else { // the server may not use TLS yet
+			secure = nil
+		}
+	}
+}
