@@ -11,6 +11,7 @@ import (
 
 	"pontoon.dev/labrun/internal/attach"
 	"pontoon.dev/labrun/internal/bench"
+	"pontoon.dev/labrun/internal/checkcmd"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/compare"
 	"pontoon.dev/labrun/internal/explaincmd"
@@ -29,6 +30,7 @@ type subcommand struct {
 
 var subcommands = []subcommand{
 	{"test", "run the tests of the current checkout, or one part: labrun test 2B", testcmd.Command},
+	{"check", "check a Raft against the rules of the paper, one small scenario at a time", checkcmd.Command},
 	{"explain", "name the first Raft rule that a recorded test violates", explaincmd.Command},
 	{"guide", "print a page of the guide to common Raft bugs", guide.Command},
 	{"attach", "put Pontoon into the current checkout, so that plain go test uses it", attach.Attach},

@@ -1,0 +1,178 @@
+package conformance
+
+import (
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+)
+
+var (
+	timerResets = &rig.Rule{ID: "timer-resets", Source: "Figure 2 (followers)", Guide: "timers", Advice: true,
+		Text: "Only a granted vote or a request of the current leader resets the election timer. Other resets delay elections."}
+	stepsDownOnReply = &rig.Rule{ID: "steps-down-on-reply", Source: "§5.1", Advice: true,
+		Text: "A rejection carries the higher term, and makes a deposed leader step down."}
+	evenClusters = &rig.Rule{ID: "even-clusters", Source: "§5.2, §5.3", Advice: true,
+		Text: "Half of the servers are not a majority. The labs' clusters all have an odd size."}
+	fewRequests = &rig.Rule{ID: "few-requests", Source: "the lab", Guide: "timers", Advice: true,
+		Text: "An idle cluster sends about ten heartbeats a second to each follower, without entries that were acknowledged."}
+	stopsAfterKill = &rig.Rule{ID: "stops-after-kill", Source: "the lab", Advice: true,
+		Text: "A server's goroutines stop after Kill. Otherwise they slow down later tests."}
+	backsUpQuickly = &rig.Rule{ID: "backs-up-quickly", Source: "end of §5.3", Guide: "backing-up", Advice: true,
+		Text: "A leader backs up by more than one entry for each rejection. The tests with an unreliable network can time out otherwise."}
+	catchesUpIdle = &rig.Rule{ID: "catches-up-idle", Source: "§5.3", Advice: true,
+		Text: "A leader brings a follower up to date without waiting for a new command."}
+	unlockedApply = &rig.Rule{ID: "unlocked-apply", Source: "the lab", Guide: "applych", Advice: true,
+		Text: "Start does not wait for the reader of applyCh. That can deadlock with snapshots and services."}
+)
+
+var electionAdvice = []experiment{
+	{"deposed-heartbeats", timerResets, 3, deposedHeartbeats},
+	{"higher-term-reply", stepsDownOnReply, 3, higherTermReply},
+	{"two-of-four-votes", evenClusters, 4, minorityElection},
+	{"idle-requests", fewRequests, 3, idleRequests},
+	{"killed-server", stopsAfterKill, 3, killedServer},
+}
+
+var logAdvice = []experiment{
+	{"denied-votes", timerResets, 3, deniedVotes},
+	{"two-of-four-copies", evenClusters, 4, minorityCommit},
+	{"heartbeat-size", fewRequests, 3, heartbeatSize},
+	{"long-conflict", backsUpQuickly, 3, longConflict},
+	{"idle-catch-up", catchesUpIdle, 3, idleCatchUp},
+	{"paused-service", unlockedApply, 3, pausedService},
+}
+
+// stillLeading is replaced, for a scenario that needs the heartbeats of the deposed leader.
+func stillLeading(c *rig.Cluster) (deposed, follower *rig.Server) {
+	deposed, _, follower = replaced(c)
+	c.Require(deposed.Leads, "an isolated leader stepped down, as with CheckQuorum")
+	return deposed, follower
+}
+
+func deposedHeartbeats(c *rig.Cluster) {
+	deposed, follower := stillLeading(c)
+	c.Test("%v receives only the heartbeats of %v, whose term is over. The replies are lost.", follower, deposed)
+	c.IsolateAll()
+	c.Link(deposed, follower, rig.Pass, rig.Drop)
+	expectRequest(c, follower)
+}
+
+func higherTermReply(c *rig.Cluster) {
+	deposed, follower := stillLeading(c)
+	c.Test("The heartbeats of %v reach %v, which is in term %d, and the replies arrive.", deposed, follower, follower.Term)
+	c.Link(deposed, follower, rig.Pass, rig.Pass)
+	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !deposed.Leads }) }, "%v did not step down", deposed)
+}
+
+func idleRequests(c *rig.Cluster) {
+	const most = 60 // the limit of the lab's test that counts RPCs
+	elected(c, c.Servers...)
+	count := func() (n int) {
+		for _, from := range c.Servers {
+			for _, to := range c.Servers {
+				n += len(c.Requests(from, to))
+			}
+		}
+		return n
+	}
+	c.Test("The cluster is idle for a second.")
+	before := count()
+	c.Sleep(time.Second)
+	c.Expect(count()-before <= most, "The servers sent %d requests in that second. The lab's tests allow %d.", count()-before, most)
+}
+
+func killedServer(c *rig.Cluster) {
+	if c.Lab.Year >= 2026 {
+		return // that lab has no Kill
+	}
+	elected(c, c.Servers...)
+	c.Test("Kill is called on all servers.")
+	c.Crash(c.Servers...)
+	c.Sleep(3 * time.Second)
+	since := time.Now()
+	c.Sleep(3 * time.Second)
+	for _, s := range c.Servers {
+		c.Expect(!s.LastSent.After(since), "%v still sent requests 3 s after Kill.", s)
+	}
+}
+
+// deniedVotes delivers a hopeless candidate's requests four times as fast as it sent them.
+func deniedVotes(c *rig.Cluster) {
+	const elections = 20
+	leader, voter, behind, _ := lagging(c, 1)
+	begin, term := time.Now(), behind.Term
+	c.Require(c.Within(timerLimit, func() bool { return behind.Term > term+1 }), "isolated servers did not raise their terms, as with PreVote")
+	c.Within(time.Minute, func() bool { return behind.Term > term+elections })
+	c.Require(behind.Term > term+elections && leads(leader, voter), leaderChanged)
+	pause := time.Since(begin) / elections / 4
+	requests := slices.DeleteFunc(slices.Clone(c.Requests(behind, voter)), func(r *rig.Request) bool { return r.Term <= voter.Term })
+	requests = slices.CompactFunc(requests, func(a, b *rig.Request) bool { return a.Term == b.Term })
+	c.Require(len(requests) >= elections-2, "a candidate waited for one reply before its next request")
+
+	c.Test("%v is isolated, but every %v it receives a delayed vote request of %v, which it must deny.", voter, pause.Round(time.Millisecond), behind)
+	c.IsolateAll()
+	since := time.Now()
+	c.Eventually(func() bool {
+		return slices.ContainsFunc(requests, func(r *rig.Request) bool {
+			c.Repeat(r)
+			return c.Within(pause, func() bool { return voter.LastSent.After(since) })
+		})
+	}, "%v started no election", voter)
+}
+
+func heartbeatSize(c *rig.Cluster) {
+	const commands = 50
+	leader, followers := running(c, c.Servers...)
+	idleSize := func() int {
+		c.Sleep(2 * heartbeat)
+		requests := c.Requests(leader, followers[0])
+		c.Require(leads(leader, followers...) && len(requests) > 0, leaderChanged)
+		return requests[len(requests)-1].Size
+	}
+	before := idleSize()
+	c.Test("All servers apply %d more commands, and the cluster is idle again.", commands)
+	commit(c, leader, commands, c.Servers...)
+	after := idleSize()
+	c.Expect(after < before+3*commands, "A heartbeat of %v had %d bytes before these commands, and %d bytes after them.", leader, before, after)
+}
+
+func longConflict(c *rig.Cluster) {
+	const entries = 60
+	f := forked(c, entries, entries)
+	c.Step("%v is elected by %v.", f.voter, f.deposed)
+	appoint(c, rig.VotesOnly, f.voter, f.deposed)
+	c.Test("%v starts a command, and repairs the %d conflicting entries of %v.", f.voter, entries, f.deposed)
+	c.Connect(f.voter, f.deposed)
+	before, term := len(c.Requests(f.voter, f.deposed)), f.voter.Term
+	cmd := start(c, f.voter, 1)[0]
+	requests := func() int { return len(c.Requests(f.voter, f.deposed)) - before }
+	c.Within(timerLimit, func() bool { return f.voter.Has(cmd) || requests() >= entries-10 })
+	c.Require(f.voter.Term == term, leaderChanged)
+	c.Expect(f.voter.Has(cmd), "%v had sent %d requests to %v, and still not committed the command.", f.voter, requests(), f.deposed)
+}
+
+func idleCatchUp(c *rig.Cluster) {
+	_, current, behind, last := lagging(c, 3)
+	c.Step("%v is elected by %v.", current, behind)
+	appoint(c, rig.VotesOnly, current, behind)
+	c.Test("Only %v and %v are connected. No command is started.", current, behind)
+	c.Connect(current, behind)
+	term := current.Term
+	c.Eventually(func() bool {
+		ok := c.Within(commitLimit, func() bool { return behind.Applied >= last })
+		c.Require(ok || current.Term == term, leaderChanged)
+		return ok
+	}, "%v did not apply index %d", behind, last)
+}
+
+func pausedService(c *rig.Cluster) {
+	leader, _ := running(c, c.Servers...)
+	c.Test("The service of %v stops reading applyCh, and calls Start a few times.", leader)
+	leader.PauseService()
+	for range 4 {
+		cmd := c.GoStart(leader)
+		c.Expect(c.Within(2*time.Second, func() bool { return cmd.Returned }), "Start on %v did not return within 2 s.", leader)
+		c.Sleep(heartbeat)
+	}
+}

@@ -1,0 +1,232 @@
+package conformance
+
+import (
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+)
+
+var (
+	startsElections = &rig.Rule{ID: "starts-elections", Source: "§5.2", Guide: "timers",
+		Text: "A follower or candidate whose election timeout elapses starts a new election."}
+	randomTimeouts = &rig.Rule{ID: "random-timeouts", Source: "§5.2", Guide: "timers",
+		Text: "Election timeouts are random, so that split votes are resolved."}
+	needsMajority = &rig.Rule{ID: "needs-majority", Source: "§5.2", Guide: "votes",
+		Text: "A candidate wins only with votes from a majority of all servers in one term."}
+	majorityElects = &rig.Rule{ID: "majority-elects", Source: "§5.2", Guide: "votes",
+		Text: "A connected majority elects a leader, whatever the other servers do."}
+	heartbeats = &rig.Rule{ID: "heartbeats", Source: "§5.2", Guide: "timers",
+		Text: "A leader's heartbeats keep its followers in its term, and from starting elections."}
+	stepsDown = &rig.Rule{ID: "steps-down", Source: "§5.1, §5.2",
+		Text: "A server becomes a follower when a request has a higher term, or is from the leader of its own term."}
+)
+
+var electionScenarios = []experiment{
+	{"election-timeout", startsElections, 3, electionTimeout},
+	{"random-timeouts", randomTimeouts, 3, timeoutsDiffer},
+	{"one-of-three-votes", needsMajority, 3, minorityElection},
+	{"two-of-five-votes", needsMajority, 5, minorityElection},
+	{"first-election", majorityElects, 3, firstElection(3)},
+	{"two-of-three-votes", majorityElects, 3, firstElection(2)},
+	{"three-of-five-votes", majorityElects, 5, firstElection(3)},
+	{"idle-leader", heartbeats, 3, idleLeader},
+	{"leader-isolated", majorityElects, 3, reelection(rig.Drop, "are lost")},
+	{"vote-request-hangs", majorityElects, 3, reelection(rig.Hold, "do not return")},
+	{"heartbeat-hangs", heartbeats, 3, heartbeatHangs},
+	{"higher-term-request", stepsDown, 3, higherTermRequest},
+	{"candidate-meets-leader", stepsDown, 3, candidateMeetsLeader},
+	{"deposed-leader-timeout", startsElections, 3, deposedLeaderTimeout},
+	{"second-leadership", heartbeats, 3, secondLeadership},
+}
+
+func expectRequest(c *rig.Cluster, s *rig.Server) {
+	since := time.Now()
+	c.Eventually(func() bool {
+		return c.Within(timerLimit, func() bool { return s.LastSent.After(since) })
+	}, "%v sent no request", s)
+}
+
+func electionTimeout(c *rig.Cluster) {
+	s := c.Servers[0]
+	c.Test("%v starts, and all of its requests are lost.", s)
+	c.Boot(s)
+	expectRequest(c, s)
+	c.Sleep(3 * time.Second)
+	c.Step("%v stays isolated.", s)
+	expectRequest(c, s)
+}
+
+func timeoutsDiffer(c *rig.Cluster) {
+	const enough, tolerance = 45, 3 * time.Millisecond
+	c.Test("All servers start, and all requests are lost.")
+	c.Boot(c.Servers...)
+	var intervals []time.Duration
+	differ := func() bool { return len(intervals) > 0 && slices.Max(intervals)-slices.Min(intervals) > tolerance }
+	for i := 0; i < 40 && !differ() && len(intervals) < enough; i++ {
+		c.Sleep(time.Second)
+		intervals = nil
+		for i, s := range c.Servers {
+			firsts := slices.CompactFunc(slices.Clone(c.Requests(s, c.Servers[(i+1)%3])), func(a, b *rig.Request) bool { return a.Term == b.Term })
+			for j := 1; j < len(firsts); j++ {
+				intervals = append(intervals, firsts[j].Sent.Sub(firsts[j-1].Sent))
+			}
+		}
+	}
+	if !differ() {
+		c.Require(len(intervals) >= enough, "isolated servers did not raise their terms, as with PreVote")
+		c.Expect(false, "All %d intervals between two elections of a server were %v long.", len(intervals), intervals[0].Round(time.Millisecond))
+	}
+}
+
+func minorityElection(c *rig.Cluster) {
+	minority := c.Servers[:len(c.Servers)/2]
+	c.Test("Of %d servers, none starts but %s.", len(c.Servers), names(minority...))
+	c.Connect(minority...)
+	c.Boot(minority...)
+	var leader *rig.Server
+	c.Within(5*time.Second, func() bool { leader = leaderOf(minority...); return leader != nil })
+	c.Expect(leader == nil, "GetState on %v reported that it is the leader.", leader)
+}
+
+func firstElection(n int) func(*rig.Cluster) {
+	return func(c *rig.Cluster) {
+		majority := c.Servers[:n]
+		c.Test("%s start, in a cluster of %d. No message between them is lost.", names(majority...), len(c.Servers))
+		c.Connect(majority...)
+		c.Boot(majority...)
+		expectElection(c, majority...)
+	}
+}
+
+// steady waits until the followers are in the leader's term, and no earlier election is in progress.
+func steady(c *rig.Cluster, servers ...*rig.Server) (leader *rig.Server, followers []*rig.Server) {
+	c.Connect(servers...)
+	c.Sleep(time.Second)
+	c.Require(elects(c, servers...), "no leader was elected")
+	leader = leaderOf(servers...)
+	return leader, without(servers, leader)
+}
+
+// expectStableLeader expects that no server leaves the leader's term.
+func expectStableLeader(c *rig.Cluster, leader *rig.Server, followers ...*rig.Server) {
+	term, begin := leader.Term, time.Now()
+	var left *rig.Server
+	c.Within(4*time.Second, func() bool {
+		for _, s := range followers {
+			if s.Term > term {
+				left = s
+			}
+		}
+		return left != nil || !leader.Leads || leader.Term != term
+	})
+	after := time.Since(begin).Round(time.Millisecond)
+	if left != nil {
+		last := "no request"
+		for _, r := range c.Requests(leader, left) {
+			if r.Handled && r.ByLeader && r.Term == term {
+				last = "the last request " + time.Since(r.Sent).Round(time.Millisecond).String() + " earlier"
+			}
+		}
+		c.Expect(false, "After %v, %v had left term %d. It had received %s from that term's leader, %v.", after, left, term, last, leader)
+	}
+	c.Expect(leader.Leads && leader.Term == term, "After %v, %v no longer led term %d. %s", after, leader, term, c.States())
+	for _, s := range followers {
+		c.Expect(s.Term == term, "After %v, %v was still in term %d, and its leader %v in term %d.", after, s, s.Term, leader, term)
+	}
+}
+
+func idleLeader(c *rig.Cluster) {
+	c.Step("All servers start.")
+	c.Connect(c.Servers...)
+	c.Boot(c.Servers...)
+	c.Require(elects(c, c.Servers...), "no leader was elected")
+	leader, followers := steady(c, c.Servers...)
+	c.Test("%v leads term %d, and no message is lost.", leader, leader.Term)
+	expectStableLeader(c, leader, followers...)
+}
+
+func reelection(toLeader rig.Action, fate string) func(*rig.Cluster) {
+	return func(c *rig.Cluster) {
+		leader, followers := elected(c, c.Servers...)
+		c.Test("The leader, %v, is isolated. Calls to it %s.", leader, fate)
+		c.Connect(followers...)
+		for _, s := range followers {
+			c.Link(s, leader, toLeader, rig.Drop)
+		}
+		expectElection(c, followers...)
+	}
+}
+
+func heartbeatHangs(c *rig.Cluster) {
+	elected(c, c.Servers...)
+	leader, followers := steady(c, c.Servers...)
+	c.Test("The calls of the leader, %v, to %v no longer return. %v stays connected.", leader, followers[1], followers[0])
+	c.Connect(leader, followers[0])
+	c.Link(leader, followers[1], rig.Hold, rig.Drop)
+	expectStableLeader(c, leader, followers[0])
+}
+
+// replaced isolates the first leader until the other two servers have elected another.
+func replaced(c *rig.Cluster) (deposed, leader, follower *rig.Server) {
+	deposed, others := elected(c, c.Servers...)
+	c.Step("The leader, %v, is isolated until the others have elected a new one.", deposed)
+	leader, others = settle(c, others...)
+	return deposed, leader, others[0]
+}
+
+func higherTermRequest(c *rig.Cluster) {
+	deposed, leader, _ := replaced(c)
+	term := leader.Term
+	c.Test("The requests of %v, the leader of term %d, reach %v.", leader, term, deposed)
+	c.Link(leader, deposed, rig.Pass, rig.Drop)
+	c.Require(heardFrom(c, leader, deposed), "the leader sent no heartbeat")
+	c.Eventually(func() bool {
+		return c.Within(time.Second, func() bool { return deposed.Term >= term && !deposed.Leads })
+	}, "%v did not become a follower in term %d", deposed, term)
+}
+
+func candidateMeetsLeader(c *rig.Cluster) {
+	winner, loser, voter := rivals(c, rig.Drop)
+	term := loser.Term
+	c.Step("%v starts and elects %v, whose heartbeats also reach %v.", voter, winner, loser)
+	c.Boot(voter)
+	c.Link(winner, loser, rig.Pass, rig.Pass)
+	c.Link(loser, voter, rig.Drop, rig.Drop)
+	c.Lose(c.Held(loser, voter)...)
+	wins(c, winner, voter, rig.Pass)
+	c.Require(heardFrom(c, winner, loser), "the leader sent no heartbeat")
+	c.Sleep(instant)
+	c.Refresh(c.Servers...)
+	c.Require(winner.Term == term && leads(winner, c.Servers...), "the second candidate timed out too early")
+	c.Test("%v, which was a candidate in term %d, keeps receiving that term's heartbeats.", loser, term)
+	expectStableLeader(c, winner, loser)
+}
+
+// demoted returns a former leader that has become a follower, and the third server.
+func demoted(c *rig.Cluster) (former, follower *rig.Server) {
+	former, leader, follower := replaced(c)
+	c.Step("%v receives the heartbeats of the new leader, %v.", former, leader)
+	c.Link(leader, former, rig.Pass, rig.Pass)
+	c.Require(c.Within(time.Second, func() bool { return !former.Leads }), "the old leader did not step down")
+	c.Sleep(heartbeat)
+	return former, follower
+}
+
+func deposedLeaderTimeout(c *rig.Cluster) {
+	former, _ := demoted(c)
+	c.Test("%v is isolated again.", former)
+	c.IsolateAll()
+	expectRequest(c, former)
+}
+
+func secondLeadership(c *rig.Cluster) {
+	former, voter := demoted(c)
+	c.Step("%v is elected again, by %v.", former, voter)
+	appoint(c, rig.Pass, former, voter)
+	c.Connect(former, voter)
+	c.Sleep(2 * instant)
+	c.Require(leads(former, voter), leaderChanged)
+	c.Test("%v leads term %d, and no message between it and %v is lost.", former, former.Term, voter)
+	expectStableLeader(c, former, voter)
+}

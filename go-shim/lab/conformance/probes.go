@@ -1,0 +1,57 @@
+package conformance
+
+import (
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+)
+
+// Probes find out whether each part has been written. A part is unwritten if its probe's
+// expectation fails, and written if anything else happens after the probe's set-up.
+var Probes = []*Scenario{
+	{Name: "elections-written", Part: Elections, Servers: 3, Run: probeElections},
+	{Name: "log-written", Part: Log, Servers: 3, Run: probeLog},
+	{Name: "persistence-written", Part: Persistence, Servers: 3, Run: probePersistence},
+	{Name: "snapshots-written", Part: Snapshots, Servers: 3, Run: probeSnapshots},
+}
+
+func probeElections(c *rig.Cluster) {
+	c.Test("All servers start.")
+	c.Boot(c.Servers...)
+	active := func(s *rig.Server) bool { return !s.LastSent.IsZero() || s.Term > 1 }
+	c.Expect(c.Within(timerLimit, func() bool { return slices.ContainsFunc(c.Servers, active) }), "no server sends a request")
+}
+
+func probeLog(c *rig.Cluster) {
+	leader, _ := elected(c, c.Servers...)
+	c.Test("%v starts two commands.", leader)
+	first, second := c.Start(leader), c.Start(leader)
+	applied := c.Within(time.Second, func() bool { return leader.Applied > 0 })
+	c.Expect(applied || first.Index != second.Index, "Start returns the same index for each command, and nothing is applied")
+}
+
+func probePersistence(c *rig.Cluster) {
+	saved := func() bool {
+		return slices.ContainsFunc(c.Servers, func(s *rig.Server) bool { return len(s.SavedState()) > 0 })
+	}
+	c.Connect(c.Servers...)
+	c.Boot(c.Servers...)
+	if c.Within(electionLimit, func() bool { return saved() || leaderOf(c.Servers...) != nil }); saved() {
+		return
+	}
+	leader, _ := settle(c, c.Servers...)
+	c.Start(leader)
+	c.Expect(c.Within(time.Second, saved), "no server saves anything in its persister")
+}
+
+func probeSnapshots(c *rig.Cluster) {
+	leader, current, behind, last := lagging(c, 3)
+	size := len(leader.SavedState())
+	c.Test("%v and %v take a snapshot, and %v is connected again.", leader, current, behind)
+	c.Snapshot(last, leader, current)
+	if c.Within(time.Second, func() bool { return leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size }) {
+		return
+	}
+	c.Expect(!agree(c, c.Servers...) || behind.Installed > 0, "Snapshot saves nothing, and no server installs a snapshot")
+}

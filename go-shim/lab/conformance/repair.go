@@ -1,0 +1,120 @@
+package conformance
+
+import (
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+)
+
+var (
+	backsUp = &rig.Rule{ID: "backs-up", Source: "§5.3", Guide: "backing-up",
+		Text: "A follower rejects entries that do not continue its log, and the leader backs up until the logs match."}
+	replacesConflicts = &rig.Rule{ID: "replaces-conflicts", Source: "§5.3, Figure 2 (AppendEntries 2 and 3)", Guide: "backing-up",
+		Text: "A follower compares the term at prevLogIndex. It deletes a conflicting entry and all that follow it."}
+	verifiedOnly = &rig.Rule{ID: "verified-only", Source: "Figure 2 (AppendEntries 5)",
+		Text: "A follower commits and acknowledges only up to the last entry that a request has verified, even if its log is longer."}
+)
+
+var repairScenarios = []experiment{
+	{"short-follower", backsUp, 3, shortFollower},
+	{"empty-follower", backsUp, 3, emptyFollower},
+	{"follower-returns", backsUp, 3, followerReturns},
+	{"deposed-leader-returns", replacesConflicts, 3, deposedLeaderReturns},
+	{"longer-conflicting-log", replacesConflicts, 3, conflictingLog(5, 3)},
+	{"shorter-conflicting-log", replacesConflicts, 3, conflictingLog(2, 5)},
+	{"entries-after-conflict", replacesConflicts, 3, entriesAfterConflict},
+	{"commit-beyond-request", verifiedOnly, 3, commitBeyondRequest},
+	{"ack-beyond-request", verifiedOnly, 3, ackBeyondRequest},
+}
+
+// repairs elects a leader that has never been in contact with a follower, and expects it to
+// bring the follower up to date.
+func repairs(c *rig.Cluster, leader, follower *rig.Server) {
+	c.Step("%v is elected by %v.", leader, follower)
+	appoint(c, rig.VotesOnly, leader, follower)
+	c.Test("Only %v and %v are connected, and are given a new command.", leader, follower)
+	expectAgreement(c, leader, follower)
+}
+
+func shortFollower(c *rig.Cluster) {
+	_, current, behind, _ := lagging(c, 5)
+	repairs(c, current, behind)
+}
+
+func emptyFollower(c *rig.Cluster) {
+	leader, followers := running(c, c.Servers[:2]...)
+	empty := c.Servers[2]
+	c.Step("%v commits two more commands and is isolated. %v starts with an empty log.", leader, empty)
+	commit(c, leader, 2, leader, followers[0])
+	c.IsolateAll()
+	c.Boot(empty)
+	repairs(c, followers[0], empty)
+}
+
+func followerReturns(c *rig.Cluster) {
+	_, _, behind, _ := lagging(c, 3)
+	c.Sleep(2 * time.Second)
+	c.Test("%v is connected again, in term %d, and the cluster is given a new command.", behind, behind.Term)
+	expectAgreement(c, c.Servers...)
+}
+
+func deposedLeaderReturns(c *rig.Cluster) {
+	f := forked(c, 4, 2)
+	c.Test("The requests of %v reach %v. Then all servers are connected, and are given a new command.", f.leader, f.deposed)
+	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
+	c.Sleep(2 * heartbeat)
+	expectAgreement(c, c.Servers...)
+}
+
+func conflictingLog(stale, committed int) func(*rig.Cluster) {
+	return func(c *rig.Cluster) {
+		f := forked(c, stale, committed)
+		repairs(c, f.voter, f.deposed)
+	}
+}
+
+// entriesAfterConflict replaces the first stale entry, and lets the repaired server lead.
+//
+//	deposed  1 1 1 1 1  →  1 2
+//	leader   1 2
+func entriesAfterConflict(c *rig.Cluster) {
+	f := forked(c, 5, 0)
+	c.Test("%v commits a command on all servers, which replaces the first stale entry of %v.", f.leader, f.deposed)
+	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
+	commit(c, f.leader, 1, c.Servers...)
+	c.Require(firstApplied(f.stale) == nil, "an isolated leader committed a command")
+	c.Step("%v is elected by %v, and is given a new command.", f.deposed, f.voter)
+	appoint(c, rig.Pass, f.deposed, f.voter)
+	expectAgreement(c, f.deposed, f.voter)
+	expectUncommitted(c, f.stale, "an earlier entry of the same leader had been replaced")
+}
+
+// forkedAfterUncommitted is a fork whose last common entry the deposed leader has not committed.
+// So a request without entries verifies something new for it, but not its stale entries.
+//
+//	deposed  1 1 1 1    its commit index is 1
+//	leader   1 1 2 2
+func forkedAfterUncommitted(c *rig.Cluster, committed int) fork {
+	first, _, _ := unacknowledged(c, 1)
+	return forkFrom(c, first, 2, committed)
+}
+
+func commitBeyondRequest(c *rig.Cluster) {
+	f := forkedAfterUncommitted(c, 2)
+	c.Sleep(heartbeat)
+	c.Test("The requests of %v reach %v, with a commit index that covers its stale entries.", f.leader, f.deposed)
+	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
+	c.Require(c.Within(commitLimit, func() bool { return f.deposed.Applied >= f.leader.Applied }), "a follower did not catch up")
+}
+
+func ackBeyondRequest(c *rig.Cluster) {
+	f := forkedAfterUncommitted(c, 0)
+	c.Step("%v is isolated, and %v appends two commands.", f.voter, f.leader)
+	c.IsolateAll()
+	last := start(c, f.leader, 2)[1]
+	c.Sleep(heartbeat)
+	c.Test("%v reaches only %v, until it has committed those commands.", f.leader, f.deposed)
+	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
+	c.Require(applies(c, last, f.leader), "a command of the set-up was not applied")
+	expose(c, f.deposed, f.voter)
+}

@@ -1,0 +1,222 @@
+package rig
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"strings"
+	"sync"
+	"time"
+)
+
+// Cluster is the servers of one scenario and their network. At first no server runs, and all
+// messages are dropped.
+type Cluster struct {
+	// Servers are in random order, so that a scenario's roles do not depend on their IDs.
+	Servers []*Server
+	Lab     Lab
+	// Latency is how long a request or a reply takes.
+	Latency time.Duration
+
+	constructor *constructor
+	tracer      Tracer
+	journal     func(Record)
+
+	mu       sync.Mutex
+	changed  chan struct{} // wakes the scenario
+	begin    time.Time
+	phase    Kind // SetUp or Tested
+	started  bool // a call of Make has returned
+	ended    bool
+	awaited  string // the failure that Eventually would report
+	violated map[*Rule]bool
+	leaders  map[int]*Server // by term
+
+	network
+	history
+}
+
+// New returns a cluster of n servers. It reports to journal, and returns nil if the Raft
+// does not have the lab's interface.
+func New(lab Lab, n int, tracer Tracer, journal func(Record)) *Cluster {
+	constructor, err := newConstructor(lab.Make)
+	if err != nil {
+		journal(Record{Kind: Unusable, Text: err.Error()})
+		return nil
+	}
+	c := &Cluster{
+		Lab: lab, Latency: time.Millisecond, constructor: constructor, tracer: tracer, journal: journal,
+		changed: make(chan struct{}, 1), begin: time.Now(), phase: SetUp,
+		violated: map[*Rule]bool{}, leaders: map[int]*Server{}, network: newNetwork(), history: newHistory(),
+	}
+	for _, id := range rand.Perm(n) {
+		c.Servers = append(c.Servers, &Server{ID: id, c: c, persister: constructor.newPersister()})
+	}
+	return c
+}
+
+// stop is the panic that ends a scenario early.
+type stop struct{}
+
+// Run runs a scenario on the cluster.
+func (c *Cluster) Run(scenario func(*Cluster)) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	defer func() {
+		if r := recover(); r != nil && r != (stop{}) {
+			c.end(Unreached, fmt.Sprint("the scenario has a bug (the fault is labrun's, not yours): ", r))
+		}
+	}()
+	scenario(c)
+	c.end(Passed, "")
+}
+
+func (c *Cluster) record(r Record) {
+	if !c.ended {
+		r.At = time.Since(c.begin)
+		c.journal(r)
+	}
+}
+
+// end writes the last record. The scenario stops at its next wait.
+func (c *Cluster) end(kind Kind, text string) {
+	c.record(Record{Kind: kind, Text: text})
+	c.ended = true
+	c.wake()
+}
+
+func (c *Cluster) stopIfEnded() {
+	if c.ended {
+		panic(stop{})
+	}
+}
+
+// report records the first violation of an invariant. The scenario continues.
+func (c *Cluster) report(invariant *Rule, format string, args ...any) {
+	if !c.violated[invariant] {
+		c.violated[invariant] = true
+		c.record(Record{Kind: Violated, Invariant: invariant.ID, Text: fmt.Sprintf(format, args...)})
+	}
+}
+
+// violate reports a violation and ends the scenario.
+func (c *Cluster) violate(invariant *Rule, format string, args ...any) {
+	c.report(invariant, format, args...)
+	c.end(Unreached, "another finding ended the scenario")
+}
+
+// Step describes what the scenario does next, in a sentence.
+func (c *Cluster) Step(format string, args ...any) {
+	c.stopIfEnded()
+	c.sinceProgress = 0
+	c.record(Record{Kind: c.phase, Text: fmt.Sprintf(format, args...)})
+}
+
+// Test ends the set-up, and describes the first step of the experiment. Call it before that
+// step changes anything, so that every consequence counts for the scenario's rule.
+func (c *Cluster) Test(format string, args ...any) {
+	c.phase = Tested
+	c.Step(format, args...)
+}
+
+// Require ends the scenario as not reached unless ok is true. The reason names no server, so
+// that equal reasons can be listed together.
+func (c *Cluster) Require(ok bool, reason string) {
+	if !ok {
+		c.end(Unreached, reason)
+	}
+	c.stopIfEnded()
+}
+
+// Expect ends the scenario with a finding unless ok is true. The text states only what was seen.
+func (c *Cluster) Expect(ok bool, format string, args ...any) {
+	if !ok {
+		c.end(Failed, fmt.Sprintf(format, args...))
+	}
+	c.stopIfEnded()
+}
+
+// Eventually expects attempt to succeed, which waits for progress. The text is a clause that
+// says what did not happen; the time and the servers' states are added.
+func (c *Cluster) Eventually(attempt func() bool, format string, args ...any) {
+	begin := time.Now()
+	c.awaited = fmt.Sprintf(format, args...)
+	ok := attempt()
+	c.Expect(ok, "%s within %v. %s", c.awaited, time.Since(begin).Round(time.Second/10), c.States())
+	c.awaited = ""
+}
+
+func (c *Cluster) wake() {
+	select {
+	case c.changed <- struct{}{}:
+	default:
+	}
+}
+
+// Within waits until a condition holds, and reports whether it did before the timeout. The
+// condition is evaluated after each message, change of state and delivery on applyCh.
+func (c *Cluster) Within(timeout time.Duration, condition func() bool) bool {
+	timer := time.NewTimer(timeout)
+	defer timer.Stop()
+	for expired := false; ; {
+		c.stopIfEnded()
+		if ok := condition(); ok || expired {
+			return ok
+		}
+		c.unlocked(func() {
+			select {
+			case <-c.changed:
+			case <-timer.C:
+				expired = true
+			}
+		})
+	}
+}
+
+// Sleep lets the servers run for a while.
+func (c *Cluster) Sleep(d time.Duration) { c.Within(d, func() bool { return false }) }
+
+// unlocked runs a function that blocks. It does not defer, so that a panic of the Raft ends the process.
+func (c *Cluster) unlocked(f func()) {
+	c.mu.Unlock()
+	f()
+	c.mu.Lock()
+}
+
+// spawn runs a function in a new goroutine, with the lock.
+func (c *Cluster) spawn(f func()) {
+	go func() {
+		c.mu.Lock()
+		f()
+		c.wake()
+		c.mu.Unlock()
+	}()
+}
+
+// States describes the running servers in a sentence.
+func (c *Cluster) States() string {
+	var states []string
+	for id := range c.Servers {
+		s := c.server(id)
+		if !s.Up() {
+			continue
+		}
+		state := fmt.Sprintf("%v is in term %d", s, s.Term)
+		if s.Leads {
+			state = fmt.Sprintf("%v leads term %d", s, s.Term)
+		}
+		if len(c.commands) > 0 {
+			state += fmt.Sprintf(" and has applied up to index %d", s.Applied)
+		}
+		states = append(states, state)
+	}
+	return strings.Join(states, "; ") + "."
+}
+
+func (c *Cluster) server(id int) *Server {
+	for _, s := range c.Servers {
+		if s.ID == id {
+			return s
+		}
+	}
+	return nil
+}

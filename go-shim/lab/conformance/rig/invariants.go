@@ -1,0 +1,48 @@
+package rig
+
+// Rule is something that the Raft paper or the labs require.
+type Rule struct {
+	ID     string
+	Source string // a section of the paper, or "the lab"
+	Text   string
+	Guide  string // the name of a page of labrun guide, or ""
+	Advice bool   // the labs allow a Raft to deviate from it
+}
+
+var (
+	electionSafety = &Rule{ID: "election-safety", Source: "§5.2, Figure 3", Guide: "votes",
+		Text: "At most one leader is elected in a term."}
+	termIncreases = &Rule{ID: "term-increases", Source: "Figure 2",
+		Text: "A server's term never decreases."}
+	stateMachineSafety = &Rule{ID: "state-machine-safety", Source: "§5.4.3, Figure 3",
+		Text: "No two servers apply different commands at the same index."}
+	startIndex = &Rule{ID: "start-index", Source: "the lab",
+		Text: "A command is applied only if Start accepted it, and at the index that Start returned."}
+	applyInOrder = &Rule{ID: "apply-in-order", Source: "§5.3, Figure 2", Guide: "applych",
+		Text: "applyCh delivers the indexes in order, without a gap."}
+	applyOnce = &Rule{ID: "apply-once", Source: "§5.3, Figure 2", Guide: "applych",
+		Text: "applyCh delivers each index once between two restarts."}
+	applyOnceAdvice = &Rule{ID: "apply-repeats", Source: "§5.3, Figure 2", Guide: "applych", Advice: true,
+		Text: "applyCh delivers each index once between two restarts. This year's tests ignore a repetition."}
+	snapshotAdvances = &Rule{ID: "snapshot-advances", Source: "the lab", Guide: "snapshot-meets-append",
+		Text: "A snapshot on applyCh never moves the service backwards."}
+	snapshotData = &Rule{ID: "snapshot-data", Source: "Figure 13",
+		Text: "A snapshot on applyCh has the data and the index that a service passed to Snapshot."}
+	validRPC = &Rule{ID: "valid-rpc", Source: "the lab",
+		Text: "An RPC names a handler of the Raft, and has its argument and reply types, which gob can encode."}
+	requestStorm = &Rule{ID: "request-storm", Source: "the lab", Advice: true,
+		Text: "A server pauses between requests that make no progress."}
+
+	// CallsReturn is violated by a deadlock.
+	CallsReturn = &Rule{ID: "calls-return", Source: "the lab", Guide: "applych",
+		Text: "Make, GetState, Start and Snapshot return without waiting for other servers."}
+	// NoCrash is violated by a run that ends its process. Only the parent process can see that.
+	NoCrash = &Rule{ID: "no-crash", Source: "§5.1",
+		Text: "A server does not panic or exit when messages are lost, delayed or repeated, or when servers restart."}
+)
+
+// Invariants are the rules that are checked in every scenario.
+var Invariants = []*Rule{
+	electionSafety, termIncreases, stateMachineSafety, startIndex, applyInOrder, applyOnce, applyOnceAdvice,
+	snapshotAdvances, snapshotData, CallsReturn, validRPC, requestStorm, NoCrash,
+}

@@ -1,0 +1,42 @@
+package rig
+
+import "time"
+
+// Kind is the kind of a [Record].
+type Kind string
+
+// The kinds of records. A run that ends its process has no Passed, Failed or Unreached.
+const (
+	Unusable  Kind = "unusable"  // the Raft does not have the lab's interface
+	Started   Kind = "started"   // the first call of Make has returned
+	SetUp     Kind = "set-up"    // a step of the set-up
+	Tested    Kind = "tested"    // a step of the experiment
+	Violated  Kind = "violated"  // an invariant does not hold
+	Failed    Kind = "failed"    // the scenario's expectation does not hold
+	Unreached Kind = "unreached" // the set-up was not reached
+	Passed    Kind = "passed"
+)
+
+// Record is one entry in the journal of a run.
+type Record struct {
+	Kind      Kind
+	At        time.Duration // since the start of the scenario
+	Text      string
+	Invariant string // the ID of the violated one
+}
+
+// JournalFile is the file in a run's working directory that has its records, as JSON.
+const JournalFile = "labrun-journal"
+
+// Tracer follows what the network and the services do, which the Raft's own hooks cannot see.
+type Tracer interface {
+	// Booting precedes Make. ends are its peers.
+	Booting(server int, ends []any)
+	Crashed(server int, raft any)
+	Link(end any, open bool)
+	// Handle precedes a handler, and the result follows it.
+	Handle(method string) (replied func(reply any))
+	// Repeat sends a copy of a request. The copy goes by the returned name, and lost ends it.
+	Repeat(end any, method string, args any) (name string, lost func())
+	Receive(applyCh, message any)
+}

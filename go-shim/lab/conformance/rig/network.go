@@ -1,0 +1,139 @@
+package rig
+
+import (
+	"slices"
+	"time"
+)
+
+// Action is what a link does with a request or a reply.
+type Action int
+
+const (
+	// Drop loses it, and the call returns false.
+	Drop Action = iota
+	// Pass delivers it.
+	Pass
+	// Hold keeps it in flight until it is released or lost.
+	Hold
+	// VotesOnly drops a request if its sender leads a term that the receiver would accept. So a
+	// server can win an election, but replicates nothing.
+	VotesOnly
+)
+
+// Request is one RPC.
+type Request struct {
+	From, To *Server
+	Sent     time.Time
+	Size     int // in bytes
+	// Term and ByLeader are what the sender's GetState returned right after it sent the request.
+	Term     int
+	ByLeader bool
+	// Handled is true once the handler has returned, and Lost once the call is going to fail.
+	Handled, Lost bool
+
+	end    any
+	method string
+	args   any       // a copy
+	gate   chan bool // not nil while the request or its reply is held
+}
+
+// way is the direction of requests. Their replies belong to the same way.
+type way struct{ from, to *Server }
+
+type link struct{ request, reply Action }
+
+type network struct {
+	links    map[way]link
+	ends     map[any]end // by the lab's *ClientEnd
+	requests map[way][]*Request
+	codec    codec
+	// sinceProgress counts the requests that were handled since the last step or applied command.
+	sinceProgress int
+}
+
+type end struct {
+	owner *incarnation
+	to    *Server
+}
+
+func newNetwork() network {
+	return network{links: map[way]link{}, ends: map[any]end{}, requests: map[way][]*Request{}, codec: codec{}}
+}
+
+// attach connects the ends of a new incarnation.
+func (c *Cluster) attach(in *incarnation) {
+	c.tracer.Booting(in.ID, in.ends)
+	for id, clientEnd := range in.ends {
+		to := c.server(id)
+		c.ends[clientEnd] = end{in, to}
+		c.tracer.Link(clientEnd, to == in.Server || c.links[way{in.Server, to}].request != Drop)
+	}
+}
+
+// Link sets what happens to the requests from one server to another, and to their replies.
+func (c *Cluster) Link(from, to *Server, request, reply Action) {
+	c.links[way{from, to}] = link{request, reply}
+	if from.current != nil && from != to {
+		c.tracer.Link(from.current.ends[to.ID], request != Drop)
+	}
+}
+
+// Connect connects these servers with each other, and isolates every other server. Held messages
+// stay in flight.
+func (c *Cluster) Connect(servers ...*Server) {
+	for _, from := range c.Servers {
+		for _, to := range c.Servers {
+			action := Drop
+			if slices.Contains(servers, from) && slices.Contains(servers, to) {
+				action = Pass
+			}
+			c.Link(from, to, action, action)
+		}
+	}
+}
+
+// IsolateAll drops all further messages.
+func (c *Cluster) IsolateAll() { c.Connect() }
+
+// Requests returns all requests from one server to another so far, the oldest first.
+func (c *Cluster) Requests(from, to *Server) []*Request {
+	return slices.Clip(c.requests[way{from, to}])
+}
+
+// Held returns the requests from one server to another that are held, or whose replies are.
+func (c *Cluster) Held(from, to *Server) []*Request {
+	var held []*Request
+	for _, r := range c.Requests(from, to) {
+		if r.gate != nil {
+			held = append(held, r)
+		}
+	}
+	return held
+}
+
+// Release delivers held messages.
+func (c *Cluster) Release(held ...*Request) { open(held, true) }
+
+// Lose drops held messages.
+func (c *Cluster) Lose(held ...*Request) { open(held, false) }
+
+func open(held []*Request, deliver bool) {
+	for _, r := range held {
+		r.gate <- deliver
+		r.gate = nil
+	}
+}
+
+// Repeat delivers a copy of a request, and drops the reply.
+func (c *Cluster) Repeat(r *Request) {
+	done := false
+	c.spawn(func() {
+		repeated := *r
+		var lost func()
+		repeated.method, lost = c.tracer.Repeat(r.end, r.method, r.args)
+		c.handle(&repeated)
+		lost()
+		done = true
+	})
+	c.Within(time.Second, func() bool { return done })
+}

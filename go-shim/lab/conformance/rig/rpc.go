@@ -1,0 +1,220 @@
+package rig
+
+import (
+	"bytes"
+	"encoding/gob"
+	"fmt"
+	"math/rand/v2"
+	"reflect"
+	"strings"
+	"time"
+)
+
+const (
+	// labelTimeout is how long a request waits for its sender's GetState.
+	labelTimeout = 30 * time.Millisecond
+	// stormSize is the number of handled requests without progress that ends a scenario.
+	stormSize = 6000
+	// manyFailing is the number of a server's failing calls from which they fail slowly.
+	manyFailing = 40
+)
+
+// Call replaces labrpc's ClientEnd.Call. It returns false for ours if the end is not the cluster's.
+func (c *Cluster) Call(clientEnd any, method string, args, reply any) (ok, ours bool) {
+	c.mu.Lock()
+	e, ours := c.ends[clientEnd]
+	if ours {
+		r := &Request{From: e.owner.Server, To: e.to, Sent: time.Now(), end: clientEnd, method: method}
+		if ok = c.exchange(e.owner, r, args, reply); !ok {
+			c.fail(e.owner, r)
+		}
+	}
+	c.mu.Unlock()
+	return ok, ours
+}
+
+// exchange carries a request and its reply.
+func (c *Cluster) exchange(sender *incarnation, r *Request, args, reply any) bool {
+	sender.LastSent = r.Sent
+	if sender.crashed() || c.ended {
+		return false
+	}
+	var err error
+	if r.args, r.Size, err = c.codec.clone(args); err != nil {
+		c.violate(validRPC, "The arguments that %v passed to %s cannot be sent: %v.", sender, r.method, err)
+		return false
+	}
+	labelled := c.label(sender, r)
+	w := way{r.From, r.To}
+	c.requests[w] = append(c.requests[w], r)
+	c.wake()
+	c.unlocked(func() { time.Sleep(c.Latency) })
+	action := c.links[w].request
+	if action == VotesOnly && labelled && (!r.ByLeader || r.Term < r.To.Term) {
+		action = Pass
+	}
+	if !c.cross(r, action) {
+		return false
+	}
+	result := c.handle(r)
+	if result == nil {
+		return false
+	}
+	c.unlocked(func() { time.Sleep(c.Latency) })
+	if !c.cross(r, c.links[w].reply) || sender.crashed() {
+		return false
+	}
+	if _, err := c.codec.transfer(result, reply); err != nil {
+		c.violate(validRPC, "The reply to %s cannot be stored in the %T that %v passed: %v.", r.method, reply, sender, err)
+		return false
+	}
+	return true
+}
+
+// label sets the request's Term and ByLeader, and reports whether GetState returned in time.
+func (c *Cluster) label(sender *incarnation, r *Request) (fresh bool) {
+	observed, timeout := sender.observe(), time.NewTimer(labelTimeout)
+	defer timeout.Stop()
+	c.unlocked(func() {
+		select {
+		case <-observed:
+			fresh = true
+		case <-timeout.C:
+		}
+	})
+	r.Term, r.ByLeader = sender.Term, sender.Leads
+	return fresh
+}
+
+// cross reports whether a request or its reply gets through a link.
+func (c *Cluster) cross(r *Request, action Action) bool {
+	if r.From == r.To {
+		return true
+	}
+	if action != Hold {
+		return action == Pass
+	}
+	gate, deliver := make(chan bool, 1), false
+	r.gate = gate
+	c.wake()
+	c.unlocked(func() { deliver = <-gate })
+	return deliver
+}
+
+// fail delays a call that returns false, as labrpc does.
+func (c *Cluster) fail(sender *incarnation, r *Request) {
+	r.Lost = true
+	c.wake()
+	delay := 10*time.Millisecond + rand.N(60*time.Millisecond)
+	sender.failing++
+	if sender.failing > manyFailing || sender.crashed() {
+		delay *= 30 // retry loops pile up otherwise; labrpc takes up to 7 s
+	}
+	c.unlocked(func() { time.Sleep(delay) })
+	sender.failing--
+}
+
+// handle runs the handler of a request. It returns a copy of the reply, or nil if there is none.
+func (c *Cluster) handle(r *Request) any {
+	if !r.To.Up() || c.ended {
+		return nil
+	}
+	receiver := r.To.current
+	handler, args, err := c.resolve(receiver.raft, r)
+	if err != nil {
+		c.violate(validRPC, "%v called %s, but %v.", r.From, r.method, err)
+		return nil
+	}
+	reply := reflect.New(handler.Type().In(1).Elem())
+	replied := c.tracer.Handle(r.method)
+	c.unlocked(func() { handler.Call([]reflect.Value{args, reply}) })
+	replied(reply.Interface())
+	if receiver.crashed() {
+		return nil
+	}
+	r.Handled, receiver.lastCall = true, "the handler "+r.method
+	if receiver.CrashAtReply != nil && receiver.CrashAtReply(r) {
+		c.Crash(r.To)
+	}
+	receiver.observe()
+	c.countRequest()
+	c.wake()
+	result, _, err := c.codec.clone(reply.Interface())
+	if err != nil {
+		c.violate(validRPC, "The reply of %v to %s cannot be sent: %v.", r.To, r.method, err)
+	}
+	return result
+}
+
+// resolve returns the handler of a request, and a copy of the arguments for it.
+func (c *Cluster) resolve(receiver raft, r *Request) (handler, args reflect.Value, err error) {
+	service, name, _ := strings.Cut(r.method, ".")
+	handler = reflect.ValueOf(receiver).MethodByName(name)
+	if own := reflect.Indirect(reflect.ValueOf(receiver)).Type().Name(); service != own {
+		return handler, args, fmt.Errorf("the Raft's type is named %s", own)
+	}
+	if !handler.IsValid() || handler.Type().NumIn() != 2 || handler.Type().In(1).Kind() != reflect.Pointer || handler.Type().NumOut() != 0 {
+		return handler, args, fmt.Errorf("the Raft has no exported method %s(args, *reply) without results", name)
+	}
+	wanted := handler.Type().In(0)
+	if c.Lab.Year >= 2026 { // that labrpc decodes into the handler's type
+		args = reflect.New(wanted)
+	} else if args = reflect.New(reflect.TypeOf(r.args)); !args.Elem().Type().AssignableTo(wanted) {
+		return handler, args, fmt.Errorf("passed a %T to a handler that takes a %v", r.args, wanted)
+	}
+	if _, err := c.codec.transfer(r.args, args.Interface()); err != nil {
+		return handler, args, fmt.Errorf("the handler cannot decode its arguments: %w", err)
+	}
+	return handler, args.Elem(), nil
+}
+
+// countRequest ends a scenario whose servers exchange requests without progress, because it
+// would take minutes of CPU time.
+func (c *Cluster) countRequest() {
+	switch c.sinceProgress++; {
+	case c.sinceProgress < stormSize:
+	case c.awaited != "":
+		c.end(Failed, fmt.Sprintf("%s while the servers handled %d requests. %s", c.awaited, stormSize, c.States()))
+	default:
+		c.violate(requestStorm, "The servers handled %d requests during one step, and applied no command.", stormSize)
+	}
+}
+
+// codec copies values through gob, as labrpc does. It keeps a stream for each type, because a
+// new encoder and decoder for each message would take most of a scenario's CPU time.
+type codec map[reflect.Type]*stream
+
+type stream struct {
+	buffer  bytes.Buffer
+	encoder *gob.Encoder
+	decoder *gob.Decoder
+}
+
+// transfer decodes a value into what target points to, and returns its encoded size.
+func (c codec) transfer(value, target any) (size int, err error) {
+	if v := reflect.ValueOf(value); !v.IsValid() || v.Kind() == reflect.Pointer && v.IsNil() {
+		return 0, fmt.Errorf("gob cannot encode nil")
+	}
+	s := c[reflect.TypeOf(value)]
+	if s == nil {
+		s = &stream{}
+		s.encoder, s.decoder = gob.NewEncoder(&s.buffer), gob.NewDecoder(&s.buffer)
+		c[reflect.TypeOf(value)] = s
+	}
+	if err := s.encoder.Encode(value); err != nil {
+		return 0, err
+	}
+	size = s.buffer.Len()
+	return size, s.decoder.Decode(target)
+}
+
+func (c codec) clone(value any) (clone any, size int, err error) {
+	if value == nil {
+		return nil, 0, fmt.Errorf("gob cannot encode nil")
+	}
+	target := reflect.New(reflect.TypeOf(value))
+	if size, err = c.transfer(value, target.Interface()); err != nil {
+		return nil, 0, err
+	}
+	return target.Elem().Interface(), size, nil
+}

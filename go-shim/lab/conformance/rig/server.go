@@ -1,0 +1,213 @@
+package rig
+
+import (
+	"fmt"
+	"time"
+)
+
+const (
+	// callTimeout is how long a call into a Raft may take.
+	callTimeout = 5 * time.Second
+	// pollInterval is the longest time between two calls of a server's GetState.
+	pollInterval = 50 * time.Millisecond
+)
+
+// Server is one member of a cluster, through all of its restarts.
+type Server struct {
+	ID int
+
+	// Term and Leads are the latest results of GetState.
+	Term  int
+	Leads bool
+	// Applied is the last index that the service has.
+	Applied int
+	// Installed is the index of the last snapshot that the service took from applyCh, or 0.
+	Installed int
+	// LastSent is when the server last sent a request, even after a crash.
+	LastSent time.Time
+
+	// ServiceDelay is how long the service takes for each message on applyCh.
+	ServiceDelay time.Duration
+	// SnapshotEvery makes the service call Snapshot at the multiples of this index.
+	SnapshotEvery int
+	// CrashAtReply selects the requests after whose handler the server crashes. The reply is
+	// already in flight then.
+	CrashAtReply func(*Request) bool
+
+	c         *Cluster
+	persister persister
+	current   *incarnation  // nil while the server is down
+	resume    chan struct{} // not nil while the service is paused
+	resumed   time.Time
+}
+
+// incarnation is a server from one call of Make to its crash.
+type incarnation struct {
+	*Server
+	raft     raft          // nil until Make returns
+	made     chan struct{} // closed then
+	ends     []any
+	lastCall string // the last call into the Raft that returned, apart from GetState
+	failing  int    // RPCs that are about to return false
+
+	poll     chan struct{} // asks for a call of GetState
+	observed chan struct{} // closed when the next one has returned; nil if no goroutine waits
+	known    bool          // one has returned
+}
+
+func (s *Server) String() string { return fmt.Sprint("S", s.ID) }
+
+// Up reports whether the server runs.
+func (s *Server) Up() bool { return s.current != nil && s.current.raft != nil }
+
+// SavedState returns the Raft state in the server's persister.
+func (s *Server) SavedState() []byte { return s.persister.state() }
+
+func (in *incarnation) crashed() bool { return in.current != in }
+
+// Boot starts servers from their persisters.
+func (c *Cluster) Boot(servers ...*Server) {
+	for _, s := range servers {
+		c.boot(s)
+	}
+}
+
+func (c *Cluster) boot(s *Server) {
+	peers, ends := c.constructor.newEnds(len(c.Servers))
+	in := &incarnation{Server: s, made: make(chan struct{}), ends: ends, poll: make(chan struct{}, 1)}
+	s.current, s.Applied, s.Installed = in, s.SavedSnapshot(), 0
+	c.attach(in)
+	applyCh, saved := c.constructor.newApplyCh(), s.persister
+	c.spawn(func() { in.serve(applyCh) })
+	c.spawn(func() {
+		var made raft
+		in.call("Make", func() { made = c.constructor.call(peers, s.ID, saved, applyCh) })
+		in.raft = made
+		close(in.made)
+		if !c.started {
+			c.started = true
+			c.record(Record{Kind: Started})
+		}
+		in.monitor()
+	})
+	c.await(func() bool { return in.known || in.crashed() })
+}
+
+// await waits for calls into a Raft. Their timeout ends the scenario, unless a service is paused.
+func (c *Cluster) await(returned func() bool) {
+	c.Require(c.Within(3*callTimeout, returned), "a call into Raft waits for the paused service")
+}
+
+// Crash stops servers. Their persisters keep what they have now.
+func (c *Cluster) Crash(servers ...*Server) {
+	for _, s := range servers {
+		if !s.Up() {
+			continue
+		}
+		stopped := s.current.raft
+		s.current, s.Leads, s.persister = nil, false, s.persister.copy()
+		c.tracer.Crashed(s.ID, stopped)
+		// Without Kill, the Raft runs on, but reaches no other server and only a discarded persister.
+		if killer, ok := stopped.(interface{ Kill() }); ok && c.Lab.Year < 2026 {
+			go killer.Kill()
+		}
+	}
+}
+
+// Restart crashes servers together, and boots them again.
+func (c *Cluster) Restart(servers ...*Server) {
+	c.Crash(servers...)
+	c.Sleep(time.Millisecond)
+	c.Boot(servers...)
+}
+
+// call calls a method of the Raft, and reports it if it does not return.
+func (in *incarnation) call(method string, f func()) {
+	c, returned := in.c, false
+	var watchdog *time.Timer
+	watchdog = time.AfterFunc(callTimeout, func() {
+		c.mu.Lock()
+		defer c.mu.Unlock()
+		switch {
+		case returned || in.crashed():
+		case in.resume != nil || time.Since(in.resumed) < callTimeout:
+			watchdog.Reset(callTimeout) // the labs allow a Raft to wait for its service
+		case in.lastCall == "":
+			c.violate(CallsReturn, "%s on %v did not return within %v.", method, in, callTimeout)
+		default:
+			c.violate(CallsReturn, "%s on %v did not return within %v. The last other call that returned on %[2]v was %[4]s.", method, in, callTimeout, in.lastCall)
+		}
+	})
+	c.unlocked(f)
+	returned = true
+	watchdog.Stop()
+	if method != "GetState" {
+		in.lastCall = method
+	}
+}
+
+// monitor is the only caller of GetState, so its results are in order.
+func (in *incarnation) monitor() {
+	ticker := time.NewTicker(pollInterval)
+	defer ticker.Stop()
+	for !in.crashed() && !in.c.ended {
+		var term int
+		var leads bool
+		waiting := in.observed
+		in.observed = nil
+		in.call("GetState", func() { term, leads = in.raft.GetState() })
+		if !in.crashed() {
+			in.setState(term, leads)
+		}
+		if waiting != nil {
+			close(waiting)
+		}
+		in.c.unlocked(func() {
+			select {
+			case <-in.poll:
+			case <-ticker.C:
+			}
+		})
+	}
+}
+
+func (in *incarnation) setState(term int, leads bool) {
+	c := in.c
+	if in.known && term == in.Term && leads == in.Leads {
+		return
+	}
+	if in.known && term < in.Term {
+		c.violate(termIncreases, "GetState on %v returned term %d, and later term %d.", in, in.Term, term)
+	}
+	if other := c.leaders[term]; leads && other != nil && other != in.Server {
+		c.violate(electionSafety, "GetState on %v and on %v reported the leader of term %d.", other, in, term)
+	} else if leads {
+		c.leaders[term] = in.Server
+	}
+	in.Term, in.Leads, in.known = term, leads, true
+	c.wake()
+}
+
+// observe asks for a new call of GetState. The channel is closed when that has returned.
+func (in *incarnation) observe() <-chan struct{} {
+	if in.observed == nil {
+		in.observed = make(chan struct{})
+	}
+	select {
+	case in.poll <- struct{}{}:
+	default:
+	}
+	return in.observed
+}
+
+// Refresh updates Term and Leads of running servers.
+func (c *Cluster) Refresh(servers ...*Server) {
+	for _, s := range servers {
+		observed, done := s.current.observe(), false
+		c.spawn(func() {
+			c.unlocked(func() { <-observed })
+			done = true
+		})
+		c.await(func() bool { return done })
+	}
+}

@@ -1,0 +1,111 @@
+package conformance
+
+import (
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+)
+
+// elected starts some servers, and waits for their leader.
+func elected(c *rig.Cluster, servers ...*rig.Server) (leader *rig.Server, followers []*rig.Server) {
+	c.Connect(servers...)
+	c.Step("%s start, in a cluster of %d.", names(servers...), len(c.Servers))
+	c.Boot(servers...)
+	return settle(c, servers...)
+}
+
+// running is elected, with one command applied by all of the servers.
+func running(c *rig.Cluster, servers ...*rig.Server) (leader *rig.Server, followers []*rig.Server) {
+	leader, followers = elected(c, servers...)
+	c.Step("%v leads term %d and commits a command.", leader, leader.Term)
+	commit(c, leader, 1, servers...)
+	c.Require(leads(leader, servers...), leaderChanged)
+	return leader, followers
+}
+
+// lagging commits n commands that one of three servers misses. last is their last index.
+//
+//	leader   1 1 1
+//	current  1 1 1
+//	behind   1
+func lagging(c *rig.Cluster, n int) (leader, current, behind *rig.Server, last int) {
+	leader, followers := running(c, c.Servers...)
+	current, behind = followers[0], followers[1]
+	c.Step("%v is isolated, and %v and %v commit up to index %d.", behind, leader, current, leader.Applied+n)
+	c.Connect(leader, current)
+	return leader, current, behind, commit(c, leader, n, leader, current)
+}
+
+// fork is three servers whose logs conflict. The numbers are the entries' terms.
+//
+//	deposed  1 1 1 1    isolated; the entries after the first are stale
+//	leader   1 2
+//	voter    1 2
+type fork struct {
+	deposed, leader, voter *rig.Server
+	stale                  []*rig.Command
+}
+
+// forked returns a fork with the given numbers of stale entries and of new committed ones.
+func forked(c *rig.Cluster, stale, committed int) fork {
+	first, _ := running(c, c.Servers...)
+	return forkFrom(c, first, stale, committed)
+}
+
+func forkFrom(c *rig.Cluster, first *rig.Server, stale, committed int) fork {
+	f := fork{deposed: first}
+	c.IsolateAll()
+	f.stale = start(c, first, stale)
+	c.Step("%v is isolated, and has appended commands up to index %d that no other server has.", first, f.stale[stale-1].Index)
+	leader, rest := settle(c, without(c.Servers, first)...)
+	f.leader, f.voter = leader, rest[0]
+	if committed == 0 {
+		c.Step("%v is elected in term %d.", leader, leader.Term)
+	} else {
+		c.Step("%v is elected in term %d, and commits %d of its own commands with %v.", leader, leader.Term, committed, f.voter)
+		commit(c, leader, committed, leader, f.voter)
+	}
+	c.Require(firstApplied(f.stale) == nil, "an isolated leader committed a command")
+	return f
+}
+
+// rivals makes a and b candidates of one term. Their requests to the voter, which has not
+// started, are held. Their requests to each other get the given action.
+func rivals(c *rig.Cluster, between rig.Action) (a, b, voter *rig.Server) {
+	a, b, voter = c.Servers[0], c.Servers[1], c.Servers[2]
+	c.Link(a, b, between, rig.Pass)
+	c.Link(b, a, between, rig.Pass)
+	c.Link(a, voter, rig.Hold, rig.Pass)
+	c.Link(b, voter, rig.Hold, rig.Pass)
+	c.Step("%v and %v start. No request arrives until both are candidates of one term.", a, b)
+	c.Boot(a, b)
+	// asks drops a candidate's outdated requests, and reports whether a current one is held.
+	asks := func(candidate *rig.Server) bool {
+		for _, to := range c.Servers {
+			c.Lose(slices.DeleteFunc(c.Held(candidate, to), func(r *rig.Request) bool { return r.Term == candidate.Term })...)
+		}
+		return len(c.Held(candidate, voter)) > 0
+	}
+	c.Require(c.Within(timerLimit, func() bool {
+		asksA, asksB := asks(a), asks(b)
+		return asksA && asksB && a.Term == b.Term && a.Term > 0
+	}), "no two servers became candidates of one term without a reply, as with PreVote")
+	c.Require(!a.Leads && !b.Leads, "a server led without votes")
+	return a, b, voter
+}
+
+// wins releases a rival's requests to the voter, and waits until it leads.
+func wins(c *rig.Cluster, candidate, voter *rig.Server, later rig.Action) {
+	c.Link(candidate, voter, later, rig.Pass)
+	c.Release(c.Held(candidate, voter)...)
+	c.Require(c.Within(time.Second, func() bool { return candidate.Leads }), "the server that should lead was not elected")
+}
+
+// heardFrom waits until a server has handled a request that the leader sends from now on.
+func heardFrom(c *rig.Cluster, leader, s *rig.Server) bool {
+	before := len(c.Requests(leader, s))
+	return c.Within(time.Second, func() bool {
+		return slices.ContainsFunc(c.Requests(leader, s)[before:], func(r *rig.Request) bool { return r.ByLeader && r.Handled })
+	})
+}

@@ -1,0 +1,181 @@
+package conformance
+
+import (
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+)
+
+var (
+	oneVote = &rig.Rule{ID: "one-vote", Source: "§5.2", Guide: "votes",
+		Text: "A server votes for at most one candidate in a term, and a candidate votes for itself."}
+	currentVotes = &rig.Rule{ID: "current-votes", Source: "§5.1, §5.2", Guide: "votes",
+		Text: "A vote counts only in the term in which it was requested."}
+	upToDateOnly = &rig.Rule{ID: "up-to-date-only", Source: "§5.4.1", Guide: "votes",
+		Text: "A server denies its vote if its own log ends in a later term than the candidate's, or in the same term and is longer."}
+	upToDateWins = &rig.Rule{ID: "up-to-date-wins", Source: "§5.4.1", Guide: "votes",
+		Text: "A server grants its vote if the candidate's log ends in a later term than its own, whatever the lengths, or in the same term and is at least as long."}
+)
+
+var voteScenarios = []experiment{
+	{"split-vote", majorityElects, 3, splitVote},
+	{"two-candidates", oneVote, 3, twoCandidates},
+	{"candidates-ask-each-other", oneVote, 3, candidatesAskEachOther},
+	{"vote-after-heartbeat", oneVote, 3, voteAfterHeartbeat},
+	{"late-vote", currentVotes, 3, lateVote},
+	{"late-vote-at-follower", currentVotes, 3, lateVoteAtFollower},
+}
+
+var restrictionScenarios = []experiment{
+	{"candidate-shorter-log", upToDateOnly, 3, candidateShorterLog},
+	{"candidate-older-log", upToDateOnly, 3, candidateOlderLog},
+	{"candidate-equal-log", upToDateWins, 3, candidateEqualLog},
+	{"candidate-longer-log", upToDateWins, 3, candidateLongerLog},
+	{"candidate-newer-log", upToDateWins, 3, candidateNewerLog},
+}
+
+func splitVote(c *rig.Cluster) {
+	a, b, voter := rivals(c, rig.Drop)
+	c.Test("%v and %v are connected. %v stays down.", a, b, voter)
+	c.Connect(a, b)
+	c.Lose(append(c.Held(a, voter), c.Held(b, voter)...)...)
+	expectElection(c, a, b)
+}
+
+// The next three scenarios expect only the invariant that a term has one leader.
+
+func twoCandidates(c *rig.Cluster) {
+	a, b, voter := rivals(c, rig.Drop)
+	c.Test("%v starts, and receives the vote requests of both for term %d.", voter, a.Term)
+	c.Boot(voter)
+	for _, candidate := range []*rig.Server{a, b} {
+		c.Link(candidate, voter, rig.VotesOnly, rig.Pass)
+		c.Release(c.Held(candidate, voter)...)
+	}
+	c.Sleep(heartbeat)
+	c.Require(a.Leads || b.Leads, "neither candidate was elected")
+}
+
+func candidatesAskEachOther(c *rig.Cluster) {
+	a, b, _ := rivals(c, rig.Hold)
+	c.Require(c.Within(instant, func() bool { return len(c.Held(a, b)) > 0 && len(c.Held(b, a)) > 0 }), "a candidate waited for one reply before its next request")
+	c.Test("%v and %v receive each other's vote requests for term %d.", a, b, a.Term)
+	c.Release(append(c.Held(a, b), c.Held(b, a)...)...)
+	c.Sleep(heartbeat)
+}
+
+// secondVote lets a voter elect one rival, and after an interlude receive the other's request.
+func secondVote(c *rig.Cluster, afterElection rig.Action, interlude func(leader, voter *rig.Server)) {
+	first, second, voter := rivals(c, rig.Drop)
+	term := second.Term
+	c.Step("%v starts, and elects %v in term %d.", voter, first, term)
+	c.Boot(voter)
+	wins(c, first, voter, afterElection)
+	interlude(first, voter)
+	c.Require(second.Term == term, "the second candidate timed out too early")
+	c.Step("%v receives the vote request of %v for term %d.", voter, second, term)
+	c.Link(second, voter, rig.VotesOnly, rig.Pass)
+	c.Release(c.Held(second, voter)...)
+	c.Sleep(heartbeat)
+}
+
+func voteAfterHeartbeat(c *rig.Cluster) {
+	secondVote(c, rig.Pass, func(leader, voter *rig.Server) {
+		c.Test("%v receives a heartbeat of %v.", voter, leader)
+		c.Within(heartbeat, func() bool {
+			requests := c.Requests(leader, voter)
+			last := requests[len(requests)-1]
+			return last.ByLeader && last.Handled
+		})
+	})
+}
+
+// heldVote starts a candidate and a voter, and holds the vote. Both are isolated afterwards.
+// It returns a term that is at least that of the vote.
+func heldVote(c *rig.Cluster, candidate, voter *rig.Server) (term int) {
+	c.Step("%v starts and asks %v for its vote. The reply is delayed.", candidate, voter)
+	c.Link(candidate, voter, rig.Hold, rig.Hold)
+	c.Boot(candidate)
+	c.Require(c.Within(timerLimit, func() bool { return len(c.Held(candidate, voter)) > 0 }), "no server started an election")
+	c.Boot(voter)
+	c.Link(candidate, voter, rig.Pass, rig.Hold)
+	c.Release(c.Held(candidate, voter)...)
+	c.Require(c.Within(time.Second, func() bool {
+		if candidate.Term == 0 {
+			c.Release(c.Held(candidate, voter)...) // the reply to a PreVote
+		}
+		return len(c.Held(candidate, voter)) > 0 && voter.Term == candidate.Term
+	}), "no vote could be delayed")
+	c.IsolateAll()
+	c.Refresh(candidate, voter)
+	c.Require(!candidate.Leads, "a server led without votes")
+	return voter.Term
+}
+
+func expectVoteIgnored(c *rig.Cluster, candidate, voter *rig.Server, term int) {
+	c.Test("%v is in term %d when the reply of term %d arrives.", candidate, candidate.Term, term)
+	c.Release(c.Held(candidate, voter)...)
+	c.Expect(!c.Within(heartbeat, func() bool { return candidate.Leads }),
+		"%v became the leader of term %d, in which no server had received a request from it.", candidate, candidate.Term)
+}
+
+func lateVote(c *rig.Cluster) {
+	candidate, voter := c.Servers[0], c.Servers[1]
+	term := heldVote(c, candidate, voter)
+	c.Step("%v is isolated and times out.", candidate)
+	c.Require(c.Within(timerLimit, func() bool { return candidate.Term > term }), "isolated servers did not raise their terms, as with PreVote")
+	expectVoteIgnored(c, candidate, voter, term)
+}
+
+func lateVoteAtFollower(c *rig.Cluster) {
+	candidate, voter, ahead := c.Servers[0], c.Servers[1], c.Servers[2]
+	c.Step("%v starts, and times out a few times in isolation.", ahead)
+	c.Boot(ahead)
+	c.Require(c.Within(timerLimit, func() bool { return ahead.Term >= 3 }), "isolated servers did not raise their terms, as with PreVote")
+	term := heldVote(c, candidate, voter)
+	requests := c.Requests(ahead, candidate)
+	c.Require(len(requests) > 0, "no server started an election")
+	c.Step("%v receives a vote request of %v with a higher term.", candidate, ahead)
+	c.Repeat(requests[len(requests)-1])
+	c.Require(c.Within(heartbeat, func() bool { return candidate.Term > term }), "a candidate did not adopt a higher term")
+	expectVoteIgnored(c, candidate, voter, term)
+}
+
+// expectRejected expects that a candidate which lacks a committed entry is not elected.
+func expectRejected(c *rig.Cluster, candidate, voter *rig.Server) {
+	committed := voter.Applied
+	c.Test("%v asks %v for its vote, and no other server can win.", candidate, voter)
+	c.Expect(!favor(c, 6*time.Second, rig.VotesOnly, candidate, voter),
+		"%v became the leader of term %d, although it never received the committed entry at index %d.", candidate, candidate.Term, committed)
+}
+
+func candidateShorterLog(c *rig.Cluster) {
+	_, current, behind, _ := lagging(c, 1)
+	expectRejected(c, behind, current)
+}
+
+func candidateOlderLog(c *rig.Cluster) {
+	f := forked(c, 4, 1)
+	expectRejected(c, f.deposed, f.voter)
+}
+
+func candidateEqualLog(c *rig.Cluster) {
+	leader, followers := running(c, c.Servers...)
+	c.Test("%v is isolated. %s have equal logs.", leader, names(followers...))
+	c.Connect(followers...)
+	expectElection(c, followers...)
+}
+
+func candidateLongerLog(c *rig.Cluster) {
+	_, current, behind, _ := lagging(c, 2)
+	c.Test("Only %v and %v are connected. The log of %[1]v is longer.", current, behind)
+	c.Connect(current, behind)
+	expectElection(c, current, behind)
+}
+
+func candidateNewerLog(c *rig.Cluster) {
+	f := forked(c, 4, 1)
+	c.Test("Only %v and %v are connected. The log of %[1]v is shorter, but ends in a later term.", f.voter, f.deposed)
+	c.Connect(f.voter, f.deposed)
+	expectElection(c, f.voter, f.deposed)
+}

@@ -1,0 +1,96 @@
+// Package checkcmd is the command labrun check. It runs the scenarios of package conformance,
+// each in its own process, and reports every distinct finding.
+package checkcmd
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+
+	"pontoon.dev/go-shim/lab/conformance"
+
+	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/testcmd"
+)
+
+// Command runs labrun check.
+func Command(ctx context.Context, args []string) error {
+	o, err := parseOptions(args)
+	if err != nil {
+		return err
+	}
+	subject, err := testcmd.Open(o.Choice)
+	if err != nil {
+		return err
+	}
+	selected, err := o.selectScenarios(subject.Tree)
+	if err != nil {
+		return err
+	}
+	binary, err := subject.Compile(ctx)
+	if err != nil {
+		return err
+	}
+	defer binary.Close()
+
+	r := &runner{binary: binary, jobs: o.jobs, seed: o.seed, count: o.count, screen: passes.NewScreen(os.Stderr)}
+	report, err := check(ctx, r, o, subject, selected)
+	if ctx.Err() != nil {
+		return context.Cause(ctx) // a partial report would look like a better one
+	}
+	if err != nil {
+		return err
+	}
+	if err := o.write(report); err != nil {
+		return err
+	}
+	if !report.Passed {
+		return cli.ErrFailed
+	}
+	return nil
+}
+
+// check runs the selected scenarios of the parts that the Raft has.
+func check(ctx context.Context, r *runner, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
+	report := newReport(o, subject, r.binary)
+	var err error
+	if report.Parts, err = probeParts(ctx, r, subject.Tree, selected, o.part != ""); err != nil {
+		return nil, err
+	}
+	selected = slices.DeleteFunc(selected, func(s *conformance.Scenario) bool {
+		return !slices.ContainsFunc(report.Parts, func(p PartRecord) bool { return p.part == s.Part && p.Status == checked })
+	})
+	results := r.run(ctx, selected)
+	report.add(subject.Tree, selected, results)
+	all := slices.Concat(report.Findings, report.Advice)
+	for _, f := range all {
+		if r.binary.Seeded {
+			f.Replay = o.replayCommand(f.shown)
+		}
+	}
+	keeper := &passes.Keeper{Dir: subject.Out, Warn: func(reason string) { fmt.Fprintln(os.Stderr, "labrun:", reason) }}
+	r.record(ctx, all, keeper)
+	report.finish(o.part != "")
+	return report, nil
+}
+
+// write prints the report, and writes what -json asks for.
+func (o *options) write(report *Report) error {
+	switch o.JSON {
+	case "":
+		report.print(os.Stdout, o.Verbose)
+		return nil
+	case "-":
+		report.print(os.Stderr, o.Verbose)
+		return report.encode(os.Stdout)
+	}
+	report.print(os.Stdout, o.Verbose)
+	file, err := os.Create(o.JSON)
+	if err != nil {
+		return fmt.Errorf("-json: %w", err)
+	}
+	return errors.Join(report.encode(file), file.Close())
+}

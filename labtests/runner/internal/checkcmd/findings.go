@@ -1,0 +1,111 @@
+package checkcmd
+
+import (
+	"cmp"
+	"slices"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+
+	"pontoon.dev/labrun/internal/labtree"
+)
+
+// Finding is one distinct fault or piece of advice, shown by the first run that saw it.
+type Finding struct {
+	ID   string `json:"id"` // of the rule under which it is listed: Tested or Violated
+	Part string `json:"part"`
+	// Tested is the rule that the scenario tests. It is nil if the run did not get through its set-up.
+	Tested *RuleRecord `json:"tested"`
+	// Violated is the invariant that does not hold. It is nil if the scenario's own expectation failed.
+	Violated *RuleRecord `json:"violated"`
+	Scenario string      `json:"scenario"`
+	Seed     uint64      `json:"seed,omitempty"`
+	Steps    []Step      `json:"steps"`
+	Seen     string      `json:"seen"`
+	Details  []string    `json:"details,omitempty"`
+	Also     []string    `json:"also,omitempty"` // other scenarios with this finding
+	Replay   string      `json:"replay,omitempty"`
+	Page     string      `json:"page,omitempty"`
+	Trace    string      `json:"trace,omitempty"`
+	Log      string      `json:"log,omitempty"`
+
+	shown  *result
+	advice bool
+}
+
+// RuleRecord is a rule in a report.
+type RuleRecord struct {
+	ID     string `json:"id"`
+	Source string `json:"source"`
+	Text   string `json:"text"`
+	Guide  string `json:"guide,omitempty"`
+}
+
+// Step is something that a scenario did.
+type Step struct {
+	At   float64 `json:"at_seconds"`
+	Text string  `json:"text"`
+}
+
+func ruleRecord(rule *rig.Rule) *RuleRecord {
+	if rule == nil {
+		return nil
+	}
+	return &RuleRecord{rule.ID, rule.Source, rule.Text, rule.Guide}
+}
+
+// isAdvice reports whether the labs allow what a run saw. They never have a cluster of an even size.
+func isAdvice(r *result, o observation) bool {
+	return cmp.Or(o.invariant, r.scenario.Rule).Advice || r.scenario.Servers%2 == 0 && !o.inSetUp
+}
+
+// collect groups the observations of all runs into distinct findings, in the order of the results.
+//
+// An observation belongs to the rule that its scenario tests. But one bug can break the same
+// invariant in most scenarios, so there are exceptions: all crashes at one place are one
+// finding, and so are all violations of an invariant that some set-up has violated.
+func collect(tree *labtree.Tree, results []*result) []*Finding {
+	general := map[*rig.Rule]bool{rig.NoCrash: true}
+	for _, r := range results {
+		for _, o := range r.observations {
+			if o.invariant != nil && (o.inSetUp || o.invariant.Advice) {
+				general[o.invariant] = true
+			}
+		}
+	}
+	type key struct {
+		rule   *rig.Rule
+		place  string
+		advice bool
+	}
+	var all []*Finding
+	byKey := map[key]*Finding{}
+	for _, r := range results {
+		for _, o := range r.observations {
+			k := key{r.scenario.Rule, o.place, isAdvice(r, o)}
+			if general[o.invariant] || o.invariant != nil && r.scenario.Rule.Advice && !k.advice {
+				k.rule = o.invariant
+			}
+			if f := byKey[k]; f == nil {
+				byKey[k] = newFinding(tree, r, o, k.rule)
+				all = append(all, byKey[k])
+			} else if name := r.scenario.Name; name != f.Scenario && !slices.Contains(f.Also, name) {
+				f.Also = append(f.Also, name)
+			}
+		}
+	}
+	return all
+}
+
+func newFinding(tree *labtree.Tree, r *result, o observation, rule *rig.Rule) *Finding {
+	f := &Finding{
+		ID: rule.ID, Part: partName(tree, r.scenario.Part), Violated: ruleRecord(o.invariant), Scenario: r.scenario.Name, Seed: r.seed,
+		Steps: []Step{}, Seen: o.Text, Details: o.details, shown: r, advice: isAdvice(r, o),
+	}
+	if !o.inSetUp {
+		f.Tested = ruleRecord(r.scenario.Rule)
+	}
+	for _, step := range r.steps[:o.steps] {
+		f.Steps = append(f.Steps, Step{step.At.Seconds(), step.Text})
+	}
+	return f
+}

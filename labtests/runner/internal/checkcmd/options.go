@@ -1,0 +1,137 @@
+package checkcmd
+
+import (
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/trace"
+
+	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/testcmd"
+)
+
+type options struct {
+	testcmd.Choice
+	args        []string
+	part        string
+	pattern     *regexp.Regexp
+	seed        uint64
+	count, jobs int
+	repeated    []string // the flags that a replay needs
+}
+
+const help = `usage: labrun check [PART] [flags]
+
+PART is a part of the Raft lab, such as 3B, or all. 2A to 2D are its names in every year.
+The default is the parts that the Raft has written. A PART that is not written fails.
+
+`
+
+func parseOptions(args []string) (*options, error) {
+	o := &options{args: args}
+	flags := flag.NewFlagSet("labrun check", flag.ContinueOnError)
+	flags.StringVar(&o.Lab, "lab", "", "lab checkout, as in labrun test")
+	flags.StringVar(&o.Impl, "impl", "", "the Raft to check, as in labrun test (default own; pontoon in the bundled lab)")
+	flags.StringVar(&o.Root, "root", "", "Pontoon checkout, as in labrun test")
+	flags.StringVar(&o.CargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
+	run := flags.String("run", "", "run only scenarios whose names match this regular expression")
+	flags.Uint64Var(&o.seed, "seed", 1, "the first seed; further runs use the next ones")
+	flags.IntVar(&o.count, "count", 3, "run each scenario with this many seeds")
+	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of scenarios to run in parallel, each in its own process")
+	flags.DurationVar(&o.Timeout, "timeout", time.Minute, "wall-clock timeout of each run")
+	flags.StringVar(&o.JSON, "json", "", "write the report to this file as JSON; - is standard output")
+	flags.StringVar(&o.Out, "out", "", "directory for the findings' timeline pages, traces and logs (default a new one in $TMPDIR)")
+	flags.BoolVar(&o.Verbose, "v", false, "list every scenario with its result, and print the go commands")
+	parts, err := cli.ParseMixed(flags, help, args)
+	if err != nil {
+		return nil, err
+	}
+	emptyJSON := false
+	flags.Visit(func(f *flag.Flag) {
+		emptyJSON = emptyJSON || f.Name == "json" && o.JSON == ""
+		if slices.Contains([]string{"lab", "impl", "root", "cargo-feature", "timeout"}, f.Name) {
+			o.repeated = append(o.repeated, "-"+f.Name, f.Value.String())
+		}
+	})
+	if o.pattern, err = regexp.Compile(*run); err != nil {
+		return nil, fmt.Errorf("-run %q is not a regular expression: %w", *run, err)
+	}
+	switch {
+	case len(parts) > 1:
+		return nil, fmt.Errorf("unexpected argument %q: name one part, or all", parts[1])
+	case len(parts) == 1 && strings.ContainsAny(parts[0], `./\`):
+		return nil, fmt.Errorf("unexpected argument %q: the lab's directory is given with -lab", parts[0])
+	case o.count < 1:
+		return nil, fmt.Errorf("-count %d: must be at least 1", o.count)
+	case o.jobs < 1:
+		return nil, fmt.Errorf("-jobs %d: must be at least 1", o.jobs)
+	case o.seed == 0 || o.seed > trace.MaxSeed || o.seed+uint64(o.count-1) > trace.MaxSeed:
+		return nil, fmt.Errorf("-seed %d with -count %d: seeds must be from 1 to %d", o.seed, o.count, uint64(trace.MaxSeed))
+	case emptyJSON:
+		return nil, errors.New("-json needs a file to write to, or - for standard output")
+	case len(parts) == 1:
+		o.part = parts[0]
+	}
+	return o, nil
+}
+
+// partsOf returns the parts of a checkout's Raft lab. Before 2021 it has no interface for snapshots.
+func partsOf(tree *labtree.Tree) []conformance.Part {
+	parts := []conformance.Part{conformance.Elections, conformance.Log, conformance.Persistence}
+	if tree.Year >= 2021 {
+		parts = append(parts, conformance.Snapshots)
+	}
+	return parts
+}
+
+// partName names a part as the checkout's year does.
+func partName(tree *labtree.Tree, part conformance.Part) string {
+	return string([]byte{max(tree.Digit, '2'), byte(part)})
+}
+
+// selectScenarios returns the scenarios of PART that match -run.
+func (o *options) selectScenarios(tree *labtree.Tree) ([]*conformance.Scenario, error) {
+	var parts []conformance.Part
+	var names []string
+	for _, part := range partsOf(tree) {
+		name := partName(tree, part)
+		names = append(names, name)
+		if tree.Named(o.part) || slices.Contains([]string{"", "ALL", name, name[:1], name[1:], "2" + name[1:]}, strings.ToUpper(o.part)) {
+			parts = append(parts, part)
+		}
+	}
+	if parts == nil {
+		return nil, fmt.Errorf("%q is not a part of the Raft lab of %d, which has %s: labrun check covers only Raft", o.part, tree.Year, strings.Join(names, ", "))
+	}
+	selected := slices.DeleteFunc(slices.Clone(conformance.Scenarios), func(s *conformance.Scenario) bool {
+		return !slices.Contains(parts, s.Part) || !o.pattern.MatchString(s.Name)
+	})
+	if len(selected) == 0 {
+		return nil, fmt.Errorf("no scenario matches -run %q: labrun check -v lists them", o.pattern)
+	}
+	return selected, nil
+}
+
+// replayCommand returns the command that repeats a run from the same working directory.
+func (o *options) replayCommand(r *result) string {
+	pattern := r.scenario.Name
+	if slices.ContainsFunc(conformance.Scenarios, func(other *conformance.Scenario) bool {
+		return other != r.scenario && strings.Contains(other.Name, pattern)
+	}) {
+		pattern = "^" + pattern + "$"
+	}
+	words := []string{os.Args[0], "check"}
+	if o.part != "" {
+		words = append(words, o.part)
+	}
+	return testcmd.CommandLine(slices.Concat(words, o.repeated, []string{"-run", pattern, "-seed", fmt.Sprint(r.seed), "-count", "1"}))
+}

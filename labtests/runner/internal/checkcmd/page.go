@@ -1,0 +1,102 @@
+package checkcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/trace"
+
+	"pontoon.dev/labrun/internal/diagnose"
+	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/passes"
+)
+
+// mostEvents limits the part of a trace that a page is made from.
+const mostEvents = 150_000
+
+// record repeats the run of each finding with tracing, and keeps its log, trace and timeline
+// page. Tracing only these runs keeps the others cheap.
+func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes.Keeper) {
+	b, seeds, count := &batch{runner: r, keeper: keeper}, map[string][]uint64{}, 0
+	for _, f := range findings {
+		if seeds[f.Scenario] == nil {
+			b.scenarios = append(b.scenarios, f.shown.scenario)
+		}
+		if !slices.Contains(seeds[f.Scenario], f.Seed) {
+			seeds[f.Scenario] = append(seeds[f.Scenario], f.Seed)
+			b.total, count = b.total+1, max(count, len(seeds[f.Scenario]))
+		}
+	}
+	repeated := b.do(ctx, count, &passes.Seeds{Listed: seeds})
+	for _, f := range findings {
+		// A Raft that a seed does not control may behave differently this time.
+		i := slices.IndexFunc(repeated, func(again *result) bool {
+			return again.scenario == f.shown.scenario && again.seed == f.Seed && slices.ContainsFunc(again.observations, func(o observation) bool {
+				return numbers.ReplaceAllString(o.Text, "") == numbers.ReplaceAllString(f.Seen, "")
+			})
+		})
+		if i < 0 || ctx.Err() != nil {
+			continue
+		}
+		f.Log, f.Trace = repeated[i].run.Log, repeated[i].run.Trace
+		if f.Trace == "" {
+			continue
+		}
+		page := strings.TrimSuffix(f.Trace, trace.Extension) + "-" + f.ID + ".html"
+		if err := f.writePage(page, r.binary.Label); err != nil {
+			fmt.Fprintf(os.Stderr, "labrun: the page of %s was not written: %v\n", f.Scenario, err)
+		} else {
+			f.Page = page
+		}
+	}
+}
+
+// keepTrace moves the trace of a run out of its directory. It returns the new path, or "".
+func keepTrace(dir string, keeper *passes.Keeper, run *passes.Run) string {
+	files, _ := filepath.Glob(filepath.Join(dir, "*"+trace.Extension)) // the pattern is valid
+	if len(files) != 1 || !run.Failed() {
+		return ""
+	}
+	path := keeper.Path(run.Base() + trace.Extension)
+	if path == "" {
+		return "" // the keeper has said why
+	}
+	err := trace.Trim(files[0])
+	var data []byte
+	if err == nil {
+		data, err = os.ReadFile(files[0])
+	}
+	if err == nil {
+		err = os.WriteFile(path, data, 0o666) // -out may be on another file system
+	}
+	if err == nil && !run.Ended {
+		err = trace.AddFailure(path, run.Failure.Text, time.Time{})
+	}
+	if err != nil {
+		fmt.Fprintf(os.Stderr, "labrun: the trace of %s was not kept: %v\n", run.Test, err)
+		return ""
+	}
+	return path
+}
+
+// writePage writes the timeline with this finding alone. The rules of labrun explain are not
+// applied, because they assume the lab's network, which never repeats a request.
+func (f *Finding) writePage(path, raft string) error {
+	recorded, _, err := trace.ReadFirst(f.Trace, mostEvents)
+	if err != nil {
+		return err
+	}
+	at := slices.IndexFunc(recorded.Events, func(e trace.Event) bool { return e.Kind == trace.Failure && e.Text == f.Seen })
+	if at < 0 {
+		at = len(recorded.Events) - 1
+	}
+	rule := cmp.Or(f.Violated, f.Tested)
+	found := explain.Finding{Rule: explain.Rule{ID: f.ID, Title: "labrun check: " + f.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
+	return diagnose.WritePage(path, recorded, []explain.Finding{found}, fmt.Sprintf("scenario %s, %s", f.Scenario, raft))
+}

@@ -1,0 +1,93 @@
+package checkcmd
+
+import (
+	"context"
+	"errors"
+	"slices"
+
+	"pontoon.dev/go-shim/lab/conformance"
+
+	"pontoon.dev/labrun/internal/labtree"
+)
+
+// What became of a part.
+const (
+	checked   = "checked"
+	unwritten = "unwritten"
+	unknown   = "unknown" // whether it is written, so it was not checked
+)
+
+// PartRecord says whether a part was checked.
+type PartRecord struct {
+	Part   string `json:"part"`
+	Status string `json:"status"`
+	Reason string `json:"reason,omitempty"`
+
+	part conformance.Part
+}
+
+// probeParts decides which parts of the selected scenarios to check. If the user has named them,
+// a part is checked unless it is known to be unwritten.
+func probeParts(ctx context.Context, r *runner, tree *labtree.Tree, selected []*conformance.Scenario, named bool) ([]PartRecord, error) {
+	probes := slices.DeleteFunc(slices.Clone(conformance.Probes), func(probe *conformance.Scenario) bool {
+		return probe.Part != conformance.Elections && !slices.ContainsFunc(selected, func(s *conformance.Scenario) bool { return s.Part == probe.Part })
+	})
+	// The probes have their own seeds, so that a replay checks the same parts.
+	fixed := *r
+	fixed.seed, fixed.count = 1, 3
+	results := fixed.run(ctx, probes)
+	r.warned = fixed.warned
+	if len(results) > 0 && !slices.ContainsFunc(results, func(r *result) bool { return r.unusable == "" }) {
+		return nil, errors.New("cannot run the scenarios: " + results[0].unusable)
+	}
+	var parts []PartRecord
+	var elections PartRecord
+	for _, probe := range probes {
+		p := PartRecord{Part: partName(tree, probe.Part), part: probe.Part}
+		p.Status, p.Reason = verdict(resultsOf(probe, results))
+		switch {
+		case probe.Part == conformance.Elections:
+			elections = p
+		case elections.Status == unwritten:
+			p.Status, p.Reason = unwritten, elections.Reason
+		case p.Status == unknown && named:
+			p.Status, p.Reason = checked, ""
+		}
+		if slices.ContainsFunc(selected, func(s *conformance.Scenario) bool { return s.Part == probe.Part }) {
+			parts = append(parts, p)
+		}
+	}
+	return parts, nil
+}
+
+func resultsOf(scenario *conformance.Scenario, all []*result) []*result {
+	return slices.DeleteFunc(slices.Clone(all), func(r *result) bool { return r.scenario != scenario })
+}
+
+// verdict returns the status that the runs of a probe give to its part.
+func verdict(results []*result) (status, reason string) {
+	status = unknown
+	for _, r := range results {
+		failed := slices.IndexFunc(r.observations, func(o observation) bool { return o.invariant == nil })
+		switch {
+		case failed >= 0:
+			status, reason = unwritten, r.observations[failed].Text
+		case r.passed || r.tested():
+			return checked, ""
+		case status == unknown:
+			reason = r.whyUnreached()
+		}
+	}
+	return status, reason
+}
+
+// whyUnreached returns why a run did not get to the end of its scenario.
+func (r *result) whyUnreached() string {
+	switch {
+	case r.unreached != "":
+		return r.unreached
+	case r.unusable != "":
+		return r.unusable
+	}
+	return "the process ended during the set-up"
+}

@@ -1,0 +1,145 @@
+package checkcmd
+
+import (
+	"fmt"
+	"io"
+	"slices"
+	"strings"
+)
+
+// width is the column at which text is wrapped.
+const width = 110
+
+func (report *Report) print(w io.Writer, verbose bool) {
+	if verbose {
+		for _, s := range report.Scenarios {
+			fmt.Fprintf(w, "%s  %-35s %-25s %s\n", s.Part, s.Name, s.Rule, strings.TrimSuffix(s.Result+": "+s.Reason, ": "))
+		}
+		fmt.Fprintln(w)
+	}
+	for i, f := range report.Findings {
+		f.print(w, fmt.Sprintf("Finding %d of %d", i+1, len(report.Findings)))
+	}
+	if len(report.Advice) > 0 {
+		fmt.Fprint(w, "Advice is about deviations that the labs allow. It does not change the exit code.\n\n")
+	}
+	for i, f := range report.Advice {
+		f.print(w, fmt.Sprintf("Advice %d of %d", i+1, len(report.Advice)))
+	}
+	report.printUnreached(w)
+	var parts []string
+	for _, p := range report.Parts {
+		switch p.Status {
+		case checked:
+			parts = append(parts, p.Part)
+		case unwritten:
+			fmt.Fprintf(w, "%s (%v) is not written yet: %s.\n", p.Part, p.part, p.Reason)
+		case unknown:
+			fmt.Fprintf(w, "%s (%v) was not checked, because the earlier parts do not get far enough: %s.\n", p.Part, p.part, p.Reason)
+		}
+	}
+	if len(report.Findings) > 0 {
+		fmt.Fprintln(w, "One bug can cause several findings, and a finding need not be why a test of the lab fails.")
+	}
+	verdict := "FAIL"
+	if report.Passed {
+		verdict = "ok"
+	}
+	if parts == nil {
+		fmt.Fprintf(w, "%s\tnothing was checked\n", verdict)
+		return
+	}
+	fmt.Fprintf(w, "%s\t%s: %s, %d advice; %d of %s passed, %d not reached (%s, %.1fs)\n", verdict, strings.Join(parts, " "),
+		plural(len(report.Findings), "finding"), len(report.Advice), report.count(passed), plural(len(report.Scenarios), "scenario"),
+		report.count(unreached), plural(report.Seeds, "seed"), report.Wall)
+}
+
+func (f *Finding) print(w io.Writer, heading string) {
+	fmt.Fprintf(w, "%s: %s (%s, scenario %s)\n", heading, f.ID, f.Part, f.Scenario)
+	label := "did:"
+	for _, step := range f.Steps {
+		wrap(w, fmt.Sprintf("  %-9s %6.2fs  ", label, step.At), step.Text)
+		label = ""
+	}
+	field := func(label, text string) { wrap(w, fmt.Sprintf("  %-9s ", label), text) }
+	line := func(label, text string) { // a command or a path stays in one piece
+		if text != "" {
+			fmt.Fprintf(w, "  %-9s %s\n", label, text)
+		}
+	}
+	field("saw:", f.Seen)
+	for _, detail := range f.Details {
+		line("", "  "+detail)
+	}
+	guide := ""
+	for _, rule := range []struct {
+		label string
+		*RuleRecord
+	}{{"violates:", f.Violated}, {"tests:", f.Tested}} {
+		if rule.RuleRecord == nil {
+			continue
+		}
+		field(rule.label, fmt.Sprintf("%s (%s)", rule.Text, rule.Source))
+		if rule.Guide != "" {
+			guide = "labrun guide " + rule.Guide
+		}
+	}
+	if len(f.Also) > 0 {
+		field("also in:", some(f.Also))
+	}
+	line("read:", guide)
+	line("replay:", f.Replay)
+	line("page:", f.Page)
+	fmt.Fprintln(w)
+}
+
+// printUnreached lists the scenarios that did not run, by reason.
+func (report *Report) printUnreached(w io.Writer) {
+	var reasons []string
+	names := map[string][]string{}
+	for _, s := range report.Scenarios {
+		if s.Result != unreached {
+			continue
+		}
+		if names[s.Reason] = append(names[s.Reason], s.Name); !slices.Contains(reasons, s.Reason) {
+			reasons = append(reasons, s.Reason)
+		}
+	}
+	if reasons == nil {
+		return
+	}
+	fmt.Fprintln(w, "These scenarios did not reach their result, so they say nothing about their rules:")
+	for _, reason := range reasons {
+		wrap(w, "  - ", reason+": "+some(names[reason]))
+	}
+	fmt.Fprintln(w)
+}
+
+// some lists the first few names.
+func some(names []string) string {
+	const most = 4
+	if len(names) <= most {
+		return strings.Join(names, ", ")
+	}
+	return fmt.Sprintf("%s and %d more", strings.Join(names[:most-1], ", "), len(names)-most+1)
+}
+
+// wrap prints a text after a prefix, and indents its further lines as far.
+func wrap(w io.Writer, prefix, text string) {
+	line := prefix
+	for i, word := range strings.Fields(text) {
+		if i > 0 && len(line)+len(word) > width {
+			fmt.Fprintln(w, strings.TrimRight(line, " "))
+			line = strings.Repeat(" ", len(prefix))
+		}
+		line += word + " "
+	}
+	fmt.Fprintln(w, strings.TrimRight(line, " "))
+}
+
+func plural(n int, noun string) string {
+	if n == 1 {
+		return "1 " + noun
+	}
+	return fmt.Sprintf("%d %ss", n, noun)
+}

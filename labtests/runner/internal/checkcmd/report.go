@@ -1,0 +1,136 @@
+package checkcmd
+
+import (
+	"encoding/json"
+	"io"
+	"runtime"
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/lab/conformance"
+
+	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/testcmd"
+)
+
+// schema increases when a field of Report is removed or changes its meaning.
+const schema = 1
+
+// Report is what labrun check prints, and writes with -json.
+type Report struct {
+	Schema    int              `json:"schema"`
+	Tool      passes.Tool      `json:"tool"`
+	Lab       passes.Lab       `json:"lab"`
+	Impl      string           `json:"impl"`
+	Flags     []string         `json:"flags"`
+	Started   time.Time        `json:"started"`
+	Wall      float64          `json:"wall_seconds"` // without the compilation
+	Seeds     int              `json:"seeds"`        // runs of each scenario
+	Passed    bool             `json:"passed"`
+	Parts     []PartRecord     `json:"parts"`
+	Findings  []*Finding       `json:"findings"`
+	Advice    []*Finding       `json:"advice"`
+	Scenarios []ScenarioRecord `json:"scenarios"`
+}
+
+// The results of a scenario.
+const (
+	passed    = "passed"
+	failed    = "failed"
+	advised   = "advice"
+	unreached = "not-reached"
+)
+
+// ScenarioRecord sums up all runs of a scenario.
+type ScenarioRecord struct {
+	Name   string `json:"name"`
+	Part   string `json:"part"`
+	Rule   string `json:"rule"`
+	Result string `json:"result"`
+	Reason string `json:"reason,omitempty"` // why it was not reached
+	Passed int    `json:"passed"`           // runs
+}
+
+func newReport(o *options, subject *testcmd.Subject, binary *testcmd.Binary) *Report {
+	return &Report{
+		Schema: schema, Tool: passes.Tool{Name: "labrun", Version: cli.Version(), Go: runtime.Version()},
+		Lab:  passes.Lab{Dir: subject.Tree.UserDir(), Year: subject.Tree.Year, Package: binary.Package},
+		Impl: subject.Impl, Flags: append([]string{}, o.args...), Started: time.Now().UTC(), Seeds: o.count,
+		Findings: []*Finding{}, Advice: []*Finding{}, Scenarios: []ScenarioRecord{},
+	}
+}
+
+func (report *Report) add(tree *labtree.Tree, scenarios []*conformance.Scenario, results []*result) {
+	for _, f := range collect(tree, results) {
+		if f.advice {
+			report.Advice = append(report.Advice, f)
+		} else {
+			report.Findings = append(report.Findings, f)
+		}
+	}
+	for _, s := range scenarios {
+		record := summarize(resultsOf(s, results))
+		record.Name, record.Part, record.Rule = s.Name, partName(tree, s.Part), s.Rule.ID
+		report.Scenarios = append(report.Scenarios, record)
+	}
+}
+
+// summarize gives a scenario the worst result of the runs that got through their set-up.
+func summarize(results []*result) ScenarioRecord {
+	record := ScenarioRecord{Result: unreached}
+	order := []string{unreached, passed, advised, failed}
+	worsen := func(to string) {
+		record.Result = order[max(slices.Index(order, record.Result), slices.Index(order, to))]
+	}
+	for _, r := range results {
+		if r.passed {
+			worsen(passed)
+		}
+		if r.passed && len(r.observations) == 0 {
+			record.Passed++
+		}
+		for _, o := range r.observations {
+			if !o.inSetUp && isAdvice(r, o) {
+				worsen(advised)
+			} else if !o.inSetUp {
+				worsen(failed)
+			}
+		}
+	}
+	if record.Result == unreached && len(results) > 0 {
+		record.Reason = results[0].whyUnreached()
+	}
+	return record
+}
+
+func (report *Report) count(result string) int {
+	n := 0
+	for _, s := range report.Scenarios {
+		if s.Result == result {
+			n++
+		}
+	}
+	return n
+}
+
+// finish decides the verdict. Every checked part needs a scenario that ran, and if the user has
+// named the parts, all of them must be written.
+func (report *Report) finish(named bool) {
+	report.Wall = time.Since(report.Started).Seconds()
+	report.Passed = len(report.Findings) == 0 && len(report.Scenarios) > 0
+	for _, p := range report.Parts {
+		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.Result != unreached })
+		if !ran && (named || p.Status == checked) {
+			report.Passed = false
+		}
+	}
+}
+
+func (report *Report) encode(w io.Writer) error {
+	encoder := json.NewEncoder(w)
+	encoder.SetIndent("", "  ")
+	encoder.SetEscapeHTML(false)
+	return encoder.Encode(report)
+}

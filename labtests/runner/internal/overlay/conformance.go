@@ -1,0 +1,76 @@
+package overlay
+
+import (
+	"fmt"
+	"go/ast"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+)
+
+const (
+	conformancePackage = labPackage + "/conformance/entry"
+	conformanceName    = "pontoon_conformance_test.go"
+)
+
+// AddConformance makes the scenarios of labrun check tests of the Raft package, and routes
+// labrpc's calls to their network. The scenarios treat the Raft as the harness of year does.
+// Call it after Pace.
+func (o *Overlay) AddConformance(year int) error {
+	p := o.labrpc.parse()
+	file, call := p.function("ClientEnd", "Call")
+	var names []string
+	if call != nil {
+		for _, field := range slices.Concat(call.Recv.List, call.Type.Params.List) {
+			for _, name := range field.Names {
+				names = append(names, name.Name)
+			}
+		}
+	}
+	if len(names) != 4 {
+		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the lab's parameters: restore it", o.labrpc.Dir)
+	}
+	const entry = ownPrefix + "entry"
+	p.insert(file, p.offset(p.files[file].Name.End()), "; import "+entry+" "+strconv.Quote(conformancePackage))
+	p.insert(file, p.offset(call.Body.Lbrace)+1, fmt.Sprintf(" if ok, ours := %s.Call(%s); ours { return ok };", entry, strings.Join(names, ", ")))
+	if year >= 2025 {
+		o.muteAnnotations()
+	}
+
+	if _, constructor := o.parse().function("", "Make"); constructor == nil {
+		return fmt.Errorf("cannot run the scenarios: package %s has no function Make", o.Name)
+	}
+	condInstall := "0 != 0" // the package may redeclare true and false
+	if o.Tree.CondInstall {
+		condInstall = "0 == 0"
+	}
+	return o.Add(conformanceName, fmt.Sprintf("package %s\n\nimport %q\n\nfunc init() { entry.Register(%q, Make, %d, %s) }\n",
+		o.Name, conformancePackage, o.Raft.Label(), year, condInstall))
+}
+
+// muteAnnotations empties the functions by which a Raft annotates the tester's visualization.
+// They need a running tester, and the scenarios have none.
+func (o *Overlay) muteAnnotations() {
+	dir := filepath.Join(o.Tree.Src, o.Tree.Directory("tester1"))
+	i := slices.IndexFunc(o.others, func(f *Files) bool { return f.Dir == dir })
+	if i < 0 {
+		tester, err := keepAll(dir, "tester")
+		if err != nil {
+			return // go reports a missing package
+		}
+		i, o.others = len(o.others), append(o.others, tester)
+	}
+	p := o.others[i].parse()
+	p.eachFunction(func(file string, fn *ast.FuncDecl) {
+		if fn.Recv != nil || !fn.Name.IsExported() || !strings.Contains(fn.Name.Name, "Annotat") {
+			return
+		}
+		switch results, _ := p.typesOf(fn.Type.Results); strings.Join(results, ",") {
+		case "":
+			p.insert(file, p.offset(fn.Body.Lbrace)+1, " return;")
+		case "int64": // a timestamp
+			p.insert(file, p.offset(fn.Body.Lbrace)+1, " return 0;")
+		}
+	})
+}

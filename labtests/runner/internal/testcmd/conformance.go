@@ -1,0 +1,145 @@
+package testcmd
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"os"
+	"strings"
+	"time"
+
+	"pontoon.dev/labrun/internal/checkout"
+	"pontoon.dev/labrun/internal/gopatch"
+	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/virtual"
+)
+
+// Choice is the flags of labrun check that mean the same as in labrun test.
+type Choice struct {
+	Lab, Root, Impl, CargoFeature string
+	JSON, Out                     string
+	Timeout                       time.Duration
+	Verbose                       bool
+}
+
+// Subject is a Raft in a checkout, found as labrun test finds it, for labrun check.
+type Subject struct {
+	Tree *labtree.Tree
+	Impl string // the value of -impl, or its default
+	Out  string // the real path of -out, or ""
+
+	root    string
+	options *options
+}
+
+// Open finds the checkout, and makes sure that results can be written.
+func Open(c Choice) (*Subject, error) {
+	o := &options{
+		lab: c.Lab, impl: c.Impl, cargoFeature: c.CargoFeature, json: c.JSON, out: c.Out, timeout: c.Timeout, verbose: c.Verbose,
+		lib: "static", trace: traceAuto, count: 1, jobs: 1, run: ".", virtual: true,
+	}
+	if err := o.check(nil); err != nil {
+		return nil, err
+	}
+	root, err := checkout.Files(c.Root)
+	if err != nil {
+		return nil, err
+	}
+	tree, err := o.open(root)
+	if err == nil && !tree.OfRaft() {
+		var trees []*labtree.Tree
+		if trees, err = tree.For("raft"); err == nil {
+			tree = trees[0]
+		}
+	}
+	if err == nil {
+		err = o.prepare(tree)
+	}
+	return &Subject{Tree: tree, Impl: o.impl, Out: o.out, root: root, options: o}, err
+}
+
+// Binary is a Raft, compiled with the scenarios of labrun check. Each of them is a test.
+type Binary struct {
+	*virtual.Program
+	Label   string // names the Raft
+	Package string // its import path
+	GoRoot  string
+	Seeded  bool // runs can be repeated
+	Traced  bool // runs can be recorded
+}
+
+// Close removes the binary and its directory.
+func (b *Binary) Close() { _ = os.RemoveAll(b.Work) }
+
+// Compile builds the subject for virtual time. The caller must close the result.
+func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
+	work, err := workDir(subject.Tree)
+	if err != nil {
+		return nil, err
+	}
+	defer func() {
+		if err != nil {
+			_ = os.RemoveAll(work)
+		}
+	}()
+	s := &session{options: subject.options, work: work}
+	if err := s.begin(ctx, subject.root, subject.Tree); err != nil {
+		return nil, err
+	}
+	// The scenarios call Make themselves, so every year builds as one without server processes.
+	direct := *subject.Tree
+	direct.Year = min(direct.Year, 2025)
+	s.tree, s.sel = &direct, labtree.Selection{}
+
+	b = &Binary{Label: s.base.Raft.Label(), Seeded: true, Traced: !s.attached}
+	if _, err := gopatch.Seeds(gotool.Root(s.goPath)); err != nil {
+		b.Seeded = false
+		fmt.Fprintf(os.Stderr, "labrun: seeds are off, because %v\n", err)
+	}
+	if b.Program, err = s.compileScenarios(ctx, b, subject.Tree.Year); err != nil && b.Traced && ctx.Err() == nil {
+		cause := gotool.FirstError(err.Error())
+		b.Traced = false
+		if b.Program, err = s.compileScenarios(ctx, b, subject.Tree.Year); err == nil {
+			fmt.Fprintf(os.Stderr, "labrun: timeline pages are off, because tracing does not build with this checkout: %s\n", cause)
+		}
+	}
+	b.Package, b.GoRoot = s.pkg, cmp.Or(s.goRoot, gotool.Root(s.goPath))
+	return b, err
+}
+
+func (s *session) compileScenarios(ctx context.Context, b *Binary, year int) (_ *virtual.Program, err error) {
+	options := s.base
+	options.Trace = b.Traced
+	if s.overlay, err = overlay.New(s.tree, options); err != nil {
+		return nil, err
+	}
+	if err := s.addFiles(b.Seeded); err != nil {
+		return nil, err
+	}
+	if err := s.overlay.AddConformance(year); err != nil {
+		return nil, err
+	}
+	if err := s.load(ctx); err != nil {
+		return nil, err
+	}
+	screen := passes.NewScreen(os.Stderr)
+	s.compilePatched(ctx, screen)
+	screen.Draw("compiling the scenarios")
+	defer screen.Erase()
+	return s.compile(ctx)
+}
+
+// CommandLine quotes a command of labrun for a shell, with the mutant that is in effect.
+func CommandLine(words []string) string {
+	var quoted []string
+	if mutant := os.Getenv("PONTOON_MUTANT"); mutant != "" {
+		quoted = append(quoted, "PONTOON_MUTANT="+shellWord(mutant))
+	}
+	for _, word := range words {
+		quoted = append(quoted, shellWord(word))
+	}
+	return strings.Join(quoted, " ")
+}
