@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"time"
 
+	"pontoon.dev/go-shim/metrics"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -63,7 +64,7 @@ func (s *server) sendBackup(conn *connection) error {
 			case hasBegun:
 			case time.Since(began) > snapshotTimeout:
 				return fmt.Errorf("the snapshot took over %v", snapshotTimeout)
-			case !errors.Is(health, raft.ErrNoLeader) && !errors.Is(health, raft.ErrDiskHangs):
+			case metrics.CanServe(health), errors.Is(health, raft.ErrBehind), errors.Is(health, raft.ErrApplyStalled):
 				healthy = time.Now()
 			case time.Since(healthy) > timeout:
 				return fmt.Errorf("for %v this server could not confirm that it has every acknowledged write: %w", timeout, health)

@@ -118,3 +118,26 @@ func TestOnlyAMovedMajorityOverridesStoredAddresses(t *testing.T) {
 		}
 	}
 }
+
+// Clients would be redirected to a wrong client address whenever its server leads.
+func TestWrongClientAddressIsRejected(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 2)
+	first, second, unused := c.all[0], c.all[1], free(t)
+	c.settleAll(c.all)
+	add := "RAFT ADD 2 " + second.proxy.address + " "
+	c.expect(first, add+first.clients, "server 1 replies there")
+	c.until("a silent address is rejected", func() bool {
+		_, err := ask(first.clients, access{}, strings.Fields(add+unused)...)
+		return err != nil && strings.Contains(err.Error(), "does not reply at")
+	})
+	c.expect(first, "CLUSTER NODES", second.clients+"@")
+	c.lead(first)
+	c.expect(first, add+unused+" FORCE", "+OK")
+	c.expect(first, "CLUSTER NODES", unused+"@")
+
+	balanced := []raft.Member{{Address: "a:1,lb:2"}, {Address: "b:1,lb:2"}}
+	if !isShared(balanced, "lb:2") || isShared(balanced[:1], "lb:2") || isShared(balanced, "a:2") {
+		t.Error("only the address of all of several members is a load balancer's")
+	}
+}

@@ -5,11 +5,14 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
+	"pontoon.dev/go-shim/raft"
 )
 
 // probeTimeout is how long a server waits for another's reply to PROBE.
@@ -67,6 +70,11 @@ func (p probed) is(id, cluster uint64) error {
 	return nil
 }
 
+// isShared reports whether all of several members have this client address, as behind a load balancer.
+func isShared(members []raft.Member, at string) bool {
+	return len(members) > 1 && !slices.ContainsFunc(members, func(m raft.Member) bool { return address.Clients(m.Address) != at })
+}
+
 // checkClientAddress waits until server id replies at a client address, which clients will be
 // redirected to. A new server must not run f46fc80, which would misread entries of version 2.
 func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, isNew bool) error {
@@ -80,7 +88,7 @@ func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, i
 		if err == nil && found.isFirstRelease && isNew {
 			return errors.New("runs an older build: upgrade it first")
 		} else if err == nil {
-			if err = found.is(id, s.node.Identity().Cluster); err == nil {
+			if err = found.is(id, s.node.Identity().Cluster); err == nil || isShared(s.shownMembers(), at) {
 				return nil
 			}
 			return fmt.Errorf("is not at %s: %v. If that is a load balancer, add FORCE", at, err)

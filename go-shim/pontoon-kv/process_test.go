@@ -93,7 +93,11 @@ func TestServersUnderFire(t *testing.T) {
 	seed := uint64(time.Now().UnixNano())
 	fmt.Sscan(os.Getenv("PONTOON_SEED"), &seed)
 	t.Logf("PONTOON_SEED=%d", seed)
-	c := newClusterOf(t, 3+2*int(seed%2), program)
+	size := 3 + 2*int(seed%2)
+	if upgrades && soak == "" { // each further server adds a fault and a snapshot transfer
+		size = 3
+	}
+	c := newClusterOf(t, size, program)
 	f := &fire{c, rand.New(rand.NewPCG(seed, 99)), startWorkload(c, seed), slices.Clone(c.all), map[string]int{}}
 	end := time.Now().Add(length)
 	f.rest(1000, 1500)

@@ -64,6 +64,24 @@ func TestCopyNeverNamesItsOriginal(t *testing.T) {
 	c.expect(original, "CLUSTER NODES", original.clients+"@")
 }
 
+// The server joined, was removed, and starts again with its -join.
+func TestRemovedServerRecovers(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	first, second := c.all[0], c.add(os.Args[0])
+	second.join(first)
+	c.start(second)
+	c.expect(first, "SET paid yes", "+OK")
+	c.settleAll(c.all)
+	c.lead(second)
+	c.expect(second, "RAFT REMOVE 2", "+OK")
+	killAll(c.all)
+	c.must(recoverDirectory(&options{data: datadir.Dir(second.folder)}))
+	c.start(second)
+	c.expect(second, "GETSET paid twice", "yes")
+	c.expect(second, "CLUSTER NODES", second.clients+"@0 myself,master")
+}
+
 func TestOwnAddressIsNeverAnotherMachines(t *testing.T) {
 	for entry, isOwn := range map[string]bool{
 		"127.0.0.1:7001,127.0.0.1:6379": true, "127.0.0.1:7002,127.0.0.1:6380": false, "192.0.2.1:7001,192.0.2.1:6379": false,
