@@ -11,8 +11,7 @@ package core
 #cgo nocallback apply
 #include "pontoon.h"
 
-// Go would check every pointer in a struct that it passes by pointer, which takes as
-// long as the call. It does not check a number.
+// Outputs are passed as numbers: see address in node.go.
 static PontoonStatus work(PontoonNode node, uint64_t now_ms, uintptr_t work, uintptr_t events) {
     PontoonStatus status = pontoon_work(node, now_ms, (PontoonWork *)work);
     return status == PONTOON_OK && events != 0 ? pontoon_events(node, (PontoonEvents *)events) : status;

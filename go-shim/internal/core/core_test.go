@@ -26,7 +26,7 @@ func singleOf(t *testing.T, whole bool) *Node {
 }
 
 // settle does all work at time now.
-func settle(t *testing.T, n *Node, now uint64) (state []byte) {
+func settle(t testing.TB, n *Node, now uint64) (state []byte) {
 	t.Helper()
 	for {
 		w, err := n.Work(now)
@@ -46,7 +46,7 @@ func settle(t *testing.T, n *Node, now uint64) (state []byte) {
 }
 
 // lead makes the only server leader.
-func lead(t *testing.T, n *Node) (now uint64) {
+func lead(t testing.TB, n *Node) (now uint64) {
 	t.Helper()
 	step, err := n.Tick(0)
 	if err != nil {
@@ -271,5 +271,28 @@ func BenchmarkState(b *testing.B) {
 		if _, err := n.State(); err != nil {
 			b.Fatal(err)
 		}
+	}
+}
+
+// BenchmarkCommit makes the four calls that commit and apply one command on a single server.
+func BenchmarkCommit(b *testing.B) {
+	n, err := Make(Config{ID: 7, Voters: []uint64{7}, Seed: 1}, &Stored{}, 0)
+	if err != nil {
+		b.Fatal(err)
+	}
+	defer n.Free()
+	now, command := lead(b, n), make([]byte, 16)
+	b.ReportAllocs()
+	for range b.N {
+		n.Start(now, command)
+		work, err := n.Work(now)
+		if err != nil {
+			b.Fatal(err)
+		}
+		n.WorkDone(now, work.Sequence)
+		if _, err := n.Apply(1 << 20); err != nil {
+			b.Fatal(err)
+		}
+		n.ApplyDone()
 	}
 }

@@ -349,7 +349,9 @@ func (n *Node) eventsAddress(any bool) C.uintptr_t {
 	return address(&n.told.events)
 }
 
-// address is where an output of a node's is. The node is alive until after the call.
+// address passes an output of a Node as a number, so that cgo does not check the pointers in it.
+// With pointers, BenchmarkCommit takes 8,480 instead of 6,890 instructions (cachegrind, amd64).
+// This relies on the Node being on the heap, which Go does not move, and on runtime.KeepAlive.
 func address[T any](output *T) C.uintptr_t { return C.uintptr_t(uintptr(unsafe.Pointer(output))) }
 
 // pointer is the first byte's address. cgo keeps it in place for the call.
