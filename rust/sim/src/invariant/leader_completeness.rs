@@ -32,6 +32,12 @@ impl Committed {
         self.terms.push(term);
     }
 
+    /// The leader of `term` commits up to `index`, perhaps after a later leader did.
+    pub(crate) fn confirm(&mut self, index: Index, term: Term) {
+        let later = self.terms[..=index as usize].iter_mut().rev();
+        later.take_while(|by| **by > term).for_each(|by| *by = term);
+    }
+
     pub(crate) fn last_index(&self) -> Index {
         self.log.last_index()
     }
@@ -47,6 +53,15 @@ pub(crate) fn check(server: usize, term: Term, log: &Shadow, committed: &Committ
     PROPERTY.require(log.get(required) == committed.log.get(required), || {
         let (leader, by) = (name(server), committed.terms[required as usize]);
         format!("{leader} leads term {term} without entry {required}, which was committed in term {by}")
+    })
+}
+
+/// A server that learns of a commit must be in a term whose leaders have the entry (rule 73).
+pub(crate) fn check_learned(server: usize, term: Term, committed: &Committed, commit: Index) -> Checked {
+    let by = committed.terms[commit as usize];
+    PROPERTY.require(by <= term, || {
+        let server = name(server);
+        format!("{server} commits entry {commit} in term {term}, but it was committed in term {by}")
     })
 }
 

@@ -337,6 +337,9 @@ impl Oracle {
         if commit > self.committed.last_index() {
             state_machine_safety::check_commit(at, commit, None, &self.committed)?;
         }
+        if commit > before.commit_index {
+            leader_completeness::check_learned(at, term, &self.committed, commit)?;
+        }
         Ok(())
     }
 
@@ -354,6 +357,7 @@ impl Oracle {
         let holders = self.holders(commit, link);
         let members = self.servers[at].members.1;
         commit_rule::check(at, term, commit, link, holders, members)?;
+        self.committed.confirm(commit.min(self.committed.last_index()), term);
         if commit <= self.committed.last_index() {
             return state_machine_safety::check_commit(at, commit, link, &self.committed);
         }

@@ -7,7 +7,7 @@ use super::machine::Disk;
 use super::world::{LATE_MS, TIMEOUT_MS, World};
 
 /// A healthy cluster recovers within this time.
-const RECOVERY_MS: u64 = 100 * TIMEOUT_MS;
+pub(super) const RECOVERY_MS: u64 = 100 * TIMEOUT_MS;
 
 impl World {
     pub(super) fn run_faults(&mut self) {
@@ -27,14 +27,16 @@ impl World {
         self.recover();
         self.loss = 0;
         self.run(LATE_MS);
-        match self.rng.random() {
-            _ if self.size < 3 => {}
-            true => self.lose_majority(),
-            false => self.roll_back_majority(),
+        match self.rng.random_range(0..6) {
+            0 if !self.has_fixed_voters => self.shrink_and_restart(),
+            1 if self.size > 2 => self.lose_majority(),
+            2 | 3 if self.size > 2 => self.roll_back_majority(),
+            4 => self.roll_back_follower(),
+            _ => self.recover_from_any_disk(),
         }
     }
 
-    fn any(&mut self) -> usize {
+    pub(super) fn any(&mut self) -> usize {
         self.rng.random_range(0..self.size)
     }
 
@@ -62,13 +64,18 @@ impl World {
     fn found_clusters(&mut self) {
         let is_old = self.rng.random_ratio(1, 3);
         self.say(format!(
-            "{} servers, {} of them initial members",
-            self.size, self.initial
+            "{} servers, {} of them initial members, {} commit index on disk",
+            self.size,
+            self.initial,
+            if self.keeps_commit { "a" } else { "no" }
         ));
         for at in 0..2 * self.size {
             self.machines[at].disk = self.new_disk(at, at % self.size < self.initial);
             self.machines[at].has_identity = !is_old || at >= self.size;
             self.start(at);
+        }
+        if !is_old && self.initial > 2 && self.rng.random_ratio(1, 4) {
+            self.start_late_without_identity(self.initial - 1);
         }
         self.run(TIMEOUT_MS / 2);
         self.disturb();
@@ -86,7 +93,7 @@ impl World {
     }
 
     /// Heals everything. All servers must then apply new entries, and count again.
-    fn recover(&mut self) {
+    pub(super) fn recover(&mut self) {
         for at in 0..2 * self.size {
             self.addresses[at] = at;
             (self.machines[at].is_isolated, self.machines[at].is_paused) = (false, false);
@@ -130,6 +137,10 @@ impl World {
         let is_bootstrapped = at < self.initial && self.rng.random();
         let (disk, what) = match old.take() {
             Some(disk) => (disk, "gets its old disk back"),
+            None if self.initial < self.size && self.now_ms.is_multiple_of(2) => (
+                self.disk_with_present_members(),
+                "is wiped and bootstraps with the present members",
+            ),
             None if is_bootstrapped => (self.new_disk(at, true), "is wiped and bootstraps"),
             None => (self.new_disk(at, false), "is wiped and joins"),
         };
@@ -186,6 +197,7 @@ impl World {
             self.name(self.size + at)
         ));
         self.crash(at);
+        self.has_met_foreign = true;
         let foreign = self.machines[self.size + at].disk.clone();
         let own = std::mem::replace(&mut self.machines[at].disk, foreign);
         self.start(at);
@@ -202,7 +214,7 @@ impl World {
             self.name(at),
             self.name(self.size + at)
         ));
-        self.addresses[self.size + at] = at;
+        (self.addresses[self.size + at], self.has_met_foreign) = (at, true);
         if self.rng.random() {
             self.addresses[at] = self.size + at;
         }
@@ -247,6 +259,9 @@ impl World {
             self.start(at);
         }
         self.run(10 * TIMEOUT_MS);
+        if self.takes_snapshots && self.rng.random() {
+            self.compact_beyond(survivor);
+        }
         (self.machines[survivor].is_isolated, self.machines[survivor].must_stop) = (false, true);
         self.run(10 * TIMEOUT_MS);
         let has_stopped = self.machines[survivor].raft.is_none();

@@ -13,8 +13,10 @@ pub(super) struct Disk {
     /// The cluster that the disk really belongs to.
     pub(super) cluster: usize,
     pub(super) contents: Contents,
-    /// Kept only where members change, as `Restored::commit_index` advises.
+    /// `None` for a storage that keeps none.
     pub(super) commit_index: Option<Index>,
+    /// It was bootstrapped with the present members instead of the initial ones (rule 77).
+    pub(super) has_later_members: bool,
 }
 
 impl Disk {
@@ -39,6 +41,7 @@ impl Disk {
             cluster,
             contents,
             commit_index: keeps_commit.then_some(0),
+            has_later_members: false,
         }
     }
 
@@ -64,6 +67,10 @@ pub(super) struct Machine {
     pub(super) must_stop: bool,
     /// Its disk was rolled back, so it may contradict the cluster's history.
     pub(super) is_rolled_back: bool,
+    /// Its disk lost acknowledged entries, which its leader may report.
+    pub(super) has_lost_entries: bool,
+    /// It has no identity and its cluster has an ID, so it gets messages that it cannot read.
+    pub(super) is_excluded: bool,
     /// The batch that is being written with its commit index, and the messages that wait for it.
     pub(super) batch: Option<(Option<(Persist, Index)>, Labelled)>,
     /// The sender of each open request, by request ID.

@@ -1,11 +1,13 @@
 //! Operator mistakes with storage: a wiped disk, an old disk that returns, swapped directories,
-//! another cluster's directory, and another cluster on a reused address (rules 64 to 69).
+//! another cluster's directory, and another cluster on a reused address (rules 64 to 69),
+//! a disk that is rolled back, and recovery (rules 74 to 79).
 //!
 //! These faults break the assumptions of the other invariants, which follow one disk per server.
 //! They therefore run in a world of their own, after the main run of each seed. That world
 //! checks what clients see: one history per cluster, fresh reads, and recovery.
 
 mod faults;
+mod lost_data;
 mod machine;
 mod world;
 
@@ -45,6 +47,9 @@ pub(crate) fn simulate(seed: u64) -> Outcome {
         loss: [0, 10, 80][rng.random_range(0..3)],
         has_clients: true,
         sends_early: dice(seed, Purpose::Early, 1, 0).random(),
+        keeps_commit: dice(seed, Purpose::Storage, 1, 0).random_ratio(1, 3),
+        takes_snapshots: dice(seed, Purpose::Storage, 2, 0).random_ratio(4, 5),
+        has_met_foreign: false,
         packets: Default::default(),
         lines: Vec::new(),
         violation: None,
@@ -65,7 +70,7 @@ mod tests {
     #[test]
     fn every_fault_occurs_and_is_survived() {
         let mut text = String::new();
-        for seed in 0..60 {
+        for seed in 0..120 {
             let outcome = super::simulate(seed);
             assert_eq!(outcome.violation, None, "seed {seed}: {:#?}", outcome.lines);
             text += &outcome.lines.join("\n");
@@ -81,9 +86,28 @@ mod tests {
             "resumes",
             "every disk but",
             "are rolled back",
+            "compacts its log",
+            "is rolled back under",
+            "bootstraps with the present members",
+            "starts late without an identity",
+            "restarts alone",
+            "is recovered",
         ];
         for fault in faults {
             assert!(text.matches(fault).count() >= 5, "{fault}");
         }
+    }
+
+    /// One of two initial voters is wiped, and the others restart. Their storage does not show that
+    /// a third server was promoted.
+    #[test]
+    fn storage_without_a_commit_index_survives_a_promotion_and_a_wipe() {
+        let outcome = super::simulate(100429);
+        assert_eq!(outcome.violation, None, "{:#?}", outcome.lines);
+        let text = outcome.lines.join("\n");
+        assert!(
+            text.contains("3 servers, 2 of them initial members, no commit index") && text.contains("is wiped"),
+            "{text}"
+        );
     }
 }

@@ -40,7 +40,7 @@ struct Packet {
 pub(super) struct History {
     /// The state after each committed entry.
     pub(super) states: Vec<u64>,
-    leaders: BTreeMap<u64, usize>,
+    pub(super) leaders: BTreeMap<u64, usize>,
 }
 
 pub(super) struct World {
@@ -61,6 +61,10 @@ pub(super) struct World {
     pub(super) has_clients: bool,
     /// Whether hosts replicate while a batch is outstanding (rule 71).
     pub(super) sends_early: bool,
+    pub(super) keeps_commit: bool,
+    pub(super) takes_snapshots: bool,
+    /// Whether a fault has brought two clusters into contact.
+    pub(super) has_met_foreign: bool,
     pub(super) packets: Packets,
     pub(super) lines: Vec<String>,
     pub(super) violation: Option<Violation>,
@@ -110,7 +114,7 @@ impl World {
     pub(super) fn new_disk(&self, at: usize, is_bootstrapped: bool) -> Disk {
         let members = (1..=self.initial as NodeId).map(|id| (id, Standing::Voter));
         let first = (is_bootstrapped && !self.has_fixed_voters).then(|| Change::new(members.collect()));
-        Disk::new(at / self.size, first, self.initial < self.size)
+        Disk::new(at / self.size, first, self.keeps_commit)
     }
 
     pub(super) fn start(&mut self, at: usize) {
@@ -158,6 +162,7 @@ impl World {
                     self.act(at);
                     self.write(at);
                     self.apply(at);
+                    self.check_alarms(at);
                 }
             }
         }
@@ -185,6 +190,9 @@ impl World {
             return;
         }
         let is_readable = self.machines[to].has_identity || !matches!(label, Label::Present(_));
+        if !is_readable && self.machines[to].is_excluded {
+            return;
+        }
         self.require(is_readable, |w| {
             format!("{} gets a label that it cannot read", w.name(to))
         });
@@ -308,6 +316,27 @@ impl World {
         }
     }
 
+    /// A server reports another cluster, or a follower's lost entries, only after such a fault.
+    fn check_alarms(&mut self, at: usize) {
+        let machine = &mut self.machines[at];
+        let Some(raft) = machine.raft.as_mut().filter(|raft| raft.has_identity_news()) else {
+            return;
+        };
+        let (status, rolled_back) = (
+            raft.take_identity_status().expect("it has news"),
+            raft.take_rolled_back(),
+        );
+        let is_foreign = machine.disk.cluster != at / self.size;
+        let is_true = (is_foreign || !status.is_rejected) && (self.has_met_foreign || status.conflicts.is_empty());
+        self.require(is_true, |w| format!("{} reports {status:?}", w.name(at)));
+        for id in rolled_back {
+            let follower = at / self.size * self.size + id as usize - 1;
+            self.require(self.machines[follower].has_lost_entries, |w| {
+                format!("{} reports that {} lost entries", w.name(at), w.name(follower))
+            });
+        }
+    }
+
     /// Applies committed entries and serves reads. Both must agree with the cluster's history.
     fn apply(&mut self, at: usize) {
         let now_ms = self.now_ms;
@@ -316,11 +345,18 @@ impl World {
             let raft = machine.raft.as_mut().expect("it runs");
             machine.state = match &apply {
                 Apply::Snapshot(snapshot) => Machine::state_of(snapshot),
+                Apply::Entries {
+                    first_index: 1,
+                    entries,
+                } => next_state(0, &entries[0]),
                 Apply::Entries { entries, .. } => next_state(machine.state, &entries[0]),
             };
             raft.apply_change(now_ms, true);
             let (index, state) = (raft.status().delivered_index, machine.state);
-            if chance(&mut self.rng, 20) {
+            if index == 1 && machine.disk.has_later_members {
+                continue; // this may be its own entry; the state after the next one covers it
+            }
+            if chance(&mut self.rng, 20) && self.takes_snapshots {
                 let _ = raft.snapshot(now_ms, index, state.to_le_bytes().to_vec().into());
             }
             let states = &mut self.histories[machine.disk.cluster].states;
