@@ -30,7 +30,9 @@ pub(crate) fn check_asked(
     hears_leader: bool,
 ) -> Result<Expected, Violation> {
     let is_bound = after.term > before.term;
-    PROPERTY.require(!is_bound || m.ballot != Ballot::PreVote, || {
+    // A commit index comes with the sender's current term, never with the one that it asks for (rule 73).
+    let learns_commit = after.commit_index > before.commit_index && after.term < m.term;
+    PROPERTY.require(!is_bound || m.ballot != Ballot::PreVote || learns_commit, || {
         format!("{} begins term {} for a PreVote", name(server), after.term)
     })?;
     let keeps = profile == Profile::Service && hears_leader;
