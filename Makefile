@@ -22,7 +22,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
 .PHONY: help tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
-        test-redis test-compat test-install test-go-versions test-platforms \
+        test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check fix header compare bench mutants sim fuzz sanitize search soak clean
 
 help: ## list the targets
@@ -135,17 +135,21 @@ test-fixtures: tools labrun ## test a small lab tree of each year as a user's ch
 	"$(LABRUN)" years -root "$(CURDIR)" -labs "$(TARGET)/fixtures" -real
 	$(MAKE) --no-print-directory test-2026 RUN='Persist13C|UnreliableAgree3C|SnapshotAllCrash3D'
 
-test-2026: tools labrun ## the 2026 lab, whose servers are processes: about ten minutes; RUN=regexp selects Raft tests
+test-2026: tools labrun ## the 2026 lab with real processes, then with seeds in one: about ten minutes; RUN=regexp selects Raft tests
 	@.ci/fixtures "$(TARGET)/suites" suites
-	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part all $(if $(RUN),-run '$(value RUN)')
-	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part rsm)
-	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -part kv)
+	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part all $(if $(RUN),-run '$(value RUN)')
+	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part rsm)
+	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part kv)
+	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -virtual -verify -part all $(if $(RUN),-run '$(value RUN)')
 
 test-redis: tools ## pontoon-kv against redis-server and five real clients, and with -race (needs pip and npm)
 	@.ci/test-redis
 
-test-compat: ## check that the Go and C API and the make targets of the first release still hold
+test-compat: ## check that the Go, C and Rust APIs, the make targets and the flags of both releases still hold
 	@.ci/compat
+
+test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES="f46fc80 9c687ee")
+	@.ci/test-upgrade $(RELEASES)
 
 test-install: build ## install from a git URL and from make dist, then run part 2A outside the checkout; also LIB=shared
 	@.ci/test-install
