@@ -23,6 +23,7 @@ type goroutine struct {
 	head   string // "goroutine 7 [chan receive]:"
 	state  string
 	frames []frame
+	killed bool // it belongs to a simulated process that has been killed
 }
 
 // dump is what a Go program prints when it ends by a panic or SIGQUIT.
@@ -34,6 +35,9 @@ type dump struct {
 
 // quit is how the dump begins of a process that was stopped at its limit.
 const quit = "SIGQUIT: quit"
+
+// parked is the function in which the goroutines of a killed server stop.
+const parked = "pontoon.dev/go-shim/lab/clock/process.park("
 
 // startsDump tells a line with which such a dump begins.
 func startsDump(line string) bool {
@@ -71,6 +75,7 @@ func parseDump(lines []string, goRoot string) *dump {
 			}
 			continue
 		}
+		current.killed = current.killed || strings.HasPrefix(line, parked)
 		if f, ok := parseFrame(lines, i, goRoot); ok && !strings.HasPrefix(line, "created by ") {
 			current.frames = append(current.frames, f)
 		}
@@ -229,7 +234,7 @@ func rank(group string) int {
 func groups(all []goroutine) []string {
 	counts := map[string]int{}
 	for _, g := range all {
-		if len(g.frames) > 0 {
+		if len(g.frames) > 0 && !g.killed {
 			counts[g.String()]++
 		}
 	}

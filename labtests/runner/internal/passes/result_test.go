@@ -88,3 +88,13 @@ func TestConflictBetweenProcessesIsNamed(t *testing.T) {
 	Do(context.Background(), s.Job)
 	s.want(t, s.out.String(), "labrun runs each test in its own process")
 }
+
+func TestDumpLeavesOutKilledServers(t *testing.T) {
+	const ticker = "6.5840/raft1.(*Raft).ticker(0x1)\n\t/src/raft1/raft.go:400 +0x2\n\n"
+	const output = "panic: the test has not ended after 10m0s of virtual time\n\ngoroutine 1 [running]:\n\n" +
+		"goroutine 8 [sleep]:\n" + ticker + "goroutine 9 [select (no cases)]:\n" + parked + ")\n\t/process/kill.go:67 +0x2\n" + ticker
+	lines := fold(&virtual.Outcome{Verdict: virtual.Fail, Output: []byte(output)}, "").Lines
+	if len(lines) != 2 || !strings.Contains(lines[1], "1 goroutine: sleep at raft1/raft.go:400") {
+		t.Errorf("%q", lines)
+	}
+}

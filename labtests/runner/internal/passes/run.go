@@ -17,7 +17,7 @@ type Job struct {
 	Count   int  // passes
 	Jobs    int  // runs side by side
 	Real    bool // in real time
-	Apart   bool // servers are processes, for which there is no other
+	Apart   bool // servers are processes that virtual time cannot run
 	InOrder bool // every pass has the tests' order
 	Verbose bool // whole logs, and a line for each run
 	Strict  bool // a rule that was broken in a run that passed fails the job
