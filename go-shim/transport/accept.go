@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
 
 	"pontoon.dev/go-shim/internal/stack"
@@ -27,8 +26,6 @@ const (
 	// answeringMax is how many requests of a connection are answered at once: far more than a
 	// node lets wait.
 	answeringMax = 4096
-	// strangersMax is how many connections may be about to prove who they are.
-	strangersMax = 256
 )
 
 // greeting opens a connection.
@@ -92,14 +89,11 @@ func (t *TCP) accept() {
 			conn.Close()
 			return
 		}
-		if t.strangers.Add(1) > strangersMax {
-			t.strangers.Add(-1)
-			t.drop(conn)
-			continue
-		}
+		handshake := t.limits.handshakes.add(conn)
 		t.start(func() {
 			defer t.drop(conn)
-			if err := t.answer(conn); err != nil {
+			defer handshake.release()
+			if err := t.answer(conn, handshake); err != nil && !errors.Is(err, net.ErrClosed) {
 				t.options.Logger.Warn("transport: connection refused", "address", conn.RemoteAddr(), "reason", err)
 			}
 		})
@@ -133,9 +127,7 @@ func (t *TCP) drop(conn net.Conn) {
 
 // answer serves a connection until it ends. An error says why it was refused before
 // anything of it reached a peer.
-func (t *TCP) answer(raw net.Conn) error {
-	isKnown := sync.OnceFunc(func() { t.strangers.Add(-1) })
-	defer isKnown()
+func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 	raw.SetDeadline(time.Now().Add(handshakeTimeout))
 	conn := raw
 	var secure *tls.Conn
@@ -147,7 +139,6 @@ func (t *TCP) answer(raw net.Conn) error {
 		conn = secure
 	}
 	hello, err := readGreeting(conn)
-	isKnown()
 	switch {
 	case err != nil:
 		return err
@@ -159,10 +150,18 @@ func (t *TCP) answer(raw net.Conn) error {
 		}
 	}
 	raw.SetDeadline(time.Time{})
+	handshake.release()
 	switch hello.purpose {
 	case forRequests:
-		t.answerRequests(conn, hello.name == checksumOffer)
+		slot := t.limits.requests.add(raw)
+		defer slot.release()
+		t.answerRequests(conn, slot, hello.name == checksumOffer)
 	case forSnapshot:
+		slot := t.limits.snapshots.tryAdd(raw) // a stalled transfer times out, and the follower retries
+		if slot == nil {
+			return fmt.Errorf("%d snapshot transfers are in progress", t.limits.snapshots.max)
+		}
+		defer slot.release()
 		upload(conn, t.peer(hello.group), hello)
 	default:
 		return errGreeting
@@ -178,7 +177,7 @@ func (t *TCP) logCorrupt(conn net.Conn, err error) {
 }
 
 // answerRequests gives each request to its peer in a goroutine of its own.
-func (t *TCP) answerRequests(conn net.Conn, withChecksum bool) {
+func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	replies, stop, broken := make(chan frame, queueLength), make(chan struct{}), make(chan struct{})
 	defer close(stop)
 	t.start(func() {
@@ -190,7 +189,7 @@ func (t *TCP) answerRequests(conn net.Conn, withChecksum bool) {
 	if withChecksum {
 		replies <- frame{} // makes the peer require a checksum of the first real reply
 	}
-	source := &requestReader{conn: conn, replies: replies}
+	source := &requestReader{conn: conn, slot: slot, replies: replies}
 	r := newFrameReader(source, withChecksum)
 	for {
 		request, err := r.next()

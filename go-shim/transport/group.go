@@ -67,7 +67,7 @@ func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err erro
 	peer := g.peer(to)
 	switch {
 	case peer == nil:
-		go done(nil, ErrUnreachable)
+		go done(nil, errNoAddress)
 	case len(request) < longRequest && !follows(peer.long, request):
 		peer.short.send(g.number, request, done)
 	default:

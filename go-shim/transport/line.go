@@ -1,6 +1,9 @@
 package transport
 
 import (
+	"errors"
+	"fmt"
+	"io"
 	"net"
 	"sync"
 	"time"
@@ -17,6 +20,13 @@ const (
 	redial, redialMax = 20 * time.Millisecond, time.Second
 )
 
+var (
+	errRejected  = fmt.Errorf("%w: it has rejected the request, or its node does not run", ErrUnreachable)
+	errQueueFull = fmt.Errorf("%w: too many requests wait for the connection", ErrUnreachable)
+	errHungUp    = fmt.Errorf("%w: it has closed the connection, and its log may say why", ErrUnreachable)
+	errNoAddress = fmt.Errorf("%w: it has no address", ErrUnreachable)
+)
+
 // line is a way to another server: a connection that is made when there is something
 // to send, and made again when it breaks.
 type line struct {
@@ -30,6 +40,7 @@ type line struct {
 	frames    chan frame // of the present connection; nil if there is none, and nobody makes one
 	rest      time.Duration
 	notBefore time.Time
+	failure   error // why the latest connection ended
 	number    uint32
 	waiting   map[uint32]func(reply []byte, err error)
 }
@@ -40,16 +51,19 @@ func newLine(t *TCP, at place) *line {
 
 // send sends a request, or fails at once if the server is not reached.
 func (l *line) send(group uint64, request []byte, done func(reply []byte, err error)) {
-	if !l.queue(frame{group: group, body: request}, done) {
-		go done(nil, ErrUnreachable)
+	if err := l.queue(frame{group: group, body: request}, done); err != nil {
+		go done(nil, err)
 	}
 }
 
-func (l *line) queue(request frame, done func(reply []byte, err error)) bool {
+func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed || l.frames == nil && time.Now().Before(l.notBefore) {
-		return false
+	if l.closed {
+		return ErrUnreachable
+	}
+	if l.frames == nil && time.Now().Before(l.notBefore) {
+		return l.failure
 	}
 	if l.frames == nil {
 		frames := make(chan frame, queueLength)
@@ -64,10 +78,10 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) bool {
 	select {
 	case l.frames <- request:
 	default:
-		return false
+		return errQueueFull
 	}
 	l.waiting[l.number] = done
-	return true
+	return nil
 }
 
 // run makes the connection and uses it until it breaks.
@@ -76,16 +90,18 @@ func (l *line) run(frames <-chan frame) {
 	if err == nil {
 		err = l.use(conn, frames)
 	}
-	l.mu.Lock()
-	if err != nil {
-		l.rest = min(max(2*l.rest, redial), redialMax)
+	failure := errHungUp
+	if !errors.Is(err, io.EOF) {
+		failure = fmt.Errorf("%w: %v", ErrUnreachable, err)
 	}
-	l.frames, l.notBefore = nil, time.Now().Add(l.rest)
+	l.mu.Lock()
+	l.rest = min(max(2*l.rest, redial), redialMax)
+	l.frames, l.notBefore, l.failure = nil, time.Now().Add(l.rest), failure
 	waiting := l.waiting
 	l.waiting = map[uint32]func([]byte, error){}
 	l.mu.Unlock()
 	for _, done := range waiting {
-		go done(nil, ErrUnreachable) // as with a reply
+		go done(nil, failure) // as with a reply
 	}
 }
 
@@ -122,7 +138,7 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 		switch {
 		case done == nil:
 		case reply.failed:
-			go done(nil, ErrUnreachable)
+			go done(nil, errRejected)
 		default:
 			// It may save something, and the disk of one node must not keep the replies from others.
 			go done(reply.body, nil)

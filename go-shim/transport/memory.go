@@ -14,7 +14,7 @@ import (
 	"pontoon.dev/go-shim/internal/stack"
 )
 
-// ErrUnreachable is what a sender learns of a request that did not arrive.
+// ErrUnreachable is the error of a request that got no reply, for errors.Is. TCP adds the cause.
 var ErrUnreachable = errors.New("transport: server is unreachable")
 
 // Handler answers requests; a raft.Node is one.

@@ -61,6 +61,10 @@ type Peer interface {
 //
 // A connection is closed when requests wait on it and nothing has arrived for 10 seconds.
 //
+// The listener keeps at most 256 connections in their handshake, 4,096 for requests and 256 for
+// snapshots, and in total at most a quarter of the process's limit of open files. At the first two
+// limits, a new connection replaces the one that has been idle longest.
+//
 // Goroutines: one that accepts connections, one that watches the certificate, two or three for
 // each connection, and one for each request that is being answered. Close ends them all.
 type TCP struct {
@@ -70,8 +74,7 @@ type TCP struct {
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
-	// strangers counts connections that have not proved who they are.
-	strangers atomic.Int32
+	limits   connLimits
 	// credentials are nil for plain text.
 	credentials atomic.Pointer[credentials]
 
@@ -126,6 +129,7 @@ func Listen(options Options) (*TCP, error) {
 		}
 	}
 	t := &TCP{options: options, listener: listener, connect: (&net.Dialer{Timeout: handshakeTimeout}).DialContext, remotes: map[place]*remote{}, served: map[uint64]Peer{}, conns: map[net.Conn]bool{}}
+	t.limits.init(descriptorsMax())
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	if own != nil {
 		t.credentials.Store(own)

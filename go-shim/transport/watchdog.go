@@ -63,6 +63,7 @@ const receiptInterval = time.Second
 // empty replies: the sender's socket buffer may have taken the whole request long before.
 type requestReader struct {
 	conn    net.Conn
+	slot    *connSlot
 	replies chan<- frame
 	since   time.Time // of the request's first read or the latest receipt; zero between requests
 }
@@ -70,7 +71,9 @@ type requestReader struct {
 // Read implements io.Reader.
 func (r *requestReader) Read(b []byte) (int, error) {
 	n, err := r.conn.Read(b)
-	if now := time.Now(); r.since.IsZero() {
+	now := time.Now()
+	r.slot.used.Store(now.UnixNano())
+	if r.since.IsZero() {
 		r.since = now
 	} else if now.Sub(r.since) >= receiptInterval {
 		r.since = now

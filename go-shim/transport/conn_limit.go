@@ -1,0 +1,79 @@
+package transport
+
+import (
+	"net"
+	"sync"
+	"sync/atomic"
+	"time"
+)
+
+// connLimits bound the accepted connections of a TCP, by their state. Together they take at most a
+// quarter of the process's file descriptors.
+type connLimits struct {
+	handshakes, requests, snapshots connSet
+}
+
+func (l *connLimits) init(descriptors uint64) {
+	share := func(most, divisor uint64) int { return int(max(min(most, descriptors/divisor), 4)) }
+	l.handshakes.max, l.requests.max, l.snapshots.max = share(256, 16), share(4096, 8), share(256, 16)
+}
+
+// connSet is a bounded set of accepted connections.
+type connSet struct {
+	max int
+
+	mu    sync.Mutex
+	conns map[*connSlot]bool
+}
+
+// connSlot is a connection's place in a connSet.
+type connSlot struct {
+	set  *connSet
+	conn net.Conn
+	used atomic.Int64 // when bytes last arrived, in Unix nanoseconds
+}
+
+// add adds a connection. If the set is full, it closes the one that has been idle longest, so that
+// idle connections cannot lock a member out.
+func (s *connSet) add(conn net.Conn) *connSlot {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.conns) >= s.max {
+		var idlest *connSlot
+		for slot := range s.conns {
+			if idlest == nil || slot.used.Load() < idlest.used.Load() {
+				idlest = slot
+			}
+		}
+		delete(s.conns, idlest)
+		idlest.conn.Close()
+	}
+	return s.insert(conn)
+}
+
+// tryAdd adds a connection, or returns nil if the set is full.
+func (s *connSet) tryAdd(conn net.Conn) *connSlot {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if len(s.conns) >= s.max {
+		return nil
+	}
+	return s.insert(conn)
+}
+
+func (s *connSet) insert(conn net.Conn) *connSlot {
+	if s.conns == nil {
+		s.conns = map[*connSlot]bool{}
+	}
+	slot := &connSlot{set: s, conn: conn}
+	slot.used.Store(time.Now().UnixNano())
+	s.conns[slot] = true
+	return slot
+}
+
+// release frees the slot. It may be called again.
+func (slot *connSlot) release() {
+	slot.set.mu.Lock()
+	defer slot.set.mu.Unlock()
+	delete(slot.set.conns, slot)
+}
