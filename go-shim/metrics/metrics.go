@@ -59,16 +59,24 @@ var metrics = []metric{
 	{"timeouts_total", "Heartbeats and election timeouts that came due.", counter, func(s *raft.Stats) float64 { return float64(s.Ticks) }},
 }
 
-// CanServe reports whether a result of Node.Health is nil or has only warnings: ErrCertificate and
-// ErrSnapshotFailed. It is the value of the healthy metric, and suits a load balancer's check.
+// CanServe reports whether a result of Node.Health is nil or has only warnings: ErrCertificate,
+// ErrSnapshotFailed and ErrForeignCluster. It is the value of the healthy metric, and suits a load balancer's check.
 func CanServe(health error) bool {
-	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind} {
+	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind, raft.ErrNotCommitting} {
 		if errors.Is(health, fault) {
 			return false
 		}
 	}
-	return health == nil || errors.Is(health, raft.ErrCertificate) || errors.Is(health, raft.ErrSnapshotFailed)
+	for _, warning := range warnings {
+		if errors.Is(health, warning) {
+			return true
+		}
+	}
+	return health == nil
 }
+
+// warnings are the results of Node.Health with which a server still serves, by their label.
+var warnings = map[string]error{"certificate": raft.ErrCertificate, "snapshot": raft.ErrSnapshotFailed, "foreign_cluster": raft.ErrForeignCluster}
 
 // collector is a node for Prometheus.
 type collector struct {
@@ -114,8 +122,9 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	}
 	health := c.node.Health()
 	to <- prometheus.MustNewConstMetric(c.healthy, gauge, truth(CanServe(health)))
-	to <- prometheus.MustNewConstMetric(c.warning, gauge, truth(errors.Is(health, raft.ErrCertificate)), "certificate")
-	to <- prometheus.MustNewConstMetric(c.warning, gauge, truth(errors.Is(health, raft.ErrSnapshotFailed)), "snapshot")
+	for reason, warning := range warnings {
+		to <- prometheus.MustNewConstMetric(c.warning, gauge, truth(errors.Is(health, warning)), reason)
+	}
 	if !stats.CertificateExpiry.IsZero() {
 		to <- prometheus.MustNewConstMetric(c.expiry, gauge, float64(stats.CertificateExpiry.Unix()))
 	}

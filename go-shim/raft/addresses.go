@@ -11,9 +11,12 @@ import (
 // Addresser is a Transport that needs addresses. The node sets those of the other members when
 // it starts and whenever one changes, before it sends to them. An empty address removes a server.
 //
+// To check a new address, the leader sets it, sends a request, and sets the previous one again. It
+// does so for its own ID too. So every Send after SetAddress must go to the new address.
+//
 // The node holds no lock on its state during SetAddress, and never calls it concurrently with
-// itself or with Send. It sends and saves nothing until SetAddress returns. SetAddress may call
-// State, Stats, Health, Members, Identity, Done and Err, and no other method of the node.
+// itself or with Send. It sends nothing until SetAddress returns. SetAddress may call State,
+// Stats, Health, Members, Identity, Done and Err, and no other method of the node.
 type Addresser interface {
 	SetAddress(id uint64, address string)
 }
@@ -78,6 +81,14 @@ func (a *addressState) changed() {
 	delete(a.updates, a.self)
 	maps.DeleteFunc(a.applied, func(_ uint64, address string) bool { return address == "" })
 	a.version++
+}
+
+// current returns the address that the transport has for a server.
+func (a *addressState) current(id uint64) string {
+	if p, ok := a.proposed[id]; ok {
+		return p.address
+	}
+	return a.applied[id]
 }
 
 func (a *addressState) hasUpdates() bool { return a.taken != a.version }
@@ -162,7 +173,10 @@ func (n *Node) setAddresses(addresses book) {
 	n.sendMu.Lock()
 	defer n.sendMu.Unlock()
 	for id, address := range addresses {
-		if !n.isStopped() {
+		if n.routes.addresses[id] = address; address == "" {
+			delete(n.routes.addresses, id)
+		}
+		if !n.isStopped() && !n.routes.onTrial[id] {
 			transport.SetAddress(id, address)
 		}
 	}

@@ -101,7 +101,10 @@ func TestMovedServerIsReachedAtOnce(t *testing.T) {
 		reached(t, func(c *cluster) {
 			leader := c.id(c.Leader())
 			heir := 3 - leader
-			c.Network.Isolate(3, true)
+			c.Network.Filter(func(from, to uint64, request []byte) bool { // server 3 gets only the probe
+				message, _, _ := raft.Describe(request)
+				return from != 3 && (to != 3 || message.Term == 1)
+			})
 			c.Crash(heir)
 			start, stored := c.New, make(chan bool, 1)
 			c.New = func(config raft.Config) (*raft.Node, error) {
@@ -123,7 +126,7 @@ func TestMovedServerIsReachedAtOnce(t *testing.T) {
 				c.Crash(heir)
 				c.Start(heir)
 			}
-			c.Network.Isolate(3, false)
+			c.Network.Filter(nil)
 			c.propose("b", leader)
 		})
 	}

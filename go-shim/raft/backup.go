@@ -24,6 +24,9 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	}
 	info := BackupInfo{Time: time.Now().UTC().Truncate(time.Millisecond)}
 	if err := n.Read(ctx); err != nil {
+		if health := n.Health(); health != nil && health != err {
+			err = fmt.Errorf("%w: %v", err, health)
+		}
 		return BackupInfo{}, fmt.Errorf("raft: no leader confirmed that this server is up to date: %w", err)
 	}
 	file, err := n.openFreshSnapshot(ctx)
@@ -34,7 +37,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	info.Index, info.Term, info.Cluster, info.StateBytes = file.index, n.State().Term, n.Identity().Cluster, file.size
 	err = writeBackup(contextWriter{ctx, w}, info, file, func(digest []byte) error {
 		if fmt.Sprintf(snapshotName, file.index, digest[:8]) != file.name {
-			return fmt.Errorf("%w: snapshot %s in %s does not match its checksum: back up another server", ErrCorrupt, file.name, n.files.folder)
+			return n.corruptSource(file.index, fmt.Errorf("snapshot %s in %s does not match its checksum", file.name, n.files.folder))
 		}
 		return nil
 	})
@@ -42,6 +45,14 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 		return BackupInfo{}, err
 	}
 	return info, nil
+}
+
+// corruptSource makes the node replace its snapshot, and returns the error of the backup.
+func (n *Node) corruptSource(index uint64, cause error) error {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.replica.noteCorruptSnapshot(index, cause)
+	return fmt.Errorf("%w: %w: back up another server", ErrCorrupt, cause)
 }
 
 // backupSource is an open snapshot file. It stays readable when a newer snapshot removes it.
@@ -66,7 +77,7 @@ func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
 		}
 		newer := n.State().SnapshotIndex
 		if newer <= index {
-			return nil, fmt.Errorf("%w: %s does not have this node's snapshot at index %d: %w", ErrCorrupt, dir, index, err)
+			return nil, n.corruptSource(index, fmt.Errorf("%s does not have this node's snapshot at index %d: %w", dir, index, err))
 		}
 		index = newer
 	}

@@ -134,22 +134,24 @@ const (
 // settings are the parts of a Config that a running node needs. They never change, so reading
 // them needs no lock.
 type settings struct {
-	isService       bool   // ProfileService
-	isFixed         bool   // the members never change
-	probesStorage   bool   // an idle leader checks that storage still writes
-	snapshotBytes   uint64 // the log size that triggers a snapshot
-	backlogBytesMax uint64
-	electionTimeout time.Duration // the longest one
-	heartbeat       time.Duration // 0 with ProfileLab, whose timers are not aligned
+	isService          bool   // ProfileService
+	isFixed            bool   // the members never change
+	probesStorage      bool   // an idle leader checks that storage still writes
+	snapshotBytes      uint64 // the log size that triggers a snapshot
+	backlogBytesMax    uint64
+	electionTimeout    time.Duration // the longest one
+	electionTimeoutMin time.Duration
+	heartbeat          time.Duration // 0 with ProfileLab, whose timers are not aligned
 }
 
 func (c *Config) settings() settings {
 	s := settings{
-		isService:       c.Profile == ProfileService,
-		isFixed:         len(c.Voters) > 0,
-		snapshotBytes:   cmp.Or(c.SnapshotBytes, defaultSnapshotBytes),
-		backlogBytesMax: math.MaxUint64,
-		electionTimeout: cmp.Or(c.ElectionTimeoutMax, defaultElectionTimeout),
+		isService:          c.Profile == ProfileService,
+		isFixed:            len(c.Voters) > 0,
+		snapshotBytes:      cmp.Or(c.SnapshotBytes, defaultSnapshotBytes),
+		backlogBytesMax:    math.MaxUint64,
+		electionTimeout:    cmp.Or(c.ElectionTimeoutMax, defaultElectionTimeout),
+		electionTimeoutMin: cmp.Or(c.ElectionTimeoutMin, defaultElectionTimeout/2),
 	}
 	if s.isService {
 		s.probesStorage = !c.WholeState

@@ -27,12 +27,13 @@
 // With ProfileService each storage has a random ID, and so has the cluster. A server
 // that restarts with an empty storage counts in no majority until a leader has brought
 // it up to date. A storage of another server or cluster is an ErrIdentity. A storage
-// that is restored from a copy is not detected: start such a server empty instead.
+// that is restored from a copy is not detected: keep the copy, and start the server empty.
 // Recover starts a new cluster from one storage after a majority is lost.
 //
 // # Operation
 //
-// Health and Stats describe a node, and Subscribe reports changes of leadership and membership.
+// Health reports whether a node can serve, Stats has its metrics, and Subscribe reports changes of
+// leadership and membership. A membership change that would end the majority is rejected.
 // A leader that cannot commit or apply commands as fast as they arrive returns ErrOverloaded.
 // Shutdown transfers leadership and then closes the node.
 //
@@ -78,6 +79,7 @@
 //	timer callback   for one step of the replica  the requests that it sends during a slow Save
 //	snapshot writer  for one snapshot file        that file
 //	pruner           after a snapshot is stored   the old snapshot files
+//	verifier         while a snapshot is fetched  the check of that file's checksum
 //	file watcher     while a snapshot is open     nothing; it closes the file if the node stops
 //	logger           while records are queued     the calls of Config.Logger
 //

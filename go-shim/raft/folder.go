@@ -10,7 +10,7 @@ import (
 )
 
 // files makes the folder for snapshots, if there is to be one, and keeps other nodes away from it.
-func (c *Config) files(fsm FSM, transport Transport) (*files, error) {
+func (c *Config) files(fsm FSM, transport Transport, stored *Stored) (*files, error) {
 	if c.SnapshotDir == "" {
 		return nil, nil
 	}
@@ -20,7 +20,7 @@ func (c *Config) files(fsm FSM, transport Transport) (*files, error) {
 	if _, ok := transport.(Fetcher); !ok {
 		return nil, fmt.Errorf("%w: SnapshotDir is set, and the Transport is no Fetcher", ErrConfig)
 	}
-	err := os.MkdirAll(c.SnapshotDir, 0o700)
+	err := makeDir(c.SnapshotDir)
 	if err != nil {
 		return nil, fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
@@ -32,11 +32,68 @@ func (c *Config) files(fsm FSM, transport Transport) (*files, error) {
 		f.own.Close()
 		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each a folder of its own, also those of one process", ErrConfig, f.folder)
 	}
+	if err := checkLogExists(f.folder, stored); err != nil {
+		f.close()
+		return nil, err
+	}
 	if err := tidy(f.folder); err != nil {
 		f.close()
 		return nil, fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
 	return f, nil
+}
+
+// makeDir creates a directory and its parents, and makes their names durable. Otherwise a crash
+// could lose a snapshot whose log entries are already deleted.
+func makeDir(path string) error {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return err
+	}
+	parent := filepath.Dir(path)
+	if _, err := os.Stat(parent); errors.Is(err, os.ErrNotExist) && parent != path {
+		if err := makeDir(parent); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	// An existing directory may come from a process that crashed before this sync.
+	if err := syncDir(parent); err != nil && !errors.Is(err, os.ErrPermission) {
+		return err
+	}
+	return nil
+}
+
+// syncDir makes the entries of a directory durable.
+func syncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync()
+}
+
+// checkLogExists rejects a storage on which no node has run if dir has a snapshot. The log was then
+// lost or is elsewhere, and a node would start empty and delete what may be the last copy.
+func checkLogExists(dir string, stored *Stored) error {
+	isNew := stored.Term <= 1 && !stored.HasVote && stored.Snapshot.Index == 0 && len(stored.WholeState) == 0
+	if !isNew || len(stored.Entries) > 1 || len(stored.Entries) == 1 && !isBootstrapped(stored) {
+		return nil
+	}
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
+	}
+	for _, entry := range entries {
+		if strings.HasSuffix(entry.Name(), ".snapshot") {
+			return fmt.Errorf("%w: the storage is empty, but %s has the snapshot %s: put the server's log back; %s",
+				ErrCorrupt, dir, entry.Name(), remedy)
+		}
+	}
+	return nil
 }
 
 // close lets other nodes have the folder.

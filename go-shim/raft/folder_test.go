@@ -75,7 +75,7 @@ func TestSnapshotsKeepTheirForm(t *testing.T) {
 				t.Errorf("from SnapshotDir %q to %q: %v", folder, folders[1-i], err)
 			}
 		}
-		node, err := alone(&storage.Memory{}, folders[0], &saver{})
+		node, err := alone(&storage.Memory{}, t.TempDir(), &saver{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -211,8 +211,8 @@ func TestCloseGivesSnapshotsUp(t *testing.T) {
 		default:
 			t.Error("after Close a snapshot is still being fetched")
 		}
-		if c.logs.String() != "" {
-			t.Errorf("the log says: %s", c.logs.String())
+		if log := c.logs.String(); strings.Contains(log, "no snapshot") || strings.Contains(log, "level=ERROR") {
+			t.Errorf("the log says: %s", log)
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {

@@ -3,26 +3,49 @@ package raft
 import (
 	"errors"
 	"fmt"
+	"slices"
+	"strings"
 	"time"
+
+	"pontoon.dev/go-shim/internal/core"
 )
 
-// The errors of Health, for errors.Is. It also returns the reason why the node stopped.
+// The faults that Health reports, for errors.Is. The server cannot serve while one lasts.
 var (
 	// ErrNoLeader: an election is in progress, or this server cannot reach a majority.
 	ErrNoLeader = errors.New("raft: no leader is known")
+	// ErrLeaderUnreachable: the leader reaches this follower, but has not replied to it for three
+	// election timeouts, so Read waits. The error is also an ErrNoLeader.
+	ErrLeaderUnreachable error = unreachableLeaderError{}
+	// ErrNotCommitting: there is a leader, but the uncommitted entries in this server's log have
+	// waited for three election timeouts without a commit.
+	ErrNotCommitting = errors.New("raft: the leader does not commit")
 	// ErrDiskHangs: the current Storage.Save has taken longer than an election timeout.
 	ErrDiskHangs = errors.New("raft: storage write is stalled")
 	// ErrApplyStalled: the FSM has been busy with one batch of entries, or with one snapshot, for
 	// more than two election timeouts.
 	ErrApplyStalled = errors.New("raft: state machine is stalled")
-	// ErrBehind: this server needs the leader's snapshot file and has not restored it yet.
+	// ErrBehind: this follower needs the leader's snapshot file, or has not applied entries that
+	// were committed more than two election timeouts ago.
 	ErrBehind = errors.New("raft: server is far behind the leader")
-	// ErrSnapshotFailed: the latest snapshot could not be written, so the log keeps growing. The
-	// node tries again every 10 seconds. The error wraps the cause.
+)
+
+// The warnings that Health reports, for errors.Is. The server still serves.
+var (
+	// ErrSnapshotFailed: the latest snapshot could not be written, so the log keeps growing, or its
+	// file is corrupt. The node tries again every 10 seconds. The error wraps the cause.
 	ErrSnapshotFailed = errors.New("raft: snapshot failed")
 	// ErrCertificate: this server's certificate expires soon or has expired.
 	ErrCertificate = errors.New("raft: certificate needs renewal")
+	// ErrForeignCluster: within about five election timeouts, another cluster has addressed this
+	// server as its member, or has replied at a member's address. Clients may reach both clusters.
+	ErrForeignCluster = errors.New("raft: another cluster uses a member's address")
 )
+
+type unreachableLeaderError struct{}
+
+func (unreachableLeaderError) Error() string { return "raft: the leader is unreachable" }
+func (unreachableLeaderError) Unwrap() error { return ErrNoLeader }
 
 // CertificateChecker is a Transport that authenticates its server with a certificate.
 type CertificateChecker interface {
@@ -38,10 +61,13 @@ func (n *Node) checkCertificate() (time.Time, error) {
 	return time.Time{}, nil
 }
 
-// Health returns nil if the server takes part in its cluster and needs no attention. Otherwise it
-// returns the reason why the node stopped, or every one of ErrDiskHangs, ErrApplyStalled,
-// ErrNoLeader, ErrIdentity, ErrNotAdmitted, ErrBehind, ErrSnapshotFailed and ErrCertificate that
-// applies. With only the last two, the server still serves requests.
+// Health returns nil if the server can serve and needs no attention. Otherwise it returns the
+// reason why the node stopped, or all faults and warnings that apply, each with its cause and remedy.
+//
+// The faults are ErrDiskHangs, ErrApplyStalled, ErrNoLeader, ErrLeaderUnreachable, ErrIdentity,
+// ErrNotAdmitted, ErrBehind and ErrNotCommitting. They appear within four election timeouts, also
+// in an idle cluster, and a lasting one is logged once. With only the warnings ErrSnapshotFailed,
+// ErrCertificate and ErrForeignCluster, the server still serves. Health does not wait.
 func (n *Node) Health() error {
 	_, certificateErr := n.checkCertificate()
 	n.mu.Lock()
@@ -50,18 +76,9 @@ func (n *Node) Health() error {
 	if r.err != nil {
 		return r.err
 	}
-	var problems []error
-	if saving := r.savingFor(); saving > r.electionTimeout {
-		problems = append(problems, fmt.Errorf("%w: it began %v ago", ErrDiskHangs, saving.Round(time.Millisecond)))
-	}
-	if applying := r.applyingFor(); applying > 2*r.electionTimeout {
-		problems = append(problems, fmt.Errorf("%w: busy for %v after index %d", ErrApplyStalled, applying.Round(time.Millisecond), r.applier.applied))
-	}
-	if err := r.clusterHealth(); err != nil {
-		problems = append(problems, err)
-	}
-	if r.applier.applied < r.snapshots.announced {
-		problems = append(problems, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d", ErrBehind, r.applier.applied, r.snapshots.announced))
+	problems := r.faults()
+	if r.err != nil {
+		return r.err
 	}
 	if r.snapshots.failure != nil {
 		problems = append(problems, r.snapshots.failure)
@@ -69,8 +86,92 @@ func (n *Node) Health() error {
 	if certificateErr != nil {
 		problems = append(problems, fmt.Errorf("%w: %w", ErrCertificate, certificateErr))
 	}
+	if r.state.HasLeader && r.identity.Conflicts != "" {
+		problems = append(problems, fmt.Errorf("%w: %s: stop the cluster that clients must not use, or correct its members",
+			ErrForeignCluster, strings.ReplaceAll(r.identity.Conflicts, "\n", "; ")))
+	}
 	if len(problems) == 1 {
 		return problems[0] // callers may compare with ==
 	}
 	return errors.Join(problems...)
+}
+
+// faults returns why the server cannot serve. It may stop the node.
+func (r *replica) faults() []error {
+	r.refresh()
+	if r.updateIdentity(); r.err != nil {
+		return nil
+	}
+	now := time.Since(r.timer.started)
+	r.sampleCommits(now)
+	var faults []error
+	if saving := r.savingFor(); saving > r.electionTimeout {
+		faults = append(faults, fmt.Errorf("%w: it began %v ago: check the disk", ErrDiskHangs, rounded(saving)))
+	}
+	if applying := r.applyingFor(); applying > 2*r.electionTimeout {
+		faults = append(faults, fmt.Errorf("%w: busy for %v after index %d: restart the server, unless it is restoring a large snapshot",
+			ErrApplyStalled, rounded(applying), r.applier.applied))
+	}
+	if !r.state.HasLeader {
+		faults = append(faults, r.leaderlessError(now))
+	} else if r.awaitsAdmission() {
+		faults = append(faults, fmt.Errorf("%w: wait until it has caught up, and check that the other voters have a majority without it", ErrNotAdmitted))
+	}
+	if r.applier.applied < r.snapshots.announced {
+		advice := "wait for the transfer"
+		if err := r.snapshots.fetchFailure; err != nil {
+			advice = fmt.Sprintf("the last transfer failed (%v): check this server's disk, the leader's address and the network", err)
+		}
+		faults = append(faults, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d: %s", ErrBehind, r.applier.applied, r.snapshots.announced, advice))
+	}
+	if len(faults) == 0 && r.isService { // each known cause also stops the progress
+		if err := r.progressError(now); err != nil {
+			faults = append(faults, err)
+		}
+	}
+	return faults
+}
+
+func rounded(d time.Duration) time.Duration { return d.Round(time.Millisecond) }
+
+func (r *replica) awaitsAdmission() bool {
+	return r.identity.IsWaiting || slices.Contains(r.identity.Untrusted, r.state.ID)
+}
+
+// recoveryAdvice is the way out after the loss of a majority.
+const recoveryAdvice = "keep the storages that have data, and recover from the one with the most recent log"
+
+// leaderlessError explains why the server knows no leader. It is a plain ErrNoLeader while an
+// ordinary election may be in progress.
+func (r *replica) leaderlessError(now time.Duration) error {
+	members, err := r.core.Members()
+	if err != nil {
+		return ErrNoLeader
+	}
+	id, untrusted := r.state.ID, r.identity.Untrusted
+	switch {
+	case slices.Contains(members.Removed, id):
+		return fmt.Errorf("%w: server %d was removed from the cluster: stop it", ErrNoLeader, id)
+	case r.identity.Conflicts != "":
+		return fmt.Errorf("%w: %w: check the members' addresses and storages%s", ErrNoLeader, conflictError(&r.identity), r.describeSilent())
+	case r.awaitsAdmission():
+		return fmt.Errorf("%w: %w%s: start the other servers; if a majority has lost its storage, %s", ErrNoLeader, ErrNotAdmitted, r.describeSilent(), recoveryAdvice)
+	case r.identity.NeedsRecovery:
+		return fmt.Errorf("%w: servers %v have a new storage, so no leader can be elected: put their storages back, or %s", ErrNoLeader, untrusted, recoveryAdvice)
+	case len(untrusted) > 0:
+		return fmt.Errorf("%w: servers %v have a new storage and do not count%s: start the other servers; if a majority is lost for good, %s",
+			ErrNoLeader, untrusted, r.describeSilent(), recoveryAdvice)
+	case now-r.health.leaderLostAt < 2*r.electionTimeout || !r.isService:
+		return ErrNoLeader
+	case len(members.Voters) == 0:
+		return fmt.Errorf("%w: no leader has added server %d yet: add it to a cluster", ErrNoLeader, id)
+	}
+	if silent := r.describeSilent(); silent != "" {
+		return fmt.Errorf("%w%s: start those servers or repair the network; if a majority is lost for good, %s", ErrNoLeader, silent, recoveryAdvice)
+	}
+	if r.state.Role == core.Follower && !slices.Contains(members.Voters, id) {
+		return fmt.Errorf("%w: no leader reaches %s, which has no vote: check the voters, and that it is still a member", ErrNoLeader, r.describe(id))
+	}
+	return fmt.Errorf("%w: no leader reaches %s, and the voters do not elect it: check that it is still a member, and that they reach it and each other",
+		ErrNoLeader, r.describe(id))
 }

@@ -249,8 +249,8 @@ func TestCloseDuringEverything(t *testing.T) {
 				func() { n.State() },
 				func() { n.Stats() },
 				func() { n.Err() },
-				func() { n.onReply(2, 1, []byte("reply"), nil) },
-				func() { n.onReply(2, 1, nil, errDisk) },
+				func() { n.onResult(2, 1, core.AppendEntries, []byte("reply"), nil) },
+				func() { n.onResult(2, 1, core.AppendEntries, nil, errDisk) },
 				func() {
 					n.mu.Lock()
 					defer n.mu.Unlock()

@@ -38,6 +38,14 @@ func (r *replica) logLater(level slog.Level, message string, args ...any) {
 	}
 }
 
+// warn is logLater for a caller that does not hold the lock. A stopped node logs nothing.
+func (n *Node) warn(message string, args ...any) {
+	_ = n.locked(func(r *replica) error {
+		r.logLater(slog.LevelWarn, message, args...)
+		return nil
+	})
+}
+
 // add queues a record and reports whether the caller must start drain.
 func (q *logQueue) add(record logRecord) bool {
 	q.mu.Lock()

@@ -117,7 +117,7 @@ func TestCallersLeaveWritesToTheWriter(t *testing.T) {
 		}
 		begin := time.Now()
 		n.Start(nil)
-		n.onReply(2, 1, []byte("reply"), nil)
+		n.onResult(2, 1, core.AppendEntries, []byte("reply"), nil)
 		n.with(func() { machine.state.Role = core.Follower })
 		if took := time.Since(begin); took != 0 {
 			t.Errorf("Start and a reply waited %v for storage", took)

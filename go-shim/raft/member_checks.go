@@ -13,40 +13,91 @@ import (
 // Nothing changed. The error is also an ErrMembers.
 var ErrNoMajority = errors.New("no majority would be reachable")
 
-// checkMajority rejects a change that removes a voter, unless a majority of the remaining voters
-// replies to the leader. The error is a core.ErrBusy while that depends on a server that has not
-// caught up yet.
-func (r *replica) checkMajority(change *core.Change) error {
-	members, err := r.core.Members()
-	if err != nil {
-		return err
+// nextVoters are the voters after a change.
+type nextVoters struct {
+	ids        []uint64
+	removes    bool     // the change takes a vote away
+	candidates []uint64 // the other servers among them that are up to date and count
+	needed     int      // how many of those complete a majority
+}
+
+// checkMajority rejects a change of the voters unless a majority of the next ones has the log up to
+// committed and has recently replied. The error is a core.ErrBusy if waiting may help. This server
+// is the leader.
+func (r *replica) checkMajority(change *core.Change, committed uint64) (nextVoters, error) {
+	members, membersErr := r.core.Members()
+	peers, peersErr := r.core.Peers()
+	if err := errors.Join(membersErr, peersErr); err != nil {
+		return nextVoters{}, r.fail(err)
 	}
-	voters, removes := votersAfter(members.Voters, change)
-	if r.refresh(); !removes || len(voters) == 0 || r.state.Role != core.Leader {
-		return nil // the core decides
-	}
-	peers, err := r.core.Peers()
-	if err != nil {
-		return err
+	var next nextVoters
+	next.ids, next.removes = votersAfter(members.Voters, change)
+	if len(next.ids) == 0 || slices.Equal(next.ids, members.Voters) {
+		return next, nil // the core decides
 	}
 	var behind, silent []uint64
+	isCatchingUp := false
 	for _, peer := range peers {
+		if !slices.Contains(next.ids, peer.ID) {
+			continue
+		}
+		isCatchingUp = isCatchingUp || !peer.IsCaughtUp && slices.Contains(members.Learners, peer.ID)
 		switch {
-		case !slices.Contains(voters, peer.ID):
 		case !peer.Active:
 			silent = append(silent, peer.ID)
-		case peer.Match == 0 || slices.Contains(r.identity.Untrusted, peer.ID):
+		case peer.Match < max(committed, 1) || slices.Contains(r.identity.Untrusted, peer.ID):
 			behind = append(behind, peer.ID) // a new leader takes every server for active at first
+		default:
+			next.candidates = append(next.candidates, peer.ID)
 		}
 	}
-	switch spare := (len(voters) - 1) / 2; {
-	case len(silent) > spare:
-		return fmt.Errorf("%w: %w: the voters would be %v, and %v did not reply within an election timeout: "+
-			"remove those first, or force the removal", ErrMembers, ErrNoMajority, voters, silent)
-	case len(silent)+len(behind) > spare:
-		return fmt.Errorf("%w: the voters would be %v, and %v must catch up first", core.ErrBusy, voters, behind)
+	next.needed = len(next.ids)/2 + 1
+	if slices.Contains(next.ids, r.state.ID) && !slices.Contains(r.identity.Untrusted, r.state.ID) {
+		next.needed--
 	}
-	return nil
+	switch {
+	case len(silent) > (len(next.ids)-1)/2:
+		return next, next.silenceError(silent)
+	case len(next.candidates) < next.needed || isCatchingUp:
+		return next, fmt.Errorf("%w: the voters would be %v, and %s must catch up first", core.ErrBusy, next.ids, serverList(slices.Concat(behind, silent)))
+	}
+	return next, nil
+}
+
+// confirmMajority probes the next voters. The leader's records are up to an election timeout old,
+// and do not show a server that has just failed or lost its storage.
+func (n *Node) confirmMajority(ctx context.Context, next nextVoters) error {
+	silent := slices.Clone(next.candidates)
+	isConfirmed := func() bool { return len(next.candidates)-len(silent) >= next.needed }
+	err := n.probe(ctx, next.candidates, false, n.replica.electionTimeout, func(result probeResult) bool {
+		if result.err == nil && result.probed == core.ProbedKnown {
+			silent = slices.DeleteFunc(silent, func(id uint64) bool { return id == result.id })
+		}
+		return isConfirmed()
+	})
+	if err != nil || isConfirmed() {
+		return err
+	}
+	return next.silenceError(silent)
+}
+
+// silenceError rejects a change that takes a vote away. A promotion waits for the silent servers.
+func (next *nextVoters) silenceError(silent []uint64) error {
+	if !next.removes {
+		return fmt.Errorf("%w: the voters would be %v, and %s must reply first", core.ErrBusy, next.ids, serverList(silent))
+	}
+	return fmt.Errorf("%w: %w: the voters would be %v, and %v did not reply within an election timeout: "+
+		"remove those first, or force the removal", ErrMembers, ErrNoMajority, next.ids, silent)
+}
+
+func serverList(ids []uint64) string {
+	switch len(ids) {
+	case 0:
+		return "the new voter"
+	case 1:
+		return fmt.Sprint("server ", ids[0])
+	}
+	return fmt.Sprint("servers ", ids)
 }
 
 // votersAfter returns the voters after a change, and whether it removes one.
@@ -62,6 +113,21 @@ func votersAfter(before []uint64, change *core.Change) (voters []uint64, removes
 	}
 	slices.Sort(voters)
 	return voters, removes
+}
+
+// checkDemotion rejects a demotion before the server's address changes.
+func (r *replica) checkDemotion(m Member) error {
+	if err := r.checkLeader(); err != nil || !m.Learner {
+		return err
+	}
+	next, err := r.checkMajority(changeTo(m), 0)
+	switch {
+	case errors.Is(err, core.ErrBusy):
+		return nil
+	case err == nil && next.removes && len(next.ids) == 0:
+		return fmt.Errorf("%w: server %d is the only voter, so it cannot become a learner", ErrMembers, m.ID)
+	}
+	return err
 }
 
 // checkReplacement rejects the arguments of ReplaceServer before anything changes. A leader
@@ -89,11 +155,8 @@ func (r *replica) replacementError(old uint64, m Member, change *core.Change, la
 	if r.err != nil {
 		return true, r.err
 	}
-	if r.isFixed {
-		return true, errFixed
-	}
-	if r.refresh(); r.state.Role != core.Leader {
-		return true, r.notLeader()
+	if err := r.checkLeader(); err != nil {
+		return true, err
 	}
 	members, err := r.core.Members()
 	if err != nil {
@@ -112,7 +175,7 @@ func (r *replica) replacementError(old uint64, m Member, change *core.Change, la
 	case len(voters) == 0:
 		return isCurrent, fmt.Errorf("%w: a learner cannot replace the only voter, server %d", ErrMembers, old)
 	}
-	if err := r.checkMajority(change); m.Learner && errors.Is(err, ErrNoMajority) {
+	if _, err := r.checkMajority(change, 0); m.Learner && errors.Is(err, ErrNoMajority) {
 		return true, err
 	}
 	return true, nil

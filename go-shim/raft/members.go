@@ -6,10 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"time"
 
 	"pontoon.dev/go-shim/internal/core"
-	"pontoon.dev/go-shim/internal/pending"
 )
 
 // Member is a server of a cluster.
@@ -103,43 +101,89 @@ func (r *replica) members() ([]Member, error) {
 	return members, nil
 }
 
-// AddServer makes a server a member, or gives a member another address. It receives the
-// log as a learner first, and gets its vote when it has caught up, unless m.Learner is
-// set. Like all changes of the members it is a matter for the leader, one at a time. If
-// ctx ends or leadership is lost in between, the server may be a member or a learner:
-// calling it again goes on from there.
+// AddServer adds a server, or changes a member's address or its vote. A new server receives the
+// log as a learner first, and gets its vote when it has caught up, unless m.Learner is set. With
+// m.Learner, a voter is demoted, under the condition of RemoveServer. Only the leader changes the
+// members, one change at a time. If ctx ends or leadership is lost, the change may be partly done,
+// and the same call continues it.
+//
+// If the Transport is an Addresser, a new address is stored only after the server has replied there
+// with its own identity, so start it first. AddServer waits for a new server until ctx ends, and
+// returns ErrAddress for a member after two election timeouts. A learner that is not running and
+// the only member need not reply. While an address is checked, that member gets no other requests,
+// for less than the shortest election timeout.
 func (n *Node) AddServer(ctx context.Context, m Member) error {
-	if err := n.addLearner(ctx, m); err != nil || m.Learner {
+	if err := n.locked(func(r *replica) error { return r.checkDemotion(m) }); err != nil {
 		return err
 	}
-	return n.changeMembers(ctx, changeTo(m), onlyCaughtUp)
+	placed, isChanged, err := n.place(ctx, m)
+	if err != nil || isChanged && placed == m {
+		return err
+	}
+	return n.changeMembers(ctx, memberChange{Change: changeTo(m), precondition: hasAddress(m)})
 }
 
-// addLearner makes sure that the server receives the log, and is found at its address.
-func (n *Node) addLearner(ctx context.Context, m Member) error {
-	members, err := n.Members()
-	if err != nil {
-		return err
+// errOutdated makes place start again.
+var errOutdated = errors.New("raft: the member has changed")
+
+// place makes the server a member at m.Address, and returns that member. A new one is a learner,
+// and any other keeps its role.
+func (n *Node) place(ctx context.Context, m Member) (placed Member, isChanged bool, err error) {
+	for {
+		var before Member
+		var isMember bool
+		err = n.locked(func(r *replica) error {
+			before, isMember = r.member(m.ID)
+			return r.checkLeader()
+		})
+		placed = Member{ID: m.ID, Address: m.Address, Learner: before.Learner || !isMember}
+		if err != nil || isMember && before == placed {
+			return placed, false, err
+		}
+		if err := n.checkAddress(ctx, m); err != nil {
+			return placed, false, err
+		}
+		err = n.changeMembers(ctx, memberChange{Change: changeTo(placed), precondition: func(r *replica) error {
+			if now, ok := r.member(m.ID); now != before || ok != isMember {
+				return errOutdated
+			}
+			return nil
+		}})
+		if err != errOutdated {
+			return placed, true, err
+		}
 	}
-	at := slices.IndexFunc(members, func(known Member) bool { return known.ID == m.ID })
-	learner := Member{ID: m.ID, Address: m.Address, Learner: at < 0 || members[at].Learner}
-	if at >= 0 && members[at] == learner {
+}
+
+func (r *replica) member(id uint64) (m Member, isMember bool) {
+	members, _ := r.members()
+	if at := slices.IndexFunc(members, func(m Member) bool { return m.ID == id }); at >= 0 {
+		return members[at], true
+	}
+	return Member{}, false
+}
+
+// hasAddress is the precondition of a change that names m, whose address place has checked.
+func hasAddress(m Member) func(r *replica) error {
+	return func(r *replica) error {
+		if now, ok := r.member(m.ID); !ok || now.Address != m.Address {
+			return fmt.Errorf("%w: server %d was removed or given another address meanwhile", ErrMembers, m.ID)
+		}
 		return nil
 	}
-	return n.changeMembers(ctx, changeTo(learner), unconditional)
 }
 
 // RemoveServer takes a server out of the cluster. It may be this one: then another one
-// leads, and this one is to be closed. The error is an ErrNoMajority if no majority of the
-// remaining voters has replied to the leader within an election timeout.
+// leads, and this one is to be closed. The error is an ErrNoMajority unless a majority of the
+// remaining voters replies to the leader during the call.
 func (n *Node) RemoveServer(ctx context.Context, id uint64) error {
-	return n.changeMembers(ctx, removal(id), onlyWithMajority)
+	return n.changeMembers(ctx, memberChange{Change: removal(id)})
 }
 
 // ForceRemoveServer is RemoveServer without the check for a reachable majority. The cluster
 // then has no leader until enough of the remaining voters return.
 func (n *Node) ForceRemoveServer(ctx context.Context, id uint64) error {
-	return n.changeMembers(ctx, removal(id), unconditional)
+	return n.changeMembers(ctx, memberChange{Change: removal(id), isForced: true})
 }
 
 func removal(id uint64) *core.Change {
@@ -148,190 +192,16 @@ func removal(id uint64) *core.Change {
 
 // ReplaceServer puts a server in the place of another one: the cluster is never one
 // voter short. The new one receives the log first. If old is not a member, or m is already
-// a voter, the error is an ErrMembers and nothing has changed.
+// a voter, the error is an ErrMembers and nothing has changed. The conditions of AddServer and
+// RemoveServer apply.
 func (n *Node) ReplaceServer(ctx context.Context, old uint64, m Member) error {
 	change := changeTo(m)
 	change.Steps = append(change.Steps, removal(old).Steps...)
 	if err := n.checkReplacement(ctx, old, m, change); err != nil {
 		return err
 	}
-	if err := n.addLearner(ctx, Member{ID: m.ID, Address: m.Address, Learner: true}); err != nil {
+	if _, _, err := n.place(ctx, m); err != nil {
 		return err
 	}
-	return n.changeMembers(ctx, change, onlyCaughtUp|onlyWithMajority)
-}
-
-// conditions are what a change has to meet beyond the core's rules.
-type conditions int
-
-const (
-	unconditional    conditions = 0
-	onlyCaughtUp     conditions = 1 // new voters keep up with the log
-	onlyWithMajority conditions = 2 // a majority of the next voters is reachable
-)
-
-var errFixed = fmt.Errorf("%w: Config.Voters names them: found the cluster with Bootstrap", ErrMembers)
-
-// changePause is how long a change waits for what is in its way.
-const changePause = 20 * time.Millisecond
-
-// changeMembers proposes a change until the leader takes it, and waits for its end.
-func (n *Node) changeMembers(ctx context.Context, change *core.Change, only conditions) error {
-	for {
-		var call *pending.Call
-		err := n.locked(func(r *replica) (err error) {
-			call, err = r.startChange(change, only)
-			return err
-		})
-		if err == nil {
-			if _, err = n.wait(ctx, call); err == nil {
-				err = n.untilSettled(ctx, change)
-			}
-			return err
-		}
-		if !errors.Is(err, core.ErrBusy) {
-			return err
-		}
-		if ended := pause(ctx, changePause); ended != nil {
-			return fmt.Errorf("%w: %w", ended, err)
-		}
-	}
-}
-
-func (r *replica) startChange(change *core.Change, only conditions) (*pending.Call, error) {
-	if r.isFixed {
-		return nil, errFixed
-	}
-	if only&onlyWithMajority != 0 {
-		if err := r.checkMajority(change); err != nil {
-			return nil, err
-		}
-	}
-	if only&onlyCaughtUp != 0 { // since it became a learner, another call may have given it another address
-		latest := book{}
-		latest.add(change.Context)
-		for id, address := range latest {
-			if r.addresses.applied[id] != address {
-				return nil, fmt.Errorf("%w: server %d was given another address meanwhile", ErrMembers, id)
-			}
-		}
-	}
-	started, step, err := r.core.StartChange(r.now(), change, only&onlyCaughtUp != 0)
-	switch {
-	case err == nil:
-		call := r.proposals.calls.Add(started.Index, started.Term)
-		r.advanceNow(step, nil)
-		return call, nil
-	case err == core.ErrNotLeader:
-		return nil, r.notLeader()
-	case errors.Is(err, core.ErrMembers):
-		return nil, fmt.Errorf("%w: %w", ErrMembers, err)
-	case errors.Is(err, core.ErrBusy):
-		return nil, err
-	}
-	return nil, r.fail(err)
-}
-
-// untilSettled waits until no voters of before are needed any more (§6), and the others know
-// if this server is not one of them: it may be closed then.
-func (n *Node) untilSettled(ctx context.Context, change *core.Change) error {
-	for {
-		var m core.Membership
-		var leaves bool
-		err := n.locked(func(r *replica) (err error) {
-			m, err = r.core.Members()
-			r.refresh()
-			leaves = r.state.Role == core.Leader && !slices.Contains(m.Voters, r.state.ID)
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		if len(m.Outgoing) == 0 && !leaves {
-			return wereMembers(change, m.Removed)
-		}
-		if err := pause(ctx, changePause); err != nil {
-			return err
-		}
-	}
-}
-
-// wereMembers tells whether a change has removed a server that was not there.
-func wereMembers(change *core.Change, removed []uint64) error {
-	for _, step := range change.Steps {
-		if step.Standing == core.Removed && !slices.Contains(removed, step.ID) {
-			return fmt.Errorf("%w: there was no server %d to remove", ErrMembers, step.ID)
-		}
-	}
-	return nil
-}
-
-// pause waits, unless ctx ends.
-func pause(ctx context.Context, d time.Duration) error {
-	timer := time.NewTimer(d)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-		return nil
-	case <-ctx.Done():
-		return ctx.Err()
-	}
-}
-
-// applyChange puts a committed membership change into effect.
-func (r *replica) applyChange(entry *core.Entry) {
-	change, err := core.DecodeChange(entry.Data)
-	if err != nil {
-		r.fail(err)
-		return
-	}
-	step, err := r.core.ApplyChange(r.now(), true)
-	isCurrent := err == nil // otherwise the leader's snapshot has replaced the entry
-	if !isCurrent && err != core.ErrOutOfRange {
-		r.fail(err)
-		return
-	}
-	members, err := r.core.Members()
-	if err != nil {
-		r.fail(err)
-		return
-	}
-	r.addresses.apply(entry.Index, change.Context, &members)
-	r.updateMembers()
-	r.proposals.calls.Applied(entry.Index, entry.Term, nil, ErrSuperseded)
-	if isCurrent {
-		r.advanceNow(step, nil)
-	}
-}
-
-// TransferLeadership transfers leadership to another voter and waits until this server is no
-// longer the leader. It rejects commands in the meantime. If the target does not start its term
-// within an election timeout, the error is ErrNotTransferred and this server remains the leader.
-func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
-	var term uint64
-	err := n.locked(func(r *replica) error {
-		term = r.publicState().Term
-		step, err := r.core.Transfer(r.now(), to)
-		switch {
-		case err == nil:
-			r.advanceNow(step, nil)
-		case err == core.ErrNotLeader:
-			return r.notLeader()
-		case errors.Is(err, core.ErrMembers):
-			return fmt.Errorf("%w: %w", ErrMembers, err)
-		}
-		return err
-	})
-	if err != nil {
-		return err
-	}
-	isTransferred := false
-	err = n.awaitBriefly(ctx, func(r *replica) bool {
-		isTransferred = r.state.Role != core.Leader || r.state.Term != term
-		return isTransferred
-	})
-	if err == nil && !isTransferred {
-		return fmt.Errorf("%w: server %d did not take over", ErrNotTransferred, to)
-	}
-	return err
+	return n.changeMembers(ctx, memberChange{Change: change, precondition: hasAddress(m)})
 }

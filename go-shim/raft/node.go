@@ -25,11 +25,12 @@ type Node struct {
 	// sendMu is held during calls of the transport, so that Stop can wait for them. It is never
 	// acquired while mu is held.
 	sendMu sync.Mutex
+	routes routes
 }
 
 // New starts a server: a new one if storage is empty, otherwise the stored one. Validate
 // explains errors of the configuration. A storage that another server has used is an
-// ErrIdentity. Nothing of the node runs if there is an error.
+// ErrIdentity, and an empty one beside a snapshot file is an ErrCorrupt. Nothing of the node runs if there is an error.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)
@@ -42,10 +43,11 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err != nil {
 		return nil, fmt.Errorf("raft: loading from storage: %w", err)
 	}
+	stored.dropOldAddresses()
 	if err := errors.Join(config.checkMembers(&stored), config.checkForm(&stored.Snapshot)); err != nil {
 		return nil, err
 	}
-	files, err := config.files(fsm, transport)
+	files, err := config.files(fsm, transport, &stored)
 	if err != nil {
 		return nil, err
 	}
@@ -71,6 +73,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 
 func newNode(config *Config, fsm FSM, storage Storage, transport Transport, machine machine, files *files) *Node {
 	n := &Node{fsm: fsm, storage: storage, transport: transport, files: files}
+	n.routes = routes{addresses: book{}, onTrial: map[uint64]bool{}}
 	n.replica = newReplica(config, machine, files)
 	n.replica.timer.callback = n.onTimer
 	n.replica.spawn = n.spawn

@@ -31,7 +31,7 @@ func TestProposalsAreSettled(t *testing.T) {
 			n.with(func() { machine.install = &core.Apply{Snapshot: core.Snapshot{Index: 1, Term: 9}} })
 		}, ErrOvertaken},
 		{"newer term", func(n *Node, machine *fake, cancel func()) {
-			n.onReply(2, 1, []byte("term"), nil)
+			n.onResult(2, 1, core.AppendEntries, []byte("term"), nil)
 		}, ErrLeadershipLost},
 		{"context", func(n *Node, machine *fake, cancel func()) { cancel() }, context.Canceled},
 		{"stop", func(n *Node, machine *fake, cancel func()) { n.Stop() }, ErrClosed},

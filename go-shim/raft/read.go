@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"slices"
 	"time"
 )
 
@@ -11,11 +12,13 @@ const leaderlessRetry = 5 * time.Millisecond
 // reads are the waiting Read calls. One ReadIndex request is in flight at a time, and its reply
 // serves only the calls that began before it was sent.
 type reads struct {
-	next     *readGroup   // the calls that began after the request in flight; nil if there are none
-	inFlight *readGroup   // nil if no request is in flight
-	indexed  []*readGroup // these have their index and wait for the FSM
-	id       uint64       // of the request in flight
-	retry    alarm        // when to repeat that request
+	next     *readGroup    // the calls that began after the request in flight; nil if there are none
+	inFlight *readGroup    // nil if no request is in flight
+	indexed  []*readGroup  // these have their index and wait for the FSM
+	firstID  uint64        // of the first attempt of the request in flight
+	id       uint64        // of its latest attempt
+	retry    alarm         // when to repeat that request
+	pause    time.Duration // before the next attempt, if the transport reports a loss
 }
 
 // readGroup is the Read calls that share a ReadIndex request.
@@ -23,6 +26,7 @@ type readGroup struct {
 	index   uint64        // the FSM must have applied the log up to here
 	done    chan struct{} // closed when it has
 	waiting int           // calls that were not canceled
+	isCheck bool          // the health check made the group, and no call waits for it
 }
 
 // Read waits until the FSM of this server, which need not be the leader, has applied every
@@ -44,8 +48,10 @@ func (n *Node) Read(ctx context.Context) error {
 	case <-ctx.Done():
 	case <-n.replica.done:
 	}
-	return n.locked(func(*replica) error {
-		group.waiting--
+	return n.locked(func(r *replica) error {
+		if group.waiting--; group.waiting == 0 {
+			r.reads.indexed = slices.DeleteFunc(r.reads.indexed, func(g *readGroup) bool { return g == group })
+		}
 		return ctx.Err()
 	})
 }
@@ -58,17 +64,30 @@ func (r *replica) addRead() *readGroup {
 	}
 	group := rs.next
 	group.waiting++
-	if rs.inFlight == nil {
+	if rs.inFlight == nil || rs.inFlight.isCheck {
 		r.requestNextRead()
 		r.schedule()
 	}
 	return group
 }
 
+// startCheckRead requests a read index for the health check, unless a request is in flight.
+func (r *replica) startCheckRead() {
+	if rs := &r.reads; rs.inFlight == nil && r.mayCheckRead() {
+		rs.next = &readGroup{isCheck: true}
+		r.requestNextRead()
+	}
+}
+
+// mayCheckRead is false while requests would only queue behind a stalled write.
+func (r *replica) mayCheckRead() bool {
+	return r.state.HasLeader && r.savingFor() < r.electionTimeout/2
+}
+
 // requestNextRead replaces the request in flight by one for the next group, if there is one.
 func (r *replica) requestNextRead() {
 	rs := &r.reads
-	rs.inFlight, rs.next, rs.retry = rs.next, nil, 0
+	rs.inFlight, rs.next, rs.retry, rs.firstID = rs.next, nil, 0, rs.id+1
 	if rs.inFlight != nil {
 		r.requestReadIndex()
 	}
@@ -82,17 +101,26 @@ func (r *replica) requestReadIndex() {
 		r.fail(err)
 		return
 	}
-	r.reads.retry = alarmIn(now, r.electionTimeout)
+	r.reads.retry = alarmIn(now, r.electionTimeout/4)
 	r.writer.isUrgent = true
 	r.record(step)
 }
 
-// retryRead repeats a request that got no index, unless all its calls were canceled.
+// repeatReadSoon follows the loss of a request, or a change of the leader. The first repetition is
+// immediate, and further ones back off.
+func (r *replica) repeatReadSoon() {
+	if rs := &r.reads; rs.inFlight != nil {
+		rs.retry = min(rs.retry, alarmIn(milliseconds(r.timer.elapsed), rs.pause))
+		rs.pause = min(max(2*rs.pause, leaderlessRetry), r.electionTimeout/16)
+	}
+}
+
+// retryRead repeats a request that got no index, unless its result is no longer needed.
 func (r *replica) retryRead() {
-	if r.reads.inFlight.waiting == 0 {
-		r.requestNextRead()
-	} else {
+	if group := r.reads.inFlight; group.waiting > 0 || group.isCheck && r.mayCheckRead() {
 		r.requestReadIndex()
+	} else {
+		r.requestNextRead()
 	}
 }
 
@@ -104,17 +132,23 @@ func (r *replica) takeReadIndexes() {
 	}
 	rs := &r.reads
 	for _, result := range results {
-		switch {
-		case result.Read != rs.id || rs.inFlight == nil:
-		case result.HasIndex == 0:
-			rs.retry = alarmIn(milliseconds(r.timer.elapsed), leaderlessRetry)
-		default:
-			rs.inFlight.index = result.Index
-			rs.indexed = append(rs.indexed, rs.inFlight)
+		if result.HasIndex != 0 {
+			r.noteReadIndex(result.Index)
+		}
+		switch group := rs.inFlight; {
+		case group == nil || result.Read < rs.firstID || result.Read > rs.id:
+		case result.HasIndex != 0:
+			group.index, rs.pause = result.Index, 0
+			if group.waiting > 0 && group.index <= r.applier.applied {
+				close(group.done)
+			} else if group.waiting > 0 {
+				rs.indexed = append(rs.indexed, group)
+			}
 			r.requestNextRead()
+		case !group.isCheck:
+			rs.retry = alarmIn(milliseconds(r.timer.elapsed), leaderlessRetry)
 		}
 	}
-	rs.complete(r.applier.applied)
 }
 
 // complete releases the reads whose index is applied.

@@ -49,3 +49,35 @@ func TestNobodyAsksForReadsThatWereGivenUp(t *testing.T) {
 		}
 	})
 }
+
+// unapplied is a core that gives every read an index that is never applied.
+type unapplied struct {
+	leaderless
+	answered int
+}
+
+func (u *unapplied) Reads() ([]core.Read, error) {
+	if u.answered == u.asked {
+		return nil, nil
+	}
+	u.answered = u.asked
+	return []core.Read{{Read: uint64(u.asked), Index: 1, HasIndex: 1}}, nil
+}
+
+func TestAbandonedReadsAreForgotten(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		u, h := &unapplied{leaderless: leaderless{fake: &fake{T: t, deadline: 1 << 40}}}, &host{}
+		n := newNode(&Config{Profile: ProfileLab}, h, h, h, u, nil)
+		n.replica.reads.id = 0
+		n.run(nil)
+		for range 100 {
+			ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+			n.Read(ctx)
+			cancel()
+		}
+		n.Close()
+		if r := n.replica; u.answered != 100 || len(r.reads.indexed) != 0 {
+			t.Errorf("%d abandoned reads leave %d groups", u.answered, len(r.reads.indexed))
+		}
+	})
+}

@@ -40,7 +40,7 @@ func TestRecoverFromOneStorage(t *testing.T) {
 			c.agree("a new", 3, 4)
 			c.agree("a old", 1, 2)
 			c.members(4, fmt.Sprint([]raft.Member{member(3), member(4)}))
-			if state := c.Nodes[3].State(); state.Term != term || c.Nodes[3].Health() != nil {
+			if state := c.Nodes[3].State(); state.Term != term || !errors.Is(c.Nodes[3].Health(), raft.ErrForeignCluster) {
 				t.Errorf("the old servers disturbed the new cluster: %+v, %v", state, c.Nodes[3].Health())
 			}
 		})

@@ -33,6 +33,8 @@ type machine interface {
 	Reads() ([]core.Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *core.Snapshot) (core.Step, error)
 	Identity() (core.Identity, error)
+	Probe(to uint64) ([]byte, error)
+	CheckProbe(to uint64, reply []byte) (core.Probed, error)
 	Free()
 }
 
@@ -61,6 +63,8 @@ type replica struct {
 	snapshots snapshotState
 	addresses addressState
 	events    events
+	health    healthState
+	links     links
 }
 
 // lifetime tracks whether a node runs and which goroutines still use its core.
@@ -114,6 +118,9 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 	}
 	r.addresses.propose(1, stored.Entries)
 	r.updateMembers()
+	if r.isService {
+		r.health.check = alarmIn(0, r.electionTimeout)
+	}
 	if r.updateIdentity(); r.err == nil {
 		r.advance(r.core.Tick(r.now()))
 	}
@@ -168,6 +175,7 @@ func (r *replica) refresh() {
 	if isChanged {
 		r.failOrphanedProposals()
 		r.updateLeader()
+		r.noteLeader()
 		r.notify()
 	}
 }

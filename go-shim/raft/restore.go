@@ -23,7 +23,7 @@ const restoreBytesMax = 3<<29 - 1<<20
 // SnapshotDir the memory use is constant. Without one the state is read into memory.
 //
 // The storage changes in one Save, after the whole backup is verified. After an ErrStorage or a crash,
-// empty both and call Restore again. Every other error, such as ErrBadBackup, leaves them empty.
+// keep the backup, empty both and call Restore again. Every other error, such as ErrBadBackup, leaves them empty.
 func Restore(config Config, storage Storage, address string, backup io.Reader) (BackupInfo, error) {
 	if len(config.Voters) > 0 || config.Profile != ProfileService {
 		return BackupInfo{}, fmt.Errorf("%w: Restore sets the members, so it needs ProfileService and empty Config.Voters", ErrConfig)
@@ -91,7 +91,7 @@ func restoreBytes(state *BackupReader) ([]byte, error) {
 
 // restoreFile makes the state a durable snapshot file. It returns the encoded reference and the path.
 func restoreFile(state *BackupReader, dir string) (encoded []byte, path string, err error) {
-	if err := os.MkdirAll(dir, 0o700); err != nil {
+	if err := makeDir(dir); err != nil {
 		return nil, "", fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
 	entries, err := os.ReadDir(dir)
@@ -115,19 +115,9 @@ func restoreFile(state *BackupReader, dir string) (encoded []byte, path string, 
 	ref := &reference{size: uint64(state.Info.StateBytes), digest: state.digest.Sum(nil)}
 	ref.name = fmt.Sprintf(snapshotName, state.Info.Index, ref.digest[:8])
 	path = filepath.Join(dir, ref.name)
-	if err := errors.Join(file.Sync(), os.Rename(file.Name(), path), syncRestored(dir), syncRestored(filepath.Join(dir, ".."))); err != nil {
+	if err := errors.Join(file.Sync(), os.Rename(file.Name(), path), syncDir(dir)); err != nil {
 		os.Remove(path)
 		return nil, "", fmt.Errorf("raft: restoring the snapshot file: %w", err)
 	}
 	return ref.encode(), path, nil
-}
-
-// syncRestored makes the entries of a directory durable.
-func syncRestored(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return dir.Sync()
 }

@@ -36,8 +36,8 @@ func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error)
 	return snapshot.file.Name(), snapshot.close()
 }
 
-// remedy is the advice for a server whose snapshot is lost.
-const remedy = "take the server out and add a new one, or restore the file"
+// remedy is the advice for a server that has lost a part of its files.
+const remedy = "keep this server's files, which may be the last copy: if the other servers serve without it, move them aside and start it empty"
 
 // openChecked opens the snapshot file that an encoded reference names.
 func openChecked(dir string, encoded []byte) (*checked, error) {
@@ -47,7 +47,7 @@ func openChecked(dir string, encoded []byte) (*checked, error) {
 	}
 	file, err := os.Open(filepath.Join(dir, ref.name))
 	if err != nil {
-		return nil, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: %s", ErrCorrupt, err, remedy)
+		return nil, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: restore the file; %s", ErrCorrupt, err, remedy)
 	}
 	return &checked{file: file, digest: sha256.New(), ref: ref}, nil
 }

@@ -8,7 +8,6 @@ import (
 	"io"
 	"log/slog"
 	"os"
-	"path/filepath"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -68,12 +67,12 @@ func (n *Node) fetch(request []byte, address string) error {
 	if err != nil {
 		return err
 	}
-	return n.fetchFile(info.From, ref)
+	return n.fetchFile(info.From, info.Index, ref)
 }
 
-// fetchFile downloads a snapshot file, unless it exists.
-func (n *Node) fetchFile(from uint64, ref *reference) error {
-	if _, err := os.Stat(filepath.Join(n.files.folder, ref.name)); err == nil {
+// fetchFile downloads a snapshot file, unless an intact copy exists.
+func (n *Node) fetchFile(from, index uint64, ref *reference) error {
+	if n.verifyFile(index, ref.name) == nil {
 		return nil
 	}
 	to, err := n.files.create(ref.name + partial)
@@ -112,11 +111,14 @@ func (n *Node) download(ctx context.Context, from uint64, ref *reference, to *wr
 	return errors.Join(err, to.Flush())
 }
 
-// delayAfterFailedFetch logs why a snapshot did not arrive, and waits for an election timeout.
-// The leader announces the snapshot again as soon as it learns of the failure.
+// delayAfterFailedFetch logs why a snapshot did not arrive, once, and waits for an election
+// timeout. The leader announces the snapshot again as soon as it learns of the failure.
 func (n *Node) delayAfterFailedFetch(err error) {
 	_ = n.locked(func(r *replica) error { // a stopped node has nothing to report
-		r.logLater(slog.LevelWarn, "raft: no snapshot from the leader", "error", err)
+		if r.snapshots.fetchFailure == nil {
+			r.logLater(slog.LevelWarn, "raft: no snapshot from the leader", "error", err)
+		}
+		r.snapshots.fetchFailure = err
 		return nil
 	})
 	timer := time.NewTimer(n.replica.electionTimeout)

@@ -21,15 +21,18 @@ const snapshotPause = 10 * time.Second
 
 // snapshotState tracks a node's snapshots. All fields but stored are for snapshot files only.
 type snapshotState struct {
-	files      *files // nil unless snapshots are files
-	stored     uint64 // index of the latest snapshot in storage
-	taken      uint64 // index of the latest snapshot file that this node wrote
-	requested  uint64 // TakeSnapshot waits for a snapshot that includes this index
-	announced  uint64 // index of the latest snapshot that this node had to fetch
-	needsCheck bool   // a snapshot may have become due
-	isWriting  bool   // a snapshot file is being written
-	failure    error  // why the latest snapshot failed; nil after a success
-	retry      alarm  // the end of the pause after a failure
+	files        *files // nil unless snapshots are files
+	stored       uint64 // index of the latest snapshot in storage
+	taken        uint64 // index of the latest snapshot file that this node wrote
+	requested    uint64 // TakeSnapshot waits for a snapshot that includes this index
+	announced    uint64 // index of the latest snapshot that this node had to fetch
+	needsCheck   bool   // a snapshot may have become due
+	isWriting    bool   // a snapshot file is being written
+	isVerifying  bool   // the stored snapshot's file is being checked
+	isCorrupt    bool   // that file is corrupt or missing
+	failure      error  // why the latest snapshot failed; nil after a success
+	fetchFailure error  // why the latest download failed, if no snapshot was stored since
+	retry        alarm  // the end of the pause after a failure
 }
 
 // isBusy reports whether a snapshot is in progress. That lasts until storage has it: until then
@@ -94,14 +97,16 @@ func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
 	n.mu.Unlock()
 	err = n.await(ctx, func(r *replica) (bool, error) {
 		switch s := &r.snapshots; {
-		case s.stored >= target:
+		case s.isCorrupt && r.state.Role != core.Leader && r.state.LastIndex <= s.stored:
+			return false, s.failure
+		case s.stored >= target && !s.isCorrupt:
 			index = s.stored
 			return true, nil
 		case s.isBusy():
 		case s.failure != nil && r.counters.SnapshotFailures > failures:
 			return false, s.failure
 		default:
-			s.requested = max(s.requested, target)
+			s.requested = max(s.requested, target, s.stored+1)
 			r.checkSnapshotSoon()
 		}
 		return false, nil
@@ -198,7 +203,7 @@ func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {
 // the ones that the applier may still open or that an active follower is fetching.
 func (r *replica) snapshotStored(index uint64) {
 	s := &r.snapshots
-	s.stored, s.failure = index, nil
+	s.stored, s.failure, s.fetchFailure, s.isCorrupt = index, nil, nil, false
 	if s.files == nil {
 		return
 	}

@@ -112,12 +112,7 @@ func (w *writer) finish(name string) error {
 	if err := os.Rename(w.file.Name(), filepath.Join(path, name)); err != nil {
 		return err
 	}
-	folder, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer folder.Close()
-	return folder.Sync()
+	return syncDir(path)
 }
 
 // OpenSnapshot opens a snapshot of this server for another one, from offset on. It is for
@@ -126,6 +121,7 @@ func (n *Node) OpenSnapshot(name string, offset int64) (io.ReadCloser, error) {
 	if n.files == nil || filepath.Base(name) != name || strings.HasSuffix(name, partial) {
 		return nil, fs404(name)
 	}
+	n.verifySnapshotSoon(name)
 	file, err := os.Open(filepath.Join(n.files.folder, name))
 	if err != nil {
 		return nil, err

@@ -104,11 +104,15 @@ func (n *Node) send(messages []core.Message, sender string) {
 		if m.IsReply || n.isStopped() {
 			continue
 		}
-		to, id, request := m.To, m.Ticket, clone(m.Data)
-		if m.Kind == core.InstallSnapshot && n.files != nil {
+		to, id, kind, request := m.To, m.Ticket, m.Kind, clone(m.Data)
+		if n.routes.onTrial[to] {
+			n.onResult(to, id, kind, nil, errOnTrial)
+			continue
+		}
+		if kind == core.InstallSnapshot && n.files != nil {
 			request = introduce(sender, request)
 		}
-		n.transport.Send(to, request, func(reply []byte, err error) { n.onReply(to, id, reply, err) })
+		n.transport.Send(to, request, func(reply []byte, err error) { n.onResult(to, id, kind, reply, err) })
 	}
 }
 
@@ -166,8 +170,8 @@ func (r *replica) takeBatch() *batch {
 	return b
 }
 
-// changeFor returns what storage must save for work, or nil. A server that sends requests and
-// has saved nothing for a while saves its term and vote again. If a leader's disk hangs, this
+// changeFor returns what storage must save for work, or nil. A leader or candidate that sends
+// requests and has saved nothing for a while saves its term and vote again. If a leader's disk hangs, this
 // stops its heartbeats, and another server is elected.
 func (r *replica) changeFor(work *core.Work) *Change {
 	w := &r.writer
@@ -176,7 +180,7 @@ func (r *replica) changeFor(work *core.Work) *Change {
 	case work.Persist != nil:
 		change.set(work.Persist)
 		r.addresses.propose(change.EntriesFrom, change.Entries)
-	case r.probesStorage && r.timer.elapsed-w.lastSave >= r.electionTimeout/2 &&
+	case r.probesStorage && r.state.Role != core.Follower && r.timer.elapsed-w.lastSave >= r.electionTimeout/2 &&
 		(slices.ContainsFunc(work.Early, isRequest) || slices.ContainsFunc(work.Messages, isRequest)):
 		change.Snapshot, change.EntriesFrom, change.Entries = StoredSnapshot{}, 0, change.Entries[:0]
 	default:

@@ -1,0 +1,141 @@
+package raft
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// links has the outcome of the requests to each server that this one needs in its present role.
+// The health check adds and removes them, in order of ID.
+type links []link
+
+type link struct {
+	id         uint64
+	hasReplied bool          // since the latest check
+	repliedAt  time.Duration // the latest check that found a reply, or that began to expect one
+	failure    error         // why a request failed, if none has succeeded since
+	isSilent   bool          // reported as unreachable
+}
+
+var errNoReply = errors.New("no reply")
+
+func (ls links) find(id uint64) *link {
+	for i := range ls {
+		if ls[i].id == id {
+			return &ls[i]
+		}
+	}
+	return nil
+}
+
+// cause returns why requests to a server fail, in parentheses, or "".
+func (ls links) cause(id uint64) string {
+	if l := ls.find(id); l != nil && l.failure != nil {
+		return fmt.Sprintf(" (%v)", l.failure)
+	}
+	return ""
+}
+
+// onResult takes the transport's result for the request with this ID.
+func (n *Node) onResult(to, id uint64, kind core.MessageKind, reply []byte, err error) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r := n.replica
+	if r.err != nil {
+		return
+	}
+	now := r.now()
+	var step core.Step
+	isReceived := false
+	if err == nil {
+		step, err = r.core.Receive(now, 0, reply)
+		isReceived = err == nil || fatal(err)
+	}
+	if l := r.links.find(to); l != nil {
+		l.hasReplied, l.failure = l.hasReplied || isReceived, err
+	}
+	if !isReceived {
+		r.counters.Undelivered++
+		if kind == core.ReadIndex {
+			r.repeatReadSoon()
+		}
+		step, err = r.core.Undelivered(now, to, id)
+	}
+	r.advance(step, err)
+}
+
+// neededServers returns the other servers to which this one sends requests regularly.
+func (r *replica) neededServers() []uint64 {
+	if s := &r.state; s.Role == core.Follower {
+		if s.HasLeader {
+			return []uint64{s.Leader}
+		}
+		return nil
+	}
+	members, err := r.core.Members()
+	if err != nil {
+		return nil // the next input reports the failure
+	}
+	needed := slices.Concat(members.Voters, members.Outgoing)
+	if r.state.Role == core.Leader {
+		needed = append(needed, members.Learners...)
+	}
+	slices.Sort(needed)
+	return slices.DeleteFunc(slices.Compact(needed), func(id uint64) bool { return id == r.state.ID })
+}
+
+// checkLinks logs each server that stops replying, once, and when it replies again.
+func (r *replica) checkLinks() {
+	now := r.timer.elapsed
+	isBlocked := r.savingFor() > r.electionTimeout/2 // no request leaves
+	var checked links
+	for _, id := range r.neededServers() {
+		l := link{id: id, repliedAt: now}
+		if known := r.links.find(id); known != nil {
+			l = *known
+		}
+		switch {
+		case l.hasReplied && l.isSilent:
+			r.logLater(slog.LevelInfo, "raft: a server replies again", "server", id)
+			fallthrough
+		case l.hasReplied:
+			l.hasReplied, l.isSilent, l.repliedAt = false, false, now
+		case isBlocked:
+			l.repliedAt = now
+		case !l.isSilent && milliseconds(now)-milliseconds(l.repliedAt) >= milliseconds(2*r.electionTimeout):
+			l.isSilent = true
+			r.logLater(slog.LevelWarn, "raft: a server is unreachable", "server", id, "address", r.addresses.current(id), "cause", cmp.Or(l.failure, errNoReply))
+		}
+		checked = append(checked, l)
+	}
+	r.links = checked
+}
+
+// describe names a server, with its address if it has one.
+func (r *replica) describe(id uint64) string {
+	if address := r.addresses.current(id); address != "" {
+		return fmt.Sprintf("server %d at %s", id, address)
+	}
+	return fmt.Sprint("server ", id)
+}
+
+// describeSilent returns a clause that names the unreachable servers and the causes, or "".
+func (r *replica) describeSilent() string {
+	var silent []string
+	for _, l := range r.links {
+		if l.isSilent && !l.hasReplied {
+			silent = append(silent, r.describe(l.id)+r.links.cause(l.id))
+		}
+	}
+	if len(silent) == 0 {
+		return ""
+	}
+	return ": no reply from " + strings.Join(silent, ", ")
+}

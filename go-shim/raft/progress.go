@@ -1,0 +1,155 @@
+package raft
+
+import (
+	"fmt"
+	"log/slog"
+	"slices"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// A server can serve if three things happen: the leader confirms its reads, the entries in its log
+// are committed, and it applies them. The node watches for each, whatever may prevent it. An idle
+// follower requests a read index once per election timeout to have the evidence.
+
+// evidenceTimeouts is the number of election timeouts after which a missing step is a fault.
+const evidenceTimeouts = 3
+
+// healthState is the evidence of serving. Its times are durations since the node started.
+type healthState struct {
+	check        alarm
+	hasLeader    bool
+	leaderLostAt time.Duration
+	graceAt      time.Duration // when a new leader last got time to give evidence
+
+	confirmedAt time.Duration // when a read index last arrived, or this server last led
+	committedAt time.Duration // when the commit index was last seen to advance or to end the log
+	commit      uint64        // the commit index then
+	targets     []applyTarget // oldest first
+
+	previous, logged []string // the faults' advice: at the latest check, and logged since the server last served
+}
+
+// applyTarget is an index that was committed at a time.
+type applyTarget struct {
+	index uint64
+	at    time.Duration
+}
+
+// noteLeader follows each change of the term, the role or the leader.
+func (r *replica) noteLeader() {
+	h, now := &r.health, time.Since(r.timer.started)
+	if h.hasLeader && !r.state.HasLeader {
+		h.leaderLostAt = now
+	} else if !h.hasLeader && r.state.HasLeader {
+		// After an outage, the new leader has an election timeout to give evidence, unless an
+		// earlier one had that chance in vain.
+		graceAt, oldest := h.graceAt, now-(evidenceTimeouts-1)*r.electionTimeout
+		for _, at := range []*time.Duration{&h.confirmedAt, &h.committedAt} {
+			if graceAt <= *at && *at < oldest {
+				*at, h.graceAt = oldest, now
+			}
+		}
+	}
+	if h.hasLeader = r.state.HasLeader; !h.hasLeader || !r.isService {
+		return
+	}
+	r.sampleCommits(now)
+	r.reads.pause = 0
+	r.repeatReadSoon()
+	if now-h.confirmedAt > r.electionTimeout {
+		h.check = alarmIn(milliseconds(now), 0)
+	}
+	r.arm()
+}
+
+// noteReadIndex records that the leader has confirmed a read at index.
+func (r *replica) noteReadIndex(index uint64) {
+	h, now := &r.health, r.timer.elapsed
+	h.confirmedAt = now
+	if last := len(h.targets) - 1; index > r.applier.applied && (last < 0 || now-h.targets[last].at >= r.electionTimeout/2) {
+		h.targets = append(h.targets, applyTarget{index, now})
+	}
+}
+
+// sampleCommits updates the evidence that comes from the core's state.
+func (r *replica) sampleCommits(now time.Duration) {
+	h, s := &r.health, &r.state
+	if s.CommitIndex != h.commit || s.CommitIndex == s.LastIndex {
+		h.commit, h.committedAt = s.CommitIndex, now
+	}
+	if s.Role == core.Leader { // it steps down when a majority stops replying
+		h.confirmedAt, h.targets = now, nil
+	}
+	h.targets = slices.DeleteFunc(h.targets, func(t applyTarget) bool { return t.index <= r.applier.applied })
+	for len(h.targets) > 1 && r.isOverdue(h.targets[1], now) {
+		h.targets = h.targets[1:]
+	}
+}
+
+func (r *replica) isOverdue(t applyTarget, now time.Duration) bool {
+	return now-t.at > 2*r.electionTimeout
+}
+
+// progressError returns the step of serving that has not happened for too long, or nil. A leader
+// is known.
+func (r *replica) progressError(now time.Duration) error {
+	h, s, limit := &r.health, &r.state, evidenceTimeouts*r.electionTimeout
+	switch {
+	case now-h.confirmedAt > limit:
+		return fmt.Errorf("%w: %s has confirmed no read for %v%s: check its address, and the network from this server to it",
+			ErrLeaderUnreachable, r.describe(s.Leader), rounded(now-h.confirmedAt), r.links.cause(s.Leader))
+	case len(h.targets) > 0 && r.isOverdue(h.targets[0], now):
+		return fmt.Errorf("%w: it has applied index %d, and index %d was committed over %v ago: wait; if the distance grows, check this server's load and its link from the leader",
+			ErrBehind, r.applier.applied, h.targets[0].index, rounded(now-h.targets[0].at))
+	case now-h.committedAt > limit:
+		return fmt.Errorf("%w: index %d has waited for %v%s: check the voters' disks, and that the network from server %d carries long messages",
+			ErrNotCommitting, s.CommitIndex+1, rounded(now-h.committedAt), r.describeSilent(), s.Leader)
+	}
+	return nil
+}
+
+// checkHealth runs once per election timeout. It renews the evidence and logs what has changed.
+func (r *replica) checkHealth() {
+	h := &r.health
+	h.check = alarmIn(milliseconds(r.timer.elapsed), r.electionTimeout)
+	if r.identity.Conflicts != "" && r.state.Role == core.Leader { // they expire by the core's clock, and a sole leader gets no ticks
+		r.advance(r.core.Tick(r.now()))
+	}
+	if r.refresh(); r.err != nil {
+		return
+	}
+	r.checkLinks()
+	r.extendLogForSnapshot()
+	faults := r.faults()
+	if r.err != nil {
+		return
+	}
+	r.logFaults(faults)
+	if r.timer.elapsed-h.confirmedAt >= r.electionTimeout/2 {
+		r.startCheckRead()
+	}
+}
+
+// logFaults logs each fault that two checks in a row have found, once until the server serves
+// again. Faults are told apart by the advice that ends their text, because the details keep changing.
+func (r *replica) logFaults(faults []error) {
+	h := &r.health
+	if len(faults) == 0 && len(h.logged) > 0 {
+		h.logged = nil
+		r.logLater(slog.LevelInfo, "raft: this server serves again")
+	}
+	var found []string
+	for _, fault := range faults {
+		text := fault.Error()
+		advice := text[strings.LastIndex(text, ": ")+2:]
+		found = append(found, advice)
+		if fault != ErrNoLeader && slices.Contains(h.previous, advice) && !slices.Contains(h.logged, advice) {
+			h.logged = append(h.logged, advice)
+			r.logLater(slog.LevelWarn, "raft: this server cannot serve", "reason", fault)
+		}
+	}
+	h.previous = found
+}

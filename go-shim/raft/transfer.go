@@ -1,0 +1,63 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// TransferLeadership transfers leadership to another voter and waits until this server is no
+// longer the leader. It rejects commands in the meantime. If the target does not start its term
+// within an election timeout, the error is ErrNotTransferred and this server remains the leader.
+func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
+	if err := n.awaitTarget(ctx, to); err != nil {
+		return err
+	}
+	var term uint64
+	err := n.locked(func(r *replica) error {
+		term = r.publicState().Term
+		step, err := r.core.Transfer(r.now(), to)
+		switch {
+		case err == nil:
+			r.advanceNow(step, nil)
+		case err == core.ErrNotLeader:
+			return r.notLeader()
+		case errors.Is(err, core.ErrMembers):
+			return fmt.Errorf("%w: %w", ErrMembers, err)
+		}
+		return err
+	})
+	if err != nil {
+		return err
+	}
+	isTransferred := false
+	err = n.awaitBriefly(ctx, func(r *replica) bool {
+		isTransferred = r.state.Role != core.Leader || r.state.Term != term
+		return isTransferred
+	})
+	if err == nil && !isTransferred {
+		return fmt.Errorf("%w: server %d did not take over", ErrNotTransferred, to)
+	}
+	return err
+}
+
+// awaitTarget rejects a voter that cannot win an election, before the transfer blocks commands or
+// deposes this leader.
+func (n *Node) awaitTarget(ctx context.Context, to uint64) error {
+	isReady := false
+	err := n.awaitBriefly(ctx, func(r *replica) bool {
+		peers, _ := r.core.Peers()
+		target, _ := r.member(to)
+		isReady = target.Learner || !slices.ContainsFunc(peers, func(p core.Peer) bool { // the core rejects a non-voter
+			return p.ID == to && (!p.Active || slices.Contains(r.identity.Untrusted, to))
+		})
+		return isReady
+	})
+	if err == nil && !isReady {
+		return fmt.Errorf("%w: server %d does not reply, or waits for admission", ErrNotTransferred, to)
+	}
+	return err
+}
