@@ -1,0 +1,11 @@
+module pontoon.dev/go-shim/operatorsearch
+
+go 1.25.0
+
+require (
+	// Generates the plans and shrinks the ones that fail.
+	pgregory.net/rapid v1.3.0
+	pontoon.dev/go-shim v0.0.0
+)
+
+replace pontoon.dev/go-shim => ../

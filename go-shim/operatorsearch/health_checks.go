@@ -1,0 +1,134 @@
+package operatorsearch
+
+import (
+	"context"
+	"errors"
+	"regexp"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// advises matches the verbs with which a message tells the operator what to do.
+var advises = regexp.MustCompile(`(?i)[:;,.] (then |or |and |so )?(start|restart|stop|close|check|wait|recover|call|add|remove|correct|give|run|keep|replace|allow|use|see)\b`)
+
+// checkHealth compares each server's Health with whether it can read. It gives Health a few election
+// timeouts to become true.
+func (w *world) checkHealth() {
+	var reads sync.WaitGroup
+	for _, s := range w.running() {
+		w.count("check 5: a server's health")
+		reads.Go(func() { w.checkRead(s) })
+	}
+	reads.Wait()
+	for _, s := range w.running() {
+		if health := w.library.health(s.node); health != nil {
+			w.checkAdvice(s, health.Error())
+		}
+		for _, text := range s.warningsSince(time.Time{}) {
+			w.checkAdvice(s, text)
+		}
+	}
+}
+
+// checkRead reads at a server until that succeeds or Health reports a fault.
+func (w *world) checkRead(s *server) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	read := make(chan error, 1)
+	deadline := time.Now().Add(2 * aFewTimeouts)
+	for isReading := false; canServe(w.library.health(s.node)); isReading = true {
+		if !isReading {
+			go func() { read <- s.node.Read(ctx) }()
+		} else if time.Now().After(deadline) {
+			w.violate(trueHealth, "a healthy server cannot read", "%v", s.host)
+			return
+		}
+		select {
+		case <-read: // it fails only if the node has stopped
+			s.lastHealthy = time.Now()
+			return
+		case <-time.After(electionTimeout):
+		}
+	}
+	cancel()
+	w.checkComplaint(s)
+}
+
+// checkComplaint checks that a server that stays unhealthy says what to do, and logs that once.
+func (w *world) checkComplaint(s *server) {
+	began := time.Now()
+	for {
+		health := w.library.health(s.node)
+		if canServe(health) || s.node.Err() != nil {
+			return
+		}
+		isLogged, isAdvised := len(s.warningsSince(s.lastHealthy)) > 0, advises.MatchString(health.Error())
+		if isLogged && isAdvised {
+			break
+		}
+		if time.Since(began) > aFewTimeouts {
+			if !isLogged {
+				w.violate(trueHealth, "an unhealthy server logs no warning", "%v: %v", s.host, health)
+			}
+			if !isAdvised {
+				w.violate(trueHealth, "Health does not say what to do", "%v: %v", s.host, health)
+			}
+			break
+		}
+		time.Sleep(heartbeat)
+	}
+	repeats := map[string]int{}
+	for _, text := range s.warningsSince(w.lastStep) {
+		if repeats[text]++; repeats[text] > 2 && w.isCalm() {
+			w.violate(trueHealth, "a warning is repeated", "%v: %s", s.host, text)
+		}
+	}
+}
+
+// checkDeadEnds checks the two states in which every server runs and the operator still has to act.
+func (w *world) checkDeadEnds() {
+	eventually := func(limit time.Duration, condition func() bool) bool {
+		for began := time.Now(); !condition(); time.Sleep(heartbeat) {
+			if time.Since(began) > limit {
+				return false
+			}
+		}
+		return true
+	}
+	for _, c := range w.clusters {
+		if c.isServing || len(c.members) == 0 || len(c.unsettled) > 0 || c.mayBeForked {
+			continue
+		}
+		isExplained := func() bool {
+			return !w.allRun(c) || slices.ContainsFunc(w.running(), func(s *server) bool {
+				health := w.library.health(s.node)
+				return canServe(health) && s.dir.cluster != nil && w.identify(s) == c || health != nil && strings.Contains(strings.ToLower(health.Error()), "recover")
+			})
+		}
+		hasData := slices.ContainsFunc(w.running(), func(s *server) bool { return s.dir.cluster == c && slices.Contains(voters(c.members), s.id) })
+		if hasData && !eventually(patience, isExplained) {
+			w.violate(trueHealth, "all members run, none leads, and none points to recovery", "%s", w.describeServers())
+		}
+	}
+	for _, s := range w.running() {
+		isClaimed := func(other *server) bool {
+			return other.id != s.id && other.dir.cluster != nil && s.dir.cluster != nil && other.dir.cluster != s.dir.cluster && other.node.State().Role == raft.Leader &&
+				slices.ContainsFunc(other.members(), func(m raft.Member) bool { return m.ID == s.id && m.Address == s.host.address() })
+		}
+		if w.isCalm() && !eventually(2*aFewTimeouts, func() bool { return !slices.ContainsFunc(w.running(), isClaimed) || w.library.health(s.node) != nil }) {
+			w.violate(trueHealth, "Health is silent about another cluster", "%v", s.host)
+		}
+	}
+}
+
+// canServe reports whether a result of Health has only warnings.
+func canServe(health error) bool {
+	if joined, ok := health.(interface{ Unwrap() []error }); ok && strings.Contains(health.Error(), "\n") {
+		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !canServe(err) })
+	}
+	return health == nil || errors.Is(health, raft.ErrForeignCluster) || errors.Is(health, raft.ErrSnapshotFailed)
+}

@@ -1,0 +1,122 @@
+package operatorsearch
+
+import (
+	"errors"
+	"fmt"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+)
+
+// alarmed takes the truncation of an uncommitted command for a contradiction.
+type alarmed struct{ raft.Storage }
+
+func (s alarmed) Save(change *raft.Change) error {
+	stored, _ := s.Storage.Load()
+	for _, old := range stored.Entries {
+		for _, entry := range change.Entries {
+			if entry.Index == old.Index && entry.Term != old.Term && writePattern.Match(old.Data) {
+				return fmt.Errorf("%w: their histories differ", raft.ErrInvariant)
+			}
+		}
+	}
+	return s.Storage.Save(change)
+}
+
+// plantedFaults has one faulty library for each property.
+var plantedFaults = []struct {
+	name  string
+	want  violation
+	plant func(l *library)
+}{
+	{"removal without a check", violation{noWorse, "a request ends the service"}, func(l *library) {
+		l.remove = (*raft.Node).ForceRemoveServer
+	}},
+	{"recovery that rejects an unfinished change", violation{notStranded, "Recover rejects a directory"}, func(l *library) {
+		l.recoverAt = func(config raft.Config, s raft.Storage, address string) error {
+			stored, _ := s.Load()
+			for _, entry := range stored.Entries {
+				if stored.CommitIndex > 0 && entry.Index > stored.CommitIndex && strings.Contains(string(entry.Data), "host-") {
+					return raft.ErrMembers
+				}
+			}
+			return raft.RecoverAt(config, s, address)
+		}
+	}},
+	{"corrupt log that is replaced by an empty one", violation{lastCopy, "a server starts without some of its files"}, func(l *library) {
+		l.open = func(path string) (*storage.Disk, error) {
+			disk, err := storage.Open(path)
+			if errors.Is(err, storage.ErrDamaged) {
+				must(os.RemoveAll(path))
+				return storage.Open(path)
+			}
+			return disk, err
+		}
+	}},
+	{"alarm at every truncation", violation{noFalseAlarm, "ErrInvariant without a rollback"}, func(l *library) {
+		l.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
+			return raft.New(config, fsm, alarmed{s}, transport)
+		}
+	}},
+	{"health that stays good", violation{trueHealth, "a healthy server cannot read"}, func(l *library) {
+		var wasHealthy sync.Map
+		l.health = func(node *raft.Node) error {
+			if _, ok := wasHealthy.Load(node); ok {
+				return nil
+			}
+			err := node.Health()
+			if err == nil {
+				wasHealthy.Store(node, true)
+			}
+			return err
+		}
+	}},
+	{"recovery that keeps the address", violation{separateCopy, "a copy names a server of the original"}, func(l *library) {
+		l.recoverAt = func(config raft.Config, s raft.Storage, _ string) error { return raft.Recover(config, s) }
+	}},
+}
+
+func TestSearchFindsPlantedFaults(t *testing.T) {
+	for _, fault := range plantedFaults {
+		t.Run(fault.name, func(t *testing.T) {
+			faulty := pontoon
+			fault.plant(&faulty)
+			for seed := 1; seed <= 2000; seed++ {
+				p := plans.Example(seed)
+				if fault.want.property == lastCopy && (p.storage != onDisk || !strings.Contains(p.String(), "delete-files")) {
+					continue // it deletes no file of a log
+				}
+				if slices.Contains(execute(t, p, faulty).violations, fault.want) {
+					t.Log("found by seed", seed)
+					return
+				}
+			}
+			t.Errorf("no violation of %v", fault.want)
+		})
+	}
+}
+
+func TestFailingPlanShrinksToOneStep(t *testing.T) {
+	fault, faulty := plantedFaults[separateCopy-1], pontoon
+	fault.plant(&faulty)
+	for seed := 1; seed <= 2000; seed++ {
+		if p := plans.Example(seed); len(p.steps) >= 5 {
+			if o := execute(t, p, faulty); slices.Contains(o.violations, fault.want) {
+				text := shrink(t, seed, faulty, fault.want, o, 200*time.Millisecond)
+				_, line, _ := strings.Cut(text, "-plan '")
+				shrunk, err := parsePlan(strings.TrimSuffix(line, "'"))
+				if err != nil || len(shrunk.steps) != 1 || !slices.Contains(execute(t, shrunk, faulty).violations, fault.want) {
+					t.Errorf("%v: %v shrinks to:\n%s", err, p, text)
+				}
+				return
+			}
+		}
+	}
+	t.Errorf("no violation of %v", fault.want)
+}

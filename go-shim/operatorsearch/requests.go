@@ -1,0 +1,186 @@
+package operatorsearch
+
+import (
+	"context"
+	"fmt"
+	"slices"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+)
+
+// requestTimeout is how long the operator waits for a reply.
+const requestTimeout = 5 * electionTimeout
+
+// request is a call of the operator at a leader.
+type request struct {
+	text      string
+	member    raft.Member // the ID and address that it names, if any
+	leaves    uint64      // the server that it removes or takes leadership from
+	reached   []placement // the servers that ran when it was made
+	isForced  bool
+	isRoutine bool // its arguments are right, so it must succeed in a cluster without a fault
+	call      func(ctx context.Context, node *raft.Node) error
+	err       error
+}
+
+// send makes a request in the background, so that the next step can interrupt it.
+func (w *world) send(r request) {
+	leader := w.leader()
+	if leader == nil {
+		return
+	}
+	for _, s := range w.running() {
+		if w.identify(s) == w.identify(leader) || s.id == r.member.ID {
+			r.reached = append(r.reached, placement{s.host.number, s.dir})
+		}
+	}
+	if c := w.identify(leader); c != nil {
+		r.isRoutine = r.isRoutine && w.isFaultless(c)
+		c.noteRequest(&r, leader)
+	}
+	w.note("at %v: %s", leader.host, r.text)
+	w.requests.Go(func() {
+		err := within(requestTimeout, func(ctx context.Context) error { return r.call(ctx, leader.node) })
+		if r.err = err; err == nil {
+			w.count("request accepted")
+			w.note("%s: accepted", r.text)
+		} else {
+			w.count("request rejected or interrupted")
+			w.note("%s: %v", r.text, err)
+		}
+	})
+}
+
+// pickID selects an ID that the operator has used, or with 7 one that is unknown.
+func (w *world) pickID(choice int) uint64 {
+	if h := w.pickHost(choice); h != nil && choice < 7 {
+		return h.id
+	}
+	return 99
+}
+
+// pickNewID selects the ID of an empty server: mostly a new one, but also one that was used before.
+func (w *world) pickNewID(s step) uint64 {
+	if s.who < 5 {
+		return w.newID()
+	}
+	return uint64(s.who+s.address)%w.lastID + 1
+}
+
+// pickAddress selects the address of a host, or a wrong one.
+func (w *world) pickAddress(right *host, choice int) string {
+	switch {
+	case choice < 9 && right != nil:
+		return right.address()
+	case choice < 10:
+		return "typo"
+	case choice == 10:
+		return ""
+	case choice == 11:
+		return rafttest.Address(hostCount) // usually free
+	}
+	return w.pickHost(choice - 12).address() // a member's, a dead server's or another cluster's
+}
+
+func describe(m raft.Member) string {
+	if m.Learner {
+		return fmt.Sprintf("learner %d at %q", m.ID, m.Address)
+	}
+	return fmt.Sprintf("%d at %q", m.ID, m.Address)
+}
+
+func addition(m raft.Member, isRoutine bool) request {
+	return request{
+		text: "AddServer " + describe(m), member: m, isRoutine: isRoutine,
+		call: func(ctx context.Context, node *raft.Node) error { return node.AddServer(ctx, m) },
+	}
+}
+
+// startEmpty starts a server that waits to be added, and returns how the operator names it.
+func (w *world) startEmpty(s step) (m raft.Member, isRoutine, ok bool) {
+	h := w.freeHost()
+	if h == nil || w.leader() == nil {
+		return m, false, false
+	}
+	h.id, h.dir, h.bootstrap = w.pickNewID(s), w.newDirectory(), nil
+	w.note("start %v, empty, to join", h)
+	w.start(h)
+	m = raft.Member{ID: h.id, Address: w.pickAddress(h, s.address), Learner: s.how == 7}
+	return m, s.who < 5 && m.Address == h.address(), true
+}
+
+func (w *world) join(s step) {
+	if m, isRoutine, ok := w.startEmpty(s); ok {
+		w.send(addition(m, isRoutine))
+	}
+}
+
+// add names an existing server, or an unknown one, mostly with a wrong address.
+func (w *world) add(s step) {
+	if h := w.pickHost(s.who); h != nil {
+		w.send(addition(raft.Member{ID: w.pickID(s.who), Address: w.pickAddress(h, 6+s.address*10/16), Learner: s.how >= 6}, false))
+	}
+}
+
+func (w *world) remove(s step) {
+	id := w.pickID(s.who)
+	r := request{text: fmt.Sprint("RemoveServer ", id), leaves: id, isForced: s.how == 7}
+	r.call = func(ctx context.Context, node *raft.Node) error { return w.library.remove(node, ctx, id) }
+	if r.isForced {
+		r.text = "Force" + r.text
+		r.call = func(ctx context.Context, node *raft.Node) error { return node.ForceRemoveServer(ctx, id) }
+	}
+	w.send(r)
+}
+
+// replace puts an empty server, or an existing one, in the place of another.
+func (w *world) replace(s step) {
+	old := w.pickID(s.how)
+	var m raft.Member
+	if h := w.pickHost(s.address); s.who == 4 && h != nil {
+		m = raft.Member{ID: h.id, Address: h.address(), Learner: s.address >= 14}
+	} else if empty, _, ok := w.startEmpty(s); ok {
+		m = empty
+	} else {
+		return
+	}
+	w.send(request{
+		text: fmt.Sprintf("ReplaceServer %d by %s", old, describe(m)), member: m, leaves: old,
+		call: func(ctx context.Context, node *raft.Node) error { return node.ReplaceServer(ctx, old, m) },
+	})
+}
+
+func (w *world) transfer(s step) {
+	if leader := w.leader(); leader != nil {
+		to := w.pickID(s.who)
+		w.send(request{
+			text: fmt.Sprint("TransferLeadership to ", to), leaves: leader.id,
+			call: func(ctx context.Context, node *raft.Node) error { return node.TransferLeadership(ctx, to) },
+		})
+	}
+}
+
+// move starts a server on another host with its directory. The operator then reports an address,
+// or forgets to.
+func (w *world) move(s step) {
+	from, to := w.pickHost(s.who), w.freeHost()
+	if from == nil || to == nil {
+		return
+	}
+	w.note("move %v to %s", from, to.address())
+	w.crash(from)
+	to.id, to.dir, to.bootstrap, to.image, to.removed = from.id, from.dir, from.bootstrap, from.image, from.removed
+	*from = host{number: from.number}
+	w.start(to)
+	if s.how == 7 {
+		return
+	}
+	if s.how < 5 {
+		w.disturb()
+		w.settle()
+	}
+	isLearner := func(m raft.Member) bool { return m.ID == to.id && m.Learner }
+	c := to.dir.cluster
+	w.send(addition(raft.Member{ID: to.id, Address: w.pickAddress(to, s.address), Learner: c != nil && slices.ContainsFunc(c.members, isLearner)}, false))
+}

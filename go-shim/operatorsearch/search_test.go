@@ -1,0 +1,78 @@
+package operatorsearch
+
+import (
+	"flag"
+	"maps"
+	"regexp"
+	"runtime/debug"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+var (
+	firstSeed  = flag.Int("first", 1, "the first seed, from 1 up")
+	seedCount  = flag.Int("seeds", 300, "the number of seeds")
+	examples   = flag.Int("examples", 1, "how many plans to shrink and print for each kind of violation")
+	onlyKinds  = flag.String("only", "", "report only the violations that match this regular expression")
+	planText   = flag.String("plan", "", "the plan for TestReplay")
+	shrinkTime = flag.Duration("shrink", 10*time.Second, "the time for shrinking each kind of violation")
+)
+
+func TestSearchFindsNoViolation(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the live heap is tiny
+	only := regexp.MustCompile(*onlyKinds)
+	counts, found := map[string]int{}, map[violation]int{}
+	for seed := max(*firstSeed, 1); seed < *firstSeed+*seedCount; seed++ {
+		o := execute(t, plans.Example(seed), pontoon)
+		for what, count := range o.counts {
+			counts[what] += count
+		}
+		for _, v := range o.violations {
+			if found[v]++; found[v] <= *examples && only.MatchString(v.String()) {
+				t.Errorf("seed %d violates %v:\n%s", seed, v, shrink(t, seed, pontoon, v, o, *shrinkTime))
+			}
+		}
+	}
+	for _, what := range slices.Sorted(maps.Keys(counts)) {
+		t.Logf("%8d  %s", counts[what], what)
+	}
+	for v, count := range found {
+		t.Logf("%8d  seeds violate %v", count, v)
+	}
+}
+
+// regressions are shrunk plans that once violated a property.
+var regressions = map[string]string{
+	"wrong address for one of two voters":         "2 memory bytes 0; add 1 2 10 13; write 6 3 4 0",
+	"leader leaves just after a follower stopped": "2 disk bytes 35; join 0 0 6 0; crash 4 3 14 0; remove 3 4 7 0",
+	"second process with the leader's ID":         "3 memory bytes 14; join 5 2 4 0",
+	"shrunk cluster without a commit index":       "2 no-commit-index bytes 11; remove 6 6 11 0; crash 7 5 0 13",
+	"recovery of a replaced server":               "1 memory bytes 0; replace 0 0 0 0",
+	"copy replays the original's addresses":       "1 memory bytes 17; recover 0 0 9 0; replace 2 1 2 26",
+	"new disk after the members changed":          "4 memory files 28; join 0 2 1 0; wipe 1 7 8 0",
+	"survivor of a rollback":                      "2 commit-index bytes 23; join 0 3 1 0; roll-back 1 7 0 0",
+	"demotion of the only voter":                  "1 no-commit-index files 23; add 3 7 6 0",
+	"removal soon after an outage":                "2 memory files 24; crash 0 6 15 0; remove 6 6 9 0",
+}
+
+// TestReplay runs the plan of the flag -plan, or else the regressions.
+func TestReplay(t *testing.T) {
+	texts := regressions
+	if *planText != "" {
+		texts = map[string]string{"plan": *planText}
+	}
+	for name, text := range texts {
+		t.Run(name, func(t *testing.T) {
+			p, err := parsePlan(text)
+			if err != nil {
+				t.Fatal(err)
+			}
+			o := execute(t, p, pontoon)
+			if t.Log("\n" + strings.Join(o.transcript, "\n")); len(o.violations) > 0 {
+				t.Errorf("%s violates %v", text, o.violations)
+			}
+		})
+	}
+}

@@ -1,0 +1,204 @@
+package operatorsearch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"slices"
+	"sync"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+)
+
+// The timing is five times as fast as the default, so that the library's fixed polling intervals
+// cost less. An idle cluster sends few heartbeats.
+const (
+	electionTimeout = 400 * time.Millisecond // the longest one
+	heartbeat       = 60 * time.Millisecond
+	linkDelay       = time.Millisecond
+	saveDelay       = time.Millisecond
+)
+
+// host is a machine, with the command line and the directory of its server.
+type host struct {
+	number    uint64
+	id        uint64
+	bootstrap []raft.Member // nil for a server that joins
+	dir       *directory    // nil if the host is free
+	server    *server       // nil unless it runs
+	removed   *directory    // the disk that was replaced
+	image     *directory    // the copy to roll back to
+}
+
+func (h *host) address() string { return rafttest.Address(h.number) }
+
+func (h *host) String() string { return fmt.Sprintf("server %d on %s", h.id, h.address()) }
+
+// server is one run of a node. It is also the node's transport and log handler.
+type server struct {
+	*rafttest.AddressedEndpoint
+	host    *host
+	dir     *directory
+	id      uint64
+	node    *raft.Node
+	fsm     *journal
+	storage *rafttest.Storage
+	events  <-chan raft.Event
+
+	mayName     map[raft.Member]bool // the members in its own Bootstrap, if its storage was empty
+	diskHangs   bool
+	metForeign  bool      // another cluster's server has run where this one looks for a member
+	lastHealthy time.Time // when it was last seen serving, or started
+
+	mu       sync.Mutex
+	named    map[raft.Member]bool // every address that it gave to its transport or to a client
+	warnings []warning
+}
+
+type warning struct {
+	at   time.Time
+	text string
+}
+
+func (w *world) config(id uint64, dir *directory) raft.Config {
+	return raft.Config{
+		ID: id, Join: true, Seed: w.random.Uint64() | 1, SnapshotDir: dir.snapshotDir(), Logger: slog.New(slog.DiscardHandler),
+		ElectionTimeoutMin: electionTimeout / 2, ElectionTimeoutMax: electionTimeout, HeartbeatInterval: heartbeat,
+	}
+}
+
+// start starts a host's server as a service does: it calls Bootstrap every time.
+func (w *world) start(h *host) {
+	if h.server != nil || h.dir == nil {
+		return
+	}
+	dir := h.dir
+	w.noteStart(h)
+	s := &server{
+		AddressedEndpoint: w.network.AddressedEndpoint(h.number), host: h, dir: dir, id: h.id, fsm: &journal{dir: dir},
+		storage: &rafttest.Storage{Backend: dir}, named: map[raft.Member]bool{}, lastHealthy: time.Now(),
+	}
+	var loaded raft.Stored
+	err := dir.open()
+	if err == nil {
+		loaded, err = dir.Load()
+	}
+	if err == nil && h.bootstrap != nil {
+		if err = raft.Bootstrap(dir, h.bootstrap...); errors.Is(err, raft.ErrNotEmpty) {
+			err = nil
+		} else {
+			s.mayName = map[raft.Member]bool{}
+			for _, m := range h.bootstrap {
+				s.mayName[raft.Member{ID: m.ID, Address: m.Address}] = true
+			}
+		}
+	}
+	if err == nil {
+		w.checkFiles(h, &loaded, false)
+		config := w.config(h.id, dir)
+		config.Join, config.Logger = h.bootstrap == nil, slog.New(s)
+		s.storage.SetDelay(saveDelay)
+		dir.user = h.id
+		s.node, err = w.library.start(config, s.fsm, s.storage, s)
+	}
+	if err != nil {
+		dir.close()
+		w.note("%v does not start: %v", h, err)
+		w.checkExit(s, err)
+		return
+	}
+	w.checkFiles(h, &loaded, true)
+	s.events = s.node.Subscribe(context.Background())
+	h.server = s
+	w.network.Attach(h.number, s.node)
+}
+
+// crash stops a host's server, if it runs.
+func (w *world) crash(h *host) {
+	s := h.server
+	if s == nil {
+		return
+	}
+	w.identify(s)
+	w.network.Attach(h.number, nil)
+	s.node.Stop()
+	s.storage.Crash()
+	err := s.node.Close()
+	s.dir.close()
+	h.server = nil
+	w.checkNames(s)
+	if err != nil {
+		w.note("%v has stopped: %v", h, err)
+		w.checkExit(s, err)
+	}
+}
+
+// SetAddress implements raft.Addresser.
+func (s *server) SetAddress(id uint64, address string) {
+	s.name(raft.Member{ID: id, Address: address})
+	s.AddressedEndpoint.SetAddress(id, address)
+}
+
+func (s *server) name(members ...raft.Member) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, m := range members {
+		if m.Address != "" {
+			s.named[raft.Member{ID: m.ID, Address: m.Address}] = true
+		}
+	}
+}
+
+// names returns every member that the server has named so far.
+func (s *server) names() (names []raft.Member) {
+	for len(s.events) > 0 {
+		s.name((<-s.events).Members...)
+	}
+	s.name(s.members()...)
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for m := range s.named {
+		names = append(names, m)
+	}
+	return names
+}
+
+func (s *server) members() []raft.Member {
+	members, _ := s.node.Members() // a stopped server has none
+	return members
+}
+
+func (s *server) has(write string) bool {
+	_, writes := s.fsm.state()
+	return slices.Contains(writes, write)
+}
+
+func (s *server) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
+func (s *server) WithAttrs([]slog.Attr) slog.Handler               { return s }
+func (s *server) WithGroup(string) slog.Handler                    { return s }
+
+func (s *server) Handle(_ context.Context, record slog.Record) error {
+	text := record.Message
+	for attr := range record.Attrs {
+		text += " " + attr.String()
+	}
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.warnings = append(s.warnings, warning{time.Now(), text})
+	return nil
+}
+
+// warningsSince returns what the server has logged at level Warn or above.
+func (s *server) warningsSince(since time.Time) (texts []string) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	for _, warning := range s.warnings {
+		if !warning.at.Before(since) {
+			texts = append(texts, warning.text)
+		}
+	}
+	return texts
+}
