@@ -1,0 +1,49 @@
+package main
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+func limitsLab(t *testing.T) *lab {
+	t.Helper()
+	text, err := os.ReadFile(filepath.Join("testdata", "limits_test.go.txt"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return newLab(t, 2023, func(dir string) error {
+		textbookRaft(t, 2023, filepath.Join(dir, "src", "raft"))
+		return put("limits_test.go", string(text))(dir)
+	})
+}
+
+func TestAddedTimeDecidesNoVerdict(t *testing.T) {
+	l := limitsLab(t)
+	_, out, words := l.run(ownCache(t), "-impl", "own", "-virtual", "-run", "TestPaced|TestBroken|TestEstimate", "-seed", "1", "-json", "-")
+	runs := runsByName(t, out)
+	if len(runs) != 11 {
+		t.Fatalf("%d runs\n%s", len(runs), words)
+	}
+	for name, run := range runs {
+		repeated := strings.HasPrefix(name, "TestPaced") || name == "TestBrokenDeadlock" || name == "TestBrokenSpeed"
+		said := strings.Contains(words, "labrun: "+name+" with seed 1 was repeated without labrun's delays: "+run.Unpaced+"\n")
+		if (run.Verdict == "fail") != strings.HasPrefix(name, "TestBroken") || (run.Unpaced != "") != repeated || said != repeated || run.Seed != 1 {
+			t.Errorf("got %+v", run)
+		}
+	}
+	if t.Failed() {
+		t.Log(words)
+	}
+}
+
+func TestUnpacedAttemptInOtherModes(t *testing.T) {
+	l := limitsLab(t)
+	for _, flags := range [][]string{{"-seed", "2", "-verify"}, {"-seed", "off"}} {
+		code, out, words := l.run(ownCache(t), append(flags, "-impl", "own", "-virtual", "-run", "TestPacedTimer", "-json", "-")...)
+		if code != 0 || runsByName(t, out)["TestPacedTimer"].Unpaced == "" {
+			t.Errorf("%v: exit code %d\n%s", flags, code, words)
+		}
+	}
+}
