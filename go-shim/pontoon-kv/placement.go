@@ -80,7 +80,7 @@ func (s *server) onlyMember() (own raft.Member, ok bool) {
 // clients and new servers to its original.
 func (s *server) storeOwnAddress(o *options, stored string) error {
 	own, err := o.ownAddress()
-	if stored == o.address || stored == own {
+	if stored == o.address || err == nil && stored == own {
 		return nil
 	}
 	// A proxy or NAT may lead from the stored address to this server.

@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -90,6 +89,11 @@ func TestOwnAddressIsNeverAnotherMachines(t *testing.T) {
 		if got, err := o.ownAddress(); (err == nil) != isOwn || isOwn && got != entry {
 			t.Errorf("%s: %q, %v", entry, got, err)
 		}
+		if !isOwn {
+			if err := new(server).storeOwnAddress(o, ""); err == nil || !strings.Contains(err.Error(), "give -address") {
+				t.Errorf("%s: a recovered server starts without an address: %v", entry, err)
+			}
+		}
 	}
 }
 
@@ -145,7 +149,7 @@ func TestNoSubsetOfADirectoryIsTakenForEmptyOrComplete(t *testing.T) {
 			_, checked := verifyDirectory(datadir.Dir(dir))
 			started := tryStart(datadir.Dir(dir))
 			for i, err := range []error{checked, started, tryStart(datadir.Dir(dir)), recoverDirectory(&options{id: 1, data: datadir.Dir(dir)})} {
-				if (err == nil) != isComplete || err != nil && !errors.Is(err, raft.ErrCorrupt) && !strings.Contains(strings.ToLower(err.Error()), "keep") {
+				if (err == nil) != isComplete || err != nil && !strings.Contains(strings.ToLower(err.Error()), "keep") {
 					t.Errorf("without%s, step %d: %v", missing, i, err)
 				}
 			}
