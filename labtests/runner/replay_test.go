@@ -41,7 +41,7 @@ func TestSeedsRepeatInEachKindOfTree(t *testing.T) {
 	for _, c := range []struct {
 		year int
 		part string
-	}{{2017, "raft"}, {2020, "raft"}, {2023, "kv"}, {2025, "raft"}, {2025, "kv"}} {
+	}{{2017, "raft"}, {2020, "raft"}, {2023, "kv"}, {2025, "raft"}, {2025, "kv"}, {2026, "kv"}} {
 		t.Run(fmt.Sprint(c.year, c.part), func(t *testing.T) {
 			code, out, words := newLab(t, c.year, nil).run(nil, "-virtual", c.part, "-verify", "-count", "2")
 			if code != 0 || !regexp.MustCompile(`\n[46] of [46] runs repeated exactly\n`).MatchString(out) {

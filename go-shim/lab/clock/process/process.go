@@ -37,6 +37,7 @@ type Process struct {
 	status    error    // of Wait; set before exited is closed
 	variables sync.Map // the address of a package-level variable to the address of its copy
 	flags     flagSet
+	types     typeSet
 
 	// With system.mu:
 	resources map[io.Closer]int // open sockets and Rafts to stop, with their order

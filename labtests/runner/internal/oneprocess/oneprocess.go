@@ -63,6 +63,7 @@ func Plan(lab Lab) ([]Edit, error) {
 		}
 	}
 	l.addChecks()
+	l.watchRegistrations()
 	var all []Edit
 	for _, f := range l.files {
 		if slices.ContainsFunc(f.edits, func(e Edit) bool { return strings.Contains(e.Text, imported) }) {
@@ -95,6 +96,12 @@ func (f *file) edit(from, to token.Pos, text string) {
 func (f *file) insert(at token.Pos, text string) { f.edit(at, at, text) }
 
 func (f *file) replace(n ast.Node, text string) { f.edit(n.Pos(), n.End(), text) }
+
+// wrap passes an expression through a function of Package.
+func (f *file) wrap(expr ast.Expr, function string) {
+	f.insert(expr.Pos(), imported+"."+function+"(")
+	f.insert(expr.End(), ")")
+}
 
 // prepend inserts statements at the start of a block.
 func (f *file) prepend(block *ast.BlockStmt, statements string) {

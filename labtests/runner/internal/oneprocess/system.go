@@ -2,6 +2,7 @@ package oneprocess
 
 import (
 	"go/ast"
+	"go/token"
 	"go/types"
 	"slices"
 	"strings"
@@ -91,8 +92,7 @@ func (l *loaded) addChecks() {
 				}
 			case *ast.CallExpr:
 				if name := l.qualified(n.Fun); (name == "time.AfterFunc" || name == "context.AfterFunc") && len(n.Args) == 2 {
-					f.insert(n.Args[1].Pos(), imported+".Owned(")
-					f.insert(n.Args[1].End(), ")")
+					f.wrap(n.Args[1], "Owned")
 				}
 			}
 			return true
@@ -121,7 +121,7 @@ func (l *loaded) waits(statement ast.Stmt) (waits bool) {
 			case *ast.FuncLit:
 				return false
 			case *ast.UnaryExpr:
-				waits = waits || n.Op.String() == "<-"
+				waits = waits || n.Op == token.ARROW
 			case *ast.CallExpr:
 				waits = waits || l.qualified(n.Fun) == "time.Sleep" || calledName(n) == "Wait"
 			}
@@ -132,3 +132,23 @@ func (l *loaded) waits(statement ast.Stmt) (waits bool) {
 }
 
 func isKnown(t types.Type) bool { return t != nil && t.Underlying() != types.Typ[types.Invalid] }
+
+// watchRegistrations lets Package notice a type that only another process has registered with gob.
+func (l *loaded) watchRegistrations() {
+	for _, f := range l.files {
+		ast.Inspect(f.File, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.CallExpr:
+				if strings.HasPrefix(l.qualified(n.Fun), "encoding/gob.Register") && len(n.Args) > 0 {
+					f.wrap(n.Args[len(n.Args)-1], "Registered")
+				}
+			case *ast.FuncDecl:
+				codes := slices.Contains([]string{"Encode", "EncodeValue", "Decode"}, n.Name.Name)
+				if params := n.Type.Params.List; codes && f.Name.Name == "labgob" && n.Body != nil && len(params) == 1 && len(params[0].Names) == 1 {
+					f.prepend(n.Body, "defer "+imported+".Coded("+params[0].Names[0].Name+")")
+				}
+			}
+			return true
+		})
+	}
+}

@@ -54,12 +54,10 @@ func (o *Overlay) JoinProcesses() error {
 
 // filesIn returns the package in a directory. One that the overlay did not know stays as it is.
 func (o *Overlay) filesIn(dir string) *Files {
-	all := o.packages()
-	if i := slices.IndexFunc(all, func(f *Files) bool { return f.Dir == dir }); i >= 0 {
-		return all[i]
+	f := o.packageIn(dir)
+	if !slices.Contains(o.packages(), f) {
+		o.others = append(o.others, f)
 	}
-	f, _ := keepAll(dir, filepath.Base(dir)) // go reports a missing package
-	o.others = append(o.others, f)
 	return f
 }
 
