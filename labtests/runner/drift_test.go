@@ -24,10 +24,11 @@ func TestEachDriftKeepsEveryInstrument(t *testing.T) {
 			if err != nil || tree.Year != 2026 || len(tree.Harness) != 4 {
 				t.Fatalf("%+v, %v", tree, err)
 			}
-			for _, tree := range append(tree.Services(), tree) {
-				if tree.Tests == nil {
-					continue
-				}
+			lock, err := tree.For("lock") // its programs are named in another package
+			if err != nil {
+				t.Fatal(err)
+			}
+			for _, tree := range append(lock, tree) {
 				o, err := overlay.New(tree, overlay.Options{Shim: filepath.Join(root(t), "go-shim"), Trace: true, OneProcess: true})
 				if err != nil {
 					t.Fatal(err)

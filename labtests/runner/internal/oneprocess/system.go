@@ -85,6 +85,9 @@ func (l *loaded) addChecks() {
 			case *ast.IfStmt:
 				if n.Init != nil && l.waits(n.Init) {
 					f.prepend(n.Body, check)
+					if otherwise, ok := n.Else.(*ast.BlockStmt); ok {
+						f.prepend(otherwise, check)
+					}
 				}
 			case *ast.RangeStmt:
 				if l.waits(n) {
