@@ -33,19 +33,14 @@ func (t *Tree) parseLibrary(rel string) []sourceFile {
 	return slices.DeleteFunc(parseDir(filepath.Join(t.Src, rel)), func(f sourceFile) bool { return isTestFile(f.name) })
 }
 
-// readTester finds the package that declares Persister and the one that declares ApplyMsg. It
-// reports whether the tester starts its servers as processes.
+// readTester finds the tester, which is the package that declares Persister. It reports whether
+// the tester starts its servers as processes.
 func (t *Tree) readTester() (processes bool) {
-	t.moved = map[string]string{}
 	imports := t.labImports(t.Raft)
-	for _, rel := range imports {
-		for _, f := range t.parseLibrary(rel) {
-			for usual, declares := range map[string]string{"tester1": "Persister", "raftapi": "ApplyMsg"} {
-				if t.moved[usual] == "" && !slices.Contains(imports, usual) && slices.Contains(declaredNames(f.File), declares) {
-					t.moved[usual] = rel
-				}
-			}
-		}
+	if i := slices.IndexFunc(imports, func(rel string) bool {
+		return slices.ContainsFunc(t.parseLibrary(rel), func(f sourceFile) bool { return slices.Contains(declaredNames(f.File), "Persister") })
+	}); i >= 0 && !slices.Contains(imports, "tester1") {
+		t.moved = map[string]string{"tester1": imports[i]}
 	}
 	tester := t.Directory("tester1")
 	return slices.ContainsFunc(parseDir(t.Raft), func(f sourceFile) bool { return declaresFunc(f.File, processEntry) }) ||

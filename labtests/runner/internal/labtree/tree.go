@@ -32,7 +32,7 @@ type Tree struct {
 	Origin  string // the user's directory, if Dir is a mirror's; else empty
 
 	entry     *Package          // of the package to test; nil: raft
-	moved     map[string]string // the directories of tester1 and raftapi, if they have other names
+	moved     map[string]string // the directories of harness packages that have moved, by their usual names
 	raftName  string            // of the package in Raft, if the harness is modified
 	raftDigit byte              // Digit of package raft, if that is not the package to test
 
