@@ -151,7 +151,7 @@ func (r *replica) leaderlessError(now time.Duration) error {
 	id, untrusted := r.state.ID, r.identity.Untrusted
 	switch {
 	case slices.Contains(members.Removed, id):
-		return fmt.Errorf("%w: server %d was removed from the cluster: stop it", ErrNoLeader, id)
+		return fmt.Errorf("%w: server %d was removed from the cluster: stop it, and keep its storage until the others serve", ErrNoLeader, id)
 	case r.identity.Conflicts != "":
 		return fmt.Errorf("%w: %w: check the members' addresses and storages%s", ErrNoLeader, conflictError(&r.identity), r.describeSilent())
 	case r.awaitsAdmission():

@@ -3,7 +3,9 @@
 package raft_test
 
 import (
+	"context"
 	"errors"
+	"io"
 	"log/slog"
 	"strings"
 	"sync/atomic"
@@ -223,6 +225,19 @@ func TestLostReadIndexRequestIsRepeatedWithBackoff(t *testing.T) {
 		losses.Store(1 << 30)
 		if err := c.Nodes[id].Read(c.within(time.Second)); err == nil || sent.Load() > 20 {
 			c.Errorf("%d requests in a second: %v", sent.Load(), err)
+		}
+	})
+}
+
+func TestBackupWithoutALinkToTheLeaderEndsWithItsContext(t *testing.T) {
+	filed(t, func(c *cluster, _ func(uint64) string) {
+		c.StartAll()
+		c.propose("a")
+		id := c.other(c.Leader())
+		c.Network.Filter(func(from, _ uint64, _ []byte) bool { return from != id })
+		_, err := c.Nodes[id].Backup(c.within(10*time.Second), io.Discard)
+		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "the leader is unreachable") {
+			c.Errorf("Backup returns %v", err)
 		}
 	})
 }
