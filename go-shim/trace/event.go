@@ -43,7 +43,8 @@ const (
 	// Send is a request on its way from Server to Peer, with its Message. Last
 	// is the life of the server that sends it: 1 for what left through an end
 	// that was made for its first Make, and so on; 0 if not known. What is left
-	// of a killed server may go on sending.
+	// of a killed server may go on sending. Index of a clerk's request counts the
+	// identical requests since the last recorded one, which got the same reply and were left out.
 	Send
 	// Handle is that request's arrival at Peer, just before its handler runs.
 	Handle
@@ -78,6 +79,12 @@ const (
 	// the call replaces the snapshot, and LogTerm is then the new snapshot's size. Text is
 	// HasSnapshot if the Raft state contains the data of the server's latest snapshot.
 	Save
+	// Invoke and Result are the start and the end of a clerk's Get, Put or Append. Last numbers
+	// the operations, and Server is None. Operations decodes the other fields.
+	Invoke
+	Result
+	// LateReceive is a Receive from the applyCh of an instance that a later Make has replaced.
+	LateReceive
 )
 
 // What happens inside a server. Only a Raft that tells of it itself, such as

@@ -8,7 +8,7 @@ var kindNames = [256]string{
 	Make: "Make", Kill: "Kill", Link: "Link", Propose: "Propose", State: "State",
 	Receive: "Receive", Send: "Send", Handle: "Handle", Reply: "Reply",
 	Return: "Return", Lost: "Lost", Enter: "Enter", Leave: "Leave", Group: "Group", Name: "Name", Resume: "Resume",
-	Save:    "Save",
+	Save: "Save", Invoke: "Invoke", Result: "Result", LateReceive: "LateReceive",
 	Timeout: "Timeout", TimerReset: "TimerReset", RoleChange: "RoleChange",
 	Vote: "Vote", Append: "Append", Truncate: "Truncate", Persist: "Persist",
 	Commit: "Commit", Apply: "Apply", Snapshot: "Snapshot", Install: "Install",

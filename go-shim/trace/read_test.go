@@ -129,7 +129,7 @@ func TestHostileFiles(t *testing.T) {
 	}{
 		"text":             {[]byte("hello, this is no trace at all"), 0, "not a trace"},
 		"short":            {[]byte("PONTRACE"), 0, "not a trace"},
-		"version":          {with(set(8, version+1)), 0, "format 4"},
+		"version":          {with(set(8, version+1)), 0, "format 5"},
 		"time":             {with(set(headerSize-1, 0xff)), 0, "begun"},
 		"kind":             {with(set(headerSize+2, 200)), headerSize, "kind of event 200"},
 		"zero kind":        {with(set(headerSize+2, 0)), headerSize, "kind of event 0"},

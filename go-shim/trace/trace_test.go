@@ -95,7 +95,7 @@ func TestNilRecorder(t *testing.T) {
 func TestRecordDropsWhatCannotBeRead(t *testing.T) {
 	r, path := create(t, 0)
 	r.RecordAll([]Event{
-		{}, {Kind: Save + 1}, {Kind: endOfSpace}, {Kind: Vote, Role: PreCandidate + 1}, {Kind: Vote, Server: -2}, {Kind: Vote, Peer: maxServer + 1},
+		{}, {Kind: LateReceive + 1}, {Kind: endOfSpace}, {Kind: Vote, Role: PreCandidate + 1}, {Kind: Vote, Server: -2}, {Kind: Vote, Peer: maxServer + 1},
 		{Kind: Send, Message: &Message{Type: ReadIndex + 1}},
 	})
 	r.Record(&Event{Kind: Send, Message: &Message{Entries: -1, Bytes: math.MaxInt64}})

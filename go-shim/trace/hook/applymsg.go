@@ -20,8 +20,10 @@ func (c *cluster) receive(applyCh, message any) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if life := c.channels[channel.Pointer()]; life.current() {
-		e.Server, e.Group = life.server, life.group
+	if life := c.channels[channel.Pointer()]; life != nil {
+		if e.Server, e.Group = life.server, life.group; !life.current() {
+			e.Kind = trace.LateReceive
+		}
 		c.record(e)
 	}
 }

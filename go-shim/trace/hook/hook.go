@@ -51,6 +51,9 @@ type cluster struct {
 	apart    bool              // servers are processes: which life this is, is not known
 
 	withoutKill bool // a server stops when it is deleted from the network
+
+	retries    retryFilter
+	operations trace.OperationEncoder
 }
 
 func newCluster(rec *trace.Recorder) *cluster {
@@ -61,7 +64,7 @@ func newCluster(rec *trace.Recorder) *cluster {
 
 // reset forgets an earlier test.
 func (c *cluster) reset() {
-	c.begun = false
+	c.begun, c.retries, c.operations = false, retryFilter{}, trace.OperationEncoder{}
 	c.servers, c.groups, c.rafts, c.channels = map[member]*server{}, nil, map[any]*Life{}, map[uintptr]*Life{}
 	c.savers = map[any]*Life{}
 	c.links, c.nets, c.ends = map[way]bool{}, map[any]*network{}, map[any]*end{}
@@ -87,7 +90,7 @@ type Life struct {
 // current tells that the server has not been made anew.
 func (l *Life) current() bool { return l != nil && l.c.servers[l.member].life == l.number }
 
-func (c *cluster) record(e trace.Event) { c.rec.Record(&e) }
+func (c *cluster) record(e trace.Event) { c.retries.record(c.rec, e) }
 
 // begin records the first events, once it is known how many servers there are;
 // 0 if there are none.

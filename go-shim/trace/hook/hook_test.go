@@ -115,7 +115,7 @@ func TestLives(t *testing.T) {
 	r.want(r.events(),
 		"Run -1 -1 false a Raft", "TestStart -1 -1 false TestX", "Make 0 -1 false", "Make 1 -1 false",
 		"Link 0 1 true", "State 0 -1 true", "Receive 0 -1 false 7",
-		"Kill 0 -1 false", "Make 0 -1 false", "Link 0 1 false",
+		"Kill 0 -1 false", "Make 0 -1 false", "Link 0 1 false", "LateReceive 0 -1 false 8",
 		"Link 0 1 true", "Send 0 1 false life 1", "Send 0 1 false life 2", "Propose 0 -1 false y", "Kill 0 -1 false",
 		"TestEnd -1 -1 true TestX")
 }

@@ -41,6 +41,7 @@ func (o *Overlay) trace() error {
 		o.Untraced = append(o.Untraced, "no rule of Raft will be checked, because package raft has no constructor that takes the peers, the server's ID and applyCh, as the lab's Make does")
 	}
 	o.traceNetwork(labrpc.parse())
+	o.traceClerk()
 	for _, f := range o.packages() {
 		switch f {
 		case labrpc:

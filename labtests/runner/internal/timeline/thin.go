@@ -31,7 +31,9 @@ func thin(all []trace.Event, findings []explain.Finding, limit int) (kept []int,
 		drop("restarts of election timers, and signs of life", func(i int) bool { return all[i].Kind == trace.TimerReset || all[i].Kind == trace.Alive })
 	}
 	if rest > limit {
-		drop("calls of Start, GetState and so on", func(i int) bool { return all[i].Kind == trace.Enter || all[i].Kind == trace.Leave })
+		drop("calls of Start, GetState and so on", func(i int) bool {
+			return slices.Contains([]trace.Kind{trace.Enter, trace.Leave, trace.Invoke, trace.Result}, all[i].Kind)
+		})
 	}
 	if rest > limit {
 		drop("writes to disk", func(i int) bool { return all[i].Kind == trace.Persist || all[i].Kind == trace.Save })

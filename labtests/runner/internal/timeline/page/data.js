@@ -1,6 +1,6 @@
 // The numbers of trace.Kind, by name.
 const KIND = { Run: 1, TestStart: 2, TestEnd: 3, Failure: 4, Make: 5, Kill: 6, Link: 7, Propose: 8, State: 9, Receive: 10, Send: 11, Handle: 12, Reply: 13,
-  Return: 14, Lost: 15, Enter: 16, Leave: 17, Save: 21, Timeout: 64, TimerReset: 65, RoleChange: 66, Vote: 67, Append: 68, Truncate: 69, Persist: 70, Commit: 71, Apply: 72, Snapshot: 73, Install: 74, Member: 75, Alive: 127 };
+  Return: 14, Lost: 15, Enter: 16, Leave: 17, Save: 21, Invoke: 22, Result: 23, LateReceive: 24, Timeout: 64, TimerReset: 65, RoleChange: 66, Vote: 67, Append: 68, Truncate: 69, Persist: 70, Commit: 71, Apply: 72, Snapshot: 73, Install: 74, Member: 75, Alive: 127 };
 const NAME = Object.fromEntries(Object.entries(KIND).map(([name, k]) => [k, name]));
 const FOLLOWER = 0, CANDIDATE = 1, LEADER = 2, PRECANDIDATE = 3, DOWN = 4;
 const UNDERWAY = 0, ARRIVED = 1, LOST = 2;

@@ -27,6 +27,9 @@ function describeEvent(e) {
     case KIND.Propose: return who + (e.flag ? " takes " + e.text + " as entry " + e.index + " in term " + e.term : " refuses " + e.text);
     case KIND.State: return who + " says: term " + e.term + (e.flag ? ", leader" : "");
     case KIND.Receive: return who + (e.flag ? " delivers a snapshot through " + e.index : " delivers " + e.text + " as entry " + e.index);
+    case KIND.LateReceive: return "a killed instance of " + who + " delivers entry " + e.index;
+    case KIND.Invoke: return "operation " + e.last + " begins: " + e.text;
+    case KIND.Result: return "operation " + e.last + " returns";
     case KIND.Enter: return who + ": a call of " + callOf(e) + " begins";
     case KIND.Leave: return who + ": a call of " + callOf(e) + " ends";
     case KIND.Timeout: return who + " waited too long for a leader of term " + e.term;
