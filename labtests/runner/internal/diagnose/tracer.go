@@ -191,8 +191,8 @@ func (t *Tracer) explain(run *passes.Run) {
 	}
 	if len(found) > 0 && !found[0].Harmless {
 		run.Finding, run.Cause = sentence(found[0]), explain.Headline(recorded, found[0])
-		if !found[0].Suspicion {
-			run.Blame = "" // load breaks no rule
+		if explain.IsCause(found[0]) {
+			run.Blame = "" // load breaks no rule, and causes no panic
 		}
 	}
 	var text bytes.Buffer

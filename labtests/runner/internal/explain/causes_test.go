@@ -47,15 +47,6 @@ const (
 		21 0 enter Snapshot i9 l1
 		21 0 leave Snapshot l1
 	`
-	// Server 1 accepts five entries and applies two.
-	partlyApplied = seen + `
-		20 0 propose ok t1 i1
-		20 0 propose ok t1 i5
-		20 0>2 append t1 e5/1 : yes t1
-		21 0>1 append t1 e5/1 c5 : yes t1
-		21 1 receive i1
-		21 1 receive i2
-	`
 	// Index 1 is committed, and the leader has one more entry.
 	compacted = seen + `
 		20 0 propose ok t1 i1
@@ -69,7 +60,6 @@ const (
 	restarts    = "24 1 kill\n25 1 make\n"
 	rejectsEnd  = "T 0>1 append t1 i1/1 e1/1 : no t1"
 	resends     = "T 0>1 install t1 i1/1 : yes t1"
-	condInstall = "\n22 1 enter CondInstallSnapshot i9 l1\n22 1 leave CondInstallSnapshot l1\n23 1 receive i10"
 )
 
 var (
@@ -91,39 +81,27 @@ var raftCauses = []raftCause{
 		{script: oneApplied + "400 1>2 ask t1 i0/0 : no t1" + failed},                            // built before the entry arrived
 		{script: oneApplied + "31 0>1 append t1 : yes t1\n400 1>2 ask t2 i0/0 : no t2" + failed}, // the log may be truncated
 	}},
-	{"next-index-compacted", "acknowledged index 5, which is 4 before it", printedRun{behindSnapshot + outOfRangeFailure, inSender}, []printedRun{
-		{behindSnapshot + outOfRangeFailure, ""},
-		{behindSnapshot + outOfRangeFailure, replace(inSender, "-4", "-9")},
-		{behindSnapshot + outOfRangeFailure, replace(inSender, "replicate", "applier")},
+	{"panic", "acknowledgement from server 1 was for index 5", printedRun{behindSnapshot + outOfRangeFailure, inSender}, []printedRun{
+		{behindSnapshot + outOfRangeFailure, inApplier},
 		{behindSnapshot + outOfRangeFailure, inSender + "6.5840/labrpc.(*Service).dispatch(0x1)\n\t/lab/src/labrpc/labrpc.go:496 +0x1\n"},
 	}},
-	{"entries-not-stored", "So its log ends at index 2", printedRun{partlyApplied + outOfRangeFailure, inApplier}, []printedRun{
-		{partlyApplied + outOfRangeFailure, replace(inApplier, "3", "6")},
-		{replace(partlyApplied, "e5/1 c5", "e2/1 c5") + outOfRangeFailure, inApplier}, // commitIndex is past the end
-		{partlyApplied + "21 1 enter Snapshot i1 l1\n21 1 leave Snapshot l1" + outOfRangeFailure, inApplier},
+	{"panic", "Does Make set lastApplied", printedRun{compacted + ownSnapshot + restarts + outOfRangeFailure, inSender}, []printedRun{
+		{compacted + restarts + outOfRangeFailure, inSender},
+		{compacted + ownSnapshot + restarts + "30 1 receive i2" + outOfRangeFailure, inSender},
 	}},
-	{"snapshot-resent", "never sent the entries after it", printedRun{script: compacted + repeated(7, resends) + failed}, []printedRun{
-		{script: compacted + repeated(3, resends) + failed},
-		{script: replace(compacted, "22 0 propose ok t1 i2", "") + repeated(7, resends) + failed}, // as a heartbeat
-		{script: compacted + repeated(7, resends) + "\n2000 0>1 append t1 i1/1 e1/1 : yes t1" + failed},
-	}},
-	{"snapshot-resent", "so it never needed the snapshot", printedRun{script: compacted + ownSnapshot + repeated(7, resends) + failed}, []printedRun{
-		{script: compacted + repeated(7, resends) + failed},
-	}},
-	{"snapshot-end-rejected", "with the correct prevLogTerm 1", printedRun{script: compacted + ownSnapshot + repeated(7, rejectsEnd) + failed}, []printedRun{
-		{script: compacted + ownSnapshot + repeated(7, replace(rejectsEnd, "i1/1", "i1/0")) + failed}, // the leader's fault
-		{script: compacted + ownSnapshot + repeated(7, rejectsEnd) + "\n2000 0>1 append t1 i1/1 e1/1 : yes t1" + failed},
-		{script: compacted + repeated(7, rejectsEnd) + failed},
-	}},
-	{"snapshot-end-rejected", "persisted, and restored in Make", printedRun{script: compacted + ownSnapshot + restarts + repeated(7, rejectsEnd) + failed}, []printedRun{
-		{script: compacted + ownSnapshot + repeated(7, rejectsEnd) + failed},
-	}},
-	{"snapshot-end-rejected", "Does InstallSnapshot set lastIncludedIndex", printedRun{script: compacted + repeated(7, resends+"\n"+rejectsEnd) + failed}, []printedRun{
-		{script: compacted + ownSnapshot + repeated(7, rejectsEnd) + failed},
-	}},
-	{"snapshot-not-delivered", "so the call returned false",
-		printedRun{script: replace(installed, "\n23 1 receive i10", condInstall) + failsWith("server 1 apply out of order, expected index 1, got 10")},
-		[]printedRun{{script: installed + failsWith("server 1 apply out of order, expected index 1, got 10")}}},
+	{"left-behind", "7 sent the snapshot up to index 1", printedRun{script: compacted + "23 0>2 append t1 i1/1 c1 : yes t1" + repeated(7, resends) + "\n2000 0 state t1" + failed}, scripts(
+		replace(compacted, "22 0 propose ok t1 i2", "")+repeated(7, resends)+"\n2000 0 state t1"+failed, // as a heartbeat
+		compacted+repeated(7, resends)+"\n2000 0>1 append t1 i1/1 e1/1 : yes t1"+failed,
+	)},
+	{"refused-again", "took or was sent a snapshot up to index 1", printedRun{script: compacted + repeated(7, resends+"\n"+rejectsEnd) + failed}, scripts(
+		compacted+ownSnapshot+repeated(7, rejectsEnd)+"\n2000 0>1 append t1 i1/1 e1/1 : yes t1"+failed, compacted+repeated(7, rejectsEnd)+failed,
+	)},
+	{"refused-again", "persisted, and restored in Make", printedRun{script: compacted + ownSnapshot + restarts + repeated(7, rejectsEnd) + failed}, scripts(
+		compacted + ownSnapshot + repeated(7, rejectsEnd) + failed,
+	)},
+	{"refused-again", "Every log matches at index 0", printedRun{script: newLeader + repeated(7, "T 1>0 append t2 e1/2 : no t2") + failed}, scripts(
+		newLeader + repeated(7, "T 1>0 append t2 i1/2 : no t2") + failed,
+	)},
 	{"apply-stalled", "knew that index 2 was committed",
 		printedRun{script: compacted + ownSnapshot + restarts + "30 0>1 append t1 i1/1 e1/1 : yes t1\n31 0 receive i2\n31 0>1 append t1 i2/1 c2 : yes t1\n1400 1 state t1" + failed},
 		[]printedRun{{script: compacted + ownSnapshot + restarts + "30 0>1 append t1 i1/1 c1 : yes t1\n1400 1 state t1" + failed}}},
@@ -148,7 +126,7 @@ func TestRaftCausesAreNamed(t *testing.T) {
 }
 
 // decisive are the rules that their near misses must not produce in any wording.
-var decisive = []string{"last-log-wrong", "next-index-compacted", "entries-not-stored", "apply-stalled"}
+var decisive = []string{"last-log-wrong", "apply-stalled"}
 
 func TestOutputIsParsed(t *testing.T) {
 	printed := "my log mentions panic: no\n" + stack("boom [recovered]", "kvraft.(*Clerk).Get", "kvraft/client.go:9", "kvraft.TestBasic.func1", "kvraft/test_test.go:5") +

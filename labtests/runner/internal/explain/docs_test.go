@@ -15,13 +15,13 @@ const (
 	listEnds   = "<!-- end of the lists -->\n"
 )
 
-// docs/explain.md lists the rules as they are.
+// docs/findings.md lists the rules as they are.
 func TestDocsListTheRules(t *testing.T) {
 	root, err := checkout.Find("")
 	if err != nil {
 		t.Fatal(err)
 	}
-	path := filepath.Join(root, "docs", "explain.md")
+	path := filepath.Join(root, "docs", "findings.md")
 	text, err := os.ReadFile(path)
 	if err != nil {
 		t.Fatal(err)
@@ -48,7 +48,7 @@ func lists() string {
 	proofs, suspicions := Rules()
 	fmt.Fprintf(&b, "\n## The %d violations\n", len(proofs))
 	table(&b, proofs)
-	fmt.Fprintf(&b, "\n## The %d likely causes\n", len(suspicions))
+	fmt.Fprintf(&b, "\n## The %d observations\n", len(suspicions))
 	table(&b, suspicions)
 	b.WriteString("\n")
 	return b.String()

@@ -14,11 +14,9 @@ import (
 	"pontoon.dev/labrun/internal/explain/service"
 )
 
-// Of returns what is wrong in t: the first finding is the one to name. There is one for
-// each rule at most in each test of the trace. Broken rules are in order of At, because
-// what follows from a broken rule breaks others: the later ones are often consequences.
-// Suspicions come the most telling first. There are some beside broken rules only if
-// those did not end the test, and then the suspicions come first.
+// Of returns the findings of t, at most one for each rule and test. The first is the headline.
+// Violations that are tied to the failure come first, earliest first, because one causes others.
+// Then come observations, and last the violations that are not tied to the failure.
 func Of(t *trace.Trace) []Finding { return WithOutput(t, "") }
 
 // WithOutput is Of for a test whose output is known. A panic or a goroutine dump in it is used as evidence.
@@ -32,7 +30,9 @@ func WithOutput(t *trace.Trace, printed string) []Finding {
 		if i == len(tests)-1 && run.Failed() { // only the last test can have ended the process
 			run.Output = decode.ParseOutput(printed)
 		}
-		all = append(all, service.ExplainFault(&run, service.ExplainResult(&run, checkGroups(run)))...)
+		found := checkGroups(run)
+		raftAtFault := len(found) > 0 && (report.IsCause(found[0]) || found[0].Rule.ID == hints.CallStuck.Rule.ID)
+		all = append(all, service.Explain(&run, found, raftAtFault)...)
 	}
 	return all
 }
@@ -41,7 +41,7 @@ func WithOutput(t *trace.Trace, printed string) []Finding {
 func checkGroup(r model.Run) []Finding {
 	c, violations := model.NewCluster(r), violations{}
 	remaining := rules.All
-	if events, partial := r.Decoded.TermsOnly(); partial || r.Indexes.Unknown {
+	if events, partial := r.Decoded.TermsOnly(); partial || r.Indexes.Misfit != "" {
 		terms := r
 		terms.Indexes = decode.Indexes{}
 		terms.Events = terms.Indexes.Normalize(events)
@@ -51,25 +51,26 @@ func checkGroup(r model.Run) []Finding {
 		})
 	}
 	replay(c, remaining, &violations)
+	var found []Finding
 	for _, check := range rules.All {
 		if all := violations.all[check.Rule.ID]; len(all) > 0 {
-			c.Found = append(c.Found, all[0].Finding)
+			found = append(found, all[0].Finding)
 		}
 	}
-	inOrder(c.Found)
+	inOrder(found)
 	switch {
 	case r.Failed():
-		rank(c, violations)
+		found = rank(c, found, violations)
 	case c.Dynamic:
-		hints.Run(c, hints.ForServices)
+		found = hints.Run(c, hints.ForServices, found)
 	}
-	for i, f := range c.Found {
-		c.Found[i].Context = c.Context(f)
+	for i, f := range found {
+		found[i].Context = c.Context(f)
 	}
-	return c.Found
+	return found
 }
 
-// replay runs the checks over all events and adds their violations to said.
+// replay runs the checks over all events and records their violations.
 func replay(c *model.Cluster, checks []rules.Check, violations *violations) {
 	violations.highest = 0
 	var watches []rules.Watcher
@@ -92,30 +93,29 @@ func inOrder(all []Finding) {
 	slices.SortStableFunc(all, func(a, b Finding) int { return a.At - b.At })
 }
 
-// Rules returns every rule, in the order of the paper, then the suspicions.
-func Rules() (proofs, suspicions []Rule) {
+// Rules returns the rules whose findings are proven violations, and those whose findings are observations.
+func Rules() (violations, observations []Rule) {
 	for _, check := range rules.All {
-		proofs = append(proofs, check.Rule)
+		violations = append(violations, check.Rule)
 	}
-	for _, note := range slices.Concat(hints.General, []hints.Hint{hints.LogNotCompacted, hints.SlowReplication, hints.SnapshotNotDelivered}, hints.ForServices) {
-		if !slices.Contains(suspicions, note.Rule) {
-			suspicions = append(suspicions, note.Rule)
-		}
-	}
-	return proofs, append(suspicions, service.Rules...)
+	return append(violations, service.Violations...), append(hints.Rules(), service.Observations...)
 }
 
-// checkGroups is Of for one test. Each group is judged by itself. The group whose first
-// finding says most comes first, and a rule is named once.
+// checkGroups checks each group of one test separately. The group with the strongest first finding comes
+// first, and each rule is reported once.
 func checkGroups(r model.Run) []Finding {
 	groups := model.Groups(&trace.Trace{Events: r.Trace.Events[r.Begin:r.End]})
 	if len(groups) == 1 {
 		return checkGroup(r)
 	}
 	var byGroup [][]Finding
+	last, ended := model.Action{}, r.Failed() && (r.Ending() == model.Crashed || r.Ending() == model.Exited)
+	if ended {
+		last, ended = model.NewCluster(r).LastAction()
+	}
 	for _, g := range groups {
 		own := model.NewRun(g.Trace, 0, len(g.Trace.Events))
-		own.Complete, own.Output = r.Complete, r.Output
+		own.Output, own.EndedElsewhere = r.Output, ended && last.Group != g.Number
 		var found []Finding
 		for _, f := range checkGroup(own) {
 			f = f.Moved(func(at int) int { return r.Begin + g.Places[at] })
@@ -138,13 +138,12 @@ func checkGroups(r model.Run) []Finding {
 	return all
 }
 
-// weakness orders findings of several groups: a broken rule that may have ended the test
-// says most.
+// weakness orders the findings of several groups. A cause is the strongest.
 func weakness(f Finding) int {
 	switch {
 	case f.Harmless:
 		return 2
-	case f.Suspicion:
+	case !report.IsCause(f):
 		return 1
 	}
 	return 0
@@ -154,6 +153,7 @@ func weakness(f Finding) int {
 type (
 	Rule    = finding.Rule
 	Finding = finding.Finding
+	Section = finding.Section
 	Group   = model.Group
 	View    = report.View
 )
@@ -164,6 +164,7 @@ var (
 	Names     = report.Names
 	Unread    = report.Unread
 	Failure   = report.Failure
+	IsCause   = report.IsCause
 	Headline  = report.Headline
 	Write     = report.Write
 	WriteView = report.WriteView

@@ -68,11 +68,11 @@ func TestWallClockTimeoutGetsNoCause(t *testing.T) {
 	const noLeader = "servers 3\n1 0 link p1 ok\n1 1 link p0 ok\n10 0>1 ask t1 : no t1\n9000 0 state t1\n"
 	const twoLeaders = "servers 3\n10 0 state t1 leader\n11 1 state t1 leader\n"
 	for _, script := range []string{noLeader, twoLeaders} {
-		if text := written(t, script+"- failure expected one leader, got none\n- end fail"); !strings.Contains(strings.ToLower(text), "cause: ") {
+		if text := written(t, script+"- failure expected one leader, got none\n- end fail"); !strings.Contains(text, "What happened: ") {
 			t.Errorf("a test's own failure gets no cause: %s", text)
 		}
 		text := written(t, script+"- failure it did not end within 3m0s of wall time, and reached 9s of virtual time")
-		if strings.Contains(strings.ToLower(text), "cause: ") || strings.Contains(text, "No explanation") || !strings.Contains(text, "wall-clock timeout") {
+		if strings.Contains(text, "What happened: ") || strings.Contains(text, "No explanation") || !strings.Contains(text, "wall-clock timeout") {
 			t.Errorf("a timeout gets a cause: %s", text)
 		}
 		if strings.Contains(text, "election-safety") != (script == twoLeaders) {

@@ -27,7 +27,7 @@ func TestAnyEvents(t *testing.T) {
 
 func randomTrace(r *rand.Rand) *trace.Trace {
 	kinds := []trace.Kind{200}
-	for k := trace.Run; k <= trace.Resume; k++ {
+	for k := trace.Run; k <= trace.LateReceive; k++ {
 		kinds = append(kinds, k)
 	}
 	for k := trace.Timeout; k <= trace.Member; k++ {

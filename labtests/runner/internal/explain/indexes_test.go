@@ -63,6 +63,24 @@ func TestIndexes(t *testing.T) {
 			22 1 receive i1
 			30 0 propose ok t1 i2
 			31 0>1 append t1 i1/1 e1/1 c2`, "commit-majority", "leaderCommit 3."},
+		{"only lastLogIndex counts from 0", `
+			servers 3
+			10 0>1 ask t1 i-1 : yes t1
+			20 0 propose ok t1 i1
+			20 0 propose ok t1 i2
+			21 0>1 append t1 e2/1 : yes t1
+			21 0>2 append t1 e1/1 : yes t1
+			30 0>1 ask t2 i1/1 : yes t2
+			40 2>1 ask t3 i0/1 : yes t3`, "up-to-date-log", "lastLogIndex 1 and"},
+		{"only leaderCommit counts from 0", `
+			servers 3
+			10 0>1 ask t1 : yes t1
+			20 0 propose ok t1 i1
+			20 0 propose ok t1 i2
+			21 0>1 append t1 e2/1 c-1 : yes t1
+			22 0>1 append t1 i2/1 c1 : yes t1
+			23 1 receive i1
+			23 1 receive i2`, "", ""},
 		{"it counts from its snapshot", `
 			servers 3
 			10 0>1 ask t1 : yes t1

@@ -13,14 +13,14 @@ import (
 	"pontoon.dev/labrun/internal/explain/rules"
 )
 
-// violation is one time that a rule was broken.
+// violation is one occurrence of a finding.
 type violation struct {
 	model.Step
 	Finding
 	highest uint64 // the highest index that any command had until then
 }
 
-// violations are those of a test.
+// violations collects every violation in a test.
 type violations struct {
 	all     map[string][]violation // by the rule's ID
 	highest uint64
@@ -39,44 +39,37 @@ func (b *violations) add(e model.Step, f Finding) {
 	b.all[f.Rule.ID] = append(b.all[f.Rule.ID], violation{e, f, b.highest})
 }
 
-// rank puts first what ended the test. Broken rules that cannot have led to that, as far
-// as can be seen, come last.
-func rank(c *model.Cluster, violations violations) {
-	broken := c.Found
-	c.Found = nil
+// rank orders the first violation of each rule by its relation to the failure, and adds the hints.
+func rank(c *model.Cluster, first []Finding, violations violations) []Finding {
 	c.Symptom, c.WorkedAt = model.SymptomOf(c.Failure()), c.LastWorked()
 	c.Diverged = len(violations.all[rules.StateMachineSafety.Rule.ID]) > 0
+	var observed, causes, later, untied []Finding
 	if c.Symptom != model.WrongResult && c.Symptom != model.StateTooLarge && c.Symptom != model.WallTimeout && !c.Output.Survived {
-		hints.Run(c, hints.Fatal)
+		observed = hints.Run(c, hints.Fatal, nil)
 	}
-	explained := len(c.Found) > 0
-	mayEnd := possibleCauses(c, violations)
-	var led, later, harmless []Finding
-	for _, f := range broken {
+	mayCause := possibleCauses(c, violations)
+	for _, f := range first {
 		all := violations.all[f.Rule.ID]
-		first := slices.IndexFunc(all, func(b violation) bool { return fitsSymptom(c, b) && mayEnd(b) })
+		tied := slices.IndexFunc(all, func(b violation) bool { return fitsSymptom(c, b) && mayCause(b) })
 		switch {
-		case explained && f.At >= c.Found[0].At:
+		case len(observed) > 0 && f.At >= observed[0].At:
 			later = append(later, f)
-		case explained || first < 0:
+		case len(observed) > 0 || tied < 0:
 			f.Harmless = true
-			harmless = append(harmless, f)
+			untied = append(untied, f)
 		default:
-			led = append(led, all[first].Finding)
+			causes = append(causes, all[tied].Finding)
 		}
 	}
-	inOrder(led)
-	causesFirst(c, led)
-	if len(led) == 0 {
-		hints.Run(c, hints.ForSymptom(c))
+	inOrder(causes)
+	causesFirst(c, causes)
+	if len(causes) > 0 {
+		return slices.Concat(causes, hints.Run(c, hints.Supporting, nil), untied)
 	}
-	if len(led)+len(c.Found) == 0 && (c.Symptom == model.NoProgress || c.Symptom == model.OtherSymptom) {
-		hints.Run(c, hints.LastResort)
-	}
-	c.Found = slices.Concat(led, c.Found, later, harmless)
+	return slices.Concat(hints.Run(c, hints.ForSymptom(c), observed), later, untied)
 }
 
-// possibleCauses returns what reports whether the test may have failed because of a breach.
+// possibleCauses returns a function that reports whether a violation can have had an effect on the test.
 func possibleCauses(c *model.Cluster, violations violations) func(b violation) bool {
 	how := c.Ending()
 	last, known := c.LastAction()
@@ -116,19 +109,21 @@ func possibleCauses(c *model.Cluster, violations violations) func(b violation) b
 				return false
 			}
 		}
-		// The same mistake may have been made once more where the process ended. If not,
-		// who has applied later commands since then has a log that is in order again.
+		if (c.EndedElsewhere || ended && inRaft && is(b, rules.NoNoop, rules.StartTerm)) && !noticed(b) {
+			return false // Raft does not read Start's results, and one group does not see another's log
+		}
+		// The same mistake may have been made again where the process ended. Otherwise a server that
+		// has applied later commands since then has a correct log again.
 		return !ended || noticed(b) || inRaft && slices.Contains(b.Servers, last.Server) ||
 			slices.ContainsFunc(b.Servers, func(id int) bool { return c.Server(id).Delivered <= b.highest })
 	}
 }
 
-// subject matches the terms and indexes that the last words of a server or a process name.
+// subject matches the terms and indexes in a fatal error message.
 var subject = regexp.MustCompile(`(?i)\b(term|index|entry)\W{1,2}(\d+)`)
 
-// noticedByServer returns what reports whether a server stopped itself, or the process, because
-// of the term or the index of an earlier breach. Code that finds its own state impossible
-// tells of an effect: the breach is the cause.
+// noticedByServer returns a function that reports whether a later fatal error names the term or the index of a
+// violation. Such an error is an effect, and the violation is its cause.
 func noticedByServer(c *model.Cluster, violations violations, how model.Ending) func(b violation) bool {
 	terms, indexes := map[uint64]int{}, map[uint64]int{} // the latest events that name them
 	scan := func(at int) {
@@ -171,8 +166,8 @@ func concerns(c *model.Cluster, e model.Step) (term, first, last uint64) {
 	return e.Term, e.Index, e.Index
 }
 
-// harmfulRivals returns what reports whether two leaders of a term may have done harm: both
-// took commands, or there was no later leader when the test ended.
+// harmfulRivals returns a function that reports whether two leaders of a term may have done harm: both
+// accepted commands, or no later leader was elected.
 func harmfulRivals(c *model.Cluster) func(term uint64) bool {
 	took, latest := map[uint64]int{}, uint64(0) // by term: the first server that took a command
 	both := map[uint64]bool{}
@@ -192,22 +187,20 @@ func harmfulRivals(c *model.Cluster) func(term uint64) bool {
 	return func(term uint64) bool { return both[term] || term == latest }
 }
 
-// logRules are the rules that a server seems to break whose log lacks entries, or has one
-// twice, so that what is behind it stands at another index than everybody thinks.
+// logRules are the rules that a server appears to violate once its log has lost or duplicated an entry.
 var logRules = []rules.Check{
 	rules.UpToDateLog, rules.DurableLog, rules.KeepMatching, rules.AckKept, rules.ConsistencyCheck, rules.ConflictReplaced, rules.LogMatching,
 	rules.CommitMajority, rules.LeaderCompleteness, rules.ApplyCommitted, rules.StateMachineSafety,
 }
 
-// causesFirst puts two rules, which show late, before what follows from them: faults of
-// logs whose servers had been sent a message that these rules are about.
+// causesFirst moves two violations that show late ahead of their consequences.
 func causesFirst(c *model.Cluster, led []Finding) {
 	causeFirst(c, led, rules.KeepMatching, func(m *trace.Message, reach uint64) bool { return decode.LastCovered(m) < reach })
 	causeFirst(c, led, rules.AppendOnce, func(m *trace.Message, reach uint64) bool { return m.Entries > 0 && m.Index < reach })
 }
 
-// causeFirst puts cause before the faults of logs of servers that had accepted a message
-// which, to a log that reaches so far, may have done it.
+// causeFirst moves cause ahead of the violations of logRules by servers that had accepted a request which
+// satisfies may. Reach is the highest index that the server had accepted before.
 func causeFirst(c *model.Cluster, led []Finding, cause rules.Check, may func(m *trace.Message, reach uint64) bool) {
 	found := slices.IndexFunc(led, func(f Finding) bool { return f.Rule.ID == cause.Rule.ID })
 	if found < 0 {
@@ -225,8 +218,7 @@ func causeFirst(c *model.Cluster, led []Finding, cause rules.Check, may func(m *
 	}
 }
 
-// firstAccepted returns by server when it first accepted an AppendEntries of the kind, reach
-// being the highest index that it had accepted entries for.
+// firstAccepted returns when each server first accepted such a request.
 func firstAccepted(c *model.Cluster, kind func(m *trace.Message, reach uint64) bool) map[int]int {
 	reach, since := map[int]uint64{}, map[int]int{}
 	for e := range c.Steps {
@@ -246,30 +238,37 @@ func firstAccepted(c *model.Cluster, kind func(m *trace.Message, reach uint64) b
 
 // fitsSymptom reports whether a violation can produce the failure that the test reported.
 func fitsSymptom(c *model.Cluster, b violation) bool {
-	is := func(checks ...rules.Check) bool {
-		return slices.ContainsFunc(checks, func(k rules.Check) bool { return k.Rule.ID == b.Rule.ID })
+	if is(b, rules.StartTerm) && !c.Clients && !strings.Contains(strings.ToLower(c.Failure()), "term") {
+		r := c.Leaders[b.Term] // few tests read the term, but all trust the claim to be leader
+		return c.Symptom == model.NoProgress && r != nil && r.Leader != b.Server && c.Server(b.Server).SeenTerm == b.Term
 	}
 	switch c.Symptom {
-	case model.StateTooLarge, model.TooSlow, model.WallTimeout:
+	case model.StateTooLarge, model.TooSlow, model.TooManyRPCs, model.WallTimeout:
 		return false
 	case model.OutOfOrder:
-		return is(rules.ApplyOrder, rules.StartIndex, rules.NoNoop, rules.InstallForward, rules.SnapshotApplied, rules.SelfCheck)
+		return is(b, rules.ApplyOrder, rules.StartIndex, rules.NoNoop, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied, rules.SelfCheck)
 	case model.WrongResult: // a service sees Raft only through Start and applyCh
-		return c.Diverged || is(rules.ApplyOrder) && b.Index > 0
+		return c.Diverged || is(b, rules.ApplyOrder) && b.Index > 0
 	case model.NoProgress:
-		if is(rules.CommitCurrentTerm) || is(rules.ApplyOrder) && repeatsEntry(c, b.Step) {
+		if is(b, rules.CommitCurrentTerm) || is(b, rules.ApplyOrder) && repeatsEntry(c, b.Step) {
 			return false
 		}
-		if is(rules.OlderTerm, rules.TermFalls) && b.Pos < c.WorkedAt && !superseded(c, b) {
+		if is(b, rules.OlderTerm, rules.TermFalls) && b.Pos < c.WorkedAt && !superseded(c, b) {
 			return false
 		}
-		if is(rules.NoNoop) { // the test waits at the index that Start returned, so only a different index matters
+		if is(b, rules.NoNoop) { // the test waits at the index that Start returned, so only a different index matters
 			first := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]
 			return first.Event != nil && first.Text == b.Text
 		}
-		return is(rules.StartIndex) || !recovered(c, b)
+		return is(b, rules.StartIndex) || !recovered(c, b)
 	}
-	return true
+	// A fault of terms or votes is over once its servers have applied newer commands without a conflict.
+	return c.Diverged || c.Ending() != model.Reported || !is(b, rules.OlderTerm, rules.TermFalls, rules.CommitCurrentTerm, rules.UpToDateLog) || !recovered(c, b)
+}
+
+// is reports whether b is a violation of one of the rules.
+func is(b violation, checks ...rules.Check) bool {
+	return slices.ContainsFunc(checks, func(k rules.Check) bool { return k.Rule.ID == b.Rule.ID })
 }
 
 // superseded reports whether a term later than that of a violation already had a leader.

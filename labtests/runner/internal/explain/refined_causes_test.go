@@ -24,16 +24,6 @@ const (
 	`
 	appliesOld = "\n501 0 receive i1 d1 =x"
 	misplaced  = forked + "403 1 propose ok t2 i2 =z\n404 1>2 append t2 i1/2 e1/2 : yes t2\n500 1>0 append t2 e2/2 c2 : yes t2\n501 0 receive i1 d3 =z"
-	// The entries of these requests are encoded as bytes.
-	appliesEarly = `
-		servers 5
-		10 0>1 ask t1 : yes t1
-		10 0>2 ask t1 : yes t1
-		20 0 propose ok t1 i1
-		21 0>1 append? t1 : yes t1
-		22 1 receive i1
-	`
-	noMajority = "\n- failure 1 committed but no majority\n- end fail"
 	// Server 0 has the longer log, and server 1 the newer one.
 	longerLog = `
 		servers 3
@@ -57,8 +47,6 @@ const (
 		401 1 propose ok t2 i1
 		402 1>2 append t2 e1/2 : yes t2
 	`
-	hasThree     = threeEntries + "21 0>1 append t1 e3/1 : yes t1\n"
-	rejectsOlder = hasThree + "22 0>1 append t1 i2/1 : no t1\n"
 	// This Raft's leaderCommit is the first index that is not committed.
 	exclusive = `
 		servers 3
@@ -80,20 +68,29 @@ const (
 		31 0>1 append t1 i1/1 e1/1 c1 : yes t1
 		2000 0>1 append t1 i2/1 c1 : yes t1
 	`
-	learnsCommit = "30 0>1 append t1 i1/1 e1/1 c2 : yes t1"
-	nilFailure   = "\n- failure panic: runtime error: nil pointer dereference at raft/raft.go:64"
 	grows        = seen + "15 0 save l500\n20 0 enter Snapshot i49 l1\nSAVE\n20 0 leave Snapshot l1\n30 0 save l2100"
 	tooLarge     = "\n- failure Log size too large\n- end fail"
 	forgetsTerm  = seen + "19 0>1 ask t8 : yes t8\n20 0>1 append t8 : yes t8\nSAVE\n30 1 kill\n31 1 make\n900 1>2 ask t1 L2 : no t1"
-	sendsEmpty   = seen + `
+	silentLeader = "servers 3\n10 0>1 ask t1 : yes t1\n300 0 state t1 leader\n"
+	// Start appends on a follower too.
+	appendsAsFollower = "servers 3\n1 0 propose\n1 1 propose\n2 0 propose\n2 1 propose\n10 0>1 ask t1 i2/1 : yes t1\n20 0 propose ok t1 i3\n"
+	sentSnapshot      = seen + "20 0>2 append t1 e9/1 : yes t1\n21 0 enter Snapshot i4 l1\n21 0 leave Snapshot l1\n22 0 enter Snapshot i9 l2\n22 0 leave Snapshot l2\n30 0>1 install t1 i9/1 : yes t1\n30 1 receive snap "
+	// Server 1 has two entries, and handles an older request with one.
+	shrinks = threeEntries + `
+		21 0>1 #1 append t1 e1/1
+		21 0>1 append t1 e2/1 : yes t1
+		21 1 save l126
+		22 0>1 #1 handle
+		22 1 save l106
+		22 0>1 #1 yes t1
+		22 0>1 #1 return`
+	sendsEmpty = seen + `
 		20 0 save l100 snap i0/80
 		21 0 save l120 snap
 		22 0>1 install t1 i9/1 : yes t1
 		22 1 receive snap i9 empty
 	`
 )
-
-var nilInApplier = stack("runtime error: nil pointer dereference", "raft.(*Raft).applier", "raft/raft.go:64")
 
 // reapplies has a server that takes a snapshot, and applies its first command again at a later index.
 func reapplies(snapshot string, index int) string {
@@ -114,16 +111,39 @@ func scripts(all ...string) []printedRun {
 
 // refinedCauses tell apart faults that have the same effect.
 var refinedCauses = []raftCause{
-	{"entries-shifted", "the leader's log ends at index 1", printedRun{script: shifted + failed}, scripts(
-		replace(replace(shifted, "e2/1", "e1/1"), "e2/1", "e1/1")+failed,
-		replace(shifted, "=<nil>", "=z")+failed,
+	{"append-once", "snapshot up to index 3", printedRun{script: reapplies("i3", 4) + failed}, scripts(reapplies("i0", 4) + failed)},
+	{"commit-stalled", "1 of its 2 followers had index 2", printedRun{script: needsAll + failed}, nil},
+	{"extra-entries", "they end at index 2", printedRun{script: replace(shifted, "22 1 receive i1 d2 =<nil>", "") + failed}, scripts(
+		replace(shifted, "e2/1", "e1/1")+failed,
+		replace(shifted, "20 0 propose", "19 0>1 append t1 e1/1 : yes t1\n20 0 propose")+failed, // it has a no-op
 	)},
-	{"append-once", "kept the wrong part", printedRun{script: reapplies("i3", 4) + failed}, scripts(reapplies("i3", 7)+failed, reapplies("i1", 4)+failed)},
-	{"append-once", "kept the entry at its own index", printedRun{script: reapplies("i1", 2) + failed}, scripts(reapplies("i3", 4) + failed)},
-	{"conflict-replaced", "before the prevLogIndex check",
-		printedRun{script: forked + "499 1>0 append t2 i1/2 c1 : no t2\n500 1>0 append t2 e1/2 c1 : yes t2" + appliesOld + failed},
-		scripts(forked + "500 1>0 append t2 e1/2 c1 : yes t2" + appliesOld + failed)},
-	{"panic", "The index was -4.", printedRun{seen + outOfRangeFailure, inSender}, scripts(seen + outOfRangeFailure)},
+	{"extra-entries", "they end at index 4", printedRun{script: appendsAsFollower + "21 0>1 append t1 i2/1 e2/1 : yes t1" + outOfRangeFailure}, nil},
+	{"no-noop", "too high by 2, which is how often", printedRun{script: appendsAsFollower + failsWith("got index 3 but expected 1")}, scripts(
+		replace(appendsAsFollower, "i3", "i2") + failsWith("got index 2 but expected 1"),
+	)},
+	{"start-term", "Start returned term 1 and true", printedRun{script: newLeader + "500 1 enter Start l1\n500 1 propose ok t1 i2 l1" + failsWith("term changed too often")}, scripts(
+		newLeader + "500 1 enter Start l1\n500 1 propose ok t2 i2 l1" + failsWith("term changed too often"),
+	)},
+	{"start-term", "never asked for votes in term 2", printedRun{script: seen + "20 0 propose ok t2 i1\n1500 0 state t1 leader" + failsWith("term changed too often")}, nil},
+	{"apply-committed", "had just won its election", printedRun{script: threeEntries + "400 0>1 ask t2 i3/1 : yes t2\n400 0 receive i1" + failed}, scripts(
+		threeEntries + "400 0>1 ask t2 i3/1 : yes t2\n400 0>1 append t2 : yes t2\n401 0 propose ok t2 i4\n402 0 receive i4" + failed,
+	)},
+	{"apply-committed", "Does Start itself advance", printedRun{script: seen + "20 0 enter Start l1\n20 0 receive i1\n20 0 propose ok t1 i1 l1" + failed}, nil},
+	{"keep-matching", "shrank from 126 to 106 bytes", printedRun{shrinks + outOfRangeFailure, inApplier}, scripts(
+		replace(shrinks, "l106", "l124")+outOfRangeFailure,
+		replace(shrinks, "22 1 save", "22 1 enter Snapshot i1 l1\n22 1 save")+outOfRangeFailure,
+		replace(shrinks, "e1/1", "e3/1")+outOfRangeFailure,
+	)},
+	{"snapshot-index", "up to index 9 (0.0300 s), and delivered it with SnapshotIndex 8", printedRun{script: sentSnapshot + "i8" + failed}, scripts(
+		sentSnapshot+"i9"+failed, sentSnapshot+"i4"+failed,
+	)},
+	{"snapshot-index", "belongs to another index", printedRun{script: sentSnapshot + "i4" + failsWith("server 1 snapshot doesn't match m.SnapshotIndex")}, nil},
+	{"killed-delivers", "killed instance delivered index 4", printedRun{script: seen + restarts + "26 1 late i4" + failsWith("server 1 apply out of order 4")}, scripts(
+		seen+restarts+"26 1 late i4"+failed, seen+restarts+"26 1 late i4\n900 1 state t1"+failsWith("server 1 apply out of order 4"),
+	)},
+	{"no-heartbeats", "sent it nothing for 358ms", printedRun{script: silentLeader + "368 1>2 ask t2 : yes t2\n369 1 state t2 leader" + failsWith("servers disagree on term")}, scripts(
+		silentLeader + "300 0>1 append t1 : yes t1\n368 1>2 ask t2 : yes t2" + failsWith("servers disagree on term"),
+	)},
 	{"entries-misplaced", "Start returned index 2 for that command", printedRun{script: misplaced + failed}, scripts(
 		replace(misplaced, "d3 =z", "d1 =x")+failed, // its old entry
 		replace(misplaced, "e2/2 c2 : yes", "e2/2 c2 : no")+failed,
@@ -136,47 +156,19 @@ var refinedCauses = []raftCause{
 		forked+"500 1>0 append t2 c1 : yes t2"+replace(appliesOld, "d1 =x", "d2 =y")+failed,
 		forked+"500 1>0 append t2 e1/2 c1 : yes t2"+appliesOld+failed,
 	)},
-	{"applied-on-arrival", "highest leaderCommit that it had received was 0", printedRun{script: appliesEarly + noMajority}, scripts(
-		replace(appliesEarly, "append? t1", "append? t1 c1")+noMajority,
-		replace(appliesEarly, "22 1", "22 0")+noMajority,
-		appliesEarly+failed,
-	)},
 	{"vote-refused", "longer but older", printedRun{script: longerLog + failed}, scripts(
 		replace(longerLog, "2000 1>0", "500 1>0 append? t2 : yes t2\n2000 1>0") + failed, // it may have entries of term 2
 	)},
-	{"start-rejected", "Its log was longer", printedRun{script: newLeader + repeated(7, "T 1>0 append t2 e1/2 : no t2") + failed}, scripts(
-		newLeader+repeated(7, "T 1>0 append t2 i1/2 : no t2")+failed,
-		newLeader+repeated(7, "T 1>0 append t2 e1/2 : no t2")+"\n2000 1>0 append t2 e1/2 : yes t2"+failed,
-		newLeader+"403 0 enter Snapshot i1 l9\n403 0 leave Snapshot l9"+repeated(7, "T 1>0 append t2 e1/2 : no t2")+failed,
-	)},
-	{"start-rejected", "only the last 2",
-		printedRun{script: hasThree + "22 0>1 append t1 e1/1 : no t1" + repeated(7, "T 0>1 append t1 e2/1 : no t1") + failed}, scripts(
-			hasThree + repeated(7, "T 0>1 append t1 e2/1 : no t1") + failed, // the size of a batch may be limited
-		)},
-	{"ack-kept", "so it still had that entry", printedRun{script: rejectsOlder + "23 0>1 append t1 i2/1 e1/1 : yes t1" + failed}, scripts(
-		rejectsOlder+"23 0>1 append t1 i1/1 e2/1 : yes t1"+failed, rejectsOlder+failed,
-	)},
-	{"commit-stalled", "Every server had acknowledged", printedRun{script: exclusive + "2000 0>1 append t1 i1/1 c1 : yes t1" + failed}, scripts(needsAll + failed)},
-	{"commit-stalled", "only after 2 followers", printedRun{script: needsAll + failed}, scripts(
-		replace(needsAll, "22 0>2 append t1 e1/1 : yes t1", "") + failed,
-	)},
-	{"last-applied-compacted", "restarted with a snapshot up to index 1", printedRun{compacted + ownSnapshot + restarts + learnsCommit + nilFailure, nilInApplier}, []printedRun{
-		{compacted + ownSnapshot + learnsCommit + nilFailure, nilInApplier},
-		{compacted + restarts + learnsCommit + nilFailure, nilInApplier},
-		{compacted + ownSnapshot + restarts + learnsCommit + "\n30 1 receive i2" + nilFailure, nilInApplier},
-		{compacted + ownSnapshot + restarts + learnsCommit + nilFailure, replace(nilInApplier, "applier", "ticker")},
-		{compacted + ownSnapshot + restarts + learnsCommit + outOfRangeFailure, inApplier},
-	}},
-	{"log-not-compacted", "never persisted a snapshot", printedRun{script: replace(grows, "SAVE", "") + tooLarge}, scripts(
+	{"log-not-compacted", "persisted no snapshot", printedRun{script: replace(grows, "SAVE", "") + tooLarge}, scripts(
 		replace(grows, "SAVE", "20 0 save l500 snap i0/80") + tooLarge,
 	)},
-	{"log-not-compacted", "saved inside the Raft state", printedRun{script: replace(grows, "SAVE", "") + " embedded" + tooLarge}, scripts(
+	{"log-not-compacted", "contain the data of its snapshot", printedRun{script: replace(grows, "SAVE", "") + " embedded" + tooLarge}, scripts(
 		replace(grows, "SAVE", "") + tooLarge,
 	)},
-	{"log-not-compacted", "did not shrink", printedRun{script: replace(grows, "SAVE", "20 0 save l504 snap i0/80") + tooLarge}, scripts(
+	{"log-not-compacted", "at least 504 ever since", printedRun{script: replace(grows, "SAVE", "20 0 save l504 snap i0/80") + tooLarge}, scripts(
 		replace(grows, "SAVE", "20 0 save l90 snap i0/80") + tooLarge,
 	)},
-	{"log-not-compacted", "keep the entries after", printedRun{script: replace(grows, "SAVE", "20 0 save l450 snap i0/80\n20 0 receive i50") + tooLarge}, scripts(
+	{"log-not-compacted", "at least 450 ever since", printedRun{script: replace(grows, "SAVE", "20 0 save l450 snap i0/80\n20 0 receive i50") + tooLarge}, scripts(
 		replace(grows, "SAVE", "20 0 save l90 snap i0/80\n20 0 receive i50") + tooLarge,
 	)},
 	{"term-falls", "in the same order", printedRun{script: replace(forgetsTerm, "SAVE", "21 1 save l90") + failed}, scripts(
@@ -187,11 +179,9 @@ var refinedCauses = []raftCause{
 }
 
 func TestGuessesAreNotHeadlines(t *testing.T) {
-	const deposed = seen + "20 1>2 ask t2 : yes t2\n21 1>2 append t2 : yes t2\n30 0 propose ok t1 i1\n"
 	for absent, script := range map[string]string{
 		"commit-majority":   exclusive + "22 0>1 append t1 i1/1 c2 : yes t1" + failed,
 		"conflict-replaced": shifted + failed,
-		"deposed-start":     deposed + "2100 0 propose" + failed, // the test tried again
 		// No leader of a later term exists whose entries the request could replace.
 		"older-term": seen + "400 1>2 #1 ask t4\n500 0>1 append t1 : yes t1\n3000 0>2 append t1 : yes t1" + failed,
 	} {

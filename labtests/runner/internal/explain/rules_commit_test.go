@@ -309,6 +309,7 @@ var applies = []example{
 		seen + `
 		20 0 propose ok t1 i2 // Start returned late
 		21 0 propose ok t1 i1
+		22 0>1 ask t2 i2/1 : yes t2
 		22 0 propose ok t2 i2`},
 	{"no-noop", "proposed",
 		`servers 3

@@ -58,7 +58,7 @@ const refused = seen + `
 
 func TestEachRule(t *testing.T) {
 	covered := map[string]bool{}
-	for _, rule := range service.Rules { // see TestServiceFailuresAreExplained and TestServiceFaultsAreNamed
+	for _, rule := range slices.Concat(service.Violations, service.Observations) { // see TestServiceFailuresAreExplained
 		covered[rule.ID] = true
 	}
 	for _, ex := range slices.Concat(raftCauses, refinedCauses) {

@@ -39,7 +39,7 @@ var (
 		"timeout": trace.Timeout, "timer": trace.TimerReset, "role": trace.RoleChange, "vote": trace.Vote, "append": trace.Append,
 		"truncate": trace.Truncate, "persist": trace.Persist, "commit": trace.Commit, "apply": trace.Apply,
 		"died": trace.Failure, "snapshot": trace.Snapshot, "install": trace.Install, "link": trace.Link,
-		"enter": trace.Enter, "leave": trace.Leave, "alive": trace.Alive, "save": trace.Save,
+		"enter": trace.Enter, "leave": trace.Leave, "alive": trace.Alive, "save": trace.Save, "late": trace.LateReceive,
 	}
 	types = map[string]trace.Type{"append": trace.AppendEntries, "ask": trace.RequestVote, "install": trace.InstallSnapshot, "trial": trace.PreVote}
 )

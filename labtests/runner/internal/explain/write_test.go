@@ -86,7 +86,7 @@ The recording reached its size limit at 2.3000 s, before the test ended. Later e
 func TestWriteHarmless(t *testing.T) {
 	const twice = "servers 3\n15 1>2 ask t2 : yes t2\n15 0>2 ask t2 : yes t2\n16 1>2 append t2 : yes t2\n"
 	for script, want := range map[string][]string{
-		twice + "- failure I give up": {"Cause: The code panicked or exited", "\n\nViolations that probably did not cause this failure, but can fail another run:\n  0.0150 s A server voted twice"},
+		twice + "- failure I give up": {"Cause: The code panicked or exited", "\n\nViolations that the trace does not tie to this failure, but that can fail another run:\n  0.0150 s A server voted twice"},
 		twice + "- end fail":          {"No explanation found.", "0.0150 s A server voted twice"},
 	} {
 		var b strings.Builder

@@ -121,8 +121,18 @@ func readTrace(paths []string) (*trace.Trace, error) {
 	if err := checkOneTest(files, strings.Join(paths, ", ")); err != nil {
 		return nil, err
 	}
-	return trace.Read(paths...)
+	if len(paths) > 1 {
+		return trace.Read(paths...)
+	}
+	t, more, err := trace.ReadFirst(paths[0], maxEvents)
+	if more {
+		fmt.Fprintf(os.Stderr, "labrun: the trace is too long; only its first %d events are read\n", len(t.Events))
+	}
+	return t, err
 }
+
+// maxEvents is how many events of a trace are read.
+const maxEvents = 1 << 24
 
 // beginsWithin is by which event a trace tells of its test.
 const beginsWithin = 1000

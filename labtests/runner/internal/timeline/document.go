@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strconv"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -90,6 +91,8 @@ type shownFinding struct {
 	Maybe   bool   `json:"maybe"` // a suspicion
 	// Harmless is true for a violation that probably did not cause the failure.
 	Harmless bool `json:"harmless"`
+	// Cause is true for the panic or exit that ended the test.
+	Cause bool `json:"cause,omitempty"`
 }
 
 // check refuses an empty trace, and findings of events that it does not have.
@@ -130,7 +133,10 @@ func newDocument(t *trace.Trace, findings []explain.Finding, title string, limit
 	d.Arrows = newArrows(t.Events, kept, place)
 	for _, f := range findings {
 		s := shownFinding{ID: f.Rule.ID, Title: f.Rule.Title, Section: f.Rule.Section, Says: f.Rule.Says, Check: f.Rule.Check, Read: f.Rule.Read,
-			At: place[f.At], Servers: slices.Clone(f.Servers), Because: f.Because, Maybe: f.Suspicion, Harmless: f.Harmless}
+			At: place[f.At], Servers: slices.Clone(f.Servers), Because: f.Because, Maybe: f.Suspicion, Harmless: f.Harmless, Cause: f.Suspicion && explain.IsCause(f)}
+		for _, section := range f.Sections {
+			s.Because += " " + section.Title + " " + strings.Join(section.Lines, " ")
+		}
 		for _, c := range f.Context {
 			s.Context = append(s.Context, place[c])
 		}

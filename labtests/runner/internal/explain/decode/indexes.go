@@ -1,139 +1,160 @@
 package decode
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
 )
 
-// Indexes tells how a Raft's messages count the entries of its log. Figure 2 and
-// the labs count from 1. Many Rafts count from 0 in their messages, and add 1 in
-// Start and ApplyMsg. Others say -1 where the log is empty, and count from 1.
+// Indexes says how each field of a Raft's messages counts log entries. Figure 2 and the labs count
+// from 1. Many Rafts count from 0 in some or all fields, and others send -1 for an empty log.
 type Indexes struct {
-	// What to add to the indexes of entries, of leaderCommit and of snapshots: 0 or 1.
-	Entries, commit, snapshot uint64
-	Exclusive                 bool // leaderCommit is the first index that is not committed
-	Unknown                   bool // none of that fits: messages are not read
+	prev, lastLog, commit, snapshot uint64 // what to add to each field: 0 or 1
+	exclusive                       bool   // leaderCommit is the first index that is not committed
+	Misfit                          string // a field that fits no convention; indexes are then not read
 }
 
-// indexEvidence is what a run's messages and calls tell of its indexes.
+// Note returns a sentence for findings whose indexes differ from those in the messages, or "".
+func (i Indexes) Note() string {
+	var fields []string
+	for at, add := range []uint64{i.prev, i.lastLog, i.commit, i.snapshot} {
+		if add > 0 {
+			fields = append(fields, []string{"prevLogIndex", "lastLogIndex", "leaderCommit", "lastIncludedIndex"}[at])
+		}
+	}
+	switch {
+	case len(fields) > 0:
+		return " (This Raft counts " + strings.Join(fields, ", ") + " from 0; this text counts from 1.)"
+	case i.exclusive:
+		return " (This Raft's leaderCommit is 1 for an empty log; it is read as the first index that is not committed.)"
+	}
+	return ""
+}
+
+// usage is what the values of one index field show.
+type usage struct {
+	highest        map[uint64]uint64 // by term: the highest index that it gives an entry of that term
+	negative, zero bool              // it was negative; it gave an entry the index 0
+}
+
+func (u *usage) add(m *trace.Message) {
+	for _, entry := range []Position{{m.LogTerm, m.Index}, LastEntry(m)} {
+		if int64(entry.Index) >= 0 && int64(entry.Term) > 0 {
+			u.highest[entry.Term] = max(u.highest[entry.Term], entry.Index)
+		}
+	}
+	u.negative, u.zero = u.negative || int64(m.Index) < 0, u.zero || m.Index == 0 && int64(m.LogTerm) > 0
+}
+
+// compare counts the terms in which the field stays one below the last index that Start returned, and
+// the terms in which it reaches that index.
+func (u *usage) compare(started map[uint64]uint64) (from0, from1 int) {
+	for term, last := range started {
+		if sent, known := u.highest[term]; known && sent >= last {
+			from1++
+		} else if known && sent+1 == last {
+			from0++
+		}
+	}
+	return from0, from1
+}
+
+// indexEvidence is what a test's messages and calls show about its indexes.
 type indexEvidence struct {
-	started                  map[uint64]uint64 // by term: the highest index that Start returned
-	sent                     map[uint64]uint64 // by term: the highest index that a message gives an entry of that term
-	highest                  uint64            // that Start returned
-	commit                   uint64            // the highest leaderCommit
-	installed                []uint64          // where the snapshots end that are sent,
-	saved                    []uint64          // and those that services took
-	negative, negativeCommit bool              // an index is negative, or a leaderCommit
-	entryAtZero              bool              // an entry has index 0
-	commitAhead              bool              // leaderCommit was 1 before any entry existed
-	relative                 bool              // and it was sent after a snapshot, which must have had that entry
+	prev, lastLog    usage
+	started          map[uint64]uint64 // by term: the highest index that Start returned
+	highest, commit  uint64            // the highest index that Start returned, and the highest leaderCommit
+	followed         uint64            // the highest index that a server applied which had never led
+	installed, saved []uint64          // the indexes of the snapshots that were sent, and that services took
+	negativeCommit   bool
+	commitAhead      bool // leaderCommit was 1 before any entry existed
+	relative         bool // an entry had index 0 after its server's log was compacted
 }
 
 func collectIndexEvidence(events []trace.Event) *indexEvidence {
-	s := &indexEvidence{started: map[uint64]uint64{}, sent: map[uint64]uint64{}}
+	s := &indexEvidence{started: map[uint64]uint64{}, prev: usage{highest: map[uint64]uint64{}}, lastLog: usage{highest: map[uint64]uint64{}}}
 	compacted := map[int]time.Duration{} // when each server first had a snapshot
-	compact := func(server int, at time.Duration) {
-		if _, before := compacted[server]; !before {
-			compacted[server] = at
-		}
-	}
-	installs := map[uint64]uint64{} // the terms of InstallSnapshot calls, by ID
+	installs := map[uint64]uint64{}      // the terms of InstallSnapshot calls, by ID
+	led := map[int]bool{}
 	for i := range events {
 		e := &events[i]
 		switch m := e.Message; {
 		case e.Kind == trace.Propose && e.Flag && int64(e.Index) > 0:
-			s.started[e.Term] = max(s.started[e.Term], e.Index)
-			s.highest = max(s.highest, e.Index)
+			s.started[e.Term], s.highest, led[e.Server] = max(s.started[e.Term], e.Index), max(s.highest, e.Index), true
+		case e.Kind == trace.Receive && !led[e.Server]:
+			s.followed = max(s.followed, e.Index)
 		case e.Kind == trace.Enter && e.Text == "Snapshot":
-			compact(e.Server, e.At)
-			s.saved = append(s.saved, e.Index)
+			compacted[e.Server], s.saved = cmp.Or(compacted[e.Server], e.At), append(s.saved, e.Index)
 		case e.Kind == trace.Reply && m != nil && installs[m.ID] > 0 && m.Term <= installs[m.ID]:
-			compact(e.Peer, e.At)
+			compacted[e.Peer] = cmp.Or(compacted[e.Peer], e.At)
 		case e.Kind != trace.Send || m == nil || !m.Known:
 		case m.Type == trace.InstallSnapshot:
-			installs[m.ID] = m.Term
-			s.installed = append(s.installed, m.Index)
+			installs[m.ID], s.installed = m.Term, append(s.installed, m.Index)
 		case m.Type == trace.AppendEntries, m.Type == trace.RequestVote:
 			// A request may be prepared before a snapshot and sent a moment after it.
 			at, has := compacted[e.Server]
-			s.request(m, has && e.At-at >= time.Millisecond)
+			s.relative = s.relative || m.Index == 0 && int64(m.LogTerm) > 0 && has && e.At-at >= time.Millisecond
+			if m.Type == trace.RequestVote {
+				s.lastLog.add(m)
+				continue
+			}
+			s.commitAhead = s.commitAhead || m.Commit == 1 && m.Index == 0 && m.Entries == 0 && s.commit == 0 && s.highest == 0 && len(s.prev.highest) == 0
+			s.negativeCommit, s.commit = s.negativeCommit || int64(m.Commit) < 0, uint64(max(int64(s.commit), int64(m.Commit)))
+			s.prev.add(m)
 		}
 	}
 	return s
 }
 
-func (s *indexEvidence) request(m *trace.Message, compacted bool) {
-	entry := func(index, term uint64) {
-		if int64(index) >= 0 && int64(term) > 0 {
-			s.sent[term] = max(s.sent[term], index)
-		}
-	}
-	entry(m.Index, m.LogTerm)
-	if m.Entries > 0 {
-		entry(LastCovered(m), m.EntriesTerm)
-	}
-	if m.Type == trace.AppendEntries && m.Commit == 1 && m.Index == 0 && m.Entries == 0 && s.commit == 0 && s.highest == 0 && len(s.sent) == 0 {
-		s.commitAhead = true
-	}
-	s.negative = s.negative || int64(m.Index) < 0
-	if m.Index == 0 && int64(m.LogTerm) > 0 {
-		s.entryAtZero, s.relative = true, s.relative || compacted
-	}
-	if s.negativeCommit = s.negativeCommit || int64(m.Commit) < 0; int64(m.Commit) > 0 {
-		s.commit = max(s.commit, m.Commit)
-	}
-}
-
-// IndexesOf finds out how messages count. Start tells, which counts from 1: the
-// last entry of a term has its index there, or one less.
-func IndexesOf(events []trace.Event) Indexes {
+// IndexesOf learns how each field counts, by comparing it with Start and applyCh, which count from 1.
+func IndexesOf(events []trace.Event) (i Indexes) {
 	s := collectIndexEvidence(events)
-	if !s.negative && !s.entryAtZero && !s.negativeCommit {
-		return Indexes{Exclusive: s.commitAhead}
-	}
-	from0, from1 := 0, 0
-	for term, last := range s.started {
-		switch sent, any := s.sent[term]; {
-		case any && sent >= last:
-			from1++
-		case any && sent+1 == last:
-			from0++
-		}
-	}
-	fromStart := s.commit >= s.highest // a commit index that counts from 0 never gets there
+	from0, from1 := s.prev.compare(s.started)
+	reachesStart := s.commit >= s.highest // a leaderCommit that counts from 0 never does
+	ownEntry := false
 	switch {
 	case s.relative:
-		return Indexes{Unknown: true}
-	case from0 > 0 && from1 == 0 && s.negativeCommit != fromStart:
-		i := Indexes{Entries: 1, snapshot: 1}
-		if s.negativeCommit {
-			i.commit = 1
-		}
-		// Snapshots may end at the index that the service gave.
-		if !s.allSaved(1) {
-			i.snapshot, i.Unknown = 0, !s.allSaved(0)
-		}
-		return i
-	case !s.entryAtZero && (!s.negativeCommit || fromStart) && (from1 > 1 || from1 == 1 && from0 == 0 || len(s.sent) == 0):
-		return Indexes{}
-	case s.entryAtZero && s.negative && s.negativeCommit && len(s.installed) == 0:
-		// The messages alone show that they count from 0. Start does too, and usually
-		// returns 1 first because the Raft puts an entry of its own at 0.
-		return Indexes{Entries: 1, commit: 1}
+		return Indexes{Misfit: "prevLogIndex or lastLogIndex"}
+	case !s.prev.negative && !s.prev.zero && !s.negativeCommit:
+		i.exclusive = s.commitAhead
+	case from0 > 0 && from1 == 0:
+		i.prev = 1
+	case !s.prev.zero && (from1 > 1 || from1 == 1 && from0 == 0 || len(s.prev.highest) == 0): // only an empty log is -1
+	case s.prev.zero && s.prev.negative && s.negativeCommit && len(s.installed) == 0:
+		// Start counts from 0 too, and returns 1 first because the Raft puts an entry of its own at 0.
+		i.prev, ownEntry = 1, true
+	default:
+		return Indexes{Misfit: "prevLogIndex"}
 	}
-	return Indexes{Unknown: true}
+	switch {
+	case ownEntry, s.negativeCommit && !reachesStart && (i.prev == 1 || s.followed == s.commit+1):
+		i.commit = 1
+	case !reachesStart && (i.prev == 1 || s.negativeCommit), i.prev == 1 && s.negativeCommit:
+		return Indexes{Misfit: "leaderCommit"}
+	}
+	// In doubt lastLogIndex is raised, which cannot make a vote look wrong.
+	if _, from1 := s.lastLog.compare(s.started); ownEntry || s.lastLog.zero || from1 == 0 && (i.prev == 1 || s.lastLog.negative && !s.prev.negative) {
+		i.lastLog = 1
+	}
+	switch from1 := s.allSaved(0); {
+	case s.allSaved(1) && (i.prev == 1 || !from1):
+		i.snapshot = min(1, uint64(len(s.installed)))
+	case i.prev == 1 && !from1:
+		return Indexes{Misfit: "lastIncludedIndex"}
+	}
+	return i
 }
 
-// allSaved reports whether services took the snapshots that are sent, if their
-// indexes have to be raised by add.
+// allSaved reports whether a service took each snapshot that was sent, after add is added to its index.
 func (s *indexEvidence) allSaved(add uint64) bool {
 	return !slices.ContainsFunc(s.installed, func(index uint64) bool { return !slices.Contains(s.saved, index+add) })
 }
 
-// Normalize returns events whose indexes count from 1, and which have neither
-// negative numbers nor commands that Start took and gave no index.
+// Normalize returns events whose indexes count from 1 and are not negative. A Start that returned no index
+// counts as rejected.
 func (i Indexes) Normalize(events []trace.Event) []trace.Event {
 	var clean []trace.Event // a copy, once there is something to change
 	for at := range events {
@@ -163,17 +184,18 @@ func (i Indexes) message(e *trace.Event) *trace.Event {
 	changed, m := *e, *e.Message
 	changed.Message = &m
 	switch empty := m.Index == 0 && int64(m.LogTerm) <= 0; {
-	case i.Unknown:
+	case i.Misfit != "":
 		m.Known = false
-	case i.Exclusive:
-		m.Commit -= min(m.Commit, 1)
 	case e.Kind == trace.Reply || !m.Known:
-		m.Index = 0 // where a follower's log agrees: the request tells that, too
+		m.Index *= 1 - i.prev // how far a follower's log matches; the request shows that too
 	case m.Type == trace.InstallSnapshot:
 		m.Index += i.snapshot
+	case m.Type == trace.RequestVote && !empty:
+		m.Index += i.lastLog
+	case i.exclusive:
+		m.Commit -= min(m.Commit, 1)
 	case !empty: // a heartbeat may have no index at all
-		m.Index += i.Entries
-		m.Commit += i.commit
+		m.Index, m.Commit = m.Index+i.prev, m.Commit+i.commit
 	}
 	return &changed
 }

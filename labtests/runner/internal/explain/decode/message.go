@@ -13,29 +13,27 @@ func RestoredNothing(e *trace.Event) bool {
 	return e.Term == 0 && e.Index == 0 && e.LogTerm == 0 && e.Last == 0
 }
 
-// IsStart reports whether a recording of a server begins with such an event.
+// IsStart reports whether a server's recording can begin with an event of this kind.
 func IsStart(k trace.Kind) bool { return k == trace.Make || k == trace.Resume }
 
-// Position is an entry's place and term.
+// Position is an entry's term and index.
 type Position struct{ Term, Index uint64 }
 
-// Less compares logs that end there (§5.4.1).
+// Less reports whether a log that ends at p is less up to date than one that ends at q (§5.4.1).
 func (p Position) Less(q Position) bool {
 	return p.Term < q.Term || p.Term == q.Term && p.Index < q.Index
 }
 
-// Implausible is beyond every term and index of a test: the trace is damaged there.
+// Implausible is above every term and index of a test. Such a value means that the trace is corrupt.
 const Implausible = 1 << 40
 
-// preVoteFlag matches what a request for a vote says beside Figure 2's fields if it may
-// be for a trial vote.
+// preVoteFlag matches an extra field that may mark a RequestVote as a pre-vote.
 var preVoteFlag = regexp.MustCompile(`(?i)prevote|:(true|false)\b`)
 
-// IsExtension reports whether m is of an RPC that neither Figure 2 nor Figure 13 has. None
-// of them changes a log.
+// IsExtension reports whether m belongs to an RPC outside Figures 2 and 13. None of those changes a log.
 func IsExtension(m *trace.Message) bool { return m.Type >= trace.PreVote }
 
-// Readable reports whether what m says of itself can be taken at its word.
+// Readable reports whether m is a request of Figure 2 or 13 whose fields can be trusted.
 func Readable(m *trace.Message) bool {
 	if m == nil || !m.Known || m.Type == trace.Other || IsExtension(m) {
 		return false
@@ -43,7 +41,7 @@ func Readable(m *trace.Message) bool {
 	if m.Term >= Implausible || m.Index >= Implausible || m.LogTerm >= Implausible || m.Commit >= Implausible || m.EntriesTerm >= Implausible || m.Entries < 0 {
 		return false
 	}
-	// A trial vote follows other rules. It may be told by a field of its own.
+	// A pre-vote follows other rules.
 	return m.Type != trace.RequestVote || m.Text == "" || !preVoteFlag.MatchString(m.Text)
 }
 
@@ -52,7 +50,7 @@ func UnreadableChange(m *trace.Message) bool {
 	return IsRaft(m) && !Readable(m) && !IsExtension(m) && m.Type != trace.RequestVote
 }
 
-// LastCovered is how far the entries of an AppendEntries, or a snapshot, reach.
+// LastCovered returns the last index of an AppendEntries' entries, or of a snapshot.
 func LastCovered(m *trace.Message) uint64 {
 	if m.Type == trace.InstallSnapshot {
 		return m.Index
@@ -60,12 +58,10 @@ func LastCovered(m *trace.Message) uint64 {
 	return LastCarried(m)
 }
 
-// LastCarried is how far a leader's request can extend a log. Some Rafts send the entries
-// that follow a snapshot along with it.
+// LastCarried is like LastCovered, but includes entries that some Rafts send along with a snapshot.
 func LastCarried(m *trace.Message) uint64 { return m.Index + uint64(m.Entries) }
 
-// EmptyReply reports whether a handler left no answer at all: its server ended
-// meanwhile.
+// EmptyReply reports whether a handler filled in nothing, because its server was killed.
 func EmptyReply(m *trace.Message) bool { return m.Text == "" && m.Bytes == 0 }
 
 // FromLeader reports whether m is a leader's request.
@@ -77,7 +73,7 @@ func IsRaft(m *trace.Message) bool {
 	return m.Type != trace.Other || strings.HasPrefix(m.Method, "Raft.")
 }
 
-// LastEntry is the last entry that a request tells of.
+// LastEntry returns the last entry that a request mentions.
 func LastEntry(m *trace.Message) Position {
 	if m.Type == trace.AppendEntries && m.Entries > 0 {
 		return Position{m.EntriesTerm, LastCovered(m)}
@@ -85,7 +81,7 @@ func LastEntry(m *trace.Message) Position {
 	return Position{m.LogTerm, m.Index}
 }
 
-// SameRequest compares all but the call's number.
+// SameRequest compares everything but the call's ID.
 func SameRequest(a, b *trace.Message) bool {
 	one, other := *a, *b
 	one.ID, other.ID = 0, 0
@@ -99,8 +95,7 @@ type ServerTerm struct {
 	Term   uint64
 }
 
-// Owner is the server at which e happens: a request arrives at, and is answered
-// by, the one that it was sent to.
+// Owner returns the server at which e happens. For a Handle or a Reply that is the receiver.
 func Owner(e *trace.Event) int {
 	if e.Kind == trace.Handle || e.Kind == trace.Reply {
 		return e.Peer

@@ -16,8 +16,8 @@ func (d *Decoded) Unchecked(counting Indexes, notify func(key, notice string)) {
 			"The constructor may have any name, but must be a function of package raft that takes peers, me, persister and applyCh.")
 		return
 	}
-	if counting.Unknown {
-		notify("indexes", "The indexes in this Raft's messages do not fit the ones that Start returned, so rules about logs and commits were not checked. "+
+	if counting.Misfit != "" {
+		notify("indexes", "The values of "+counting.Misfit+" in this Raft's messages do not fit the indexes that Start returned, so rules about logs and commits were not checked. "+
 			"Start must count from 1, and messages must use absolute log indexes that count from 1 or from 0.")
 	}
 	if d.termless {

@@ -4,7 +4,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -34,7 +33,7 @@ var (
 	testFailure   = regexp.MustCompile(`^(Fatal: | {4,}[\w.-]+\.go:\d+: )`)
 	foreignFrame  = regexp.MustCompile(`^(created by |panic\(|(runtime|testing|sync|time|reflect|internal|pontoon)[./])`)
 	serviceFile   = regexp.MustCompile(`^(kv|shard|lock|rsm)[\w.-]*/`)
-	HarnessFile   = regexp.MustCompile(`(/config|[/_]test)\.go:`)
+	harnessFile   = regexp.MustCompile(`(/config|[/_]test)\.go:`)
 )
 
 func ParseOutput(text string) Output {
@@ -73,7 +72,7 @@ func functionName(line string) string {
 
 // OfService reports whether a frame is in the student's service or clerk.
 func (f Frame) OfService() bool {
-	return serviceFile.MatchString(f.Place) && !HarnessFile.MatchString(f.Place)
+	return serviceFile.MatchString(f.Place) && !harnessFile.MatchString(f.Place)
 }
 
 // HandlesRPC reports whether labrpc started the goroutine for a request.
@@ -87,32 +86,6 @@ func (o Output) Panicking() (goroutine, bool) {
 		return goroutine{}, false
 	}
 	return o.goroutines[0], true
-}
-
-var (
-	indexAndLength = regexp.MustCompile(`index out of range \[(\d+)\] with length (\d+)`)
-	negativeNumber = regexp.MustCompile(`(?i)(?:out of range \[:?|index[ :=(]*)(-\d+)`)
-)
-
-// IndexPastEnd returns the numbers of a panic at an index that is too high.
-func (o Output) IndexPastEnd() (index, length uint64, found bool) {
-	m := indexAndLength.FindStringSubmatch(o.PanicText)
-	if m == nil {
-		return 0, 0, false
-	}
-	index, _ = strconv.ParseUint(m[1], 10, 64)
-	length, _ = strconv.ParseUint(m[2], 10, 64)
-	return index, length, true
-}
-
-// IndexBelowZero returns the index of a panic at a negative index.
-func (o Output) IndexBelowZero() (index int64, found bool) {
-	m := negativeNumber.FindStringSubmatch(o.PanicText)
-	if m == nil {
-		return 0, false
-	}
-	index, err := strconv.ParseInt(m[1], 10, 64)
-	return index, err == nil
 }
 
 // BlockedHandler returns where the handlers of an RPC method wait, if they all wait at one line.

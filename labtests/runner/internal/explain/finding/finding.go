@@ -3,34 +3,37 @@ package finding
 
 import "slices"
 
-// Rule is one thing that Raft demands.
+// Rule is something that Raft or a service must do. Programs may read its ID, which keeps its meaning.
 type Rule struct {
 	ID      string // such as "election-safety"
 	Title   string // states what went wrong
 	Section string // of the paper: "§5.2, Figure 3"
-	Says    string // one sentence: what it wants
+	Says    string // the rule in a sentence or two
 	Check   string // what to check in the code; a finding may have a more specific text
 	Read    string // a page under docs/, or ""
 }
 
-// Finding is a rule that was broken.
+// Finding is a violation of a rule, or an observation about it.
 type Finding struct {
-	Rule    Rule
-	At      int    // index into Trace.Events of the event that broke it
-	Servers []int  // whose events matter
-	Because string // who did what, and what the rule wants, with names and numbers
-	Context []int  // indices of the events to show around it, in order
-	// Suspicion tells that it is no proof: something that is unusual, and may be
-	// why the test failed.
-	Suspicion bool
-	// Harmless tells that a rule was broken, and that the test did not fail because of
-	// it, as far as can be seen.
-	Harmless bool
+	Rule     Rule
+	At       int       // the position in Trace.Events of the event that shows it
+	Servers  []int     // the servers that it concerns
+	Group    uint16    // their group
+	Because  string    // what happened, with names and numbers
+	Context  []int     // the positions of the events to show with it, in order
+	Sections []Section // further evidence, printed after Because
 
-	Group uint16
+	Suspicion bool // it is an observation, and not a proven violation
+	Harmless  bool // it is a violation that the trace does not tie to the failure
 }
 
-// Moved returns f with its events at other places.
+// Section is a titled list of facts. Leading spaces indent a line.
+type Section struct {
+	Title string
+	Lines []string
+}
+
+// Moved returns f with the positions of its events translated.
 func (f Finding) Moved(place func(at int) int) Finding {
 	f.At, f.Context = place(f.At), slices.Clone(f.Context)
 	for i, at := range f.Context {

@@ -1,7 +1,6 @@
 package finding
 
-// Pages that explain what a rule is about; a test of package main sees that they
-// are there.
+// The pages of the guide. A test of package main checks that they exist.
 const (
 	PageTimers    = "docs/guide/timers.md"
 	PageVotes     = "docs/guide/votes.md"

@@ -1,19 +1,17 @@
 package hints
 
 import (
+	"fmt"
+	"maps"
 	"slices"
+	"strings"
 	"time"
 
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
-)
-
-// Elections that fail in a row before they are worth a word, and how close to
-// each other candidates begin that have the same timeout.
-const (
-	failedElections = 3
-	together        = 5 * time.Millisecond
 )
 
 var splitVotes = Hint{
@@ -22,105 +20,184 @@ var splitVotes = Hint{
 		Says:  "Election timeouts come from a range wide enough that one server usually starts well before the others.",
 		Check: "Is the random range of the election timeout wide enough?",
 		Read:  finding.PageTimers,
-	}, lookForSplitVotes,
-}
-
-func lookForSplitVotes(c *model.Cluster, report model.Report) {
-	lookAtRivals(c, func(rounds [][]*model.Candidacy, witnesses []int) {
-		first := rounds[0]
-		report(first[0].Start, contenders(rounds), witnesses,
-			"In %d terms in a row, from term %d on, several servers were candidates and none won.", len(rounds), first[0].Term)
-	}, func([]*model.Candidacy) bool { return true })
+	}, func(c *model.Cluster, report model.Report) { findSplitVotes(c, report, false) },
 }
 
 var sameTimeouts = Hint{
 	finding.Rule{
-		ID: "same-timeouts", Title: "Election timeouts were not random", Section: "§5.2 (randomized election timeouts)",
+		ID: "same-timeouts", Title: "Servers kept starting elections at the same moment", Section: "§5.2 (randomized election timeouts)",
 		Says:  "Each server chooses a new random timeout for every election.",
 		Check: "Is the timeout random, and chosen again for each election? Do all servers use the same seed?",
 		Read:  finding.PageTimers,
-	}, lookForSameTimeouts,
+	}, func(c *model.Cluster, report model.Report) { findSplitVotes(c, report, true) },
 }
 
-func lookForSameTimeouts(c *model.Cluster, report model.Report) {
-	if !mostlyTogether(c) {
-		return // servers that look at their timers now and then meet by chance
-	}
-	lookAtRivals(c, func(rounds [][]*model.Candidacy, witnesses []int) {
-		first := rounds[0]
-		report(first[0].Start, contenders(rounds), witnesses,
-			"In %d terms in a row, from term %d on, %s started their elections within %v of each other.",
-			len(rounds), first[0].Term, phrase.ServerList(contenders(rounds)), together)
-	}, atTheSameTime)
-}
+const (
+	failedElections = 3                    // in a row, before they are reported
+	together        = 5 * time.Millisecond // how close candidates with the same timeout begin
+)
 
-func atTheSameTime(round []*model.Candidacy) bool {
-	return round[1].Start.At-round[0].Start.At <= together
-}
-
-// mostlyTogether reports whether connected rivals mostly started together shortly before the failure.
-func mostlyTogether(c *model.Cluster) bool {
-	byTerm, all, same := map[uint64][]*model.Candidacy{}, 0, 0
+// findSplitVotes finds recent terms in a row with several candidates and no leader. With simultaneous,
+// the candidates must begin together, and so must most recent rivals: some do by chance.
+func findSplitVotes(c *model.Cluster, report model.Report, simultaneous bool) {
+	byTerm := map[uint64][]*model.Candidacy{}
 	for _, one := range c.Candidacies() {
-		if c.IsRecent(one.Start) && slices.ContainsFunc(one.Requests, func(k *model.Call) bool { return k.Handled >= 0 }) {
+		if slices.ContainsFunc(one.Requests, func(k *model.Call) bool { return k.Handled >= 0 }) { // it is not isolated
 			byTerm[one.Term] = append(byTerm[one.Term], one)
 		}
 	}
-	for _, round := range byTerm {
-		if len(round) >= 2 {
-			if all++; atTheSameTime(round) {
-				same++
-			}
+	var series, found [][]*model.Candidacy
+	balance := 0 // recent rivals that began together, less those that did not
+	for _, term := range slices.Sorted(maps.Keys(byTerm)) {
+		rivals := byTerm[term]
+		atOnce := len(rivals) > 1 && rivals[1].Start.At-rivals[0].Start.At <= together
+		if recent := len(rivals) > 1 && c.IsRecent(rivals[0].Start); recent && atOnce {
+			balance++
+		} else if recent {
+			balance--
+		}
+		if len(rivals) < 2 || c.HadLeader(term) || simultaneous && !atOnce {
+			series = nil
+		} else if series = append(series, rivals); len(series) >= failedElections && c.IsRecent(rivals[0].Start) {
+			found = series
 		}
 	}
-	return same*2 > all
-}
-
-func contenders(rounds [][]*model.Candidacy) []int {
-	set := map[int]bool{}
-	for _, round := range rounds {
-		for _, one := range round {
-			set[one.Server] = true
-		}
-	}
-	return model.SortedIDs(set)
-}
-
-// lookAtRivals finds terms in a row, shortly before the failure, in which several
-// stood, nobody won, and the test holds.
-func lookAtRivals(c *model.Cluster, say func(rounds [][]*model.Candidacy, witnesses []int), test func([]*model.Candidacy) bool) {
-	byTerm := map[uint64][]*model.Candidacy{}
-	last := uint64(0)
-	for _, one := range c.Candidacies() {
-		// Who is cut off takes no votes from anybody.
-		if !slices.ContainsFunc(one.Requests, func(k *model.Call) bool { return k.Handled >= 0 }) {
-			continue
-		}
-		byTerm[one.Term] = append(byTerm[one.Term], one)
-		last = max(last, one.Term)
-	}
-	if last > model.MaxEntries {
+	if found == nil || simultaneous && balance <= 0 {
 		return
 	}
-	var rounds [][]*model.Candidacy
-	for term := uint64(1); term <= last+1; term++ {
-		round := byTerm[term]
-		if len(round) >= 2 && !c.HadLeader(term) && test(round) {
-			rounds = append(rounds, round)
+	var servers, evidence []int
+	var requests []*model.Call
+	for _, one := range slices.Concat(found[:failedElections]...) {
+		servers, evidence, requests = append(servers, one.Server), append(evidence, one.Start.Pos), append(requests, one.Requests...)
+	}
+	text := "In %d elections in a row, from term %d on, several servers were candidates and none became leader."
+	if simultaneous {
+		text += fmt.Sprintf(" Each time, two of them started within %v of each other.", together)
+	}
+	if !c.RepliesDelayed(requests) {
+		report(found[0][0].Start, servers, evidence, text, len(found), found[0][0].Term)
+	}
+}
+
+var noLeader = Hint{
+	finding.Rule{
+		ID: "no-leader", Title: "No leader was elected for a long time", Section: "§5.2, §5.6",
+		Says:  "A connected majority elects a leader within a few election timeouts.",
+		Check: "Check the election timer, and the conditions for granting a vote.",
+		Read:  finding.PageTimers,
+	}, findLeader,
+}
+
+// leaderless is a period in which a majority was connected, but no leader's request arrived anywhere.
+type leaderless struct {
+	from, to model.Step
+	servers  []int // that reach a majority
+}
+
+func (l leaderless) length() time.Duration {
+	if l.to.Event == nil {
+		return 0
+	}
+	return l.to.At - l.from.At
+}
+
+// longestLeaderless returns the longest recent such period. Its length is 0 if there is none.
+func longestLeaderless(c *model.Cluster) leaderless {
+	net := model.NewLinks(c)
+	var now, longest leaderless
+	open := false
+	for e := range c.Steps {
+		net.Update(e)
+		changes := e.Kind == trace.Make || e.Kind == trace.Kill || e.Kind == trace.Link
+		k := c.Calls[model.MessageID(e)]
+		// If the server is a separate process, only its reply shows that the request arrived.
+		reached := e.Kind == trace.Handle || k != nil && e.Kind == trace.Reply && k.Handled < 0
+		contact := reached && k != nil && decode.FromLeader(k.Request)
+		if open {
+			now.to = e
+			if now.length() > longest.length() && c.IsRecent(e) {
+				longest = now
+			}
+		}
+		if changes || contact || !open {
+			servers := net.Majority()
+			now, open = leaderless{from: e, to: e, servers: servers}, servers != nil
+		}
+	}
+	return longest
+}
+
+func findLeader(c *model.Cluster, report model.Report) {
+	neverAsked := c.LeaderRequests+c.VoteRequests == 0
+	if c.Opaque && !neverAsked || neverAsked && (c.OpaqueVotes || c.Symptom != model.NoProgress) {
+		return
+	}
+	l := longestLeaderless(c)
+	if l.length() < model.MaxElectionTime {
+		return
+	}
+	if neverAsked {
+		report(l.from, l.servers, nil, "No server ever sent a RequestVote, although %s were running and connected for %s.", phrase.ServerList(l.servers), l.length().Round(time.Millisecond),
+			finding.Advice("Does Make start a goroutine that begins an election when no leader has sent anything for a while?"),
+			finding.Adjustment(func(r *finding.Rule) { r.Title = "No server started an election" }))
+		return
+	}
+	tries, reasons := map[int]int{}, map[string]int{}
+	var evidence []int
+	var asked []*model.Call
+	for _, one := range c.Candidacies() {
+		if one.Start.Pos < l.from.Pos || one.Start.Pos > l.to.Pos {
 			continue
 		}
-		if len(rounds) >= failedElections && c.IsRecent(rounds[len(rounds)-1][0].Start) {
-			var witnesses []int
-			var asked []*model.Call
-			for _, round := range rounds[:failedElections] {
-				witnesses = append(witnesses, round[0].Start.Pos, round[1].Start.Pos)
-				asked = slices.Concat(asked, round[0].Requests, round[1].Requests)
-			}
-			if !c.RepliesDelayed(asked) {
-				say(rounds, witnesses)
-				return
-			}
+		tries[one.Server]++
+		if len(evidence) < 6 {
+			evidence = append(evidence, one.Start.Pos)
 		}
-		rounds = nil
+		for _, k := range one.Requests {
+			reasons[voteOutcome(c, k)]++
+		}
+		asked = append(asked, one.Requests...)
 	}
+	if c.RepliesDelayed(asked) {
+		return
+	}
+	var who []string
+	for _, id := range l.servers {
+		if tries[id] > 0 {
+			who = append(who, fmt.Sprintf("server %d started an election %s", id, phrase.Times(tries[id])))
+		}
+	}
+	because := "None of them started an election"
+	if len(who) > 0 {
+		because = "In that time, " + strings.Join(who, ", ") + ". Of their vote requests, " + byFrequency(reasons)
+	}
+	report(l.from, l.servers, evidence, "For %s, from %s on, no server received a request from a leader, although %s were running and connected. %s.",
+		l.length().Round(time.Millisecond), c.When(l.from.Pos), phrase.ServerList(l.servers), because)
+}
+
+// voteOutcome describes the outcome of a RequestVote.
+func voteOutcome(c *model.Cluster, k *model.Call) string {
+	switch {
+	case k.Handled < 0 && k.Reply == nil:
+		return "were lost"
+	case k.Reply == nil || k.Returned < 0:
+		return "got no reply"
+	case k.Granted():
+		return "were granted"
+	case k.Reply.Term > k.Request.Term:
+		return "were rejected because of a higher term"
+	case decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}.Less(k.Tail):
+		return "were rejected because of a newer log"
+	}
+	return "were rejected"
+}
+
+// byFrequency lists counted phrases, the most frequent first.
+func byFrequency(counts map[string]int) string {
+	texts := slices.Sorted(maps.Keys(counts))
+	slices.SortStableFunc(texts, func(a, b string) int { return counts[b] - counts[a] })
+	for i, text := range texts {
+		texts[i] = fmt.Sprint(counts[text], " ", text)
+	}
+	return strings.Join(texts, ", ")
 }

@@ -1,73 +1,86 @@
 // Package hints looks through a failed test for behaviour that is unusual but breaks no rule. A hint
 // states what the trace shows, and never that it caused the failure.
+//
+// A hint describes a kind of behaviour and adds the facts that distinguish its causes. Do not add
+// one that fits a single known bug: a scenario of labrun check is the place for that.
 package hints
 
 import (
 	"slices"
+	"time"
 
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 )
 
-// Fatal are what explains the end of a test by itself, whatever happened before: the
-// rules that were broken until then are told after them.
-var Fatal = []Hint{CallStuck, emptySnapshot, nextIndexCompacted, lastAppliedCompacted, goneIndex}
-
-// General are what may be wrong with a test that failed although no rule broke that can
-// have led to it: the more special ones first. A rule may stand there twice, with the
-// stronger evidence further ahead.
-var General = []Hint{
-	CallStuck, nextIndexCompacted, lastAppliedCompacted, entriesNotStored, panicked, ProcessEnds, appliedOnArrival,
-	snapshotResent, snapshotEndRejected, startRejected, refusedStorm, requestStorm, lastLogWrong,
-	voteRefused, votesUnused, leaderCampaigns, startsBehind, sameTimeouts, repairInterrupted, slowBackup, timerHeld, timerEarly, splitVotes, noHeartbeats, timerHeldLong, noLeader,
-	manyRPCs, refusedAgain, commitStalled, leftBehind, applyStalled, deposedStart,
-}
-
-// ForServices are what may trouble a cluster that no test looks at.
-var ForServices = []Hint{LeaderLost}
-
-// LastResort are worth a word only if there is nothing else.
-var LastResort = []Hint{slowBackupOnce}
-
-// Run looks for what may be wrong, each rule once.
-func Run(c *model.Cluster, notes []Hint) {
-	for _, note := range notes {
-		known := func() bool {
-			return slices.ContainsFunc(c.Found, func(f finding.Finding) bool { return f.Rule.ID == note.Rule.ID })
-		}
-		if known() {
-			continue
-		}
-		note.find(c, c.Reporter(note.Rule, true, func(_ model.Step, f finding.Finding) {
-			if !known() {
-				c.Found = append(c.Found, f)
-			}
-		}))
-	}
-}
-
-// ForSymptom returns the suspicions that can produce the failure that the test reported.
-func ForSymptom(c *model.Cluster) []Hint {
-	if c.Output.Survived {
-		return []Hint{serverPanicked}
-	}
-	switch c.Symptom {
-	case model.StateTooLarge:
-		return []Hint{LogNotCompacted}
-	case model.TooSlow:
-		return []Hint{SlowReplication}
-	case model.OutOfOrder:
-		return []Hint{startsBehind, SnapshotNotDelivered}
-	case model.WrongResult:
-		return nil // see serviceFindings
-	case model.WallTimeout:
-		return nil
-	}
-	return General
-}
-
-// Hint is a suspicion, which looks at a whole test that failed.
+// Hint looks at a whole test that failed.
 type Hint struct {
 	Rule finding.Rule
 	find func(c *model.Cluster, report model.Report)
 }
+
+var (
+	// Fatal explain the end of a test by themselves. Earlier violations are listed after them.
+	Fatal = []Hint{CallStuck, emptySnapshot, killedDelivers, fatalEntries, compactedIndex}
+	// Supporting are listed even if a violation is the cause.
+	Supporting = []Hint{extraEntries}
+	// ForServices apply to a cluster that runs outside any test.
+	ForServices = []Hint{LeaderLost}
+	// general apply if no violation is tied to the failure. The more specific ones come first.
+	general = []Hint{
+		CallStuck, extraEntries, Panic, ProcessEnds, rejectedAgain, requestStorm, lastLogWrong, voteRefused, votesUnused,
+		leaderCampaigns, startsBehind, sameTimeouts, slowBackup, timerHeld, timerEarly, splitVotes, noHeartbeats, noLeader,
+		manyRPCs, commitStalled, leftBehind, applyStalled,
+	}
+)
+
+// Rules returns the rules of all hints.
+func Rules() (all []finding.Rule) {
+	for _, hint := range slices.Concat(general, Fatal, []Hint{logNotCompacted, slowReplication, snapshotNotDelivered}, ForServices) {
+		if !slices.Contains(all, hint.Rule) {
+			all = append(all, hint.Rule)
+		}
+	}
+	return all
+}
+
+// ForSymptom returns the hints that fit the failure that the test reported.
+func ForSymptom(c *model.Cluster) []Hint {
+	switch {
+	case c.Output.Survived:
+		return []Hint{ProcessEnds}
+	case c.Symptom == model.StateTooLarge:
+		return []Hint{logNotCompacted}
+	case c.Symptom == model.TooSlow:
+		return []Hint{slowReplication}
+	case c.Symptom == model.OutOfOrder:
+		return []Hint{startsBehind, snapshotNotDelivered}
+	case c.Symptom == model.WrongResult, c.Symptom == model.WallTimeout:
+		return nil
+	}
+	return general
+}
+
+// Run adds the findings of the hints to found, at most one for each rule.
+func Run(c *model.Cluster, hints []Hint, found []finding.Finding) []finding.Finding {
+	for _, hint := range hints {
+		hint.find(c, c.Reporter(hint.Rule, true, func(_ model.Step, f finding.Finding) {
+			if !slices.ContainsFunc(found, func(other finding.Finding) bool { return other.Rule.ID == f.Rule.ID }) {
+				found = append(found, f)
+			}
+		}))
+	}
+	return found
+}
+
+// latestLeader returns the leader of the highest term before the failure, or nil.
+func latestLeader(c *model.Cluster) (last *model.Leadership) {
+	for _, r := range c.Leaders {
+		if r.Pos < c.FailedAt && (last == nil || r.Term > last.Term) {
+			last = r
+		}
+	}
+	return last
+}
+
+func ms(d time.Duration) time.Duration { return d.Round(time.Millisecond) }

@@ -20,19 +20,19 @@ var LeaderLost = Hint{
 		Says:  "A service makes progress only while a leader can reach a majority of the voters.",
 		Check: "Check the old leader's process, disk and network at that time.",
 		Read:  finding.PageTimers,
-	}, lookForLostLeader,
+	}, findLostLeader,
 }
 
-// maxIdle is longer than a server that runs is silent: see trace.Alive.
+// maxIdle is longer than a running server goes without an event: see trace.Alive.
 const maxIdle = 600 * time.Millisecond
 
-func lookForLostLeader(c *model.Cluster, report model.Report) {
+func findLostLeader(c *model.Cluster, report model.Report) {
 	if len(c.OutageTracker.Outages) == 0 {
 		return
 	}
 	o := slices.MaxFunc(c.OutageTracker.Outages, func(a, b model.Outage) int { return cmp.Compare(a.Length(), b.Length()) })
 	why, at := leaderOutcome(c, o)
-	then, witnesses := describeElections(c, o)
+	then, evidence := describeElections(c, o)
 	var others []string
 	for _, other := range c.OutageTracker.Outages {
 		if other.From.Pos != o.From.Pos {
@@ -47,14 +47,14 @@ func lookForLostLeader(c *model.Cluster, report model.Report) {
 	if o.After.Term > 0 {
 		servers = append(servers, o.After.Leader)
 	}
-	report(o.From, servers, append(witnesses, at, o.To.Pos), "For %v, from %s on, no leader reached a majority of the voters. Server %d was leader of term %d until then%s. %s%s",
+	report(o.From, servers, append(evidence, at, o.To.Pos), "For %v, from %s on, no leader reached a majority of the voters. Server %d was leader of term %d until then%s. %s%s",
 		phrase.Round(o.Length()), c.When(o.From.Pos), o.Before.Leader, o.Before.Term, why, then, more)
 }
 
-// maxOutagesShown is how many others are told, the latest.
+// maxOutagesShown bounds the list of other outages, which keeps the latest.
 const maxOutagesShown = 5
 
-// leaderOutcome says what became of the leader before an outage, and which event shows it.
+// leaderOutcome describes what happened to the leader before an outage, and returns the event that shows it.
 func leaderOutcome(c *model.Cluster, o model.Outage) (why string, at int) {
 	id, before := o.Before.Leader, model.Step{}
 	if c.Unrecorded(id) {
@@ -93,7 +93,7 @@ func leaderOutcome(c *model.Cluster, o model.Outage) (why string, at int) {
 }
 
 // describeElections says what the other servers did during an outage, and which events show it.
-func describeElections(c *model.Cluster, o model.Outage) (then string, witnesses []int) {
+func describeElections(c *model.Cluster, o model.Outage) (then string, evidence []int) {
 	ran, campaignedAt := map[int]bool{}, map[uint64]bool{}
 	missed := model.Step{}
 	for e := range c.After(o.From.Pos) {
@@ -105,16 +105,16 @@ func describeElections(c *model.Cluster, o model.Outage) (then string, witnesses
 		}
 		switch {
 		case e.Kind == trace.Timeout && missed.Event == nil:
-			missed, witnesses = e, append(witnesses, e.Pos)
+			missed, evidence = e, append(evidence, e.Pos)
 		case e.Kind == trace.RoleChange && e.Role == trace.Candidate:
 			campaignedAt[e.Term] = true
-			witnesses = append(witnesses, e.Pos)
+			evidence = append(evidence, e.Pos)
 		case e.Kind == trace.RoleChange && e.Role == trace.Leader:
-			witnesses = append(witnesses, e.Pos)
+			evidence = append(evidence, e.Pos)
 		}
 	}
 	delete(ran, o.Before.Leader)
-	witnesses = witnesses[:min(len(witnesses), maxShown)]
+	evidence = evidence[:min(len(evidence), maxShown)]
 	var parts []string
 	if missed.Event != nil {
 		parts = append(parts, fmt.Sprintf("Server %d timed out first, at %s.", missed.Server, c.When(missed.Pos)))
@@ -127,7 +127,10 @@ func describeElections(c *model.Cluster, o model.Outage) (then string, witnesses
 		parts = append(parts, "An election failed "+phrase.Times(len(campaignedAt))+".")
 	}
 	if o.After.Term == 0 {
-		return strings.Join(append(parts, "The recording ends without a leader."), " "), witnesses
+		return strings.Join(append(parts, "The recording ends without a leader."), " "), evidence
 	}
-	return strings.Join(append(parts, fmt.Sprintf("Server %d is leader of term %d, and reached a majority at %s.", o.After.Leader, o.After.Term, c.When(o.To.Pos))), " "), witnesses
+	return strings.Join(append(parts, fmt.Sprintf("Server %d is leader of term %d, and reached a majority at %s.", o.After.Leader, o.After.Term, c.When(o.To.Pos))), " "), evidence
 }
+
+// maxShown bounds the events of one kind that a finding shows.
+const maxShown = 8

@@ -2,273 +2,244 @@ package hints
 
 import (
 	"fmt"
-	"regexp"
-	"strings"
-	"time"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
-	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var refusedAgain = Hint{
+const rejectedAgainCheck = "Does every rejection lower nextIndex? Does the follower's conflict hint describe its own log, and not the request?"
+
+var rejectedAgain = Hint{
 	finding.Rule{
 		ID: "refused-again", Title: "A rejected AppendEntries was resent unchanged", Section: "§5.3, Figure 2 (Leaders)",
 		Says:  "After a rejection, the leader lowers nextIndex before it retries.",
-		Check: "Does every rejection lower nextIndex? Is the follower's conflict hint correct?",
+		Check: rejectedAgainCheck,
 		Read:  finding.PageBackingUp,
-	}, lookForRepeats,
+	}, findRepeats,
 }
 
-// refusedStorm is why there are too many messages, if all of them are refused.
-var refusedStorm = Hint{refusedAgain.Rule, lookForRefusedStorm}
-
-func lookForRefusedStorm(c *model.Cluster, report model.Report) {
-	var rejected []*model.Call
-	for _, k := range findStorm(c) {
-		switch {
-		case !k.HasReply():
-		case k.Request.Type != trace.AppendEntries || k.Reply.OK || k.Reply.Term != k.Request.Term:
-			return
-		default:
-			rejected = append(rejected, k)
-		}
-	}
-	if len(rejected) >= model.MaxRejections {
-		reportRepeats(c, rejected, report)
-	}
+var slowBackup = Hint{
+	finding.Rule{
+		ID: "slow-backup", Title: "The leader backed up one entry at a time", Section: "§5.3 (end)",
+		Says:  "The labs require a leader to skip a whole term after each rejection.",
+		Check: "Does a rejection carry the conflicting term and its first index? Does the leader use them for nextIndex?",
+		Read:  finding.PageBackingUp,
+	}, findSlowBackup,
 }
 
-// reportRepeats tells of requests that say the same and are all refused.
-func reportRepeats(c *model.Cluster, rejected []*model.Call, report model.Report) {
-	first, second, last := rejected[0], rejected[1], rejected[len(rejected)-1]
-	report(model.Step{Pos: first.Sent, Event: &c.Trace.Events[first.Sent]}, []int{first.From, first.To}, []int{first.Replied, second.Sent, second.Replied, last.Replied},
-		"Server %d, leader of term %d, sent server %d an AppendEntries with prevLogIndex %d. It was rejected %d times in a row, until %s.%s",
-		first.From, first.Request.Term, first.To, first.Request.Index, len(rejected), c.When(last.Replied), describeRejection(first))
-}
-
-// numberField matches a field that is a number, as a message's Text has it.
-var numberField = regexp.MustCompile(`(\w+):(\d+)`)
-
-// describeRejection tells what a refusal says beside Figure 2's fields.
-func describeRejection(k *model.Call) string {
-	if k.Reply.Text == "" {
-		return ""
-	}
-	text := fmt.Sprintf(" The rejection contains %s.", k.Reply.Text)
-	for _, field := range numberField.FindAllStringSubmatch(k.Reply.Text, -1) {
-		if strings.Contains(strings.ToLower(field[1]), "term") && k.Request.LogTerm > 0 && field[2] == phrase.Number(k.Request.LogTerm) {
-			text += fmt.Sprintf(" %s is the term of the leader's entry at index %d. It should be the term of the follower's entry.", field[0], k.Request.Index)
-		}
-	}
-	return text
-}
-
-func lookForRepeats(c *model.Cluster, report model.Report) {
-	type pair struct{ from, to int }
-	type row struct {
-		at    decode.Position // the leader's term, and the index
-		calls []*model.Call
-	}
-	rows := map[pair]*row{}
-	accepted := map[int]int{} // by follower: its last successful reply
-	for _, k := range c.Calls {
-		if k.HasReply() && k.Request.Type == trace.AppendEntries && k.Reply.OK && (k.Request.Entries > 0 || c.ChecksHeartbeats && k.Request.Index > 0) {
-			accepted[k.To] = max(accepted[k.To], k.Replied)
-		}
-	}
-	for e := range c.Steps {
-		k := c.Calls[model.MessageID(e)]
+// rejections returns the longest recent series of AppendEntries that a follower rejected, in which
+// prevLogIndex falls by step each time. It counts only if the follower accepted nothing afterwards.
+func rejections(c *model.Cluster, step uint64) (longest []*model.Call) {
+	series, best := map[int][]*model.Call{}, map[int][]*model.Call{} // by follower
+	for e, k := range c.History {
 		if e.Kind != trace.Reply || k == nil || !k.HasReply() || k.Request.Type != trace.AppendEntries || k.Reply.Term != k.Request.Term {
 			continue
 		}
-		at, of := decode.Position{Term: k.Request.Term, Index: k.Request.Index}, pair{k.From, k.To}
-		r := rows[of]
-		switch {
-		case k.Reply.OK:
-			delete(rows, of)
-		case r == nil || r.at != at:
-			rows[of] = &row{at, []*model.Call{k}}
-		default:
-			// Only what was sent after the leader had the last refusal.
-			if last := r.calls[len(r.calls)-1]; last.Arrived && k.Sent > last.Returned {
-				r.calls = append(r.calls, k)
-			}
-			if len(r.calls) == model.MaxRejections && accepted[k.To] < e.Pos {
-				reportRepeats(c, r.calls, report)
-				return
-			}
+		row, last := series[k.To], k
+		if len(row) > 0 {
+			last = row[len(row)-1]
+		}
+		switch same := last != k && last.Request.Term == k.Request.Term; {
+		case k.Reply.OK && (k.Request.Entries > 0 || c.ChecksHeartbeats && k.Request.Index > 0):
+			row, best[k.To] = nil, nil
+		case k.Reply.OK, same && k.Sent < last.Sent: // an empty heartbeat, or a request that was overtaken
+		case same && k.Request.Index+step == last.Request.Index && (step > 0 || last.Arrived && k.Sent > last.Returned):
+			row = append(row, k)
+		case !same || k.Request.Index != last.Request.Index:
+			row = []*model.Call{k}
+		}
+		if series[k.To] = row; len(row) >= len(best[k.To]) && c.BeforeFailure(e.Pos) <= 2*model.Overdue {
+			best[k.To] = row
 		}
 	}
+	for id := range c.Size {
+		if len(best[id]) > len(longest) {
+			longest = best[id]
+		}
+	}
+	return longest
 }
 
-// latest returns the leader of the highest term before the failure, if it
-// still runs, and who has been able to talk with it since when.
-func latestLeader(c *model.Cluster) (*model.Leadership, map[int]time.Duration) {
-	var last *model.Leadership
-	for _, r := range c.Leaders {
-		if r.Pos < c.FailedAt && (last == nil || r.Term > last.Term) {
-			last = r
+func findRepeats(c *model.Cluster, report model.Report) {
+	all := rejections(c, 0)
+	if len(all) < model.MaxRejections {
+		return
+	}
+	first, last := all[0], all[len(all)-1]
+	m, snapshot, restart, facts, check := first.Request, uint64(0), -1, "", rejectedAgainCheck
+	for e, k := range c.History {
+		switch {
+		case decode.Owner(e.Event) != first.To:
+		case e.Kind == trace.Enter && e.Text == "Snapshot" && e.Index > snapshot:
+			snapshot, restart = e.Index, -1
+		case e.Kind == trace.Reply && k != nil && k.Request.Type == trace.InstallSnapshot && k.Acknowledged() > snapshot:
+			snapshot, restart = k.Request.Index, -1
+		case e.Kind == trace.Make && snapshot > 0:
+			restart = e.Pos
 		}
 	}
-	if last == nil {
-		return nil, nil
+	if first.Reply.Text != "" {
+		facts = fmt.Sprintf(" The rejection contains %s.", first.Reply.Text)
 	}
-	net, since := model.NewLinks(c), map[int]time.Duration{}
-	for e := range c.Steps {
-		if e.Pos >= c.FailedAt {
-			break
+	if snapshot > 0 && m.Index <= snapshot {
+		facts += fmt.Sprintf(" Server %d took or was sent a snapshot up to index %d.", first.To, snapshot)
+		check = "At lastIncludedIndex, do both sides use lastIncludedTerm? Does InstallSnapshot set both, and discard a conflicting log? " + check
+		if restart >= 0 {
+			facts += fmt.Sprintf(" It restarted after that (%s).", c.When(restart))
+			check = "Are lastIncludedIndex and lastIncludedTerm persisted, and restored in Make? " + check
 		}
-		net.Update(e)
-		for id := range c.Size {
-			if id == last.Leader || !net.Connected(last.Leader, id) {
-				delete(since, id)
-			} else if _, joined := since[id]; !joined {
-				since[id] = e.At
-			}
-		}
+	} else if m.Index == 0 {
+		check = "Every log matches at index 0. Does the follower accept that, also if its own log is longer? Does the leader set prevLogIndex in every request?"
 	}
-	return last, since
+	report(c.EventAt(first.Sent), []int{first.From, first.To}, []int{first.Replied, all[1].Sent, all[1].Replied, last.Replied, restart},
+		"Server %d, leader of term %d, sent server %d an AppendEntries with prevLogIndex %d and prevLogTerm %d. It was rejected %d times in a row, until %s.%s",
+		first.From, m.Term, first.To, m.Index, m.LogTerm, len(all), c.When(last.Replied), facts, finding.Advice(check))
+}
+
+// slowSteps is how many rejections in a row, each for one entry, are too many.
+const slowSteps = 10
+
+func findSlowBackup(c *model.Cluster, report model.Report) {
+	if all := rejections(c, 1); len(all) >= slowSteps {
+		first, last := all[0], all[len(all)-1]
+		report(c.EventAt(first.Sent), []int{first.From, first.To}, []int{first.Replied, all[1].Sent, all[1].Replied, last.Sent, last.Replied},
+			"Server %d, leader of term %d, lowered nextIndex for server %d by one for each rejection. prevLogIndex went from %d to %d in %v. When the test failed, that follower still had no match.",
+			first.From, first.Request.Term, first.To, first.Request.Index, last.Request.Index, ms(c.EventAt(last.Replied).At-c.EventAt(first.Sent).At))
+	}
 }
 
 var leftBehind = Hint{
 	finding.Rule{
 		ID: "left-behind", Title: "A follower never received the entries it was missing", Section: "§5.3, Figure 2 (Leaders: nextIndex)",
 		Says:  "A leader resends entries until the follower has acknowledged them.",
-		Check: "Does every AppendEntries carry the entries from nextIndex on? Does nextIndex advance only after a success?",
+		Check: "Does every AppendEntries carry the entries from nextIndex on? Does nextIndex fall after a rejection, and advance only after a success, also of InstallSnapshot?",
 		Read:  finding.PageBackingUp,
-	}, lookForLeftBehind,
+	}, findLeftBehind,
 }
 
-func lookForLeftBehind(c *model.Cluster, report model.Report) {
-	if c.FailedAt < 0 || c.Opaque {
+// findLeftBehind finds a connected follower that lacks an entry for a long time, and counts what it was sent.
+func findLeftBehind(c *model.Cluster, report model.Report) {
+	r := latestLeader(c)
+	if r == nil || c.Opaque || c.BeforeFailure(r.Pos) < model.Overdue {
 		return
 	}
-	r, since := latestLeader(c)
-	if r == nil {
-		return
-	}
-	end := c.Trace.Events[c.FailedAt].At
 	for id := range c.Size {
-		joined, can := since[id]
-		if !can || end-max(joined, c.Trace.Events[r.Pos].At) < model.Overdue {
-			continue
-		}
-		acked, last, lastAt := uint64(0), uint64(0), -1
-		sent, carried, rejected, taken := 0, 0, 0, 0
-		var snapshot, no *model.Call // the latest that it was sent, and the latest that it refused
-		for e := range c.Steps {
-			k := c.Calls[model.MessageID(e)]
-			if k == nil || e.Pos >= c.FailedAt || k.Request.Term != r.Term || k.From != r.Leader || !decode.FromLeader(k.Request) {
-				continue
-			}
-			switch {
-			case e.Kind == trace.Send && end-e.At > model.Overdue:
-				if reach := decode.LastCovered(k.Request); reach > last {
-					last, lastAt = reach, e.Pos
-				}
-			case e.Kind == trace.Send && k.To == id:
-				if sent++; k.Request.Entries > 0 || k.Request.Type == trace.InstallSnapshot {
-					carried++
-				}
-			}
-			if e.Kind == trace.Reply && k.To == id {
-				acked = max(acked, k.Acknowledged())
-				if k.Request.Type == trace.InstallSnapshot {
-					snapshot = k
-				} else if !k.Reply.OK {
-					no = k
-				}
-				if end-e.At <= model.Overdue && k.HasReply() && k.Reply.OK {
-					taken++
-				} else if end-e.At <= model.Overdue && k.HasReply() && k.Reply.Term == r.Term {
-					rejected++
-				}
+		net, connected := model.NewLinks(c), id != r.Leader
+		end, endAt, requests, progress := uint64(0), -1, map[string]int{}, false
+		for e, k := range c.History {
+			recent, own := c.BeforeFailure(e.Pos) <= model.Overdue, k != nil && k.From == r.Leader && k.Request.Term == r.Term && decode.FromLeader(k.Request)
+			connected = connected && (!recent || net.Connected(r.Leader, id))
+			switch net.Update(e); {
+			case !recent && e.Kind == trace.Propose && e.Flag && e.Term == r.Term && e.Index > end:
+				end, endAt = e.Index, e.Pos
+			case !own || e.Kind != trace.Send:
+			case !recent && decode.LastCovered(k.Request) > end:
+				end, endAt = decode.LastCovered(k.Request), e.Pos
+			case recent && k.To == id:
+				requests[describeExchange(k)]++
+				progress = progress || k.Request.Entries > 0 && (!k.HasReply() || k.Reply.OK)
 			}
 		}
-		if last > acked && sent > 0 && carried == 0 {
-			report(model.Step{Pos: lastAt, Event: &c.Trace.Events[lastAt]}, []int{r.Leader, id}, nil,
-				"Server %d, leader of term %d, had index %d by %s. Server %d acknowledged only up to index %d. It was sent %d requests in the last %v, all without entries.",
-				r.Leader, r.Term, last, c.When(lastAt), id, acked, sent, model.Overdue)
-			return
-		}
-		if last > acked && taken == 0 && rejected >= minRejected {
-			why := "The leader may not lower nextIndex far enough, or may not send its snapshot."
-			if snapshot != nil && snapshot.Request.Index == no.Request.Index {
-				why = "Their prevLogIndex is the end of a snapshot. The follower may have kept a conflicting log (Figure 13, step 7)."
-			}
-			report(model.Step{Pos: lastAt, Event: &c.Trace.Events[lastAt]}, []int{r.Leader, id}, nil,
-				"Server %d, leader of term %d, had index %d by %s. Server %d acknowledged only up to index %d. It rejected all %d requests in the last %v. %s",
-				r.Leader, r.Term, last, c.When(lastAt), id, acked, rejected, model.Overdue, why)
-			return
+		if connected && end > r.Acked[id] && len(requests) > 0 && !progress {
+			report(c.EventAt(endAt), []int{r.Leader, id}, nil,
+				"Server %d, leader of term %d, had index %d by %s. Server %d acknowledged only up to index %d. Of the requests to it in the last %v, %s.",
+				r.Leader, r.Term, end, c.When(endAt), id, r.Acked[id], model.Overdue, byFrequency(requests))
 		}
 	}
+}
+
+func describeExchange(k *model.Call) string {
+	switch {
+	case k.Request.Type == trace.InstallSnapshot:
+		return fmt.Sprintf("sent the snapshot up to index %d", k.Request.Index)
+	case k.HasReply() && !k.Reply.OK:
+		return "were rejected"
+	}
+	return "had no entries"
 }
 
 var commitStalled = Hint{
 	finding.Rule{
 		ID: "commit-stalled", Title: "A majority had an entry, but the leader did not commit it", Section: "§5.3, Figure 2 (Leaders)",
 		Says:  "A leader commits an entry of its term once a majority has it, and sends the new commitIndex.",
-		Check: "Can a late reply lower matchIndex? Does the leader count itself, and recompute commitIndex after each reply?",
-	}, lookForStalledCommit,
+		Check: "Is matchIndex the last index of the request, and can a late reply lower it? Does the leader count itself? Does the search for commitIndex include the last entry, and run after each reply?",
+	}, findStalledCommit,
 }
 
-func lookForStalledCommit(c *model.Cluster, report model.Report) {
-	if c.FailedAt < 0 || c.Opaque || c.Majority() < 2 {
+func findStalledCommit(c *model.Cluster, report model.Report) {
+	r := latestLeader(c)
+	if r == nil || c.Opaque || c.Majority() < 2 {
 		return
 	}
-	r, _ := latestLeader(c)
-	if r == nil {
-		return
-	}
-	live := &model.Leadership{Leader: r.Leader, Term: r.Term, EntryTerms: r.EntryTerms, Acked: map[int]uint64{}}
-	var stuck model.Step
-	var late *model.Call // a successful reply that covers less than an earlier one
-	commit := uint64(0)
-	fewest := c.Size // the fewest followers that had acknowledged an index when leaderCommit reached it
-	for e := range c.Steps {
-		k := c.Calls[model.MessageID(e)]
-		if k == nil || e.Pos >= c.FailedAt || k.Request.Term != r.Term || k.From != r.Leader || !decode.FromLeader(k.Request) {
+	known := &model.Leadership{Leader: r.Leader, Acked: map[int]uint64{}} // from the replies that arrived
+	stuck, commit, late := model.Step{}, uint64(0), ""
+	for e, k := range c.History {
+		if k == nil || k.Request.Term != r.Term || k.From != r.Leader || !decode.FromLeader(k.Request) {
 			continue
 		}
-		if e.Kind == trace.Send && k.Request.Commit > commit {
-			if commit = k.Request.Commit; commit > r.Floor {
-				fewest = min(fewest, len(c.AckedBy(live, commit)))
+		if e.Kind == trace.Send {
+			commit = max(commit, k.Request.Commit)
+		} else if e.Kind == trace.Return && k.Arrived {
+			if k.Request.Entries > 0 && k.Acknowledged() > 0 && k.Acknowledged() < known.Acked[k.To] {
+				late = fmt.Sprintf(" A reply from server %d for only index %d arrived late (%s).", k.To, k.Acknowledged(), c.When(e.Pos))
 			}
+			known.Acked[k.To] = max(known.Acked[k.To], k.Acknowledged())
 		}
-		if e.Kind == trace.Return && k.Arrived {
-			if k.HasReply() && k.Reply.OK && k.Request.Entries > 0 && k.Acknowledged() < live.Acked[k.To] {
-				late = k
-			}
-			live.Acked[k.To] = max(live.Acked[k.To], k.Acknowledged())
-		}
-		if c.MajorityAcked(live) <= commit {
-			stuck = model.Step{}
+		if c.MajorityAcked(known) <= commit {
+			stuck, late = model.Step{}, ""
 		} else if stuck.Event == nil {
 			stuck = e
 		}
 	}
-	agreed := c.MajorityAcked(live)
-	if f, known := r.EntryTerms[agreed]; stuck.Event != nil && known && f.Term == r.Term && c.Trace.Events[c.FailedAt].At-stuck.At > model.Overdue {
-		why, witnesses, adjust := "", []int{f.Pos}, func(*finding.Rule) {}
-		switch have := len(c.AckedBy(live, agreed)); {
-		case late != nil && late.Returned > stuck.Pos:
-			why = fmt.Sprintf(" A reply from server %d for only index %d arrived last (%s). It may have lowered matchIndex.", late.To, late.Acknowledged(), c.When(late.Returned))
-			witnesses = append(witnesses, late.Sent, late.Returned)
-		case have == c.Size-1:
-			why = " Every server had acknowledged that index, so the size of the majority is not the problem."
-			adjust = finding.Advice("Is matchIndex set to the last index of the request? Is the search for the new commitIndex off by one, so that it misses the last entry? Does it run after each reply?")
-		case have < fewest && fewest < c.Size:
-			why = fmt.Sprintf(" It had committed earlier entries only after %d followers had acknowledged them. This time %d had.", fewest, have)
-			adjust = func(r *finding.Rule) {
-				r.Title = "A leader waited for more than a majority"
-				r.Check = "Does the leader count itself? Is a count of more than half of all servers enough?"
-			}
-		}
-		report(stuck, append(model.SortedIDs(c.AckedBy(live, agreed)), r.Leader), witnesses,
-			"Server %d, leader of term %d, knew that a majority had index %d from %s on. Its leaderCommit stayed at %d.%s",
-			r.Leader, r.Term, agreed, c.When(stuck.Pos), commit, why, finding.Adjustment(adjust))
+	index := c.MajorityAcked(known)
+	if entry := r.EntryTerms[index]; stuck.Event != nil && entry.Term == r.Term && c.BeforeFailure(stuck.Pos) > model.Overdue {
+		have := model.SortedIDs(c.AckedBy(known, index))
+		report(stuck, append(have, r.Leader), []int{entry.Pos},
+			"Server %d, leader of term %d, knew that %d of its %d followers had index %d. From %s on it could have committed more, but its leaderCommit stayed at %d.%s",
+			r.Leader, r.Term, len(have), c.Size-1, index, c.When(stuck.Pos), commit, late)
 	}
 }
+
+var extraEntries = Hint{
+	finding.Rule{
+		ID: "extra-entries", Title: "A leader sent entries that Start had not created", Section: "§5.3, Figure 2 (AppendEntries: entries)",
+		Says:  "An AppendEntries carries the leader's entries from prevLogIndex + 1 on, and nothing else.",
+		Check: "Does the slice start at prevLogIndex + 1? Is it made with a length and then appended to, so that it starts with empty entries of term 0?",
+		Read:  finding.PageBackingUp,
+	}, findExtraEntries,
+}
+
+// findExtraEntries says nothing about a Raft that sends entries before any Start, because it creates its own.
+func findExtraEntries(c *model.Cluster, report model.Report) {
+	var started model.Step
+	inProgress := 0 // calls of Start
+	for e, k := range c.History {
+		switch {
+		case e.Kind == trace.Enter && e.Text == "Start":
+			inProgress++
+		case e.Kind == trace.Propose:
+			if inProgress = max(0, inProgress-1); e.Flag && (started.Event == nil || e.Index > started.Index) {
+				started = e
+			}
+		case e.Kind != trace.Send || k == nil || !decode.FromLeader(k.Request) || k.Request.Entries == 0 || inProgress > 0:
+		case started.Event == nil || c.SelfReports[k.From]:
+			return
+		case decode.LastCovered(k.Request) > started.Index:
+			report(e, []int{k.From, k.To}, []int{started.Pos, k.Replied},
+				"Server %d sent %d entries after prevLogIndex %d, so they end at index %d. The highest index that Start had returned on any server was %d.",
+				k.From, k.Request.Entries, k.Request.Index, decode.LastCovered(k.Request), started.Index)
+			return
+		}
+	}
+}
+
+// fatalEntries is for such a request directly before a panic.
+var fatalEntries = Hint{extraEntries.Rule, func(c *model.Cluster, report model.Report) {
+	findExtraEntries(c, func(e model.Step, servers, evidence []int, because string, args ...any) {
+		if c.Ending() == model.Crashed && c.BeforeFailure(e.Pos) <= model.Instant {
+			report(e, servers, evidence, because, args...)
+		}
+	})
+}}

@@ -9,6 +9,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
 var lastLogWrong = Hint{
@@ -16,23 +17,20 @@ var lastLogWrong = Hint{
 		ID: "last-log-wrong", Title: "A RequestVote did not describe the candidate's log", Section: "§5.4.1, Figure 2 (RequestVote)",
 		Says:  "lastLogIndex and lastLogTerm describe the candidate's last entry, or its snapshot if the log is empty.",
 		Check: "How does the candidate compute lastLogIndex and lastLogTerm? Check a log with one entry, and an empty log after a snapshot.",
-	}, lookForWrongLastLog,
+	}, findWrongLastLog,
 }
 
-// lookForWrongLastLog finds a candidate that is rejected after it claims less than it has
+// findWrongLastLog finds a candidate that is rejected after it claims less than it has
 // applied. An applied entry is committed, so it is still in the log or in the snapshot.
-func lookForWrongLastLog(c *model.Cluster, report model.Report) {
+func findWrongLastLog(c *model.Cluster, report model.Report) {
 	type progress struct {
 		applied model.Step
 		term    uint64 // no leader of a later term had reached the server by then
 	}
 	servers, leaderTerms := map[int]progress{}, map[int]uint64{}
 	reach := map[int]uint64{} // of the last request or command that a server accepted; a faulty one truncates to there
-	for e := range c.Steps {
-		if e.Pos >= c.FailedAt {
-			return
-		}
-		switch k := c.Calls[model.MessageID(e)]; {
+	for e, k := range c.History {
+		switch {
 		case e.Kind == trace.Make:
 			delete(servers, e.Server)
 		case e.Kind == trace.Receive && !e.Flag && e.Index > 0:
@@ -70,18 +68,18 @@ var voteRefused = Hint{
 		Says:  "In a new term, a server votes for the first candidate whose log is at least as up to date as its own.",
 		Check: "Is votedFor cleared when the term increases? Is lastLogIndex compared only when the last terms are equal?",
 		Read:  finding.PageTimers,
-	}, lookForRefusedVotes,
+	}, findRefusedVotes,
 }
 
-// minRejected is how many such votes are no accident.
+// minRejected is how many occurrences rule out chance.
 const minRejected = 3
 
-// voters is what is known of servers that are asked for votes.
+// voters is what is known about the receivers of RequestVotes.
 type voters struct {
 	c            *model.Cluster
-	logBound     map[int]decode.Position    // no message and no Start can have brought its log further
-	voted        map[decode.ServerTerm]bool // its vote, to whomever
-	contact      map[int]time.Duration      // when it was sent something by a leader last
+	logBound     map[int]decode.Position    // the most up-to-date log that its messages and Starts allow
+	voted        map[decode.ServerTerm]bool // the terms in which it granted a vote
+	contact      map[int]time.Duration      // when a leader's request last reached it
 	campaignedAt map[decode.ServerTerm]time.Duration
 }
 
@@ -112,8 +110,8 @@ func (v *voters) see(e model.Step) {
 	}
 }
 
-// groundless reports whether e refuses a vote, and Figure 2 has no reason for it.
-// Some servers stay with a leader that they have just heard.
+// groundless reports whether e denies a vote without a reason from Figure 2. Recent contact with a leader
+// counts as a reason (leader stickiness).
 func (v *voters) groundless(e model.Step) bool {
 	k := v.c.Calls[model.MessageID(e)]
 	if e.Kind != trace.Reply || k == nil || !k.HasReply() || !k.ReceiverAlive() || k.Request.Type != trace.RequestVote || k.Reply.OK {
@@ -126,8 +124,8 @@ func (v *voters) groundless(e model.Step) bool {
 		!(stands && campaignedAt <= e.At+model.Instant) && !(hears && e.At-contact < model.MaxSilence) && !decode.LastEntry(k.Request).Less(v.logBound[k.To])
 }
 
-func lookForRefusedVotes(c *model.Cluster, report model.Report) {
-	if c.OpaqueVotes || c.Indexes.Unknown || c.FailedAt < 0 {
+func findRefusedVotes(c *model.Cluster, report model.Report) {
+	if c.OpaqueVotes || c.Indexes.Misfit != "" {
 		return
 	}
 	v := &voters{c: c, logBound: map[int]decode.Position{}, voted: map[decode.ServerTerm]bool{}, contact: map[int]time.Duration{}, campaignedAt: map[decode.ServerTerm]time.Duration{}}
@@ -135,10 +133,7 @@ func lookForRefusedVotes(c *model.Cluster, report model.Report) {
 		v.campaignedAt[decode.ServerTerm{Server: one.Server, Term: one.Term}] = one.Start.At
 	}
 	rejected := map[int][]*model.Call{}
-	for e := range c.Steps {
-		if e.Pos >= c.FailedAt {
-			return
-		}
+	for e := range c.History {
 		if v.groundless(e) {
 			k := c.Calls[e.Message.ID]
 			if rejected[k.To] = append(rejected[k.To], k); len(rejected[k.To]) >= minRejected && e.Pos >= c.WorkedAt {
@@ -152,9 +147,9 @@ func lookForRefusedVotes(c *model.Cluster, report model.Report) {
 
 // reportDenied reports the votes that one server denied. Its log reaches at most to own.
 func reportDenied(c *model.Cluster, rejected []*model.Call, own decode.Position, report model.Report) {
-	var witnesses []int
+	var evidence []int
 	for _, k := range rejected {
-		witnesses = append(witnesses, k.Sent, k.Replied)
+		evidence = append(evidence, k.Sent, k.Replied)
 	}
 	k := rejected[0]
 	why, adjust := "", func(*finding.Rule) {}
@@ -165,42 +160,43 @@ func reportDenied(c *model.Cluster, rejected []*model.Call, own decode.Position,
 			r.Check = "Is lastLogIndex compared only when the last terms are equal? A higher lastLogTerm wins, whatever the length."
 		}
 	}
-	report(model.Step{Pos: k.Replied, Event: &c.Trace.Events[k.Replied]}, []int{k.From, k.To}, witnesses,
+	report(c.EventAt(k.Replied), []int{k.From, k.To}, evidence,
 		"Server %d denied server %d its vote in term %d. It was in term %d before, so it had not voted in the new term. The candidate's log was up to date (lastLogIndex %d, lastLogTerm %d). This happened %d times, until %s.%s",
 		k.To, k.From, k.Request.Term, k.SeenTerm, k.Request.Index, k.Request.LogTerm, len(rejected), c.When(rejected[len(rejected)-1].Replied), why, finding.Adjustment(adjust))
 }
 
 var votesUnused = Hint{
 	finding.Rule{
-		ID: "votes-unused", Title: "A candidate won a majority but did not become leader", Section: "§5.2, Figure 2 (Candidates)",
+		ID: "votes-unused", Title: "A candidate won a majority but did not act as leader", Section: "§5.2, Figure 2 (Candidates)",
 		Says:  "A candidate becomes leader as soon as it has the votes of a majority, including its own.",
-		Check: "Does the candidate count its own vote? Does it wait for all replies instead of a majority?",
+		Check: "Does the candidate count its own vote? Does it wait for all replies instead of a majority? Does a new leader send heartbeats immediately?",
 		Read:  finding.PageTimers,
-	}, lookForUnusedVotes,
+	}, findUnusedVotes,
 }
 
-// enoughWon is how many such elections are no accident.
+// enoughWon is how many unused majorities rule out chance, unless one lasted long.
 const enoughWon = 2
 
-// wonElection is an election that a server has the votes for.
+// wonElection is an election in which a candidate received a majority.
 type wonElection struct {
-	call *model.Call // that brought the last one
+	call *model.Call // the deciding vote
 	at   time.Duration
 }
 
-func lookForUnusedVotes(c *model.Cluster, report model.Report) {
-	if c.Opaque || c.FailedAt < 0 || c.Majority() < 2 {
+func findUnusedVotes(c *model.Cluster, report model.Report) {
+	if c.Opaque || c.Majority() < 2 {
 		return
 	}
 	votes := map[decode.ServerTerm]int{}                  // by candidate
-	campaignedAt := map[decode.ServerTerm]time.Duration{} // likewise: since when
+	campaignedAt := map[decode.ServerTerm]time.Duration{} // when each election began
 	top := map[int]uint64{}                               // by server: the highest term that it knows
 	all := map[int]*wonElection{}                         // by server: in its latest term
 	var unused []*wonElection
-	// leave is when a server is in that term no longer.
+	var longest time.Duration // that a winner stayed in its term
+	// leave ends a server's current term.
 	leave := func(id int, now time.Duration) {
 		if w := all[id]; w != nil && !c.HadLeader(w.call.Request.Term) && now-w.at > model.Instant {
-			unused = append(unused, w)
+			unused, longest = append(unused, w), max(longest, now-w.at)
 		}
 		delete(all, id)
 	}
@@ -210,11 +206,7 @@ func lookForUnusedVotes(c *model.Cluster, report model.Report) {
 			leave(id, now)
 		}
 	}
-	for e := range c.Steps {
-		if e.Pos >= c.FailedAt {
-			break
-		}
-		k := c.Calls[model.MessageID(e)]
+	for e, k := range c.History {
 		switch {
 		case e.Kind == trace.Kill:
 			leave(e.Server, e.At)
@@ -229,7 +221,7 @@ func lookForUnusedVotes(c *model.Cluster, report model.Report) {
 		case e.Kind == trace.Return && e.Flag:
 			learn(k.From, k.Reply.Term, e.At)
 			key := decode.ServerTerm{Server: k.From, Term: k.Request.Term}
-			// Late votes may come when it has given up.
+			// A candidate may have given up before late votes arrive.
 			if k.Granted() && k.Request.Term == top[k.From] && e.At-campaignedAt[key] <= model.SlowReply {
 				if votes[key]++; votes[key]+1 == c.Majority() {
 					all[k.From] = &wonElection{call: k, at: e.At}
@@ -240,11 +232,11 @@ func lookForUnusedVotes(c *model.Cluster, report model.Report) {
 	for id := range c.Size {
 		leave(id, c.Trace.Events[c.FailedAt].At)
 	}
-	if len(unused) < enoughWon || unused[len(unused)-1].call.Returned < c.WorkedAt {
+	if len(unused) == 0 || len(unused) < enoughWon && longest < heartbeatGap || unused[len(unused)-1].call.Returned < c.WorkedAt {
 		return
 	}
 	k := unused[len(unused)-1].call
-	report(model.Step{Pos: k.Returned, Event: &c.Trace.Events[k.Returned]}, []int{k.From, k.To}, []int{k.Sent, k.Replied},
-		"Server %d had the votes of %d of %d servers in term %d (%s), but did not become leader. This happened %d times.",
-		k.From, c.Majority(), c.Size, k.Request.Term, c.When(k.Returned), len(unused))
+	report(c.EventAt(k.Returned), []int{k.From, k.To}, []int{k.Sent, k.Replied},
+		"Server %d had the votes of %d of %d servers in term %d (%s), but sent no AppendEntries and never reported being leader in it. This happened %s.",
+		k.From, c.Majority(), c.Size, k.Request.Term, c.When(k.Returned), phrase.Times(len(unused)))
 }

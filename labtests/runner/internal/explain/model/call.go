@@ -5,29 +5,28 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// Call is a request and what became of it. Indices are of its events in the
-// trace, -1 for those that were not seen.
+// Call is one RPC. Sent, Handled, Replied and Returned are positions in the trace, or -1.
 type Call struct {
 	From, To                         int
 	Sent, Handled, Replied, Returned int
-	FromIncarnation, ToIncarnation   int // toLife is the one that handled it; 0: it had ended
+	FromIncarnation, ToIncarnation   int // ToIncarnation is 0 if a killed instance handled it
 	Request, Reply                   *trace.Message
-	Arrived                          bool // the answer did
-	SenderUncertain                  bool // what is left of a killed server has sent it, or nobody knows which life
-	// What is left of a killed server has sent it for certain, or got the answer.
+	Arrived                          bool // the reply reached the sender
+	SenderUncertain                  bool // the sender was a killed or an unknown instance
+	// A killed instance certainly sent the request, or received the reply.
 	sentAfterKill, returnedAfterKill bool
 	Overtaken                        bool // a later request of a leader was handled before
-	Alone                            bool // as it was handled: no other request that may change the log was
+	Alone                            bool // no other request that may change the log was being handled when it began
 	Followed                         bool // another such request began to be handled before this one's reply
 	duringUnreadable                 bool // a request that cannot be read was being handled when this one began
-	// What the receiver was known to be when it began to handle the request.
+	// What was known about the receiver when it began to handle the request.
 	SeenTerm    uint64 // the highest term it had been seen in
 	SeenTermAt  int
 	Tail        decode.Position
 	TailVersion int
 }
 
-// Verified reports whether a yes means that the receiver has looked into its log.
+// Verified reports whether a successful reply implies that the receiver checked its log.
 func (c *Cluster) Verified(k *Call) bool {
 	return k.Request.Entries > 0 || c.ChecksHeartbeats || c.SelfReports[k.To]
 }
@@ -37,17 +36,16 @@ func (k *Call) HasReply() bool {
 	return decode.Readable(k.Request) && k.Reply != nil && k.Reply.Known && k.Reply.Term < decode.Implausible
 }
 
-// ReceiverAlive reports whether the one that answered was alive all the time. What a
-// server says while it is being killed may arrive, too.
+// ReceiverAlive reports whether the receiver ran throughout the call. A server may still reply while it is
+// being killed.
 func (k *Call) ReceiverAlive() bool { return k.ToIncarnation > 0 }
 
-// Granted reports whether the call brought a vote.
+// Granted reports whether the reply granted a vote.
 func (k *Call) Granted() bool {
 	return k.HasReply() && k.Request.Type == trace.RequestVote && k.Reply.OK
 }
 
-// Acknowledged is up to where the call says that the receiver's log agrees with
-// the sender's, 0 if it does not say.
+// Acknowledged returns the index up to which the reply says that the logs match, or 0.
 func (k *Call) Acknowledged() uint64 {
 	if !k.HasReply() {
 		return 0
@@ -65,7 +63,7 @@ func (k *Call) Acknowledged() uint64 {
 	return 0
 }
 
-// Commits is up to where the receiver may have committed because of the call.
+// Commits returns the highest index that the receiver may have committed because of the call.
 func (k *Call) Commits() uint64 {
 	switch {
 	case k.Request.Type == trace.InstallSnapshot:
@@ -76,7 +74,7 @@ func (k *Call) Commits() uint64 {
 	return k.Request.Commit
 }
 
-// CallKey is a call of a server's method in its present life.
+// CallKey identifies a call of a method in a server's current incarnation.
 type CallKey struct {
 	Server int
 	Number uint64

@@ -7,7 +7,6 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
-	"pontoon.dev/labrun/internal/explain/finding"
 )
 
 // Cluster is what is known of one test's servers after the events so far.
@@ -16,35 +15,33 @@ type Cluster struct {
 	servers map[int]*Server
 	Calls   map[uint64]*Call
 	Leaders map[uint64]*Leadership // by term: the first leader that was seen in it
-	// Opaque tells that some of the Raft's messages cannot be read, so that what
-	// was not seen may have been said all the same.
+	// Opaque is true if some messages cannot be read, so that their absence proves nothing.
 	Opaque bool
 	// OpaqueVotes is true if one of those messages may have been about a vote.
 	OpaqueVotes bool
-	// What leaders that tell have committed, and up to where.
+	// The entries that self-reporting leaders have committed, and the highest of them.
 	Committed        map[uint64]CommittedEntry
 	HighestCommitted uint64
-	HighestSnapshot  uint64 // the highest index of a snapshot that somebody began with or was sent
+	HighestSnapshot  uint64 // the highest snapshot that any server restored or installed
 	// HighestAcked is the highest index that a majority acknowledged to any leader.
 	HighestAcked uint64
-	HasNoOps     func() bool // ownEntries, which takes long
-	// How many requests were seen, of leaders and of candidates.
+	HasNoOps     func() bool // findNoOps, computed once
+	// The numbers of requests so far.
 	LeaderRequests, VoteRequests int
-	openLinks                    map[[2]int]bool // that are open
-	Found                        []finding.Finding
-	FirstApplied                 map[ApplyKey]Step // that was applied there
+	openLinks                    map[[2]int]bool   // by sender and receiver
+	FirstApplied                 map[ApplyKey]Step // the first entry that was applied at each index
 	OutageTracker                *outageTracker
 
 	// Set by rank, for a failed test.
-	Symptom  symptom
-	WorkedAt int  // see lastWorked
+	Symptom  Symptom
+	WorkedAt int  // see LastWorked
 	Diverged bool // applyCh delivered different commands at one index
 }
 
 func NewCluster(r Run) *Cluster {
 	c := &Cluster{Run: r, servers: map[int]*Server{}, Calls: map[uint64]*Call{}, Leaders: map[uint64]*Leadership{}, Committed: map[uint64]CommittedEntry{}, openLinks: map[[2]int]bool{}, FirstApplied: map[ApplyKey]Step{}}
 	c.OutageTracker = &outageTracker{c: c, contact: map[int]Step{}}
-	c.HasNoOps = sync.OnceValue(c.FindNoOps)
+	c.HasNoOps = sync.OnceValue(c.findNoOps)
 	return c
 }
 
@@ -57,8 +54,7 @@ func (c *Cluster) Server(id int) *Server {
 	return s
 }
 
-// Majority is how many servers are more than half; 0 if that is not known, or may change.
-// Of servers that tell, quorum knows more.
+// Majority returns the size of a majority, or 0 if it is unknown or may change. See also Quorum.
 func (c *Cluster) Majority() int {
 	if c.Size == 0 || c.Dynamic {
 		return 0
@@ -66,7 +62,7 @@ func (c *Cluster) Majority() int {
 	return c.Size/2 + 1
 }
 
-// TrackCall notes what the rules want to know of a message before they see it.
+// TrackCall updates the Call of a message. It runs before the rules see the event.
 func (c *Cluster) TrackCall(e Step) {
 	if e.Message == nil {
 		return
@@ -92,7 +88,7 @@ func (c *Cluster) TrackCall(e Step) {
 	switch e.Kind {
 	case trace.Handle:
 		k.Handled = e.Pos
-		// What was sent before a restart is handled by what is left of the life before.
+		// The previous instance handles a request that was sent before a restart.
 		if to.Up && k.Sent > to.StartedAt {
 			k.ToIncarnation = to.Incarnation
 		}
@@ -117,8 +113,7 @@ func (c *Cluster) unreadable(k *Call) {
 	c.OpaqueVotes = c.OpaqueVotes || k.Request.Type == trace.RequestVote || k.Request.Type == trace.Other
 }
 
-// Steps are those of the whole test in which the servers' present lives had a
-// part: what a killed server still sends or hears says nothing of its next life.
+// Steps yields the events of the whole test, without the requests and replies of killed instances.
 func (c *Cluster) Steps(yield func(Step) bool) {
 	for e := range c.Run.Steps {
 		k := c.Calls[MessageID(e)]
@@ -128,8 +123,7 @@ func (c *Cluster) Steps(yield func(Step) bool) {
 	}
 }
 
-// SentBy returns the call that e opens, if it can be read and is a message of
-// the server's present life.
+// SentBy returns the call that e begins, if it is readable and its sender's current instance sent it.
 func (c *Cluster) SentBy(e Step) *Call {
 	if e.Kind != trace.Send || e.Message == nil || !decode.Readable(e.Message) {
 		return nil
@@ -141,12 +135,11 @@ func (c *Cluster) SentBy(e Step) *Call {
 	return k
 }
 
-// FromOldTerm reports whether a request is of a term that its sender has left: what it
-// says of log and commit index is of a later one, and who gets it refuses it.
+// FromOldTerm reports whether a request's sender has already left its term. Its other fields may then belong
+// to the later term.
 func (c *Cluster) FromOldTerm(e Step) bool { return e.Message.Term < c.Server(e.Server).SeenTerm }
 
-// RepliedBy returns the call that e answers, if both sides can be read and the
-// server that answers lives.
+// RepliedBy returns the call that e replies to, if both sides are readable and the receiver is alive.
 func (c *Cluster) RepliedBy(e Step) *Call {
 	if e.Kind != trace.Reply || e.Message == nil {
 		return nil
@@ -157,9 +150,8 @@ func (c *Cluster) RepliedBy(e Step) *Call {
 	return nil
 }
 
-// FindNoOps reports whether some entries are no commands. They have indexes, too,
-// so that a commit index does not tell how far commands are committed.
-func (c *Cluster) FindNoOps() bool {
+// findNoOps reports whether some entries are not commands. The indexes of messages and of applyCh then differ.
+func (c *Cluster) findNoOps() bool {
 	var command, last uint64
 	for e := range c.Steps {
 		switch {
@@ -172,20 +164,18 @@ func (c *Cluster) FindNoOps() bool {
 	return last > command
 }
 
-// ApplyKey is an index at which entries are applied, as the server or as the test
-// tells.
+// ApplyKey is an applied index, as the server (Apply) or the test (Receive) reports it.
 type ApplyKey struct {
 	Kind  trace.Kind
 	Index uint64
 }
 
-// AppliesEntry tells that e hands over an entry.
+// AppliesEntry reports whether e applies an entry.
 func AppliesEntry(e Step) bool {
 	return (e.Kind == trace.Receive || e.Kind == trace.Apply) && !e.Flag && e.Server >= 0
 }
 
-// AppliedOther returns who was the first to apply an entry at the index of e, if
-// that was another one.
+// AppliedOther returns the first event that applied e's index, and whether its command differs.
 func (c *Cluster) AppliedOther(e Step) (before Step, differs bool) {
 	if !AppliesEntry(e) {
 		return before, false
@@ -194,8 +184,7 @@ func (c *Cluster) AppliedOther(e Step) (before Step, differs bool) {
 	return before, before.Event != nil && decode.Differ(before.Digest, e.Digest)
 }
 
-// SeesAllAcks reports whether all acknowledgements are seen, so that what was not
-// is not there.
+// SeesAllAcks reports whether the trace has every acknowledgement.
 func (c *Cluster) SeesAllAcks() bool {
 	return !c.Opaque && c.Majority() > 0 && !c.AllSelfReport() && c.LeaderRequests > 0
 }
@@ -218,7 +207,7 @@ type methodEntry struct {
 	SeenTermAt int
 }
 
-// ShowsLeader tells whether e shows that a server leads a term.
+// ShowsLeader reports whether e shows that a server leads a term.
 func (c *Cluster) ShowsLeader(e Step) (server int, term uint64, shows bool) {
 	switch e.Kind {
 	case trace.RoleChange:
@@ -231,4 +220,13 @@ func (c *Cluster) ShowsLeader(e Step) (server int, term uint64, shows bool) {
 		}
 	}
 	return 0, 0, false
+}
+
+// History yields the Steps before the failure, each with its call if it is a message.
+func (c *Cluster) History(yield func(Step, *Call) bool) {
+	for e := range c.Steps {
+		if c.Failed() && e.Pos >= c.FailedAt || !yield(e, c.Calls[MessageID(e)]) {
+			return
+		}
+	}
 }

@@ -7,8 +7,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// MajorityAcked is the highest index that a majority's logs share with the leader's,
-// as far as answers tell.
+// MajorityAcked returns the highest index that a majority has acknowledged to a leader.
 func (c *Cluster) MajorityAcked(r *Leadership) uint64 {
 	others := c.Majority() - 1
 	if others <= 0 {
@@ -37,14 +36,13 @@ func (c *Cluster) AckedBy(r *Leadership, index uint64) map[int]bool {
 	return have
 }
 
-// CommittedEntry is a committed entry: its term, and the leader's term and the event
-// that committed it.
+// CommittedEntry is an entry's term, with the leader and the event that committed it.
 type CommittedEntry struct {
 	Term, LeaderTerm uint64
 	Server, Pos      int
 }
 
-// recordCommit keeps what leaders that tell commit. Call it after the rules.
+// recordCommit records the commits of a self-reporting leader. It runs after the rules.
 func (c *Cluster) recordCommit(s *Server, e Step) {
 	if e.Role != trace.Leader || e.Index > s.Log.Last() || e.Index-min(e.Index, e.Last) > MaxEntries {
 		return

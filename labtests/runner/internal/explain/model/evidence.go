@@ -11,13 +11,13 @@ import (
 	"pontoon.dev/labrun/internal/explain/finding"
 )
 
-// Report says that e breaks the rule: whose events matter, why, and which
-// earlier events show it.
-type Report func(e Step, servers []int, witnesses []int, because string, args ...any)
+// Report reports a finding at e, with the servers that it concerns and the positions of its evidence. An
+// argument of type finding.Adjustment is applied to the rule and not formatted.
+type Report func(e Step, servers []int, evidence []int, because string, args ...any)
 
-// Reporter gives keep a finding for each report about a rule.
+// Reporter returns a Report that passes its findings to keep.
 func (c *Cluster) Reporter(rule finding.Rule, suspicion bool, keep func(e Step, f finding.Finding)) Report {
-	return func(e Step, servers, witnesses []int, because string, args ...any) {
+	return func(e Step, servers, evidence []int, because string, args ...any) {
 		slices.Sort(servers)
 		rule := rule
 		args = slices.DeleteFunc(args, func(arg any) bool {
@@ -27,38 +27,32 @@ func (c *Cluster) Reporter(rule finding.Rule, suspicion bool, keep func(e Step, 
 			}
 			return is
 		})
-		if because = fmt.Sprintf(because, args...); c.Indexes.Entries > 0 {
-			because += " (This Raft's messages count indexes from 0; they are shown counting from 1.)"
-		} else if c.Indexes.Exclusive {
-			because += " (This Raft's leaderCommit is 1 for an empty log; it is read as the first index that is not committed.)"
-		}
+		because = fmt.Sprintf(because, args...) + c.Indexes.Note()
 		if c.termsRaised {
 			because += " (This Raft counts terms from 0; they are shown counting from 1.)"
 		}
 		keep(e, finding.Finding{
 			Rule: rule, At: e.Pos, Servers: slices.Compact(servers), Because: because,
-			Context: witnesses, Suspicion: suspicion,
+			Context: evidence, Suspicion: suspicion,
 		})
 	}
 }
 
-// Around is how far before and after a finding its context reaches, unless the
-// reader asks for another.
+// Around is how far the context of a finding reaches before and after it, by default.
 const Around = 200 * time.Millisecond
 
-// Limits of a context: events of each server beside the witnesses.
+// How many events of each server a context has besides the evidence.
 const (
 	contextBefore = 8
 	contextAfter  = 2
 )
 
-// Context returns the witnesses, the event itself and what the servers did
-// around it, in order.
+// Context returns the positions of f, its evidence, and nearby events of its servers, in order.
 func (c *Cluster) Context(f finding.Finding) []int {
 	events := c.Trace.Events
 	chosen := map[int]bool{f.At: true}
 	for _, at := range f.Context {
-		if at >= 0 && at < len(events) {
+		if at > 0 && at < len(events) {
 			chosen[at] = true
 		}
 	}
@@ -81,16 +75,10 @@ func (c *Cluster) Context(f finding.Finding) []int {
 		pick(f.At-1, -1, contextBefore)
 		pick(f.At+1, 1, contextAfter)
 	}
-	var all []int
-	for at := range chosen {
-		all = append(all, at)
-	}
-	slices.Sort(all)
-	return all
+	return SortedIDs(chosen)
 }
 
-// informative leaves out what is said a hundred times a second, and what several
-// servers say to others.
+// informative excludes frequent events, and messages to servers that the finding does not concern.
 func informative(e *trace.Event, servers []int) bool {
 	switch e.Kind {
 	case trace.Handle, trace.Return, trace.TimerReset, trace.Alive, trace.Member, trace.Enter, trace.Leave, trace.Save:

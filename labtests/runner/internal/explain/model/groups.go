@@ -9,17 +9,15 @@ import (
 	"pontoon.dev/labrun/internal/explain/finding"
 )
 
-// Group is what a trace has of one group of servers. In the sharded labs several groups
-// live in one process, each is a Raft of its own, and their servers have the same numbers.
+// Group is one group's part of a trace. The sharded labs run several Rafts whose servers have the same IDs.
 type Group struct {
-	Name   string // "" if there is but one group
+	Name   string // "" if there is only one group
 	Trace  *trace.Trace
 	Number uint16
-	Places []int // of its events in the whole trace; nil if this is the whole one
+	Places []int // the positions of its events in the whole trace; nil if it is the whole trace
 }
 
-// Groups splits a trace by group. What concerns no server, such as a test's end, is in
-// each of them.
+// Groups splits a trace by group. Events without a server, such as a test's end, are in every group.
 func Groups(t *trace.Trace) []Group {
 	var all []Group
 	for i := range t.Events {
@@ -43,16 +41,16 @@ func (g *Group) take(t *trace.Trace) {
 	servers := uint64(0)
 	for at := range t.Events {
 		e := t.Events[at]
-		ofNone := e.Server == trace.None && e.Peer == trace.None
+		serverless := e.Server == trace.None && e.Peer == trace.None
 		switch {
 		case e.Kind == trace.Group:
 			if e.Group == g.Number {
 				servers = e.Index
 			}
 			continue
-		case ofNone && e.Message != nil: // to a server without a Raft
+		case serverless && e.Message != nil: // to a server without a Raft
 			continue
-		case !ofNone && e.Group != g.Number:
+		case !serverless && e.Group != g.Number:
 			continue
 		}
 		g.Places = append(g.Places, at)
@@ -65,8 +63,7 @@ func (g *Group) take(t *trace.Trace) {
 	}
 }
 
-// Findings are those of the whole trace's that are about this group, with the places that
-// their events have in the group's trace.
+// Findings returns the findings about g, with positions in g's own trace.
 func (g *Group) Findings(whole []finding.Finding) []finding.Finding {
 	if g.Places == nil {
 		return whole

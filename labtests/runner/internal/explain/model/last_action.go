@@ -1,75 +1,110 @@
 package model
 
 import (
+	"maps"
+	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// Action is what a server did last before the process ended.
+// Action is the last thing that any server did before the process ended, with that server's recent past.
+// A Step without an Event did not happen.
 type Action struct {
 	Step
-	Server   int
-	Snapshot Step // the latest that its log begins behind
+	Server    int
+	Snapshot  Step // the highest snapshot that the server took or delivered
+	Installed Step // the latest InstallSnapshot that reached it since its start
+	Restarted Step
+	Idle      Step // that restart, if it has applied no entry since
 }
 
-// LastAction prefers what was still going on at that moment.
+// Evidence returns the positions of the events in the server's past.
+func (a Action) Evidence() (all []int) {
+	for _, e := range []Step{a.Snapshot, a.Installed, a.Restarted} {
+		if e.Event != nil {
+			all = append(all, e.Pos)
+		}
+	}
+	return all
+}
+
+// LastAction prefers a handler or a method that was still running. For a panic in a service it considers
+// only what reaches the service. It also works on a run with several groups.
 func (c *Cluster) LastAction() (Action, bool) {
-	type key struct {
+	type server struct {
+		group uint16
+		id    int
+	}
+	type activity struct {
+		server
 		kind   trace.Kind
-		server int
 		number uint64
 	}
-	open := map[key]Step{}      // requests that are handled, and calls of a server's methods
-	snapshots := map[int]Step{} // by server
+	open, past, installs := map[activity]Step{}, map[server]*Action{}, map[uint64]bool{}
 	var last Step
 	service := c.PanicInService()
-	for e := range c.Steps {
-		if e.Pos >= c.FailedAt {
-			break
+	for e := range c.History {
+		at := server{e.Group, decode.Owner(e.Event)}
+		first := past[at] == nil
+		if first && e.Kind != trace.Make {
+			continue
+		} else if first {
+			past[at] = &Action{Server: at.id}
 		}
-		owner := decode.Owner(e.Event)
-		if strings.HasSuffix(e.Text, "Snapshot") && e.Kind == trace.Enter || e.Kind == trace.Receive && e.Flag {
-			if old := snapshots[owner]; old.Event == nil || old.Index < e.Index {
-				snapshots[owner] = e
-			}
+		p := past[at]
+		if (e.Kind == trace.Enter && strings.HasSuffix(e.Text, "Snapshot") || e.Kind == trace.Receive && e.Flag) && (p.Snapshot.Event == nil || p.Snapshot.Index < e.Index) {
+			p.Snapshot = e
 		}
 		switch e.Kind {
-		case trace.Handle:
-			open[key{trace.Handle, owner, MessageID(e)}] = e
-		case trace.Reply:
-			delete(open, key{trace.Handle, owner, MessageID(e)})
-		case trace.Enter:
-			open[key{trace.Enter, owner, e.Last}] = e
-		case trace.Leave, trace.Propose, trace.State:
-			delete(open, key{trace.Enter, owner, e.Last})
-		case trace.Kill:
-			for k := range open {
-				if k.server == owner {
-					delete(open, k)
-				}
+		case trace.Send:
+			if e.Message != nil && e.Message.Type == trace.InstallSnapshot {
+				installs[e.Message.ID] = true
 			}
+		case trace.Handle:
+			if installs[MessageID(e)] {
+				p.Installed = e
+			}
+			if !service || e.Server == trace.None {
+				open[activity{at, trace.Handle, MessageID(e)}] = e
+			}
+		case trace.Reply:
+			delete(open, activity{at, trace.Handle, MessageID(e)})
+		case trace.Enter:
+			if !service {
+				open[activity{at, trace.Enter, e.Last}] = e
+			}
+		case trace.Leave, trace.Propose, trace.State:
+			delete(open, activity{at, trace.Enter, e.Last})
+		case trace.Kill:
+			maps.DeleteFunc(open, func(a activity, _ Step) bool { return a.server == at })
 		case trace.Make:
-			last = e
+			if last = e; !first {
+				p.Restarted, p.Idle, p.Installed = e, e, Step{}
+			}
 		case trace.Return:
-			if e.Flag && owner >= 0 {
+			if e.Flag && !service {
 				last = e
 			}
 		case trace.Receive:
+			if !e.Flag {
+				p.Idle = Step{}
+			}
 			if service {
 				last = e
 			}
 		}
 	}
-	for _, e := range open {
-		if last.Event == nil || e.At > last.At || e.At == last.At && (e.Pos > last.Pos || last.Kind != trace.Handle && last.Kind != trace.Enter) {
+	for _, e := range slices.SortedFunc(maps.Values(open), func(a, b Step) int { return a.Pos - b.Pos }) {
+		if last.Event == nil || e.Pos > last.Pos || e.At == last.At && !service {
 			last = e
 		}
 	}
-	if last.Event == nil {
+	if last.Event == nil || c.EndedElsewhere {
 		return Action{}, false
 	}
-	owner := decode.Owner(last.Event)
-	return Action{last, owner, snapshots[owner]}, true
+	action := *past[server{last.Group, decode.Owner(last.Event)}]
+	action.Step = last
+	return action, true
 }

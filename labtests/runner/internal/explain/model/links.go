@@ -7,7 +7,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// links is which servers run and can reach which.
+// links tracks which servers run, and which are connected.
 type links struct {
 	c            *Cluster
 	up           map[int]bool
@@ -16,7 +16,7 @@ type links struct {
 
 func NewLinks(c *Cluster) *links {
 	l := &links{c: c, up: map[int]bool{}, disconnected: map[[2]int]bool{}}
-	// A network on which no way is ever opened has all of them open.
+	// If the trace never opens a link, all links are open.
 	for e := range c.Steps {
 		if e.Kind == trace.Link && e.Flag {
 			for a := range c.Size {
@@ -36,7 +36,7 @@ func (l *links) Update(e Step) {
 		l.up[e.Server] = true
 	case trace.Kill:
 		l.up[e.Server] = false
-	case trace.Failure: // of a node that ended of itself
+	case trace.Failure: // a node stopped itself
 		l.up[e.Server] = false
 	case trace.Link:
 		l.disconnected[[2]int{e.Server, e.Peer}] = !e.Flag
@@ -48,7 +48,7 @@ func (l *links) Connected(a, b int) bool {
 	return l.up[a] && l.up[b] && !l.disconnected[[2]int{a, b}] && !l.disconnected[[2]int{b, a}]
 }
 
-// reachesMajority reports whether a server reaches a majority, with itself.
+// reachesMajority reports whether a server and those connected to it are a majority.
 func (l *links) reachesMajority(id int) bool {
 	reached := 0
 	for other := range l.c.Size {
@@ -59,7 +59,7 @@ func (l *links) reachesMajority(id int) bool {
 	return l.c.Majority() > 0 && reached >= l.c.Majority()
 }
 
-// Majority returns the servers that reach a majority, nil if they are none.
+// Majority returns the servers that reach a majority, or nil.
 func (l *links) Majority() []int {
 	var all []int
 	for id := range l.c.Size {
@@ -104,12 +104,11 @@ func (c *Cluster) Candidacies() []*Candidacy {
 // HadLeader reports whether a leader of term was seen.
 func (c *Cluster) HadLeader(term uint64) bool { return c.Leaders[term] != nil }
 
-// SlowReply is how long an answer takes on a network that holds messages back: longer
-// than it may take for an election to succeed.
+// SlowReply is a delay after which a reply may be too late for its election.
 const SlowReply = 150 * time.Millisecond
 
-// RepliesDelayed reports whether a third of the vote requests that arrived had no answer in
-// time: then it is the network that keeps elections from succeeding.
+// RepliesDelayed reports whether over a third of the RequestVotes that arrived had no timely reply. The
+// network then explains failed elections.
 func (c *Cluster) RepliesDelayed(asked []*Call) bool {
 	arrived, late := 0, 0
 	for _, k := range asked {

@@ -1,12 +1,11 @@
 package model
 
-// entry is what is known of an entry of a log. Term 0 is an unknown one, Digest
-// 0 an unknown command.
+// entry is a log entry. A term or a digest of 0 is unknown.
 type entry struct{ term, digest uint64 }
 
 // Log is a log as far as it is known: entries[i] has index base+1+i.
 type Log struct {
-	Base, baseTerm uint64 // the last entry that a snapshot stands for
+	Base, baseTerm uint64 // the last entry of the snapshot
 	entries        []entry
 }
 
@@ -26,9 +25,8 @@ func (j *Log) Term(index uint64) uint64 {
 
 func (j *Log) LastTerm() uint64 { return j.Term(j.Last()) }
 
-// put sets the entries from first to last, of one term; digest is the last
-// one's. What stood behind them goes; a gap before them is filled with unknown
-// ones.
+// put stores the entries from first to last, all of one term, and removes any after them. Digest belongs to
+// the last one. A gap before them is filled with unknown entries.
 func (j *Log) put(first, last, term, digest uint64) {
 	if first <= j.Base || last < first || last-first > MaxEntries {
 		return
@@ -46,7 +44,7 @@ func (j *Log) put(first, last, term, digest uint64) {
 	j.entries[len(j.entries)-1].digest = digest
 }
 
-// MaxEntries is how many entries a believable event adds at most.
+// MaxEntries is the most entries that a plausible event adds.
 const MaxEntries = 1 << 17
 
 // truncate drops the entries from index on.
@@ -59,7 +57,7 @@ func (j *Log) truncate(index uint64) {
 	}
 }
 
-// compact lets a snapshot stand for everything up to index, of term.
+// compact replaces the entries up to index with a snapshot.
 func (j *Log) compact(index, term uint64) {
 	if index <= j.Base {
 		return
@@ -72,7 +70,7 @@ func (j *Log) compact(index, term uint64) {
 	j.Base, j.baseTerm = index, term
 }
 
-// copyFrom copies what other has from index on up to last.
+// copyFrom copies the entries of other with indexes from from to last.
 func (j *Log) copyFrom(other *Log, from, last uint64) {
 	if other.Base > j.Base {
 		j.compact(other.Base, other.baseTerm)
@@ -93,7 +91,7 @@ func (j *Log) clone() Log {
 	return Log{j.Base, j.baseTerm, append([]entry(nil), j.entries...)}
 }
 
-// forget keeps the entries from index on as unknown ones.
+// forget marks the entries from index on as unknown.
 func (j *Log) forget(index uint64) {
 	for i := max(index, j.Base+1); i <= j.Last(); i++ {
 		j.entries[i-j.Base-1] = entry{}

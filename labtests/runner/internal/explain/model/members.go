@@ -8,13 +8,13 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// membership is who belongs to a cluster, as one server knows it: trace's seats, by server.
+// membership is one server's view of the members: the membership flags of each server.
 type membership struct {
 	index uint64 // of the entry that changed it, or of a snapshot
 	flags map[int]uint64
 }
 
-// update notes a Member. The first one of an entry begins a new membership.
+// update applies a Member event. The first one for an index begins a new membership.
 func (m *membership) update(e Step) {
 	if m.flags == nil || m.index != e.Index {
 		*m = membership{e.Index, map[int]uint64{}}
@@ -22,7 +22,7 @@ func (m *membership) update(e Step) {
 	m.flags[e.Peer] = e.Last
 }
 
-// with returns the servers that have one of these seats, in ascending order.
+// with returns the servers that have any of the flags, in ascending order.
 func (m *membership) with(flags uint64) []int {
 	var all []int
 	for id, has := range m.flags {
@@ -34,15 +34,14 @@ func (m *membership) with(flags uint64) []int {
 	return all
 }
 
-// quorum is who elects and commits: more than half of each of these lists of servers.
-// There are two while several voters change (§6). None is one that is not known.
+// quorum requires a majority of each list. A joint configuration has two lists (§6), and an unknown one has
+// none.
 type quorum struct {
 	lists [][]int
 	noun  string // what the servers are called
 }
 
-// Quorum is that of the membership which a server knows, or all servers where members
-// cannot change.
+// Quorum returns the quorum of the membership that s knows, or of all servers if that is fixed.
 func (c *Cluster) Quorum(s *Server) quorum {
 	if !c.Dynamic {
 		if c.Size == 0 {
@@ -65,7 +64,7 @@ func (c *Cluster) Quorum(s *Server) quorum {
 
 func (q quorum) Known() bool { return len(q.lists) > 0 }
 
-// Agrees reports whether more than half of each list have something.
+// Agrees reports whether has is true for a majority of each list.
 func (q quorum) Agrees(has func(id int) bool) bool {
 	return !slices.ContainsFunc(q.lists, func(list []int) bool {
 		count := 0
@@ -78,7 +77,7 @@ func (q quorum) Agrees(has func(id int) bool) bool {
 	})
 }
 
-// String says how many it takes: "2 of 3 servers".
+// String returns the required number: "2 of 3 servers".
 func (q quorum) String() string {
 	var parts []string
 	for i, list := range q.lists {
@@ -91,6 +90,6 @@ func (q quorum) String() string {
 	return strings.Join(parts, " and ")
 }
 
-// Unrecorded tells that nothing of a service's server has been recorded so far, so that it may
-// have voted, and may have every entry.
+// Unrecorded reports whether a service's server has no events yet. It may then have voted, and may have every
+// entry.
 func (c *Cluster) Unrecorded(id int) bool { return c.Dynamic && c.Server(id).StartedAt < 0 }

@@ -16,7 +16,7 @@ type Outage struct {
 	Quorum   quorum
 }
 
-// leaderTerm is who leads a term.
+// leaderTerm is a leader and its term.
 type leaderTerm struct {
 	Leader int
 	Term   uint64
@@ -24,18 +24,18 @@ type leaderTerm struct {
 
 func (o Outage) Length() time.Duration { return o.To.At - o.From.At }
 
-// outageTracker follows who leads a service, and when the voters heard it last.
+// outageTracker tracks a service's leader, and its latest contact with the voters.
 type outageTracker struct {
 	c       *Cluster
 	now     leaderTerm
-	contact map[int]Step // by server: who heard the latest leader when, and that itself
-	latest  Step         // by then a majority had heard a leader,
-	led     leaderTerm   // this one,
-	quorum  quorum       // and it takes so many
+	contact map[int]Step // by server: its latest contact with the current leader
+	latest  Step         // the latest contact between a leader and a majority
+	led     leaderTerm   // that leader
+	quorum  quorum       // its quorum
 	Outages []Outage
 }
 
-// Update takes in an event that the cluster has taken.
+// Update runs after the cluster's own update.
 func (o *outageTracker) Update(e Step) {
 	s := o.c.Server(e.Server)
 	switch {
@@ -47,7 +47,7 @@ func (o *outageTracker) Update(e Step) {
 	}
 }
 
-// resetByLeader reports whether s sets its timer because of a leader: not because it votes.
+// resetByLeader reports whether s resets its timer for a leader's request, and not for a vote.
 func (c *Cluster) resetByLeader(s *Server, e Step) bool {
 	if e.Peer < 0 || e.Peer == s.ID {
 		return false
@@ -74,7 +74,7 @@ func (o *outageTracker) leaderSeen(e Step, now leaderTerm) {
 	}
 	q := o.c.Quorum(who)
 	for _, id := range slices.Concat(q.lists...) {
-		if o.c.Unrecorded(id) { // it may have heard the leader, or be it
+		if o.c.Unrecorded(id) { // it may be the leader, or in contact with it
 			o.contact[id] = e
 		}
 	}
@@ -89,22 +89,21 @@ func (o *outageTracker) leaderSeen(e Step, now leaderTerm) {
 	}
 }
 
-// end notes an outage, if it was one, until a majority hears a leader again.
+// end records an outage if the time since the latest contact is too long.
 func (o *outageTracker) end(to Step, after leaderTerm) {
 	if o.latest.Event != nil && to.At-o.latest.At > MaxSilence {
 		o.Outages = append(o.Outages, Outage{o.latest, to, o.led, after, o.quorum})
 	}
 }
 
-// Close takes in that the recording ends.
+// Close handles the end of the recording.
 func (o *outageTracker) Close() {
 	if last := o.c.End - 1; o.latest.Event != nil {
 		o.end(Step{last, &o.c.Trace.Events[last]}, leaderTerm{})
 	}
 }
 
-// latest returns the latest event by which a majority of each list had heard the leader;
-// there may be none.
+// latest returns the latest event by which a majority of each list had contact with the leader, if any.
 func (q quorum) latest(contact map[int]Step) Step {
 	var all Step
 	for _, list := range q.lists {

@@ -3,13 +3,14 @@ package model
 import (
 	"iter"
 	"regexp"
+	"time"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-// Step is an event that counts, and its place in the trace.
+// Step is an event and its position in the trace.
 type Step struct {
 	Pos int
 	*trace.Event
@@ -18,9 +19,9 @@ type Step struct {
 // Run is one test's part of a trace.
 type Run struct {
 	Trace      *trace.Trace
-	Begin, End int           // places in it
-	skipped    map[int]bool  // and those that do not count
-	Events     []trace.Event // those from begin to end, with indexes that count from 1
+	Begin, End int           // positions in it
+	skipped    map[int]bool  // positions of redundant events
+	Events     []trace.Event // from Begin to End, with indexes that count from 1
 	Indexes    decode.Indexes
 	Output     decode.Output
 	Decoded    *decode.Decoded // the same events with their messages completed, and indexes as they were sent
@@ -29,21 +30,25 @@ type Run struct {
 	termsRaised bool
 
 	Size int // servers; 0 if not known
-	// Dynamic tells that these are servers of a service, whose members can change.
+	// Dynamic is true for a service whose membership can change.
 	Dynamic bool
-	// startedLate tells that a server of a service did something before its recording began.
+	// startedLate is true if a server was active before its recording began.
 	startedLate bool
-	SelfReports map[int]bool // the servers that record what goes on inside
+	SelfReports map[int]bool // the servers that record their internal events, as Pontoon does
 	FailedAt    int          // index of the Failure or of a TestEnd without Flag, or -1
-	Complete    bool         // the recording goes on to the test's end
+	// EndedElsewhere is true if the process ended while another group was active.
+	EndedElsewhere bool
+	// Campaigns has the terms in which each server asked for votes, and PreVotes is true if any asked for pre-votes.
+	Campaigns map[decode.ServerTerm]bool
+	PreVotes  bool
 	// Clients is true if the test runs a service above Raft.
 	Clients bool
 	// NoSnapshots is true if no server takes a snapshot in this test.
 	NoSnapshots bool
 	// HiddenSnapshots is true if a service may get snapshots that the trace does not show.
 	HiddenSnapshots bool
-	// ChecksHeartbeats tells that a follower has refused a heartbeat of its own term. Some Rafts
-	// say yes to every heartbeat and pay no heed to that answer: then it tells nothing.
+	// ChecksHeartbeats is true if a follower has rejected a heartbeat of its own term. Some Rafts accept every
+	// heartbeat, and their reply to it means nothing.
 	ChecksHeartbeats bool
 	// AcceptsHeartbeats is true if a follower has accepted a heartbeat. Some Rafts set
 	// Success only when they append entries, and their rejection of a heartbeat means nothing.
@@ -56,7 +61,7 @@ var raftTests = regexp.MustCompile(`(2[ABC]|3[ABC])$`)
 
 func (r Run) Failed() bool { return r.FailedAt >= 0 }
 
-// AllSelfReport reports whether every server tells, all the time.
+// AllSelfReport reports whether every server records its internal events throughout.
 func (r Run) AllSelfReport() bool {
 	if r.Dynamic {
 		return !r.startedLate
@@ -69,7 +74,7 @@ func (r Run) AllSelfReport() bool {
 	return r.Size > 0
 }
 
-// Runs splits a trace into its tests. Without a TestStart all is one.
+// Runs splits a trace into its tests. A trace without a TestStart is one run.
 func Runs(t *trace.Trace) []Run {
 	var all []Run
 	begin, started := 0, false
@@ -89,7 +94,7 @@ func Runs(t *trace.Trace) []Run {
 			}
 			started = true
 		case trace.TestEnd:
-			// A failure may be said after the end of the test.
+			// A failure may be recorded after the end of the test.
 			end := at + 1
 			for end < len(t.Events) && t.Events[end].Kind == trace.Failure {
 				end++
@@ -98,14 +103,11 @@ func Runs(t *trace.Trace) []Run {
 		}
 	}
 	cut(len(t.Events))
-	if len(all) > 0 && t.Full {
-		all[len(all)-1].Complete = false
-	}
 	return all
 }
 
 func NewRun(t *trace.Trace, begin, end int) Run {
-	r := Run{Trace: t, Begin: begin, End: end, skipped: repeatedMakes(t, begin, end), SelfReports: map[int]bool{}, FailedAt: -1, Complete: true}
+	r := Run{Trace: t, Begin: begin, End: end, skipped: repeatedMakes(t, begin, end), SelfReports: map[int]bool{}, FailedAt: -1, Campaigns: map[decode.ServerTerm]bool{}}
 	events := t.Events[begin:end]
 	if r.termsRaised = decode.TermsFromZero(events); r.termsRaised {
 		events = decode.RaiseTerms(events)
@@ -115,7 +117,7 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 	r.Events = r.Indexes.Normalize(r.Decoded.Events)
 	made := map[int]bool{}
 	var named, received, delivered, snapshots bool
-	heartbeats := map[uint64]uint64{} // their terms, by the call's number
+	heartbeats := map[uint64]uint64{} // their terms, by call ID
 	for at := begin; at < end; at++ {
 		e := &r.Events[at-begin]
 		switch e.Kind {
@@ -143,6 +145,9 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 		}
 		if m := e.Message; m != nil && e.Kind == trace.Send {
 			snapshots = snapshots || m.Type == trace.InstallSnapshot
+			if r.PreVotes = r.PreVotes || m.Type == trace.PreVote; m.Type == trace.RequestVote && m.Term > 0 {
+				r.Campaigns[decode.ServerTerm{Server: e.Server, Term: m.Term}] = true
+			}
 			r.Clients = r.Clients || !decode.IsRaft(m) && e.Server == trace.None
 			if m.Known && m.Type == trace.AppendEntries && m.Entries == 0 && m.Term > 0 {
 				heartbeats[m.ID] = m.Term
@@ -163,7 +168,7 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 		r.Size = len(made)
 	}
 	for id := range made {
-		if id >= r.Size || id < 0 { // numbered otherwise than expected: no majority is known
+		if id >= r.Size || id < 0 { // unexpected IDs, so the size is unknown
 			r.Size = 0
 			break
 		}
@@ -171,8 +176,7 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 	return r
 }
 
-// measureService finds out how much is recorded of a service: maybe not of all servers, and of
-// some only from a restart on.
+// measureService finds the size of a service, and whether its recordings cover it from the start.
 func (r *Run) measureService() {
 	made := map[int]bool{}
 	for i := range r.Events {
@@ -188,19 +192,19 @@ func (r *Run) measureService() {
 	}
 }
 
-// maxServers is beyond every number of a server: the trace is damaged there.
+// maxServers is above every server ID of a trace that is not corrupt.
 const maxServers = 1000
 
-// StepAt returns the event at a place, and whether it counts.
+// StepAt returns the normalized event at a position, and false if it is redundant or corrupt.
 func (r *Run) StepAt(at int) (Step, bool) {
 	e := &r.Events[at-r.Begin]
 	return Step{at, e}, !r.skipped[at] && plausible(e)
 }
 
-// Steps are all that count, in order.
+// Steps yields the valid events in order.
 func (r *Run) Steps(yield func(Step) bool) { r.After(r.Begin - 1)(yield) }
 
-// After are those behind a place.
+// After yields the valid events after a position.
 func (r *Run) After(at int) iter.Seq[Step] {
 	return func(yield func(Step) bool) {
 		for at := at + 1; at < r.End; at++ {
@@ -211,7 +215,7 @@ func (r *Run) After(at int) iter.Seq[Step] {
 	}
 }
 
-// plausible leaves out what no test comes to: the trace is damaged there.
+// plausible excludes corrupt events.
 func plausible(e *trace.Event) bool {
 	return e.Term < decode.Implausible && e.Index < decode.Implausible && e.LogTerm < decode.Implausible && e.Last < decode.Implausible
 }
@@ -223,11 +227,10 @@ func SmallInt(n uint64) int {
 	return int(n)
 }
 
-// repeatedMakes finds the Makes that say no more than another one of the same
-// life: the node's own, with Flag, tells what was restored.
+// repeatedMakes finds the harness's Makes that duplicate a node's own, which has Flag and the restored state.
 func repeatedMakes(t *trace.Trace, begin, end int) map[int]bool {
 	drop := map[int]bool{}
-	bare, reported := map[int]int{}, map[int]bool{} // by server, in its present life
+	bare, reported := map[int]int{}, map[int]bool{} // by server, in its current incarnation
 	for at := begin; at < end; at++ {
 		e := &t.Events[at]
 		switch {
@@ -256,10 +259,23 @@ func MessageID(e Step) uint64 {
 	return e.Message.ID
 }
 
-// When is an event's time, as the reader sees it everywhere.
+// When formats the time of the event at a position.
 func (r *Run) When(at int) string {
 	if at < 0 {
 		return "before"
 	}
 	return phrase.Clock(r.Trace.Events[at].At)
+}
+
+// EventAt returns the event at a position as it was recorded.
+func (r *Run) EventAt(at int) Step { return Step{at, &r.Trace.Events[at]} }
+
+// BeforeFailure returns how long before the failure an event happened.
+func (r *Run) BeforeFailure(at int) time.Duration {
+	return r.Trace.Events[r.FailedAt].At - r.Trace.Events[at].At
+}
+
+// NeverCampaigned reports whether the trace shows that a server did not ask for votes in a term.
+func (r *Run) NeverCampaigned(server int, term uint64) bool {
+	return len(r.Campaigns) > 0 && !r.Campaigns[decode.ServerTerm{Server: server, Term: term}]
 }

@@ -5,7 +5,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// restore is a start of a server that tells: e is the node's own Make.
+// restore handles the Make of a self-reporting server.
 func (s *Server) restore(e Step) {
 	memory := s.Log
 	s.Log, s.members = s.Disk.log.clone(), membership{}
@@ -16,7 +16,7 @@ func (s *Server) restore(e Step) {
 	case e.Index < s.Log.Last():
 		s.Log.truncate(e.Index + 1)
 	case e.Index > s.Log.Last() && e.Index-s.Log.Last() < MaxEntries:
-		// Written at the very end, and not recorded any more.
+		// These entries were persisted just before the crash, too late to be recorded.
 		if memory.Term(e.Index) == e.LogTerm {
 			s.Log.copyFrom(&memory, min(s.Disk.Dirty, s.Log.Last()+1), e.Index)
 		}
@@ -43,17 +43,16 @@ func (s *Server) restore(e Step) {
 		s.Disk.Vote, s.Disk.Voted, s.Disk.VoteAt, s.Disk.Kept = kept.vote, true, kept.voteAt, true
 		s.Durable.vote, s.Durable.voted, s.Durable.voteAt = kept.vote, true, kept.voteAt
 	}
-	// What it was in and nobody was told of may be forgotten.
+	// A restart may lose a term that no other server saw.
 	s.SeenTerm, s.SeenTermAt = e.Term, e.Pos
 }
 
-// Restored reports whether a Commit tells what storage knew when the server started: the
-// entry's term is not told then.
+// Restored reports whether e is the Commit that a server restores from storage. It has no LogTerm.
 func (s *Server) Restored(e Step) bool {
 	return e.Kind == trace.Commit && e.LogTerm == 0 && s.Latest.Event != nil && decode.IsStart(s.Latest.Kind)
 }
 
-// updateInternal is take for what a living server tells itself.
+// updateInternal applies an internal event of a running server.
 func (c *Cluster) updateInternal(s *Server, e Step) {
 	if s.Restored(e) {
 		c.HighestSnapshot = max(c.HighestSnapshot, e.Index)
@@ -102,8 +101,7 @@ func (c *Cluster) updateInternal(s *Server, e Step) {
 	}
 }
 
-// install lets a snapshot take the place of the log up to there. What stood
-// behind stays: if it goes, a Truncate came before.
+// install compacts the log up to a snapshot. Later entries stay, unless a Truncate came before.
 func (s *Server) install(e Step) {
 	if e.Index > s.Log.Base {
 		s.Log.compact(e.Index, e.LogTerm)
@@ -112,8 +110,7 @@ func (s *Server) install(e Step) {
 	s.Commit, s.Installing = max(s.Commit, e.Index), max(s.Installing, e.Index)
 }
 
-// persist makes durable what e says. What was overwritten meanwhile, so that
-// nobody knows what was written, becomes unknown.
+// persist applies a Persist event. Entries that were overwritten during the write become unknown.
 func (d *disk) persist(s *Server, e Step) {
 	if !d.Kept || e.Term > d.Term || e.Peer != d.Vote {
 		d.Vote, d.VoteAt, d.Kept = e.Peer, e.Pos, false

@@ -5,49 +5,46 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// Server is one server, over all of its lives.
+// Server is what is known about one server, across its incarnations.
 type Server struct {
 	ID          int
 	Up          bool
-	Incarnation int // which, from 1
-	StartedAt   int // index of its Make
+	Incarnation int // counts from 1
+	StartedAt   int // the position of its latest Make
 	SeenTerm    uint64
-	// SeenTermAt is the event that showed it in term shown.
+	// SeenTermAt is the event that showed it in SeenTerm, its highest known term.
 	SeenTermAt int
-	// SentTerm is the highest that has reached another server, so that it has to
-	// be durable: a test cuts off what it is about to kill, and what is written
-	// after that may be lost.
+	// SentTerm is its highest term that reached another server, and so must be durable. A test disconnects a
+	// server before killing it, and later writes may be lost.
 	SentTerm   uint64
 	SentTermAt int
 	Entered    map[uint64]methodEntry // calls of GetState and Start in progress, by number
 
-	// What messages tell of its log and commit index. All hold over restarts:
-	// what was acknowledged must have been durable.
-	Open         []*Call         // what it is handling
+	// What messages show about its log and commit index. This survives restarts, because acknowledged entries must
+	// be durable.
+	Open         []*Call         // the requests that it is handling
 	Busy         int             // how many of those may change its log
-	Tail         decode.Position // the log reaches at least to there, as of tailAt
-	TailTerm     uint64          // of the leader whose message says so
+	Tail         decode.Position // its log reaches at least this entry, as of TailAt
+	TailTerm     uint64          // the term of the leader whose request shows that
 	TailAt       int
-	TailCall     *Call // that says so
-	Shorter      *Call // the latest since then that ended before it
+	TailCall     *Call // that request
+	Shorter      *Call // the latest accepted request since then that ended before Tail
 	previousTail previousTail
 	LeaderTerm   uint64 // the highest term of a leader that sent it anything
-	// Counted is an entry of its own that it committed as a leader, and that no
-	// majority had without it.
+	// Counted is an entry that it committed as leader, and that needed its own copy for a majority.
 	Counted        decode.Position
 	CountedAt      int
-	TailVersion    int    // grows when tail may no longer hold
-	CommitReceived uint64 // the commit index is at most the highest of this,
-	Delivered      uint64 // this (what the test received of it)
-	CommitAsLeader uint64 // and this (what it said as a leader, or a majority acknowledged to it)
+	TailVersion    int    // increases whenever Tail may have become invalid
+	CommitReceived uint64 // the highest leaderCommit that it received
+	Delivered      uint64 // the highest index that it sent on applyCh
+	CommitAsLeader uint64 // the highest index that it may have committed as leader
 	// Installed is the highest index of a snapshot that it was sent.
 	Installed uint64
-	// In its present life the commit index is at most latestCommit, and no leader's
-	// request that it was handed was sent after latestSent.
+	// In its current incarnation: a bound of its commit index, and the latest Send of a leader that it handled.
 	LatestCommit uint64
 	latestSent   int
 
-	// What it tells itself.
+	// The state that it reports itself.
 	Term               uint64
 	members            membership
 	Role               trace.Role
@@ -55,17 +52,17 @@ type Server struct {
 	Log                Log
 	Disk               disk
 	Commit, Applied    uint64
-	PersistedAfterKill uint64 // what it wrote while it was being killed: it may be lost
+	PersistedAfterKill uint64 // entries that it wrote while being killed, which may be lost
 	Durable            durableState
-	Installing         uint64 // a snapshot's index that the state machine is given in its turn
-	VotedIn            uint64 // the latest term in which it voted,
-	VotedAt            int    // the event,
-	VotedTo            int    // and for whom
+	Installing         uint64 // the index of a snapshot that the state machine has yet to get
+	VotedIn            uint64 // the latest term in which it voted
+	VotedAt            int    // the position of that vote
+	VotedTo            int    // the candidate
 	PersistedAt        int    // the latest Persist
-	Latest             Step   // the last thing that it told
+	Latest             Step   // its latest internal event
 }
 
-// previousTail is what was known of a log until a request came that may change it.
+// previousTail is a server's Tail before a request that may have changed its log.
 type previousTail struct {
 	by       *Call
 	tail     decode.Position
@@ -73,22 +70,22 @@ type previousTail struct {
 	tailCall *Call
 }
 
-// durableState is what was durable while a server could be reached.
+// durableState is what a server had persisted while it was still connected.
 type durableState struct {
 	Term, Last uint64
-	vote       int  // whom the vote of that term was given to (voteAt),
-	voted      bool // if that is known and was not nobody: it cannot change any more
+	vote       int  // the candidate that it voted for in Term
+	voted      bool // vote is known and cannot change in that term
 	voteAt     int
 	At         int
 }
 
-// disk is what of a server's state is durable.
+// disk is a server's persisted state.
 type disk struct {
 	Term   uint64
-	Vote   int  // whom it voted for in that term, or None
-	Voted  bool // vote is known
-	VoteAt int  // the event that tells
-	Kept   bool // the vote is of an earlier life
+	Vote   int  // the candidate that it voted for in Term, or None
+	Voted  bool // Vote is known
+	VoteAt int  // the event that shows it
+	Kept   bool // the vote is from an earlier incarnation
 	log    Log
 	Dirty  uint64 // entries from there on may differ from the server's
 }
@@ -98,21 +95,21 @@ type Leadership struct {
 	Leader     int
 	Term       uint64
 	Pos        int                  // the event that shows it
-	Log        Log                  // of a leader that tells; it only grows
-	LogKnown   bool                 // log holds
-	EntryTerms map[uint64]entryTerm // entries, as its messages tell
-	Acked      map[int]uint64       // by follower: up to where its log agrees
+	Log        Log                  // the log of a self-reporting leader, which only grows
+	LogKnown   bool                 // Log is valid
+	EntryTerms map[uint64]entryTerm // by index, as its requests show them
+	Acked      map[int]uint64       // by follower: the index up to which its log matches
 	AckAt      map[int]int          // the event that says so
-	Floor      uint64               // the commit index that it may have come with
+	Floor      uint64               // the highest commit index that it may have had when it was elected
 }
 
-// entryTerm is an entry's term, and the event that tells.
+// entryTerm is an entry's term, and the event that shows it.
 type entryTerm struct {
 	Term uint64
 	Pos  int
 }
 
-// Ended reports whether a life of s is over, 0 being one that is not known.
+// Ended reports whether an incarnation of s is over. Incarnation 0 is an unknown one.
 func (s *Server) Ended(incarnation int) bool {
 	return !s.Up || incarnation != 0 && incarnation != s.Incarnation
 }

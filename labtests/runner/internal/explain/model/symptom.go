@@ -8,33 +8,36 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// symptom is the kind of failure that a test reports. It limits which findings can be the cause.
-type symptom int
+// Symptom is the kind of failure that a test reports. It limits which findings can be the cause.
+type Symptom int
 
 const (
-	OtherSymptom symptom = iota
+	OtherSymptom Symptom = iota
 	NoProgress           // no leader, or no agreement
 	OutOfOrder           // applyCh skipped or repeated an index
 	StateTooLarge
 	WrongResult // a client of a service got a wrong value
 	TooSlow
+	TooManyRPCs
 	WallTimeout // labrun stopped the test, which says nothing about what the test would have found
 )
 
 // symptoms match the failure texts of every year's tests and of the bundled tests.
 var symptoms = []struct {
-	kind symptom
+	kind Symptom
 	text *regexp.Regexp
 }{
 	{WallTimeout, regexp.MustCompile(`did not end within \S+ of wall`)},
 	{NoProgress, regexp.MustCompile(`failed to reach agreement|expected one leader, got none|no connected server became leader|only \d+ (decided|servers applied)`)},
 	{OutOfOrder, regexp.MustCompile(`out of order|comes next`)},
 	{StateTooLarge, regexp.MustCompile(`Log size too large|logs were not trimmed|RaftStateSize\(\)|Raft state of \d+ bytes`)},
-	{WrongResult, regexp.MustCompile(`Get\(.*\): expected:|Get\(.*\) returned "|get wrong value|element .* in Append result|not linearizable|Wrong number of puts|" comes twice`)},
+	{WrongResult, regexp.MustCompile(`Get\(.*\): expected:|Get\(.*\) returned "|get wrong value|element .* in Append result|not linearizable|Wrong number of puts|" comes twice|` +
+		`Wrong (value|version)|wrong (expecting|version)|value err|expected (Put|Get) to fail|puts on server|more than once|ErrMaybe|two clients acquired`)},
+	{TooManyRPCs, regexp.MustCompile(`(?i)too many rpc|rpcs|rpc bytes`)},
 	{TooSlow, regexp.MustCompile(`completed too slowly|operations took .*; the limit`)},
 }
 
-func SymptomOf(failure string) symptom {
+func SymptomOf(failure string) Symptom {
 	for _, s := range symptoms {
 		if s.text.MatchString(failure) {
 			return s.kind
@@ -61,12 +64,8 @@ func (r *Run) Failure() string {
 // election problem before that position is over. It returns -1 if there is no such sign.
 func (c *Cluster) LastWorked() int {
 	last, highest, net := -1, uint64(0), NewLinks(c)
-	for e := range c.Steps {
-		if e.Pos >= c.FailedAt {
-			break
-		}
-		net.Update(e)
-		switch k := c.Calls[MessageID(e)]; {
+	for e, k := range c.History {
+		switch net.Update(e); {
 		case e.Kind == trace.Receive && e.Index > highest:
 			last, highest = e.Pos, e.Index
 		case e.Kind == trace.Reply && k != nil && k.HasReply() && decode.FromLeader(k.Request) && k.Reply.Term == k.Request.Term:
@@ -78,10 +77,9 @@ func (c *Cluster) LastWorked() int {
 	return last
 }
 
-// IsRecent reports whether the test may have failed because of what went on at e:
-// before that it got on.
+// IsRecent reports whether e is shortly before the failure, with no progress in between.
 func (c *Cluster) IsRecent(e Step) bool {
-	return c.FailedAt < 0 || e.Pos >= c.WorkedAt && c.Trace.Events[c.FailedAt].At-e.At <= TestWait
+	return e.Pos >= c.WorkedAt && c.Trace.Events[c.FailedAt].At-e.At <= TestWait
 }
 
 var (
@@ -90,27 +88,27 @@ var (
 	inService  = regexp.MustCompile(` at (kv|shard|lock|rsm)[\w.-]*/[\w.-]+\.go:\d+$`) // the labs' names; a Raft's directory may have any other
 )
 
-// Ending is how a failed test came to its end.
+// Ending is how a failed test ended.
 type Ending int
 
 const (
-	reported Ending = iota // the test says what is wrong
+	Reported Ending = iota // the test reported a failure
 	hung                   // it was stopped
 	Crashed                // by a panic
 	Exited                 // the code under test has ended the process
 )
 
-func (c *Cluster) Ending() Ending {
-	text := c.Trace.Events[c.FailedAt].Text
+func (r *Run) Ending() Ending {
+	text := r.Trace.Events[r.FailedAt].Text
 	switch {
 	case strings.Contains(text, "not end"):
 		return hung
 	case strings.Contains(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 		return Crashed
 	}
-	for e := range c.Steps {
+	for e := range r.Steps {
 		if e.Kind == trace.TestEnd {
-			return reported
+			return Reported
 		}
 	}
 	return Exited
@@ -120,5 +118,8 @@ func (c *Cluster) Ending() Ending {
 // location is in the test's own goroutine, which runs the clerks if there are any.
 func (c *Cluster) PanicInService() bool {
 	text := c.Trace.Events[c.FailedAt].Text
+	if g, printed := c.Output.Panicking(); printed && g.Frames[0].OfService() {
+		return true
+	}
 	return inService.MatchString(text) || c.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
 }

@@ -33,7 +33,7 @@ func (c *Cluster) updateHarness(e Step) {
 	s := c.Server(e.Server)
 	switch e.Kind {
 	case trace.Resume:
-		if s.StartedAt >= 0 { // the file before is there
+		if s.StartedAt >= 0 { // the trace also has the previous file
 			return
 		}
 		fallthrough
@@ -69,7 +69,7 @@ func (c *Cluster) updateHarness(e Step) {
 		}
 	case trace.Propose:
 		delete(s.Entered, e.Last)
-		if e.Flag {
+		if e.Flag && !c.NeverCampaigned(s.ID, e.Term) { // otherwise the term is wrong
 			s.observeTerm(e.Term, e.Pos)
 			s.propose(e)
 		}
@@ -84,8 +84,7 @@ func (c *Cluster) updateHarness(e Step) {
 	}
 }
 
-// propose notes an entry of a leader's own. It is the last one, if nothing else
-// goes on there.
+// propose records a leader's own entry. It is the log's last, unless a request is being handled.
 func (s *Server) propose(e Step) {
 	own := decode.Position{Term: e.Term, Index: e.Index}
 	if s.Up && s.Busy == 0 && e.Term == s.SeenTerm && e.Term > s.LeaderTerm && s.Tail.Less(own) {
@@ -93,8 +92,7 @@ func (s *Server) propose(e Step) {
 	}
 }
 
-// link notes a way that is opened or cut. While there is one, what the server
-// writes stays.
+// link opens or closes a link. A server's writes survive while it has an open one.
 func (c *Cluster) link(e Step) {
 	if e.Flag {
 		c.openLinks[[2]int{e.Server, e.Peer}] = true
@@ -106,8 +104,8 @@ func (c *Cluster) link(e Step) {
 	}
 }
 
-// markDurable keeps what is durable now, if s can be reached: a test is not killing it. The disk
-// of a service outlives its process in any case.
+// markDurable records the persisted state as durable, unless the test is killing the server. A service's disk
+// always survives its process.
 func (c *Cluster) markDurable(s *Server, at int) {
 	if s.Up && c.SelfReports[s.ID] && (c.Dynamic || c.reachable(s.ID)) {
 		last := min(s.Disk.log.Last(), s.Disk.Dirty-min(s.Disk.Dirty, 1))
@@ -115,7 +113,7 @@ func (c *Cluster) markDurable(s *Server, at int) {
 	}
 }
 
-// reachable reports whether a way to or from a server is open.
+// reachable reports whether a server has an open link.
 func (c *Cluster) reachable(id int) bool {
 	for link := range c.openLinks {
 		if link[0] == id || link[1] == id {
@@ -125,8 +123,7 @@ func (c *Cluster) reachable(id int) bool {
 	return false
 }
 
-// Accepting returns the leader's message of s's term that s is handling and
-// that satisfies is, if it is one and not several.
+// Accepting returns the only AppendEntries of its own term that s is handling, if that satisfies is.
 func (s *Server) Accepting(is func(m *trace.Message) bool) *Call {
 	var found *Call
 	for _, k := range s.Open {
@@ -149,7 +146,7 @@ func (s *Server) observeTerm(term uint64, at int) {
 	}
 }
 
-// observeSentTerm notes a term that s told others, which has to be durable.
+// observeSentTerm records a term that reached another server.
 func (s *Server) observeSentTerm(term uint64, at int) {
 	s.observeTerm(term, at)
 	if term > s.SentTerm && term < decode.Implausible {
@@ -162,8 +159,7 @@ func (s *Server) observeLeaderCommit(index uint64) {
 	s.CommitAsLeader, s.LatestCommit = max(s.CommitAsLeader, index), max(s.LatestCommit, index)
 }
 
-// leadershipOf returns the reign of term, which s leads as e shows; nil if another
-// server does.
+// leadershipOf records that s leads a term. It returns nil if another server does.
 func (c *Cluster) leadershipOf(term uint64, s *Server, at int) *Leadership {
 	r := c.Leaders[term]
 	if r == nil {
@@ -220,7 +216,7 @@ func (c *Cluster) updateMessage(e Step) {
 		if k.Request.Type == trace.InstallSnapshot {
 			to.Installed = max(to.Installed, k.Request.Index)
 		}
-		stale := decode.Readable(k.Request) && k.Request.Term < to.SeenTerm // and refused
+		stale := decode.Readable(k.Request) && k.Request.Term < to.SeenTerm // so it is rejected
 		if !decode.Readable(k.Request) || k.Request.Term != to.TailTerm && !stale {
 			to.previousTail = previousTail{k, to.Tail, to.TailTerm, to.TailCall}
 			to.Tail, to.TailTerm = decode.Position{}, 0
@@ -236,7 +232,7 @@ func (c *Cluster) updateMessage(e Step) {
 	}
 }
 
-// senderLeadership returns the reign that a request shows.
+// senderLeadership returns the leadership that a request shows, or nil.
 func (c *Cluster) senderLeadership(m *trace.Message, s *Server, at int) *Leadership {
 	if !decode.FromLeader(m) {
 		return nil
@@ -244,7 +240,7 @@ func (c *Cluster) senderLeadership(m *trace.Message, s *Server, at int) *Leaders
 	return c.leadershipOf(m.Term, s, at)
 }
 
-// RecordTerms keeps what a leader's message tells of its log.
+// RecordTerms records the terms of the entries that a leader's request mentions.
 func (r *Leadership) RecordTerms(m *trace.Message, at int) {
 	record := func(index, term uint64) {
 		if _, known := r.EntryTerms[index]; !known && index > 0 && term > 0 {
@@ -272,7 +268,7 @@ func (c *Cluster) updateReply(k *Call, to *Server, e Step) {
 	if k.ReceiverAlive() {
 		to.observeTerm(k.Reply.Term, e.Pos)
 	}
-	// At most the entries from prevLogIndex on are cut by what is refused.
+	// A rejected request truncates at most the entries from prevLogIndex on.
 	if d := to.previousTail; d.by == k && k.Request.Type == trace.AppendEntries && !k.Reply.OK && k.ReceiverAlive() && k.TailVersion == to.TailVersion && d.tail.Index < k.Request.Index {
 		to.Tail, to.TailTerm, to.TailCall = d.tail, d.tailTerm, d.tailCall
 	}
@@ -288,13 +284,13 @@ func (c *Cluster) updateReply(k *Call, to *Server, e Step) {
 		if c.Majority() > 0 {
 			agreed := c.MajorityAcked(r)
 			c.HighestAcked = max(c.HighestAcked, agreed)
-			// It may have committed that, and told nobody before another term.
+			// The leader may have committed that index without announcing it.
 			c.Server(k.From).observeLeaderCommit(agreed)
 		}
 	}
 	m := k.Request
 	if m.Type != trace.AppendEntries || !c.Verified(k) || k.Reply.Index > 0 && k.Reply.Index < decode.LastCovered(m) {
-		return // a snapshot may come in pieces, and a yes be about a part of the entries
+		return // a snapshot may come in chunks, and a success may cover only some of the entries
 	}
 	tail := decode.Position{Term: m.LogTerm, Index: decode.LastCovered(m)}
 	if m.Entries > 0 {

@@ -10,8 +10,8 @@ import (
 	"pontoon.dev/labrun/internal/explain/decode"
 )
 
-// Event says in a few words what happened, for a reader who sees whose event it
-// is. Sent is the request that a Handle, Return, Reply or Lost belongs to, or nil.
+// Event describes an event without naming its server. Sent is the request that a Handle, Return, Reply or Lost
+// belongs to, or nil.
 func Event(e *trace.Event, sent *trace.Message) string {
 	if e.Message != nil {
 		return messageEvent(e, sent)
@@ -65,6 +65,13 @@ func Event(e *trace.Event, sent *trace.Message) string {
 			return strings.TrimSpace(fmt.Sprintf("applyCh: a snapshot up to index %d %s", e.Index, e.Text))
 		}
 		return fmt.Sprintf("applyCh: index %d, %s", e.Index, Command(e))
+	case trace.LateReceive:
+		return fmt.Sprintf("applyCh of its killed instance: index %d", e.Index)
+	case trace.Invoke:
+		op, _ := e.Operation()
+		return fmt.Sprintf("operation %d begins: %s", e.Last, Operation(&op))
+	case trace.Result:
+		return fmt.Sprintf("operation %d returns", e.Last)
 	case trace.Enter:
 		return MethodCall(e) + " is called"
 	case trace.Leave:
@@ -252,7 +259,7 @@ func replyFields(m, sent *trace.Message) string {
 	return fmt.Sprintf("%s, term %d", answer, m.Term)
 }
 
-// MemberFlags names a sum of seats.
+// MemberFlags names a set of membership flags.
 func MemberFlags(flags uint64) string {
 	var words []string
 	for i, word := range []string{"a voter", "an outgoing voter", "a learner", "a learner when the change ends", "removed"} {

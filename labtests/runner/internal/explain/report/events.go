@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -43,7 +44,7 @@ func (w *writer) events(f finding.Finding, v View) {
 	w.line("")
 }
 
-// requests returns those that events are about, by ID.
+// requests returns the requests that some events belong to, by ID.
 func (w *writer) requests(indices []int) map[uint64]*trace.Message {
 	sent := map[uint64]*trace.Message{}
 	for _, at := range indices {
@@ -56,7 +57,7 @@ func (w *writer) requests(indices []int) map[uint64]*trace.Message {
 		if e.Kind != trace.Send || e.Message == nil {
 			continue
 		}
-		if _, seenTerm := sent[e.Message.ID]; seenTerm {
+		if _, wanted := sent[e.Message.ID]; wanted {
 			sent[e.Message.ID] = e.Message
 		}
 	}
@@ -106,12 +107,6 @@ func (w *writer) choose(f finding.Finding, v View, servers []int) []int {
 			chosen[at] = true
 		}
 	}
-	var indices []int
-	for at, yes := range chosen {
-		if yes {
-			indices = append(indices, at)
-		}
-	}
-	slices.Sort(indices)
-	return indices
+	maps.DeleteFunc(chosen, func(_ int, show bool) bool { return !show })
+	return model.SortedIDs(chosen)
 }

@@ -19,14 +19,12 @@ import (
 	"pontoon.dev/labrun/internal/explain/hints"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
-	"pontoon.dev/labrun/internal/explain/service"
 )
 
 // clockFormat is how etcd writes times into its log.
 const clockFormat = "2006-01-02T15:04:05.000Z"
 
-// Names says for which servers the numbers stand, and when it was, if the servers are known
-// by IDs: those of a service. Otherwise it is empty.
+// Names maps a service's server numbers to its member IDs, and gives the time. It is empty for a lab test.
 func Names(t *trace.Trace) string {
 	var names []string
 	known := map[int]bool{}
@@ -51,11 +49,18 @@ type View struct {
 	Servers []int
 	// Embedded leaves out the test's failure and the notices of Unread, which the caller prints.
 	Embedded bool
+	// Sections are facts about the whole run. They follow the findings, also if there are none.
+	Sections []finding.Section
 }
 
-// Write says what f, the findings of t, are about: the first one with the
-// events around it, the others in a line each.
+// Write writes the findings of t: the first one with its events, and the others briefly.
 func Write(w io.Writer, t *trace.Trace, f []finding.Finding) { WriteView(w, t, f, View{}) }
+
+// IsCause reports whether f may be called the cause of a failure: a proven violation that is tied to
+// it, or the panic or exit that ended the test.
+func IsCause(f finding.Finding) bool {
+	return !f.Suspicion && !f.Harmless || f.Rule.ID == hints.Panic.Rule.ID || f.Rule.ID == hints.ProcessEnds.Rule.ID
+}
 
 // Headline returns the line that names a finding as the result of t, without its time.
 func Headline(t *trace.Trace, f finding.Finding) string {
@@ -63,10 +68,10 @@ func Headline(t *trace.Trace, f finding.Finding) string {
 	switch {
 	case f.Rule.ID == hints.LeaderLost.Rule.ID:
 		label = "Outage"
-	case f.Suspicion && f.Rule.ID != hints.ProcessEnds.Rule.ID:
-		label = "Likely cause"
-	case Failure(t) != "":
+	case IsCause(f) && Failure(t) != "":
 		label = "Cause"
+	case f.Suspicion:
+		label = "Observation"
 	}
 	return fmt.Sprintf("%s: %s (%s)", label, f.Rule.Title, f.Rule.ID)
 }
@@ -79,16 +84,18 @@ func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
 		out.wrap("", names)
 		out.line("")
 	}
-	if !v.Embedded {
-		out.verdicts()
+	if failure := Failure(t); failure != "" && !v.Embedded {
+		out.wrap("", failure)
+		out.line("")
 	}
 	if len(f) == 0 || f[0].Harmless {
 		out.nothing(len(f) > 0)
 		out.others(f)
 	} else {
-		out.finding(f[0], v, !slices.ContainsFunc(f, func(f finding.Finding) bool { return !f.Suspicion }))
+		out.finding(f[0], v, !slices.ContainsFunc(f, func(f finding.Finding) bool { return !f.Suspicion && f.Rule.Read != finding.PageServices }))
 		out.others(f[1:])
 	}
+	out.sections("", v.Sections)
 	if !v.Embedded {
 		out.unread()
 	}
@@ -112,8 +119,7 @@ func (w *writer) end() time.Duration {
 	return w.t.Events[len(w.t.Events)-1].At
 }
 
-// Failure says in a sentence what the test itself found wrong, "" if nothing.
-// Why it failed may be known only after its end.
+// Failure returns the test's own failure as a sentence, or "". Its text may be recorded after the test's end.
 func Failure(t *trace.Trace) string {
 	name, ended := "The test", -1
 	for i := range t.Events {
@@ -139,13 +145,6 @@ func Failure(t *trace.Trace) string {
 	return ""
 }
 
-func (w *writer) verdicts() {
-	if failure := Failure(w.t); failure != "" {
-		w.wrap("", failure)
-		w.line("")
-	}
-}
-
 // nothing reports that there is no cause to name. Violations is true if harmless ones follow.
 func (w *writer) nothing(violations bool) {
 	if len(w.t.Events) == 0 {
@@ -160,7 +159,7 @@ func (w *writer) nothing(violations bool) {
 	case crash.MatchString(failure):
 		w.wrap("", "Cause: The code panicked. Look at the first line of the stack trace.")
 		return
-	case !slices.ContainsFunc(w.t.Events, ofRaft):
+	case !slices.ContainsFunc(w.t.Events, showsRaft):
 		w.line("No Raft server ran in this test.")
 		return
 	case failure != "":
@@ -170,20 +169,20 @@ func (w *writer) nothing(violations bool) {
 		text += fmt.Sprintf("The trace shows no violation of Raft's rules in %s.", phrase.Clock(w.end()))
 	}
 	w.wrap("", text)
-	switch {
-	case violations || failure == "":
-	case w.raftWorks():
-		w.wrap("", "Raft looks correct: it applied the last command that it accepted. The fault is probably in the service or its clerk.")
-	case !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }):
-		w.wrap("", "labrun sees only this Raft's messages, method calls and applyCh, not its internal state.")
+	if failure != "" && w.raftWorks() {
+		w.wrap("", "Raft applied the last command that it accepted, so look at the service and its clerk first.")
+	}
+	if failure != "" && !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }) {
+		w.wrap("", "A trace shows only a Raft's messages, method calls and applyCh.")
+		w.line("To test its rules one at a time, run: labrun check")
 	}
 }
 
 // crash matches the failure of a test whose code panicked.
 var crash = regexp.MustCompile(`: (panic|fatal error): `)
 
-// ofRaft reports whether an event shows that a Raft server ran.
-func ofRaft(e trace.Event) bool {
+// showsRaft reports whether an event shows that a Raft server ran.
+func showsRaft(e trace.Event) bool {
 	return decode.IsStart(e.Kind) || decode.IsInternal(e.Kind) || e.Kind == trace.State || e.Kind == trace.Propose || e.Kind == trace.Send && e.Message != nil && decode.IsRaft(e.Message)
 }
 
@@ -216,15 +215,16 @@ func (w *writer) unread() {
 // finding writes the headline in full. Sound is true if no rule of Raft was violated.
 func (w *writer) finding(f finding.Finding, v View, sound bool) {
 	w.wrap("", fmt.Sprintf("%s, at %s.", Headline(w.t, f), phrase.Clock(w.t.Events[f.At].At)))
-	ofService := slices.ContainsFunc(service.Rules, func(r finding.Rule) bool { return r.ID == f.Rule.ID })
-	switch {
-	case f.Rule.ID == hints.LeaderLost.Rule.ID && sound:
+	if sound && f.Rule.ID == hints.LeaderLost.Rule.ID {
 		w.line("No rule of Raft was violated.")
-	case ofService && sound && f.Rule.ID != service.ServiceFault.ID:
-		w.line("Raft delivered the same log to every server, so the fault is probably in the service.")
+	} else if sound && f.Rule.Read == finding.PageServices && slices.ContainsFunc(w.t.Events, showsRaft) {
+		w.line("The trace shows no violation of Raft's rules, so look at the service and its clerk first.")
 	}
 	w.line("")
 	w.wrap("  ", "What happened: "+f.Because)
+	if w.sections("  ", f.Sections); len(f.Sections) > 0 {
+		w.line("")
+	}
 	w.wrap("  ", "What to check: "+f.Rule.Check)
 	w.line("")
 	w.events(f, v)
@@ -244,10 +244,12 @@ func (w *writer) others(rest []finding.Finding) {
 	before := ""
 	for _, f := range rest {
 		heading := "Other violations, possibly consequences:"
-		if f.Suspicion {
-			heading = "Other warnings:"
+		if f.Suspicion && IsCause(f) {
+			heading = "How the test ended:"
+		} else if f.Suspicion {
+			heading = "Other observations:"
 		} else if f.Harmless {
-			heading = "Violations that probably did not cause this failure, but can fail another run:"
+			heading = "Violations that the trace does not tie to this failure, but that can fail another run:"
 		}
 		if heading != before {
 			w.line("")
@@ -255,10 +257,21 @@ func (w *writer) others(rest []finding.Finding) {
 		}
 		before = heading
 		w.wrap("  ", fmt.Sprintf("%s  %s (%s): %s", phrase.Clock(w.t.Events[f.At].At), f.Rule.Title, f.Rule.ID, f.Because))
+		w.sections("    ", f.Sections)
 	}
 }
 
-// Widths of the text: a line, and a column of two.
+func (w *writer) sections(indent string, all []finding.Section) {
+	for _, section := range all {
+		w.line("")
+		w.wrap(indent, section.Title)
+		for _, line := range section.Lines {
+			w.wrap(indent+"  "+line[:len(line)-len(strings.TrimLeft(line, " "))], line)
+		}
+	}
+}
+
+// The widths of a line, and of one of two columns.
 const (
 	wide   = 110
 	column = 46

@@ -47,12 +47,12 @@ var ApplyOrder = Check{
 	}, watchApplyOrder,
 }
 
-// delivery is where one life of a server is with what it hands over.
+// delivery is what one incarnation of a server has sent on applyCh.
 type delivery struct {
 	incarnation int
 	last        uint64
 	at          int
-	since       uint64 // before the latest snapshot, if that may have been refused
+	since       uint64 // the index before the latest snapshot, which the service may have rejected
 	any         bool
 	// unplaced is true after a snapshot whose index is not known, until the index jumps.
 	unplaced bool
@@ -65,7 +65,7 @@ func (d *delivery) fits(index uint64) bool {
 func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 	now := map[int]*delivery{}
 	most := map[int]uint64{}
-	sent := map[int]*model.Call{} // by server: the latest snapshot that it was sent in this life, and has not handed over
+	sent := map[int]*model.Call{} // by server: the latest snapshot that this incarnation was sent and has not delivered
 	snapshots := decode.SnapshotsSent{}
 	return func(e model.Step) {
 		s := c.Server(e.Server)
@@ -76,7 +76,7 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 		case e.Kind == trace.Make:
 			delete(sent, e.Server)
 		case e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.InstallSnapshot && k.Request.Term >= k.SeenTerm:
-			if k.Request.Index > c.Server(k.To).Installed { // or an earlier life may have saved it
+			if k.Request.Index > c.Server(k.To).Installed { // or an earlier incarnation may have saved it
 				sent[k.To] = k
 			}
 		}
@@ -101,7 +101,7 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 			d.since, d.last, d.at, d.any = max(d.since, d.last), e.Index, e.Pos, true
 			delete(sent, s.ID)
 			return
-		case d.since > 0 && e.Index == d.since+1 && e.Index <= d.last: // it was refused, or the service passes over what is older
+		case d.since > 0 && e.Index == d.since+1 && e.Index <= d.last: // the service rejected the snapshot, or skips older entries
 			d.since = e.Index
 			return
 		case !d.fits(e.Index) && (d.unplaced && !d.any || (d.unplaced || c.HiddenSnapshots) && snapshots.Of(s.ID).Explains(d.last, e.Index)):
@@ -127,7 +127,7 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-// testExpected reports whether the test ended because e was handed over in place of index.
+// testExpected reports whether the test failed because it got e instead of index.
 func testExpected(c *model.Cluster, e model.Step, index uint64) bool {
 	if c.FailedAt < e.Pos || c.Trace.Events[c.FailedAt].At-e.At > model.Instant {
 		return false
@@ -159,9 +159,10 @@ func watchApplyCommitted(c *model.Cluster, report model.Report) Watcher {
 			report(e, []int{s.ID}, nil, "Server %d applied index %d, but its commitIndex is %d.", s.ID, e.Index, s.Commit)
 		}
 		if e.Kind == trace.Receive && !e.Flag && c.SeesAllAcks() && e.Index > c.HighestAcked && announcing(c, e) == nil {
+			trigger, advice := commitTrigger(c, e)
 			report(e, []int{e.Server}, nil,
-				"Server %d applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
-				e.Server, e.Index, c.Majority(), c.Size, c.HighestAcked)
+				"Server %d applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
+				e.Server, e.Index, c.Majority(), c.Size, c.HighestAcked, trigger, advice)
 		}
 	}
 }

@@ -1,8 +1,11 @@
 package rules
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -11,8 +14,8 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-// announcedCommit returns the reign and the commit index that a leader's message
-// tells, if it is higher than what the leader can have come with.
+// announcedCommit returns the leader and the leaderCommit of a request, if the leader itself advanced that
+// index.
 func announcedCommit(c *model.Cluster, e model.Step) (*model.Leadership, uint64) {
 	if e.Kind != trace.Send || !decode.FromLeader(e.Message) || e.Message.Type != trace.AppendEntries || c.SelfReports[e.Server] || c.Opaque || c.FromOldTerm(e) {
 		return nil, 0
@@ -24,8 +27,7 @@ func announcedCommit(c *model.Cluster, e model.Step) (*model.Leadership, uint64)
 	return r, e.Message.Commit
 }
 
-// announcing returns the reign of a leader that hands over an entry, and says
-// in its next message that it has committed it.
+// announcing returns the leader that applies an entry at e, if its next request announces the commit.
 func announcing(c *model.Cluster, e model.Step) *model.Leadership {
 	if e.Kind != trace.Receive || e.Flag || !c.SeesAllAcks() {
 		return nil
@@ -54,9 +56,8 @@ var CommitCurrentTerm = Check{
 	}, watchCommitTerm,
 }
 
-// laterEntryCommitted reports whether an entry behind index, of the leader's own term, may
-// be committed, so that those before it are: a leader may tell a follower of the
-// part that it has.
+// laterEntryCommitted reports whether a later entry of the leader's own term may be committed. A leader may
+// limit leaderCommit to what the follower has.
 func laterEntryCommitted(c *model.Cluster, r *model.Leadership, index uint64) bool {
 	agreed := c.MajorityAcked(r)
 	for other, f := range r.EntryTerms {
@@ -121,26 +122,27 @@ func watchCommitMajority(c *model.Cluster, report model.Report) Watcher {
 			}
 		}
 		if r := announcing(c, e); r != nil && e.Index > c.HighestAcked {
+			trigger, advice := commitTrigger(c, e)
 			report(e, []int{r.Leader}, []int{r.Pos},
-				"Server %d, leader of term %d, committed and applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
-				r.Leader, r.Term, e.Index, c.Majority(), c.Size, c.HighestAcked)
+				"Server %d, leader of term %d, committed and applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
+				r.Leader, r.Term, e.Index, c.Majority(), c.Size, c.HighestAcked, trigger, advice)
 		}
 		r, commit := announcedCommit(c, e)
 		if r == nil || c.Majority() == 0 {
 			return
 		}
 		if agreed := c.MajorityAcked(r); commit > agreed {
-			witnesses := slices.Sorted(maps.Values(r.AckAt))
-			report(e, append(model.SortedIDs(c.AckedBy(r, commit)), r.Leader), witnesses,
-				"Server %d, leader of term %d, sent leaderCommit %d. A majority, %d of %d servers, had acknowledged only up to index %d.",
-				r.Leader, r.Term, commit, c.Majority(), c.Size, agreed)
+			evidence := slices.Sorted(maps.Values(r.AckAt))
+			trigger, advice := commitTrigger(c, e)
+			report(e, append(model.SortedIDs(c.AckedBy(r, commit)), r.Leader), evidence,
+				"Server %d, leader of term %d, sent leaderCommit %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
+				r.Leader, r.Term, commit, c.Majority(), c.Size, agreed, trigger, advice)
 		}
 	}
 }
 
-// holds reports whether a server may have the entry that e is about on stable storage. One
-// of a service may tell that only after its answer has left, so that it is enough if the
-// entry is in its log.
+// holds reports whether a server may have persisted the entry of e. A service may record that only after its
+// reply, so for it an entry in the log is enough.
 func holds(c *model.Cluster, s *model.Server, e model.Step) bool {
 	if s.Disk.Has(e.Index, e.LogTerm) || c.Unrecorded(s.ID) {
 		return true
@@ -210,11 +212,11 @@ var LeaderCompleteness = Check{
 }
 
 func watchCompleteness(c *model.Cluster, report model.Report) Watcher {
-	lacks := func(e model.Step, r *model.Leadership, log *model.Log, index uint64, done model.CommittedEntry, witnesses ...int) {
+	lacks := func(e model.Step, r *model.Leadership, log *model.Log, index uint64, done model.CommittedEntry, evidence ...int) {
 		if index <= log.Base || done.LeaderTerm >= r.Term || index <= log.Last() && !decode.Differ(log.Term(index), done.Term) {
 			return
 		}
-		report(e, []int{r.Leader, done.Server}, witnesses,
+		report(e, []int{r.Leader, done.Server}, evidence,
 			"Server %d is leader of term %d, and its log %s. Server %d had committed index %d, of term %d, in term %d.",
 			r.Leader, r.Term, describeEntry(log, index), done.Server, index, done.Term, done.LeaderTerm)
 	}
@@ -239,4 +241,28 @@ func watchCompleteness(c *model.Cluster, report model.Report) Watcher {
 			}
 		}
 	}
+}
+
+// commitTrigger describes what last reached a leader before it committed too much at e.
+func commitTrigger(c *model.Cluster, e model.Step) (string, finding.Adjustment) {
+	s, check, fact := c.Server(e.Server), "", ""
+	if r := c.Leaders[s.SeenTerm]; r != nil && r.Leader != s.ID || r == nil && c.NeverCampaigned(s.ID, s.SeenTerm) {
+		return "", func(*finding.Rule) {}
+	}
+	for at := e.Pos - 1; at > s.StartedAt && fact == "" && e.Pos-at < 1000; at-- {
+		before, _ := c.StepAt(at)
+		switch k := c.Calls[model.MessageID(before)]; {
+		case before.Server != s.ID:
+		case before.Kind == trace.Propose && before.Flag && before.Index == e.Index, before.Kind == trace.Enter && before.Text == "Start":
+			fact = fmt.Sprintf(" No successful reply had reached it since Start was called (%s).", c.When(at))
+			check = "Does Start itself advance commitIndex, or send on applyCh? "
+		case before.Kind != trace.Return || !before.Flag || k == nil || k.Request.Term != s.SeenTerm:
+		case k.Acknowledged() > 0:
+			return "", func(*finding.Rule) {}
+		case k.Granted() && (c.Leaders[s.SeenTerm] == nil || len(c.Leaders[s.SeenTerm].Acked) == 0):
+			fact = fmt.Sprintf(" It had just won its election (%s), and no AppendEntries of its term had succeeded yet.", c.When(at))
+			check = "Does the server change commitIndex when it becomes leader, or start matchIndex above 0? A new leader commits nothing until a majority has an entry of its own term (§5.4.2). "
+		}
+	}
+	return fact, func(r *finding.Rule) { r.Check = cmp.Or(strings.TrimSpace(check), r.Check) }
 }

@@ -11,49 +11,6 @@ import (
 // The checks of this file say why two servers applied different commands, for a Raft that
 // records nothing itself. They report only where the commands do differ.
 
-var entriesShifted = Check{
-	finding.Rule{
-		ID: "entries-shifted", Title: "A leader sent entries that start too early", Section: "§5.3, Figure 2 (AppendEntries: entries)",
-		Says:  "The first entry of an AppendEntries is the one at prevLogIndex + 1.",
-		Check: "Does the slice of entries start at prevLogIndex + 1, which is nextIndex, and not at prevLogIndex?",
-		Read:  finding.PageBackingUp,
-	}, watchShifted,
-}
-
-// watchShifted finds a request with one entry more than the leader's log has, whose receiver
-// applies the leader's previous command.
-func watchShifted(c *model.Cluster, report model.Report) Watcher {
-	last := map[decode.ServerTerm]uint64{} // the highest index that Start returned, by leader and term
-	for e := range c.Steps {
-		if key := (decode.ServerTerm{Server: e.Server, Term: e.Term}); e.Kind == trace.Propose && e.Flag {
-			last[key] = max(last[key], e.Index)
-		}
-	}
-	tooLong := map[int]*model.Call{} // the latest such request, by receiver
-	return func(e model.Step) {
-		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Entries > 0 {
-			if end := last[decode.ServerTerm{Server: k.From, Term: k.Request.Term}]; end > 0 && decode.LastCovered(k.Request) == end+1 {
-				tooLong[k.To] = k
-			}
-		}
-		before, differs := c.AppliedOther(e)
-		if !differs || e.Kind != trace.Receive {
-			return
-		}
-		for _, applied := range []model.Step{e, before} {
-			k, previous := tooLong[applied.Server], c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: e.Index - 1}]
-			late := e.Index == 1 && applied.Text == "<nil>" || previous.Event != nil && previous.Digest == applied.Digest
-			if k == nil || !late || k.Request.Index >= e.Index || k.Reply != nil && !k.Reply.OK {
-				continue
-			}
-			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled, before.Pos},
-				"Server %d sent prevLogIndex %d and %d entries. They would end at index %d, but the leader's log ends at index %d. Server %d then applied %s at index %d, which is the entry before that index.",
-				k.From, k.Request.Index, k.Request.Entries, decode.LastCovered(k.Request), decode.LastCovered(k.Request)-1, k.To, phrase.Command(applied.Event), e.Index)
-			return
-		}
-	}
-}
-
 var entriesMisplaced = Check{
 	finding.Rule{
 		ID: "entries-misplaced", Title: "A follower stored an entry at the wrong index", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
@@ -141,15 +98,15 @@ func watchUnverified(c *model.Cluster, report model.Report) Watcher {
 
 func reportUnverified(c *model.Cluster, report model.Report, e, applied model.Step, k *model.Call) {
 	const because = "Server %d applied its own old entry %s at index %d, after %s from server %d with leaderCommit %d. "
-	servers, witnesses := []int{k.To, k.From}, []int{k.Sent, k.Handled, k.Replied, applied.Pos}
+	servers, evidence := []int{k.To, k.From}, []int{k.Sent, k.Handled, k.Replied, applied.Pos}
 	if k.HasReply() && !k.Reply.OK {
-		report(e, servers, witnesses, because+"It rejected that request, so its log does not match the leader's.",
+		report(e, servers, evidence, because+"It rejected that request, so its log does not match the leader's.",
 			k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit, finding.Adjustment(func(r *finding.Rule) {
 				r.Title = "A follower used the leaderCommit of a request that it rejected"
 				r.Check = "Does AppendEntries update commitIndex only after the prevLogIndex check has passed and the entries are stored?"
 			}))
 		return
 	}
-	report(e, servers, witnesses, because+"That request covered only up to index %d.",
+	report(e, servers, evidence, because+"That request covered only up to index %d.",
 		k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit, decode.LastCovered(k.Request))
 }

@@ -19,58 +19,34 @@ var AppendOnce = Check{
 }
 
 func watchDuplicates(c *model.Cluster, report model.Report) Watcher {
-	all := duplicates(c)
+	all, taken := duplicates(c), map[int]uint64{}
 	return func(e model.Step) {
-		if d, is := all[e.Pos]; is {
-			report(e, []int{e.Server, d.start.Server}, []int{d.start.Pos, d.before.Pos},
-				"Server %d applied %s at index %d, and before that at index %d (%s). Start received the command only once (server %d, %s).",
-				e.Server, phrase.Command(e.Event), e.Index, d.before.Index, c.When(d.before.Pos), d.start.Server, c.When(d.start.Pos), staleLogAdvice(c, e, d))
+		if e.Kind == trace.Enter && e.Text == "Snapshot" {
+			taken[e.Server] = max(taken[e.Server], e.Index)
 		}
-	}
-}
-
-// staleLogAdvice points to InstallSnapshot or Snapshot if a snapshot of the server covers the first copy.
-func staleLogAdvice(c *model.Cluster, e model.Step, d duplicate) finding.Adjustment {
-	return func(r *finding.Rule) {
-		if c.Server(e.Server).Installed >= d.before.Index {
-			r.Title, r.Read = "An old entry reappeared after a snapshot", finding.PageSnapshots
-			r.Check = "Does installing a snapshot discard the whole log when the log ends before lastIncludedIndex?"
+		d, is := all[e.Pos]
+		if !is {
 			return
 		}
-		previous, last := ownSnapshots(c, e)
-		switch shift, dropped := e.Index-d.before.Index, last-previous; {
-		case last < d.before.Index:
-		case shift == 1 && last == d.before.Index:
-			r.Title, r.Read = "Snapshot kept the entry at its own index", finding.PageSnapshots
-			r.Check = fmt.Sprintf("The repeat follows Snapshot(%d). Is the position at which Snapshot cuts the log off by one?", last)
-		case shift+1 >= dropped && shift <= dropped+1 && dropped > 2:
-			r.Title, r.Read = "Snapshot kept the wrong part of the log", finding.PageSnapshots
-			r.Check = fmt.Sprintf("Snapshot(%d) moved old entries up by %d. Does it keep the entries after its index, and remove the ones up to it?", last, shift)
+		fact, adjust := "", func(*finding.Rule) {}
+		if snapshot := max(taken[e.Server], c.Server(e.Server).Installed); snapshot >= d.before.Index {
+			fact, adjust = fmt.Sprintf(" The server took or was sent a snapshot up to index %d.", snapshot), func(r *finding.Rule) {
+				r.Check, r.Read = "Do Snapshot and InstallSnapshot keep exactly the entries after the snapshot's index? "+r.Check, finding.PageSnapshots
+			}
 		}
+		report(e, []int{e.Server, d.start.Server}, []int{d.start.Pos, d.before.Pos},
+			"Server %d applied %s at index %d, and before that at index %d (%s). Start received the command only once (server %d, %s).%s",
+			e.Server, phrase.Command(e.Event), e.Index, d.before.Index, c.When(d.before.Pos), d.start.Server, c.When(d.start.Pos), fact, finding.Adjustment(adjust))
 	}
 }
 
-// ownSnapshots returns the indexes of the last two calls of Snapshot on a server before its event e.
-func ownSnapshots(c *model.Cluster, e model.Step) (previous, last uint64) {
-	for call := range c.Steps {
-		if call.Pos >= e.Pos {
-			break
-		}
-		if call.Kind == trace.Enter && call.Text == "Snapshot" && call.Server == e.Server && call.Index > last {
-			previous, last = last, call.Index
-		}
-	}
-	return previous, last
-}
-
-// duplicate is why an event is the second time that a server hands over a command.
+// duplicate is the evidence that a server applied a command twice.
 type duplicate struct {
 	before model.Step // the first time, at another index
-	start  model.Step // the only Start that took it
+	start  model.Step // the only Start that accepted it
 }
 
-// duplicates returns, by their places, the events with which servers hand over a command that
-// they have at another index, too, although it was given to Start once.
+// duplicates returns, by position, the second deliveries of commands that Start accepted only once.
 func duplicates(c *model.Cluster) map[int]duplicate {
 	type held struct {
 		server int
@@ -78,7 +54,7 @@ func duplicates(c *model.Cluster) map[int]duplicate {
 	}
 	first, again := map[held]model.Step{}, map[int]duplicate{}
 	starts := map[string][]model.Step{}
-	open := map[model.CallKey]int{} // calls of Start that have not returned: who knows with what
+	open := map[model.CallKey]int{} // calls of Start that have not returned, whose commands are unknown
 	for e := range c.Steps {
 		switch {
 		case e.Kind == trace.Enter && e.Text == "Start":

@@ -96,8 +96,8 @@ func watchDurableLog(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-// rejectedAcked reports whether a server refuses an entry that it has acknowledged
-// to the same leader. What it may have compacted does not count.
+// rejectedAcked reports whether a server rejects an entry that it has acknowledged to the same leader, and
+// cannot have compacted.
 func rejectedAcked(c *model.Cluster, k *model.Call) bool {
 	if k == nil || k.Request.Type != trace.AppendEntries || k.Reply.OK || k.Reply.Term != k.Request.Term || !k.Alone || k.Overtaken {
 		return false
@@ -109,7 +109,7 @@ func rejectedAcked(c *model.Cluster, k *model.Call) bool {
 	if k.TailVersion != s.TailVersion || s.TailTerm != k.Request.Term || k.Request.Index > k.Tail.Index {
 		return false
 	}
-	// Some Rafts refuse what comes after less than they have committed, as outdated.
+	// Some Rafts reject a request as stale if its prevLogIndex is below their commitIndex.
 	committed := s.LatestCommit
 	for _, other := range s.Open {
 		committed = max(committed, other.Commits())
@@ -117,8 +117,7 @@ func rejectedAcked(c *model.Cluster, k *model.Call) bool {
 	if c.NoSnapshots && k.Request.Index >= committed {
 		return true
 	}
-	// A snapshot covers at most what is committed. What the test received may have
-	// lower numbers: not every Raft's entries are all commands.
+	// A snapshot covers only committed entries. Indexes on applyCh may be lower, if some entries are not commands.
 	return k.Request.Index > max(s.CommitReceived, s.CommitAsLeader, s.Delivered, s.Installed)
 }
 

@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"strings"
+
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
@@ -48,8 +50,7 @@ func watchLeaderLog(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-// leaderLog returns the log of the leader whose message s is handling, if it
-// tells and is peer.
+// leaderLog returns the log of peer, if that is the self-reporting leader of s's term.
 func leaderLog(c *model.Cluster, s *model.Server, peer int) *model.Log {
 	if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader == peer {
 		return &r.Log
@@ -66,8 +67,43 @@ var KeepMatching = Check{
 	}, watchKeepMatching,
 }
 
-func watchKeepMatching(c *model.Cluster, report model.Report) Watcher {
+// minEntryBytes is less than an entry takes in the persisted state, and more than a change of votedFor saves.
+const minEntryBytes = 5
+
+// watchShrinking finds a follower whose persisted state shrinks while it handles an old request. Its
+// log ends with an entry of the leader's own term, so nothing in it can conflict.
+func watchShrinking(c *model.Cluster, report model.Report) Watcher {
+	saved, compactions := map[int]model.Step{}, map[int]int{} // by server; compactions have not shown in a Save yet
 	return func(e model.Step) {
+		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Enter && strings.HasSuffix(e.Text, "Snapshot") ||
+			e.Kind == trace.Handle && k != nil && (k.Request.Type == trace.InstallSnapshot || decode.UnreadableChange(k.Request)) {
+			compactions[decode.Owner(e.Event)]++
+		}
+		if e.Kind != trace.Save || e.Last == 0 || c.HiddenSnapshots {
+			return
+		}
+		s, before := c.Server(e.Server), saved[e.Server]
+		if saved[s.ID] = e; before.Event == nil || before.Pos < s.StartedAt || e.Last+minEntryBytes > before.Last {
+			return
+		}
+		if compactions[s.ID] > 0 || e.LogTerm != before.LogTerm {
+			compactions[s.ID] = max(0, compactions[s.ID]-1)
+			return
+		}
+		for _, k := range s.Open {
+			if m := k.Request; s.Up && s.Busy == 1 && k.Alone && decode.FromLeader(m) && m.Term == s.TailTerm && m.Term == s.Tail.Term && decode.LastCovered(m) < s.Tail.Index {
+				report(e, []int{s.ID, k.From}, []int{s.TailAt, before.Pos, k.Sent, k.Handled},
+					"Server %d had acknowledged index %d to server %d in term %d (%s). While it handled a request from the same leader that ended at index %d, its persisted state shrank from %d to %d bytes. No entry conflicted.",
+					s.ID, s.Tail.Index, k.From, m.Term, c.When(s.TailAt), decode.LastCovered(m), before.Last, e.Last)
+			}
+		}
+	}
+}
+
+func watchKeepMatching(c *model.Cluster, report model.Report) Watcher {
+	shrinking := watchShrinking(c, report)
+	return func(e model.Step) {
+		shrinking(e)
 		s := c.Server(e.Server)
 		if log := leaderLog(c, s, e.Peer); e.Kind == trace.Truncate && s.Up && log != nil && !precedesInstall(c, e) {
 			theirs := log.Term(e.Index)
@@ -112,9 +148,10 @@ var ConsistencyCheck = Check{
 }
 
 func watchConsistency(c *model.Cluster, report model.Report) Watcher {
-	reach := map[int]uint64{}           // by server: no message and no Start can have brought its log further
-	allowedCommit := map[int]uint64{}   // and the highest commit index that it may take over
-	mustReject := map[int]*model.Call{} // the latest AppendEntries that it has to refuse
+	firstIndex := lowestStarted(c)
+	reach := map[int]uint64{}           // by server: the highest index that its log can have
+	allowedCommit := map[int]uint64{}   // the highest commit index that it may adopt
+	mustReject := map[int]*model.Call{} // the latest AppendEntries that it must reject
 	return func(e model.Step) {
 		s := c.Server(e.Server)
 		if e.Kind == trace.Append && s.Up && e.Peer >= 0 && e.Peer != s.ID && e.Index > 0 {
@@ -154,7 +191,9 @@ func watchConsistency(c *model.Cluster, report model.Report) Watcher {
 				"Server %d used leaderCommit from %s from server %d with prevLogIndex %d and prevLogTerm %d, and applied index %d. Its own log has an entry of term %d at index %d.",
 				s.ID, phrase.Request(k.Request), k.From, k.Request.Index, k.Request.LogTerm, e.Index, k.Tail.Term, k.Tail.Index)
 		}
-		raiseReach(c, reach, e)
+		if raiseReach(c, reach, e); e.Kind == trace.Propose && !e.Flag && firstIndex > 1 {
+			reach[e.Server]++ // Start may have appended the command anyway
+		}
 		k := c.RepliedBy(e)
 		if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK {
 			return
@@ -179,17 +218,16 @@ func watchConsistency(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-// mismatch reports whether the entry before those of an AppendEntries is another
-// one in the receiver's log. Terms do not fall along a log.
+// mismatch reports whether prevLogTerm contradicts the receiver's log. Terms never decrease along a log.
 func mismatch(c *model.Cluster, k *model.Call) bool {
 	m := k.Request
 	if k.Tail.Index == 0 || m.Index > k.Tail.Index || m.LogTerm <= k.Tail.Term && (m.Index < k.Tail.Index || !decode.Differ(m.LogTerm, k.Tail.Term)) {
 		return false
 	}
-	return !c.HasNoOps() // whose indexes Start does not tell
+	return !c.HasNoOps() // otherwise Start's indexes are not the log's
 }
 
-// raiseReach keeps the bound of what each server's log can hold.
+// raiseReach updates the highest index that each server's log can have.
 func raiseReach(c *model.Cluster, reach map[int]uint64, e model.Step) {
 	raise := func(id int, index uint64) { reach[id] = max(reach[id], index) }
 	switch e.Kind {
@@ -205,15 +243,14 @@ func raiseReach(c *model.Cluster, reach map[int]uint64, e model.Step) {
 		switch {
 		case e.Kind == trace.Send:
 			raise(k.From, decode.LastCovered(k.Request)) // its own log
-		case k.Request.Type == trace.InstallSnapshot, k.Request.Index <= reach[k.To]: // no message vouches for itself
+		case k.Request.Type == trace.InstallSnapshot, k.Request.Index <= reach[k.To]: // a request cannot justify its own prevLogIndex
 			raise(k.To, decode.LastCarried(k.Request))
 			extendReach(c, reach, k.To)
 		}
 	}
 }
 
-// extendReach raises the bound by what is being handled at the same time, and goes on
-// from there.
+// extendReach adds the entries of the requests that are being handled concurrently.
 func extendReach(c *model.Cluster, reach map[int]uint64, id int) {
 	for before := uint64(0); before != reach[id]; {
 		before = reach[id]

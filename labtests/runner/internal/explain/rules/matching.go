@@ -26,7 +26,7 @@ var ConflictReplaced = Check{
 	finding.Rule{
 		ID: "conflict-replaced", Title: "A follower kept a conflicting entry", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
 		Says:  "A follower that accepts an AppendEntries replaces its conflicting entries with the leader's.",
-		Check: "Does AppendEntries delete a conflicting entry and all entries after it?",
+		Check: "Does AppendEntries delete a conflicting entry and all entries after it? Does it use leaderCommit only after that?",
 		Read:  finding.PageOutdated,
 	}, watchConflict,
 }
@@ -77,12 +77,10 @@ func startedAt(c *model.Cluster) map[placed]bool {
 	return all
 }
 
-// watchKept looks for a server that has been sent the entry which others apply,
-// and applies another one in its place.
+// watchKept finds a server that was sent the entry which others apply, and applies another one instead.
 func watchKept(c *model.Cluster, report model.Report) Watcher {
-	taken := map[decode.Position]model.Step{} // by Start, as the test tells
+	taken := map[decode.Position]model.Step{} // the accepted calls of Start
 	latest := map[int]*model.Call{}           // by server: the latest entries that it was sent
-	rejected := map[int]*model.Call{}         // by server: the latest request that it rejected
 	twice, started := duplicates(c), startedAt(c)
 	return func(e model.Step) {
 		k := c.Calls[model.MessageID(e)]
@@ -91,8 +89,6 @@ func watchKept(c *model.Cluster, report model.Report) Watcher {
 			taken[decode.Position{Term: e.Term, Index: e.Index}] = e
 		case e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Term >= k.SeenTerm && k.Request.Entries > 0:
 			latest[k.To] = k
-		case e.Kind == trace.Reply && k != nil && k.HasReply() && k.Request.Type == trace.AppendEntries && !k.Reply.OK:
-			rejected[k.To] = k
 		}
 		k = latest[e.Server]
 		before, differs := c.AppliedOther(e)
@@ -100,7 +96,7 @@ func watchKept(c *model.Cluster, report model.Report) Watcher {
 			return
 		}
 		if twice[e.Pos].start.Event != nil || twice[before.Pos].start.Event != nil {
-			return // see appendOnce
+			return // see AppendOnce
 		}
 		if e.Text != "" && !started[placed{e.Index, e.Text}] {
 			return // no leader had this command at this index, so it was stored at a wrong one
@@ -112,18 +108,7 @@ func watchKept(c *model.Cluster, report model.Report) Watcher {
 		}
 		report(e, []int{e.Server, k.From}, []int{k.Sent, k.Handled, before.Pos},
 			"Server %d received %s from server %d, leader of term %d (%s). The leader's command at index %d is %s, which server %d applied. Server %d applied %s instead.",
-			e.Server, phrase.Span(m.Index+1, decode.LastCovered(m)), k.From, m.Term, c.When(k.Handled), e.Index, phrase.Command(before.Event), before.Server, e.Server, phrase.Command(e.Event), rejectedCommitAdvice(c, e, rejected[e.Server]))
-	}
-}
-
-// rejectedCommitAdvice allows for an applier that read the old entry before it was replaced,
-// because the request that the server had just rejected raised its commitIndex.
-func rejectedCommitAdvice(c *model.Cluster, e model.Step, rejected *model.Call) finding.Adjustment {
-	return func(r *finding.Rule) {
-		if rejected != nil && rejected.Request.Commit >= e.Index && e.At-c.Trace.Events[rejected.Replied].At <= model.Instant {
-			r.Title = "A follower applied its own old entry instead of the leader's"
-			r.Check += " Does it use leaderCommit before the prevLogIndex check has passed?"
-		}
+			e.Server, phrase.Span(m.Index+1, decode.LastCovered(m)), k.From, m.Term, c.When(k.Handled), e.Index, phrase.Command(before.Event), before.Server, e.Server, phrase.Command(e.Event))
 	}
 }
 
@@ -155,12 +140,12 @@ var AckKept = Check{
 	finding.Rule{
 		ID: "ack-kept", Title: "A follower rejected entries that it had acknowledged", Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
 		Says:  "A follower replies with success only if it has the entry at prevLogIndex and all entries of the request.",
-		Check: "Does AppendEntries store all entries before it replies with success? Does it check prevLogIndex for heartbeats too?",
+		Check: "Does AppendEntries store all entries before it replies with success? Does it check prevLogIndex for heartbeats too? Does it accept a matching request even if its own log is longer?",
 		Read:  finding.PageOutdated,
 	}, watchAckKept,
 }
 
-// watchAckKept is for what no shorter message explains, see keepMatching.
+// watchAckKept covers the rejections that no shorter request explains; KeepMatching covers the others.
 func watchAckKept(c *model.Cluster, report model.Report) Watcher {
 	return func(e model.Step) {
 		k := c.RepliedBy(e)
@@ -171,54 +156,10 @@ func watchAckKept(c *model.Cluster, report model.Report) Watcher {
 		if to.TailAt < to.StartedAt || to.Shorter != nil || to.TailCall == nil {
 			return
 		}
-		if later := nextAccepted(c, k); later.Event != nil && later.Message.Index >= k.Request.Index && decode.LastCovered(k.Request) < k.Tail.Index {
-			report(e, []int{k.To, k.From}, []int{to.TailAt, k.Sent, k.Handled, later.Pos},
-				"Server %d had acknowledged index %d to server %d. It then rejected a request that ended at index %d. Later it accepted prevLogIndex %d, so it still had that entry.",
-				k.To, k.Tail.Index, k.From, decode.LastCovered(k.Request), later.Message.Index, finding.Adjustment(rejectsShorter))
-			return
-		}
-		how := "It may have accepted the heartbeat without checking its log."
-		if m := to.TailCall.Request; m.Entries > 0 {
-			how = fmt.Sprintf("It may not have stored %s.", phrase.Span(m.Index+1, decode.LastCovered(m)))
-		}
 		report(e, []int{k.To, k.From}, []int{to.TailCall.Sent, to.TailCall.Handled, to.TailAt, k.Sent, k.Handled},
-			"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. No request in between could truncate its log. %s",
-			k.To, phrase.Request(to.TailCall.Request), k.From, k.Tail.Index, c.When(to.TailAt), k.Request.Index, how)
+			"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. No request in between could truncate its log.",
+			k.To, phrase.Request(to.TailCall.Request), k.From, k.Tail.Index, c.When(to.TailAt), k.Request.Index)
 	}
-}
-
-func rejectsShorter(r *finding.Rule) {
-	r.Title = "A follower rejected a matching request because its own log was longer"
-	r.Check = "Does the follower accept whenever its entry at prevLogIndex has the term prevLogTerm? It may have more entries than the request, and keeps them."
-}
-
-// nextAccepted returns the Send of the next request with entries that the receiver of a
-// rejected call accepts, if that is in the same term.
-func nextAccepted(c *model.Cluster, rejected *model.Call) model.Step {
-	sent := map[uint64]model.Step{}
-	for e := range c.After(rejected.Replied) {
-		if e.Message == nil || e.Peer != rejected.To {
-			continue
-		}
-		if e.Kind == trace.Send {
-			sent[e.Message.ID] = e
-		}
-		if e.Kind != trace.Reply || !e.Message.OK {
-			continue
-		}
-		request := sent[e.Message.ID]
-		if k := c.Calls[e.Message.ID]; request.Event == nil && k != nil {
-			request, _ = c.StepAt(k.Sent)
-		}
-		switch {
-		case request.Event == nil || !decode.FromLeader(request.Message):
-		case request.Message.Term != rejected.Request.Term:
-			return model.Step{}
-		case request.Message.Entries > 0:
-			return request
-		}
-	}
-	return model.Step{}
 }
 
 var LogMatching = Check{
@@ -273,7 +214,7 @@ func watchLogMatching(c *model.Cluster, report model.Report) Watcher {
 				before = e.LogTerm
 			}
 		}
-		if e.Kind == trace.Apply && s.Up && e.LogTerm > 0 { // it came with others, whose last alone was told
+		if e.Kind == trace.Apply && s.Up && e.LogTerm > 0 { // an Append has only the digest of its last entry
 			meet(e, decode.Position{Term: e.LogTerm, Index: e.Index}, e.Digest, 0)
 		}
 		if e.Kind == trace.Send && decode.FromLeader(e.Message) && e.Message.Type == trace.AppendEntries && e.Message.Entries == 1 && e.Message.EntriesTerm > 0 {

@@ -24,14 +24,14 @@ func watchSelf(c *model.Cluster, report model.Report) Watcher {
 			return
 		}
 		s, doing := c.Server(e.Server), ""
-		servers, witnesses := []int{s.ID}, []int{s.RoleAt}
+		servers, evidence := []int{s.ID}, []int{s.RoleAt}
 		for _, k := range s.Open {
 			if decode.Readable(k.Request) {
 				doing = fmt.Sprintf(" It was handling %s from server %d in term %d.", phrase.Request(k.Request), k.From, k.Request.Term)
-				servers, witnesses = append(servers, k.From), append(witnesses, k.Sent, k.Handled)
+				servers, evidence = append(servers, k.From), append(evidence, k.Sent, k.Handled)
 			}
 		}
-		report(e, servers, witnesses, "Server %d, %s in term %d, stopped with an error: %s%s", s.ID, phrase.RoleName(s.Role), s.Term, phrase.Sentence(e.Text), doing)
+		report(e, servers, evidence, "Server %d, %s in term %d, stopped with an error: %s%s", s.ID, phrase.RoleName(s.Role), s.Term, phrase.Sentence(e.Text), doing)
 	}
 }
 
@@ -49,8 +49,7 @@ func watchMembers(c *model.Cluster, report model.Report) Watcher {
 		peer  int
 	}
 	first := map[seat]model.Step{}
-	// What a server begins with may be the membership of a later entry, if its host has
-	// applied that before.
+	// A server may start with the membership of a later entry, if its host had applied that entry.
 	starts := map[int]bool{}
 	return func(e model.Step) {
 		s := c.Server(e.Server)

@@ -7,26 +7,25 @@ import (
 	"pontoon.dev/labrun/internal/explain/model"
 )
 
-// All are the rules, in the paper's order. Of two that one event breaks, the
-// first is named: it says more.
+// All are the rules in the paper's order. If one event violates two, the first is the more specific.
 var All = []Check{
 	OlderTerm, higherTerm, TermFalls, candidateFollows,
 	OneVote, UpToDateLog, staleVotes, voteMajority, ElectionSafety, timerReset,
 	durableReply, DurableLog,
-	leaderAppendOnly, KeepMatching, AckKept, ConsistencyCheck, entriesShifted, AppendOnce, entriesMisplaced, ConflictReplaced, ackVerified, LogMatching,
+	leaderAppendOnly, KeepMatching, AckKept, ConsistencyCheck, AppendOnce, entriesMisplaced, ConflictReplaced, ackVerified, LogMatching,
 	CommitCurrentTerm, CommitMajority, commitVerified, commitForward, LeaderCompleteness,
-	StartIndex, NoNoop, ApplyOrder, ApplyCommitted, StateMachineSafety,
-	SnapshotApplied, InstallForward, installTail, sameMembers, SelfCheck,
+	StartIndex, StartTerm, NoNoop, ApplyOrder, ApplyCommitted, StateMachineSafety,
+	SnapshotApplied, SnapshotIndex, InstallForward, installTail, sameMembers, SelfCheck,
 }
 
 // TermsOnly are the checks that use only terms and votes. They also run when the
 // indexes in messages cannot be read.
-var TermsOnly = []Check{OlderTerm, higherTerm, TermFalls, OneVote, staleVotes, voteMajority, ElectionSafety}
+var TermsOnly = []Check{OlderTerm, higherTerm, TermFalls, OneVote, staleVotes, voteMajority, ElectionSafety, StartTerm}
 
-// Watcher looks at an event; the cluster is what it was just before.
+// Watcher checks an event against the cluster as it was just before.
 type Watcher func(e model.Step)
 
-// Check is a rule, and what watches over it in one test.
+// Check is a rule, with a function that creates its Watcher for one test.
 type Check struct {
 	Rule       finding.Rule
 	NewWatcher func(c *model.Cluster, report model.Report) Watcher

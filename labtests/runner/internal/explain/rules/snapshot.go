@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"regexp"
+
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
@@ -72,6 +74,43 @@ func watchInstallTail(c *model.Cluster, report model.Report) Watcher {
 			report(e, []int{s.ID, e.Peer}, nil,
 				"Server %d installed server %d's snapshot with lastIncludedIndex %d and lastIncludedTerm %d. Its own entry there has term %d, but it kept its log up to index %d.",
 				s.ID, e.Peer, e.Index, e.LogTerm, s.Log.Term(e.Index), s.Log.Last())
+		}
+	}
+}
+
+var SnapshotIndex = Check{
+	finding.Rule{
+		ID: "snapshot-index", Title: "A snapshot was delivered with the wrong index", Section: "§7, Figure 13 (8)",
+		Says:  "The SnapshotIndex of an ApplyMsg is the lastIncludedIndex of the snapshot in it.",
+		Check: "Do Snapshot, SnapshotIndex and SnapshotTerm of the ApplyMsg come from the same request? Does the leader send the index that belongs to its data?",
+		Read:  finding.PageSnapshots,
+	}, watchSnapshotIndex,
+}
+
+var indexMismatch = regexp.MustCompile(`SnapshotIndex|snapshot of index \d+ as one of`)
+
+// watchSnapshotIndex needs an index at which no service took a snapshot, or a test that rejects the
+// delivery. An older index alone proves nothing, because a server may deliver an older snapshot.
+func watchSnapshotIndex(c *model.Cluster, report model.Report) Watcher {
+	taken, sent := map[uint64]bool{}, map[int]*model.Call{}
+	return func(e model.Step) {
+		switch k := c.Calls[model.MessageID(e)]; {
+		case e.Kind == trace.Enter && e.Text == "Snapshot":
+			taken[e.Index] = true
+		case e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.InstallSnapshot:
+			sent[k.To] = k
+		case e.Kind == trace.Make:
+			delete(sent, e.Server)
+		}
+		k := sent[e.Server]
+		if e.Kind != trace.Receive || !e.Flag || k == nil || len(taken) == 0 || c.HiddenSnapshots || c.Clients && e.Index == 0 {
+			return
+		}
+		const because = "Server %d received a snapshot up to index %d (%s), and delivered it with SnapshotIndex %d. "
+		if c.FailedAt > e.Pos && c.BeforeFailure(e.Pos) == 0 && k.Request.Index != e.Index && indexMismatch.MatchString(c.Failure()) {
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled}, because+"The test found that the data belongs to another index.", k.To, k.Request.Index, c.When(k.Handled), e.Index)
+		} else if !taken[e.Index] && e.Text != trace.NoData {
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled}, because+"Snapshot was never called with that index.", k.To, k.Request.Index, c.When(k.Handled), e.Index)
 		}
 	}
 }

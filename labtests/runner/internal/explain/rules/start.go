@@ -1,8 +1,9 @@
 package rules
 
 import (
+	"cmp"
+
 	"pontoon.dev/go-shim/trace"
-	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 )
@@ -25,7 +26,7 @@ func watchStart(c *model.Cluster, report model.Report) Watcher {
 		if e.Kind != trace.Propose {
 			return
 		}
-		// The event as it was recorded: it does not count for other rules.
+		// Other rules see the normalized event, in which a Start without an index is rejected.
 		raw := &c.Trace.Events[e.Pos]
 		index, term := int64(raw.Index), int64(raw.Term)
 		is := place{e.Server, c.Server(e.Server).Incarnation, index, term}
@@ -54,16 +55,54 @@ var NoNoop = Check{
 }
 
 func watchNoop(c *model.Cluster, report model.Report) Watcher {
-	lowest := uint64(decode.Implausible)
+	lowest := lowestStarted(c)
+	rejected := map[int]uint64{} // calls of Start, by server
+	return func(e model.Step) {
+		const because = "The first command got index %d, from server %d in term %d."
+		switch {
+		case e.Kind != trace.Propose:
+		case !e.Flag:
+			rejected[e.Server]++
+		case e.Index != lowest || lowest == 1 || c.Dynamic:
+		case rejected[e.Server] == lowest-1:
+			report(e, []int{e.Server}, nil, because+" That is too high by %d, which is how often Start had returned false on that server.", e.Index, e.Server, e.Term, lowest-1,
+				finding.Advice("Does Start append the command although the server is not the leader? Does a new leader append an empty entry?"))
+		default:
+			report(e, []int{e.Server}, nil, because, e.Index, e.Server, e.Term)
+		}
+	}
+}
+
+var StartTerm = Check{
+	finding.Rule{
+		ID: "start-term", Title: "Start's result contradicts the server's state", Section: "§5.2 (and the labs' interface)",
+		Says:  "Start returns the command's index, currentTerm and whether the server is the leader. GetState returns the same term.",
+		Check: "Is Start's second result currentTerm, and its third result true only on the leader? Are both read under the lock?",
+	}, watchStartTerm,
+}
+
+func watchStartTerm(c *model.Cluster, report model.Report) Watcher {
+	return func(e model.Step) {
+		s := c.Server(e.Server)
+		if e.Kind != trace.Propose || !e.Flag || !s.Up || c.SelfReports[s.ID] || c.OpaqueVotes || s.SeenTerm == 0 {
+			return
+		}
+		const because = "On server %d, Start returned term %d and true. The server's messages or GetState show it in term %d (%s)"
+		began, entered := s.Entered[e.Last]
+		if entered && e.Term < began.SeenTerm && c.CallBegan(e, 0)-c.EventAt(began.SeenTermAt).At > model.Instant {
+			report(e, []int{s.ID}, []int{began.SeenTermAt}, because+", before that call.", s.ID, e.Term, began.SeenTerm, c.When(began.SeenTermAt))
+		} else if c.NeverCampaigned(s.ID, e.Term) {
+			report(e, []int{s.ID}, []int{s.SeenTermAt}, because+", and it never asked for votes in term %[2]d.", s.ID, e.Term, s.SeenTerm, c.When(s.SeenTermAt))
+		}
+	}
+}
+
+// lowestStarted returns the lowest index that Start returned, or 0.
+func lowestStarted(c *model.Cluster) (lowest uint64) {
 	for e := range c.Steps {
 		if e.Kind == trace.Propose && e.Flag && e.Index > 0 {
-			lowest = min(lowest, e.Index)
+			lowest = min(cmp.Or(lowest, e.Index), e.Index)
 		}
 	}
-	return func(e model.Step) {
-		if e.Kind == trace.Propose && e.Flag && e.Index == lowest && lowest > 1 && !c.Dynamic {
-			report(e, []int{e.Server}, nil,
-				"The first command got index %d, from server %d in term %d.", e.Index, e.Server, e.Term)
-		}
-	}
+	return lowest
 }

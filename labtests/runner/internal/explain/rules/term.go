@@ -47,7 +47,7 @@ func watchOlderTerm(c *model.Cluster, report model.Report) Watcher {
 	return func(e model.Step) {
 		s := c.Server(e.Server)
 		if e.Kind == trace.TimerReset && s.Up && e.Peer >= 0 && e.Peer != s.ID && len(s.Open) == 1 {
-			// With a message of an older term being handled, and nothing else.
+			// The only request in progress is from an older term.
 			if k := s.Open[0]; k.From == e.Peer && decode.FromLeader(k.Request) && k.Request.Term < s.Term && s.RoleAt < k.Handled {
 				report(e, []int{s.ID, e.Peer}, []int{s.RoleAt, k.Sent, k.Handled},
 					"Server %d was in term %d (since %s), but reset its election timer for %s from server %d in term %d.",
@@ -59,7 +59,7 @@ func watchOlderTerm(c *model.Cluster, report model.Report) Watcher {
 			report(e, []int{e.Server, e.Peer}, []int{s.RoleAt},
 				"Server %d was in term %d, but voted for server %d in term %d.", e.Server, s.Term, e.Peer, e.Term)
 		case e.Kind == trace.Append && s.Up && e.Peer >= 0 && e.Peer != e.Server:
-			// The event has the server's own term: what tells is who leads that.
+			// The event has the server's own term, so compare the sender with that term's leader.
 			if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader != e.Peer && c.SelfReports[e.Peer] && c.Server(e.Peer).Term < s.Term {
 				report(e, []int{e.Server, e.Peer}, []int{r.Pos},
 					"Server %d was in term %d, whose leader is server %d. It accepted entries from server %d, which was in term %d.",
@@ -68,7 +68,7 @@ func watchOlderTerm(c *model.Cluster, report model.Report) Watcher {
 		}
 		k := c.RepliedBy(e)
 		if k == nil || k.Request.Term >= k.SeenTerm || k.SeenTermAt < c.Server(k.To).StartedAt {
-			return // the last: a term that a restart forgot, see termFalls
+			return // TermFalls covers a term that was lost in a restart
 		}
 		if k.Reply.OK && k.Request.Type != trace.InstallSnapshot {
 			report(e, []int{k.To, k.From}, []int{k.SeenTermAt, k.Sent},
@@ -87,16 +87,15 @@ var higherTerm = Check{
 	}, watchHigherTerm,
 }
 
-// Some Rafts throw an answer away that comes later than they like, or read it only
-// when the others of its round are there. So only answers that came at once count,
-// and only once every call that was under way has returned, too.
+// Some Rafts discard late replies, or read a reply only when its whole round has returned. So only prompt
+// replies count, and only after all concurrent calls have returned.
 const (
 	promptly         = 10 * time.Millisecond
 	minHigherReplies = 3
 	replyGrace       = time.Second // for the caller to act on a reply
 )
 
-// higherTermReplies is the answers that told a server of a higher term, in one life and term.
+// higherTermReplies are the replies with a higher term that one incarnation received in one term.
 type higherTermReplies struct {
 	calls    []*model.Call
 	inFlight []*model.Call // when the last of them returned
@@ -117,7 +116,7 @@ func watchHigherTerm(c *model.Cluster, report model.Report) Watcher {
 		term                uint64
 	}
 	learned := map[office]*higherTermReplies{}
-	inFlight := map[int][]*model.Call{} // by who sent them
+	inFlight := map[int][]*model.Call{} // by sender
 	ignored := watchIgnoredTerm(c, report)
 	return func(e model.Step) {
 		ignored(e)

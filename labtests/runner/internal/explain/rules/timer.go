@@ -17,7 +17,7 @@ var timerReset = Check{
 }
 
 func watchTimer(c *model.Cluster, report model.Report) Watcher {
-	waits := map[int]model.Step{} // by server: a reset that only a vote, noted next, explains
+	waits := map[int]model.Step{} // by server: a reset that is valid only if a vote follows
 	return func(e model.Step) {
 		if !decode.IsInternal(e.Kind) || !c.Server(e.Server).Up || !c.AllSelfReport() {
 			return

@@ -17,15 +17,13 @@ var OneVote = Check{
 	}, watchOneVote,
 }
 
-// ballot is a vote: for whom, and the event that shows it. Somebody has been
-// told of a vote that is out; one that is not may be forgotten in a crash.
+// ballot is a vote and the event that shows it. A crash may lose a vote that no other server has seen.
 type ballot struct {
 	to, at, incarnation int
-	call                *model.Call // that tells, or nil
+	call                *model.Call // the RPC that shows it, or nil
 }
 
-// delivered reports whether somebody has got the message, so that the vote must have
-// been durable: the candidate the answer, or another server its request.
+// delivered reports whether another server has seen the vote, so that it must have been durable.
 func (b ballot) delivered(voter int) bool {
 	return b.call != nil && (b.call.Arrived || b.to == voter && b.call.Handled >= 0)
 }
@@ -139,8 +137,8 @@ var voteMajority = Check{
 	}, func(c *model.Cluster, report model.Report) Watcher { return watchTally(c, report, false) },
 }
 
-// watchTally counts votes. Too few votes are a matter of stale ones if those
-// make up the majority.
+// watchTally counts votes. With stale it reports majorities that need votes of earlier terms, and otherwise
+// all other missing majorities.
 func watchTally(c *model.Cluster, report model.Report, stale bool) Watcher {
 	type seat struct {
 		candidate int
@@ -166,21 +164,21 @@ func watchTally(c *model.Cluster, report model.Report, stale bool) Watcher {
 		if !q.Known() || c.OpaqueVotes || c.VoteRequests == 0 && !c.AllSelfReport() && !c.Dynamic || q.Agrees(func(id int) bool { return have[id] || c.Unrecorded(id) }) {
 			return
 		}
-		// Who voted in this term, too, has been counted twice.
-		witnesses, old, counted := []int{}, map[int]bool{}, len(have)
+		// A server that also voted in this term was counted twice.
+		evidence, old, counted := []int{}, map[int]bool{}, len(have)
 		for _, k := range late[leader] {
 			if k.Request.Term < term && c.Server(leader).SeenTerm == term && k.Returned > c.Server(leader).SeenTermAt {
 				old[k.To] = true
 				counted++
-				witnesses = append(witnesses, k.Replied, k.Returned)
+				evidence = append(evidence, k.Replied, k.Returned)
 			}
 		}
 		switch fromOld := len(old) > 0 && counted >= c.Majority(); {
 		case stale && fromOld:
-			report(e, append(model.SortedIDs(old), leader), witnesses,
+			report(e, append(model.SortedIDs(old), leader), evidence,
 				"Server %d became leader of term %d with the votes of only %s. A vote from %s in an earlier term arrived late and was probably counted. An election needs %s.",
 				leader, term, phrase.ServerList(model.SortedIDs(have)), phrase.ServerList(model.SortedIDs(old)), q)
-		case !stale && !fromOld && !c.SelfReports[leader] && !hasCampaigned(c, leader, term):
+		case !stale && !fromOld && !c.SelfReports[leader] && c.NeverCampaigned(leader, term):
 			report(e, []int{leader}, nil, "Server %d acted as leader of term %d, but never asked for votes in that term.", leader, term,
 				finding.Advice("Can a goroutine from an earlier term still send AppendEntries with the new currentTerm? Check the role and the term under the lock before each send."),
 				finding.Adjustment(func(r *finding.Rule) { r.Title = "A server acted as leader without an election" }))
@@ -191,7 +189,7 @@ func watchTally(c *model.Cluster, report model.Report, stale bool) Watcher {
 		}
 	}
 	return func(e model.Step) {
-		// The vote may be in a file that was full, and is gone.
+		// The Vote event may be in a rotated file that is gone.
 		if (e.Kind == trace.Vote || e.Kind == trace.Persist && c.Dynamic) && e.Peer >= 0 {
 			grant(e.Server, e.Peer, e.Term)
 		}
@@ -209,14 +207,4 @@ func watchTally(c *model.Cluster, report model.Report, stale bool) Watcher {
 			check(e, leader, term)
 		}
 	}
-}
-
-// hasCampaigned reports whether a server has sent a RequestVote in a term.
-func hasCampaigned(c *model.Cluster, server int, term uint64) bool {
-	for _, k := range c.Calls {
-		if k.From == server && k.Request.Type == trace.RequestVote && k.Request.Term == term {
-			return true
-		}
-	}
-	return false
 }

@@ -1,266 +1,229 @@
-// Package service checks the key/value services on top of Raft from the history of their clerks.
 package service
 
 import (
-	"regexp"
+	"cmp"
+	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
-	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-// field is a Name:value pair in the recorded text of a message or a command.
-type field struct{ name, value string }
+// contradiction is a set of operations on one key that cannot be linearized.
+type contradiction struct {
+	*test
+	finding.Finding
+	history []*trace.Operation // all operations on the key
+	ops     []*trace.Operation
+	last    execution // the one that returned last
+}
 
-// fieldStart matches the name of a field. The group is the last part of a nested name.
-var fieldStart = regexp.MustCompile(`(?:^|[ {])(?:\w+\.)*([A-Z]\w*):`)
-
-func fieldsOf(text string) []field {
-	starts := fieldStart.FindAllStringSubmatchIndex(text, -1)
-	all := make([]field, len(starts))
-	for i, s := range starts {
-		end := len(text)
-		if i+1 < len(starts) {
-			end = starts[i+1][0]
-		}
-		all[i] = field{text[s[2]:s[3]], strings.TrimRight(text[s[1]:end], "}")}
-		if all[i].value == `""` {
-			all[i].value = ""
-		}
+// checkHistory returns the earliest contradiction among the clerks' operations, or nil. GaveUp is true
+// if some operations could not be checked.
+func (t *test) checkHistory() (f *finding.Finding, gaveUp bool) {
+	byKey := map[string][]*trace.Operation{}
+	for i, op := range t.operations {
+		byKey[op.Key] = append(byKey[op.Key], &t.operations[i])
 	}
-	return all
-}
-
-// The names that students give to the fields of requests, replies and commands.
-var (
-	keyName   = regexp.MustCompile(`(?i)^(k|(op|cmd|req)?_?key)$`)
-	valueName = regexp.MustCompile(`(?i)^(v|(op|cmd|req)?_?val(ue)?|result)$`)
-	kindName  = regexp.MustCompile(`(?i)^(op|method|action|command|cmd|operat\w+|\w*type|\w*kind)$`)
-	errName   = regexp.MustCompile(`(?i)^(err|error|status|code|wrongleader)$`)
-	idName    = regexp.MustCompile(`(?i)(id|seq\w*|serial\w*|nonce)$`)
-)
-
-func lookup(all []field, name *regexp.Regexp) (string, bool) {
-	at := slices.IndexFunc(all, func(f field) bool { return name.MatchString(f.name) })
-	if at < 0 {
-		return "", false
-	}
-	return all[at].value, true
-}
-
-// selected returns the fields with matching names as text.
-func selected(all []field, name *regexp.Regexp) string {
-	var parts []string
-	for _, f := range all {
-		if name.MatchString(f.name) {
-			parts = append(parts, f.name+":"+f.value)
-		}
-	}
-	return strings.Join(parts, " ")
-}
-
-// clientCall is one RPC of a clerk. Positions are -1 for events that did not happen.
-type clientCall struct {
-	Member
-	sent, replied, returned int
-	key, value, kind, ids   string
-	result, status          string // from the reply
-	read                    bool
-}
-
-// Member is a server of a group.
-type Member struct {
-	Group  uint16
-	Server int
-}
-
-// write is one Put or Append of the test, with all RPCs that its clerk sent for it.
-type write struct {
-	calls []*clientCall
-	acked *clientCall // the first one whose successful reply arrived
-	put   bool
-}
-
-func (w *write) value() string { return w.calls[0].value }
-
-// before reports whether w was acknowledged before the event at a position.
-func (w *write) before(at int) bool { return w.acked != nil && w.acked.returned < at }
-
-// history is what the clerks of a key/value service did in a failed test.
-type history struct {
-	*model.Run
-	reads   []*clientCall       // successful Gets, in the order of their replies
-	writes  map[string][]*write // by key, in the order of their first RPCs
-	names   map[uint16]string   // of groups
-	success map[string]bool     // reply statuses that mean success
-}
-
-func newHistory(r *model.Run) *history {
-	h := &history{Run: r, writes: map[string][]*write{}, names: map[uint16]string{}, success: map[string]bool{"Err:OK": true, "WrongLeader:false Err:OK": true}}
-	calls := h.clientCalls()
-	if !slices.ContainsFunc(calls, func(k *clientCall) bool { return h.success[k.status] }) {
-		if at := slices.IndexFunc(calls, func(k *clientCall) bool { return k.read && k.result != "" }); at >= 0 {
-			h.success[calls[at].status] = true
-		}
-	}
-	open := map[[2]string]*write{}
-	for _, k := range calls {
-		ok := k.returned >= 0 && (h.success[k.status] || k.read && strings.Contains(k.status, "NoKey"))
-		if k.read {
-			if ok {
-				h.reads = append(h.reads, k)
+	var x search
+	var first *contradiction
+	for _, key := range slices.Sorted(maps.Keys(byKey)) {
+		if slices.ContainsFunc(byKey[key], func(op *trace.Operation) bool { return op.Truncated }) {
+			x.gaveUp = true
+		} else if ops := x.smallest(byKey[key]); ops != nil {
+			last := slices.MaxFunc(ops, func(a, b *trace.Operation) int { return cmp.Compare(a.Returned, b.Returned) })
+			if first == nil || last.Returned < first.last.Returned {
+				first = &contradiction{test: t, history: byKey[key], ops: ops, last: execution{Operation: last}}
 			}
-			continue
-		}
-		// Tests reuse values. After an acknowledgement, only an RPC with the same IDs is a retry.
-		w := open[[2]string{k.key, k.value}]
-		if w == nil || w.before(k.sent) && (k.ids == "" || k.ids != w.acked.ids) {
-			w = &write{put: k.kind == "put"}
-			open[[2]string{k.key, k.value}], h.writes[k.key] = w, append(h.writes[k.key], w)
-		}
-		if w.calls = append(w.calls, k); ok && w.acked == nil {
-			w.acked = k
 		}
 	}
-	slices.SortFunc(h.reads, func(a, b *clientCall) int { return a.replied - b.replied })
-	h.inferPuts()
-	return h
+	if first == nil {
+		return nil, x.gaveUp
+	}
+	first.explain()
+	return &first.Finding, x.gaveUp
 }
 
-func (h *history) clientCalls() []*clientCall {
-	var all []*clientCall
-	byID := map[uint64]*clientCall{}
-	for at := h.Begin; at < h.FailedAt; at++ {
-		e := &h.Trace.Events[at]
-		switch m := e.Message; {
-		case e.Kind == trace.Group:
-			h.names[e.Group] = e.Text
-		case m == nil:
-		case e.Kind == trace.Send && !decode.IsRaft(m) && e.Peer >= 0:
-			if k := newClientCall(at, e); k != nil {
-				byID[m.ID], all = k, append(all, k)
-			}
-		case byID[m.ID] == nil:
-		case e.Kind == trace.Reply:
-			k, fields := byID[m.ID], fieldsOf(m.Text)
-			k.result, _ = lookup(fields, valueName)
-			k.replied, k.status = at, selected(fields, errName)
-		case e.Kind == trace.Return && e.Flag && byID[m.ID].replied >= 0:
-			byID[m.ID].returned = at
+func (c *contradiction) explain() {
+	c.last = c.execution(c.last.Operation, c.last.Returned)
+	c.Rule, c.At = notLinearizable, c.last.Returned
+	c.Because = fmt.Sprintf("No order of the %d operations below fits their results, whether or not the other writes to key %q took effect.", len(c.ops), c.last.Key)
+	if len(c.ops) == 1 {
+		c.Because = fmt.Sprintf("No order of the writes to key %q explains the result of the operation below.", c.last.Key)
+	}
+	if k := c.last.last; k != nil {
+		c.Servers, c.Group = []int{k.server}, k.group
+	}
+	write := c.classify()
+	c.show("Operations that cannot be linearized:", c.ops)
+	if write != nil && !slices.Contains(c.ops, write) {
+		c.show("The write in question:", []*trace.Operation{write})
+	}
+}
+
+// show adds a section about some operations. Of a long list it shows both ends.
+func (c *contradiction) show(title string, ops []*trace.Operation) {
+	section := finding.Section{Title: title}
+	for i, op := range ops {
+		if i < maxShown/2 || i >= len(ops)-maxShown/2 {
+			section.Lines = append(section.Lines, c.describe(c.execution(op, c.At))...)
+			c.Context = append(c.Context, op.Invoked, op.Returned)
+		} else if i == maxShown/2 {
+			section.Lines = append(section.Lines, fmt.Sprintf("(%d more)", len(ops)-maxShown))
 		}
 	}
-	return all
+	c.Sections = append(c.Sections, section)
 }
 
-// newClientCall returns nil if the request is not a Get, Put or Append.
-func newClientCall(at int, e *trace.Event) *clientCall {
-	fields := fieldsOf(e.Message.Text)
-	key, keyed := lookup(fields, keyName)
-	if !keyed {
+func (c *contradiction) add(format string, args ...any) {
+	c.Because += " " + fmt.Sprintf(format, args...)
+}
+
+// classify chooses a more specific rule if one fits, and returns the write that it is about.
+func (c *contradiction) classify() *trace.Operation {
+	for _, op := range c.ops {
+		if op.Err == errVersion && len(c.execution(op, c.At).requests) > 1 {
+			c.add("%s returned ErrVersion after its request was sent more than once.", phrase.Operation(op))
+			c.Rule.Check = "If a resent Put gets ErrVersion, an earlier copy may have been executed. Does the clerk then return ErrMaybe, also after ErrWrongLeader and after a move to another group?"
+			return nil
+		}
+	}
+	output := c.last.Output
+	if !c.last.HasOutput || len(output) < c.last.OutputLen {
 		return nil
 	}
-	k := &clientCall{Member: Member{e.Group, e.Peer}, sent: at, replied: -1, returned: -1, key: key, ids: selected(fields, idName)}
-	k.value, _ = lookup(fields, valueName)
-	k.kind, _ = lookup(fields, kindName)
-	method := strings.ToLower(e.Message.Method[strings.LastIndexByte(e.Message.Method, '.')+1:])
-	if method == "get" || method == "put" || method == "append" {
-		k.kind = method
+	if c.last.Method == "Get" && c.last.abandoned() && output == "" {
+		c.Rule = getAbandoned
+		return nil
 	}
-	k.kind = strings.ToLower(k.kind)
-	for _, name := range []string{"get", "put", "append"} {
-		if strings.Contains(k.kind, name) {
-			k.kind = name
+	writes := slices.DeleteFunc(slices.Clone(c.history), func(op *trace.Operation) bool { return op.Value == "" || op.Invoked > c.At })
+	for _, w := range slices.Backward(writes) {
+		// An Append that returns the old value adds its own after that.
+		if n := strings.Count(output+c.last.Value, w.Value); n > 1 && len(w.Value) > 2 && n > occurrences(writes, w.Value) {
+			c.add("After the last operation, the key has the value of %s %s.", phrase.Operation(w), phrase.Times(n))
+			c.explainTwice(c.execution(w, c.At))
+			return w
 		}
 	}
-	k.read = k.kind == "get" || k.kind != "put" && k.kind != "append" && k.value == "" && method != "putappend"
-	return k
+	for _, w := range slices.Backward(c.ops) {
+		if w.Method == "Put" && !w.Versioned && w.Returned < c.last.Invoked && strings.Index(output, w.Value) > 0 {
+			c.Rule = putNotReplacing
+			c.add("The result has other text before the value of %s.", phrase.Operation(w))
+			return w
+		}
+	}
+	if output != "" && !slices.ContainsFunc(writes, func(w *trace.Operation) bool { return strings.HasPrefix(output, w.Value) }) {
+		c.add("The result does not start with any value that was written to this key.")
+		return nil
+	}
+	for _, w := range slices.Backward(writes) {
+		if w.Err != errVersion && !strings.Contains(output, w.Value) && slices.ContainsFunc(c.ops, func(op *trace.Operation) bool {
+			return op.Returned < c.last.Invoked && (op == w || strings.Contains(op.Output, w.Value))
+		}) {
+			c.add("The last result lacks the value of %s.", phrase.Operation(w))
+			c.explainMissing(c.execution(w, c.At), slices.ContainsFunc(writes, func(later *trace.Operation) bool {
+				return later.Method == "Append" && w.Returned >= 0 && later.Invoked > w.Returned && strings.Contains(output, later.Value)
+			}))
+			return w
+		}
+	}
+	return nil
 }
 
-// inferPuts decides which numeric operation codes mean Put: those whose values never follow other text.
-func (h *history) inferPuts() {
-	appends := map[string]bool{"append": true}
-	for _, r := range h.reads {
-		for _, w := range h.writes[r.key] {
-			if kind := w.calls[0].kind; !appends[kind] && kind != "put" && len(w.value()) > 3 && strings.Index(r.result, w.value()) > 0 {
-				appends[kind] = true
+// occurrences counts how often the values of the writes contain a text.
+func occurrences(writes []*trace.Operation, text string) (n int) {
+	for _, w := range writes {
+		n += strings.Count(w.Value, text)
+	}
+	return n
+}
+
+func (c *contradiction) explainTwice(w execution) {
+	c.Rule = appliedTwice
+	if len(w.entries) == 0 || w.last == nil {
+		return
+	}
+	first, last := w.entries[0], w.entries[len(w.entries)-1]
+	switch {
+	case len(w.entries) == 1:
+		c.Rule.Check = "Does a snapshot or a shard contain this write while its entry is applied again? Check the index passed to Snapshot, and copy maps before sharing them."
+		c.restoredAfter(first.Pos)
+	case w.requests[0].text != w.last.text:
+		c.add("The clerk sent it as {%s}, and later as {%s}.", w.requests[0].text, w.last.text)
+		c.Rule.Check = "Does the clerk keep the same sequence number when it retries a request?"
+	case first.Group != last.Group:
+		c.add("Two groups have it in their logs.")
+		c.Rule.Check = "Does the duplicate table move with the shard? When tables are merged, does the higher sequence number win? Does a group reject a write for a shard that it has given away?"
+	case c.restoredAfter(first.Pos):
+		c.Rule.Check = "Is the duplicate table saved in the snapshot and restored from it? " + c.Rule.Check
+	}
+}
+
+// explainMissing is for a result that lacks w. Skipped is true if the result has a later Append.
+func (c *contradiction) explainMissing(w execution, skipped bool) {
+	c.Rule = writeLost
+	read := c.last.last
+	switch {
+	case w.abandoned():
+		c.add("The clerk returned from that write without a successful reply.")
+		c.Rule.Check = "Does the clerk retry until a server replies OK? A timeout or a lost reply is not a success."
+	case read == nil || c.Size == 0:
+	case len(w.entries) == 0:
+		c.Rule.Check = "Does the handler wait until its own command is applied at the index that Start returned? Can it take a new request for a duplicate?"
+	case w.entries[len(w.entries)-1].Group != read.group:
+		c.add("Its shard moved to another group in between.")
+		c.Rule.Check = "Does the old group stop accepting writes before it sends the shard, and send it only after it has received it? Is a shard installed once for each configuration? Is the configuration in the snapshot?"
+	case c.appliedBefore(read.replied) < w.entries[0].Index:
+		c.Rule = staleRead
+		c.add("When it replied, %s had applied only up to index %d.", c.name(read.member), c.appliedBefore(read.replied))
+	case len(c.last.entries) > 1 && !skipped:
+		c.Rule = staleRead
+		c.add("A Get with these arguments is in the log %s.", phrase.Times(len(c.last.entries)))
+		c.Rule.Check = "Does a duplicate Get return a value too? Read the value again, or keep the first result in the duplicate table."
+	case c.restoredAfter(w.entries[0].Pos):
+		c.Rule.Check = "Does the snapshot hold all state at its index, in exported fields? Does the service restore it when it starts and when applyCh delivers it, and ignore an older one?"
+	case !skipped && (len(c.last.entries) == 0 || c.appliedBefore(read.sent) < w.entries[0].Index):
+		c.Rule = staleRead
+	}
+}
+
+// replica returns the deliveries and starts, before a position, of the server that replied to the last operation.
+func (c *contradiction) replica(until int) (steps []model.Step) {
+	for e := range c.between(c.Begin, until) {
+		if k := c.last.last; k != nil && (member{e.Group, e.Server}) == k.member && (e.Kind == trace.Receive || e.Kind == trace.Make) {
+			steps = append(steps, e)
+		}
+	}
+	return steps
+}
+
+// appliedBefore returns the last index that the replica had applied, or the highest possible one
+// if it may have restored a snapshot that the trace does not show.
+func (c *contradiction) appliedBefore(until int) uint64 {
+	steps := c.replica(until)
+	if n := len(steps); n > 1 && (steps[n-1].Kind == trace.Make || steps[n-1].Index == 0) {
+		return slices.MaxFunc(steps, func(a, b model.Step) int { return cmp.Compare(a.Index, b.Index) }).Index
+	} else if n > 0 {
+		return steps[n-1].Index
+	}
+	return 0
+}
+
+// restoredAfter reports whether the replica restarted or got a snapshot after a position, and adds that fact.
+func (c *contradiction) restoredAfter(from int) bool {
+	for _, e := range slices.Backward(c.replica(c.At)) {
+		if what := "restarted"; e.Pos > from && (e.Flag || e.Kind == trace.Make) {
+			if e.Kind == trace.Receive {
+				what = "received a snapshot on applyCh"
 			}
+			c.add("After the write was first applied, %s %s (%s).", c.name(c.last.last.member), what, c.When(e.Pos))
+			c.Context = append(c.Context, e.Pos)
+			return true
 		}
 	}
-	for _, all := range h.writes {
-		for _, w := range all {
-			w.put = !appends[w.calls[0].kind]
-		}
-	}
-}
-
-// logEntry is a log entry that holds a write, with its first delivery on applyCh.
-type logEntry struct {
-	model.Step
-	ids string
-}
-
-// entriesOf returns the log entries that hold w and were applied before a position.
-func (h *history) entriesOf(w *write, until int) []logEntry {
-	var all []logEntry
-	for at := w.calls[0].sent; at < until; at++ {
-		e := &h.Trace.Events[at]
-		if e.Kind != trace.Receive || !hasWrite(e.Text, w) ||
-			slices.ContainsFunc(all, func(l logEntry) bool { return l.Group == e.Group && l.Index == e.Index }) {
-			continue
-		}
-		all = append(all, logEntry{model.Step{Pos: at, Event: e}, selected(fieldsOf(e.Text), idName)})
-	}
-	return all
-}
-
-// hasWrite reports whether the text of a command has the key and the value of w.
-func hasWrite(command string, w *write) bool {
-	if !strings.Contains(command, w.value()) {
-		return false
-	}
-	fields := fieldsOf(command)
-	key, keyed := lookup(fields, keyName)
-	value, _ := lookup(fields, valueName)
-	kind, _ := lookup(fields, kindName)
-	return keyed && key == w.calls[0].key && value == w.value() && !strings.EqualFold(kind, "get")
-}
-
-// replica is what one incarnation of a server had received from applyCh at some moment.
-type replica struct {
-	applied uint64 // the latest index
-	// restored is its latest restart or snapshot delivery, if any. Its state up to
-	// index base comes from a snapshot.
-	restored model.Step
-	base     uint64
-	// rolledBack is true if that snapshot was older than the server's state.
-	rolledBack bool
-}
-
-func (h *history) replicaAt(m Member, until int) replica {
-	var r replica
-	made, fresh := false, false
-	for at := h.Begin; at < until; at++ {
-		switch e := &h.Trace.Events[at]; {
-		case e.Group != m.Group || e.Server != m.Server:
-		case e.Kind == trace.Make && !e.Flag:
-			if made {
-				r, fresh = replica{restored: model.Step{Pos: at, Event: e}}, true
-			}
-			made = true
-		case e.Kind == trace.Receive && e.Flag:
-			r, fresh = replica{e.Index, model.Step{Pos: at, Event: e}, e.Index, e.Index > 0 && e.Index < r.applied}, e.Index == 0
-		case e.Kind == trace.Receive:
-			if fresh && e.Index > 0 {
-				r.base = e.Index - 1
-			}
-			r.applied, fresh = e.Index, false
-		}
-	}
-	return r
-}
-
-func containsValue(result string, w *write) bool {
-	return w.value() != "" && strings.Contains(result, w.value())
+	return false
 }

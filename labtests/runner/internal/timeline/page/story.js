@@ -27,7 +27,7 @@ function tellStory(run, view, go) {
     verdict.property("hidden", false).attr("class", findings[0]?.maybe ? "maybe" : "bad");
     if (findings.length) {
       const f = findings[0], p = verdict.append("p");
-      p.append("b").text((f.maybe ? "Likely cause: " : f.harmless ? "Probably not the cause: " : "✕ Violation: ") + f.title);
+      p.append("b").text((f.cause ? "✕ Cause: " : f.maybe ? "Observation: " : f.harmless ? "Violation, not tied to the failure: " : "✕ Violation: ") + f.title);
       p.append("span").attr("class", "muted").text(" " + f.section + " ");
       p.append("span").text(f.because + " " + (f.check ? "What to check: " + f.check + " " : ""));
       p.append("button").attr("type", "button").attr("class", "link").text("see it at " + clock(run.time[f.at])).on("click", () => go(f.at, true));

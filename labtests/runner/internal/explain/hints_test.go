@@ -64,7 +64,7 @@ func refusing(times int) string {
 // refusals is a leader that goes back by so many entries at a time.
 func refusals(by int) string {
 	var b strings.Builder
-	b.WriteString(seen + "20 0 propose ok t1 i60\n20 1 propose ok t1 i1\n21 0>1 #1 append t1 i60/1\n")
+	b.WriteString(seen + "20 0 propose ok t1 i1\n20 0 propose ok t1 i60\n21 0>1 #1 append t1 i60/1\n")
 	for i := range 15 {
 		fmt.Fprintf(&b, "%d 0>1 append t1 i%d/1 : no t1\n", 30+i, 59-by*i)
 	}
@@ -93,8 +93,7 @@ func backEvery(pace int, followers ...int) string {
 	return b.String()
 }
 
-// What keeps the leader from committing as the test fails comes first; what was
-// so once only if there is nothing else.
+// A slow repair counts only if it was still going on when the test failed.
 func TestSlowBackupHasItsPlace(t *testing.T) {
 	split := strings.TrimSuffix(rivals(4, 40), "- failure expected one leader, got none\n- end fail")
 	done := "\n2500 1>0 append t9 i0/0 e1/9 : yes t9\n2500 1>2 append t9 i0/0 e1/9 : yes t9"
@@ -103,7 +102,7 @@ func TestSlowBackupHasItsPlace(t *testing.T) {
 		split + back(0, 2) + overtaken + failed:                  "slow-backup split-votes",
 		split + back(0, 2) + failed:                              "slow-backup split-votes",
 		split + back(0, 2) + done + failed:                       "split-votes",
-		split + back(0) + failed:                                 "split-votes",
+		split + back(0) + failed:                                 "slow-backup split-votes",
 		split + backEvery(200, 0) + failed:                       "slow-backup left-behind", // a test may wait for all servers
 		split + back(0, 2) + "\n9000 1 state t9 leader" + failed: "split-votes no-leader",
 		seen + back(0) + failed:                                  "slow-backup",

@@ -28,7 +28,7 @@ const elected = `
 // next life.
 func TestLives(t *testing.T) {
 	for _, c := range []struct{ what, script, rule string }{
-		{"a heartbeat of its own", restarted + "40 0>1 #1 append t1 i1/1 c1 L2" + elected, "no-heartbeats"},
+		{"a heartbeat of its own", restarted + "40 0>1 #1 append t1 i1/1 c1 L2" + elected, "apply-stalled"},
 		{"a heartbeat of its life before", restarted + "40 0>1 #1 append t1 i1/1 c1 L1" + elected, ""},
 		{"a vote", restarted + `
 			40 1>0 #1 ask t2

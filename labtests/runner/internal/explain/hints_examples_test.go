@@ -113,7 +113,7 @@ var suspicions = []example{
 		1500 1>2 ask t2 : yes t2
 		1501 1>2 append t2 : yes t2` + failed,
 		seen + `
-		800 0>1 append t1 : yes t1
+		1400 0>1 append t1 : yes t1
 		1500 1>2 ask t2 : yes t2
 		1501 1>2 append t2 : yes t2` + failed},
 	{"no-heartbeats", "seen, of one that has not been deposed",
@@ -171,7 +171,7 @@ var suspicions = []example{
 		300 1>2 ask t2 : yes t2
 		301 1>2 append t2 : yes t2
 		600 1>2 ask t3 : yes t3
-		900 1>2 ask t4 : yes t4` + failed},
+		700 1>2 ask t4 : yes t4` + failed},
 	{"votes-unused", "seen: in time",
 		seen + `
 		20 0 kill
@@ -185,7 +185,7 @@ var suspicions = []example{
 		300 1>2 #8 yes t2
 		550 1>2 #8 return
 		600 1>2 ask t3 : yes t3
-		900 1>2 ask t4 : yes t4` + failed},
+		700 1>2 ask t4 : yes t4` + failed},
 	{"timer-early", "seen", hasty(50), hasty(290)},
 	{"leader-stands", "seen",
 		seen + `
@@ -389,13 +389,4 @@ var suspicions = []example{
 		21 0 receive i1
 		22 0>1 append t1 i2/1 c2 : yes t1
 		1900 0>1 append t1 i2/1 c2 : yes t1` + failed},
-	{"deposed-start", "seen",
-		seen + `
-		20 1>2 ask t2 : yes t2
-		21 1>2 append t2 : yes t2
-		30 0 propose ok t1 i1` + failed,
-		seen + `
-		20 0 propose ok t1 i1
-		30 1>2 ask t2 : yes t2
-		31 1>2 append t2 : yes t2` + failed},
 }

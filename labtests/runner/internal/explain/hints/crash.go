@@ -1,0 +1,161 @@
+package hints
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"regexp"
+	"slices"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+// Panic and ProcessEnds report how the process ended. That is a fact, so they count as causes.
+var (
+	Panic = Hint{
+		finding.Rule{
+			ID: "panic", Title: "An index was out of range", Section: "§7, Figure 2 (AppendEntries 2)",
+			Says:  "An index is checked against both ends of the log before it is used.",
+			Check: "Can the index be below the snapshot or past the end of the log? Look at the line that the panic names.",
+			Read:  finding.PageSnapshots,
+		}, func(c *model.Cluster, report model.Report) { findPanic(c, report, false) },
+	}
+	ProcessEnds = Hint{
+		finding.Rule{
+			ID: "process-ends", Title: "The code panicked or exited", Section: "Figure 2 (Rules for Servers)",
+			Says:  "A panic, log.Fatal or os.Exit ends the process, with all servers in it.",
+			Check: "Look at the line that the message or the stack trace names.",
+		}, findExit,
+	}
+	// compactedIndex is a Panic that a snapshot explains, whatever else went wrong before.
+	compactedIndex = Hint{Panic.Rule, func(c *model.Cluster, report model.Report) { findPanic(c, report, true) }}
+)
+
+func isIndexPanic(c *model.Cluster) bool {
+	return c.Ending() == model.Crashed && !c.PanicInService() && model.OutOfRange.MatchString(c.Trace.Events[c.FailedAt].Text)
+}
+
+var negativeIndex = regexp.MustCompile(`\[:?-\d+`)
+
+func findPanic(c *model.Cluster, report model.Report, onlyCompacted bool) {
+	last, known := c.LastAction()
+	if !known || !isIndexPanic(c) {
+		return
+	}
+	negative, inHandler := negativeIndex.MatchString(c.Failure()+c.Output.PanicText), last.Kind == trace.Handle
+	if g, printed := c.Output.Panicking(); printed {
+		inHandler = g.HandlesRPC()
+	}
+	fact, advice := "", ""
+	switch k, lag := c.Calls[model.MessageID(last.Step)], laggingFollower(c); {
+	case negative && last.Snapshot.Event != nil && last.Idle.Event != nil:
+		advice = "Does Make set lastApplied and commitIndex to lastIncludedIndex? "
+	case negative && !inHandler && lag != "":
+		fact, advice = lag, "Before each AppendEntries, under the same lock: is nextIndex at or below lastIncludedIndex? Then send InstallSnapshot. "
+	case k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.AppendEntries && last.Snapshot.Event != nil && k.Request.Index < last.Snapshot.Index:
+		fact = fmt.Sprintf(" prevLogIndex %d is inside that snapshot. Such a request is valid, and the code must expect it.", k.Request.Index)
+	case onlyCompacted:
+		return
+	}
+	report(last.Step, activeServers(last), last.Evidence(), "%s%s", describeEnd(c, last), fact, finding.Adjustment(func(r *finding.Rule) {
+		if r.Check = advice + r.Check; fact != "" || last.Snapshot.Event != nil || last.Installed.Event != nil {
+			return
+		}
+		r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", finding.PageBackingUp
+		if r.Check = "Can prevLogIndex, nextIndex or commitIndex be past the end of the log? Look at the line that the panic names."; negative {
+			r.Check = "The index is negative. Did nextIndex fall below 1? Look at the line that the panic names."
+		}
+	}))
+}
+
+// laggingFollower describes a follower whose latest acknowledgement is inside the leader's snapshot, if there is one.
+func laggingFollower(c *model.Cluster) string {
+	r, snapshot, acked := latestLeader(c), uint64(0), map[int]uint64{}
+	for e, k := range c.History {
+		switch {
+		case r == nil || e.Server != r.Leader:
+		case e.Kind == trace.Enter && e.Text == "Snapshot":
+			snapshot = e.Index
+		case e.Kind == trace.Return && e.Flag && k != nil && k.Request.Term == r.Term && k.Acknowledged() > 0:
+			acked[k.To] = k.Acknowledged()
+		}
+	}
+	for _, id := range slices.Sorted(maps.Keys(acked)) {
+		if acked[id] < snapshot {
+			return fmt.Sprintf(" Server %d, the leader, had a snapshot up to index %d. The last acknowledgement from server %d was for index %d.", r.Leader, snapshot, id, acked[id])
+		}
+	}
+	return ""
+}
+
+func findExit(c *model.Cluster, report model.Report) {
+	if c.Output.Survived {
+		report(c.EventAt(c.FailedAt), nil, nil, "A server's process ended with %q%s. The test went on without that server, and then failed.", c.Output.PanicText, panicPlace(c))
+		return
+	}
+	last, known := c.LastAction()
+	if !known && !c.EndedElsewhere && c.Ending() == model.Crashed && panicPlace(c) != "" { // no Raft ran
+		report(c.EventAt(c.FailedAt), nil, nil, "The test ended with %q%s.", c.Output.PanicText, panicPlace(c))
+	}
+	if how := c.Ending(); !known || how != model.Exited && how != model.Crashed || isIndexPanic(c) {
+		return
+	}
+	report(last.Step, activeServers(last), last.Evidence(), "%s", describeEnd(c, last), finding.Adjustment(func(r *finding.Rule) {
+		if c.PanicInService() && (last.Installed.Event != nil || last.Restarted.Event != nil && last.Snapshot.Event != nil) {
+			r.Check += " Does the service restore all of its state from a snapshot (Figure 13, step 8)? An empty map is decoded as nil."
+		} else if model.IsNil.MatchString(c.Failure()) {
+			r.Check += " Look for a field that is set after the goroutines start, a map that was never made, or the reply of a failed call."
+		}
+	}))
+}
+
+func panicPlace(c *model.Cluster) string {
+	if g, printed := c.Output.Panicking(); printed {
+		return fmt.Sprintf(" in %s (%s)", g.Frames[0].Function, g.Frames[0].Place)
+	}
+	return ""
+}
+
+// describeEnd says how the process ended, and what is known of the server that was active last.
+func describeEnd(c *model.Cluster, last model.Action) string {
+	action := "was started"
+	switch k := c.Calls[model.MessageID(last.Step)]; {
+	case last.Kind == trace.Enter:
+		action = "was in " + phrase.MethodCall(last.Event)
+	case last.Kind == trace.Receive:
+		action = "delivered on " + phrase.Event(last.Event, nil)
+	case k == nil:
+	case last.Kind == trace.Handle && k.From < 0:
+		action = "began to handle a client's " + phrase.RequestFields(k.Request)
+	case last.Kind == trace.Handle:
+		action = fmt.Sprintf("began to handle server %d's %s", k.From, phrase.RequestFields(k.Request))
+	default:
+		action = fmt.Sprintf("received server %d's reply to its %s", k.To, phrase.RequestFields(k.Request))
+	}
+	text := fmt.Sprintf("The test ended with %q%s. Just before that, at %s, server %d %s.",
+		cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), panicPlace(c), c.When(last.Pos), last.Server, action)
+	if last.Installed.Event != nil {
+		text += fmt.Sprintf(" It had been sent a snapshot at %s.", c.When(last.Installed.Pos))
+	}
+	if last.Snapshot.Event != nil && last.Snapshot.Pos != last.Pos && last.Snapshot.Index > 0 {
+		text += fmt.Sprintf(" It has a snapshot up to index %d (%s).", last.Snapshot.Index, c.When(last.Snapshot.Pos))
+	}
+	if last.Idle.Event != nil && last.Idle.Pos != last.Pos {
+		text += fmt.Sprintf(" It had applied nothing since its restart at %s.", c.When(last.Idle.Pos))
+	} else if last.Restarted.Event != nil {
+		text += fmt.Sprintf(" It had restarted at %s.", c.When(last.Restarted.Pos))
+	}
+	return text
+}
+
+// activeServers adds the sender of a reply that arrived last: its own goroutines may not have run yet.
+func activeServers(last model.Action) []int {
+	if last.Kind == trace.Return {
+		return []int{last.Server, last.Peer}
+	}
+	return []int{last.Server}
+}
