@@ -71,27 +71,3 @@ func (r *replica) updateIdentity() {
 func conflictError(identity *core.Identity) error {
 	return fmt.Errorf("%w: %s", ErrIdentity, strings.ReplaceAll(identity.Conflicts, "\n", "; "))
 }
-
-// clusterHealth is the part of Health that is about the server's place in its cluster.
-// The node has not stopped.
-func (r *replica) clusterHealth() error {
-	r.refresh()
-	if r.updateIdentity(); r.err != nil {
-		return r.err
-	}
-	var err error
-	if r.identity.IsWaiting || slices.Contains(r.identity.Untrusted, r.state.ID) {
-		err = ErrNotAdmitted
-	}
-	switch {
-	case r.state.HasLeader:
-		return err
-	case r.identity.Conflicts != "":
-		return fmt.Errorf("%w: %w", ErrNoLeader, conflictError(&r.identity))
-	case err != nil:
-		return fmt.Errorf("%w: %w", ErrNoLeader, err)
-	case len(r.identity.Untrusted) > 0:
-		return fmt.Errorf("%w: servers %v have a new storage and do not count", ErrNoLeader, r.identity.Untrusted)
-	}
-	return ErrNoLeader
-}

@@ -148,22 +148,3 @@ func (r *replica) rejectStrayReplies() {
 		}
 	}
 }
-
-// onReply takes the transport's result for the request with this ID.
-func (n *Node) onReply(to, id uint64, reply []byte, err error) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	r := n.replica
-	if r.err != nil {
-		return
-	}
-	now := r.now()
-	if err == nil {
-		if step, err := r.core.Receive(now, 0, reply); err == nil || fatal(err) {
-			r.advance(step, err)
-			return
-		}
-	}
-	r.counters.Undelivered++
-	r.advance(r.core.Undelivered(now, to, id))
-}
