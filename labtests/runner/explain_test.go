@@ -124,7 +124,7 @@ func TestExplainReadsTheLogNextToTheTrace(t *testing.T) {
 		{Kind: trace.Send, Server: trace.None, Peer: 0, Message: &trace.Message{ID: 1, Method: "KVServer.Get", Text: "Key:k"}},
 		{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: "panic: runtime error: index out of range"},
 	})
-	const want = `[3] with length 3" in (*Clerk).Get`
+	const want = "(*Clerk).Get (kvraft/client.go:9)"
 	if code, out, words := result(t, command(t, nil, "explain", file)); code != 0 || strings.Contains(out, want) {
 		t.Errorf("without a log: exit code %d, %s%s", code, out, words)
 	}
