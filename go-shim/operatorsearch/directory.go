@@ -49,17 +49,23 @@ func (d *directory) snapshotDir() string {
 	return filepath.Join(d.path, "snapshots")
 }
 
+// open opens the log on disk. That is slow, so the log stays open between two runs of its server,
+// unless files are deleted.
 func (d *directory) open() (err error) {
-	if d.world.plan.storage == onDisk {
-		if d.disk, err = d.world.library.open(filepath.Join(d.path, "log")); err == nil {
-			d.group = d.disk.Group(1)
-		}
+	if d.world.plan.storage != onDisk {
+		return nil
 	}
-	return err
+	if d.disk == nil {
+		if d.disk, err = d.world.library.open(filepath.Join(d.path, "log")); err != nil {
+			return err
+		}
+		d.world.opened = append(d.world.opened, d)
+	}
+	d.group = d.disk.Group(1)
+	return nil
 }
 
 func (d *directory) close() {
-	d.user = 0
 	if d.disk != nil {
 		must(d.disk.Close())
 		d.disk, d.group = nil, nil

@@ -48,6 +48,7 @@ func (w *world) deleteFiles(s step) {
 	}
 	w.note("kill %v", h)
 	w.crash(h)
+	h.dir.close()
 	files := h.dir.files()
 	selected := (s.how+8*(s.address/2))%max(1<<len(files)-2, 1) + 1
 	for i, name := range files {
@@ -207,7 +208,7 @@ func (w *world) restore(s step) {
 	w.note("restore the backup as %v, and start it", to)
 	must(to.dir.open())
 	_, err := raft.Restore(w.config(to.id, to.dir), to.dir, to.address(), bytes.NewReader(w.backup.stream))
-	if to.dir.close(); err != nil {
+	if err != nil {
 		w.violate(notStranded, "Restore rejects a backup", "%v", err)
 		return
 	}
@@ -229,7 +230,6 @@ func (w *world) recover(s step) {
 	}
 	must(dir.open())
 	err := w.library.recoverAt(w.config(h.id, dir), dir, to.address())
-	dir.close()
 	w.note("recover the directory of %v at %s, and start it: %v", h, to.address(), result(err))
 	if err != nil {
 		if len(writes) > 0 {

@@ -41,6 +41,8 @@
 //   - A rolled-back directory has the identity of the original. Until all members have agreed again,
 //     the cluster need not serve and may lose acknowledged writes. It may erase the last copy of a
 //     write only if no directory had stored that the write was committed.
+//   - An only member accepts any address for itself, with a warning if it does not reply there. It
+//     still serves, but other servers may be unable to join until the address is corrected.
 //   - An empty server whose Bootstrap names neither the initial members nor the present ones is
 //     rejected with ErrIdentity.
 package operatorsearch

@@ -36,7 +36,8 @@ func (w *world) send(r request) {
 		}
 	}
 	if c := w.identify(leader); c != nil {
-		r.isRoutine = r.isRoutine && w.isFaultless(c)
+		r.isRoutine = r.isRoutine && w.isFaultless(c) &&
+			!w.except("an only member has accepted a wrong address for itself", !slices.ContainsFunc(c.members, func(m raft.Member) bool { return leader.isMember(c, m) }))
 		c.noteRequest(&r, leader)
 	}
 	w.note("at %v: %s", leader.host, r.text)

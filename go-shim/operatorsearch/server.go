@@ -105,7 +105,7 @@ func (w *world) start(h *host) {
 		s.node, err = w.library.start(config, s.fsm, s.storage, s)
 	}
 	if err != nil {
-		dir.close()
+		dir.user = 0
 		w.note("%v does not start: %v", h, err)
 		w.checkExit(s, err)
 		return
@@ -127,8 +127,7 @@ func (w *world) crash(h *host) {
 	s.node.Stop()
 	s.storage.Crash()
 	err := s.node.Close()
-	s.dir.close()
-	h.server = nil
+	h.server, s.dir.user = nil, 0
 	w.checkNames(s)
 	if err != nil {
 		w.note("%v has stopped: %v", h, err)

@@ -50,6 +50,7 @@ type world struct {
 	isSettled   bool // the last step has let the clusters settle
 	lastStep    time.Time
 	directories int
+	opened      []*directory
 	lastID      uint64
 	lastWrite   int
 
@@ -92,6 +93,9 @@ func execute(t *testing.T, p plan, library library) outcome {
 		w.requests.Wait()
 		w.trials.Wait()
 		time.Sleep(time.Minute) // for the messages in flight
+		for _, dir := range w.opened {
+			dir.close()
+		}
 		result = w.outcome
 	})
 	return result
