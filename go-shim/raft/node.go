@@ -25,7 +25,7 @@ type Node struct {
 	// sendMu is held during calls of the transport, so that Stop can wait for them. It is never
 	// acquired while mu is held.
 	sendMu sync.Mutex
-	routes routes
+	routes *routes
 }
 
 // New starts a server: a new one if storage is empty, otherwise the stored one. Validate
@@ -73,7 +73,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 
 func newNode(config *Config, fsm FSM, storage Storage, transport Transport, machine machine, files *files) *Node {
 	n := &Node{fsm: fsm, storage: storage, transport: transport, files: files}
-	n.routes = routes{addresses: book{}, onTrial: map[uint64]bool{}}
+	n.routes = &routes{addresses: book{}, onTrial: map[uint64]bool{}}
 	n.replica = newReplica(config, machine, files)
 	n.replica.timer.callback = n.onTimer
 	n.replica.spawn = n.spawn
