@@ -27,7 +27,7 @@ type Operation struct {
 // Limits of what is recorded of operations, in bytes and keys. They also bound the memory that
 // recording retains, because some lab tests measure the heap.
 const (
-	maxArgument = 1500
+	maxArgument = 400
 	maxNewText  = 15000
 	maxOutput   = 128 << 10
 	maxKeys     = 1024

@@ -103,11 +103,11 @@ func watchSnapshotIndex(c *model.Cluster, report model.Report) Watcher {
 			delete(sent, e.Server)
 		}
 		k := sent[e.Server]
-		if e.Kind != trace.Receive || !e.Flag || k == nil || len(taken) == 0 || c.HiddenSnapshots || c.Clients && e.Index == 0 {
+		if e.Kind != trace.Receive || !e.Flag || k == nil || k.Request.Index == e.Index || len(taken) == 0 || c.HiddenSnapshots || c.Clients && e.Index == 0 {
 			return
 		}
 		const because = "Server %d received a snapshot up to index %d (%s), and delivered it with SnapshotIndex %d. "
-		if c.FailedAt > e.Pos && c.BeforeFailure(e.Pos) == 0 && k.Request.Index != e.Index && indexMismatch.MatchString(c.Failure()) {
+		if c.FailedAt > e.Pos && c.BeforeFailure(e.Pos) == 0 && indexMismatch.MatchString(c.Failure()) {
 			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled}, because+"The test found that the data belongs to another index.", k.To, k.Request.Index, c.When(k.Handled), e.Index)
 		} else if !taken[e.Index] && e.Text != trace.NoData {
 			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled}, because+"Snapshot was never called with that index.", k.To, k.Request.Index, c.When(k.Handled), e.Index)
