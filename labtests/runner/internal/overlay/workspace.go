@@ -43,7 +43,11 @@ func (o *Overlay) join() error {
 		if err := os.MkdirAll(filepath.Dir(link), 0o777); err != nil {
 			return err
 		}
-		return os.Symlink(o.Shim, link)
+		// An earlier attempt with other instruments has made the same link.
+		if err := os.Symlink(o.Shim, link); !errors.Is(err, fs.ErrExist) {
+			return err
+		}
+		return nil
 	}
 	with := []string{o.Shim}
 	if o.Raft.peer != "" {

@@ -131,7 +131,7 @@ func (s *session) compileWith(ctx context.Context, i instruments) (*virtual.Prog
 	screen.Draw("compiling the tests")
 	program, err := s.compile(ctx)
 	screen.Erase()
-	if err == nil && len(planned.Untraced) > 0 {
+	if err == nil && len(planned.Untraced) > 0 && !s.repeating {
 		fmt.Fprintf(os.Stderr, "labrun: %s.\n", strings.Join(planned.Untraced, "; "))
 	}
 	return program, err

@@ -22,6 +22,7 @@ import (
 // servers is how a session runs the servers of a lab that starts them as processes.
 type servers struct {
 	oneProcess bool // they are simulated in the process of the tests
+	repeating  bool // the session only repeats single tests of another, which has said why
 	announced  bool
 	pontoon    string // the directory of the Pontoon checkout
 }
@@ -147,6 +148,7 @@ func (s *session) compileApart(ctx context.Context) (*virtual.Program, error) {
 	if err != nil {
 		return nil, err
 	}
+	apart.repeating = true
 	if err := apart.begin(ctx, s.pontoon, tree); err != nil {
 		return nil, err
 	}
