@@ -112,7 +112,7 @@ impl Identified {
             None if self.conflicts.len() < CONFLICTS_MAX => self.conflicts.push((conflict, now_ms)),
             None => return,
         }
-        self.has_news |= known.is_none();
+        self.has_news |= known.is_none() || conflict.is_reply; // the server may have lost its leader since
     }
 
     /// The server at this member's address belongs to the cluster.

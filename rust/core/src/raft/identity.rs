@@ -102,7 +102,8 @@ impl Raft {
                 .collect(),
             untrusted: state.untrusted.clone(),
             is_waiting: state.own.is_blank && state.knows_cluster,
-            is_rejected: voters.iter().filter(is_foreign).count() > voters.len() / 2,
+            // While the server has a leader, some of the conflicts must be outdated.
+            is_rejected: self.leader().is_none() && voters.iter().filter(is_foreign).count() > voters.len() / 2,
             conflicts,
         })
     }

@@ -157,3 +157,18 @@ fn a_stored_identity_stays_readable() {
     let (first_index, entries) = (1, entry(Payload::Command("command".into())));
     assert_eq!(raft.next_apply(1), Some(Apply::Entries { first_index, entries }));
 }
+
+/// Each of the other two had another cluster's storage for a moment, one after the other.
+#[test]
+fn a_server_that_has_a_leader_is_not_rejected() {
+    let ((mut trio, [leader, follower, third]), (mut other, _)) = (Trio::new(0), Trio::new(100));
+    for at in [leader, third] {
+        let ((request, label), now_ms) = (trio.raft(follower).probe(at as NodeId + 1), trio.now_ms);
+        other.raft(at).receive_labelled(now_ms, 0, request, &label).unwrap();
+        let (mut work, mut labels) = other.raft(at).take_labelled_work(now_ms).unwrap();
+        let (reply, label) = (work.send.pop().unwrap().envelope, labels.pop().unwrap());
+        trio.raft(follower).receive_labelled(now_ms, 0, reply, &label).unwrap();
+    }
+    let identity = trio.identity(follower);
+    assert!(identity.conflicts.len() == 2 && !identity.is_rejected, "{identity:?}");
+}

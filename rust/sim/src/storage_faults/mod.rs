@@ -98,6 +98,12 @@ mod tests {
         }
     }
 
+    /// A follower meets a foreign directory, and soon afterwards a foreign server at another address.
+    #[test]
+    fn an_outdated_conflict_does_not_stop_a_server() {
+        assert_eq!(super::simulate(131).violation, None);
+    }
+
     /// One of two initial voters is wiped, and the others restart. Their storage does not show that
     /// a third server was promoted.
     #[test]

@@ -326,8 +326,9 @@ impl World {
             raft.take_identity_status().expect("it has news"),
             raft.take_rolled_back(),
         );
-        let is_foreign = machine.disk.cluster != at / self.size;
-        let is_true = (is_foreign || !status.is_rejected) && (self.has_met_foreign || status.conflicts.is_empty());
+        // Without a leader, conflicts from two successive faults can add up to a majority.
+        let may_be_rejected = machine.disk.cluster != at / self.size || raft.status().leader.is_none();
+        let is_true = status.conflicts.is_empty() || self.has_met_foreign && (may_be_rejected || !status.is_rejected);
         self.require(is_true, |w| format!("{} reports {status:?}", w.name(at)));
         for id in rolled_back {
             let follower = at / self.size * self.size + id as usize - 1;
