@@ -73,7 +73,8 @@ func conflictingLog(stale, committed int) func(*rig.Cluster) {
 	}
 }
 
-// entriesAfterConflict replaces the first stale entry, and lets the repaired server lead.
+// entriesAfterConflict replaces the first stale entry, and lets the repaired server lead. If it
+// has kept the others, its log ends in an old term, and it gets no vote.
 //
 //	deposed  1 1 1 1 1  →  1 2
 //	leader   1 2
@@ -83,8 +84,9 @@ func entriesAfterConflict(c *rig.Cluster) {
 	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
 	commit(c, f.leader, 1, c.Servers...)
 	c.Require(firstApplied(f.stale) == nil, "an isolated leader committed a command")
-	c.Step("%v is elected by %v, and is given a new command.", f.deposed, f.voter)
-	appoint(c, rig.Pass, f.deposed, f.voter)
+	c.Step("%v asks %v for its vote, and no other server can win. Their logs should be equal.", f.deposed, f.voter)
+	c.Eventually(func() bool { return favor(c, 2*electionLimit, rig.Pass, f.deposed, f.voter) }, "%v was not elected", f.deposed)
+	c.Step("%v is given a new command.", f.deposed)
 	expectAgreement(c, f.deposed, f.voter)
 	expectUncommitted(c, f.stale, "an earlier entry of the same leader had been replaced")
 }

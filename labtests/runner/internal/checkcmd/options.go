@@ -29,6 +29,9 @@ type options struct {
 	repeated    []string // the flags that a replay needs
 }
 
+// defaultCount is enough seeds for every scenario to reach its set-up in one of them.
+const defaultCount = 3
+
 const help = `usage: labrun check [PART] [flags]
 
 PART is a part of the Raft lab, such as 3B, or all. 2A to 2D are its names in every year.
@@ -45,7 +48,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.CargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
 	run := flags.String("run", "", "run only scenarios whose names match this regular expression")
 	flags.Uint64Var(&o.seed, "seed", 1, "the first seed; further runs use the next ones")
-	flags.IntVar(&o.count, "count", 3, "run each scenario with this many seeds")
+	flags.IntVar(&o.count, "count", defaultCount, "run each scenario with this many seeds")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of scenarios to run in parallel, each in its own process")
 	flags.DurationVar(&o.Timeout, "timeout", time.Minute, "wall-clock timeout of each run")
 	flags.StringVar(&o.JSON, "json", "", "write the report to this file as JSON; - is standard output")

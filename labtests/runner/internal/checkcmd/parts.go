@@ -34,7 +34,7 @@ func probeParts(ctx context.Context, r *runner, tree *labtree.Tree, selected []*
 	})
 	// The probes have their own seeds, so that a replay checks the same parts.
 	fixed := *r
-	fixed.seed, fixed.count = 1, 3
+	fixed.seed, fixed.count = 1, defaultCount
 	results := fixed.run(ctx, probes)
 	r.warned = fixed.warned
 	if len(results) > 0 && !slices.ContainsFunc(results, func(r *result) bool { return r.unusable == "" }) {

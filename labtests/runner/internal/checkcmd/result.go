@@ -105,9 +105,8 @@ func (r *result) observe(record rig.Record) *observation {
 }
 
 var (
-	placeAtEnd = regexp.MustCompile(` at \S+\.go:\d+$`)
-	numbers    = regexp.MustCompile(`0x[0-9a-f]+|\d+`)
-	ownFrame   = regexp.MustCompile(`\b(rig|entry|conformance)/\w+\.go:\d+`)
+	numbers  = regexp.MustCompile(`0x[0-9a-f]+|\d+`)
+	ownFrame = regexp.MustCompile(`\b(rig|entry|conformance)/\w+\.go:\d+`)
 )
 
 func (r *result) observeCrash() {
@@ -121,12 +120,13 @@ func (r *result) observeCrash() {
 	}
 	o := r.observe(record)
 	o.invariant = rig.NoCrash
-	o.place = cmp.Or(placeAtEnd.FindString(failure.Text), numbers.ReplaceAllString(record.Text, ""))
 	for _, line := range failure.Lines {
 		if r.run.How() == "panic" && strings.HasPrefix(line, "    ") && !ownFrame.MatchString(line) {
 			o.details = append(o.details, strings.TrimSpace(line))
 		}
 	}
+	// The innermost frame is often an accessor of the log, which many bugs share.
+	o.place = cmp.Or(strings.Join(o.details[:min(2, len(o.details))], " "), numbers.ReplaceAllString(record.Text, ""))
 }
 
 // lockWaits returns the lines of a failure that say where goroutines wait for a lock.

@@ -47,6 +47,9 @@ type batch struct {
 }
 
 func (b *batch) do(ctx context.Context, count int, seeds *passes.Seeds) []*result {
+	if len(b.scenarios) == 0 {
+		return nil
+	}
 	job := &passes.Job{
 		Count: count, Jobs: b.jobs, GoRoot: b.binary.GoRoot, Once: b.once, Tracer: b, Out: io.Discard, Err: io.Discard,
 		Keeper: cmp.Or(b.keeper, &passes.Keeper{Dir: filepath.Join(b.binary.Work, "logs"), Warn: func(string) {}}),

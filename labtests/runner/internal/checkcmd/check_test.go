@@ -1,0 +1,162 @@
+package checkcmd
+
+import (
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+
+	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/lab/conformance/rig"
+
+	"pontoon.dev/labrun/internal/checkout"
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/virtual"
+)
+
+func printed(report *Report) string {
+	var text strings.Builder
+	report.print(&text, false)
+	return strings.Join(strings.Fields(text.String()), " ")
+}
+
+func TestTextbookRaftPassesEveryScenario(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if !report.Passed || report.count(passed) != len(conformance.Scenarios) {
+		t.Error(printed(report))
+	}
+}
+
+func TestReports(t *testing.T) {
+	raft := buggyRaft(t)
+	for _, c := range []struct {
+		bug, args string
+		findings  int
+		passed    bool
+		want      string
+	}{
+		{"term-or-index-lower", "-run candidate-newer", 1, false, `Finding 1 of 1: up-to-date-wins .* is shorter, but ends in a later term\. saw: S\d and S\d elected no leader within 30s\..* \(§5\.4\.1\) .* check -run candidate-newer-log -seed 1 -count 1 page: `},
+		{"start-keeps-lock", "-run start-on-follower", 1, false, `GetState on S\d did not return within 5s\. The last other call that returned on S\d was Start, with the result \(-1, \d, false\)`},
+		{"start-returns-id", "-run start-on-leader", 1, false, `returned term \d, but GetState before and after it returned term \d`},
+		{"commits-on-election", "-run elected-with", 1, false, `applied command 102 at index 2, although it had only won an election`},
+		{"follower-appends", "-run start-on-follower", 1, false, `Start on S\d rejected command 101, but S\d applied it at index 1`},
+		{"wrong-snapshot-index", "-run install-(prefix|whole)", 1, false, `delivered the snapshot up to index 3 with SnapshotIndex 0\..* also in: install-whole-log`},
+		{"prev-within-snapshot", "-run within-snap|append-after", 1, false, `no-crash .* panic: runtime error: index out of range .*raft\.go:\d+ .*\(\*Raft\)\.AppendEntries`},
+		{"arguments-by-value", "-run first-election", 1, false, `passed a raft\.RequestVoteArgs to a handler that takes a \*raft\.RequestVoteArgs`},
+		{"unknown-method", "-run first-election", 1, false, `has no exported method RequestVote2`},
+		{"sleep-without-unit", "-run idle-leader", 1, false, `had left term|no longer led term`},
+		// A bug that every set-up meets is one finding.
+		{"applies-twice", "-run copies", 1, false, `apply-once .* delivered index 1 on applyCh when its service was already at index 1`},
+		// A set-up that is not reached is no finding.
+		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
+		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached`},
+		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1: backs-up-quickly`},
+		{"no-elections", "", 0, false, `^2A \(leader election\) is not written yet: .* FAIL nothing was checked$`},
+		{"no-log", "-run first-election|figure-8", 0, true, `^2B \(log\) is not written yet: [^.]*\. ok 2A: `},
+		{"no-persistence", "-run first-election|restart", 0, true, `^2C \(persistence\) is not written yet: [^.]*\. 2D \(snapshots\) is not written yet: [^.]*\. ok 2A: `},
+		{"no-snapshots", "all -run first-election|install", 0, false, `^2D \(snapshots\) is not written yet: [^.]*\. FAIL`},
+		{"never-votes", "-run first-election|figure-8", 1, false, `2B \(log\) was not checked, .*: no leader was elected`},
+	} {
+		t.Run(c.bug, func(t *testing.T) {
+			report, err := raft.check(t, "BUG="+c.bug, strings.Fields(c.args)...)
+			if err != nil {
+				t.Fatal(err)
+			}
+			if text := printed(report); len(report.Findings) != c.findings || report.Passed != c.passed || !regexp.MustCompile(c.want).MatchString(text) {
+				t.Errorf("want %d findings and %s in\n%s", c.findings, c.want, text)
+			}
+			for _, f := range slices.Concat(report.Findings, report.Advice) {
+				for _, file := range []string{f.Page, f.Trace, f.Log} {
+					if _, err := os.Stat(file); err != nil {
+						t.Errorf("a file of %s is missing: %v", f.ID, err)
+					}
+				}
+			}
+		})
+	}
+}
+
+func TestExitInMakeIsNoFinding(t *testing.T) {
+	_, err := buggyRaft(t).check(t, "BUG=exits-in-make", "A")
+	if want := "cannot run the scenarios: the process ended before the first call of Make returned: the log file exists"; err == nil || err.Error() != want {
+		t.Errorf("got %v, want %s", err, want)
+	}
+}
+
+func TestRaftsFilesStayOutOfTheCheckout(t *testing.T) {
+	raft := buggyRaft(t)
+	if report, err := raft.check(t, "BUG=writes-file", "-run", "first-election"); err != nil || !report.Passed {
+		t.Fatal(report, err)
+	}
+	if os.Remove(filepath.Join(raft.subject.Tree.Dir, "raft.log")) == nil {
+		t.Error("the Raft wrote to the checkout")
+	}
+}
+
+func TestUnfinishedRunIsNoFinding(t *testing.T) {
+	journal := []rig.Record{{Kind: rig.Started}, {Kind: rig.Tested}}
+	for name, outcome := range map[string]virtual.Outcome{
+		"timeout":  {Late: true},
+		"obstacle": {Obstacle: "it waits for I/O"},
+		"killed":   {Reason: "the process exited before the test finished: signal: killed"},
+	} {
+		outcome.Verdict, outcome.Wall = virtual.Fail, 1
+		if r := newResult(conformance.Scenarios[0], &passes.Run{Outcome: outcome}, journal); len(r.observations) > 0 || r.unreached == "" {
+			t.Errorf("%s: %+v", name, r)
+		}
+	}
+}
+
+func TestPartsAreNamedAsInTheirYear(t *testing.T) {
+	for _, c := range []struct {
+		year       int
+		digit      byte
+		part, want string
+	}{
+		{2020, '2', "", "ABC"}, {2020, '2', "2D", ""}, {2022, '2', "all", "ABCD"}, {2022, '2', "3A", ""},
+		{2024, '3', "3b", "B"}, {2024, '3', "2C", "C"}, {2024, '3', "3", "ABCD"}, {2024, '3', "kvraft", ""},
+	} {
+		o := &options{part: c.part, pattern: regexp.MustCompile("")}
+		selected, err := o.selectScenarios(&labtree.Tree{Year: c.year, Digit: c.digit, Package: "raft"})
+		var letters []byte
+		for _, s := range selected {
+			letters = append(letters, byte(s.Part))
+		}
+		if got := string(slices.Compact(letters)); got != c.want || (err != nil) != (c.want == "") {
+			t.Errorf("%+v: got %q, %v", c, got, err)
+		}
+	}
+}
+
+func TestBadCommandLines(t *testing.T) {
+	for args, want := range map[string]string{
+		"2A 2B": "name one part", "../lab": "-lab", "-count 0": "at least 1", "-jobs 0": "at least 1",
+		"-seed 0": "seeds must be", "-run (": "not a regular expression", "-json=": "needs a file",
+	} {
+		if _, err := parseOptions(strings.Fields(args)); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%s: got %v, want %s", args, err, want)
+		}
+	}
+}
+
+func TestGuidePagesExist(t *testing.T) {
+	root, err := checkout.Find("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	rules := slices.Clone(rig.Invariants)
+	for _, s := range conformance.Scenarios {
+		rules = append(rules, s.Rule)
+	}
+	for _, rule := range rules {
+		if _, err := os.Stat(filepath.Join(root, "docs", "guide", rule.Guide+".md")); rule.Guide != "" && err != nil {
+			t.Errorf("%s: %v", rule.ID, err)
+		}
+	}
+}

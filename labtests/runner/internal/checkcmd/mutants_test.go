@@ -1,0 +1,73 @@
+package checkcmd
+
+import (
+	"flag"
+	"testing"
+
+	"pontoon.dev/go-shim/lab/conformance"
+
+	"pontoon.dev/labrun/internal/testcmd"
+)
+
+var withMutants = flag.Bool("mutants", false, "check Pontoon's mutants, which builds the Rust library with them")
+
+// kills has a scenario for each of Pontoon's mutants that labrun check kills.
+var kills = map[string]string{
+	"accept-stale-leader":    "deposed-leader-sends",
+	"ack-own-last-index":     "ack-beyond-request",
+	"boundary-term-lost":     "snapshot-of-whole-log",
+	"candidate-stays":        "candidate-meets-leader",
+	"commit-old-term":        "figure-8",
+	"commit-own-last-index":  "commit-beyond-request",
+	"commit-without-quorum":  "one-of-three-copies",
+	"count-stale-ack":        "late-ack-of-earlier-term",
+	"count-stale-vote":       "late-vote",
+	"discard-matching-log":   "entries-after-matching-snapshot",
+	"fixed-timeout":          "random-timeouts",
+	"forget-vote-on-follow":  "vote-after-heartbeat",
+	"gap-in-pipeline":        "commands-in-flight",
+	"install-old-snapshot":   "outdated-install-after-snapshot",
+	"keep-conflicting":       "deposed-leader-returns",
+	"keep-log-on-install":    "entries-after-conflicting-snapshot",
+	"log-not-persisted":      "follower-crashes-at-ack",
+	"never-fall-back":        "lost-requests",
+	"noop-in-lab":            "start-on-leader",
+	"refusal-hides-term":     "first-election",
+	"reply-early":            "first-election",
+	"skip-consistency-check": "longer-conflicting-log",
+	"stay-leader":            "higher-term-request",
+	"term-not-persisted":     "leader-restarts",
+	"truncate-on-outdated":   "outdated-append-uncommitted",
+	"trust-hint":             "longer-conflicting-log",
+	"unsorted-match":         "two-of-three-copies",
+	"vote-by-length-only":    "candidate-older-log",
+	"vote-for-any-log":       "candidate-shorter-log",
+	"vote-not-persisted":     "voter-restarts",
+	"vote-twice":             "two-candidates",
+}
+
+func TestMutantsAreKilled(t *testing.T) {
+	if !*withMutants {
+		t.Skip("it builds the Rust library again: -mutants runs it")
+	}
+	pontoon, err := compile(t.Context(), testcmd.Choice{CargoFeature: "mutants"})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer pontoon.binary.Close()
+	run := func(mutant string, scenarios []*conformance.Scenario) (found []*Finding) {
+		for _, f := range collect(pontoon.subject.Tree, pontoon.with("PONTOON_MUTANT="+mutant, defaultCount).run(t.Context(), scenarios)) {
+			if !f.advice {
+				found = append(found, f)
+			}
+		}
+		return found
+	}
+	for mutant, scenario := range kills {
+		if found := run(mutant, named(scenario)); len(found) == 0 {
+			t.Errorf("%s survives %s", mutant, scenario)
+		} else {
+			t.Logf("%s: %s", mutant, found[0].Seen)
+		}
+	}
+}

@@ -1,0 +1,258 @@
+package checkcmd
+
+import (
+	"context"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"regexp"
+	"runtime"
+	"slices"
+	"strings"
+	"sync"
+	"testing"
+
+	"pontoon.dev/go-shim/lab/conformance"
+
+	"pontoon.dev/labrun/internal/testcmd"
+	"pontoon.dev/labrun/internal/textbook"
+)
+
+// compiled is a Raft in the bundled lab.
+type compiled struct {
+	subject *testcmd.Subject
+	binary  *testcmd.Binary
+}
+
+func compile(ctx context.Context, choice testcmd.Choice) (c compiled, err error) {
+	if c.subject, err = testcmd.Open(choice); err == nil {
+		c.binary, err = c.subject.Compile(ctx)
+	}
+	return c, err
+}
+
+// with returns a runner whose processes have a setting in their environment.
+func (c compiled) with(setting string, count int) *runner {
+	binary, program := *c.binary, *c.binary.Program
+	binary.Program, program.Env = &program, append(slices.Clone(program.Env), setting)
+	return &runner{binary: &binary, jobs: runtime.NumCPU(), seed: 1, count: count}
+}
+
+// check is labrun check after the compilation.
+func (c compiled) check(t *testing.T, setting string, args ...string) (*Report, error) {
+	t.Helper()
+	o, err := parseOptions(append([]string{"-count", "1"}, args...))
+	if err != nil {
+		t.Fatal(err)
+	}
+	subject := *c.subject
+	subject.Out = t.TempDir()
+	selected, err := o.selectScenarios(subject.Tree)
+	if err != nil {
+		t.Fatal(err)
+	}
+	r := c.with(setting, o.count)
+	r.seed = o.seed
+	return check(t.Context(), r, o, &subject, selected)
+}
+
+var cleanups []func()
+
+func TestMain(m *testing.M) {
+	m.Run()
+	for _, cleanup := range cleanups {
+		cleanup()
+	}
+}
+
+// buggyRaft returns the textbook Raft with the edits of testdata. All tests share one build.
+func buggyRaft(t *testing.T) compiled {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("it compiles a lab tree: make test-long runs it")
+	}
+	c, err := buildBuggyRaft()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return c
+}
+
+var buildBuggyRaft = sync.OnceValues(func() (compiled, error) {
+	dir, err := os.MkdirTemp("", "buggy-raft-")
+	if err != nil {
+		return compiled{}, err
+	}
+	cleanups = append(cleanups, func() { os.RemoveAll(dir) })
+	files, err := buggyFiles()
+	if err != nil {
+		return compiled{}, err
+	}
+	for name, text := range files {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(text), 0o666); err != nil {
+			return compiled{}, err
+		}
+	}
+	c, err := compile(context.Background(), testcmd.Choice{Impl: dir})
+	if err == nil {
+		cleanups = append(cleanups, c.binary.Close)
+	}
+	return c, err
+})
+
+func buggyFiles() (map[string]string, error) {
+	files := map[string]string{}
+	for _, name := range []string{"api_classic.go", "append.go", "election.go", "raft.go", "snapshot.go"} {
+		text, err := fs.ReadFile(textbook.Files(), name)
+		if err != nil {
+			return nil, err
+		}
+		files[name] = string(text)
+	}
+	edits, err := os.ReadFile("testdata/edits.txt")
+	if err != nil {
+		return nil, err
+	}
+	for _, edit := range regexp.MustCompile(`(?m)^- (.*)\n\+ (.*)$`).FindAllStringSubmatch(string(edits), -1) {
+		old, matches := strings.ReplaceAll(edit[1], "¶", "\n"), 0
+		for name, text := range files {
+			matches += strings.Count(text, old)
+			files[name] = strings.ReplaceAll(text, old, strings.NewReplacer("¶", "\n", "$", old).Replace(edit[2]))
+		}
+		if matches != 1 {
+			return nil, fmt.Errorf("the textbook Raft has %q %d times", old, matches)
+		}
+	}
+	bugs, err := os.ReadFile("testdata/bugs.go")
+	files["bugs.go"] = string(bugs)
+	return files, err
+}
+
+// detects lists, for each planted bug, scenarios whose experiment must expose it.
+var detects = map[string]string{
+	"campaigns-once":           "election-timeout",
+	"fixed-timeout":            "random-timeouts",
+	"small-vote-quorum":        "one-of-three-votes two-of-five-votes two-of-four-votes",
+	"never-votes":              "first-election",
+	"own-vote-not-counted":     "two-of-three-votes three-of-five-votes",
+	"heartbeat-keeps-timer":    "idle-leader",
+	"keeps-vote":               "leader-isolated split-vote",
+	"one-call-at-a-time":       "vote-request-hangs heartbeat-hangs",
+	"leader-stays":             "higher-term-request",
+	"candidate-stays":          "candidate-meets-leader",
+	"ticker-ends":              "deposed-leader-timeout",
+	"heartbeats-once":          "second-leadership",
+	"votes-twice":              "two-candidates",
+	"own-vote-not-recorded":    "candidates-ask-each-other",
+	"heartbeat-clears-vote":    "vote-after-heartbeat",
+	"counts-late-votes":        "late-vote late-vote-at-follower",
+	"old-term-resets-timer":    "deposed-heartbeats",
+	"ignores-reply-term":       "higher-term-reply",
+	"fast-heartbeats":          "idle-requests",
+	"ignores-kill":             "killed-server",
+	"denied-vote-resets-timer": "denied-votes",
+
+	"start-returns-id":       "start-on-leader",
+	"start-keeps-lock":       "start-on-follower",
+	"follower-appends":       "start-on-follower",
+	"padded-entries":         "three-commands",
+	"followers-never-commit": "three-commands-five-servers",
+	"index-after-unlock":     "concurrent-starts",
+	"matches-own-last":       "late-ack commands-in-flight",
+	"applies-in-goroutines":  "slow-service",
+	"small-commit-quorum":    "one-of-three-copies two-of-five-copies two-of-four-copies",
+	"needs-all-copies":       "two-of-three-copies three-of-five-copies",
+	"gives-up":               "lost-requests lost-replies",
+	"commits-on-election":    "elected-with-uncommitted",
+	"skips-inherited":        "inherited-entries",
+	"commits-old-term":       "figure-8",
+	"votes-for-any-log":      "candidate-shorter-log",
+	"votes-by-length":        "candidate-older-log",
+	"wants-longer-log":       "candidate-equal-log",
+	"wants-equal-log":        "candidate-longer-log",
+	"term-or-index-lower":    "candidate-newer-log",
+	"never-backs-up":         "short-follower empty-follower follower-returns",
+	"keeps-conflicting":      "deposed-leader-returns shorter-conflicting-log",
+	"skips-term-check":       "longer-conflicting-log",
+	"overwrites-in-place":    "entries-after-conflict",
+	"commits-own-last":       "commit-beyond-request",
+	"acks-own-last":          "ack-beyond-request",
+	"accepts-old-term":       "deposed-leader-sends",
+	"always-truncates":       "outdated-append outdated-append-uncommitted",
+	"backs-up-on-late-reply": "late-rejections",
+	"keeps-match":            "ack-of-earlier-term",
+	"counts-late-acks":       "late-ack-of-earlier-term",
+	"resends-all":            "heartbeat-size",
+	"backs-up-by-one":        "long-conflict",
+	"waits-for-command":      "idle-catch-up",
+	"applies-with-lock":      "paused-service snapshot-while-applying",
+
+	"term-not-read":    "leader-restarts",
+	"term-not-saved":   "term-from-heartbeat term-from-denied-vote",
+	"vote-not-saved":   "voter-restarts",
+	"log-not-read":     "all-restart",
+	"append-not-saved": "follower-crashes-at-ack crash-after-conflict",
+	"start-not-saved":  "leader-crashes-at-commit",
+
+	"snapshot-not-saved":        "snapshot-saved",
+	"snapshot-drops-suffix":     "snapshot-of-prefix",
+	"start-forgets-base":        "snapshot-of-whole-log",
+	"candidate-forgets-base":    "election-after-snapshot",
+	"voter-forgets-base":        "voter-with-snapshot",
+	"snapshot-not-read":         "restart-from-snapshot install-from-restarted",
+	"prev-within-snapshot":      "append-within-snapshot outdated-append-after-snapshot",
+	"wrong-snapshot-index":      "install-prefix install-whole-log install-over-conflict",
+	"install-drops-data":        "install-from-installer",
+	"install-not-saved":         "crash-at-install",
+	"install-keeps-conflicting": "entries-after-conflicting-snapshot",
+	"install-discards-all":      "entries-after-matching-snapshot",
+	"installs-old-snapshot":     "outdated-install outdated-install-after-snapshot",
+	"snapshot-overtakes":        "install-behind-commands",
+	"old-snapshot-call":         "outdated-snapshot-call",
+}
+
+func named(names ...string) []*conformance.Scenario {
+	return slices.DeleteFunc(slices.Clone(conformance.Scenarios), func(s *conformance.Scenario) bool { return !slices.Contains(names, s.Name) })
+}
+
+func TestEveryScenarioHasAPlantedBug(t *testing.T) {
+	files, err := buggyFiles()
+	if err != nil {
+		t.Fatal(err)
+	}
+	var covered []string
+	for bug, scenarios := range detects {
+		covered = append(covered, strings.Fields(scenarios)...)
+		if !strings.Contains(fmt.Sprint(files), `"`+bug+`"`) || len(named(strings.Fields(scenarios)...)) != len(strings.Fields(scenarios)) {
+			t.Errorf("the bug %s or one of %q does not exist", bug, scenarios)
+		}
+	}
+	for _, s := range conformance.Scenarios {
+		if !slices.Contains(covered, s.Name) || len(named(s.Name)) != 1 {
+			t.Errorf("scenario %s has no planted bug, or its name is not unique", s.Name)
+		}
+	}
+}
+
+func TestEveryScenarioDetectsItsBug(t *testing.T) {
+	raft := buggyRaft(t)
+	for bug, names := range detects {
+		t.Run(bug, func(t *testing.T) {
+			scenarios := named(strings.Fields(names)...)
+			results := raft.with("BUG="+bug, defaultCount).run(t.Context(), scenarios)
+			for _, s := range scenarios {
+				want := failed
+				if s.Rule.Advice {
+					want = advised
+				}
+				if got := summarize(resultsOf(s, results)); got.Result != want {
+					t.Errorf("%s: %+v, want %s", s.Name, got, want)
+				}
+			}
+			for _, f := range collect(raft.subject.Tree, results) {
+				t.Logf("%s: %s", f.Scenario, f.Seen)
+			}
+		})
+	}
+}
