@@ -113,6 +113,9 @@ func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
 func (s *session) compileScenarios(ctx context.Context, b *Binary, year int) (_ *virtual.Program, err error) {
 	options := s.base
 	options.Trace = b.Traced
+	if options.Work, err = os.MkdirTemp(s.work, "overlay-"); err != nil {
+		return nil, err
+	}
 	if s.overlay, err = overlay.New(s.tree, options); err != nil {
 		return nil, err
 	}
