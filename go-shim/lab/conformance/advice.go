@@ -8,7 +8,7 @@ import (
 )
 
 var (
-	timerResets = &rig.Rule{ID: "timer-resets", Source: "Figure 2 (followers)", Guide: "timers", Advice: true,
+	timerResets = &rig.Rule{ID: "timer-resets", Source: "Figure 2, followers", Guide: "timers", Advice: true,
 		Text: "Only a granted vote or a request of the current leader resets the election timer. Other resets delay elections."}
 	stepsDownOnReply = &rig.Rule{ID: "steps-down-on-reply", Source: "§5.1", Advice: true,
 		Text: "A rejection carries the higher term, and makes a deposed leader step down."}

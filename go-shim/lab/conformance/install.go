@@ -10,11 +10,11 @@ import (
 var (
 	installsSnapshot = &rig.Rule{ID: "installs-snapshot", Source: "§7, Figure 13",
 		Text: "A leader sends its snapshot to a follower that needs discarded entries. The follower delivers it on applyCh, and continues after it."}
-	savesInstalled = &rig.Rule{ID: "saves-installed", Source: "Figure 13 (step 5)",
+	savesInstalled = &rig.Rule{ID: "saves-installed", Source: "Figure 13, step 5",
 		Text: "A follower saves a snapshot before it acknowledges it."}
-	discardsConflicting = &rig.Rule{ID: "discards-conflicting", Source: "Figure 13 (step 7)",
+	discardsConflicting = &rig.Rule{ID: "discards-conflicting", Source: "Figure 13, step 7",
 		Text: "A follower whose log does not have a snapshot's last entry, with the same term, discards its entire log."}
-	retainsMatching = &rig.Rule{ID: "retains-matching", Source: "Figure 13 (step 6)",
+	retainsMatching = &rig.Rule{ID: "retains-matching", Source: "Figure 13, step 6",
 		Text: "A follower whose log has a snapshot's last entry retains the entries that follow it."}
 	ignoresOldSnapshots = &rig.Rule{ID: "ignores-old-snapshots", Source: "§7", Guide: "snapshot-meets-append",
 		Text: "A server ignores a snapshot that is older than what it has, whether from the leader or from its service."}

@@ -7,13 +7,13 @@ import (
 )
 
 var (
-	rejectsOldTerms = &rig.Rule{ID: "rejects-old-terms", Source: "§5.1, Figure 2 (AppendEntries 1)",
+	rejectsOldTerms = &rig.Rule{ID: "rejects-old-terms", Source: "§5.1, Figure 2, AppendEntries 1",
 		Text: "A server rejects a request of an earlier term, and changes nothing."}
-	keepsMatching = &rig.Rule{ID: "keeps-matching", Source: "§5.3, Figure 2 (AppendEntries 3 and 5)", Guide: "outdated-append",
+	keepsMatching = &rig.Rule{ID: "keeps-matching", Source: "§5.3, Figure 2, AppendEntries 3 and 5", Guide: "outdated-append",
 		Text: "A follower truncates its log only at a conflict, and never lowers its commit index. An outdated request changes nothing."}
 	lateReplies = &rig.Rule{ID: "late-replies", Source: "§5.3, Figure 2",
 		Text: "A reply says something only about the entries of its request, and only in the term of its request."}
-	resetsProgress = &rig.Rule{ID: "resets-progress", Source: "Figure 2 (volatile state on leaders)",
+	resetsProgress = &rig.Rule{ID: "resets-progress", Source: "Figure 2, volatile state on leaders",
 		Text: "A leader reinitializes nextIndex and matchIndex after each election."}
 )
 

@@ -7,11 +7,11 @@ import (
 )
 
 var (
-	persistsTerm = &rig.Rule{ID: "persists-term", Source: "Figure 2 (persistent state)",
+	persistsTerm = &rig.Rule{ID: "persists-term", Source: "Figure 2, persistent state",
 		Text: "A server saves currentTerm before it sends or replies in that term, and restarts as a follower."}
-	persistsVote = &rig.Rule{ID: "persists-vote", Source: "Figure 2 (persistent state)", Guide: "votes",
+	persistsVote = &rig.Rule{ID: "persists-vote", Source: "Figure 2, persistent state", Guide: "votes",
 		Text: "A server saves votedFor before it grants a vote."}
-	persistsLog = &rig.Rule{ID: "persists-log", Source: "Figure 2 (persistent state)",
+	persistsLog = &rig.Rule{ID: "persists-log", Source: "Figure 2, persistent state",
 		Text: "A server saves entries before it acknowledges or commits them, and applies its log again after a restart."}
 )
 

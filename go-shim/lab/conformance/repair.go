@@ -9,9 +9,9 @@ import (
 var (
 	backsUp = &rig.Rule{ID: "backs-up", Source: "§5.3", Guide: "backing-up",
 		Text: "A follower rejects entries that do not continue its log, and the leader backs up until the logs match."}
-	replacesConflicts = &rig.Rule{ID: "replaces-conflicts", Source: "§5.3, Figure 2 (AppendEntries 2 and 3)", Guide: "backing-up",
+	replacesConflicts = &rig.Rule{ID: "replaces-conflicts", Source: "§5.3, Figure 2, AppendEntries 2 and 3", Guide: "backing-up",
 		Text: "A follower compares the term at prevLogIndex. It deletes a conflicting entry and all that follow it."}
-	verifiedOnly = &rig.Rule{ID: "verified-only", Source: "Figure 2 (AppendEntries 5)",
+	verifiedOnly = &rig.Rule{ID: "verified-only", Source: "Figure 2, AppendEntries 5",
 		Text: "A follower commits and acknowledges only up to the last entry that a request has verified, even if its log is longer."}
 )
 

@@ -95,6 +95,13 @@ func favor(c *rig.Cluster, limit time.Duration, requests rig.Action, candidate *
 
 // appoint makes a server the leader as a part of the set-up.
 func appoint(c *rig.Cluster, requests rig.Action, candidate *rig.Server, voters ...*rig.Server) {
+	for _, voter := range voters {
+		if voter.Leads && voter.Term < candidate.Term { // it would deny a PreVote until it steps down
+			c.IsolateAll()
+			c.Link(voter, candidate, rig.Pass, rig.Pass)
+			c.Within(heartbeat, func() bool { return !voter.Leads })
+		}
+	}
 	c.Require(favor(c, electionLimit, requests, candidate, voters...), "the server that should lead was not elected")
 }
 
@@ -170,11 +177,12 @@ func expectAgreement(c *rig.Cluster, servers ...*rig.Server) {
 	c.Eventually(func() bool { return agree(c, servers...) }, "%s did not all apply a new command", names(servers...))
 }
 
-// expose has some servers commit a new command without the others. If they have lost a
+// expose has a majority commit a new command without the others. If they have lost a
 // committed entry, the new one takes its index, which violates an invariant.
 func expose(c *rig.Cluster, servers ...*rig.Server) {
 	c.Step("Only %s are connected, and are given a new command.", names(servers...))
-	c.Require(agree(c, servers...), "the final command was not applied")
+	ok := agree(c, servers...)
+	c.ExpectProgress(ok, "%s did not all apply a new command within %v. %s", names(servers...), electionLimit, c.States())
 }
 
 func expectElection(c *rig.Cluster, servers ...*rig.Server) {

@@ -145,6 +145,15 @@ func (c *Cluster) Eventually(attempt func() bool, format string, args ...any) {
 	c.awaited = ""
 }
 
+// ExpectProgress is Expect for a step that many scenarios share. Its failure violates [Progress]
+// instead of the scenario's rule, because many other bugs can cause it.
+func (c *Cluster) ExpectProgress(ok bool, format string, args ...any) {
+	if !ok {
+		c.violate(Progress, format, args...)
+	}
+	c.stopIfEnded()
+}
+
 func (c *Cluster) wake() {
 	select {
 	case c.changed <- struct{}{}:

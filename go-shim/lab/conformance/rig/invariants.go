@@ -36,6 +36,9 @@ var (
 	// CallsReturn is violated by a deadlock.
 	CallsReturn = &Rule{ID: "calls-return", Source: "the lab", Guide: "applych",
 		Text: "Make, GetState, Start and Snapshot return without waiting for other servers."}
+	// Progress is violated if [Cluster.ExpectProgress] fails.
+	Progress = &Rule{ID: "progress", Source: "§2",
+		Text: "A connected majority commits new commands, whatever happened before."}
 	// NoCrash is violated by a run that ends its process. Only the parent process can see that.
 	NoCrash = &Rule{ID: "no-crash", Source: "§5.1",
 		Text: "A server does not panic or exit when messages are lost, delayed or repeated, or when servers restart."}
@@ -44,5 +47,5 @@ var (
 // Invariants are the rules that are checked in every scenario.
 var Invariants = []*Rule{
 	electionSafety, termIncreases, stateMachineSafety, startIndex, applyInOrder, applyOnce, applyOnceAdvice,
-	snapshotAdvances, snapshotData, CallsReturn, validRPC, requestStorm, NoCrash,
+	snapshotAdvances, snapshotData, CallsReturn, validRPC, requestStorm, Progress, NoCrash,
 }

@@ -41,22 +41,22 @@ func TestReports(t *testing.T) {
 		passed    bool
 		want      string
 	}{
-		{"term-or-index-lower", "-run candidate-newer", 1, false, `Finding 1 of 1: up-to-date-wins .* is shorter, but ends in a later term\. saw: S\d and S\d elected no leader within 30s\..* \(§5\.4\.1\) .* check -run candidate-newer-log -seed 1 -count 1 page: `},
+		{"term-or-index-lower", "-run candidate-newer", 1, false, `Finding 1 of 1, in scenario candidate-newer-log \(2B\) .* is shorter, but ends in a later term\. saw: S\d and S\d elected no leader within 30s\..* tests: up-to-date-wins: .* \(§5\.4\.1\) .* check -run candidate-newer-log -seed 1 -count 1 page: `},
 		{"start-keeps-lock", "-run start-on-follower", 1, false, `GetState on S\d did not return within 5s\. The last other call that returned on S\d was Start, with the result \(-1, \d, false\)`},
 		{"start-returns-id", "-run start-on-leader", 1, false, `returned term \d, but GetState before and after it returned term \d`},
 		{"commits-on-election", "-run elected-with", 1, false, `applied command 102 at index 2, although it had only won an election`},
 		{"follower-appends", "-run start-on-follower", 1, false, `Start on S\d rejected command 101, but S\d applied it at index 1`},
 		{"wrong-snapshot-index", "-run install-(prefix|whole)", 1, false, `delivered the snapshot up to index 3 with SnapshotIndex 0\..* also in: install-whole-log`},
-		{"prev-within-snapshot", "-run within-snap|append-after", 1, false, `no-crash .* panic: runtime error: index out of range .*raft\.go:\d+ .*\(\*Raft\)\.AppendEntries`},
+		{"prev-within-snapshot", "-run within-snap|append-after", 1, false, `panic: runtime error: index out of range .*raft\.go:\d+ .*\(\*Raft\)\.AppendEntries .*violates: no-crash`},
 		{"arguments-by-value", "-run first-election", 1, false, `passed a raft\.RequestVoteArgs to a handler that takes a \*raft\.RequestVoteArgs`},
 		{"unknown-method", "-run first-election", 1, false, `has no exported method RequestVote2`},
 		{"sleep-without-unit", "-run idle-leader", 1, false, `had left term|no longer led term`},
 		// A bug that every set-up meets is one finding.
-		{"applies-twice", "-run copies", 1, false, `apply-once .* delivered index 1 on applyCh when its service was already at index 1`},
+		{"applies-twice", "-run copies", 1, false, `delivered index 1 on applyCh when its service was already at index 1\. violates: apply-once`},
 		// A set-up that is not reached is no finding.
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached`},
-		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1: backs-up-quickly`},
+		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
 		{"no-elections", "", 0, false, `^2A \(leader election\) is not written yet: .* FAIL nothing was checked$`},
 		{"no-log", "-run first-election|figure-8", 0, true, `^2B \(log\) is not written yet: [^.]*\. ok 2A: `},
 		{"no-persistence", "-run first-election|restart", 0, true, `^2C \(persistence\) is not written yet: [^.]*\. 2D \(snapshots\) is not written yet: [^.]*\. ok 2A: `},
@@ -68,8 +68,9 @@ func TestReports(t *testing.T) {
 			if err != nil {
 				t.Fatal(err)
 			}
-			if text := printed(report); len(report.Findings) != c.findings || report.Passed != c.passed || !regexp.MustCompile(c.want).MatchString(text) {
-				t.Errorf("want %d findings and %s in\n%s", c.findings, c.want, text)
+			t.Log(printed(report))
+			if len(report.Findings) != c.findings || report.Passed != c.passed || !regexp.MustCompile(c.want).MatchString(printed(report)) {
+				t.Errorf("want %d findings and %s", c.findings, c.want)
 			}
 			for _, f := range slices.Concat(report.Findings, report.Advice) {
 				for _, file := range []string{f.Page, f.Trace, f.Log} {

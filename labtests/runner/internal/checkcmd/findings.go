@@ -62,9 +62,9 @@ func isAdvice(r *result, o observation) bool {
 //
 // An observation belongs to the rule that its scenario tests. But one bug can break the same
 // invariant in most scenarios, so there are exceptions: all crashes at one place are one
-// finding, and so are all violations of an invariant that some set-up has violated.
+// finding, and so are all violations of Progress, or of an invariant that some set-up has violated.
 func collect(tree *labtree.Tree, results []*result) []*Finding {
-	general := map[*rig.Rule]bool{rig.NoCrash: true}
+	general := map[*rig.Rule]bool{rig.NoCrash: true, rig.Progress: true}
 	for _, r := range results {
 		for _, o := range r.observations {
 			if o.invariant != nil && (o.inSetUp || o.invariant.Advice) {

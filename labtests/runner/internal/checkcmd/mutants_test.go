@@ -4,8 +4,6 @@ import (
 	"flag"
 	"testing"
 
-	"pontoon.dev/go-shim/lab/conformance"
-
 	"pontoon.dev/labrun/internal/testcmd"
 )
 
@@ -29,7 +27,7 @@ var kills = map[string]string{
 	"install-old-snapshot":   "outdated-install-after-snapshot",
 	"keep-conflicting":       "deposed-leader-returns",
 	"keep-log-on-install":    "entries-after-conflicting-snapshot",
-	"log-not-persisted":      "follower-crashes-at-ack",
+	"log-not-persisted":      "all-restart",
 	"never-fall-back":        "lost-requests",
 	"noop-in-lab":            "start-on-leader",
 	"refusal-hides-term":     "first-election",
@@ -39,7 +37,7 @@ var kills = map[string]string{
 	"term-not-persisted":     "leader-restarts",
 	"truncate-on-outdated":   "outdated-append-uncommitted",
 	"trust-hint":             "longer-conflicting-log",
-	"unsorted-match":         "two-of-three-copies",
+	"unsorted-match":         "two-of-five-copies",
 	"vote-by-length-only":    "candidate-older-log",
 	"vote-for-any-log":       "candidate-shorter-log",
 	"vote-not-persisted":     "voter-restarts",
@@ -55,19 +53,17 @@ func TestMutantsAreKilled(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer pontoon.binary.Close()
-	run := func(mutant string, scenarios []*conformance.Scenario) (found []*Finding) {
-		for _, f := range collect(pontoon.subject.Tree, pontoon.with("PONTOON_MUTANT="+mutant, defaultCount).run(t.Context(), scenarios)) {
-			if !f.advice {
-				found = append(found, f)
-			}
-		}
-		return found
-	}
 	for mutant, scenario := range kills {
-		if found := run(mutant, named(scenario)); len(found) == 0 {
-			t.Errorf("%s survives %s", mutant, scenario)
-		} else {
-			t.Logf("%s: %s", mutant, found[0].Seen)
-		}
+		t.Run(mutant, func(t *testing.T) {
+			results := pontoon.with("PONTOON_MUTANT="+mutant, defaultCount).run(t.Context(), named(scenario))
+			killed := false
+			for _, f := range collect(pontoon.subject.Tree, results) {
+				t.Logf("%s: %s", f.Scenario, f.Seen)
+				killed = killed || !f.advice
+			}
+			if !killed {
+				t.Errorf("it survives %s: %+v", scenario, summarize(results))
+			}
+		})
 	}
 }

@@ -97,6 +97,6 @@ func (f *Finding) writePage(path, raft string) error {
 		at = len(recorded.Events) - 1
 	}
 	rule := cmp.Or(f.Violated, f.Tested)
-	found := explain.Finding{Rule: explain.Rule{ID: f.ID, Title: "labrun check: " + f.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
+	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
 	return diagnose.WritePage(path, recorded, []explain.Finding{found}, fmt.Sprintf("scenario %s, %s", f.Scenario, raft))
 }

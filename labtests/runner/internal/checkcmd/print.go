@@ -55,7 +55,7 @@ func (report *Report) print(w io.Writer, verbose bool) {
 }
 
 func (f *Finding) print(w io.Writer, heading string) {
-	fmt.Fprintf(w, "%s: %s (%s, scenario %s)\n", heading, f.ID, f.Part, f.Scenario)
+	fmt.Fprintf(w, "%s, in scenario %s (%s)\n", heading, f.Scenario, f.Part)
 	label := "did:"
 	for _, step := range f.Steps {
 		wrap(w, fmt.Sprintf("  %-9s %6.2fs  ", label, step.At), step.Text)
@@ -79,7 +79,7 @@ func (f *Finding) print(w io.Writer, heading string) {
 		if rule.RuleRecord == nil {
 			continue
 		}
-		field(rule.label, fmt.Sprintf("%s (%s)", rule.Text, rule.Source))
+		field(rule.label, fmt.Sprintf("%s: %s (%s)", rule.ID, rule.Text, rule.Source))
 		if rule.Guide != "" {
 			guide = "labrun guide " + rule.Guide
 		}

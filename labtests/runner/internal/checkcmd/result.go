@@ -67,7 +67,7 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 			r.steps = append(r.steps, record)
 		case rig.Violated:
 			o := r.observe(record)
-			o.invariant = rig.Invariants[slices.IndexFunc(rig.Invariants, func(rule *rig.Rule) bool { return rule.ID == record.Invariant })]
+			o.invariant = invariant(record.Invariant)
 			if o.invariant == rig.CallsReturn {
 				o.details = lockWaits(run.Failure.Lines)
 			}
@@ -94,6 +94,14 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 		r.observeCrash()
 	}
 	return r
+}
+
+// invariant returns the invariant with an ID. With -root, the scenarios may be newer than labrun.
+func invariant(id string) *rig.Rule {
+	if i := slices.IndexFunc(rig.Invariants, func(rule *rig.Rule) bool { return rule.ID == id }); i >= 0 {
+		return rig.Invariants[i]
+	}
+	return &rig.Rule{ID: id, Source: "a newer labrun"}
 }
 
 // tested reports whether the run got through its set-up.
