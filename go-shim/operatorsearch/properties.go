@@ -67,7 +67,7 @@ func (w *world) dutyToServe(c *cluster) (violation, bool) {
 		}
 		for _, p := range r.reached {
 			s := w.hosts[p.host-1].server
-			if s == nil || s.dir != p.dir || s.diskHangs {
+			if s == nil || s.dir != p.dir || s.diskHangs || s.dir.isDamaged || s.dir.cluster != c && s.dir.cluster != p.cluster {
 				return violation{}, false
 			}
 			needed = append(needed, s)

@@ -17,11 +17,17 @@ type request struct {
 	text      string
 	member    raft.Member // the ID and address that it names, if any
 	leaves    uint64      // the server that it removes or takes leadership from
-	reached   []placement // the servers that ran when it was made
+	reached   []reached   // the servers that ran when it was made
 	isForced  bool
 	isRoutine bool // its arguments are right, so it must succeed in a cluster without a fault
 	call      func(ctx context.Context, node *raft.Node) error
 	err       error
+}
+
+// reached is a server that a request may rely on. A recovery in place changes its cluster.
+type reached struct {
+	placement
+	cluster *cluster
 }
 
 // send makes a request in the background, so that the next step can interrupt it.
@@ -32,7 +38,7 @@ func (w *world) send(r request) {
 	}
 	for _, s := range w.running() {
 		if w.identify(s) == w.identify(leader) || s.id == r.member.ID {
-			r.reached = append(r.reached, placement{s.host.number, s.dir})
+			r.reached = append(r.reached, reached{placement{s.host.number, s.dir}, s.dir.cluster})
 		}
 	}
 	if c := w.identify(leader); c != nil {
