@@ -162,7 +162,8 @@ func (w *world) noteForeigners(s *server) {
 }
 
 var (
-	advisesErasing = regexp.MustCompile(`(?i)(with|on) an empty (storage|folder|directory)|start (it|the server|this server) empty|take the server out|\b(erase|wipe)\b`)
+	advisesErasing = regexp.MustCompile(`(?i)(with|on) an empty (storage|folder|directory)|` +
+		`start (it|the server|this server) empty|take the server out|\b(erase|wipe)\b`)
 	advisesKeeping = regexp.MustCompile(`(?i)\bkeep (this|the|its|a copy)|\baside\b`)
 )
 
@@ -191,7 +192,8 @@ func (w *world) checkExit(s *server, err error) {
 			w.violate(noFalseAlarm, "ErrInvariant without a rollback", "%v: %v", s.host, err)
 		}
 	case errors.Is(err, raft.ErrIdentity):
-		if isOwn := s.dir.owner == s.id || s.dir.owner == 0; isOwn && !s.metForeign && !w.except("an empty server was bootstrapped with other members", c == nil && w.isMisconfigured(s)) {
+		isOwn := s.dir.owner == s.id || s.dir.owner == 0
+		if isOwn && !s.metForeign && !w.except("an empty server was bootstrapped with other members", c == nil && w.isMisconfigured(s)) {
 			kind := "ErrIdentity without another cluster"
 			if c == nil {
 				kind = "ErrIdentity on an empty storage"

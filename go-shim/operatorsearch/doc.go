@@ -45,4 +45,7 @@
 //     still serves, but other servers may be unable to join until the address is corrected.
 //   - An empty server whose Bootstrap names neither the initial members nor the present ones is
 //     rejected with ErrIdentity.
+//   - A request that fails with ErrNoMajority may already have added its new server as a learner.
+//
+// The search does not cover Config.Voters, corrupt file contents, mixed builds, or pontoon-kv.
 package operatorsearch

@@ -27,6 +27,8 @@ const (
 	delayed              // requests take several election timeouts
 )
 
+var linkFaultNames = map[linkFault]string{down: "drop everything", firewalled: "drop requests", delayed: "delay requests"}
+
 func (f *faults) link(from, to uint64) linkFault {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -89,7 +91,7 @@ func (w *world) breakLinks(s step) {
 		if s.how >= 4 {
 			from, to = to, from
 		}
-		w.note("from host-%d to host-%d, %s", from, to, map[linkFault]string{down: "drop everything", firewalled: "drop requests", delayed: "delay requests"}[fault])
+		w.note("from host-%d to host-%d, %s", from, to, linkFaultNames[fault])
 		w.faults.mu.Lock()
 		w.faults.links[from][to] = fault
 		w.faults.mu.Unlock()

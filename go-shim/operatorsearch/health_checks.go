@@ -13,7 +13,8 @@ import (
 )
 
 // advises matches the verbs with which a message tells the operator what to do.
-var advises = regexp.MustCompile(`(?i)[:;,.] (then |or |and |so )?(start|restart|stop|close|check|wait|recover|call|add|remove|correct|give|run|keep|replace|allow|use|see)\b`)
+var advises = regexp.MustCompile(`(?i)[:;,.] (then |or |and |so )?` +
+	`(start|restart|stop|close|check|wait|recover|call|add|remove|correct|give|run|keep|replace|allow|use|see)\b`)
 
 // checkHealth compares each server's Health with whether it can read. It gives Health a few election
 // timeouts to become true.
@@ -106,7 +107,10 @@ func (w *world) checkDeadEnds() {
 		isExplained := func() bool {
 			return !w.allRun(c) || slices.ContainsFunc(w.running(), func(s *server) bool {
 				health := w.library.health(s.node)
-				return canServe(health) && s.dir.cluster != nil && w.identify(s) == c || health != nil && strings.Contains(strings.ToLower(health.Error()), "recover")
+				if canServe(health) {
+					return w.identify(s) == c
+				}
+				return strings.Contains(strings.ToLower(health.Error()), "recover")
 			})
 		}
 		hasData := slices.ContainsFunc(w.running(), func(s *server) bool { return s.dir.cluster == c && slices.Contains(voters(c.members), s.id) })
@@ -116,10 +120,12 @@ func (w *world) checkDeadEnds() {
 	}
 	for _, s := range w.running() {
 		isClaimed := func(other *server) bool {
-			return other.id != s.id && other.dir.cluster != nil && s.dir.cluster != nil && other.dir.cluster != s.dir.cluster && other.node.State().Role == raft.Leader &&
+			return other.id != s.id && other.dir.cluster != nil && s.dir.cluster != nil && other.dir.cluster != s.dir.cluster &&
+				other.node.State().Role == raft.Leader &&
 				slices.ContainsFunc(other.members(), func(m raft.Member) bool { return m.ID == s.id && m.Address == s.host.address() })
 		}
-		if w.isCalm() && !eventually(2*aFewTimeouts, func() bool { return !slices.ContainsFunc(w.running(), isClaimed) || w.library.health(s.node) != nil }) {
+		isTrue := func() bool { return !slices.ContainsFunc(w.running(), isClaimed) || w.library.health(s.node) != nil }
+		if w.isCalm() && !eventually(2*aFewTimeouts, isTrue) {
 			w.violate(trueHealth, "Health is silent about another cluster", "%v", s.host)
 		}
 	}

@@ -44,7 +44,8 @@ func (w *world) dutyToServe(c *cluster) (violation, bool) {
 			return violation{noWorse, "a request ends the service"}, true
 		}
 	}
-	if ids := voters(c.members); len(ids) == 2 && len(c.unsettled) == 0 && w.allRun(c) && slices.ContainsFunc(ids, func(id uint64) bool { return w.goodServer(c, id) != nil }) {
+	isGood := func(id uint64) bool { return w.goodServer(c, id) != nil }
+	if ids := voters(c.members); len(ids) == 2 && len(c.unsettled) == 0 && w.allRun(c) && slices.ContainsFunc(ids, isGood) {
 		return violation{procedures, "two voters do not survive a new disk"}, true
 	}
 	if !w.hasMajority(c) {
@@ -94,7 +95,8 @@ func (w *world) checkResult(r *request, before, members []raft.Member) {
 	switch {
 	case r.err != nil && r.isRoutine:
 		w.violate(procedures, "a right request fails", "%s: %v", r.text, r.err)
-	case errors.Is(r.err, raft.ErrMembers) && !slices.Equal(before, members) && !errors.Is(r.err, raft.ErrNoMajority):
+	case errors.Is(r.err, raft.ErrMembers) && !slices.Equal(before, members) &&
+		!w.except("a rejected promotion leaves a learner", errors.Is(r.err, raft.ErrNoMajority)):
 		w.violate(procedures, "a rejected request has an effect", "%s: %v, and the members are %v", r.text, r.err, members)
 	case r.err == nil && r.member.ID != 0 && !slices.Contains(members, r.member):
 		w.violate(procedures, "an accepted request has no effect", "%s, and the members are %v", r.text, members)

@@ -42,8 +42,8 @@ func (w *world) send(r request) {
 		}
 	}
 	if c := w.identify(leader); c != nil {
-		r.isRoutine = r.isRoutine && w.isFaultless(c) &&
-			!w.except("an only member has accepted a wrong address for itself", !slices.ContainsFunc(c.members, func(m raft.Member) bool { return leader.isMember(c, m) }))
+		isAtAddress := slices.ContainsFunc(c.members, func(m raft.Member) bool { return leader.isMember(c, m) })
+		r.isRoutine = r.isRoutine && w.isFaultless(c) && !w.except("an only member has accepted a wrong address for itself", !isAtAddress)
 		c.noteRequest(&r, leader)
 	}
 	w.note("at %v: %s", leader.host, r.text)
@@ -188,6 +188,7 @@ func (w *world) move(s step) {
 		w.settle()
 	}
 	isLearner := func(m raft.Member) bool { return m.ID == to.id && m.Learner }
-	c := to.dir.cluster
-	w.send(addition(raft.Member{ID: to.id, Address: w.pickAddress(to, s.address), Learner: c != nil && slices.ContainsFunc(c.members, isLearner)}, false))
+	m := raft.Member{ID: to.id, Address: w.pickAddress(to, s.address)}
+	m.Learner = to.dir.cluster != nil && slices.ContainsFunc(to.dir.cluster.members, isLearner)
+	w.send(addition(m, false))
 }
