@@ -136,3 +136,33 @@ pub(super) fn take<const N: usize>(from: &mut &[u8]) -> Option<[u8; N]> {
 pub(super) fn number(from: &mut &[u8]) -> Option<u64> {
     take(from).map(u64::from_le_bytes)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// These bytes are in storages, so they must never change.
+    #[test]
+    fn the_extra_numbers_keep_their_encoding() {
+        let numbers = |all: &[u64]| all.iter().flat_map(|number| number.to_le_bytes()).collect::<Vec<u8>>();
+        let record = |fields: [u64; 3], kind: u8| [numbers(&fields), vec![kind]].concat();
+        let real = [record([1, 0, 0x51], 1), record([2, 3, 0], 2)].concat();
+        let extra = [7, 1, 1, 5, 4].map(|number| record([2, 0, number], 0)).concat();
+        let bytes = [
+            &[22][..],
+            &numbers(&[0x51, 9, 0xc1, 0xd1]),
+            &[7, 0, 0, 0],
+            &real,
+            &extra,
+        ]
+        .concat();
+        let (credentials, rest) = Credentials::decode(&bytes).unwrap();
+        assert_eq!((credentials.commit, rest.len()), (7, 0));
+        assert_eq!(credentials.terms.0, [(1, 1), (5, 4)]);
+        let without_extra = digest(0, &[&[2, 0, 0, 0][..], &real].concat());
+        assert_eq!(credentials.roster.as_ref().unwrap().digest(), without_extra);
+        let mut encoded = Vec::new();
+        credentials.encode(&mut encoded);
+        assert_eq!(encoded, bytes);
+    }
+}
