@@ -25,8 +25,9 @@
 //     directory with some of its files missing does not start as an emptier one.
 //  4. No false alarm. ErrInvariant needs a rollback. ErrIdentity needs another server's storage, or
 //     another cluster at a member's address.
-//  5. Health is true. A server that cannot read reports a fault, says what to do, and logs it once.
-//     It points to recovery if only that helps, and reports a cluster that takes it for a member.
+//  5. Health is true. A server that cannot read reports a fault within four election timeouts (ten
+//     while messages are lost or delayed), says what to do, and logs it once. It points to recovery
+//     if only that helps, and reports a cluster that takes it for a member.
 //  6. A recovered or restored cluster, and a server that joins it, names only the addresses that the
 //     operator has given to it. The search uses RecoverAt: Recover keeps the server's own address.
 //  7. The documented procedures work. A right request succeeds, an accepted one has its effect and a
@@ -43,6 +44,7 @@
 //     write only if no directory had stored that the write was committed.
 //   - An only member accepts any address for itself, with a warning if it does not reply there. It
 //     still serves, but other servers may be unable to join until the address is corrected.
+//   - A member need not catch up while its leader runs at an address that the operator has not reported.
 //   - An empty server whose Bootstrap names neither the initial members nor the present ones is
 //     rejected with ErrIdentity.
 //   - A request that fails with ErrNoMajority may already have added its new server as a learner.

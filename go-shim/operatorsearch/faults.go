@@ -2,6 +2,7 @@ package operatorsearch
 
 import (
 	"errors"
+	"slices"
 	"sync"
 	"time"
 
@@ -44,6 +45,17 @@ func (f *faults) allows(from, to uint64, _ []byte) bool {
 		time.Sleep(4 * electionTimeout)
 	}
 	return fault != firewalled
+}
+
+func (f *faults) delaysAny() bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	for _, links := range f.links {
+		if slices.Contains(links[:], delayed) {
+			return true
+		}
+	}
+	return false
 }
 
 // connects reports whether two hosts can call each other.

@@ -40,11 +40,14 @@ func (w *world) checkRead(s *server) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	read := make(chan error, 1)
-	deadline := time.Now().Add(2 * aFewTimeouts)
+	deadline := time.Now().Add(4 * electionTimeout) // as Health documents
+	if w.faults.isLossy || w.faults.delaysAny() {
+		deadline = deadline.Add(6 * electionTimeout) // a read that succeeds can take longer
+	}
 	for isReading := false; canServe(w.library.health(s.node)); isReading = true {
 		if !isReading {
 			go func() { read <- s.node.Read(ctx) }()
-		} else if time.Now().After(deadline) {
+		} else if !time.Now().Before(deadline) {
 			w.violate(trueHealth, "a healthy server cannot read", "%v", s.host)
 			return
 		}

@@ -113,10 +113,9 @@ func (w *world) dutyToCatchUp(s *server, written map[*cluster]string) bool {
 		if c.mayBeForked || !w.isCalm() || !isMember(s) {
 			continue
 		}
-		// A leader that the operator has moved without reporting it cannot be called back.
-		return !slices.ContainsFunc(w.running(), func(other *server) bool {
+		return !w.except("the leader is not at its address", slices.ContainsFunc(w.running(), func(other *server) bool {
 			return other.has(write) && other.node.State().Role == raft.Leader && !isMember(other)
-		})
+		}))
 	}
 	return false
 }
