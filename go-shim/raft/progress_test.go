@@ -151,6 +151,21 @@ func TestServersThatServeStayHealthy(t *testing.T) {
 	})
 }
 
+// The disk is always busy, but no write takes an election timeout.
+func TestFollowerWithASlowDiskDoesNotBlameTheNetwork(t *testing.T) {
+	routed(t, 3, func(c *cluster, leader *raft.Node) {
+		slow := c.other(leader)
+		c.Stores[slow].SetDelay(1900 * time.Millisecond)
+		for range 600 {
+			leader.Start([]byte("x"))
+			time.Sleep(100 * time.Millisecond)
+			if err := c.Nodes[slow].Health(); errors.Is(err, raft.ErrLeaderUnreachable) {
+				c.Fatal(err)
+			}
+		}
+	})
+}
+
 func TestServerIsHealthyAsSoonAsALongOutageEnds(t *testing.T) {
 	routed(t, 2, func(c *cluster, leader *raft.Node) {
 		c.Network.Isolate(1, true)

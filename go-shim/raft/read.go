@@ -79,9 +79,10 @@ func (r *replica) startCheckRead() {
 	}
 }
 
-// mayCheckRead is false while requests would only queue behind a stalled write.
+// mayCheckRead is false while requests would only queue behind a stalled write, which Health
+// reports as ErrDiskHangs. Behind a shorter write they must queue, or every check could be skipped.
 func (r *replica) mayCheckRead() bool {
-	return r.state.HasLeader && r.savingFor() < r.electionTimeout/2
+	return r.state.HasLeader && r.savingFor() <= r.electionTimeout
 }
 
 // requestNextRead replaces the request in flight by one for the next group, if there is one.
