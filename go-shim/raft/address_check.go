@@ -71,8 +71,8 @@ func (n *Node) checkAddress(ctx context.Context, m Member) error {
 			return err
 		}
 		limit, rest := settings.electionTimeout, settings.heartbeat
-		if risk.isInUse && m.ID != n.State().ID { // neither side may time out during the trial
-			limit, rest = min(settings.electionTimeoutMin*3/4, settings.electionTimeout/2), settings.electionTimeout/2
+		if risk.isInUse && m.ID != n.State().ID {
+			limit, rest = settings.trialLimit(), settings.electionTimeout/2
 		}
 		result, err := n.tryAddress(ctx, m, limit)
 		switch {
@@ -98,6 +98,12 @@ func (n *Node) checkAddress(ctx context.Context, m Member) error {
 			return fmt.Errorf("%w: server %d at %q: %v", err, m.ID, m.Address, cause)
 		}
 	}
+}
+
+// trialLimit is how long a running member may get no requests. A heartbeat interval of silence can
+// precede the trial and another can follow it, and the leader must not step down in that time.
+func (s *settings) trialLimit() time.Duration {
+	return max(min(s.electionTimeoutMin*3/4, s.electionTimeout/2-s.heartbeat), s.electionTimeoutMin/8)
 }
 
 func (n *Node) rejectAddress(m Member, risk addressRisk, cause error) error {

@@ -123,6 +123,31 @@ func TestWrongAddressIsRejectedWithoutAnElection(t *testing.T) {
 	}
 }
 
+func TestAddressCheckKeepsALeaderWithRareHeartbeats(t *testing.T) {
+	routed(t, 2, func(c *cluster, _ *raft.Node) {
+		start := c.New
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			config.ElectionTimeoutMin, config.ElectionTimeoutMax = time.Second, 1100*time.Millisecond
+			config.HeartbeatInterval = 300 * time.Millisecond
+			return start(config)
+		}
+		c.Start(1)
+		c.Start(2)
+		c.propose("b")
+		c.healthy()
+		leader := c.Leader()
+		c.Network.SetLink(c.id(leader), 9, rafttest.Link{Delay: 20 * time.Second})
+		before := leader.State()
+		for i := range 30 { // the check begins at every phase of the heartbeat
+			time.Sleep(time.Second + time.Duration(i)*17*time.Millisecond)
+			err := leader.AddServer(c.within(time.Minute), memberAt(c.other(leader), 9))
+			if after := leader.State(); !errors.Is(err, raft.ErrAddress) || after != before {
+				c.Fatalf("AddServer returns %v, and the leader went from %+v to %+v", err, before, after)
+			}
+		}
+	})
+}
+
 func TestNewVoterIsStoredOnlyAfterItReplies(t *testing.T) {
 	routed(t, 1, func(c *cluster, leader *raft.Node) {
 		before := leader.State().LastIndex
