@@ -76,7 +76,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.join, "join", "", "join the cluster of the server with this clients' address")
 	flags.Var(&o.snapshotBytes, "snapshot-bytes", "`size` of the log at which a snapshot is taken (64MiB)")
 	flags.Var(&o.logTailBytes, "log-tail-bytes", "`size` of the log that stays in memory behind a snapshot, for followers that are slightly behind")
-	flags.DurationVar(&o.idleTimeout, "idle-timeout", 24*time.Hour, "close a client connection after this time without progress; 0: never")
+	flags.DurationVar(&o.idleTimeout, "idle-timeout", 0, "close a client connection after this time without progress (default: never)")
 	flags.BoolVar(&o.readLease, "read-lease", false, "serve reads under a leader lease; needs bounded clock drift and must be set on every server")
 	flags.Usage = func() {
 		fmt.Fprint(flags.Output(), usage)

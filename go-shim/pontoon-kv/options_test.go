@@ -183,6 +183,13 @@ func TestForgottenConnectionsLeaveDescriptorsForTheLog(t *testing.T) {
 	}
 }
 
+// Redis and the released builds keep an idle client, and connection pools rely on that.
+func TestIdleTimeoutIsOffByDefault(t *testing.T) {
+	if o, err := parseOptions(nil); err != nil || o.idleTimeout != 0 {
+		t.Errorf("the options are %+v (%v)", o, err)
+	}
+}
+
 func TestIdleClientsAreClosed(t *testing.T) {
 	t.Parallel()
 	at := aloneWithin(t, "", 200*time.Millisecond)
