@@ -95,11 +95,17 @@ func TestReleasedDataDirectoriesOpenCompletely(t *testing.T) {
 	}
 }
 
-// Commit 9c687ee wrote this fixture: two servers with store 2, identity 1, entries 2 and snapshots, their
-// INFO, and a backup. Never rewrite it.
+// Each fixture has two servers with store 2, identity 1, entries 2 and snapshots, their INFO, and a
+// backup. The identities of the second end with extra records. Never rewrite them.
 func TestReleasedClusterKeepsItsDataAndIdentity(t *testing.T) {
 	t.Parallel()
-	c, root, network := &cluster{T: t}, unpackFixture(t, "9c687ee"), &transport.Network{}
+	for _, name := range []string{"9c687ee", "identity-extras"} {
+		t.Run(name, func(t *testing.T) { checkClusterFixture(t, name) })
+	}
+}
+
+func checkClusterFixture(t *testing.T, name string) {
+	c, root, network := &cluster{T: t}, unpackFixture(t, name), &transport.Network{}
 	nodes, databases := map[uint64]*raft.Node{}, map[uint64]*database{}
 	for id := uint64(1); id <= 2; id++ {
 		dir := filepath.Join(root, fmt.Sprint(id))
