@@ -65,6 +65,16 @@ func clientCall(first int64, later time.Duration) {
 	paceCall(delay - rpcTime + cpus.lag(time.Second, 100*time.Millisecond))
 }
 
+// testerDelay throttles the tester's calls to a simulated process. The clients of the Churn tests
+// call Start without a pause while a deposed leader accepts their commands.
+func testerDelay() time.Duration {
+	lag := workload.lag(time.Second, 10*time.Millisecond)
+	if lag == 0 || isTimed || unpaced(0) {
+		return 0
+	}
+	return held.add(lag)
+}
+
 // paceCall waits for the duration of an RPC, and for extra unless the run is unpaced.
 func paceCall(extra time.Duration) {
 	if extra == 0 || unpaced(0) {

@@ -128,7 +128,7 @@ func (s *session) runTest() result {
 	all := func(_, _ string) (bool, error) { return true, nil }
 	ok := testing.RunTests(all, []testing.InternalTest{{Name: s.name, F: func(t *testing.T) {
 		s.test.Store(t)
-		process.Begin()
+		process.Begin(testerDelay)
 		registered[s.name](t)
 	}}})
 	r := result{protocol.Pass, time.Since(s.begin)}

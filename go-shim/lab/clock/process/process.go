@@ -104,8 +104,10 @@ func newProcess(args []string) *Process {
 }
 
 // Begin makes the calling goroutine the tester's. It has no effect if no program is registered.
-func Begin() {
+// Each request of the tester to a server takes longer by what delay returns.
+func Begin(delay func() time.Duration) {
 	if len(programs) > 0 {
+		throttle = delay
 		assume(newProcess(os.Args), nil)
 	}
 }

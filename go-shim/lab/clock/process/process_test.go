@@ -24,7 +24,7 @@ func simulate(t *testing.T, main func(), test func()) {
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {
-		Begin()
+		Begin(func() time.Duration { return 0 })
 		test()
 	})
 }

@@ -16,6 +16,9 @@ import (
 // from stopping the virtual clock.
 const latency = 40 * time.Microsecond
 
+// throttle returns how much longer a request of the tester takes. Begin sets it.
+var throttle = func() time.Duration { return 0 }
+
 // listener is a listening Unix socket in memory.
 type listener struct {
 	owner   *Process
@@ -67,7 +70,7 @@ func Dial(network, address string) (net.Conn, error) {
 		return nil, &net.OpError{Op: "dial", Net: network, Addr: &net.UnixAddr{Name: address, Net: network}, Err: syscall.ENOENT}
 	}
 	near, far := newConn(p, l.addr), newConn(l.owner, l.addr)
-	near.peer, far.peer = far, near
+	near.peer, far.peer, near.throttled = far, near, p.Pid == 0
 	l.backlog = append(l.backlog, far)
 	l.changed.Broadcast()
 	return near, nil
@@ -121,12 +124,13 @@ func (l *listener) Close() error {
 
 // conn is one end of a connection. Its buffer has no limit, so Write does not block.
 type conn struct {
-	owner   *Process
-	addr    net.Addr
-	peer    *conn
-	changed *sync.Cond // on system.mu, like everything below
-	inbox   []chunk
-	closed  bool
+	owner     *Process
+	addr      net.Addr
+	peer      *conn
+	throttled bool       // it carries the tester's requests
+	changed   *sync.Cond // on system.mu, like everything below
+	inbox     []chunk
+	closed    bool
 }
 
 // chunk is the data of one Write.
@@ -169,6 +173,10 @@ func (c *conn) Read(buffer []byte) (int, error) {
 }
 
 func (c *conn) Write(data []byte) (int, error) {
+	delay := latency
+	if c.throttled {
+		delay += throttle()
+	}
 	system.mu.Lock()
 	defer leave()
 	switch {
@@ -177,7 +185,7 @@ func (c *conn) Write(data []byte) (int, error) {
 	case c.peer.closed:
 		return 0, syscall.EPIPE
 	case len(data) > 0:
-		c.peer.inbox = append(c.peer.inbox, chunk{slices.Clone(data), time.Now().Add(latency)})
+		c.peer.inbox = append(c.peer.inbox, chunk{slices.Clone(data), time.Now().Add(delay)})
 		c.peer.changed.Broadcast()
 	}
 	return len(data), nil

@@ -35,7 +35,7 @@ func parseOptions(args []string) (*options, error) {
 	flags := flag.NewFlagSet("labrun years", flag.ContinueOnError)
 	flags.StringVar(&o.labs, "labs", "", "directory with lab checkouts of any years")
 	flags.StringVar(&o.part, "part", "", "run only this part or package, as in labrun test; all is all of Raft (default every lab in the checkout)")
-	flags.BoolVar(&o.real, "real", false, "use the wall clock instead of virtual time, as the 2026 lab always does")
+	flags.BoolVar(&o.real, "real", false, "use the wall clock instead of virtual time")
 	flags.IntVar(&o.jobs, "jobs", 0, "number of tests to run in parallel (default one per CPU; in real time 1)")
 	flags.BoolVar(&o.race, "race", false, "enable Go's race detector")
 	flags.StringVar(&o.root, "root", "", "Pontoon checkout (default as in labrun test)")
