@@ -15,6 +15,7 @@ type access int
 const (
 	reads   access = iota
 	locks          // locks a mutex in it
+	shares         // uses a lock or a closure that it refers to, which a shallow copy does not separate
 	writes         // changes its own memory, which a shallow copy separates
 	mutates        // changes what it refers to, or lets other code do so
 )
@@ -76,6 +77,9 @@ func (v *variables) accessOf(path []ast.Node, foreign string) access {
 			if t := v.info.TypeOf(expr); isKnown(t) && is[*types.Chan](t) {
 				return mutates
 			}
+			if t := v.info.TypeOf(parent.Value); isKnown(t) && is[*types.Pointer](t) {
+				return mutates
+			}
 			return reads
 		case *ast.UnaryExpr:
 			switch parent.Op {
@@ -110,7 +114,7 @@ func (v *variables) methodAccess(selector *ast.SelectorExpr, change access, fore
 	switch name := selector.Sel.Name; {
 	case lockMethod.MatchString(name) || name == "Do" && foreign == "sync.Once":
 		if change == mutates {
-			return reads // shared, which is safe because no goroutine stops without waiting
+			return shares
 		}
 		return locks
 	case stateless.MatchString(foreign) || readOnlyMethod.MatchString(name):

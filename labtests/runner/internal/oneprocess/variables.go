@@ -30,6 +30,7 @@ type variable struct {
 	*declaration
 	value   ast.Expr // its initializer, or nil
 	foreign string   // its type or constructor if that is another module's, such as sync.Mutex
+	pointer bool     // it is declared as a pointer, also if its type is unknown
 	uses    []use
 }
 
@@ -106,7 +107,9 @@ func (v *variables) ofSolution(x *variable) (bool, error) {
 			if !logging && v.varies(u.value) {
 				return false, misfit("each server gives the package-level variable %s its own value at %s", x.Name(), v.place(u.expr.Pos()))
 			}
-		case u.access == reads:
+		case u.access == reads, u.access == shares && logging: // no goroutine stops in the middle of a print
+		case u.access == shares:
+			return false, misfit("the servers would share the lock or closure that the package-level variable %s leads to at %s", x.Name(), v.place(u.expr.Pos()))
 		case u.access == locks, u.access == writes && (logging || !u.in.inServer), logging && !initialized:
 			own = true
 		default:
@@ -132,17 +135,35 @@ func (x *variable) forLogging() bool {
 		!slices.ContainsFunc(x.uses, func(u use) bool { return !u.printed && u.value == nil })
 }
 
-// varies reports whether an initial value differs from process to process.
+// varies reports whether an initial value differs from process to process. It follows the
+// calls of the lab's functions, except prints.
 func (v *variables) varies(value ast.Expr) (varies bool) {
 	if value == nil {
 		return false
 	}
-	ast.Inspect(value, func(n ast.Node) bool {
+	seen := map[*declaration]bool{}
+	var visit func(n ast.Node) bool
+	visit = func(n ast.Node) bool {
 		path, name := v.foreign(n)
 		varies = varies || strings.Contains(path, "/rand") || strings.HasSuffix(path, "uuid") || name == "Getpid" || path == "time" && name == "Now"
-		_, later := n.(*ast.FuncLit)
-		return !later
-	})
+		switch n := n.(type) {
+		case *ast.FuncLit:
+			return false // it runs later, unless it is called here
+		case *ast.CallExpr:
+			if literal, ok := ast.Unparen(n.Fun).(*ast.FuncLit); ok {
+				ast.Inspect(literal.Body, visit)
+			}
+		case *ast.Ident:
+			if fn, ok := v.info.Uses[n].(*types.Func); ok && !printName.MatchString(n.Name) {
+				if d := v.declared[fn.Origin()]; d != nil && !seen[d] {
+					seen[d] = true
+					ast.Inspect(d.node, visit)
+				}
+			}
+		}
+		return true
+	}
+	ast.Inspect(value, visit)
 	return varies
 }
 
@@ -185,9 +206,9 @@ func (v *variables) newVariable(object *types.Var) *variable {
 		x.foreign = v.qualified(expr)
 		switch e := expr.(type) {
 		case *ast.StarExpr:
-			expr = e.X
+			expr, x.pointer = e.X, true
 		case *ast.UnaryExpr:
-			expr = e.X
+			expr, x.pointer = e.X, e.Op == token.AND
 		case *ast.IndexExpr:
 			expr = e.X
 		case *ast.BinaryExpr:
@@ -198,7 +219,7 @@ func (v *variables) newVariable(object *types.Var) *variable {
 			expr = e.Type
 		case *ast.CallExpr:
 			if expr = e.Fun; calledName(e) == "new" && len(e.Args) == 1 {
-				expr = e.Args[0]
+				expr, x.pointer = e.Args[0], true
 			}
 		default:
 			expr = nil
@@ -228,6 +249,11 @@ func (v *variables) newUse(x *variable, in *declaration, path []ast.Node) use {
 	}
 	if strings.HasPrefix(u.call, "sync/atomic.Load") {
 		u.access = reads
+	}
+	call, _ := path[len(path)-2].(*ast.CallExpr)
+	_, computed := x.value.(*ast.CallExpr)
+	if u.access == locks && x.pointer || computed && call != nil && call.Fun == u.expr {
+		u.access = shares
 	}
 	return u
 }
