@@ -87,6 +87,7 @@ func (t *Tracer) Begin(test string, pass int) []string {
 func (t *Tracer) End(run *passes.Run) {
 	dir := filepath.Join(t.recording, run.Base())
 	defer os.RemoveAll(dir)
+	earlier := run.Finding // of an abandoned attempt
 	files, err := filepath.Glob(filepath.Join(dir, "*"+trace.Extension))
 	if err != nil || len(files) == 0 || !run.Failed() && !t.unnoticed(run, dir) && !t.all {
 		return
@@ -103,12 +104,20 @@ func (t *Tracer) End(run *passes.Run) {
 	if path == "" {
 		return
 	}
+	if earlier != "" && run.Trace == path {
+		if aside := t.keeper.Path("abandoned-" + to); os.Rename(path, aside) == nil {
+			run.Trace = aside
+		}
+	}
+	earlierTrace := run.Trace
 	_ = os.RemoveAll(path) // of an earlier labrun that was told the same directory
 	if err := os.Rename(from, path); err != nil {
 		run.Explained = []string{fmt.Sprintf("its trace could not be kept: %v", err)}
 		return
 	}
-	run.Trace = path
+	if earlierTrace == "" || earlier == "" || run.Failed() {
+		run.Trace = path
+	}
 	if !run.Failed() {
 		return
 	}
@@ -116,6 +125,9 @@ func (t *Tracer) End(run *passes.Run) {
 	err = trace.AddFailure(path, run.Failure.Text, t.end(run))
 	if t.ctx.Err() == nil {
 		t.explain(run)
+	}
+	if earlier != "" && earlierTrace != "" && (run.Cause == "" || run.Finding != earlier) {
+		run.Explained = append(run.Explained, "The abandoned attempt broke a rule: "+earlier, "for more: labrun explain "+earlierTrace)
 	}
 	if err != nil {
 		run.Explained = append(run.Explained, fmt.Sprintf("the failure could not be added to its trace: %v", err))
@@ -137,6 +149,9 @@ func (t *Tracer) unnoticed(run *passes.Run, dir string) bool {
 	run.Unread = explain.Unread(recorded)
 	if more {
 		run.Unread["length"] = fmt.Sprintf("Rules were checked only in the first %d events of long runs that passed, such as %s. To check all events, use -trace DIR and labrun explain.", t.passed, run.Test)
+	}
+	if run.Finding != "" {
+		return false // an abandoned attempt has one
 	}
 	found := explain.Of(recorded)
 	if len(found) == 0 || found[0].Suspicion {

@@ -94,3 +94,25 @@ func TestPassedTestsAreLookedInto(t *testing.T) {
 		t.Errorf("the second time: %+v", run)
 	}
 }
+
+// The engine passes the finding and the trace of an abandoned attempt on to the next one.
+func TestFindingOfAnAbandonedAttemptIsKept(t *testing.T) {
+	for _, verdict := range []string{virtual.Pass, virtual.Fail} {
+		tr := newTestTracer(t, 100)
+		tr.passed, tr.all = 100, true
+		run := tr.finish(t, 1, virtual.Skip, fixture.TwoLeaders[:6])
+		run.Verdict = verdict
+		tr.Begin(run.Test, run.Pass)
+		fixture.Record(t, filepath.Join(tr.recording, run.Base(), "1.trace"), 0, fixture.TwoLeaders[:4])
+		tr.End(run)
+
+		finding, path := run.Finding, run.Trace
+		if run.Failed() {
+			finding, path, _ = strings.Cut(strings.Join(run.Explained, "\n"), "for more: labrun explain ")
+		}
+		recorded, err := trace.Read(path)
+		if err != nil || len(recorded.Events) != 6 || !strings.Contains(finding, "Two servers were leader in the same term") {
+			t.Errorf("%s: the violation is lost (%v): %+v", verdict, err, run)
+		}
+	}
+}
