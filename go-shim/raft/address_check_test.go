@@ -105,11 +105,9 @@ func TestWrongAddressIsRejectedWithoutAnElection(t *testing.T) {
 					}
 					before := leader.State()
 					for _, id := range []uint64{follower, self} {
-						for _, isLearner := range []bool{false, size == 2} { // of three, a demotion lacks the majority
-							m := raft.Member{ID: id, Address: address(c, id, self+follower-id), Learner: isLearner}
-							if err := leader.AddServer(c.within(10*time.Second), m); !errors.Is(err, raft.ErrAddress) || !errors.Is(err, raft.ErrMembers) {
-								c.Errorf("AddServer(%v): %v", m, err)
-							}
+						m := raft.Member{ID: id, Address: address(c, id, self+follower-id)}
+						if err := leader.AddServer(c.within(10*time.Second), m); !errors.Is(err, raft.ErrAddress) || !errors.Is(err, raft.ErrMembers) {
+							c.Errorf("AddServer(%v): %v", m, err)
 						}
 					}
 					if after := leader.State(); after != before || leader.Health() != nil {
@@ -229,7 +227,7 @@ func TestChangeOfVotersNeedsFreshReplies(t *testing.T) {
 			c.Start(id)
 		},
 	} {
-		for _, call := range []string{"remove", "demote", "replace by a learner"} {
+		for _, call := range []string{"remove", "replace by a learner"} {
 			t.Run(name+"/"+call, func(t *testing.T) {
 				routed(t, 3, func(c *cluster, leader *raft.Node) {
 					alive := c.other(leader)
@@ -239,8 +237,6 @@ func TestChangeOfVotersNeedsFreshReplies(t *testing.T) {
 					switch call {
 					case "remove":
 						err = leader.RemoveServer(ctx, alive)
-					case "demote":
-						err = leader.AddServer(ctx, raft.Member{ID: alive, Address: rafttest.Address(alive), Learner: true})
 					default:
 						err = leader.ReplaceServer(ctx, alive, raft.Member{ID: 4, Address: rafttest.Address(4), Learner: true})
 					}
@@ -273,30 +269,21 @@ func TestLearnerThatHasJustFailedIsNotPromoted(t *testing.T) {
 	})
 }
 
-func TestAddServerDemotesVoters(t *testing.T) {
+// A script that adds a learner and promotes it later may run again.
+func TestAddServerTakesNoVoteAway(t *testing.T) {
 	routed(t, 3, func(c *cluster, leader *raft.Node) {
-		demote := func(id uint64) error {
-			return c.Leader().AddServer(c.within(time.Minute), raft.Member{ID: id, Address: rafttest.Address(id), Learner: true})
+		before := leader.State().LastIndex
+		c.Network.Attach(9, leader)
+		for _, m := range []raft.Member{memberAt(c.other(leader), c.other(leader)), memberAt(c.id(leader), 9)} {
+			m.Learner = true
+			if err := leader.AddServer(c.within(time.Minute), m); !errors.Is(err, raft.ErrMembers) {
+				c.Errorf("AddServer(%v): %v", m, err)
+			}
 		}
-		first, second := c.other(leader), c.id(leader)
-		if err := errors.Join(demote(first), demote(second)); err != nil {
-			c.Fatal(err)
+		members, _ := leader.Members()
+		if leader.State().LastIndex != before || slices.ContainsFunc(members, func(m raft.Member) bool { return m.Learner }) {
+			c.Errorf("the log went from %d to %+v, and the members are %v", before, leader.State(), members)
 		}
-		c.propose("b")
-		if err := demote(6 - first - second); !errors.Is(err, raft.ErrMembers) {
-			c.Errorf("the only voter: %v", err)
-		}
-		last := c.Leader().State().LastIndex
-		c.Network.Attach(9, c.Leader())
-		err := c.Leader().AddServer(c.Context(), raft.Member{ID: 6 - first - second, Address: rafttest.Address(9), Learner: true})
-		if !errors.Is(err, raft.ErrMembers) || c.Leader().State().LastIndex != last {
-			c.Errorf("the only voter at a new address: %v, and the log went from %d to %+v", err, last, c.Leader().State())
-		}
-		members, _ := c.Leader().Members()
-		if voters := slices.DeleteFunc(members, func(m raft.Member) bool { return m.Learner }); len(voters) != 1 {
-			c.Errorf("the voters are %v", voters)
-		}
-		c.agree("a b")
 	})
 }
 

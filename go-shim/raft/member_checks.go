@@ -115,21 +115,6 @@ func votersAfter(before []uint64, change *core.Change) (voters []uint64, removes
 	return voters, removes
 }
 
-// checkDemotion rejects a demotion before the server's address changes.
-func (r *replica) checkDemotion(m Member) error {
-	if err := r.checkLeader(); err != nil || !m.Learner {
-		return err
-	}
-	next, err := r.checkMajority(changeTo(m), 0)
-	switch {
-	case errors.Is(err, core.ErrBusy):
-		return nil
-	case err == nil && next.removes && len(next.ids) == 0:
-		return fmt.Errorf("%w: server %d is the only voter, so it cannot become a learner", ErrMembers, m.ID)
-	}
-	return err
-}
-
 // checkReplacement rejects the arguments of ReplaceServer before anything changes. A leader
 // first applies the changes that are in its log, because they may make the arguments valid.
 func (n *Node) checkReplacement(ctx context.Context, old uint64, m Member, change *core.Change) error {

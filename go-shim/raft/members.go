@@ -101,11 +101,10 @@ func (r *replica) members() ([]Member, error) {
 	return members, nil
 }
 
-// AddServer adds a server, or changes a member's address or its vote. A new server receives the
-// log as a learner first, and gets its vote when it has caught up, unless m.Learner is set. With
-// m.Learner, a voter is demoted, under the condition of RemoveServer. Only the leader changes the
-// members, one change at a time. If ctx ends or leadership is lost, the change may be partly done,
-// and the same call continues it.
+// AddServer adds a server, changes a member's address, or promotes a learner. A new server receives the
+// log as a learner first, and gets its vote when it has caught up, unless m.Learner is set. For a
+// voter, m.Learner is an ErrMembers. Only the leader changes the members, one change at a time. If
+// ctx ends or leadership is lost, the change may be partly done, and the same call continues it.
 //
 // If the Transport is an Addresser, a new address is stored only after the server has replied there
 // with its own identity, so start it first. AddServer waits for a new server until ctx ends, and
@@ -113,11 +112,8 @@ func (r *replica) members() ([]Member, error) {
 // the only member need not reply. While an address is checked, that member gets no other requests,
 // for less than the shortest election timeout.
 func (n *Node) AddServer(ctx context.Context, m Member) error {
-	if err := n.locked(func(r *replica) error { return r.checkDemotion(m) }); err != nil {
-		return err
-	}
 	placed, isChanged, err := n.place(ctx, m)
-	if err != nil || isChanged && placed == m {
+	if err != nil || m.Learner || isChanged && placed == m {
 		return err
 	}
 	return n.changeMembers(ctx, memberChange{Change: changeTo(m), precondition: hasAddress(m)})
@@ -133,8 +129,13 @@ func (n *Node) place(ctx context.Context, m Member) (placed Member, isChanged bo
 		var before Member
 		var isMember bool
 		err = n.locked(func(r *replica) error {
-			before, isMember = r.member(m.ID)
-			return r.checkLeader()
+			if err := r.checkLeader(); err != nil {
+				return err
+			}
+			if before, isMember = r.member(m.ID); isMember && m.Learner && !before.Learner {
+				return fmt.Errorf("%w: server %d is a voter, so it cannot be added as a learner", ErrMembers, m.ID)
+			}
+			return nil
 		})
 		placed = Member{ID: m.ID, Address: m.Address, Learner: before.Learner || !isMember}
 		if err != nil || isMember && before == placed {
