@@ -10,7 +10,7 @@ import (
 )
 
 // files makes the folder for snapshots, if there is to be one, and keeps other nodes away from it.
-func (c *Config) files(fsm FSM, transport Transport, stored *Stored) (*files, error) {
+func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *Stored) (*files, error) {
 	if c.SnapshotDir == "" {
 		return nil, nil
 	}
@@ -32,7 +32,7 @@ func (c *Config) files(fsm FSM, transport Transport, stored *Stored) (*files, er
 		f.own.Close()
 		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each a folder of its own, also those of one process", ErrConfig, f.folder)
 	}
-	if err := checkLogExists(f.folder, stored); err != nil {
+	if err := checkLogExists(f.folder, storage, stored); err != nil {
 		f.close()
 		return nil, err
 	}
@@ -76,9 +76,20 @@ func syncDir(path string) error {
 	return dir.Sync()
 }
 
+// VolatileStorage is a Storage that loses its content with the process, such as storage.Memory. New
+// accepts an empty one although SnapshotDir has an earlier process's snapshots, which the node deletes.
+type VolatileStorage interface {
+	Storage
+	// Volatile marks the type. It is never called.
+	Volatile()
+}
+
 // checkLogExists rejects a storage on which no node has run if dir has a snapshot. The log was then
 // lost or is elsewhere, and a node would start empty and delete what may be the last copy.
-func checkLogExists(dir string, stored *Stored) error {
+func checkLogExists(dir string, storage Storage, stored *Stored) error {
+	if _, ok := storage.(VolatileStorage); ok {
+		return nil
+	}
 	isNew := stored.Term <= 1 && !stored.HasVote && stored.Snapshot.Index == 0 && len(stored.WholeState) == 0
 	if !isNew || len(stored.Entries) > 1 || len(stored.Entries) == 1 && !isBootstrapped(stored) {
 		return nil

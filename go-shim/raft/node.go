@@ -30,7 +30,8 @@ type Node struct {
 
 // New starts a server: a new one if storage is empty, otherwise the stored one. Validate
 // explains errors of the configuration. A storage that another server has used is an
-// ErrIdentity, and an empty one beside a snapshot file is an ErrCorrupt. Nothing of the node runs if there is an error.
+// ErrIdentity, and an empty one beside a snapshot file is an ErrCorrupt, unless it is a
+// VolatileStorage. Nothing of the node runs if there is an error.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)
@@ -47,7 +48,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err := errors.Join(config.checkMembers(&stored), config.checkForm(&stored.Snapshot)); err != nil {
 		return nil, err
 	}
-	files, err := config.files(fsm, transport, &stored)
+	files, err := config.files(fsm, transport, storage, &stored)
 	if err != nil {
 		return nil, err
 	}

@@ -13,6 +13,7 @@ import (
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
+	"pontoon.dev/go-shim/storage"
 )
 
 // snapshotFile takes a snapshot and returns its path.
@@ -101,5 +102,21 @@ func TestSnapshotWithoutItsLogIsNotAnEmptyServer(t *testing.T) {
 		}
 		c.Start(1)
 		c.agree("a")
+	})
+}
+
+func TestVolatileStorageReusesItsSnapshotDirectory(t *testing.T) {
+	filed(t, func(c *cluster, folder func(id uint64) string) {
+		c.StartAll()
+		c.propose("a")
+		c.agree("a")
+		c.snapshotFile(c.Nodes[1], folder(1))
+		c.Crash(1)
+		config := raft.Config{ID: 1, Join: true, SnapshotDir: folder(1), Logger: quietLogger}
+		node, err := raft.New(config, &saver{}, &storage.Memory{}, c.Network.Endpoint(1))
+		if err != nil {
+			c.Fatal(err)
+		}
+		node.Close()
 	})
 }

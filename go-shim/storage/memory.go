@@ -19,6 +19,9 @@ type Memory struct {
 	err    error
 }
 
+// Volatile implements raft.VolatileStorage.
+func (*Memory) Volatile() {}
+
 // blocks are entries of the log. Full ones stay where they are: a log that grows is not
 // copied.
 type blocks struct {
