@@ -35,6 +35,8 @@ type Spec[F raft.FSM] struct {
 	// Snapshot returns the data for Node.Snapshot. Check then takes snapshots between two calls of
 	// Apply. Leave it nil for a raft.Saver, and for an FSM that calls Node.Snapshot itself.
 	Snapshot func(fsm F) []byte
+	// NoSnapshots says that the FSM takes no snapshots. Otherwise Check fails if it could test none.
+	NoSnapshots bool
 	// Submit sends a command through the leader's FSM, for a service that wraps its commands, as
 	// package rsm does. It must return when ctx is done. The default is Node.Propose.
 	Submit func(ctx context.Context, fsm F, command []byte) error
@@ -116,6 +118,10 @@ func runOnce[F raft.FSM](t *testing.T, spec Spec[F], seed uint64, h *history) (s
 		c.StartAll()
 		faults := tr.disturb()
 		tr.finish()
+		if tr.dir == "" && spec.Snapshot == nil && !spec.NoSnapshots && h.restores.Load() == 0 && h.failure() == nil {
+			h.fail(errors.New("no snapshot was restored, so snapshots are untested: set Spec.Snapshot, implement raft.Saver, " +
+				"or let the FSM call Node.Snapshot more often; if it takes no snapshots, set Spec.NoSnapshots"))
+		}
 		summary = fmt.Sprintf("%d commands, %d faults and %d restored snapshots in %v", h.commandCount(), faults, h.restores.Load(), spec.Duration)
 	})
 	return summary

@@ -102,7 +102,7 @@ func TestCheckAcceptsEveryFormOfFSM(t *testing.T) {
 	plain := func(*raft.Node) raft.FSM { return newCounts() }
 	encode := func(fsm raft.FSM) []byte { return fsm.(*counts).encode() }
 	for name, spec := range map[string]Spec[raft.FSM]{
-		"no snapshots":          {New: plain, Command: command},
+		"no snapshots":          {New: plain, Command: command, NoSnapshots: true},
 		"snapshots by the host": {New: plain, Command: command, Snapshot: encode, Servers: 5},
 		"lab profile":           {New: plain, Command: command, Snapshot: encode, Config: raft.Config{Profile: raft.ProfileLab}},
 		"one server":            {New: plain, Command: command, Snapshot: encode, Servers: 1},
@@ -142,7 +142,7 @@ func (w *worker) Apply(entry raft.Entry) any { w.entries <- entry; return <-w.re
 func (w *worker) Stopped()                   { close(w.entries) }
 
 func TestCheckStopsEveryFSM(t *testing.T) {
-	Check(t, Spec[*worker]{Command: command, Duration: time.Minute, New: func(*raft.Node) *worker {
+	Check(t, Spec[*worker]{Command: command, Duration: time.Minute, NoSnapshots: true, New: func(*raft.Node) *worker {
 		w := &worker{newCounts(), make(chan raft.Entry), make(chan any)}
 		go func() {
 			for entry := range w.entries {
@@ -167,7 +167,7 @@ func TestCheckAcceptsAnRSM(t *testing.T) {
 		machine machine
 	}
 	Check(t, Spec[service]{
-		Command: command, Duration: 3 * time.Minute, State: func(s service) any { return s.machine },
+		Command: command, Duration: 3 * time.Minute, NoSnapshots: true, State: func(s service) any { return s.machine },
 		New: func(node *raft.Node) service {
 			m := machine{newCounts()}
 			r, _ := rsm.New(node, rsm.Config{Machine: m})
@@ -256,6 +256,10 @@ func TestCheckFindsPlantedFaults(t *testing.T) {
 				Submit: func(context.Context, raft.FSM, []byte) error { return errors.New("no session") },
 			},
 			`(?s)not every server has applied a new command.*no session`,
+		},
+		"forgotten snapshots": {
+			Spec[raft.FSM]{New: func(*raft.Node) raft.FSM { return newCounts() }, Command: command, Duration: time.Minute},
+			`snapshots are untested: set Spec.Snapshot`,
 		},
 		"incomplete Spec": {Spec[raft.FSM]{Command: command}, `set Spec.New`},
 	} {
