@@ -94,6 +94,9 @@ type BackupReader struct {
 func OpenBackup(r io.Reader) (*BackupReader, error) {
 	header := make([]byte, backupHeaderBytes)
 	n, err := io.ReadFull(r, header)
+	if string(header[:2]) == "\x1f\x8b" {
+		return nil, fmt.Errorf("%w: it is compressed with gzip: decompress it first, as with gunzip", ErrBadBackup)
+	}
 	if known := min(n, len(backupMagic)); string(header[:known]) != backupMagic[:known] {
 		return nil, fmt.Errorf("%w: it does not begin with %q", ErrBadBackup, backupMagic)
 	}

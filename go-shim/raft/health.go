@@ -155,7 +155,9 @@ func (r *replica) leaderlessError(now time.Duration) error {
 	case r.identity.Conflicts != "":
 		return fmt.Errorf("%w: %w: check the members' addresses and storages%s", ErrNoLeader, conflictError(&r.identity), r.describeSilent())
 	case r.awaitsAdmission():
-		return fmt.Errorf("%w: %w%s: start the other servers; if a majority has lost its storage, %s", ErrNoLeader, ErrNotAdmitted, r.describeSilent(), recoveryAdvice)
+		return fmt.Errorf("%w: %w%s: check the other servers. If they serve, they do not reach %s or have removed it, so correct its address or use a new ID. "+
+			"If they are down, start them. Only if none serves and a majority has lost its storage, %s",
+			ErrNoLeader, ErrNotAdmitted, r.describeSilent(), r.describe(id), recoveryAdvice)
 	case r.identity.NeedsRecovery:
 		return fmt.Errorf("%w: servers %v have a new storage, so no leader can be elected: put their storages back, or %s", ErrNoLeader, untrusted, recoveryAdvice)
 	case len(untrusted) > 0:
@@ -166,12 +168,12 @@ func (r *replica) leaderlessError(now time.Duration) error {
 	case len(members.Voters) == 0:
 		return fmt.Errorf("%w: no leader has added server %d yet: add it to a cluster", ErrNoLeader, id)
 	}
-	if silent := r.describeSilent(); silent != "" {
-		return fmt.Errorf("%w%s: start those servers or repair the network; if a majority is lost for good, %s", ErrNoLeader, silent, recoveryAdvice)
+	if silent := r.describeLinks(func(l link) bool { return l.isSilent || l.failure != nil }); silent != "" {
+		return fmt.Errorf("%w%s: start those servers or repair the network, addresses or certificates; only if a majority is lost for good, %s", ErrNoLeader, silent, recoveryAdvice)
 	}
 	if r.state.Role == core.Follower && !slices.Contains(members.Voters, id) {
 		return fmt.Errorf("%w: no leader reaches %s, which has no vote: check the voters, and that it is still a member", ErrNoLeader, r.describe(id))
 	}
-	return fmt.Errorf("%w: no leader reaches %s, and the voters do not elect it: check that it is still a member, and that they reach it and each other",
+	return fmt.Errorf("%w: no leader reaches %s, and the voters do not elect it: check that they reach it and each other, that all have certificates of one authority, and that it is still a member",
 		ErrNoLeader, r.describe(id))
 }

@@ -128,9 +128,13 @@ func (r *replica) describe(id uint64) string {
 
 // describeSilent returns a clause that names the unreachable servers and the causes, or "".
 func (r *replica) describeSilent() string {
+	return r.describeLinks(func(l link) bool { return l.isSilent })
+}
+
+func (r *replica) describeLinks(isDown func(link) bool) string {
 	var silent []string
 	for _, l := range r.links {
-		if l.isSilent && !l.hasReplied {
+		if isDown(l) && !l.hasReplied {
 			silent = append(silent, r.describe(l.id)+r.links.cause(l.id))
 		}
 	}

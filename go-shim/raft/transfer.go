@@ -26,7 +26,7 @@ func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 		case err == core.ErrNotLeader:
 			return r.notLeader()
 		case errors.Is(err, core.ErrMembers):
-			return fmt.Errorf("%w: %w", ErrMembers, err)
+			return fmt.Errorf("%w: %s%w", ErrMembers, r.describeTarget(to), err)
 		}
 		return err
 	})
@@ -42,6 +42,20 @@ func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 		return fmt.Errorf("%w: server %d did not take over", ErrNotTransferred, to)
 	}
 	return err
+}
+
+// describeTarget returns a clause that says why a server cannot become the leader, or "".
+func (r *replica) describeTarget(to uint64) string {
+	at := slices.IndexFunc(r.events.members, func(m Member) bool { return m.ID == to })
+	switch {
+	case to == r.state.ID:
+		return fmt.Sprintf("server %d is already the leader: ", to)
+	case at < 0:
+		return fmt.Sprintf("server %d is not a member: ", to)
+	case r.events.members[at].Learner:
+		return fmt.Sprintf("server %d is a learner: ", to)
+	}
+	return ""
 }
 
 // awaitTarget rejects a voter that cannot win an election, before the transfer blocks commands or

@@ -1,0 +1,64 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"bytes"
+	"compress/gzip"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+)
+
+func TestRemovedServerWithANewStorageIsToldThatTheOthersMayServe(t *testing.T) {
+	routed(t, 3, func(c *cluster, leader *raft.Node) {
+		id := c.other(leader)
+		c.Crash(id)
+		if err := leader.RemoveServer(c.within(time.Minute), id); err != nil {
+			c.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		c.Stores[id] = &rafttest.Storage{}
+		if err := raft.Bootstrap(c.Stores[id], memberAt(1, 1), memberAt(2, 2), memberAt(3, 3)); err != nil {
+			c.Fatal(err)
+		}
+		c.Start(id)
+		time.Sleep(detection)
+		c.expectHealth(c.Nodes[id], raft.ErrNotAdmitted, "If they serve", rafttest.Address(id), "have removed it", "Only if none serves")
+	})
+}
+
+func TestRejectedServerIsToldOfCertificates(t *testing.T) {
+	routed(t, 3, func(c *cluster, leader *raft.Node) {
+		id := c.other(leader)
+		c.Network.Isolate(id, true)
+		c.Start(id)
+		time.Sleep(detection / 2)
+		for range 10 {
+			time.Sleep(time.Second)
+			c.expectHealth(c.Nodes[id], raft.ErrNoLeader, "certificates")
+		}
+	})
+}
+
+func TestRejectedTransferSaysWhy(t *testing.T) {
+	routed(t, 2, func(c *cluster, leader *raft.Node) {
+		for to, want := range map[uint64]string{c.id(leader): "is already the leader", 9: "server 9 is not a member"} {
+			if err := leader.TransferLeadership(c.within(time.Minute), to); !errors.Is(err, raft.ErrMembers) || !strings.Contains(err.Error(), want) {
+				c.Errorf("to server %d: %v", to, err)
+			}
+		}
+	})
+}
+
+func TestCompressedBackupIsRecognized(t *testing.T) {
+	var compressed bytes.Buffer
+	gzip.NewWriter(&compressed).Close()
+	if _, err := raft.CheckBackup(&compressed); !errors.Is(err, raft.ErrBadBackup) || !strings.Contains(err.Error(), "gunzip") {
+		t.Error(err)
+	}
+}
