@@ -3,7 +3,9 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strconv"
 	"strings"
@@ -173,5 +175,22 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, isF
 			return fmt.Errorf("%w: server %d %v", raft.ErrMembers, id, err)
 		}
 	}
-	return s.node.AddServer(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
+	// AddServer waits for a new server until ctx ends, which must leave it time to catch up.
+	ctx, cancel := context.WithCancelCause(ctx)
+	defer cancel(nil)
+	defer time.AfterFunc(startTimeout, func() {
+		if s.member(id).Address != "" {
+			return
+		}
+		if conn, err := net.DialTimeout("tcp", listen, probeTimeout); err == nil {
+			conn.Close()
+		} else {
+			cancel(fmt.Errorf("%w: server %d does not reply at %s: %v. Start it or correct the address", raft.ErrMembers, id, listen, err))
+		}
+	}).Stop()
+	err = s.node.AddServer(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
+	if errors.Is(err, context.Canceled) {
+		return context.Cause(ctx)
+	}
+	return err
 }

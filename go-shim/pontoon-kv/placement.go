@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"regexp"
 	"strings"
 	"time"
 
@@ -35,11 +36,13 @@ func (s *server) takePlace(o *options, link *network) error {
 		}
 	}
 	close(s.located)
+	go s.watchOwnAddress(o)
 	if len(o.members) > 0 {
 		go s.followMove(o, link)
 	}
 	if o.join != "" && isAlone {
 		slog.Info("pontoon-kv: ignoring -join, because this server is the only member of its own cluster")
+		s.watchIgnoredJoin(o)
 	} else if o.join != "" {
 		s.join(o)
 	}
@@ -92,8 +95,7 @@ func (s *server) storeOwnAddress(o *options, stored string) error {
 		if silent == nil && found.server == o.id && found.cluster == s.node.Identity().Cluster {
 			return nil
 		} else if silent != nil && (err != nil || !address.IsLocal(clients)) {
-			slog.Warn("pontoon-kv: this server does not reply at the address that it gives to clients: if that is wrong, set -address", "address", clients, "reason", silent)
-			return nil
+			return nil // watchOwnAddress reports it
 		}
 	}
 	if err != nil {
@@ -130,20 +132,25 @@ func (o *options) ownAddress() (string, error) {
 
 // join asks the cluster of -join until it has added this server.
 func (s *server) join(o *options) {
-	for reported := ""; ; time.Sleep(time.Second) {
+	for ; ; time.Sleep(time.Second) {
 		err := s.askToJoin(o)
 		if err == nil {
+			s.joinFailure.set("")
 			fmt.Println("server", o.id, "has joined")
 			return
-		} else if errors.Is(err, errOtherCluster) {
+		}
+		isNew := s.joinFailure.set(localPort.ReplaceAllString(err.Error(), ""))
+		if errors.Is(err, errOtherCluster) {
 			slog.Warn("pontoon-kv: ignoring -join", "reason", err)
 			return
-		} else if err.Error() != reported {
-			reported = err.Error()
+		} else if isNew {
 			slog.Warn("pontoon-kv: not joined yet, and trying every second", "reason", err)
 		}
 	}
 }
+
+// localPort matches the part of a network error that differs with each connection.
+var localPort = regexp.MustCompile(`\S+->`)
 
 var errOtherCluster = errors.New("it belongs to another cluster than this server's directory")
 
@@ -155,16 +162,54 @@ func (s *server) askToJoin(o *options) error {
 		if want := (raft.Member{ID: o.id, Address: o.address}); s.member(o.id) == want && s.node.Read(ctx) == nil && s.member(o.id) == want {
 			return nil
 		}
-		info, err := ask(o.join, s.access, "INFO")
-		if err != nil {
+		if theirs, err := clusterAt(o.join, s.access, timeout); err != nil {
 			return err
-		}
-		var theirs uint64
-		_, field, _ := strings.Cut(info, "cluster_id:")
-		if fmt.Sscanf(field, "%x", &theirs); theirs != 0 && theirs != own {
+		} else if theirs != 0 && theirs != own {
 			return fmt.Errorf("the server at %s: %w: %016x, not %016x", o.join, errOtherCluster, theirs, own)
 		}
 	}
 	_, err := ask(o.join, s.access, "RAFT", "ADD", fmt.Sprint(o.id), address.Servers(o.address), address.Clients(o.address))
 	return err
+}
+
+// clusterAt returns the cluster ID of the server at a client address, or 0 if it has none.
+func clusterAt(at string, a access, limit time.Duration) (cluster uint64, err error) {
+	conn, err := dialWithin(limit, at, a)
+	if err != nil {
+		return 0, err
+	}
+	defer conn.Close()
+	info, err := conn.call(limit, "INFO")
+	_, field, _ := strings.Cut(info, "cluster_id:")
+	fmt.Sscanf(field, "%x", &cluster)
+	return cluster, err
+}
+
+// preferJoin drops a -bootstrap with which an empty server would start a cluster of its own beside the
+// one of -join. If no cluster replies there, this may be the first of servers that all have -join.
+func (o *options) preferJoin(log raft.Storage, a access) {
+	if len(o.members) != 1 || o.join == "" || o.join == o.clients || !isEmpty(log) {
+		return
+	}
+	if cluster, _ := clusterAt(o.join, a, probeTimeout); cluster != 0 {
+		slog.Warn("pontoon-kv: ignoring -bootstrap, because a cluster already runs at the address of -join", "address", o.join)
+		o.members = nil
+	}
+}
+
+// watchIgnoredJoin warns while this server is alone and another cluster runs at the address of -join.
+func (s *server) watchIgnoredJoin(o *options) {
+	defer s.ignoredJoin.set("")
+	for ; s.node.Err() == nil; time.Sleep(surveyInterval) {
+		if _, isAlone := s.onlyMember(); !isAlone {
+			return
+		}
+		problem := ""
+		theirs, _ := clusterAt(o.join, s.access, probeTimeout)
+		if own := s.node.Identity().Cluster; own != 0 && theirs != 0 && theirs != own {
+			problem = fmt.Sprintf("server %d is a cluster of its own and has not joined the other cluster at %s: to join, stop it, "+
+				"move %s aside and start it with -join and without -bootstrap; to keep it separate, remove -join", o.id, o.join, o.data)
+		}
+		s.ignoredJoin.warn(problem)
+	}
 }

@@ -5,6 +5,7 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
 	"strings"
 	"time"
@@ -15,8 +16,12 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// probeTimeout is how long a server waits for another's reply to PROBE.
-const probeTimeout = 2 * time.Second
+const (
+	// probeTimeout is how long a server waits for another's reply to PROBE.
+	probeTimeout = 2 * time.Second
+	// startTimeout is how long RAFT ADD waits for a new server to open a port.
+	startTimeout = 5 * time.Second
+)
 
 // probe is PROBE: this server's ID, its cluster's ID, and its wall clock in milliseconds. It needs no
 // password, so that a server can ask a doubtful address without giving the password away.
@@ -78,11 +83,12 @@ func isShared(members []raft.Member, at string) bool {
 // checkClientAddress waits until server id replies at a client address, which clients will be
 // redirected to. A new server must not run f46fc80, which would misread entries of version 2.
 func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, isNew bool) error {
-	if !isNew {
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, probeTimeout)
-		defer cancel()
+	limit := probeTimeout
+	if isNew {
+		limit = startTimeout
 	}
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
 	for secure := s.access.tls; ; time.Sleep(redirectPause) {
 		found, err := s.probe(at, secure)
 		if err == nil && found.isFirstRelease && isNew {
@@ -91,9 +97,11 @@ func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, i
 			if err = found.is(id, s.node.Identity().Cluster); err == nil || isShared(s.shownMembers(), at) {
 				return nil
 			}
-			return fmt.Errorf("is not at %s: %v. If that is a load balancer, add FORCE", at, err)
+			return fmt.Errorf("is not at %s: %v. Give the server's own -clients address", at, err)
+		} else if ctx.Err() != nil && isDialError(err) {
+			return fmt.Errorf("does not reply at %s: %v. Start it or correct the address; if only clients can reach that address, add FORCE", at, err)
 		} else if ctx.Err() != nil {
-			return fmt.Errorf("does not reply at %s: %v. If only clients can reach that address, add FORCE", at, err)
+			return fmt.Errorf("does not reply at %s: %v", at, err)
 		}
 		if secure == nil {
 			secure = s.access.tls
@@ -101,4 +109,10 @@ func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, i
 			secure = nil
 		}
 	}
+}
+
+// isDialError reports whether nothing has accepted a connection.
+func isDialError(err error) bool {
+	var failed *net.OpError
+	return errors.As(err, &failed) && failed.Op == "dial"
 }

@@ -52,6 +52,7 @@ func serve(args []string) error {
 	if err != nil {
 		return err
 	}
+	o.preferJoin(disk.Group(1), clientAccess)
 	db, link := newDatabase(), &network{Group: tcp.Group(1)}
 	node, err := o.startNode(db, disk.Group(1), link)
 	if err != nil {
@@ -70,7 +71,17 @@ func serve(args []string) error {
 			failed <- err
 		}
 	}()
-	return runUntilStopped(o.id, node, disk, failed)
+	err = runUntilStopped(o.id, node, disk, failed)
+	if errors.Is(err, raft.ErrIdentity) && node.Identity().Cluster == 0 {
+		return fmt.Errorf("%w\nThe other servers already form a cluster. To add server %d to it, move %s aside, "+
+			"and start the server on an empty directory with -join and without -bootstrap", err, o.id, o.data)
+	}
+	return err
+}
+
+func isEmpty(log raft.Storage) bool {
+	stored, err := log.Load()
+	return err == nil && len(stored.Entries) == 0 && stored.Snapshot.Index == 0
 }
 
 // startNode bootstraps the cluster unless this server has a log, and starts the node.
@@ -84,10 +95,8 @@ func (o *options) startNode(db *database, log raft.Storage, link *network) (*raf
 		ID: o.id, Join: o.join != "", SnapshotDir: o.data.Snapshots(),
 		SnapshotBytes: uint64(o.snapshotBytes), LogTailBytes: int(o.logTailBytes), ReadLease: o.readLease,
 	}, db, log, link)
-	if errors.Is(err, raft.ErrConfig) && len(o.members) == 0 && o.join == "" {
-		if stored, err := log.Load(); err == nil && len(stored.Entries) == 0 && stored.Snapshot.Index == 0 {
-			return nil, o.errNoLog()
-		}
+	if errors.Is(err, raft.ErrConfig) && len(o.members) == 0 && o.join == "" && isEmpty(log) {
+		return nil, o.errNoLog()
 	}
 	if err != nil {
 		return nil, err

@@ -35,6 +35,10 @@ type server struct {
 	located     chan struct{} // closed when the members' addresses may be shown
 	wasMember   atomic.Bool
 
+	wrongAddress notice // the stored client address does not lead to this server
+	ignoredJoin  notice // this server is alone, and -join names another cluster
+	joinFailure  notice // why -join has not succeeded
+
 	leading     sync.Mutex    // held while the clock begins a term
 	stampedTerm atomic.Uint64 // the latest such term
 	clocks      atomic.Pointer[logclock.Survey]

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"net"
 	"net/http"
+	"slices"
+	"strings"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
@@ -41,19 +43,23 @@ func (s *server) statusHandler() http.Handler {
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	check := func(to http.ResponseWriter, request *http.Request) {
 		_, skew := s.skew()
-		switch err := node.Health(); {
+		err := node.Health()
+		warnings := []string{"", skew, s.wrongAddress.String(), s.ignoredJoin.String()}
+		if err != nil {
+			warnings[0] = err.Error()
+		}
+		warnings = slices.DeleteFunc(warnings, func(text string) bool { return text == "" })
+		switch joinFailure := s.joinFailure.String(); {
+		case !metrics.CanServe(err) && joinFailure != "":
+			http.Error(to, fmt.Sprintf("-join has failed: %s\n%v", joinFailure, err), http.StatusServiceUnavailable)
 		case !metrics.CanServe(err):
 			http.Error(to, err.Error(), http.StatusServiceUnavailable)
 		case !s.isLocated(0):
 			http.Error(to, errStarting.Error(), http.StatusServiceUnavailable)
 		case request.URL.Path == "/leader" && node.State().Role != raft.Leader:
 			http.Error(to, "not the leader", http.StatusServiceUnavailable)
-		case err != nil && skew != "":
-			fmt.Fprintf(to, "warning: %v; %s\n", err, skew)
-		case skew != "":
-			fmt.Fprintln(to, "warning:", skew)
-		case err != nil:
-			fmt.Fprintln(to, "warning:", err)
+		case len(warnings) > 0:
+			fmt.Fprintln(to, "warning:", strings.Join(warnings, "; "))
 		default:
 			fmt.Fprintln(to, "ok")
 		}

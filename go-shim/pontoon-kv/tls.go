@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"log/slog"
 	"math"
+	"os"
 	"path/filepath"
 	"strings"
 	"sync"
@@ -102,11 +103,22 @@ func certificatesCommand(args []string) error {
 	if err != nil {
 		return err
 	}
+	if isFirstID(args[0], args[1]) {
+		return fmt.Errorf("the directory is missing, as in: pontoon-kv certificates DIR %s. For a directory named %s, write ./%[2]s", strings.Join(args, " "), args[0])
+	}
 	if err := certificates(args[0], args[1:]...); err != nil {
 		return err
 	}
 	fmt.Println("Give each server its own directory. Keep authority.key away from the servers, but keep it: new certificates need it.")
 	return nil
+}
+
+// isFirstID reports whether a directory without an authority reads as the start of ascending IDs.
+func isFirstID(dir, next string) bool {
+	first, notID := address.ID(dir)
+	second, _ := address.ID(next)
+	_, missing := os.Stat(filepath.Join(dir, "authority.key"))
+	return notID == nil && first < second && missing != nil
 }
 
 // certificates writes a directory for each server below the authority's directory.
