@@ -135,6 +135,7 @@ test-fixtures: tools labrun ## test a small lab tree of each year as a user's ch
 	@.ci/fixtures "$(TARGET)/fixtures" $(FIXTURE_YEARS)
 	"$(LABRUN)" years -root "$(CURDIR)" -labs "$(TARGET)/fixtures" -real
 	$(MAKE) --no-print-directory test-2026 RUN='Persist13C|UnreliableAgree3C|SnapshotAllCrash3D'
+	"$(LABRUN)" test kvraft -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -virtual -run 'SnapshotSize|SnapshotRecover4C'
 
 test-2026: tools labrun ## the 2026 lab with real processes, then with seeds in one: about ten minutes; RUN=regexp selects Raft tests
 	@.ci/fixtures "$(TARGET)/suites" suites

@@ -102,6 +102,23 @@ func chatter(me int) {
 	}
 }
 
+func TestEachServerHasItsOwnArgumentsAndLogger(t *testing.T) {
+	l := ownRaft2026(t, "introduce(me)", `import ("fmt"; "log"; "os"; "path/filepath"; "time")
+
+func introduce(me int) {
+	log.SetFlags(0)
+	log.SetPrefix(fmt.Sprint("[", me, "] "))
+	time.AfterFunc(100*time.Millisecond, func() { log.Printf("server %d of %s", me, filepath.Base(os.Args[0])) })
+}
+`)
+	code, out, words := l.run(nil, "-impl", "own", "3A", "-seed", "1", "-v")
+	for _, want := range []string{"[0] server 0 of raft1d", "[1] server 1 of raft1d", "[2] server 2 of raft1d"} {
+		if code != 0 || !strings.Contains(out, want) {
+			t.Fatalf("exit code %d, no %q in\n%s%s", code, want, out, words)
+		}
+	}
+}
+
 func TestPackageLevelStateRunsInProcesses(t *testing.T) {
 	l := ownRaft2026(t, `if made++; made > 1 { panic("shared") }`, "var made int\n")
 	const why = "because the package-level variable made is written at raft1/api.go:"

@@ -6,6 +6,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"log"
 	"os"
 	"path/filepath"
 	"runtime/pprof"
@@ -37,6 +38,7 @@ type Process struct {
 	status    error    // of Wait; set before exited is closed
 	variables sync.Map // the address of a package-level variable to the address of its copy
 	flags     flagSet
+	logger    atomic.Pointer[log.Logger]
 	types     typeSet
 
 	// With system.mu:

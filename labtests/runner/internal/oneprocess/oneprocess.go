@@ -57,7 +57,7 @@ func Plan(lab Lab) ([]Edit, error) {
 	if err != nil {
 		return nil, err
 	}
-	for _, step := range []func() error{l.redirectSystem, l.connectNetwork, l.separateVariables, l.registerPrograms} {
+	for _, step := range []func() error{l.redirectSystem, l.connectNetwork, l.separateVariables, l.separateLoggers, l.registerPrograms} {
 		if err := step(); err != nil {
 			return nil, err
 		}

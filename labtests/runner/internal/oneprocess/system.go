@@ -17,6 +17,9 @@ var simulated = map[string]string{
 	"runtime.ReadMemStats": "ReadMemStats",
 }
 
+// perProcess are the simulated names that are also replaced outside the harness.
+var perProcess = []string{"os.Args", "os.Getpid", "runtime.ReadMemStats"}
+
 // unsimulated are the prefixes of other names that would start, signal or reach a real process.
 var unsimulated = []string{
 	"os/exec.Command", "os.StartProcess", "os.Setenv", "os.Chdir", "os.Stdin", "syscall.Kill", "syscall.ForkExec", "syscall.Exec", "syscall.Getpid",
@@ -29,7 +32,7 @@ func (l *loaded) redirectSystem() (err error) {
 	for _, f := range l.files {
 		ast.Inspect(f.File, func(n ast.Node) bool {
 			name := l.qualified(n)
-			if name == "" || !f.pkg.harness && name != "os.Getpid" && name != "runtime.ReadMemStats" {
+			if name == "" || !f.pkg.harness && !slices.Contains(perProcess, name) {
 				return true
 			}
 			if replacement := simulated[name]; replacement != "" {
