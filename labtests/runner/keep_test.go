@@ -209,7 +209,7 @@ func TestMissing4B(t *testing.T) {
 `), 0o666))
 	})
 	code, out, words := l.run(nil, "-run", "Missing4B", "-part", "kv", "-keep", "kvraft")
-	if code != 1 || !strings.Contains(out, fmt.Sprintf(`TestMissing4B: 1 time: "server.go:%d: the service ignored a snapshot`, line)) || !strings.Contains(out, "a is missing") {
+	if code != 1 || !strings.Contains(out, fmt.Sprintf("server.go:%d: the service ignored a snapshot", line)) || !strings.Contains(out, "a is missing") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }

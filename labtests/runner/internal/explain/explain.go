@@ -26,8 +26,12 @@ func WithOutput(t *trace.Trace, printed string) []Finding {
 	}
 	var all []Finding
 	tests := model.Runs(t)
+	last := len(tests) - 1 // only the last test can have ended the process
+	if last > 0 && !slices.ContainsFunc(tests[last].Events, func(e trace.Event) bool { return e.Kind == trace.TestStart }) {
+		last-- // the servers' processes went on after the test
+	}
 	for i, run := range tests {
-		if i == len(tests)-1 && run.Failed() { // only the last test can have ended the process
+		if i >= last && run.Failed() {
 			run.Output = decode.ParseOutput(printed)
 		}
 		found := checkGroups(run)

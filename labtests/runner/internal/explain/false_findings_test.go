@@ -81,6 +81,13 @@ func TestWallClockTimeoutGetsNoCause(t *testing.T) {
 	}
 }
 
+func TestDeadlockIsObservedAtAWallClockTimeout(t *testing.T) {
+	text := written(t, "servers 3\n20 0 enter Start l7\n9000 1 state t2\n- failure it did not end within 3m0s of wall time")
+	if !strings.Contains(text, "Observation: A call into Raft never returned") {
+		t.Error(text)
+	}
+}
+
 func TestFailureWithoutRaftMentionsNoRule(t *testing.T) {
 	for _, script := range []string{
 		"- start TestA\n- failure panic: open log/raft.log: no such file or directory at raft/util.go:12",
@@ -105,6 +112,10 @@ func TestPanicOfAServerProcessIsTheCause(t *testing.T) {
 	recorded := parse(t, "servers 3\n1 0 link p1 ok\n1 1 link p0 ok\n10 0>1 ask t1 : no t1\n9000 0 state t1\n- failure one(7) failed to reach agreement\n- end fail")
 	if found := WithOutput(recorded, panicked+failed); len(found) != 1 || !strings.Contains(found[0].Because, "in (*Raft).applier (raft1/raft.go:353)") {
 		t.Errorf("a panic before the failure: %v", found)
+	}
+	recorded.Events = append(recorded.Events, parse(t, "9500 0>1 ask t2").Events...)
+	if found := WithOutput(recorded, panicked+failed); len(found) != 1 || found[0].Rule.ID != "process-ends" {
+		t.Errorf("servers that outlive the test: %v", found)
 	}
 	if found := WithOutput(recorded, failed+panicked); len(found) == 0 || found[0].Rule.ID != "no-leader" {
 		t.Errorf("a panic after the failure: %v", found)

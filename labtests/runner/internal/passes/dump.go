@@ -212,6 +212,10 @@ func (g goroutine) String() string {
 	for inside < len(g.frames) && strings.HasPrefix(g.frames[inside].place, "labrpc/") {
 		inside++
 	}
+	if inside == 0 && len(g.frames) > 1 && strings.Contains(g.state, "Lock") && strings.HasPrefix(g.frames[1].function, "(*Raft).") {
+		// The caller may hold the same lock.
+		return fmt.Sprintf("%s at %v, called from %v", g.state, g.frames[0], g.frames[1])
+	}
 	if inside == 0 || inside == len(g.frames) {
 		return fmt.Sprintf("%s at %v", g.state, g.frames[0])
 	}

@@ -137,7 +137,7 @@ func (r *Run) files(text *strings.Builder, whole bool) {
 		fmt.Fprintf(text, "    labrun: its page %s\n", r.Page)
 	}
 	if r.Log != "" && r.Failure.Folded > 0 && !whole {
-		fmt.Fprintf(text, "    labrun: and %s in %s\n", plural(r.Failure.Folded, "more line"), r.Log)
+		fmt.Fprintf(text, "    labrun: and %s (-v prints them) in %s\n", plural(r.Failure.Folded, "more line"), r.Log)
 	} else if r.Log != "" {
 		fmt.Fprintf(text, "    labrun: all of it in %s\n", r.Log)
 	}

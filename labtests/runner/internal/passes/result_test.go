@@ -98,3 +98,12 @@ func TestDumpLeavesOutKilledServers(t *testing.T) {
 		t.Errorf("%q", lines)
 	}
 }
+
+func TestDumpNamesTheCallerOfALockingMethod(t *testing.T) {
+	const output = "SIGQUIT: quit\n\ngoroutine 1 [running]:\n\ngoroutine 8 [sync.Mutex.Lock]:\n" +
+		"6.5840/raft.(*Raft).GetState(0x1)\n\t/src/raft/raft.go:289 +0x2\n6.5840/raft.(*Raft).Start(0x1)\n\t/src/raft/raft.go:311 +0x2\n"
+	lines := fold(&virtual.Outcome{Verdict: virtual.Fail, Late: true, Output: []byte(output)}, "").Lines
+	if !strings.Contains(strings.Join(lines, "\n"), "(*Raft).GetState, called from raft/raft.go:311  (*Raft).Start") {
+		t.Errorf("%q", lines)
+	}
+}

@@ -154,7 +154,9 @@ func (v *view) close(r *Report) {
 	if v.job.Count > 1 || r.Abandoned > 0 {
 		r.table(&text)
 	}
-	r.failures(&text, v.explained)
+	if v.job.total() > 1 {
+		r.failures(&text, v.explained)
+	}
 	r.unnoticed(&text)
 	r.unread(&text)
 	r.divergences(&text)

@@ -136,8 +136,12 @@ func describeEnd(c *model.Cluster, last model.Action) string {
 	default:
 		action = fmt.Sprintf("received server %d's reply to its %s", k.To, phrase.RequestFields(k.Request))
 	}
-	text := fmt.Sprintf("The test ended with %q%s. Just before that, at %s, server %d %s.",
-		cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), panicPlace(c), c.When(last.Pos), last.Server, action)
+	end := "The test ended with"
+	if c.Ending() == model.Exited {
+		end = "The process exited, and the last line of its output was"
+	}
+	text := fmt.Sprintf("%s %q%s. Just before that, at %s, server %d %s.",
+		end, cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), panicPlace(c), c.When(last.Pos), last.Server, action)
 	if last.Installed.Event != nil {
 		text += fmt.Sprintf(" It had been sent a snapshot at %s.", c.When(last.Installed.Pos))
 	}

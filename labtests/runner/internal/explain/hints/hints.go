@@ -55,7 +55,9 @@ func ForSymptom(c *model.Cluster) []Hint {
 		return []Hint{slowReplication}
 	case c.Symptom == model.OutOfOrder:
 		return []Hint{startsBehind, snapshotNotDelivered}
-	case c.Symptom == model.WrongResult, c.Symptom == model.WallTimeout:
+	case c.Symptom == model.WallTimeout:
+		return []Hint{CallStuck} // a longer timeout would not help
+	case c.Symptom == model.WrongResult:
 		return nil
 	}
 	return general
