@@ -7,6 +7,8 @@ import (
 	"slices"
 	"time"
 
+	"pontoon.dev/go-shim/lab/clock/protocol"
+
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -23,7 +25,8 @@ func (e *engine) execute(ctx context.Context, run *Run, settings []string) {
 	seed := e.Seeds.seed(run)
 	run.Outcome = e.Once(ctx, run.Test, append(settings, seed...)...)
 	reason := ""
-	if over := run.Overrun; over != nil {
+	// Without a seed the attempts share nothing, so repeating a hang would hide a rare deadlock.
+	if over := run.Overrun; over != nil && (seed != nil || over.Kind != protocol.Hang) {
 		why := fmt.Sprintf("it failed with %q, and %v", fold(&run.Outcome, e.GoRoot).Text, over)
 		e.again(run, func(settings []string) virtual.Outcome {
 			return e.Once(ctx, run.Test, slices.Concat(settings, seed, over.Unpaced(seed != nil))...)

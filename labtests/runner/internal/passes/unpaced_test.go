@@ -59,3 +59,10 @@ func TestSecondAttemptDecidesAfterAnOverrun(t *testing.T) {
 		})
 	}
 }
+
+func TestHangWithoutSeedIsNotRepeated(t *testing.T) {
+	s := newScript(t, func(context.Context, string, int) virtual.Outcome { return overran(protocol.Hang) }, "TestA")
+	if report := Do(t.Context(), s.Job); report.Failed() != 1 || s.runs["TestA"] != 1 {
+		t.Errorf("%d failed in %v", report.Failed(), s.runs)
+	}
+}
