@@ -14,8 +14,8 @@ import (
 var (
 	// ErrNoLeader: an election is in progress, or this server cannot reach a majority.
 	ErrNoLeader = errors.New("raft: no leader is known")
-	// ErrLeaderUnreachable: the leader reaches this follower, but has not replied to it for three
-	// election timeouts, so Read waits. The error is also an ErrNoLeader.
+	// ErrLeaderUnreachable: the leader reaches this follower, but has replied to none of its requests
+	// of the last three election timeouts, so Read waits. The error is also an ErrNoLeader.
 	ErrLeaderUnreachable error = unreachableLeaderError{}
 	// ErrNotCommitting: there is a leader, but the uncommitted entries in this server's log have
 	// waited for three election timeouts without a commit.

@@ -24,7 +24,9 @@ type healthState struct {
 	leaderLostAt time.Duration
 	graceAt      time.Duration // when a new leader last got time to give evidence
 
-	confirmedAt time.Duration // when a read index last arrived, or this server last led
+	requestedAt []time.Duration // of the recent requests for a read index, ending with reads.id
+
+	confirmedAt time.Duration // when the latest confirmed read was requested, or this server last led
 	committedAt time.Duration // when the commit index was last seen to advance or to end the log
 	commit      uint64        // the commit index then
 	targets     []applyTarget // oldest first
@@ -65,10 +67,22 @@ func (r *replica) noteLeader() {
 	r.arm()
 }
 
-// noteReadIndex records that the leader has confirmed a read at index.
-func (r *replica) noteReadIndex(index uint64) {
+// noteReadRequest records the time of request reads.id, and forgets those too old to be evidence.
+func (r *replica) noteReadRequest() {
 	h, now := &r.health, r.timer.elapsed
-	h.confirmedAt = now
+	expired, _ := slices.BinarySearch(h.requestedAt, now-evidenceTimeouts*r.electionTimeout)
+	h.requestedAt = append(slices.Delete(h.requestedAt, 0, expired), now)
+}
+
+// noteReadIndex records that the leader has confirmed request id at index. The evidence dates from
+// the request, because a late reply does not show that the leader can still be reached.
+func (r *replica) noteReadIndex(id, index uint64) {
+	h, now := &r.health, r.timer.elapsed
+	if later := r.reads.id - id; later < uint64(len(h.requestedAt)) {
+		at := len(h.requestedAt) - 1 - int(later)
+		h.confirmedAt = max(h.confirmedAt, h.requestedAt[at])
+		h.requestedAt = slices.Delete(h.requestedAt, 0, at+1)
+	}
 	if last := len(h.targets) - 1; index > r.applier.applied && (last < 0 || now-h.targets[last].at >= r.electionTimeout/2) {
 		h.targets = append(h.targets, applyTarget{index, now})
 	}
@@ -99,7 +113,7 @@ func (r *replica) progressError(now time.Duration) error {
 	h, s, limit := &r.health, &r.state, evidenceTimeouts*r.electionTimeout
 	switch {
 	case now-h.confirmedAt > limit:
-		return fmt.Errorf("%w: %s has confirmed no read for %v%s: check its address, and the network from this server to it",
+		return fmt.Errorf("%w: %s has confirmed no read of the last %v%s: check its address, and the network from this server to it",
 			ErrLeaderUnreachable, r.describe(s.Leader), rounded(now-h.confirmedAt), r.links.cause(s.Leader))
 	case len(h.targets) > 0 && r.isOverdue(h.targets[0], now):
 		return fmt.Errorf("%w: it has applied index %d, and index %d was committed over %v ago: wait; if the distance grows, check this server's load and its link from the leader",

@@ -70,6 +70,27 @@ func TestIdleFollowerReportsThatItCannotReachItsLeader(t *testing.T) {
 	}
 }
 
+func TestLateRepliesDoNotDelayTheReportOfAnUnreachableLeader(t *testing.T) {
+	routed(t, 3, func(c *cluster, leader *raft.Node) {
+		id := c.other(leader)
+		var isDropping atomic.Bool
+		c.Network.Filter(func(from, _ uint64, _ []byte) bool {
+			if from != id {
+				return true
+			}
+			passes := !isDropping.Load()
+			time.Sleep(5 * time.Second)
+			return passes
+		})
+		time.Sleep(detection)
+		isDropping.Store(true)
+		time.Sleep(detection)
+		c.expectHealth(c.Nodes[id], raft.ErrLeaderUnreachable)
+		c.Network.Filter(nil)
+		c.healthy()
+	})
+}
+
 // dropEntries drops the requests with entries to some servers, as a link with a wrong MTU does.
 func (c *cluster) dropEntries(isAffected func(id uint64) bool) {
 	c.Network.Filter(func(_, to uint64, request []byte) bool {

@@ -97,6 +97,7 @@ func (r *replica) requestNextRead() {
 func (r *replica) requestReadIndex() {
 	r.reads.id++
 	now := r.now()
+	r.noteReadRequest()
 	step, err := r.core.Read(now, r.reads.id)
 	if err != nil {
 		r.fail(err)
@@ -134,7 +135,7 @@ func (r *replica) takeReadIndexes() {
 	rs := &r.reads
 	for _, result := range results {
 		if result.HasIndex != 0 {
-			r.noteReadIndex(result.Index)
+			r.noteReadIndex(result.Read, result.Index)
 		}
 		switch group := rs.inFlight; {
 		case group == nil || result.Read < rs.firstID || result.Read > rs.id:
