@@ -6,6 +6,7 @@ import (
 	"os"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -72,9 +73,17 @@ func (w *world) checkDirectories() {
 // checkAcknowledged checks that a leader that has just committed has all earlier writes.
 func (w *world) checkAcknowledged(c *cluster, leader *server) {
 	_, writes := leader.fsm.state()
-	if lost := missing(c.acknowledged, writes); len(lost) > 0 && !w.except("a rollback loses acknowledged writes", c.mayBeForked) {
-		w.violate(lastCopy, "a leader serves without acknowledged writes", "%v lacks %v", leader.host, lost)
+	lost := missing(c.acknowledged, writes)
+	if len(lost) == 0 || w.except("a rollback loses acknowledged writes", c.mayBeForked) {
+		return
 	}
+	isStale := func(s *server) bool { return s.dir.cluster == c && s.dir.isStale }
+	if w.except("one of two voters has its replaced disk, and the other has lost its own",
+		len(voters(leader.members())) == 2 && slices.ContainsFunc(w.running(), isStale) && len(common(lost, c.kept)) == 0) {
+		c.acknowledged = missing(c.acknowledged, lost)
+		return
+	}
+	w.violate(lastCopy, "a leader serves without acknowledged writes", "%v lacks %v", leader.host, lost)
 }
 
 // committedWrites returns the writes that a recovery of the directory must keep.
@@ -190,6 +199,8 @@ func (w *world) checkExit(s *server, err error) {
 	case errors.Is(err, raft.ErrInvariant):
 		if c == nil || !c.wasRolledBack {
 			w.violate(noFalseAlarm, "ErrInvariant without a rollback", "%v: %v", s.host, err)
+		} else if !strings.Contains(err.Error(), "their histories differ") {
+			w.violate(noFalseAlarm, "ErrInvariant that is not about histories", "%v: %v", s.host, err)
 		}
 	case errors.Is(err, raft.ErrIdentity):
 		isOwn := s.dir.owner == s.id || s.dir.owner == 0

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -29,12 +30,14 @@ type directory struct {
 	cluster   *cluster // nil until it belongs to one
 	isFounder bool     // it was recovered or restored
 	isDamaged bool     // the operator has deleted some of its files
+	isStale   bool     // it was replaced and is mounted again, and has not caught up since
 
 	mu          sync.Mutex
 	mirror      *storage.Memory
 	commitIndex uint64
-	applied     []string // the writes that its server has applied
-	needsTrial  bool     // the members or the snapshot have changed since the last trial recovery
+	applied     []string  // the writes that its server has applied
+	electedAt   time.Time // when it first stored a term after that of Bootstrap
+	needsTrial  bool      // the members or the snapshot have changed since the last trial recovery
 }
 
 func (w *world) newDirectory() *directory {
@@ -91,6 +94,9 @@ func (d *directory) Save(change *raft.Change) error {
 	defer d.mu.Unlock()
 	d.commitIndex, d.owner = change.CommitIndex, cmp.Or(d.owner, d.user)
 	d.needsTrial = d.needsTrial || change.Snapshot.Index > 0 || slices.ContainsFunc(change.Entries, func(e raft.LogEntry) bool { return e.Change })
+	if d.electedAt.IsZero() && change.Term > 1 {
+		d.electedAt = time.Now()
+	}
 	return d.mirror.Save(change)
 }
 

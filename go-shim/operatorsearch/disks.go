@@ -120,7 +120,7 @@ func (w *world) mountWrongDisk(s step) {
 	case h.removed != nil:
 		w.note("mount the replaced disk of %v again", h)
 		old := h.removed
-		h.removed = h.dir
+		h.removed, old.isStale = h.dir, true
 		w.mount(h, old)
 		w.start(h)
 	case h != other:

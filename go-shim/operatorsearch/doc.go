@@ -23,8 +23,8 @@
 //     directory is recovered, and must serve with all that its server had applied.
 //  3. Nothing erases the last copy of an acknowledged write, and no message advises that. A
 //     directory with some of its files missing does not start as an emptier one.
-//  4. No false alarm. ErrInvariant needs a rollback. ErrIdentity needs another server's storage, or
-//     another cluster at a member's address.
+//  4. No false alarm. ErrInvariant needs a rollback, and must say that the histories differ.
+//     ErrIdentity needs another server's storage, or another cluster at a member's address.
 //  5. Health is true. A server that cannot read reports a fault within four election timeouts (ten
 //     while messages are lost or delayed), says what to do, and logs it once. It points to recovery
 //     if only that helps, and reports a cluster that takes it for a member.
@@ -42,6 +42,10 @@
 //   - A rolled-back directory has the identity of the original. Until all members have agreed again,
 //     the cluster need not serve and may lose acknowledged writes. It may erase the last copy of a
 //     write only if no directory had stored that the write was committed.
+//   - If one of two voters runs on its replaced disk again and the other has lost its disk, the
+//     cluster serves without the writes that no mounted directory has.
+//   - If one of two voters is empty and its Bootstrap names only itself, it starts a new cluster unless
+//     the other reaches it before its first election. The old cluster then does not serve.
 //   - An only member accepts any address for itself, with a warning if it does not reply there. It
 //     still serves, but other servers may be unable to join until the address is corrected.
 //   - A member need not catch up while its leader runs at an address that the operator has not reported.

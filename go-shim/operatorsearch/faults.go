@@ -17,6 +17,8 @@ type faults struct {
 
 	mu    sync.Mutex
 	links [hostCount + 1][hostCount + 1]linkFault
+	// By receiver and sender: the first request since the receiver started and the network was healed.
+	firstCalls [hostCount + 1][hostCount + 1]time.Time
 }
 
 type linkFault int
@@ -44,7 +46,25 @@ func (f *faults) allows(from, to uint64, _ []byte) bool {
 	if fault == delayed {
 		time.Sleep(4 * electionTimeout)
 	}
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	if first := &f.firstCalls[to][from]; first.IsZero() && fault == working {
+		*first = time.Now()
+	}
 	return fault != firewalled
+}
+
+func (f *faults) calledBefore(from, to *host, limit time.Time) bool {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	first := f.firstCalls[to.number][from.number]
+	return !first.IsZero() && first.Before(limit)
+}
+
+func (f *faults) forgetCalls(to *host) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	clear(f.firstCalls[to.number][:])
 }
 
 func (f *faults) delaysAny() bool {
@@ -70,6 +90,7 @@ func (w *world) heal() {
 	w.faults.isLossy = false
 	w.network.SetLinks(rafttest.Link{Delay: linkDelay, Jitter: linkDelay / 10})
 	for _, h := range w.hosts {
+		w.faults.forgetCalls(h)
 		w.faults.isolated[h.number] = false
 		w.network.Isolate(h.number, false)
 	}

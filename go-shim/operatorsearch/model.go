@@ -183,7 +183,8 @@ func (w *world) settle() {
 	}
 	for _, c := range w.clusters {
 		write, ok := written[c]
-		if duty, isDue := duties[c]; isDue && !ok {
+		if duty, isDue := duties[c]; isDue && !ok &&
+			!w.except("one of two voters bootstraps alone before the other reaches it", duty == newDiskOfTwo && w.hasBootstrappedAlone(c)) {
 			w.violate(duty.property, duty.kind, "%s", w.describeServers())
 		}
 		w.observe(c, write)
@@ -247,7 +248,7 @@ func (w *world) observe(c *cluster, write string) {
 		c.serving = append(c.serving, s.id)
 		here := placement{s.host.number, s.dir}
 		if (c.members[at].Address == s.host.address() || before[s.id] == here) && !slices.Contains(s.node.Identity().Untrusted, s.id) {
-			c.good[s.id] = here
+			c.good[s.id], s.dir.isStale = here, false
 		}
 	}
 	if c.mayBeForked {

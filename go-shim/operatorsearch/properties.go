@@ -28,6 +28,26 @@ func (w *world) except(name string, applies bool) bool {
 	return applies
 }
 
+var newDiskOfTwo = violation{procedures, "two voters do not survive a new disk"}
+
+// hasBootstrappedAlone reports whether a voter whose Bootstrap names only itself has started a new
+// cluster before a request of another voter arrived.
+func (w *world) hasBootstrappedAlone(c *cluster) bool {
+	return slices.ContainsFunc(w.running(), func(s *server) bool {
+		ids := voters(c.members)
+		if !slices.Contains(ids, s.id) || !slices.Equal(voters(s.host.bootstrap), []uint64{s.id}) || s.dir.cluster == nil || s.dir.cluster == c {
+			return false
+		}
+		s.dir.mu.Lock()
+		decidedAt := s.dir.electedAt.Add(-25 * saveDelay) // allows for the link and a slow disk
+		s.dir.mu.Unlock()
+		return !slices.ContainsFunc(ids, func(id uint64) bool {
+			other := w.goodServer(c, id)
+			return other != nil && w.faults.calledBefore(other.host, s.host, decidedAt)
+		})
+	})
+}
+
 // dutyToServe returns the violation that it would be if the cluster did not serve now.
 func (w *world) dutyToServe(c *cluster) (violation, bool) {
 	if len(c.members) == 0 || w.except("a rolled-back server has not agreed with the others yet", c.mayBeForked) {
@@ -46,7 +66,7 @@ func (w *world) dutyToServe(c *cluster) (violation, bool) {
 	}
 	isGood := func(id uint64) bool { return w.goodServer(c, id) != nil }
 	if ids := voters(c.members); len(ids) == 2 && len(c.unsettled) == 0 && w.allRun(c) && slices.ContainsFunc(ids, isGood) {
-		return violation{procedures, "two voters do not survive a new disk"}, true
+		return newDiskOfTwo, true
 	}
 	if !w.hasMajority(c) {
 		return violation{}, false

@@ -55,6 +55,11 @@ var regressions = map[string]string{
 	"survivor of a rollback":                      "2 commit-index bytes 23; join 0 3 1 0; roll-back 1 7 0 0",
 	"demotion of the only voter":                  "1 no-commit-index files 23; add 3 7 6 0",
 	"removal soon after an outage":                "2 memory files 24; crash 0 6 15 0; remove 6 6 9 0",
+	"late replies after requests are dropped":     "2 commit-index bytes 0; break-links 1 2 0 0; break-links 0 5 0 0",
+	"late replies after a restart":                "2 commit-index bytes 0; crash 0 1 0 1; break-links 0 2 0 0; break-links 0 5 0 0",
+	"late replies after a storm":                  "3 commit-index bytes 34; wrong-disk 0 0 0 0; start 0 0 0 0; storm 1 2 0 150; break-links 1 1 15 0",
+	"replaced disk beside an empty one":           "2 commit-index bytes 0; wipe 0 0 0 0; wipe 0 0 0 1; wrong-disk 0 0 0 0",
+	"only initial member bootstraps again":        "1 commit-index files 3; join 0 0 0 0; wipe 0 0 0 0",
 }
 
 // TestReplay runs the plan of the flag -plan, or else the regressions.

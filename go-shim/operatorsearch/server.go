@@ -114,6 +114,7 @@ func (w *world) start(h *host) {
 	s.events = s.node.Subscribe(context.Background())
 	h.server = s
 	w.network.Attach(h.number, s.node)
+	w.faults.forgetCalls(h)
 }
 
 // crash stops a host's server, if it runs.
