@@ -79,7 +79,8 @@ func (r *replica) compact(index uint64, data []byte) error {
 // TakeSnapshot takes a snapshot now, whatever the size of the log, and waits until it is stored.
 // It returns the snapshot's index, which includes every entry that this server had applied when
 // the call began. If the latest snapshot includes them already, it takes none. The index is 0 if
-// the server has applied nothing.
+// the server has applied nothing. A server that has applied only the entry of Bootstrap first waits
+// for the next one.
 //
 // It needs Config.SnapshotDir, else it is an ErrConfig. It returns ErrSnapshotFailed if the
 // snapshot cannot be written. If ctx ends first, the snapshot may still be taken. The FSM must not
@@ -130,7 +131,9 @@ func (r *replica) takeSnapshotTask() uint64 {
 	r.refresh()
 	isRequested := s.requested > r.state.SnapshotIndex
 	isDue := s.retry == 0 && (s.failure != nil || r.state.LogBytes >= r.snapshotBytes)
-	if r.applier.applied <= r.state.SnapshotIndex || !isRequested && !isDue {
+	// The entry that Bootstrap wrote may still be replaced by the cluster's, so it is not compacted alone.
+	isBootstrapOnly := !r.isFixed && r.applier.applied == 1
+	if r.applier.applied <= r.state.SnapshotIndex || isBootstrapOnly || !isRequested && !isDue {
 		return 0
 	}
 	s.isWriting, s.requested = true, 0
