@@ -24,7 +24,9 @@ type servers struct {
 	oneProcess bool // they are simulated in the process of the tests
 	repeating  bool // the session only repeats single tests of another, which has said why
 	announced  bool
-	pontoon    string // the directory of the Pontoon checkout
+	// misfit is why they are not. It is printed once they compile, because a compile error is a misfit too.
+	misfit  oneprocess.Misfit
+	pontoon string // the directory of the Pontoon checkout
 }
 
 // runServers runs tests whose servers are processes: in one process if it can.
@@ -35,22 +37,22 @@ func (s *session) runServers(ctx context.Context, root string, tree *labtree.Tre
 		}
 	}
 	options := *s.options
+	var misfit oneprocess.Misfit
 	if !s.real {
 		s.oneProcess, s.pontoon = true, root
 		err := s.runTests(ctx, root, tree)
-		var misfit oneprocess.Misfit
 		if !errors.As(err, &misfit) {
 			return err
 		}
 		if err := options.useProcesses(string(misfit)); err != nil {
 			return err
 		}
-		fmt.Fprintf(os.Stderr, "labrun: the servers run as processes, in real time, because %s.\n", misfit)
 	}
 	apart, tree, err := s.apart(options, tree)
 	if err != nil {
 		return err
 	}
+	apart.misfit = misfit
 	return apart.runTests(ctx, root, tree)
 }
 
@@ -101,6 +103,10 @@ func (s *session) buildDaemons(ctx context.Context) error {
 		if err := s.buildProgram(ctx, filepath.Dir(s.overlay.Tree.DaemonFile(daemon)), "-o", daemon, daemon+".go"); err != nil {
 			return err
 		}
+	}
+	if s.misfit != "" {
+		fmt.Fprintf(os.Stderr, "labrun: the servers run as processes, in real time, because %s.\n", s.misfit)
+		s.misfit = ""
 	}
 	return nil
 }
