@@ -1,5 +1,6 @@
 //! A follower's side of log replication (§5.3).
 
+use super::history::stop_contradicted;
 use super::state::{ElectionTimer, Raft};
 use crate::entry::Entry;
 use crate::message::{AppendEntries, AppendEntriesReply, Appended, Message};
@@ -50,10 +51,15 @@ impl Raft {
             // §5.3: which indexes cannot agree either, so that the leader need not
             // try them one by one.
             let hint_index = self.log.last_not_after(prev.min(self.log.last_index()), prev_term);
-            let hint_term = self
-                .log
-                .term(hint_index)
-                .expect("the commit index is at or above the base");
+            let Some(hint_term) = self.log.term(hint_index) else {
+                // Terms never fall along a log, so the leader lacks the last compacted entry (rule 69).
+                let (id, base) = (self.config.id, self.log.base_index());
+                stop_contradicted(format!(
+                    "server {id} has committed entry {base} of a term above {prev_term}, but the leader of term {} \
+                     has entry {prev} of term {prev_term}",
+                    m.term
+                ));
+            };
             return Appended::Conflict { hint_index, hint_term };
         }
         self.append_after(prev, m.entries, committed);
