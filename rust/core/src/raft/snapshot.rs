@@ -16,11 +16,16 @@ impl Raft {
     ///
     /// # Errors
     /// `index` is not above the present snapshot or was not delivered yet, or `data`
-    /// is too long.
+    /// is too long. A bootstrapped server with an identity takes no snapshot before it has
+    /// joined its cluster.
     pub fn snapshot(&mut self, now_ms: u64, index: Index, data: Bytes) -> Result<(), SnapshotError> {
         self.begin_input(now_ms, self.config.id);
         // A membership change is part of the state once the host has answered it.
-        let delivered_index = self.delivered - Index::from(self.changing.is_some());
+        let mut delivered_index = self.delivered - Index::from(self.changing.is_some());
+        // Until the server has joined its cluster, it may have to discard its first entry (rule 77).
+        if self.has_only_initial_entry() && self.identity.as_ref().is_some_and(|state| state.own.is_blank) {
+            delivered_index = 0;
+        }
         if index <= self.snapshot.index || index > delivered_index {
             return Err(SnapshotError::OutOfRange {
                 snapshot_index: self.snapshot.index,

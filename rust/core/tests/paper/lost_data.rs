@@ -3,6 +3,7 @@
 use pontoon_core::{Label, NodeId, Standing};
 
 use crate::kit::trio::Trio;
+use crate::kit::{append, server};
 
 /// Two servers are rolled back, go on without the third, and compact their logs beyond its end.
 /// Returns the third, which is stopped and has entries that the others lack.
@@ -120,6 +121,23 @@ fn rule_77_a_replaced_storage_may_name_later_members() {
 }
 
 #[test]
+fn rule_77_a_snapshot_does_not_keep_the_first_entry() {
+    let (mut trio, [leader, replaced, removed]) = Trio::bootstrapped(0);
+    trio.change(&[(removed, Standing::Removed)]);
+    trio.servers[removed] = None;
+    trio.bootstrap(replaced, &[leader as NodeId + 1, replaced as NodeId + 1]);
+    trio.start(&[replaced]);
+    let (now_ms, raft) = (trio.now_ms, trio.raft(replaced));
+    raft.next_apply(usize::MAX).unwrap();
+    raft.apply_change(now_ms, true);
+    let result = raft.snapshot(now_ms, 1, "state".into());
+    trio.run(10_000);
+    assert_eq!(trio.identity(replaced).conflicts, []);
+    assert!(result.is_err() && trio.commit(replaced) == trio.commit(leader));
+    trio.snapshot(replaced);
+}
+
+#[test]
 fn rule_77_a_first_storage_must_name_the_initial_members() {
     let mut trio = Trio::stopped(0, Vec::new());
     (0..2).for_each(|at| trio.bootstrap(at, &[1, 2, 3]));
@@ -178,4 +196,14 @@ fn a_message_that_an_upgrade_delayed_is_no_conflict() {
     let (reply, now_ms) = (work.send.remove(0).envelope, trio.now_ms);
     trio.raft(0).receive_labelled(now_ms, 0, reply, &labels[0]).unwrap();
     assert_eq!(trio.identity(0).conflicts, []);
+}
+
+/// The leader's first request follows an entry beyond the survivor's log, of an earlier term.
+#[test]
+#[should_panic(expected = "their histories differ. Keep this server's storage")]
+fn rule_69_an_earlier_term_after_the_snapshot_is_a_contradiction() {
+    let mut server = server().service().log("1:a 3:b").committed(2).start();
+    server.work().applied();
+    server.snapshots(2, "state");
+    server.hears(append(4).prev(5, 2));
 }
