@@ -103,7 +103,7 @@ impl fmt::Display for Failure {
                 "called from a callback of this node, or pontoon_free from any callback: \
                  note what is to be done and do it after pontoon_drain returned",
             ),
-            Failure::Panic(text) => write!(f, "invariant violated, the node is of no further use: {text}"),
+            Failure::Panic(text) => write!(f, "the node is of no further use: {text}"),
             Failure::Config(text)
             | Failure::Decode(text)
             | Failure::UnknownPeer(text)
