@@ -27,6 +27,8 @@ type group struct {
 	net   *network
 	first any // the name that its server 0 has in the network
 	event trace.Event
+	// retired is true once another group has taken the names of its servers.
+	retired bool
 }
 
 // groupOf returns the group whose servers the ends lead to. All years connect the ends
@@ -46,7 +48,7 @@ func (c *cluster) groupOf(ends reflect.Value, me int) uint16 {
 		}
 	}
 	for i, g := range c.groups {
-		if g.net == of.net && g.first == of.first {
+		if !g.retired && g.net == of.net && g.first == of.first {
 			return uint16(i)
 		}
 	}
@@ -61,6 +63,22 @@ func (c *cluster) groupOf(ends reflect.Value, me int) uint16 {
 		c.record(of.event)
 	}
 	return number
+}
+
+// retire ends the group of a server that starts with an empty persister, if that server had
+// persisted state and no server of the group runs. The test has then removed the group, and
+// starts a new one with the same names.
+func (c *cluster) retire(m member) bool {
+	if s := c.servers[m]; c.apart || s == nil || !s.saved {
+		return false
+	}
+	for other, s := range c.servers {
+		if other.group == m.group && s.alive {
+			return false
+		}
+	}
+	c.groups[m.group].retired = true
+	return true
 }
 
 // groupOfProcess returns the group of a server that is a process, and sees no names of

@@ -75,6 +75,7 @@ func (c *cluster) reset() {
 type server struct {
 	life  uint64 // 1 after its first Make
 	alive bool
+	saved bool // it has persisted state while it was alive
 }
 
 // Life is a server from one Make to the next. Its methods do nothing on nil.
@@ -142,6 +143,8 @@ func (c *cluster) make(impl string, tells bool, peers any, me int, persister, ap
 		return nil
 	}
 	ends := reflect.ValueOf(peers)
+	sized, _ := persister.(interface{ RaftStateSize() int })
+	empty := sized != nil && sized.RaftStateSize() == 0
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if ends.Len() > 0 {
@@ -152,6 +155,9 @@ func (c *cluster) make(impl string, tells bool, peers any, me int, persister, ap
 	c.impl = impl
 	c.begin(ends.Len())
 	m := member{c.groupOf(ends, me), me}
+	if empty && c.retire(m) {
+		m.group = c.groupOf(ends, me)
+	}
 	s := c.servers[m]
 	if s == nil {
 		s = &server{}

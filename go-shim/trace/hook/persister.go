@@ -29,6 +29,9 @@ func (c *cluster) save(persister any, state, snapshot []byte, replaces bool) {
 	if !life.current() {
 		return
 	}
+	if s := c.servers[life.member]; s.alive && len(state) > 0 {
+		s.saved = true
+	}
 	e := trace.Event{
 		Kind: trace.Save, Server: life.server, Peer: trace.None, Group: life.group,
 		Flag: replaces, Last: uint64(len(state)), LogTerm: uint64(len(snapshot)),
