@@ -51,6 +51,8 @@
 //   - A member need not catch up while its leader runs at an address that the operator has not reported.
 //   - An empty server whose Bootstrap names neither the initial members nor the present ones is
 //     rejected with ErrIdentity.
+//   - If two clusters name the same ID at the same address, an empty server there joins the first
+//     that reaches it.
 //   - A request that fails with ErrNoMajority may already have added its new server as a learner.
 //
 // The search does not cover Config.Voters, corrupt file contents, mixed builds, or pontoon-kv.

@@ -150,6 +150,9 @@ const (
 // settle waits for the requests, writes to every cluster, and checks all properties.
 func (w *world) settle() {
 	w.requests.Wait()
+	for _, s := range w.running() {
+		w.identify(s) // an empty server may have joined a cluster since the last look
+	}
 	began := time.Now()
 	written := map[*cluster]string{}
 	duties := map[*cluster]violation{}
@@ -184,7 +187,8 @@ func (w *world) settle() {
 	for _, c := range w.clusters {
 		write, ok := written[c]
 		if duty, isDue := duties[c]; isDue && !ok &&
-			!w.except("one of two voters bootstraps alone before the other reaches it", duty == newDiskOfTwo && w.hasBootstrappedAlone(c)) {
+			!w.except("one of two voters bootstraps alone before the other reaches it", duty == newDiskOfTwo && w.hasBootstrappedAlone(c)) &&
+			!w.except("an empty server joins another cluster that names it too", duty == newDiskOfTwo && w.hasJoinedRival(c)) {
 			w.violate(duty.property, duty.kind, "%s", w.describeServers())
 		}
 		w.observe(c, write)

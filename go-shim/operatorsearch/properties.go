@@ -48,6 +48,16 @@ func (w *world) hasBootstrappedAlone(c *cluster) bool {
 	})
 }
 
+// hasJoinedRival reports whether a member is now in another cluster of several servers, which
+// names the same ID at the same address.
+func (w *world) hasJoinedRival(c *cluster) bool {
+	return slices.ContainsFunc(w.running(), func(s *server) bool {
+		rival := s.dir.cluster
+		isNamed := func(m raft.Member) bool { return m.ID == s.id && m.Address == s.host.address() }
+		return rival != nil && rival != c && len(rival.members) > 1 && slices.ContainsFunc(rival.members, isNamed) && slices.ContainsFunc(c.members, isNamed)
+	})
+}
+
 // dutyToServe returns the violation that it would be if the cluster did not serve now.
 func (w *world) dutyToServe(c *cluster) (violation, bool) {
 	if len(c.members) == 0 || w.except("a rolled-back server has not agreed with the others yet", c.mayBeForked) {
