@@ -134,7 +134,7 @@ func (n *Node) untilSettled(ctx context.Context, change *core.Change) error {
 	}
 }
 
-// wereMembers tells whether a change has removed a server that was not there.
+// wereMembers reports whether a change has removed a server that was not there.
 func wereMembers(change *core.Change, removed []uint64) error {
 	for _, step := range change.Steps {
 		if step.Standing == core.Removed && !slices.Contains(removed, step.ID) {

@@ -21,7 +21,7 @@ var (
 	dottedQuad = regexp.MustCompile(`^\d+(\.\d+){2,}$`)
 )
 
-// isBlank includes the invisible characters that come along with copied text.
+// isBlank includes the invisible characters that copied text often contains.
 func isBlank(r rune) bool { return unicode.IsSpace(r) || r == '\ufeff' || r == '\u200b' }
 
 func trim(text string) string { return strings.TrimFunc(text, isBlank) }
