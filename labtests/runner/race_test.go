@@ -1,7 +1,7 @@
 package main
 
 import (
-	"strings"
+	"regexp"
 	"testing"
 )
 
@@ -39,7 +39,8 @@ func TestRacy3A(t *testing.T) {
 	if code, out, words := l.run(nil, "-virtual", "-race", "-seed", "off", "-run", "TestDue", "-count", "3", "-jobs", "1"); code != 0 {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
-	if code, out, words := l.run(nil, "-virtual", "-race", "-run", "TestRacy"); code != 1 || !strings.Contains(out, "data race: raft/timers_test.go") {
+	bothAccesses := regexp.MustCompile(`data race.*:\n.* by .*\n +raft/timers_test.go:2[45] .*\n(?s:.*)Previous .*\n +raft/timers_test.go:2[45] `)
+	if code, out, words := l.run(nil, "-virtual", "-race", "-run", "TestRacy"); code != 1 || !bothAccesses.MatchString(out) {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }
