@@ -46,7 +46,10 @@ func Compile(ctx context.Context, job Job) (*Program, error) {
 	p := &Program{Job: job, binary: filepath.Join(job.Work, "lab.test")}
 	args := append([]string{"test", "-c", "-o", p.binary}, p.Flags...)
 	if !p.Real {
-		args = linkname(args)
+		args = withLinkerFlag(args, "-checklinkname=0") // package clock calls into Go's runtime
+	}
+	if len(p.Debugger) == 0 {
+		args = withLinkerFlag(args, "-w") // debug information doubles the time of a link
 	}
 	cmd := gotool.Command(ctx, p.Dir, p.Env, p.Go, args...)
 	cmd.Stdout, cmd.Stderr = p.Out, p.Err
@@ -90,10 +93,10 @@ func (p *Program) Run(ctx context.Context, settings []string, see func(Outcome) 
 	started.Wait()
 }
 
-// linkname lets package clock reach Go's runtime. Of several -ldflags go heeds the last.
-func linkname(args []string) []string {
+// withLinkerFlag merges a flag with every -ldflags in args, because go uses only the last one.
+func withLinkerFlag(args []string, added string) []string {
 	const flag = "-ldflags="
-	all := flag + "-checklinkname=0"
+	all := flag + added
 	rest := slices.DeleteFunc(args, func(arg string) bool {
 		own, found := strings.CutPrefix(arg, flag)
 		if found {
