@@ -31,6 +31,8 @@ type Overlay struct {
 
 	Untraced []string // a sentence on each kind of events that a trace will not have
 
+	cachedGopath string // the GOPATH directory with the shim, unless it is in Work
+
 	Options
 }
 

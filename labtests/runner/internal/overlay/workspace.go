@@ -1,7 +1,10 @@
 package overlay
 
 import (
+	"cmp"
+	"crypto/sha256"
 	"errors"
+	"fmt"
 	"go/build"
 	"go/version"
 	"io/fs"
@@ -11,6 +14,7 @@ import (
 
 	"golang.org/x/mod/modfile"
 
+	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/labtree"
 )
 
@@ -27,7 +31,33 @@ const goFlags = "GOFLAGS=-vet=off -buildvcs=false"
 const goLineDefault = "1.16"
 
 func (o *Overlay) workFile() string { return filepath.Join(o.Work, "go.work") }
-func (o *Overlay) gopath() string   { return filepath.Join(o.Work, "gopath") }
+func (o *Overlay) gopath() string   { return cmp.Or(o.cachedGopath, filepath.Join(o.Work, "gopath")) }
+
+// linkShim puts the shim into a GOPATH directory. Go's build cache depends on a package's path,
+// so the directory is in labrun's cache, where it is the same for every run, if that is writable.
+func (o *Overlay) linkShim() error {
+	if cache, err := cli.CacheDir(); err == nil {
+		sum := sha256.Sum256([]byte(o.Shim))
+		dir := filepath.Join(cache, fmt.Sprintf("gopath-%x", sum[:6]))
+		if !strings.ContainsRune(dir, os.PathListSeparator) && linkInGopath(dir, o.Shim) == nil {
+			o.cachedGopath = dir
+			return nil
+		}
+	}
+	return linkInGopath(o.gopath(), o.Shim)
+}
+
+func linkInGopath(gopath, shim string) error {
+	link := filepath.Join(gopath, "src", filepath.FromSlash(shimModule))
+	if err := os.MkdirAll(filepath.Dir(link), 0o777); err != nil {
+		return err
+	}
+	err := os.Symlink(shim, link)
+	if target, _ := os.Readlink(link); target == shim {
+		return nil // also if another run made the link
+	}
+	return err
+}
 
 // joined reports whether go needs more than the tree's own module or GOPATH. The tree's
 // own go.work is copied, because go writes a go.work.sum next to it.
@@ -39,15 +69,7 @@ func (o *Overlay) join() error {
 		return nil
 	}
 	if o.Tree.Layout != labtree.Modules {
-		link := filepath.Join(o.gopath(), "src", filepath.FromSlash(shimModule))
-		if err := os.MkdirAll(filepath.Dir(link), 0o777); err != nil {
-			return err
-		}
-		// An earlier attempt with other instruments has made the same link.
-		if err := os.Symlink(o.Shim, link); !errors.Is(err, fs.ErrExist) {
-			return err
-		}
-		return nil
+		return o.linkShim()
 	}
 	with := []string{o.Shim}
 	if o.Raft.peer != "" {
