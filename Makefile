@@ -21,7 +21,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
-.PHONY: help tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
+.PHONY: help tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
         test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check fix header compare bench mutants sim fuzz sanitize search soak clean
 
@@ -80,16 +80,17 @@ test: tools ## test each part of the product once, in four to six minutes
 	@$(MAKE) --no-print-directory LONG= test-lab
 
 test-long: tools ## the slow tests: -race, pointer checks, deliberate bugs, every year, other Rafts, whole suites in real time
-	@$(SHARED) LONG=1 test-lab test-beside
+	@$(SHARED) LONG=1 test-waiting test-beside
 	@$(MAKE) --no-print-directory -j1 test-peers test-pages
 	@$(MAKE) --no-print-directory test-etcd SHORT=1
 	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
 	$(GO) -C go-shim/etcd/suite test .
 
-# The lab's tests wait most of the time: the others run beside them, one after the other.
+# Tests in real time wait most of the time, so the others run beside them.
+test-waiting: test-lab
+	@$(MAKE) --no-print-directory test-fixtures
 test-beside: test-rust
 	@$(MAKE) --no-print-directory test-go
-	@$(MAKE) --no-print-directory test-fixtures
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
 	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),--features mutants --test mutants --test paper --test golden)
