@@ -19,13 +19,8 @@ func MakeClerk(servers []*labrpc.ClientEnd) *Clerk {
 	return ck
 }
 
-// Get returns the value of key, "" if it has none. It tries until a server
-// answers, however long that takes. A call looks like this:
-//
-//	ok := ck.servers[i].Call("KVServer.Get", &args, &reply)
-//
-// The types of args and reply have to be those of the handler, pointers
-// included.
+// Get returns the value of key, or "" for a missing key, and retries until a server replies.
+// Its handler is KVServer.Get; package labrpc describes how to call one.
 func (ck *Clerk) Get(key string) string {
 	// Your code here.
 	return ""

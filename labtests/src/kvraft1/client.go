@@ -23,13 +23,8 @@ func MakeClerk(clnt *tester.Clnt, servers []string) kvtest.IKVClerk {
 	return ck
 }
 
-// Get returns the value of key and its version, or rpc.ErrNoKey. It tries until
-// a server answers, however long that takes. A call looks like this:
-//
-//	ok := ck.clnt.Call(ck.servers[i], "KVServer.Get", &args, &reply)
-//
-// The types of args and reply have to be those of the handler, pointers
-// included.
+// Get returns the value and version of key, or rpc.ErrNoKey, and retries until a server replies.
+// Its handler is KVServer.Get; package labrpc describes how to call one.
 func (ck *Clerk) Get(key string) (string, rpc.Tversion, rpc.Err) {
 	// Your code here.
 	return "", 0, ""
