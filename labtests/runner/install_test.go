@@ -118,7 +118,7 @@ func TestLibraryIgnoresCargoTargetDir(t *testing.T) {
 
 func TestVersionCommand(t *testing.T) {
 	want := " " + runtime.GOOS + "/" + runtime.GOARCH + "\n"
-	if code, out, _ := result(t, command(t, nil, "version")); code != 0 || !strings.HasPrefix(out, "labrun ") || !strings.HasSuffix(out, want) {
+	if code, out, _ := result(t, command(t, nil, "version")); code != 0 || !strings.HasPrefix(out, "labrun "+cli.Release+" ") || !strings.HasSuffix(out, want) {
 		t.Errorf("exit code %d, output %q", code, out)
 	}
 	if code, _, stderr := result(t, command(t, nil, "version", "2")); code != cli.ExitUsage || !strings.Contains(stderr, "takes no arguments") {

@@ -5,21 +5,24 @@ import (
 	"flag"
 	"fmt"
 	"runtime"
-	"runtime/debug"
+	"strings"
 )
 
-// version is set by the linker: to the release, or to the commit of the checkout.
+// Release is the version of this source tree. It equals the version in Cargo.toml.
+const Release = "0.1.2"
+
+// version is set by the linker: to the version of make dist, or to the commit of the checkout.
 var version string
 
-// Version returns labrun's version.
+// Version returns labrun's version, followed by "+" and the commit if that is known.
 func Version() string {
-	if version != "" {
+	switch {
+	case version == "":
+		return Release
+	case strings.HasPrefix(version, "v"):
 		return version
 	}
-	if info, ok := debug.ReadBuildInfo(); ok && info.Main.Version != "" {
-		return info.Main.Version
-	}
-	return "(devel)"
+	return Release + "+" + version
 }
 
 // VersionCommand is labrun version.
