@@ -1,4 +1,4 @@
-# Pontoon: one entry for everything. `make help` lists the targets.
+# Pontoon: one entry for everything. `make help-all` lists the targets.
 SHELL := /bin/bash
 .DEFAULT_GOAL := help
 
@@ -21,11 +21,16 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
-.PHONY: help tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
+.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
         test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check fix header compare bench mutants sim fuzz sanitize search soak clean
 
-help: ## list the targets
+COMMON = test-2A test-2B test-2C test-2D test-all install serve compare bench check test clean
+help: ## list the common targets
+	@for target in $(COMMON); do awk -F':.*## ' -v t=$$target 'NF > 1 && $$1 == t {printf "  %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
+	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout. make help-all lists every target and variable.\n'
+
+help-all: ## list every target
 	@awk -F':.*## ' '/^## /{print "\n" substr($$0, 4)} /^[a-zA-Z0-9_-]+:.*## /{printf "  %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 tools:
@@ -44,7 +49,7 @@ serve: shimlib ## run three durable servers that speak the Redis protocol, until
 	@$(GO) -C go-shim/pontoon-kv build -o "$(TARGET)/pontoon-kv" . && exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
 
 dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
-	@.ci/dist "$(TARGET)/dist" "$(or $(VERSION),v0.1.0-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
+	@.ci/dist "$(TARGET)/dist" "$(or $(VERSION),v0.1.2-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
 
 shimlib: tools
 	@.ci/shimlib
@@ -52,9 +57,9 @@ shimlib: tools
 ## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=shared
 test-1: ## MapReduce
 test-2A: ## Raft: leader election (test-3A in a 2024 tree; 2A to 2D work in every year)
-test-2B: ## log replication
-test-2C: ## persistence
-test-2D: ## snapshots
+test-2B: ## Raft: log replication
+test-2C: ## Raft: persistence
+test-2D: ## Raft: snapshots
 test-all: ## 2A to 2D in one run
 test-3A: ## the key/value service (4A in a 2024 tree); KEEP=kvraft runs the checkout's own service on Pontoon's Raft
 test-3B: ## the key/value service with snapshots
