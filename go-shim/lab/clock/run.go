@@ -128,7 +128,7 @@ func (s *session) runTest() result {
 	all := func(_, _ string) (bool, error) { return true, nil }
 	ok := testing.RunTests(all, []testing.InternalTest{{Name: s.name, F: func(t *testing.T) {
 		s.test.Store(t)
-		process.Begin(testerDelay)
+		process.Begin(testerDelay, t.Failed)
 		registered[s.name](t)
 	}}})
 	r := result{protocol.Pass, time.Since(s.begin)}

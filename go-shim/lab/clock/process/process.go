@@ -105,18 +105,25 @@ func newProcess(args []string) *Process {
 	return p
 }
 
+// failed reports whether the test has failed.
+var failed = func() bool { return false }
+
 // Begin makes the calling goroutine the tester's. It has no effect if no program is registered.
 // Each request of the tester to a server takes longer by what delay returns.
-func Begin(delay func() time.Duration) {
+func Begin(delay func() time.Duration, hasFailed func() bool) {
 	if len(programs) > 0 {
-		throttle = delay
+		throttle, failed = delay, hasFailed
 		assume(newProcess(os.Args), nil)
 	}
 }
 
-// unsupported ends the test, which labrun then repeats with real processes.
+// unsupported ends the test. labrun then repeats it with real processes, unless it has failed.
 func unsupported(format string, args ...any) {
-	fmt.Fprintf(os.Stderr, "\n"+Unsupported+format+"\n", args...)
+	prefix := Unsupported
+	if failed() {
+		prefix = "labrun: the test has failed, and cannot continue in one process: "
+	}
+	fmt.Fprintf(os.Stderr, "\n%s%s\n", prefix, fmt.Sprintf(format, args...))
 	os.Exit(2)
 }
 

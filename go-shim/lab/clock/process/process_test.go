@@ -24,7 +24,7 @@ func simulate(t *testing.T, main func(), test func()) {
 		}
 	}()
 	synctest.Test(t, func(*testing.T) {
-		Begin(func() time.Duration { return 0 })
+		Begin(func() time.Duration { return 0 }, t.Failed)
 		test()
 	})
 }

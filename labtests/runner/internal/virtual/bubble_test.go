@@ -140,6 +140,34 @@ func TestObstacleIsReportedOnlyBeforeAFailure(t *testing.T) {
 	}
 }
 
+// Only a failure keeps a test from being repeated with processes. A line from t.Log does not.
+func TestNeedForProcessesIsReportedOnlyBeforeAFailure(t *testing.T) {
+	const text = `package raft
+
+import (
+	"testing"
+
+	"` + ClockPackage + `/process"
+)
+
+func init() { process.Register("server", func() {}) }
+
+func TestLogs(t *testing.T) { t.Log("starting"); process.Command("other").Start() }
+
+func TestErrors(t *testing.T) { t.Error("lost a command"); process.Command("other").Start() }
+
+func TestFailsSilently(t *testing.T) { t.Fail(); process.Command("other").Start() }
+`
+	j, out := jobOf(t, text, bubbled, "TestLogs", "TestErrors", "TestFailsSilently")
+	p := compiled(t, j, out)
+	for _, name := range j.Tests {
+		o := p.Once(t.Context(), name)
+		if repeated := strings.Contains(o.Obstacle, "starts the program other"); o.Verdict != Fail || repeated != (name == "TestLogs") {
+			t.Errorf("%s: %s, obstacle %q\n%s", name, o.Verdict, o.Obstacle, o.Output)
+		}
+	}
+}
+
 // The virtual clock must not run ahead of a ticker that runs in real time.
 func TestTickerFromInitIsAnObstacle(t *testing.T) {
 	const text = `package raft

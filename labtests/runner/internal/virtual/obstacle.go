@@ -13,8 +13,10 @@ var (
 	bubbleError = regexp.MustCompile(`(?m)^(?:fatal error|panic): (.*(?:from outside bubble|and outside synctest bubble|from within a synctest bubble))`)
 	// needsProcesses matches how a harness in one process gives up a test that needs real ones.
 	needsProcesses = regexp.MustCompile(`labrun: not in one process: (.*)`)
-	// failureSign matches a data race and what a test logs, which may be an error.
-	failureSign = regexp.MustCompile(`(?m)WARNING: DATA RACE|^` + Fatal + `| {4}\w[\w.-]*\.go:\d+: `)
+	// failureSign matches a data race and the tester's report of a failure.
+	failureSign = regexp.MustCompile(`(?m)WARNING: DATA RACE|^` + Fatal)
+	// logLine matches the output of both t.Log and t.Error.
+	logLine = regexp.MustCompile(` {4}\w[\w.-]*\.go:\d+: `)
 )
 
 // obstacle returns why virtual time could not run a test, given the last state that its
@@ -28,10 +30,14 @@ func obstacle(state string, output []byte) string {
 	case protocol.Fail:
 		return ""
 	}
-	if match := needsProcesses.FindSubmatch(output); match != nil && !failureSign.Match(output) {
+	if failureSign.Match(output) {
+		return ""
+	}
+	if match := needsProcesses.FindSubmatch(output); match != nil {
 		return string(match[1])
 	}
-	if match := bubbleError.FindSubmatch(output); match != nil && !failureSign.Match(output) {
+	// Go ends the process immediately, so it cannot report whether the test had failed.
+	if match := bubbleError.FindSubmatch(output); match != nil && !logLine.Match(output) {
 		return "Go does not allow this in virtual time: " + string(match[1])
 	}
 	return ""
