@@ -120,26 +120,3 @@ func (c *capacity) lag(allowance, limit time.Duration) time.Duration {
 	c.due.Store(due)
 	return min(max(time.Duration(due-now)-allowance, 0), limit)
 }
-
-var checkerSteps, checkerCPU atomic.Int64
-
-// CheckerStep starts each step of the linearizability checker. Every few steps it sleeps
-// for the CPU time used, so that the checker's timeout expires. The first sleep is limited,
-// because it follows the whole test.
-func CheckerStep() {
-	if seeded {
-		if checkerSteps.Add(1)%200 == 0 {
-			paceChecker(time.Millisecond) // about their CPU time
-		}
-	} else if virtual && checkerSteps.Add(1)%16 == 0 {
-		used := cpuTime()
-		paceChecker(min(used-time.Duration(checkerCPU.Swap(int64(used))), 50*time.Millisecond))
-	}
-}
-
-// paceChecker charges the checker for d of CPU time, unless the run is unpaced.
-func paceChecker(d time.Duration) {
-	if !unpaced(d) {
-		time.Sleep(held.add(d))
-	}
-}

@@ -1,23 +1,32 @@
 package overlay
 
 import (
-	"bytes"
 	"go/ast"
 	"go/parser"
 	"go/token"
 	"os"
 	"path/filepath"
+	"regexp"
 )
+
+// cacheSearch is the function in which the labs' checker looks for a state that it has visited.
+const cacheSearch = "cacheContains"
+
+// checkerCode selects the files that paceChecker parses.
+var checkerCode = regexp.MustCompile(`Step:|func ` + cacheSearch)
 
 // paceChecker lets virtual time pass while the key/value lab checks a history for
 // linearizability. The check can take exponential time, so the lab gives it a timeout, which
 // would never expire. The checker calls the Step function of a model in the tree at every step.
+//
+// After concurrent appends, the search of the checker's cache takes far longer than the steps, so
+// it is charged too. Since 2025 the checker is outside the tree, and the labs have no appends.
 func (o *Overlay) paceChecker() {
 	paths, _ := filepath.Glob(filepath.Join(o.Tree.Src, "*", "*.go"))
 	for _, path := range paths {
 		dir, name := filepath.Dir(path), filepath.Base(path)
 		text, err := os.ReadFile(path)
-		if err != nil || !bytes.Contains(text, []byte("Step:")) || !isBuilt(dir, name) {
+		if err != nil || !checkerCode.Match(text) || !isBuilt(dir, name) {
 			continue
 		}
 		set := token.NewFileSet()
@@ -26,15 +35,19 @@ func (o *Overlay) paceChecker() {
 			continue
 		}
 		f := o.packageIn(dir)
-		steps := map[*ast.BlockStmt]bool{} // several models may share one
-		ast.Inspect(file, func(n ast.Node) bool {
-			if body := stepOf(file, n); body != nil && !steps[body] {
-				steps[body] = true
-				f.insert(name, set.Position(body.Lbrace).Offset+1, " "+clockName+".CheckerStep();")
+		charged := map[*ast.BlockStmt]bool{} // several models may share a Step
+		charge := func(body *ast.BlockStmt, function string) {
+			if body != nil && !charged[body] {
+				charged[body] = true
+				f.insert(name, set.Position(body.Lbrace).Offset+1, " "+clockName+"."+function+"();")
 			}
+		}
+		ast.Inspect(file, func(n ast.Node) bool {
+			charge(stepOf(file, n), "CheckerStep")
+			charge(searchLoop(n), "CheckerComparison")
 			return true
 		})
-		if len(steps) == 0 {
+		if len(charged) == 0 {
 			continue
 		}
 		f.importClock(name, set.Position(file.Name.End()).Offset)
@@ -43,6 +56,18 @@ func (o *Overlay) paceChecker() {
 			o.others = append(o.others, f)
 		}
 	}
+}
+
+// searchLoop returns the body of the first range loop if n declares cacheSearch, and otherwise nil.
+func searchLoop(n ast.Node) *ast.BlockStmt {
+	if fn, ok := n.(*ast.FuncDecl); ok && fn.Name.Name == cacheSearch && fn.Body != nil {
+		for _, statement := range fn.Body.List {
+			if loop, ok := statement.(*ast.RangeStmt); ok {
+				return loop.Body
+			}
+		}
+	}
+	return nil
 }
 
 // packageIn is what becomes of the package in a directory; one without a name

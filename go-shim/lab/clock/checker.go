@@ -1,0 +1,60 @@
+//go:build go1.25
+
+package clock
+
+import (
+	"sync/atomic"
+	"time"
+)
+
+// The linearizability checker can take exponential time, so the labs give it a timeout, and most
+// accept the history when it expires. The checker therefore sleeps for the CPU time that it uses.
+// Too high a charge would accept histories that the checker rejects in real time.
+
+// A seeded run estimates the checker's CPU time from these measured costs.
+const (
+	stepCost       = time.Microsecond
+	comparisonCost = 30 * time.Nanosecond
+)
+
+// checkerSleep is the estimated CPU time between two sleeps.
+const checkerSleep = time.Millisecond
+
+var checkerSteps, checkerCPU, busyCheckers atomic.Int64
+
+// CheckerStep starts each step of the model. Without a seed, the first sleep is limited, because
+// it follows the whole test.
+func CheckerStep() {
+	if seeded {
+		chargeChecker(stepCost)
+	} else if virtual && checkerSteps.Add(1)%16 == 0 {
+		used := cpuTime()
+		paceChecker(min(used-time.Duration(checkerCPU.Swap(int64(used))), 50*time.Millisecond))
+	}
+}
+
+// CheckerComparison precedes each comparison with a state that the checker has visited. After
+// concurrent appends, one step can take thousands of them.
+func CheckerComparison() {
+	if seeded {
+		chargeChecker(comparisonCost)
+	}
+}
+
+// chargeChecker adds to the estimate, and sleeps when it passes a multiple of checkerSleep. The
+// checker has a goroutine for each key, and these share the cluster's CPUs.
+func chargeChecker(cost time.Duration) {
+	if time.Duration(checkerCPU.Add(int64(cost)))%checkerSleep >= cost {
+		return
+	}
+	share := max(1, float64(busyCheckers.Add(1))/cluster.cpus)
+	paceChecker(time.Duration(share * float64(checkerSleep)))
+	busyCheckers.Add(-1)
+}
+
+// paceChecker sleeps for d of CPU time, unless the run is unpaced.
+func paceChecker(d time.Duration) {
+	if !unpaced(d) {
+		time.Sleep(held.add(d))
+	}
+}
