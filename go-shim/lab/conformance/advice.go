@@ -12,6 +12,8 @@ var (
 		Text: "Only a granted vote or a request of the current leader resets the election timer. Other resets delay elections."}
 	stepsDownOnReply = &rig.Rule{ID: "steps-down-on-reply", Source: "§5.1", Advice: true,
 		Text: "A rejection carries the higher term, and makes a deposed leader step down."}
+	keepsOwnVote = &rig.Rule{ID: "keeps-own-vote", Source: "§5.2, Figure 2", Guide: "votes", Advice: true,
+		Text: "votedFor is reset only in a new term, also when a candidate steps down. Otherwise it votes twice in one term. That alone elects no second leader, but the same reset on a follower does."}
 	evenClusters = &rig.Rule{ID: "even-clusters", Source: "§5.2, §5.3", Advice: true,
 		Text: "Half of the servers are not a majority. The labs' clusters all have an odd size."}
 	fewRequests = &rig.Rule{ID: "few-requests", Source: "the lab", Guide: "timers", Advice: true,
@@ -29,6 +31,7 @@ var (
 var electionAdvice = []experiment{
 	{"deposed-heartbeats", timerResets, 3, deposedHeartbeats},
 	{"higher-term-reply", stepsDownOnReply, 3, higherTermReply},
+	{"vote-after-stepping-down", keepsOwnVote, 3, voteAfterSteppingDown},
 	{"two-of-four-votes", evenClusters, 4, minorityElection},
 	{"idle-requests", fewRequests, 3, idleRequests},
 	{"killed-server", stopsAfterKill, 3, killedServer},
@@ -65,6 +68,24 @@ func higherTermReply(c *rig.Cluster) {
 	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !deposed.Leads }) }, "%v did not step down", deposed)
 }
 
+// voteAfterSteppingDown makes a second vote of a former candidate visible. Any majority includes
+// a voter of the term's leader, so that voter has to forget its vote.
+func voteAfterSteppingDown(c *rig.Cluster) {
+	winner, loser, voter := defeated(c)
+	term := winner.Term
+	c.Step("%v is replaced by a server with an empty persister, which becomes a candidate in term %d.", voter, term)
+	c.Connect(winner, loser)
+	c.Wipe(voter)
+	c.Link(voter, loser, rig.Hold, rig.Pass)
+	c.Boot(voter)
+	c.Require(c.Within(timerLimit, func() bool { return len(currentRequests(c, voter, loser)) > 0 && voter.Term >= term }), needsTerms)
+	c.Require(voter.Term == term && loser.Term == term, leaderChanged)
+	c.Test("%v receives the vote request of %v.", loser, voter)
+	c.Release(c.Held(voter, loser)...)
+	c.Expect(!c.Within(2*instant, func() bool { return voter.Leads && voter.Term == term }),
+		"%v won term %d with the vote of %v, which had already voted for itself in that term.", voter, term, loser)
+}
+
 func idleRequests(c *rig.Cluster) {
 	const most = 60 // the limit of the lab's test that counts RPCs
 	elected(c, c.Servers...)
@@ -83,9 +104,6 @@ func idleRequests(c *rig.Cluster) {
 }
 
 func killedServer(c *rig.Cluster) {
-	if c.Lab.Year >= 2026 {
-		return // that lab has no Kill
-	}
 	elected(c, c.Servers...)
 	c.Test("Kill is called on all servers.")
 	c.Crash(c.Servers...)
@@ -102,7 +120,7 @@ func deniedVotes(c *rig.Cluster) {
 	const elections = 20
 	leader, voter, behind, _ := lagging(c, 1)
 	begin, term := time.Now(), behind.Term
-	c.Require(c.Within(timerLimit, func() bool { return behind.Term > term+1 }), "isolated servers did not raise their terms, as with PreVote")
+	c.Require(c.Within(timerLimit, func() bool { return behind.Term > term+1 }), needsTerms)
 	c.Within(time.Minute, func() bool { return behind.Term > term+elections })
 	c.Require(behind.Term > term+elections && leads(leader, voter), leaderChanged)
 	pause := time.Since(begin) / elections / 4

@@ -92,11 +92,11 @@ func concurrentStarts(c *rig.Cluster) {
 	}
 }
 
-// stream starts commands at short intervals, and expects all servers to apply the last one.
-func stream(c *rig.Cluster, leader *rig.Server, n int, interval time.Duration) {
+// stream starts n bursts of commands at short intervals, and expects all servers to apply the last one.
+func stream(c *rig.Cluster, leader *rig.Server, n, burst int, interval time.Duration) {
 	var last *rig.Command
 	for range n {
-		last = start(c, leader, 1)[0]
+		last = start(c, leader, burst)[burst-1]
 		c.Sleep(interval)
 	}
 	expectApplied(c, leader, last, c.Servers...)
@@ -106,14 +106,14 @@ func commandsInFlight(c *rig.Cluster) {
 	leader, _ := running(c, c.Servers...)
 	c.Test("A round trip takes 24 ms, and %v starts a command every 5 ms.", leader)
 	c.Latency = 12 * time.Millisecond
-	stream(c, leader, 16, 5*time.Millisecond)
+	stream(c, leader, 16, 1, 5*time.Millisecond)
 }
 
 func slowService(c *rig.Cluster) {
 	leader, _ := running(c, c.Servers...)
-	c.Test("The services take 10 ms for each message on applyCh, and %v starts a command every 4 ms.", leader)
+	c.Test("The services take 10 ms for each message on applyCh, and %v starts three commands every 8 ms.", leader)
 	for _, s := range c.Servers {
 		s.ServiceDelay = 10 * time.Millisecond
 	}
-	stream(c, leader, 16, 4*time.Millisecond)
+	stream(c, leader, 6, 3, 8*time.Millisecond)
 }

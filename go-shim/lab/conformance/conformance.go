@@ -4,7 +4,8 @@
 // An expectation must hold for every correct Raft, including one with PreVote, no-op entries or
 // slow timers. So a scenario expects safety only of entries that were applied, and progress only
 // of a majority that is fully connected for many election timeouts. Whatever else it needs is a
-// part of its set-up.
+// part of its set-up. That includes the election of a particular server, whose timeout may always
+// be the longest.
 //
 // The package is a part of labrun, and its API can change in any release.
 package conformance
@@ -39,6 +40,9 @@ type Scenario struct {
 	Run     func(*rig.Cluster)
 }
 
+// NeedsKill reports whether the scenario applies only to labs that have the method Kill.
+func (s *Scenario) NeedsKill() bool { return s.Rule == stopsAfterKill }
+
 // Scenarios are all scenarios. Within a part they go from basic to subtle.
 var Scenarios = slices.Concat(
 	in(Elections, electionScenarios, voteScenarios, electionAdvice),
@@ -46,6 +50,12 @@ var Scenarios = slices.Concat(
 	in(Persistence, persistenceScenarios),
 	in(Snapshots, snapshotScenarios, installScenarios),
 )
+
+// Extends reports whether the scenario is another one with one more difficulty. If both violate
+// an invariant, that says nothing about this one's rule.
+func (s *Scenario) Extends(other *Scenario) bool {
+	return s.Name == "outdated-snapshot-call" && other.Name == "install-behind-commands"
+}
 
 // experiment is a scenario without its part.
 type experiment struct {

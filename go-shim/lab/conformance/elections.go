@@ -74,14 +74,14 @@ func timeoutsDiffer(c *rig.Cluster) {
 		}
 	}
 	if !differ() {
-		c.Require(len(intervals) >= enough, "isolated servers did not raise their terms, as with PreVote")
+		c.Require(len(intervals) >= enough, needsTerms)
 		c.Expect(false, "All %d intervals between two elections of a server were %v long.", len(intervals), intervals[0].Round(time.Millisecond))
 	}
 }
 
 func minorityElection(c *rig.Cluster) {
 	minority := c.Servers[:len(c.Servers)/2]
-	c.Test("Of %d servers, none starts but %s.", len(c.Servers), names(minority...))
+	c.Test("All servers stay down except %s, in a cluster of %d.", names(minority...), len(c.Servers))
 	c.Connect(minority...)
 	c.Boot(minority...)
 	var leader *rig.Server
@@ -186,8 +186,9 @@ func higherTermRequest(c *rig.Cluster) {
 	}, "%v did not become a follower in term %d", deposed, term)
 }
 
-func candidateMeetsLeader(c *rig.Cluster) {
-	winner, loser, voter := rivals(c, rig.Drop)
+// defeated has a candidate receive a heartbeat of the winner of its term.
+func defeated(c *rig.Cluster) (winner, loser, voter *rig.Server) {
+	winner, loser, voter = rivals(c, rig.Drop)
 	term := loser.Term
 	c.Step("%v starts and elects %v, whose heartbeats also reach %v.", voter, winner, loser)
 	c.Boot(voter)
@@ -199,7 +200,12 @@ func candidateMeetsLeader(c *rig.Cluster) {
 	c.Sleep(instant)
 	c.Refresh(c.Servers...)
 	c.Require(winner.Term == term && leads(winner, c.Servers...), "the second candidate timed out too early")
-	c.Test("%v, which was a candidate in term %d, keeps receiving that term's heartbeats.", loser, term)
+	return winner, loser, voter
+}
+
+func candidateMeetsLeader(c *rig.Cluster) {
+	winner, loser, _ := defeated(c)
+	c.Test("%v, which was a candidate in term %d, keeps receiving that term's heartbeats.", loser, winner.Term)
 	expectStableLeader(c, winner, loser)
 }
 

@@ -13,7 +13,7 @@ var (
 	savesInstalled = &rig.Rule{ID: "saves-installed", Source: "Figure 13, step 5",
 		Text: "A follower saves a snapshot before it acknowledges it."}
 	discardsConflicting = &rig.Rule{ID: "discards-conflicting", Source: "Figure 13, step 7",
-		Text: "A follower whose log does not have a snapshot's last entry, with the same term, discards its entire log."}
+		Text: "If a follower's entry at a snapshot's lastIncludedIndex has another term than lastIncludedTerm, it discards its whole log. The entries after that index are stale too."}
 	retainsMatching = &rig.Rule{ID: "retains-matching", Source: "Figure 13, step 6",
 		Text: "A follower whose log has a snapshot's last entry retains the entries that follow it."}
 	ignoresOldSnapshots = &rig.Rule{ID: "ignores-old-snapshots", Source: "§7", Guide: "snapshot-meets-append",
@@ -53,6 +53,7 @@ func install(kept int) func(*rig.Cluster) {
 		c.Test("%v starts with an empty log, and the cluster is given a new command.", empty)
 		c.Boot(empty)
 		expectAgreement(c, c.Servers...)
+		c.Require(empty.Installed > 0, "no snapshot was installed")
 	}
 }
 
@@ -128,16 +129,16 @@ func entriesAfterConflictingSnapshot(c *rig.Cluster) {
 	index := f.leader.Applied
 	snapshot(c, index, f.leader, f.voter)
 
-	c.Test("%v receives the snapshot of %v.", f.deposed, f.leader)
+	c.Test("%v receives the snapshot of %v. It ends at index %d, where %[1]v has a stale entry of term %[4]d.", f.deposed, f.leader, index, marked.Term)
 	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
 	c.Require(c.Within(commitLimit, func() bool { return f.deposed.Installed == index }), "no snapshot was installed")
 	if c.Within(2*heartbeat, func() bool { return !isSaved() }) {
 		return
 	}
-	c.Step("%v asks %v for its vote. Their logs should be equal.", f.deposed, f.voter)
+	c.Step("%v asks %v for its vote, and no other server can win.", f.deposed, f.voter)
 	c.Expect(favor(c, electionLimit, rig.Pass, f.deposed, f.voter),
-		"After the snapshot up to index %d, the saved state of %v still had the stale %v of index %d, and %[2]v was not elected within %[5]v.",
-		index, f.deposed, marked, marked.Index, electionLimit)
+		"%v installed the snapshot, but kept stale entries after index %d: its persister still had %v (index %d, term %d). It then was not elected within %v.",
+		f.deposed, index, marked, marked.Index, marked.Term, electionLimit)
 }
 
 // entriesAfterMatchingSnapshot sends a snapshot to a follower whose acknowledgement of a later

@@ -54,13 +54,11 @@ func termFromHeartbeat(c *rig.Cluster) {
 
 func termFromDeniedVote(c *rig.Cluster) {
 	_, current, behind, _ := lagging(c, 1)
-	c.Require(c.Within(timerLimit, func() bool { return behind.Term > current.Term+2 }), "isolated servers did not raise their terms, as with PreVote")
-	requests := c.Requests(behind, current)
-	c.Require(len(requests) > 0, "no server started an election")
+	c.Require(c.Within(timerLimit, func() bool { return behind.Term > current.Term+2 }), needsTerms)
 	c.Step("%v denies its vote to %v, whose term is higher.", current, behind)
 	c.IsolateAll()
 	before := current.Term
-	c.Repeat(requests[len(requests)-1])
+	c.Repeat(voteRequest(c, behind, current))
 	c.Refresh(current)
 	c.Require(current.Term > before+1, "a server did not adopt a higher term")
 	expectTermKept(c, current)

@@ -49,7 +49,7 @@ func probeSnapshots(c *rig.Cluster) {
 	leader, current, behind, last := lagging(c, 3)
 	size := len(leader.SavedState())
 	c.Test("%v and %v take a snapshot, and %v is connected again.", leader, current, behind)
-	c.Snapshot(last, leader, current)
+	snapshot(c, last, leader, current)
 	if c.Within(time.Second, func() bool { return leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size }) {
 		return
 	}

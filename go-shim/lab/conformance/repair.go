@@ -22,9 +22,10 @@ var repairScenarios = []experiment{
 	{"deposed-leader-returns", replacesConflicts, 3, deposedLeaderReturns},
 	{"longer-conflicting-log", replacesConflicts, 3, conflictingLog(5, 3)},
 	{"shorter-conflicting-log", replacesConflicts, 3, conflictingLog(2, 5)},
-	{"entries-after-conflict", replacesConflicts, 3, entriesAfterConflict},
+	{"entries-after-conflict", replacesConflicts, 5, entriesAfterConflict},
 	{"commit-beyond-request", verifiedOnly, 3, commitBeyondRequest},
 	{"ack-beyond-request", verifiedOnly, 3, ackBeyondRequest},
+	{"ack-of-heartbeat", verifiedOnly, 3, ackOfHeartbeat},
 }
 
 // repairs elects a leader that has never been in contact with a follower, and expects it to
@@ -73,22 +74,26 @@ func conflictingLog(stale, committed int) func(*rig.Cluster) {
 	}
 }
 
-// entriesAfterConflict replaces the first stale entry, and lets the repaired server lead. If it
-// has kept the others, its log ends in an old term, and it gets no vote.
+// entriesAfterConflict replaces the first stale entry. Then only the repaired server can win an
+// election, and it commits the other stale entries if it has kept them.
 //
-//	deposed  1 1 1 1 1  →  1 2
-//	leader   1 2
+//	deposed         1 1 1 1 1  →  1 2
+//	leader, helper  1 2
+//	two others      1
 func entriesAfterConflict(c *rig.Cluster) {
-	f := forked(c, 5, 0)
-	c.Test("%v commits a command on all servers, which replaces the first stale entry of %v.", f.leader, f.deposed)
-	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
-	commit(c, f.leader, 1, c.Servers...)
-	c.Require(firstApplied(f.stale) == nil, "an isolated leader committed a command")
-	c.Step("%v asks %v for its vote, and no other server can win. Their logs should be equal.", f.deposed, f.voter)
-	c.Eventually(func() bool { return favor(c, 2*electionLimit, rig.Pass, f.deposed, f.voter) }, "%v was not elected", f.deposed)
-	c.Step("%v is given a new command.", f.deposed)
-	expectAgreement(c, f.deposed, f.voter)
-	expectUncommitted(c, f.stale, "an earlier entry of the same leader had been replaced")
+	deposed, others := running(c, c.Servers...)
+	c.IsolateAll()
+	stale := start(c, deposed, 5)
+	c.Step("%v is isolated, and has appended commands up to index %d that no other server has.", deposed, stale[4].Index)
+	leader, others := settle(c, others...)
+	helper := others[0]
+	c.Test("%v leads term %d, and commits a command with %v and %v. It replaces the first stale entry.", leader, leader.Term, helper, deposed)
+	c.Connect(leader, helper)
+	c.Link(leader, deposed, rig.Pass, rig.Pass)
+	commit(c, leader, 1, leader, deposed)
+	c.Require(firstApplied(stale) == nil, "an isolated leader committed a command")
+	expose(c, deposed, others[1], others[2])
+	expectUncommitted(c, stale, "a conflict at an earlier index should have deleted it")
 }
 
 // forkedAfterUncommitted is a fork whose last common entry the deposed leader has not committed.
@@ -119,4 +124,25 @@ func ackBeyondRequest(c *rig.Cluster) {
 	c.Link(f.leader, f.deposed, rig.Pass, rig.Pass)
 	c.Require(applies(c, last, f.leader), "a command of the set-up was not applied")
 	expose(c, f.deposed, f.voter)
+}
+
+// ackOfHeartbeat delays the reply to a heartbeat until the leader has entries at the indexes of
+// the follower's stale ones.
+//
+//	deposed  1 1 1 1
+//	leader   1        →  1 2 2 2
+func ackOfHeartbeat(c *rig.Cluster) {
+	f := forked(c, 3, 0)
+	c.Step("%v receives a heartbeat of %v. The reply is delayed.", f.deposed, f.leader)
+	c.Link(f.leader, f.deposed, rig.Pass, rig.Hold)
+	c.Require(heardFrom(c, f.leader, f.deposed), "the leader sent no heartbeat")
+	c.Sleep(instant) // the reply reaches the link
+	c.Step("%v is isolated, and appends three commands.", f.leader)
+	c.IsolateAll()
+	unsent := start(c, f.leader, 3)
+	c.Sleep(instant)
+	c.Require(firstApplied(unsent) == nil, "an isolated leader committed a command")
+	c.Test("The reply arrives.")
+	c.Release(c.Held(f.leader, f.deposed)...)
+	expectUncommitted(c, unsent, "no other server had received it")
 }

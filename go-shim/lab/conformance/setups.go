@@ -70,38 +70,6 @@ func forkFrom(c *rig.Cluster, first *rig.Server, stale, committed int) fork {
 	return f
 }
 
-// rivals makes a and b candidates of one term. Their requests to the voter, which has not
-// started, are held. Their requests to each other get the given action.
-func rivals(c *rig.Cluster, between rig.Action) (a, b, voter *rig.Server) {
-	a, b, voter = c.Servers[0], c.Servers[1], c.Servers[2]
-	c.Link(a, b, between, rig.Pass)
-	c.Link(b, a, between, rig.Pass)
-	c.Link(a, voter, rig.Hold, rig.Pass)
-	c.Link(b, voter, rig.Hold, rig.Pass)
-	c.Step("%v and %v start. No request arrives until both are candidates of one term.", a, b)
-	c.Boot(a, b)
-	// asks drops a candidate's outdated requests, and reports whether a current one is held.
-	asks := func(candidate *rig.Server) bool {
-		for _, to := range c.Servers {
-			c.Lose(slices.DeleteFunc(c.Held(candidate, to), func(r *rig.Request) bool { return r.Term == candidate.Term })...)
-		}
-		return len(c.Held(candidate, voter)) > 0
-	}
-	c.Require(c.Within(timerLimit, func() bool {
-		asksA, asksB := asks(a), asks(b)
-		return asksA && asksB && a.Term == b.Term && a.Term > 0
-	}), "no two servers became candidates of one term without a reply, as with PreVote")
-	c.Require(!a.Leads && !b.Leads, "a server led without votes")
-	return a, b, voter
-}
-
-// wins releases a rival's requests to the voter, and waits until it leads.
-func wins(c *rig.Cluster, candidate, voter *rig.Server, later rig.Action) {
-	c.Link(candidate, voter, later, rig.Pass)
-	c.Release(c.Held(candidate, voter)...)
-	c.Require(c.Within(time.Second, func() bool { return candidate.Leads }), "the server that should lead was not elected")
-}
-
 // heardFrom waits until a server has handled a request that the leader sends from now on.
 func heardFrom(c *rig.Cluster, leader, s *rig.Server) bool {
 	before := len(c.Requests(leader, s))

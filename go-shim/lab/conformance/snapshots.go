@@ -41,6 +41,7 @@ func filled(c *rig.Cluster, n int) (leader *rig.Server, followers []*rig.Server,
 }
 
 func snapshot(c *rig.Cluster, index int, servers ...*rig.Server) {
+	c.Sleep(instant) // some Rafts raise lastApplied after the send, and ignore a Snapshot beyond it
 	c.Step("Snapshot(%d) is called on %s.", index, names(servers...))
 	c.Snapshot(index, servers...)
 	c.Sleep(instant) // some Rafts finish it in another goroutine

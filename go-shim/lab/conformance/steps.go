@@ -20,7 +20,11 @@ const (
 	instant = 30 * time.Millisecond
 )
 
-const leaderChanged = "the leader changed unexpectedly"
+// Reasons why a set-up was not reached.
+const (
+	leaderChanged = "the leader changed unexpectedly"
+	needsTerms    = "a server that cannot win did not raise its term, as with PreVote"
+)
 
 // names lists servers in a sentence.
 func names(servers ...*rig.Server) string {

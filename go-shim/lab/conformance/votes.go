@@ -97,7 +97,9 @@ func heldVote(c *rig.Cluster, candidate, voter *rig.Server) (term int) {
 	c.Link(candidate, voter, rig.Hold, rig.Hold)
 	c.Boot(candidate)
 	c.Require(c.Within(timerLimit, func() bool { return len(c.Held(candidate, voter)) > 0 }), "no server started an election")
-	c.Boot(voter)
+	if !voter.Up() {
+		c.Boot(voter)
+	}
 	c.Link(candidate, voter, rig.Pass, rig.Hold)
 	c.Release(c.Held(candidate, voter)...)
 	c.Require(c.Within(time.Second, func() bool {
@@ -116,14 +118,15 @@ func expectVoteIgnored(c *rig.Cluster, candidate, voter *rig.Server, term int) {
 	c.Test("%v is in term %d when the reply of term %d arrives.", candidate, candidate.Term, term)
 	c.Release(c.Held(candidate, voter)...)
 	c.Expect(!c.Within(heartbeat, func() bool { return candidate.Leads }),
-		"%v became the leader of term %d, in which no server had received a request from it.", candidate, candidate.Term)
+		"%v became the leader of term %d, in which no server had received its vote request.", candidate, candidate.Term)
 }
 
 func lateVote(c *rig.Cluster) {
 	candidate, voter := c.Servers[0], c.Servers[1]
 	term := heldVote(c, candidate, voter)
 	c.Step("%v is isolated and times out.", candidate)
-	c.Require(c.Within(timerLimit, func() bool { return candidate.Term > term }), "isolated servers did not raise their terms, as with PreVote")
+	campaigns(c, candidate, c.Servers[2])
+	c.Require(candidate.Term > term, "a server that timed out did not raise its term")
 	expectVoteIgnored(c, candidate, voter, term)
 }
 
@@ -131,12 +134,12 @@ func lateVoteAtFollower(c *rig.Cluster) {
 	candidate, voter, ahead := c.Servers[0], c.Servers[1], c.Servers[2]
 	c.Step("%v starts, and times out a few times in isolation.", ahead)
 	c.Boot(ahead)
-	c.Require(c.Within(timerLimit, func() bool { return ahead.Term >= 3 }), "isolated servers did not raise their terms, as with PreVote")
+	for ahead.Term < 3 {
+		campaigns(c, ahead, voter)
+	}
 	term := heldVote(c, candidate, voter)
-	requests := c.Requests(ahead, candidate)
-	c.Require(len(requests) > 0, "no server started an election")
 	c.Step("%v receives a vote request of %v with a higher term.", candidate, ahead)
-	c.Repeat(requests[len(requests)-1])
+	c.Repeat(voteRequest(c, ahead, candidate))
 	c.Require(c.Within(heartbeat, func() bool { return candidate.Term > term }), "a candidate did not adopt a higher term")
 	expectVoteIgnored(c, candidate, voter, term)
 }

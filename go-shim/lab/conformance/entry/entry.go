@@ -1,7 +1,7 @@
 //go:build go1.25
 
-// Package entry connects the conformance scenarios to a lab's test binary. labrun adds a call
-// of [Register] to the checkout's Raft package, and one of [Call] to its labrpc.
+// Package entry connects the conformance scenarios to a lab's test binary. labrun adds a test
+// that calls [Run] to the checkout's Raft package, and a call of [Call] to its labrpc.
 //
 // The package is a part of labrun, and its API can change in any release.
 package entry
@@ -11,6 +11,7 @@ import (
 	"fmt"
 	"os"
 	"slices"
+	"strings"
 	"sync/atomic"
 	"testing"
 
@@ -20,21 +21,62 @@ import (
 	"pontoon.dev/go-shim/trace/hook"
 )
 
-// Register makes each scenario a test that package clock can run. impl names the Raft in
-// traces; the other parameters are those of [rig.Lab].
-func Register(impl string, constructor any, year int, condInstall bool) {
+// Run runs the scenarios that [rig.ScenariosEnv] names. Only a single one is logged and traced.
+// impl names the Raft in traces; the other parameters are those of [rig.Lab].
+func Run(t *testing.T, impl string, constructor any, year int, condInstall bool) {
 	lab := rig.Lab{Make: constructor, Year: year, CondInstall: condInstall}
-	tests := clock.Tests{}
-	for _, scenario := range slices.Concat(conformance.Probes, conformance.Scenarios) {
-		tests[scenario.Name] = func(t *testing.T) {
-			defer hook.Test(impl, scenario.Name, t)()
-			run(t, lab, scenario)
+	if year >= 2026 {
+		lab.NewProcess = simulateProcesses()
+	}
+	all, names := slices.Concat(conformance.Probes, conformance.Scenarios), strings.Fields(os.Getenv(rig.ScenariosEnv))
+	var slots []int
+	for slot, scenario := range all {
+		if slices.Contains(names, scenario.Name) {
+			slots = append(slots, slot)
 		}
 	}
-	clock.Register(tests)
+	file, err := os.Create(rig.JournalFile)
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer file.Close()
+	run := func(scenario *conformance.Scenario, log func(rig.Record)) {
+		// Each record is written immediately, because the Raft may end the process.
+		journal := func(r rig.Record) {
+			r.Scenario = scenario.Name
+			if err := json.NewEncoder(file).Encode(r); err != nil {
+				t.Error(err)
+			}
+			log(r)
+		}
+		if c := rig.New(lab, scenario.Servers, tracer{}, journal); c != nil {
+			cluster.Store(c)
+			c.Run(scenario.Run)
+		}
+	}
+	if len(slots) != 1 {
+		clock.RunSeries(t, slots, func(slot int) { run(all[slot], func(rig.Record) {}) })
+		return
+	}
+	clock.RunInSlot(t, slots[0], func(t *testing.T) {
+		defer hook.Test(impl, names[0], t)()
+		run(all[slots[0]], func(r rig.Record) { logRecord(t, r) })
+	})
 }
 
-// cluster is that of the one scenario that a process runs.
+// logRecord adds a record to the log and the timeline.
+func logRecord(t *testing.T, r rig.Record) {
+	switch r.Kind {
+	case rig.SetUp, rig.Tested:
+		fmt.Println("labrun check:", r.Text)
+	case rig.Violated, rig.Failed:
+		fmt.Println("labrun check saw:", r.Text)
+		hook.Failed("%s", []any{r.Text})
+		t.Fail()
+	}
+}
+
+// cluster belongs to the scenario that is running.
 var cluster atomic.Pointer[rig.Cluster]
 
 // Call begins labrpc's ClientEnd.Call, which returns ok if ours is true.
@@ -43,32 +85,6 @@ func Call(clientEnd any, method string, args, reply any) (ok, ours bool) {
 		return c.Call(clientEnd, method, args, reply)
 	}
 	return false, false
-}
-
-func run(t *testing.T, lab rig.Lab, scenario *conformance.Scenario) {
-	file, err := os.Create(rig.JournalFile)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer file.Close()
-	// Each record is written at once, because the Raft may end the process.
-	journal := func(r rig.Record) {
-		if err := json.NewEncoder(file).Encode(r); err != nil {
-			t.Error(err)
-		}
-		switch r.Kind {
-		case rig.SetUp, rig.Tested:
-			fmt.Println("labrun check:", r.Text) // for the log and the timeline
-		case rig.Violated, rig.Failed:
-			fmt.Println("labrun check saw:", r.Text)
-			hook.Failed("%s", []any{r.Text})
-			t.Fail()
-		}
-	}
-	if c := rig.New(lab, scenario.Servers, tracer{}, journal); c != nil {
-		cluster.Store(c)
-		c.Run(scenario.Run)
-	}
 }
 
 // tracer presents the rig's network to package hook as a labrpc network. Each end is its own name.

@@ -63,7 +63,7 @@ func (c *Cluster) Run(scenario func(*Cluster)) {
 	defer c.mu.Unlock()
 	defer func() {
 		if r := recover(); r != nil && r != (stop{}) {
-			c.end(Unreached, fmt.Sprint("the scenario has a bug (the fault is labrun's, not yours): ", r))
+			c.end(Aborted, fmt.Sprint("the scenario has a bug (the fault is labrun's, not yours): ", r))
 		}
 	}()
 	scenario(c)
@@ -164,8 +164,10 @@ func (c *Cluster) wake() {
 // Within waits until a condition holds, and reports whether it did before the timeout. The
 // condition is evaluated after each message, change of state and delivery on applyCh.
 func (c *Cluster) Within(timeout time.Duration, condition func() bool) bool {
-	timer := time.NewTimer(timeout)
-	defer timer.Stop()
+	// Not a timer's channel: its order among timers that are due together would depend on the
+	// other timers of the process, and the run would differ in a series.
+	timedOut := make(chan struct{})
+	defer time.AfterFunc(timeout, func() { close(timedOut) }).Stop()
 	for expired := false; ; {
 		c.stopIfEnded()
 		if ok := condition(); ok || expired {
@@ -174,7 +176,7 @@ func (c *Cluster) Within(timeout time.Duration, condition func() bool) bool {
 		c.unlocked(func() {
 			select {
 			case <-c.changed:
-			case <-timer.C:
+			case <-timedOut:
 				expired = true
 			}
 		})

@@ -5,7 +5,7 @@ import "time"
 // Kind is the kind of a [Record].
 type Kind string
 
-// The kinds of records. A run that ends its process has no Passed, Failed or Unreached.
+// The kinds of records. A run that ends its process has none of the last four.
 const (
 	Unusable  Kind = "unusable"  // the Raft does not have the lab's interface
 	Started   Kind = "started"   // the first call of Make has returned
@@ -14,19 +14,25 @@ const (
 	Violated  Kind = "violated"  // an invariant does not hold
 	Failed    Kind = "failed"    // the scenario's expectation does not hold
 	Unreached Kind = "unreached" // the set-up was not reached
+	Aborted   Kind = "aborted"   // the scenario itself panicked
 	Passed    Kind = "passed"
 )
 
 // Record is one entry in the journal of a run.
 type Record struct {
+	Scenario  string
 	Kind      Kind
 	At        time.Duration // since the start of the scenario
 	Text      string
 	Invariant string // the ID of the violated one
 }
 
-// JournalFile is the file in a run's working directory that has its records, as JSON.
-const JournalFile = "labrun-journal"
+const (
+	// ScenariosEnv lists the scenarios that a process runs, separated by spaces.
+	ScenariosEnv = "PONTOON_SCENARIOS"
+	// JournalFile is the file in its working directory that has their records, as JSON.
+	JournalFile = "labrun-journal"
+)
 
 // Tracer follows what the network and the services do, which the Raft's own hooks cannot see.
 type Tracer interface {

@@ -12,6 +12,14 @@ type Lab struct {
 	Year int // the rig treats the Raft as that year's harness does
 	// CondInstall is true if the service calls CondInstallSnapshot, as in 2021 and 2022.
 	CondInstall bool
+	// NewProcess is set if servers are processes, as in 2026. Kill ends a server otherwise.
+	NewProcess func() Process
+}
+
+// Process owns the goroutines of one server until it crashes.
+type Process struct {
+	Enter func() // adds the calling goroutine, and every goroutine that it starts
+	Kill  func() // stops them all
 }
 
 // raft is the part of the interface that all years have.

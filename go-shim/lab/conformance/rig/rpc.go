@@ -114,12 +114,32 @@ func (c *Cluster) fail(sender *incarnation, r *Request) {
 	sender.failing--
 }
 
-// handle runs the handler of a request. It returns a copy of the reply, or nil if there is none.
+// handle delivers a request. It returns a copy of the reply, or nil if there is none. As in
+// labrpc, the handler has its own goroutine, and the call ends if the receiver crashes.
 func (c *Cluster) handle(r *Request) any {
 	if !r.To.Up() || c.ended {
 		return nil
 	}
-	receiver := r.To.current
+	receiver, done := r.To.current, make(chan struct{})
+	var result any
+	c.spawn(func() {
+		result = c.dispatch(receiver, r)
+		close(done)
+	})
+	c.unlocked(func() {
+		select {
+		case <-done:
+		case <-receiver.down:
+		}
+	})
+	return result
+}
+
+// dispatch runs the handler of a request, and returns what handle does.
+func (c *Cluster) dispatch(receiver *incarnation, r *Request) any {
+	if receiver.crashed() {
+		return nil
+	}
 	handler, args, err := c.resolve(receiver.raft, r)
 	if err != nil {
 		c.violate(validRPC, "%v called %s, but %v.", r.From, r.method, err)
@@ -127,7 +147,7 @@ func (c *Cluster) handle(r *Request) any {
 	}
 	reply := reflect.New(handler.Type().In(1).Elem())
 	replied := c.tracer.Handle(r.method)
-	c.unlocked(func() { handler.Call([]reflect.Value{args, reply}) })
+	receiver.run(func() { handler.Call([]reflect.Value{args, reply}) })
 	replied(reply.Interface())
 	if receiver.crashed() {
 		return nil
@@ -138,7 +158,6 @@ func (c *Cluster) handle(r *Request) any {
 	}
 	receiver.observe()
 	c.countRequest()
-	c.wake()
 	result, _, err := c.codec.clone(reply.Interface())
 	if err != nil {
 		c.violate(validRPC, "The reply of %v to %s cannot be sent: %v.", r.To, r.method, err)

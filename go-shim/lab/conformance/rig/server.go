@@ -46,6 +46,8 @@ type incarnation struct {
 	*Server
 	raft     raft          // nil until Make returns
 	made     chan struct{} // closed then
+	down     chan struct{} // closed at the crash
+	process  *Process      // nil if the lab has Kill
 	ends     []any
 	lastCall string // the last call into the Raft that returned, apart from GetState
 	failing  int    // RPCs that are about to return false
@@ -74,12 +76,17 @@ func (c *Cluster) Boot(servers ...*Server) {
 
 func (c *Cluster) boot(s *Server) {
 	peers, ends := c.constructor.newEnds(len(c.Servers))
-	in := &incarnation{Server: s, made: make(chan struct{}), ends: ends, poll: make(chan struct{}, 1)}
+	in := &incarnation{Server: s, made: make(chan struct{}), down: make(chan struct{}), ends: ends, poll: make(chan struct{}, 1)}
 	s.current, s.Applied, s.Installed = in, s.SavedSnapshot(), 0
 	c.attach(in)
 	applyCh, saved := c.constructor.newApplyCh(), s.persister
 	c.spawn(func() { in.serve(applyCh) })
 	c.spawn(func() {
+		if c.Lab.NewProcess != nil {
+			var process Process
+			c.unlocked(func() { process = c.Lab.NewProcess() })
+			in.process = &process
+		}
 		var made raft
 		in.call("Make", func() { made = c.constructor.call(peers, s.ID, saved, applyCh) })
 		in.raft = made
@@ -104,14 +111,25 @@ func (c *Cluster) Crash(servers ...*Server) {
 		if !s.Up() {
 			continue
 		}
-		stopped := s.current.raft
+		in := s.current
 		s.current, s.Leads, s.persister = nil, false, s.persister.copy()
-		c.tracer.Crashed(s.ID, stopped)
-		// Without Kill, the Raft runs on, but reaches no other server and only a discarded persister.
-		if killer, ok := stopped.(interface{ Kill() }); ok && c.Lab.Year < 2026 {
+		close(in.down)
+		c.tracer.Crashed(s.ID, in.raft)
+		// A Raft that ignores Kill runs on, but reaches no other server and only a discarded persister.
+		if in.process != nil {
+			go in.process.Kill()
+		} else if killer, ok := in.raft.(interface{ Kill() }); ok {
 			go killer.Kill()
 		}
 	}
+}
+
+// Wipe crashes a server and empties its persister. Raft does not tolerate that, so the terms so
+// far may get a second leader without violating an invariant.
+func (c *Cluster) Wipe(s *Server) {
+	c.Crash(s)
+	s.persister = c.constructor.newPersister()
+	clear(c.leaders)
 }
 
 // Restart crashes servers together, and boots them again.
@@ -119,6 +137,16 @@ func (c *Cluster) Restart(servers ...*Server) {
 	c.Crash(servers...)
 	c.Sleep(time.Millisecond)
 	c.Boot(servers...)
+}
+
+// run runs code of the Raft on the calling goroutine, which may stop for good if the server crashes.
+func (in *incarnation) run(f func()) {
+	in.c.unlocked(func() {
+		if in.process != nil {
+			in.process.Enter()
+		}
+		f()
+	})
 }
 
 // call calls a method of the Raft, and reports it if it does not return.
@@ -138,7 +166,7 @@ func (in *incarnation) call(method string, f func()) {
 			c.violate(CallsReturn, "%s on %v did not return within %v. The last other call that returned on %[2]v was %[4]s.", method, in, callTimeout, in.lastCall)
 		}
 	})
-	c.unlocked(f)
+	in.run(f)
 	returned = true
 	watchdog.Stop()
 	if method != "GetState" {
@@ -148,8 +176,12 @@ func (in *incarnation) call(method string, f func()) {
 
 // monitor is the only caller of GetState, so its results are in order.
 func (in *incarnation) monitor() {
-	ticker := time.NewTicker(pollInterval)
-	defer ticker.Stop()
+	in.c.spawn(func() { // not a ticker, for the reason in Within
+		for !in.crashed() && !in.c.ended {
+			in.c.unlocked(func() { time.Sleep(pollInterval) })
+			in.observe()
+		}
+	})
 	for !in.crashed() && !in.c.ended {
 		var term int
 		var leads bool
@@ -162,12 +194,7 @@ func (in *incarnation) monitor() {
 		if waiting != nil {
 			close(waiting)
 		}
-		in.c.unlocked(func() {
-			select {
-			case <-in.poll:
-			case <-ticker.C:
-			}
-		})
+		in.c.unlocked(func() { <-in.poll })
 	}
 }
 

@@ -33,6 +33,37 @@ func TestTextbookRaftPassesEveryScenario(t *testing.T) {
 	}
 }
 
+func TestRaftWithPreVoteReachesMostScenarios(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=pre-vote+", "-count", "2")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := "as with PreVote: random-timeouts, vote-after-stepping-down, denied-votes, term-from-denied-vote ok"
+	if report.count(passed) != len(conformance.Scenarios)-4 || !strings.Contains(printed(report), want) {
+		t.Error(printed(report))
+	}
+}
+
+// A finding of a series would be lost if its scenario had another run alone.
+func TestSeriesHasTheRunsOfSingleProcesses(t *testing.T) {
+	r := buggyRaft(t).with("BUG=votes-for-any-log", 1)
+	inSeries, _ := r.series(t.Context(), conformance.Scenarios, 7)
+	seeds := map[string][]uint64{}
+	for _, s := range conformance.Scenarios {
+		seeds[s.Name] = []uint64{7}
+	}
+	alone := (&batch{runner: r, scenarios: conformance.Scenarios}).do(t.Context(), seeds)
+	if len(inSeries) != len(alone) || len(alone) != len(seeds) {
+		t.Fatalf("%d runs in the series, and %d alone", len(inSeries), len(alone))
+	}
+	for _, first := range inSeries {
+		second := resultsOf(first.scenario, alone)[0]
+		if !slices.Equal(first.steps, second.steps) || first.clean() != second.clean() {
+			t.Errorf("in the series: %v\nalone: %v", first.steps, second.steps)
+		}
+	}
+}
+
 func TestReports(t *testing.T) {
 	raft := buggyRaft(t)
 	for _, c := range []struct {
@@ -53,10 +84,17 @@ func TestReports(t *testing.T) {
 		{"sleep-without-unit", "-run idle-leader", 1, false, `had left term|no longer led term`},
 		// A bug that every set-up meets is one finding.
 		{"applies-twice", "-run copies", 1, false, `delivered index 1 on applyCh when its service was already at index 1\. violates: apply-once`},
+		{"snapshot-overtakes", "-run behind-commands|snapshot-call", 1, false, `tests: snapshot-in-order: .* also in: outdated-snapshot-call`},
 		// A set-up that is not reached is no finding.
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached`},
 		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
+		// A server with the longest timeout never wins against one with an equal log.
+		{"timeout-by-id", "-count 3 -run conflict", 0, true, `0 findings`},
+		// A rule selects its scenarios.
+		{"votes-twice", "-run one-vote", 1, false, `in scenario two-candidates .* of 3 scenarios passed`},
+		// What a scenario leaves behind in a series is not a finding of the next.
+		{"counts-servers", "-jobs 1 -run one-vote", 0, true, `3 of 3 scenarios passed`},
 		{"no-elections", "", 0, false, `^2A \(leader election\) is not written yet: .* FAIL nothing was checked$`},
 		{"no-log", "-run first-election|figure-8", 0, true, `^2B \(log\) is not written yet: [^.]*\. ok 2A: `},
 		{"no-persistence", "-run first-election|restart", 0, true, `^2C \(persistence\) is not written yet: [^.]*\. 2D \(snapshots\) is not written yet: [^.]*\. ok 2A: `},
@@ -100,7 +138,7 @@ func TestRaftsFilesStayOutOfTheCheckout(t *testing.T) {
 	}
 }
 
-func TestUnfinishedRunIsNoFinding(t *testing.T) {
+func TestUnfinishedRunFailsWithoutAFinding(t *testing.T) {
 	journal := []rig.Record{{Kind: rig.Started}, {Kind: rig.Tested}}
 	for name, outcome := range map[string]virtual.Outcome{
 		"timeout":  {Late: true},
@@ -108,8 +146,10 @@ func TestUnfinishedRunIsNoFinding(t *testing.T) {
 		"killed":   {Reason: "the process exited before the test finished: signal: killed"},
 	} {
 		outcome.Verdict, outcome.Wall = virtual.Fail, 1
-		if r := newResult(conformance.Scenarios[0], &passes.Run{Outcome: outcome}, journal); len(r.observations) > 0 || r.unreached == "" {
-			t.Errorf("%s: %+v", name, r)
+		s, report := conformance.Scenarios[0], &Report{}
+		report.add(&labtree.Tree{}, conformance.Scenarios[:1], []*result{{scenario: s, passed: true}, newResult(s, &passes.Run{Outcome: outcome}, journal)})
+		if report.finish(false); report.Passed || len(report.Findings) > 0 || !strings.HasPrefix(printed(report), "1 run did not finish") {
+			t.Errorf("%s: %s", name, printed(report))
 		}
 	}
 }

@@ -1,5 +1,5 @@
 // Package checkcmd is the command labrun check. It runs the scenarios of package conformance,
-// each in its own process, and reports every distinct finding.
+// and reports every distinct finding.
 package checkcmd
 
 import (

@@ -55,7 +55,7 @@ func ruleRecord(rule *rig.Rule) *RuleRecord {
 
 // isAdvice reports whether the labs allow what a run saw. They never have a cluster of an even size.
 func isAdvice(r *result, o observation) bool {
-	return cmp.Or(o.invariant, r.scenario.Rule).Advice || r.scenario.Servers%2 == 0 && !o.inSetUp
+	return cmp.Or(o.invariant, r.scenario.Rule).Advice || r.scenario.Servers%2 == 0
 }
 
 // collect groups the observations of all runs into distinct findings, in the order of the results.
@@ -85,7 +85,13 @@ func collect(tree *labtree.Tree, results []*result) []*Finding {
 			if general[o.invariant] || o.invariant != nil && r.scenario.Rule.Advice && !k.advice {
 				k.rule = o.invariant
 			}
-			if f := byKey[k]; f == nil {
+			f := byKey[k]
+			for _, earlier := range all {
+				if r.scenario.Extends(earlier.shown.scenario) && o.invariant != nil && earlier.Violated != nil && earlier.Violated.ID == o.invariant.ID && o.place == "" {
+					f = earlier
+				}
+			}
+			if f == nil {
 				byKey[k] = newFinding(tree, r, o, k.rule)
 				all = append(all, byKey[k])
 			} else if name := r.scenario.Name; name != f.Scenario && !slices.Contains(f.Also, name) {

@@ -1,6 +1,7 @@
 package checkcmd
 
 import (
+	"cmp"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/lab/conformance/rig"
 	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/cli"
@@ -46,10 +48,10 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.Impl, "impl", "", "the Raft to check, as in labrun test (default own; pontoon in the bundled lab)")
 	flags.StringVar(&o.Root, "root", "", "Pontoon checkout, as in labrun test")
 	flags.StringVar(&o.CargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
-	run := flags.String("run", "", "run only scenarios whose names match this regular expression")
+	run := flags.String("run", "", "run only scenarios whose name or rule matches this regular expression")
 	flags.Uint64Var(&o.seed, "seed", 1, "the first seed; further runs use the next ones")
 	flags.IntVar(&o.count, "count", defaultCount, "run each scenario with this many seeds")
-	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of scenarios to run in parallel, each in its own process")
+	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of processes to run in parallel")
 	flags.DurationVar(&o.Timeout, "timeout", time.Minute, "wall-clock timeout of each run")
 	flags.StringVar(&o.JSON, "json", "", "write the report to this file as JSON; - is standard output")
 	flags.StringVar(&o.Out, "out", "", "directory for the findings' timeline pages, traces and logs (default a new one in $TMPDIR)")
@@ -116,19 +118,23 @@ func (o *options) selectScenarios(tree *labtree.Tree) ([]*conformance.Scenario, 
 		return nil, fmt.Errorf("%q is not a part of the Raft lab of %d, which has %s: labrun check covers only Raft", o.part, tree.Year, strings.Join(names, ", "))
 	}
 	selected := slices.DeleteFunc(slices.Clone(conformance.Scenarios), func(s *conformance.Scenario) bool {
-		return !slices.Contains(parts, s.Part) || !o.pattern.MatchString(s.Name)
+		return !slices.Contains(parts, s.Part) || !o.pattern.MatchString(s.Name) && !o.pattern.MatchString(s.Rule.ID) ||
+			s.NeedsKill() && tree.Processes()
 	})
-	if len(selected) == 0 {
-		return nil, fmt.Errorf("no scenario matches -run %q: labrun check -v lists them", o.pattern)
+	switch {
+	case len(selected) > 0:
+		return selected, nil
+	case slices.ContainsFunc(rig.Invariants, func(rule *rig.Rule) bool { return rule.ID == o.pattern.String() }):
+		return nil, fmt.Errorf("-run %s: every scenario checks this invariant, so leave out -run, or name the finding's scenario", o.pattern)
 	}
-	return selected, nil
+	return nil, fmt.Errorf("no scenario or rule of %s matches -run %q: labrun check -v lists them", cmp.Or(o.part, "this lab"), o.pattern)
 }
 
 // replayCommand returns the command that repeats a run from the same working directory.
 func (o *options) replayCommand(r *result) string {
 	pattern := r.scenario.Name
 	if slices.ContainsFunc(conformance.Scenarios, func(other *conformance.Scenario) bool {
-		return other != r.scenario && strings.Contains(other.Name, pattern)
+		return other != r.scenario && strings.Contains(other.Name+" "+other.Rule.ID, pattern)
 	}) {
 		pattern = "^" + pattern + "$"
 	}

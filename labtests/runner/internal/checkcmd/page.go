@@ -23,17 +23,18 @@ const mostEvents = 150_000
 // record repeats the run of each finding with tracing, and keeps its log, trace and timeline
 // page. Tracing only these runs keeps the others cheap.
 func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes.Keeper) {
-	b, seeds, count := &batch{runner: r, keeper: keeper}, map[string][]uint64{}, 0
+	b, seeds := &batch{runner: r, keeper: keeper}, map[string][]uint64{}
+	r.done, r.total = 0, 0
 	for _, f := range findings {
 		if seeds[f.Scenario] == nil {
 			b.scenarios = append(b.scenarios, f.shown.scenario)
 		}
 		if !slices.Contains(seeds[f.Scenario], f.Seed) {
 			seeds[f.Scenario] = append(seeds[f.Scenario], f.Seed)
-			b.total, count = b.total+1, max(count, len(seeds[f.Scenario]))
+			r.total++
 		}
 	}
-	repeated := b.do(ctx, count, &passes.Seeds{Listed: seeds})
+	repeated := b.do(ctx, seeds)
 	for _, f := range findings {
 		// A Raft that a seed does not control may behave differently this time.
 		i := slices.IndexFunc(repeated, func(again *result) bool {

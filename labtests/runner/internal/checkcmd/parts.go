@@ -1,6 +1,7 @@
 package checkcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -33,10 +34,7 @@ func probeParts(ctx context.Context, r *runner, tree *labtree.Tree, selected []*
 		return probe.Part != conformance.Elections && !slices.ContainsFunc(selected, func(s *conformance.Scenario) bool { return s.Part == probe.Part })
 	})
 	// The probes have their own seeds, so that a replay checks the same parts.
-	fixed := *r
-	fixed.seed, fixed.count = 1, defaultCount
-	results := fixed.run(ctx, probes)
-	r.warned = fixed.warned
+	results := r.runSeeds(ctx, probes, 1, defaultCount)
 	if len(results) > 0 && !slices.ContainsFunc(results, func(r *result) bool { return r.unusable == "" }) {
 		return nil, errors.New("cannot run the scenarios: " + results[0].unusable)
 	}
@@ -83,11 +81,5 @@ func verdict(results []*result) (status, reason string) {
 
 // whyUnreached returns why a run did not get to the end of its scenario.
 func (r *result) whyUnreached() string {
-	switch {
-	case r.unreached != "":
-		return r.unreached
-	case r.unusable != "":
-		return r.unusable
-	}
-	return "the process ended during the set-up"
+	return cmp.Or(r.unreached, r.unfinished, r.unusable, "the process ended during the set-up")
 }

@@ -146,12 +146,20 @@ var detects = map[string]string{
 	"votes-twice":              "two-candidates",
 	"own-vote-not-recorded":    "candidates-ask-each-other",
 	"heartbeat-clears-vote":    "vote-after-heartbeat",
+	"step-down-clears-vote":    "vote-after-stepping-down",
 	"counts-late-votes":        "late-vote late-vote-at-follower",
 	"old-term-resets-timer":    "deposed-heartbeats",
 	"ignores-reply-term":       "higher-term-reply",
 	"fast-heartbeats":          "idle-requests",
 	"ignores-kill":             "killed-server",
 	"denied-vote-resets-timer": "denied-votes",
+
+	"pre-vote+keeps-vote":            "split-vote",
+	"pre-vote+votes-twice":           "two-candidates",
+	"pre-vote+own-vote-not-recorded": "candidates-ask-each-other",
+	"pre-vote+heartbeat-clears-vote": "vote-after-heartbeat",
+	"pre-vote+counts-late-votes":     "late-vote late-vote-at-follower",
+	"pre-vote+vote-not-saved":        "voter-restarts",
 
 	"start-returns-id":       "start-on-leader",
 	"start-keeps-lock":       "start-on-follower",
@@ -177,7 +185,7 @@ var detects = map[string]string{
 	"skips-term-check":       "longer-conflicting-log",
 	"overwrites-in-place":    "entries-after-conflict",
 	"commits-own-last":       "commit-beyond-request",
-	"acks-own-last":          "ack-beyond-request",
+	"acks-own-last":          "ack-beyond-request ack-of-heartbeat",
 	"accepts-old-term":       "deposed-leader-sends",
 	"always-truncates":       "outdated-append outdated-append-uncommitted",
 	"backs-up-on-late-reply": "late-rejections",
@@ -224,7 +232,7 @@ func TestEveryScenarioHasAPlantedBug(t *testing.T) {
 	var covered []string
 	for bug, scenarios := range detects {
 		covered = append(covered, strings.Fields(scenarios)...)
-		if !strings.Contains(fmt.Sprint(files), `"`+bug+`"`) || len(named(strings.Fields(scenarios)...)) != len(strings.Fields(scenarios)) {
+		if !strings.Contains(fmt.Sprint(files), `"`+strings.TrimPrefix(bug, "pre-vote+")+`"`) || len(named(strings.Fields(scenarios)...)) != len(strings.Fields(scenarios)) {
 			t.Errorf("the bug %s or one of %q does not exist", bug, scenarios)
 		}
 	}

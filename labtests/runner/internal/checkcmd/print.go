@@ -27,6 +27,10 @@ func (report *Report) print(w io.Writer, verbose bool) {
 		f.print(w, fmt.Sprintf("Advice %d of %d", i+1, len(report.Advice)))
 	}
 	report.printUnreached(w)
+	if n := len(report.Unfinished); n > 0 {
+		first := report.Unfinished[0]
+		wrap(w, "", fmt.Sprintf("%s did not finish, which may hide a finding. The first was %s with seed %d: %s.", plural(n, "run"), first.Scenario, first.Seed, first.Reason))
+	}
 	var parts []string
 	for _, p := range report.Parts {
 		switch p.Status {
@@ -108,7 +112,7 @@ func (report *Report) printUnreached(w io.Writer) {
 	if reasons == nil {
 		return
 	}
-	fmt.Fprintln(w, "These scenarios did not reach their result, so they say nothing about their rules:")
+	fmt.Fprintln(w, "These scenarios were not reached, so they say nothing about their rules:")
 	for _, reason := range reasons {
 		wrap(w, "  - ", reason+": "+some(names[reason]))
 	}

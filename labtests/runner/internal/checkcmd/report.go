@@ -33,6 +33,15 @@ type Report struct {
 	Findings  []*Finding       `json:"findings"`
 	Advice    []*Finding       `json:"advice"`
 	Scenarios []ScenarioRecord `json:"scenarios"`
+	// Unfinished are the runs that labrun could not finish. They may hide a finding.
+	Unfinished []UnfinishedRun `json:"unfinished"`
+}
+
+// UnfinishedRun is a run without a result.
+type UnfinishedRun struct {
+	Scenario string `json:"scenario"`
+	Seed     uint64 `json:"seed,omitempty"`
+	Reason   string `json:"reason"`
 }
 
 // The results of a scenario.
@@ -58,7 +67,7 @@ func newReport(o *options, subject *testcmd.Subject, binary *testcmd.Binary) *Re
 		Schema: schema, Tool: passes.Tool{Name: "labrun", Version: cli.Version(), Go: runtime.Version()},
 		Lab:  passes.Lab{Dir: subject.Tree.UserDir(), Year: subject.Tree.Year, Package: binary.Package},
 		Impl: subject.Impl, Flags: append([]string{}, o.args...), Started: time.Now().UTC(), Seeds: o.count,
-		Findings: []*Finding{}, Advice: []*Finding{}, Scenarios: []ScenarioRecord{},
+		Findings: []*Finding{}, Advice: []*Finding{}, Scenarios: []ScenarioRecord{}, Unfinished: []UnfinishedRun{},
 	}
 }
 
@@ -68,6 +77,11 @@ func (report *Report) add(tree *labtree.Tree, scenarios []*conformance.Scenario,
 			report.Advice = append(report.Advice, f)
 		} else {
 			report.Findings = append(report.Findings, f)
+		}
+	}
+	for _, r := range results {
+		if r.unfinished != "" {
+			report.Unfinished = append(report.Unfinished, UnfinishedRun{r.scenario.Name, r.seed, r.unfinished})
 		}
 	}
 	for _, s := range scenarios {
@@ -88,7 +102,7 @@ func summarize(results []*result) ScenarioRecord {
 		if r.passed {
 			worsen(passed)
 		}
-		if r.passed && len(r.observations) == 0 {
+		if r.clean() {
 			record.Passed++
 		}
 		for _, o := range r.observations {
@@ -115,11 +129,11 @@ func (report *Report) count(result string) int {
 	return n
 }
 
-// finish decides the verdict. Every checked part needs a scenario that ran, and if the user has
-// named the parts, all of them must be written.
+// finish decides the verdict. Every run must finish, every checked part needs a scenario that
+// ran, and if the user has named the parts, all of them must be written.
 func (report *Report) finish(named bool) {
 	report.Wall = time.Since(report.Started).Seconds()
-	report.Passed = len(report.Findings) == 0 && len(report.Scenarios) > 0
+	report.Passed = len(report.Findings) == 0 && len(report.Unfinished) == 0 && len(report.Scenarios) > 0
 	for _, p := range report.Parts {
 		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.Result != unreached })
 		if !ran && (named || p.Status == checked) {

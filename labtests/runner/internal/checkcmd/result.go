@@ -24,7 +24,8 @@ type result struct {
 	steps        []rig.Record
 	observations []observation
 	passed       bool   // it ran to its end
-	unreached    string // why it did not, if the scenario or labrun gave up
+	unreached    string // why it did not, if the scenario gave up
+	unfinished   string // why it did not, if labrun gave up
 	unusable     string // why no scenario can run
 }
 
@@ -76,6 +77,8 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 			ended = true
 		case rig.Unreached:
 			r.unreached, ended = record.Text, true
+		case rig.Aborted:
+			r.unfinished, ended = record.Text, true
 		case rig.Passed:
 			r.passed, ended = true, true
 		}
@@ -83,18 +86,24 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 	switch {
 	case ended:
 	case run.Late:
-		r.unreached = "the run exceeded -timeout on the wall clock"
+		r.unfinished = "the run exceeded -timeout on the wall clock"
 	case run.Obstacle != "":
-		r.unreached = "the Raft cannot run in virtual time: " + run.Obstacle
+		r.unfinished = "the Raft cannot run in virtual time: " + run.Obstacle
 	case run.Ended || run.How() == "hang" || run.Wall == 0 || strings.HasSuffix(run.Reason, "signal: killed"):
-		r.unreached = "the run did not finish: " + cmp.Or(run.Failure.Text, run.Reason)
+		r.unfinished = cmp.Or(run.Failure.Text, run.Reason)
 	case !started:
 		r.unusable = "the process ended before the first call of Make returned: " + run.Failure.Text
 	default:
 		r.observeCrash()
 	}
+	if scenario.Servers%2 == 0 { // the labs have no such cluster, and the other scenarios have the same set-ups
+		r.observations = slices.DeleteFunc(r.observations, func(o observation) bool { return o.inSetUp })
+	}
 	return r
 }
+
+// clean reports whether the run passed and saw nothing wrong.
+func (r *result) clean() bool { return r.passed && len(r.observations) == 0 }
 
 // invariant returns the invariant with an ID. With -root, the scenarios may be newer than labrun.
 func invariant(id string) *rig.Rule {

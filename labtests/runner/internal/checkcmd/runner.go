@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/lab/conformance/rig"
 	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/passes"
@@ -25,48 +26,97 @@ type runner struct {
 	jobs, count int
 	seed        uint64
 	screen      *passes.Screen
+
+	mu          sync.Mutex // guards the rest, and the results of a batch or a series
 	warned      []string
+	done, total int // runs
 }
 
 // run runs each scenario with each seed. The results are in the order of scenarios, then of seeds.
 func (r *runner) run(ctx context.Context, scenarios []*conformance.Scenario) []*result {
-	b := &batch{runner: r, scenarios: scenarios, total: len(scenarios) * r.count}
-	return b.do(ctx, r.count, &passes.Seeds{First: r.seed})
+	return r.runSeeds(ctx, scenarios, r.seed, r.count)
 }
 
-// batch is one call of passes.Do. As its Tracer it gives each run a working directory, so that
-// a Raft which writes files does not write to the checkout, and reads the journal from there.
+// runSeeds first tries the runs in series, which is several times cheaper. Every run that does
+// not pass there is repeated in its own process, and only that result counts.
+func (r *runner) runSeeds(ctx context.Context, scenarios []*conformance.Scenario, first uint64, count int) []*result {
+	r.done, r.total = 0, len(scenarios)*count
+	var results []*result
+	if r.binary.Seeded {
+		results = r.runInSeries(ctx, scenarios, first, 1)
+		var passing []*conformance.Scenario // the others would probably run twice with each seed
+		for _, passed := range results {
+			passing = append(passing, passed.scenario)
+		}
+		results = append(results, r.runInSeries(ctx, passing, first+1, count-1)...)
+	}
+	rest := map[string][]uint64{}
+	for _, s := range scenarios {
+		for i := range uint64(count) {
+			rest[s.Name] = append(rest[s.Name], first+i)
+		}
+	}
+	for _, passed := range results {
+		name := passed.scenario.Name
+		rest[name] = slices.DeleteFunc(rest[name], func(seed uint64) bool { return seed == passed.seed })
+	}
+	results = append(results, (&batch{runner: r, scenarios: scenarios}).do(ctx, rest)...)
+	slices.SortStableFunc(results, func(x, y *result) int {
+		return cmp.Or(slices.Index(scenarios, x.scenario)-slices.Index(scenarios, y.scenario), cmp.Compare(x.seed, y.seed))
+	})
+	return results
+}
+
+// start runs scenarios in one process, in a working directory.
+func (r *runner) start(ctx context.Context, dir, scenarios string, settings ...string) virtual.Outcome {
+	program := *r.binary.Program
+	program.Dir = dir
+	// The test's name is a part of the seed, so it must not depend on the series.
+	return program.Once(ctx, "check", append(settings, rig.ScenariosEnv+"="+scenarios)...)
+}
+
+// progress shows finished runs, and each of their warnings once. The caller holds r.mu.
+func (r *runner) progress(runs int, notes []string) {
+	for _, note := range notes {
+		if !slices.Contains(r.warned, note) {
+			r.warned = append(r.warned, note)
+			r.screen.Erase()
+			fmt.Fprintln(os.Stderr, "labrun:", note)
+		}
+	}
+	r.done += runs
+	r.screen.Draw(fmt.Sprintf("%d of %d runs done", r.done, r.total))
+}
+
+// batch runs each scenario in its own process. As the Tracer of passes.Do it gives each run a
+// working directory, so that a Raft does not write to the checkout, and reads the journal from there.
 type batch struct {
 	*runner
 	scenarios []*conformance.Scenario
-	total     int
 	keeper    *passes.Keeper // for logs and traces; nil if the runs are not recorded
-
-	mu      sync.Mutex
-	results []*result
+	results   []*result
 }
 
-func (b *batch) do(ctx context.Context, count int, seeds *passes.Seeds) []*result {
-	if len(b.scenarios) == 0 {
-		return nil
-	}
+// do runs each scenario with the seeds that are listed under its name.
+func (b *batch) do(ctx context.Context, seeds map[string][]uint64) []*result {
 	job := &passes.Job{
-		Count: count, Jobs: b.jobs, GoRoot: b.binary.GoRoot, Once: b.once, Tracer: b, Out: io.Discard, Err: io.Discard,
+		Jobs: b.jobs, GoRoot: b.binary.GoRoot, Once: b.once, Tracer: b, Out: io.Discard, Err: io.Discard,
 		Keeper: cmp.Or(b.keeper, &passes.Keeper{Dir: filepath.Join(b.binary.Work, "logs"), Warn: func(string) {}}),
 	}
 	for _, s := range b.scenarios {
-		job.Tests = append(job.Tests, s.Name)
+		if n := len(seeds[s.Name]); n > 0 {
+			job.Tests, job.Count = append(job.Tests, s.Name), max(job.Count, n)
+		}
 	}
 	if b.binary.Seeded {
-		job.Seeds, seeds.Command = seeds, func(string, uint64) string { return "" }
+		job.Seeds = &passes.Seeds{Listed: seeds, Command: func(string, uint64) string { return "" }}
 	}
-	passes.Do(ctx, job)
+	if job.Count > 0 {
+		passes.Do(ctx, job)
+	}
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.screen.Erase()
-	slices.SortFunc(b.results, func(x, y *result) int {
-		return cmp.Or(slices.Index(b.scenarios, x.scenario)-slices.Index(b.scenarios, y.scenario), x.run.Pass-y.run.Pass)
-	})
 	return slices.Clone(b.results)
 }
 
@@ -87,9 +137,9 @@ func (b *batch) Begin(test string, pass int) []string {
 }
 
 func (b *batch) once(ctx context.Context, test string, settings ...string) virtual.Outcome {
-	program := *b.binary.Program
-	program.Dir = strings.TrimPrefix(settings[0], dirSetting)
-	return program.Once(ctx, test, settings...)
+	outcome := b.start(ctx, strings.TrimPrefix(settings[0], dirSetting), test, settings...)
+	outcome.Test = test
+	return outcome
 }
 
 // End implements passes.Tracer.
@@ -104,12 +154,5 @@ func (b *batch) End(run *passes.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.results = append(b.results, r)
-	for _, note := range run.Notes {
-		if !slices.Contains(b.warned, note) {
-			b.warned = append(b.warned, note)
-			b.screen.Erase()
-			fmt.Fprintln(os.Stderr, "labrun:", note)
-		}
-	}
-	b.screen.Draw(fmt.Sprintf("%d of %d runs done", len(b.results), b.total))
+	b.progress(1, run.Notes)
 }

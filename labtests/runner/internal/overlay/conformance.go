@@ -7,16 +7,28 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+
+	"pontoon.dev/labrun/internal/virtual"
 )
 
 const (
 	conformancePackage = labPackage + "/conformance/entry"
-	conformanceName    = "pontoon_conformance_test.go"
+	// conformanceEntry replaces the file of [virtual.Entry], and has the same test.
+	conformanceEntry = `package %s
+
+import (
+	"testing"
+
+	%q
 )
 
-// AddConformance makes the scenarios of labrun check tests of the Raft package, and routes
-// labrpc's calls to their network. The scenarios treat the Raft as the harness of year does.
-// Call it after Pace.
+func TestPontoonVirtual(t *testing.T) { entry.Run(t, %q, Make, %d, %s) }
+`
+)
+
+// AddConformance adds the scenarios of labrun check to the Raft package, and routes labrpc's
+// calls to their network. The scenarios treat the Raft as the harness of year does. Call it
+// instead of AddEntry, and after Pace.
 func (o *Overlay) AddConformance(year int) error {
 	p := o.labrpc.parse()
 	file, call := p.function("ClientEnd", "Call")
@@ -45,8 +57,7 @@ func (o *Overlay) AddConformance(year int) error {
 	if o.Tree.CondInstall {
 		condInstall = "0 == 0"
 	}
-	return o.Add(conformanceName, fmt.Sprintf("package %s\n\nimport %q\n\nfunc init() { entry.Register(%q, Make, %d, %s) }\n",
-		o.Name, conformancePackage, o.Raft.Label(), year, condInstall))
+	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, condInstall))
 }
 
 // muteAnnotations empties the functions by which a Raft annotates the tester's visualization.

@@ -61,7 +61,7 @@ func Open(c Choice) (*Subject, error) {
 	return &Subject{Tree: tree, Impl: o.impl, Out: o.out, root: root, options: o}, err
 }
 
-// Binary is a Raft, compiled with the scenarios of labrun check. Each of them is a test.
+// Binary is a Raft, compiled with the scenarios of labrun check. See rig.ScenariosEnv.
 type Binary struct {
 	*virtual.Program
 	Label   string // names the Raft
@@ -89,40 +89,64 @@ func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
 	if err := s.begin(ctx, subject.root, subject.Tree); err != nil {
 		return nil, err
 	}
-	// The scenarios call Make themselves, so every year builds as one without server processes.
-	direct := *subject.Tree
-	direct.Year = min(direct.Year, 2025)
-	s.tree, s.sel = &direct, labtree.Selection{}
-
 	b = &Binary{Label: s.base.Raft.Label(), Seeded: true, Traced: !s.attached}
 	if _, err := gopatch.Seeds(gotool.Root(s.goPath)); err != nil {
 		b.Seeded = false
 		fmt.Fprintf(os.Stderr, "labrun: seeds are off, because %v\n", err)
 	}
-	if b.Program, err = s.compileScenarios(ctx, b, subject.Tree.Year); err != nil && b.Traced && ctx.Err() == nil {
-		cause := gotool.FirstError(err.Error())
-		b.Traced = false
-		if b.Program, err = s.compileScenarios(ctx, b, subject.Tree.Year); err == nil {
-			fmt.Fprintf(os.Stderr, "labrun: timeline pages are off, because tracing does not build with this checkout: %s\n", cause)
-		}
-	}
+	b.Program, err = s.compileScenarios(ctx, b, subject.Tree)
 	b.Package, b.GoRoot = s.pkg, cmp.Or(s.goRoot, gotool.Root(s.goPath))
 	return b, err
 }
 
-func (s *session) compileScenarios(ctx context.Context, b *Binary, year int) (_ *virtual.Program, err error) {
+// compileScenarios leaves out what does not build with the checkout, and says so.
+func (s *session) compileScenarios(ctx context.Context, b *Binary, tree *labtree.Tree) (*virtual.Program, error) {
+	var warnings []string
+	s.oneProcess = tree.Processes()
+	for {
+		program, err := s.compileAttempt(ctx, b, tree.Year)
+		switch {
+		case err == nil:
+			for _, warning := range warnings {
+				fmt.Fprintln(os.Stderr, "labrun:", warning)
+			}
+			return program, nil
+		case ctx.Err() != nil || !s.oneProcess && !b.Traced:
+			return nil, err
+		case s.oneProcess:
+			warnings = append(warnings, "the servers share their package-level variables, unlike in the lab, which can cause findings: "+gotool.FirstError(err.Error()))
+			shared := *tree
+			shared.Year = 2025 // the last without processes
+			s.tree, s.oneProcess = &shared, false
+		default:
+			warnings = append(warnings, "timeline pages are off, because tracing does not build with this checkout: "+gotool.FirstError(err.Error()))
+			b.Traced = false
+		}
+	}
+}
+
+func (s *session) compileAttempt(ctx context.Context, b *Binary, year int) (_ *virtual.Program, err error) {
 	options := s.base
-	options.Trace = b.Traced
+	options.Trace, options.OneProcess = b.Traced, s.oneProcess
 	if options.Work, err = os.MkdirTemp(s.work, "overlay-"); err != nil {
 		return nil, err
 	}
 	if s.overlay, err = overlay.New(s.tree, options); err != nil {
 		return nil, err
 	}
-	if err := s.addFiles(b.Seeded); err != nil {
-		return nil, err
+	if b.Seeded {
+		err = s.patchGo(gopatch.Seeds)
 	}
-	if err := s.overlay.AddConformance(year); err != nil {
+	if err == nil {
+		err = s.overlay.Pace()
+	}
+	if err == nil {
+		err = s.overlay.AddConformance(year)
+	}
+	if err == nil && s.oneProcess {
+		err = s.overlay.JoinProcesses()
+	}
+	if err != nil {
 		return nil, err
 	}
 	if err := s.load(ctx); err != nil {

@@ -4,20 +4,21 @@ package raft
 
 import (
 	"os"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 )
 
-var planted = os.Getenv("BUG")
+// planted may begin with "pre-vote+", which adds PreVote to the Raft.
+var planted, preVote = strings.CutPrefix(os.Getenv("BUG"), "pre-vote+")
+
+// servers counts the calls of Make in this process.
+var servers int
 
 // bug reports whether one of the named bugs is switched on.
 func bug(names ...string) bool {
-	for _, name := range names {
-		if name == planted {
-			return true
-		}
-	}
-	return false
+	return slices.Contains(names, planted)
 }
 
 // choose returns wrong if the bug is switched on.
@@ -82,6 +83,41 @@ func (rf *Raft) rejectsLog(args *RequestVoteArgs, right bool) bool {
 		return args.LastLogIndex < index-rf.base
 	}
 	return right
+}
+
+// timeOut starts an election, after a PreVote if the Raft has it.
+func (rf *Raft) timeOut() {
+	if !preVote {
+		rf.campaign()
+		return
+	}
+	rf.resetDeadline()
+	args, votes := &RequestVoteArgs{rf.currentTerm + 1, rf.me, rf.lastIndex(), rf.termAt(rf.lastIndex())}, 1
+	for peer := range rf.peers {
+		go func(peer int) {
+			var reply RequestVoteReply
+			if peer == rf.me || !rf.call(peer, "Raft.PreVote", args, &reply) {
+				return
+			}
+			rf.mu.Lock()
+			defer rf.mu.Unlock()
+			if reply.Term > rf.currentTerm {
+				rf.becomeFollower(reply.Term)
+			} else if reply.Granted && rf.currentTerm+1 == args.Term && rf.role != leader {
+				if votes++; votes == len(rf.peers)/2+1 {
+					rf.campaign()
+				}
+			}
+		}(peer)
+	}
+}
+
+func (rf *Raft) PreVote(args *RequestVoteArgs, reply *RequestVoteReply) {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	last := rf.termAt(rf.lastIndex())
+	reply.Term = rf.currentTerm
+	reply.Granted = args.Term > rf.currentTerm && rf.role != leader && (args.LastLogTerm > last || args.LastLogTerm == last && args.LastLogIndex >= rf.lastIndex())
 }
 
 func (rf *Raft) relock() {
