@@ -64,7 +64,7 @@ func RunSeries(t *testing.T, slots []int, test func(slot int)) {
 			s.watchLimits()
 			s.tick()
 			delayed.resume = make(chan struct{})
-			process.Begin(testerDelay)
+			process.Begin(testerDelay, t.Failed)
 			time.Sleep(slotDelay)
 			test(slot)
 			synctest.Wait() // no goroutine of this bubble may run in the next one's time
