@@ -97,6 +97,9 @@ func commitDespiteCrashes(c *rig.Cluster, leader, follower *rig.Server) {
 		}
 	}
 	follower.CrashAtReply = nil
+	if !follower.Up() { // it replied again while it started
+		c.Boot(follower)
+	}
 	c.Step("%v has applied the command.", leader)
 }
 

@@ -163,6 +163,9 @@ func firstApplied(commands []*rig.Command) *rig.Command {
 func agree(c *rig.Cluster, servers ...*rig.Server) bool {
 	c.Connect(servers...)
 	for _, from := range servers {
+		if !from.Up() {
+			panic("progress is expected of a server that is down")
+		}
 		for _, to := range c.Servers {
 			c.Lose(c.Held(from, to)...)
 		}
