@@ -20,8 +20,8 @@ import (
 // be of kind endOfSpace, which is no Event. A record's size is written after
 // its rest, so that a process that is killed leaves whole records.
 //
-// The seed is zero if the run had none. Version 3 has no records of kind Invoke, Result
-// or LateReceive, and leaves out no retries. Version 2 also has none of kind Save.
+// The seed is zero if the run had none. Version 3 has no records of kind Invoke, Result,
+// LateReceive, lineRecord or lineString, and leaves out no retries. Version 2 also has none of kind Save.
 // Version 1 also has no seed and no records of kind printed.
 const (
 	magic      = "PONTRACE"

@@ -240,6 +240,9 @@ type Trace struct {
 	// Prints is the output of a seeded run. It is kept apart from Events, so that
 	// adding prints to a program does not change them.
 	Prints []Print
+	// Lines is what the code under test did at which line, if a seeded run recorded that. It is
+	// kept apart from Events too.
+	Lines []Line
 }
 
 // Natural returns e, or a copy of it with zeros in the place of negative numbers.

@@ -12,7 +12,7 @@ var kindNames = [256]string{
 	Timeout: "Timeout", TimerReset: "TimerReset", RoleChange: "RoleChange",
 	Vote: "Vote", Append: "Append", Truncate: "Truncate", Persist: "Persist",
 	Commit: "Commit", Apply: "Apply", Snapshot: "Snapshot", Install: "Install",
-	Member: "Member", Alive: "Alive", printed: "Print",
+	Member: "Member", Alive: "Alive", printed: "Print", lineRecord: "Line", lineString: "LineString",
 }
 
 // String is the kind's name in this package.

@@ -13,6 +13,8 @@ import (
 type part struct {
 	events []Event
 	prints []Print
+	lines  []Line
+	names  []string // the strings that lines refer to
 	// requests are those of calls that have not returned, by ID.
 	requests map[uint64]*Message
 	room     []Message // for the next ones
@@ -41,6 +43,9 @@ func (p *part) keep(limit int, beyond error) func(e Event) error {
 		if e.Kind == printed {
 			p.prints = append(p.prints, Print{At: e.At, Before: len(p.events), Text: e.Text})
 			return nil
+		}
+		if e.Kind == lineRecord || e.Kind == lineString {
+			return p.keepLine(&e)
 		}
 		if len(p.events) == limit {
 			return beyond

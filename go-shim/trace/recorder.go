@@ -38,6 +38,9 @@ type Recorder struct {
 	seed    uint64
 	printed int // bytes that prints take
 
+	lineBytes int               // bytes that lines take
+	strings   map[string]uint64 // the numbers of the strings that lines refer to
+
 	numbers map[uint64]int // of servers, by ID: see Number
 
 	rotates     bool

@@ -4,6 +4,7 @@ import (
 	"reflect"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/go-shim/trace/lines"
 )
 
 // Receive records a message that was received from applyCh.
@@ -24,7 +25,8 @@ func (c *cluster) receive(applyCh, message any) {
 		if e.Server, e.Group = life.server, life.group; !life.current() {
 			e.Kind = trace.LateReceive
 		}
-		c.record(e)
+		life.lines.Runs()
+		c.retries.record(c.rec, e, lines.Delivery(applyCh, &e)...)
 	}
 }
 

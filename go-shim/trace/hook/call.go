@@ -64,6 +64,7 @@ func (c *cluster) send(clientEnd any, method string, args any) (*Call, string) {
 	event := trace.Event{Kind: trace.Send, Server: trace.None, Peer: call.peer.server, Group: call.peer.group, Message: &message}
 	if e.life != nil {
 		call.server = e.life.server
+		e.life.lines.Runs()
 		event.Server = call.server
 		if !c.apart {
 			event.Last = e.life.number
@@ -151,6 +152,7 @@ func (c *cluster) handle(texts []string) *Call {
 			if call.returned {
 				call.forget()
 			}
+			c.linesOf(call.peer).Runs()
 			c.record(call.event(trace.Handle))
 			return call
 		}

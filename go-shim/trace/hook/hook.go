@@ -21,6 +21,7 @@ import (
 	"sync"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/go-shim/trace/lines"
 )
 
 // The recorder's file is made as the process starts, before any bubble of
@@ -76,6 +77,8 @@ type server struct {
 	life  uint64 // 1 after its first Make
 	alive bool
 	saved bool // it has persisted state while it was alive
+
+	lines *lines.Server // of its latest life
 }
 
 // Life is a server from one Make to the next. Its methods do nothing on nil.
@@ -86,12 +89,21 @@ type Life struct {
 	entered uint64 // calls of its methods
 	making  bool   // its constructor has not returned
 	data    string // of its latest call of Snapshot
+	lines   *lines.Server
 }
 
 // current tells that the server has not been made anew.
 func (l *Life) current() bool { return l != nil && l.c.servers[l.member].life == l.number }
 
 func (c *cluster) record(e trace.Event) { c.retries.record(c.rec, e) }
+
+// linesOf returns what records the lines of a server's latest life, or nil.
+func (c *cluster) linesOf(m member) *lines.Server {
+	if s := c.servers[m]; s != nil {
+		return s.lines
+	}
+	return nil
+}
 
 // begin records the first events, once it is known how many servers there are;
 // 0 if there are none.
@@ -175,6 +187,8 @@ func (c *cluster) make(impl string, tells bool, peers any, me int, persister, ap
 		}
 		c.record(trace.Event{Kind: trace.Make, Server: me, Peer: trace.None, Group: m.group})
 	}
+	life.lines = lines.Making(m.group, me, ends.Len())
+	s.lines = life.lines
 	for peer := range ends.Len() {
 		c.own(ends.Index(peer).Interface(), life, peer)
 	}
@@ -204,6 +218,7 @@ func (l *Life) Is(raft any) {
 	l.c.mu.Lock()
 	defer l.c.mu.Unlock()
 	l.making = false
+	l.lines.Made(raft)
 	t := reflect.TypeOf(raft)
 	if t.Kind() != reflect.Pointer {
 		return
@@ -237,6 +252,7 @@ func (c *cluster) killRaft(raft any) {
 func (c *cluster) kill(m member) {
 	if s := c.servers[m]; s.alive {
 		s.alive = false
+		s.lines.Killed()
 		c.record(trace.Event{Kind: trace.Kill, Server: m.server, Peer: trace.None, Group: m.group})
 	}
 }

@@ -97,6 +97,7 @@ func (c *cluster) enter(raft any, method string, index any) (call uint64) {
 		return 0
 	}
 	life.entered++
+	life.lines.Runs()
 	e := trace.Event{Kind: trace.Enter, Server: life.server, Peer: trace.None, Group: life.group, Text: method, Last: life.entered}
 	if n, ok := index.(int); ok {
 		e.Index = uint64(n)

@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/go-shim/trace/lines"
 )
 
 // A clerk that retries without a pause sends thousands of requests before the first election.
@@ -42,12 +43,13 @@ type repeats struct {
 
 type heldEvent struct {
 	trace.Event
-	at time.Time
+	at    time.Time
+	lines []trace.Line // that caused it
 }
 
 // record writes e, holds it back, or drops it together with the held events of its call.
-func (f *retryFilter) record(rec *trace.Recorder, e trace.Event) {
-	f.recordAt(rec, heldEvent{e, time.Now()})
+func (f *retryFilter) record(rec *trace.Recorder, e trace.Event, causes ...trace.Line) {
+	f.recordAt(rec, heldEvent{e, time.Now(), append(causes, lines.Event(&e)...)})
 }
 
 func (f *retryFilter) recordAt(rec *trace.Recorder, e heldEvent) {
@@ -69,6 +71,9 @@ func (f *retryFilter) write(rec *trace.Recorder, e heldEvent) {
 		case trace.Return:
 			delete(f.calls, e.Message.ID)
 		}
+	}
+	for _, line := range e.lines {
+		rec.Line(e.at, &line)
 	}
 	rec.RecordAt(e.at, []trace.Event{e.Event})
 }

@@ -19,7 +19,7 @@ func (r *recorded) exchange(now time.Time, id uint64, reply string, accepted boo
 		{Kind: trace.Reply, Server: trace.None, Message: &trace.Message{ID: id, Text: reply}},
 		{Kind: trace.Return, Server: trace.None, Flag: true, Message: &trace.Message{ID: id}},
 	} {
-		r.retries.recordAt(r.rec, heldEvent{e, now})
+		r.retries.recordAt(r.rec, heldEvent{Event: e, at: now})
 	}
 }
 

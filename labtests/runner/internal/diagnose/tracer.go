@@ -29,6 +29,8 @@ type Tracer struct {
 	passed    int  // the same of a test that passed; 0: none
 	title     string
 	fields    string // trace.FieldsEnv
+	lines     Lines
+	replays   sync.Map // functions that repeat a failed run into a directory, by the run's directory
 	pages     atomic.Int32
 	known     sync.Map // rules that broke in tests that passed, by ID
 
@@ -58,11 +60,21 @@ type Options struct {
 	Real   bool           // the tests run in real time
 	Title  string         // name of the Raft under test
 	Fields string         // the Raft's own names for RPCs and fields, as trace.ParseFieldMap accepts them
+	Lines  Lines
 }
+
+// Lines says when the lines of the code under test are recorded.
+type Lines int
+
+const (
+	Never    Lines = iota
+	InReplay       // when a failed run that the report shows is repeated: see Replaying
+	Always
+)
 
 // NewTracer creates the recording directory. The caller must call Close.
 func NewTracer(ctx context.Context, o Options) (*Tracer, error) {
-	t := &Tracer{ctx: ctx, keeper: o.Keeper, all: o.All, real: o.Real, title: o.Title, fields: o.Fields, most: mostExplained}
+	t := &Tracer{ctx: ctx, keeper: o.Keeper, all: o.All, real: o.Real, title: o.Title, fields: o.Fields, lines: o.Lines, most: mostExplained}
 	if o.Passed {
 		t.passed = mostPassed
 	}
@@ -80,13 +92,18 @@ func (t *Tracer) Begin(test string, pass int) []string {
 	if err := os.Mkdir(dir, 0o777); err != nil {
 		return nil
 	}
-	return []string{trace.DirEnv + "=" + dir, trace.FieldsEnv + "=" + t.fields}
+	lines := trace.LinesEnv + "="
+	if t.lines == Always {
+		lines = withLines
+	}
+	return []string{trace.DirEnv + "=" + dir, trace.FieldsEnv + "=" + t.fields, lines}
 }
 
 // End is of passes.Tracer.
 func (t *Tracer) End(run *passes.Run) {
 	dir := filepath.Join(t.recording, run.Base())
 	defer os.RemoveAll(dir)
+	defer t.replays.Delete(dir)
 	earlier := run.Finding // of an abandoned attempt
 	files, err := filepath.Glob(filepath.Join(dir, "*"+trace.Extension))
 	if err != nil || len(files) == 0 || !run.Failed() && !t.unnoticed(run, dir) && !t.all {
@@ -198,6 +215,13 @@ func (t *Tracer) explain(run *passes.Run) {
 		run.Explained = []string{fmt.Sprintf("its trace could not be read: %v", err)}
 		return
 	}
+	if n := len(recorded.Events); n > 0 {
+		run.Reached = recorded.Events[n-1].At
+	}
+	soonest := t.isSoonest(run)
+	if soonest {
+		recorded = t.replay(run, recorded)
+	}
 	run.Unread = explain.Unread(recorded)
 	found := Findings(recorded, run.Output)
 	title := fmt.Sprintf("%s, pass %d, %s", run.Test, run.Pass, t.title)
@@ -218,10 +242,7 @@ func (t *Tracer) explain(run *passes.Run) {
 		text.WriteString(beginning(recorded, found, run.Trace))
 	}
 	run.Explained = strings.Split(strings.TrimRight(text.String(), "\n"), "\n")
-	if n := len(recorded.Events); n > 0 {
-		run.Reached = recorded.Events[n-1].At
-	}
-	if soonest := t.isSoonest(run); t.pages.Add(1) > mostPages && !soonest {
+	if t.pages.Add(1) > mostPages && !soonest {
 		return
 	}
 	page := strings.TrimSuffix(run.Trace, filepath.Ext(run.Trace)) + ".html"

@@ -12,6 +12,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/report"
 	"pontoon.dev/labrun/internal/explain/rules"
 	"pontoon.dev/labrun/internal/explain/service"
+	"pontoon.dev/labrun/internal/explain/source"
 )
 
 // Of returns the findings of t, at most one for each rule and test. The first is the headline.
@@ -36,9 +37,34 @@ func WithOutput(t *trace.Trace, printed string) []Finding {
 		}
 		found := checkGroups(run)
 		raftAtFault := len(found) > 0 && (report.IsCause(found[0]) || found[0].Rule.ID == hints.CallStuck.Rule.ID)
-		all = append(all, service.Explain(&run, found, raftAtFault)...)
+		all = append(all, withLocks(&run, service.Explain(&run, found, raftAtFault))...)
 	}
+	source.Attach(t, all)
 	return all
+}
+
+// withLocks adds what is known about the locks that were held when a test failed. That comes first if
+// the test waited in vain and no cause is known.
+func withLocks(r *model.Run, found []Finding) []Finding {
+	if !r.Failed() {
+		return found
+	}
+	f, stuck := source.Locks(r.Trace)
+	symptom := model.SymptomOf(r.Failure())
+	waited := symptom == model.NoProgress || symptom == model.OtherSymptom || symptom == model.WallTimeout
+	switch {
+	case f == nil:
+		return found
+	case len(found) > 0 && found[0].Rule.ID == hints.CallStuck.Rule.ID:
+		found[0].Lines, found[0].Because = f.Lines, found[0].Because+" "+f.Because
+		return found
+	case waited && (len(found) == 0 || found[0].Harmless || stuck && !report.IsCause(found[0])):
+		return slices.Insert(found, 0, *f)
+	}
+	if at := slices.IndexFunc(found, func(f Finding) bool { return f.Harmless }); at > 0 {
+		return slices.Insert(found, at, *f)
+	}
+	return append(found, *f)
 }
 
 // checkGroup is Of for one test and the servers of one group.
@@ -70,6 +96,8 @@ func checkGroup(r model.Run) []Finding {
 	}
 	for i, f := range found {
 		found[i].Context = c.Context(f)
+		found[i].Evidence = slices.DeleteFunc(f.Context, func(at int) bool { return at <= 0 || at >= len(r.Trace.Events) })
+		found[i].Fatal = f.Suspicion && report.IsCause(f)
 	}
 	return found
 }
@@ -102,13 +130,13 @@ func Rules() (violations, observations []Rule) {
 	for _, check := range rules.All {
 		violations = append(violations, check.Rule)
 	}
-	return append(violations, service.Violations...), append(hints.Rules(), service.Observations...)
+	return append(violations, service.Violations...), slices.Concat(hints.Rules(), service.Observations, []Rule{source.LockHeld})
 }
 
 // checkGroups checks each group of one test separately. The group with the strongest first finding comes
 // first, and each rule is reported once.
 func checkGroups(r model.Run) []Finding {
-	groups := model.Groups(&trace.Trace{Events: r.Trace.Events[r.Begin:r.End]})
+	groups := model.Groups(&trace.Trace{Events: r.Trace.Events[r.Begin:r.End], Lines: r.Trace.Lines})
 	if len(groups) == 1 {
 		return checkGroup(r)
 	}
@@ -172,4 +200,6 @@ var (
 	Headline  = report.Headline
 	Write     = report.Write
 	WriteView = report.WriteView
+
+	RecentLines = source.Recent
 )

@@ -301,6 +301,9 @@ var suspicions = []example{
 	{"slow-backup", "seen", refusals(1), refusals(3)},
 	{"slow-backup", "seen, and it is not over", seen + back(0, 2) + failed, seen + back() + failed},
 	{"refused-again", "seen", refusals(0), refusals(1)},
+	{"refused-again", "seen: not of a follower that is up to date",
+		"servers 3\n10 0>1 ask t1 : yes t1\n20 0>1 append t1 e1/1 : yes t1\n" + strings.Repeat("1900 0>1 append t1 i2/1 : no t1\n", 8) + failed,
+		"servers 3\n10 0>1 ask t1 : yes t1\n20 0>1 append t1 e2/1 : yes t1\n" + strings.Repeat("1900 0>1 append t1 i2/1 : no t1\n", 8) + failed},
 	{"commit-stalled", "seen",
 		seen + `
 		20 0>1 append t1 e1/1 : yes t1

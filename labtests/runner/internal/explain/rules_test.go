@@ -57,7 +57,7 @@ const refused = seen + `
 `
 
 func TestEachRule(t *testing.T) {
-	covered := map[string]bool{}
+	covered := map[string]bool{"lock-held": true}                                  // see TestHeldLockIsTheHeadline
 	for _, rule := range slices.Concat(service.Violations, service.Observations) { // see TestServiceFailuresAreExplained
 		covered[rule.ID] = true
 	}

@@ -65,7 +65,32 @@ var seedEdits = []edit{
 	importRuntime("os/file_posix.go", "os"),
 	after("os/file_posix.go", "func (f *File) write(b []byte) (n int, err error) {",
 		"if fd := f.pfd.Sysfd; fd == 1 || fd == 2 { if timed := pontoonruntime.PontoonOutput(b); timed != nil { n, err = f.pfd.Write(timed); return max(0, n+len(b)-len(timed)), err } }"),
+
+	// Package trace/lines follows locks, gob's errors, and the end of the process.
+	importRuntime("sync/mutex.go", "sync"),
+	after("sync/mutex.go", "func (m *Mutex) Lock() {", watchLock("m")),
+	after("sync/mutex.go", "func (m *Mutex) Unlock() {", watchUnlock("m")),
+	importRuntime("sync/rwmutex.go", "sync"),
+	after("sync/rwmutex.go", "func (rw *RWMutex) Lock() {", watchLock("rw")),
+	after("sync/rwmutex.go", "func (rw *RWMutex) RLock() {", watchLock("rw")),
+	after("sync/rwmutex.go", "func (rw *RWMutex) Unlock() {", watchUnlock("rw")),
+	after("sync/rwmutex.go", "func (rw *RWMutex) RUnlock() {", watchUnlock("rw")),
+	after("encoding/gob/encoder.go", "func (enc *Encoder) Encode(e any) error {", watched("defer pontoonruntime.PontoonGob(&enc.err)")),
+	importRuntime("encoding/gob/decoder.go", "gob"),
+	after("encoding/gob/decoder.go", "func (dec *Decoder) Decode(e any) error {", watched("defer pontoonruntime.PontoonGob(&dec.err)")),
+	after("runtime/panic.go", "func preprintpanics(p *_panic) {", "PontoonEnd()"),
+	after("os/proc.go", "func Exit(code int) {", "runtime.PontoonEnd()"),
 }
+
+func watched(statements string) string {
+	return "if pontoonruntime.PontoonWatched() { " + statements + " }"
+}
+
+func watchLock(lock string) string {
+	return watched("pontoonruntime.PontoonLock(" + lock + ", 0); defer pontoonruntime.PontoonLock(" + lock + ", 1)")
+}
+
+func watchUnlock(lock string) string { return watched("pontoonruntime.PontoonLock(" + lock + ", 2)") }
 
 // raceEdits keep the race detector of Go 1.25 and 1.26 from crashing in a bubble without a seed.
 //

@@ -30,6 +30,7 @@ type Overlay struct {
 	others []*Files      // of packages where nothing but edits is made
 
 	Untraced []string // a sentence on each kind of events that a trace will not have
+	HasLines bool     // some of the code is the student's, and can record its lines
 
 	cachedGopath string // the GOPATH directory with the shim, unless it is in Work
 

@@ -16,6 +16,7 @@ import (
 func (o *Overlay) Pace() error {
 	o.adaptToClock()
 	o.markTimeLimits()
+	o.traceLines()
 	if !o.Tree.OfRaft() {
 		o.paceChecker()
 	}

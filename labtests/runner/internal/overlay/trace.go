@@ -148,7 +148,7 @@ func (p *parsed) traceSave(name string, fn *ast.FuncDecl) {
 // that may be written twice.
 func (p *parsed) isApplyCh(x ast.Expr) bool {
 	switch x.(type) {
-	case *ast.Ident, *ast.SelectorExpr:
+	case *ast.Ident, *ast.SelectorExpr, *ast.StarExpr:
 	default:
 		return false
 	}

@@ -52,7 +52,10 @@ func startsDump(line string) bool {
 var (
 	goroutineLine = regexp.MustCompile(`^goroutine \d+.* \[([^\],]+).*\]:$`)
 	placeLine     = regexp.MustCompile(`^\s+(/?\S.*\.go):(\d+)(?: \+0x.*)?$`)
-	arguments     = regexp.MustCompile(`\([^()]*\)$`)
+	wrappedMethod = regexp.MustCompile(`\)\.(Start|GetState|Snapshot|CondInstallSnapshot|Kill)$`)
+	// harnessGroup matches a group of goroutines that wait in the course's own files.
+	harnessGroup = regexp.MustCompile(` at (labrpc|tester1|kvtest1|sockrpc|demux|main)/|/(config|test|proxy|\w*_test)\.go:| at (raft1|rsm)/server\.go:`)
+	arguments    = regexp.MustCompile(`\([^()]*\)$`)
 )
 
 func parseDump(lines []string, goRoot string) *dump {
@@ -77,6 +80,9 @@ func parseDump(lines []string, goRoot string) *dump {
 		}
 		current.killed = current.killed || strings.HasPrefix(line, parked)
 		if f, ok := parseFrame(lines, i, goRoot); ok && !strings.HasPrefix(line, "created by ") {
+			if n := len(current.frames); n > 0 && current.frames[n-1].function == f.function && wrappedMethod.MatchString(f.function) {
+				continue // labrun's wrapper has the method's name
+			}
 			current.frames = append(current.frames, f)
 		}
 	}
@@ -223,11 +229,13 @@ func (g goroutine) String() string {
 }
 
 // rank puts first who waits for a lock, and then whom of the Raft a channel keeps: it may
-// be the lock's holder.
+// be the lock's holder. The harness comes last: in 2026 it has many idle goroutines.
 func rank(group string) int {
 	switch {
 	case strings.HasPrefix(group, "sync.") && strings.Contains(group, "Lock"):
 		return 0
+	case harnessGroup.MatchString(group):
+		return 3
 	case strings.Contains(group, "(*Raft).") && (strings.HasPrefix(group, "chan ") || strings.HasPrefix(group, "select")):
 		return 1
 	}

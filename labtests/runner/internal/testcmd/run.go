@@ -97,7 +97,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 			return fmt.Errorf("-trace: %w", err)
 		}
 		defer tracer.Close()
-		job.Tracer = tracer
+		job.Tracer, job.Once = tracer, tracer.Replaying(once)
 	}
 	started := time.Now().UTC()
 	report := passes.Do(ctx, job)

@@ -43,6 +43,13 @@ func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagno
 		Parent: s.work, Keeper: keeper, Real: s.real, Title: s.overlay.Raft.Label(), Fields: s.fields,
 		Passed: s.impl != overlay.Pontoon || s.cargoFeature != "" || s.strict, // Pontoon is known to be correct
 	}
+	switch single := s.seed != 0 && s.count*len(s.sel.Names) == 1; {
+	case s.seeds == nil || s.race || s.debug || !s.overlay.HasLines:
+	case single || s.failed || s.trace != traceAuto:
+		o.Lines = diagnose.Always
+	default:
+		o.Lines = diagnose.InReplay
+	}
 	switch {
 	case s.trace != traceAuto:
 		o.All, o.Keeper, o.Parent = true, &passes.Keeper{Dir: s.trace, Warn: keeper.Warn}, s.trace

@@ -126,6 +126,7 @@ func newDocument(t *trace.Trace, findings []explain.Finding, title string, limit
 	d.Impl, d.Servers = about(t.Events)
 	d.Clients = slices.ContainsFunc(t.Events, ofClient)
 	d.Lanes, d.Inferred = newLanes(t.Events, d.Servers)
+	d.Inferred = d.Inferred && !useRecorded(t, d.Lanes)
 	for _, l := range d.Lanes {
 		l.move(place)
 	}
@@ -136,6 +137,9 @@ func newDocument(t *trace.Trace, findings []explain.Finding, title string, limit
 			At: place[f.At], Servers: slices.Clone(f.Servers), Because: f.Because, Maybe: f.Suspicion, Harmless: f.Harmless, Cause: f.Suspicion && explain.IsCause(f)}
 		for _, section := range f.Sections {
 			s.Because += " " + section.Title + " " + strings.Join(section.Lines, " ")
+		}
+		if len(f.Lines.Lines) > 0 {
+			s.Because += " " + f.Lines.Title + " " + strings.Join(f.Lines.Lines, "; ")
 		}
 		for _, c := range f.Context {
 			s.Context = append(s.Context, place[c])

@@ -18,7 +18,7 @@ func TestPageKnowsEveryKindOfEvent(t *testing.T) {
 	}
 	for number := range 256 {
 		kind := trace.Kind(number)
-		notDrawn := slices.Contains([]string{"Group", "Name", "Resume", "Print"}, kind.String())
+		notDrawn := slices.Contains([]string{"Group", "Name", "Resume", "Print", "Line", "LineString"}, kind.String())
 		if notDrawn || !regexp.MustCompile(`^[A-Za-z]+$`).MatchString(kind.String()) {
 			continue
 		}

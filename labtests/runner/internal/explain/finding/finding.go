@@ -21,9 +21,12 @@ type Finding struct {
 	Group    uint16    // their group
 	Because  string    // what happened, with names and numbers
 	Context  []int     // the positions of the events to show with it, in order
+	Evidence []int     // those of them that Because rests on
 	Sections []Section // further evidence, printed after Because
+	Lines    Section   // the lines of the code under test that did it, printed last
 
 	Suspicion bool // it is an observation, and not a proven violation
+	Fatal     bool // it reports the panic or the exit that ended the process
 	Harmless  bool // it is a violation that the trace does not tie to the failure
 }
 
@@ -35,9 +38,11 @@ type Section struct {
 
 // Moved returns f with the positions of its events translated.
 func (f Finding) Moved(place func(at int) int) Finding {
-	f.At, f.Context = place(f.At), slices.Clone(f.Context)
-	for i, at := range f.Context {
-		f.Context[i] = place(at)
+	f.At, f.Context, f.Evidence = place(f.At), slices.Clone(f.Context), slices.Clone(f.Evidence)
+	for _, positions := range [][]int{f.Context, f.Evidence} {
+		for i, at := range positions {
+			positions[i] = place(at)
+		}
 	}
 	return f
 }

@@ -140,8 +140,12 @@ func describeEnd(c *model.Cluster, last model.Action) string {
 	if c.Ending() == model.Exited {
 		end = "The process exited, and the last line of its output was"
 	}
-	text := fmt.Sprintf("%s %q%s. Just before that, at %s, server %d %s.",
-		end, cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), panicPlace(c), c.When(last.Pos), last.Server, action)
+	where := ". Just before that"
+	if l := c.Culprit(); l != nil {
+		where = fmt.Sprintf(", on server %d at %s. Before that", l.Server, phrase.Clock(l.At))
+	}
+	text := fmt.Sprintf("%s %q%s%s, at %s, server %d %s.",
+		end, cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), panicPlace(c), where, c.When(last.Pos), last.Server, action)
 	if last.Installed.Event != nil {
 		text += fmt.Sprintf(" It had been sent a snapshot at %s.", c.When(last.Installed.Pos))
 	}

@@ -3,8 +3,10 @@ package hints
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -22,6 +24,9 @@ var CallStuck = Hint{
 	}, findStuckCalls,
 }
 
+// virtualLimit matches the failure of a test that hung. Its trace ends with the last event, which may be much earlier.
+var virtualLimit = regexp.MustCompile(`not ended after (\S+) of virtual time`)
+
 // pendingCalls returns for each server a call that began long before the failure and never returned:
 // one that blocks the receiver of applyCh, or else the first.
 func pendingCalls(c *model.Cluster) map[int]model.Step {
@@ -36,9 +41,12 @@ func pendingCalls(c *model.Cluster) map[int]model.Step {
 			delete(open, key)
 		}
 	}
-	stuck := map[int]model.Step{}
+	stuck, limit := map[int]model.Step{}, time.Duration(0)
+	if m := virtualLimit.FindStringSubmatch(c.Failure()); m != nil {
+		limit, _ = time.ParseDuration(m[1])
+	}
 	for _, e := range slices.SortedFunc(maps.Values(open), func(a, b model.Step) int { return a.Pos - b.Pos }) {
-		if other := stuck[e.Server]; c.BeforeFailure(e.Pos) > model.MaxStall && (other.Event == nil || blocksReceiver(e) && !blocksReceiver(other)) {
+		if other := stuck[e.Server]; max(c.BeforeFailure(e.Pos), limit-e.At) > model.MaxStall && (other.Event == nil || blocksReceiver(e) && !blocksReceiver(other)) {
 			stuck[e.Server] = e
 		}
 	}

@@ -33,6 +33,7 @@ var slowBackup = Hint{
 // prevLogIndex falls by step each time. It counts only if the follower accepted nothing afterwards.
 func rejections(c *model.Cluster, step uint64) (longest []*model.Call) {
 	series, best := map[int][]*model.Call{}, map[int][]*model.Call{} // by follower
+	acked := map[decode.ServerTerm]uint64{}
 	for e, k := range c.History {
 		if e.Kind != trace.Reply || k == nil || !k.HasReply() || k.Request.Type != trace.AppendEntries || k.Reply.Term != k.Request.Term {
 			continue
@@ -41,7 +42,10 @@ func rejections(c *model.Cluster, step uint64) (longest []*model.Call) {
 		if len(row) > 0 {
 			last = row[len(row)-1]
 		}
+		follower := decode.ServerTerm{Server: k.To, Term: k.Request.Term}
+		acked[follower] = max(acked[follower], k.Acknowledged())
 		switch same := last != k && last.Request.Term == k.Request.Term; {
+		case !k.Reply.OK && k.Request.Entries == 0 && !c.AcceptsHeartbeats && k.Request.Index <= acked[follower]: // it is up to date, and rejects every heartbeat
 		case k.Reply.OK && (k.Request.Entries > 0 || c.ChecksHeartbeats && k.Request.Index > 0):
 			row, best[k.To] = nil, nil
 		case k.Reply.OK, same && k.Sent < last.Sent: // an empty heartbeat, or a request that was overtaken

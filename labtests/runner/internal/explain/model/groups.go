@@ -56,6 +56,12 @@ func (g *Group) take(t *trace.Trace) {
 		g.Places = append(g.Places, at)
 		g.Trace.Events = append(g.Trace.Events, e)
 	}
+	for _, l := range t.Lines {
+		if l.Group == g.Number || l.Server == trace.None {
+			l.Before, _ = slices.BinarySearch(g.Places, l.Before)
+			g.Trace.Lines = append(g.Trace.Lines, l)
+		}
+	}
 	for i := range g.Trace.Events {
 		if e := &g.Trace.Events[i]; e.Kind == trace.Run {
 			e.Index = servers

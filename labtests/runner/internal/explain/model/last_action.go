@@ -30,8 +30,22 @@ func (a Action) Evidence() (all []int) {
 	return all
 }
 
-// LastAction prefers a handler or a method that was still running. For a panic in a service it considers
-// only what reaches the service. It also works on a run with several groups.
+// EndOf returns the position of the line that panicked or exited, or -1.
+func EndOf(t *trace.Trace) int {
+	return slices.IndexFunc(t.Lines, func(l trace.Line) bool { return l.Kind == trace.LineEnd })
+}
+
+// Culprit returns the line that ended the process, if it was recorded with its server.
+func (r *Run) Culprit() *trace.Line {
+	if i := EndOf(r.Trace); i >= 0 && r.Trace.Lines[i].Server != trace.None && (r.Ending() == Crashed || r.Ending() == Exited) {
+		return &r.Trace.Lines[i]
+	}
+	return nil
+}
+
+// LastAction considers only the Culprit's server if that is known. It prefers a handler or a method that was
+// still running. For a panic in a service it considers only what reaches the service.
+// It also works on a run with several groups.
 func (c *Cluster) LastAction() (Action, bool) {
 	type server struct {
 		group uint16
@@ -43,12 +57,18 @@ func (c *Cluster) LastAction() (Action, bool) {
 		number uint64
 	}
 	open, past, installs := map[activity]Step{}, map[server]*Action{}, map[uint64]bool{}
-	var last Step
-	service := c.PanicInService()
+	var last, own Step
+	service, culprit := c.PanicInService(), c.Culprit()
 	for e := range c.History {
 		at := server{e.Group, decode.Owner(e.Event)}
 		first := past[at] == nil
-		if first && e.Kind != trace.Make {
+		if culprit != nil && at == (server{culprit.Group, culprit.Server}) && culprit.Call != 0 && MessageID(e) == culprit.Call && (e.Kind == trace.Handle || e.Kind == trace.Return && e.Flag) {
+			own = e
+		}
+		if e.Kind == trace.Send && e.Message != nil && e.Message.Type == trace.InstallSnapshot {
+			installs[e.Message.ID] = true
+		}
+		if first && e.Kind != trace.Make || culprit != nil && at != (server{culprit.Group, culprit.Server}) {
 			continue
 		} else if first {
 			past[at] = &Action{Server: at.id}
@@ -58,10 +78,6 @@ func (c *Cluster) LastAction() (Action, bool) {
 			p.Snapshot = e
 		}
 		switch e.Kind {
-		case trace.Send:
-			if e.Message != nil && e.Message.Type == trace.InstallSnapshot {
-				installs[e.Message.ID] = true
-			}
 		case trace.Handle:
 			if installs[MessageID(e)] {
 				p.Installed = e
@@ -100,6 +116,9 @@ func (c *Cluster) LastAction() (Action, bool) {
 		if last.Event == nil || e.Pos > last.Pos || e.At == last.At && !service {
 			last = e
 		}
+	}
+	if own.Event != nil && last.Event != nil {
+		last = own
 	}
 	if last.Event == nil || c.EndedElsewhere {
 		return Action{}, false

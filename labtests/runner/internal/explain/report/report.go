@@ -19,6 +19,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/hints"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
+	"pontoon.dev/labrun/internal/explain/source"
 )
 
 // clockFormat is how etcd writes times into its log.
@@ -90,10 +91,15 @@ func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
 	}
 	if len(f) == 0 || f[0].Harmless {
 		out.nothing(len(f) > 0)
+		out.sections("", source.LastState(t))
 		out.others(f)
 	} else {
 		out.finding(f[0], v, !slices.ContainsFunc(f, func(f finding.Finding) bool { return !f.Suspicion && f.Rule.Read != finding.PageServices }))
 		out.others(f[1:])
+	}
+	out.sections("", []finding.Section{source.Misuses(t)})
+	if len(f) == 0 || !IsCause(f[0]) {
+		out.sections("", []finding.Section{source.LongestHold(t)})
 	}
 	out.sections("", v.Sections)
 	if !v.Embedded {
@@ -228,6 +234,14 @@ func (w *writer) finding(f finding.Finding, v View, sound bool) {
 	w.wrap("  ", "What to check: "+f.Rule.Check)
 	w.line("")
 	w.events(f, v)
+	if delay := source.Delay(w.t, f.At); delay != "" {
+		w.wrap("  ", delay)
+		w.line("")
+	}
+	if len(f.Lines.Lines) > 0 {
+		w.section("  ", f.Lines)
+		w.line("")
+	}
 	if f.Rule.ID == hints.ProcessEnds.Rule.ID {
 		return // the paper has nothing to say about it
 	}
@@ -258,15 +272,30 @@ func (w *writer) others(rest []finding.Finding) {
 		before = heading
 		w.wrap("  ", fmt.Sprintf("%s  %s (%s): %s", phrase.Clock(w.t.Events[f.At].At), f.Rule.Title, f.Rule.ID, f.Because))
 		w.sections("    ", f.Sections)
+		w.rows("    ", f.Lines.Lines)
 	}
 }
 
 func (w *writer) sections(indent string, all []finding.Section) {
 	for _, section := range all {
-		w.line("")
-		w.wrap(indent, section.Title)
-		for _, line := range section.Lines {
-			w.wrap(indent+"  "+line[:len(line)-len(strings.TrimLeft(line, " "))], line)
+		if len(section.Lines) > 0 {
+			w.line("")
+			w.section(indent, section)
+		}
+	}
+}
+
+func (w *writer) section(indent string, section finding.Section) {
+	w.wrap(indent, section.Title)
+	w.rows(indent+"  ", section.Lines)
+}
+
+// rows writes the lines of a section. What does not fit in one is indented further.
+func (w *writer) rows(indent string, rows []string) {
+	for _, row := range rows {
+		indent := indent + row[:len(row)-len(strings.TrimLeft(row, " "))]
+		for i, line := range wrapped(row, wide-len(indent)-4) {
+			w.line("%s%s%s", indent, strings.Repeat(" ", 4*min(i, 1)), line)
 		}
 	}
 }

@@ -1,0 +1,67 @@
+package lines
+
+import (
+	"reflect"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+// delivery identifies a message on an applyCh. Its index is unknownIndex if the message cannot be
+// read before it is sent.
+type delivery struct {
+	channel  uintptr
+	snapshot bool
+	index    int64
+}
+
+const unknownIndex = -1 << 63
+
+// sends has the stacks that have sent messages which were not received yet.
+var sends = map[delivery]string{}
+
+// maxSends bounds sends, for channels from which no recorded receiver takes messages.
+const maxSends = 1 << 14
+
+// Deliver precedes a send on a channel of ApplyMsg. It returns the message, which may be any other
+// value if it is not known.
+func Deliver(channel, message any) any {
+	if current() == nil {
+		return message
+	}
+	key := delivery{channel: reflect.ValueOf(channel).Pointer(), index: unknownIndex}
+	if v := reflect.ValueOf(message); v.Kind() == reflect.Struct {
+		index := v.FieldByName("CommandIndex")
+		if valid := v.FieldByName("SnapshotValid"); valid.Kind() == reflect.Bool && valid.Bool() {
+			key.snapshot, index = true, v.FieldByName("SnapshotIndex")
+		} else if !index.IsValid() { // 2017
+			index = v.FieldByName("Index")
+		}
+		if index.CanInt() {
+			key.index = index.Int()
+		}
+	}
+	if len(sends) == maxSends {
+		clear(sends)
+	}
+	sends[key] = callers().text
+	return message
+}
+
+// Delivery returns the line that sent the message which e receives from a channel, if it is known.
+func Delivery(channel any, e *trace.Event) []trace.Line {
+	g := current()
+	if g == nil {
+		return nil
+	}
+	address := reflect.ValueOf(channel).Pointer()
+	// Until 2020 a snapshot is an ApplyMsg like any other.
+	for _, key := range []delivery{{address, e.Flag, int64(e.Index)}, {address, false, int64(e.Index)}, {address, false, unknownIndex}} {
+		if stack := sends[key]; stack != "" {
+			if key.index != unknownIndex {
+				delete(sends, key)
+			}
+			return []trace.Line{g.server.line(trace.LineDelivery, stack)}
+		}
+	}
+	return nil
+}

@@ -1,0 +1,64 @@
+package lines
+
+import (
+	"reflect"
+	"strings"
+	"sync/atomic"
+	"testing"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+type (
+	testRole  int
+	testEntry struct {
+		Index, Term int
+		Command     any
+	}
+	testLog struct {
+		entries   []*testEntry
+		committed uint64
+	}
+	testProgress struct{ next, match int }
+)
+
+func TestFieldsAreFoundInManyShapes(t *testing.T) {
+	Role("Leader", "testRole", 2)
+	Role("leader", "", 2)
+	vote := 1
+	type nestedRaft struct {
+		pendingEntries []testEntry
+		curTerm        atomic.Int64
+		status         testRole
+		votedFor       *int
+		log            *testLog
+		peers          []testProgress
+	}
+	type flatRaft struct {
+		state     string
+		nextIndex map[int]int
+		log       *testLog
+	}
+	nested := &nestedRaft{status: 2, votedFor: &vote, log: &testLog{[]*testEntry{{7, 3, nil}}, 6}, peers: []testProgress{{8, 0}, {5, 4}}}
+	nested.curTerm.Store(3)
+	for want, raft := range map[string]any{
+		"curTerm=3 status=Leader votedFor=1 len(log.entries)=1 (last entry: index 7, term 3) log.committed=6 peers[0].next=8 peers[0].match=0 peers[1].next=5 peers[1].match=4": nested,
+		`state="follower" nextIndex[1]=2`: &flatRaft{state: "follower", nextIndex: map[int]int{1: 2}},
+		"":                                &struct{ era, sworn int }{},
+	} {
+		var got []string
+		v := reflect.ValueOf(raft)
+		for _, f := range findFields(v.Type().Elem(), 2) {
+			if f.update(v) {
+				l := f.describe(trace.Line{})
+				got = append(got, l.Name+"="+l.Text)
+			}
+			if f.update(v) {
+				t.Errorf("%s changes by itself", f.name)
+			}
+		}
+		if text := strings.Join(got, " "); text != want {
+			t.Errorf("got  %s\nwant %s", text, want)
+		}
+	}
+}

@@ -1,0 +1,53 @@
+package lines
+
+import (
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+// constant is an integer constant of the student's that is named like a role.
+type constant struct {
+	name, typ string // typ is "" if the type is predeclared
+	value     int64
+}
+
+var roleConstants []constant
+
+// Role declares such a constant.
+func Role(name, typ string, value int64) bool {
+	roleConstants = append(roleConstants, constant{name, typ, value})
+	return on
+}
+
+// roleName returns the name of the only constant that a role can equal, or "". A constant of the
+// field's own type comes first.
+func roleName(v value) string {
+	for _, typ := range []string{v.typ.Name(), ""} {
+		var names []string
+		for _, c := range roleConstants {
+			if c.value == v.number && (c.typ == typ || typ == "" && (c.typ == "" || v.typ.PkgPath() == "")) {
+				names = append(names, c.name)
+			}
+		}
+		if len(names) == 1 {
+			return names[0]
+		}
+	}
+	return ""
+}
+
+// roleOf returns the trace.Role that a name stands for, or -1.
+func roleOf(name string) int64 {
+	switch name = strings.ToLower(name); {
+	case strings.Contains(name, "candidate") && strings.Contains(name, "pre"):
+		return int64(trace.PreCandidate)
+	case strings.Contains(name, "candidate"):
+		return int64(trace.Candidate)
+	case strings.Contains(name, "follow"):
+		return int64(trace.Follower)
+	case strings.Contains(name, "leader"):
+		return int64(trace.Leader)
+	}
+	return -1
+}

@@ -1,0 +1,153 @@
+package lines
+
+import (
+	"reflect"
+	"slices"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+// Server is one incarnation of a Raft. Its methods do nothing on nil.
+type Server struct {
+	group       uint16
+	id, peers   int
+	constructor string // the line that declares it
+	killed      bool
+
+	raft     reflect.Value // a pointer; invalid until it is known
+	from, to uintptr       // the addresses of its struct
+	fields   []*field
+}
+
+// servers are all incarnations, oldest first, and live are those that have not been killed.
+var servers, live []*Server
+
+// Making is the start of a Raft's constructor. It returns nil if lines are not recorded.
+func Making(group uint16, id, peers int) *Server {
+	g := current()
+	if g == nil {
+		return nil
+	}
+	g.server = &Server{group: group, id: id, peers: peers}
+	if frames := callers().frames; len(frames) > 0 {
+		g.server.constructor = frames[0].String()
+	}
+	servers, live = append(servers, g.server), append(live, g.server)
+	return g.server
+}
+
+// Made is the end of the constructor, which returns raft.
+func (s *Server) Made(raft any) {
+	if g := current(); s != nil && g != nil {
+		s.adopt(raft)
+		s.compare(g, false)
+		g.server = nil
+	}
+}
+
+// Killed ends the recording of the server's state.
+func (s *Server) Killed() {
+	if s != nil {
+		s.killed, s.fields = true, nil
+		live = slices.DeleteFunc(live, func(other *Server) bool { return other == s })
+	}
+}
+
+func (s *Server) isKilled() bool { return s != nil && s.killed }
+
+// Runs declares that the calling goroutine runs the server's code.
+func (s *Server) Runs() {
+	if g := current(); g != nil {
+		g.server = s
+	}
+}
+
+func (s *Server) line(kind trace.LineKind, stack string) trace.Line {
+	l := trace.Line{Kind: kind, Server: trace.None, Peer: trace.None, Stack: stack}
+	if s != nil {
+		l.Server, l.Group = s.id, s.group
+	}
+	return l
+}
+
+// adopt finds the fields of the server's struct, and records their values.
+func (s *Server) adopt(raft any) {
+	v := reflect.ValueOf(raft)
+	if s.raft.IsValid() || s.killed || s.constructor == "" || v.Kind() != reflect.Pointer || v.IsNil() || v.Elem().Kind() != reflect.Struct {
+		return
+	}
+	s.raft, s.from, s.to = v, v.Pointer(), v.Pointer()+v.Type().Elem().Size()
+	s.fields = findFields(v.Type().Elem(), s.peers)
+	for _, f := range s.fields {
+		if f.update(s.raft) && f.peer == trace.None {
+			record(f.describe(s.line(trace.LineInitial, s.constructor)))
+		}
+	}
+}
+
+// serverAt returns the server whose struct contains an address, or nil. A Server keeps its
+// struct alive, so addresses are not reused.
+func serverAt(address uintptr) *Server {
+	for i := len(servers) - 1; i >= 0; i-- {
+		if s := servers[i]; s.from <= address && address < s.to {
+			return s
+		}
+	}
+	return nil
+}
+
+// Before precedes a statement of Raft's that may change its state. root is the variable at the start
+// of the assigned expression if that is a pointer. Changes that it finds have no known line.
+func Before(root any) {
+	if on {
+		inspect(root, false)
+	}
+}
+
+// After follows such a statement, which made the changes that it finds.
+func After(root any) {
+	if on {
+		inspect(root, true)
+	}
+}
+
+// Condition is After for a statement that is the condition of an if. It returns its argument.
+func Condition(value bool) bool {
+	After(nil)
+	return value
+}
+
+func inspect(root any, wrote bool) {
+	g := current()
+	if g == nil {
+		return
+	}
+	if _, isRaft := root.(interface{ GetState() (int, bool) }); isRaft {
+		if s := serverAt(reflect.ValueOf(root).Pointer()); s != nil {
+			g.server = s
+		} else if g.server != nil {
+			g.server.adopt(root)
+		}
+	}
+	if g.server != nil {
+		g.server.compare(g, wrote)
+		return
+	}
+	for _, s := range live {
+		s.compare(g, wrote)
+	}
+}
+
+// compare records the fields that have changed. If wrote is true, the calling line changed them.
+func (s *Server) compare(g *goroutine, wrote bool) {
+	for _, f := range s.fields {
+		if !f.update(s.raft) {
+			continue
+		}
+		l := f.describe(s.line(trace.LineWrite, ""))
+		if wrote {
+			l.Stack, l.Call = callers().text, g.call
+		}
+		record(l)
+	}
+}

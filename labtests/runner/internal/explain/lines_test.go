@@ -1,0 +1,125 @@
+package explain_test
+
+import (
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/trace"
+
+	"pontoon.dev/labrun/internal/explain"
+	labpasses "pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/virtual"
+)
+
+// linePlantings are bugs in the textbook Raft, each with a pattern of what must be printed about it.
+var linePlantings = []struct{ name, old, buggy, test, want string }{
+	{"commit-on-election", "	go rf.heartbeats(rf.currentTerm)\n", `	if planted("commit-on-election") {
+		rf.commitIndex = rf.lastIndex()
+		rf.applyCond.Broadcast()
+	}
+	go rf.heartbeats(rf.currentTerm)
+`, "TestFigure8Unreliable2C", `apply-committed.*commitIndex from \d+ to \d+, at election.go:[\d,]+ lead < election.go:\d+ askForVote.* on applyCh, at raft.go:\d+ applier`},
+	{"truncate", "	rf.merge(prev, entries)\n", `	if planted("truncate") {
+		rf.log = rf.log[:prev+1-rf.base]
+	}
+	rf.merge(prev, entries)
+`, "TestUnreliableAgree2C", `calls Raft.AppendEntries on server \d, at append.go:\d+ send.func1.*sets len\(log\) from \d+ to \d+ [^:]*: term \d+\), at append.go:\d+ AppendEntries`},
+	{"lock-kept", "func (rf *Raft) Start(command interface{}) (int, int, bool) {\n", `func (rf *Raft) Start(command interface{}) (int, int, bool) {
+	if planted("lock-kept") {
+		rf.mu.Lock()
+		return -1, -1, false
+	}
+	if planted("never-starts") {
+		return -1, -1, false
+	}
+	if planted("unregistered") {
+		command = struct{ N int }{1}
+	}
+`, "TestBasicAgree2B", `call-stuck.*takes a lock, at raft.go:\d+ Start it returns without unlocking, at raft.go:\d+ Start.*waits for it, at election.go:\d+ ticker`},
+	{"never-starts", "", "", "TestBasicAgree2B", `No explanation found.*last state.*server \d: currentTerm = 1 \[election.go:\d+ campaign\], role = leader \[election.go:\d+ lead\]`},
+	{"unregistered", "", "", "TestBasicAgree2B", `on server \d at.*gob complained: [\d.]+ s: "gob: type not registered[^"]*", at raft.go:\d+ persist < raft.go:\d+ Start`},
+	{"lock-twice", "	rf.role = leader\n", `	if planted("lock-twice") {
+		rf.GetState()
+	}
+	if planted("nil-map") && rf.me >= 0 {
+		map[int]int(nil)[0] = 1
+	}
+	rf.role = leader
+`, "TestInitialElection2A", `takes a lock, at election.go:\d+ askForVote[^,]* the same goroutine locks it again, and so waits for itself, at raft.go:\d+ GetState < election.go:\d+ lead`},
+	{"nil-map", "", "", "TestInitialElection2A", `process-ends.* on server (\d) at .* server \d ends the process, at election.go:\d+ lead`},
+	{"held-at-send", "		rf.mu.Unlock()\n\n		for _, m := range batch {\n", `		for planted("held-at-send") && len(batch) > 0 {
+			rf.applyCh <- batch[0]
+			batch = batch[1:]
+		}
+		rf.mu.Unlock()
+
+		for _, m := range batch {
+`, "TestSnapshotBasic2D", `that goroutine is at raft.go:\d+ applier \(chan send\).*waits for it, at snapshot.go:\d+ Snapshot`},
+	{"no-method", "	var reply RequestVoteReply\n", `	var reply RequestVoteReply
+	if planted("no-method") {
+		rf.peers[peer].Call("Raft.Vote", &args, &reply)
+	}
+	if planted("used-reply") {
+		reply.Granted, reply.Term = true, 1000
+		rf.peers[peer].Call("Raft.RequestVote", &args, &reply)
+		return
+	}
+`, "TestInitialElection2A", `calls Raft.Vote on server \d, at election.go:\d+ askForVote`},
+	{"used-reply", "", "", "TestInitialElection2A", `labgob warning[^"]*", at election.go:\d+ askForVote < go at election.go:\d+ campaign`},
+	{"holder-ends", "", "", "TestBasicAgree2B", `takes a lock, at election.go:\d+ ticker.func1 .*that goroutine has ended`},
+	{"no-unit", "		time.Sleep(wait)\n", `		if planted("holder-ends") && rf.me == 0 {
+			go func() { rf.mu.Lock() }()
+		}
+		if planted("no-unit") {
+			time.Sleep(10)
+		}
+		time.Sleep(wait)
+`, "TestInitialElection2A", `note: election.go:\d+ sleeps for less than 10µs`},
+}
+
+func TestLinesAreShownAndChangeNothing(t *testing.T) {
+	var edits []string
+	for _, p := range linePlantings {
+		if p.old != "" {
+			edits = append(edits, p.old, p.buggy)
+		}
+	}
+	c := compile(t, textbook(t, map[string]string{"planted.go": plantedFile}, edits...), "")
+	c.program.Limit = 20 * time.Second // of virtual time, for the tests that hang
+	run := func(t *testing.T, test, bug string) outcome {
+		settings := append(virtual.Seed(1), "PLANTED="+bug)
+		without, with := c.in(t).once(test, settings...), c.in(t).once(test, append(settings, trace.LinesEnv+"=1")...)
+		if without.Verdict != with.Verdict || !reflect.DeepEqual(without.trace.Events, with.trace.Events) || len(without.trace.Lines) > 0 || len(with.trace.Lines) == 0 {
+			t.Errorf("without lines: %s, %d events, %d lines; with them: %s, %d events, %d lines",
+				without.How(), len(without.trace.Events), len(without.trace.Lines), with.How(), len(with.trace.Events), len(with.trace.Lines))
+		}
+		return with
+	}
+	for _, p := range linePlantings {
+		t.Run(p.name, func(t *testing.T) {
+			o := run(t, p.test, p.name)
+			if last := &o.trace.Events[len(o.trace.Events)-1]; last.Kind == trace.Failure {
+				last.Text = labpasses.Reason(&o.Outcome, "") // as labrun test records it
+			}
+			o.found = explain.WithOutput(o.trace, string(o.Output))
+			got := text(o) + " note: " + strings.Join(o.Notes, " ")
+			if t.Log(got); !regexp.MustCompile(p.want).MatchString(strings.Join(strings.Fields(got), " ")) {
+				t.Errorf("the text does not match %s", p.want)
+			}
+		})
+	}
+	t.Run("correct", func(t *testing.T) {
+		o := run(t, "TestSnapshotAllCrash2D", "")
+		for _, l := range o.trace.Lines {
+			if l.Kind > trace.LineAssign || l.Stack == "" {
+				t.Fatalf("a correct Raft has the line %+v", l)
+			}
+		}
+		if len(o.Notes) > 0 {
+			t.Errorf("notes: %q", o.Notes)
+		}
+	})
+}

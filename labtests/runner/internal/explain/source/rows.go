@@ -1,0 +1,110 @@
+package source
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/phrase"
+)
+
+// rows describes the chosen lines in order of time. Adjacent writes of one function share a row.
+func (s *selection) rows() (rows []string) {
+	order := slices.Sorted(maps.Values(s.chosen))
+	for len(order) > 0 {
+		l := &s.Lines[order[0]]
+		file, number, rest := split(l.Stack)
+		objects, numbers := []string{s.object(order[0])}, []string{number}
+		for order = order[1:]; len(order) > 0 && trace.LineWrite <= l.Kind && l.Kind <= trace.LineAssign; order = order[1:] {
+			next := &s.Lines[order[0]]
+			nextFile, number, nextRest := split(next.Stack)
+			if next.Kind != l.Kind || next.Server != l.Server || next.Group != l.Group || next.At != l.At || nextFile != file || nextRest != rest {
+				break
+			}
+			objects, numbers = append(objects, s.object(order[0])), append(numbers, number)
+		}
+		rows = append(rows, fmt.Sprintf("%s: %s %s%s, at %s:%s %s",
+			phrase.Clock(l.At), subject(s.Trace, l), verbs[l.Kind], strings.Join(objects, ", "), file, strings.Join(slices.Compact(numbers), ","), rest))
+	}
+	return rows
+}
+
+// split takes the first place of a stack apart.
+func split(stack string) (file, number, rest string) {
+	file, rest, _ = strings.Cut(stack, ":")
+	number, rest, _ = strings.Cut(rest, " ")
+	return file, number, rest
+}
+
+var verbs = map[trace.LineKind]string{trace.LineWrite: "sets ", trace.LineInitial: "starts with ", trace.LineAssign: "assigns to ", trace.LineEnd: "ends the process"}
+
+// subject names the server of a line.
+func subject(t *trace.Trace, l *trace.Line) string {
+	if l.Server == trace.None {
+		return "your code"
+	}
+	for i := range t.Events {
+		if e := &t.Events[i]; e.Kind == trace.Group && e.Group == l.Group {
+			return fmt.Sprintf("server %d of group %s", l.Server, cmp.Or(e.Text, fmt.Sprint(e.Group)))
+		}
+	}
+	return fmt.Sprintf("server %d", l.Server)
+}
+
+// object says what the line at a position did, without its verb if that is in verbs.
+func (s *selection) object(i int) string {
+	l := &s.Lines[i]
+	switch {
+	case l.Kind == trace.LineAssign:
+		return l.Name
+	case l.Kind == trace.LineWrite || l.Kind == trace.LineInitial:
+		text := l.Name + " = " + l.Text
+		if before := previous(s.Trace, i); before != nil {
+			was, _, _ := strings.Cut(before.Text, " (")
+			text = l.Name + " from " + was + " to " + l.Text
+		}
+		return text
+	case !ofEvent(s.Trace, l):
+		return ""
+	}
+	switch e := &s.Events[l.Before]; {
+	case l.Kind == trace.LineDelivery:
+		return "sends " + entry(e) + " on applyCh"
+	case e.Kind == trace.Receive || e.Kind == trace.LateReceive:
+		return "receives " + entry(e) + " from applyCh"
+	case e.Kind == trace.Send && e.Message != nil:
+		return fmt.Sprintf("calls %s on server %d", e.Message.Method, e.Peer)
+	case e.Kind == trace.Reply && e.Server != trace.None:
+		return fmt.Sprintf("replies to server %d", e.Server)
+	case e.Kind == trace.Reply:
+		return "replies to a clerk"
+	case e.Kind == trace.Save:
+		return "persists"
+	case e.Kind == trace.Enter:
+		return "calls " + e.Text
+	}
+	return "returns"
+}
+
+func entry(e *trace.Event) string {
+	if e.Flag {
+		return "a snapshot"
+	}
+	return fmt.Sprintf("index %d", int64(e.Index))
+}
+
+// previous returns the write that the write at a position replaced, or nil.
+func previous(t *trace.Trace, i int) *trace.Line {
+	l := &t.Lines[i]
+	for i--; i >= 0 && l.Kind == trace.LineWrite; i-- {
+		if p := &t.Lines[i]; p.Field == l.Field && p.Peer == l.Peer && p.Server == l.Server && p.Group == l.Group {
+			return p
+		} else if p.Kind == trace.LineInitial && l.Peer != trace.None && p.Server == l.Server && p.Group == l.Group {
+			break // the value of an earlier incarnation is gone
+		}
+	}
+	return nil
+}

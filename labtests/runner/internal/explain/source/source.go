@@ -1,0 +1,221 @@
+// Package source turns the recorded lines of the code under test into evidence. It states only what
+// the code did and where, and never that a line is wrong.
+package source
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/decode"
+	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
+)
+
+const (
+	maxEvents = 4  // of a finding, whose lines are shown
+	maxRecent = 10 // lines that ran last
+	maxBrief  = 3  // rows of a finding that is not the headline
+)
+
+// Attach adds to each finding the lines behind its events. The first one also gets the last writes of its servers.
+func Attach(t *trace.Trace, found []finding.Finding) {
+	for i := range found {
+		f, s := &found[i], newSelection(t)
+		if !covers(t, f.At) || f.Lines.Title != "" {
+			continue
+		}
+		s.addEvent(f.At)
+		if i > 0 || f.Harmless {
+			rows := s.rows()
+			f.Lines = finding.Section{Title: "Your lines:", Lines: rows[max(0, len(rows)-maxBrief):]}
+			continue
+		}
+		evidence := slices.DeleteFunc(slices.Clone(f.Evidence), func(at int) bool { return at <= 0 || at >= len(t.Events) || at == f.At })
+		for _, at := range evidence[max(0, len(evidence)-maxEvents):] {
+			s.addEvent(at)
+		}
+		title, at := "Your lines behind these events", f.At
+		if f.Fatal {
+			s.addEnd()
+			at = len(t.Events)
+		}
+		if f.Rule.Read != finding.PageServices && s.addState(f, at) {
+			title += ", and the last writes before them"
+		} else if len(s.chosen) == 0 {
+			title = "The last lines that ran"
+			s.addRecent(at)
+		}
+		f.Lines = finding.Section{Title: title + ` ("<" means "called from"):`, Lines: s.rows()}
+	}
+}
+
+// covers reports whether lines were recorded until the event at a position.
+func covers(t *trace.Trace, at int) bool {
+	n := len(t.Lines)
+	return n > 0 && (t.Lines[n-1].Kind != trace.LinesFull || at < t.Lines[n-1].Before)
+}
+
+// Recent returns the last different lines that ran before the event at a position, one in each row.
+func Recent(t *trace.Trace, at int) []string {
+	s := newSelection(t)
+	if covers(t, at) {
+		s.addRecent(at)
+	}
+	return s.rows()
+}
+
+// selection is a set of lines to show.
+type selection struct {
+	*trace.Trace
+	chosen map[act]int // positions in Lines
+}
+
+// act is what makes a line a repetition of another.
+type act struct {
+	kind          trace.LineKind
+	server        int
+	stack, object string
+}
+
+func newSelection(t *trace.Trace) *selection { return &selection{t, map[act]int{}} }
+
+// add chooses a line, unless one like it has been chosen. With anyServer, that may be another server's.
+func (s *selection) add(i int, anyServer bool) {
+	l := &s.Lines[i]
+	key := act{l.Kind, l.Server, l.Stack, l.Name}
+	if l.Peer != trace.None {
+		key.object, _, _ = strings.Cut(l.Name, "[")
+	}
+	for other := range s.chosen {
+		if anyServer {
+			other.server = key.server
+		}
+		if other == key {
+			return
+		}
+	}
+	if l.Stack != "" {
+		s.chosen[key] = i
+	}
+}
+
+// ofEvent reports whether a line belongs to the event at its Before.
+func ofEvent(t *trace.Trace, l *trace.Line) bool {
+	return l.Kind <= trace.LineDelivery && l.Before < len(t.Events)
+}
+
+// addEvent chooses the lines of one event: of its whole RPC, of its call of a method, or of its delivery.
+func (s *selection) addEvent(at int) {
+	e, id := &s.Events[at], uint64(0)
+	server, begin, end := decode.Owner(e), at, at // the server works on it between these events
+	if e.Message != nil {
+		id, server, end = e.Message.ID, e.Peer, -1
+	}
+	for i := range s.Events {
+		other := &s.Events[i]
+		switch ofCall := id != 0 && other.Message != nil && other.Message.ID == id; {
+		case ofCall && other.Kind == trace.Handle:
+			begin = i
+		case ofCall && other.Kind == trace.Reply:
+			end = i
+		case id == 0 && e.Last != 0 && i < at && other.Kind == trace.Enter && other.Last == e.Last && other.Server == e.Server && other.Group == e.Group &&
+			(e.Kind == trace.Propose || e.Kind == trace.Leave):
+			begin = i
+		}
+	}
+	for i := range s.Lines {
+		l := &s.Lines[i]
+		own, soon := l.Server == server && l.Group == e.Group, l.At-s.Events[max(at, end)].At <= model.MaxStall
+		var wanted bool
+		switch {
+		case ofEvent(s.Trace, l):
+			kind := s.Events[l.Before].Kind
+			wanted = l.Before == at && kind != trace.State || l.Before == begin || id != 0 && l.Call == id && (kind == trace.Send || kind == trace.Reply)
+		case l.Kind == trace.LineWrite: // an event loop may do a handler's work
+			wanted = id != 0 && l.Call == id && soon || own && l.Call == 0 && begin < l.Before && l.Before <= end && s.Events[end].At-s.Events[begin].At <= model.Instant
+		case l.Kind == trace.LineAssign:
+			wanted = soon && (id != 0 && l.Call == id || e.Kind == trace.Receive && own && l.Before > at && l.Value == int64(e.Index))
+		}
+		if wanted {
+			s.add(i, l.Kind != trace.LineWrite)
+		}
+	}
+}
+
+// addEnd chooses the line that ended the process, and the RPC in which it did. labrpc ends the
+// process in a goroutine of its own if a method does not exist, and names that method.
+func (s *selection) addEnd() {
+	end, call, failure := model.EndOf(s.Trace), uint64(0), ""
+	if end >= 0 {
+		s.add(end, false)
+		call = s.Lines[end].Call
+	}
+	if at := failedAt(s.Trace); at < len(s.Events) {
+		failure = s.Events[at].Text
+	}
+	for at, e := range slices.Backward(s.Events) {
+		if m := e.Message; e.Kind == trace.Send && m != nil && (m.ID == call || call == 0 && m.Method != "" && slices.Contains(strings.FieldsFunc(failure, isSeparator), m.Method)) {
+			s.addEvent(at)
+			return
+		}
+	}
+}
+
+func isSeparator(r rune) bool { return r == ' ' || r == ';' }
+
+// addRecent chooses the latest lines before an event, whatever their server.
+func (s *selection) addRecent(at int) {
+	for i := len(s.Lines) - 1; i >= 0 && len(s.chosen) < maxRecent; i-- {
+		l := &s.Lines[i]
+		switch {
+		case l.Before > at:
+		case ofEvent(s.Trace, l):
+			if kind := s.Events[l.Before].Kind; kind != trace.State && kind != trace.Save && kind != trace.Enter {
+				s.add(i, true)
+			}
+		case l.Kind == trace.LineWrite, l.Kind == trace.LineAssign:
+			s.add(i, true)
+		}
+	}
+}
+
+// addState chooses the last writes of a finding's servers before an event, and reports whether there are any.
+func (s *selection) addState(f *finding.Finding, at int) (any bool) {
+	states, owner := statesAt(s.Trace, at), decode.Owner(&s.Events[f.At])
+	servers := slices.Clone(f.Servers)
+	slices.SortStableFunc(servers, func(a, b int) int { return cmp.Compare(rank(a != owner), rank(b != owner)) })
+	electoral := f.Rule.Read == finding.PageVotes || f.Rule.Read == finding.PageTimers || f.Rule.Read == finding.PageIsolated
+	for n, id := range servers {
+		state := states[member{f.Group, id}]
+		for _, key := range slices.SortedFunc(maps.Keys(state), compareSlots) {
+			switch l := &s.Lines[state[key]]; {
+			case electoral && key.field > trace.StateLogIndex, !electoral && key.field == trace.StateVote && !strings.Contains(f.Rule.Says, "vote"):
+			case l.Kind == trace.LineInitial && !s.restarted(l), key.truncated && f.Suspicion && !f.Fatal:
+			case key.peer != trace.None && (key.peer == id || len(servers) > 1 && !slices.Contains(servers, key.peer) || !state.mayLead(s.Trace)):
+			default:
+				s.add(state[key], n > 0 && (n > 1 || key.field <= trace.StateVote && !electoral))
+				any = true
+			}
+		}
+	}
+	return any
+}
+
+// restarted reports whether a line's server had been started before its current incarnation.
+func (s *selection) restarted(l *trace.Line) bool {
+	starts := 0
+	for _, e := range s.Events[:min(l.Before, len(s.Events))] {
+		starts += rank(e.Kind == trace.Make && e.Server == l.Server && e.Group == l.Group)
+	}
+	return starts > 1
+}
+
+func rank(b bool) int {
+	if b {
+		return 1
+	}
+	return 0
+}
