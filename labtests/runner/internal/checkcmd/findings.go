@@ -62,12 +62,17 @@ func isAdvice(r *result, o observation) bool {
 //
 // An observation belongs to the rule that its scenario tests. But one bug can break the same
 // invariant in most scenarios, so there are exceptions: all crashes at one place are one
-// finding, and so are all violations of Progress, or of an invariant that some set-up has violated.
+// finding, and so are an invariant's violations in set-ups. If those are frequent, or if it is
+// Progress, its other violations join them.
 func collect(tree *labtree.Tree, results []*result) []*Finding {
 	general := map[*rig.Rule]bool{rig.NoCrash: true, rig.Progress: true}
+	inSetUps := map[*rig.Rule]int{}
 	for _, r := range results {
 		for _, o := range r.observations {
-			if o.invariant != nil && (o.inSetUp || o.invariant.Advice) {
+			if o.invariant != nil && o.inSetUp {
+				inSetUps[o.invariant]++
+			}
+			if o.invariant != nil && (o.invariant.Advice || inSetUps[o.invariant] > len(results)/10) {
 				general[o.invariant] = true
 			}
 		}
@@ -82,7 +87,7 @@ func collect(tree *labtree.Tree, results []*result) []*Finding {
 	for _, r := range results {
 		for _, o := range r.observations {
 			k := key{r.scenario.Rule, o.place, isAdvice(r, o)}
-			if general[o.invariant] || o.invariant != nil && r.scenario.Rule.Advice && !k.advice {
+			if general[o.invariant] || o.invariant != nil && (o.inSetUp || r.scenario.Rule.Advice && !k.advice) {
 				k.rule = o.invariant
 			}
 			f := byKey[k]
