@@ -145,9 +145,10 @@ func Assign(expression string) {
 	}
 }
 
+// assign leaves out a clerk, which may retry without a pause.
 func assign(expression string) {
 	g := current()
-	if g == nil || g.server == nil || g.call == 0 && g.applied == 0 || len(g.assigned) == maxAssigned || slices.Contains(g.assigned, expression) {
+	if g == nil || g.server == nil && g.call != 0 || len(g.assigned) == maxAssigned || slices.Contains(g.assigned, expression) {
 		return
 	}
 	g.assigned = append(g.assigned, expression)

@@ -41,7 +41,7 @@ func (s *Server) Made(raft any) {
 	if g := current(); s != nil && g != nil {
 		s.adopt(raft)
 		s.compare(g, false)
-		g.server = nil
+		g.server, g.call, g.assigned = nil, 0, nil // the service may restore its state next
 	}
 }
 

@@ -70,8 +70,15 @@ func (c *contradiction) show(title string, ops []*trace.Operation) {
 	section := finding.Section{Title: title}
 	for i, op := range ops {
 		if i < maxShown/2 || i >= len(ops)-maxShown/2 {
-			section.Lines = append(section.Lines, c.describe(c.execution(op, c.At))...)
+			x := c.execution(op, c.At)
+			section.Lines = append(section.Lines, c.describe(x)...)
 			c.Context = append(c.Context, op.Invoked, op.Returned)
+			for _, e := range x.entries[:min(len(x.entries), 2)] {
+				c.Evidence = append(c.Evidence, e.Pos)
+			}
+			if x.last != nil {
+				c.Evidence = append(c.Evidence, x.last.sent)
+			}
 		} else if i == maxShown/2 {
 			section.Lines = append(section.Lines, fmt.Sprintf("(%d more)", len(ops)-maxShown))
 		}

@@ -95,7 +95,9 @@ func finish(f finding.Finding) finding.Finding {
 	f.Context = slices.DeleteFunc(append(f.Context, f.At), func(at int) bool { return at <= 0 })
 	slices.Sort(f.Context)
 	f.Context, f.Servers = slices.Compact(f.Context), slices.DeleteFunc(f.Servers, func(id int) bool { return id < 0 })
-	f.Evidence = f.Context
+	if f.Evidence == nil {
+		f.Evidence = f.Context
+	}
 	return f
 }
 

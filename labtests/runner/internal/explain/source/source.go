@@ -5,6 +5,7 @@ package source
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -27,6 +28,7 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 		if !covers(t, f.At) || f.Lines.Title != "" {
 			continue
 		}
+		s.service = f.Rule.Read == finding.PageServices
 		s.addEvent(f.At)
 		if i > 0 || f.Harmless {
 			rows := s.rows()
@@ -34,7 +36,10 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 			continue
 		}
 		evidence := slices.DeleteFunc(slices.Clone(f.Evidence), func(at int) bool { return at <= 0 || at >= len(t.Events) || at == f.At })
-		for _, at := range evidence[max(0, len(evidence)-maxEvents):] {
+		if !s.service { // the clerks' operations repeat a few lines
+			evidence = evidence[max(0, len(evidence)-maxEvents):]
+		}
+		for _, at := range slices.Backward(evidence) {
 			s.addEvent(at)
 		}
 		title, at := "Your lines behind these events", f.At
@@ -42,11 +47,14 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 			s.addEnd()
 			at = len(t.Events)
 		}
-		if f.Rule.Read != finding.PageServices && s.addState(f, at) {
+		if !s.service && s.addState(f, at) {
 			title += ", and the last writes before them"
 		} else if len(s.chosen) == 0 {
 			title = "The last lines that ran"
 			s.addRecent(at)
+		}
+		if (s.service || f.Fatal) && s.addSnapshots(at) {
+			title += ", and the service's last lines about snapshots"
 		}
 		f.Lines = finding.Section{Title: title + ` ("<" means "called from"):`, Lines: s.rows()}
 	}
@@ -70,7 +78,8 @@ func Recent(t *trace.Trace, at int) []string {
 // selection is a set of lines to show.
 type selection struct {
 	*trace.Trace
-	chosen map[act]int // positions in Lines
+	chosen  map[act]int // positions in Lines
+	service bool        // Raft's writes and deliveries are left out
 }
 
 // act is what makes a line a repetition of another.
@@ -80,7 +89,7 @@ type act struct {
 	stack, object string
 }
 
-func newSelection(t *trace.Trace) *selection { return &selection{t, map[act]int{}} }
+func newSelection(t *trace.Trace) *selection { return &selection{Trace: t, chosen: map[act]int{}} }
 
 // add chooses a line, unless one like it has been chosen. With anyServer, that may be another server's.
 func (s *selection) add(i int, anyServer bool) {
@@ -97,9 +106,30 @@ func (s *selection) add(i int, anyServer bool) {
 			return
 		}
 	}
-	if l.Stack != "" {
+	if l.Stack != "" && (!s.service || ofService(l)) {
 		s.chosen[key] = i
 	}
+}
+
+// ofService reports whether a line is in a service, whose files are named with their directory.
+func ofService(l *trace.Line) bool {
+	file, _, _ := split(l.Stack)
+	return strings.Contains(file, "/")
+}
+
+var aboutSnapshots = regexp.MustCompile(`(?i)snap|restore|persist`)
+
+// addSnapshots chooses the service's last call of Snapshot, and its last assignments in functions that are
+// named after snapshots. It reports whether there are any.
+func (s *selection) addSnapshots(at int) bool {
+	before := len(s.chosen)
+	for i := len(s.Lines) - 1; i >= 0 && len(s.chosen) < before+maxRecent/2; i-- {
+		l := &s.Lines[i]
+		if l.Before <= at && ofService(l) && (l.Kind == trace.LineAssign && aboutSnapshots.MatchString(l.Stack) || l.Kind == trace.LineCall && ofEvent(s.Trace, l) && s.Events[l.Before].Text == "Snapshot") {
+			s.add(i, true)
+		}
+	}
+	return len(s.chosen) > before
 }
 
 // ofEvent reports whether a line belongs to the event at its Before.
