@@ -1,0 +1,85 @@
+//! What a server can ask of the lab.
+
+use std::marker::PhantomData;
+use std::ops::Range;
+use std::time::Duration;
+
+use crate::Raft;
+use crate::abi::{Callbacks, Slice};
+use crate::codec::encode;
+
+/// A server's clock, network, disk and service.
+///
+/// Its actions take effect when the calling method returns: first the last save, then the others
+/// in order. A server never crashes within a method.
+pub struct Host<R: Raft> {
+    pub(crate) callbacks: &'static Callbacks,
+    pub(crate) me: usize,
+    pub(crate) servers: usize,
+    pub(crate) now: Duration,
+    pub(crate) rng: fastrand::Rng,
+    pub(crate) raft: PhantomData<fn(R)>,
+}
+
+impl<R: Raft> Host<R> {
+    /// This server's ID.
+    pub fn me(&self) -> usize {
+        self.me
+    }
+
+    /// The size of the cluster, including this server.
+    pub fn servers(&self) -> usize {
+        self.servers
+    }
+
+    /// The IDs of the other servers.
+    pub fn peers(&self) -> impl Iterator<Item = usize> + use<R> {
+        let me = self.me;
+        (0..self.servers).filter(move |&peer| peer != me)
+    }
+
+    /// The time since an arbitrary start. It does not advance within a method.
+    pub fn now(&self) -> Duration {
+        self.now
+    }
+
+    /// A random number in `range`, derived from the run's seed.
+    #[track_caller]
+    pub fn random(&mut self, range: Range<u64>) -> u64 {
+        assert!(!range.is_empty(), "the range {range:?} is empty");
+        self.rng.u64(range)
+    }
+
+    /// Sends a request. Later, [`Raft::on_reply`] or [`Raft::on_failure`] receives the result.
+    #[track_caller]
+    pub fn send(&mut self, to: usize, request: R::Request) {
+        assert!(
+            to < self.servers,
+            "there is no server {to} in a cluster of {}",
+            self.servers
+        );
+        (self.callbacks.send)(to as u32, Slice::new(&encode(&request)));
+    }
+
+    /// Saves the state, and keeps the saved snapshot.
+    #[track_caller]
+    pub fn persist(&mut self, state: &R::State) {
+        (self.callbacks.persist)(Slice::new(&encode(state)), None);
+    }
+
+    /// Saves the state and a snapshot atomically. `snapshot` must be exactly the service's bytes.
+    #[track_caller]
+    pub fn persist_with_snapshot(&mut self, state: &R::State, snapshot: &[u8]) {
+        (self.callbacks.persist)(Slice::new(&encode(state)), Some(&Slice::new(snapshot)));
+    }
+
+    /// Delivers a committed command to the service.
+    pub fn apply(&mut self, index: u64, command: &[u8]) {
+        (self.callbacks.apply)(index, Slice::new(command));
+    }
+
+    /// Delivers a leader's snapshot, whose last entry has this index and term, to the service.
+    pub fn apply_snapshot(&mut self, index: u64, term: u64, snapshot: &[u8]) {
+        (self.callbacks.apply_snapshot)(index, term, Slice::new(snapshot));
+    }
+}
