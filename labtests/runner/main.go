@@ -18,6 +18,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/guide"
 	"pontoon.dev/labrun/internal/mutants"
+	"pontoon.dev/labrun/internal/newcmd"
 	"pontoon.dev/labrun/internal/testcmd"
 	"pontoon.dev/labrun/internal/years"
 )
@@ -33,10 +34,11 @@ var subcommands = []subcommand{
 	{"check", "check a Raft against the rules of the paper, one small scenario at a time", checkcmd.Command},
 	{"explain", "name the first Raft rule that a recorded test violates", explaincmd.Command},
 	{"guide", "print a page of the guide to common Raft bugs", guide.Command},
+	{"new", "start a Raft of your own in Rust: labrun new rust DIR", newcmd.Command},
 	{"attach", "put Pontoon into the current checkout, so that plain go test uses it", attach.Attach},
 	{"detach", "undo attach", attach.Detach},
 	{"years", "test Pontoon in every checkout in a directory", years.Command},
-	{"compare", "compare Pontoon with etcd's, hashicorp's and a textbook Raft in a short run", compare.Command},
+	{"compare", "compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run", compare.Command},
 	{"bench", "benchmark Pontoon against other Rafts or another Pontoon checkout", bench.Command},
 	{"mutants", "enable each deliberate bug in turn and report which tests detect it", mutants.Command},
 	{"version", "print labrun's version and platform", cli.VersionCommand},

@@ -20,7 +20,7 @@ func TestUsage(t *testing.T) {
 		{[]string{"test", "-keep", "kvraft"}, 2, "name your checkout with -lab"},
 		{[]string{"years", "-h"}, 0, "-labs"},
 		{[]string{"bench", "-h"}, 0, "The first is compared with the others."},
-		{[]string{"compare", "-h"}, 0, `(default "pontoon,etcd,hashicorp,textbook")`},
+		{[]string{"compare", "-h"}, 0, `(default "pontoon,etcd,hashicorp,tikv,textbook")`},
 		{[]string{"compare", "-only", "nothing"}, 2, "matches no row"},
 		{[]string{"mutants", "-h"}, 0, "-suites"},
 		{[]string{"mutants", "-nosuch"}, 2, "flag provided but not defined"},

@@ -19,6 +19,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/plugin"
 	"pontoon.dev/labrun/internal/rustlib"
 	textbookraft "pontoon.dev/labrun/internal/textbook"
 )
@@ -51,6 +52,7 @@ type implementation struct {
 	benchreport.Implementation
 	root     string             // the Pontoon checkout whose programs measure it
 	raft     string             // what labrun test -impl calls it
+	plugin   *plugin.Plugin     // nil unless it is a shared library
 	tree     *labtree.Tree      // that it is measured in
 	programs map[program]string // compiled; one that could not be is not there
 	tests    map[string]string  // the lab's, by testName
@@ -121,6 +123,9 @@ func (b *builder) identify(name string) (*implementation, error) {
 	if impl.About != "" {
 		return impl, nil
 	}
+	if found, err := b.identifyPlugin(impl); found || err != nil {
+		return impl, err
+	}
 	dir, other, err := labtree.FindRaft(name)
 	if err != nil {
 		return nil, fmt.Errorf("%w (or say pontoon, etcd, hashicorp, textbook or own)", err)
@@ -189,6 +194,9 @@ func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (str
 		}
 		tree, part = services[0], labtree.AllKV
 	}
+	if err := b.buildPlugin(ctx, impl); err != nil {
+		return "", err
+	}
 	labrun, err := b.labrun(ctx, impl.root)
 	if err != nil {
 		return "", err
@@ -248,8 +256,11 @@ func (b *builder) check(ctx context.Context, impl *implementation, path string, 
 	return nil
 }
 
-// labrun compiles the labrun of a Pontoon checkout.
+// labrun compiles the labrun of a Pontoon checkout. The bundled files belong to this program.
 func (b *builder) labrun(ctx context.Context, root string) (string, error) {
+	if _, err := os.Stat(filepath.Join(root, rustlib.BundledDir)); err == nil {
+		return os.Executable()
+	}
 	return b.once(ctx, filepath.Join(root, "labtests", "runner"), ".", nil, nil)
 }
 

@@ -35,8 +35,10 @@ their own in-memory transport, under a key/value service, and in the lab's tests
 ` + Implementations
 
 // Implementations is the help text for -impl.
-const Implementations = `An implementation is pontoon, etcd, hashicorp, textbook (a Go Raft in the usual
-student style), own (the Raft of the checkout given with -lab) or a directory:
+const Implementations = `An implementation is pontoon, etcd, hashicorp, tikv, textbook (a Go Raft in the usual
+student style), own (the Raft of the checkout given with -lab), a shared library that
+implements pontoon_lab.h, or a directory:
+  a Cargo project that builds such a library, with --release;
   another Pontoon checkout, which is built from its own sources;
   a package raft, which is put into the lab;
   another lab checkout, whose Raft is measured in that checkout.
@@ -137,7 +139,7 @@ func (p Preset) Run(ctx context.Context, args []string) error {
 // interrupt is in the document too.
 func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	var err error
-	if o.root, err = checkout.Find(o.root); err != nil {
+	if o.root, err = checkout.Files(o.root); err != nil {
 		return nil, err
 	}
 	work, err := cli.WorkDir("bench")

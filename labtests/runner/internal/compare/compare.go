@@ -6,21 +6,29 @@ import (
 	"time"
 
 	"pontoon.dev/labrun/internal/bench"
+	"pontoon.dev/labrun/internal/plugin"
 )
 
 var preset = bench.Preset{
 	Name: "compare",
 	Help: `usage: labrun compare [flags]
 
-Compares Pontoon with etcd-io/raft, hashicorp/raft and a textbook Raft behind the lab
-interface: one client, 64 commands in flight, and two of the lab's tests. labrun bench
-has all rows. To add your own Raft: labrun compare -impl pontoon,~/6.5840
+Compares Pontoon with etcd-io/raft, hashicorp/raft, TiKV's raft and a textbook Raft behind
+the lab interface: one client, 64 commands in flight, and two of the lab's tests. labrun
+bench has all rows. To add your own Raft: labrun compare -impl pontoon,~/6.5840
+In a project of labrun new, the default compares its Raft with Pontoon and TiKV's.
 
 ` + bench.Implementations,
-	Impls: []string{"pontoon", "etcd", "hashicorp", "textbook"},
+	Impls: []string{"pontoon", "etcd", "hashicorp", plugin.TiKV, "textbook"},
 	Only:  `^(seq/3x2000x16$|outstanding64/|test/(BasicAgree|RPCBytes)$)`,
 	Limit: 5 * time.Second,
 }
 
 // Command runs labrun compare.
-func Command(ctx context.Context, args []string) error { return preset.Run(ctx, args) }
+func Command(ctx context.Context, args []string) error {
+	p := preset
+	if project := plugin.ProjectAround(); project != "" {
+		p.Impls = []string{project, "pontoon", plugin.TiKV}
+	}
+	return p.Run(ctx, args)
+}

@@ -56,6 +56,9 @@ type contents map[string][]byte
 // files, and leaves out build products: libraries, plugins and test binaries.
 func (c contents) add(from fs.FS, name string) error {
 	return fs.WalkDir(from, name, func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && entry.Name() == "target" { // cargo's
+			return fs.SkipDir
+		}
 		if err != nil || entry.IsDir() {
 			return err
 		}

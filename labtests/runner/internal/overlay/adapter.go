@@ -30,6 +30,7 @@ var templates = template.Must(template.ParseFS(templateFiles, "*.go.tmpl"))
 type shape struct {
 	Imports    []string // as in a file, of the tree's packages
 	Lab        string   // likewise, of the package that stands behind the harness
+	Plugin     string   // the shared library that this package loads, if it loads one
 	Codec      string   // the package of NewEncoder and NewDecoder
 	ApplyMsg   string   // the message type; ApplyMsg if the adapter declares it
 	Fields     []member // of that
@@ -114,8 +115,8 @@ func shapeOf(tree *labtree.Tree) shape {
 // no part of it: package lab looks at what methods the harness's Persister has.
 func (r Raft) Adapter(tree *labtree.Tree, wishes []wish) (string, error) {
 	s := shapeOf(tree)
-	s.Lab = strconv.Quote(r.lab())
-	if r.peer != "" {
+	s.Lab, s.Plugin = strconv.Quote(r.lab()), r.plugin
+	if r.lab() != labPackage {
 		s.Lab = "lab " + s.Lab
 	}
 	if len(wishes) > 0 {

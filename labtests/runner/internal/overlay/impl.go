@@ -33,6 +33,7 @@ type Raft struct {
 	attached bool              // the tree is compiled as it is, but labrun attach has put Pontoon into it
 	partial  bool              // what a kept service uses and Pontoon lacks is left for the compiler to report
 	peer     string            // of peers
+	plugin   string            // the path of a shared library that implements pontoon_lab.h
 	from     string            // the directory that texts are from, or another name for them
 	texts    map[string]string // by base name
 }
@@ -40,6 +41,9 @@ type Raft struct {
 // RaftOfFiles is the Raft of texts, by the base names of their files, which are
 // those of a tree's package raft that are not the harness's.
 func RaftOfFiles(label string, texts map[string]string) Raft { return Raft{from: label, texts: texts} }
+
+// RaftOfPlugin is the Raft in a shared library. The label names it in a sentence.
+func RaftOfPlugin(label, library string) Raft { return Raft{from: label, plugin: library} }
 
 // FindRaft returns the Raft that a user names for tree: pontoon, own, etcd,
 // hashicorp, or any directory of a package raft. An error is one sentence that says what to do.
@@ -78,12 +82,15 @@ func FindRaft(name string, tree *labtree.Tree) (Raft, error) {
 // Own reports whether the tree is compiled as it is.
 func (r Raft) Own() bool { return r.own }
 
-func (r Raft) pontoon() bool { return !r.own && r.peer == "" && r.texts == nil }
+func (r Raft) pontoon() bool { return !r.own && r.peer == "" && r.plugin == "" && r.texts == nil }
 
 // lab is the package that the adapter puts behind the harness.
 func (r Raft) lab() string {
 	if r.peer != "" {
 		return peersModule + "/" + r.peer
+	}
+	if r.plugin != "" {
+		return labPackage + "/plugin"
 	}
 	return labPackage
 }
@@ -97,6 +104,8 @@ func (r Raft) Label() string {
 		return "the checkout's own Raft"
 	case r.peer != "":
 		return peers[r.peer]
+	case r.plugin != "":
+		return r.from
 	case r.texts == nil:
 		return "Pontoon"
 	}

@@ -19,11 +19,7 @@ import (
 // begin plans the run, announces it and checks the tools. It adds no
 // instrumentation, so its errors are about the command line, the checkout or a tool.
 func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) error {
-	impl := s.impl
-	if s.attached {
-		impl = overlay.Own // the checkout compiles as it is
-	}
-	raft, err := overlay.FindRaft(impl, tree)
+	raft, err := s.findRaft(ctx, root, tree)
 	if err != nil {
 		return err
 	}
@@ -61,6 +57,20 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 	}
 	s.announced = true
 	return s.findTools(ctx, root)
+}
+
+// findRaft returns the Raft that -impl names. It builds and verifies a shared library once.
+func (s *session) findRaft(ctx context.Context, root string, tree *labtree.Tree) (overlay.Raft, error) {
+	switch {
+	case s.attached:
+		return overlay.FindRaft(overlay.Own, tree) // the checkout compiles as it is
+	case s.plugin == nil:
+		return overlay.FindRaft(s.impl, tree)
+	case tree.Layout != labtree.Modules || tree.Year < 2021:
+		return overlay.Raft{}, fmt.Errorf("%s needs a lab of 2021 or later, and this checkout is of %d: name another with -lab", s.plugin.Label, tree.Year)
+	}
+	err := s.plugin.Prepare(ctx, root, tree.Dir)
+	return overlay.RaftOfPlugin(s.plugin.Label, s.plugin.Library), err
 }
 
 // announce prints one short line that says what is tested, and the details with -v.

@@ -8,12 +8,16 @@ import (
 
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/plugin"
 )
 
 // open decides which checkout and which Raft to test. A user's checkout is tested with
 // its own Raft; the bundled lab, which is in root, has none and is tested with Pontoon.
 func (o *options) open(root string) (*labtree.Tree, error) {
 	bundled := filepath.Join(root, "labtests", "src")
+	if err := o.findPlugin(root); err != nil {
+		return nil, err
+	}
 	wantsPontoon := o.keep != "" || o.cargoFeature != "" || o.lib != "static"
 	chosen := o.impl != "" || wantsPontoon
 	if err := o.locate(root, chosen); err != nil {
@@ -24,7 +28,9 @@ func (o *options) open(root string) (*labtree.Tree, error) {
 			return nil, errors.New("-keep: the bundled lab has no service to keep: name your checkout with -lab (make: LAB=)")
 		}
 		o.lab = filepath.Join(bundled, "raft")
-		if dir, err := realPath("."); err == nil && !labtree.Within(root, dir) {
+		if o.plugin != nil {
+			o.lab = filepath.Join(bundled, "raft1") // there 3A is the election, as in today's course
+		} else if dir, err := realPath("."); err == nil && !labtree.Within(root, dir) {
 			fmt.Fprintln(os.Stderr, "labrun: no lab checkout here: running the bundled tests.")
 		}
 	}
@@ -50,6 +56,16 @@ func (o *options) open(root string) (*labtree.Tree, error) {
 		return nil, fmt.Errorf("the Raft in %s has no tests, and the tests in %s use another Raft: run them on this one with -impl .", o.stands, tree.Raft)
 	}
 	return tree, tree.Supported()
+}
+
+// findPlugin sets o.plugin if the Raft is a shared library. Without a flag that chooses the Raft,
+// that is the Rust project around the working directory.
+func (o *options) findPlugin(root string) (err error) {
+	if o.impl == "" && o.cargoFeature == "" && o.lib == "static" {
+		o.impl = plugin.ProjectAround()
+	}
+	o.plugin, err = plugin.Find(o.impl, root)
+	return err
 }
 
 // locate sets o.lab to the checkout that the user means, or leaves it empty if that is the

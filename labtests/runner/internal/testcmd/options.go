@@ -14,6 +14,7 @@ import (
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/plugin"
 )
 
 // options is what labrun test was asked for.
@@ -23,6 +24,7 @@ type options struct {
 	part, run    string
 	stands       string // the working directory, if the checkout is that around it
 	keep, impl   string
+	plugin       *plugin.Plugin // nil unless the Raft is a shared library
 	count, jobs  int
 	race         bool
 	virtual      bool // insisted on
@@ -63,7 +65,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.lab, "lab", "", "lab checkout: its root, its src, or src/raft (default the checkout of the working directory, else the bundled lab)")
 	flags.StringVar(&o.part, "part", "", "the same as PART")
 	flags.StringVar(&o.keep, "keep", "", "comma-separated packages to keep, such as kvraft or shardctrler,shardkv; Pontoon replaces the packages below them")
-	flags.StringVar(&o.impl, "impl", "", "the Raft to test: own, pontoon, etcd, hashicorp, or the directory of a package raft (default own; pontoon in the bundled lab and with -keep, -lib or -cargo-feature)")
+	flags.StringVar(&o.impl, "impl", "", "the Raft to test: own, pontoon, etcd, hashicorp, tikv, the directory of a package raft, a Cargo project, or a shared library that implements pontoon_lab.h (default own; in a project of labrun new, its Raft; pontoon in the bundled lab and with -keep, -lib or -cargo-feature)")
 	flags.StringVar(&o.run, "run", "", "run only tests whose names match this regular expression")
 	flags.IntVar(&o.count, "count", 1, "run each test this many times")
 	flags.BoolVar(&o.race, "race", false, "enable Go's race detector")

@@ -61,6 +61,9 @@ func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagno
 
 // checkFieldNames rejects a name in -fields that does not occur in the Raft.
 func (s *session) checkFieldNames() error {
+	if s.plugin != nil {
+		return nil // its source is not Go
+	}
 	mapped, _ := trace.ParseFieldMap(s.fields) // checkTrace has validated it
 	var names []string
 	for method := range mapped.Methods {
