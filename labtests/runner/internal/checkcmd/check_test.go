@@ -74,7 +74,7 @@ func TestReports(t *testing.T) {
 	}{
 		{"term-or-index-lower", "-run candidate-newer", 1, false, `Finding 1 of 1, in scenario candidate-newer-log \(2B\) .* is shorter, but ends in a later term\. saw: S\d and S\d elected no leader within 30s\..* tests: up-to-date-wins: .* \(§5\.4\.1\) .* check -run candidate-newer-log -seed 1 -count 1 page: `},
 		{"start-keeps-lock", "-run start-on-follower", 1, false, `GetState on S\d did not return within 5s\. The last other call that returned on S\d was Start, with the result \(-1, \d, false\)`},
-		{"start-returns-id", "-run start-on-leader", 1, false, `returned term \d, but GetState before and after it returned term \d`},
+		{"start-returns-id", "-run start-on-leader", 1, false, `returned term \d, but GetState before and after it returned term \d.* lines: .* returns, at raft\.go:\d+ Start`},
 		{"commits-on-election", "-run elected-with", 1, false, `applied command 102 at index 2, although it had only won an election`},
 		{"follower-appends", "-run start-on-follower", 1, false, `Start on S\d rejected command 101, but S\d applied it at index 1`},
 		{"wrong-snapshot-index", "-run install-(prefix|whole)", 1, false, `delivered the snapshot up to index 3 with SnapshotIndex 0\..* also in: install-whole-log`},

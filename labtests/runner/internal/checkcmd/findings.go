@@ -22,7 +22,8 @@ type Finding struct {
 	Steps    []Step      `json:"steps"`
 	Seen     string      `json:"seen"`
 	Details  []string    `json:"details,omitempty"`
-	Also     []string    `json:"also,omitempty"` // other scenarios with this finding
+	Lines    []string    `json:"lines,omitempty"` // the Raft's last lines before Seen, or its locks that were held
+	Also     []string    `json:"also,omitempty"`  // other scenarios with this finding
 	Replay   string      `json:"replay,omitempty"`
 	Page     string      `json:"page,omitempty"`
 	Trace    string      `json:"trace,omitempty"`

@@ -99,5 +99,7 @@ func (f *Finding) writePage(path, raft string) error {
 	}
 	rule := cmp.Or(f.Violated, f.Tested)
 	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
+	found.Lines = explain.LinesBefore(recorded, at)
+	f.Lines = found.Lines.Lines
 	return diagnose.WritePage(path, recorded, []explain.Finding{found}, fmt.Sprintf("scenario %s, %s", f.Scenario, raft))
 }

@@ -75,6 +75,11 @@ func (f *Finding) print(w io.Writer, heading string) {
 	for _, detail := range f.Details {
 		line("", "  "+detail)
 	}
+	label = "lines:"
+	for _, row := range f.Lines {
+		field(label, row)
+		label = ""
+	}
 	guide := ""
 	for _, rule := range []struct {
 		label string

@@ -133,7 +133,7 @@ func (b *batch) Begin(test string, pass int) []string {
 	if b.keeper != nil {
 		traces = dir
 	}
-	return []string{dirSetting + dir, trace.DirEnv + "=" + traces}
+	return []string{dirSetting + dir, trace.DirEnv + "=" + traces, trace.LinesEnv + "=" + traces}
 }
 
 func (b *batch) once(ctx context.Context, test string, settings ...string) virtual.Outcome {

@@ -201,5 +201,5 @@ var (
 	Write     = report.Write
 	WriteView = report.WriteView
 
-	RecentLines = source.Recent
+	LinesBefore = source.Before
 )

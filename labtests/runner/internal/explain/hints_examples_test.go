@@ -304,6 +304,9 @@ var suspicions = []example{
 	{"refused-again", "seen: not of a follower that is up to date",
 		"servers 3\n10 0>1 ask t1 : yes t1\n20 0>1 append t1 e1/1 : yes t1\n" + strings.Repeat("1900 0>1 append t1 i2/1 : no t1\n", 8) + failed,
 		"servers 3\n10 0>1 ask t1 : yes t1\n20 0>1 append t1 e2/1 : yes t1\n" + strings.Repeat("1900 0>1 append t1 i2/1 : no t1\n", 8) + failed},
+	{"commit-stalled", "seen: not of a killed leader",
+		seen + "20 0>1 append t1 e1/1 : yes t1\n1900 0>1 append t1 i1/1 : yes t1" + failed,
+		seen + "20 0>1 append t1 e1/1 : yes t1\n21 0 kill" + failed},
 	{"commit-stalled", "seen",
 		seen + `
 		20 0>1 append t1 e1/1 : yes t1

@@ -180,6 +180,9 @@ func findStalledCommit(c *model.Cluster, report model.Report) {
 	known := &model.Leadership{Leader: r.Leader, Acked: map[int]uint64{}} // from the replies that arrived
 	stuck, commit, late := model.Step{}, uint64(0), ""
 	for e, k := range c.History {
+		if e.Kind == trace.Kill && e.Server == r.Leader && e.Pos > r.Pos && (stuck.Event == nil || e.At-stuck.At <= model.Overdue) {
+			return // it had no time to commit
+		}
 		if k == nil || k.Request.Term != r.Term || k.From != r.Leader || !decode.FromLeader(k.Request) {
 			continue
 		}

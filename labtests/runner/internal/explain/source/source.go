@@ -66,13 +66,33 @@ func covers(t *trace.Trace, at int) bool {
 	return n > 0 && (t.Lines[n-1].Kind != trace.LinesFull || at < t.Lines[n-1].Before)
 }
 
-// Recent returns the last different lines that ran before the event at a position, one in each row.
-func Recent(t *trace.Trace, at int) []string {
+// Before describes the locks that were stuck when the test failed, or else the last lines before an event.
+func Before(t *trace.Trace, at int) finding.Section {
+	if f, stuck := Locks(t); stuck {
+		return f.Lines
+	}
+	return recent(t, at)
+}
+
+// recent returns the last different lines that ran before an event, and those that last shortened a log.
+func recent(t *trace.Trace, at int) finding.Section {
 	s := newSelection(t)
 	if covers(t, at) {
 		s.addRecent(at)
+		var truncations []int
+		for _, state := range statesAt(t, at) {
+			for key, i := range state {
+				if key.truncated {
+					truncations = append(truncations, i)
+				}
+			}
+		}
+		slices.Sort(truncations)
+		for _, i := range slices.Backward(truncations) {
+			s.add(i, true)
+		}
 	}
-	return s.rows()
+	return finding.Section{Title: `The last lines that ran ("<" means "called from"):`, Lines: s.rows()}
 }
 
 // selection is a set of lines to show.
@@ -97,6 +117,11 @@ func (s *selection) add(i int, anyServer bool) {
 	key := act{l.Kind, l.Server, l.Stack, l.Name}
 	if l.Peer != trace.None {
 		key.object, _, _ = strings.Cut(l.Name, "[")
+	}
+	if l.Field == trace.StateLogLength || l.Field == trace.StateLogIndex {
+		if before := previous(s.Trace, i); before != nil && l.Value < before.Value {
+			key.object += " shrinks"
+		}
 	}
 	for other := range s.chosen {
 		if anyServer {
@@ -206,7 +231,7 @@ func (s *selection) addRecent(at int) {
 			if kind := s.Events[l.Before].Kind; kind != trace.State && kind != trace.Save && kind != trace.Enter {
 				s.add(i, true)
 			}
-		case l.Kind == trace.LineWrite, l.Kind == trace.LineAssign:
+		case l.Kind == trace.LineWrite, l.Kind == trace.LineAssign, l.Kind == trace.LineEnd:
 			s.add(i, true)
 		}
 	}

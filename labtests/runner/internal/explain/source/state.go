@@ -111,5 +111,5 @@ func LastState(t *trace.Trace) []finding.Section {
 		}
 		section.Lines = append(section.Lines, fmt.Sprintf("%s: %s", name, strings.Join(fields, ", ")))
 	}
-	return []finding.Section{section, {Title: `The last lines that ran ("<" means "called from"):`, Lines: Recent(t, at)}}
+	return []finding.Section{section, recent(t, at)}
 }
