@@ -75,11 +75,6 @@ func (f *Finding) print(w io.Writer, heading string) {
 	for _, detail := range f.Details {
 		line("", "  "+detail)
 	}
-	label = "lines:"
-	for _, row := range f.Lines {
-		field(label, row)
-		label = ""
-	}
 	guide := ""
 	for _, rule := range []struct {
 		label string
@@ -95,6 +90,11 @@ func (f *Finding) print(w io.Writer, heading string) {
 	}
 	if len(f.Also) > 0 {
 		field("also in:", some(f.Also))
+	}
+	label = "lines:"
+	for _, row := range f.Lines {
+		field(label, row)
+		label = ""
 	}
 	line("read:", guide)
 	line("replay:", f.Replay)

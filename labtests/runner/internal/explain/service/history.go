@@ -128,7 +128,7 @@ func (c *contradiction) classify() *trace.Operation {
 		return nil
 	}
 	for _, w := range slices.Backward(writes) {
-		if w.Err != errVersion && w.Err != "ErrMaybe" && !strings.Contains(output, w.Value) && slices.ContainsFunc(c.ops, func(op *trace.Operation) bool {
+		if w.Err != errVersion && w.Err != errMaybe && !strings.Contains(output, w.Value) && slices.ContainsFunc(c.ops, func(op *trace.Operation) bool {
 			return op.Returned < c.last.Invoked && (op == w || strings.Contains(op.Output, w.Value))
 		}) {
 			c.add("The last result lacks the value of %s.", phrase.Operation(w))
