@@ -44,7 +44,11 @@ func (g goroutine) in(states ...string) bool {
 	return slices.ContainsFunc(states, func(state string) bool { return strings.HasPrefix(g.state, state) })
 }
 
-func (g goroutine) runs() bool { return g.in("run", "preempted", "GC ") && !g.waitsForTurn }
+// runs reports whether the goroutine computes. A call into C, such as a Raft in Rust, counts as
+// computing, although its state is "syscall".
+func (g goroutine) runs() bool {
+	return g.in("run", "preempted", "GC ") && !g.waitsForTurn || g.in("syscall") && strings.Contains(g.stack, "._Cfunc_")
+}
 
 // place is the goroutine's ID and its source lines. It leaves out arguments, whose addresses
 // change when the collector moves the stack.

@@ -168,6 +168,26 @@ func TestFailsSilently(t *testing.T) { t.Fail(); process.Command("other").Start(
 	}
 }
 
+// A call into C that gets little CPU time, as on a busy machine, does not wait for I/O.
+func TestSlowCallIntoCIsNotAnObstacle(t *testing.T) {
+	const source = `package raft
+
+// #include <unistd.h>
+// static void slow(void) { for (int i = 0; i < 200; i++) usleep(10000); }
+import "C"
+
+func slow() { C.slow() }
+`
+	j, out := jobOf(t, "package raft\n\nimport \"testing\"\n\nfunc TestCalls(t *testing.T) { slow() }\n", bubbled, "TestCalls")
+	j.Still = time.Second
+	if err := os.WriteFile(filepath.Join(j.Dir, "raft.go"), []byte(source), 0o666); err != nil {
+		t.Fatal(err)
+	}
+	if o := compiled(t, j, out).Once(t.Context(), "TestCalls"); o.Verdict != Pass {
+		t.Errorf("%s, obstacle %q\n%s", o.Verdict, o.Obstacle, o.Output)
+	}
+}
+
 // The virtual clock must not run ahead of a ticker that runs in real time.
 func TestTickerFromInitIsAnObstacle(t *testing.T) {
 	const text = `package raft
