@@ -96,8 +96,12 @@ func TestPluginFromTheSkeleton(t *testing.T) {
 		host.send(2, Request::RequestVote(RequestVoteArgs {}));
 	}
 	host.now() + Duration`)
-	w.expect(1, `1\.0\d+ +sending\n(?s:.*)libmy_raft\.\w+ failed in step of server 2: panicked at src/lib.rs:\d+: not yet implemented`,
-		"test", "3A", "-run", "InitialElection", "-v")
+	logs := t.TempDir()
+	w.expect(1, `\nsending\n(?s:.*)libmy_raft\.\w+ failed in step of server 2: panicked at src/lib.rs:\d+: not yet implemented`,
+		"test", "3A", "-run", "InitialElection", "-v", "-out", logs)
+	if log := read(t, filepath.Join(logs, "TestInitialElection3A-001.log")); !regexp.MustCompile(`1\.\d{6} +sending\n`).MatchString(log) {
+		t.Errorf("the print lacks its virtual time:\n%s", log)
+	}
 }
 
 func TestPluginOfPontoonsCore(t *testing.T) {
