@@ -33,7 +33,6 @@ func TestFormat4HasLines(t *testing.T) {
 		r.Line(now.Add(3*time.Second), &format4Lines[1])
 		r.RecordAt(now.Add(2500*time.Millisecond), []Event{{Kind: Kill, Peer: None}}) // an event that was held back
 	})
-	b, _ := os.ReadFile(fresh)
 	for _, path := range []string{fresh, "testdata/v4-lines.trace"} {
 		got, err := Read(path)
 		if err != nil {

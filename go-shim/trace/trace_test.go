@@ -16,7 +16,7 @@ import (
 func recorded() []Event {
 	var events []Event
 	for k := range kindNames {
-		if kindNames[k] != "" && Kind(k) != Name && Kind(k) != printed {
+		if kindNames[k] != "" && Kind(k) != Name && Kind(k) < printed { // prints and lines are not events
 			events = append(events, Event{Kind: Kind(k), Server: k % 5, Peer: None, Term: uint64(k), Text: Kind(k).String()})
 		}
 	}
