@@ -192,7 +192,8 @@ func (t *Tree) namedPrograms(dir string) []string {
 }
 
 // Daemons are the names of the programs whose processes are the servers of the package to test:
-// those of 2026 if the checkout has them, or else those that the package names.
+// those that the package names, and those of 2026 if the checkout has them. Part 5D has students
+// change the harness to start another program.
 func (t *Tree) Daemons() []string {
 	usual := []string{t.Package + "1d"}
 	if t.entry != nil && t.entry.Daemons != "" {
@@ -202,10 +203,10 @@ func (t *Tree) Daemons() []string {
 	if named == nil && t.Name() == "lock" { // its tests use the harness of the package above
 		named = t.namedPrograms(filepath.Dir(t.Dir))
 	}
-	if named == nil || !slices.ContainsFunc(usual, func(name string) bool { return !isFile(t.DaemonFile(name)) }) {
-		return usual
+	if named != nil && slices.ContainsFunc(usual, func(name string) bool { return !isFile(t.DaemonFile(name)) }) {
+		return named
 	}
-	return named
+	return append(usual, slices.DeleteFunc(named, func(name string) bool { return slices.Contains(usual, name) })...)
 }
 
 func subdirectories(dir string) []string {
