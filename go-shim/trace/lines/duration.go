@@ -21,11 +21,11 @@ var (
 // first value there seems to lack a unit. Later values may be the rest of a longer time. Unlike
 // lines, this works in every traced run in virtual time.
 func Duration(use string, d time.Duration) time.Duration {
-	if !inVirtualTime || d <= 0 {
+	if !inVirtualTime || d <= 1 { // 1 is a way to say "now"
 		return d
 	}
 	if _, used := usedDurations.LoadOrStore(use, true); !used && d < unitless {
-		fmt.Fprintf(os.Stderr, "%s%s less than %v. A duration without a unit is in nanoseconds: multiply it by time.Millisecond\n", protocol.Note, use, unitless*time.Nanosecond)
+		fmt.Fprintf(os.Stderr, "%s%s less than %v. A duration without a unit is in nanoseconds. If you meant milliseconds, multiply it by time.Millisecond\n", protocol.Note, use, unitless*time.Nanosecond)
 	}
 	return d
 }

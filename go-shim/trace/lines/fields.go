@@ -13,7 +13,8 @@ import (
 )
 
 // stateNames match the names of fields, in lower case and without underscores. A line shows a
-// field under its own name, so a wrong match states nothing false.
+// field under its own name, so a wrong match states nothing false. Only a role's value is
+// translated, so that field is chosen with more care: see roleRank.
 var stateNames = []struct {
 	is   trace.StateField
 	name *regexp.Regexp
@@ -70,6 +71,7 @@ func findFields(root reflect.Type, peers int) (found []*field) {
 		}
 		return f
 	}
+	bestRole := 0
 	for queue := []place{{typ: root, peer: trace.None}}; len(queue) > 0; queue = queue[1:] {
 		outer := queue[0]
 		for i := range outer.typ.NumField() {
@@ -96,7 +98,12 @@ func findFields(root reflect.Type, peers int) (found []*field) {
 			for _, p := range places {
 				is := stateField(own.Name)
 				if is != 0 && (is >= trace.StateNext) == (p.peer != trace.None) && isScalar(p.typ) {
-					add(is, p)
+					if rank := roleRank(own.Name, p.typ); is != trace.StateRole {
+						add(is, p)
+					} else if rank > bestRole {
+						bestRole, found = rank, slices.DeleteFunc(found, func(f *field) bool { return f.is == is })
+						add(is, p)
+					}
 				} else if p.typ.Kind() == reflect.Struct && p.typ != root && p.typ.PkgPath() == root.PkgPath() && !notState.MatchString(p.typ.Name()) && !hasCommand(p.typ) {
 					queue = append(queue, p)
 				}
@@ -179,7 +186,9 @@ func (f *field) update(v reflect.Value) bool {
 		now = value{valid: true, number: int64(v.Len()), index: -1}
 		if v.Len() > 0 {
 			if last := reflect.Indirect(v.Index(v.Len() - 1)); last.IsValid() && f.term >= 0 {
-				now.typ, now.term, now.index = last.Type(), scalar(last.Field(f.term)).number, scalar(last.Field(max(f.index, 0))).number
+				if now.typ, now.term = last.Type(), scalar(last.Field(f.term)).number; f.index >= 0 {
+					now.index = scalar(last.Field(f.index)).number
+				}
 			}
 		}
 	}
@@ -207,7 +216,7 @@ func scalar(v reflect.Value) value {
 	case k == reflect.Struct && wrappedField(v.Type()) >= 0:
 		return scalar(v.Field(wrappedField(v.Type())))
 	case k == reflect.Struct: // a role may be a type
-		return value{valid: true, text: v.Type().Name()}
+		return value{valid: true, text: cmp.Or(v.Type().Name(), "struct")}
 	}
 	return value{}
 }

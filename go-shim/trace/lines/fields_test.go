@@ -62,3 +62,44 @@ func TestFieldsAreFoundInManyShapes(t *testing.T) {
 		}
 	}
 }
+
+// shown returns the fields of a Raft as lines show them.
+func shown(raft any) string {
+	var got []string
+	v := reflect.ValueOf(raft)
+	for _, f := range findFields(v.Type().Elem(), 0) {
+		if f.update(v) {
+			l := f.describe(trace.Line{})
+			got = append(got, l.Name+"="+l.Text)
+		}
+	}
+	return strings.Join(got, " ")
+}
+
+func TestOnlyTheRoleGetsARolesName(t *testing.T) {
+	t.Cleanup(func() { roleConstants = nil; clear(roleFields) })
+	roleConstants = []constant{{"Follower", "", 0}}
+	check := func(raft any, want string) {
+		t.Helper()
+		if got := shown(raft); got != want {
+			t.Errorf("%T: got %q, want %q", raft, got, want)
+		}
+	}
+	check(&struct{ status, role int }{}, "role=Follower")
+	check(&struct{ state any }{struct{}{}}, "state=struct")
+	RoleField("kind")
+	check(&struct{ status, kind int }{}, "")
+	RoleField("status")
+	check(&struct{ state, status int }{}, "status=Follower")
+}
+
+func TestACommandIsNotReadAsAnIndex(t *testing.T) {
+	type entry struct {
+		Command any
+		Term    int
+	}
+	v := reflect.ValueOf(&struct{ log []entry }{[]entry{{5, 1}}})
+	if f := findFields(v.Type().Elem(), 0)[0]; !f.update(v) || f.seen.index != -1 {
+		t.Errorf("got %+v", f.seen)
+	}
+}

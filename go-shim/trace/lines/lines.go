@@ -90,6 +90,9 @@ func Event(e *trace.Event) []trace.Line {
 	if g == nil {
 		return nil
 	}
+	if e.Kind == trace.Failure || e.Kind == trace.TestEnd {
+		compareAll(g, false)
+	}
 	reportLocks(e.Kind == trace.Failure && e.Server == trace.None)
 	l := trace.Line{}
 	switch e.Kind {
@@ -110,7 +113,7 @@ func Event(e *trace.Event) []trace.Line {
 		l = g.line(trace.LineCall, callers().text)
 	case trace.Reply, trace.Propose, trace.State, trace.Leave:
 		l, g.returned = g.line(trace.LineReturn, g.returned), ""
-		if len(callers().frames) <= 1 { // the goroutine is the harness's, and may call any server next
+		if len(callers().frames) <= 1 || e.Kind == trace.Leave && e.Text == "Kill" { // the goroutine is the harness's, and may call any server next
 			g.server = nil
 		}
 	}
@@ -186,6 +189,7 @@ func watchGob(err error) {
 }
 
 func watchEnd() {
+	compareAll(current(), false)
 	record(current().line(trace.LineEnd, callers().text))
 	reportLocks(true)
 }

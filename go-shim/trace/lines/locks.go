@@ -145,10 +145,9 @@ func (l *lock) report(all *dump) {
 		line.Text = trace.HolderEnded
 	}
 	record(line)
-	// A return statement that is still on the stack is evaluating its results, or running deferred calls.
-	if r := hold.returned; r != nil && line.Text != "" && !slices.Contains(now.frames, r.frames[0]) {
+	if line.Text != "" && l.hasReturned(hold, now) {
 		line = hold.line(trace.LineKept, hold)
-		line.Stack = r.text
+		line.Stack = hold.returned.text
 		record(line)
 	}
 	seen := map[*stack]bool{}
@@ -161,4 +160,15 @@ func (l *lock) report(all *dump) {
 		seen[c.at] = true
 		record(line)
 	}
+}
+
+// hasReturned reports whether a hold's return statement has completed. A function that is still on
+// the holder's stack, at any line, may be evaluating its results or running deferred calls. It has
+// been called again only if the holder waits with the very stack that took the lock.
+func (l *lock) hasReturned(hold *claim, now *stack) bool {
+	if hold.returned == nil {
+		return false
+	}
+	return !slices.ContainsFunc(now.frames, func(f frame) bool { return f.function == hold.returned.frames[0].function }) ||
+		slices.ContainsFunc(l.waiters, func(c *claim) bool { return c.goroutine == hold.goroutine && c.at == hold.at })
 }

@@ -1,6 +1,8 @@
 package lines
 
 import (
+	"reflect"
+	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
@@ -18,6 +20,31 @@ var roleConstants []constant
 func Role(name, typ string, value int64) bool {
 	roleConstants = append(roleConstants, constant{name, typ, value})
 	return on
+}
+
+// roleFields has the names of the fields that the student's code uses with such a constant.
+var roleFields = map[string]bool{}
+
+// RoleField declares such a field.
+func RoleField(name string) bool {
+	roleFields[name] = true
+	return on
+}
+
+// roleRank is higher the likelier a field with a fitting name holds the role. It is 0 if the
+// constants are used with other fields only.
+func roleRank(name string, typ reflect.Type) int {
+	switch {
+	case roleFields[name] || slices.ContainsFunc(roleConstants, func(c constant) bool { return c.typ != "" && c.typ == typ.Name() }):
+		return 4
+	case len(roleFields) > 0:
+		return 0
+	case strings.HasSuffix(strings.ToLower(name), "role"):
+		return 3
+	case strings.HasSuffix(strings.ToLower(name), "state"):
+		return 2
+	}
+	return 1
 }
 
 // roleName returns the name of the only constant that a role can equal, or "". A constant of the

@@ -48,6 +48,7 @@ func (s *Server) Made(raft any) {
 // Killed ends the recording of the server's state.
 func (s *Server) Killed() {
 	if s != nil {
+		s.compare(nil, false)
 		s.killed, s.fields = true, nil
 		live = slices.DeleteFunc(live, func(other *Server) bool { return other == s })
 	}
@@ -131,8 +132,12 @@ func inspect(root any, wrote bool) {
 	}
 	if g.server != nil {
 		g.server.compare(g, wrote)
-		return
+	} else {
+		compareAll(g, wrote)
 	}
+}
+
+func compareAll(g *goroutine, wrote bool) {
 	for _, s := range live {
 		s.compare(g, wrote)
 	}

@@ -23,6 +23,9 @@ var sources = map[string]string{}
 // constructor matches the functions that start a server's permanent goroutines.
 var constructor = regexp.MustCompile(`(?i)^(make|new|start\w*server)`)
 
+// ofClerk matches the full names of a clerk's methods and constructor.
+var ofClerk = regexp.MustCompile(`Clerk\)\.|\.MakeClerk$`)
+
 // Source declares that the calling file is the student's, and names it. Stacks show no other files.
 func Source(name string) bool {
 	if on {
@@ -42,6 +45,7 @@ type stack struct {
 	frames []frame
 	text   string
 	locks  bool // the student's code itself is calling a method of a lock or a condition
+	clerk  bool // the outermost frame is a clerk's
 }
 
 // counters identifies a stack. The first is the go statement that started the goroutine.
@@ -49,7 +53,8 @@ type counters [24]uintptr
 
 var stacks = map[counters]*stack{}
 
-// callers returns the stack of the calling goroutine.
+// callers returns the stack of the calling goroutine. If that runs a clerk, it belongs to no
+// server, even if the test has used it to start or stop one.
 func callers() *stack {
 	var key counters
 	_, key[0] = patch.self()
@@ -58,6 +63,9 @@ func callers() *stack {
 	if s == nil {
 		s = resolve(slices.Clone(key[1:1+n]), key[0])
 		stacks[key] = s
+	}
+	if s.clerk {
+		(*Server)(nil).Runs()
 	}
 	return s
 }
@@ -73,6 +81,8 @@ func resolve(counters []uintptr, creator uintptr) *stack {
 			if inner = append(inner, f.Function); f.Function == "runtime.PontoonLock" {
 				inner = nil
 			}
+		} else if sources[f.File] != "" {
+			s.clerk = ofClerk.MatchString(f.Function)
 		}
 	}
 	s.locks = len(s.frames) > 0 && (len(inner) == 1 || len(inner) == 2 && (inner[1] == "sync.(*Cond).Wait" || inner[1] == "sync.(*rlocker).Lock"))

@@ -14,6 +14,9 @@ import (
 	"pontoon.dev/labrun/internal/virtual"
 )
 
+// lockedTwice has no room for a return between the two lines.
+const lockedTwice = `takes a lock, at [^,]* the same goroutine locks it again, at raft.go:\d+ `
+
 // linePlantings are bugs in the textbook Raft, each with a pattern of what must be printed about it.
 var linePlantings = []struct{ name, old, buggy, test, want string }{
 	{"commit-on-election", "	go rf.heartbeats(rf.currentTerm)\n", `	if planted("commit-on-election") {
@@ -33,13 +36,72 @@ var linePlantings = []struct{ name, old, buggy, test, want string }{
 		return -1, -1, false
 	}
 	if planted("never-starts") {
+		rf.mu.Lock()
+		switch rf.votedFor = 70; { // no call is inserted for this write
+		}
+		rf.mu.Unlock()
 		return -1, -1, false
 	}
 	if planted("unregistered") {
 		command = struct{ N int }{1}
 	}
+	if planted("lock-in-return") {
+		rf.inReturn()
+	}
+	if planted("lock-in-defer") {
+		rf.inDefer()
+	}
+	if planted("lock-in-recursion") {
+		rf.recurse()
+	}
+	for planted("kept-in-loop") {
+		rf.keep()
+	}
+	if planted("rwmutex") {
+		var mu sync.RWMutex
+		mu.RLock()
+		mu.Lock()
+	}
 `, "TestBasicAgree2B", `call-stuck.*takes a lock, at raft.go:\d+ Start it returns without unlocking, at raft.go:\d+ Start.*waits for it, at election.go:\d+ ticker`},
-	{"never-starts", "", "", "TestBasicAgree2B", `No explanation found.*last state.*server \d: currentTerm = 1 \[election.go:\d+ campaign\], role = leader \[election.go:\d+ lead\]`},
+	{"lock-in-return", "func (rf *Raft) killed() bool {\n", `func (rf *Raft) peek() bool {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	return true
+}
+
+func (rf *Raft) inReturn() bool {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	return rf.me < 0 ||
+		rf.peek()
+}
+
+func (rf *Raft) inDefer() {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	for range rf.peers { // a defer in a loop runs at the closing brace
+		defer rf.peek()
+	}
+	if rf.me >= 0 {
+		return
+	}
+}
+
+func (rf *Raft) recurse() bool {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	return rf.recurse()
+}
+
+func (rf *Raft) keep() { rf.mu.Lock() }
+
+func (rf *Raft) killed() bool {
+`, "TestBasicAgree2B", lockedTwice + `peek < raft.go:\d+ inReturn`},
+	{"lock-in-defer", "", "", "TestBasicAgree2B", lockedTwice + `peek < raft.go:\d+ inDefer`},
+	{"lock-in-recursion", "", "", "TestBasicAgree2B", lockedTwice + `recurse`},
+	{"kept-in-loop", "", "", "TestBasicAgree2B", `returns without unlocking, at raft.go:\d+ keep[^,]* the same goroutine locks it again`},
+	{"rwmutex", "", "", "TestBasicAgree2B", lockedTwice + `Start`},
+	{"never-starts", "", "", "TestBasicAgree2B", `No explanation found.*last state.*server \d: currentTerm = 1 \[election.go:\d+ campaign\], role = leader \[election.go:\d+ lead\], votedFor = 70,`},
 	{"unregistered", "", "", "TestBasicAgree2B", `on server \d at.*gob complained: [\d.]+ s: "gob: type not registered[^"]*", at raft.go:\d+ persist < raft.go:\d+ Start`},
 	{"lock-twice", "	rf.role = leader\n", `	if planted("lock-twice") {
 		rf.GetState()
@@ -48,7 +110,7 @@ var linePlantings = []struct{ name, old, buggy, test, want string }{
 		map[int]int(nil)[0] = 1
 	}
 	rf.role = leader
-`, "TestInitialElection2A", `takes a lock, at election.go:\d+ askForVote[^,]* the same goroutine locks it again, and so waits for itself, at raft.go:\d+ GetState < election.go:\d+ lead`},
+`, "TestInitialElection2A", `takes a lock, at election.go:\d+ askForVote[^,]* the same goroutine locks it again, at raft.go:\d+ GetState < election.go:\d+ lead`},
 	{"nil-map", "", "", "TestInitialElection2A", `process-ends.* on server (\d) at .* server \d ends the process, at election.go:\d+ lead`},
 	{"held-at-send", "		rf.mu.Unlock()\n\n		for _, m := range batch {\n", `		for planted("held-at-send") && len(batch) > 0 {
 			rf.applyCh <- batch[0]

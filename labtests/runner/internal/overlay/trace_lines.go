@@ -86,6 +86,7 @@ func (e *lineEditor) editFile() {
 			if decl.Recv != nil && len(decl.Recv.List[0].Names) == 1 {
 				e.receiver = decl.Recv.List[0].Names[0].Name
 			}
+			declarations += e.roleFields(decl.Body)
 			e.wrapDurations(decl.Body)
 			e.editBody(decl.Type, decl.Body, isEntry(decl))
 		}
@@ -115,6 +116,29 @@ func (e *lineEditor) roles(decl *ast.GenDecl) (text string) {
 			}
 		}
 	}
+	return text
+}
+
+// roleFields returns declarations for the fields that body sets to, or compares with, a constant that is named like a role.
+func (e *lineEditor) roleFields(body *ast.BlockStmt) (text string) {
+	pair := func(x, y ast.Expr) {
+		field, isField := x.(*ast.SelectorExpr)
+		name, _ := y.(*ast.Ident)
+		if _, isConst := e.info.Uses[name].(*types.Const); e.raft && isField && isConst && roleName.MatchString(name.Name) {
+			text += "var _ = " + linesCall("RoleField", strconv.Quote(field.Sel.Name)) + "\n"
+		}
+	}
+	ast.Inspect(body, func(n ast.Node) bool {
+		switch n := n.(type) {
+		case *ast.BinaryExpr:
+			pair(n.X, n.Y)
+		case *ast.AssignStmt:
+			for i, value := range n.Rhs {
+				pair(n.Lhs[min(i, len(n.Lhs)-1)], value)
+			}
+		}
+		return true
+	})
 	return text
 }
 
@@ -188,13 +212,48 @@ func (e *lineEditor) editStatements(list []ast.Stmt) {
 			}
 		case *ast.IfStmt:
 			e.editCondition(s)
+		case *ast.ForStmt:
+			e.editLoop(s)
+		}
+	}
+}
+
+// headerTargets returns what the parts of a header write, local variables aside. A part may be nil.
+func headerTargets(parts ...ast.Node) (targets []ast.Expr) {
+	for _, part := range parts {
+		switch s := part.(type) {
+		case nil:
+			continue
+		case *ast.AssignStmt:
+			targets = append(targets, s.Lhs...)
+		case *ast.IncDecStmt:
+			targets = append(targets, s.X)
+		}
+		targets = append(targets, indirectTargets(part)...)
+	}
+	return slices.DeleteFunc(targets, isIdent)
+}
+
+func isIdent(x ast.Expr) bool {
+	_, ok := x.(*ast.Ident)
+	return ok
+}
+
+// editLoop edits a loop whose header writes, as in for ; cond; rf.lastApplied++. No call fits
+// before a post statement, so these writes get their time but no line.
+func (e *lineEditor) editLoop(s *ast.ForStmt) {
+	if targets := headerTargets(s.Init, s.Cond, s.Post); e.raft && len(targets) > 0 {
+		compare := linesCall("Before", e.pointerRoot(targets[0], s))
+		e.put(s.Body.Lbrace+1, "%s; ", compare)
+		if s.Cond != nil { // otherwise the loop may be the function's terminating statement
+			e.put(s.End(), "; %s", compare)
 		}
 	}
 }
 
 // editWrite edits a statement that assigns to targets, or may write through a call.
 func (e *lineEditor) editWrite(s ast.Stmt, targets []ast.Expr) {
-	targets = slices.DeleteFunc(slices.Clone(targets), func(x ast.Expr) bool { _, plain := x.(*ast.Ident); return plain })
+	targets = slices.DeleteFunc(slices.Clone(targets), isIdent)
 	if e.raft {
 		if targets = append(targets, indirectTargets(s)...); len(targets) > 0 {
 			e.put(s.Pos(), "%s; ", linesCall("Before", e.pointerRoot(targets[0], s)))
@@ -212,10 +271,7 @@ func (e *lineEditor) editWrite(s ast.Stmt, targets []ast.Expr) {
 
 // editCondition edits an if that writes, as in if d.Decode(&rf.log) != nil.
 func (e *lineEditor) editCondition(s *ast.IfStmt) {
-	targets := indirectTargets(s.Cond)
-	if s.Init != nil {
-		targets = append(targets, indirectTargets(s.Init)...)
-	}
+	targets := headerTargets(s.Cond, s.Init)
 	// The call begins at the space before the condition, so that it encloses the other edits.
 	if e.raft && len(targets) > 0 && e.text[e.offset(s.Cond.Pos())-1] == ' ' {
 		e.put(s.Pos(), "%s; ", linesCall("Before", e.pointerRoot(targets[0], s)))

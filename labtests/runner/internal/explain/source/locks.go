@@ -73,7 +73,7 @@ func (h *hold) describe(t *trace.Trace) []string {
 	}
 	switch {
 	case h.again != nil:
-		rows = append(rows, "  the same goroutine locks it again, and so waits for itself, at "+h.again.Stack)
+		rows = append(rows, "  the same goroutine locks it again, at "+h.again.Stack)
 	case h.Text == trace.HolderEnded:
 		rows = append(rows, "  that goroutine has ended")
 	case h.Name != "":
@@ -116,7 +116,8 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.", phrase.Clock(first.taken()), subject(t, first.Line), place)
 	if first.kept != nil {
 		f.Because += " It returned without unlocking."
-	} else if first.again != nil {
+	}
+	if first.again != nil {
 		f.Because += " The same goroutine locked it a second time."
 	}
 	for at, e := range t.Events[:end] {
