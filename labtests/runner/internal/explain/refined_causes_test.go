@@ -174,6 +174,7 @@ var refinedCauses = []raftCause{
 	{"term-falls", "in the same order", printedRun{script: replace(forgetsTerm, "SAVE", "21 1 save l90") + failed}, scripts(
 		replace(forgetsTerm, "SAVE", "")+failed,
 		replace(forgetsTerm, "SAVE", "", "31 1 make", "30 1 save l90\n31 1 make")+failed, // too late to count
+		replace(forgetsTerm, "SAVE", "30 1 save l90")+failed,                             // at the instant of the kill
 	)},
 	{"starts-behind", "erased", printedRun{script: sendsEmpty + failed}, scripts(replace(sendsEmpty, "l120 snap", "l120") + failed)},
 }

@@ -109,12 +109,16 @@ func (c *contradiction) classify() *trace.Operation {
 	}
 	writes := slices.DeleteFunc(slices.Clone(c.history), func(op *trace.Operation) bool { return op.Value == "" || op.Invoked > c.At })
 	for _, w := range slices.Backward(writes) {
-		// An Append that returns the old value adds its own after that.
-		if n := strings.Count(output+c.last.Value, w.Value); n > 1 && len(w.Value) > 2 && n > occurrences(writes, w.Value) {
-			c.add("After the last operation, the key has the value of %s %s.", phrase.Operation(w), phrase.Times(n))
+		if n := strings.Count(output, w.Value); n > 1 && len(w.Value) > 2 && n > occurrences(writes, w.Value) {
+			c.add("The last result has the value of %s %s.", phrase.Operation(w), phrase.Times(n))
 			c.explainTwice(c.execution(w, c.At))
 			return w
 		}
+	}
+	if own := c.last.Value; own != "" && strings.Contains(output, own) && occurrences(writes, own) == 1 {
+		c.add("The result of %s contains the value that it appends.", phrase.Operation(c.last.Operation))
+		c.Rule.Check = "Does Append return the value from before the append, also for a duplicate request? Is a duplicate executed again?"
+		return nil
 	}
 	for _, w := range slices.Backward(c.ops) {
 		if w.Method == "Put" && !w.Versioned && w.Returned < c.last.Invoked && strings.Index(output, w.Value) > 0 {
@@ -128,17 +132,24 @@ func (c *contradiction) classify() *trace.Operation {
 		return nil
 	}
 	for _, w := range slices.Backward(writes) {
-		if w.Err != errVersion && w.Err != errMaybe && !strings.Contains(output, w.Value) && slices.ContainsFunc(c.ops, func(op *trace.Operation) bool {
+		if c.mustShow(w) && !strings.Contains(output, w.Value) && slices.ContainsFunc(c.ops, func(op *trace.Operation) bool {
 			return op.Returned < c.last.Invoked && (op == w || strings.Contains(op.Output, w.Value))
 		}) {
 			c.add("The last result lacks the value of %s.", phrase.Operation(w))
 			c.explainMissing(c.execution(w, c.At), slices.ContainsFunc(writes, func(later *trace.Operation) bool {
-				return later.Method == "Append" && w.Returned >= 0 && later.Invoked > w.Returned && strings.Contains(output, later.Value)
+				return later.Method == "Append" && later.Invoked > w.Returned && strings.Contains(output, later.Value)
 			}))
 			return w
 		}
 	}
 	return nil
+}
+
+// mustShow reports whether w was acknowledged before the last operation began, and no Put that fits the result can have replaced it.
+func (c *contradiction) mustShow(w *trace.Operation) bool {
+	return w.Returned >= 0 && w.Returned < c.last.Invoked && cmp.Or(w.Err, errOK) == errOK && !slices.ContainsFunc(c.history, func(put *trace.Operation) bool {
+		return put.Method == "Put" && put.Invoked < c.At && (put.Returned < 0 || put.Returned > w.Invoked) && strings.HasPrefix(c.last.Output, put.Value)
+	})
 }
 
 // occurrences counts how often the values of the writes contain a text.

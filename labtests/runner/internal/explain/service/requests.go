@@ -80,7 +80,7 @@ var (
 	keyField   = regexp.MustCompile(`(?i)(?:^|[ {.])(?:k|\w*key):`)
 	valueField = regexp.MustCompile(`(?i)(?:^|[ {.])(?:v|\w*val(?:ue)?):[^"]`)
 	// notExecuted matches the reply of a server that did not execute a request.
-	notExecuted = regexp.MustCompile(`(?i)WrongLeader($| |:true)|Not_?Leader|Time_?Out|WrongGroup`)
+	notExecuted = regexp.MustCompile(`(?i)(WrongLeader|Not_?Leader|Time_?Out|WrongGroup)\w*($|[ }]|:true)`)
 )
 
 // fields returns the fields in the text of a request or a command, by lower-case name.
@@ -132,6 +132,7 @@ type execution struct {
 	last     *request     // the one that returned last; nil if there are none
 	entries  []model.Step // the first delivery of each entry
 	shared   bool         // a concurrent operation sent identical requests, so entries is empty
+	answered bool         // one of its requests, of any method, may have succeeded in time
 }
 
 // execution follows op up to a position.
@@ -147,6 +148,9 @@ func (t *test) execution(op *trace.Operation, until int) execution {
 			}
 		}
 	}
+	x.answered = slices.ContainsFunc(x.requests, func(k *request) bool {
+		return k.arrived && k.returned < end && !notExecuted.MatchString(k.reply) && (op.Value != "" || k.text == x.last.text || k.method != x.last.method)
+	})
 	if op.Value == "" && x.last != nil { // only the IDs distinguish it from the operations of other clerks
 		x.requests, until = slices.DeleteFunc(x.requests, func(k *request) bool { return k.text != x.last.text }), end
 		x.shared = len(fields(x.last.text)) < 2 && slices.ContainsFunc(t.operations, func(other trace.Operation) bool {
@@ -162,9 +166,9 @@ func (t *test) execution(op *trace.Operation, until int) execution {
 	return x
 }
 
-// abandoned reports whether the clerk returned although its last request was not executed or got no reply.
+// abandoned reports whether the clerk returned although each of its requests was not executed or got no reply.
 func (x execution) abandoned() bool {
-	return x.Returned >= 0 && x.last != nil && !x.shared && (!x.last.arrived || notExecuted.MatchString(x.last.reply))
+	return x.Returned >= 0 && x.last != nil && !x.shared && !x.answered
 }
 
 // describe returns the lines about one operation.

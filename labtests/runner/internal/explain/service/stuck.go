@@ -60,7 +60,7 @@ func (t *test) stuckHandler() *finding.Finding {
 var (
 	rejection = regexp.MustCompile(`:Err|(?i:(success|ok):false|WrongLeader:true)`)
 	// leaderless matches the replies of a group without a leader, which findings about Raft explain better.
-	leaderless = regexp.MustCompile(`(?i)WrongLeader($| |:true)|Not_?Leader|Time_?Out`)
+	leaderless = regexp.MustCompile(`(?i)(WrongLeader|Not_?Leader|Time_?Out)\w*($|[ }]|:true)`)
 )
 
 // retries are the copies of one request since it last succeeded.
