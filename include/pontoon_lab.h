@@ -7,8 +7,8 @@
  * run in virtual time and a seed repeats them. The host makes one call at a time, for all
  * servers, but not always on the same thread. A call may use two seconds of CPU time.
  *
- * Times are nanoseconds on one monotonic clock. Servers are numbered from 0 and log entries
- * from 1. Bytes are valid until the function that receives them returns. */
+ * Times are nanoseconds on one monotonic clock, and far from 0. Servers are numbered from 0 and
+ * log entries from 1. Bytes are valid until the function that receives them returns. */
 #ifndef PONTOON_LAB_H
 #define PONTOON_LAB_H
 

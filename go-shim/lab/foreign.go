@@ -3,6 +3,8 @@ package lab
 import (
 	"fmt"
 	"reflect"
+
+	"pontoon.dev/go-shim/raft"
 )
 
 // Host is the lab's side of one server, for a Raft other than Pontoon that works on bytes. It
@@ -52,7 +54,13 @@ func (h Host) Call(server int, request []byte) (reply []byte, ok bool) {
 }
 
 // Deliver blocks until the service has received m or the server is killed.
-func (h Host) Deliver(m ApplyMsg) { h.host.hand(m) }
+func (h Host) Deliver(m ApplyMsg) {
+	if m.SnapshotValid {
+		_ = h.host.Restore(raft.Snapshot{Index: uint64(m.SnapshotIndex), Term: uint64(m.SnapshotTerm), Data: m.Snapshot}) // never fails
+	} else {
+		h.host.hand(m)
+	}
+}
 
 // Done is closed by Kill.
 func (h Host) Done() <-chan struct{} { return h.host.done }

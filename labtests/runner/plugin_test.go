@@ -91,7 +91,10 @@ func TestPluginFromTheSkeleton(t *testing.T) {
 	w.expect(2, `cargo could not build the Rust Raft in .*my raft(?s:.*)--> src/lib.rs:\d+`, "test", "3A")
 
 	w.edit("lib.rs", "broken", "")
-	w.edit("lib.rs", "host.now() + Duration", `if host.me() == 1 && host.now().as_secs() > 0 {
+	// The assertion checks that the run has its own copy of cargo's library.
+	w.edit("lib.rs", "host.now() + Duration", `static FIRST: std::sync::OnceLock<Duration> = std::sync::OnceLock::new();
+	assert!(!std::env::var("PONTOON_LAB_LIBRARY").unwrap().contains("skeleton"));
+	if host.now() - *FIRST.get_or_init(|| host.now()) >= Duration::from_secs(1) && host.me() == 1 {
 		println!("sending");
 		host.send(2, Request::RequestVote(RequestVoteArgs {}));
 	}
@@ -110,4 +113,14 @@ func TestPluginOfPontoonsCore(t *testing.T) {
 	w.dir = filepath.Join(root(t), "labtests", "plugins", "pontoon")
 	w.expect(0, `\nPASS\n`, "test", "-verify", "-strict", "-run", "ReElection|FailAgree|Persist1|SnapshotInstallCrash")
 	w.expect(0, `\nPASS\n`, "test", "kvraft", "-virtual", "-run", "SnapshotRPC")
+}
+
+// Building the wrapper takes minutes. Its lock file also lists the dependencies of pontoon-lab.
+func TestLockFileOfTiKVIsCurrent(t *testing.T) {
+	builds(t)
+	cmd := exec.Command("cargo", "update", "--workspace", "--locked", "--quiet")
+	cmd.Dir = filepath.Join(root(t), "labtests", "peers", "tikv")
+	if output, err := cmd.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, output)
+	}
 }

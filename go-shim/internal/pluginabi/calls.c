@@ -58,6 +58,7 @@ static const PontoonLabHost host = {on_send, on_reply, on_persist, on_apply, on_
 
 const char *glue_open(const char *path) {
   static char why[2048];
+  guard_watch();
   guard_enter("its initialization", -1);
   void *library = dlopen(path, RTLD_NOW | RTLD_LOCAL);
   guard_leave();
@@ -77,7 +78,6 @@ const char *glue_open(const char *path) {
 #define NEED(call) \
   if (!lab->call) return "does not implement " #call ": that field of pontoon_lab is NULL";
   NEED(make) NEED(start) NEED(get_state) NEED(snapshot) NEED(step) NEED(tick) NEED(kill)
-  guard_watch();
   return NULL;
 }
 

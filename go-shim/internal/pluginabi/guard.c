@@ -202,7 +202,8 @@ static void *watchdog(void *unused) {
     }
     double used = cpu_seconds(caller);
     if (polls == 1) first = used;
-    bool stuck = used - first > 2 || (polls >= 30 && used - first < 0.001) || polls >= 300;
+    bool loading = seen == 1; /* dlopen may wait for the disk, or for macOS to check the file */
+    bool stuck = used - first > 2 || (polls >= 30 && used - first < 0.001 && !loading) || polls >= 300;
     if (stuck && edges == seen) guard_die("is stuck", "look for an endless loop, a sleep or a deadlock");
   }
   return unused;

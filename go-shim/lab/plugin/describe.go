@@ -6,7 +6,6 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/token"
-	"maps"
 	"reflect"
 	"slices"
 	"strings"
@@ -59,7 +58,12 @@ func describeJSON(text []byte, reply bool) (trace.Message, bool) {
 func structOf(object map[string]any) reflect.Value {
 	var fields []reflect.StructField
 	var values []reflect.Value
-	for _, key := range slices.Sorted(maps.Keys(object)) {
+	var keys []string
+	for key := range object {
+		keys = append(keys, key)
+	}
+	slices.Sort(keys)
+	for _, key := range keys {
 		name, value := exported(key), valueOf(object[key])
 		if value.IsValid() && !slices.ContainsFunc(fields, func(f reflect.StructField) bool { return f.Name == name }) {
 			fields, values = append(fields, reflect.StructField{Name: name, Type: value.Type()}), append(values, value)

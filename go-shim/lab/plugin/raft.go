@@ -9,6 +9,7 @@
 package plugin
 
 import (
+	"cmp"
 	"encoding/binary"
 	"fmt"
 	"math"
@@ -36,10 +37,17 @@ type (
 // minWait lets the virtual clock advance if tick keeps returning a time in the past.
 const minWait = time.Millisecond
 
+// LibraryEnv names the environment variable that overrides the library's path.
+const LibraryEnv = "PONTOON_LAB_LIBRARY"
+
 var (
 	loading sync.Once
-	epoch   time.Time // of the library's clock
+	loaded  time.Time
 )
+
+// now is the Unix time, but monotonic. It does not depend on when the library was loaded, so a
+// test sees the same times alone and after others, and a Raft can subtract a timeout from it.
+func now() time.Duration { return time.Duration(loaded.UnixNano()) + time.Since(loaded) }
 
 // Raft is one server. Its methods may be called from any goroutine, and on nil, which behaves
 // like a killed server.
@@ -62,10 +70,10 @@ type Raft struct {
 func Make(library string, o Options) *Raft {
 	loading.Do(func() {
 		// A seeded run has one running goroutine, and timestamps what it prints.
-		if err := abi.Open(library, os.Getenv(trace.SeedEnv) != ""); err != nil {
+		if err := abi.Open(cmp.Or(os.Getenv(LibraryEnv), library), os.Getenv(trace.SeedEnv) != ""); err != nil {
 			panic(err)
 		}
-		epoch = time.Now()
+		loaded = time.Now()
 		trace.DescribeMessages(describe)
 	})
 	host, err := lab.NewHost(o)
@@ -91,7 +99,7 @@ func (rf *Raft) call(c abi.Call) abi.Result {
 	if rf.killed {
 		return abi.Result{Term: uint64(rf.term)}
 	}
-	c.Server, c.Me, c.Servers, c.Now = rf.server, rf.me, rf.servers, time.Since(epoch)
+	c.Server, c.Me, c.Servers, c.Now = rf.server, rf.me, rf.servers, now()
 	r := abi.Do(c)
 	rf.server = r.Server
 	if c.Op == abi.GetState || c.Op == abi.Start {
@@ -104,7 +112,7 @@ func (rf *Raft) call(c abi.Call) abi.Result {
 		return r
 	case abi.GetState:
 	default:
-		rf.timer.Reset(max(minWait, time.Duration(min(r.Deadline, math.MaxInt64))-time.Since(epoch)))
+		rf.timer.Reset(max(minWait, time.Duration(min(r.Deadline, math.MaxInt64))-now()))
 	}
 	rf.save(r.Effects)
 	for _, e := range r.Effects {

@@ -27,15 +27,22 @@ func TestMain(m *testing.M) {
 		os.Exit(m.Run())
 	}
 	saved, applied := &persister{}, make(chan ApplyMsg, 2)
+	var savedAtSend string
 	rf := Make(library, Options{
 		Servers: 3, Me: 2, Persister: saved,
-		Call:    func(int, string, []byte, *[]byte) bool { return false },
+		Call:    func(int, string, []byte, *[]byte) bool { savedAtSend = string(saved.state); return false },
 		Deliver: func(m ApplyMsg, _ <-chan struct{}) bool { applied <- m; return true },
 	})
 	fmt.Println(rf.Start(os.Args[1]))
 	fmt.Printf("applied %v, saved %s and %s\n", (<-applied).Command, saved.state, saved.snapshot)
+	if os.Args[1] == "send" {
+		lost := string((<-applied).Snapshot)
+		fmt.Printf("lost %s, %s\n", lost, savedAtSend)
+	}
 	rf.Kill()
 	rf.Kill()
+	rf.send(0, nil) // step aborts after kill
+	rf.Step([]byte{0}, new([]byte))
 	fmt.Println(rf.Start(os.Args[1]))
 	defer func() { fmt.Println(recover()) }()
 	fmt.Println((*persister)(nil).RaftStateSize())
@@ -63,6 +70,7 @@ func TestCallbacksTakeEffectAndGoKeepsItsSignals(t *testing.T) {
 	library := compile(t)
 	for command, want := range map[string]string{
 		"save":  "1 4 true\napplied save, saved new and snapshot\n",
+		"send":  "1 4 true\napplied send, saved saved and \nlost a, saved\n",
 		"print": "to stdout\nto stderr\n1 4 true\napplied print, saved  and \n",
 	} {
 		want += "-1 4 false\nruntime error: invalid memory address or nil pointer dereference\n"
@@ -104,6 +112,12 @@ func TestIncompleteLibrariesAreRejected(t *testing.T) {
 		if got, code := run(library, ""); code != 2 || !strings.Contains(got, library+want) {
 			t.Errorf("exit code %d, output:\n%swant: %s", code, got, want)
 		}
+	}
+}
+
+func TestEndlessInitializationIsReported(t *testing.T) {
+	if got, code := run(compile(t, "-DLOOP_IN_CONSTRUCTOR"), ""); code != 2 || !strings.Contains(got, "libfaulty.so is stuck in its initialization") {
+		t.Errorf("exit code %d, output:\n%s", code, got)
 	}
 }
 

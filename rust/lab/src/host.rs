@@ -38,7 +38,7 @@ impl<R: Raft> Host<R> {
         (0..self.servers).filter(move |&peer| peer != me)
     }
 
-    /// The time since an arbitrary start. It does not advance within a method.
+    /// The time since a start that is decades ago. It does not advance within a method.
     pub fn now(&self) -> Duration {
         self.now
     }

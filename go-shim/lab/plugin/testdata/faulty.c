@@ -16,6 +16,7 @@
 
 static const PontoonLabHost *host;
 static uint64_t last;
+static bool killed;
 
 static PontoonLabBytes text(const char *s) { return (PontoonLabBytes){(const uint8_t *)s, strlen(s)}; }
 static void *idle(void *unused) { return unused; }
@@ -40,15 +41,21 @@ static void misbehave(const char *fault) {
   if (!strcmp(fault, "reply")) host->reply(text(""));
   if (!strcmp(fault, "no-op")) host->apply(++last, text(""));
   if (!strcmp(fault, "print")) printf("to stdout\n"), fflush(stdout), fputs("to stderr\n", stderr);
+  if (!strcmp(fault, "send")) host->send(0, text("a")), host->persist(text("saved"), NULL);
   if (!strcmp(fault, "save")) {
     PontoonLabBytes snapshot = text("snapshot");
     host->persist(text("old"), &snapshot), host->persist(text("new"), NULL);
   }
 }
 
+#ifdef LOOP_IN_CONSTRUCTOR
+__attribute__((constructor)) static void load(void) { misbehave("loop"); }
+#endif
+
 static void *make(const PontoonLabHost *h, uint32_t me, uint32_t servers, uint64_t seed, uint64_t now,
                   PontoonLabBytes state, PontoonLabBytes snapshot) {
   host = h;
+  if (now < UINT64_C(3600000000000)) host->fail(text("the clock is too close to 0"));
   return NULL;
 }
 
@@ -67,7 +74,10 @@ static uint64_t tick(void *server, uint64_t now) {
 
 static bool get_state(void *server, uint64_t *term) { return *term = 4, true; }
 static void snapshot(void *server, uint64_t now, uint64_t index, PontoonLabBytes data) {}
-static void step(void *server, uint64_t now, uint32_t kind, uint32_t peer, PontoonLabBytes a, PontoonLabBytes b) {}
-static void destroy(void *server) {}
+static void step(void *server, uint64_t now, uint32_t kind, uint32_t peer, PontoonLabBytes a, PontoonLabBytes b) {
+  if (killed) abort();
+  if (kind == PONTOON_LAB_FAILED && a.size == 1) host->apply_snapshot(9, peer, a);
+}
+static void destroy(void *server) { killed = true; }
 
 const PontoonLab pontoon_lab = {VERSION, make, start, get_state, snapshot, step, TICK, destroy, NULL};

@@ -37,6 +37,7 @@ func (b *builder) buildPlugin(ctx context.Context, impl *implementation) error {
 		why, words, _ := strings.Cut(err.Error(), ":\n")
 		return &notBuilt{why, words}
 	}
-	impl.raft = impl.plugin.Library
-	return nil
+	var err error
+	impl.raft, err = impl.plugin.Pin(b.work)
+	return err
 }

@@ -20,7 +20,7 @@ import (
 )
 
 // bundled is what labrun needs of the repository outside a Pontoon checkout.
-var bundled = []string{"LICENSE", "docs", "go-shim", "labtests/fixtures/kvraft", "labtests/peers", "labtests/src", "rust/lab"}
+var bundled = []string{"LICENSE", "docs", "go-shim", "include/pontoon_lab.h", "labtests/fixtures/kvraft", "labtests/peers", "labtests/src", "rust/lab"}
 
 // buildLabrun compiles labrun with the archive in it. The archive reaches the
 // compiler through an overlay, so the checkout is not written to.

@@ -44,12 +44,13 @@ func Command(_ context.Context, args []string) error {
 		return err
 	case len(words) != 2 || words[1] == "":
 		return errors.New("labrun new needs a language and one directory, as in: labrun new rust my-raft")
-	case words[0] != "rust":
-		return fmt.Errorf("there is no skeleton for %q, only for rust; for other languages, see pontoon_lab.h", words[0])
 	}
 	root, err := checkout.Files(*given)
 	if err != nil {
 		return err
+	}
+	if words[0] != "rust" {
+		return fmt.Errorf("there is no skeleton for %q, only for rust; for other languages, see %s", words[0], filepath.Join(root, "include", "pontoon_lab.h"))
 	}
 	files, err := projectFiles(root)
 	if err != nil {

@@ -124,6 +124,9 @@ func (r Raft) Adapter(tree *labtree.Tree, wishes []wish) (string, error) {
 			return "", err
 		}
 	}
+	if s.SnapshotFirst && r.plugin != "" {
+		return "", fmt.Errorf("-keep: the service expects its saved snapshot on applyCh after a restart, which %s does not deliver: read it with persister.ReadSnapshot, as the lab asks", r.Label())
+	}
 	return execute("adapter.go.tmpl", s)
 }
 

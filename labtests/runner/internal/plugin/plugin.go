@@ -30,6 +30,7 @@ type Plugin struct {
 	Release bool   // build with cargo's release profile
 
 	cargoFlags []string
+	built      []byte // a project's library
 	verified   bool
 }
 
@@ -103,14 +104,41 @@ func (p *Plugin) Prepare(ctx context.Context, root, labDir string) error {
 		return nil
 	}
 	goPath, err := gotool.Find(labDir)
-	if err == nil && p.Project != "" {
-		p.Library, err = p.build(ctx)
+	if err != nil {
+		if _, err := gotool.FindGo(labDir); err != nil {
+			return err
+		}
+		return fmt.Errorf("Go needs cgo to load %s: install gcc or clang, and leave CGO_ENABLED unset", p.Label)
 	}
-	if err == nil {
-		err = verify(ctx, goPath, root, p.Library)
+	if p.Project != "" {
+		if p.Library, err = p.build(ctx); err != nil {
+			return err
+		}
+		if p.built, err = os.ReadFile(p.Library); err != nil {
+			return err
+		}
 	}
+	err = verify(ctx, goPath, root, p.Library)
 	p.verified = err == nil
 	return err
+}
+
+// LibraryEnv makes the tests load the result of Pin. It equals the constant of go-shim's package
+// plugin, which needs cgo.
+const LibraryEnv = "PONTOON_LAB_LIBRARY"
+
+// Pin copies a prepared project's library to a new directory in work, so that a later cargo build
+// does not change a run. Other libraries stay in place, because they may load their neighbours.
+func (p *Plugin) Pin(work string) (string, error) {
+	if p.Project == "" {
+		return p.Library, nil
+	}
+	dir, err := os.MkdirTemp(work, "library-")
+	if err != nil {
+		return "", err
+	}
+	path := filepath.Join(dir, filepath.Base(p.Library))
+	return path, os.WriteFile(path, p.built, 0o777)
 }
 
 // verify loads the library in another process, because labrun is built without cgo.

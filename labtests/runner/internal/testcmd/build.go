@@ -13,6 +13,7 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/mutants"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/plugin"
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
@@ -130,6 +131,14 @@ func (s *session) load(ctx context.Context) error {
 	if s.library != nil {
 		settings = append(settings, s.library.Env()...)
 		s.flags = append(s.flags, s.library.Flags()...)
+	}
+	if s.plugin != nil {
+		// The adapter keeps the original path, so that Go's build cache still has it next time.
+		library, err := s.plugin.Pin(s.work)
+		if err != nil {
+			return err
+		}
+		settings = append(settings, plugin.LibraryEnv+"="+library)
 	}
 	if s.race {
 		s.flags = append(s.flags, "-race")
