@@ -161,6 +161,8 @@ func TestServiceFailuresAreExplained(t *testing.T) {
 	}{
 		"no duplicate detection": {one().write("Append", x, timeout(1), ok(a0, 2)).get(x+x, ok(a0, 3)), wrong, "applied-twice",
 			[]string{"Cause: ", `Append("k", "x 0 0 y") 2 times`, "Log index 1,", "Log index 2,", "look at the service"}},
+		"an innocent write follows the duplicate": {one().write("Append", x, timeout(1), ok(a0, 2)).write("Append", y, ok(a0, 3)).get(x+x+y, ok(a0, 4)), wrong, "applied-twice",
+			[]string{"the 2 operations below", `"x 0 0 y"), from`, `!"x 0 1 y"), from`, "!in question"}},
 		"a retry gets a new sequence number": {one().write("Append", x, timeout(1), attempt{a0, 2, 1, "Err:OK"}).get(x+x, ok(a0, 3)), wrong, "applied-twice",
 			[]string{"Seq:10 Value:x 0 0 y}, and later as {Key:k Seq:11"}},
 		"the duplicate table does not move": {two().write("Append", x, timeout(1), ok(b0, 1)).get(x+x, ok(b0, 2)), wrong, "applied-twice",

@@ -17,7 +17,7 @@ import (
 
 var CallStuck = Hint{
 	finding.Rule{
-		ID: "call-stuck", Title: "A call into Raft never returned", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
+		ID: "call-stuck", Title: "A call into Raft never returned", Section: "Figure 2 (and the labs' interface)",
 		Says:  "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. The lock is not held while sending on applyCh.",
 		Check: "Look for a deadlock: a return without Unlock, a lock taken twice, or a lock held during an RPC or a send on applyCh.",
 		Read:  finding.PageApplies,

@@ -51,14 +51,15 @@ func (t *test) checkHistory() (f *finding.Finding, gaveUp bool) {
 func (c *contradiction) explain() {
 	c.last = c.execution(c.last.Operation, c.last.Returned)
 	c.Rule, c.At = notLinearizable, c.last.Returned
-	c.Because = fmt.Sprintf("No order of the %d operations below fits their results, whether or not the other writes to key %q took effect.", len(c.ops), c.last.Key)
-	if len(c.ops) == 1 {
-		c.Because = fmt.Sprintf("No order of the writes to key %q explains the result of the operation below.", c.last.Key)
-	}
 	if k := c.last.last; k != nil {
 		c.Servers, c.Group = []int{k.server}, k.group
 	}
 	write := c.classify()
+	proof := fmt.Sprintf("No order of the %d operations below fits their results, whether or not the other writes to key %q took effect.", len(c.ops), c.last.Key)
+	if len(c.ops) == 1 {
+		proof = fmt.Sprintf("No order of the writes to key %q explains the result of the operation below.", c.last.Key)
+	}
+	c.Because = proof + c.Because
 	c.show("Operations that cannot be linearized:", c.ops)
 	if write != nil && !slices.Contains(c.ops, write) {
 		c.show("The write in question:", []*trace.Operation{write})
@@ -108,9 +109,10 @@ func (c *contradiction) classify() *trace.Operation {
 		return nil
 	}
 	writes := slices.DeleteFunc(slices.Clone(c.history), func(op *trace.Operation) bool { return op.Value == "" || op.Invoked > c.At })
-	for _, w := range slices.Backward(writes) {
+	for _, w := range writes {
 		if n := strings.Count(output, w.Value); n > 1 && len(w.Value) > 2 && n > occurrences(writes, w.Value) {
 			c.add("The last result has the value of %s %s.", phrase.Operation(w), phrase.Times(n))
+			c.ops = slices.Compact([]*trace.Operation{w, c.last.Operation}) // these prove it by themselves
 			c.explainTwice(c.execution(w, c.At))
 			return w
 		}
