@@ -57,7 +57,7 @@ func TestPluginInC(t *testing.T) {
 	builds(t)
 	w := newWorkspace(t)
 	w.compile("labtests/plugins/election.c")
-	w.expect(0, `testing the library .*libraft.so(?s:.*)Passed`, "test", "-impl", "libraft.so", "-run", "InitialElection", "-virtual")
+	w.expect(0, `libraft.so with the bundled tests(?s:.*)Passed(?s:.*)skipped until part B`, "test", "3A", "-impl", "libraft.so", "-virtual")
 
 	const faulty = "go-shim/lab/plugin/testdata/faulty.c"
 	w.compile(faulty, "-DVERSION=2")

@@ -173,6 +173,9 @@ func (c *Cluster) One(command interface{}, expected int, retry bool) int {
 			}
 		}
 		if index == -1 {
+			if c.logOptional && time.Since(begun) > electionLimit {
+				c.skipWithoutLog()
+			}
 			time.Sleep(50 * time.Millisecond)
 			continue
 		}

@@ -54,6 +54,8 @@ type Cluster struct {
 	N int // number of servers
 	t *testing.T
 
+	logOptional bool // One skips the test if Start is not written yet
+
 	mu       sync.Mutex
 	finished bool
 	logs     []*Log // of each server's latest service

@@ -21,11 +21,24 @@ func Ours(test string) string {
 // electionLimit is within what time the course wants a new leader.
 const electionLimit = 5 * time.Second
 
+// skipWithoutLog skips a test of part A that needs log entries, if the leader's Start is not written yet.
+func (c *Cluster) skipWithoutLog() {
+	c.t.Helper()
+	leader := c.Raft(c.CheckOneLeader())
+	term, led := leader.GetState()
+	index, _, accepted := leader.Start(99)
+	if after, leads := leader.GetState(); led && leads && after == term && (!accepted || index < 0) {
+		c.t.Skip("skipped until part B is written: this test needs log entries, and the leader's Start accepts none")
+	}
+}
+
 // HardOldCandidates: one server has the latest entry, and a bare majority is up.
 // The others' candidacies fail, and must not keep that one from standing: a
 // request that is refused does not reset the timer.
 func HardOldCandidates(c *Cluster) {
+	c.logOptional = true
 	index := c.One(100, c.N, true)
+	c.logOptional = false
 	for round := 0; round < 10; round++ {
 		leader := c.CheckOneLeader()
 		// Only the leader and a bare majority less one get the next entry, and

@@ -17,8 +17,21 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 )
 
-// slowBuild is the time after which labrun says what it waits for.
-const slowBuild = 3 * time.Second
+// showProgress says what labrun waits for, after three seconds and then every ten, until stop.
+func (p *Plugin) showProgress() (stop func()) {
+	done, started := make(chan struct{}), time.Now()
+	go func() {
+		for wait := 3 * time.Second; ; wait = 10 * time.Second {
+			select {
+			case <-time.After(wait):
+				fmt.Fprintf(os.Stderr, "labrun: cargo is building %s (%v)\n", p.Label, time.Since(started).Round(time.Second))
+			case <-done:
+				return
+			}
+		}
+	}()
+	return func() { close(done) }
+}
 
 // build builds the project, and returns the path of its library. It shows cargo's output only
 // in an error.
@@ -37,10 +50,7 @@ func (p *Plugin) build(ctx context.Context) (string, error) {
 	var messages, diagnostics bytes.Buffer
 	cmd := gotool.Command(ctx, p.Project, gotool.Environ(), cargo, args...)
 	cmd.Stdout, cmd.Stderr = &messages, &diagnostics
-	progress := time.AfterFunc(slowBuild, func() {
-		fmt.Fprintf(os.Stderr, "labrun: cargo is building %s. The first build also downloads and compiles the dependencies.\n", p.Label)
-	})
-	defer progress.Stop()
+	defer p.showProgress()()
 	if err := gotool.Run(ctx, cmd); ctx.Err() != nil {
 		return "", err
 	} else if err != nil {

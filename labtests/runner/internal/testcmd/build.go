@@ -87,7 +87,11 @@ func (s *session) announce() {
 	if s.real {
 		clock = "real time"
 	}
-	fmt.Fprintf(os.Stderr, "labrun: testing %s in %s (%s, %s)\n", who, displayPath(s.tree.UserDir()), s.tree.Edition(), clock)
+	where := "in " + displayPath(s.tree.UserDir())
+	if s.plugin != nil && labtree.Within(filepath.Dir(s.base.Shim), s.tree.UserDir()) {
+		where = "with the bundled tests of package " + s.tree.Package
+	}
+	fmt.Fprintf(os.Stderr, "labrun: testing %s %s (%s, %s)\n", who, where, s.tree.Edition(), clock)
 	if s.verbose {
 		fmt.Fprintf(os.Stderr, "labrun: %s; %s.\n", s.overlay.Tree.Describe(), s.overlay.Describe())
 	}
