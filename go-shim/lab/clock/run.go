@@ -121,7 +121,7 @@ func (s *session) runTest() result {
 	time.AfterFunc(0, locks.sample)
 	time.AfterFunc(s.limit, func() {
 		debug.SetTraceback("all")
-		panic(fmt.Sprintf("the test has not ended after %v of virtual time", s.limit))
+		panic(fmt.Sprintf("the test has not ended after %v of virtual time%s", s.limit, killedGoroutines()))
 	})
 	// The T that synctest provides rejects Run, Parallel and Deadline. RunTests creates an
 	// ordinary one, with the test's own name.

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 
+	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -65,15 +66,18 @@ func parseDump(lines []string, goRoot string) *dump {
 	}
 	d.title = lines[0]
 	var current *goroutine
+	var killed []string // IDs
 	for i := 1; i < len(lines); i++ {
 		line := lines[i]
 		if match := goroutineLine.FindStringSubmatch(line); match != nil {
-			d.goroutines = append(d.goroutines, goroutine{head: line, state: strings.TrimSuffix(match[1], " (durable)")})
+			d.goroutines = append(d.goroutines, goroutine{head: line, state: strings.TrimSuffix(match[1], " (durable)"), killed: slices.Contains(killed, strings.Fields(line)[1])})
 			current = &d.goroutines[len(d.goroutines)-1]
 			continue
 		}
 		if current == nil {
-			if strings.TrimSpace(line) != "" {
+			if ids, ok := strings.CutPrefix(strings.TrimSpace(line), protocol.Killed); ok {
+				killed = strings.Fields(ids)
+			} else if strings.TrimSpace(line) != "" {
 				d.more = append(d.more, line)
 			}
 			continue

@@ -3,7 +3,19 @@ package passes
 import (
 	"strings"
 	"testing"
+
+	"pontoon.dev/go-shim/lab/clock/protocol"
 )
+
+func TestDumpLeavesOutWaitingGoroutinesOfKilledServers(t *testing.T) {
+	const applier = " [sync.Cond.Wait]:\n6.5840/raft1.(*Raft).applier(0x1)\n\t/src/raft1/raft.go:54 +0x2\n\n"
+	const output = "panic: the test has not ended\n\t" + protocol.Killed + " 8 19\n\ngoroutine 1 [running]:\n\n" +
+		"goroutine 8" + applier + "goroutine 9" + applier + "goroutine 19" + applier
+	lines := parseDump(strings.Split(output, "\n"), "").lines(true)
+	if len(lines) != 2 || !strings.Contains(lines[1], "1 goroutine: sync.Cond.Wait") {
+		t.Errorf("got %q", lines)
+	}
+}
 
 func TestHarnessGoroutinesAreListedLast(t *testing.T) {
 	var all []goroutine

@@ -1,0 +1,29 @@
+//go:build go1.25
+
+package clock
+
+import (
+	"fmt"
+	"runtime"
+
+	"pontoon.dev/go-shim/lab/clock/process"
+	"pontoon.dev/go-shim/lab/clock/protocol"
+)
+
+// maxDump bounds the text of all stacks, in bytes. Goroutines beyond it are not listed.
+const maxDump = 32 << 20
+
+// killedGoroutines returns a line break and the [protocol.Killed] line, or "" if there are none.
+func killedGoroutines() string {
+	var ids []byte
+	dump := make([]byte, maxDump)
+	for _, g := range parseStacks(dump[:runtime.Stack(dump, true)]) {
+		if process.Stopped(g.id) {
+			ids = fmt.Append(append(ids, ' '), g.id)
+		}
+	}
+	if ids == nil {
+		return ""
+	}
+	return "\n" + protocol.Killed + string(ids)
+}
