@@ -174,7 +174,7 @@ func TestSlowCallIntoCIsNotAnObstacle(t *testing.T) {
 
 // #include <unistd.h>
 // static void slow(void) { for (int i = 0; i < 200; i++) usleep(10000); }
-import "C"
+` + `import "C"
 
 func slow() { C.slow() }
 `
