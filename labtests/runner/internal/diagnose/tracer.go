@@ -242,6 +242,7 @@ func (t *Tracer) explain(run *passes.Run) {
 		text.WriteString(beginning(recorded, found, run.Trace))
 	}
 	run.Explained = strings.Split(strings.TrimRight(text.String(), "\n"), "\n")
+	t.noteDeadlock(run, found)
 	if t.pages.Add(1) > mostPages && !soonest {
 		return
 	}

@@ -16,6 +16,9 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 )
 
+// RaiseTimeout ends the Reason of a run that reached its wall-clock timeout.
+const RaiseTimeout = ": if the test only needs longer, raise -timeout or use -real"
+
 // Once runs one test once, in a process of its own, with settings added to its
 // environment.
 func (p *Program) Once(ctx context.Context, test string, settings ...string) Outcome {
@@ -117,7 +120,7 @@ func (o *Outcome) read(output *limited, status string, err error, p *Program) {
 		o.Overrun = overrun(all)
 	}
 	if o.Late {
-		o.Reason += fmt.Sprintf(", and reached %v of virtual time: if the test only needs longer, raise -timeout or use -real", o.Clock.Round(time.Second/10))
+		o.Reason += fmt.Sprintf(", and reached %v of virtual time", o.Clock.Round(time.Second/10)) + RaiseTimeout
 	} else if o.Verdict == Fail {
 		if o.Obstacle = obstacle(state, o.Output); o.Obstacle != "" {
 			o.Reason = "it cannot run in virtual time (use -real): " + o.Obstacle
