@@ -167,6 +167,9 @@ func Make(config Config, stored *Stored, nowMS uint64) (*Node, error) {
 	if status = C.pontoon_set_log_tail(n.handle, C.size_t(config.LogTailBytes)); status == C.PONTOON_OK {
 		status = C.pontoon_enable_early(n.handle)
 	}
+	if status == C.PONTOON_OK && config.MaxInflightBytes > 0 {
+		status = C.pontoon_set_max_inflight_bytes(n.handle, C.size_t(config.MaxInflightBytes))
+	}
 	if status != C.PONTOON_OK {
 		n.Free()
 		return nil, Status(status)

@@ -23,6 +23,7 @@ type Config struct {
 	SnapshotsByReference bool // the host carries snapshots; their Data is a reference
 	ReadLease            bool // a leader answers reads for a while without asking anybody
 	LogTailBytes         uint // of entries that stay in memory behind a snapshot
+	MaxInflightBytes     uint // of unacknowledged entries per follower; 0 is the default
 	// StorageID, unless it is 0, gives the node an identity. It is drawn at random for every
 	// Make, and used if the storage has no identity yet.
 	StorageID uint64
