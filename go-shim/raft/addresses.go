@@ -24,15 +24,18 @@ type Addresser interface {
 // book has the members' addresses.
 type book map[uint64]string
 
-func (b book) encode() []byte {
+func (b book) ids() []uint64 {
 	ids := make([]uint64, 0, len(b))
 	for id := range b {
 		ids = append(ids, id)
 	}
 	slices.Sort(ids)
-	var to []byte
-	for _, id := range ids {
-		to = wire.Append(appendNumber(to, id), b[id])
+	return ids
+}
+
+func (b book) encode() (to []byte) {
+	for _, id := range b.ids() {
+		to = appendAddress(to, id, b[id])
 	}
 	return to
 }
@@ -52,10 +55,12 @@ func (b book) add(encoded []byte) bool {
 
 // addressState tracks the members' addresses and which of them the transport has yet to get.
 type addressState struct {
-	self     uint64
-	applied  book // from applied entries and snapshots
-	proposed map[uint64]proposedAddress
-	updates  book // for the next batch
+	self      uint64
+	applied   book   // from applied entries and snapshots
+	data      book   // Member.Data, likewise
+	changedAt uint64 // the index of the latest of those
+	proposed  map[uint64]proposedAddress
+	updates   book // for the next batch
 
 	// version counts the changes. taken is the version in the latest batch, and published the
 	// version that the transport has.
@@ -138,12 +143,14 @@ func (a *addressState) apply(index uint64, encoded []byte, members *core.Members
 			a.applied[id] = ""
 		}
 	}
-	a.restore(index, a.applied)
+	a.data.addData(encoded)
+	maps.DeleteFunc(a.data, func(id uint64, _ string) bool { return !slices.Contains(needed, id) })
+	a.restore(index, a.applied, a.data)
 }
 
-// restore sets the addresses as of index.
-func (a *addressState) restore(index uint64, addresses book) {
-	a.applied = addresses
+// restore sets the addresses and the members' data as of index.
+func (a *addressState) restore(index uint64, addresses, data book) {
+	a.applied, a.data, a.changedAt = addresses, data, index
 	maps.DeleteFunc(a.proposed, func(_ uint64, p proposedAddress) bool { return p.index <= index })
 	a.changed()
 }

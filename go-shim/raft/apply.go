@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"time"
@@ -9,23 +10,25 @@ import (
 	"pontoon.dev/go-shim/internal/pending"
 )
 
-// applyBytes bounds the entries that the applier takes from the core at a time.
-const applyBytes = 64 << 10
+// These bound the entries that the applier takes from the core at a time, for an FSM and a BatchFSM.
+const applyBytes, batchBytes = 64 << 10, 1 << 20
 
 // applierState is the replica's side of the applier. The queue between them holds one task; the
 // other committed entries wait in the log.
 type applierState struct {
-	wake      chan struct{}
-	applied   uint64        // the FSM has applied the log up to here
-	isBusy    bool          // the applier has a task
-	busySince time.Duration // when it took the task
-	hasGroup  bool          // the task is a batch of several entries
+	wake       chan struct{}
+	batchBytes int
+	applied    uint64        // the FSM has applied the log up to here
+	isBusy     bool          // the applier has a task
+	busySince  time.Duration // when it took the task
+	hasGroup   bool          // the task is a batch of several entries
 }
 
 // applierTask is what the applier does next. The zero value means that it waits.
 type applierTask struct {
 	batch     *core.Apply // deliver this
 	saveIndex uint64      // or take a snapshot at this index
+	syncIndex uint64      // or make a DurableFSM durable up to this index
 }
 
 // apply is the applier goroutine, the only caller of the FSM. It first restores initial, unless
@@ -55,6 +58,8 @@ func (n *Node) apply(initial *core.Snapshot) {
 			n.deliver(task.batch)
 		case task.saveIndex > 0:
 			n.beginSnapshot(task.saveIndex)
+		case task.syncIndex > 0:
+			n.syncFSM(task.syncIndex)
 		default:
 			<-r.applier.wake
 		}
@@ -63,13 +68,19 @@ func (n *Node) apply(initial *core.Snapshot) {
 
 // deliver gives a batch to the FSM. The core keeps the batch's memory until the next task.
 func (n *Node) deliver(batch *core.Apply) {
-	calls := &n.replica.proposals.calls
+	calls, forwarded := &n.replica.proposals.calls, &n.replica.forwarding.calls
 	if s := batch.Snapshot; s.Index > 0 {
 		if err := n.restore(&s); err != nil {
 			n.stop(fmt.Errorf("%w: %w", ErrRestore, err))
 		}
 		calls.Fail(ErrOvertaken, func(c *pending.Call) bool { return c.Index <= s.Index })
+		forwarded.Restored(s.Index, s.Term)
 		return
+	}
+	skipped := n.replica.durable.atStart
+	var results []any
+	if n.batchFSM != nil {
+		results = n.applyBatch(batch.Entries, skipped)
 	}
 	for i := range batch.Entries {
 		entry := &batch.Entries[i]
@@ -77,11 +88,38 @@ func (n *Node) deliver(batch *core.Apply) {
 			return // a membership change is the last entry, and the replica applies it
 		}
 		var value any
-		if !entry.Noop {
+		switch {
+		case entry.Noop || entry.Index <= skipped:
+		case n.batchFSM == nil:
 			value = n.fsm.Apply(Entry{Index: entry.Index, Term: entry.Term, Command: clone(entry.Data)})
+		case len(results) > 0:
+			value, results = results[0], results[1:]
 		}
 		calls.Applied(entry.Index, entry.Term, value, ErrSuperseded)
+		forwarded.Applied(entry.Index, entry.Term, !entry.Noop, entry.Data, value)
 	}
+}
+
+// applyBatch gives the commands after index skipped to a BatchFSM, and stops the node if that fails.
+func (n *Node) applyBatch(entries []core.Entry, skipped uint64) []any {
+	commands := make([]Entry, 0, len(entries))
+	for i := range entries {
+		if entry := &entries[i]; !entry.Noop && !entry.Change && entry.Index > skipped {
+			commands = append(commands, Entry{Index: entry.Index, Term: entry.Term, Command: clone(entry.Data)})
+		}
+	}
+	if len(commands) == 0 || n.isStopped() {
+		return nil
+	}
+	first, last := commands[0].Index, commands[len(commands)-1].Index
+	results, err := n.batchFSM.ApplyBatch(commands)
+	if err == nil && len(results) > 0 && len(results) != len(commands) {
+		err = fmt.Errorf("it returned %d results for %d entries", len(results), len(commands))
+	}
+	if err != nil {
+		n.stop(fmt.Errorf("%w: ApplyBatch of indexes %d to %d: %w", ErrApply, first, last, err))
+	}
+	return results
 }
 
 // restore gives a snapshot to the FSM, and the addresses in it to the replica.
@@ -98,7 +136,7 @@ func (n *Node) restore(stored *core.Snapshot) error {
 		}
 		data = state
 		err = n.locked(func(r *replica) error {
-			r.addresses.restore(stored.Index, addresses)
+			r.addresses.restore(stored.Index, addresses, snapshotData(stored.Data))
 			r.updateMembers()
 			r.schedule()
 			return nil
@@ -117,8 +155,18 @@ func (n *Node) restore(stored *core.Snapshot) error {
 	}
 	_, cancel := n.whileOpen(file.file)
 	defer cancel()
+	if n.replica.durable.isEnabled { // it would keep a corrupt state across the restart
+		if err := file.verify(); err != nil {
+			file.file.Close()
+			return err
+		}
+	}
 	snapshot.State = file
-	return errors.Join(n.fsm.Restore(snapshot), file.close())
+	if err := errors.Join(n.fsm.Restore(snapshot), file.close()); err != nil {
+		return err
+	}
+	n.syncFSM(stored.Index)
+	return nil
 }
 
 // nextApplierTask finishes the applier's previous task and returns the next one.
@@ -134,7 +182,7 @@ func (r *replica) nextApplierTask(previous applierTask) applierTask {
 	}
 	var task applierTask
 	if r.err == nil {
-		if task.saveIndex = r.takeSnapshotTask(); task.saveIndex == 0 {
+		if task = r.takeSnapshotTask(); task == (applierTask{}) && r.err == nil {
 			task.batch = r.takeCommitted()
 		}
 	}
@@ -151,7 +199,7 @@ func (r *replica) nextApplierTask(previous applierTask) applierTask {
 
 // takeCommitted returns the core's next batch for the FSM, or nil.
 func (r *replica) takeCommitted() *core.Apply {
-	batch, err := r.core.Apply(applyBytes)
+	batch, err := r.core.Apply(r.applier.batchBytes)
 	if err != nil && err != core.ErrNoWork {
 		r.fail(err)
 	}
@@ -166,12 +214,20 @@ func (r *replica) finishApply(batch *core.Apply) {
 		r.applier.applied = entry.Index
 		if entry.Change {
 			r.applyChange(entry)
+			r.forwarding.calls.Applied(entry.Index, entry.Term, false, nil, nil)
 		}
 	}
 	r.proposals.backlog.release(r.applier.applied)
 	r.reads.complete(r.applier.applied)
 	r.snapshots.needsCheck = true
 	r.notify()
+}
+
+// WaitApplied waits until this server has applied the log up to index. With the Result.Index of a
+// Propose on another server, a client can read its own write here without the round trip of Read.
+// That read is not linearizable: it may miss the later writes of other clients.
+func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
+	return n.await(ctx, func(r *replica) (bool, error) { return r.applier.applied >= index, nil })
 }
 
 // wakeApplier wakes an idle applier. A busy one looks for its next task anyway.

@@ -66,20 +66,18 @@ type backupSource struct {
 // openFreshSnapshot opens a snapshot that includes everything that the node has applied.
 func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
 	dir := n.files.folder
-	index, err := n.TakeSnapshot(ctx)
-	if err != nil {
-		return nil, err
-	}
 	for {
+		index, err := n.TakeSnapshot(ctx)
+		if err != nil {
+			return nil, err
+		}
 		file, err := openBackupSource(dir, index)
 		if !errors.Is(err, os.ErrNotExist) {
 			return file, err
 		}
-		newer := n.State().SnapshotIndex
-		if newer <= index {
+		if n.State().SnapshotIndex <= index {
 			return nil, n.corruptSource(index, fmt.Errorf("%s does not have this node's snapshot at index %d: %w", dir, index, err))
 		}
-		index = newer
 	}
 }
 

@@ -36,7 +36,7 @@ type Config struct {
 	// It stays empty for a server whose storage knows the members, from Bootstrap or from
 	// an earlier life, and for one that joins.
 	Voters []uint64
-	// Join lets a server with an empty storage wait until a leader adds it.
+	// Join lets a server with an empty storage wait until a leader adds it. Node.Join asks for that.
 	Join bool
 	// Profile is ProfileService, unless every index must have a command.
 	Profile Profile
@@ -66,10 +66,13 @@ type Config struct {
 	// memory. It is made if it is not there. The FSM is a Saver, the Transport a Fetcher, and Node.Snapshot is not used.
 	// It is this node's alone. All servers of a cluster have one, from the beginning, or none.
 	SnapshotDir string
-	// SnapshotBytes is the size of the log at which the node takes a snapshot; 64 MiB if 0.
+	// SnapshotBytes is the size of the log at which the node takes a snapshot; 64 MiB if 0. With a
+	// DurableFSM it compacts the log without one. A leader first waits for the followers that it
+	// reaches, until the log has four times this size.
 	SnapshotBytes uint64
 	// LogTailBytes is how much of the log stays in memory behind a snapshot, so that a follower
-	// that is slightly behind gets entries instead. Each entry counts 32 extra bytes. 0 keeps none.
+	// that is slightly behind gets entries instead. Each entry counts 32 extra bytes. 0 keeps none,
+	// or a quarter of SnapshotBytes with a DurableFSM.
 	LogTailBytes int
 
 	// ReadLease lets a leader answer a Read for most of an election timeout without asking
@@ -106,6 +109,17 @@ type Config struct {
 	// ErrOverloaded, so the backlog exceeds it by at most one command. The default is 256 MiB.
 	// ProfileLab has no bound, and the field must be 0.
 	MaxBacklogBytes uint64
+
+	// ForwardProposals lets Propose succeed on any member: a follower or learner sends the command
+	// to the leader, and returns its own FSM's result. The leader need not have the option.
+	// MaxBacklogBytes also bounds the forwarded commands that wait here. It needs ProfileService.
+	ForwardProposals bool
+
+	// MaxInflightBytes bounds the entries and snapshot chunks that are sent to one follower and not
+	// acknowledged yet; the last request may exceed it. The default is 16 MiB. With ProfileService the
+	// leader stays below it on a slow link: it sends what the link carries in two round trips plus a
+	// quarter of ElectionTimeoutMin.
+	MaxInflightBytes int
 }
 
 // Validate tells what is wrong with the configuration. The error is an
@@ -136,6 +150,7 @@ const (
 type settings struct {
 	isService          bool   // ProfileService
 	isFixed            bool   // the members never change
+	forwards           bool   // Config.ForwardProposals
 	probesStorage      bool   // an idle leader checks that storage still writes
 	snapshotBytes      uint64 // the log size that triggers a snapshot
 	backlogBytesMax    uint64
@@ -148,6 +163,7 @@ func (c *Config) settings() settings {
 	s := settings{
 		isService:          c.Profile == ProfileService,
 		isFixed:            len(c.Voters) > 0,
+		forwards:           c.ForwardProposals,
 		snapshotBytes:      cmp.Or(c.SnapshotBytes, defaultSnapshotBytes),
 		backlogBytesMax:    math.MaxUint64,
 		electionTimeout:    cmp.Or(c.ElectionTimeoutMax, defaultElectionTimeout),
@@ -210,6 +226,9 @@ func (c Config) core() (core.Config, error) {
 	if c.Profile == ProfileLab && c.MaxBacklogBytes != 0 {
 		errs = append(errs, fmt.Errorf("%w: ProfileLab does not bound the backlog: leave MaxBacklogBytes 0", ErrConfig))
 	}
+	if c.Profile == ProfileLab && c.ForwardProposals {
+		errs = append(errs, fmt.Errorf("%w: ForwardProposals needs ProfileService", ErrConfig))
+	}
 	if len(c.Voters) > 0 && !slices.Contains(c.Voters, c.ID) {
 		errs = append(errs, fmt.Errorf("%w: Voters does not name this server, %d", ErrConfig, c.ID))
 	}
@@ -224,6 +243,7 @@ func (c Config) core() (core.Config, error) {
 		HeartbeatIntervalMS:  milliseconds("HeartbeatInterval", c.HeartbeatInterval),
 		CoalesceMS:           milliseconds("CoalesceDelay", c.CoalesceDelay),
 		MaxAppendBytes:       uint(count("MaxAppendBytes", c.MaxAppendBytes)),
+		MaxInflightBytes:     uint(count("MaxInflightBytes", c.MaxInflightBytes)),
 		LogTailBytes:         uint(count("LogTailBytes", c.LogTailBytes)),
 		SnapshotChunkBytes:   uint(count("SnapshotChunkBytes", c.SnapshotChunkBytes)),
 		Trace:                c.Trace != nil,

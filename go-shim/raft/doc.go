@@ -7,7 +7,8 @@
 //	result, err := node.Propose(ctx, command) // committed and applied here
 //
 // Commands go in through Propose, which waits, or Start, which does not; they
-// come out through the FSM of every server. Requests that the Transport of
+// come out through the FSM of every server. With Config.ForwardProposals, Propose works on
+// any member. A state machine on disk implements DurableFSM and BatchFSM. Requests that the Transport of
 // another server has sent are given to Handle, whose result goes back as the
 // reply. Now and then the service calls Snapshot, so that the log stays short.
 // The example is a whole cluster; packages storage and transport have what it
@@ -81,6 +82,8 @@
 //	pruner           after a snapshot is stored   the old snapshot files
 //	verifier         while a snapshot is fetched  the check of that file's checksum
 //	file watcher     while a snapshot is open     nothing; it closes the file if the node stops
+//	forwarder        while commands are queued    the session at the leader, and the batch in flight
+//	joiner           for another server's Join    the leader's call of AddServer
 //	logger           while records are queued     the calls of Config.Logger
 //
 // A snapshot file is downloaded by the Handle call that announces it.

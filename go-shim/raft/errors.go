@@ -30,11 +30,12 @@ var (
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.
 	ErrSuperseded = errors.New("raft: another leader's entry took the command's place")
-	// ErrLeadershipLost: a newer term began, or this server stepped down, while
-	// the command was not yet applied. It may still be committed.
+	// ErrLeadershipLost: a newer term began, this server stepped down, or it lost contact with the
+	// leader to which it forwarded, while the command was not yet applied. It may still be committed.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
 	// ErrOvertaken: a snapshot from another leader replaced the entries around
-	// the command's index. The command may be part of it.
+	// the command's index. The command may be part of it. A forwarded command also fails with it if
+	// 65,536 entries with commands equal to those in flight were applied before the leader replied.
 	ErrOvertaken = errors.New("raft: a snapshot overtook the command")
 	// ErrClosed: the node was closed. A command that waited may still be
 	// committed.
@@ -57,6 +58,8 @@ var (
 	ErrStorage = errors.New("raft: writing to storage failed")
 	// ErrRestore: FSM.Restore failed.
 	ErrRestore = errors.New("raft: restoring a snapshot failed")
+	// ErrApply: a method of a BatchFSM or a DurableFSM failed. The error wraps the cause.
+	ErrApply = errors.New("raft: the state machine failed")
 	// ErrInvariant: an invariant of Raft was violated, by a bug of Pontoon or
 	// because this server's committed log contradicts its leader's.
 	ErrInvariant = errors.New("raft: invariant violated")

@@ -16,7 +16,7 @@ const (
 	// LeaderChanged reports that this server became the leader, learned of a leader in a new
 	// term, or no longer knows a leader.
 	LeaderChanged EventKind = iota + 1
-	// MembersChanged reports that a server was added, removed, promoted, demoted or moved.
+	// MembersChanged reports that a server was added, removed, promoted, demoted, moved or given other Data.
 	MembersChanged
 )
 

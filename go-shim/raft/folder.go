@@ -117,7 +117,7 @@ func (f *files) close() {
 
 // checkForm refuses to take a file's name for the state, or the state for a file's name.
 func (c *Config) checkForm(stored *StoredSnapshot) error {
-	if stored.Index == 0 || c.Profile == ProfileLab {
+	if stored.Index == 0 || c.Profile == ProfileLab || isCheckpoint(stored.Data) {
 		return nil
 	}
 	_, state, err := unwrap(stored.Data)

@@ -16,8 +16,11 @@ type Member struct {
 	ID uint64
 	// Address is where the other servers reach it, as the Transport understands it.
 	Address string
-	// Learner tells that it receives the log and has no vote.
+	// Learner is true if the server receives the log and has no vote.
 	Learner bool
+	// Data is the application's own, such as the server's address for clients: any bytes, at most
+	// 4 KiB. It is replicated with the membership. SetMemberData says which versions keep it.
+	Data string `json:",omitempty"`
 }
 
 func byID(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
@@ -55,6 +58,11 @@ func Bootstrap(storage Storage, members ...Member) error {
 			return fmt.Errorf("%w: two members have ID %d", ErrConfig, members[i].ID)
 		}
 	}
+	for _, m := range members {
+		if err := m.checkData(); err != nil {
+			return err
+		}
+	}
 	if !slices.ContainsFunc(members, func(m Member) bool { return !m.Learner }) {
 		return fmt.Errorf("%w: no member has a vote", ErrConfig)
 	}
@@ -71,7 +79,7 @@ func changeTo(members ...Member) *core.Change {
 			standing = core.Learner
 		}
 		change.Steps = append(change.Steps, core.ChangeStep{ID: m.ID, Standing: standing})
-		change.Context = append(change.Context, book{m.ID: m.Address}.encode()...)
+		change.Context = appendMember(change.Context, m)
 	}
 	return change
 }
@@ -92,10 +100,10 @@ func (r *replica) members() ([]Member, error) {
 	}
 	var members []Member
 	for _, id := range m.Voters {
-		members = append(members, Member{ID: id, Address: r.addresses.applied[id]})
+		members = append(members, Member{ID: id, Address: r.addresses.applied[id], Data: r.addresses.data[id]})
 	}
 	for _, id := range m.Learners {
-		members = append(members, Member{ID: id, Address: r.addresses.applied[id], Learner: true})
+		members = append(members, Member{ID: id, Address: r.addresses.applied[id], Learner: true, Data: r.addresses.data[id]})
 	}
 	slices.SortFunc(members, byID)
 	return members, nil
@@ -104,7 +112,8 @@ func (r *replica) members() ([]Member, error) {
 // AddServer adds a server, changes a member's address, or promotes a learner. A new server receives the
 // log as a learner first, and gets its vote when it has caught up, unless m.Learner is set. For a
 // voter, m.Learner is an ErrMembers. Only the leader changes the members, one change at a time. If
-// ctx ends or leadership is lost, the change may be partly done, and the same call continues it.
+// ctx ends or leadership is lost, the change may be partly done, and the same call continues it. If
+// m.Data is empty a member keeps its data; otherwise the conditions of SetMemberData apply.
 //
 // If the Transport is an Addresser, a new address is stored only after the server has replied there
 // with its own identity, so start it first. AddServer waits for a new server until ctx ends, and
@@ -113,18 +122,22 @@ func (r *replica) members() ([]Member, error) {
 // for less than the shortest election timeout.
 func (n *Node) AddServer(ctx context.Context, m Member) error {
 	placed, isChanged, err := n.place(ctx, m)
-	if err != nil || m.Learner || isChanged && placed == m {
+	if err != nil || m.Learner || isChanged && !placed.Learner {
 		return err
 	}
+	m.Data = "" // place has stored it
 	return n.changeMembers(ctx, memberChange{Change: changeTo(m), precondition: hasAddress(m)})
 }
 
 // errOutdated makes place start again.
 var errOutdated = errors.New("raft: the member has changed")
 
-// place makes the server a member at m.Address, and returns that member. A new one is a learner,
+// place makes the server a member with m.Address and m.Data, and returns that member. A new one is a learner,
 // and any other keeps its role.
 func (n *Node) place(ctx context.Context, m Member) (placed Member, isChanged bool, err error) {
+	if err := m.checkData(); err != nil {
+		return placed, false, err
+	}
 	for {
 		var before Member
 		var isMember bool
@@ -137,21 +150,78 @@ func (n *Node) place(ctx context.Context, m Member) (placed Member, isChanged bo
 			}
 			return nil
 		})
-		placed = Member{ID: m.ID, Address: m.Address, Learner: before.Learner || !isMember}
+		placed = Member{ID: m.ID, Address: m.Address, Learner: before.Learner || !isMember, Data: cmp.Or(m.Data, before.Data)}
 		if err != nil || isMember && before == placed {
 			return placed, false, err
 		}
-		if err := n.checkAddress(ctx, m); err != nil {
+		if !isMember || before.Address != m.Address {
+			err = n.checkAddress(ctx, m)
+		}
+		if err == nil {
+			err = n.checkDataSupport(ctx, m, isMember, placed.Data != before.Data)
+		}
+		if err != nil {
 			return placed, false, err
 		}
-		err = n.changeMembers(ctx, memberChange{Change: changeTo(placed), precondition: func(r *replica) error {
-			if now, ok := r.member(m.ID); now != before || ok != isMember {
-				return errOutdated
-			}
-			return nil
-		}})
+		err = n.changeMembers(ctx, memberChange{Change: changeTo(placed), precondition: isUnchanged(m.ID, before, isMember)})
 		if err != errOutdated {
 			return placed, true, err
+		}
+	}
+}
+
+// isUnchanged is the precondition of a change that was derived from the member before.
+func isUnchanged(id uint64, before Member, wasMember bool) func(r *replica) error {
+	return func(r *replica) error {
+		if now, ok := r.member(id); now != before || ok != wasMember {
+			return errOutdated
+		}
+		return nil
+	}
+}
+
+// DemoteServer makes a voter a learner: it keeps receiving the log, but no longer votes or counts in
+// a majority. It may be this server, and then another one becomes the leader. A learner stays one, and
+// AddServer promotes it again. The only voter cannot be demoted, and the condition of RemoveServer applies.
+func (n *Node) DemoteServer(ctx context.Context, id uint64) error {
+	return n.editMember(ctx, id, func(m Member) (Member, error) {
+		m.Learner = true
+		return m, nil
+	})
+}
+
+// editMember changes the role or the data of a member. It appends an entry even if edit changes
+// nothing, because only a commit shows that this leader's members are current.
+func (n *Node) editMember(ctx context.Context, id uint64, edit func(Member) (Member, error)) error {
+	for {
+		var before Member
+		var isMember bool
+		err := n.locked(func(r *replica) error {
+			before, isMember = r.member(id)
+			return r.checkLeader()
+		})
+		if err == nil && !isMember { // a new leader may not have applied the entry that adds it
+			if err = n.Read(ctx); err == nil {
+				err = n.locked(isUnchanged(id, before, false))
+			}
+			if err == errOutdated {
+				continue
+			}
+			return cmp.Or(err, fmt.Errorf("%w: server %d is not a member", ErrMembers, id))
+		}
+		after := before
+		if err == nil {
+			after, err = edit(before)
+		}
+		if err != nil {
+			return err
+		}
+		change := changeTo(after)
+		if after.Data != before.Data {
+			change.Context = appendData(nil, after)
+		}
+		if err := n.changeMembers(ctx, memberChange{Change: change, precondition: isUnchanged(id, before, true)}); err != errOutdated {
+			return err
 		}
 	}
 }

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -13,6 +14,7 @@ import (
 // the ones that the state machine may call.
 type Node struct {
 	fsm       FSM
+	batchFSM  BatchFSM // fsm, or nil
 	storage   Storage
 	transport Transport
 	files     *files // nil unless snapshots are files
@@ -31,7 +33,7 @@ type Node struct {
 // New starts a server: a new one if storage is empty, otherwise the stored one. Validate
 // explains errors of the configuration. A storage that another server has used is an
 // ErrIdentity, and an empty one beside a snapshot file is an ErrCorrupt, unless it is a
-// VolatileStorage. Nothing of the node runs if there is an error.
+// VolatileStorage. So is a DurableFSM that does not fit the log. Nothing of the node runs if there is an error.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)
@@ -48,6 +50,14 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err := errors.Join(config.checkMembers(&stored), config.checkForm(&stored.Snapshot)); err != nil {
 		return nil, err
 	}
+	durable, err := config.checkDurable(fsm, &stored)
+	if err != nil {
+		return nil, err
+	}
+	if durable.isEnabled {
+		config.NoSnapshotRestoreOnStart = durable.skipsRestore
+		c.LogTailBytes = cmp.Or(c.LogTailBytes, uint(min(config.settings().snapshotBytes/4, 1<<30)))
+	}
 	files, err := config.files(fsm, transport, storage, &stored)
 	if err != nil {
 		return nil, err
@@ -59,6 +69,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	}
 	n := newNode(&config, fsm, storage, transport, machine, files)
 	n.mu.Lock()
+	n.replica.durable = durable
 	snapshot, err := n.replica.load(&config, &stored)
 	addresses := n.replica.addresses.takeUpdates()
 	n.mu.Unlock()
@@ -76,6 +87,9 @@ func newNode(config *Config, fsm FSM, storage Storage, transport Transport, mach
 	n := &Node{fsm: fsm, storage: storage, transport: transport, files: files}
 	n.routes = &routes{addresses: book{}, onTrial: map[uint64]bool{}}
 	n.replica = newReplica(config, machine, files)
+	if n.batchFSM, _ = fsm.(BatchFSM); n.batchFSM != nil {
+		n.replica.applier.batchBytes = batchBytes
+	}
 	n.replica.timer.callback = n.onTimer
 	n.replica.spawn = n.spawn
 	return n

@@ -137,6 +137,11 @@ func (r *replica) checkHealth() {
 	}
 	r.checkLinks()
 	r.extendLogForSnapshot()
+	r.failStrandedCommands()
+	r.forwarding.joins.expire(r.timer.elapsed - 2*r.electionTimeout)
+	if r.durable.isEnabled {
+		r.checkSnapshotSoon() // a checkpoint may have waited for time to pass, or for a follower
+	}
 	faults := r.faults()
 	if r.err != nil {
 		return

@@ -17,14 +17,26 @@ type Result struct {
 	Value any
 }
 
-// Propose appends a command to the log, if this server is the leader, and waits until it is
-// applied here. The command is copied.
+// Propose appends a command to the log and waits until it is applied here. The command is copied.
+// This server must be the leader, unless Config.ForwardProposals is set.
 //
 // After ErrNotLeader, ErrOverloaded, ErrTooLarge and ErrSuperseded the command has not been and
 // will not be committed. After any other error, including those of ctx, it may still be committed
 // and applied. A client that then retries needs an FSM that detects duplicates, such as package
 // rsm's.
+//
+// A forwarded command is committed at most once, whatever the transport duplicates. Propose waits up
+// to three election timeouts for a leader that accepts it, and then returns ErrNotLeader. If the
+// leader runs a version without forwarding, the error is both ErrUnsupported and a NotLeaderError.
 func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
+	result, err := n.proposeLocally(ctx, command)
+	if err != nil && n.replica.forwards {
+		return n.forward(ctx, command, err)
+	}
+	return result, err
+}
+
+func (n *Node) proposeLocally(ctx context.Context, command []byte) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
@@ -60,6 +72,7 @@ func (n *Node) wait(ctx context.Context, call *pending.Call) (any, error) {
 // Start appends a command to the log, if this server is the leader, and returns immediately. The
 // command is committed when the FSM gets an entry with this index and this term. If the entry at
 // the index has another term, the command is lost. The command is copied.
+// Start never forwards.
 //
 // After an error the command was not appended, and term is the current term. The error is a
 // *NotLeaderError, ErrOverloaded, ErrTooLarge, ErrClosed, or the failure that stopped the node.

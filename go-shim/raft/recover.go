@@ -20,27 +20,27 @@ import (
 // never acknowledged take effect. The new cluster has a new ID, so it rejects the old servers. If a
 // majority of them still runs, the old cluster goes on separately.
 //
-// The server keeps the last address that its storage has for it. For a copy of a storage that
+// The server keeps the last address and Data that its storage has for it. For a copy of a storage that
 // address leads to the original, so use RecoverAt.
 //
 // The storage changes in one Save. After an ErrConfig, ErrIdentity or ErrMembers it is unchanged.
 func Recover(config Config, storage Storage) error {
-	return recoverStorage(config, storage, func(stored *Stored) book {
-		if address := lastAddress(stored, config.ID); address != "" {
-			return book{config.ID: address}
+	return recoverStorage(config, storage, func(stored *Stored) []byte {
+		if m := lastMember(stored, config.ID); m.Address != "" || m.Data != "" {
+			return appendMember(nil, m)
 		}
 		return nil
 	})
 }
 
 // RecoverAt is Recover for a server that runs at address from now on. The new cluster keeps no
-// address of the old one. If address is empty the server has none: give it one with AddServer
+// address or Member.Data of the old one. If address is empty the server has none: give it one with AddServer
 // before other servers join.
 func RecoverAt(config Config, storage Storage, address string) error {
-	return recoverStorage(config, storage, func(*Stored) book { return book{config.ID: address} })
+	return recoverStorage(config, storage, func(*Stored) []byte { return appendAddress(nil, config.ID, address) })
 }
 
-func recoverStorage(config Config, storage Storage, addresses func(*Stored) book) error {
+func recoverStorage(config Config, storage Storage, addresses func(*Stored) []byte) error {
 	if config.Profile != ProfileService {
 		return fmt.Errorf("%w: Recover needs ProfileService", ErrConfig)
 	}
@@ -60,7 +60,7 @@ func recoverStorage(config Config, storage Storage, addresses func(*Stored) book
 		return makeError(err)
 	}
 	defer machine.Free()
-	if _, err := machine.Recover(0, rand.Uint64()|1, addresses(&stored).encode()); errors.Is(err, core.ErrMembers) {
+	if _, err := machine.Recover(0, rand.Uint64()|1, addresses(&stored)); errors.Is(err, core.ErrMembers) {
 		return fmt.Errorf("%w: server %d: %w", ErrMembers, config.ID, err)
 	} else if err != nil {
 		return fmt.Errorf("raft: %w", err)

@@ -21,7 +21,10 @@ func (s *Stored) dropOldAddresses() {
 		return
 	}
 	recovered := Stored{Snapshot: s.Snapshot, Entries: s.Entries[:end]}
-	addresses := book{id: lastAddress(&recovered, id)}.encode()
+	last, _ := membershipChange(&s.Entries[end-1])
+	data := book{}
+	data.addData(last.Context)
+	addresses := appendMember(nil, Member{ID: id, Address: lastMember(&recovered, id).Address, Data: data[id]})
 	s.Entries = slices.Clone(s.Entries) // the storage may share its memory
 	for i := range end {
 		if change, ok := membershipChange(&s.Entries[i]); ok {
@@ -29,8 +32,9 @@ func (s *Stored) dropOldAddresses() {
 			s.Entries[i].Data = change.Encode()
 		}
 	}
-	if old, state, err := unwrap(s.Snapshot.Data); err == nil && !bytes.Equal(old.encode(), addresses) {
-		s.Snapshot.Data = append(wire.Append(nil, addresses), state...)
+	header := wire.Append(nil, addresses)
+	if _, state, err := unwrap(s.Snapshot.Data); err == nil && !bytes.HasPrefix(s.Snapshot.Data, header) {
+		s.Snapshot.Data = append(header, state...)
 	}
 }
 
@@ -52,19 +56,20 @@ func (s *Stored) latestRecovery() (end int, id uint64) {
 	return end, id
 }
 
-// lastAddress returns the latest address of a server in a storage, even if the server was removed
-// after that. It is empty if there is none.
-func lastAddress(stored *Stored, id uint64) string {
-	addresses := book{}
+// lastMember returns the latest address and data of a server in a storage, even if the server was
+// removed after that. They are empty if there are none.
+func lastMember(stored *Stored, id uint64) Member {
+	addresses, data := book{}, snapshotData(stored.Snapshot.Data)
 	if known, _, err := unwrap(stored.Snapshot.Data); err == nil {
 		addresses = known
 	}
 	for i := range stored.Entries {
 		if change, ok := membershipChange(&stored.Entries[i]); ok {
 			addresses.add(change.Context)
+			data.addData(change.Context)
 		}
 	}
-	return addresses[id]
+	return Member{ID: id, Address: addresses[id], Data: data[id]}
 }
 
 // membershipChange decodes an entry, unless it is a command, a no-op or the storage's identity.

@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"log/slog"
+	"math"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -65,6 +66,9 @@ type replica struct {
 	events    events
 	health    healthState
 	links     links
+	durable   durableState
+
+	forwarding forwarding
 }
 
 // lifetime tracks whether a node runs and which goroutines still use its core.
@@ -86,11 +90,11 @@ func newReplica(config *Config, machine machine, files *files) *replica {
 	}
 	r.timer = timer{started: time.Now(), deadline: core.NoDeadline, armed: core.NoDeadline}
 	r.writer.wake = make(chan struct{}, 1)
-	r.applier.wake = make(chan struct{}, 1)
+	r.applier.wake, r.applier.batchBytes = make(chan struct{}, 1), applyBytes
 	r.requests.waiting = map[uint64]*request{}
 	r.reads.id = uint64(time.Now().UnixNano()) // IDs from before a restart are not reused
 	r.snapshots.files = files
-	r.addresses = addressState{self: config.ID, applied: book{}, proposed: map[uint64]proposedAddress{}}
+	r.addresses = addressState{self: config.ID, applied: book{}, data: book{}, proposed: map[uint64]proposedAddress{}}
 	return r
 }
 
@@ -112,7 +116,7 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 			if err != nil {
 				return nil, err
 			}
-			r.addresses.restore(snapshot.Index, addresses)
+			r.addresses.restore(snapshot.Index, addresses, snapshotData(snapshot.Data))
 		}
 		r.applier.applied, snapshot = snapshot.Index, nil
 	}
@@ -237,6 +241,9 @@ func (r *replica) stop(cause error) {
 	}
 	r.proposals.rejectQueued(cause)
 	r.proposals.calls.Fail(cause, func(*pending.Call) bool { return true })
+	r.forwarding.calls.FailQueued(cause)
+	r.forwarding.calls.FailPlaced(cause) // the forwarder fails the batch in flight
+	r.forwarding.joins.expire(math.MaxInt64)
 	r.events.closeAll()
 	signal(r.writer.wake)
 	signal(r.applier.wake)

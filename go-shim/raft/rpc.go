@@ -5,6 +5,7 @@ import (
 	"fmt"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/forward"
 )
 
 // requestsMax bounds the requests that wait for storage. A server with a hung disk rejects
@@ -50,6 +51,9 @@ func (rs *requests) complete(id uint64, reply []byte, err error) {
 // stopped, that 256 requests already wait for storage, or that a snapshot could not be fetched.
 // The request is not kept, and the reply belongs to the caller.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
+	if forward.IsMessage(request) || isHello(request) {
+		return n.handleExchange(request)
+	}
 	address, isFile, request := introduced(request)
 	if isFile && n.files == nil {
 		n.delayAfterFailedFetch(errForm)

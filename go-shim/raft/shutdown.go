@@ -40,7 +40,7 @@ func (n *Node) resign(ctx context.Context) error {
 	err := n.awaitBriefly(ctx, func(r *replica) bool {
 		r.proposals.isDraining = true
 		r.refresh()
-		return r.state.Role != core.Leader || r.proposals.bytes() == 0
+		return (r.state.Role != core.Leader || r.proposals.bytes() == 0) && r.forwarding.calls.Len() == 0
 	})
 	if err != nil {
 		return err

@@ -12,7 +12,7 @@ import (
 
 // CheckSnapshot verifies the snapshot file that a stopped server needs to start, and returns its
 // path. The server has this storage and this Config.SnapshotDir. The path is empty if the server
-// has no snapshot. A missing or corrupt file is an ErrCorrupt. Nothing is changed.
+// has no snapshot, or its DurableFSM holds the state. A missing or corrupt file is an ErrCorrupt. Nothing is changed.
 func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error) {
 	stored, err := storage.Load()
 	if err != nil {
@@ -22,7 +22,7 @@ func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error)
 	if len(stored.WholeState) > 0 {
 		data = stored.WholeSnapshot
 	}
-	if len(data) == 0 {
+	if len(data) == 0 || isCheckpoint(data) {
 		return "", nil
 	}
 	_, encoded, err := unwrap(data)
@@ -77,6 +77,17 @@ func (c *checked) isWhole() bool {
 
 func (c *checked) damaged() error {
 	return fmt.Errorf("%w: snapshot %s: %s", ErrCorrupt, c.file.Name(), remedy)
+}
+
+// verify reads the whole file, and rewinds it.
+func (c *checked) verify() error {
+	if _, err := io.Copy(io.Discard, c); err != nil {
+		return err
+	}
+	c.digest.Reset()
+	c.size = 0
+	_, err := c.file.Seek(0, io.SeekStart)
+	return err
 }
 
 // close reads what the FSM has left over, for a damaged file may end early for it.

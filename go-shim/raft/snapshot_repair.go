@@ -16,11 +16,12 @@ import (
 // A running node has its state in the FSM, so it can replace a snapshot file that is corrupt or
 // missing. It checks the file whenever another server or a backup reads it.
 
-// verifySnapshotSoon starts a check of the stored snapshot's file, if it has this name.
-func (n *Node) verifySnapshotSoon(name string) {
+// verifySnapshotSoon starts a check of the stored snapshot's file, if it has this name. A resumed
+// download needs none after a good one: if it ends with a wrong checksum, it starts again from 0.
+func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node replaces nothing
 		s, index := &r.snapshots, r.snapshots.stored
-		if s.isVerifying || s.isCorrupt || !strings.HasPrefix(name, fileIndex(index)) {
+		if s.isVerifying || s.isCorrupt || isResumed && s.verified == name || !strings.HasPrefix(name, fileIndex(index)) {
 			return nil
 		}
 		s.isVerifying = true
@@ -28,7 +29,8 @@ func (n *Node) verifySnapshotSoon(name string) {
 			err := n.verifyFile(index, name)
 			n.mu.Lock()
 			defer n.mu.Unlock()
-			if s.isVerifying = false; err != nil {
+			if s.isVerifying, s.verified = false, name; err != nil {
+				s.verified = ""
 				r.noteCorruptSnapshot(index, err)
 			}
 		})

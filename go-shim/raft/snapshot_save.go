@@ -29,6 +29,7 @@ type snapshotState struct {
 	needsCheck   bool   // a snapshot may have become due
 	isWriting    bool   // a snapshot file is being written
 	isVerifying  bool   // the stored snapshot's file is being checked
+	verified     string // the name of the file that passed the latest check
 	isCorrupt    bool   // that file is corrupt or missing
 	failure      error  // why the latest snapshot failed; nil after a success
 	fetchFailure error  // why the latest download failed, if no snapshot was stored since
@@ -60,7 +61,7 @@ func (n *Node) Snapshot(index uint64, data []byte) error {
 // members' addresses.
 func (r *replica) compact(index uint64, data []byte) error {
 	if r.isService {
-		data = append(wire.Append(nil, r.addresses.applied.encode()), data...)
+		data = append(wire.Append(nil, r.addresses.encode()), data...)
 	}
 	step, err := r.core.Snapshot(r.now(), index, data)
 	switch {
@@ -100,7 +101,7 @@ func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
 		switch s := &r.snapshots; {
 		case s.isCorrupt && r.state.Role != core.Leader && r.state.LastIndex <= s.stored:
 			return false, s.failure
-		case s.stored >= target && !s.isCorrupt:
+		case s.stored >= target && !s.isCorrupt && !r.durable.isCheckpoint:
 			index = s.stored
 			return true, nil
 		case s.isBusy():
@@ -121,28 +122,37 @@ func (r *replica) checkSnapshotSoon() {
 	r.wakeApplier()
 }
 
-// takeSnapshotTask returns the index at which the applier must take a snapshot now, or 0.
-func (r *replica) takeSnapshotTask() uint64 {
-	s := &r.snapshots
-	if s.files == nil || !s.needsCheck || s.isBusy() {
-		return 0
+// takeSnapshotTask returns the applier's task if a snapshot or a checkpoint is due now.
+func (r *replica) takeSnapshotTask() applierTask {
+	s, d := &r.snapshots, &r.durable
+	// Until the replay has reached a DurableFSM's index, its state is ahead of the applied index.
+	if s.files == nil || !s.needsCheck || s.isBusy() || r.applier.applied < d.atStart {
+		return applierTask{}
 	}
 	s.needsCheck = false
 	r.refresh()
 	isRequested := s.requested > r.state.SnapshotIndex
-	isDue := s.retry == 0 && (s.failure != nil || r.state.LogBytes >= r.snapshotBytes)
+	if r.state.Role != core.Leader {
+		clear(d.deferred)
+	}
+	isDue := s.retry == 0 && (s.failure != nil || len(d.deferred) > 0 || !d.isEnabled && r.state.LogBytes >= r.snapshotBytes)
 	// The entry that Bootstrap wrote may still be replaced by the cluster's, so it is not compacted alone.
 	isBootstrapOnly := !r.isFixed && r.applier.applied == 1
-	if r.applier.applied <= r.state.SnapshotIndex || isBootstrapOnly || !isRequested && !isDue {
-		return 0
+	if r.applier.applied <= r.state.SnapshotIndex || isBootstrapOnly {
+		return applierTask{}
+	} else if !isRequested && !isDue {
+		return applierTask{syncIndex: r.takeSyncTask()}
 	}
 	s.isWriting, s.requested = true, 0
-	return r.applier.applied
+	return applierTask{saveIndex: r.applier.applied}
 }
 
 // beginSnapshot runs on the applier. It captures the FSM's state and starts a goroutine that
 // writes the file.
 func (n *Node) beginSnapshot(index uint64) {
+	if !n.syncFSM(index) {
+		return
+	}
 	write, err := n.fsm.(Saver).Save()
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -161,6 +171,7 @@ func (n *Node) beginSnapshot(index uint64) {
 func (n *Node) writeSnapshot(index uint64, write func(w io.Writer) error) (*reference, error) {
 	to, err := n.files.create(fileIndex(index) + unfinished)
 	if err != nil {
+		_ = write(failedWriter{err}) // it may have to release a transaction
 		return nil, err
 	}
 	defer os.Remove(to.file.Name()) // it has another name once it is finished
@@ -174,6 +185,10 @@ func (n *Node) writeSnapshot(index uint64, write func(w io.Writer) error) (*refe
 	ref.name = fmt.Sprintf(snapshotName, index, ref.digest[:8])
 	return ref, to.finish(ref.name)
 }
+
+type failedWriter struct{ err error }
+
+func (f failedWriter) Write([]byte) (int, error) { return 0, f.err }
 
 // finishSnapshot takes the result of writing a snapshot file.
 func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {

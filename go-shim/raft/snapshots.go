@@ -21,6 +21,7 @@ type Saver interface {
 	// Save returns a function that writes the state as it is now. The node calls Save
 	// between two calls of Apply, when the log has grown to Config.SnapshotBytes or
 	// TakeSnapshot asks for it. The function runs in its own goroutine, while Apply goes on.
+	// It is called exactly once, even if the file cannot be created, so it can release a transaction.
 	Save() (write func(w io.Writer) error, err error)
 }
 
@@ -121,7 +122,7 @@ func (n *Node) OpenSnapshot(name string, offset int64) (io.ReadCloser, error) {
 	if n.files == nil || filepath.Base(name) != name || strings.HasSuffix(name, partial) {
 		return nil, fs404(name)
 	}
-	n.verifySnapshotSoon(name)
+	n.verifySnapshotSoon(name, offset > 0)
 	file, err := os.Open(filepath.Join(n.files.folder, name))
 	if err != nil {
 		return nil, err

@@ -8,7 +8,7 @@ import (
 
 // Counters count since the node was made.
 type Counters struct {
-	// Started counts commands taken by Start and Propose.
+	// Started counts the commands that this server appended as leader, including forwarded ones.
 	Started uint64
 	// Received counts requests taken by Handle.
 	Received uint64
@@ -71,11 +71,11 @@ func (n *Node) Stats() Stats {
 	stats := Stats{
 		State:             r.publicState(),
 		Counters:          r.counters,
-		Proposals:         r.proposals.calls.Len() + len(r.proposals.queue.calls),
+		Proposals:         r.proposals.calls.Len() + len(r.proposals.queue.calls) + r.forwarding.calls.Len(),
 		Handling:          len(r.requests.waiting),
 		Saving:            r.savingFor(),
 		Applying:          r.applyingFor(),
-		BacklogBytes:      r.proposals.bytes(),
+		BacklogBytes:      r.proposals.bytes() + r.forwarding.calls.Bytes(),
 		CertificateExpiry: expiry,
 	}
 	if stats.Role == Leader {

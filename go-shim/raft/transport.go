@@ -6,7 +6,8 @@ package raft
 //
 // At the other end the request is given to Node.Handle, and what that returns
 // is the reply. Every request needs a goroutine of its own there or a queue
-// per sender: Handle waits for storage.
+// per sender: Handle waits for storage. Any server may send to any other, and a
+// request can have 33 MiB. Treat requests as opaque: not all are Raft messages.
 type Transport interface {
 	// Send sends a request and returns without waiting for anything, neither
 	// the network nor another node. The request belongs to the transport.

@@ -110,6 +110,9 @@ func (n *Node) send(messages []core.Message, sender string) {
 			continue
 		}
 		if kind == core.InstallSnapshot && n.files != nil {
+			if n.withholds(to, id, request) {
+				continue
+			}
 			request = introduce(sender, request)
 		}
 		n.transport.Send(to, request, func(reply []byte, err error) { n.onResult(to, id, kind, reply, err) })
@@ -215,11 +218,13 @@ func (r *replica) finishBatch(err error) {
 func (r *replica) acknowledge(b *batch) {
 	now := r.now()
 	r.counters.Batches++
+	isSnapshotNew := b.change != nil && b.change.Snapshot.Index > 0
 	if b.change != nil {
 		r.counters.Saves++
 		r.counters.SaveTime += r.timer.elapsed - r.writer.busySince
-		if index := b.change.Snapshot.Index; index > 0 {
-			r.snapshotStored(index)
+		if isSnapshotNew {
+			r.snapshotStored(b.change.Snapshot.Index)
+			r.durable.isCheckpoint = r.durable.isEnabled && isCheckpoint(b.change.Snapshot.Data)
 		}
 	}
 	step, err := r.core.WorkDone(now, b.work.Sequence)
@@ -228,6 +233,9 @@ func (r *replica) acknowledge(b *batch) {
 		return
 	}
 	r.record(step) // first, so that a trace shows the write before the replies that depend on it
+	if isSnapshotNew {
+		r.noteStoredSnapshot()
+	}
 	if r.state.Role != core.Follower && r.state.Role != core.Leader {
 		r.refresh() // a sole voter becomes leader when its vote is durable
 	}

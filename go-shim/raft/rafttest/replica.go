@@ -63,7 +63,7 @@ func (r *replica[F]) compareState(index uint64, isRestored bool) {
 func (r *replica[F]) Apply(entry raft.Entry) any {
 	r.enter()
 	command := bytes.Clone(entry.Command) // the FSM may change it
-	result := r.fsm.Apply(entry)
+	result := r.apply(entry)
 	r.calls.Add(1)
 	isDue := r.history.compareResult(entry.Index, command, render(result), r.origin)
 	r.sinceSnapshot++
@@ -77,6 +77,22 @@ func (r *replica[F]) Apply(entry raft.Entry) any {
 	}
 	r.applied.Store(entry.Index)
 	return result
+}
+
+// apply gives a BatchFSM batches of one entry, so that the states can be compared after each.
+func (r *replica[F]) apply(entry raft.Entry) any {
+	fsm, ok := any(r.fsm).(raft.BatchFSM)
+	if !ok {
+		return r.fsm.Apply(entry)
+	}
+	results, err := fsm.ApplyBatch([]raft.Entry{entry})
+	if err != nil {
+		r.failUnlessStopped(fmt.Errorf("server %d cannot apply index %d: %w", r.id, entry.Index, err))
+	}
+	if len(results) == 0 {
+		return nil
+	}
+	return results[0]
 }
 
 func (r *replica[F]) Restore(snapshot raft.Snapshot) error {

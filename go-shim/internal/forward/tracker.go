@@ -1,0 +1,266 @@
+package forward
+
+import (
+	"container/list"
+	"context"
+	"errors"
+	"hash/maphash"
+	"sync"
+	"sync/atomic"
+)
+
+const (
+	// A batch ends at these limits, but has at least one command.
+	batchCommands, batchBytes = 4096, 4 << 20
+	// earlyMax bounds the results that are kept until a receipt arrives.
+	earlyMax = 1 << 16
+	// callOverhead is what a waiting call counts beyond its command.
+	callOverhead = 32
+)
+
+// The outcomes that the Tracker itself determines.
+var (
+	ErrSuperseded = errors.New("the command will never be committed")
+	ErrOvertaken  = errors.New("the command's index was applied, and the result is not known")
+)
+
+// Call is a command that waits in the queue, then in a batch, and then for its entry.
+type Call struct {
+	Index, Term uint64 // set if Wait succeeds
+
+	command []byte
+	size    uint64
+	hash    uint64
+	list    *list.List // that has element; nil while the call is in a batch
+	element *list.Element
+	done    chan struct{}
+	settled bool
+	value   any
+	err     error
+}
+
+// Batch is the commands in flight. Their entries may be applied before the receipt names them, so it
+// keeps the results of the entries that could be one of them.
+type Batch struct {
+	term    uint64
+	calls   []*Call
+	matched map[uint64]bool // by the commands' hashes: whether such an entry was applied in term
+	early   map[uint64]any  // the results of those entries, by index
+	applied uint64          // the last index that was applied while the batch was in flight
+	unseen  uint64          // up to here, an entry of the batch may have been applied and not be in early
+	isOver  bool            // an entry of a later term was applied, so no more of this term will be
+}
+
+// Tracker is the sender's side. The zero value is ready. Its methods may be called from any
+// goroutine, but only one batch may be in flight, and the terms of batches must not decrease.
+type Tracker struct {
+	count atomic.Int64 // calls that are not settled
+
+	mu     sync.Mutex
+	bytes  uint64
+	queue  list.List
+	batch  *Batch
+	placed list.List // calls whose index is known, in order of term and index
+}
+
+var seed = maphash.MakeSeed()
+
+// Len returns the number of waiting calls.
+func (t *Tracker) Len() int { return int(t.count.Load()) }
+
+// Bytes returns the size of the waiting calls' commands.
+func (t *Tracker) Bytes() uint64 {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.bytes
+}
+
+// Add queues a command, which must not change until Wait returns.
+func (t *Tracker) Add(command []byte) *Call {
+	c := &Call{command: command, size: uint64(len(command)) + callOverhead, done: make(chan struct{})}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	c.list, c.element = &t.queue, t.queue.PushBack(c)
+	t.bytes += c.size
+	t.count.Add(1)
+	return c
+}
+
+// Wait returns the call's result, or the error of ctx.
+func (t *Tracker) Wait(ctx context.Context, c *Call) (any, error) {
+	select {
+	case <-c.done:
+	case <-ctx.Done():
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		t.settle(c, nil, ctx.Err())
+	}
+	return c.value, c.err
+}
+
+func (t *Tracker) settle(c *Call, value any, err error) {
+	if c.settled {
+		return
+	}
+	if c.list != nil {
+		c.list.Remove(c.element)
+	}
+	c.settled, c.command, c.value, c.err = true, nil, value, err
+	t.bytes -= c.size
+	t.count.Add(-1)
+	close(c.done)
+}
+
+func front(l *list.List) *Call {
+	if e := l.Front(); e != nil {
+		return e.Value.(*Call)
+	}
+	return nil
+}
+
+// HasQueued reports whether a call has yet to be sent.
+func (t *Tracker) HasQueued() bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return t.queue.Len() > 0
+}
+
+// Take moves queued calls into a batch, and returns header with their commands, encoded. The batch
+// is nil if the queue is empty. The caller ends a batch with Place or Abandon.
+func (t *Tracker) Take(header Message) (*Batch, []byte) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	b, size := &Batch{term: header.Term, matched: map[uint64]bool{}, early: map[uint64]any{}}, 0
+	for c := front(&t.queue); c != nil && len(b.calls) < batchCommands; c = front(&t.queue) {
+		if size += len(c.command); size > batchBytes && len(b.calls) > 0 {
+			break
+		}
+		t.queue.Remove(c.element)
+		c.list, c.hash = nil, maphash.Bytes(seed, c.command)
+		b.calls, b.matched[c.hash] = append(b.calls, c), false
+		header.Commands = append(header.Commands, c.command)
+	}
+	if len(b.calls) == 0 {
+		return nil, nil
+	}
+	t.batch = b
+	return b, header.Encode()
+}
+
+// IsObsolete reports whether the batch can no longer be appended, or no call waits for it.
+func (t *Tracker) IsObsolete(b *Batch) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range b.calls {
+		if !c.settled {
+			return b.isOver
+		}
+	}
+	return true
+}
+
+// Place ends a batch with its receipt. The first commands have these indexes, and the others fail
+// with rejection.
+func (t *Tracker) Place(b *Batch, indexes []uint64, rejection error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.batch = nil
+	for i, c := range b.calls {
+		if c.settled || i >= len(indexes) {
+			t.settle(c, nil, rejection)
+			continue
+		}
+		c.Index, c.Term = indexes[i], b.term
+		switch value, isEarly := b.early[c.Index]; {
+		case isEarly:
+			t.settle(c, value, nil)
+		case c.Index <= b.unseen:
+			t.settle(c, nil, ErrOvertaken)
+		case c.Index <= b.applied || b.isOver:
+			t.settle(c, nil, ErrSuperseded)
+		default:
+			c.list, c.element = &t.placed, t.placed.PushBack(c)
+		}
+	}
+}
+
+// Abandon ends a batch without a receipt. Its calls fail with unknown, unless the applied entries
+// prove that the command will never be committed.
+func (t *Tracker) Abandon(b *Batch, unknown error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.batch = nil
+	for _, c := range b.calls {
+		if b.isOver && b.unseen == 0 && !b.matched[c.hash] {
+			t.settle(c, nil, ErrSuperseded)
+		} else {
+			t.settle(c, nil, unknown)
+		}
+	}
+}
+
+// Applied takes each applied entry and its result, in order. isCommand is false for the core's own entries.
+func (t *Tracker) Applied(index, term uint64, isCommand bool, command []byte, value any) {
+	if t.count.Load() > 0 {
+		t.applied(index, term, isCommand, command, value)
+	}
+}
+
+func (t *Tracker) applied(index, term uint64, isCommand bool, command []byte, value any) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c := front(&t.placed); c != nil && (c.Term < term || c.Index <= index); c = front(&t.placed) {
+		if c.Term == term && c.Index == index {
+			t.settle(c, value, nil)
+		} else {
+			t.settle(c, nil, ErrSuperseded)
+		}
+	}
+	b := t.batch
+	if b == nil {
+		return
+	}
+	b.applied, b.isOver = index, term > b.term
+	if !isCommand || term != b.term {
+		return
+	}
+	hash := maphash.Bytes(seed, command)
+	if _, isCandidate := b.matched[hash]; isCandidate {
+		if b.matched[hash] = true; len(b.early) < earlyMax {
+			b.early[index] = value
+		} else {
+			b.unseen = index
+		}
+	}
+}
+
+// Restored takes a snapshot that has replaced the entries up to index.
+func (t *Tracker) Restored(index, term uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for e := t.placed.Front(); e != nil; {
+		c := e.Value.(*Call)
+		if e = e.Next(); c.Index <= index {
+			t.settle(c, nil, ErrOvertaken)
+		} else if c.Term < term {
+			t.settle(c, nil, ErrSuperseded)
+		}
+	}
+	if b := t.batch; b != nil && !b.isOver {
+		b.applied, b.unseen, b.isOver = index, index, term > b.term
+	}
+}
+
+// FailQueued fails the calls that were not sent.
+func (t *Tracker) FailQueued(err error) { t.fail(&t.queue, err) }
+
+// FailPlaced fails the calls that wait for their entries.
+func (t *Tracker) FailPlaced(err error) { t.fail(&t.placed, err) }
+
+func (t *Tracker) fail(l *list.List, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for c := front(l); c != nil; c = front(l) {
+		t.settle(c, nil, err)
+	}
+}

@@ -1,0 +1,153 @@
+package raft
+
+import (
+	"bytes"
+	"fmt"
+	"slices"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// With a DurableFSM the log is compacted into a checkpoint: a snapshot that names no file, because the
+// FSM holds the state. A checkpoint is always before the FSM's durable index. The core accepts only a
+// later snapshot, so a file can then replace it without another commit, which might need the very
+// follower that waits for the file.
+
+// checkpoint is the state of such a snapshot. The last byte is the format's version.
+var checkpoint = []byte("\x00pontoon-checkpoint\x01")
+
+func isCheckpoint(snapshot []byte) bool {
+	_, state, err := unwrap(snapshot)
+	return err == nil && bytes.Equal(state, checkpoint)
+}
+
+// durableState tracks the checkpoints of a DurableFSM.
+type durableState struct {
+	isEnabled    bool
+	atStart      uint64            // the FSM had applied the log up to here before the node started; it never changes
+	skipsRestore bool              // that includes the stored snapshot
+	isCheckpoint bool              // the stored snapshot has no file
+	synced       uint64            // the index of the latest Sync for a checkpoint
+	holdUntil    uint64            // until this time a new file is not replaced, so that its readers can find it
+	deferred     map[uint64]uint64 // by follower, the ID of an InstallSnapshot that waits for a file
+}
+
+// checkDurable compares the FSM with the storage. It raises the stored commit index to the FSM's index.
+func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
+	d := durableState{isCheckpoint: c.Profile == ProfileService && isCheckpoint(stored.Snapshot.Data)}
+	durable, ok := fsm.(DurableFSM)
+	switch {
+	case !ok && d.isCheckpoint:
+		return d, fmt.Errorf("%w: the log was compacted for a DurableFSM, and this FSM does not implement that", ErrConfig)
+	case !ok:
+		return d, nil
+	case c.SnapshotDir == "" || c.WholeState:
+		return d, fmt.Errorf("%w: a DurableFSM needs a SnapshotDir, and does not work with WholeState", ErrConfig)
+	}
+	index, err := durable.DurableIndex()
+	if err != nil {
+		return d, fmt.Errorf("%w: DurableIndex: %w", ErrApply, err)
+	}
+	first := stored.Snapshot.Index
+	switch last := first + uint64(len(stored.Entries)); {
+	case index > last:
+		return d, fmt.Errorf("%w: the state machine has applied index %d, but the log ends at %d: put the server's log back; %s", ErrCorrupt, index, last, remedy)
+	case d.isCheckpoint && index <= first:
+		return d, fmt.Errorf("%w: the state machine has applied index %d, but the log was compacted when it had reached %d: put its files back; %s",
+			ErrCorrupt, index, first+1, remedy)
+	}
+	// Only the entries of a recovery follow the snapshot that Restore wrote. An FSM at one of their
+	// indexes may be left over from the cluster before.
+	if end, _ := stored.latestRecovery(); end == recoveryEntries && first > 0 && !d.isCheckpoint && index > first && index <= first+recoveryEntries {
+		index = 0
+	}
+	stored.CommitIndex = max(stored.CommitIndex, index)
+	d.isEnabled, d.atStart, d.skipsRestore, d.deferred = true, index, index >= first, map[uint64]uint64{}
+	return d, nil
+}
+
+// syncFSM runs on the applier. It makes a DurableFSM durable up to index, and stops the node if that fails.
+func (n *Node) syncFSM(index uint64) (ok bool) {
+	fsm, isDurable := n.fsm.(DurableFSM)
+	if !isDurable {
+		return true
+	}
+	var durable uint64
+	err := fsm.Sync(index)
+	if err == nil {
+		durable, err = fsm.DurableIndex()
+	}
+	if err == nil && durable != index {
+		err = fmt.Errorf("DurableIndex then returned %d", durable)
+	}
+	if err != nil {
+		n.stop(fmt.Errorf("%w: Sync(%d): %w", ErrApply, index, err))
+	}
+	return err == nil
+}
+
+// takeSyncTask compacts the log if the FSM and the followers allow that. It returns the index up to
+// which the applier must first sync the FSM, or 0.
+func (r *replica) takeSyncTask() uint64 {
+	s, d, applied := &r.snapshots, &r.durable, r.applier.applied
+	if !d.isEnabled || r.state.LogBytes < r.snapshotBytes || applied <= r.state.SnapshotIndex+1 || r.now() < d.holdUntil {
+		return 0
+	}
+	if d.synced <= r.state.SnapshotIndex+1 {
+		d.synced, s.needsCheck = applied, true
+		return applied
+	}
+	// A snapshot costs far more than the entries that a follower lacks, so the leader waits a while.
+	index := d.synced - 1
+	peers, _ := r.core.Peers()
+	if r.state.LogBytes/4 < r.snapshotBytes && slices.ContainsFunc(peers, func(p core.Peer) bool { return p.Active && p.Match < index }) {
+		return 0
+	}
+	if r.compact(index, checkpoint) == nil {
+		s.taken = index
+	}
+	return 0
+}
+
+// withholds reports whether an InstallSnapshot announces a checkpoint, and must not be sent. The
+// node then writes a file, and has the core announce that instead.
+func (n *Node) withholds(to, id uint64, request []byte) bool {
+	if !n.replica.durable.isEnabled {
+		return false
+	}
+	if announced, err := core.SnapshotReference(request); err != nil || !isCheckpoint(announced) {
+		return false
+	}
+	info, _ := core.Describe(request)
+	_ = n.locked(func(r *replica) error { // a stopped node sends nothing
+		r.durable.deferred[to] = id
+		if !r.durable.isCheckpoint && r.snapshots.stored > info.Index {
+			r.releaseDeferred()
+		}
+		r.checkSnapshotSoon()
+		return nil
+	})
+	return true
+}
+
+// noteStoredSnapshot follows each snapshot that storage has saved.
+func (r *replica) noteStoredSnapshot() {
+	d := &r.durable
+	if !d.isEnabled {
+		return
+	}
+	if !d.isCheckpoint {
+		d.holdUntil = r.now() + milliseconds(2*r.electionTimeout)
+		r.releaseDeferred()
+	}
+	r.checkSnapshotSoon()
+}
+
+// releaseDeferred reports the withheld requests as lost, so the core announces its latest snapshot.
+func (r *replica) releaseDeferred() {
+	for to, id := range r.durable.deferred {
+		if delete(r.durable.deferred, to); r.err == nil {
+			r.advanceNow(r.core.Undelivered(r.now(), to, id))
+		}
+	}
+}

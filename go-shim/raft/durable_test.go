@@ -1,0 +1,187 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+)
+
+func TestDurableFSMCompactsAndRestartsWithoutSnapshots(t *testing.T) {
+	runLedgers(t, 3, nil, func(c *ledgers) {
+		leader, follower := c.roles()
+		c.Network.SetLink(leader, follower, rafttest.Link{Delay: 30 * time.Millisecond}) // it is always behind
+		c.write(leader, 300)
+		c.agree()
+		for _, id := range c.Voters {
+			files, _ := os.ReadDir(c.dirs[id])
+			state, counts := c.Nodes[id].State(), c.fsms[id].count()
+			if state.SnapshotIndex < 200 || counts.saves+counts.restores+len(files) > 0 {
+				c.Errorf("server %d: %+v, %+v, files %v", id, state, counts, files)
+			}
+			c.Crash(id)
+			if path, err := raft.CheckSnapshot(c.Stores[id], c.dirs[id]); path != "" || err != nil {
+				c.Errorf("CheckSnapshot: %q, %v", path, err)
+			}
+		}
+		c.StartAll()
+		c.write(1, 1)
+		c.agree()
+		for id, fsm := range c.fsms {
+			if counts := fsm.count(); counts.restores > 0 || counts.applied > 60 {
+				c.Errorf("server %d after the restart: %+v", id, counts)
+			}
+		}
+	})
+}
+
+// The leader can commit nothing until the follower has the snapshot.
+func TestDurableFSMSavesForAFollowerThatTheMajorityNeeds(t *testing.T) {
+	runLedgers(t, 3, func(config *raft.Config) { config.SnapshotBytes = 1 }, func(c *ledgers) {
+		leader, follower := c.roles()
+		c.Crash(follower)
+		c.write(leader, 50)
+		time.Sleep(10 * time.Second)
+		if saves := c.fsms[leader].count().saves; saves > 0 {
+			c.Errorf("%d snapshots for a follower that is down", saves)
+		}
+		c.Crash(6 - leader - follower)
+		c.Start(leader)
+		c.Start(follower)
+		c.agree()
+		c.write(follower, 1)
+		if saves, restores := c.fsms[leader].count().saves, c.fsms[follower].count().restores; saves != 1 || restores != 1 {
+			c.Errorf("%d saves and %d restores", saves, restores)
+		}
+	})
+}
+
+func TestFailedSaveAndInterruptedRestoreAreRepeated(t *testing.T) {
+	runLedgers(t, 3, nil, func(c *ledgers) {
+		leader, follower := c.roles()
+		c.Network.Isolate(follower, true)
+		c.write(leader, 200)
+		c.fsms[leader].fail("Save", os.ErrPermission)
+		c.fsms[follower].fail("Restore", os.ErrClosed)
+		c.Network.Isolate(follower, false)
+		c.Until("the warning", func() bool { return errors.Is(c.Nodes[leader].Health(), raft.ErrSnapshotFailed) })
+		c.fsms[leader].fail("Save", nil)
+		c.Until("the failure", func() bool { return errors.Is(c.Nodes[follower].Err(), raft.ErrRestore) })
+		c.Start(follower)
+		c.agree()
+		c.Start(follower)
+		c.write(follower, 1)
+		if counts := c.fsms[follower].count(); counts.restores > 0 {
+			c.Errorf("after a finished Restore and a restart: %+v", counts)
+		}
+	})
+}
+
+func TestCorruptSnapshotDoesNotReachADurableFSM(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 3)
+		_, err := c.Nodes[1].TakeSnapshot(context.Background())
+		c.must(err)
+		c.Crash(1)
+		path, _ := raft.CheckSnapshot(c.Stores[1], c.dirs[1])
+		c.must(os.WriteFile(path, []byte("w0 w1 XX"), 0o600))
+		c.fsms[1] = &ledger{}
+		c.Start(1)
+		<-c.Nodes[1].Done()
+		if err := c.Nodes[1].Err(); !errors.Is(err, raft.ErrCorrupt) || c.fsms[1].count().restores > 0 {
+			c.Errorf("%v, %+v", err, c.fsms[1].count())
+		}
+	})
+}
+
+func TestFSMFailureStopsTheNodeAndKeepsTheLog(t *testing.T) {
+	for name, breakIt := range map[string]func(*ledger){
+		"ApplyBatch":         func(l *ledger) { l.fail("ApplyBatch", os.ErrPermission) },
+		"Sync":               func(l *ledger) { l.fail("Sync", os.ErrPermission) },
+		"Sync has no effect": func(l *ledger) { l.with(func() { l.ignoresSync = true }) },
+	} {
+		t.Run(name, func(t *testing.T) {
+			runLedgers(t, 3, nil, func(c *ledgers) {
+				leader, follower := c.roles()
+				breakIt(c.fsms[follower])
+				c.write(leader, 100)
+				node := c.Nodes[follower]
+				if err := node.Err(); !errors.Is(err, raft.ErrApply) || !strings.Contains(err.Error(), strings.Fields(name)[0]) || node.State().SnapshotIndex > 0 {
+					c.Fatalf("%v, %+v", err, node.State())
+				}
+				c.fsms[follower].ignoresSync = false
+				c.Start(follower)
+				c.agree()
+			})
+		})
+	}
+}
+
+func TestNewRejectsADurableFSMThatDoesNotFitTheLog(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 100)
+		c.Crash(1)
+		config, log, transport := c.config(1), c.Stores[1], c.Network.Endpoint(1)
+		noDir := config
+		noDir.SnapshotDir = ""
+		for _, test := range []struct {
+			config  raft.Config
+			fsm     raft.FSM
+			storage raft.Storage
+			want    error
+			text    string
+		}{
+			{config, &ledger{}, log, raft.ErrCorrupt, "put its files back"},
+			{config, c.fsms[1], &rafttest.Storage{}, raft.ErrCorrupt, "put the server's log back"},
+			{noDir, &journal{}, log, raft.ErrConfig, "compacted for a DurableFSM"},
+			{noDir, c.fsms[1], log, raft.ErrConfig, "needs a SnapshotDir"},
+		} {
+			if _, err := raft.New(test.config, test.fsm, test.storage, transport); !errors.Is(err, test.want) || !strings.Contains(err.Error(), test.text) {
+				c.Errorf("%v, want %q", err, test.text)
+			}
+		}
+		c.Start(1)
+		c.write(1, 1)
+	})
+}
+
+func TestDurableFSMIsBackedUpRestoredAndRecovered(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		ctx := context.Background()
+		c.write(1, 100)
+		var backup bytes.Buffer
+		_, err := c.Nodes[1].Backup(ctx, &backup)
+		c.must(err)
+		c.write(1, 2)
+		c.Crash(1)
+		c.must(c.fsms[1].Sync(c.fsms[1].live.index))
+
+		// The operator forgets to remove the state machine, which is two commands ahead of the backup.
+		c.Stores[1], c.dirs[1], c.written = &rafttest.Storage{}, filepath.Join(c.TempDir(), "new"), c.written[:100]
+		_, err = raft.Restore(c.config(1), c.Stores[1], rafttest.Address(1), &backup)
+		c.must(err)
+		c.Start(1)
+		time.Sleep(5 * time.Second)
+		c.write(1, 100)
+
+		c.Crash(1)
+		c.must(raft.Recover(c.config(1), c.Stores[1]))
+		c.Start(1)
+		c.Start(2)
+		c.must(c.Nodes[2].Join(ctx, voter(2), voter(1)))
+		c.write(2, 1)
+		c.agree()
+		if counts := c.fsms[1].count(); counts.restores > 0 || counts.saves != 1 {
+			c.Errorf("after the recovery: %+v", counts)
+		}
+	})
+}

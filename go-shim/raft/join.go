@@ -1,0 +1,200 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/forward"
+)
+
+// joinsMax bounds the joins that a leader tracks. Further servers repeat their request.
+const joinsMax = 64
+
+// joinCauses are the errors that end a Join. The position of each is its bit in the leader's reply.
+var joinCauses = [...]error{ErrMembers, ErrAddress, ErrNoMajority, ErrUnsupported, ErrTooLarge}
+
+// Join adds this server to a cluster through any of its members. It asks the servers in via, of which
+// it needs the ID and the Address, for their leader, and has that call AddServer with self. It
+// returns when this server has applied the change. Start the node with Config.Join, and let its
+// transport serve first.
+//
+// Join keeps trying until ctx ends, also across changes of the leader. It returns early with an
+// ErrMembers or ErrTooLarge of AddServer, with ErrIdentity if this server belongs to another cluster,
+// and with ErrUnsupported if the leader, or every server in via, runs an earlier version.
+//
+// A service may call Join at every start. Like AddServer it promotes a learner unless self.Learner is
+// set, even one that was demoted.
+func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
+	id := n.State().ID
+	var others []Member
+	for _, m := range via {
+		if m.ID != id {
+			others = append(others, m)
+		}
+	}
+	switch {
+	case n.replica.isFixed:
+		return errFixed
+	case self.ID != id:
+		return fmt.Errorf("%w: Join was given server %d, and this is server %d", ErrMembers, self.ID, id)
+	case len(others) == 0:
+		return fmt.Errorf("%w: Join needs the ID and the address of another member", ErrMembers)
+	}
+	if err := self.checkData(); err != nil {
+		return err
+	}
+	var cause error
+	for {
+		outdated := 0
+		for _, m := range others {
+			isFinal, err := n.joinThrough(ctx, self, m, true)
+			if ctx.Err() != nil && err != nil && cause != nil {
+				return fmt.Errorf("%w: %v", ctx.Err(), cause)
+			}
+			if errors.Is(err, ErrUnsupported) {
+				outdated++
+			}
+			if cause = err; isFinal || ctx.Err() != nil || n.isStopped() || outdated == len(others) {
+				return err
+			}
+		}
+		if ended := pause(ctx, n.replica.heartbeat); ended != nil {
+			return fmt.Errorf("%w: %v", ended, cause)
+		}
+	}
+}
+
+// joinThrough makes one attempt at a member, or with mayRedirect at the leader that it names.
+func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect bool) (isFinal bool, err error) {
+	defer n.lendAddress(member)()
+	welcome, err := n.hello(ctx, member.ID, never)
+	if err != nil {
+		return !mayRedirect && errors.Is(err, ErrUnsupported), err
+	}
+	if own := n.Identity().Cluster; own != 0 && welcome.Cluster != 0 && welcome.Cluster != own {
+		return true, fmt.Errorf("%w: server %d belongs to cluster %016x, and this server to %016x", ErrIdentity, member.ID, welcome.Cluster, own)
+	}
+	if leader := Member(welcome.Member); leader.ID != member.ID && mayRedirect {
+		if leader.ID == self.ID {
+			err = n.AddServer(ctx, self)
+			return err == nil || causesOf(err) != 0, err
+		}
+		return n.joinThrough(ctx, self, leader, false)
+	}
+	request := (&forward.Message{Kind: forward.Join, From: self.ID, Session: welcome.Session, Member: forward.Member(self)}).Encode()
+	for wait := changePause; ; wait = min(2*wait, n.replica.heartbeat) {
+		var reply forward.Message
+		err := n.exchange(ctx, member.ID, request, n.replica.electionTimeout, never, func(encoded []byte) (ok bool) {
+			reply, ok = forward.Decode(encoded)
+			return ok
+		})
+		switch {
+		case err != nil:
+			return false, err
+		case reply.Status == forward.OK && len(reply.Indexes) == 1:
+			return true, n.WaitApplied(ctx, reply.Indexes[0])
+		case reply.Status == forward.Failed:
+			return reply.Causes != 0, &joinError{reply.Text, reply.Causes}
+		case reply.Status != forward.Pending:
+			return false, fmt.Errorf("server %d is not the leader, or is busy", member.ID)
+		}
+		if ended := pause(ctx, wait); ended != nil {
+			return true, fmt.Errorf("%w: the leader, server %d, waits until this server replies at %q and has caught up", ended, member.ID, self.Address)
+		}
+	}
+}
+
+// lendAddress gives the transport an address for a server, until the returned function is called.
+// An address from the log takes precedence.
+func (n *Node) lendAddress(m Member) (revoke func()) {
+	set := func(address string) {
+		n.sendMu.Lock()
+		defer n.sendMu.Unlock()
+		if transport, ok := n.transport.(Addresser); ok && n.routes.addresses[m.ID] == "" && !n.routes.onTrial[m.ID] && !n.isStopped() {
+			transport.SetAddress(m.ID, address)
+		}
+	}
+	set(m.Address)
+	return func() { set("") }
+}
+
+// joinError is the error of the leader's AddServer.
+type joinError struct {
+	text   string
+	causes uint64
+}
+
+func (e *joinError) Error() string { return e.text }
+
+func (e *joinError) Is(target error) bool {
+	for bit, cause := range joinCauses {
+		if target == cause {
+			return e.causes>>bit&1 == 1
+		}
+	}
+	return false
+}
+
+func causesOf(err error) (causes uint64) {
+	for bit, cause := range joinCauses {
+		if errors.Is(err, cause) {
+			causes |= 1 << bit
+		}
+	}
+	return causes
+}
+
+// joins are the calls of AddServer that a leader makes for joining servers. Each session starts at
+// most one, so a late copy of a request cannot undo a later change.
+type joins struct {
+	bySession map[uint64]*join
+	latest    uint64 // the highest session that has started one
+}
+
+type join struct {
+	reply   forward.Message
+	askedAt time.Duration
+	cancel  context.CancelFunc
+}
+
+// serveJoin starts a join, or reports its progress. The caller holds mu.
+func (n *Node) serveJoin(request *forward.Message) forward.Message {
+	r := n.replica
+	js := &r.forwarding.joins
+	j := js.bySession[request.Session]
+	if j == nil {
+		if r.state.Role != core.Leader || !r.forwarding.sessions.IsIssued(request.Session) || request.Session <= js.latest || len(js.bySession) >= joinsMax {
+			return r.redirect()
+		}
+		if js.bySession == nil {
+			js.bySession = map[uint64]*join{}
+		}
+		ctx, cancel := context.WithCancel(context.Background())
+		j = &join{reply: forward.Message{Status: forward.Pending}, cancel: cancel}
+		js.bySession[request.Session], js.latest = j, request.Session
+		m := Member(request.Member)
+		n.spawn(func() {
+			err := n.AddServer(ctx, m)
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			if j.reply = (forward.Message{Indexes: []uint64{r.addresses.changedAt}}); err != nil {
+				j.reply = forward.Message{Status: forward.Failed, Causes: causesOf(err), Text: err.Error()}
+			}
+		})
+	}
+	j.askedAt = time.Since(r.timer.started)
+	return j.reply
+}
+
+// expire cancels and forgets the joins whose servers have not asked since a time.
+func (js *joins) expire(since time.Duration) {
+	for session, j := range js.bySession {
+		if j.askedAt < since {
+			j.cancel()
+			delete(js.bySession, session)
+		}
+	}
+}

@@ -1,0 +1,161 @@
+package raft
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/internal/wire"
+)
+
+// memberDataMax bounds Member.Data, which is in every snapshot and in the request that announces one.
+const memberDataMax = 4096
+
+// dataPrefix marks a member's data among encoded addresses. The record has the form of an address,
+// and the member's real address follows it, so earlier versions read it and then overwrite it.
+const dataPrefix = "\x00data:"
+
+func appendAddress(to []byte, id uint64, address string) []byte {
+	return wire.Append(appendNumber(to, id), address)
+}
+
+// appendData appends a member's data and address. Empty data removes the member's.
+func appendData(to []byte, m Member) []byte {
+	return appendAddress(appendAddress(to, m.ID, dataPrefix+m.Data), m.ID, m.Address)
+}
+
+// appendMember appends a member's address, and its data unless that is empty.
+func appendMember(to []byte, m Member) []byte {
+	if m.Data == "" {
+		return appendAddress(to, m.ID, m.Address)
+	}
+	return appendData(to, m)
+}
+
+// addData adds the members' data among encoded addresses.
+func (b book) addData(encoded []byte) {
+	var previousID uint64
+	var previous string
+	for r := (wire.Reader{B: encoded}); len(r.B) > 0; {
+		id, text := r.Uvarint(), string(r.Bytes())
+		if data, ok := strings.CutPrefix(previous, dataPrefix); ok && id == previousID && !r.Bad {
+			if b[id], text = data, ""; data == "" {
+				delete(b, id)
+			}
+		}
+		previousID, previous = id, text
+	}
+}
+
+// snapshotData returns the members' data in a service's snapshot.
+func snapshotData(snapshot []byte) book {
+	data, r := book{}, wire.Reader{B: snapshot}
+	data.addData(r.Bytes())
+	return data
+}
+
+// encode returns the applied addresses and data, for a snapshot.
+func (a *addressState) encode() (encoded []byte) {
+	all := maps.Clone(a.applied)
+	maps.Copy(all, a.data)
+	for _, id := range all.ids() {
+		encoded = appendMember(encoded, Member{ID: id, Address: a.applied[id], Data: a.data[id]})
+	}
+	return encoded
+}
+
+// Format implements fmt.Formatter. It prints the fields as usual, but omits empty Data.
+func (m Member) Format(f fmt.State, verb rune) {
+	type withData Member
+	type Member struct {
+		ID      uint64
+		Address string
+		Learner bool
+	}
+	var fields any = Member{m.ID, m.Address, m.Learner}
+	if m.Data != "" {
+		fields = withData(m)
+	}
+	fmt.Fprintf(f, fmt.FormatString(f, verb), fields)
+}
+
+func (m Member) checkData() error {
+	if len(m.Data) > memberDataMax {
+		return fmt.Errorf("%w: the Data of server %d has %d bytes, and the limit is %d", ErrTooLarge, m.ID, len(m.Data), memberDataMax)
+	}
+	return nil
+}
+
+// SetMemberData replaces the Data of a member, or removes it if data is empty. Only the leader can
+// do that. The error is an ErrUnsupported if a member replies that runs a version without member
+// data, because its snapshots would lose it. A member that is down is not checked.
+func (n *Node) SetMemberData(ctx context.Context, id uint64, data string) error {
+	if err := (Member{ID: id, Data: data}).checkData(); err != nil {
+		return err
+	}
+	return n.editMember(ctx, id, func(m Member) (Member, error) {
+		if m.Data == data {
+			return m, nil
+		}
+		m.Data = data
+		return m, n.checkVersions(ctx, n.otherMembers())
+	})
+}
+
+func (n *Node) otherMembers() (ids []uint64) {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	for _, m := range n.replica.events.members {
+		if m.ID != n.replica.state.ID {
+			ids = append(ids, m.ID)
+		}
+	}
+	return ids
+}
+
+// checkVersions returns an ErrUnsupported if one of the servers replies and runs a version without
+// member data. It waits for a silent server for at most an election timeout.
+func (n *Node) checkVersions(ctx context.Context, ids []uint64) (err error) {
+	results := make(chan error)
+	for _, id := range ids {
+		go func() {
+			_, err := n.hello(ctx, id, func() bool { return n.isSilent(id) })
+			results <- err
+		}()
+	}
+	for range ids {
+		if result := <-results; errors.Is(result, ErrUnsupported) {
+			err = errors.Join(err, fmt.Errorf("%w: %w before members get Data", ErrMembers, result))
+		}
+	}
+	if err != nil {
+		return err
+	}
+	return ctx.Err()
+}
+
+// isSilent reports whether the health check has found a server unreachable.
+func (n *Node) isSilent(id uint64) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	l := n.replica.links.find(id)
+	return l != nil && l.isSilent && !l.hasReplied
+}
+
+// checkDataSupport checks the versions that adding m relies on: all members' if it changes data, and
+// that of a new server if any member has data.
+func (n *Node) checkDataSupport(ctx context.Context, m Member, isMember, changesData bool) error {
+	var ids []uint64
+	if changesData {
+		ids = n.otherMembers()
+	}
+	members, _ := n.Members()
+	if !isMember && (changesData || slices.ContainsFunc(members, func(m Member) bool { return m.Data != "" })) {
+		defer n.lendAddress(m)()
+		ids = append(ids, m.ID)
+	}
+	return n.checkVersions(ctx, ids)
+}
