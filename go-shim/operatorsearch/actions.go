@@ -17,7 +17,7 @@ type action struct {
 
 var actions []action
 
-// weightedActions has each action's name as often as its weight says. The weights add up to 64.
+// weightedActions has each action's name as often as its weight says. The weights add up to 72.
 var weightedActions []string
 
 func init() { // the actions refer to this table
@@ -29,6 +29,9 @@ func init() { // the actions refer to this table
 		{"write", 2, true, (*world).writeInBackground},
 		{"snapshot", 4, true, (*world).snapshot},
 		{"join", 6, true, (*world).join},
+		{"join-through", 2, true, (*world).joinThrough},
+		{"forward", 4, true, (*world).forward},
+		{"demote", 2, true, (*world).demote},
 		{"add", 4, true, (*world).add},
 		{"remove", 6, true, (*world).remove},
 		{"replace", 3, true, (*world).replace},
@@ -170,7 +173,7 @@ func (w *world) snapshot(s step) {
 			continue
 		}
 		w.note("take a snapshot at %v", server.host)
-		if w.plan.snapshots == asFiles {
+		if w.plan.snapshots != asBytes {
 			within(heartbeat, func(ctx context.Context) error { _, err := server.node.TakeSnapshot(ctx); return err })
 		} else if index, writes := server.fsm.state(); index > 0 {
 			server.node.Snapshot(index, encodeState(writes)) // ErrOutOfRange if nothing is new

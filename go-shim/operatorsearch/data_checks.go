@@ -46,6 +46,7 @@ func (w *world) checkDirectories() {
 	}
 	for _, s := range w.running() {
 		w.checkNames(s)
+		w.checkApplied(s)
 		w.noteForeigners(s)
 	}
 	for _, c := range w.clusters {
@@ -118,7 +119,7 @@ func (w *world) tryRecovery(h *host) {
 			return
 		}
 		fsm := &journal{dir: dir}
-		node, err := w.library.start(config, fsm, dir, rafttest.NewNetwork(0).AddressedEndpoint(1))
+		node, err := w.library.start(config, w.machine(fsm), dir, rafttest.NewNetwork(0).AddressedEndpoint(1))
 		if err == nil {
 			defer node.Close()
 			err = within(patience, func(ctx context.Context) error {

@@ -11,6 +11,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -152,7 +153,7 @@ func (d *directory) files() []string {
 }
 
 // writes returns the writes in the snapshot and the log, and how many of them the directory itself
-// knows to be committed. hasSnapshot is false if the snapshot's file is missing.
+// knows to be committed. hasSnapshot is false if neither the snapshot's file nor a durable FSM has its state.
 func (d *directory) writes() (writes []string, committed int, hasSnapshot bool) {
 	stored := d.stored()
 	state, hasSnapshot := stored.Snapshot.Data, true
@@ -167,9 +168,16 @@ func (d *directory) writes() (writes []string, committed int, hasSnapshot bool) 
 		}
 	}
 	writes = decodeState(state)
+	index, durable := d.durableState()
+	isCheckpoint := bytes.Contains(stored.Snapshot.Data, []byte("checkpoint"))
+	if index > stored.Snapshot.Index || index == stored.Snapshot.Index && index > 0 && !isCheckpoint {
+		writes, hasSnapshot = durable, true
+	} else {
+		index = 0
+	}
 	committed = len(writes)
 	for _, entry := range stored.Entries {
-		if write := writePattern.Find(entry.Data); write != nil { // the identity may wrap the command
+		if write := writePattern.Find(entry.Data); write != nil && entry.Index > index { // the identity may wrap the command
 			if writes = append(writes, string(write)); entry.Index <= stored.CommitIndex {
 				committed = len(writes)
 			}
@@ -183,11 +191,13 @@ type journal struct {
 	dir    *directory
 	writes []string // guarded by dir.mu
 	index  uint64
+
+	isCrashed atomic.Bool // a durableJournal writes nothing more
 }
 
 func (j *journal) Apply(entry raft.Entry) any {
 	j.update(entry.Index, append(j.writes, string(entry.Command)))
-	return nil
+	return string(entry.Command)
 }
 
 func (j *journal) Restore(snapshot raft.Snapshot) (err error) {

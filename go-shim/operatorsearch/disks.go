@@ -40,7 +40,7 @@ func (w *world) wipe(s step) {
 // deleteFiles deletes some of a stopped server's files, but not all.
 func (w *world) deleteFiles(s step) {
 	h := w.pickHost(s.who)
-	if s.address%2 == 0 && w.plan.snapshots == asFiles {
+	if s.address%2 == 0 && w.plan.snapshots != asBytes {
 		w.snapshot(step{who: s.who, how: 1})
 	}
 	if h == nil || len(h.dir.files()) < 2 {
@@ -150,7 +150,7 @@ func (w *world) backUp(s step) {
 	var stream bytes.Buffer
 	server, c := h.server, h.dir.cluster
 	err := within(electionTimeout, func(ctx context.Context) (err error) {
-		if w.plan.snapshots == asFiles {
+		if w.plan.snapshots != asBytes {
 			_, err = server.node.Backup(ctx, &stream)
 		} else if err = server.node.Read(ctx); err == nil {
 			index, writes := server.fsm.state()

@@ -1,9 +1,10 @@
 // Package operatorsearch searches for sequences of operator actions and faults that harm a cluster.
 // It is a test, in a module of its own so that users of package raft do not depend on rapid.
 //
-// A seed yields a plan: one to five servers, a storage, a form of snapshots, and up to 20 steps. A
-// step adds, removes, replaces, moves, wipes, rolls back, backs up, restores or recovers a server,
-// with right or wrong arguments, or breaks a link or a disk. It either lets the cluster settle, or
+// A seed yields a plan: one to five servers, a storage, a form of snapshots (bytes, files, or an FSM
+// on disk), and up to 20 steps. A step adds, joins, demotes, removes, replaces, moves, wipes, rolls back,
+// backs up, restores or recovers a server, with right or wrong arguments, proposes at any server, or
+// breaks a link or a disk. It either lets the cluster settle, or
 // is interrupted by the next step. The plan runs on real nodes in virtual time, on package
 // rafttest's network. A model records what was acknowledged and what the operator has destroyed.
 //
@@ -15,7 +16,7 @@
 //
 // # Properties
 //
-// Properties 2, 3, 4 and 6 are checked after each step, and the others whenever the cluster settles.
+// Properties 2, 3, 4, 6 and 8 are checked after each step, and the others whenever the cluster settles.
 //
 //  1. No request makes things worse. A cluster that served still serves after requests without
 //     force, and no voter is cut off. An intact, connected majority serves, also after a restart.
@@ -32,6 +33,8 @@
 //     operator has given to it. The search uses RecoverAt: Recover keeps the server's own address.
 //  7. The documented procedures work. A right request succeeds, an accepted one has its effect and a
 //     rejected one has none, and a member with a new disk catches up.
+//  8. Propose is true on every server. It returns its own command's result, no command is applied
+//     twice, and none is applied after an error that says it will not be.
 //
 // # Exceptions
 //
@@ -50,7 +53,7 @@
 //     still serves, but other servers may be unable to join until the address is corrected.
 //   - A member need not catch up while its leader runs at an address that the operator has not reported.
 //   - An empty server whose Bootstrap names neither the initial members nor the present ones is
-//     rejected with ErrIdentity.
+//     rejected with ErrIdentity, as its exit or its Health.
 //   - If two clusters name the same ID at the same address, an empty server there joins the first
 //     that reaches it.
 //   - A request that fails with ErrNoMajority may already have added its new server as a learner.

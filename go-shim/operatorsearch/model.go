@@ -18,6 +18,7 @@ type cluster struct {
 	mayBeForked   bool // its members have not been seen with equal states since a rollback
 
 	acknowledged   []string
+	rejected       []string             // the writes that Propose said would not be committed
 	kept           []string             // the writes that some directory must still have
 	knownCommitted []string             // the writes that some directory knew to be committed at the last check
 	given          map[raft.Member]bool // the addresses that the operator has given it
@@ -153,6 +154,7 @@ func (w *world) settle() {
 	for _, s := range w.running() {
 		w.identify(s) // an empty server may have joined a cluster since the last look
 	}
+	w.noteForwarded()
 	began := time.Now()
 	written := map[*cluster]string{}
 	duties := map[*cluster]violation{}

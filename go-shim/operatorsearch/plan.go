@@ -24,13 +24,14 @@ const (
 	withCommit = "commit-index"
 	asBytes    = "bytes"
 	asFiles    = "files"
+	asDurable  = "durable" // files, and an FSM on disk
 )
 
 var (
 	// Opening a disk reads 16 MiB, so a storage in memory that keeps the commit index as a disk does
 	// takes most of its share.
 	storages      = []string{withCommit, inMemory, noCommit, withCommit, inMemory, onDisk, withCommit, noCommit}
-	snapshotForms = []string{asBytes, asFiles}
+	snapshotForms = []string{asBytes, asFiles, asDurable}
 )
 
 // step is one action of the operator, or one fault. Its arguments select among the servers that

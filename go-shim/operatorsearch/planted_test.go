@@ -10,6 +10,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/forward"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 )
@@ -29,7 +30,37 @@ func (s alarmed) Save(change *raft.Change) error {
 	return s.Storage.Save(change)
 }
 
-// plantedFaults has one faulty library for each property.
+// forgetful reports the index before the one that it has stored, so a restart applies an entry again.
+type forgetful struct {
+	*durableJournal
+	hasStarted bool
+}
+
+func (f *forgetful) DurableIndex() (uint64, error) {
+	index, err := f.durableJournal.DurableIndex()
+	if !f.hasStarted && index > 0 {
+		index--
+	}
+	f.hasStarted = true
+	return index, err
+}
+
+// renumbering sends each forwarded batch twice, the second time as a new one.
+type renumbering struct{ *server }
+
+func (r renumbering) Send(to uint64, request []byte, done func([]byte, error)) {
+	if m, ok := forward.Decode(request); ok && m.Kind == forward.Commands {
+		m.Sequence *= 2
+		r.server.Send(to, m.Encode(), func([]byte, error) {
+			m.Sequence++
+			r.server.Send(to, m.Encode(), done)
+		})
+		return
+	}
+	r.server.Send(to, request, done)
+}
+
+// plantedFaults has faulty libraries, the first six in the order of the properties.
 var plantedFaults = []struct {
 	name  string
 	want  violation
@@ -79,6 +110,22 @@ var plantedFaults = []struct {
 	}},
 	{"recovery that keeps the address", violation{separateCopy, "a copy names a server of the original"}, func(l *library) {
 		l.recoverAt = func(config raft.Config, s raft.Storage, _ string) error { return raft.Recover(config, s) }
+	}},
+	{"forwarded batch that is appended again", violation{forwarding, "a write is applied twice"}, func(l *library) {
+		l.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
+			if server, ok := transport.(*server); ok {
+				transport = renumbering{server}
+			}
+			return raft.New(config, fsm, s, transport)
+		}
+	}},
+	{"durable index that is too low", violation{forwarding, "a write is applied twice"}, func(l *library) {
+		l.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
+			if durable, ok := fsm.(*durableJournal); ok {
+				fsm = &forgetful{durableJournal: durable}
+			}
+			return raft.New(config, fsm, s, transport)
+		}
 	}},
 }
 

@@ -18,6 +18,7 @@ const (
 	trueHealth
 	separateCopy
 	procedures
+	forwarding
 )
 
 // except counts the use of an exception. The package documentation lists them all.
@@ -128,7 +129,8 @@ func (w *world) checkResult(r *request, before, members []raft.Member) {
 	case errors.Is(r.err, raft.ErrMembers) && !slices.Equal(before, members) &&
 		!w.except("a rejected promotion leaves a learner", errors.Is(r.err, raft.ErrNoMajority)):
 		w.violate(procedures, "a rejected request has an effect", "%s: %v, and the members are %v", r.text, r.err, members)
-	case r.err == nil && r.member.ID != 0 && !slices.Contains(members, r.member):
+	case r.err == nil && r.member.ID != 0 && !slices.ContainsFunc(members, r.isDone),
+		r.err == nil && r.demotes && !slices.ContainsFunc(members, func(m raft.Member) bool { return m.ID == r.leaves && m.Learner }):
 		w.violate(procedures, "an accepted request has no effect", "%s, and the members are %v", r.text, members)
 	}
 }
@@ -142,6 +144,10 @@ func (w *world) dutyToCatchUp(s *server, written map[*cluster]string) bool {
 		}
 		if c.mayBeForked || !w.isCalm() || !isMember(s) {
 			continue
+		}
+		if w.except("an empty server was bootstrapped with other members",
+			s.dir.cluster == nil && errors.Is(s.node.Health(), raft.ErrIdentity) && w.isMisconfigured(s)) {
+			return false
 		}
 		return !w.except("the leader is not at its address", slices.ContainsFunc(w.running(), func(other *server) bool {
 			return other.has(write) && other.node.State().Role == raft.Leader && !isMember(other)

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
@@ -18,10 +19,19 @@ type request struct {
 	member    raft.Member // the ID and address that it names, if any
 	leaves    uint64      // the server that it removes or takes leadership from
 	reached   []reached   // the servers that ran when it was made
+	demotes   bool        // that server stays a learner
 	isForced  bool
 	isRoutine bool // its arguments are right, so it must succeed in a cluster without a fault
 	call      func(ctx context.Context, node *raft.Node) error
 	err       error
+}
+
+// isDone reports whether m is the member that the request names. Without data it keeps the member's.
+func (r *request) isDone(m raft.Member) bool {
+	if r.member.Data == "" {
+		m.Data = ""
+	}
+	return m == r.member
 }
 
 // reached is a server that a request may rely on. A recovery in place changes its cluster.
@@ -121,6 +131,43 @@ func (w *world) join(s step) {
 	if m, isRoutine, ok := w.startEmpty(s); ok {
 		w.send(addition(m, isRoutine))
 	}
+}
+
+// joinThrough lets an empty server ask a member of the leader's cluster to add it, with data.
+func (w *world) joinThrough(s step) {
+	h, leader := w.pickHost(s.how+1), w.leader()
+	if h == nil || h.server == nil || leader == nil || w.identify(leader) == nil {
+		return
+	}
+	c, via := w.identify(leader), raft.Member{ID: h.id, Address: h.address()}
+	if w.identify(h.server) != c || !slices.ContainsFunc(leader.members(), func(m raft.Member) bool { return h.server.isMember(c, m) }) {
+		return
+	}
+	joiner := w.freeHost()
+	m, isRoutine, ok := w.startEmpty(s)
+	if !ok || joiner.server == nil {
+		return
+	}
+	node := joiner.server.node
+	m.Data = fmt.Sprint("data of ", joiner)
+	w.send(request{
+		text: fmt.Sprintf("let %s Join through %v", describe(m), h), member: m, isRoutine: isRoutine,
+		call: func(ctx context.Context, _ *raft.Node) error {
+			err := node.Join(ctx, m, via)
+			if err != nil {
+				time.Sleep(4 * electionTimeout) // until the leader has given up too
+			}
+			return err
+		},
+	})
+}
+
+func (w *world) demote(s step) {
+	id := w.pickID(s.who)
+	w.send(request{
+		text: fmt.Sprint("DemoteServer ", id), leaves: id, demotes: true,
+		call: func(ctx context.Context, node *raft.Node) error { return node.DemoteServer(ctx, id) },
+	})
 }
 
 // add names an existing server, or an unknown one, mostly with a wrong address.

@@ -64,7 +64,12 @@ type warning struct {
 }
 
 func (w *world) config(id uint64, dir *directory) raft.Config {
+	var snapshotBytes uint64
+	if w.plan.snapshots == asDurable {
+		snapshotBytes = 150 // a few entries
+	}
 	return raft.Config{
+		ForwardProposals: true, SnapshotBytes: snapshotBytes,
 		ID: id, Join: true, Seed: w.random.Uint64() | 1, SnapshotDir: dir.snapshotDir(), Logger: slog.New(slog.DiscardHandler),
 		ElectionTimeoutMin: electionTimeout / 2, ElectionTimeoutMax: electionTimeout, HeartbeatInterval: heartbeat,
 	}
@@ -102,7 +107,7 @@ func (w *world) start(h *host) {
 		config.Join, config.Logger = h.bootstrap == nil, slog.New(s)
 		s.storage.SetDelay(saveDelay)
 		dir.user = h.id
-		s.node, err = w.library.start(config, s.fsm, s.storage, s)
+		s.node, err = w.library.start(config, w.machine(s.fsm), s.storage, s)
 	}
 	if err != nil {
 		dir.user = 0
@@ -127,6 +132,7 @@ func (w *world) crash(h *host) {
 	w.network.Attach(h.number, nil)
 	s.node.Stop()
 	s.storage.Crash()
+	s.fsm.isCrashed.Store(true)
 	err := s.node.Close()
 	h.server, s.dir.user = nil, 0
 	w.checkNames(s)

@@ -54,8 +54,9 @@ type world struct {
 	lastID      uint64
 	lastWrite   int
 
-	mu      sync.Mutex
-	outcome outcome
+	mu        sync.Mutex
+	outcome   outcome
+	forwarded []forwarded
 }
 
 // outcome is the result of a run.
