@@ -117,8 +117,8 @@ type Config struct {
 
 	// MaxInflightBytes bounds the entries and snapshot chunks that are sent to one follower and not
 	// acknowledged yet; the last request may exceed it. The default is 16 MiB. With ProfileService the
-	// leader stays below it on a slow link: it sends what the link carries in two round trips plus a
-	// quarter of ElectionTimeoutMin.
+	// leader stays below it on a slow link: it sends what the link carries in a few round trips plus a
+	// tenth of ElectionTimeoutMin.
 	MaxInflightBytes int
 }
 

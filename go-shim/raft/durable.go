@@ -3,6 +3,8 @@ package raft
 import (
 	"bytes"
 	"fmt"
+	"os"
+	"path/filepath"
 	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -64,6 +66,31 @@ func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 	stored.CommitIndex = max(stored.CommitIndex, index)
 	d.isEnabled, d.atStart, d.skipsRestore, d.deferred = true, index, index >= first, map[uint64]uint64{}
 	return d, nil
+}
+
+// replaceMissingFile writes the snapshot's file again if it is missing and the FSM is at its index.
+// A running node could replace it only after another commit. The storage keeps the old reference.
+func (d *durableState) replaceMissingFile(fsm FSM, files *files, snapshot *StoredSnapshot) error {
+	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index {
+		return nil
+	}
+	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
+	ref, err := decodeReference(state)
+	if err != nil {
+		return err
+	}
+	if info, err := os.Stat(filepath.Join(files.folder, ref.name)); err == nil && uint64(info.Size()) == ref.size {
+		return nil
+	}
+	write, err := fsm.(Saver).Save()
+	if err == nil {
+		ref, err = files.write(snapshot.Index, write, nil)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: replacing the missing file of index %d: %w", ErrSnapshotFailed, snapshot.Index, err)
+	}
+	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.encode())
+	return nil
 }
 
 // syncFSM runs on the applier. It makes a DurableFSM durable up to index, and stops the node if that fails.

@@ -65,6 +65,22 @@ func TestDurableFSMSavesForAFollowerThatTheMajorityNeeds(t *testing.T) {
 	})
 }
 
+func TestDurableFSMReplacesAMissingFileWithoutACommit(t *testing.T) {
+	runLedgers(t, 3, nil, func(c *ledgers) {
+		leader, follower := c.roles()
+		c.Crash(follower)
+		c.write(leader, 5)
+		_, err := c.Nodes[leader].TakeSnapshot(context.Background())
+		c.must(err)
+		c.Crash(6 - leader - follower)
+		c.Crash(leader)
+		c.must(os.RemoveAll(c.dirs[leader]))
+		c.Start(leader)
+		c.Start(follower)
+		c.agree()
+	})
+}
+
 func TestFailedSaveAndInterruptedRestoreAreRepeated(t *testing.T) {
 	runLedgers(t, 3, nil, func(c *ledgers) {
 		leader, follower := c.roles()

@@ -62,6 +62,10 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err != nil {
 		return nil, err
 	}
+	if err := durable.replaceMissingFile(fsm, files, &stored.Snapshot); err != nil {
+		files.close()
+		return nil, err
+	}
 	machine, err := core.Make(c, stored.core(), 0)
 	if err != nil {
 		files.close()

@@ -159,7 +159,7 @@ func (n *Node) beginSnapshot(index uint64) {
 	n.spawn(func() {
 		var ref *reference
 		if err == nil {
-			ref, err = n.writeSnapshot(index, write)
+			ref, err = n.files.write(index, write, n.whileOpen)
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
@@ -167,17 +167,19 @@ func (n *Node) beginSnapshot(index uint64) {
 	})
 }
 
-// writeSnapshot writes a snapshot file and makes it durable.
-func (n *Node) writeSnapshot(index uint64, write func(w io.Writer) error) (*reference, error) {
-	to, err := n.files.create(fileIndex(index) + unfinished)
+// write writes a snapshot file and makes it durable. whileOpen is Node.whileOpen, or nil.
+func (f *files) write(index uint64, write func(w io.Writer) error, whileOpen func(*os.File) (context.Context, func())) (*reference, error) {
+	to, err := f.create(fileIndex(index) + unfinished)
 	if err != nil {
 		_ = write(failedWriter{err}) // it may have to release a transaction
 		return nil, err
 	}
 	defer os.Remove(to.file.Name()) // it has another name once it is finished
 	defer to.file.Close()
-	_, cancel := n.whileOpen(to.file)
-	defer cancel()
+	if whileOpen != nil {
+		_, cancel := whileOpen(to.file)
+		defer cancel()
+	}
 	if err := errors.Join(write(to), to.Flush()); err != nil {
 		return nil, err
 	}
