@@ -143,6 +143,8 @@ func (s *server) change(args [][]byte) error {
 		return s.node.ForceRemoveServer(ctx, id)
 	case what == "remove" && len(args) == 2:
 		return s.node.RemoveServer(ctx, id)
+	case what == "demote" && len(args) == 2:
+		return s.node.DemoteServer(ctx, id)
 	case what == "leader" && len(args) == 2:
 		return s.node.TransferLeadership(ctx, id)
 	}

@@ -21,8 +21,8 @@ var errStarting = errors.New("this server is replaying its log or storing its ad
 // takePlace makes the cluster know this server at its address: after a recovery, a move or with -join.
 func (s *server) takePlace(o *options, link *network) error {
 	// A recovered log names the old cluster's servers until its end is applied.
-	for commit := s.node.State().CommitIndex; s.node.State().AppliedIndex < commit; {
-		time.Sleep(pollInterval)
+	if s.node.WaitApplied(context.Background(), s.node.State().CommitIndex) != nil {
+		return nil // the node has stopped, and the server exits with its error
 	}
 	own, isAlone := s.onlyMember()
 	for isCurrent := false; isAlone && !isCurrent; own, isAlone = s.onlyMember() {
