@@ -1,7 +1,7 @@
 // Example is a durable, replicated service: a map that is read and written over HTTP.
 // Start it three times, with -id 1, 2 and 3. Then, for instance:
 //
-//	curl -X PUT -d hello -L localhost:8001/greeting && curl localhost:8003/greeting
+//	curl -X PUT -d hello localhost:8001/greeting && curl localhost:8003/greeting
 package main
 
 import (
@@ -75,7 +75,7 @@ func main() {
 		raft.Member{ID: 3, Address: "localhost:7003"}); !errors.Is(err, raft.ErrNotEmpty) { // it is not empty after a restart
 		check(err)
 	}
-	node, err := raft.New(raft.Config{ID: *id, SnapshotDir: folder + "/snapshots"}, w, disk.Group(1), network)
+	node, err := raft.New(raft.Config{ID: *id, SnapshotDir: folder + "/snapshots", ForwardProposals: true}, w, disk.Group(1), network)
 	check(err)
 	network.Serve(node)
 	http.HandleFunc("GET /{word}", func(to http.ResponseWriter, r *http.Request) {
@@ -87,11 +87,7 @@ func main() {
 	})
 	http.HandleFunc("PUT /{word}", func(to http.ResponseWriter, r *http.Request) {
 		meaning, _ := io.ReadAll(r.Body)
-		_, err := node.Propose(r.Context(), fmt.Appendf(nil, "%q=%q", r.PathValue("word"), meaning))
-		var elsewhere *raft.NotLeaderError
-		if errors.As(err, &elsewhere) && elsewhere.Known {
-			http.Redirect(to, r, fmt.Sprint("http://localhost:", 8000+elsewhere.Leader, r.URL.Path), http.StatusTemporaryRedirect)
-		} else if err != nil {
+		if _, err := node.Propose(r.Context(), fmt.Appendf(nil, "%q=%q", r.PathValue("word"), meaning)); err != nil {
 			http.Error(to, err.Error(), http.StatusServiceUnavailable)
 		}
 	})

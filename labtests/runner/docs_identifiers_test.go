@@ -132,10 +132,13 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 	collapse := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for page, program := range map[string]string{
 		"README.md":       "go-shim/example/readme_test.go",
-		"docs/service.md": "go-shim/example/readme_test.go",
+		"docs/service.md": "go-shim/example/readme_test.go go-shim/example/counter/main.go",
 		"docs/rust.md":    "rust/core/examples/three_nodes.rs",
 	} {
-		source, excerpts := collapse(read(t, filepath.Join(root, program))), 0
+		source, excerpts := "", 0
+		for _, file := range strings.Fields(program) {
+			source += collapse(read(t, filepath.Join(root, file)))
+		}
 		for _, block := range fencedBlock.FindAllStringSubmatch(read(t, filepath.Join(root, page)), -1) {
 			if block[1] != "go" && block[1] != "rust" {
 				continue

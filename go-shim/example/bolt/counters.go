@@ -1,0 +1,150 @@
+package main
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"go.etcd.io/bbolt"
+	"pontoon.dev/go-shim/raft"
+)
+
+var (
+	valuesBucket = []byte("values")
+	metaBucket   = []byte("meta")
+	indexKey     = []byte("index")
+)
+
+// counters is the state machine. A command is the name of a counter to increment.
+type counters struct {
+	path string
+	mu   sync.RWMutex // Restore replaces db while the HTTP handlers read it
+	db   *bbolt.DB
+}
+
+var _ interface {
+	raft.DurableFSM
+	raft.BatchFSM
+} = (*counters)(nil)
+
+func (c *counters) open() (err error) {
+	// A transaction that outgrows the mapping waits for all readers, and a snapshot is a slow one.
+	c.db, err = bbolt.Open(c.path, 0o600, &bbolt.Options{InitialMmapSize: 1 << 30, Timeout: time.Second})
+	if err != nil {
+		return err
+	}
+	dir, err := os.Open(filepath.Dir(c.path))
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return dir.Sync() // makes the file's name durable
+}
+
+// number reads a value, which is 0 if it or its bucket does not exist.
+func number(bucket *bbolt.Bucket, key []byte) (value uint64) {
+	if bucket != nil {
+		value, _ = binary.Uvarint(bucket.Get(key))
+	}
+	return value
+}
+
+func put(tx *bbolt.Tx, bucket, key []byte, value uint64) error {
+	b, err := tx.CreateBucketIfNotExists(bucket)
+	if err != nil {
+		return err
+	}
+	return b.Put(key, binary.AppendUvarint(nil, value))
+}
+
+// ApplyBatch stores the counters and the index in one transaction. An invalid command is an error
+// in its result: returning it would stop every server.
+func (c *counters) ApplyBatch(entries []raft.Entry) (results []any, err error) {
+	err = c.db.Update(func(tx *bbolt.Tx) error {
+		for _, entry := range entries {
+			if len(entry.Command) == 0 || len(entry.Command) > bbolt.MaxKeySize {
+				results = append(results, fmt.Errorf("a name must have 1 to %d bytes", bbolt.MaxKeySize))
+				continue
+			}
+			value := number(tx.Bucket(valuesBucket), entry.Command) + 1
+			if err := put(tx, valuesBucket, entry.Command, value); err != nil {
+				return err
+			}
+			results = append(results, value)
+		}
+		return put(tx, metaBucket, indexKey, entries[len(entries)-1].Index)
+	})
+	return results, err
+}
+
+func (c *counters) Apply(raft.Entry) any { panic("the node calls ApplyBatch") }
+
+func (c *counters) DurableIndex() (index uint64, err error) {
+	err = c.db.View(func(tx *bbolt.Tx) error {
+		index = number(tx.Bucket(metaBucket), indexKey)
+		return nil
+	})
+	return index, err
+}
+
+// Sync only has to store the index, because bbolt syncs every transaction.
+func (c *counters) Sync(index uint64) error {
+	return c.db.Update(func(tx *bbolt.Tx) error { return put(tx, metaBucket, indexKey, index) })
+}
+
+// Save writes the database file as a read transaction sees it.
+func (c *counters) Save() (func(io.Writer) error, error) {
+	tx, err := c.db.Begin(false)
+	if err != nil {
+		return nil, err
+	}
+	return func(w io.Writer) error {
+		defer tx.Rollback()
+		_, err := tx.WriteTo(w)
+		return err
+	}, nil
+}
+
+// Restore replaces the database file with one rename.
+func (c *counters) Restore(snapshot raft.Snapshot) error {
+	file, err := os.OpenFile(c.path+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	_, err = io.Copy(file, snapshot.State)
+	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
+		return err
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if err := errors.Join(c.db.Close(), os.Rename(file.Name(), c.path)); err != nil {
+		return err
+	}
+	old := c.db
+	if err = c.open(); err != nil {
+		c.db = old // it is closed, so readers get an error
+	}
+	return err
+}
+
+// all returns every counter.
+func (c *counters) all() (map[string]uint64, error) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	values := map[string]uint64{}
+	return values, c.db.View(func(tx *bbolt.Tx) error {
+		bucket := tx.Bucket(valuesBucket)
+		if bucket == nil {
+			return nil
+		}
+		return bucket.ForEach(func(name, value []byte) error {
+			values[string(name)], _ = binary.Uvarint(value)
+			return nil
+		})
+	})
+}

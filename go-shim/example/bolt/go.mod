@@ -1,0 +1,13 @@
+module pontoon.dev/go-shim/example/bolt
+
+go 1.25.0
+
+require (
+	// The embedded database that holds the example's state.
+	go.etcd.io/bbolt v1.4.3
+	pontoon.dev/go-shim v0.0.0
+)
+
+require golang.org/x/sys v0.29.0 // indirect
+
+replace pontoon.dev/go-shim => ../../

@@ -1,0 +1,256 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"log"
+	"maps"
+	"math/rand/v2"
+	"net"
+	"net/http"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strconv"
+	"strings"
+	"sync"
+	"sync/atomic"
+	"syscall"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// The test binary is also the server. It inherits its listeners, so its ports outlast it.
+func TestMain(m *testing.M) {
+	if os.Getenv("BOLT_SERVER") == "" {
+		os.Exit(m.Run())
+	}
+	s := server{config: raft.Config{
+		SnapshotBytes: 1000, ElectionTimeoutMin: 300 * time.Millisecond, ElectionTimeoutMax: 600 * time.Millisecond, HeartbeatInterval: 50 * time.Millisecond,
+	}}
+	var err error
+	s.peers, err = net.FileListener(os.NewFile(3, "peers"))
+	check(err)
+	s.clients, err = net.FileListener(os.NewFile(4, "clients"))
+	check(err)
+	s.dir, s.self = os.Args[1], raft.Member{Address: s.peers.Addr().String(), Data: s.clients.Addr().String()}
+	s.self.ID, _ = strconv.ParseUint(os.Args[2], 10, 64)
+	if s.self.ID > 1 {
+		s.via = []raft.Member{{ID: s.self.ID - 1, Address: os.Args[3]}}
+	}
+	s.run(func(c *counters) raft.FSM { return mortal{c} })
+}
+
+// killPoints are the places at which a server kills itself, if the file "kill" in its directory names one.
+var killPoints = []string{"before ApplyBatch", "after ApplyBatch", "before Sync", "after Sync", "during Save", "during Restore", "after Restore"}
+
+type mortal struct{ *counters }
+
+func (m mortal) reach(point string) {
+	path := filepath.Join(filepath.Dir(m.path), "kill")
+	if armed, _ := os.ReadFile(path); string(armed) == point && os.Remove(path) == nil {
+		log.Print("killed ", point)
+		syscall.Kill(os.Getpid(), syscall.SIGKILL)
+		select {}
+	}
+}
+
+func (m mortal) ApplyBatch(entries []raft.Entry) ([]any, error) {
+	m.reach("before ApplyBatch")
+	defer m.reach("after ApplyBatch")
+	return m.counters.ApplyBatch(entries)
+}
+
+func (m mortal) Sync(index uint64) error {
+	m.reach("before Sync")
+	defer m.reach("after Sync")
+	return m.counters.Sync(index)
+}
+
+func (m mortal) Save() (func(io.Writer) error, error) {
+	write, err := m.counters.Save()
+	return func(w io.Writer) error { defer m.reach("during Save"); return write(w) }, err
+}
+
+type killer struct{ mortal }
+
+func (k killer) Read([]byte) (int, error) { k.reach("during Restore"); return 0, io.EOF }
+
+func (m mortal) Restore(snapshot raft.Snapshot) error {
+	snapshot.State = io.MultiReader(io.LimitReader(snapshot.State, rand.Int64N(16<<10)), killer{m}, snapshot.State)
+	defer m.reach("after Restore")
+	return m.counters.Restore(snapshot)
+}
+
+// process is a server that is started again whenever it is killed, unless it is held.
+type process struct {
+	dir, peers, clients string
+	held                sync.Mutex
+	running             atomic.Pointer[os.Process]
+}
+
+func startProcess(t *testing.T, id int, via string) *process {
+	p := &process{dir: t.TempDir()}
+	var files []*os.File
+	for _, address := range []*string{&p.peers, &p.clients} {
+		listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
+		check(err)
+		file, err := listener.File()
+		check(err)
+		*address, files = listener.Addr().String(), append(files, file)
+		listener.Close()
+	}
+	var output strings.Builder
+	var isOver atomic.Bool
+	var supervisor sync.WaitGroup
+	start := func() *exec.Cmd {
+		p.held.Lock()
+		defer p.held.Unlock()
+		if isOver.Load() {
+			return nil
+		}
+		command := exec.Command(os.Args[0], p.dir, fmt.Sprint(id), via)
+		command.Env, command.ExtraFiles, command.Stderr = append(os.Environ(), "BOLT_SERVER=1"), files, &output
+		check(command.Start())
+		p.running.Store(command.Process)
+		return command
+	}
+	command := start()
+	supervisor.Go(func() {
+		for ; command != nil; command = start() {
+			if command.Wait(); command.ProcessState.Exited() {
+				t.Errorf("server %d has exited by itself", id)
+				return
+			}
+		}
+	})
+	t.Cleanup(func() {
+		p.held.Lock()
+		isOver.Store(true)
+		p.kill()
+		p.held.Unlock()
+		if supervisor.Wait(); t.Failed() {
+			t.Logf("server %d:\n%s", id, &output)
+		}
+	})
+	return p
+}
+
+func (p *process) kill() { p.running.Load().Kill() }
+
+func (p *process) call(method, path string, result any) error {
+	request, err := http.NewRequest(method, "http://"+p.clients+path, nil)
+	check(err)
+	response, err := (&http.Client{Timeout: 2 * time.Second}).Do(request)
+	if err != nil {
+		return err
+	}
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return errors.New(response.Status)
+	}
+	return json.NewDecoder(response.Body).Decode(result)
+}
+
+func until(t *testing.T, what string, condition func() bool) {
+	t.Helper()
+	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(10 * time.Millisecond) {
+		if t.Failed() || time.Now().After(deadline) {
+			t.Fatal("gave up waiting for ", what)
+		}
+	}
+}
+
+// Each counter is incremented once, so a value of 2 is an entry that was applied twice.
+func TestKilledServersApplyEachCommandOnce(t *testing.T) {
+	servers := []*process{startProcess(t, 1, "")}
+	for id := 2; id <= 3; id++ {
+		servers = append(servers, startProcess(t, id, servers[id-2].peers))
+	}
+	until(t, "three voters with their HTTP addresses", func() bool {
+		var members []raft.Member
+		return servers[2].call("GET", "/members", &members) == nil &&
+			slices.EqualFunc(members, servers, func(m raft.Member, p *process) bool { return !m.Learner && m.Data == p.clients })
+	})
+
+	var mu sync.Mutex
+	var acknowledged []string
+	// write increments new counters concurrently, until count of them are acknowledged.
+	write := func(count int, at []*process) {
+		t.Helper()
+		goal := len(acknowledged) + count
+		until(t, "writes", func() bool {
+			var clients sync.WaitGroup
+			for range 20 {
+				clients.Go(func() {
+					name, value := fmt.Sprint(rand.Uint64()), 0
+					if at[rand.IntN(len(at))].call("POST", "/"+name, &value) != nil {
+						return
+					} else if value != 1 {
+						t.Errorf("counter %s is %d", name, value)
+					}
+					mu.Lock()
+					defer mu.Unlock()
+					acknowledged = append(acknowledged, name)
+				})
+			}
+			clients.Wait()
+			return len(acknowledged) >= goal
+		})
+	}
+	catchUp := func(p *process) (values map[string]int) {
+		t.Helper()
+		until(t, "a read", func() bool { values = nil; return p.call("GET", "/", &values) == nil })
+		return values
+	}
+	for _, i := range rand.Perm(len(killPoints)) {
+		point, at := killPoints[i], rand.IntN(3)
+		victim, others := servers[at], slices.Delete(slices.Clone(servers), at, at+1)
+		armed := []*process{victim}
+		if point == "during Save" {
+			armed = others
+		}
+		for _, p := range armed {
+			check(os.WriteFile(filepath.Join(p.dir, "kill"), []byte(point), 0o600))
+		}
+		until(t, "a kill "+point, func() bool {
+			if strings.Contains(point, "Restore") || strings.Contains(point, "Save") { // the victim must need a snapshot
+				func() {
+					victim.held.Lock()
+					defer victim.held.Unlock()
+					victim.kill()
+					write(120, others)
+				}()
+			} else {
+				time.AfterFunc(rand.N(50*time.Millisecond), servers[rand.IntN(3)].kill)
+				write(40, servers)
+			}
+			catchUp(victim)
+			return slices.ContainsFunc(armed, func(p *process) bool {
+				_, err := os.Stat(filepath.Join(p.dir, "kill"))
+				return err != nil
+			})
+		})
+		for _, p := range armed {
+			os.Remove(filepath.Join(p.dir, "kill"))
+		}
+	}
+	for _, p := range servers {
+		p.kill()
+	}
+	until(t, "equal states", func() bool { // a request that timed out may still be committed in between
+		first := catchUp(servers[0])
+		return maps.Equal(first, catchUp(servers[1])) && maps.Equal(first, catchUp(servers[2]))
+	})
+	values := catchUp(servers[0])
+	for _, name := range slices.Concat(acknowledged, slices.Collect(maps.Keys(values))) {
+		if values[name] != 1 {
+			t.Fatalf("counter %s is %d", name, values[name])
+		}
+	}
+}
