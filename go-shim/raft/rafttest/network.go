@@ -99,7 +99,7 @@ func (n *Network) Partition(hosts ...uint64) {
 }
 
 // Filter drops each request for which allow returns false, as a firewall does: replies still
-// pass. The request is nil for a snapshot download, and raft.Describe decodes the others. allow is
+// pass. The request is nil for a snapshot download, and raft.Describe decodes Raft's own. allow is
 // called concurrently and may sleep. A nil function allows everything.
 func (n *Network) Filter(allow func(from, to uint64, request []byte) bool) {
 	n.locked(func() { n.filter = allow })
