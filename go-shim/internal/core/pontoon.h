@@ -1072,7 +1072,7 @@ PontoonStatus pontoon_snapshot_sent(PontoonNode node,
 PONTOON_MUST_USE PontoonStatus pontoon_set_log_tail(PontoonNode node, size_t bytes);
 
 // Stops sending entries to a follower while `bytes` or more of them are in flight, with 32 added
-// for each entry. The last message may exceed the limit. The default is 0, which is no limit.
+// for each entry. The last message may exceed the limit. The default is 16 MiB, and 0 is no limit.
 //
 // Errors: the usual.
 PONTOON_MUST_USE PontoonStatus pontoon_set_max_inflight_bytes(PontoonNode node, size_t bytes);

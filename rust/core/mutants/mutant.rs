@@ -111,6 +111,11 @@ mutants! {
     KeepsOwnFirstEntry = "keeps-own-first-entry", "rule 77: a replaced storage keeps a first entry that names other members";
     AdmitsOldVersion = "admits-old-version", "rule 78: a server without identity joins a cluster that has its ID";
     RecoversOnlyMembers = "recovers-only-members", "rule 79: recovery rejects a server that its log does not name as a member";
+    ResendsToSilent = "resends-to-silent", "rule 80: entries are sent again although no later request has a reply";
+    IgnoresTransitTime = "ignores-transit-time", "rule 81: the timeout does not depend on the bytes in flight";
+    IgnoresLinkRate = "ignores-link-rate", "rule 82: a slow link gets as much data at once as a fast one";
+    RetriesEveryRoundTrip = "retries-every-round-trip", "rule 83: each reply to a heartbeat triggers another retry of failing entries";
+    OneChunkAtATime = "one-chunk-at-a-time", "rule 84: each snapshot chunk waits for the reply to the one before";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

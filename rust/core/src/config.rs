@@ -44,9 +44,10 @@ pub struct Config {
     pub coalesce_ms: u64,
     /// AppendEntries with entries that may be unanswered at once, per peer.
     pub max_inflight: usize,
-    /// Bytes of entries in one AppendEntries; a larger single entry still goes.
+    /// The most bytes of entries in one AppendEntries; a larger single entry is still sent. In the
+    /// service profile, a slow link gets shorter requests.
     pub max_append_bytes: usize,
-    /// Bytes of snapshot in one InstallSnapshot.
+    /// The same limit for the chunk in an InstallSnapshot.
     pub snapshot_chunk_bytes: usize,
     /// Longest snapshot that this server takes from its service or from a leader, in
     /// bytes. The same on all servers, or some could not receive what others send.

@@ -18,6 +18,8 @@ mod by_reference;
 mod early;
 #[path = "paper/elections.rs"]
 mod elections;
+#[path = "paper/flow.rs"]
+mod flow;
 #[path = "paper/identity.rs"]
 mod identity;
 #[path = "paper/install_snapshot.rs"]
@@ -102,6 +104,11 @@ const NOTICED: &[(&str, &str)] = &[
     ("drops-log-tail", "log_tail::rule_70_a_follower_within_the_tail_gets_entries"),
     ("early-entries-unwritten", "early::rule_71_the_next_batch_writes_entries_that_were_sent_early"),
     ("ignores-inflight-bytes", "pipeline::rule_72_bytes_in_flight_are_limited"),
+    ("resends-to-silent", "flow::rule_80_entries_are_resent_only_after_a_later_reply"),
+    ("ignores-transit-time", "flow::rule_81_the_timeout_follows_bytes_and_rate"),
+    ("ignores-link-rate", "flow::rule_82_requests_and_window_follow_the_rate"),
+    ("retries-every-round-trip", "flow::rule_83_failing_entries_are_retried_once_per_heartbeat"),
+    ("one-chunk-at-a-time", "flow::rule_84_snapshot_chunks_are_pipelined"),
     ("compact-under-transfer", "snapshots::the_log_after_a_snapshot_under_way_is_kept"),
     ("noop-in-lab", "traps::rule_57_commands_have_consecutive_indexes_from_1"),
     ("only-latest-answer", "long_lines::a_conflicting_log_is_repaired"),

@@ -51,6 +51,8 @@ pub(crate) enum Purpose {
     Early,
     /// The limit of bytes in flight.
     InflightBytes,
+    /// Slow links.
+    Bandwidth,
 }
 
 /// The generator for decision number `nth` of its kind.

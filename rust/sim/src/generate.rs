@@ -49,8 +49,9 @@ impl Plan {
             let breaks_lease = |trouble| matches!(trouble, Trouble::ClockJump { .. } | Trouble::ClockRate { .. });
             faults.retain(|fault| !setup.service.read_lease || !breaks_lease(fault.trouble));
             faults.extend(changes::troubles(&mut service_rng, &setup, length_us, every_us));
-            faults.sort_by_key(|fault| fault.at_us);
         }
+        faults.extend(slow_links(&mut dice(seed, Purpose::Bandwidth, 0, 0), &setup, length_us));
+        faults.sort_by_key(|fault| fault.at_us);
         Plan {
             faults,
             seed,
@@ -184,6 +185,17 @@ fn left_behind(rng: &mut SmallRng, setup: &Setup, length_us: u64) -> [Fault; 2] 
     ]
 }
 
+/// In some runs, messages queue for bandwidth for a while.
+fn slow_links(rng: &mut SmallRng, setup: &Setup, length_us: u64) -> Option<Fault> {
+    let weather = Weather {
+        us_per_kib: between(rng, (MS, setup.election_ms.0 * MS)),
+        ..Weather::default()
+    };
+    let (at_us, for_us) = (between(rng, (0, length_us - 1)), between(rng, (SECOND, length_us / 2)));
+    let trouble = Trouble::Weather { weather, for_us };
+    chance(rng, 200).then_some(Fault { at_us, trouble })
+}
+
 fn who(rng: &mut SmallRng, servers: usize) -> Who {
     let at = rng.random_range(0..servers);
     if chance(rng, 500) {
@@ -285,5 +297,6 @@ fn weather(rng: &mut SmallRng, timeout_us: u64) -> Weather {
         delayed: some(10, 700),
         misreported: some(10, 300),
         delay_us_max: between(rng, (MS, 4 * timeout_us)),
+        us_per_kib: 0,
     }
 }

@@ -24,6 +24,9 @@ pub(crate) struct Weather {
     pub(crate) delay_us_max: u64,
     /// The sender is told that a message was lost which arrives all the same.
     pub(crate) misreported: u32,
+    /// How long a KiB of entries or snapshot occupies a link; 0 is unlimited bandwidth.
+    #[serde(default)]
+    pub(crate) us_per_kib: u64,
 }
 
 impl Weather {
@@ -35,6 +38,7 @@ impl Weather {
             delayed: self.delayed.max(other.delayed),
             delay_us_max: self.delay_us_max.max(other.delay_us_max),
             misreported: self.misreported.max(other.misreported),
+            us_per_kib: self.us_per_kib.max(other.us_per_kib),
         }
     }
 }

@@ -145,7 +145,7 @@ fn left_behind(rng: &mut SmallRng, timeout_us: u64, servers: usize) -> Steps {
             duplicated: rng.random_range(0..200),
             delayed: rng.random_range(0..400),
             delay_us_max: between(rng, (MS, 2 * timeout_us)),
-            misreported: 0,
+            ..Weather::default()
         };
         steps.push((
             cut_us,
@@ -167,7 +167,7 @@ fn flapping(rng: &mut SmallRng, timeout_us: u64) -> Steps {
         duplicated: rng.random_range(0..300),
         delayed: rng.random_range(200..800),
         delay_us_max: between(rng, (timeout_us, 6 * timeout_us)),
-        misreported: 0,
+        ..Weather::default()
     };
     let mut steps = vec![(
         0,

@@ -59,12 +59,16 @@ impl Follower {
     }
 
     /// Falls back to probing if pipelined entries are overdue or known to be lost. Heartbeats do
-    /// not postpone that, because reads can cause any number of them (rule 62).
+    /// not postpone that, because reads can cause any number of them (rule 62). Overdue snapshot
+    /// chunks are given up too.
     pub(crate) fn detect_lost_entries(&mut self, config: &Config, now_ms: u64) {
         let Follower { progress, pace, .. } = self;
-        let is_overdue = progress.inflight() > 0 && pace.may_resend(config, now_ms, 1);
+        let is_overdue = progress.inflight() > 0 && pace.may_resend(config, &progress.flow, now_ms, 1);
         if progress.is_replicating() && (is_overdue || pace.is_unreachable()) {
             progress.probe(progress.match_index + 1);
+        }
+        if !self.progress.is_replicating() && self.may_send_chunk(config, now_ms) {
+            self.progress.rewind_snapshot();
         }
     }
 
@@ -100,11 +104,14 @@ impl Follower {
             },
             // Entries that may still arrive are not sent twice. An unreachable follower gets
             // none until it replies.
-            Mode::Probe if pace.may_resend(config, now_ms, 1) && !pace.is_unreachable() => Request::Entries { prev },
+            Mode::Probe if pace.may_resend(config, &progress.flow, now_ms, 1) && !pace.is_unreachable() => {
+                Request::Entries { prev }
+            }
             Mode::Probe => Request::Heartbeat { prev },
             Mode::Snapshot { host_is_busy, .. } if !host_is_busy && self.may_send_chunk(config, now_ms) => {
                 Request::Chunk
             }
+            Mode::Snapshot { .. } if progress.has_next_chunk() && progress.has_room(config) => Request::Chunk,
             // While a chunk is in flight, heartbeats keep the follower from starting an election.
             Mode::Snapshot { .. } => Request::Heartbeat { prev: 0 },
         }
@@ -115,7 +122,7 @@ impl Follower {
             true => SNAPSHOT_RETRY_HEARTBEATS,
             false => CHUNK_RETRY_HEARTBEATS,
         };
-        self.pace.may_resend(config, now_ms, heartbeats)
+        self.pace.may_resend(config, &self.progress.flow, now_ms, heartbeats)
     }
 
     /// Starts a learner's next catch-up round if it has finished the current one.

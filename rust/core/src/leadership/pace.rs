@@ -1,20 +1,15 @@
 //! When a leader sends to a follower.
 
+use super::flow::Flow;
 use super::progress::Progress;
 use crate::Index;
-use crate::config::Config;
+use crate::config::{Config, Profile};
 
 /// How many consecutive losses are retried immediately.
 const RETRIES_MAX: u32 = 3;
 
 /// After this many consecutive losses, requests carry no entries until the follower replies.
 const UNREACHABLE_LOSSES: u32 = 2;
-
-/// A message with more data than this gets extra time to arrive.
-const LONG_MESSAGE_BYTES: usize = 64 << 10;
-
-/// The lowest bandwidth that is assumed for a long message.
-const BYTES_PER_MS_MIN: usize = 1 << 10;
 
 /// A request whose round trip is being measured.
 #[derive(Clone, Copy, Debug)]
@@ -30,8 +25,12 @@ pub(crate) struct Pace {
     /// When entries or a snapshot chunk were last sent; `None` if they are known to be lost or
     /// were rejected.
     data_sent_ms: Option<u64>,
-    /// How long that data may take to arrive, beyond a round trip.
-    transit_ms: u64,
+    /// The latest request with data; 0 once it is reported lost, or it or a later one has a reply.
+    data_seq: u64,
+    /// Requests with data that were lost and needed a retry, since data last had a reply.
+    data_losses: u32,
+    /// When data last had a reply.
+    data_replied_ms: u64,
     /// When the follower last replied.
     replied_ms: u64,
     /// Messages known to be lost since then.
@@ -51,7 +50,9 @@ impl Pace {
         Pace {
             sent_ms: None,
             data_sent_ms: None,
-            transit_ms: 0,
+            data_seq: 0,
+            data_losses: 0,
+            data_replied_ms: 0,
             replied_ms: now_ms,
             losses: 0,
             is_urgent: true,
@@ -68,7 +69,7 @@ impl Pace {
             return 0;
         };
         let mut due_ms = sent_ms + config.heartbeat_interval_ms;
-        if progress.is_replicating() && progress.next_index <= last_index {
+        if progress.is_replicating() && progress.next_index <= last_index || progress.has_next_chunk() {
             let inflight = progress.inflight();
             if inflight == 0 {
                 return 0;
@@ -85,32 +86,51 @@ impl Pace {
 
     /// Whether entries or a chunk may be sent again, because no reply to the last ones is expected
     /// any more. The timeout is `heartbeats` intervals or two round trips, whichever is longer,
-    /// plus the transit time. A long message that is resent too early delays itself and the heartbeats.
-    pub(crate) fn may_resend(&self, config: &Config, now_ms: u64, heartbeats: u64) -> bool {
+    /// plus the transit time. Data that is resent too early delays itself and the heartbeats.
+    ///
+    /// In the service profile a later request must also have a reply (rule 80). Until then the
+    /// follower is down or everything waits in one queue, and a copy helps in neither case.
+    pub(crate) fn may_resend(&self, config: &Config, flow: &Flow, now_ms: u64, heartbeats: u64) -> bool {
+        let Some(sent_ms) = self.data_sent_ms else {
+            return true;
+        };
+        let is_overtaken = self.data_seq == 0 || config.profile == Profile::Lab;
         let reply_ms = (heartbeats * config.heartbeat_interval_ms).max(2 * self.round_trip_ms.unwrap_or(0));
-        let timeout_ms = reply_ms + self.transit_ms;
-        self.data_sent_ms.is_none_or(|sent_ms| now_ms >= sent_ms + timeout_ms)
+        is_overtaken && now_ms >= sent_ms.max(self.data_replied_ms) + reply_ms + flow.transit_ms(config)
     }
 
-    /// Whether a long message is still in flight. Replies to other requests are no reason to resend it.
-    pub(crate) fn awaits_long_message(&self, config: &Config, now_ms: u64) -> bool {
-        self.transit_ms > 0 && !self.may_resend(config, now_ms, 1)
+    /// Whether the reply to a heartbeat is no reason to send data again yet: a long message is still
+    /// in flight, or requests with data keep failing (rule 83).
+    pub(crate) fn withholds_data(&self, config: &Config, flow: &Flow, now_ms: u64) -> bool {
+        self.is_data_failing() || flow.transit_ms(config) > 0 && !self.may_resend(config, flow, now_ms, 1)
     }
 
-    /// Records request `seq`, and the size of its entries or chunk if it has any.
-    pub(crate) fn sent(&mut self, now_ms: u64, seq: u64, data_bytes: Option<usize>) {
+    fn is_data_failing(&self) -> bool {
+        self.data_losses > RETRIES_MAX
+    }
+
+    /// Records request `seq`, and whether it has entries or a chunk.
+    pub(crate) fn sent(&mut self, now_ms: u64, seq: u64, has_data: bool) {
         self.sent_ms = Some(now_ms);
         self.is_urgent = false;
         self.timed.get_or_insert(Timed { seq, sent_ms: now_ms });
-        if let Some(bytes) = data_bytes {
-            self.data_sent_ms = Some(now_ms);
-            let is_long = bytes > LONG_MESSAGE_BYTES;
-            self.transit_ms = if is_long { (bytes / BYTES_PER_MS_MIN) as u64 } else { 0 };
+        if has_data {
+            (self.data_sent_ms, self.data_seq) = (Some(now_ms), seq);
         }
     }
 
-    /// Records the reply to request `seq`.
-    pub(crate) fn replied(&mut self, now_ms: u64, seq: u64) {
+    /// Records the reply to request `seq`. One to data restarts the timeout of the data behind it.
+    pub(crate) fn replied(&mut self, config: &Config, now_ms: u64, seq: u64, had_data: bool) {
+        if had_data {
+            self.data_losses = 0;
+            self.data_replied_ms = now_ms;
+        }
+        if seq >= self.data_seq && self.data_seq > 0 {
+            // A follower that is back gets its data now. Otherwise the retry waits for the next
+            // heartbeat, because the reply to the data may be just behind this one.
+            self.is_urgent |= !had_data && config.profile == Profile::Service && !self.is_active(config, now_ms);
+            self.data_seq = 0;
+        }
         self.replied_ms = now_ms;
         self.losses = 0;
         if let Some(timed) = self.timed.filter(|timed| timed.seq <= seq) {
@@ -133,6 +153,14 @@ impl Pace {
         self.losses <= RETRIES_MAX && self.is_active(config, now_ms)
     }
 
+    /// Records that lost data needs a retry, and returns whether that may be immediate. Replies to
+    /// heartbeats do not reset this limit, because a link may fail only long messages (rule 83).
+    pub(crate) fn data_lost(&mut self) -> bool {
+        self.data_seq = 0;
+        self.data_losses = self.data_losses.saturating_add(1);
+        !self.is_data_failing()
+    }
+
     /// Makes a request with data due now, because the last data was lost, rejected or consumed.
     pub(crate) fn resend_now(&mut self) {
         self.data_sent_ms = None;
@@ -146,7 +174,7 @@ impl Pace {
 
     /// Restarts the retry timeout when the host has finished transferring a snapshot.
     pub(crate) fn snapshot_transferred(&mut self, now_ms: u64) {
-        self.data_sent_ms = Some(now_ms);
+        (self.data_sent_ms, self.data_seq) = (Some(now_ms), 0);
     }
 
     /// Makes a request with the new commit index due within the coalescing interval.

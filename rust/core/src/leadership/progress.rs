@@ -1,8 +1,10 @@
 //! How much of the log a follower has, as far as its leader knows.
 
 use std::collections::VecDeque;
+use std::ops::Range;
 
-use crate::config::Config;
+use super::flow::Flow;
+use crate::config::{Config, Profile};
 use crate::entry::Snapshot;
 use crate::log::Log;
 use crate::{Index, Term};
@@ -27,7 +29,8 @@ pub(crate) enum Mode {
     },
 }
 
-/// An AppendEntries with entries that the follower has not acknowledged.
+/// An AppendEntries with entries that the follower has not acknowledged. For a snapshot chunk, the
+/// two indexes are the offsets of its start and its end.
 #[derive(Clone, Debug)]
 struct Inflight {
     seq: u64,
@@ -48,6 +51,9 @@ pub(crate) struct Progress {
     pub(crate) commit_sent: Index,
     /// Pipelined requests, oldest first.
     inflight: VecDeque<Inflight>,
+    /// The sum of their bytes.
+    inflight_bytes: usize,
+    pub(crate) flow: Flow,
     /// The limit of their bytes, as of the latest request; 0 if there is none.
     pub(crate) max_bytes: usize,
     /// Sequence number of the latest request to this follower.
@@ -68,6 +74,8 @@ impl Progress {
             mode: Mode::Probe,
             commit_sent: 0,
             inflight: VecDeque::new(),
+            inflight_bytes: 0,
+            flow: Flow::new(),
             max_bytes: 0,
             last_seq: 0,
             has_rejected: false,
@@ -111,11 +119,31 @@ impl Progress {
         self.inflight.len()
     }
 
-    /// Whether the limits of requests and of bytes in flight allow another request with entries (rule 72).
+    /// Whether the limits of requests and of bytes in flight allow another request with data (rule 72).
     #[inline]
     pub(crate) fn has_room(&self, config: &Config) -> bool {
-        let bytes = || self.inflight.iter().map(|sent| sent.bytes).sum::<usize>();
-        self.inflight() < config.max_inflight && (self.max_bytes == 0 || bytes() < self.max_bytes)
+        // Chunks that overtake each other are sent again, and the labs' network reorders messages.
+        let is_pipelined = self.is_replicating() || config.profile == Profile::Service;
+        let is_within_limit = self.max_bytes == 0 || self.inflight_bytes < self.max_bytes;
+        self.inflight.is_empty()
+            || is_pipelined && self.inflight() < config.max_inflight && is_within_limit && self.flow.has_room()
+    }
+
+    fn push_inflight(&mut self, sent: Inflight) {
+        self.inflight_bytes += sent.bytes;
+        self.inflight.push_back(sent);
+    }
+
+    /// Removes the requests that end at or before `index` from the pipeline.
+    fn release_inflight(&mut self, index: Index) {
+        while let Some(oldest) = self.inflight.front().filter(|oldest| oldest.last_index <= index) {
+            self.inflight_bytes -= oldest.bytes;
+            self.inflight.pop_front();
+        }
+    }
+
+    fn clear_inflight(&mut self) {
+        self.release_inflight(Index::MAX);
     }
 
     /// Whether request `seq` carried entries that are unacknowledged.
@@ -139,7 +167,7 @@ impl Progress {
         (self.last_seq, self.has_rejected) = (seq, false);
         if self.is_replicating() && last_index > self.match_index {
             self.next_index = self.next_index.max(last_index + 1);
-            self.inflight.push_back(Inflight {
+            self.push_inflight(Inflight {
                 seq,
                 prev_log_index,
                 last_index,
@@ -156,7 +184,9 @@ impl Progress {
         let matched = before.max(index);
         self.match_index = matched;
         self.next_index = self.next_index.max(matched + 1);
-        self.inflight.retain(|sent| sent.last_index > matched);
+        if self.is_replicating() {
+            self.release_inflight(matched);
+        }
         match self.mode {
             Mode::Replicate if matched == before => return,
             Mode::Replicate => {}
@@ -166,7 +196,7 @@ impl Progress {
             Mode::Probe | Mode::Snapshot { .. } => {
                 self.mode = Mode::Replicate;
                 self.next_index = matched + 1;
-                self.inflight.clear();
+                self.clear_inflight();
             }
         }
         self.position_learned();
@@ -215,7 +245,7 @@ impl Progress {
     pub(crate) fn probe(&mut self, next_index: Index) {
         self.mode = Mode::Probe;
         self.next_index = next_index.max(self.match_index + 1);
-        self.inflight.clear();
+        self.clear_inflight();
         self.commit_sent = self.commit_sent.min(self.match_index);
         self.position_learned();
     }
@@ -228,13 +258,44 @@ impl Progress {
             chunk_seq: 0,
             host_is_busy: false,
         };
-        self.inflight.clear();
+        self.clear_inflight();
         self.position_learned();
     }
 
+    /// Where the next chunk starts, if the follower gets a snapshot.
+    pub(crate) fn next_offset(&self) -> usize {
+        match (self.inflight.back(), &self.mode) {
+            (Some(latest), _) => latest.last_index as usize,
+            (None, Mode::Snapshot { offset, .. }) => *offset,
+            (None, _) => 0,
+        }
+    }
+
+    /// Whether chunks are in flight and another can follow them without waiting (rule 84).
+    #[inline]
+    pub(crate) fn has_next_chunk(&self) -> bool {
+        matches!(&self.mode, Mode::Snapshot { snapshot, .. }
+            if !self.inflight.is_empty() && self.next_offset() < snapshot.data.len())
+    }
+
+    /// Gives up the chunks in flight. The next one starts at the acknowledged offset.
+    pub(crate) fn rewind_snapshot(&mut self) {
+        if matches!(self.mode, Mode::Snapshot { .. }) {
+            self.clear_inflight();
+        }
+    }
+
     /// Records a chunk of the snapshot, or the start of its out-of-band transfer.
-    pub(crate) fn sent_chunk(&mut self, seq: u64, is_out_of_band: bool) {
+    pub(crate) fn sent_chunk(&mut self, seq: u64, chunk: Range<usize>, is_out_of_band: bool) {
         self.last_seq = seq;
+        if !is_out_of_band {
+            self.push_inflight(Inflight {
+                seq,
+                prev_log_index: chunk.start as Index,
+                last_index: chunk.end as Index,
+                bytes: chunk.len(),
+            });
+        }
         if let Mode::Snapshot {
             chunk_seq,
             host_is_busy,
@@ -259,20 +320,24 @@ impl Progress {
     }
 
     /// Records the reply to chunk `seq`: the follower has `next_offset` bytes of the snapshot at
-    /// `index`. Returns whether the offset changed.
+    /// `index`. Returns whether the next chunk is due now.
     pub(crate) fn chunk_acknowledged(&mut self, seq: u64, index: Index, next_offset: u64) -> bool {
         let is_current = self.is_current(seq);
-        match &mut self.mode {
-            Mode::Snapshot { snapshot, offset, .. } if is_current && snapshot.index == index => {
-                let next_offset = (next_offset as usize).min(snapshot.data.len());
-                let is_new = std::mem::replace(offset, next_offset) != next_offset;
-                if is_new {
-                    self.position_learned();
-                }
-                is_new
-            }
-            _ => false,
+        // The follower lacks an earlier chunk, or has restarted. It drops the later ones too.
+        let is_rejected = (self.inflight.iter()).any(|sent| sent.seq == seq && next_offset < sent.last_index);
+        let Mode::Snapshot { snapshot, offset, .. } = &mut self.mode else {
+            return false;
+        };
+        let next_offset = next_offset.min(snapshot.data.len() as u64);
+        if !is_current || snapshot.index != index || !is_rejected && next_offset <= *offset as u64 {
+            return false;
         }
+        *offset = next_offset as usize;
+        self.release_inflight(if is_rejected { Index::MAX } else { next_offset });
+        if self.inflight.is_empty() {
+            self.position_learned();
+        }
+        self.inflight.is_empty()
     }
 
     /// Makes the replies to all earlier requests stale.

@@ -20,6 +20,9 @@ use crate::{NodeId, Term};
 /// A timeout that never expires, yet is small enough to add to: 34 years.
 const NEVER_MS: u64 = 1 << 40;
 
+/// Enough for a gigabit per second with a round trip of 130 ms.
+const INFLIGHT_BYTES_DEFAULT: usize = 16 << 20;
+
 impl Raft {
     /// Starts a server as a follower, from what its storage holds. `Restored::default()` is a
     /// server that never ran.
@@ -64,7 +67,7 @@ impl Raft {
             identity: None,
             snapshot,
             log_tail_bytes: 0,
-            max_inflight_bytes: 0,
+            max_inflight_bytes: INFLIGHT_BYTES_DEFAULT,
             election_deadline_ms: 0,
             is_deadline_extended: false,
             last_seq: 0,

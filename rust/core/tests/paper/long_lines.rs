@@ -15,7 +15,7 @@ struct Line {
     wire: VecDeque<(u64, Outgoing)>,
     one_way_ms: u64,
     now_ms: u64,
-    pieces: usize,
+    chunk_bytes: usize,
     entries: usize,
 }
 
@@ -37,7 +37,7 @@ impl Line {
             wire: VecDeque::new(),
             one_way_ms: round_trip_ms / 2,
             now_ms: 0,
-            pieces: 0,
+            chunk_bytes: 0,
             entries: 0,
         }
     }
@@ -63,7 +63,7 @@ impl Line {
                     let due_ms = now_ms + self.one_way_ms;
                     for sent in work.send_early.into_iter().chain(work.send) {
                         match &sent.envelope.message {
-                            Message::InstallSnapshot(_) => self.pieces += 1,
+                            Message::InstallSnapshot(m) => self.chunk_bytes += m.data.len(),
                             Message::AppendEntries(m) => self.entries += m.entries.len(),
                             _ => {}
                         }
@@ -110,7 +110,7 @@ fn a_snapshot_in_pieces_arrives() {
         line.run(10_000);
         assert_eq!(line.status(2).snapshot_index, 10, "round trip {round_trip_ms} ms");
         assert_eq!(line.status(2).commit_index, line.status(1).commit_index);
-        assert!(line.pieces <= 5, "{} pieces of 3 were sent", line.pieces);
+        assert_eq!(line.chunk_bytes, 3 << 20, "round trip {round_trip_ms} ms");
     }
 }
 

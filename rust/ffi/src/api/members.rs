@@ -271,7 +271,7 @@ pub extern "C" fn pontoon_set_log_tail(node: PontoonNode, bytes: usize) -> Ponto
 }
 
 /// Stops sending entries to a follower while `bytes` or more of them are in flight, with 32 added
-/// for each entry. The last message may exceed the limit. The default is 0, which is no limit.
+/// for each entry. The last message may exceed the limit. The default is 16 MiB, and 0 is no limit.
 ///
 /// Errors: the usual.
 #[unsafe(no_mangle)]

@@ -3,6 +3,7 @@
 
 mod clients;
 mod limp;
+mod links;
 mod network;
 mod operator;
 mod phases;

@@ -1,4 +1,4 @@
-//! A network that loses, repeats, delays and reorders messages, and is cut
+//! A network that loses, repeats, delays, reorders and queues messages, and is cut
 //! here and there. Sometimes it tells a sender of a loss, sometimes wrongly.
 
 use pontoon_core::{Envelope, Message, Outgoing};
@@ -32,7 +32,28 @@ struct InFlight {
     request: Request,
 }
 
+/// The entries and snapshot chunks that were sent over a link.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Traffic {
+    pub(super) bytes: u64,
+    pub(super) requests: u64,
+    /// The chunks that continue a snapshot, and how many of them left before the one before arrived.
+    pub(super) chunks: u64,
+    pub(super) overlaps: u64,
+    chunk_arrives_us: u64,
+    /// When the link has carried everything that waits for it.
+    busy_until_us: u64,
+}
+
+/// How long a link's queue may be, in election timeouts. It drops further messages.
+const QUEUE_TIMEOUTS_MAX: u64 = 8;
+
 pub(crate) struct Network {
+    pub(super) traffic: [Traffic; SIDE * SIDE],
+    /// Messages without data do not queue for bandwidth, as if they had a connection of their own.
+    pub(super) heartbeats_overtake: bool,
+    /// A link that fails every request with data, and reports that to the sender.
+    pub(super) fails_data: Option<usize>,
     /// How many messages went over each link.
     sent: [u64; SIDE * SIDE],
     /// How many faults cut each link.
@@ -47,6 +68,9 @@ pub(crate) struct Network {
 impl Network {
     pub(crate) fn new() -> Network {
         Network {
+            traffic: [Traffic::default(); SIDE * SIDE],
+            heartbeats_overtake: false,
+            fails_data: None,
             sent: [0; SIDE * SIDE],
             cuts: [0; SIDE * SIDE],
             weather: Weather::default(),
@@ -72,6 +96,25 @@ impl Network {
     pub(crate) fn mend(&mut self) {
         self.cuts = [0; SIDE * SIDE];
         self.weather = Weather::default();
+        self.fails_data = None;
+    }
+
+    /// Counts a message and reserves its bandwidth. Returns how long it takes until it has left the
+    /// sender, or `None` if the queue is longer than `queue_us_max`.
+    fn occupy(&mut self, link: usize, bytes: u64, now_us: u64, queue_us_max: u64) -> Option<u64> {
+        let traffic = &mut self.traffic[link];
+        traffic.bytes += bytes;
+        traffic.requests += u64::from(bytes > 0);
+        if self.weather.us_per_kib == 0 || bytes == 0 && self.heartbeats_overtake {
+            return Some(0);
+        }
+        let waits_us = traffic.busy_until_us.saturating_sub(now_us);
+        // The extra microsecond keeps messages in order.
+        let takes_us = waits_us + bytes * self.weather.us_per_kib / 1024 + 1;
+        (waits_us <= queue_us_max).then(|| {
+            traffic.busy_until_us = now_us + takes_us;
+            takes_us
+        })
     }
 
     fn put(&mut self, message: InFlight) -> u32 {
@@ -142,6 +185,25 @@ impl Scenario {
         let mut latency_us = between(&mut rng, self.plan.setup.latency_us);
         let mishap = self.mishap(from, to, nth, &mut rng);
         let mut cut = self.network.cuts[link] > 0;
+        let bytes = data_bytes(&envelope.message);
+        let queue_us_max = match self.calm {
+            true => u64::MAX,
+            false => QUEUE_TIMEOUTS_MAX * 1000 * self.plan.setup.election_ms.1,
+        };
+        match self.network.occupy(link, bytes, cluster.now_us, queue_us_max) {
+            Some(takes_us) => latency_us += takes_us,
+            None => cut = true,
+        }
+        if bytes > 0 && self.network.fails_data == Some(link) {
+            cut = true;
+            self.report(cluster, request, latency_us);
+        }
+        if let (Message::InstallSnapshot(m), false) = (&envelope.message, cut) {
+            let traffic = &mut self.network.traffic[link];
+            traffic.chunks += u64::from(m.offset > 0);
+            traffic.overlaps += u64::from(m.offset > 0 && cluster.now_us < traffic.chunk_arrives_us);
+            traffic.chunk_arrives_us = cluster.now_us + latency_us;
+        }
         if let (Some(carry_us), Message::InstallSnapshot(_)) = (self.plan.setup.service.carry_us, &envelope.message) {
             latency_us += between(&mut rng, carry_us);
             cut |= chance(&mut rng, CARRYING_FAILS);
@@ -238,7 +300,8 @@ impl Scenario {
     pub(super) fn reported(&mut self, cluster: &mut Cluster, request: Request) {
         let (sender, receiver) = (usize::from(request.sender), usize::from(request.receiver));
         let server = &cluster.servers[sender];
-        if self.calm || server.raft.is_none() || server.incarnation != request.incarnation {
+        let is_reported = !self.calm || self.network.fails_data == Some(Network::link(sender, receiver));
+        if !is_reported || server.raft.is_none() || server.incarnation != request.incarnation {
             return;
         }
         if server.paused_until_us > cluster.now_us {
@@ -254,6 +317,15 @@ impl Scenario {
             )
         });
         cluster.undelivered(self, sender, receiver, ticket);
+    }
+}
+
+/// The bytes of a message's entries or snapshot chunk.
+fn data_bytes(message: &Message) -> u64 {
+    match message {
+        Message::AppendEntries(m) => m.entries.iter().map(|entry| entry.payload.cost() as u64).sum(),
+        Message::InstallSnapshot(m) => m.data.len() as u64,
+        _ => 0,
     }
 }
 

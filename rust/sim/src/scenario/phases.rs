@@ -59,6 +59,9 @@ impl Scenario {
         if cluster.violation.is_none() && self.plan.setup.profile == Profile::Service {
             self.limp(cluster);
         }
+        if cluster.violation.is_none() && self.plan.setup.profile == Profile::Service {
+            self.strain_links(cluster);
+        }
         if cluster.violation.is_none() {
             self.rest(cluster);
         }

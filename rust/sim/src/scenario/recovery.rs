@@ -93,7 +93,7 @@ impl Scenario {
         }
     }
 
-    fn still_led(&self, cluster: &Cluster, Probe { at, term, .. }: Probe) -> bool {
+    pub(super) fn still_led(&self, cluster: &Cluster, Probe { at, term, .. }: Probe) -> bool {
         cluster
             .status(at)
             .is_some_and(|status| status.role == Role::Leader && status.term == term)
@@ -101,6 +101,11 @@ impl Scenario {
 
     /// Gives whoever leads one more command.
     pub(super) fn propose_probe(&mut self, cluster: &mut Cluster) -> Option<Probe> {
+        self.propose_padded(cluster, 0)
+    }
+
+    /// Gives the leader a command with `padding` extra bytes.
+    pub(super) fn propose_padded(&mut self, cluster: &mut Cluster, padding: usize) -> Option<Probe> {
         for at in 0..self.plan.setup.servers {
             if cluster.status(at).is_some_and(|status| status.role == Role::Leader) {
                 let value = self.unique_value();
@@ -109,7 +114,7 @@ impl Scenario {
                     key: 0,
                     write: Some(value),
                 }
-                .encode(0);
+                .encode(padding);
                 if let Ok(proposal) = cluster.propose(self, at, bytes) {
                     let Proposal { index, term } = proposal;
                     return Some(Probe { at, term, index });

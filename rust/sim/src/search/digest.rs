@@ -75,6 +75,13 @@ pub(super) fn canonical(raft: &Raft) -> (u64, Vec<u64>) {
                 rest = some;
             }
             rest = &rest[digits(rest)..];
+        } else if field == "flow" {
+            // Measurements of time. They limit nothing, because the search's entries are short.
+            rest = rest
+                .split_once("request_bytes: ")
+                .expect("it is the last field of Flow")
+                .1;
+            rest = &rest[digits(rest)..];
         } else if ["next_seq", "ticket", "cause"].contains(&field) {
             rest = &rest[digits(rest)..];
         } else if field.ends_with("seq") {

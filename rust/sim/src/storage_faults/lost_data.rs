@@ -57,7 +57,14 @@ impl World {
         self.run(3 * TIMEOUT_MS);
         let is_excluded = self.raft(late).status().last_index <= Index::from(!self.has_fixed_voters);
         self.require(is_excluded, |w| format!("{} gets entries", w.name(late)));
+        let has_snapshot = self.raft(late).status().snapshot_index > 0;
         self.crash(late);
+        if has_snapshot {
+            // A snapshot without an identity looks like another cluster's history, even if it has
+            // only the first entry. The server would be rejected, so the operator empties it.
+            self.say(format!("{} is bootstrapped again", self.name(late)));
+            self.machines[late].disk = self.new_disk(late, true);
+        }
         (self.machines[late].has_identity, self.machines[late].is_excluded) = (true, false);
     }
 

@@ -7,14 +7,15 @@ use crate::{NodeId, Term};
 
 impl Raft {
     pub(crate) fn on_append_entries_reply(&mut self, position: usize, m: AppendEntriesReply) {
-        if !self.accept_reply(position, m.request_term, m.seq) {
+        let is_accepted = matches!(m.outcome, Appended::Success { .. });
+        if !self.accept_reply(position, m.request_term, m.seq, is_accepted) {
             return;
         }
         let Follower { progress, pace, .. } = self.role.follower(position);
         match m.outcome {
             Appended::Success { match_index } => {
                 let is_new = match_index > progress.match_index || !matches!(progress.mode, Mode::Probe);
-                if is_new || !pace.awaits_long_message(&self.config, self.now_ms) {
+                if is_new || !pace.withholds_data(&self.config, &progress.flow, self.now_ms) {
                     progress.acknowledged(match_index, self.log.base_index());
                 }
                 if self.commit > progress.commit_sent {
@@ -37,7 +38,7 @@ impl Raft {
     }
 
     pub(crate) fn on_install_snapshot_reply(&mut self, position: usize, m: InstallSnapshotReply) {
-        if !self.accept_reply(position, m.request_term, m.seq) {
+        if !self.accept_reply(position, m.request_term, m.seq, true) {
             return;
         }
         let Follower { progress, pace, .. } = self.role.follower(position);
@@ -58,10 +59,12 @@ impl Raft {
 
     /// Records a reply to request `seq`. Returns false unless this server still leads the term of
     /// that request, because other replies do not count (rule 12).
-    fn accept_reply(&mut self, position: usize, request_term: Term, seq: u64) -> bool {
+    fn accept_reply(&mut self, position: usize, request_term: Term, seq: u64, is_accepted: bool) -> bool {
         let counts = request_term == self.hard_state.term && self.is_leader();
         if counts {
-            self.role.follower(position).pace.replied(self.now_ms, seq);
+            let Follower { progress, pace, .. } = self.role.follower(position);
+            let had_data = progress.flow.replied(&self.config, self.now_ms, seq, is_accepted);
+            pace.replied(&self.config, self.now_ms, seq, had_data);
         }
         counts
     }
@@ -100,8 +103,10 @@ impl Raft {
     pub(crate) fn on_request_lost(&mut self, position: usize, seq: u64) {
         let Follower { progress, pace, .. } = self.role.follower(position);
         let may_retry = pace.lost(&self.config, self.now_ms);
+        let had_data = progress.flow.lost(seq);
         let needs_retry = match progress.mode {
-            Mode::Snapshot { chunk_seq, .. } if chunk_seq == seq => {
+            Mode::Snapshot { chunk_seq, .. } if chunk_seq == seq || progress.is_inflight(seq) => {
+                progress.rewind_snapshot();
                 // After a failed out-of-band transfer, the next heartbeat checks whether the
                 // follower still needs a snapshot.
                 let was_out_of_band = progress.end_host_transfer();
@@ -118,7 +123,7 @@ impl Raft {
             // Only the latest probe or heartbeat needs a retry.
             _ => progress.is_latest(seq),
         };
-        if needs_retry && may_retry {
+        if needs_retry && (!had_data || pace.data_lost()) && may_retry {
             pace.resend_now();
         }
     }

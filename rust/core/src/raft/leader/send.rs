@@ -12,8 +12,9 @@ const INACTIVE_FOLLOWER_BYTES: usize = 4 << 10;
 
 impl Raft {
     /// Stops sending entries to a follower while `bytes` or more of them are in flight, so the last
-    /// request may exceed the limit. An entry counts as its [`cost`](crate::Payload::cost). The default
-    /// is 0, which is no limit.
+    /// request may exceed the limit. An entry counts as its [`cost`](crate::Payload::cost). Snapshot chunks
+    /// count too. The default is 16 MiB, and 0 is no limit. In the service profile the leader stays
+    /// below the limit if the measured rate of the link needs less.
     pub fn set_max_inflight_bytes(&mut self, bytes: usize) {
         self.max_inflight_bytes = bytes;
     }
@@ -67,12 +68,16 @@ impl Raft {
                 true => self.config.max_append_bytes,
                 false => self.config.max_append_bytes.min(INACTIVE_FOLLOWER_BYTES),
             };
+            let limit = progress.flow.request_bytes(&self.config, limit);
             (entries, bytes) = self.log.slice(prev + 1, self.log.last_index(), limit);
         }
         let last = prev + entries.len() as Index;
         progress.max_bytes = self.max_inflight_bytes;
         progress.sent(seq, prev, last, bytes);
-        pace.sent(self.now_ms, seq, (bytes > 0).then_some(bytes));
+        pace.sent(self.now_ms, seq, bytes > 0);
+        if bytes > 0 {
+            progress.flow.sent(&self.config, self.now_ms, seq, prev..last, bytes);
+        }
         // If the entry at match_index is compacted, this request cannot advance the follower's
         // commit index. The next entries or the snapshot will.
         let usable_commit = self.commit.min(last.max(progress.match_index));
@@ -92,25 +97,35 @@ impl Raft {
     fn install_snapshot(&mut self, position: usize, seq: u64) -> Message {
         let is_out_of_band = self.config.snapshots_by_reference;
         let Follower { progress, pace, .. } = self.role.follower(position);
-        progress.sent_chunk(seq, is_out_of_band);
-        let Mode::Snapshot { snapshot, offset, .. } = &progress.mode else {
+        let Mode::Snapshot { snapshot, .. } = &progress.mode else {
             unreachable!("a chunk is only sent during a snapshot transfer");
         };
+        let start = progress.next_offset();
+        let limit = progress
+            .flow
+            .request_bytes(&self.config, self.config.snapshot_chunk_bytes);
         let end = match is_out_of_band {
             true => snapshot.data.len(),
-            false => (offset.saturating_add(self.config.snapshot_chunk_bytes)).min(snapshot.data.len()),
+            false => start.saturating_add(limit).min(snapshot.data.len()),
         };
-        pace.sent(self.now_ms, seq, Some(end - *offset));
-        Message::InstallSnapshot(InstallSnapshot {
+        let message = Message::InstallSnapshot(InstallSnapshot {
             term: self.hard_state.term,
             seq,
             last_included_index: snapshot.index,
             last_included_term: snapshot.term,
             members: snapshot.members.clone(),
-            offset: *offset as u64,
-            data: Bytes::from(&snapshot.data[*offset..end]),
+            offset: start as u64,
+            data: Bytes::from(&snapshot.data[start..end]),
             done: end == snapshot.data.len(),
-        })
+        });
+        progress.max_bytes = self.max_inflight_bytes;
+        progress.sent_chunk(seq, start..end, is_out_of_band);
+        pace.sent(self.now_ms, seq, true);
+        if !is_out_of_band {
+            let covers = start as u64..end as u64;
+            progress.flow.sent(&self.config, self.now_ms, seq, covers, end - start);
+        }
+        message
     }
 
     /// Sends a final AppendEntries to each peer that is not in `members`. A removed server that

@@ -1,0 +1,191 @@
+//! Flow control: how much data a leader keeps in flight to a follower, and how long it may take.
+//!
+//! Every reply to data is a measurement: the bytes that the follower acknowledged while the request
+//! was in flight, divided by that time, are a lower bound of the rate of its link and disk. The
+//! window is what that rate carries in three unloaded round trips plus a short queue. So it grows
+//! quickly with each round trip until the link is full, and a queue on the link stays short.
+
+use std::collections::VecDeque;
+use std::ops::Range;
+
+use crate::config::{Config, Profile};
+
+/// The window before the first measurement.
+const WINDOW_BYTES_INITIAL: u64 = 64 << 10;
+
+/// A request may always have this much data.
+const REQUEST_BYTES_MIN: u64 = 4 << 10;
+
+/// The rate that timeouts assume until a slower or faster one is measured.
+const BYTES_PER_S_INITIAL: u64 = 512 << 10;
+
+/// The lowest rate that timeouts assume.
+const BYTES_PER_S_MIN: u64 = 16 << 10;
+
+/// In the lab profile, only a request with more data than this gets extra time to arrive.
+const LAB_LONG_REQUEST_BYTES: u64 = 64 << 10;
+
+/// How many requests are remembered, unless the pipeline is longer.
+const SENT_KEPT: usize = 128;
+
+/// A request with entries or a snapshot chunk that has no reply yet.
+#[derive(Clone, Debug)]
+struct Sent {
+    seq: u64,
+    sent_ms: u64,
+    bytes: u64,
+    /// Its place in the log or in the snapshot.
+    covers: Range<u64>,
+    /// [`Flow::delivered_bytes`] when it was sent.
+    delivered_bytes: u64,
+    /// How many requests were in flight before it.
+    ahead: u64,
+}
+
+/// The data on the link to one follower. Unlike the pipeline of [`Progress`](super::Progress), it
+/// includes requests that the leader has given up, because they may still occupy the link.
+#[derive(Clone, Debug)]
+pub(crate) struct Flow {
+    /// Oldest first.
+    sent: VecDeque<Sent>,
+    /// The sum of their bytes.
+    bytes: u64,
+    /// The bytes of all requests that are known to have arrived.
+    delivered_bytes: u64,
+    /// How long a request with data takes when it waits for no other.
+    unloaded_ms: u64,
+    bytes_per_s: u64,
+    window_bytes: u64,
+    /// The data that the link carries in half of [`queue_ms`].
+    request_bytes: u64,
+}
+
+/// How long data may wait on a link, beyond a round trip.
+fn queue_ms(config: &Config) -> u64 {
+    config.election_timeout_ms_min.div_ceil(10)
+}
+
+/// The labs' network delays messages at random whatever their size, so it has no rate to follow.
+fn is_measured(config: &Config) -> bool {
+    config.profile == Profile::Service
+}
+
+impl Flow {
+    pub(crate) fn new() -> Flow {
+        Flow {
+            sent: VecDeque::new(),
+            bytes: 0,
+            delivered_bytes: 0,
+            unloaded_ms: 0,
+            bytes_per_s: BYTES_PER_S_INITIAL,
+            window_bytes: WINDOW_BYTES_INITIAL,
+            request_bytes: REQUEST_BYTES_MIN,
+        }
+    }
+
+    /// Whether the window allows another request (rule 82). The oldest one does not count, so that
+    /// the link stays busy with entries that are larger than the window.
+    #[inline]
+    pub(crate) fn has_room(&self) -> bool {
+        let oldest_bytes = self.sent.front().map_or(0, |oldest| oldest.bytes);
+        self.bytes - oldest_bytes < self.window_bytes
+    }
+
+    /// How much data the next request may have, at most `limit`. A follower's election timer runs
+    /// while a request arrives, so a slow link gets short ones (rule 82).
+    pub(crate) fn request_bytes(&self, config: &Config, limit: usize) -> usize {
+        match is_measured(config) {
+            true => self.request_bytes.min(limit as u64) as usize,
+            false => limit,
+        }
+    }
+
+    /// How long the data in flight may take beyond a round trip: twice its time at the measured
+    /// rate (rule 81). Copies count too, so each retry waits longer than the one before.
+    pub(crate) fn transit_ms(&self, config: &Config) -> u64 {
+        match is_measured(config) || self.bytes > LAB_LONG_REQUEST_BYTES {
+            true => 2000 * self.bytes / self.bytes_per_s,
+            false => 0,
+        }
+    }
+
+    /// Records a request with data.
+    pub(crate) fn sent(&mut self, config: &Config, now_ms: u64, seq: u64, covers: Range<u64>, bytes: usize) {
+        // Requests that are lost without a report stay until later data has a reply.
+        let kept = if is_measured(config) {
+            config.max_inflight.max(SENT_KEPT)
+        } else {
+            0
+        };
+        if self.sent.len() > kept {
+            self.remove(0);
+        }
+        self.bytes += bytes as u64;
+        self.sent.push_back(Sent {
+            seq,
+            sent_ms: now_ms,
+            bytes: bytes as u64,
+            covers,
+            delivered_bytes: self.delivered_bytes,
+            ahead: self.sent.len() as u64,
+        });
+    }
+
+    /// Records that request `seq` was lost. Returns whether it had data.
+    pub(crate) fn lost(&mut self, seq: u64) -> bool {
+        self.position(seq).map(|position| self.remove(position)).is_some()
+    }
+
+    /// Records the reply to request `seq`, and returns whether the request had data. Earlier data
+    /// has then left the link too. If `is_accepted`, the data that it continues has arrived.
+    pub(crate) fn replied(&mut self, config: &Config, now_ms: u64, seq: u64, is_accepted: bool) -> bool {
+        let Some(position) = self.position(seq) else {
+            return false;
+        };
+        let request = self.remove(position);
+        self.delivered_bytes += request.bytes;
+        for earlier in self.sent.drain(..position) {
+            self.bytes -= earlier.bytes;
+            if is_accepted && earlier.covers.end <= request.covers.start {
+                self.delivered_bytes += earlier.bytes;
+            }
+        }
+        self.measure(config, now_ms, &request);
+        true
+    }
+
+    fn measure(&mut self, config: &Config, now_ms: u64, request: &Sent) {
+        let took_ms = now_ms - request.sent_ms + 1; // rounded up
+        let bytes = self.delivered_bytes - request.delivered_bytes;
+        let carried_in = |ms: u64| bytes.saturating_mul(ms) / took_ms;
+        // Waiting for the requests ahead explains only so much. The rest is a slow disk or a long
+        // link, for which a smaller window would be no cure.
+        self.unloaded_ms = self.unloaded_ms.clamp(took_ms / (request.ahead + 1), took_ms);
+        let queue_ms = queue_ms(config);
+        // A request may wait for one write of the follower and take another. The third lets the window grow.
+        let target_ms = 3 * self.unloaded_ms + queue_ms;
+        // A quick reply may only show that there was little to send, so it lowers no estimate.
+        if took_ms > target_ms {
+            (self.window_bytes, self.request_bytes) = (0, 0);
+        }
+        if took_ms > queue_ms && bytes >= REQUEST_BYTES_MIN {
+            self.request_bytes = 0;
+        }
+        if took_ms > config.heartbeat_interval_ms && bytes >= REQUEST_BYTES_MIN {
+            self.bytes_per_s = 0;
+        }
+        self.window_bytes = self.window_bytes.max(carried_in(target_ms)).max(1);
+        self.request_bytes = self.request_bytes.max(carried_in(queue_ms) / 2).max(REQUEST_BYTES_MIN);
+        self.bytes_per_s = self.bytes_per_s.max(carried_in(1000)).max(BYTES_PER_S_MIN);
+    }
+
+    fn position(&self, seq: u64) -> Option<usize> {
+        self.sent.binary_search_by_key(&seq, |sent| sent.seq).ok()
+    }
+
+    fn remove(&mut self, position: usize) -> Sent {
+        let sent = self.sent.remove(position).expect("the position is in the queue");
+        self.bytes -= sent.bytes;
+        sent
+    }
+}
