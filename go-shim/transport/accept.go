@@ -176,7 +176,8 @@ func (t *TCP) logCorrupt(conn net.Conn, err error) {
 	}
 }
 
-// answerRequests gives each request to its peer in a goroutine of its own.
+// answerRequests gives each request to its peer in a goroutine of its own. They begin in the
+// order of their arrival, because a follower rejects entries that overtake earlier ones.
 func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	replies, stop, broken := make(chan frame, queueLength), make(chan struct{}), make(chan struct{})
 	defer close(stop)
@@ -191,6 +192,8 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	}
 	source := &requestReader{conn: conn, slot: slot, replies: replies}
 	r := newFrameReader(source, withChecksum)
+	// Go runs the latest goroutine first, so each takes the oldest request instead of its own.
+	requests := make(chan frame, queueLength)
 	for {
 		request, err := r.next()
 		if err != nil {
@@ -203,9 +206,11 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 		case <-broken:
 			return
 		}
+		requests <- request
 		t.start(func() {
 			stack.Grow()
 			defer func() { <-room }()
+			request := <-requests
 			reply, err := []byte(nil), ErrUnreachable
 			if peer := t.peer(request.group); peer != nil {
 				reply, err = peer.Handle(request.body)

@@ -68,21 +68,21 @@ func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err erro
 	switch {
 	case peer == nil:
 		go done(nil, errNoAddress)
-	case len(request) < longRequest && !follows(peer.long, request):
+	case !hasData(request):
 		peer.short.send(g.number, request, done)
 	default:
 		peer.long.send(g.number, request, done)
 	}
 }
 
-// follows tells whether a request has entries, and others are still on the long line: a
-// follower refuses those that overtake them, and the leader would send all of them again.
-func follows(long *line, request []byte) bool {
-	if long.isIdle() {
-		return false
+// hasData reports whether a request belongs on the connection for data. All entries and snapshot
+// chunks share it, because a follower rejects a request that overtakes an earlier one.
+func hasData(request []byte) bool {
+	if len(request) >= longRequest {
+		return true
 	}
 	info, err := core.Describe(request)
-	return err == nil && info.Entries > 0
+	return err == nil && (info.Entries > 0 || core.MessageKind(info.Kind) == core.InstallSnapshot)
 }
 
 // FetchSnapshot opens a snapshot at another server, from offset on. TCP.Close ends it.

@@ -55,8 +55,8 @@ type Peer interface {
 // sides. It serves any number of nodes, each of a Group of its own: one process can be a
 // server of many clusters.
 //
-// Each pair of processes has two connections for either direction, one for short
-// requests and one for long ones, so that heartbeats do not wait behind data. Snapshots
+// Each pair of processes has two connections for either direction, one for entries and other
+// long requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots
 // have connections of their own.
 //
 // A connection is closed when requests wait on it and nothing has arrived for 10 seconds.
@@ -97,8 +97,8 @@ type remote struct {
 	short, long *line
 }
 
-// longRequest is the length from which a request goes by the second connection.
-const longRequest = 16 << 10
+// longRequest is the length from which a request counts as data without being decoded.
+const longRequest = 512
 
 // ErrOptions is what Listen returns for options that make no sense.
 var ErrOptions = errors.New("transport: bad options")
