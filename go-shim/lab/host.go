@@ -19,7 +19,6 @@ type host struct {
 	closed    func()
 	persister Persister
 	save      saveFunc
-	ballast   ballast
 	codec     codec
 	ours      *ours
 	ignores   string // Options.IgnoresSnapshots
@@ -101,7 +100,6 @@ func (h *host) Load() (raft.Stored, error) {
 // Save implements raft.Storage.
 func (h *host) Save(change *raft.Change) error {
 	h.save(change.WholeState, change.WholeSnapshot, change.Snapshot.Index > 0)
-	h.ballast.follow(len(change.WholeState))
 	return nil
 }
 
