@@ -26,6 +26,7 @@ func TestBadArgumentsAreRejected(t *testing.T) {
 		"-repeats 0 service":                 "at least 1",
 		"-duration 0s service":               "-duration",
 		"-keys 5000001 service":              "-keys",
+		"-behind 0 service":                  "-behind",
 		"-keys 5,5 service":                  "-keys",
 		"-only ( service":                    "-only",
 		"-systems redis,redis service":       "twice",
@@ -85,6 +86,19 @@ func TestCrashedServerIsReported(t *testing.T) {
 	defer c.stop()
 	if err == nil || !strings.Contains(err.Error(), "exit status 3") || !strings.Contains(c.lastOutput(), "no disk") {
 		t.Errorf("got %v%s", err, c.lastOutput())
+	}
+}
+
+func TestLinkRowsRunOnRealServers(t *testing.T) {
+	o := mustParse(t, "-systems pontoon -only 16k|catchup|pipelined -behind 2 -repeats 1 -duration 50ms service")
+	d, err := measure(t.Context(), o, io.Discard)
+	if err != nil || len(d.Failures()) > 0 {
+		t.Fatal(err, d.Failures())
+	}
+	for i, key := range []string{timesSent.Key, linkUse.Key, "ops_per_s"} {
+		if row := d.Sections[0].Rows[i]; row.Cells[0].Values[key] <= 0 {
+			t.Errorf("%s lacks %s: %+v", row.Name, key, row.Cells[0])
+		}
 	}
 }
 

@@ -87,6 +87,28 @@ func (c *minimalClient) ledGroups(deadline time.Time) ([]int, error) {
 	return redis.Ints(c.do(deadline, "LEADS"))
 }
 
+// putAll pipelines count writes.
+func (c *minimalClient) putAll(deadline time.Time, count int, key func() string, value string) error {
+	if c.conn == nil { // any command connects
+		if _, err := c.ledGroups(deadline); err != nil {
+			return err
+		}
+	}
+	boxed := any(value)
+	for range count {
+		if err := c.conn.Send("SET", key(), boxed); err != nil {
+			return err
+		}
+	}
+	replies, err := redis.Values(c.do(deadline, "")) // flushes, and receives all replies
+	for _, reply := range replies {
+		if failure, ok := reply.(redis.Error); ok {
+			return failure
+		}
+	}
+	return err
+}
+
 type etcdClient struct{ *clientv3.Client }
 
 func dialEtcd(address string) (client, error) {

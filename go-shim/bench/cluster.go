@@ -36,6 +36,7 @@ type member struct {
 	dir         string
 	address     string // for clients
 	raftAddress string
+	link        *link         // in front of raftAddress; nil if the shape has none
 	process     *exec.Cmd     // nil after kill
 	exited      chan struct{} // closed when the process has exited
 	client      client
@@ -45,6 +46,14 @@ func (m *member) dataDir() string    { return filepath.Join(m.dir, "data") }
 func (m *member) tlsDir() string     { return filepath.Join(m.dir, "tls") }
 func (m *member) outputFile() string { return filepath.Join(m.dir, "output") }
 
+// peerAddress is where the other members reach this one.
+func (m *member) peerAddress() string {
+	if m.link != nil {
+		return m.link.listener.Addr().String()
+	}
+	return m.raftAddress
+}
+
 // startCluster starts servers with empty directories, and waits until each group has a leader.
 // The caller must stop the cluster, also after an error.
 func startCluster(ctx context.Context, s *system, shape shape, work string) (c *cluster, err error) {
@@ -52,15 +61,20 @@ func startCluster(ctx context.Context, s *system, shape shape, work string) (c *
 	if c.dir, err = os.MkdirTemp(work, "cluster-"); err != nil {
 		return c, err
 	}
-	addresses, err := freeAddresses(2 * shape.servers)
+	addresses, err := freeAddresses(3 * shape.servers)
 	if err != nil {
 		return c, err
 	}
 	for i := range shape.servers {
-		m := &member{id: i + 1, dir: filepath.Join(c.dir, fmt.Sprint(i+1)), address: addresses[2*i], raftAddress: addresses[2*i+1]}
+		m := &member{id: i + 1, dir: filepath.Join(c.dir, fmt.Sprint(i+1)), address: addresses[3*i], raftAddress: addresses[3*i+1]}
 		c.members = append(c.members, m)
 		if err := os.MkdirAll(m.dataDir(), 0o700); err != nil {
 			return c, err
+		}
+		if shape.hasLinks {
+			if m.link, err = newLink(addresses[3*i+2], m.raftAddress); err != nil {
+				return c, err
+			}
 		}
 	}
 	if err := writeCertificates(c.members); err != nil {
@@ -136,6 +150,9 @@ func (m *member) hasCrashed() bool {
 func (c *cluster) stop() {
 	for _, m := range c.members {
 		m.kill()
+		if m.link != nil {
+			_ = m.link.listener.Close()
+		}
 	}
 	_ = os.RemoveAll(c.dir)
 }

@@ -15,11 +15,12 @@ type metrics = map[string]float64
 type shape struct {
 	servers, groups     int
 	heartbeat, election time.Duration
+	hasLinks            bool // the servers reach each other through proxies
 }
 
 // defaultShape has the timing that is the default of Pontoon and etcd.
 func defaultShape(servers, groups int) shape {
-	return shape{servers, groups, 100 * time.Millisecond, time.Second}
+	return shape{servers: servers, groups: groups, heartbeat: 100 * time.Millisecond, election: time.Second}
 }
 
 // scenario is a list of rows that are measured in order on one cluster.
@@ -61,11 +62,12 @@ func allScenarios(o *options) []scenario {
 	all := []scenario{
 		singleGroup(o, oneGroup, "", 3),
 		{defaultShape(3, 16), manyGroups, []row{loadRow(o, "groups16/write", 256, write)}},
-		{shape{3, 1000, time.Second, 4 * time.Second}, manyGroups, []row{
+		{shape{servers: 3, groups: 1000, heartbeat: time.Second, election: 4 * time.Second}, manyGroups, []row{
 			{"groups1000/idle", func(ctx context.Context, c *cluster) (metrics, error) { return c.idle(ctx, o.duration) }},
 			loadRow(o, "groups1000/write", 256, write),
 		}},
 	}
+	all = append(all, linkScenarios(o)...)
 	for _, count := range o.keys {
 		all = append(all, scenario{defaultShape(1, 1), manyKeys, []row{
 			{fmt.Sprint("keys", count), func(ctx context.Context, c *cluster) (metrics, error) { return c.fillAndRestart(ctx, count) }},

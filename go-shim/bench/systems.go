@@ -54,10 +54,10 @@ func findSystem(suite, name string) (*system, error) {
 	case "service dragonboat-tan":
 		// Tan preallocates a log file of 64 MiB for each group: 1,000 groups on three servers would fill the disk.
 		s = minimalServer(name, "dragonboat v4 with Tan", buildServer("dragonboat", thisCheckout), "-tan")
-		s.sections = []string{oneGroup.ID}
+		s.sections = []string{oneGroup.ID, realLinks.ID}
 	case "service hashicorp":
 		s = minimalServer(name, "hashicorp/raft with raft-wal", buildServer("hashicorp", thisCheckout))
-		s.sections = []string{oneGroup.ID}
+		s.sections = []string{oneGroup.ID, realLinks.ID}
 	default:
 		if _, err := os.Stat(filepath.Join(name, "go-shim", "go.mod")); err != nil || suite != "service" || !filepath.IsAbs(name) {
 			return nil, fmt.Errorf("-systems: unknown system %q; the systems of %s are listed by -h", name, suite)
@@ -72,16 +72,16 @@ func minimalServer(name, library string, build func(context.Context, string) (st
 	args := func(c *cluster, m *member) []string {
 		var peers []string
 		for _, peer := range c.members {
-			peers = append(peers, peer.raftAddress)
+			peers = append(peers, peer.peerAddress())
 		}
 		return append([]string{
 			"-id", fmt.Sprint(m.id), "-data", m.dataDir(), "-tls", m.tlsDir(), "-clients", m.address, "-peers", strings.Join(peers, ","),
-			"-groups", fmt.Sprint(c.groups), "-heartbeat", c.heartbeat.String(), "-election", c.election.String(),
+			"-listen", m.raftAddress, "-groups", fmt.Sprint(c.groups), "-heartbeat", c.heartbeat.String(), "-election", c.election.String(),
 		}, extra...)
 	}
 	return &system{
 		name: name, about: "a minimal server on " + library + ", with one proposal for each write",
-		sections: []string{oneGroup.ID, manyGroups.ID}, canProfile: true, build: build, args: args, dial: dialMinimal,
+		sections: []string{oneGroup.ID, manyGroups.ID, realLinks.ID}, canProfile: true, build: build, args: args, dial: dialMinimal,
 	}
 }
 

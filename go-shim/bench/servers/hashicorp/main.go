@@ -2,6 +2,7 @@
 package main
 
 import (
+	"cmp"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -26,7 +27,8 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	}
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(fmt.Sprint(o.ID))
-	config.SnapshotThreshold = 1 << 40 // never reached
+	config.SnapshotThreshold = 1 << 40                        // never reached
+	config.BatchApplyCh, config.MaxAppendEntries = true, 1024 // the largest batches that it allows
 	config.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Error})
 	logs, err := wal.Open(o.Data)
 	if err != nil {
@@ -36,9 +38,17 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	transport := raft.NewNetworkTransport(stream, 3, 10*time.Second, io.Discard)
+	cached, err := raft.NewLogCache(8192, logs)
+	if err != nil {
+		return nil, err
+	}
+	network := &raft.NetworkTransportConfig{Stream: stream, MaxPool: 3, Timeout: 10 * time.Second, Logger: hclog.NewNullLogger()}
+	if o.HasLinks() {
+		network.MaxRPCsInFlight = 128 // the default of 2 suits a network without delay
+	}
+	transport := raft.NewNetworkTransportWithConfig(network)
 	g := &group{}
-	if g.node, err = raft.NewRaft(config, g, logs, logs, raft.NewInmemSnapshotStore(), transport); err != nil {
+	if g.node, err = raft.NewRaft(config, g, cached, logs, raft.NewInmemSnapshotStore(), transport); err != nil {
 		return nil, err
 	}
 	var all raft.Configuration
@@ -67,6 +77,17 @@ func (g *group) Restore(io.ReadCloser) error         { return kv.ErrNoSnapshots 
 
 func (g *group) Propose(command []byte) error { return g.node.Apply(command, kv.Timeout).Error() }
 
+func (g *group) ProposeAll(commands [][]byte) (err error) {
+	futures := make([]raft.ApplyFuture, len(commands))
+	for i, command := range commands {
+		futures[i] = g.node.Apply(command, 0) // a timeout would cost a timer for each
+	}
+	for _, future := range futures {
+		err = cmp.Or(err, future.Error())
+	}
+	return err
+}
+
 func (g *group) Get(key []byte) ([]byte, error) {
 	if err := g.node.VerifyLeader().Error(); err != nil {
 		return nil, err
@@ -79,8 +100,11 @@ func (g *group) IsLeader() bool { return g.node.State() == raft.Leader }
 // layer is a raft.StreamLayer with mutual TLS 1.3.
 type layer struct {
 	net.Listener
-	config *tls.Config
+	config     *tls.Config
+	advertised net.Addr
 }
+
+func (l layer) Addr() net.Addr { return l.advertised }
 
 func (l layer) Dial(address raft.ServerAddress, timeout time.Duration) (net.Conn, error) {
 	return tls.DialWithDialer(&net.Dialer{Timeout: timeout}, "tcp", string(address), l.config)
@@ -102,6 +126,10 @@ func listen(o *kv.Options) (raft.StreamLayer, error) {
 		Certificates: []tls.Certificate{own}, RootCAs: pool, ClientCAs: pool,
 		ClientAuth: tls.RequireAndVerifyClientCert, MinVersion: tls.VersionTLS13,
 	}
+	advertised, err := net.ResolveTCPAddr("tcp", o.Peers[o.ID-1])
+	if err != nil {
+		return nil, err
+	}
 	listener, err := tls.Listen("tcp", o.Address(), config)
-	return layer{listener, config}, err
+	return layer{listener, config, advertised}, err
 }

@@ -1,6 +1,7 @@
 package kv
 
 import (
+	"cmp"
 	"flag"
 	"fmt"
 	"log"
@@ -16,6 +17,7 @@ type Options struct {
 	TLS     string
 	Clients string
 	Peers   []string // Peers[0] is the Raft address of server 1
+	Listen  string   // where this server listens for the others; empty for its entry of Peers
 	Groups  int
 	// Election timeouts are between Election and twice that. hashicorp/raft ignores both fields.
 	Heartbeat, Election time.Duration
@@ -29,6 +31,7 @@ func Main(start func(*Options) ([]Group, error)) {
 	flag.StringVar(&o.TLS, "tls", "", "directory with server.crt, server.key and authority.crt")
 	flag.StringVar(&o.Clients, "clients", "127.0.0.1:6379", "address for clients")
 	peers := flag.String("peers", "", "comma-separated Raft addresses of all servers")
+	flag.StringVar(&o.Listen, "listen", "", "Raft address to listen on, if a proxy has the one in -peers")
 	flag.IntVar(&o.Groups, "groups", 1, "number of Raft groups")
 	flag.DurationVar(&o.Heartbeat, "heartbeat", 100*time.Millisecond, "heartbeat interval")
 	flag.DurationVar(&o.Election, "election", time.Second, "shortest election timeout")
@@ -45,7 +48,10 @@ func Main(start func(*Options) ([]Group, error)) {
 }
 
 // Address is where this server listens for the others.
-func (o *Options) Address() string { return o.Peers[o.ID-1] }
+func (o *Options) Address() string { return cmp.Or(o.Listen, o.Peers[o.ID-1]) }
+
+// HasLinks reports whether the servers reach each other through proxies that add delay.
+func (o *Options) HasLinks() bool { return o.Address() != o.Peers[o.ID-1] }
 
 // TLSFiles returns the paths of the server's certificate, its key and the authority's certificate.
 func (o *Options) TLSFiles() (certificate, key, authority string) {

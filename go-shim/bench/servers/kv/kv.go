@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strconv"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/tidwall/redcon"
@@ -25,6 +26,9 @@ const Timeout = 10 * time.Second
 type Group interface {
 	// Propose returns when the command has been applied to this server's Table.
 	Propose(command []byte) error
+	// ProposeAll proposes each command without waiting for the one before, and returns when all
+	// have been applied.
+	ProposeAll(commands [][]byte) error
 	// Get is a linearizable read of the Table.
 	Get(key []byte) ([]byte, error)
 	IsLeader() bool
@@ -36,6 +40,9 @@ type Table struct {
 	values map[string][]byte
 }
 
+// appliedBytes is the size of the commands that all tables have applied.
+var appliedBytes atomic.Int64
+
 // Apply executes a command, which is a key, a NUL byte and the value.
 func (t *Table) Apply(command []byte) {
 	key, value, _ := bytes.Cut(command, []byte{0})
@@ -44,14 +51,19 @@ func (t *Table) Apply(command []byte) {
 	if t.values == nil {
 		t.values = map[string][]byte{}
 	}
-	t.values[string(key)] = bytes.Clone(value)
+	if old, ok := t.values[string(key)]; ok && len(old) == len(value) {
+		copy(old, value)
+	} else {
+		t.values[string(key)] = bytes.Clone(value)
+	}
+	appliedBytes.Add(int64(len(command)))
 }
 
 // Get returns a key's value, or nil.
 func (t *Table) Get(key []byte) []byte {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	return t.values[string(key)]
+	return bytes.Clone(t.values[string(key)])
 }
 
 // ErrNoSnapshots is what the servers return when a library asks for a snapshot.
@@ -60,11 +72,15 @@ var ErrNoSnapshots = errors.New("the benchmark's servers take no snapshots")
 // Serve answers clients until the listener fails. Beside SET and GET it knows these commands:
 //
 //	LEADS         the groups that this server leads, counted from 0
+//	APPLIED       the bytes of all commands that this server has applied
 //	PROFILE       starts a CPU profile
 //	PROFILE-STOP  stops the profile and returns it
 func Serve(address string, groups []Group) error {
 	s := &server{groups: groups}
 	return redcon.ListenAndServe(address, func(conn redcon.Conn, c redcon.Command) {
+		if s.writePipeline(conn, c) {
+			return
+		}
 		if err := s.execute(conn, c.Args); err != nil {
 			conn.WriteError("ERR " + err.Error())
 		}
@@ -76,6 +92,31 @@ type server struct {
 
 	mu      sync.Mutex // guards profile
 	profile bytes.Buffer
+}
+
+// writePipeline executes first and the commands behind it together, if all are writes to the only
+// group. It reports whether it did.
+func (s *server) writePipeline(conn redcon.Conn, first redcon.Command) bool {
+	isOther := func(c redcon.Command) bool { return len(c.Args) != 3 || string(c.Args[0]) != "SET" }
+	if rest := conn.PeekPipeline(); len(rest) == 0 || len(s.groups) > 1 || isOther(first) || slices.ContainsFunc(rest, isOther) {
+		return false
+	}
+	writes := append([]redcon.Command{first}, conn.ReadPipeline()...)
+	commands, buffer := make([][]byte, len(writes)), make([]byte, 0, len(writes)*len(first.Raw))
+	for i, c := range writes {
+		start := len(buffer)
+		buffer = append(append(append(buffer, c.Args[1]...), 0), c.Args[2]...)
+		commands[i] = slices.Clip(buffer[start:])
+	}
+	err := s.groups[0].ProposeAll(commands)
+	for range writes {
+		if err != nil {
+			conn.WriteError("ERR " + err.Error())
+		} else {
+			conn.WriteString("OK")
+		}
+	}
+	return true
 }
 
 // execute writes the reply, unless it returns an error.
@@ -91,6 +132,8 @@ func (s *server) execute(conn redcon.Conn, args [][]byte) error {
 			}
 		}
 		conn.WriteAny(led)
+	case name == "APPLIED":
+		conn.WriteInt64(appliedBytes.Load())
 	case name == "PROFILE":
 		s.mu.Lock()
 		defer s.mu.Unlock()

@@ -141,6 +141,7 @@ var sections = []section{
 		{mode: "direct", servers: 3, commands: 100000, size: 16, clients: 64},
 		{mode: "direct", servers: 3, commands: 100000, size: 16, clients: 256},
 		{mode: "direct", servers: 3, commands: 100000, size: 16, clients: 1024},
+		{mode: "direct", servers: 3, commands: longRun, size: 16, clients: 1024},
 	}},
 	{benchreport.Section{
 		ID: "kv", Title: "The key/value service",
@@ -192,6 +193,9 @@ func testName(test labtree.Test) string {
 	return strings.TrimSuffix(strings.TrimPrefix(test.Name, "Test"), test.Part)
 }
 
+// longRun is a number of commands that takes Pontoon seconds, and more than a gigabyte of memory.
+const longRun = 2_000_000
+
 // byDefault tells whether a row is measured when -only is not given. The tests of
 // parts C and D take minutes, and what recording costs is no comparison.
 func (r row) byDefault(quick bool) bool {
@@ -201,7 +205,7 @@ func (r row) byDefault(quick bool) bool {
 	case r.mode == "test":
 		return r.part == "A" || r.part == "B"
 	}
-	return r.mode != "traced"
+	return r.mode != "traced" && r.commands < longRun
 }
 
 // choose keeps the rows whose names match a pattern, or without one those of
