@@ -80,6 +80,7 @@ impl World {
         self.run(TIMEOUT_MS / 2);
         self.disturb();
         if is_old {
+            self.is_upgraded = true;
             self.recover();
             for at in 0..self.size {
                 self.say(format!("{} is upgraded", self.name(at)));

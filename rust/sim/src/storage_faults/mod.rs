@@ -50,6 +50,7 @@ pub(crate) fn simulate(seed: u64) -> Outcome {
         keeps_commit: dice(seed, Purpose::Storage, 1, 0).random_ratio(1, 3),
         takes_snapshots: dice(seed, Purpose::Storage, 2, 0).random_ratio(4, 5),
         has_met_foreign: false,
+        is_upgraded: false,
         packets: Default::default(),
         lines: Vec::new(),
         violation: None,

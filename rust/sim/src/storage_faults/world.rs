@@ -65,6 +65,8 @@ pub(super) struct World {
     pub(super) takes_snapshots: bool,
     /// Whether a fault has brought two clusters into contact.
     pub(super) has_met_foreign: bool,
+    /// The first cluster ran without identities before.
+    pub(super) is_upgraded: bool,
     pub(super) packets: Packets,
     pub(super) lines: Vec<String>,
     pub(super) violation: Option<Violation>,
@@ -328,7 +330,12 @@ impl World {
         );
         // Without a leader, conflicts from two successive faults can add up to a majority.
         let may_be_rejected = machine.disk.cluster != at / self.size || raft.status().leader.is_none();
-        let is_true = status.conflicts.is_empty() || self.has_met_foreign && (may_be_rejected || !status.is_rejected);
+        // A delayed message from before the cluster's ID was final does not show that this storage
+        // replaces a known one, so its other initial members count as a conflict for a while.
+        let may_be_outdated = self.is_upgraded && machine.disk.has_later_members && !status.is_rejected;
+        let is_true = status.conflicts.is_empty()
+            || may_be_outdated
+            || self.has_met_foreign && (may_be_rejected || !status.is_rejected);
         self.require(is_true, |w| format!("{} reports {status:?}", w.name(at)));
         for id in rolled_back {
             let follower = at / self.size * self.size + id as usize - 1;
