@@ -22,8 +22,9 @@ const BYTES_PER_S_INITIAL: u64 = 512 << 10;
 /// The lowest rate that timeouts assume.
 const BYTES_PER_S_MIN: u64 = 16 << 10;
 
-/// In the lab profile, only a request with more data than this gets extra time to arrive.
-const LAB_LONG_REQUEST_BYTES: u64 = 64 << 10;
+/// Where no rate is measured, only a request with more data than this gets extra time to arrive:
+/// a millisecond for each KiB.
+const LONG_REQUEST_BYTES: u64 = 64 << 10;
 
 /// How many requests are remembered, unless the pipeline is longer.
 const SENT_KEPT: usize = 128;
@@ -65,9 +66,11 @@ fn queue_ms(config: &Config) -> u64 {
     config.election_timeout_ms_min.div_ceil(10)
 }
 
-/// The labs' network delays messages at random whatever their size, so it has no rate to follow.
-fn is_measured(config: &Config) -> bool {
-    config.profile == Profile::Service
+/// The labs' network delays messages at random whatever their size, so it has no rate to follow. A host
+/// in the style of etcd sets its own limits, and its clock stands still between two ticks.
+pub(super) fn is_measured(config: &Config) -> bool {
+    let is_like_etcd = config.snapshots_by_reference && config.coalesce_ms == 0;
+    config.profile == Profile::Service && !is_like_etcd
 }
 
 impl Flow {
@@ -103,9 +106,12 @@ impl Flow {
     /// How long the data in flight may take beyond a round trip: twice its time at the measured
     /// rate (rule 81). Copies count too, so each retry waits longer than the one before.
     pub(crate) fn transit_ms(&self, config: &Config) -> u64 {
-        match is_measured(config) || self.bytes > LAB_LONG_REQUEST_BYTES {
-            true => 2000 * self.bytes / self.bytes_per_s,
-            false => 0,
+        if is_measured(config) {
+            2000 * self.bytes / self.bytes_per_s
+        } else if self.bytes > LONG_REQUEST_BYTES {
+            self.bytes / 1024
+        } else {
+            0
         }
     }
 

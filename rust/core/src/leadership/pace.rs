@@ -1,9 +1,9 @@
 //! When a leader sends to a follower.
 
-use super::flow::Flow;
+use super::flow::{Flow, is_measured};
 use super::progress::Progress;
 use crate::Index;
-use crate::config::{Config, Profile};
+use crate::config::Config;
 
 /// How many consecutive losses are retried immediately.
 const RETRIES_MAX: u32 = 3;
@@ -88,13 +88,13 @@ impl Pace {
     /// any more. The timeout is `heartbeats` intervals or two round trips, whichever is longer,
     /// plus the transit time. Data that is resent too early delays itself and the heartbeats.
     ///
-    /// In the service profile a later request must also have a reply (rule 80). Until then the
+    /// Where the rate is measured, a later request must also have a reply (rule 80). Until then the
     /// follower is down or everything waits in one queue, and a copy helps in neither case.
     pub(crate) fn may_resend(&self, config: &Config, flow: &Flow, now_ms: u64, heartbeats: u64) -> bool {
         let Some(sent_ms) = self.data_sent_ms else {
             return true;
         };
-        let is_overtaken = self.data_seq == 0 || config.profile == Profile::Lab;
+        let is_overtaken = self.data_seq == 0 || !is_measured(config);
         let reply_ms = (heartbeats * config.heartbeat_interval_ms).max(2 * self.round_trip_ms.unwrap_or(0));
         is_overtaken && now_ms >= sent_ms.max(self.data_replied_ms) + reply_ms + flow.transit_ms(config)
     }
@@ -128,7 +128,7 @@ impl Pace {
         if seq >= self.data_seq && self.data_seq > 0 {
             // A follower that is back gets its data now. Otherwise the retry waits for the next
             // heartbeat, because the reply to the data may be just behind this one.
-            self.is_urgent |= !had_data && config.profile == Profile::Service && !self.is_active(config, now_ms);
+            self.is_urgent |= !had_data && is_measured(config) && !self.is_active(config, now_ms);
             self.data_seq = 0;
         }
         self.replied_ms = now_ms;

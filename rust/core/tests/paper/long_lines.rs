@@ -107,7 +107,7 @@ fn a_snapshot_in_pieces_arrives() {
     for round_trip_ms in [310, 900] {
         let config = Config::service(1, vec![1, 2], 1);
         let mut line = Line::new(round_trip_ms, config, [restored.clone(), log(1, "")]);
-        line.run(10_000);
+        line.run(15_000); // the window takes some round trips to grow
         assert_eq!(line.status(2).snapshot_index, 10, "round trip {round_trip_ms} ms");
         assert_eq!(line.status(2).commit_index, line.status(1).commit_index);
         assert_eq!(line.chunk_bytes, 3 << 20, "round trip {round_trip_ms} ms");

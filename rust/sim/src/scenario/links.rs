@@ -42,7 +42,9 @@ impl Scenario {
     pub(super) fn strain_links(&mut self, cluster: &mut Cluster) {
         let mut rng = dice(self.plan.seed, Purpose::Bandwidth, 1, 0);
         let case = rng.random_range(0..10);
-        if case >= 5 {
+        // The core measures no rate for a host in the style of etcd.
+        let is_like_etcd = self.plan.setup.service.carry_us.is_some() && self.plan.setup.coalesce_ms == 0;
+        if case >= 5 || is_like_etcd {
             return;
         }
         // Snapshots would replace entries, and reordered requests are sent again.
@@ -141,17 +143,20 @@ impl Scenario {
 
     /// On a link that is long enough, several chunks of a snapshot are in flight at once (rule 84).
     fn chunked_snapshot(&mut self, cluster: &mut Cluster, pair: Pair) {
-        let setup = &self.plan.setup;
-        let host_us = self.round_us() - 2 * setup.latency_us.1 + (setup.coalesce_ms + 1) * MS;
-        let is_limited = setup.max_inflight == 1 || setup.inflight_bytes > 0 || host_us >= setup.latency_us.1;
-        if is_limited || setup.service.carry_us.is_some() || setup.chunk_bytes > 1000 {
+        let setup = &mut self.plan.setup;
+        let latency_us = setup.latency_us.1.max((setup.coalesce_ms + 3) * MS);
+        let is_limited = setup.max_inflight == 1 || setup.inflight_bytes > 0 || setup.chunk_bytes > 1000;
+        if is_limited || setup.service.carry_us.is_some() || 8 * latency_us > setup.election_ms.0 * MS {
             return;
         }
-        self.plan.setup.snapshot_padding = 8 * setup.chunk_bytes;
+        // The link must be what takes time, and not the hosts.
+        setup.latency_us = (latency_us, latency_us);
+        [setup.write_us, setup.done_us, setup.wake_us, setup.late_us] = [(0, 0); 4];
+        setup.snapshot_padding = 8 * setup.chunk_bytes;
         self.network.cut(1 << pair.link(), 1);
         self.propose_probe(cluster);
         cluster.run(self, cluster.now_us + self.round_us(), u64::MAX);
-        self.propose_probe(cluster);
+        self.propose_padded(cluster, 3000); // longer than a limited tail of the log
         cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
         self.freeze(cluster, pair.leader);
         cluster.run(self, cluster.now_us + 100 * MS, u64::MAX);
