@@ -7,8 +7,10 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/internal/inorder"
 	"pontoon.dev/go-shim/internal/stack"
 )
 
@@ -176,6 +178,25 @@ func (t *TCP) logCorrupt(conn net.Conn, err error) {
 	}
 }
 
+// handle gives a request to its peer, and unlocks turn when the next request may follow.
+func (t *TCP) handle(request frame, turn *sync.Mutex) ([]byte, error) {
+	admitted := func() {
+		if turn != nil {
+			turn.Unlock()
+			turn = nil
+		}
+	}
+	peer := t.peer(request.group)
+	if reply, isNode, err := inorder.Handle(peer, request.body, admitted); isNode {
+		return reply, err
+	}
+	admitted()
+	if peer == nil {
+		return nil, ErrUnreachable
+	}
+	return peer.Handle(request.body)
+}
+
 // answerRequests gives each request to its peer in a goroutine of its own. They begin in the
 // order of their arrival, because a follower rejects entries that overtake earlier ones.
 func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
@@ -194,6 +215,7 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	r := newFrameReader(source, withChecksum)
 	// Go runs the latest goroutine first, so each takes the oldest request instead of its own.
 	requests := make(chan frame, queueLength)
+	var turn sync.Mutex
 	for {
 		request, err := r.next()
 		if err != nil {
@@ -210,11 +232,9 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 		t.start(func() {
 			stack.Grow()
 			defer func() { <-room }()
+			turn.Lock()
 			request := <-requests
-			reply, err := []byte(nil), ErrUnreachable
-			if peer := t.peer(request.group); peer != nil {
-				reply, err = peer.Handle(request.body)
-			}
+			reply, err := t.handle(request, &turn)
 			select {
 			case replies <- frame{number: request.number, failed: err != nil, body: reply}:
 			case <-stop:
