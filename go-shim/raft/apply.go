@@ -77,7 +77,8 @@ func (n *Node) deliver(batch *core.Apply) {
 		forwarded.Restored(s.Index, s.Term)
 		return
 	}
-	skipped := n.replica.durable.atStart
+	// A command that is forwarded from now on has its entry in a later batch.
+	skipped, hasForwarded := n.replica.durable.atStart, forwarded.Len() > 0
 	var results []any
 	if n.batchFSM != nil {
 		results = n.applyBatch(batch.Entries, skipped)
@@ -96,7 +97,9 @@ func (n *Node) deliver(batch *core.Apply) {
 			value, results = results[0], results[1:]
 		}
 		calls.Applied(entry.Index, entry.Term, value, ErrSuperseded)
-		forwarded.Applied(entry.Index, entry.Term, !entry.Noop, entry.Data, value)
+		if hasForwarded {
+			forwarded.Applied(entry.Index, entry.Term, !entry.Noop, entry.Data, value)
+		}
 	}
 }
 

@@ -49,7 +49,7 @@ func (n *Node) forward(ctx context.Context, command []byte, err error) (Result, 
 		if call != nil {
 			result, err = n.awaitForwarded(ctx, call)
 		} else {
-			result, err = n.proposeLocally(ctx, command)
+			result, err = n.propose(ctx, command, false)
 		}
 	}
 	return result, err

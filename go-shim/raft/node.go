@@ -14,7 +14,6 @@ import (
 // the ones that the state machine may call.
 type Node struct {
 	fsm       FSM
-	batchFSM  BatchFSM // fsm, or nil
 	storage   Storage
 	transport Transport
 	files     *files // nil unless snapshots are files
@@ -28,6 +27,8 @@ type Node struct {
 	// acquired while mu is held.
 	sendMu sync.Mutex
 	routes *routes
+
+	batchFSM BatchFSM // fsm, or nil
 }
 
 // New starts a server: a new one if storage is empty, otherwise the stored one. Validate

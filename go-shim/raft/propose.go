@@ -29,14 +29,11 @@ type Result struct {
 // to three election timeouts for a leader that accepts it, and then returns ErrNotLeader. If the
 // leader runs a version without forwarding, the error is both ErrUnsupported and a NotLeaderError.
 func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
-	result, err := n.proposeLocally(ctx, command)
-	if err != nil && n.replica.forwards {
-		return n.forward(ctx, command, err)
-	}
-	return result, err
+	return n.propose(ctx, command, true)
 }
 
-func (n *Node) proposeLocally(ctx context.Context, command []byte) (Result, error) {
+// propose proposes a command on this server. With mayForward, a failure continues in forward.
+func (n *Node) propose(ctx context.Context, command []byte, mayForward bool) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
@@ -45,11 +42,13 @@ func (n *Node) proposeLocally(ctx context.Context, command []byte) (Result, erro
 	n.mu.Lock()
 	err := n.replica.propose(command, call)
 	n.mu.Unlock()
-	if err != nil {
-		return Result{}, err
+	var value any
+	if err == nil {
+		value, err = n.wait(ctx, call)
 	}
-	value, err := n.wait(ctx, call)
-	if err != nil {
+	if err != nil && mayForward && n.replica.forwards {
+		return n.forward(ctx, command, err)
+	} else if err != nil {
 		return Result{}, err
 	}
 	result := Result{Index: call.Index, Term: call.Term, Value: value}
