@@ -6,6 +6,7 @@ import (
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/forward"
+	"pontoon.dev/go-shim/internal/inorder"
 )
 
 // requestsMax bounds the requests that wait for storage. A server with a hung disk rejects
@@ -51,15 +52,33 @@ func (rs *requests) complete(id uint64, reply []byte, err error) {
 // stopped, that 256 requests already wait for storage, or that a snapshot could not be fetched.
 // The request is not kept, and the reply belongs to the caller.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
+	return n.handleInOrder(request, func() {})
+}
+
+func init() {
+	inorder.Handle = func(peer any, request []byte, admitted func()) ([]byte, bool, error) {
+		n, isNode := peer.(*Node)
+		if !isNode {
+			return nil, false, nil
+		}
+		reply, err := n.handleInOrder(request, admitted)
+		return reply, true, err
+	}
+}
+
+// handleInOrder calls admitted before it waits for anything but the lock.
+func (n *Node) handleInOrder(request []byte, admitted func()) (reply []byte, err error) {
 	if forward.IsMessage(request) || isHello(request) {
+		admitted()
 		return n.handleExchange(request)
 	}
 	address, isFile, request := introduced(request)
 	if isFile && n.files == nil {
+		admitted()
 		n.delayAfterFailedFetch(errForm)
 		return nil, errForm
 	}
-	reply, err = n.handle(request, false)
+	reply, err = n.handle(request, false, admitted)
 	if err != core.ErrSnapshot {
 		return reply, err
 	}
@@ -67,7 +86,7 @@ func (n *Node) Handle(request []byte) (reply []byte, err error) {
 		n.delayAfterFailedFetch(err)
 		return nil, err
 	}
-	return n.handle(request, true)
+	return n.handle(request, true, admitted)
 }
 
 // handle passes a request to the core and waits for the reply. isFetched is true if the request
@@ -76,11 +95,12 @@ func (n *Node) Handle(request []byte) (reply []byte, err error) {
 // This is the one inline fast path. If the writer of a follower is idle, the caller writes the one
 // batch that holds its reply. It would wait for that write anyway, and it saves two goroutine
 // switches: without it, BenchmarkPropose1 takes about a sixth more CPU time.
-func (n *Node) handle(message []byte, isFetched bool) ([]byte, error) {
+func (n *Node) handle(message []byte, isFetched bool, admitted func()) ([]byte, error) {
 	req := &request{message: message}
 	n.mu.Lock()
 	b, err := n.replica.receive(req, isFetched)
 	n.mu.Unlock()
+	admitted()
 	if err != nil {
 		return nil, err
 	}
