@@ -66,7 +66,7 @@ func (w *world) noteForwarded() {
 		case f.err == nil:
 			w.count("check 8: an acknowledged write")
 			c.acknowledged = append(c.acknowledged, f.write)
-		case errors.Is(f.err, raft.ErrNotLeader), errors.Is(f.err, raft.ErrSuperseded):
+		case errors.Is(f.err, raft.ErrNotLeader), errors.Is(f.err, raft.ErrSuperseded), errors.Is(f.err, raft.ErrOverloaded):
 			w.count("check 8: a rejected write")
 			c.rejected = append(c.rejected, f.write)
 		}

@@ -69,7 +69,7 @@ func (w *world) config(id uint64, dir *directory) raft.Config {
 		snapshotBytes = 150 // a few entries
 	}
 	return raft.Config{
-		ForwardProposals: true, SnapshotBytes: snapshotBytes,
+		ForwardProposals: true, AcceptJoins: true, SnapshotBytes: snapshotBytes,
 		ID: id, Join: true, Seed: w.random.Uint64() | 1, SnapshotDir: dir.snapshotDir(), Logger: slog.New(slog.DiscardHandler),
 		ElectionTimeoutMin: electionTimeout / 2, ElectionTimeoutMax: electionTimeout, HeartbeatInterval: heartbeat,
 	}

@@ -71,7 +71,7 @@ func (n *Node) deliver(batch *core.Apply) {
 	calls, forwarded := &n.replica.proposals.calls, &n.replica.forwarding.calls
 	if s := batch.Snapshot; s.Index > 0 {
 		if err := n.restore(&s); err != nil {
-			n.stop(fmt.Errorf("%w: %w", ErrRestore, err))
+			n.stop(fmt.Errorf("%w: %w", ErrRestore, fsmCause(err)))
 		}
 		calls.Fail(ErrOvertaken, func(c *pending.Call) bool { return c.Index <= s.Index })
 		forwarded.Restored(s.Index, s.Term)
@@ -120,9 +120,20 @@ func (n *Node) applyBatch(entries []core.Entry, skipped uint64) []any {
 		err = fmt.Errorf("it returned %d results for %d entries", len(results), len(commands))
 	}
 	if err != nil {
-		n.stop(fmt.Errorf("%w: ApplyBatch of indexes %d to %d: %w", ErrApply, first, last, err))
+		n.stop(fmt.Errorf("%w: ApplyBatch of indexes %d to %d: %w", ErrApply, first, last, fsmCause(err)))
 	}
 	return results
+}
+
+// fsmCause returns an error of the FSM for wrapping. Waiting calls get it too, so it must not match
+// the errors which say that their command was not committed.
+func fsmCause(err error) error {
+	for _, rejection := range [...]error{ErrNotLeader, ErrOverloaded, ErrTooLarge, ErrSuperseded} {
+		if errors.Is(err, rejection) {
+			return errors.New(err.Error())
+		}
+	}
+	return err
 }
 
 // restore gives a snapshot to the FSM, and the addresses in it to the replica.

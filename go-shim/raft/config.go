@@ -115,6 +115,10 @@ type Config struct {
 	// MaxBacklogBytes also bounds the forwarded commands that wait here. It needs ProfileService.
 	ForwardProposals bool
 
+	// AcceptJoins lets this server, while it is the leader, add the servers that call Node.Join. Set
+	// it on all members. Any server that the Transport lets in can then become a voter and get the state.
+	AcceptJoins bool
+
 	// MaxInflightBytes bounds the entries and snapshot chunks that are sent to one follower and not
 	// acknowledged yet; the last request may exceed it. The default is 16 MiB. With ProfileService the
 	// leader stays below it on a slow link: it sends what the link carries in a few round trips plus a
@@ -148,9 +152,10 @@ const (
 // settings are the parts of a Config that a running node needs. They never change, so reading
 // them needs no lock.
 type settings struct {
-	isService          bool   // ProfileService
-	isFixed            bool   // the members never change
-	forwards           bool   // Config.ForwardProposals
+	isService          bool // ProfileService
+	isFixed            bool // the members never change
+	forwards           bool // Config.ForwardProposals
+	acceptsJoins       bool
 	probesStorage      bool   // an idle leader checks that storage still writes
 	snapshotBytes      uint64 // the log size that triggers a snapshot
 	backlogBytesMax    uint64
@@ -164,6 +169,7 @@ func (c *Config) settings() settings {
 		isService:          c.Profile == ProfileService,
 		isFixed:            len(c.Voters) > 0,
 		forwards:           c.ForwardProposals,
+		acceptsJoins:       c.AcceptJoins,
 		snapshotBytes:      cmp.Or(c.SnapshotBytes, defaultSnapshotBytes),
 		backlogBytesMax:    math.MaxUint64,
 		electionTimeout:    cmp.Or(c.ElectionTimeoutMax, defaultElectionTimeout),

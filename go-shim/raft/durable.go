@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -58,9 +59,9 @@ func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 		return d, fmt.Errorf("%w: the state machine has applied index %d, but the log was compacted when it had reached %d: put its files back; %s",
 			ErrCorrupt, index, first+1, remedy)
 	}
-	// Only the entries of a recovery follow the snapshot that Restore wrote. An FSM at one of their
-	// indexes may be left over from the cluster before.
-	if end, _ := stored.latestRecovery(); end == recoveryEntries && first > 0 && !d.isCheckpoint && index > first && index <= first+recoveryEntries {
+	// Only the entries of a recovery follow the snapshot that Restore wrote. An FSM at its index or at
+	// one of theirs may be left over from the cluster before.
+	if end, _ := stored.latestRecovery(); end == recoveryEntries && index <= first+recoveryEntries && hasFile(c.SnapshotDir, &stored.Snapshot) {
 		index = 0
 	}
 	stored.CommitIndex = max(stored.CommitIndex, index)
@@ -68,28 +69,45 @@ func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 	return d, nil
 }
 
-// replaceMissingFile writes the snapshot's file again if it is missing and the FSM is at its index.
-// A running node could replace it only after another commit. The storage keeps the old reference.
-func (d *durableState) replaceMissingFile(fsm FSM, files *files, snapshot *StoredSnapshot) error {
-	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index {
-		return nil
-	}
-	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
+// hasFile reports whether a snapshot names a file that is in dir and has its length.
+func hasFile(dir string, snapshot *StoredSnapshot) bool {
+	_, state, _ := unwrap(snapshot.Data)
 	ref, err := decodeReference(state)
 	if err != nil {
-		return err
+		return false
 	}
-	if info, err := os.Stat(filepath.Join(files.folder, ref.name)); err == nil && uint64(info.Size()) == ref.size {
+	info, err := os.Stat(filepath.Join(dir, ref.name))
+	return err == nil && uint64(info.Size()) == ref.size
+}
+
+// replaceMissingFile writes the snapshot's file again if it is missing and the FSM is at its index.
+// A running node could replace it only after another commit.
+func (d *durableState) replaceMissingFile(fsm FSM, files *files, storage Storage, stored *Stored) error {
+	snapshot := &stored.Snapshot
+	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index || hasFile(files.folder, snapshot) {
 		return nil
 	}
 	write, err := fsm.(Saver).Save()
+	var ref *reference
 	if err == nil {
 		ref, err = files.write(snapshot.Index, write, nil)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: replacing the missing file of index %d: %w", ErrSnapshotFailed, snapshot.Index, err)
 	}
+	// The same state may have been written as other bytes, and then has another name.
+	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
 	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.encode())
+	change := &Change{Term: stored.Term, HasVote: stored.HasVote, VotedFor: stored.VotedFor, CommitIndex: stored.CommitIndex, Snapshot: *snapshot}
+	if err := storage.Save(change); err != nil {
+		return fmt.Errorf("%w: %w", ErrStorage, err)
+	}
+	entries, _ := os.ReadDir(files.folder)
+	for _, entry := range entries {
+		if name := entry.Name(); name != ref.name && strings.HasPrefix(name, fileIndex(snapshot.Index)) {
+			os.Remove(filepath.Join(files.folder, name))
+		}
+	}
 	return nil
 }
 
@@ -108,7 +126,7 @@ func (n *Node) syncFSM(index uint64) (ok bool) {
 		err = fmt.Errorf("DurableIndex then returned %d", durable)
 	}
 	if err != nil {
-		n.stop(fmt.Errorf("%w: Sync(%d): %w", ErrApply, index, err))
+		n.stop(fmt.Errorf("%w: Sync(%d): %w", ErrApply, index, fsmCause(err)))
 	}
 	return err == nil
 }

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
@@ -71,6 +72,7 @@ func (l *ledger) Save() (func(io.Writer) error, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts.saves++
+	state += strings.Repeat(" ", rand.IntN(1000)) // snapshots need not be canonical
 	return func(w io.Writer) error { _, err := io.WriteString(w, state); return err }, l.failures["Save"]
 }
 
@@ -175,7 +177,7 @@ func (c *ledgers) config(id uint64) raft.Config {
 	if c.fsms[id] == nil {
 		c.fsms[id], c.dirs[id] = &ledger{}, c.TempDir()
 	}
-	config := raft.Config{ID: id, Join: true, ForwardProposals: true, SnapshotDir: c.dirs[id], SnapshotBytes: 1000}
+	config := raft.Config{ID: id, Join: true, ForwardProposals: true, AcceptJoins: true, SnapshotDir: c.dirs[id], SnapshotBytes: 1000}
 	if c.configure != nil {
 		c.configure(&config)
 	}

@@ -74,8 +74,13 @@ func TestDurableFSMReplacesAMissingFileWithoutACommit(t *testing.T) {
 		c.must(err)
 		c.Crash(6 - leader - follower)
 		c.Crash(leader)
-		c.must(os.RemoveAll(c.dirs[leader]))
+		path, _ := raft.CheckSnapshot(c.Stores[leader], c.dirs[leader])
+		c.must(os.Truncate(path, 1))
 		c.Start(leader)
+		files, _ := os.ReadDir(c.dirs[leader])
+		if _, err := raft.CheckSnapshot(c.Stores[leader], c.dirs[leader]); err != nil || len(files) != 1 {
+			c.Errorf("after the repair: %v, files %v", err, files)
+		}
 		c.Start(follower)
 		c.agree()
 	})
@@ -140,6 +145,31 @@ func TestFSMFailureStopsTheNodeAndKeepsTheLog(t *testing.T) {
 			})
 		})
 	}
+}
+
+func TestFSMErrorDoesNotSayThatACommittedCommandWasRejected(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.fsms[1].fail("ApplyBatch", &raft.NotLeaderError{})
+		if _, err := c.Nodes[1].Propose(context.Background(), nil); !errors.Is(err, raft.ErrApply) || errors.Is(err, raft.ErrNotLeader) {
+			c.Error(err)
+		}
+	})
+}
+
+func TestRestoreReplacesAStateAtTheIndexOfTheBackup(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 3)
+		var backup bytes.Buffer
+		_, err := c.Nodes[1].Backup(context.Background(), &backup)
+		c.must(err)
+		c.Crash(1)
+		c.Stores[1], c.dirs[1], c.fsms[1].durable.commands = &rafttest.Storage{}, c.TempDir(), []string{"corrupt"}
+		_, err = raft.Restore(c.config(1), c.Stores[1], rafttest.Address(1), &backup)
+		c.must(err)
+		c.Start(1)
+		c.write(1, 1)
+		c.agree()
+	})
 }
 
 func TestNewRejectsADurableFSMThatDoesNotFitTheLog(t *testing.T) {

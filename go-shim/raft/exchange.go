@@ -125,6 +125,8 @@ func (n *Node) handleExchange(encoded []byte) ([]byte, error) {
 		case !forward.IsMessage(encoded):
 			reply = r.redirect()
 			reply.Session = r.forwarding.sessions.Open()
+		case request.Cluster != 0 && r.identity.Cluster != 0 && request.Cluster != r.identity.Cluster:
+			return fmt.Errorf("%w: it comes from cluster %016x", ErrBadRequest, request.Cluster)
 		case ok && request.Kind == forward.Commands:
 			reply = r.forwarding.sessions.Once(&request, func() forward.Message { return r.appendForwarded(&request) })
 		case ok && request.Kind == forward.Join:

@@ -127,7 +127,7 @@ func (n *Node) openSession(state *core.State, cluster uint64) {
 		f.calls.FailQueued(fmt.Errorf("%w: forwarding failed: %w", notLeaderAt(state), err))
 		return
 	}
-	f.header = forward.Message{Kind: forward.Commands, From: state.ID, Session: welcome.Session, Term: state.Term}
+	f.header = forward.Message{Kind: forward.Commands, From: state.ID, Cluster: cluster, Session: welcome.Session, Term: state.Term}
 }
 
 func notLeaderAt(state *core.State) error {

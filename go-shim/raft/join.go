@@ -19,14 +19,14 @@ var joinCauses = [...]error{ErrMembers, ErrAddress, ErrNoMajority, ErrUnsupporte
 // Join adds this server to a cluster through any of its members. It asks the servers in via, of which
 // it needs the ID and the Address, for their leader, and has that call AddServer with self. It
 // returns when this server has applied the change. Start the node with Config.Join, and let its
-// transport serve first.
+// transport serve first. The leader needs Config.AcceptJoins, or else the error is an ErrMembers.
 //
 // Join keeps trying until ctx ends, also across changes of the leader. It returns early with an
 // ErrMembers or ErrTooLarge of AddServer, with ErrIdentity if this server belongs to another cluster,
 // and with ErrUnsupported if the leader, or every server in via, runs an earlier version.
 //
-// A service may call Join at every start. Like AddServer it promotes a learner unless self.Learner is
-// set, even one that was demoted.
+// A service may call Join at every start: a server that knows its leader asks that first. A voter
+// keeps its vote. A learner is promoted unless self.Learner is set, even one that was demoted.
 func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	id := n.State().ID
 	var others []Member
@@ -48,6 +48,11 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	}
 	var cause error
 	for {
+		if state := n.State(); state.HasLeader {
+			if isFinal, err := n.joinThrough(ctx, self, Member{ID: state.Leader}, false); isFinal {
+				return err
+			}
+		}
 		outdated := 0
 		for _, m := range others {
 			isFinal, err := n.joinThrough(ctx, self, m, true)
@@ -69,22 +74,23 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 
 // joinThrough makes one attempt at a member, or with mayRedirect at the leader that it names.
 func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect bool) (isFinal bool, err error) {
+	if member.ID == self.ID {
+		err = n.admit(ctx, self)
+		return err == nil || causesOf(err) != 0, err
+	}
 	defer n.lendAddress(member)()
 	welcome, err := n.hello(ctx, member.ID, never)
 	if err != nil {
 		return !mayRedirect && errors.Is(err, ErrUnsupported), err
 	}
-	if own := n.Identity().Cluster; own != 0 && welcome.Cluster != 0 && welcome.Cluster != own {
+	own := n.Identity().Cluster
+	if own != 0 && welcome.Cluster != 0 && welcome.Cluster != own {
 		return true, fmt.Errorf("%w: server %d belongs to cluster %016x, and this server to %016x", ErrIdentity, member.ID, welcome.Cluster, own)
 	}
 	if leader := Member(welcome.Member); leader.ID != member.ID && mayRedirect {
-		if leader.ID == self.ID {
-			err = n.AddServer(ctx, self)
-			return err == nil || causesOf(err) != 0, err
-		}
 		return n.joinThrough(ctx, self, leader, false)
 	}
-	request := (&forward.Message{Kind: forward.Join, From: self.ID, Session: welcome.Session, Member: forward.Member(self)}).Encode()
+	request := (&forward.Message{Kind: forward.Join, From: self.ID, Cluster: own, Session: welcome.Session, Member: forward.Member(self)}).Encode()
 	for wait := changePause; ; wait = min(2*wait, n.replica.heartbeat) {
 		var reply forward.Message
 		err := n.exchange(ctx, member.ID, request, n.replica.electionTimeout, never, func(encoded []byte) (ok bool) {
@@ -95,7 +101,10 @@ func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect
 		case err != nil:
 			return false, err
 		case reply.Status == forward.OK && len(reply.Indexes) == 1:
-			return true, n.WaitApplied(ctx, reply.Indexes[0])
+			if err := n.WaitApplied(ctx, reply.Indexes[0]); err != nil {
+				return true, fmt.Errorf("%w: this server was added at %q, and has not caught up yet", err, self.Address)
+			}
+			return true, nil
 		case reply.Status == forward.Failed:
 			return reply.Causes != 0, &joinError{reply.Text, reply.Causes}
 		case reply.Status != forward.Pending:
@@ -169,6 +178,16 @@ func (n *Node) serveJoin(request *forward.Message) forward.Message {
 		if r.state.Role != core.Leader || !r.forwarding.sessions.IsIssued(request.Session) || request.Session <= js.latest || len(js.bySession) >= joinsMax {
 			return r.redirect()
 		}
+		var reason string
+		if !r.acceptsJoins {
+			reason = "set Config.AcceptJoins on the members, or call AddServer there"
+		} else if request.Member.ID != request.From {
+			reason = "a server can add only itself"
+		}
+		if reason != "" {
+			err := fmt.Errorf("%w: the leader, server %d, rejects the join: %s", ErrMembers, r.state.ID, reason)
+			return forward.Message{Status: forward.Failed, Causes: causesOf(err), Text: err.Error()}
+		}
 		if js.bySession == nil {
 			js.bySession = map[uint64]*join{}
 		}
@@ -177,7 +196,7 @@ func (n *Node) serveJoin(request *forward.Message) forward.Message {
 		js.bySession[request.Session], js.latest = j, request.Session
 		m := Member(request.Member)
 		n.spawn(func() {
-			err := n.AddServer(ctx, m)
+			err := n.admit(ctx, m)
 			n.mu.Lock()
 			defer n.mu.Unlock()
 			if j.reply = (forward.Message{Indexes: []uint64{r.addresses.changedAt}}); err != nil {
@@ -187,6 +206,22 @@ func (n *Node) serveJoin(request *forward.Message) forward.Message {
 	}
 	j.askedAt = time.Since(r.timer.started)
 	return j.reply
+}
+
+// admit is AddServer for a server that runs and asks for it. A voter keeps its vote, and a learner too
+// must reply at a new address.
+func (n *Node) admit(ctx context.Context, m Member) error {
+	var before Member
+	var isMember bool
+	if err := n.locked(func(r *replica) error { before, isMember = r.member(m.ID); return nil }); err != nil {
+		return err
+	}
+	if m.Learner = m.Learner && (before.Learner || !isMember); m.Learner && (!isMember || before.Address != m.Address) {
+		if err := n.checkAddress(ctx, Member{ID: m.ID, Address: m.Address}); err != nil {
+			return err
+		}
+	}
+	return n.AddServer(ctx, m)
 }
 
 // expire cancels and forgets the joins whose servers have not asked since a time.

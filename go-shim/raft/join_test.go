@@ -45,7 +45,8 @@ func TestJoinThroughAFollower(t *testing.T) {
 		}
 		c.write(4, 1)
 		c.Start(4)
-		c.must(c.Nodes[4].Join(ctx, self, voter(follower)))
+		c.must(c.Nodes[4].Join(ctx, raft.Member{ID: 4, Address: self.Address, Learner: true}, voter(9)))
+		c.everyServerHas(self)
 
 		c.must(c.Nodes[leader].DemoteServer(ctx, 4))
 		time.Sleep(time.Minute)
@@ -88,9 +89,22 @@ func TestJoinReportsWhyItFails(t *testing.T) {
 		join(raft.Member{ID: 4, Data: strings.Repeat("x", 4097)}, raft.ErrTooLarge, "4096", via)
 		join(raft.Member{ID: 4, Address: via.Address}, raft.ErrAddress, "it is the address of server", via)
 		join(raft.Member{ID: 4, Address: "typo"}, context.DeadlineExceeded, `"typo"`, via)
+		join(raft.Member{ID: 4, Address: "typo", Learner: true}, context.DeadlineExceeded, `"typo"`, via)
+		if members, _ := c.Nodes[leader].Members(); len(members) != 3 {
+			c.Errorf("the members are %v", members)
+		}
 		c.must(c.Nodes[4].Join(context.Background(), voter(4), via))
 		c.must(c.Nodes[leader].RemoveServer(context.Background(), 4))
 		join(voter(4), raft.ErrMembers, "was removed", via)
+	})
+}
+
+func TestJoinNeedsTheConsentOfTheLeader(t *testing.T) {
+	runLedgers(t, 1, func(config *raft.Config) { config.AcceptJoins = false }, func(c *ledgers) {
+		c.Start(2)
+		if err := c.Nodes[2].Join(context.Background(), voter(2), voter(1)); !errors.Is(err, raft.ErrMembers) || !strings.Contains(err.Error(), "AcceptJoins") {
+			c.Error(err)
+		}
 	})
 }
 

@@ -67,21 +67,6 @@ func (a *addressState) encode() (encoded []byte) {
 	return encoded
 }
 
-// Format implements fmt.Formatter. It prints the fields as usual, but omits empty Data.
-func (m Member) Format(f fmt.State, verb rune) {
-	type withData Member
-	type Member struct {
-		ID      uint64
-		Address string
-		Learner bool
-	}
-	var fields any = Member{m.ID, m.Address, m.Learner}
-	if m.Data != "" {
-		fields = withData(m)
-	}
-	fmt.Fprintf(f, fmt.FormatString(f, verb), fields)
-}
-
 func (m Member) checkData() error {
 	if len(m.Data) > memberDataMax {
 		return fmt.Errorf("%w: the Data of server %d has %d bytes, and the limit is %d", ErrTooLarge, m.ID, len(m.Data), memberDataMax)

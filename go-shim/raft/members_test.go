@@ -69,7 +69,7 @@ func TestMembersComeAndGo(t *testing.T) {
 		if err := c.Leader().AddServer(ctx, member(4)); err != nil {
 			t.Fatal(err)
 		}
-		c.members(4, "[{1 host1 false} {2 host2 false} {3 host3 false} {4 host4 false}]")
+		c.members(4, "[{1 host1 false } {2 host2 false } {3 host3 false } {4 host4 false }]")
 		c.propose("b")
 		c.agree("a b", 1, 2, 3, 4)
 
@@ -148,7 +148,7 @@ func TestMembersSurviveSnapshots(t *testing.T) {
 		c.Start(2)
 		c.propose("c")
 		c.agree("a b c", 1, 2)
-		c.members(1, "[{1 host1 false} {2 host2 false}]")
+		c.members(1, "[{1 host1 false } {2 host2 false }]")
 	})
 }
 

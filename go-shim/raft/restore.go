@@ -20,7 +20,8 @@ const restoreBytesMax = 3<<29 - 1<<20
 // it rejects the old cluster's storages.
 //
 // The storage and config.SnapshotDir must be empty, else the error is an ErrNotEmpty. With a
-// SnapshotDir the memory use is constant. Without one the state is read into memory.
+// SnapshotDir the memory use is constant. Without one the state is read into memory. Remove the
+// files of a DurableFSM too.
 //
 // The storage changes in one Save, after the whole backup is verified. After an ErrStorage or a crash,
 // keep the backup, empty both and call Restore again. Every other error, such as ErrBadBackup, leaves them empty.

@@ -68,7 +68,8 @@ func (s *server) run(wrap func(*counters) raft.FSM) {
 			check(err)
 		}
 	}
-	s.config.ID, s.config.Join, s.config.ForwardProposals, s.config.SnapshotDir = s.self.ID, len(s.via) > 0, true, s.dir+"/snapshots"
+	s.config.ID, s.config.Join, s.config.SnapshotDir = s.self.ID, len(s.via) > 0, s.dir+"/snapshots"
+	s.config.ForwardProposals, s.config.AcceptJoins = true, true
 	node, err := raft.New(s.config, wrap(state), store, network)
 	check(err)
 	network.Serve(node)

@@ -58,12 +58,12 @@ func TestEndpointIsAcceptedOrItsMistakeNamed(t *testing.T) {
 }
 
 func TestMemberListIsAcceptedOrItsMistakeNamed(t *testing.T) {
-	const two = "[{1 a:1,a:2 false} {2 b:1,b:2 false}]"
+	const two = "[{1 a:1,a:2 false } {2 b:1,b:2 false }]"
 	for input, want := range map[string]string{
 		"1=a:1,a:2 2=b:1,b:2":                 two,
 		"\ufeff1=a:1,a:2\r\n\t02=b:1,b:2\r\n": two,
 		"1 = a:1, a:2\u00a02 = b:1 , b:2":     two,
-		"1=:1,lb:2 2=:3,lb:2":                 "[{1 :1,lb:2 false} {2 :3,lb:2 false}]",
+		"1=:1,lb:2 2=:3,lb:2":                 "[{1 :1,lb:2 false } {2 :3,lb:2 false }]",
 		"1=a:1,a:2,2=b:1,b:2":                 `error: by spaces, each as ID=LISTEN,CLIENTS: "1=a:1,a:2 2=b:1,b:2"`,
 		"1=a:1,a:2, 2=b:1,b:2":                "error: by spaces",
 		"1=a:1,a:2; 2=b:1,b:2":                "error: by spaces",
