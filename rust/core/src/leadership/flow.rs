@@ -22,9 +22,11 @@ const BYTES_PER_S_INITIAL: u64 = 512 << 10;
 /// The lowest rate that timeouts assume.
 const BYTES_PER_S_MIN: u64 = 16 << 10;
 
-/// Where no rate is measured, only a request with more data than this gets extra time to arrive:
-/// a millisecond for each KiB.
+/// A request with more data than this gets a millisecond for each KiB to arrive, whatever the rate.
 const LONG_REQUEST_BYTES: u64 = 64 << 10;
+
+/// How many times a full window is sent before the unloaded round trip is measured again.
+const DRAIN_INTERVAL: u64 = 16;
 
 /// How many requests are remembered, unless the pipeline is longer.
 const SENT_KEPT: usize = 128;
@@ -55,9 +57,15 @@ pub(crate) struct Flow {
     delivered_bytes: u64,
     /// How long a request with data takes when it waits for no other.
     unloaded_ms: u64,
+    /// When the latest request was sent that waited for no other.
+    lone_sent_ms: u64,
+    /// Whether the link is to run empty, so that `unloaded_ms` is measured again.
+    is_draining: bool,
     bytes_per_s: u64,
+    /// The bytes of the measurement that last lowered the rate.
+    sample_bytes: u64,
     window_bytes: u64,
-    /// The data that the link carries in half of [`queue_ms`].
+    /// The most data in one request.
     request_bytes: u64,
 }
 
@@ -80,7 +88,10 @@ impl Flow {
             bytes: 0,
             delivered_bytes: 0,
             unloaded_ms: 0,
+            lone_sent_ms: 0,
+            is_draining: false,
             bytes_per_s: BYTES_PER_S_INITIAL,
+            sample_bytes: 0,
             window_bytes: WINDOW_BYTES_INITIAL,
             request_bytes: REQUEST_BYTES_MIN,
         }
@@ -91,7 +102,7 @@ impl Flow {
     #[inline]
     pub(crate) fn has_room(&self) -> bool {
         let oldest_bytes = self.sent.front().map_or(0, |oldest| oldest.bytes);
-        self.bytes - oldest_bytes < self.window_bytes
+        !self.is_draining && self.bytes - oldest_bytes < self.window_bytes
     }
 
     /// How much data the next request may have, at most `limit`. A follower's election timer runs
@@ -106,13 +117,23 @@ impl Flow {
     /// How long the data in flight may take beyond a round trip: twice its time at the measured
     /// rate (rule 81). Copies count too, so each retry waits longer than the one before.
     pub(crate) fn transit_ms(&self, config: &Config) -> u64 {
-        if is_measured(config) {
-            2000 * self.bytes / self.bytes_per_s
-        } else if self.bytes > LONG_REQUEST_BYTES {
-            self.bytes / 1024
-        } else {
-            0
+        let Some(latest) = self.sent.back() else {
+            return 0;
+        };
+        // The link may have become much slower, and a needless copy of a long request is costly.
+        let longest = self.sent.iter().map(|sent| sent.bytes).max().unwrap_or(0);
+        let copies = self.sent.iter().filter(|sent| sent.covers == latest.covers).count() - 1;
+        let least_ms = match longest > LONG_REQUEST_BYTES || copies > 0 {
+            true => (longest / 1024) << (2 * copies.min(2)),
+            false => 0,
+        };
+        if !is_measured(config) {
+            return least_ms;
         }
+        // A low rate may only reflect the delay of a short request, so it says nothing about long ones.
+        let sampled = self.bytes.min(2 * self.sample_bytes);
+        let rest_ms = 2000 * (self.bytes - sampled) / self.bytes_per_s.max(BYTES_PER_S_INITIAL);
+        least_ms.max(2000 * sampled / self.bytes_per_s + rest_ms)
     }
 
     /// Records a request with data.
@@ -125,6 +146,9 @@ impl Flow {
         };
         if self.sent.len() > kept {
             self.remove(0);
+        }
+        if std::mem::take(&mut self.is_draining) || self.sent.is_empty() {
+            self.lone_sent_ms = now_ms;
         }
         self.bytes += bytes as u64;
         self.sent.push_back(Sent {
@@ -174,14 +198,22 @@ impl Flow {
         if took_ms > target_ms {
             (self.window_bytes, self.request_bytes) = (0, 0);
         }
+        // A full window hides a round trip that has grown, so the link runs empty now and then.
+        let is_full = 4 * took_ms > 3 * target_ms && !self.sent.is_empty();
+        self.is_draining |= is_full && now_ms > self.lone_sent_ms + DRAIN_INTERVAL * target_ms;
+        // A request must be long enough for the few that the configuration allows to fill the window.
+        let request_ms = (queue_ms / 2)
+            .max(target_ms / config.max_inflight as u64)
+            .max(2 * config.coalesce_ms)
+            .min(config.election_timeout_ms_min / 2);
         if took_ms > queue_ms && bytes >= REQUEST_BYTES_MIN {
             self.request_bytes = 0;
         }
         if took_ms > config.heartbeat_interval_ms && bytes >= REQUEST_BYTES_MIN {
-            self.bytes_per_s = 0;
+            (self.bytes_per_s, self.sample_bytes) = (0, bytes);
         }
         self.window_bytes = self.window_bytes.max(carried_in(target_ms)).max(1);
-        self.request_bytes = self.request_bytes.max(carried_in(queue_ms) / 2).max(REQUEST_BYTES_MIN);
+        self.request_bytes = self.request_bytes.max(carried_in(request_ms)).max(REQUEST_BYTES_MIN);
         self.bytes_per_s = self.bytes_per_s.max(carried_in(1000)).max(BYTES_PER_S_MIN);
     }
 

@@ -57,9 +57,9 @@ fn rule_80_entries_are_resent_only_after_a_later_reply() {
 #[test]
 fn rule_81_the_timeout_follows_bytes_and_rate() {
     // The first entry measures the link, and the second one is lost.
-    let timeout_ms = |first_ms: u64, second_bytes: usize| {
+    let timeout_ms = |first_bytes: usize, first_ms: u64, second_bytes: usize| {
         let mut server = leader();
-        server.proposes(&"x".repeat(100_000));
+        server.proposes(&"x".repeat(first_bytes));
         let first = with_entries(&mut server).remove(0);
         wait(&mut server, first_ms);
         acknowledge(&mut server, &first);
@@ -67,8 +67,13 @@ fn rule_81_the_timeout_follows_bytes_and_rate() {
         assert_eq!(with_entries(&mut server).len(), 1);
         ms_until_resent(&mut server)
     };
-    for (first_ms, second_bytes, transit_ms) in [(10, 100, 0), (10, 4_000_000, 880), (1000, 200_000, 4000)] {
-        let got_ms = timeout_ms(first_ms, second_bytes);
+    for (first_bytes, first_ms, second_bytes, transit_ms) in [
+        (100_000, 10, 100, 0),
+        (100_000, 1000, 200_000, 4000),
+        (100_000, 10, 4_000_000, 3900), // a high rate is not trusted with a long request
+        (5000, 200, 1_000_000, 4500),   // nor is a low rate that a short one has measured
+    ] {
+        let got_ms = timeout_ms(first_bytes, first_ms, second_bytes);
         assert!(
             (transit_ms + 150..transit_ms + 400).contains(&got_ms),
             "{second_bytes} bytes are resent after {got_ms} ms"
@@ -109,6 +114,48 @@ fn rule_82_requests_and_window_follow_the_rate() {
             "{inflight} entries in flight at rate {rate}"
         );
     }
+}
+
+/// The entries that a backlog delivers in each of some periods, on a link with unlimited bandwidth.
+fn delivered(tune: fn(&mut Config), round_trips_ms: &[u64]) -> Vec<usize> {
+    let mut server = server().service().tune(tune).lead();
+    server.is_acked_by(2).is_acked_by(3).sent();
+    let command = Bytes::from(vec![0; 16 << 10]);
+    let mut link = std::collections::VecDeque::new();
+    let period = |round_trip_ms: &u64| {
+        let (end_ms, mut entries) = (server.now_ms + 5000, 0);
+        while server.now_ms < end_ms {
+            for _ in 0..8 {
+                server.raft.propose(server.now_ms, command.clone()).expect("it leads");
+            }
+            wait(&mut server, 10);
+            let due_ms = server.now_ms + round_trip_ms;
+            link.extend(with_entries(&mut server).into_iter().map(|m| (due_ms, m)));
+            while let Some((_, m)) = link.front().filter(|(due_ms, _)| *due_ms <= server.now_ms) {
+                entries += m.entries.len();
+                acknowledge(&mut server, m);
+                link.pop_front();
+            }
+        }
+        entries
+    };
+    round_trips_ms.iter().map(period).collect()
+}
+
+#[test]
+fn rule_82_requests_grow_if_few_may_be_in_flight() {
+    let tunes: [fn(&mut Config); 2] = [|c| c.max_inflight = 1, |c| c.coalesce_ms = 40];
+    for tune in tunes {
+        let entries = delivered(tune, &[60])[0];
+        assert!(entries > 3000, "{entries} of 4000 entries");
+    }
+}
+
+#[test]
+fn rule_82_the_window_follows_a_round_trip_that_grows() {
+    let tune = |c: &mut Config| (c.election_timeout_ms_min, c.election_timeout_ms_max) = (1000, 2000);
+    let entries = delivered(tune, &[10, 400, 400, 400]);
+    assert!(entries[3] > 3500, "{entries:?} of 4000 entries each");
 }
 
 #[test]

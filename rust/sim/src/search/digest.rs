@@ -76,7 +76,8 @@ pub(super) fn canonical(raft: &Raft) -> (u64, Vec<u64>) {
             }
             rest = &rest[digits(rest)..];
         } else if field == "flow" {
-            // Measurements of time. They limit nothing, because the search's entries are short.
+            // Mostly measurements of time. Leaving them out merges states that differ only in when
+            // the leader retries, and not in what it knows of the logs.
             rest = rest
                 .split_once("request_bytes: ")
                 .expect("it is the last field of Flow")
