@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"net"
-	"sync"
 	"time"
 
 	"pontoon.dev/go-shim/internal/inorder"
@@ -178,26 +177,29 @@ func (t *TCP) logCorrupt(conn net.Conn, err error) {
 	}
 }
 
-// handle gives a request to its peer, and unlocks turn when the next request may follow.
-func (t *TCP) handle(request frame, turn *sync.Mutex) ([]byte, error) {
-	admitted := func() {
-		if turn != nil {
-			turn.Unlock()
-			turn = nil
-		}
-	}
-	peer := t.peer(request.group)
-	if reply, isNode, err := inorder.Handle(peer, request.body, admitted); isNode {
-		return reply, err
-	}
-	admitted()
+// handle gives a request to its peer after previous is closed, and closes turn when the next
+// request may follow.
+func handle(peer Peer, request []byte, previous <-chan struct{}, turn chan struct{}) ([]byte, error) {
 	if peer == nil {
 		return nil, ErrUnreachable
 	}
-	return peer.Handle(request.body)
+	if previous != nil {
+		<-previous
+	}
+	admitted := func() {
+		if turn != nil {
+			close(turn)
+			turn = nil
+		}
+	}
+	if reply, isNode, err := inorder.Handle(peer, request, admitted); isNode {
+		return reply, err
+	}
+	admitted()
+	return peer.Handle(request)
 }
 
-// answerRequests gives each request to its peer in a goroutine of its own. They begin in the
+// answerRequests gives each request to its peer in a goroutine of its own. A group's begin in the
 // order of their arrival, because a follower rejects entries that overtake earlier ones.
 func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	replies, stop, broken := make(chan frame, queueLength), make(chan struct{}), make(chan struct{})
@@ -213,9 +215,7 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	}
 	source := &requestReader{conn: conn, slot: slot, replies: replies}
 	r := newFrameReader(source, withChecksum)
-	// Go runs the latest goroutine first, so each takes the oldest request instead of its own.
-	requests := make(chan frame, queueLength)
-	var turn sync.Mutex
+	turns := map[uint64]chan struct{}{} // of each group's latest request
 	for {
 		request, err := r.next()
 		if err != nil {
@@ -228,13 +228,14 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 		case <-broken:
 			return
 		}
-		requests <- request
+		peer, previous, turn := t.peer(request.group), turns[request.group], make(chan struct{})
+		if peer != nil {
+			turns[request.group] = turn
+		}
 		t.start(func() {
 			stack.Grow()
 			defer func() { <-room }()
-			turn.Lock()
-			request := <-requests
-			reply, err := t.handle(request, &turn)
+			reply, err := handle(peer, request.body, previous, turn)
 			select {
 			case replies <- frame{number: request.number, failed: err != nil, body: reply}:
 			case <-stop:

@@ -44,7 +44,8 @@ type Options struct {
 // ServerName is the name in the certificate of server id.
 func ServerName(id uint64) string { return fmt.Sprintf("server-%d.pontoon", id) }
 
-// Peer answers what other servers ask; a raft.Node is one.
+// Peer answers what other servers ask; a raft.Node is one. A node gets requests in the order of
+// their arrival. Calls of another Peer only begin in that order, so a leader may have to resend more.
 type Peer interface {
 	Handler
 	// OpenSnapshot opens a snapshot that the server has announced, from offset on.
