@@ -18,8 +18,9 @@ import (
 
 const (
 	roundTrip = 20 * time.Millisecond
-	// longKeys is the number of distinct keys with long values.
-	longKeys = 1000
+	// fewKeys is the number of distinct keys with long values, and in the pipelined row. With
+	// loadKeys, the cache misses of the servers' map would be that row's largest cost.
+	fewKeys = 1000
 	// catchUpLimit ends a catch-up early. Its rate until then counts.
 	catchUpLimit = 12 * time.Second
 )
@@ -72,17 +73,17 @@ func (c *cluster) setLinks(to conditions) {
 
 // pipelined is an operation that sends several writes together and waits for all replies.
 func pipelined(depth int) operation {
-	keys := make([]string, loadKeys)
+	keys := make([]string, fewKeys)
 	for i := range keys {
 		keys[i] = keyName(i)
 	}
 	return func(c client, deadline time.Time, _ string) error {
-		return c.(*worker).client.(*minimalClient).putAll(deadline, depth, func() string { return keys[rand.IntN(loadKeys)] }, loadValue)
+		return c.(*worker).client.(*minimalClient).putAll(deadline, depth, func() string { return keys[rand.IntN(fewKeys)] }, loadValue)
 	}
 }
 
 func writeLong(c client, deadline time.Time, _ string) error {
-	return c.put(deadline, keyName(loadKeys+rand.IntN(longKeys)), longValue)
+	return c.put(deadline, keyName(loadKeys+rand.IntN(fewKeys)), longValue)
 }
 
 // writers are clients that write until they are stopped.

@@ -80,8 +80,8 @@ func run(impl string, outstanding, ops, size int, limit time.Duration) (*result,
 		return nil, err
 	}
 	defer c.close()
-	warm := min(ops, 20*outstanding)
-	if _, _, err := load(c, outstanding, warm, size, limit); err != nil {
+	warm, _, err := load(c, outstanding, min(ops, 20*outstanding), size, limit)
+	if err != nil {
 		return nil, err
 	}
 	began, cpu := time.Now(), cpuTime()
@@ -90,7 +90,7 @@ func run(impl string, outstanding, ops, size int, limit time.Duration) (*result,
 	if err != nil {
 		return nil, err
 	}
-	if err := settle(c, int64(warm+len(latencies))); err != nil {
+	if err := settle(c, int64(len(warm)+len(latencies))); err != nil {
 		return nil, err
 	}
 	n := float64(len(latencies))

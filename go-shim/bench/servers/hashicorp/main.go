@@ -61,7 +61,7 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	return []kv.Group{g}, nil
 }
 
-// group implements kv.Group and raft.FSM.
+// group implements kv.Group and raft.BatchingFSM.
 type group struct {
 	node  *raft.Raft
 	table kv.Table
@@ -70,6 +70,15 @@ type group struct {
 func (g *group) Apply(entry *raft.Log) any {
 	g.table.Apply(entry.Data)
 	return nil
+}
+
+func (g *group) ApplyBatch(entries []*raft.Log) []any {
+	for _, entry := range entries {
+		if entry.Type == raft.LogCommand {
+			g.table.Apply(entry.Data)
+		}
+	}
+	return make([]any, len(entries))
 }
 
 func (g *group) Snapshot() (raft.FSMSnapshot, error) { return nil, kv.ErrNoSnapshots }
