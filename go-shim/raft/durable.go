@@ -39,7 +39,10 @@ type durableState struct {
 func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 	d := durableState{isCheckpoint: c.Profile == ProfileService && isCheckpoint(stored.Snapshot.Data)}
 	durable, ok := fsm.(DurableFSM)
+	_, hasIndex := fsm.(interface{ DurableIndex() (uint64, error) })
 	switch {
+	case !ok && hasIndex: // its entries would be applied twice
+		return d, fmt.Errorf("%w: the FSM has DurableIndex but is not a DurableFSM: check the signatures of Sync and Save", ErrConfig)
 	case !ok && d.isCheckpoint:
 		return d, fmt.Errorf("%w: the log was compacted for a DurableFSM, and this FSM does not implement that", ErrConfig)
 	case !ok:

@@ -172,6 +172,10 @@ func TestRestoreReplacesAStateAtTheIndexOfTheBackup(t *testing.T) {
 	})
 }
 
+type halfDurable struct{ *journal }
+
+func (halfDurable) DurableIndex() (uint64, error) { return 0, nil }
+
 func TestNewRejectsADurableFSMThatDoesNotFitTheLog(t *testing.T) {
 	runLedgers(t, 1, nil, func(c *ledgers) {
 		c.write(1, 100)
@@ -189,6 +193,7 @@ func TestNewRejectsADurableFSMThatDoesNotFitTheLog(t *testing.T) {
 			{config, &ledger{}, log, raft.ErrCorrupt, "put its files back"},
 			{config, c.fsms[1], &rafttest.Storage{}, raft.ErrCorrupt, "put the server's log back"},
 			{noDir, &journal{}, log, raft.ErrConfig, "compacted for a DurableFSM"},
+			{config, halfDurable{&journal{}}, log, raft.ErrConfig, "signatures"},
 			{noDir, c.fsms[1], log, raft.ErrConfig, "needs a SnapshotDir"},
 		} {
 			if _, err := raft.New(test.config, test.fsm, test.storage, transport); !errors.Is(err, test.want) || !strings.Contains(err.Error(), test.text) {

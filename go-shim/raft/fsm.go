@@ -31,7 +31,7 @@ type BatchFSM interface {
 	FSM
 	// ApplyBatch applies one or more entries, about 1 MiB at most unless a single one is larger.
 	// Their indexes ascend and may have gaps. Servers divide the log into different batches, so the
-	// outcome must not depend on that. It returns one result for each entry, or nil for no results.
+	// outcome must not depend on that. It returns one result for each entry, or none at all.
 	//
 	// An error stops the node with ErrApply. It is for a fault of this server, such as a full disk.
 	// Reject an invalid command in its result, because every server will get the same command.

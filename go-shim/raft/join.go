@@ -25,8 +25,10 @@ var joinCauses = [...]error{ErrMembers, ErrAddress, ErrNoMajority, ErrUnsupporte
 // ErrMembers or ErrTooLarge of AddServer, with ErrIdentity if this server belongs to another cluster,
 // and with ErrUnsupported if the leader, or every server in via, runs an earlier version.
 //
-// A service may call Join at every start: a server that knows its leader asks that first. A voter
-// keeps its vote. A learner is promoted unless self.Learner is set, even one that was demoted.
+// Join may be repeated, and a server that knows its leader asks that first. A voter keeps its vote,
+// and a member's ID at another address is an ErrMembers. But Join promotes a learner unless
+// self.Learner is set, and stores self.Data unless it is empty. So to keep the effect of DemoteServer
+// and SetMemberData, do not call Join again after it has succeeded.
 func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	id := n.State().ID
 	var others []Member
@@ -41,12 +43,13 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	case self.ID != id:
 		return fmt.Errorf("%w: Join was given server %d, and this is server %d", ErrMembers, self.ID, id)
 	case len(others) == 0:
-		return fmt.Errorf("%w: Join needs the ID and the address of another member", ErrMembers)
+		return fmt.Errorf("%w: Join needs the ID and the address of another member, whose ID is not %d", ErrMembers, id)
 	}
 	if err := self.checkData(); err != nil {
 		return err
 	}
 	var cause error
+	isLogged := false
 	for {
 		if state := n.State(); state.HasLeader {
 			if isFinal, err := n.joinThrough(ctx, self, Member{ID: state.Leader}, false); isFinal {
@@ -61,6 +64,10 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 			}
 			if errors.Is(err, ErrUnsupported) {
 				outdated++
+			}
+			if _, isLeaders := err.(*joinError); isLeaders && !isFinal && !isLogged {
+				isLogged = true
+				n.warn("raft: not joined yet", "reason", err)
 			}
 			if cause = err; isFinal || ctx.Err() != nil || n.isStopped() || outdated == len(others) {
 				return err
@@ -88,6 +95,9 @@ func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect
 		return true, fmt.Errorf("%w: server %d belongs to cluster %016x, and this server to %016x", ErrIdentity, member.ID, welcome.Cluster, own)
 	}
 	if leader := Member(welcome.Member); leader.ID != member.ID && mayRedirect {
+		if leader.ID == self.ID && leader.Address != self.Address && leader.Address != "" {
+			return true, errTaken(leader)
+		}
 		return n.joinThrough(ctx, self, leader, false)
 	}
 	request := (&forward.Message{Kind: forward.Join, From: self.ID, Cluster: own, Session: welcome.Session, Member: forward.Member(self)}).Encode()
@@ -98,6 +108,8 @@ func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect
 			return ok
 		})
 		switch {
+		case err != nil && err == ctx.Err():
+			return true, pendingError(err, member.ID, self)
 		case err != nil:
 			return false, err
 		case reply.Status == forward.OK && len(reply.Indexes) == 1:
@@ -111,9 +123,13 @@ func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect
 			return false, fmt.Errorf("server %d is not the leader, or is busy", member.ID)
 		}
 		if ended := pause(ctx, wait); ended != nil {
-			return true, fmt.Errorf("%w: the leader, server %d, waits until this server replies at %q and has caught up", ended, member.ID, self.Address)
+			return true, pendingError(ended, member.ID, self)
 		}
 	}
+}
+
+func pendingError(ended error, leader uint64, self Member) error {
+	return fmt.Errorf("%w: the leader, server %d, waits until this server replies at %q and has caught up", ended, leader, self.Address)
 }
 
 // lendAddress gives the transport an address for a server, until the returned function is called.
@@ -208,19 +224,29 @@ func (n *Node) serveJoin(request *forward.Message) forward.Message {
 	return j.reply
 }
 
-// admit is AddServer for a server that runs and asks for it. A voter keeps its vote, and a learner too
-// must reply at a new address.
+func errTaken(m Member) error {
+	return fmt.Errorf("%w: server %d is already a member at %q: use a new ID, or move it with AddServer", ErrMembers, m.ID, m.Address)
+}
+
+// admit is AddServer for a server that runs and asks for it. A member keeps its address and its vote,
+// and a new learner too must reply at its address.
 func (n *Node) admit(ctx context.Context, m Member) error {
 	var before Member
 	var isMember bool
 	if err := n.locked(func(r *replica) error { before, isMember = r.member(m.ID); return nil }); err != nil {
 		return err
 	}
-	if m.Learner = m.Learner && (before.Learner || !isMember); m.Learner && (!isMember || before.Address != m.Address) {
-		if err := n.checkAddress(ctx, Member{ID: m.ID, Address: m.Address}); err != nil {
-			return err
+	if isMember && before.Address != m.Address {
+		return errTaken(before)
+	}
+	if !isMember {
+		limited, cancel := context.WithTimeout(ctx, 3*n.replica.electionTimeout) // then the server learns the cause
+		defer cancel()
+		if err := n.checkAddress(limited, Member{ID: m.ID, Address: m.Address}); err != nil {
+			return fmt.Errorf("the leader does not reach this server: %w", err)
 		}
 	}
+	m.Learner = m.Learner && (before.Learner || !isMember)
 	return n.AddServer(ctx, m)
 }
 

@@ -85,10 +85,18 @@ func TestJoinReportsWhyItFails(t *testing.T) {
 		via := voter(follower)
 		join(voter(5), raft.ErrMembers, "this is server 4", via)
 		join(voter(4), raft.ErrMembers, "another member")
+		for _, id := range []uint64{leader, 6 - leader - follower} { // a copied configuration on host 5
+			twin, err := raft.New(raft.Config{ID: id, Join: true}, &journal{}, &rafttest.Storage{}, c.Network.AddressedEndpoint(5))
+			c.must(err)
+			if err := twin.Join(context.Background(), raft.Member{ID: id, Address: rafttest.Address(5)}, via); !strings.Contains(fmt.Sprint(err), "use a new ID") {
+				c.Errorf("with the ID of server %d: %v", id, err)
+			}
+			twin.Close()
+		}
 		join(voter(4), context.DeadlineExceeded, "server 9", voter(9))
 		join(raft.Member{ID: 4, Data: strings.Repeat("x", 4097)}, raft.ErrTooLarge, "4096", via)
 		join(raft.Member{ID: 4, Address: via.Address}, raft.ErrAddress, "it is the address of server", via)
-		join(raft.Member{ID: 4, Address: "typo"}, context.DeadlineExceeded, `"typo"`, via)
+		join(raft.Member{ID: 4, Address: "typo"}, context.DeadlineExceeded, `no host has the address "typo"`, via)
 		join(raft.Member{ID: 4, Address: "typo", Learner: true}, context.DeadlineExceeded, `"typo"`, via)
 		if members, _ := c.Nodes[leader].Members(); len(members) != 3 {
 			c.Errorf("the members are %v", members)

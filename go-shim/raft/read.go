@@ -32,7 +32,7 @@ type readGroup struct {
 // Read waits until the FSM of this server, which need not be the leader, has applied every
 // command that was acknowledged before the call. Reading the FSM afterwards is linearizable.
 // Nothing is written to the log: the leader confirms its leadership, once for all waiting reads
-// (Raft thesis, §6.4).
+// (Raft thesis, §6.4). Without a leader Read waits until ctx ends, and Health says why.
 func (n *Node) Read(ctx context.Context) error {
 	var group *readGroup
 	err := n.locked(func(r *replica) error {

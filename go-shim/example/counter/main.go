@@ -14,6 +14,7 @@ import (
 	"os"
 	"strconv"
 	"sync"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -82,7 +83,8 @@ func main() {
 		fsm.mu.Unlock()
 		reply(w, value, err)
 	})
-	go func() { check(http.ListenAndServe(os.Args[2], nil)) }()
+	handler := http.TimeoutHandler(http.DefaultServeMux, 10*time.Second, "no majority\n") // Read waits for one
+	go func() { check(http.ListenAndServe(os.Args[2], handler)) }()
 	<-node.Done()
 	log.Fatal(node.Err())
 }
