@@ -4,7 +4,6 @@ import (
 	"crypto/subtle"
 	"fmt"
 	"os"
-	"runtime/debug"
 	"slices"
 	"strings"
 )
@@ -17,24 +16,6 @@ var (
 	badProtocolVersion = failure("ERR Protocol version is not an integer or out of range")
 	badName            = failure("ERR Client names cannot contain spaces, newlines or special characters.")
 )
-
-// release is the version that make dist sets through the linker.
-var release string
-
-func version() string {
-	if release != "" {
-		return release
-	}
-	if info, ok := debug.ReadBuildInfo(); ok {
-		for _, setting := range info.Settings {
-			if setting.Key == "vcs.revision" && info.Main.Version == "(devel)" {
-				return fmt.Sprintf("devel-%.12s", setting.Value)
-			}
-		}
-		return info.Main.Version
-	}
-	return "unknown"
-}
 
 // subcommand returns the name of a valid subcommand, or an error. A negative arity is a minimum.
 func subcommand(args [][]byte, arities map[string]int) (string, reply) {

@@ -116,6 +116,14 @@ func TestLibraryIgnoresCargoTargetDir(t *testing.T) {
 	}
 }
 
+func TestEveryPartHasTheSameVersion(t *testing.T) {
+	for _, file := range []string{"Cargo.toml", "rust/lab/Cargo.toml", "rust/labrun/Cargo.toml", "go-shim/pontoon-kv/version.go"} {
+		if !strings.Contains(read(t, filepath.Join(root(t), file)), `ersion = "`+cli.Release+`"`) {
+			t.Errorf("%s does not have labrun's version %s", file, cli.Release)
+		}
+	}
+}
+
 func TestVersionCommand(t *testing.T) {
 	want := " " + runtime.GOOS + "/" + runtime.GOARCH + "\n"
 	if code, out, _ := result(t, command(t, nil, "version")); code != 0 || !strings.HasPrefix(out, "labrun "+cli.Release+" ") || !strings.HasSuffix(out, want) {
