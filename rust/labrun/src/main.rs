@@ -25,7 +25,10 @@ fn start() -> Result<Infallible, String> {
     if !fs::metadata(&program).is_ok_and(|file| file.len() == PROGRAM.len() as u64) {
         unpack(&dir, &program).map_err(|error| format!("cannot write {}: {error}", program.display()))?;
     }
-    let error = Command::new(&program).args(env::args_os().skip(1)).exec();
+    // labrun starts the commands that it suggests with the name by which it was called.
+    let mut args = env::args_os();
+    let name = args.next().unwrap_or_else(|| "labrun".into());
+    let error = Command::new(&program).arg0(name).args(args).exec();
     Err(format!("cannot run {}: {error}", program.display()))
 }
 
