@@ -21,7 +21,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
-.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-lab test-peers test-pages test-fixtures test-2026 \
+.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-lab test-peers test-tikv test-pages test-fixtures test-2026 \
         test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check fix header compare bench mutants sim fuzz sanitize search soak clean
 
@@ -133,6 +133,9 @@ test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interfa
 	"$(LABRUN)" test -root "$(CURDIR)" -impl etcd -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
 	"$(LABRUN)" test -root "$(CURDIR)" -impl hashicorp -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
 	"$(LABRUN)" bench -root "$(CURDIR)" -quick -only '^(seq/3x2000x16|outstanding64|direct64|test/BasicAgree)' -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
+
+test-tikv: tools labrun ## TiKV's Raft as a shared library under three lab tests (downloads its crates)
+	"$(LABRUN)" test -root "$(CURDIR)" -impl tikv -verify -run 'ReElection|FailAgree|SnapshotInstallCrash'
 
 test-pages: tools ## the HTML pages, in a real headless Chromium without a network (CHROMIUM=/path/to/it)
 	@CHROMIUM="$(CHROMIUM)" .ci/test-pages
