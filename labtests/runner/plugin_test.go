@@ -100,7 +100,8 @@ func TestPluginFromTheSkeleton(t *testing.T) {
 	}
 	host.now() + Duration`)
 	logs := t.TempDir()
-	w.expect(1, `\nsending\n(?s:.*)libmy_raft\.\w+ failed in step of server 2: panicked at src/lib.rs:\d+: not yet implemented`,
+	w.expect(1, `\nsending\n(?s:.*)libmy_raft\.\w+ failed in step of server 2: panicked at src/lib.rs:\d+: not yet implemented`+
+		`(?s:.*)\(process-ends\), at 1\.\d+ s\.\s+What happened: The test ended with "[^"]+"\.\n`,
 		"test", "3A", "-run", "InitialElection", "-v", "-out", logs)
 	if log := read(t, filepath.Join(logs, "TestInitialElection3A-001.log")); !regexp.MustCompile(`1\.\d{6} +sending\n`).MatchString(log) {
 		t.Errorf("the print lacks its virtual time:\n%s", log)

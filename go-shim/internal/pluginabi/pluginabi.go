@@ -16,9 +16,12 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"sync"
 	"time"
 	"unsafe"
+
+	"pontoon.dev/go-shim/trace"
 )
 
 // Op is a function of the library.
@@ -142,6 +145,9 @@ func Fatalf(format string, args ...any) { exit("panic: " + name + " " + fmt.Spri
 
 // exit does not panic, because the stacks of the host would only distract.
 func exit(message string) {
+	// A tick leaves no event, so the trace needs the time of the failure.
+	first, _, _ := strings.Cut(message, "\n")
+	trace.Default().Record(&trace.Event{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: first})
 	fmt.Fprintf(os.Stderr, "\n%s\n", message)
 	os.Exit(2)
 }

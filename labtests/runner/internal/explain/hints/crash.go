@@ -36,10 +36,11 @@ var (
 )
 
 func isIndexPanic(c *model.Cluster) bool {
-	return c.Ending() == model.Crashed && !c.PanicInService() && model.OutOfRange.MatchString(c.Trace.Events[c.FailedAt].Text)
+	return c.Ending() == model.Crashed && !c.PanicInService() && !ofLibrary.MatchString(c.Failure()) && model.OutOfRange.MatchString(c.Trace.Events[c.FailedAt].Text)
 }
 
-var negativeIndex = regexp.MustCompile(`\[:?-\d+`)
+// The message of a shared library's failure names the server and the call.
+var negativeIndex, ofLibrary = regexp.MustCompile(`\[:?-\d+`), regexp.MustCompile(`^panic: \S+\.(so|dylib) `)
 
 func findPanic(c *model.Cluster, report model.Report, onlyCompacted bool) {
 	last, known := c.LastAction()
@@ -98,8 +99,9 @@ func findExit(c *model.Cluster, report model.Report) {
 		return
 	}
 	last, known := c.LastAction()
-	if !known && !c.EndedElsewhere && c.Ending() == model.Crashed && panicPlace(c) != "" { // no Raft ran
-		report(c.EventAt(c.FailedAt), nil, nil, "The test ended with %q%s.", c.Output.PanicText, panicPlace(c))
+	if !c.EndedElsewhere && c.Ending() == model.Crashed && (!known && panicPlace(c) != "" || ofLibrary.MatchString(c.Failure())) {
+		report(c.EventAt(c.FailedAt), nil, nil, "The test ended with %q%s.", cmp.Or(c.Output.PanicText, c.Failure()), panicPlace(c))
+		return
 	}
 	if how := c.Ending(); !known || how != model.Exited && how != model.Crashed || isIndexPanic(c) {
 		return
