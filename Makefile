@@ -23,7 +23,7 @@ PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
 .PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-lab test-peers test-tikv test-pages test-fixtures test-2026 \
         test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
-        etcd test-etcd bench-etcd bench-service check fix header compare bench mutants sim fuzz sanitize search soak clean
+        etcd test-etcd bench-etcd bench-service check fix header pictures compare bench mutants sim fuzz sanitize search soak clean
 
 COMMON = test-2A test-2B test-2C test-2D test-all install serve compare bench check test clean
 help: ## list the common targets
@@ -239,6 +239,9 @@ fix: ## format, and rewrite the generated header
 
 header: ## regenerate include/pontoon.h and go-shim's copy
 	UPDATE_HEADER=1 $(CARGO) test --quiet -p pontoon-ffi --test header
+
+pictures: tools labrun ## redraw the pictures in docs with a headless Chromium (CHROMIUM=/path/to/it)
+	@CHROMIUM="$(CHROMIUM)" .ci/pictures "$(LABRUN)"
 
 clean: ## remove the build products
 	$(CARGO) clean --quiet
