@@ -20,23 +20,18 @@ const (
 // helpEntry matches one flag in the output of flag.PrintDefaults: its name, its argument and its description.
 var helpEntry = regexp.MustCompile(`(?m)^  (-[\w-]+(?: [^\t\n]+)?)(?:\n    )?\t(.*(?:\n    \t.*)*)`)
 
-// flagTables returns a Markdown section for each command of labrun.
-func flagTables(t *testing.T) string {
+// flagTable returns the flags of labrun test as a Markdown table.
+func flagTable(t *testing.T) string {
 	t.Helper()
 	var text strings.Builder
+	text.WriteString("\n| flag | meaning |\n|---|---|\n")
 	escape := strings.NewReplacer("\n    \t", " ", "|", `\|`, "<", `\<`, "*", `\*`)
-	for _, c := range subcommands {
-		_, stdout, stderr := result(t, command(t, nil, c.name, "-h"))
-		fmt.Fprintf(&text, "\n### labrun %s\n\n%s%s.\n", c.name, strings.ToUpper(c.summary[:1]), c.summary[1:])
-		for i, m := range helpEntry.FindAllStringSubmatch(stdout+stderr, -1) {
-			if i == 0 {
-				text.WriteString("\n| flag | meaning |\n|---|---|\n")
-			}
-			if m[1] == "-jobs int" { // the page must not depend on the machine
-				m[2] = strings.Replace(m[2], fmt.Sprintf("(default %d)", runtime.NumCPU()), "(default one per CPU)", 1)
-			}
-			fmt.Fprintf(&text, "| `%s` | %s |\n", strings.ReplaceAll(m[1], "|", `\|`), escape.Replace(m[2]))
+	_, stdout, stderr := result(t, command(t, nil, "test", "-h"))
+	for _, m := range helpEntry.FindAllStringSubmatch(stdout+stderr, -1) {
+		if m[1] == "-jobs int" { // the page must not depend on the machine
+			m[2] = strings.Replace(m[2], fmt.Sprintf("(default %d)", runtime.NumCPU()), "(default one per CPU)", 1)
 		}
+		fmt.Fprintf(&text, "| `%s` | %s |\n", strings.ReplaceAll(m[1], "|", `\|`), escape.Replace(m[2]))
 	}
 	return text.String() + "\n"
 }
@@ -49,7 +44,7 @@ func TestDocumentsListLabrunFlags(t *testing.T) {
 	if !hasBegin || !hasEnd {
 		t.Fatalf("%s must have the lines\n%s%s", referencePage, generatedBegin, generatedEnd)
 	}
-	want := before + generatedBegin + flagTables(t) + generatedEnd + after
+	want := before + generatedBegin + flagTable(t) + generatedEnd + after
 	if os.Getenv("UPDATE_DOCS") != "" {
 		if err := os.WriteFile(file, []byte(want), 0o666); err != nil {
 			t.Fatal(err)

@@ -55,13 +55,13 @@ func lists() string {
 }
 
 func table(b *strings.Builder, rules []Rule) {
-	b.WriteString("| identifier | title and rule | reference |\n|---|---|---|\n")
+	b.WriteString("| identifier | title, and page of the guide |\n|---|---|\n")
 	for _, r := range rules {
-		where := r.Section
+		where := ""
 		if r.Read != "" {
 			page := strings.TrimPrefix(r.Read, "docs/")
-			where += fmt.Sprintf("; [%s](%s)", strings.TrimSuffix(page, ".md"), page)
+			where = fmt.Sprintf(" ([%s](%s))", strings.TrimSuffix(filepath.Base(page), ".md"), page)
 		}
-		fmt.Fprintf(b, "| `%s` | **%s.** %s | %s |\n", r.ID, r.Title, r.Says, where)
+		fmt.Fprintf(b, "| `%s` | %s%s |\n", r.ID, r.Title, where)
 	}
 }
