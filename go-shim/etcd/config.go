@@ -8,31 +8,29 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Config says how a node is set up. Times are numbers of Ticks.
+// Config configures a node. Times are measured in calls of Tick.
 type Config struct {
-	// ID is this server's number, not 0.
+	// ID is this server's ID. It must not be 0.
 	ID uint64
-	// ElectionTick is the shortest time without a leader after which a server stands for
-	// election; the longest is nearly twice that.
+	// ElectionTick is the shortest election timeout. The longest is nearly twice as long.
 	ElectionTick int
-	// HeartbeatTick is how often a leader sends something to every server.
+	// HeartbeatTick is the interval between a leader's heartbeats.
 	HeartbeatTick int
-	// Storage has what the program stored, before a restart and since.
+	// Storage holds the state that the program has stored, in earlier runs and in this one.
 	Storage Storage
-	// Applied is the last index that the program has applied. Entries up to there are not
-	// handed out again.
+	// Applied is the last index that the program has applied. Entries up to there are not delivered
+	// again.
 	Applied uint64
 	// AsyncStorageWrites must be false.
 	AsyncStorageWrites bool
-	// MaxSizePerMsg is how many bytes of entries one message has, if it has more than one.
+	// MaxSizePerMsg limits the bytes of entries in one message. A single entry may exceed it.
 	MaxSizePerMsg uint64
-	// MaxCommittedSizePerReady is the same for Ready.CommittedEntries; 0 stands for
-	// MaxSizePerMsg.
+	// MaxCommittedSizePerReady is the same limit for Ready.CommittedEntries. 0 means MaxSizePerMsg.
 	MaxCommittedSizePerReady uint64
-	// MaxUncommittedEntriesSize is how many bytes of proposals a leader takes before the
-	// first of them is committed; 0 is no limit. It drops what comes then.
+	// MaxUncommittedEntriesSize limits the bytes of uncommitted proposals at a leader, which drops
+	// further proposals. 0 is no limit.
 	MaxUncommittedEntriesSize uint64
-	// MaxInflightMsgs is how many messages with entries a server may leave unanswered.
+	// MaxInflightMsgs limits the messages with entries that are in flight to one server.
 	MaxInflightMsgs int
 	// MaxInflightBytes is the same limit in bytes; 0 is no limit. The last message may exceed it.
 	MaxInflightBytes uint64
@@ -40,8 +38,7 @@ type Config struct {
 	CheckQuorum bool
 	// PreVote is always on. If this is false, the node logs a warning at start-up.
 	PreVote bool
-	// ReadOnlyOption says how a leader makes sure that it still leads before it answers
-	// ReadIndex.
+	// ReadOnlyOption selects how a leader confirms its leadership before it replies to ReadIndex.
 	ReadOnlyOption ReadOnlyOption
 	// Logger must be set.
 	Logger Logger
@@ -56,21 +53,22 @@ type Config struct {
 	TraceLogger any
 }
 
-// ReadOnlyOption is how a leader makes sure that it leads.
+// ReadOnlyOption is the way in which a leader confirms its leadership for a read.
 type ReadOnlyOption int
 
 const (
-	// ReadOnlySafe asks the other servers.
+	// ReadOnlySafe confirms leadership with a majority of the servers.
 	ReadOnlySafe ReadOnlyOption = iota
-	// ReadOnlyLeaseBased relies on the servers' ticks: after a majority has answered,
-	// nobody else is elected for a while.
+	// ReadOnlyLeaseBased uses a leader lease, which relies on the servers' ticks: after a majority
+	// has replied, no other server can be elected for a limited time.
 	ReadOnlyLeaseBased
 )
 
-// Storage is what a program keeps of the log. raft.MemoryStorage is one.
+// Storage gives read access to the state that the program has stored. raft.MemoryStorage implements
+// it.
 type Storage interface {
 	InitialState() (HardState, ConfState, error)
-	// Entries are those from lo on, before hi, up to maxSize bytes, but one at least.
+	// Entries returns the entries in [lo, hi), limited to maxSize bytes, but at least one.
 	Entries(lo, hi, maxSize uint64) ([]Entry, error)
 	Term(i uint64) (uint64, error)
 	LastIndex() (uint64, error)
@@ -78,7 +76,7 @@ type Storage interface {
 	Snapshot() (Snapshot, error)
 }
 
-// Logger is where a node says what happens.
+// Logger receives a node's log messages.
 type Logger interface {
 	Debug(v ...any)
 	Debugf(format string, v ...any)

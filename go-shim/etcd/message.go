@@ -118,7 +118,7 @@ func (rn *RawNode) receive(m *message) error {
 	return err
 }
 
-// ReportUnreachable says that the last message to a server was not sent.
+// ReportUnreachable reports that the last message to a server could not be sent.
 func (rn *RawNode) ReportUnreachable(id uint64) {
 	_ = rn.took(rn.core.Undelivered(rn.now, id, rn.requests[id]))
 }
@@ -130,7 +130,7 @@ type carried struct {
 	index   uint64
 }
 
-// ReportSnapshot says how the sending of a MsgSnap went.
+// ReportSnapshot reports whether a MsgSnap was sent successfully.
 func (rn *RawNode) ReportSnapshot(id uint64, status SnapshotStatus) {
 	snapshot := rn.snapshots[id]
 	delete(rn.snapshots, id)

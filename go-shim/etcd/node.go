@@ -10,44 +10,46 @@ import (
 
 // Node is one server's Raft, safe for concurrent use.
 type Node interface {
-	// Tick says that a tick has passed.
+	// Tick advances the node's clock by one tick.
 	Tick()
-	// Campaign makes the server stand for election now.
+	// Campaign starts an election now.
 	Campaign(ctx context.Context) error
-	// Propose appends a command to the log, by way of the leader, for which it waits. The
-	// command may still be lost.
+	// Propose appends a command to the log, through the leader. It waits until a leader is known.
+	// The command may still be lost.
 	Propose(ctx context.Context, data []byte) error
 	// ProposeConfChange does the same with a membership change. The leader drops it if the
 	// previous change is unfinished.
 	ProposeConfChange(ctx context.Context, cc pb.ConfChangeI) error
 	// Step takes a message from another server.
 	Step(ctx context.Context, msg Message) error
-	// Ready has the next work for the program, which then calls Advance.
+	// Ready returns the channel that delivers the program's work. Call Advance after each Ready.
 	Ready() <-chan Ready
-	// Advance says that everything of the last Ready is stored and sent. Its entries may
-	// still be being applied.
+	// Advance reports that the program has stored and sent everything in the last Ready. It may
+	// still be applying the entries.
 	Advance()
 	// ApplyConfChange puts a membership change into effect. To reject a committed change, pass it
 	// with server ID 0, or do not call this.
 	ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState
-	// TransferLeadership makes server lead hand over to transferee.
+	// TransferLeadership transfers leadership from server lead to transferee.
 	TransferLeadership(ctx context.Context, lead, transferee uint64)
-	// ForgetLeader makes a follower vote for others before it misses its leader.
+	// ForgetLeader makes a follower forget its leader, so that it can grant votes without waiting
+	// for the election timeout.
 	ForgetLeader(ctx context.Context) error
-	// ReadIndex asks up to where the log must be applied for a linearizable read. The
-	// answer comes with Ready.ReadStates, unless it is lost.
+	// ReadIndex requests the index up to which the log must be applied for a linearizable read. The
+	// result arrives in Ready.ReadStates, unless a message is lost.
 	ReadIndex(ctx context.Context, rctx []byte) error
 	// Status describes the server.
 	Status() Status
-	// ReportUnreachable says that the last message to a server was not sent.
+	// ReportUnreachable reports that the last message to a server could not be sent.
 	ReportUnreachable(id uint64)
-	// ReportSnapshot says how the sending of a MsgSnap went.
+	// ReportSnapshot reports whether a MsgSnap was sent successfully.
 	ReportSnapshot(id uint64, status SnapshotStatus)
-	// Stop ends the node.
+	// Stop stops the node.
 	Stop()
 }
 
-// StartNode founds a cluster of these members. A server that has run before goes on.
+// StartNode bootstraps a cluster with these initial members. A server that has run before continues
+// from its Storage instead.
 func StartNode(c *Config, peers []Peer) Node {
 	if len(peers) == 0 {
 		panic("no peers are given: use RestartNode")
@@ -59,8 +61,8 @@ func StartNode(c *Config, peers []Peer) Node {
 	})
 }
 
-// RestartNode goes on with what Storage holds. An empty one is of a server that joins a
-// cluster.
+// RestartNode starts a node from the state in Storage. A server that joins a cluster starts with an
+// empty Storage.
 func RestartNode(c *Config) Node {
 	return start(c, func(*RawNode) {})
 }

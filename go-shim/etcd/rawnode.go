@@ -52,7 +52,7 @@ type transfer struct {
 	deadline uint64 // on the core's clock
 }
 
-// NewRawNode makes a node out of what Storage holds.
+// NewRawNode creates a node from the state in Config.Storage.
 func NewRawNode(config *Config) (*RawNode, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
@@ -108,8 +108,8 @@ func (rn *RawNode) start(stored *core.Stored, members core.Membership) (err erro
 	return nil
 }
 
-// Bootstrap founds a cluster of these members, in place of an empty Storage. Each member
-// must be started with the same ones, in the same order.
+// Bootstrap makes this server an initial member of a new cluster. Storage must be empty. Every
+// initial member must pass the same peers, in the same order.
 func (rn *RawNode) Bootstrap(peers []Peer) error {
 	last, err := rn.config.Storage.LastIndex()
 	if err != nil {
@@ -157,7 +157,7 @@ func (rn *RawNode) took(step core.Step, err error) error {
 // tick tells the core the time.
 func (rn *RawNode) tick() { _ = rn.took(rn.core.Tick(rn.now)) }
 
-// Tick says that a tick has passed.
+// Tick advances the node's clock by one tick.
 func (rn *RawNode) Tick() {
 	rn.TickQuiesced()
 	// An election timeout is a whole number of ticks: the core's is rounded down.
@@ -184,7 +184,7 @@ func (rn *RawNode) timeOut() {
 	rn.tick()
 }
 
-// TickQuiesced is a Tick with which nothing happens before the next one.
+// TickQuiesced advances the clock by one tick, but leaves expired timers to the next Tick.
 func (rn *RawNode) TickQuiesced() {
 	rn.ticks++
 	rn.now += tickMS
@@ -204,11 +204,11 @@ func (rn *RawNode) Campaign() error {
 	return nil
 }
 
-// ForgetLeader makes a follower vote for others at once, and not only when it misses its
-// leader.
+// ForgetLeader makes a follower forget its leader, so that it can grant votes without waiting for
+// the election timeout.
 func (rn *RawNode) ForgetLeader() error { return rn.took(rn.core.ForgetLeader(rn.now)) }
 
-// TransferLeader makes the leader hand over to another voter.
+// TransferLeader asks the leader to transfer leadership to another voter.
 func (rn *RawNode) TransferLeader(transferee uint64) {
 	if rn.state.Role != core.Leader {
 		if rn.state.HasLeader {

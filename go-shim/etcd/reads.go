@@ -34,8 +34,8 @@ func newReads() reads {
 	return reads{number: uint64(time.Now().UnixNano()), open: map[string]*request{}}
 }
 
-// ReadIndex asks up to where the log must be applied for a linearizable read. The answer
-// comes with Ready.ReadStates, unless a message is lost or nobody leads.
+// ReadIndex requests the index up to which the log must be applied for a linearizable read. The
+// result arrives in Ready.ReadStates, unless a message is lost or there is no leader.
 func (rn *RawNode) ReadIndex(rctx []byte) {
 	r := &rn.reads
 	for len(r.asked) > 0 && (r.asked[0].request.isAnswered || r.asked[0].due <= rn.ticks) {

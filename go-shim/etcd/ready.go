@@ -6,13 +6,13 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// HasReady tells whether Ready has something.
+// HasReady reports whether Ready would return any work.
 func (rn *RawNode) HasReady() bool {
 	return !rn.isOut && (rn.step.Work || rn.founding != nil || len(rn.messages) > 0 || len(rn.reads.answers) > 0 ||
 		rn.deliverable() > rn.delivered || rn.softState() != rn.soft || rn.hardState() != rn.hard)
 }
 
-// Ready is the next work for the program, which calls Advance when it is done.
+// Ready returns the next work for the program, which calls Advance when it is done.
 func (rn *RawNode) Ready() Ready {
 	if rn.isOut {
 		rn.config.Logger.Panicf("%x: Ready was called twice without Advance", rn.config.ID)
@@ -43,8 +43,8 @@ func (rn *RawNode) Ready() Ready {
 	return rd
 }
 
-// Advance says that the program has done what the last Ready asked for, and also applied
-// its entries. It has rejected the membership changes that it has skipped.
+// Advance reports that the program has done the work of the last Ready, and has applied its
+// entries. A membership change for which it did not call ApplyConfChange counts as rejected.
 func (rn *RawNode) Advance(Ready) {
 	rn.advance()
 	rn.rejectSkipped(0)

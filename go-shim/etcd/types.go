@@ -9,22 +9,22 @@ import (
 	"go.etcd.io/raft/v3/tracker"
 )
 
-// None is the number of no server.
+// None is the server ID that means no server.
 const None uint64 = 0
 
-// The targets of messages that only Config.AsyncStorageWrites has.
+// The message targets that raft/v3 uses only with Config.AsyncStorageWrites.
 const (
 	LocalAppendThread uint64 = math.MaxUint64
 	LocalApplyThread  uint64 = math.MaxUint64 - 1
 )
 
-// What a node answers with.
+// Errors of a node's methods.
 var (
 	// ErrStopped: Stop was called.
 	ErrStopped = errors.New("raft: stopped")
-	// ErrProposalDropped: no leader takes it now.
+	// ErrProposalDropped: no leader can accept the proposal now.
 	ErrProposalDropped = errors.New("raft proposal dropped")
-	// ErrStepLocalMsg: no server sends such a message.
+	// ErrStepLocalMsg: Step was given a local message type, which servers never send to each other.
 	ErrStepLocalMsg = errors.New("raft: cannot step raft local message")
 	// ErrStepPeerNotFound is returned for a reply from a server that is not a member.
 	ErrStepPeerNotFound = errors.New("raft: cannot step as peer not found")
@@ -41,7 +41,7 @@ const (
 	StatePreCandidate
 )
 
-// String is the constant's name.
+// String returns the constant's name.
 func (st StateType) String() string {
 	return [...]string{"StateFollower", "StateCandidate", "StateLeader", "StatePreCandidate"}[st]
 }
@@ -49,35 +49,36 @@ func (st StateType) String() string {
 // MarshalJSON writes the constant's name.
 func (st StateType) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, "%q", st), nil }
 
-// SnapshotStatus is how the sending of a snapshot went.
+// SnapshotStatus is the result of sending a snapshot.
 type SnapshotStatus int
 
-// The ways.
+// The results for ReportSnapshot.
 const (
 	SnapshotFinish  SnapshotStatus = 1
 	SnapshotFailure SnapshotStatus = 2
 )
 
-// Peer is a first member of a cluster. Context goes into the entry that adds it.
+// Peer is an initial member of a cluster. Context is stored in the entry that adds it.
 type Peer struct {
 	ID      uint64
 	Context []byte
 }
 
-// ReadState answers a ReadIndex: the program may read once it has applied the log up to
+// ReadState is the result of a ReadIndex. The program may read once it has applied the log up to
 // Index.
 type ReadState struct {
 	Index      uint64
 	RequestCtx []byte
 }
 
-// SoftState is what need not be stored. Lead is None if no leader is known.
+// SoftState is the volatile state, which need not be stored. Lead is None if no leader is known.
 type SoftState struct {
 	Lead      uint64
 	RaftState StateType
 }
 
-// MustSync is Ready.MustSync for a hard state, the one before, and a number of entries.
+// MustSync reports whether a write must be synced, as Ready.MustSync does. That is true if it has
+// entries, or if the term or the vote in st differs from prevst.
 func MustSync(st, prevst HardState, entsnum int) bool {
 	now, before := readHardState(st), readHardState(prevst)
 	return entsnum != 0 || now.vote != before.vote || now.term != before.term
@@ -92,23 +93,23 @@ func IsEmptySnap(sp Snapshot) bool {
 	return index == 0
 }
 
-// ProgressType is what a server counts for.
+// ProgressType distinguishes voters from learners.
 type ProgressType byte
 
-// The types.
+// The types of a voter and of a learner.
 const (
 	ProgressTypePeer ProgressType = iota
 	ProgressTypeLearner
 )
 
-// Status is a node. Only a leader has a Progress, of all members.
+// Status describes a node. Progress has an entry for each member, and is set only on a leader.
 type Status struct {
 	BasicStatus
 	Config   tracker.Config
 	Progress map[uint64]tracker.Progress
 }
 
-// MarshalJSON writes it as etcd's Raft does, for programs that read it.
+// MarshalJSON encodes the status in the same format as etcd's Raft.
 func (s Status) MarshalJSON() ([]byte, error) {
 	hard := readHardState(s.HardState)
 	progress := make([]string, 0, len(s.Progress))
@@ -119,7 +120,7 @@ func (s Status) MarshalJSON() ([]byte, error) {
 		s.ID, hard.term, hard.vote, hard.commit, s.Lead, s.RaftState, s.Applied, strings.Join(progress, ","), s.LeadTransferee), nil
 }
 
-// String is the JSON.
+// String returns the status as JSON.
 func (s Status) String() string {
 	b, _ := s.MarshalJSON()
 	return string(b)

@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Alone is a server without replicas and without a log. It remembers nothing of its
-// clients, so of their methods it serves Get and TryPutIf only.
+// Alone is a standalone server, without replicas and without a log. It keeps no sessions, so it
+// serves only a Client's Get and TryPutIf.
 type Alone struct {
 	mu    sync.Mutex
 	store *Store
@@ -16,7 +16,8 @@ type Alone struct {
 // NewAlone returns a server without any keys.
 func NewAlone() *Alone { return &Alone{store: NewStore()} }
 
-// Handle answers a Client's request, which must not change any more.
+// Handle returns the reply to a Client's request. The server may retain the request, so the caller
+// must not modify it afterwards.
 func (s *Alone) Handle(request []byte) (reply []byte) {
 	r, ok := decodeRequest(request)
 	if !ok || r.kind != requestQuery {
@@ -27,10 +28,10 @@ func (s *Alone) Handle(request []byte) (reply []byte) {
 	return append([]byte{replyDone}, s.store.Apply(r.command)...)
 }
 
-// TryPutIf is PutIf without a session, so that servers have nothing to remember of the
-// client. If a request was executed and its answer lost, the next one finds another
-// version because of that. Hence WrongVersion is certain after a single request
-// only; after several it is ErrMaybe.
+// TryPutIf is like PutIf without a session, so the servers keep no state for the client. If a
+// request is executed and its reply is lost, the retry finds the version that the first request
+// wrote. So TryPutIf returns WrongVersion only for a first attempt, and ErrMaybe if a retry finds
+// another version.
 func (c *Client) TryPutIf(ctx context.Context, key, value string, version uint64) (Outcome, error) {
 	command := encode(opPutIf, key, string(binary.AppendUvarint(nil, version))+value)
 	answer, first, err := c.ask(ctx, request{kind: requestQuery, command: command})

@@ -8,19 +8,20 @@ import (
 	"time"
 )
 
-// Call carries a request to one of the servers, numbered from 0, and brings
-// back the reply; false if either was lost. It may block for as long as a
-// request may take, and be called from several goroutines at once.
+// Call sends a request to one of the servers, which are numbered from 0, and returns the reply. ok
+// is false if the request or the reply was lost. It may block for as long as a request takes, and
+// may be called concurrently.
 type Call func(server int, request []byte) (reply []byte, ok bool)
 
-// What a Client's methods return, for errors.Is, beside the context's errors.
-// After the context's errors a write may still take effect.
+// Errors of a Client's methods, for errors.Is. The methods also return the context's error, after
+// which a write may still take effect.
 var (
-	// ErrMaybe: the servers have dropped the client's session before the
-	// answer arrived, because so many others were opened; or the write had
-	// none. It may have been executed once.
+	// ErrMaybe: the write may or may not have been executed, but at most once. Either the servers
+	// evicted the client's session for newer sessions before a reply arrived, or the write had no
+	// session.
 	ErrMaybe = errors.New("kv: the write may or may not have been executed")
-	// ErrProtocol: a server does not understand the client, or the client it.
+	// ErrProtocol: a server rejected the request as invalid, or the client could not decode the
+	// reply.
 	ErrProtocol = errors.New("kv: server and client do not understand each other")
 )
 
@@ -28,8 +29,8 @@ var (
 // fraction of an election.
 const pause = 20 * time.Millisecond
 
-// Client finds the leader and repeats requests until they are answered. Its
-// methods may be called from any goroutine; writes are done one at a time.
+// Client finds the leader and retries each request until it gets a reply. Its methods may be called
+// from any goroutine. Writes are sent one at a time.
 type Client struct {
 	servers int
 	call    Call
@@ -42,13 +43,13 @@ type Client struct {
 	serial  uint64 // of the latest write
 }
 
-// NewClient returns a client of so many servers.
+// NewClient returns a client for a cluster with the given number of servers.
 func NewClient(servers int, call Call) *Client {
 	return &Client{servers: servers, call: call, writing: make(chan struct{}, 1)}
 }
 
-// Query executes a command that changes nothing. Like Write it is for servers of
-// any state machine, not only of a Store.
+// Query executes a read-only command. Like Write, it works with any state machine, not only with a
+// Store.
 func (c *Client) Query(ctx context.Context, command []byte) ([]byte, error) {
 	answer, _, err := c.ask(ctx, request{kind: requestQuery, command: command})
 	return answer, err
@@ -66,7 +67,7 @@ func (c *Client) write(ctx context.Context, command []byte) (Outcome, error) {
 	return Outcome(answer[0]), nil
 }
 
-// Write executes a command once, and returns the answer to it.
+// Write executes a command once, and returns its result.
 func (c *Client) Write(ctx context.Context, command []byte) ([]byte, error) {
 	select {
 	case c.writing <- struct{}{}:
@@ -162,7 +163,8 @@ func rest(ctx context.Context) error {
 	}
 }
 
-// Leader is the server that the client asks first: the one that answered last.
+// Leader returns the server that the client tries first, which is the one that served its last
+// request.
 func (c *Client) Leader() int { return int(c.leader.Load()) }
 
 // Get returns the value of key and its version, which is 0 if there is no such
@@ -184,21 +186,20 @@ func (c *Client) Get(ctx context.Context, key string) (value string, version uin
 	return string(answer[1+used:]), version, nil
 }
 
-// Put makes value the value of key.
+// Put sets the value of key.
 func (c *Client) Put(ctx context.Context, key, value string) error {
 	_, err := c.write(ctx, encode(opPut, key, value))
 	return err
 }
 
-// Append appends value to that of key, which may not exist yet.
+// Append appends value to the key's value. It creates the key if it does not exist.
 func (c *Client) Append(ctx context.Context, key, value string) error {
 	_, err := c.write(ctx, encode(opAppend, key, value))
 	return err
 }
 
-// PutIf makes value the value of key if the key has this version; 0 stands for a
-// key that does not exist. The outcome is certain, however often requests and
-// replies were lost.
+// PutIf sets the value of key if the key has this version. Version 0 means that the key must not
+// exist. The outcome is exact even if requests or replies were lost.
 func (c *Client) PutIf(ctx context.Context, key, value string, version uint64) (Outcome, error) {
 	return c.write(ctx, encode(opPutIf, key, string(binary.AppendUvarint(nil, version))+value))
 }

@@ -1,22 +1,21 @@
-// Package kv is a replicated key/value service: a state machine for package
-// rsm, a server and a client. The only thing it needs of the network is a way to
-// carry bytes to a numbered server and back.
+// Package kv is a replicated key/value service: a state machine for package rsm, a server and a
+// client. It needs only one function from the network, which sends bytes to a numbered server and
+// returns the reply.
 //
 //	store, node, err := rsm.Start(rsm.Config{Machine: kv.NewStore(), ...})
-//	server := kv.NewServer(store, 0) // its Handle answers clients' requests
+//	server := kv.NewServer(store, 0) // pass clients' requests to its Handle
 //	...
-//	client := kv.NewClient(3, call)  // call carries a request to a server
+//	client := kv.NewClient(3, call)  // call sends a request to a server
 //	err = client.Put(ctx, "key", "value")
 //
 // # Exactly once
 //
-// Writes go through a session that the client opens with its first one. A
-// write is repeated under its number until its answer is known, so that it is
-// executed once and the answer is certain. Reads go through the log too,
-// outside of the session: each attempt is a new read.
+// A client opens a session with its first write. It retries each write with the same serial number
+// until it gets the result, so the write is executed once and its result is exact. Reads go through
+// the log too, but outside of the session: each attempt is a new read.
 //
 // # Goroutines
 //
-// The package has none. A request is served by the goroutine that brings it,
-// which waits for the entry to be applied.
+// The package starts none. A request is served on the goroutine that calls Handle, which waits
+// until the entry is applied.
 package kv

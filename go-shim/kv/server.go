@@ -10,27 +10,25 @@ import (
 	"pontoon.dev/go-shim/rsm"
 )
 
-// DefaultTimeout is how long a request waits at a server: a leader that is cut
-// off from the others must not keep a client that could ask them instead. It is
-// longer than any commit that is going to happen soon.
+// DefaultTimeout is how long a request waits at a server by default. It keeps a partitioned leader
+// from blocking a client that could use the other servers. It is longer than a normal commit takes.
 const DefaultTimeout = 500 * time.Millisecond
 
-// Replica is what a Server needs of an rsm.RSM, whose methods these are.
+// Replica has the methods of rsm.RSM that a Server uses.
 type Replica interface {
 	Submit(ctx context.Context, command []byte) (answer []byte, err error)
 	SubmitOnce(ctx context.Context, client, serial uint64, command []byte) (answer []byte, err error)
 	Open(ctx context.Context) (client uint64, err error)
 }
 
-// Server answers clients' requests with a replica of a Store, or of another state
-// machine whose commands the clients know.
+// Server serves clients' requests from a replica of a Store, or of another state machine whose
+// commands the clients know.
 type Server struct {
 	replica Replica
 	timeout time.Duration
 }
 
-// NewServer returns a server whose requests wait for timeout at most; 0 is
-// DefaultTimeout.
+// NewServer returns a server at which a request waits for at most timeout. 0 means DefaultTimeout.
 func NewServer(replica Replica, timeout time.Duration) *Server {
 	if timeout == 0 {
 		timeout = DefaultTimeout
@@ -38,9 +36,9 @@ func NewServer(replica Replica, timeout time.Duration) *Server {
 	return &Server{replica, timeout}
 }
 
-// Handle answers a Client's request. A server that does not lead answers at
-// once, one that leads when the command was executed or when it is clear that
-// this is not to be known here. The request must not change until it returns.
+// Handle returns the reply to a Client's request. A server that is not the leader replies
+// immediately. The leader replies when it has executed the command, or when it can no longer learn
+// the outcome. The caller must not modify the request until Handle returns.
 func (s *Server) Handle(request []byte) (reply []byte) {
 	r, ok := decodeRequest(request)
 	if !ok {

@@ -16,11 +16,11 @@ const (
 	opPutIf       // version, value
 )
 
-// Outcome is what became of an operation.
+// Outcome is the result code of an operation.
 type Outcome byte
 
-// The outcomes. An answer begins with one; that to a Get goes on with version
-// and value.
+// The outcomes. Each result of Store.Apply begins with one. In the result of a Get, the version and
+// the value follow.
 const (
 	OK           Outcome = iota + 1
 	NoKey                // there is no such key
@@ -45,8 +45,8 @@ func decode(b []byte) (op byte, key, rest []byte, ok bool) {
 	return b[0], key, r.B, !r.Bad
 }
 
-// Store is an rsm.Machine that maps keys to values with versions. A key's first
-// version is 1, and each write counts it up.
+// Store is an rsm.Machine that maps keys to values with versions. A key's first version is 1, and
+// each write increments it.
 type Store struct{ entries map[string]entry }
 
 type entry struct {
@@ -54,11 +54,10 @@ type entry struct {
 	version uint64 // 0 if there is no such key
 }
 
-// NewStore returns an empty map.
+// NewStore returns an empty Store.
 func NewStore() *Store { return &Store{entries: map[string]entry{}} }
 
-// Apply implements rsm.Machine. Bytes that are no command change nothing and
-// have an empty answer.
+// Apply implements rsm.Machine. An invalid command changes nothing and has an empty result.
 func (s *Store) Apply(command []byte) []byte {
 	op, key, rest, ok := decode(command)
 	if !ok {

@@ -1,9 +1,8 @@
-// Package lab stands in for the Raft that students write in MIT's distributed
-// systems labs (6.824, since 2023 6.5840). It has the labs' functions, and
-// takes what differs between the years, or belongs to a lab, in Options: it
-// imports nothing of any lab.
+// Package lab replaces the Raft that students write in MIT's distributed systems labs (6.824, since
+// 2023 6.5840). It has the labs' Raft API, but imports nothing from any lab. Options supplies
+// everything that belongs to a lab or differs between the years.
 //
-// A lab's own package raft keeps a few lines, of this kind:
+// The lab's own package raft shrinks to a few lines like these:
 //
 //	type (
 //		Raft     = lab.Raft
@@ -37,17 +36,16 @@
 //
 // # What the labs rely on
 //
-// The first command has index 1, indexes have no gaps, and nothing but
-// commands and snapshots is delivered. A command comes back with its Go type.
-// The persister's snapshot slot holds the service's bytes and nothing else,
-// and is saved again with every state, as Save demands. What an RPC's reply
-// promises is in the persister before the reply leaves. After a restart
-// delivery begins after the persister's snapshot, which the service reads
-// itself, or is handed first if Options.SnapshotFirst is set. No lock is held during a delivery. Once Kill has returned, nothing
+// The first command has index 1, indexes have no gaps, and only commands and snapshots are
+// delivered. A command is delivered with its original Go type. The persister's snapshot holds only
+// the service's bytes, and is saved again with every state, as Save requires. State is persisted
+// before any reply that depends on it is sent. After a restart, delivery resumes after the
+// persister's snapshot. The service reads that snapshot itself, or receives it first if
+// Options.SnapshotFirst is set. No lock is held during a delivery. Once Kill has returned, nothing
 // is delivered and no RPC is made.
 //
 // # Goroutines
 //
-// Beside those of package raft, whose applier makes the deliveries: each RPC
-// has one, for the time that its Call takes.
+// A server runs the goroutines of package raft, whose applier calls Options.Deliver. Each RPC has
+// one more goroutine, until its Call returns.
 package lab

@@ -7,17 +7,17 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Host is the lab's side of one server, for a Raft other than Pontoon that works on bytes. It
-// treats commands, persisters and applyCh as Make does.
+// Host connects one server of another Raft implementation to a lab. That Raft sees only bytes: Host
+// handles commands, the persister and applyCh as Make does.
 type Host struct{ host *host }
 
-// NewHost fails if an option is missing or unusable.
+// NewHost returns the Host of one server. It fails if an option is missing or unusable.
 func NewHost(o Options) (Host, error) {
 	h, err := newHost(o)
 	return Host{h}, err
 }
 
-// Load returns what the persister holds.
+// Load returns the Raft state and the snapshot from the persister.
 func (h Host) Load() (state, snapshot []byte) {
 	return resolveKept(h.host.persister.ReadRaftState(), h.host.persister.ReadSnapshot())
 }
@@ -68,7 +68,7 @@ func (h Host) Done() <-chan struct{} { return h.host.done }
 // Stopped must follow the last Deliver, on the same goroutine.
 func (h Host) Stopped() { h.host.Stopped() }
 
-// Kill ends calls and deliveries, and waits for Stopped.
+// Kill stops RPCs and deliveries, and waits for the call of Stopped.
 func (h Host) Kill() {
 	h.host.kill()
 	<-h.host.stopped

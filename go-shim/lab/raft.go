@@ -44,12 +44,11 @@ type Raft struct {
 	started atomic.Int64 // the latest term of a command that was started here
 }
 
-// Make starts a server: a new one if the persister is empty, else the one that
-// it holds. It delivers and sends nothing itself; that is left to goroutines of
-// the server's own.
+// Make starts a server from its persister, or a new server if the persister is empty. Make itself
+// delivers and sends nothing: the server's goroutines do that.
 //
-// It panics, for it has no other way to say so, if an option is missing or if
-// the persister holds something that Pontoon did not save.
+// The labs' Make cannot return an error, so it panics if an option is missing, or if the persister
+// holds data that Pontoon did not save.
 func Make(o Options) *Raft {
 	host, err := newHost(o)
 	if err != nil {
@@ -76,9 +75,9 @@ func Make(o Options) *Raft {
 	return &Raft{node: node, host: host}
 }
 
-// Step is the one RPC method, "Raft.Step": a request of another server and the
-// reply to it. It returns when the reply may leave. An empty reply is none:
-// the server is dead, or args is not a request to it.
+// Step is the only RPC method, "Raft.Step". It handles a request from another server, and returns
+// when the reply may be sent. It leaves the reply empty if the server has stopped, or if args is
+// not a valid request for it.
 func (rf *Raft) Step(args []byte, reply *[]byte) {
 	if rf == nil {
 		return
@@ -88,17 +87,18 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 	}
 }
 
-// Start appends a command to the log if this server is the leader, and returns
-// at once with the index that the command will have if it is ever committed,
-// the current term, and whether this server is the leader. If it is not, or is
-// dead, the index is -1 and nothing was appended.
+// Start appends a command to the log if this server is the leader, and returns immediately. It
+// returns the index that the command will have if it is ever committed, the current term, and
+// whether this server is the leader. If the server is not the leader or has stopped, the index is
+// -1 and nothing was appended.
 //
-// The command comes back in ApplyMsg with its Go type. Plain types need
-// nothing; others have to be registered, with labgob.Register or gob.Register,
-// and come back as gob would bring them back. One that gob changes, such as a pointer or a struct
-// with a channel, comes back itself on the server that started it. Start panics with gob's complaint
-// if the command cannot be encoded, as the labs' RPC package does when such a
-// command is about to be replicated, and if it is longer than 32 MiB.
+// ApplyMsg delivers the command with its original Go type. Basic types need no registration. Other
+// types must be registered with labgob.Register or gob.Register, and are delivered as gob decodes
+// them. If gob would change a command, such as a pointer or a struct with a channel, the server
+// that started it delivers the original value.
+//
+// Start panics if the command is longer than 32 MiB. It also panics with gob's error if the command
+// cannot be encoded, as the labs' RPC package does when it sends such a command.
 func (rf *Raft) Start(command interface{}) (int, int, bool) {
 	if rf == nil {
 		return -1, 0, false
@@ -134,8 +134,8 @@ func (rf *Raft) HasEntryOfTerm() bool {
 	return leads && rf.started.Load() == int64(term)
 }
 
-// GetState returns the current term and whether this server believes it is the
-// leader. A dead server keeps its last term and is none.
+// GetState returns the current term and whether this server believes it is the leader. A stopped
+// server reports its last term and false.
 func (rf *Raft) GetState() (int, bool) {
 	if rf == nil {
 		return 0, false
@@ -144,8 +144,7 @@ func (rf *Raft) GetState() (int, bool) {
 	return int(state.Term), state.Role == raft.Leader
 }
 
-// Leader returns the number of the server that leads the current term, -1 if this
-// server knows of none.
+// Leader returns the index of the current term's leader, or -1 if this server knows no leader.
 func (rf *Raft) Leader() int {
 	if rf == nil {
 		return -1
@@ -159,9 +158,9 @@ func (rf *Raft) Leader() int {
 // Killed reports whether Kill was called.
 func (rf *Raft) Killed() bool { return rf == nil || rf.host.killed() }
 
-// Snapshot says that the service has put everything up to and including index
-// into snapshot, so that the log up to there can go. An index that was not yet
-// delivered by this server, or that its last snapshot covers, is ignored.
+// Snapshot passes the service's state up to and including index, so that the server can discard the
+// log up to there. The call is ignored if this server has not delivered index yet, or if its last
+// snapshot covers index.
 func (rf *Raft) Snapshot(index int, snapshot []byte) {
 	if rf == nil || index <= 0 {
 		return
@@ -171,14 +170,14 @@ func (rf *Raft) Snapshot(index int, snapshot []byte) {
 	}
 }
 
-// CondInstallSnapshot tells whether the service may switch to a snapshot that
-// was delivered. It may: a snapshot is delivered only if it is ahead of
-// everything delivered before.
+// CondInstallSnapshot reports whether the service may install a snapshot that was delivered. It is
+// true for every non-nil Raft, because a snapshot is delivered only if it is ahead of everything
+// delivered before.
 func (rf *Raft) CondInstallSnapshot(lastIncludedTerm int, lastIncludedIndex int, snapshot []byte) bool {
 	return rf != nil
 }
 
-// PersistBytes is the size of the persisted state, without the snapshot.
+// PersistBytes returns the size of the persisted state, without the snapshot.
 func (rf *Raft) PersistBytes() int {
 	if rf == nil {
 		return 0
@@ -186,11 +185,10 @@ func (rf *Raft) PersistBytes() int {
 	return rf.host.persister.RaftStateSize()
 }
 
-// Kill ends the server. When it returns nothing more is delivered and no more
-// RPC is made; RPCs under way may still return, and are ignored. It waits
-// neither for them nor for the service, and may be called again, from any
-// goroutine and with any lock of the caller's held, but not from within
-// Options.Deliver and Options.Closed.
+// Kill stops the server. After it returns, nothing is delivered and no RPC is started. Replies to
+// RPCs in flight are ignored, and Kill waits neither for them nor for the service. It may be called
+// repeatedly, from any goroutine and while the caller holds its own locks, but not from
+// Options.Deliver or Options.Closed.
 func (rf *Raft) Kill() {
 	if rf == nil {
 		return

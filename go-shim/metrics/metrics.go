@@ -1,10 +1,9 @@
-// Package metrics shows the nodes of package raft to Prometheus.
+// Package metrics exports the metrics of a raft.Node to Prometheus.
 //
 //	registry.MustRegister(metrics.New(node, nil))
 //	http.Handle("/metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 //
-// Nothing is counted for it: the figures are those of Node.Stats, taken when they are asked
-// for.
+// The package keeps no counters of its own. It reads Node.Stats and Node.Health at each scrape.
 package metrics
 
 import (
@@ -86,9 +85,9 @@ type collector struct {
 	expiry, warning         *prometheus.Desc
 }
 
-// New returns a node's metrics, which begin with pontoon_raft_. The labels tell the nodes of a
-// process apart; nil will do if there is one. A leader also has, for each other server,
-// how many entries that is behind, and whether it answers.
+// New returns a collector for a node's metrics, whose names begin with pontoon_raft_. The labels
+// distinguish the nodes of one process, and may be nil if there is only one. For each other server,
+// a leader also reports how many entries that server lacks, and whether it replies.
 func New(node *raft.Node, labels prometheus.Labels) prometheus.Collector {
 	describe := func(name, help string, variable ...string) *prometheus.Desc {
 		return prometheus.NewDesc("pontoon_raft_"+name, help, variable, labels)

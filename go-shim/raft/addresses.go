@@ -8,8 +8,8 @@ import (
 	"pontoon.dev/go-shim/internal/wire"
 )
 
-// Addresser is a Transport that needs addresses. The node sets those of the other members when
-// it starts and whenever one changes, before it sends to them. An empty address removes a server.
+// Addresser is a Transport that needs addresses. The node sets the other members' addresses when it
+// starts and whenever one changes, before it sends to them. An empty address removes a server.
 //
 // To check a new address, the leader sets it, sends a request, and sets the previous one again. It
 // does so for its own ID too. So every Send after SetAddress must go to the new address.

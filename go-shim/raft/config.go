@@ -14,89 +14,92 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// Profile chooses Raft's extensions and the default timing. Both are equally safe.
+// Profile selects Raft's extensions and the default timing. Both profiles are equally safe.
 type Profile int
 
 const (
-	// ProfileService is for services. A leader opens its term with an entry that has no
-	// command, so that entries of older terms commit at once (§8). Elections come after
-	// 1 to 2 s without a leader, heartbeats every 100 ms.
+	// ProfileService is for services. A new leader appends a no-op entry, so that entries of older
+	// terms commit without waiting for a command (§8). By default the election timeout is 1 to 2 s,
+	// and the heartbeat interval is 100 ms.
 	ProfileService Profile = iota
 	// ProfileLab is for programs that count entries: only commands have an index, and
 	// the first has index 1.
 	ProfileLab
 )
 
-// Config says how a server is set up. The zero value of everything but Voters
-// is useful; durations are whole milliseconds.
+// Config configures a server. An optional field that is zero has its default, and durations must be
+// whole milliseconds.
+//
+// A server that has never run needs an initial membership: set Voters, call Bootstrap on its
+// storage, or set Join. ProfileLab always needs Voters.
 type Config struct {
-	// ID is this server. It is never used again for another one.
+	// ID identifies this server. It must never be reused for another server.
 	ID uint64
-	// Voters are all servers of a cluster whose members never change, this one included.
-	// It stays empty for a server whose storage knows the members, from Bootstrap or from
-	// an earlier life, and for one that joins.
+	// Voters lists all servers, including this one, of a cluster whose membership never changes.
+	// Leave it empty if the storage holds the membership, from Bootstrap or from an earlier run,
+	// and for a server that joins.
 	Voters []uint64
-	// Join lets a server with an empty storage wait until a leader adds it. Node.Join asks for that.
+	// Join lets a server with an empty storage start, and wait until a leader adds it. Node.Join
+	// asks a leader to do that.
 	Join bool
-	// Profile is ProfileService, unless every index must have a command.
+	// Profile defaults to ProfileService. Use ProfileLab only if every index must have a command.
 	Profile Profile
-	// Seed is the seed of the random election timeouts. 0 draws one.
+	// Seed is the seed of the random election timeouts. 0 picks a random seed.
 	Seed uint64
 
-	// Election timeouts are uniform in [ElectionTimeoutMin, ElectionTimeoutMax).
-	// Give both or none.
+	// Election timeouts are uniform in [ElectionTimeoutMin, ElectionTimeoutMax). Set both or
+	// neither.
 	ElectionTimeoutMin, ElectionTimeoutMax time.Duration
-	// HeartbeatInterval is the longest that a follower does not hear from a
-	// live leader, delays of the network aside.
+	// HeartbeatInterval is the longest time for which a leader sends nothing to a follower.
 	HeartbeatInterval time.Duration
-	// CoalesceDelay is how long entries may be held back, while an earlier
-	// AppendEntries is unanswered, so that a burst shares messages and writes.
+	// CoalesceDelay is how long the leader may hold back new entries while an earlier AppendEntries
+	// is in flight, so that a burst of commands shares messages and writes.
 	CoalesceDelay time.Duration
 
-	// MaxInflight is the number of AppendEntries with entries that may be
-	// unanswered at once, per follower.
+	// MaxInflight limits the AppendEntries requests with entries that are in flight to one
+	// follower.
 	MaxInflight int
-	// MaxAppendBytes bounds the entries of one AppendEntries; a larger single
-	// entry still goes.
+	// MaxAppendBytes limits the size of the entries in one AppendEntries. A single entry that is
+	// larger is still sent.
 	MaxAppendBytes int
-	// SnapshotChunkBytes bounds the piece of a snapshot in one InstallSnapshot.
+	// SnapshotChunkBytes limits the size of the snapshot chunk in one InstallSnapshot.
 	SnapshotChunkBytes int
 
-	// SnapshotDir is a folder for snapshots, which are then files and can be larger than
-	// memory. It is made if it is not there. The FSM is a Saver, the Transport a Fetcher, and Node.Snapshot is not used.
-	// It is this node's alone. All servers of a cluster have one, from the beginning, or none.
+	// SnapshotDir is a directory in which snapshots are stored as files, so that they can be larger
+	// than memory. It is created if it does not exist, and no other node may use it. With it, the
+	// FSM must implement Saver, the Transport must implement Fetcher, and Node.Snapshot is not
+	// used. Set it on all servers of a cluster from their first start, or on none.
 	SnapshotDir string
 	// SnapshotBytes is the size of the log at which the node takes a snapshot; 64 MiB if 0. With a
-	// DurableFSM it compacts the log without one. A leader first waits for the followers that it
-	// reaches, until the log has four times this size.
+	// DurableFSM it compacts the log without a snapshot. A leader then first waits for its
+	// reachable followers to catch up, until the log has four times this size.
 	SnapshotBytes uint64
 	// LogTailBytes is how much of the log stays in memory behind a snapshot, so that a follower
 	// that is slightly behind gets entries instead. Each entry counts 32 extra bytes. 0 keeps none,
 	// or a quarter of SnapshotBytes with a DurableFSM.
 	LogTailBytes int
 
-	// ReadLease lets a leader answer a Read for most of an election timeout without asking
-	// anybody. That relies on clocks: none may run a tenth faster than another, or stand
-	// still, as those of virtual machines do. All servers have the same value.
+	// ReadLease lets a leader serve Read under a lease, which lasts most of an election timeout,
+	// without contacting the other servers. It needs bounded clock drift: no clock may run 10%
+	// faster than another, or pause, as a virtual machine's clock can. Set the same value on all
+	// servers.
 	ReadLease bool
 
-	// NoSnapshotRestoreOnStart leaves FSM.Restore uncalled for the snapshot
-	// that New loads from storage, for a service that has loaded it itself.
+	// NoSnapshotRestoreOnStart skips FSM.Restore for the snapshot that New loads from storage. It
+	// is for a service that has already loaded that snapshot itself.
 	NoSnapshotRestoreOnStart bool
 
-	// WholeState is for a Storage that writes everything with every Save, as two byte
-	// strings: it sets Change.WholeState and Change.WholeSnapshot. The node then keeps a
-	// second copy of its log in memory.
+	// WholeState is for a Storage that rewrites its whole content in every Save. The node then
+	// passes that content as two byte strings, Change.WholeState and Change.WholeSnapshot, and
+	// keeps a second copy of its log in memory.
 	WholeState bool
 
-	// Trace, if not nil, records what happens inside of the node: timeouts,
-	// votes, changes of role and log, commits, what was made durable and what
-	// the FSM was given. Servers are numbered from 0, in ascending order of
-	// Voters. It may be shared by the nodes of a process, and is not closed.
-	// The cost is a few percent of a commit's; nil costs nothing.
+	// Trace, if not nil, records the node's events: timeouts, votes, changes of role and log,
+	// commits, writes to storage, and deliveries to the FSM. The trace numbers the servers from 0,
+	// in ascending order of Voters. The nodes of a process may share a recorder, and the node does
+	// not close it. Tracing adds a few percent to the cost of a commit; nil adds nothing.
 	Trace *trace.Recorder
-	// TraceGroup tells the events of this cluster from those of others in the
-	// same trace.
+	// TraceGroup distinguishes this cluster's events from other clusters' events in the same trace.
 	TraceGroup uint16
 
 	// Logger gets errors and warnings and, with ProfileService, changes of leadership and
@@ -126,8 +129,7 @@ type Config struct {
 	MaxInflightBytes int
 }
 
-// Validate tells what is wrong with the configuration. The error is an
-// ErrConfig.
+// Validate checks the configuration. Its error is an ErrConfig that says what is wrong.
 func (c Config) Validate() error {
 	config, err := c.core()
 	if err != nil {

@@ -1,27 +1,25 @@
-// Package raft replicates a service's state machine with Raft. The algorithm
-// is Pontoon's core; this package gives it a clock, storage, a network and a
-// state machine, all of which are interfaces of a few methods.
+// Package raft replicates a service's state machine with Raft. Pontoon's core implements the
+// algorithm. This package adds a clock, and connects the core to storage, a network and a state
+// machine through three small interfaces: Storage, Transport and FSM.
 //
 //	node, err := raft.New(raft.Config{ID: 1, Voters: []uint64{1, 2, 3}}, fsm, storage, transport)
 //	...
 //	result, err := node.Propose(ctx, command) // committed and applied here
 //
-// Commands go in through Propose, which waits, or Start, which does not; they
-// come out through the FSM of every server. With Config.ForwardProposals, Propose works on
-// any member. A state machine on disk implements DurableFSM and BatchFSM. Requests that the Transport of
-// another server has sent are given to Handle, whose result goes back as the
-// reply. Now and then the service calls Snapshot, so that the log stays short.
-// The example is a whole cluster; packages storage and transport have what it
-// needs, in memory.
+// Submit a command with Propose, which waits for the result, or with Start, which does not. Every
+// server applies the committed commands to its FSM. With Config.ForwardProposals, Propose works on
+// any member. A state machine on disk implements DurableFSM and BatchFSM. The transport passes each
+// incoming request to Handle, and sends the result back as the reply. The service calls Snapshot
+// periodically to keep the log short. The example runs a whole cluster, on the in-memory
+// implementations in packages storage and transport.
 //
 // # Guarantees
 //
-// A reply and a vote leave only after everything they promise is durable; a
-// leader's entries may leave earlier, and it counts itself only when its own
-// write is done (Raft thesis, §10.2.1). The FSM sees committed entries only,
-// each once, in order, and not before they are durable on this server. A node
-// whose storage failed, or in which an invariant of Raft was violated, dies
-// and stays dead: Done is closed, Err says why, and nothing more is sent.
+// A reply or a vote is sent only after everything that it promises is durable. A leader may send
+// entries before it has written them, but counts itself in a majority only after its own write
+// (Raft thesis, §10.2.1). The FSM gets only committed entries, each once, in order, and not before
+// they are durable on this server. If storage fails or an invariant of Raft is violated, the node
+// stops permanently: Done is closed, Err returns the cause, and nothing more is sent.
 //
 // # Identity
 //

@@ -7,22 +7,22 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// What New and Validate return, for errors.Is.
+// Errors of New and Validate, for errors.Is.
 var (
-	// ErrConfig: the configuration makes no sense.
+	// ErrConfig: the configuration is invalid.
 	ErrConfig = errors.New("raft: bad configuration")
-	// ErrCorrupt: what Storage.Load returned is damaged or contradicts itself.
+	// ErrCorrupt: the stored state is corrupt or inconsistent.
 	ErrCorrupt = errors.New("raft: stored state is damaged")
-	// ErrVersion: what Storage.Load returned was written by a later version.
+	// ErrVersion: the stored state was written by a later version of Pontoon.
 	ErrVersion = errors.New("raft: stored state is of a later version")
 )
 
-// What the methods of Node return, for errors.Is. For a command, each says
-// whether it may still be committed and applied.
+// Errors of Node's methods, for errors.Is. Each error that a command can get says whether the
+// command may still be committed and applied.
 var (
-	// ErrNotLeader: this server is not the leader, or is one that has lately not
-	// heard from a majority. The command was not taken. errors.As with a
-	// *NotLeaderError tells who is the leader.
+	// ErrNotLeader: this server is not the leader, or is a leader without recent contact with a
+	// majority. The command was not appended. To find the leader, use errors.As with a
+	// *NotLeaderError.
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrOverloaded: the leader has Config.MaxBacklogBytes of commands that are not applied yet.
 	// The command was not appended. Retry at the same server after a pause.
@@ -40,21 +40,22 @@ var (
 	// ErrClosed: the node was closed. A command that waited may still be
 	// committed.
 	ErrClosed = errors.New("raft: node is closed")
-	// ErrTooLarge: the command exceeds 32 MiB and was not taken.
+	// ErrTooLarge: the command exceeds 32 MiB and was not appended.
 	ErrTooLarge = errors.New("raft: too large")
-	// ErrOutOfRange: a snapshot's index was not yet applied, or lies within
-	// the last snapshot. Nothing changed.
+	// ErrOutOfRange: the index of a snapshot is not applied yet, or the previous snapshot already
+	// covers it. Nothing changed.
 	ErrOutOfRange = errors.New("raft: snapshot index out of range")
-	// ErrBadRequest: Handle was given bytes that are no request to this server
-	// from another voter. Nothing changed.
+	// ErrBadRequest: the bytes passed to Handle are not a valid request for this server. For
+	// example, they are corrupt, a reply, or addressed to another server. Only ProfileLab also
+	// rejects a sender because it is not a voter. Nothing changed.
 	ErrBadRequest = errors.New("raft: bad request")
 )
 
-// What a dead node's methods and Err return, for errors.Is. A command that
-// waited may still be committed.
+// Errors that stop a node, for errors.Is. Err and the node's other methods then return them. A
+// command that was waiting may still be committed.
 var (
-	// ErrStorage: Storage.Save failed. The node cannot know what a restart
-	// would find, and never tries again; make a new one with New.
+	// ErrStorage: Storage.Save failed. The node does not retry, because it cannot know what is
+	// durable. Create a new node with New.
 	ErrStorage = errors.New("raft: writing to storage failed")
 	// ErrRestore: FSM.Restore failed.
 	ErrRestore = errors.New("raft: restoring a snapshot failed")
@@ -65,7 +66,7 @@ var (
 	ErrInvariant = errors.New("raft: invariant violated")
 )
 
-// NotLeaderError is the ErrNotLeader of a refused command.
+// NotLeaderError is the ErrNotLeader of a rejected command. It names the leader, if that is known.
 type NotLeaderError struct {
 	// Term is the current term.
 	Term uint64

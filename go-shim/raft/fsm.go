@@ -19,9 +19,9 @@ type FSM interface {
 	// same entries in the same order, so Apply must depend only on the state and the entry. The
 	// result goes to the Propose that waits for the entry on this server, if there is one.
 	Apply(entry Entry) any
-	// Restore replaces the whole state by a snapshot, at the start of a node or
-	// when this server has fallen so far behind that the leader no longer has
-	// the entries. An error ends the node.
+	// Restore replaces the whole state with a snapshot. The node calls it at startup, and when this
+	// server is so far behind that the leader no longer has the entries that it needs. An error
+	// stops the node.
 	Restore(snapshot Snapshot) error
 }
 
@@ -61,8 +61,8 @@ type DurableFSM interface {
 	Sync(index uint64) error
 }
 
-// Stopper is an FSM that wants to know when its node has stopped using it:
-// Stopped is the last call it gets, from the same goroutine.
+// Stopper is an FSM that is notified when its node has stopped using it. Stopped is the last call
+// that the FSM gets, on the same goroutine as the other calls.
 type Stopper interface {
 	Stopped()
 }
@@ -70,18 +70,18 @@ type Stopper interface {
 // Entry is a committed command.
 type Entry struct {
 	Index, Term uint64
-	// Command is what was given to Start or Propose; nil if that was empty. It
-	// belongs to the FSM.
+	// Command is the command that was passed to Start or Propose, or nil if it was empty. The FSM
+	// owns the slice.
 	Command []byte
 }
 
 // Snapshot is the service's state after all entries up to Index.
 type Snapshot struct {
 	Index, Term uint64
-	// Data is what some server's service gave to Node.Snapshot; nil if that
-	// was empty. It belongs to the FSM.
+	// Data is the state that the service passed to Node.Snapshot, on this or another server, or nil
+	// if it was empty. The FSM owns the slice.
 	Data []byte
-	// State has what Saver.Save wrote, in place of Data, if there is a Config.SnapshotDir. It
-	// is to be read before Restore returns, and ends with an error if the node is closed.
+	// State replaces Data if Config.SnapshotDir is set, and reads the bytes that Saver.Save wrote.
+	// Read it before Restore returns. Reading fails if the node is closed.
 	State io.Reader
 }

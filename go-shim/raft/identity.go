@@ -21,12 +21,13 @@ var (
 	ErrNotAdmitted = errors.New("raft: this server has a new storage and waits for a leader to admit it")
 )
 
-// Identity says which storage a server runs on, and which cluster that belongs to. It is
-// zero with ProfileLab.
+// Identity identifies a server's storage and the cluster that the storage belongs to. It is zero
+// with ProfileLab.
 type Identity struct {
-	// Storage is drawn at random when the storage is first used.
+	// Storage is the storage's ID. It is chosen at random when the storage is first used.
 	Storage uint64
-	// Cluster is drawn at random by the first leader. It is 0 until the members have stored it.
+	// Cluster is the cluster's ID, which the first leader chooses at random. It is 0 until the
+	// members have stored it.
 	Cluster uint64
 	// Untrusted are the servers that have a new or rolled-back storage and do not count in a
 	// majority yet, in ascending order. This server may be one of them.

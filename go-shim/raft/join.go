@@ -16,10 +16,11 @@ const joinsMax = 64
 // joinCauses are the errors that end a Join. The position of each is its bit in the leader's reply.
 var joinCauses = [...]error{ErrMembers, ErrAddress, ErrNoMajority, ErrUnsupported, ErrTooLarge}
 
-// Join adds this server to a cluster through any of its members. It asks the servers in via, of which
-// it needs the ID and the Address, for their leader, and has that call AddServer with self. It
-// returns when this server has applied the change. Start the node with Config.Join, and let its
-// transport serve first. The leader needs Config.AcceptJoins, or else the error is an ErrMembers.
+// Join adds this server to a cluster through any of its members. It asks the servers in via for
+// their leader, and asks that leader to call AddServer with self. Each server in via needs an ID
+// and an Address. Join returns when this server has applied the change. Start the node with
+// Config.Join, and let its transport serve first. The leader needs Config.AcceptJoins, or else the
+// error is an ErrMembers.
 //
 // Join keeps trying until ctx ends, also across changes of the leader. It returns early with an
 // ErrMembers or ErrTooLarge of AddServer, with ErrIdentity if this server belongs to another cluster,

@@ -12,7 +12,7 @@ import (
 
 // Member is a server of a cluster.
 type Member struct {
-	// ID is never used again for another server, also after this one was removed.
+	// ID must never be reused for another server, even after this one was removed.
 	ID uint64
 	// Address is where the other servers reach it, as the Transport understands it.
 	Address string
@@ -25,21 +25,22 @@ type Member struct {
 
 func byID(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
 
-// What methods about members return, for errors.Is, beside those of Propose.
+// Errors of Bootstrap, membership changes and leadership transfers, for errors.Is. The methods can
+// also return the errors of Propose.
 var (
-	// ErrNotEmpty: Bootstrap was given a Storage that has a server's state already.
+	// ErrNotEmpty: the Storage passed to Bootstrap already holds a server's state.
 	ErrNotEmpty = errors.New("raft: storage is not empty")
-	// ErrMembers: the change makes no sense: it would leave no voter, removes who was not there,
-	// or names a server that was removed once.
+	// ErrMembers: the change is invalid. For example, it would leave no voter, removes a server
+	// that is not a member, or reuses the ID of a removed server.
 	ErrMembers = errors.New("raft: the members cannot change this way")
-	// ErrNotTransferred: the server did not take over within an election timeout.
+	// ErrNotTransferred: the transfer target did not become the leader within an election timeout.
 	ErrNotTransferred = errors.New("raft: leadership was not transferred")
 )
 
-// Bootstrap founds a cluster: it writes the first entry of the log, which names the
-// members, into the storage of a server that never ran. It is called once for each of the
-// founding servers, with the same members. Config.Voters stays empty then. Servers that
-// are added later start with an empty storage and Config.Join.
+// Bootstrap prepares an initial member of a new cluster. It writes the first log entry, which lists
+// the members, to the storage of a server that has never run. Call it once for each initial member,
+// with the same members, and leave Config.Voters empty. Servers that are added later start with an
+// empty storage and Config.Join.
 //
 // A service may call it at every start and ignore ErrNotEmpty. If a server's storage was lost,
 // the other members notice, and the server does not count until a leader has admitted it again.
@@ -84,7 +85,7 @@ func changeTo(members ...Member) *core.Change {
 	return change
 }
 
-// Members are the servers of the cluster as this server knows them, in order of ID.
+// Members returns the cluster's members as this server knows them, in order of ID.
 func (n *Node) Members() (members []Member, err error) {
 	err = n.locked(func(r *replica) error {
 		members, err = r.members()
@@ -244,9 +245,9 @@ func hasAddress(m Member) func(r *replica) error {
 	}
 }
 
-// RemoveServer takes a server out of the cluster. It may be this one: then another one
-// leads, and this one is to be closed. The error is an ErrNoMajority unless a majority of the
-// remaining voters replies to the leader during the call.
+// RemoveServer removes a server from the cluster. If that is this server, another one becomes the
+// leader, and the caller should close this node. The error is an ErrNoMajority unless a majority of
+// the remaining voters replies to the leader during the call.
 func (n *Node) RemoveServer(ctx context.Context, id uint64) error {
 	return n.changeMembers(ctx, memberChange{Change: removal(id)})
 }
@@ -261,9 +262,9 @@ func removal(id uint64) *core.Change {
 	return &core.Change{Steps: []core.ChangeStep{{ID: id, Standing: core.Removed}}}
 }
 
-// ReplaceServer puts a server in the place of another one: the cluster is never one
-// voter short. The new one receives the log first. If old is not a member, or m is already
-// a voter, the error is an ErrMembers and nothing has changed. The conditions of AddServer and
+// ReplaceServer replaces server old with m in one membership change, so that the cluster is never
+// one voter short. The new server receives the log first. If old is not a member, or m is already a
+// voter, the error is an ErrMembers and nothing has changed. The conditions of AddServer and
 // RemoveServer apply.
 func (n *Node) ReplaceServer(ctx context.Context, old uint64, m Member) error {
 	change := changeTo(m)

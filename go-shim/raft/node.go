@@ -31,10 +31,12 @@ type Node struct {
 	batchFSM BatchFSM // fsm, or nil
 }
 
-// New starts a server: a new one if storage is empty, otherwise the stored one. Validate
-// explains errors of the configuration. A storage that another server has used is an
-// ErrIdentity, and an empty one beside a snapshot file is an ErrCorrupt, unless it is a
-// VolatileStorage. So is a DurableFSM that does not fit the log. Nothing of the node runs if there is an error.
+// New starts a server from its storage, or a new server if the storage is empty. After an error, no
+// part of the node is running.
+//
+// An invalid configuration is an ErrConfig, as from Validate. A storage that another server has
+// used is an ErrIdentity. The error is an ErrCorrupt if a DurableFSM does not match the log, or if
+// the storage is empty although Config.SnapshotDir has a snapshot, unless it is a VolatileStorage.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)

@@ -21,9 +21,9 @@ type Result struct {
 // This server must be the leader, unless Config.ForwardProposals is set.
 //
 // After ErrNotLeader, ErrOverloaded, ErrTooLarge and ErrSuperseded the command has not been and
-// will not be committed. After any other error, including those of ctx, it may still be committed
-// and applied. A client that then retries needs an FSM that detects duplicates, such as package
-// rsm's.
+// will not be committed. After any other error, including an error of ctx, it may still be
+// committed and applied. A client that then retries needs an FSM that detects duplicates, such as
+// package rsm's.
 //
 // A forwarded command is committed at most once, whatever the transport duplicates. Propose waits up
 // to three election timeouts for a leader that accepts it, and then returns ErrNotLeader. If the

@@ -17,8 +17,9 @@ import (
 // leader. The transport must keep running until Shutdown returns.
 //
 // The node is stopped in every case. The error is an ErrNotTransferred if there are other voters
-// and none became leader, or that of Close. If ctx is done first, Shutdown stops the node and returns
-// the error of ctx without waiting for the storage or the FSM; Close then waits for them.
+// and none became leader, and otherwise the error of Close. If ctx is done first, Shutdown stops
+// the node and returns the error of ctx without waiting for the storage or the FSM; Close then
+// waits for them.
 func (n *Node) Shutdown(ctx context.Context) error {
 	err := n.resign(ctx)
 	if n.isStopped() {

@@ -15,7 +15,7 @@ import (
 	"pontoon.dev/go-shim/internal/wire"
 )
 
-// Saver is an FSM whose snapshots are files: Config.SnapshotDir asks for one.
+// Saver is an FSM that writes its snapshots to files. Config.SnapshotDir requires one.
 type Saver interface {
 	FSM
 	// Save returns a function that writes the state as it is now. The node calls Save
@@ -25,11 +25,13 @@ type Saver interface {
 	Save() (write func(w io.Writer) error, err error)
 }
 
-// Fetcher is a Transport that brings snapshots from other servers.
+// Fetcher is a Transport that downloads snapshot files from other servers.
 type Fetcher interface {
-	// FetchSnapshot opens what server from has under this name, from offset on. The
-	// other server is asked by OpenSnapshot. Such a Transport calls done of Send also for
-	// requests that are lost: only then the leader announces a snapshot again.
+	// FetchSnapshot opens the snapshot file with this name on server from, starting at offset. On
+	// that server the transport calls Node.OpenSnapshot.
+	//
+	// A Fetcher's Send must call done for lost requests too, because only then does the leader
+	// announce a snapshot again.
 	FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error)
 }
 
@@ -116,8 +118,8 @@ func (w *writer) finish(name string) error {
 	return syncDir(path)
 }
 
-// OpenSnapshot opens a snapshot of this server for another one, from offset on. It is for
-// the Transport.
+// OpenSnapshot opens one of this server's snapshot files, starting at offset. The Transport calls
+// it to serve another server's FetchSnapshot.
 func (n *Node) OpenSnapshot(name string, offset int64) (io.ReadCloser, error) {
 	if n.files == nil || filepath.Base(name) != name || strings.HasSuffix(name, partial) {
 		return nil, fs404(name)

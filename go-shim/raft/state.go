@@ -13,12 +13,13 @@ type Role uint32
 const (
 	Follower  = Role(core.Follower)
 	Candidate = Role(core.Candidate)
-	// PreCandidate asks whether it would be elected; its term is the old one.
+	// PreCandidate is asking whether it would win an election (PreVote). It has not incremented its
+	// term yet.
 	PreCandidate = Role(core.PreCandidate)
 	Leader       = Role(core.Leader)
 )
 
-// String is the role's name.
+// String returns the role's name.
 func (r Role) String() string {
 	switch r {
 	case Follower:
@@ -41,13 +42,12 @@ type State struct {
 	// Leader is the leader of Term, if HasLeader.
 	HasLeader bool
 	Leader    uint64
-	// CommitIndex is the highest index known to be committed, AppliedIndex the
-	// highest handed to the FSM, LastIndex that of the log's last entry.
+	// CommitIndex is the highest index known to be committed, AppliedIndex is the highest index
+	// delivered to the FSM, and LastIndex is the index of the log's last entry.
 	CommitIndex, AppliedIndex, LastIndex uint64
 	// SnapshotIndex is the last index that the snapshot replaces; 0 without one.
 	SnapshotIndex uint64
-	// StateBytes is the size of the stored log: its commands, with 32 bytes added for
-	// each.
+	// StateBytes is the size of the stored log: the length of its commands, plus 32 bytes for each.
 	StateBytes uint64
 }
 

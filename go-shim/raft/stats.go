@@ -6,20 +6,20 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Counters count since the node was made.
+// Counters are totals since the node was created.
 type Counters struct {
 	// Started counts the commands that this server appended as leader, including forwarded ones.
 	Started uint64
-	// Received counts requests taken by Handle.
+	// Received counts the requests that Handle accepted.
 	Received uint64
-	// Undelivered counts own requests that the transport reported as lost, or
-	// that brought back something that is no reply.
+	// Undelivered counts this server's requests that the transport reported as lost, or that got an
+	// invalid reply.
 	Undelivered uint64
-	// Batches counts batches of work, Saves those that storage had to write, and SaveTime
-	// how long it wrote.
+	// Batches counts the batches of work that the node processed, and Saves counts the batches that
+	// needed a Storage.Save. SaveTime is the total time spent in Save.
 	Batches, Saves uint64
 	SaveTime       time.Duration
-	// Ticks counts timeouts that came due: elections and heartbeats.
+	// Ticks counts the election and heartbeat timers that expired.
 	Ticks uint64
 	// Snapshots counts the snapshot files that this node wrote, and SnapshotFailures the attempts
 	// that failed.
@@ -30,17 +30,18 @@ type Counters struct {
 	LeaderChanges uint64
 }
 
-// Stats are figures about a node.
+// Stats are a node's metrics.
 type Stats struct {
 	State
 	Counters
-	// Proposals is the number of Propose calls that wait.
+	// Proposals is the number of Propose calls that are waiting.
 	Proposals int
-	// Handling is the number of Handle calls that wait.
+	// Handling is the number of Handle calls that are waiting.
 	Handling int
-	// Saving is for how long storage has been at the present Save; 0 if it rests.
+	// Saving is how long the current Storage.Save has been running; 0 if storage is idle.
 	Saving time.Duration
-	// Peers are the other servers, as a leader knows them; empty elsewhere.
+	// Peers is the leader's view of the other servers. It is empty unless this server is the
+	// leader.
 	Peers []Peer
 	// CertificateExpiry is when this server's certificate expires. It is zero unless the
 	// Transport is a CertificateChecker with a certificate.
@@ -56,13 +57,14 @@ type Peer struct {
 	ID uint64
 	// MatchIndex is the last entry that the server is known to have stored.
 	MatchIndex uint64
-	// IsActive tells that it answered within the last election timeout.
+	// IsActive is true if the server replied within the last election timeout.
 	IsActive bool
-	// NeedsSnapshot tells that it is so far behind that it receives a snapshot.
+	// NeedsSnapshot is true if the server is so far behind that the leader is sending it a
+	// snapshot.
 	NeedsSnapshot bool
 }
 
-// Stats returns the node's figures.
+// Stats returns the node's metrics.
 func (n *Node) Stats() Stats {
 	expiry, _ := n.checkCertificate()
 	n.mu.Lock()

@@ -2,20 +2,20 @@ package raft
 
 import "pontoon.dev/go-shim/internal/core"
 
-// Storage keeps what a server must find again after a crash. Package storage has one on disk
-// and one in memory.
+// Storage holds a server's persistent state, which must survive a crash. Package storage has an
+// implementation on disk and one in memory.
 //
-// Neither method writes to what it is given, or keeps it, after it has returned. The
-// node calls one of them at a time, and holds no lock meanwhile. It does not recover from a panic
-// in either: Save runs on the node's goroutines, so a panic there ends the process.
+// A method must not modify or retain its argument after it has returned. The node makes one call at
+// a time, and holds no lock during it. The node does not recover from a panic in either method:
+// Save runs on the node's goroutines, so a panic there terminates the process.
 type Storage interface {
-	// Load returns the result of all Saves so far: the zero Stored if there was none.
-	// New calls it once.
+	// Load returns the result of all Saves so far, or the zero Stored if there was none. New calls
+	// it once.
 	Load() (Stored, error)
 
-	// Save makes a change durable before it returns. After a crash at any moment, Load
-	// finds every Save that has returned nil. Of the Save that was under way it finds
-	// the whole change or nothing: a term without its vote can vote twice, and a new
+	// Save makes a change durable before it returns. After a crash at any moment, Load must return
+	// every change whose Save returned nil. A Save must be atomic, so that a crash keeps the whole
+	// change or none of it. A server that stores a term without its vote can vote twice, and a new
 	// snapshot without its part of the log leaves a gap.
 	//
 	// Save does, in this order:
@@ -25,12 +25,12 @@ type Storage interface {
 	//   3. If EntriesFrom is not 0, remove all entries from that index on, and append
 	//      Entries. There may be none to append.
 	//
-	// An error ends the node. The node does not try again, for after a failed write
-	// nobody knows what a crash would leave.
+	// An error stops the node. The node does not retry, because after a failed write it is unknown
+	// what is durable.
 	Save(change *Change) error
 }
 
-// Stored is all that a Storage holds.
+// Stored is the whole content of a Storage.
 type Stored struct {
 	// Term is the latest term that the server has seen. If HasVote is set, VotedFor got
 	// this server's vote in that term.
@@ -39,41 +39,40 @@ type Stored struct {
 	VotedFor uint64
 	// Snapshot is the latest snapshot. Its Index is 0 if there is none.
 	Snapshot StoredSnapshot
-	// Entries are the log after the snapshot. The first has Snapshot.Index + 1.
+	// Entries are the log after the snapshot. The first has the index Snapshot.Index + 1.
 	Entries []LogEntry
-	// CommitIndex is that of the last Change, or 0 if the Storage does not keep it. With
-	// it, entries up to there are applied immediately. It is optional, because the node also
-	// stores with its identity which membership changes are committed.
+	// CommitIndex is the CommitIndex of the last Change, or 0 if the Storage does not keep it. If
+	// it is set, the entries up to it are applied immediately after a restart. It is optional,
+	// because the node's stored identity also records which membership changes are committed.
 	CommitIndex uint64
 
-	// WholeState and WholeSnapshot are what the last Change had there. A Storage that
-	// keeps these two returns nothing else.
+	// WholeState and WholeSnapshot are the fields of the same names in the last Change. A Storage
+	// that keeps these two leaves the other fields zero.
 	WholeState, WholeSnapshot []byte
 }
 
-// Change is what a Save makes durable.
+// Change is the update that one Save makes durable.
 type Change struct {
 	// Term, HasVote and VotedFor are as in Stored, and always set.
 	Term     uint64
 	HasVote  bool
 	VotedFor uint64
-	// Snapshot is a new snapshot. Its Index is 0 if the stored one stays.
+	// Snapshot is a new snapshot. Its Index is 0 if the stored snapshot is unchanged.
 	Snapshot StoredSnapshot
-	// EntriesFrom is where the log changes, and the index of the first of Entries. It
-	// is 0 if the log stays as it is.
+	// EntriesFrom is the index from which Entries replace the log. It is 0 if the log is unchanged.
 	EntriesFrom uint64
 	Entries     []LogEntry
 	// CommitIndex is an index that is known to be committed.
 	CommitIndex uint64
 
-	// WholeState is everything that Load must return, but for the snapshot's data, as
-	// one byte string. WholeSnapshot is that data. Both are empty without
-	// Config.WholeState, and with it there are no Entries.
+	// WholeState is the whole persistent state, except the snapshot's data, as one byte string.
+	// WholeSnapshot is the snapshot's data. Both are empty unless Config.WholeState is set, and
+	// then Entries is empty.
 	WholeState, WholeSnapshot []byte
 }
 
-// StoredSnapshot is the service's state after all entries up to Index, and who belonged
-// to the cluster then. Index is 0 if there is none.
+// StoredSnapshot is the service's state after all entries up to Index, and the membership at that
+// index. Index is 0 if there is no snapshot.
 type StoredSnapshot struct {
 	Index, Term   uint64
 	Data, Members []byte
@@ -82,9 +81,9 @@ type StoredSnapshot struct {
 // LogEntry is an entry of the log.
 type LogEntry struct {
 	Index, Term uint64
-	// Noop tells that the entry has no command, and Change that Data is no command but a
-	// change of the members. The node also stores its identity in entries with Change set,
-	// so a Storage must return every entry exactly as it was saved.
+	// Noop is true if the entry has no command. Change is true if Data is a membership change
+	// instead of a command. The node also stores its identity in entries with Change set, so a
+	// Storage must return every entry exactly as it was saved.
 	Noop, Change bool
 	Data         []byte
 }

@@ -21,8 +21,8 @@ var types = [...]trace.Type{
 	1: trace.AppendEntries, trace.RequestVote, trace.InstallSnapshot, trace.TimeoutNow, trace.ReadIndex, trace.PreVote,
 }
 
-// Describe tells what is in a message, a request or a reply, that some node has
-// given to its Transport or returned from Handle; false if it is none.
+// Describe decodes a request that a node passed to its Transport, or a reply that Handle returned.
+// reply is true for a reply, and ok is false if the bytes are not a Raft message.
 func Describe(message []byte) (m trace.Message, reply, ok bool) {
 	_, _, message = introduced(message)
 	info, err := core.Describe(message)

@@ -17,9 +17,8 @@ type outcome struct {
 	err    error
 }
 
-// Apply implements raft.FSM. An entry that is no command of this package is
-// skipped, by every server. The snapshot that an entry makes necessary is made
-// before Apply returns.
+// Apply implements raft.FSM. Every server skips an entry that is not a command of this package. If
+// the entry makes a snapshot due, Apply takes the snapshot before it returns.
 func (r *RSM) Apply(entry raft.Entry) any {
 	o := r.apply(entry)
 	r.grown += len(entry.Command) + entryOverhead

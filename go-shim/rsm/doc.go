@@ -1,6 +1,5 @@
-// Package rsm replicates a deterministic state machine with Raft, and executes
-// each command of a client once, however often the client repeats it because it
-// does not know what became of it (Raft thesis, §6.3).
+// Package rsm replicates a deterministic state machine with Raft. It executes each command of a
+// client once, even if the client retries because it does not know the outcome (Raft thesis, §6.3).
 //
 //	r, node, err := rsm.Start(rsm.Config{
 //		Raft:    raft.Config{ID: 1, Voters: []uint64{1, 2, 3}},
@@ -13,27 +12,24 @@
 //	answer, err = r.Submit(ctx, query)                     // outside of any session
 //	err = node.Close()
 //
-// The transport's requests go to the node. Errors of the node come through:
-// errors.As with a *raft.NotLeaderError tells which server to ask instead.
+// The transport passes incoming requests to the node. The RSM returns the node's errors unchanged,
+// so errors.As with a *raft.NotLeaderError finds the server to ask instead.
 //
 // # Sessions
 //
-// The table of sessions is part of the replicated state and of its snapshots:
-// for each client the serial number of its latest command, and the answer to
-// it. A client numbers its commands upwards and has one outstanding at a time;
-// it repeats a command under the number it had. Reads need no session: a read
-// that is executed twice is linearizable as long as each answer is that of an
-// execution after the call began, which Submit guarantees.
+// The session table is part of the replicated state and of its snapshots. For each client it holds
+// the serial number and the result of the latest command. A client gives its commands increasing
+// serial numbers, has one outstanding at a time, and retries a command with the same number. Reads
+// need no session: a read that is executed twice is linearizable as long as each result comes from
+// an execution after the call began, which Submit guarantees.
 //
-// A session begins with an entry of its own, whose index is the client's
-// number. Numbers are therefore short, never used twice, and need no
-// randomness, and a command of an unknown client can be refused for certain
-// instead of being executed a second time.
+// A log entry opens each session, and its index becomes the client ID. IDs are therefore short,
+// never reused, and need no randomness. A command of an unknown client can be rejected with
+// certainty, instead of being executed a second time.
 //
-// Memory is bounded: there are at most Config.MaxSessions sessions; opening
-// one more ends the session whose latest command is the oldest in the log. The
-// bound stands in the entry that opens the session, so that all servers agree
-// on what it ends, whatever their configurations say.
+// Memory is bounded: there are at most Config.MaxSessions sessions, and opening one more evicts the
+// session whose latest command is the oldest in the log. The limit is stored in the entry that
+// opens a session, so all servers evict the same session even if their configurations differ.
 //
 // # Snapshot files
 //
@@ -43,11 +39,11 @@
 //
 // # Encoding
 //
-// Commands and snapshots are varints and bytes: the package adds two to four
-// bytes to a command of a session, and one to another command.
+// Commands and snapshots are encoded as varints and raw bytes. The package adds two to four bytes
+// to a command in a session, and one byte to any other command.
 //
 // # Goroutines and locks
 //
-// The package has no goroutine of its own: the node's applier calls the machine.
-// No lock is held while the machine works or anything waits.
+// The package has no goroutine of its own: the node's applier calls the machine. No lock is held
+// while the machine runs or while a call waits.
 package rsm

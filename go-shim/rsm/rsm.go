@@ -11,49 +11,49 @@ import (
 // Machine is the service's state machine. It is called from one goroutine, one
 // call at a time.
 type Machine interface {
-	// Apply executes a committed command and returns the answer for its client.
-	// It depends on nothing but the state and the command. The command may be
-	// kept, but not changed; the answer is kept by the RSM.
+	// Apply executes a committed command and returns the result for its client. It must depend only
+	// on the state and the command. It may retain the command, but must not modify it. The RSM
+	// retains the result.
 	Apply(command []byte) []byte
 	// Snapshot returns the whole state.
 	Snapshot() []byte
-	// Restore replaces the state by what Snapshot has returned on some server.
-	// If it fails, nothing has changed. The snapshot is not to be kept.
+	// Restore replaces the state with the result of Snapshot on this or another server. If it
+	// fails, it must leave the state unchanged. It must not retain the snapshot.
 	Restore(snapshot []byte) error
 }
 
-// Log is what an RSM needs of a raft.Node, whose methods these are.
+// Log has the methods of raft.Node that an RSM uses.
 type Log interface {
 	Propose(ctx context.Context, command []byte) (raft.Result, error)
 	State() raft.State
 	Snapshot(index uint64, data []byte) error
 }
 
-// Config says how an RSM is set up. Start needs Raft, Machine, Storage and
-// Transport; the zero values of the others are useful.
+// Config configures an RSM. Start needs Raft, Machine, Storage and Transport. The other fields are
+// optional.
 type Config struct {
 	Raft      raft.Config
 	Machine   Machine
 	Storage   raft.Storage
 	Transport raft.Transport
 
-	// MaxStateBytes is how large the log may become in storage before a snapshot
-	// must have been made. Snapshots are made at half of it, for they take effect
-	// later and other entries arrive meanwhile. 0 or less: never.
+	// MaxStateBytes is the size that the stored log should not exceed. The RSM takes a snapshot at
+	// half of it, because more entries arrive before the snapshot takes effect. With 0 or less it
+	// takes no snapshots.
 	//
 	// With a Raft.SnapshotDir, snapshots are files and Raft.SnapshotBytes decides. If that
 	// is 0, Start sets it to half of a positive MaxStateBytes. Else the node's default applies.
 	MaxStateBytes int
-	// MaxSessions is how many sessions there may be at once; 0 is 10,000. Each
-	// takes some 200 bytes and the latest answer.
+	// MaxSessions limits the number of open sessions; 0 means 10,000. Each session takes about 200
+	// bytes, plus the result of its latest command.
 	MaxSessions int
 }
 
-// DefaultMaxSessions is the meaning of 0 in Config.MaxSessions.
+// DefaultMaxSessions is used if Config.MaxSessions is 0.
 const DefaultMaxSessions = 10000
 
-// RSM is one server's replica of a state machine. It is the raft.FSM of its
-// log; the other methods may be called from any goroutine.
+// RSM is one server's replica of a state machine. It implements raft.FSM for its node. Its other
+// methods may be called from any goroutine.
 type RSM struct {
 	log     Log
 	ready   chan struct{} // closed when log is set
@@ -65,9 +65,9 @@ type RSM struct {
 	sessions *sessions
 }
 
-// Start starts a server: a new one if the storage is empty, else the one that
-// it kept. The errors are ErrConfig and those of raft.New. A stored snapshot
-// that the machine refuses ends the node with raft.ErrRestore.
+// Start starts a server from its storage, or a new server if the storage is empty. It returns
+// ErrConfig or an error of raft.New. If the machine rejects the stored snapshot, the node stops
+// with raft.ErrRestore.
 func Start(config Config) (*RSM, *raft.Node, error) {
 	r, err := newRSM(config)
 	if err != nil {
@@ -86,8 +86,8 @@ func Start(config Config) (*RSM, *raft.Node, error) {
 	return r, node, nil
 }
 
-// New makes the replica of a log that exists already and delivers to the RSM.
-// Of the configuration it uses Machine, MaxStateBytes, MaxSessions and Raft.SnapshotDir.
+// New creates an RSM for an existing log. The caller must make that log deliver its entries to the
+// RSM. New uses only Machine, MaxStateBytes, MaxSessions and Raft.SnapshotDir of the configuration.
 func New(log Log, config Config) (*RSM, error) {
 	r, err := newRSM(config)
 	if err != nil {
@@ -111,7 +111,7 @@ func newRSM(config Config) (*RSM, error) {
 	return &RSM{ready: make(chan struct{}), machine: config.Machine, config: config, sessions: newSessions()}, nil
 }
 
-// Sessions is the number of sessions.
+// Sessions returns the number of open sessions.
 func (r *RSM) Sessions() int {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -9,20 +9,21 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Submit replicates a command outside of any session and waits until it was
-// executed here. The answer is the machine's, at a moment between call and
-// return; it is not to be changed. The command is copied. The errors are those
-// of raft.Node.Propose, which say whether the command may still be executed; if
-// so, a repetition may execute it twice.
+// Submit replicates a command outside of any session, and waits until this server has executed it.
+// It returns the machine's result from an execution between the call and its return. The caller
+// must not modify the result. The command is copied.
+//
+// The errors are the same as for raft.Node.Propose, and say whether the command may still be
+// executed. If it may, a retry can execute it twice.
 func (r *RSM) Submit(ctx context.Context, body []byte) ([]byte, error) {
 	return r.submit(ctx, command{kind: plain, body: body})
 }
 
-// SubmitOnce is Submit for the command number serial, from 1, of a session.
-// However often and wherever the client submits it, it is executed at most
-// once, and every attempt that succeeds gets the same answer. A client has at
-// most one number outstanding: to use the next one is to give up the last. The
-// errors are also ErrNoSession and ErrOutdated.
+// SubmitOnce is like Submit, for a command in a client's session. serial numbers the session's
+// commands, starting at 1. The command is executed at most once, however often and on whichever
+// servers the client submits it, and every successful attempt gets the same result. A client has at
+// most one command outstanding: using the next serial number abandons the previous command.
+// SubmitOnce can also return ErrNoSession and ErrOutdated.
 func (r *RSM) SubmitOnce(ctx context.Context, client, serial uint64, body []byte) ([]byte, error) {
 	if client > maxClient || serial == 0 {
 		return nil, fmt.Errorf("%w: client %d, serial %d", ErrNoSession, client, serial)
@@ -52,8 +53,8 @@ func (r *RSM) look(client, serial uint64) (execute bool, answer []byte, err erro
 	return r.sessions.look(client, serial)
 }
 
-// Open begins a session and returns the client's number. An attempt that fails
-// may leave a session that nobody uses; it is dropped in time.
+// Open opens a session and returns its client ID. A failed attempt may leave an unused session,
+// which is eventually evicted.
 func (r *RSM) Open(ctx context.Context) (client uint64, err error) {
 	answer, err := r.submit(ctx, command{kind: open, limit: uint64(r.config.MaxSessions)})
 	if err != nil {
@@ -63,7 +64,7 @@ func (r *RSM) Open(ctx context.Context) (client uint64, err error) {
 	return client, nil
 }
 
-// End ends a session. It is not an error if there is none.
+// End closes a session. It is not an error if the session does not exist.
 func (r *RSM) End(ctx context.Context, client uint64) error {
 	_, err := r.submit(ctx, command{kind: end, client: client})
 	return err

@@ -11,19 +11,19 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// What Open and Check return, for errors.Is. The error's text says what to do.
+// Errors of Open and Check, for errors.Is. The error's text says what to do.
 var (
-	// ErrInUse: a process has the folder open, or this one.
+	// ErrInUse: this or another process already has the directory open.
 	ErrInUse = errors.New("storage: in use")
-	// ErrDamaged: the files are not as they were written. They were left as they are.
+	// ErrDamaged: the files are corrupt. They were not modified.
 	ErrDamaged = errors.New("storage: damaged")
 )
 
-// Disk is a durable log in a folder. It serves any number of nodes, each with a Group of
-// its own. Its methods may be called from any goroutine.
+// Disk is a durable log in a directory. Any number of nodes can share it, each with its own Group.
+// Its methods may be called from any goroutine.
 //
-// If it cannot write, it fails for good, and so do all nodes that use it. Close it then and
-// open it again: it goes on from what is on disk.
+// After a failed write the Disk fails permanently, and so do all nodes that use it. Close it and
+// open it again to continue from the state on disk.
 type Disk struct {
 	store *core.Store
 
@@ -43,8 +43,8 @@ type batch struct {
 
 func newBatch() *batch { return &batch{done: make(chan struct{})} }
 
-// Open opens the log in a folder, which is made if it is not there. What a crash left
-// unfinished is removed; any other difference to what was written is an ErrDamaged.
+// Open opens the log in a directory, and creates the directory if it does not exist. A write that a
+// crash interrupted is discarded. Any other corruption is an ErrDamaged.
 //
 // A log of format 1 is migrated to format 2. That needs free space for a second copy of the
 // log, and older versions cannot open the result. Only the owner has access to the files.
@@ -66,7 +66,7 @@ func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, er
 	return &Disk{store: store, next: newBatch()}, nil
 }
 
-// Check checks the log in a folder, which must not be open, and tells what is in it: a line
+// Check verifies the log in a directory, which must not be open, and returns a summary: one line
 // for the log and one for each group. It changes nothing and needs no write access.
 func Check(folder string) (string, error) {
 	report, err := core.CheckStore(folder)
@@ -85,14 +85,14 @@ func openError(err error) error {
 	return nil
 }
 
-// Group is the storage of one node. The number is the caller's choice: it names the node's
-// state in this folder, also after a restart, and no other node uses it.
+// Group returns the storage of one node. The caller chooses the group number, which identifies the
+// node's state in this directory across restarts. No other node may use the same number.
 func (d *Disk) Group(group uint64) *Group { return &Group{disk: d, group: group} }
 
-// Drop removes all that was saved for a group. Its node has ended.
+// Drop deletes everything that was saved for a group. Stop the group's node first.
 func (d *Disk) Drop(group uint64) error { return d.store.Drop(group) }
 
-// Close closes the log. Its nodes have ended. Nothing is lost if a process ends without it.
+// Close closes the log. Stop its nodes first. No data is lost if a process exits without Close.
 func (d *Disk) Close() error { return d.store.Close() }
 
 // save makes a change durable, together with what others save meanwhile.

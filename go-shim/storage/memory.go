@@ -9,8 +9,9 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Memory is a raft.Storage in memory, for tests and examples. What it holds survives its
-// node, but not the process. The zero value is empty and ready for use. Its methods may be called from any goroutine.
+// Memory is a raft.Storage in memory, for tests and examples. Its content survives its node, but
+// not the process. The zero value is empty and ready for use. Its methods may be called from any
+// goroutine.
 type Memory struct {
 	mu     sync.Mutex
 	stored raft.Stored // without entries
@@ -130,7 +131,8 @@ func (b *blocks) all(first uint64) (all []raft.LogEntry) {
 	return all
 }
 
-// Load implements raft.Storage. What it returns is shared: nobody writes to it.
+// Load implements raft.Storage. The result shares memory with the storage, and must not be
+// modified.
 func (m *Memory) Load() (raft.Stored, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -167,15 +169,15 @@ func (m *Memory) Save(c *raft.Change) error {
 	return nil
 }
 
-// Fail lets every later Load and Save fail with err; nil ends that.
+// Fail makes every later Load and Save fail with err, until Fail(nil).
 func (m *Memory) Fail(err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.err = err
 }
 
-// Copy returns a Memory with the same content: what a crash at this moment
-// would leave.
+// Copy returns a Memory with the same content, which is the state that a crash at this moment would
+// leave.
 func (m *Memory) Copy() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -187,7 +189,7 @@ func (m *Memory) Copy() *Memory {
 	return &Memory{stored: m.stored, log: log}
 }
 
-// Saves is the number of successful saves.
+// Saves returns the number of successful saves.
 func (m *Memory) Saves() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -8,13 +8,15 @@ import (
 	"time"
 )
 
-// AddFailure adds a Failure of the test's to a trace that nobody records any
-// more, a file or a directory, unless one is in it: why a process ended, for
-// instance, is known to those who see its end. It comes last, at the time at,
-// which is that of the last record if it is earlier, such as zero for who does
-// not know the recording's clock. What is torn at the end is cut off; that a recording stopped
-// at its limit stays so, and what is added may exceed that limit. A trace that
-// Read would not have afterwards, or does not, is an error and left as it is.
+// AddFailure appends a test's Failure event to a finished trace, unless the trace already has one.
+// path is a file or a directory. It is for failures that only another process can see, such as the
+// reason why the recording process exited.
+//
+// The event comes last. Its time is at, or the time of the last record if at is earlier, so pass
+// the zero time if the recording's clock is unknown. A partly written last record is discarded. A
+// trace that reached its size limit stays marked as full, and the new event may exceed that limit.
+// If Read would reject the trace before or after the change, AddFailure returns an error and
+// changes nothing.
 func AddFailure(path, text string, at time.Time) error {
 	return addFailure(path, text, at, maxFile, maxEvents)
 }

@@ -5,17 +5,17 @@ import "sync/atomic"
 // describer is what DescribeMessages was given last.
 var describer atomic.Pointer[func(method string, data []byte, reply bool) (Message, bool)]
 
-// DescribeMessages registers what understands messages that are bytes. It is
-// called by any goroutine, with data that it must not keep; false says that
-// data is not a message of its Raft's. A second call replaces the first.
+// DescribeMessages registers the decoder that Describe uses for messages that are byte slices. f
+// may be called from any goroutine, and must not retain data. It returns false if data is not a
+// message of its Raft implementation. A second call replaces the decoder.
 func DescribeMessages(f func(method string, data []byte, reply bool) (Message, bool)) {
 	describer.Store(&f)
 }
 
-// Describe tells what is in a message whose argument or reply is a []byte, such
-// as Pontoon's: data is that slice, not gob's encoding of it. The result is
-// Known, or a PreVote; ID, Method and Bytes are left to the caller. false says
-// that nobody understands it.
+// Describe decodes an RPC argument or reply that is a []byte, as Pontoon's are. data is the slice
+// itself, not its gob encoding. The result is Known, or is a PreVote. The caller sets ID, Method
+// and Bytes. Describe returns false if no decoder is registered or the decoder does not recognize
+// data.
 func Describe(method string, data []byte, reply bool) (Message, bool) {
 	f := describer.Load()
 	if f == nil || *f == nil {

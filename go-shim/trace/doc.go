@@ -1,24 +1,23 @@
 // Package trace is a compact record of what a cluster did: timers, votes,
 // entries, commits, crashes, and what the network did to each message.
 //
-// An Event is recorded by whoever sees it happen: a node of package raft or lab
-// what goes on inside of it, a lab's harness what it does to the servers and
-// what it receives, labrpc each message's fate. Every process writes a file of
-// its own; reading a directory merges them. Program labrun explains and draws
-// a trace.
+// Each component records the Events that it observes. A node of package raft or lab records its
+// internal events, a lab's test harness records its calls and the messages on applyCh, and labrpc
+// records the outcome of each RPC. Every process writes its own file, and reading a directory
+// merges the files. The program labrun explains and draws a trace.
 //
-// Times are those of the process's clock: in virtual time, virtual ones.
+// Times come from the process's clock, so a run in virtual time records virtual times.
 //
-// With $PONTOON_TRACE set to a directory, Default is a Recorder of a file in
-// it, PID.trace; otherwise it is nil, and so is the cost. The file is a sparse
-// one in memory (on Linux and macOS; elsewhere it is written to), so that
-// nothing has to be flushed: os.Exit, log.Fatal, a panic and SIGKILL leave all
-// that was recorded. Recording stops at a limit of size, which the trace says.
+// If $PONTOON_TRACE names a directory, Default returns a Recorder for the file PID.trace in it.
+// Otherwise Default returns nil, and recording costs nothing. On Linux and macOS the file is sparse
+// and memory-mapped; elsewhere each record is written directly. Nothing needs to be flushed, so all
+// records survive os.Exit, log.Fatal, a panic and SIGKILL. Recording stops at a size limit, and the
+// trace is then marked as full.
 //
-// Read takes files as they come: what breaks the format is an error with its
-// place, never a panic, and memory is bounded.
+// Read accepts any file. It reports invalid data as an error with its position, never panics, and
+// uses bounded memory.
 //
 // # Goroutines
 //
-// None. A Recorder holds a mutex for the time of an encoding.
+// The package starts none. A Recorder holds a mutex while it encodes an event.
 package trace

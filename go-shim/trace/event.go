@@ -2,77 +2,76 @@ package trace
 
 import "time"
 
-// Kind says what happened. The comment of each tells which fields of an Event
-// it sets beside At, Server and Kind; all others are zero.
+// Kind is the type of an Event. Each kind's comment lists the fields that it sets besides At,
+// Server and Kind. All other fields are zero.
 type Kind uint8
 
-// What the test and the network do. Whoever drives the servers records it, so
-// it is there for any Raft.
+// Events of the test and the network. The harness that drives the servers records them, so they
+// exist for any Raft implementation.
 const (
 	_ Kind = iota
 	// Run begins a trace. Text names the implementation; Index is the number
 	// of servers, 0 if not known yet. Server is None.
 	Run
-	// TestStart and TestEnd enclose one test. Text is its name; Flag of TestEnd
-	// tells that it passed. Server is None.
+	// TestStart and TestEnd enclose one test. Text is its name, and Server is None. In TestEnd,
+	// Flag is true if the test passed.
 	TestStart
 	TestEnd
-	// Failure is what the test found wrong, in its own words: Text. Server is
-	// None; otherwise that node ended of itself, and Text says why.
+	// Failure is a test failure: Text is the test's message, and Server is None. If Server is set,
+	// that node stopped by itself, and Text is the reason.
 	Failure
-	// Make is a server's start, the first one or the one after a crash. A node
-	// that tells records one more, with Flag, once it has read what was
-	// persisted: Term is the persisted term, Index and LogTerm are of its last
-	// entry and Last is its snapshot's last index.
+	// Make is a server's start or restart. A node that records its own events adds a second Make,
+	// with Flag set, after it has read its persistent state. In that event Term is the persisted
+	// term, Index and LogTerm identify the last entry, and Last is the snapshot's last index.
 	Make
-	// Kill is a server's end: by the test, or because it was replaced.
+	// Kill means that a server was stopped, by the test or because a new instance replaced it.
 	Kill
-	// Link is a way from Server to Peer that is opened (Flag) or cut.
+	// Link means that the link from Server to Peer was connected (Flag is true) or disconnected.
 	Link
-	// Propose is a call of Start: Flag tells that the server took the command,
-	// at Index in Term. Text is the command, Last the Enter's.
+	// Propose is the result of a call of Start. Flag is true if the server appended the command, at
+	// Index in Term. Text is the command, and Last is the same as in the call's Enter.
 	Propose
-	// State is what a GetState answered: Term, and Flag if it says leader. Last
-	// is the Enter's.
+	// State is the result of a call of GetState. Term is the term, and Flag is true for a leader.
+	// Last is the same as in the call's Enter.
 	State
-	// Receive is a message from applyCh, as the test received it: Index, Text
-	// the command, Digest of Text. Flag tells that it is a snapshot through
-	// Index, whose Text is NoData if there is nothing in it. Index is 0 if the
-	// message does not say where the snapshot ends.
+	// Receive is a message that the test received from applyCh. Index is its index, Text is the
+	// command, and Digest is the digest of Text. If Flag is true, it is a snapshot through Index,
+	// and Text is NoData if the snapshot is empty. Index is 0 if the message does not say where the
+	// snapshot ends.
 	Receive
-	// Send is a request on its way from Server to Peer, with its Message. Last
-	// is the life of the server that sends it: 1 for what left through an end
-	// that was made for its first Make, and so on; 0 if not known. What is left
-	// of a killed server may go on sending. Index of a clerk's request counts the
-	// identical requests since the last recorded one, which got the same reply and were left out.
+	// Send is a request that Server sent to Peer, with its Message. Last is the sender's
+	// incarnation: 1 if it used a labrpc endpoint that was created for its first Make, and so on,
+	// or 0 if unknown. A killed incarnation's goroutines may keep sending. For a clerk's request,
+	// Index counts the identical requests since the last recorded one, which got the same reply and
+	// were omitted.
 	Send
 	// Handle is that request's arrival at Peer, just before its handler runs.
 	Handle
-	// Reply is the handler's end: the answer on its way from Peer back to
-	// Server, with its Message.
+	// Reply means that the handler returned, and Peer sent the reply to Server. Message is the
+	// reply.
 	Reply
-	// Return is that answer's arrival at Server. Flag tells that the call
-	// succeeded; if not, no Reply of the same Message.ID reached the caller.
+	// Return means that the call returned at Server. Flag is true if it succeeded. Otherwise no
+	// Reply with the same Message.ID reached the caller.
 	Return
-	// Lost is what the network did to a request or (Flag) its answer: dropped,
-	// or its way was cut; Text says which.
+	// Lost means that the network lost a request, or its reply if Flag is true. Text says whether
+	// the message was dropped or its link was disconnected.
 	Lost
-	// Enter is a call of the server's method Text by the test or the service, as
-	// it begins: Start, GetState, Snapshot, CondInstallSnapshot or Kill. Index is
-	// what a snapshot covers. Last numbers the calls of a life.
+	// Enter is the start of a call of a server's method by the test or the service. Text is the
+	// method: Start, GetState, Snapshot, CondInstallSnapshot or Kill. Index is a snapshot's last
+	// index. Last numbers the calls within one incarnation of the server.
 	Enter
-	// Leave is the end of such a call, with the Text and Last of its Enter. The
-	// ends of Start and GetState are a Propose and a State instead.
+	// Leave is the return of such a call, with the Text and Last of its Enter. Start and GetState
+	// record a Propose and a State instead.
 	Leave
-	// Group tells of one of several groups of servers, each a Raft of its own:
-	// Text is its name, Index the number of its servers. Server is None.
+	// Group declares one of several Raft groups in a trace. Text is its name, Index is the number
+	// of its servers, and Server is None.
 	Group
-	// Name tells which server has the number Server in this file, where IDs are not small
-	// numbers: Digest is its ID. Text is the machine's name, if it is the server that
-	// records the file. See Recorder.Number.
+	// Name maps the number Server in this file to a server ID, which is in Digest. It is used where
+	// IDs are not small numbers. For the server that records the file, Text is the host name. See
+	// Recorder.Number.
 	Name
-	// Resume is what a server was when a file was begun because the one before it was full:
-	// the fields are those of a Make, and Role.
+	// Resume is a server's state at the start of a new file, after the previous file became full.
+	// It has the fields of a Make, and Role.
 	Resume
 	// Save is a write to the lab's persister by a Raft that records no Persist. Last is the
 	// size of the Raft state in bytes, or 0 if the call writes only a snapshot. Flag is true if
@@ -87,61 +86,59 @@ const (
 	LateReceive
 )
 
-// What happens inside a server. Only a Raft that tells of it itself, such as
-// Pontoon, has these.
+// Events inside a server. They exist only for a Raft that records them itself, such as Pontoon.
 const (
-	// Timeout is an election timeout that ran out: Term is the one before.
+	// Timeout means that the election timeout expired. Term is the term before the election.
 	Timeout Kind = iota + 64
-	// TimerReset is an election timer set anew, because of Peer (a message from
-	// the current leader, a vote that was granted, or Server itself).
+	// TimerReset means that the election timer was reset. Peer is the cause: the current leader
+	// that sent a message, the candidate that was granted a vote, or Server itself.
 	TimerReset
-	// Role is a change of role or term: Role, Term.
+	// RoleChange is a change of role or term. Role and Term are the new values.
 	RoleChange
-	// Vote is a vote granted to Peer in Term, whose last entry has Index and
-	// LogTerm. A candidate's vote for itself is one too.
+	// Vote is a vote granted to Peer in Term. Index and LogTerm identify the candidate's last
+	// entry. A candidate's vote for itself is recorded too.
 	Vote
-	// Append is entries Index to Last put into the log, all of LogTerm. Term is
-	// the server's. Digest is of the command of the last one, and Peer is who
-	// sent them: Server itself for a leader's own.
+	// Append means that the entries Index to Last, all of term LogTerm, were appended to the log.
+	// Term is the server's term, and Digest is the digest of the last command. Peer is the sender,
+	// or Server itself for a leader's own entries.
 	Append
-	// Truncate is entries Index to Last taken out of the log, because they
-	// conflict with what Peer sent in Term. LogTerm is the term of the first.
+	// Truncate means that the entries Index to Last were removed from the log, because they
+	// conflict with entries that Peer sent in Term. LogTerm is the term of the first removed entry.
 	Truncate
-	// Persist is everything up to Index (of LogTerm) and the vote of Term made
-	// durable. Peer is whom that vote was given to, None if nobody.
+	// Persist means that Term, the vote and the log up to Index are durable. LogTerm is the term of
+	// the entry at Index. Peer is the server that got the vote, or None.
 	Persist
-	// Commit is a commit index that moved from Last to Index, an entry of
-	// LogTerm. Role tells whether a leader counted it or a follower was told. Right
-	// after a Make, and without LogTerm, it is what storage knew.
+	// Commit means that the commit index advanced from Last to Index, whose entry has LogTerm. Role
+	// shows whether a leader counted replicas or a follower learned the index. Directly after a
+	// Make, a Commit without LogTerm is the commit index from storage.
 	Commit
-	// Apply is an entry taken from the log to be handed to the state machine:
-	// Index, LogTerm, Digest of the command. A batch of them is recorded when it
-	// is taken; a server that is killed may not come to the last ones.
+	// Apply means that the entry with Index and LogTerm was taken from the log for the state
+	// machine. Digest is the digest of its command. A whole batch is recorded when it is taken, so
+	// a server that is killed may not apply the last entries.
 	Apply
-	// Snapshot is the service's snapshot of everything through Index, LogTerm.
+	// Snapshot means that the service took a snapshot through Index, whose entry has LogTerm.
 	Snapshot
-	// Install is a snapshot of Peer's through Index, LogTerm, that replaces the
-	// log up to there. What stood after it is there still, unless a Truncate
-	// came just before.
+	// Install means that a snapshot from Peer replaced the log through Index, whose entry has
+	// LogTerm. Later entries remain, unless a Truncate directly precedes the event.
 	Install
-	// Member is one server of a membership that takes effect: Last is a sum of the
-	// seats that Peer has in it. Index is the entry that changed the membership, or the
-	// last one of the snapshot that brought it. Clusters whose members cannot change
-	// have none.
+	// Member describes one server, Peer, of a membership that takes effect. Last is the sum of its
+	// membership flags, such as SeatVoter. Index is the entry that changed the membership, or the
+	// last entry of the snapshot that contained it. Clusters with a fixed membership record no
+	// Member.
 	Member
 )
 
-// Alive tells that a server runs, while it has nothing else to tell: Role, Term. Only
-// servers that are processes of their own say so.
+// Alive shows that a server is running while it has no other events. It sets Role and Term. Only
+// servers that run as separate processes record it.
 const Alive Kind = 127
 
-// The seats of a Member.
+// The membership flags of a Member event.
 const (
-	SeatVoter    = 1 << iota // elects and commits
-	SeatOutgoing             // was a voter before the change that is under way, and still counts
-	SeatLearner              // receives the log, and counts for nothing
-	SeatDemoted              // becomes a learner when the change ends
-	SeatRemoved              // was a member once
+	SeatVoter    = 1 << iota // votes, and counts in majorities
+	SeatOutgoing             // is a voter of the old configuration during a joint one, and still counts
+	SeatLearner              // receives the log, and has no vote
+	SeatDemoted              // becomes a learner when the joint configuration ends
+	SeatRemoved              // was removed from the cluster
 )
 
 // None is the Server or Peer of an event that has none.
@@ -161,29 +158,29 @@ const (
 	Follower Role = iota
 	Candidate
 	Leader
-	// PreCandidate asks whether it would be elected; its term is the old one.
+	// PreCandidate is asking whether it would win an election (PreVote). It has not incremented its
+	// term yet.
 	PreCandidate
 )
 
-// Event is one thing that happened. Servers are numbered from 0, as in the
-// labs. Its place in a Trace is its place in time: two events of one At are in
-// the order in which they were recorded. A term or an index that a Raft gives as a
-// negative number is its two's complement: int64(e.Index) is -1 again.
+// Event is one recorded event. Servers are numbered from 0, as in the labs. A Trace is sorted by
+// time, and events with the same At are in the order in which they were recorded. A negative term
+// or index is stored as its two's complement, so int64(e.Index) recovers -1.
 type Event struct {
 	At      time.Duration // since the first event of the trace, on its process's clock
-	Server  int           // whose; for messages, the caller's
-	Peer    int           // the other one, or None
+	Server  int           // the server of the event; for a message, the caller
+	Peer    int           // the other server, or None
 	Kind    Kind
 	Role    Role
 	Flag    bool
-	Group   uint16 // of both: servers of several groups have the same numbers
+	Group   uint16 // the group of Server and Peer; each group numbers its servers from 0
 	Term    uint64
 	Index   uint64
 	LogTerm uint64
 	Last    uint64
-	Digest  uint64 // of a command's bytes or text: equal ones have the same; or an ID
+	Digest  uint64 // a hash of a command's bytes or text, or a server ID
 	Text    string
-	Message *Message // of Send, Handle, Reply, Return and Lost
+	Message *Message // set for Send, Handle, Reply, Return and Lost
 }
 
 // Type is an RPC of Figures 2 and 13, or one of an extension.
@@ -198,42 +195,41 @@ const (
 	// PreVote asks whether an election would be won (§9.6 of Ongaro's
 	// dissertation). It changes nothing. If it is not Known, Text says what it is.
 	PreVote
-	// TimeoutNow asks a server to stand for election at once (§3.10 there).
+	// TimeoutNow asks a server to start an election immediately (§3.10 of the dissertation).
 	TimeoutNow
-	// ReadIndex asks the leader for the commit index (§6.4 there).
+	// ReadIndex asks the leader for the commit index (§6.4 of the dissertation).
 	ReadIndex
 )
 
-// Message is a request or an answer. That of a Handle, Return or Lost is the
-// request's; if it was not seen, only the ID is there.
+// Message is a request or a reply. In a Handle, Return or Lost event it is the request, and only ID
+// is set if the request was not seen.
 type Message struct {
-	ID   uint64 // of the call: an answer has its request's
+	ID   uint64 // identifies the call; a reply has its request's ID
 	Type Type
-	// Known tells that the fields from Term to Commit, and OK, are what they say.
-	// It is false if one of them was not recognised; Missing then says which.
+	// Known is true if OK and the fields from Term to Commit are valid. It is false if one of them
+	// was not recognized, and Missing then returns which.
 	Known  bool
 	OK     bool   // success, or voteGranted
 	Method string // as labrpc calls it, such as Raft.AppendEntries
 	Term   uint64
-	// Index and LogTerm are prevLogIndex and prevLogTerm, a candidate's last
-	// entry, or a snapshot's last entry. In an answer to AppendEntries Index is
-	// how far the follower's log agrees, if the answer says so: a yes that is
-	// about a part of the entries alone has less than they reach.
+	// Index and LogTerm are prevLogIndex and prevLogTerm, a candidate's last entry, or a snapshot's
+	// last entry. In a reply to AppendEntries, Index is the follower's match index, if the reply
+	// has one. It is below the request's last index if the follower accepted only some of the
+	// entries.
 	Index, LogTerm uint64
-	Entries        int    // how many, in an AppendEntries or after a snapshot
-	EntriesTerm    uint64 // the term of the last one
+	Entries        int    // the number of entries in an AppendEntries, or after a snapshot
+	EntriesTerm    uint64 // the term of the last entry
 	Commit         uint64 // leaderCommit
-	Bytes          int    // on the wire, if known
+	Bytes          int    // the encoded size, if known
 	Text           string // the struct's other fields as Name:value, shortened
 }
 
-// Trace is what was recorded, in order.
+// Trace is a recording, with its events in order of time.
 type Trace struct {
 	Events []Event
 	// Begin is the time of the first event, by the clock of its process.
 	Begin time.Time
-	// Full tells that the recording stopped at its limit of size, with the test
-	// still going on.
+	// Full is true if the recording reached its size limit while the test was still running.
 	Full bool
 	// Seed repeats the run with labrun test -seed. It is 0 if the run had none.
 	Seed uint64
@@ -245,7 +241,7 @@ type Trace struct {
 	Lines []Line
 }
 
-// Natural returns e, or a copy of it with zeros in the place of negative numbers.
+// Natural returns e, or a copy of e in which negative terms and indexes are replaced with 0.
 func (e *Event) Natural() *Event {
 	m := e.Message
 	if int64(e.Term|e.Index|e.LogTerm|e.Last) >= 0 && (m == nil || int64(m.Term|m.Index|m.LogTerm|m.EntriesTerm|m.Commit) >= 0) {

@@ -9,15 +9,16 @@ import (
 // record events themselves, by their persisters.
 var joined sync.Map
 
-// Join tells which group the server belongs to that the persister is for, before that
-// server starts.
+// Join records the group of the server that will use this persister. Call it before that server
+// starts.
 func Join(persister any, group uint16) {
 	if group > 0 && isKey(persister) {
 		joined.Store(persister, group)
 	}
 }
 
-// Joined returns the group that Join told of, once, and 0 without a Join.
+// Joined returns the group that Join recorded for the persister, and forgets it. It returns 0 if
+// there is none.
 func Joined(persister any) uint16 {
 	if !isKey(persister) {
 		return 0

@@ -44,7 +44,7 @@ const (
 	LineWait
 	// LineUnlock ends hold Value, which lasted for Age.
 	LineUnlock
-	// LineMisuse drew the complaint Text from labgob or gob.
+	// LineMisuse caused the warning or error Text from labgob or gob.
 	LineMisuse
 	// LineEnd panicked or exited.
 	LineEnd

@@ -15,7 +15,7 @@ var kindNames = [256]string{
 	Member: "Member", Alive: "Alive", printed: "Print", lineRecord: "Line", lineString: "LineString",
 }
 
-// String is the kind's name in this package.
+// String returns the name of the kind's constant.
 func (k Kind) String() string {
 	if name := kindNames[k]; name != "" {
 		return name
@@ -23,7 +23,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
-// String is the role's name.
+// String returns the role's name.
 func (r Role) String() string {
 	switch r {
 	case Follower:
@@ -38,7 +38,7 @@ func (r Role) String() string {
 	return fmt.Sprintf("Role(%d)", uint8(r))
 }
 
-// String is the RPC's name in the paper.
+// String returns the RPC's name in the paper.
 func (t Type) String() string {
 	switch t {
 	case Other:

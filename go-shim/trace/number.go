@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Number returns the number that stands for the server with this ID in the recording. A
-// server that is new is given one, and a Name is recorded; the first one has to be that of
-// this process. The files of several processes may have different numbers for a server:
-// Read gives it the same one everywhere.
+// Number returns the number that represents the server with this ID in the recording. A new ID gets
+// the next number, and a Name event is recorded. The first call must pass the ID of this process's
+// own server. Different processes may number a server differently; Read gives it the same number in
+// all files.
 func (r *Recorder) Number(id uint64) int {
 	if r == nil {
 		return None

@@ -13,7 +13,7 @@ import (
 	"time"
 )
 
-// Extension is that of a trace's files.
+// Extension is the file name extension of trace files.
 const Extension = ".trace"
 
 // What a trace may have.
@@ -28,17 +28,17 @@ const (
 	maxGap  = 365 * 24 * int64(time.Hour)
 )
 
-// Read reads files, and all .trace files of directories, merged by time: events
-// of one file stay in their order, whatever the clock did meanwhile. What was
-// being written when a process ended is left out; anything else that is not as
-// it should be is an error that says where.
+// Read reads the given files, and all .trace files in the given directories, and merges them by
+// time. The events of one file keep their order, even if its clock jumped. A record that was partly
+// written when a process exited is omitted. Any other invalid data is an error that gives its
+// position.
 func Read(paths ...string) (*Trace, error) {
 	t, _, err := read(paths, maxEvents, errTooMany)
 	return t, err
 }
 
-// ReadFirst is Read of the beginning: of at most so many events, or of somewhat
-// more if there are several files. more tells that there are others.
+// ReadFirst is like Read, but returns only the beginning of the trace. It reads up to most events
+// from each file. more is true if the trace has further events.
 func ReadFirst(path string, most int) (t *Trace, more bool, err error) {
 	return read([]string{path}, min(most, maxEvents), errEnough)
 }

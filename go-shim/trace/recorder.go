@@ -23,9 +23,8 @@ const DefaultLimit = 256 << 20
 // lies further back is of another clock.
 const aMoment = int64(time.Second)
 
-// Recorder writes a trace. Its methods may be called from any goroutine, within
-// a bubble of testing/synctest too, and on nil, where they do nothing. What was
-// recorded survives the process, however it ends.
+// Recorder writes a trace. Its methods may be called from any goroutine, even in a testing/synctest
+// bubble. On a nil Recorder they do nothing. Recorded events survive the process, however it exits.
 type Recorder struct {
 	mu     sync.Mutex
 	file   *file
@@ -48,8 +47,8 @@ type Recorder struct {
 	turn        int
 }
 
-// Create makes the file and records to it until it has limit bytes; 0 stands
-// for DefaultLimit. An existing file is an error.
+// Create creates the file and returns a Recorder that writes at most limit bytes to it. 0 means
+// DefaultLimit. It fails if the file exists.
 func Create(path string, limit int64) (*Recorder, error) { return createSeeded(path, limit, 0) }
 
 func createSeeded(path string, limit int64, seed uint64) (*Recorder, error) {
@@ -82,9 +81,9 @@ var byDefault struct {
 	recorder *Recorder
 }
 
-// Default is the process's recorder in the directory that $PONTOON_TRACE
-// names, made by the first call: PID.trace. It is nil if the variable is not
-// set, and also if the directory cannot be written to, which is said on stderr.
+// Default returns the process's Recorder. The first call creates its file, PID.trace, in the
+// directory that $PONTOON_TRACE names. Default returns nil if the variable is not set. If the
+// directory is not writable, it prints an error to stderr and returns nil.
 func Default() *Recorder {
 	byDefault.once.Do(func() {
 		dir := os.Getenv(DirEnv)
@@ -119,9 +118,8 @@ func createIn(dir string, limit int64) (*Recorder, error) {
 	}
 }
 
-// Record appends the event, with the time at which it is called in place of
-// At. The event is not kept. Texts are cut at 16 KiB; an event with a Kind, Role,
-// Type or number of a server that does not exist is dropped.
+// Record appends the event, with the current time in place of At. It does not retain e. Texts are
+// truncated to 16 KiB. An event with an invalid Kind, Role, Type or server number is dropped.
 func (r *Recorder) Record(e *Event) {
 	if r == nil {
 		return
@@ -132,15 +130,14 @@ func (r *Recorder) Record(e *Event) {
 	r.mu.Unlock()
 }
 
-// RecordAll appends events of one moment. None of another goroutine's come
-// between them.
+// RecordAll appends events with the same time. No other goroutine's event comes between them.
 func (r *Recorder) RecordAll(events []Event) {
 	if r != nil {
 		r.RecordAt(time.Now(), events)
 	}
 }
 
-// RecordAt is RecordAll for events of a moment ago.
+// RecordAt is like RecordAll, for events that happened at a recent time.
 func (r *Recorder) RecordAt(at time.Time, events []Event) {
 	if r == nil || len(events) == 0 {
 		return
@@ -213,9 +210,8 @@ func (r *Recorder) fail(err error) {
 	fmt.Fprintf(os.Stderr, "pontoon: the trace ends here: %v\n", err)
 }
 
-// Close ends the recording and shortens the file to what is in it. It returns
-// why the recording had ended before, if it could not be written. Records that
-// come later are dropped.
+// Close stops the recording and truncates the file to its content. If a write error stopped the
+// recording earlier, Close returns that error. Later events are dropped.
 func (r *Recorder) Close() error {
 	if r == nil {
 		return nil

@@ -6,9 +6,9 @@ import (
 	"slices"
 )
 
-// Rotate lets the recording go on in another file when its own is full. Of the full ones the
-// last is kept, so that a process that runs for months can tell of its latest time. Servers
-// record a Resume in each file, after Turn has changed.
+// Rotate makes the recording continue in a new file whenever its file is full. Only the latest full
+// file is kept, so a long-running process keeps its recent events. Servers record a Resume in each
+// new file, when they see that Turn has changed.
 func (r *Recorder) Rotate() {
 	if r != nil {
 		r.mu.Lock()
@@ -17,7 +17,7 @@ func (r *Recorder) Rotate() {
 	}
 }
 
-// Turn counts the files that were full.
+// Turn returns the number of times that the recording has moved to a new file.
 func (r *Recorder) Turn() int {
 	if r == nil {
 		return 0

@@ -8,8 +8,8 @@ import (
 	"os"
 )
 
-// Trim cuts off the room that a process which did not come to Close has left
-// behind its last record. Nobody may be recording to the file any more.
+// Trim removes the unused space after the last record, which a process leaves if it exits without
+// Close. No process may still be recording to the file.
 func Trim(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

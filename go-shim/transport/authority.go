@@ -21,8 +21,8 @@ import (
 	"pontoon.dev/go-shim/internal/textfile"
 )
 
-// Authority signs the certificates of a cluster's servers. Whoever has its key can add
-// servers that the others trust: keep it away from them.
+// Authority is a certificate authority that signs the certificates of a cluster's servers. Its key
+// can create servers that the cluster trusts, so do not store the key on the servers.
 type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.PrivateKey
@@ -53,7 +53,7 @@ func OpenAuthority(folder, cluster string) (*Authority, error) {
 	return &Authority{parsed, pair.PrivateKey}, err
 }
 
-// NewAuthority makes an authority for one cluster. Its certificate is valid for ten years.
+// NewAuthority creates an authority for one cluster. Its certificate is valid for ten years.
 func NewAuthority(cluster string) (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -78,9 +78,10 @@ func certificate(name string, years int) *x509.Certificate {
 	}
 }
 
-// WriteServer writes what server id needs into a folder: server.crt, server.key and
-// authority.crt, which LoadTLS reads. The certificate is valid for two years. An
-// authority.crt that includes this authority is kept, so it can list a second one during a rotation.
+// WriteServer issues a certificate for server id, and writes three files to a directory:
+// server.crt, server.key and authority.crt, which LoadTLS reads. The certificate is valid for two
+// years. An authority.crt that includes this authority is kept, so it can list a second one during
+// a rotation.
 func (a *Authority) WriteServer(folder string, id uint64) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -163,8 +164,8 @@ func renameToNew(from, to string) error {
 	return os.Rename(from, to)
 }
 
-// LoadTLS reads a server's certificate, its key and its authority's certificate from a
-// folder, for Options.TLS.
+// LoadTLS reads a server's certificate, its key and its authority's certificate from a directory,
+// for Options.TLS.
 func LoadTLS(folder string) (*tls.Config, error) {
 	own, err := textfile.ReadKeyPair(filepath.Join(folder, "server.crt"), filepath.Join(folder, "server.key"))
 	if err != nil {

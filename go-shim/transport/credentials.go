@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// DefaultExpiryWarning is the meaning of 0 in Options.ExpiryWarning.
+	// DefaultExpiryWarning is used if Options.ExpiryWarning is 0.
 	DefaultExpiryWarning = 14 * 24 * time.Hour
 	// reloadInterval is how often the files of Options.TLSDir are read.
 	reloadInterval = time.Second

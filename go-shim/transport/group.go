@@ -8,8 +8,8 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Group is the way of one node to the other servers of its cluster: its raft.Transport.
-// Its methods may be called from any goroutine.
+// Group is one node's raft.Transport, which connects it to the other servers of its cluster. Its
+// methods may be called from any goroutine.
 type Group struct {
 	tcp    *TCP
 	number uint64
@@ -18,13 +18,13 @@ type Group struct {
 	peers map[uint64]*remote
 }
 
-// Group is the transport of one node. The number is the same for all servers of its
-// cluster, and no other cluster has it in these processes.
+// Group returns the transport of one node. The number identifies the cluster: all its servers must
+// use the same number, and other clusters in the same processes must use different ones.
 func (t *TCP) Group(number uint64) *Group {
 	return &Group{tcp: t, number: number, peers: map[uint64]*remote{}}
 }
 
-// Serve lets peer answer the requests of other servers from now on; nil ends that.
+// Serve makes peer handle the requests from other servers. With nil, the group stops serving.
 func (g *Group) Serve(peer Peer) {
 	g.tcp.mu.Lock()
 	defer g.tcp.mu.Unlock()
@@ -35,8 +35,7 @@ func (g *Group) Serve(peer Peer) {
 	g.tcp.served[g.number] = peer
 }
 
-// SetAddress tells where server id is reached from now on. Requests to a server without
-// an address are lost.
+// SetAddress sets the address of server id. Requests to a server without an address are lost.
 func (g *Group) SetAddress(id uint64, address string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -85,7 +84,8 @@ func hasData(request []byte) bool {
 	return err == nil && (info.Entries > 0 || core.MessageKind(info.Kind) == core.InstallSnapshot)
 }
 
-// FetchSnapshot opens a snapshot at another server, from offset on. TCP.Close ends it.
+// FetchSnapshot opens a snapshot file on another server, starting at offset. TCP.Close aborts the
+// download.
 func (g *Group) FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
 	peer := g.peer(from)
 	if peer == nil {

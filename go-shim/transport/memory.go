@@ -1,8 +1,8 @@
-// Package transport carries a cluster's messages: TCP between processes, and Network
-// within one, for tests and examples.
+// Package transport delivers a cluster's messages. TCP connects processes. Network connects the
+// nodes of one process, for tests and examples.
 //
-// Goroutines: each request that is sent through a Network has one, which ends when the
-// request was answered or lost. TCP tells of its own.
+// A Network runs one goroutine per request, until the request has its reply or is lost. The
+// documentation of TCP lists its goroutines.
 package transport
 
 import (
@@ -17,7 +17,7 @@ import (
 // ErrUnreachable is the error of a request that got no reply, for errors.Is. TCP adds the cause.
 var ErrUnreachable = errors.New("transport: server is unreachable")
 
-// Handler answers requests; a raft.Node is one.
+// Handler handles requests from other servers. A raft.Node implements it.
 type Handler interface {
 	Handle(request []byte) (reply []byte, err error)
 }
@@ -31,8 +31,8 @@ type Network struct {
 	requests int
 }
 
-// Attach makes handler answer the requests to server id from now on. nil
-// makes the server unreachable, as if it had crashed.
+// Attach makes handler receive the requests to server id. With nil, the server is unreachable, as
+// if it had crashed.
 func (n *Network) Attach(id uint64, handler Handler) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -42,7 +42,7 @@ func (n *Network) Attach(id uint64, handler Handler) {
 	n.handlers[id] = handler
 }
 
-// Isolate cuts server id off from all others, or lets it join them again.
+// Isolate disconnects server id from all others, or reconnects it.
 func (n *Network) Isolate(id uint64, isolated bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -52,17 +52,17 @@ func (n *Network) Isolate(id uint64, isolated bool) {
 	n.isolated[id] = isolated
 }
 
-// Requests is the number of requests that were sent.
+// Requests returns the number of requests that were sent.
 func (n *Network) Requests() int {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.requests
 }
 
-// Endpoint is server id's raft.Transport.
+// Endpoint returns the raft.Transport of server id.
 func (n *Network) Endpoint(id uint64) *Endpoint { return &Endpoint{network: n, id: id} }
 
-// Endpoint is one server's way into a Network.
+// Endpoint is one server's raft.Transport on a Network.
 type Endpoint struct {
 	network *Network
 	id      uint64
@@ -79,7 +79,7 @@ func (e *Endpoint) Send(to uint64, request []byte, done func(reply []byte, err e
 	}()
 }
 
-// FetchSnapshot opens a snapshot of another server, from offset on.
+// FetchSnapshot opens a snapshot file on another server, starting at offset.
 func (e *Endpoint) FetchSnapshot(_ context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
 	peer, ok := e.network.route(e.id, from).(Peer)
 	if !ok {

@@ -13,19 +13,18 @@ import (
 	"time"
 )
 
-// Options say how a TCP transport reaches other servers, and who may reach it.
+// Options configure a TCP transport: where it listens, and how connections are authenticated.
 type Options struct {
-	// ID is this server.
+	// ID is this server's ID.
 	ID uint64
-	// Address is where it listens: "10.0.0.1:7000", or ":7000" for all interfaces.
+	// Address is the address to listen on: "10.0.0.1:7000", or ":7000" for all interfaces.
 	Address string
 	// Listener, if not nil, is used in place of Address.
 	Listener net.Listener
-	// TLS has this server's certificate in Certificates, and in RootCAs those who sign
-	// the certificates of all servers of the cluster. A certificate is valid for
-	// ServerName(its server's ID) and for both ends of a connection. NewAuthority
-	// makes such certificates. Accepted connections need TLS 1.3 and a client
-	// certificate, whatever GetConfigForClient returns.
+	// TLS has this server's certificate in Certificates, and the cluster's certificate authorities
+	// in RootCAs. A server's certificate must be valid for the ServerName of its ID, and for both
+	// client and server authentication. An Authority issues such certificates. Incoming connections
+	// need TLS 1.3 and a client certificate, whatever GetConfigForClient returns.
 	TLS *tls.Config
 	// TLSDir, in place of TLS, is a directory with the files that LoadTLS reads. They are read
 	// again every second, so a renewed certificate or authority needs no restart. Invalid files
@@ -34,27 +33,27 @@ type Options struct {
 	// ExpiryWarning is how long before its expiry a certificate is reported, in the log and by
 	// raft.Node.Health. 0 is DefaultExpiryWarning.
 	ExpiryWarning time.Duration
-	// InsecurePlainText does without TLS: whoever reaches the port can then read and
-	// change everything.
+	// InsecurePlainText disables TLS. Any host that can reach the port can then read and change all
+	// data.
 	InsecurePlainText bool
-	// Logger is told of connections that are refused. nil is slog.Default().
+	// Logger gets a record of rejected connections. nil is slog.Default().
 	Logger *slog.Logger
 }
 
-// ServerName is the name in the certificate of server id.
+// ServerName returns the name in the certificate of server id.
 func ServerName(id uint64) string { return fmt.Sprintf("server-%d.pontoon", id) }
 
-// Peer answers what other servers ask; a raft.Node is one. A node gets requests in the order of
-// their arrival. Calls of another Peer only begin in that order, so a leader may have to resend more.
+// Peer handles other servers' requests and snapshot downloads. A raft.Node implements it, and gets
+// requests in the order of their arrival. With another implementation the calls only start in that
+// order, so a leader may have to resend more.
 type Peer interface {
 	Handler
-	// OpenSnapshot opens a snapshot that the server has announced, from offset on.
+	// OpenSnapshot opens a snapshot that the server has announced, starting at offset.
 	OpenSnapshot(name string, offset int64) (io.ReadCloser, error)
 }
 
-// TCP carries requests between processes, over TLS 1.3 with certificates on both
-// sides. It serves any number of nodes, each of a Group of its own: one process can be a
-// server of many clusters.
+// TCP sends requests between processes, over TLS 1.3 with certificates on both sides. Any number of
+// nodes can share it, each with its own Group, so one process can be a member of many clusters.
 //
 // Each pair of processes has two connections for either direction, one for entries and other
 // long requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots
@@ -66,8 +65,8 @@ type Peer interface {
 // snapshots, and in total at most a quarter of the process's limit of open files. At the first two
 // limits, a new connection replaces the one that has been idle longest.
 //
-// Goroutines: one that accepts connections, one that watches the certificate, two or three for
-// each connection, and one for each request that is being answered. Close ends them all.
+// Goroutines: one that accepts connections, one that watches the certificate, two or three for each
+// connection, and one for each request that is being handled. Close stops them all.
 type TCP struct {
 	options  Options
 	listener net.Listener
@@ -101,10 +100,10 @@ type remote struct {
 // longRequest is the length from which a request counts as data without being decoded.
 const longRequest = 512
 
-// ErrOptions is what Listen returns for options that make no sense.
+// ErrOptions is returned by Listen for invalid options.
 var ErrOptions = errors.New("transport: bad options")
 
-// Listen begins to listen. Requests to groups that are not served yet are lost.
+// Listen starts a TCP transport. Requests to a group are lost until its Serve is called.
 func Listen(options Options) (*TCP, error) {
 	switch hasTLS := options.TLS != nil || options.TLSDir != ""; {
 	case !hasTLS && !options.InsecurePlainText:
@@ -140,7 +139,7 @@ func Listen(options Options) (*TCP, error) {
 	return t, nil
 }
 
-// Address is where the transport listens.
+// Address returns the address on which the transport listens.
 func (t *TCP) Address() string { return t.listener.Addr().String() }
 
 // find returns the way to a place, for one more group. mu is held.
@@ -163,7 +162,7 @@ func (t *TCP) leave(r *remote) {
 	}
 }
 
-// Close ends all connections, and waits for the goroutines.
+// Close closes all connections, and waits for the transport's goroutines.
 func (t *TCP) Close() error {
 	t.cancel()
 	err := t.listener.Close()

@@ -20,7 +20,7 @@ type Spec[F raft.FSM] struct {
 	// New returns an empty FSM for a node that has not called it yet. If the FSM is a raft.Saver,
 	// the node gets a SnapshotDir. To find that out, Check first calls New once for an idle node.
 	New func(node *raft.Node) F
-	// Command returns a random command. Few distinct keys make commands meet.
+	// Command returns a random command. Use few distinct keys, so that commands affect each other.
 	Command func(random *rand.Rand) []byte
 
 	// State returns the part of an FSM that must be equal on all replicas. The default is the whole

@@ -23,7 +23,8 @@ import (
 // Cluster is a set of servers on one Network. Only the goroutine of the test may start and crash
 // servers or change the fields.
 type Cluster struct {
-	// T is the test inside the bubble. Report failures to it, and not to the outer one.
+	// T is the test inside the testing/synctest bubble. Report failures to it, and not to the outer
+	// test.
 	*testing.T
 	Network *Network
 	// Voters are the IDs of the initial servers, from 1 up.

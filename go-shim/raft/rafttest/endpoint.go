@@ -22,8 +22,8 @@ type Endpoint struct {
 	locate  func(id uint64) (host uint64, err error)
 }
 
-// Endpoint returns a transport for the node on a host. It ignores the members' addresses, and finds
-// each server on the host with the number of its ID.
+// Endpoint returns a transport for the node on a host. It ignores the members' addresses, and sends
+// a request for server N to host N.
 func (n *Network) Endpoint(host uint64) *Endpoint {
 	return &Endpoint{n, host, func(id uint64) (uint64, error) { return id, nil }}
 }

@@ -28,8 +28,8 @@ type Link struct {
 // lossTimeout is how long a sender takes to notice a lost message.
 const lossTimeout = time.Second
 
-// Network connects numbered hosts, each of which runs at most one node. In a Cluster, a server's
-// host has the number of its ID. Its methods may be called from any goroutine.
+// Network connects numbered hosts, each of which runs at most one node. In a Cluster, server N runs
+// on host N. Its methods may be called from any goroutine.
 type Network struct {
 	seed     uint64
 	inFlight sync.WaitGroup
@@ -87,7 +87,7 @@ func (n *Network) SetLinks(link Link) {
 	})
 }
 
-// Isolate disconnects a host from all others, or ends that.
+// Isolate disconnects a host from all others, or reconnects it.
 func (n *Network) Isolate(host uint64, isolated bool) {
 	n.locked(func() { n.isolated[host] = isolated })
 }
