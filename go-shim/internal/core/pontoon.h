@@ -2,8 +2,8 @@
  * Pontoon: a Raft server as a library.
  *
  * A node is one server of a cluster. It has no threads, clock, files or network. Your
- * program tells it what happens, and stores and sends what it asks for. A store keeps on
- * disk what nodes must find again.
+ * program passes it the time, messages and commands, and does the writes and sends that it
+ * returns. A store keeps the persistent state of nodes on disk.
  *
  * EXAMPLE. A cluster of one server, which stores nothing and prints what is committed:
  *
@@ -41,45 +41,45 @@
  *
  * FUNCTIONS, in the order in which a program needs them:
  *
- *   pontoon_make       makes a node, from what it had stored before a restart
- *   pontoon_tick       tells it the time, when step.deadline_ms has come
+ *   pontoon_make       creates a node, from its stored state after a restart
+ *   pontoon_tick       advances its clock, when step.deadline_ms is reached
  *   pontoon_receive    gives it a message from another server
- *   pontoon_start      gives the leader a command
+ *   pontoon_start      proposes a command on the leader
  *   pontoon_snapshot   gives it the service's state, so that the log stays short
  *   pontoon_drain      does all its work by callbacks: store, send, apply
- *   pontoon_get_state  says who leads, and how far the log is
+ *   pontoon_get_state  returns its term, its leader and its log positions
  *   pontoon_kill       stops it, from any thread
  *   pontoon_free       frees it
  *
  * In place of pontoon_drain, a program without callbacks calls
  *
- *   pontoon_work       what to store and to send
- *   pontoon_work_done  when that is done
- *   pontoon_apply      what to apply
+ *   pontoon_work       returns the next batch to store and send
+ *   pontoon_work_done  reports that the batch is done
+ *   pontoon_apply      returns the next entries to apply
  *
  * MORE FUNCTIONS, not needed by every program:
  *
  *   pontoon_last_error, pontoon_status_text   why a call failed
- *   pontoon_events, pontoon_describe          what happens in a node, and what a message says
- *   pontoon_undelivered                       a message was lost: saves a timeout
+ *   pontoon_events, pontoon_describe          trace a node's events, and decode a message
+ *   pontoon_undelivered                       report a lost message, to avoid a timeout
  *   pontoon_enable_early, pontoon_early       replicate while the leader's own write is outstanding
  *   pontoon_start_change, pontoon_apply_change, pontoon_get_members
- *                                             servers join, leave and become voters
+ *                                             add, remove and promote servers
  *   pontoon_read, pontoon_reads               linearizable reads without a log entry
- *   pontoon_transfer, pontoon_forget_leader   another server is to lead
+ *   pontoon_transfer, pontoon_forget_leader   move leadership to another server
  *   pontoon_make_with_identity, pontoon_get_identity
  *                                             detect lost, swapped and foreign storage
  *   pontoon_recover                           start again from one surviving storage
- *   pontoon_get_peers                         how far each server is
+ *   pontoon_get_peers                         each follower's replication progress
  *   pontoon_snapshot_reference, pontoon_receive_snapshot, pontoon_snapshot_sent
- *                                             snapshots that the program carries itself
+ *                                             transfer snapshots out of band
  *   pontoon_set_log_tail                      keep some entries behind a snapshot
  *   pontoon_set_max_inflight_bytes            limit the entries in flight to a follower
  *   pontoon_set_members                       replace the membership without a log entry
  *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
- *   pontoon_store_check                       whether one is in order, and what is in it
- *   pontoon_store_open_read_only              read one without changing or migrating it
+ *   pontoon_store_check                       verify a store and summarize its content
+ *   pontoon_store_open_read_only              read a store without changing or migrating it
  *   pontoon_abi_version                       compare it with PONTOON_ABI_VERSION
  *
  * RULES for all of them:
@@ -87,24 +87,24 @@
  * STATUS. Functions that can fail return a PontoonStatus; 0 is success. A call that
  * fails changes nothing, unless its status says so. "Errors" below lists the statuses
  * of a function, without PONTOON_ERR_. "The usual" are BAD_HANDLE, REENTRY, KILLED, PANIC
- * and STORAGE. They are checked first, in this order. If a rule of Raft is broken, that
- * node ends with PANIC; other nodes and the process go on.
+ * and STORAGE. They are checked first, in this order. If an invariant of Raft is
+ * violated, that node stops with PANIC. Other nodes and the process keep running.
  *
  * ARGUMENTS. The library copies what it is given. It writes outputs on success only.
- * PontoonStep may always be NULL, other pointers where it is said. Bytes may be NULL if
- * their length is 0.
+ * PontoonStep may always be NULL, other pointers only where that is documented. A pointer
+ * to bytes may be NULL if their length is 0.
  *
  * STRUCTS with struct_size: set it to sizeof, and all other fields of an input that you
  * do not use to 0. Later versions may add fields at the end.
  *
- * MEMORY. Pointers in outputs lead into the node's memory. Do not free them. Each
+ * MEMORY. Pointers in outputs point into the node's memory. Do not free them. Each
  * function says how long they are valid.
  *
  * THREADS. Any thread may call any function. Calls on one node wait for each other; calls
  * on different nodes do not. During a callback no lock is held.
  *
  * TIME. now_ms is your monotonic clock in milliseconds, the same for all calls on a node.
- * A time before the last one counts as the last one.
+ * A time earlier than the previous call's is treated as equal to it.
  *
  * LINK with libpontoon.so, or with libpontoon.a -lpthread -ldl -lm. The header is tested as
  * C99, C11, C17 and C++17.
@@ -137,16 +137,16 @@
 // Longest message between two servers, in bytes.
 #define PONTOON_MESSAGE_BYTES_MAX 67108864
 
-// Most servers in a cluster.
+// Largest number of servers in a cluster.
 #define PONTOON_VOTERS_MAX 1024
 
 // PontoonConfig.profile: for MIT's labs. Every index has a command.
 #define PONTOON_PROFILE_LAB 0
 
-// PontoonConfig.profile: for services. A new leader appends an entry without a
-// command, so that entries of older terms are committed at once (section 8 of the
-// Raft paper). Members change, a server asks before it begins a new term (PreVote), and
-// a leader that hears no majority steps down (CheckQuorum).
+// PontoonConfig.profile: for services. A new leader appends a no-op entry, so that entries of
+// older terms commit without waiting for a command (section 8 of the Raft paper). The membership
+// can change, elections use PreVote, and a leader without recent contact with a majority steps
+// down (CheckQuorum).
 #define PONTOON_PROFILE_SERVICE 1
 
 // PontoonStep.ready: call pontoon_work.
@@ -167,7 +167,7 @@
 // PontoonStep.ready: call pontoon_early. Set only after pontoon_enable_early.
 #define PONTOON_READY_EARLY 32
 
-// PontoonState.role: answers candidates and leaders.
+// PontoonState.role: replies to candidates and leaders.
 #define PONTOON_ROLE_FOLLOWER 0
 
 // PontoonState.role: asks for votes.
@@ -176,38 +176,40 @@
 // PontoonState.role: takes commands and replicates them.
 #define PONTOON_ROLE_LEADER 2
 
-// PontoonState.role: asks whether it would be elected.
+// PontoonState.role: asks whether it would win an election (PreVote).
 #define PONTOON_ROLE_PRE_CANDIDATE 3
 
 // PontoonEntry.kind: a command for the service.
 #define PONTOON_ENTRY_COMMAND 0
 
-// PontoonEntry.kind: no command. Only its index counts; `data` is empty.
+// PontoonEntry.kind: a no-op. It only occupies an index, and `data` is empty.
 #define PONTOON_ENTRY_NOOP 1
 
-// PontoonEntry.kind: a change of the membership, to be answered with
-// pontoon_apply_change. `data` is: one byte, 0 if one server may change in one step and
-// more change by a joint configuration, 1 for a joint configuration in any case, 2 if
-// that also waits for a change without servers to end it; the number of servers, in 4
-// bytes; for each server its number, in 8 bytes, and one byte, 0 if it is removed, 1 if it
-// becomes a voter, 2 if it becomes a learner; and any bytes of the program's own.
-// Numbers are little-endian.
+// PontoonEntry.kind: a membership change. Call pontoon_apply_change after applying it.
+//
+// `data` has the transition (1 byte), the number of servers (4 bytes), each server's ID (8 bytes)
+// and new role (1 byte), and then any bytes of the program's own. Integers are little-endian. The
+// role is 0 for removed, 1 for voter and 2 for learner.
+//
+// Transition 0 changes a single server in one step, and several through a joint configuration.
+// Transition 1 always uses a joint configuration. Transition 2 does too, and stays in it until the
+// program proposes a change without servers.
 #define PONTOON_ENTRY_CHANGE 2
 
 // PontoonSnapshot.members: the server is a voter.
 #define PONTOON_SEAT_VOTER 1
 
-// PontoonSnapshot.members: it was one before the change that is under way, and still
-// counts.
+// PontoonSnapshot.members: the server is a voter of the old configuration during a joint
+// configuration, and still counts.
 #define PONTOON_SEAT_OUTGOING 2
 
-// PontoonSnapshot.members: it receives the log and has no vote.
+// PontoonSnapshot.members: the server receives the log and has no vote.
 #define PONTOON_SEAT_LEARNER 4
 
-// PontoonSnapshot.members: it becomes a learner when the change ends.
+// PontoonSnapshot.members: the server becomes a learner when the joint configuration ends.
 #define PONTOON_SEAT_DEMOTED 8
 
-// PontoonSnapshot.members: it was removed. Its number must not be used again.
+// PontoonSnapshot.members: the server was removed. Its ID must not be used again.
 #define PONTOON_SEAT_REMOVED 16
 
 // PontoonPeer.mode: the leader is finding out where the logs agree.
@@ -219,12 +221,11 @@
 // PontoonPeer.mode: the leader is sending a snapshot.
 #define PONTOON_PEER_SNAPSHOT 2
 
-// PontoonEvent.kind: no leader was heard for an election timeout. `term` is the
-// term before the election.
+// PontoonEvent.kind: the election timeout expired. `term` is the term before the election.
 #define PONTOON_EVENT_TIMEOUT 1
 
-// PontoonEvent.kind: the election timer starts again. `peer` is the leader that
-// was heard, the candidate that got a vote, or this server.
+// PontoonEvent.kind: the election timer was reset. `peer` is the leader that sent a message, the
+// candidate that got a vote, or this server.
 #define PONTOON_EVENT_TIMER_RESET 2
 
 // PontoonEvent.kind: the server now has `role` in `term`.
@@ -234,9 +235,9 @@
 // `peer` is `index`, of term `log_term`. Candidates vote for themselves.
 #define PONTOON_EVENT_VOTE 4
 
-// PontoonEvent.kind: entries `index` to `last`, all of term `log_term`, were
-// appended to the log, in `term`. `peer` is the leader that sent them, or this
-// server. `digest` is of the last command.
+// PontoonEvent.kind: entries `index` to `last`, all of term `log_term`, were appended to the log,
+// in `term`. `peer` is the leader that sent them, or this server. `digest` is the hash of the last
+// command.
 #define PONTOON_EVENT_APPEND 5
 
 // PontoonEvent.kind: entries `index` to `last`, the end of the log, were removed,
@@ -247,12 +248,12 @@
 // for `peer` (if has_peer), and the log up to `index`, an entry of `log_term`.
 #define PONTOON_EVENT_PERSIST 7
 
-// PontoonEvent.kind: the commit index moved from `last` to `index`, an entry of
-// `log_term`. A leader (see `role`) counted servers; a follower was told.
+// PontoonEvent.kind: the commit index moved from `last` to `index`, an entry of `log_term`. A
+// leader (see `role`) counted replicas; a follower learned the index.
 #define PONTOON_EVENT_COMMIT 8
 
-// PontoonEvent.kind: pontoon_apply handed out entry `index`, of term `log_term`,
-// with a command of this `digest`.
+// PontoonEvent.kind: pontoon_apply returned entry `index`, of term `log_term`, with a command of
+// this `digest`.
 #define PONTOON_EVENT_APPLY 9
 
 // PontoonEvent.kind: pontoon_snapshot was given the state up to `index`, an entry
@@ -263,9 +264,9 @@
 // entry of `log_term`.
 #define PONTOON_EVENT_INSTALL 11
 
-// PontoonEvent.kind: a membership takes effect that came with entry `index`, or with a
-// snapshot up to there. There is one event for each server: `peer` has the seats
-// `role`, a sum of PONTOON_SEAT numbers. A node of the service profile begins with them.
+// PontoonEvent.kind: a membership takes effect, from entry `index` or from a snapshot up to there.
+// There is one event for each server: `peer` is the server, and `role` is the sum of its
+// PONTOON_SEAT flags. A node of the service profile also records these events when it starts.
 #define PONTOON_EVENT_MEMBER 12
 
 // PontoonMessageInfo.kind: new entries, or a heartbeat (section 5.3 of the paper).
@@ -274,13 +275,13 @@
 // PontoonMessageInfo.kind: a candidate asks for a vote (section 5.2).
 #define PONTOON_MESSAGE_REQUEST_VOTE 2
 
-// PontoonMessageInfo.kind: a piece of a snapshot (section 7).
+// PontoonMessageInfo.kind: a chunk of a snapshot (section 7).
 #define PONTOON_MESSAGE_INSTALL_SNAPSHOT 3
 
-// PontoonMessageInfo.kind: the leader wants the receiver to lead.
+// PontoonMessageInfo.kind: the leader asks the transfer target to start an election.
 #define PONTOON_MESSAGE_TIMEOUT_NOW 4
 
-// PontoonMessageInfo.kind: a server asks its leader for pontoon_read.
+// PontoonMessageInfo.kind: a server asks its leader for a read index, for pontoon_read.
 #define PONTOON_MESSAGE_READ_INDEX 5
 
 // PontoonMessageInfo.kind: a server asks whether it would be elected.
@@ -292,34 +293,32 @@ enum PontoonStatus
   : int32_t
 #endif // defined(__cplusplus) || __STDC_VERSION__ >= 202311L
  {
-    // Done.
+    // Success.
     PONTOON_OK = 0,
     // A pointer that must not be NULL is NULL. Nothing changed.
     PONTOON_ERR_NULL = 1,
-    // There is no such node or store: it was never made, or it was freed. Nothing
-    // changed.
+    // The node or store does not exist: it was never created, or it was freed. Nothing changed.
     PONTOON_ERR_BAD_HANDLE = 2,
     // pontoon_kill was called on the node. Nothing changed.
     PONTOON_ERR_KILLED = 3,
     // A callback called a function on its own node, or pontoon_free. Nothing
     // changed.
     PONTOON_ERR_REENTRY = 4,
-    // A rule of Raft was broken, in this call or an earlier one. The node is of no
-    // further use: free it. Other nodes are not affected.
+    // An invariant of Raft was violated, in this call or an earlier one. The node is unusable: free
+    // it. Other nodes are not affected.
     PONTOON_ERR_PANIC = 5,
-    // The configuration contradicts itself. No node was made.
+    // The configuration is invalid. No node was created.
     PONTOON_ERR_CONFIG = 6,
-    // A message or what was stored is damaged, or contradicts itself. Nothing
-    // changed.
+    // A message or the stored state is corrupt or inconsistent. Nothing changed.
     PONTOON_ERR_DECODE = 7,
     // The bytes were written by a later version of Pontoon. Nothing changed.
     PONTOON_ERR_VERSION = 8,
-    // Longer than the limit. Nothing changed.
+    // An input exceeds its size limit. Nothing changed.
     PONTOON_ERR_TOO_LARGE = 9,
     // This server is not the leader. Nothing changed.
     PONTOON_ERR_NOT_LEADER = 10,
-    // That server is not in this cluster, or the message is not for this one.
-    // Nothing changed.
+    // The other server is not in this cluster, or the message is addressed to another server. Nothing
+    // changed.
     PONTOON_ERR_UNKNOWN_PEER = 11,
     // An index that cannot be snapshotted, or a batch that is not outstanding.
     // Nothing changed.
@@ -329,17 +328,17 @@ enum PontoonStatus
     // The last batch of work is not done yet, or another thread is draining
     // the node. Nothing changed.
     PONTOON_ERR_WORK_OUTSTANDING = 14,
-    // The persist callback failed, or a store could not read or write, in this call or
-    // an earlier one. The node, or all nodes of the store, are of no further use: free
-    // them, and make them again from what is stored.
+    // The persist callback failed, or a store could not read or write, in this call or an earlier one.
+    // The node, or every node of the store, is unusable: free it, and create it again from the stored
+    // state.
     PONTOON_ERR_STORAGE = 15,
     // The struct_size of a struct is wrong. Nothing changed.
     PONTOON_ERR_STRUCT_SIZE = 16,
-    // Not possible yet: something else has to end first. Nothing changed.
+    // Not possible yet: another operation must finish first. Nothing changed.
     PONTOON_ERR_BUSY = 17,
-    // The membership does not allow it. Nothing changed.
+    // The membership does not allow the operation. Nothing changed.
     PONTOON_ERR_MEMBERS = 18,
-    // The message brings a snapshot by reference: fetch its state, then call
+    // The message refers to a snapshot that is transferred out of band: fetch the snapshot, then call
     // pontoon_receive_snapshot. Nothing changed.
     PONTOON_ERR_SNAPSHOT = 19,
 };
@@ -351,16 +350,16 @@ typedef int32_t PontoonStatus;
 #endif // __STDC_VERSION__ >= 202311L
 #endif // __cplusplus
 
-// How a server is set up. In the fields from max_inflight to snapshot_chunk_bytes,
-// 0 stands for the profile's default.
+// A server's configuration. In the fields from max_inflight to snapshot_chunk_bytes, 0 selects the
+// profile's default.
 typedef struct PontoonConfig {
     // sizeof(PontoonConfig).
     size_t struct_size;
-    // This server's number.
+    // This server's ID.
     uint64_t id;
-    // The numbers of all servers in the cluster, this one included. In the service
-    // profile these are the first voters: entries and snapshots change them. A server that
-    // joins later gives what the first ones gave: none if the first entry names them.
+    // The IDs of all servers in the cluster, including this one. In the service profile these are the
+    // initial voters, which entries and snapshots change later. A server that joins later passes the
+    // same list as the initial members did. It is empty if the first entry names them.
     const uint64_t *voters;
     // Number of servers, at most PONTOON_VOTERS_MAX.
     size_t voters_len;
@@ -369,8 +368,7 @@ typedef struct PontoonConfig {
     uint64_t seed;
     // PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE.
     uint32_t profile;
-    // Messages with entries that one peer may leave unanswered before the leader
-    // stops sending more.
+    // Limit of the messages with entries that are in flight to one peer.
     uint32_t max_inflight;
     // Shortest election timeout.
     uint64_t election_timeout_ms_min;
@@ -378,14 +376,13 @@ typedef struct PontoonConfig {
     uint64_t election_timeout_ms_max;
     // Longest time in which a leader sends nothing to a peer.
     uint64_t heartbeat_interval_ms;
-    // Longest time for which a leader holds back new entries while a peer has not
-    // answered the last ones, so that many entries share a message. UINT64_MAX: none are
-    // held back.
+    // Longest time for which a leader holds back new entries while earlier ones are in flight to the
+    // peer, so that many entries share a message. With UINT64_MAX it holds none back.
     uint64_t coalesce_ms;
-    // Most bytes of entries in one message, with 32 added for each entry. A larger
-    // single entry is sent all the same. At most PONTOON_COMMAND_BYTES_MAX.
+    // Limit of the entries in one message, in bytes, with 32 added for each entry. A single entry that
+    // is larger is still sent. At most PONTOON_COMMAND_BYTES_MAX.
     size_t max_append_bytes;
-    // Most bytes of a snapshot in one message. At most PONTOON_COMMAND_BYTES_MAX.
+    // Limit of the snapshot chunk in one message, in bytes. At most PONTOON_COMMAND_BYTES_MAX.
     size_t snapshot_chunk_bytes;
     // Number of events that are kept for pontoon_events. If there are more, the
     // oldest are lost. 0 records none.
@@ -393,14 +390,14 @@ typedef struct PontoonConfig {
     // 1: PontoonStored has whole_state and whole_snapshot. The node then keeps a
     // second copy of its log in memory. 0: they are empty.
     uint32_t whole_state;
-    // 1: the program carries snapshots. What pontoon_snapshot is given is then a
-    // reference to the state, of a few bytes, which goes to the other server in one
-    // message; the program brings the state there before it gives that message to
-    // pontoon_receive_snapshot, and calls pontoon_snapshot_sent.
+    // 1: the program transfers snapshots out of band. It passes pontoon_snapshot a short reference to
+    // the state, which the leader sends in one message. The receiver's program fetches the state and
+    // then passes that message to pontoon_receive_snapshot. The leader's program calls
+    // pontoon_snapshot_sent.
     uint32_t snapshots_by_reference;
-    // 1: a leader answers reads for most of an election timeout without asking anybody.
-    // That relies on clocks: no server's may run a tenth faster than another's, or
-    // stand still. Give all servers the same value.
+    // 1: a leader serves reads under a lease, for most of an election timeout, without contacting
+    // other servers. That needs bounded clock drift: no server's clock may run 10% faster than
+    // another's, or pause. Give all servers the same value.
     uint32_t read_lease;
     // 0.
     uint32_t reserved;
@@ -414,7 +411,7 @@ typedef struct PontoonBytes {
     size_t len;
 } PontoonBytes;
 
-// The service's state, in place of the entries that led to it.
+// A snapshot of the service's state, which replaces the log up to `index`.
 typedef struct PontoonSnapshot {
     // Last entry that is part of the state; 0 if there is no snapshot.
     uint64_t index;
@@ -422,17 +419,16 @@ typedef struct PontoonSnapshot {
     uint64_t term;
     // The state, exactly as it was given to pontoon_snapshot.
     struct PontoonBytes data;
-    // The membership after that entry, to be stored with the snapshot; empty in the lab
-    // profile. It is: one byte, 1 if the leader ends a joint configuration by itself; and
-    // for each server its number, in 8 bytes, little-endian, and one byte, a sum of
-    // PONTOON_SEAT numbers. pontoon_snapshot ignores it; to pontoon_make and
-    // pontoon_receive_snapshot it is given back.
+    // The membership after that entry; empty in the lab profile. Store it with the snapshot, and pass
+    // it back to pontoon_make and pontoon_receive_snapshot. pontoon_snapshot ignores it. The first
+    // byte is 1 if the leader leaves a joint configuration automatically. Each server follows as its
+    // ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1 byte).
     struct PontoonBytes members;
 } PontoonSnapshot;
 
 // One entry of the log.
 typedef struct PontoonEntry {
-    // Its place in the log. The first entry of a log has index 1.
+    // The entry's index. The first entry of a log has index 1.
     uint64_t index;
     // The term in which a leader appended it.
     uint64_t term;
@@ -445,14 +441,13 @@ typedef struct PontoonEntry {
     struct PontoonBytes data;
 } PontoonEntry;
 
-// What a server must find again after a crash. pontoon_work hands out what has
-// changed since the last batch. pontoon_make is given all of it. Storage keeps
-// either the plain fields or, if that is simpler, the two byte strings at the end.
+// A server's persistent state, or a change of it. pontoon_work returns the change since the last
+// batch, and pontoon_make takes the whole state. Storage keeps either the individual fields or, if
+// that is simpler, the two byte strings whole_state and whole_snapshot.
 //
-// Storage that keeps the plain fields does this with a change: it replaces the term
-// and the vote; if there is a new snapshot, it replaces the old one, and removes
-// entries up to snapshot.index; if entries_from is not 0, it removes every entry from
-// that index on, and appends `entries`.
+// To apply a change to the individual fields: replace the term and the vote. If there is a new
+// snapshot, replace the old one and remove the entries up to snapshot.index. If entries_from is not 0,
+// remove every entry from that index on, and append `entries`.
 typedef struct PontoonStored {
     // sizeof(PontoonStored).
     size_t struct_size;
@@ -460,12 +455,12 @@ typedef struct PontoonStored {
     uint64_t term;
     // The server that got this one's vote in that term; 0 if has_vote is 0.
     uint64_t voted_for;
-    // Whether there is such a vote. Store it together with the term: a term
-    // without its vote can vote twice.
+    // Whether the server has voted in that term. Store it atomically with the term: a server that
+    // loses its vote can vote twice.
     uint32_t has_vote;
     // 0.
     uint32_t reserved;
-    // The snapshot. In a change, its index is 0 if the stored one stays.
+    // The snapshot. In a change, its index is 0 if the stored snapshot is unchanged.
     struct PontoonSnapshot snapshot;
     // Index of the first of `entries`. In a change, 0 if the log stays as it is. For
     // pontoon_make, snapshot.index + 1, or 0 if there are no entries.
@@ -475,38 +470,36 @@ typedef struct PontoonStored {
     const struct PontoonEntry *entries;
     // Number of entries.
     size_t entries_len;
-    // Everything above but the snapshot's data, as one byte string. Empty in a
-    // change, unless PontoonConfig.whole_state is 1. pontoon_make takes it in place
-    // of the plain fields, which are 0 then.
+    // All fields above except the snapshot's data, as one byte string. In a change it is empty unless
+    // PontoonConfig.whole_state is 1. pontoon_make accepts it in place of the individual fields, which
+    // must then be 0.
     struct PontoonBytes whole_state;
     // The snapshot's data, also in a change that has no new snapshot. It belongs to
     // whole_state: store both or neither.
     struct PontoonBytes whole_snapshot;
-    // The commit index. Storage need not keep it: pontoon_make also takes 0. With it,
-    // entries up to there are applied at once after a restart. Where members change,
-    // storage should keep it: a server that restarts after the last change may otherwise
-    // wait for votes of servers that have left.
+    // The commit index. Storage need not keep it: pontoon_make also accepts 0. If it is kept, the
+    // entries up to it are applied immediately after a restart. Keep it if the membership can change:
+    // a server that restarts after the last change may otherwise wait for votes from removed servers.
     uint64_t commit_index;
 } PontoonStored;
 
 // A node's handle. It is never 0, and never used again after pontoon_free.
 typedef uint64_t PontoonNode;
 
-// What the node waits for after a call.
+// The node's next deadline and its pending outputs, after a call.
 typedef struct PontoonStep {
     // sizeof(PontoonStep).
     size_t struct_size;
-    // When to call pontoon_tick, unless a later call says something else.
+    // When to call pontoon_tick, unless a later call returns another deadline.
     uint64_t deadline_ms;
-    // A sum of PONTOON_READY numbers.
+    // The sum of the PONTOON_READY flags that apply.
     uint32_t ready;
     // 0.
     uint32_t reserved;
 } PontoonStep;
 
-// Where a command stands in the log. It is committed when pontoon_apply hands out
-// an entry with this index and this term. If the entry with this index has another
-// term, the command is lost.
+// The log position of a proposed command. The command is committed when pontoon_apply returns an entry
+// with this index and this term. If the entry with this index has another term, the command is lost.
 typedef struct PontoonStarted {
     // sizeof(PontoonStarted).
     size_t struct_size;
@@ -518,20 +511,20 @@ typedef struct PontoonStarted {
 
 // A message for another server.
 typedef struct PontoonMessage {
-    // The server that it is for.
+    // The receiver's ID.
     uint64_t to;
-    // Of a request: its number, for pontoon_undelivered. Of a reply: the ticket that
-    // pontoon_receive was given with the request.
+    // The request ID. For a request, pass it to pontoon_undelivered if the message is lost. For a
+    // reply, it is the `ticket` that was passed to pontoon_receive with the request.
     uint64_t ticket;
     // Whether this is the reply to a request.
     uint32_t is_reply;
-    // What it is about: a PONTOON_MESSAGE number.
+    // The message type: a PONTOON_MESSAGE constant.
     uint32_t kind;
-    // What pontoon_receive is to be given there.
+    // The bytes to pass to pontoon_receive on the receiver.
     struct PontoonBytes data;
 } PontoonMessage;
 
-// What the service is to do next. All of it is committed, and durable here.
+// The next snapshot or entries to apply. They are committed, and durable on this server.
 typedef struct PontoonApply {
     // sizeof(PontoonApply).
     size_t struct_size;
@@ -544,13 +537,13 @@ typedef struct PontoonApply {
     size_t entries_len;
 } PontoonApply;
 
-// What pontoon_drain calls. All pointers are valid during the callback only. A
-// callback must return: no longjmp and no C++ exception may leave it.
+// The callbacks of pontoon_drain. Their pointer arguments are valid only during the callback. A
+// callback must return normally: no longjmp and no C++ exception may leave it.
 typedef struct PontoonCallbacks {
     // sizeof(PontoonCallbacks).
     size_t struct_size;
-    // Makes the change durable, all of it or nothing, and returns 0. Any other
-    // result ends the node with PONTOON_ERR_STORAGE. Must not be NULL.
+    // Makes the change durable atomically, and returns 0. Any other result stops the node with
+    // PONTOON_ERR_STORAGE. Must not be NULL.
     int (*persist)(void *context, const struct PontoonStored *change);
     // Sends a message. The network may lose it. Must not be NULL.
     void (*send)(void *context, const struct PontoonMessage *message);
@@ -590,7 +583,7 @@ typedef struct PontoonEarly {
     size_t messages_len;
 } PontoonEarly;
 
-// A node, seen from outside.
+// A node's state, from pontoon_get_state.
 typedef struct PontoonState {
     // sizeof(PontoonState).
     size_t struct_size;
@@ -606,7 +599,7 @@ typedef struct PontoonState {
     uint64_t leader;
     // Highest index that is known to be committed.
     uint64_t commit_index;
-    // Highest index that pontoon_apply has handed out.
+    // Highest index that pontoon_apply has returned.
     uint64_t delivered_index;
     // Highest index that is durable on this server.
     uint64_t stable_index;
@@ -618,8 +611,8 @@ typedef struct PontoonState {
     uint64_t snapshot_index;
     // Term of that entry.
     uint64_t snapshot_term;
-    // Bytes of all entries that are stored, with 32 added for each. Tells when it is
-    // time for a snapshot.
+    // Size of all stored entries in bytes, with 32 added for each. Use it to decide when to take a
+    // snapshot.
     uint64_t log_bytes;
 } PontoonState;
 
@@ -633,37 +626,37 @@ typedef struct PontoonPeer {
     uint64_t next_index;
     // PONTOON_PEER_PROBE, _REPLICATE or _SNAPSHOT.
     uint32_t mode;
-    // Whether it answered within the shortest election timeout.
+    // Whether the server replied within the shortest election timeout.
     uint32_t is_active;
-    // Of a learner: whether it keeps up with the log.
+    // For a learner: whether it has caught up with the log.
     uint32_t is_caught_up;
     // 0.
     uint32_t reserved;
 } PontoonPeer;
 
-// The answer to a pontoon_read.
+// The result of a pontoon_read.
 typedef struct PontoonRead {
-    // The read's number.
+    // The read ID that was passed to pontoon_read.
     uint64_t read;
-    // The service may answer once it has applied the log up to here.
+    // The service may serve the read once it has applied the log up to this index.
     uint64_t index;
-    // 0 if no leader was found: ask again.
+    // 0 if no leader was found: retry the read.
     uint32_t has_index;
     // 0.
     uint32_t reserved;
 } PontoonRead;
 
-// The answers to all pontoon_read calls since the last pontoon_reads.
+// The results of pontoon_read calls since the last pontoon_reads.
 typedef struct PontoonReads {
     // sizeof(PontoonReads).
     size_t struct_size;
-    // In any order.
+    // The results, in any order.
     const struct PontoonRead *reads;
-    // Number of answers.
+    // Number of results.
     size_t reads_len;
 } PontoonReads;
 
-// The identity of a node that pontoon_make_with_identity made.
+// The identity of a node that was created by pontoon_make_with_identity.
 typedef struct PontoonIdentity {
     // sizeof(PontoonIdentity).
     size_t struct_size;
@@ -704,12 +697,11 @@ typedef struct PontoonLosses {
 // A store's handle. It is never 0, and never used again after pontoon_store_close.
 typedef uint64_t PontoonStore;
 
-// What pontoon_store_save makes durable for one node.
+// One node's change, for pontoon_store_save.
 typedef struct PontoonSave {
     // The node's group in the store: any number that belongs to no other node.
     uint64_t group;
-    // What has changed, as PontoonWork.persist or the persist callback has it. NULL:
-    // nothing.
+    // The change from PontoonWork.persist or from the persist callback. NULL if nothing has changed.
     const struct PontoonStored *change;
 } PontoonSave;
 
@@ -718,7 +710,7 @@ typedef struct PontoonSave {
 typedef struct PontoonEvent {
     // PONTOON_EVENT_TIMEOUT, _TIMER_RESET and so on.
     uint32_t kind;
-    // A PONTOON_ROLE number, or seats.
+    // A PONTOON_ROLE constant, or for PONTOON_EVENT_MEMBER a sum of PONTOON_SEAT flags.
     uint32_t role;
     // Whether there is a `peer`.
     uint32_t has_peer;
@@ -734,7 +726,7 @@ typedef struct PontoonEvent {
     uint64_t log_term;
     // A second index.
     uint64_t last;
-    // A hash of a command: equal commands have the same.
+    // A hash of a command. Equal commands have equal hashes.
     uint64_t digest;
 } PontoonEvent;
 
@@ -751,7 +743,7 @@ typedef struct PontoonEvents {
     uint64_t lost;
 } PontoonEvents;
 
-// What a message says. Fields that a kind of message does not have are 0.
+// The decoded fields of a message. Fields that its type does not have are 0.
 typedef struct PontoonMessageInfo {
     // sizeof(PontoonMessageInfo).
     size_t struct_size;
@@ -765,11 +757,11 @@ typedef struct PontoonMessageInfo {
     uint32_t is_reply;
     // The sender's term.
     uint64_t term;
-    // Of a request: prevLogIndex, the candidate's last entry, or the snapshot's last
-    // entry. Of a reply to AppendEntries: the last entry that both logs have, or, if
-    // `ok` is 0, where the leader should look for it.
+    // In a request: prevLogIndex, the candidate's last index, or the snapshot's last index. In a reply
+    // to AppendEntries: the last index at which the logs match or, if `ok` is 0, a hint where the
+    // leader should look for it.
     uint64_t index;
-    // The term of that entry, if the message says it.
+    // The term of that entry, if the message has it.
     uint64_t log_term;
     // Number of entries.
     uint64_t entries_len;
@@ -777,7 +769,7 @@ typedef struct PontoonMessageInfo {
     uint64_t entries_term;
     // leaderCommit.
     uint64_t commit_index;
-    // Of a reply: success, vote granted, or snapshot installed.
+    // In a reply: success, vote granted, or snapshot installed.
     uint32_t ok;
     // 0.
     uint32_t reserved;
@@ -787,15 +779,15 @@ typedef struct PontoonMessageInfo {
 extern "C" {
 #endif // __cplusplus
 
-// Makes a node. `stored` is NULL for a server that never ran; otherwise it is all that
-// was made durable for this server, and is copied. On success `*node` is the new node,
-// which pontoon_free takes back.
+// Creates a node. `stored` is NULL for a server that has never run. Otherwise it is the server's
+// whole persistent state, and is copied. On success `*node` is the new node. Free it with
+// pontoon_free.
 //
-// On failure a sentence about it is written to `error`, unless that is NULL: at most
-// `error_len` bytes, with the final NUL.
+// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
+// bytes, including the final NUL.
 //
-// Errors: NULL, STRUCT_SIZE, CONFIG, DECODE (what is stored is damaged, contradicts
-// itself, or is of another server), VERSION, TOO_LARGE, PANIC.
+// Errors: NULL, STRUCT_SIZE, CONFIG, DECODE (the stored state is corrupt, is inconsistent, or
+// belongs to another server), VERSION, TOO_LARGE, PANIC.
 PONTOON_MUST_USE
 PontoonStatus pontoon_make(const struct PontoonConfig *config,
                            const struct PontoonStored *stored,
@@ -804,8 +796,8 @@ PontoonStatus pontoon_make(const struct PontoonConfig *config,
                            char *error,
                            size_t error_len);
 
-// Tells the node the time. Call it when PontoonStep.deadline_ms has come; earlier
-// calls do no harm.
+// Advances the node's clock. Call it when PontoonStep.deadline_ms is reached. An earlier call is
+// harmless.
 //
 // Errors: the usual, STRUCT_SIZE.
 PONTOON_MUST_USE
@@ -813,12 +805,12 @@ PontoonStatus pontoon_tick(PontoonNode node,
                            uint64_t now_ms,
                            struct PontoonStep *step);
 
-// Gives the node a message: `len` bytes of a PontoonMessage from another server. A
-// request gets exactly one reply, with this `ticket`, in a later batch of work,
-// however long that takes. For a reply, `ticket` is ignored.
+// Passes the node a message: the `len` bytes of a PontoonMessage from another server. `ticket` is
+// a request ID that the caller chooses. A request gets exactly one reply, with this `ticket`, in a
+// later batch of work, however long that takes. For a reply, `ticket` is ignored.
 //
-// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE, UNKNOWN_PEER,
-// SNAPSHOT. Treat a message that is refused as lost.
+// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE, UNKNOWN_PEER, SNAPSHOT. Treat
+// a rejected message as lost.
 PONTOON_MUST_USE
 PontoonStatus pontoon_receive(PontoonNode node,
                               uint64_t now_ms,
@@ -827,11 +819,12 @@ PontoonStatus pontoon_receive(PontoonNode node,
                               size_t len,
                               struct PontoonStep *step);
 
-// Gives the node a message that brought a snapshot, as pontoon_receive does, once its state
-// is here. `snapshot` says which state that is, if not the one in the message: its index may
-// be higher. Otherwise it is NULL. Only with PontoonConfig.snapshots_by_reference.
+// Like pontoon_receive, for a message that refers to a snapshot. Call it after the program has
+// fetched that snapshot. `snapshot` is NULL if the program fetched the snapshot that the message
+// names. Otherwise it describes the fetched one, whose index may be higher. Only with
+// PontoonConfig.snapshots_by_reference.
 //
-// Errors: those of pontoon_receive.
+// Errors: as for pontoon_receive.
 PONTOON_MUST_USE
 PontoonStatus pontoon_receive_snapshot(PontoonNode node,
                                        uint64_t now_ms,
@@ -841,9 +834,9 @@ PontoonStatus pontoon_receive_snapshot(PontoonNode node,
                                        const struct PontoonSnapshot *snapshot,
                                        struct PontoonStep *step);
 
-// Gives the leader a command, which may be empty. On success `*started`, unless it is
-// NULL, says where the command stands in the log. It is committed only when
-// pontoon_apply hands it out.
+// Proposes a command, which may be empty, on the leader. On success `*started`, unless it is NULL,
+// is the command's position in the log. The command is committed only when pontoon_apply returns
+// it.
 //
 // Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, NOT_LEADER.
 PONTOON_MUST_USE
@@ -859,7 +852,7 @@ PontoonStatus pontoon_start(PontoonNode node,
 //
 // Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE (above 1.5 GiB, or a reference above
 // PONTOON_COMMAND_BYTES_MAX), OUT_OF_RANGE (the last snapshot already has `index`, or
-// pontoon_apply has not handed it out).
+// pontoon_apply has not returned it yet).
 PONTOON_MUST_USE
 PontoonStatus pontoon_snapshot(PontoonNode node,
                                uint64_t now_ms,
@@ -872,13 +865,12 @@ PontoonStatus pontoon_snapshot(PontoonNode node,
 // messages, persists the change, sends the other messages, and applies what is
 // committed. `context` is passed to every callback.
 //
-// Meanwhile other threads may call the node; the work that follows is done too. A
-// callback may call other nodes, but of its own node only pontoon_kill and
+// Other threads may call the node meanwhile, and the drain also does the work that their calls
+// cause. A callback may call other nodes. On its own node it may call only pontoon_kill and
 // pontoon_last_error: other functions fail with REENTRY.
 //
-// Errors: the usual, NULL, STRUCT_SIZE, STORAGE (persist failed), WORK_OUTSTANDING (a
-// batch of pontoon_work is not done, or another thread is draining the node: it does
-// all the work there is now).
+// Errors: the usual, NULL, STRUCT_SIZE, STORAGE (persist failed), WORK_OUTSTANDING (a batch of
+// pontoon_work is not done, or another thread is draining the node and will do all pending work).
 PONTOON_MUST_USE
 PontoonStatus pontoon_drain(PontoonNode node,
                             uint64_t now_ms,
@@ -897,7 +889,7 @@ PontoonStatus pontoon_work(PontoonNode node,
                            uint64_t now_ms,
                            struct PontoonWork *work);
 
-// Tells the node that batch `sequence` is durable and that its messages were sent.
+// Reports that batch `sequence` is durable and that its messages were sent.
 //
 // Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (that batch is not outstanding),
 // WORK_OUTSTANDING (another thread is draining the node).
@@ -931,11 +923,11 @@ PontoonStatus pontoon_early(PontoonNode node,
                             struct PontoonEarly *early,
                             struct PontoonStep *step);
 
-// Takes what the service is to do next: a snapshot, or at least one entry. There are
-// more entries while they have at most `max_bytes`, with 32 added for each. A node
-// hands out every committed entry once, in order, beginning after the snapshot that
-// pontoon_make was given. What `*apply` points to is valid until the next
-// pontoon_apply, pontoon_drain with an apply callback, or pontoon_free.
+// Takes the next thing to apply: a snapshot, or at least one entry. Further entries are included
+// while the total is at most `max_bytes`, with 32 added for each entry. A node returns every
+// committed entry once, in order, starting after the snapshot that was passed to pontoon_make.
+// What `*apply` points to is valid until the next pontoon_apply, pontoon_drain with an apply
+// callback, or pontoon_free.
 //
 // Errors: the usual, NULL, STRUCT_SIZE, NO_WORK, WORK_OUTSTANDING (another thread is
 // draining the node, with an apply callback).
@@ -944,33 +936,33 @@ PontoonStatus pontoon_apply(PontoonNode node,
                             size_t max_bytes,
                             struct PontoonApply *apply);
 
-// Says what the node knows of its term, its leader and its log. Works on a killed
-// node too.
+// Writes the node's term, role, leader and log positions to `*state`. It also works on a killed
+// node.
 //
 // Errors: BAD_HANDLE, REENTRY, PANIC, STORAGE, NULL, STRUCT_SIZE.
 PONTOON_MUST_USE PontoonStatus pontoon_get_state(PontoonNode node, struct PontoonState *state);
 
-// Stops a node. Every later call fails with KILLED, but for pontoon_get_state,
-// pontoon_last_error, pontoon_kill and pontoon_free. Calls in other threads finish,
-// and a pontoon_drain ends after its present callback. Never waits, frees nothing,
-// and may be called again, and from a callback.
+// Stops a node. Every later call fails with KILLED, except pontoon_get_state, pontoon_last_error,
+// pontoon_kill and pontoon_free. Calls in other threads finish, and a pontoon_drain returns after
+// its current callback. pontoon_kill never waits and frees nothing. It may be called repeatedly,
+// and from a callback.
 //
 // Errors: BAD_HANDLE.
 PontoonStatus pontoon_kill(PontoonNode node);
 
-// Frees a node and everything that it handed out. Waits until calls in other threads
-// have left it. Must not be called from a callback, of any node.
+// Frees a node and all memory that its outputs point to. It waits until the node's calls in other
+// threads have returned. It must not be called from a callback of any node.
 //
 // Errors: BAD_HANDLE, REENTRY.
 PontoonStatus pontoon_free(PontoonNode node);
 
-// Gives the leader a change of the membership: `len` bytes, as PONTOON_ENTRY_CHANGE says.
-// It takes effect on a server when pontoon_apply_change answers it there. With
-// `only_caught_up`, servers that become voters must be learners that keep up with the
-// log. Only the service profile changes its members.
+// Proposes a membership change on the leader: `len` bytes in the format that PONTOON_ENTRY_CHANGE
+// describes. The change takes effect on each server when its program calls pontoon_apply_change.
+// With `only_caught_up`, servers that become voters must be learners that have caught up with the
+// log. Only the service profile can change its membership.
 //
-// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, DECODE, NOT_LEADER, BUSY (possible
-// later), MEMBERS (it makes no sense).
+// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, DECODE, NOT_LEADER, BUSY (possible later),
+// MEMBERS (the change is invalid).
 PONTOON_MUST_USE
 PontoonStatus pontoon_start_change(PontoonNode node,
                                    uint64_t now_ms,
@@ -980,10 +972,10 @@ PontoonStatus pontoon_start_change(PontoonNode node,
                                    struct PontoonStarted *started,
                                    struct PontoonStep *step);
 
-// Answers the entry of kind PONTOON_ENTRY_CHANGE that pontoon_apply handed out last: the
-// service has applied it. The change takes effect unless `accepted` is 0; all servers
-// must decide alike. Until then pontoon_apply hands out nothing. pontoon_drain does
-// this by itself, and accepts.
+// Reports that the service has applied the PONTOON_ENTRY_CHANGE entry that pontoon_apply returned
+// last. The change takes effect unless `accepted` is 0, and all servers must make the same
+// decision. pontoon_apply returns nothing more until this call. pontoon_drain makes the call
+// itself, and accepts every change.
 //
 // Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (there is no such entry; perhaps a snapshot
 // took its place).
@@ -993,8 +985,8 @@ PontoonStatus pontoon_apply_change(PontoonNode node,
                                    uint32_t accepted,
                                    struct PontoonStep *step);
 
-// Writes the membership in effect, in the form of PontoonSnapshot.members: at most
-// `buffer_len` bytes. `*needed` is how many there are: to learn it, pass NULL and 0.
+// Writes the membership in effect, in the form of PontoonSnapshot.members: at most `buffer_len`
+// bytes. `*needed` is set to its length: to query it, pass NULL and 0.
 //
 // Errors: the usual, NULL.
 PONTOON_MUST_USE
@@ -1003,8 +995,8 @@ PontoonStatus pontoon_get_members(PontoonNode node,
                                   size_t buffer_len,
                                   size_t *needed);
 
-// Writes what the leader knows of every other server, in order of their numbers: at most
-// `peers_len` structs. `*needed` is how many there are; 0 if this server does not lead.
+// Writes the leader's view of every other server, in order of ID: at most `peers_len` structs.
+// `*needed` is set to the number of those servers, or to 0 if this server is not the leader.
 //
 // Errors: the usual, NULL.
 PONTOON_MUST_USE
@@ -1013,19 +1005,20 @@ PontoonStatus pontoon_get_peers(PontoonNode node,
                                 size_t peers_len,
                                 size_t *needed);
 
-// Hands leadership over to server `to`, another voter, once it has the whole log. Until
-// then, for one election timeout at most, the leader takes no commands. Only in the service
+// Transfers leadership to server `to`, another voter, as soon as it has the whole log. Until then,
+// and for at most one election timeout, the leader accepts no commands. Only in the service
 // profile.
 //
-// Errors: the usual, STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is no other voter).
+// Errors: the usual, STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is not another voter).
 PONTOON_MUST_USE
 PontoonStatus pontoon_transfer(PontoonNode node,
                                uint64_t now_ms,
                                uint64_t to,
                                struct PontoonStep *step);
 
-// Makes a follower vote for others at once, and not only when it misses its leader: the
-// program knows that the leader is gone. A server that answers reads by lease does not.
+// Makes a follower forget its leader, so that it can grant votes without waiting for the election
+// timeout. Call it when you know that the leader is down. It has no effect if
+// PontoonConfig.read_lease is set.
 //
 // Errors: the usual, STRUCT_SIZE.
 PONTOON_MUST_USE
@@ -1033,11 +1026,11 @@ PontoonStatus pontoon_forget_leader(PontoonNode node,
                                     uint64_t now_ms,
                                     struct PontoonStep *step);
 
-// Asks, on any server, up to where the log must be applied for a linearizable read. The
-// answer comes with pontoon_reads, unless a message about it is lost: ask again after an
-// election timeout, with another number. `read` is a number that this server never used
-// before, not before a restart either; a clock's nanoseconds will do. In the lab profile the
-// index may be the next command's: a new leader commits nothing before that.
+// Requests the index up to which the log must be applied for a linearizable read. It works on any
+// server. pontoon_reads returns the result, unless a message is lost: retry after an election
+// timeout, with a new ID. `read` is an ID that this server has never used, even before a restart,
+// such as the time in nanoseconds. In the lab profile the result may be the index of the next
+// command, because a new leader commits nothing until it gets one.
 //
 // Errors: the usual, STRUCT_SIZE.
 PONTOON_MUST_USE
@@ -1046,15 +1039,15 @@ PontoonStatus pontoon_read(PontoonNode node,
                            uint64_t read,
                            struct PontoonStep *step);
 
-// Takes the answers to pontoon_read since the last call. What `*reads` points to is valid
-// until the next pontoon_reads or pontoon_free.
+// Takes the results of pontoon_read since the last call. What `*reads` points to is valid until
+// the next pontoon_reads or pontoon_free.
 //
 // Errors: the usual, NULL, STRUCT_SIZE.
 PONTOON_MUST_USE PontoonStatus pontoon_reads(PontoonNode node, struct PontoonReads *reads);
 
-// Tells the leader that the program has carried a snapshot to server `to`. If it could not,
-// call pontoon_undelivered instead: until one of them, that server is sent nothing else.
-// Only with PontoonConfig.snapshots_by_reference.
+// Reports to the leader that the program has transferred a snapshot to server `to`. If the
+// transfer failed, call pontoon_undelivered instead. Until one of these calls, that server gets
+// only heartbeats. Only with PontoonConfig.snapshots_by_reference.
 //
 // Errors: the usual, STRUCT_SIZE.
 PONTOON_MUST_USE
@@ -1078,9 +1071,10 @@ PONTOON_MUST_USE PontoonStatus pontoon_set_log_tail(PontoonNode node, size_t byt
 PONTOON_MUST_USE PontoonStatus pontoon_set_max_inflight_bytes(PontoonNode node, size_t bytes);
 
 // Replaces the membership in effect, without a log entry: `len` bytes in the form of
-// PontoonSnapshot.members. This is for a program that keeps the membership itself, as those of
-// etcd's Raft do. Nothing is stored, and the program is responsible for safety: all servers must go
-// through the same memberships. Only in the service profile, and without identities.
+// PontoonSnapshot.members. This is for a program that keeps the membership itself, as programs
+// written for etcd's Raft do. Nothing is stored, and the program is responsible for safety: all
+// servers must go through the same memberships. Only in the service profile, and without
+// identities.
 //
 // Errors: the usual, NULL, STRUCT_SIZE, DECODE, MEMBERS.
 PONTOON_MUST_USE
@@ -1094,17 +1088,17 @@ PontoonStatus pontoon_set_members(PontoonNode node,
 // storage. A server that restarts with an empty storage does not count in a majority until
 // a leader has brought it up to date, and messages of other clusters are rejected.
 //
-// Draw `storage_id` at random for every call. It is used only if `stored` has no identity
-// yet. Storage needs no change: it keeps the identity in entries of kind
-// PONTOON_ENTRY_CHANGE whose first byte is 3. Such an entry stands in place of a new entry,
-// or after the last one, and pontoon_apply never returns it. The node works with nodes of
-// pontoon_make, so a cluster can switch one server at a time. A server cannot switch back,
-// and no node of pontoon_make can join once the cluster has its ID.
+// Draw `storage_id` at random for every call. It is used only if `stored` has no identity yet.
+// Storage needs no change: it keeps the identity in entries of kind PONTOON_ENTRY_CHANGE whose
+// first byte is 3. Such an entry is stored in place of a new entry, or after the last one, and
+// pontoon_apply never returns it. The node works with nodes of pontoon_make, so a cluster can
+// switch one server at a time. A server cannot switch back, and no node of pontoon_make can join
+// once the cluster has its ID.
 //
 // A replaced storage may be bootstrapped with other members than the initial ones. The node
 // then discards that entry, and pontoon_apply returns index 1 again with the cluster's.
 //
-// Errors: those of pontoon_make, UNKNOWN_PEER (the storage belongs to another server).
+// Errors: as for pontoon_make, and UNKNOWN_PEER (the storage belongs to another server).
 PONTOON_MUST_USE
 PontoonStatus pontoon_make_with_identity(const struct PontoonConfig *config,
                                          const struct PontoonStored *stored,
@@ -1170,7 +1164,7 @@ PontoonStatus pontoon_recover(PontoonNode node,
 // Like pontoon_recover. The last change, which names only this server, has these bytes as its
 // context, for instance the server's new address.
 //
-// Errors: those of pontoon_recover, NULL, TOO_LARGE.
+// Errors: as for pontoon_recover, and NULL, TOO_LARGE.
 PONTOON_MUST_USE
 PontoonStatus pontoon_recover_with_context(PontoonNode node,
                                            uint64_t now_ms,
@@ -1179,17 +1173,17 @@ PontoonStatus pontoon_recover_with_context(PontoonNode node,
                                            size_t len,
                                            struct PontoonStep *step);
 
-// Opens the store in a folder, which is made if it is not there. One process can have it
-// open, once. What a crash left unfinished is removed; if anything else is not as it was
-// written, the store is refused and stays as it is. A store of format 1 is migrated to
-// format 2. That needs free space for a second copy of the log, and older libraries cannot
-// open the result. Only the owner has access to the files.
+// Opens the store in the directory `folder`, and creates the directory if it does not exist. A
+// store can be open only once, in one process. A write that a crash interrupted is discarded. With
+// any other corruption, the call fails and changes nothing. A store of format 1 is migrated to
+// format 2. That needs free space for a second copy of the log, and older libraries cannot open
+// the result. Only the owner has access to the files.
 //
-// On failure a sentence about it is written to `error`, unless that is NULL: at most
-// `error_len` bytes, with the final NUL. So do all functions of stores.
+// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
+// bytes, including the final NUL. All store functions report errors this way.
 //
-// Errors: NULL, BUSY (it is open already), DECODE (it is damaged: the sentence says where,
-// and what to do), VERSION, STORAGE, PANIC.
+// Errors: NULL, BUSY (it is open already), DECODE (it is corrupt: the message says where, and what
+// to do), VERSION, STORAGE, PANIC.
 PONTOON_MUST_USE
 PontoonStatus pontoon_store_open(const char *folder,
                                  PontoonStore *store,
@@ -1199,16 +1193,16 @@ PontoonStatus pontoon_store_open(const char *folder,
 // Opens an existing store of any format for pontoon_store_load. No file changes:
 // pontoon_store_save and pontoon_store_drop fail with OUT_OF_RANGE.
 //
-// Errors: those of pontoon_store_open.
+// Errors: as for pontoon_store_open.
 PONTOON_MUST_USE
 PontoonStatus pontoon_store_open_read_only(const char *folder,
                                            PontoonStore *store,
                                            char *error,
                                            size_t error_len);
 
-// Reads all that was saved for a group, for pontoon_make. A group without saves is a server
-// that never ran. What `*stored` points to is valid until the next pontoon_store_load or
-// pontoon_store_close. If `stored` is NULL, the call only frees that memory.
+// Reads all that was saved for a group, for pontoon_make. A group without saves yields the state
+// of a server that has never run. What `*stored` points to is valid until the next
+// pontoon_store_load or pontoon_store_close. If `stored` is NULL, the call only frees that memory.
 //
 // Errors: BAD_HANDLE, STRUCT_SIZE, DECODE, STORAGE, PANIC.
 PONTOON_MUST_USE
@@ -1218,14 +1212,14 @@ PontoonStatus pontoon_store_load(PontoonStore store,
                                  char *error,
                                  size_t error_len);
 
-// Makes changes of any number of nodes durable, all of them or none, with one write and
-// one sync. Save the changes of many nodes together: the sync takes most of the time. Each
-// group may be there once.
+// Makes the changes of any number of nodes durable atomically, with one write and one sync. Save
+// the changes of many nodes together, because the sync takes most of the time. Each group may
+// appear only once.
 //
-// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change
-// contradicts itself), OUT_OF_RANGE (it cannot follow what is stored), TOO_LARGE (above
-// 2 GiB): nothing has changed. STORAGE, PANIC: nobody knows what a crash would leave.
-// The store fails from now on. Free all of its nodes, close it, and open it again.
+// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change is
+// inconsistent), OUT_OF_RANGE (it cannot follow the stored state), TOO_LARGE (above 2 GiB). After
+// these, nothing has changed. After STORAGE or PANIC it is unknown what is durable, and every
+// later call fails: free all nodes of the store, close it, and open it again.
 PONTOON_MUST_USE
 PontoonStatus pontoon_store_save(PontoonStore store,
                                  const struct PontoonSave *saves,
@@ -1242,26 +1236,26 @@ PontoonStatus pontoon_store_drop(PontoonStore store,
                                  char *error,
                                  size_t error_len);
 
-// Closes a store, once calls in other threads have left it. Nothing is lost if a program
-// ends without it. The store is closed even if the call fails.
+// Closes a store, after its calls in other threads have returned. No data is lost if a program
+// exits without this call. The store is closed even if the call fails.
 //
 // Errors: BAD_HANDLE, STORAGE, PANIC.
 PontoonStatus pontoon_store_close(PontoonStore store, char *error, size_t error_len);
 
-// Checks the store in a folder, which must not be open, and writes what is in it to
-// `report`: a line for the store and one for each group, or on failure a sentence. At most
-// `report_len` bytes are written, with the final NUL. `*needed`, unless `needed` is NULL, is
-// the report_len that is needed. The store is not changed.
+// Verifies the store in the directory `folder`, which must not be open, and writes a summary to
+// `report`: one line for the store and one for each group, or on failure an error message. At most
+// `report_len` bytes are written, including the final NUL. Unless `needed` is NULL, `*needed` is
+// set to the required report_len. The store is not changed.
 //
-// Errors: those of pontoon_store_open.
+// Errors: as for pontoon_store_open.
 PONTOON_MUST_USE
 PontoonStatus pontoon_store_check(const char *folder,
                                   char *report,
                                   size_t report_len,
                                   size_t *needed);
 
-// Tells the node that request `ticket` to server `to`, or the reply to it, was lost,
-// so that it need not wait for its own timeout. Not needed for correctness.
+// Reports that the request with ID `ticket` to server `to`, or its reply, was lost, so that the
+// node need not wait for its own timeout. It is not needed for correctness.
 //
 // Errors: the usual, STRUCT_SIZE, UNKNOWN_PEER.
 PONTOON_MUST_USE
@@ -1271,24 +1265,23 @@ PontoonStatus pontoon_undelivered(PontoonNode node,
                                   uint64_t ticket,
                                   struct PontoonStep *step);
 
-// Takes what happened inside the node since the last call, if PontoonConfig.trace_events
-// asks for it. There may be nothing; that is no error. What `*events` points to is
-// valid until the next pontoon_events or pontoon_free.
+// Takes the events that the node has recorded since the last call, if PontoonConfig.trace_events
+// is not 0. An empty list is not an error. What `*events` points to is valid until the next
+// pontoon_events or pontoon_free.
 //
 // Errors: the usual, NULL, STRUCT_SIZE.
 PONTOON_MUST_USE PontoonStatus pontoon_events(PontoonNode node, struct PontoonEvents *events);
 
-// Writes a sentence about the last call on this node that failed, in any thread;
-// NO_WORK is no failure. At most `buffer_len` bytes are written to `buffer`, with the
-// final NUL, and what does not fit is cut. `*needed`, unless `needed` is NULL, is the
-// buffer_len that is needed: to learn it, pass NULL and 0. May be called from a
-// callback.
+// Writes the error message of the last failed call on this node, in any thread. NO_WORK does not
+// count as a failure. At most `buffer_len` bytes are written to `buffer`, including the final NUL,
+// and a longer message is truncated. Unless `needed` is NULL, `*needed` is set to the required
+// buffer_len: to query it, pass NULL and 0. May be called from a callback.
 //
 // Errors: BAD_HANDLE, NULL.
 PontoonStatus pontoon_last_error(PontoonNode node, char *buffer, size_t buffer_len, size_t *needed);
 
-// Says what a message is about: `len` bytes of any PontoonMessage. For programs that
-// watch the network.
+// Decodes the `len` bytes of any PontoonMessage into `*info`. It is for programs that observe the
+// network.
 //
 // Errors: NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE.
 PONTOON_MUST_USE
@@ -1296,11 +1289,11 @@ PontoonStatus pontoon_describe(const uint8_t *data,
                                size_t len,
                                struct PontoonMessageInfo *info);
 
-// Writes the reference in a message that brings a snapshot, as it was given to
-// pontoon_snapshot: at most `buffer_len` bytes. `*needed` is how many there are: to learn
-// it, pass NULL and 0.
+// Writes the snapshot reference in a message to `buffer`, as it was passed to pontoon_snapshot. At
+// most `buffer_len` bytes are written. `*needed` is set to the reference's length: to query it,
+// pass NULL and 0.
 //
-// Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message brings no snapshot).
+// Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message has no snapshot).
 PONTOON_MUST_USE
 PontoonStatus pontoon_snapshot_reference(const uint8_t *data,
                                          size_t len,
@@ -1308,10 +1301,10 @@ PontoonStatus pontoon_snapshot_reference(const uint8_t *data,
                                          size_t buffer_len,
                                          size_t *needed);
 
-// Says in a few words what a status means. Any number has a text; it is static.
+// Returns a short description of a status, as a static string. It accepts any number.
 const char *pontoon_status_text(int32_t status);
 
-// The library's PONTOON_ABI_VERSION. It must be the header's.
+// Returns the library's PONTOON_ABI_VERSION, which must equal the header's.
 uint32_t pontoon_abi_version(void);
 
 #ifdef __cplusplus

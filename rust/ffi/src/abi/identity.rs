@@ -2,7 +2,7 @@
 
 use super::PontoonBytes;
 
-/// The identity of a node that pontoon_make_with_identity made.
+/// The identity of a node that was created by pontoon_make_with_identity.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonIdentity {

@@ -15,34 +15,32 @@ pub use {early::*, identity::*, numbers::*};
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[allow(clippy::enum_variant_names, reason = "the header's names begin with PONTOON_")]
 pub enum PontoonStatus {
-    /// Done.
+    /// Success.
     PontoonOk = 0,
     /// A pointer that must not be NULL is NULL. Nothing changed.
     PontoonErrNull = 1,
-    /// There is no such node or store: it was never made, or it was freed. Nothing
-    /// changed.
+    /// The node or store does not exist: it was never created, or it was freed. Nothing changed.
     PontoonErrBadHandle = 2,
     /// pontoon_kill was called on the node. Nothing changed.
     PontoonErrKilled = 3,
     /// A callback called a function on its own node, or pontoon_free. Nothing
     /// changed.
     PontoonErrReentry = 4,
-    /// A rule of Raft was broken, in this call or an earlier one. The node is of no
-    /// further use: free it. Other nodes are not affected.
+    /// An invariant of Raft was violated, in this call or an earlier one. The node is unusable: free
+    /// it. Other nodes are not affected.
     PontoonErrPanic = 5,
-    /// The configuration contradicts itself. No node was made.
+    /// The configuration is invalid. No node was created.
     PontoonErrConfig = 6,
-    /// A message or what was stored is damaged, or contradicts itself. Nothing
-    /// changed.
+    /// A message or the stored state is corrupt or inconsistent. Nothing changed.
     PontoonErrDecode = 7,
     /// The bytes were written by a later version of Pontoon. Nothing changed.
     PontoonErrVersion = 8,
-    /// Longer than the limit. Nothing changed.
+    /// An input exceeds its size limit. Nothing changed.
     PontoonErrTooLarge = 9,
     /// This server is not the leader. Nothing changed.
     PontoonErrNotLeader = 10,
-    /// That server is not in this cluster, or the message is not for this one.
-    /// Nothing changed.
+    /// The other server is not in this cluster, or the message is addressed to another server. Nothing
+    /// changed.
     PontoonErrUnknownPeer = 11,
     /// An index that cannot be snapshotted, or a batch that is not outstanding.
     /// Nothing changed.
@@ -52,17 +50,17 @@ pub enum PontoonStatus {
     /// The last batch of work is not done yet, or another thread is draining
     /// the node. Nothing changed.
     PontoonErrWorkOutstanding = 14,
-    /// The persist callback failed, or a store could not read or write, in this call or
-    /// an earlier one. The node, or all nodes of the store, are of no further use: free
-    /// them, and make them again from what is stored.
+    /// The persist callback failed, or a store could not read or write, in this call or an earlier one.
+    /// The node, or every node of the store, is unusable: free it, and create it again from the stored
+    /// state.
     PontoonErrStorage = 15,
     /// The struct_size of a struct is wrong. Nothing changed.
     PontoonErrStructSize = 16,
-    /// Not possible yet: something else has to end first. Nothing changed.
+    /// Not possible yet: another operation must finish first. Nothing changed.
     PontoonErrBusy = 17,
-    /// The membership does not allow it. Nothing changed.
+    /// The membership does not allow the operation. Nothing changed.
     PontoonErrMembers = 18,
-    /// The message brings a snapshot by reference: fetch its state, then call
+    /// The message refers to a snapshot that is transferred out of band: fetch the snapshot, then call
     /// pontoon_receive_snapshot. Nothing changed.
     PontoonErrSnapshot = 19,
 }
@@ -84,7 +82,7 @@ pub struct PontoonBytes {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonEntry {
-    /// Its place in the log. The first entry of a log has index 1.
+    /// The entry's index. The first entry of a log has index 1.
     pub index: u64,
     /// The term in which a leader appended it.
     pub term: u64,
@@ -97,7 +95,7 @@ pub struct PontoonEntry {
     pub data: PontoonBytes,
 }
 
-/// The service's state, in place of the entries that led to it.
+/// A snapshot of the service's state, which replaces the log up to `index`.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonSnapshot {
@@ -107,22 +105,20 @@ pub struct PontoonSnapshot {
     pub term: u64,
     /// The state, exactly as it was given to pontoon_snapshot.
     pub data: PontoonBytes,
-    /// The membership after that entry, to be stored with the snapshot; empty in the lab
-    /// profile. It is: one byte, 1 if the leader ends a joint configuration by itself; and
-    /// for each server its number, in 8 bytes, little-endian, and one byte, a sum of
-    /// PONTOON_SEAT numbers. pontoon_snapshot ignores it; to pontoon_make and
-    /// pontoon_receive_snapshot it is given back.
+    /// The membership after that entry; empty in the lab profile. Store it with the snapshot, and pass
+    /// it back to pontoon_make and pontoon_receive_snapshot. pontoon_snapshot ignores it. The first
+    /// byte is 1 if the leader leaves a joint configuration automatically. Each server follows as its
+    /// ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1 byte).
     pub members: PontoonBytes,
 }
 
-/// What a server must find again after a crash. pontoon_work hands out what has
-/// changed since the last batch. pontoon_make is given all of it. Storage keeps
-/// either the plain fields or, if that is simpler, the two byte strings at the end.
+/// A server's persistent state, or a change of it. pontoon_work returns the change since the last
+/// batch, and pontoon_make takes the whole state. Storage keeps either the individual fields or, if
+/// that is simpler, the two byte strings whole_state and whole_snapshot.
 ///
-/// Storage that keeps the plain fields does this with a change: it replaces the term
-/// and the vote; if there is a new snapshot, it replaces the old one, and removes
-/// entries up to snapshot.index; if entries_from is not 0, it removes every entry from
-/// that index on, and appends `entries`.
+/// To apply a change to the individual fields: replace the term and the vote. If there is a new
+/// snapshot, replace the old one and remove the entries up to snapshot.index. If entries_from is not 0,
+/// remove every entry from that index on, and append `entries`.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStored {
@@ -132,12 +128,12 @@ pub struct PontoonStored {
     pub term: u64,
     /// The server that got this one's vote in that term; 0 if has_vote is 0.
     pub voted_for: u64,
-    /// Whether there is such a vote. Store it together with the term: a term
-    /// without its vote can vote twice.
+    /// Whether the server has voted in that term. Store it atomically with the term: a server that
+    /// loses its vote can vote twice.
     pub has_vote: u32,
     /// 0.
     pub reserved: u32,
-    /// The snapshot. In a change, its index is 0 if the stored one stays.
+    /// The snapshot. In a change, its index is 0 if the stored snapshot is unchanged.
     pub snapshot: PontoonSnapshot,
     /// Index of the first of `entries`. In a change, 0 if the log stays as it is. For
     /// pontoon_make, snapshot.index + 1, or 0 if there are no entries.
@@ -147,46 +143,44 @@ pub struct PontoonStored {
     pub entries: *const PontoonEntry,
     /// Number of entries.
     pub entries_len: usize,
-    /// Everything above but the snapshot's data, as one byte string. Empty in a
-    /// change, unless PontoonConfig.whole_state is 1. pontoon_make takes it in place
-    /// of the plain fields, which are 0 then.
+    /// All fields above except the snapshot's data, as one byte string. In a change it is empty unless
+    /// PontoonConfig.whole_state is 1. pontoon_make accepts it in place of the individual fields, which
+    /// must then be 0.
     pub whole_state: PontoonBytes,
     /// The snapshot's data, also in a change that has no new snapshot. It belongs to
     /// whole_state: store both or neither.
     pub whole_snapshot: PontoonBytes,
-    /// The commit index. Storage need not keep it: pontoon_make also takes 0. With it,
-    /// entries up to there are applied at once after a restart. Where members change,
-    /// storage should keep it: a server that restarts after the last change may otherwise
-    /// wait for votes of servers that have left.
+    /// The commit index. Storage need not keep it: pontoon_make also accepts 0. If it is kept, the
+    /// entries up to it are applied immediately after a restart. Keep it if the membership can change:
+    /// a server that restarts after the last change may otherwise wait for votes from removed servers.
     pub commit_index: u64,
 }
 
 /// A store's handle. It is never 0, and never used again after pontoon_store_close.
 pub type PontoonStore = u64;
 
-/// What pontoon_store_save makes durable for one node.
+/// One node's change, for pontoon_store_save.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonSave {
     /// The node's group in the store: any number that belongs to no other node.
     pub group: u64,
-    /// What has changed, as PontoonWork.persist or the persist callback has it. NULL:
-    /// nothing.
+    /// The change from PontoonWork.persist or from the persist callback. NULL if nothing has changed.
     pub change: *const PontoonStored,
 }
 
-/// How a server is set up. In the fields from max_inflight to snapshot_chunk_bytes,
-/// 0 stands for the profile's default.
+/// A server's configuration. In the fields from max_inflight to snapshot_chunk_bytes, 0 selects the
+/// profile's default.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonConfig {
     /// sizeof(PontoonConfig).
     pub struct_size: usize,
-    /// This server's number.
+    /// This server's ID.
     pub id: u64,
-    /// The numbers of all servers in the cluster, this one included. In the service
-    /// profile these are the first voters: entries and snapshots change them. A server that
-    /// joins later gives what the first ones gave: none if the first entry names them.
+    /// The IDs of all servers in the cluster, including this one. In the service profile these are the
+    /// initial voters, which entries and snapshots change later. A server that joins later passes the
+    /// same list as the initial members did. It is empty if the first entry names them.
     pub voters: *const u64,
     /// Number of servers, at most PONTOON_VOTERS_MAX.
     pub voters_len: usize,
@@ -195,8 +189,7 @@ pub struct PontoonConfig {
     pub seed: u64,
     /// PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE.
     pub profile: u32,
-    /// Messages with entries that one peer may leave unanswered before the leader
-    /// stops sending more.
+    /// Limit of the messages with entries that are in flight to one peer.
     pub max_inflight: u32,
     /// Shortest election timeout.
     pub election_timeout_ms_min: u64,
@@ -204,14 +197,13 @@ pub struct PontoonConfig {
     pub election_timeout_ms_max: u64,
     /// Longest time in which a leader sends nothing to a peer.
     pub heartbeat_interval_ms: u64,
-    /// Longest time for which a leader holds back new entries while a peer has not
-    /// answered the last ones, so that many entries share a message. UINT64_MAX: none are
-    /// held back.
+    /// Longest time for which a leader holds back new entries while earlier ones are in flight to the
+    /// peer, so that many entries share a message. With UINT64_MAX it holds none back.
     pub coalesce_ms: u64,
-    /// Most bytes of entries in one message, with 32 added for each entry. A larger
-    /// single entry is sent all the same. At most PONTOON_COMMAND_BYTES_MAX.
+    /// Limit of the entries in one message, in bytes, with 32 added for each entry. A single entry that
+    /// is larger is still sent. At most PONTOON_COMMAND_BYTES_MAX.
     pub max_append_bytes: usize,
-    /// Most bytes of a snapshot in one message. At most PONTOON_COMMAND_BYTES_MAX.
+    /// Limit of the snapshot chunk in one message, in bytes. At most PONTOON_COMMAND_BYTES_MAX.
     pub snapshot_chunk_bytes: usize,
     /// Number of events that are kept for pontoon_events. If there are more, the
     /// oldest are lost. 0 records none.
@@ -219,36 +211,35 @@ pub struct PontoonConfig {
     /// 1: PontoonStored has whole_state and whole_snapshot. The node then keeps a
     /// second copy of its log in memory. 0: they are empty.
     pub whole_state: u32,
-    /// 1: the program carries snapshots. What pontoon_snapshot is given is then a
-    /// reference to the state, of a few bytes, which goes to the other server in one
-    /// message; the program brings the state there before it gives that message to
-    /// pontoon_receive_snapshot, and calls pontoon_snapshot_sent.
+    /// 1: the program transfers snapshots out of band. It passes pontoon_snapshot a short reference to
+    /// the state, which the leader sends in one message. The receiver's program fetches the state and
+    /// then passes that message to pontoon_receive_snapshot. The leader's program calls
+    /// pontoon_snapshot_sent.
     pub snapshots_by_reference: u32,
-    /// 1: a leader answers reads for most of an election timeout without asking anybody.
-    /// That relies on clocks: no server's may run a tenth faster than another's, or
-    /// stand still. Give all servers the same value.
+    /// 1: a leader serves reads under a lease, for most of an election timeout, without contacting
+    /// other servers. That needs bounded clock drift: no server's clock may run 10% faster than
+    /// another's, or pause. Give all servers the same value.
     pub read_lease: u32,
     /// 0.
     pub reserved: u32,
 }
 
-/// What the node waits for after a call.
+/// The node's next deadline and its pending outputs, after a call.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStep {
     /// sizeof(PontoonStep).
     pub struct_size: usize,
-    /// When to call pontoon_tick, unless a later call says something else.
+    /// When to call pontoon_tick, unless a later call returns another deadline.
     pub deadline_ms: u64,
-    /// A sum of PONTOON_READY numbers.
+    /// The sum of the PONTOON_READY flags that apply.
     pub ready: u32,
     /// 0.
     pub reserved: u32,
 }
 
-/// Where a command stands in the log. It is committed when pontoon_apply hands out
-/// an entry with this index and this term. If the entry with this index has another
-/// term, the command is lost.
+/// The log position of a proposed command. The command is committed when pontoon_apply returns an entry
+/// with this index and this term. If the entry with this index has another term, the command is lost.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStarted {
@@ -260,7 +251,7 @@ pub struct PontoonStarted {
     pub term: u64,
 }
 
-/// A node, seen from outside.
+/// A node's state, from pontoon_get_state.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonState {
@@ -278,7 +269,7 @@ pub struct PontoonState {
     pub leader: u64,
     /// Highest index that is known to be committed.
     pub commit_index: u64,
-    /// Highest index that pontoon_apply has handed out.
+    /// Highest index that pontoon_apply has returned.
     pub delivered_index: u64,
     /// Highest index that is durable on this server.
     pub stable_index: u64,
@@ -290,8 +281,8 @@ pub struct PontoonState {
     pub snapshot_index: u64,
     /// Term of that entry.
     pub snapshot_term: u64,
-    /// Bytes of all entries that are stored, with 32 added for each. Tells when it is
-    /// time for a snapshot.
+    /// Size of all stored entries in bytes, with 32 added for each. Use it to decide when to take a
+    /// snapshot.
     pub log_bytes: u64,
 }
 
@@ -307,37 +298,37 @@ pub struct PontoonPeer {
     pub next_index: u64,
     /// PONTOON_PEER_PROBE, _REPLICATE or _SNAPSHOT.
     pub mode: u32,
-    /// Whether it answered within the shortest election timeout.
+    /// Whether the server replied within the shortest election timeout.
     pub is_active: u32,
-    /// Of a learner: whether it keeps up with the log.
+    /// For a learner: whether it has caught up with the log.
     pub is_caught_up: u32,
     /// 0.
     pub reserved: u32,
 }
 
-/// The answer to a pontoon_read.
+/// The result of a pontoon_read.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonRead {
-    /// The read's number.
+    /// The read ID that was passed to pontoon_read.
     pub read: u64,
-    /// The service may answer once it has applied the log up to here.
+    /// The service may serve the read once it has applied the log up to this index.
     pub index: u64,
-    /// 0 if no leader was found: ask again.
+    /// 0 if no leader was found: retry the read.
     pub has_index: u32,
     /// 0.
     pub reserved: u32,
 }
 
-/// The answers to all pontoon_read calls since the last pontoon_reads.
+/// The results of pontoon_read calls since the last pontoon_reads.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonReads {
     /// sizeof(PontoonReads).
     pub struct_size: usize,
-    /// In any order.
+    /// The results, in any order.
     pub reads: *const PontoonRead,
-    /// Number of answers.
+    /// Number of results.
     pub reads_len: usize,
 }
 
@@ -345,16 +336,16 @@ pub struct PontoonReads {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonMessage {
-    /// The server that it is for.
+    /// The receiver's ID.
     pub to: u64,
-    /// Of a request: its number, for pontoon_undelivered. Of a reply: the ticket that
-    /// pontoon_receive was given with the request.
+    /// The request ID. For a request, pass it to pontoon_undelivered if the message is lost. For a
+    /// reply, it is the `ticket` that was passed to pontoon_receive with the request.
     pub ticket: u64,
     /// Whether this is the reply to a request.
     pub is_reply: u32,
-    /// What it is about: a PONTOON_MESSAGE number.
+    /// The message type: a PONTOON_MESSAGE constant.
     pub kind: u32,
-    /// What pontoon_receive is to be given there.
+    /// The bytes to pass to pontoon_receive on the receiver.
     pub data: PontoonBytes,
 }
 
@@ -381,7 +372,7 @@ pub struct PontoonWork {
     pub messages_len: usize,
 }
 
-/// What the service is to do next. All of it is committed, and durable here.
+/// The next snapshot or entries to apply. They are committed, and durable on this server.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonApply {
@@ -403,7 +394,7 @@ pub struct PontoonApply {
 pub struct PontoonEvent {
     /// PONTOON_EVENT_TIMEOUT, _TIMER_RESET and so on.
     pub kind: u32,
-    /// A PONTOON_ROLE number, or seats.
+    /// A PONTOON_ROLE constant, or for PONTOON_EVENT_MEMBER a sum of PONTOON_SEAT flags.
     pub role: u32,
     /// Whether there is a `peer`.
     pub has_peer: u32,
@@ -419,7 +410,7 @@ pub struct PontoonEvent {
     pub log_term: u64,
     /// A second index.
     pub last: u64,
-    /// A hash of a command: equal commands have the same.
+    /// A hash of a command. Equal commands have equal hashes.
     pub digest: u64,
 }
 
@@ -438,7 +429,7 @@ pub struct PontoonEvents {
     pub lost: u64,
 }
 
-/// What a message says. Fields that a kind of message does not have are 0.
+/// The decoded fields of a message. Fields that its type does not have are 0.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonMessageInfo {
@@ -454,11 +445,11 @@ pub struct PontoonMessageInfo {
     pub is_reply: u32,
     /// The sender's term.
     pub term: u64,
-    /// Of a request: prevLogIndex, the candidate's last entry, or the snapshot's last
-    /// entry. Of a reply to AppendEntries: the last entry that both logs have, or, if
-    /// `ok` is 0, where the leader should look for it.
+    /// In a request: prevLogIndex, the candidate's last index, or the snapshot's last index. In a reply
+    /// to AppendEntries: the last index at which the logs match or, if `ok` is 0, a hint where the
+    /// leader should look for it.
     pub index: u64,
-    /// The term of that entry, if the message says it.
+    /// The term of that entry, if the message has it.
     pub log_term: u64,
     /// Number of entries.
     pub entries_len: u64,
@@ -466,21 +457,21 @@ pub struct PontoonMessageInfo {
     pub entries_term: u64,
     /// leaderCommit.
     pub commit_index: u64,
-    /// Of a reply: success, vote granted, or snapshot installed.
+    /// In a reply: success, vote granted, or snapshot installed.
     pub ok: u32,
     /// 0.
     pub reserved: u32,
 }
 
-/// What pontoon_drain calls. All pointers are valid during the callback only. A
-/// callback must return: no longjmp and no C++ exception may leave it.
+/// The callbacks of pontoon_drain. Their pointer arguments are valid only during the callback. A
+/// callback must return normally: no longjmp and no C++ exception may leave it.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonCallbacks {
     /// sizeof(PontoonCallbacks).
     pub struct_size: usize,
-    /// Makes the change durable, all of it or nothing, and returns 0. Any other
-    /// result ends the node with PONTOON_ERR_STORAGE. Must not be NULL.
+    /// Makes the change durable atomically, and returns 0. Any other result stops the node with
+    /// PONTOON_ERR_STORAGE. Must not be NULL.
     pub persist: Option<unsafe extern "C" fn(context: *mut c_void, change: *const PontoonStored) -> c_int>,
     /// Sends a message. The network may lose it. Must not be NULL.
     pub send: Option<unsafe extern "C" fn(context: *mut c_void, message: *const PontoonMessage)>,

@@ -8,15 +8,15 @@ pub const PONTOON_ABI_VERSION: u32 = 3;
 pub const PONTOON_COMMAND_BYTES_MAX: usize = 33554432;
 /// Longest message between two servers, in bytes.
 pub const PONTOON_MESSAGE_BYTES_MAX: usize = 67108864;
-/// Most servers in a cluster.
+/// Largest number of servers in a cluster.
 pub const PONTOON_VOTERS_MAX: usize = 1024;
 
 /// PontoonConfig.profile: for MIT's labs. Every index has a command.
 pub const PONTOON_PROFILE_LAB: u32 = 0;
-/// PontoonConfig.profile: for services. A new leader appends an entry without a
-/// command, so that entries of older terms are committed at once (section 8 of the
-/// Raft paper). Members change, a server asks before it begins a new term (PreVote), and
-/// a leader that hears no majority steps down (CheckQuorum).
+/// PontoonConfig.profile: for services. A new leader appends a no-op entry, so that entries of
+/// older terms commit without waiting for a command (section 8 of the Raft paper). The membership
+/// can change, elections use PreVote, and a leader without recent contact with a majority steps
+/// down (CheckQuorum).
 pub const PONTOON_PROFILE_SERVICE: u32 = 1;
 
 /// PontoonStep.ready: call pontoon_work.
@@ -32,38 +32,40 @@ pub const PONTOON_READY_IDENTITY: u32 = 16;
 /// PontoonStep.ready: call pontoon_early. Set only after pontoon_enable_early.
 pub const PONTOON_READY_EARLY: u32 = 32;
 
-/// PontoonState.role: answers candidates and leaders.
+/// PontoonState.role: replies to candidates and leaders.
 pub const PONTOON_ROLE_FOLLOWER: u32 = 0;
 /// PontoonState.role: asks for votes.
 pub const PONTOON_ROLE_CANDIDATE: u32 = 1;
 /// PontoonState.role: takes commands and replicates them.
 pub const PONTOON_ROLE_LEADER: u32 = 2;
-/// PontoonState.role: asks whether it would be elected.
+/// PontoonState.role: asks whether it would win an election (PreVote).
 pub const PONTOON_ROLE_PRE_CANDIDATE: u32 = 3;
 
 /// PontoonEntry.kind: a command for the service.
 pub const PONTOON_ENTRY_COMMAND: u32 = 0;
-/// PontoonEntry.kind: no command. Only its index counts; `data` is empty.
+/// PontoonEntry.kind: a no-op. It only occupies an index, and `data` is empty.
 pub const PONTOON_ENTRY_NOOP: u32 = 1;
-/// PontoonEntry.kind: a change of the membership, to be answered with
-/// pontoon_apply_change. `data` is: one byte, 0 if one server may change in one step and
-/// more change by a joint configuration, 1 for a joint configuration in any case, 2 if
-/// that also waits for a change without servers to end it; the number of servers, in 4
-/// bytes; for each server its number, in 8 bytes, and one byte, 0 if it is removed, 1 if it
-/// becomes a voter, 2 if it becomes a learner; and any bytes of the program's own.
-/// Numbers are little-endian.
+/// PontoonEntry.kind: a membership change. Call pontoon_apply_change after applying it.
+///
+/// `data` has the transition (1 byte), the number of servers (4 bytes), each server's ID (8 bytes)
+/// and new role (1 byte), and then any bytes of the program's own. Integers are little-endian. The
+/// role is 0 for removed, 1 for voter and 2 for learner.
+///
+/// Transition 0 changes a single server in one step, and several through a joint configuration.
+/// Transition 1 always uses a joint configuration. Transition 2 does too, and stays in it until the
+/// program proposes a change without servers.
 pub const PONTOON_ENTRY_CHANGE: u32 = 2;
 
 /// PontoonSnapshot.members: the server is a voter.
 pub const PONTOON_SEAT_VOTER: u32 = 1;
-/// PontoonSnapshot.members: it was one before the change that is under way, and still
-/// counts.
+/// PontoonSnapshot.members: the server is a voter of the old configuration during a joint
+/// configuration, and still counts.
 pub const PONTOON_SEAT_OUTGOING: u32 = 2;
-/// PontoonSnapshot.members: it receives the log and has no vote.
+/// PontoonSnapshot.members: the server receives the log and has no vote.
 pub const PONTOON_SEAT_LEARNER: u32 = 4;
-/// PontoonSnapshot.members: it becomes a learner when the change ends.
+/// PontoonSnapshot.members: the server becomes a learner when the joint configuration ends.
 pub const PONTOON_SEAT_DEMOTED: u32 = 8;
-/// PontoonSnapshot.members: it was removed. Its number must not be used again.
+/// PontoonSnapshot.members: the server was removed. Its ID must not be used again.
 pub const PONTOON_SEAT_REMOVED: u32 = 16;
 
 /// PontoonPeer.mode: the leader is finding out where the logs agree.
@@ -73,20 +75,19 @@ pub const PONTOON_PEER_REPLICATE: u32 = 1;
 /// PontoonPeer.mode: the leader is sending a snapshot.
 pub const PONTOON_PEER_SNAPSHOT: u32 = 2;
 
-/// PontoonEvent.kind: no leader was heard for an election timeout. `term` is the
-/// term before the election.
+/// PontoonEvent.kind: the election timeout expired. `term` is the term before the election.
 pub const PONTOON_EVENT_TIMEOUT: u32 = 1;
-/// PontoonEvent.kind: the election timer starts again. `peer` is the leader that
-/// was heard, the candidate that got a vote, or this server.
+/// PontoonEvent.kind: the election timer was reset. `peer` is the leader that sent a message, the
+/// candidate that got a vote, or this server.
 pub const PONTOON_EVENT_TIMER_RESET: u32 = 2;
 /// PontoonEvent.kind: the server now has `role` in `term`.
 pub const PONTOON_EVENT_ROLE_CHANGE: u32 = 3;
 /// PontoonEvent.kind: the server voted for `peer` in `term`. The last entry of
 /// `peer` is `index`, of term `log_term`. Candidates vote for themselves.
 pub const PONTOON_EVENT_VOTE: u32 = 4;
-/// PontoonEvent.kind: entries `index` to `last`, all of term `log_term`, were
-/// appended to the log, in `term`. `peer` is the leader that sent them, or this
-/// server. `digest` is of the last command.
+/// PontoonEvent.kind: entries `index` to `last`, all of term `log_term`, were appended to the log,
+/// in `term`. `peer` is the leader that sent them, or this server. `digest` is the hash of the last
+/// command.
 pub const PONTOON_EVENT_APPEND: u32 = 5;
 /// PontoonEvent.kind: entries `index` to `last`, the end of the log, were removed,
 /// because `peer` sent other ones in `term`. `log_term` is the term of the first.
@@ -94,11 +95,11 @@ pub const PONTOON_EVENT_TRUNCATE: u32 = 6;
 /// PontoonEvent.kind: a batch of work is done. What is durable now: `term`, the vote
 /// for `peer` (if has_peer), and the log up to `index`, an entry of `log_term`.
 pub const PONTOON_EVENT_PERSIST: u32 = 7;
-/// PontoonEvent.kind: the commit index moved from `last` to `index`, an entry of
-/// `log_term`. A leader (see `role`) counted servers; a follower was told.
+/// PontoonEvent.kind: the commit index moved from `last` to `index`, an entry of `log_term`. A
+/// leader (see `role`) counted replicas; a follower learned the index.
 pub const PONTOON_EVENT_COMMIT: u32 = 8;
-/// PontoonEvent.kind: pontoon_apply handed out entry `index`, of term `log_term`,
-/// with a command of this `digest`.
+/// PontoonEvent.kind: pontoon_apply returned entry `index`, of term `log_term`, with a command of
+/// this `digest`.
 pub const PONTOON_EVENT_APPLY: u32 = 9;
 /// PontoonEvent.kind: pontoon_snapshot was given the state up to `index`, an entry
 /// of `log_term`.
@@ -106,20 +107,20 @@ pub const PONTOON_EVENT_SNAPSHOT: u32 = 10;
 /// PontoonEvent.kind: a snapshot from `peer` replaced the log up to `index`, an
 /// entry of `log_term`.
 pub const PONTOON_EVENT_INSTALL: u32 = 11;
-/// PontoonEvent.kind: a membership takes effect that came with entry `index`, or with a
-/// snapshot up to there. There is one event for each server: `peer` has the seats
-/// `role`, a sum of PONTOON_SEAT numbers. A node of the service profile begins with them.
+/// PontoonEvent.kind: a membership takes effect, from entry `index` or from a snapshot up to there.
+/// There is one event for each server: `peer` is the server, and `role` is the sum of its
+/// PONTOON_SEAT flags. A node of the service profile also records these events when it starts.
 pub const PONTOON_EVENT_MEMBER: u32 = 12;
 
 /// PontoonMessageInfo.kind: new entries, or a heartbeat (section 5.3 of the paper).
 pub const PONTOON_MESSAGE_APPEND_ENTRIES: u32 = 1;
 /// PontoonMessageInfo.kind: a candidate asks for a vote (section 5.2).
 pub const PONTOON_MESSAGE_REQUEST_VOTE: u32 = 2;
-/// PontoonMessageInfo.kind: a piece of a snapshot (section 7).
+/// PontoonMessageInfo.kind: a chunk of a snapshot (section 7).
 pub const PONTOON_MESSAGE_INSTALL_SNAPSHOT: u32 = 3;
-/// PontoonMessageInfo.kind: the leader wants the receiver to lead.
+/// PontoonMessageInfo.kind: the leader asks the transfer target to start an election.
 pub const PONTOON_MESSAGE_TIMEOUT_NOW: u32 = 4;
-/// PontoonMessageInfo.kind: a server asks its leader for pontoon_read.
+/// PontoonMessageInfo.kind: a server asks its leader for a read index, for pontoon_read.
 pub const PONTOON_MESSAGE_READ_INDEX: u32 = 5;
 /// PontoonMessageInfo.kind: a server asks whether it would be elected.
 pub const PONTOON_MESSAGE_PRE_VOTE: u32 = 6;

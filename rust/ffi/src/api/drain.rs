@@ -18,13 +18,12 @@ const APPLY_BYTES_MAX: usize = 1 << 20;
 /// messages, persists the change, sends the other messages, and applies what is
 /// committed. `context` is passed to every callback.
 ///
-/// Meanwhile other threads may call the node; the work that follows is done too. A
-/// callback may call other nodes, but of its own node only pontoon_kill and
+/// Other threads may call the node meanwhile, and the drain also does the work that their calls
+/// cause. A callback may call other nodes. On its own node it may call only pontoon_kill and
 /// pontoon_last_error: other functions fail with REENTRY.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, STORAGE (persist failed), WORK_OUTSTANDING (a
-/// batch of pontoon_work is not done, or another thread is draining the node: it does
-/// all the work there is now).
+/// Errors: the usual, NULL, STRUCT_SIZE, STORAGE (persist failed), WORK_OUTSTANDING (a batch of
+/// pontoon_work is not done, or another thread is draining the node and will do all pending work).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_drain(

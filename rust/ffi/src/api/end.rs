@@ -6,8 +6,8 @@ use crate::cell::{Allow, Cell};
 use crate::failure::Failure;
 use crate::raw;
 
-/// Says what the node knows of its term, its leader and its log. Works on a killed
-/// node too.
+/// Writes the node's term, role, leader and log positions to `*state`. It also works on a killed
+/// node.
 ///
 /// Errors: BAD_HANDLE, REENTRY, PANIC, STORAGE, NULL, STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -23,10 +23,10 @@ pub unsafe extern "C" fn pontoon_get_state(node: PontoonNode, state: *mut Pontoo
     })
 }
 
-/// Stops a node. Every later call fails with KILLED, but for pontoon_get_state,
-/// pontoon_last_error, pontoon_kill and pontoon_free. Calls in other threads finish,
-/// and a pontoon_drain ends after its present callback. Never waits, frees nothing,
-/// and may be called again, and from a callback.
+/// Stops a node. Every later call fails with KILLED, except pontoon_get_state, pontoon_last_error,
+/// pontoon_kill and pontoon_free. Calls in other threads finish, and a pontoon_drain returns after
+/// its current callback. pontoon_kill never waits and frees nothing. It may be called repeatedly,
+/// and from a callback.
 ///
 /// Errors: BAD_HANDLE.
 #[unsafe(no_mangle)]
@@ -37,8 +37,8 @@ pub extern "C" fn pontoon_kill(node: PontoonNode) -> PontoonStatus {
     })
 }
 
-/// Frees a node and everything that it handed out. Waits until calls in other threads
-/// have left it. Must not be called from a callback, of any node.
+/// Frees a node and all memory that its outputs point to. It waits until the node's calls in other
+/// threads have returned. It must not be called from a callback of any node.
 ///
 /// Errors: BAD_HANDLE, REENTRY.
 #[unsafe(no_mangle)]

@@ -15,17 +15,17 @@ use crate::{codec, raw};
 /// storage. A server that restarts with an empty storage does not count in a majority until
 /// a leader has brought it up to date, and messages of other clusters are rejected.
 ///
-/// Draw `storage_id` at random for every call. It is used only if `stored` has no identity
-/// yet. Storage needs no change: it keeps the identity in entries of kind
-/// PONTOON_ENTRY_CHANGE whose first byte is 3. Such an entry stands in place of a new entry,
-/// or after the last one, and pontoon_apply never returns it. The node works with nodes of
-/// pontoon_make, so a cluster can switch one server at a time. A server cannot switch back,
-/// and no node of pontoon_make can join once the cluster has its ID.
+/// Draw `storage_id` at random for every call. It is used only if `stored` has no identity yet.
+/// Storage needs no change: it keeps the identity in entries of kind PONTOON_ENTRY_CHANGE whose
+/// first byte is 3. Such an entry is stored in place of a new entry, or after the last one, and
+/// pontoon_apply never returns it. The node works with nodes of pontoon_make, so a cluster can
+/// switch one server at a time. A server cannot switch back, and no node of pontoon_make can join
+/// once the cluster has its ID.
 ///
 /// A replaced storage may be bootstrapped with other members than the initial ones. The node
 /// then discards that entry, and pontoon_apply returns index 1 again with the cluster's.
 ///
-/// Errors: those of pontoon_make, UNKNOWN_PEER (the storage belongs to another server).
+/// Errors: as for pontoon_make, and UNKNOWN_PEER (the storage belongs to another server).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_make_with_identity(
@@ -172,7 +172,7 @@ pub unsafe extern "C" fn pontoon_recover(
 /// Like pontoon_recover. The last change, which names only this server, has these bytes as its
 /// context, for instance the server's new address.
 ///
-/// Errors: those of pontoon_recover, NULL, TOO_LARGE.
+/// Errors: as for pontoon_recover, and NULL, TOO_LARGE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_recover_with_context(

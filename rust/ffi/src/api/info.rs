@@ -11,8 +11,8 @@ use crate::describe::describe;
 use crate::failure::Failure;
 use crate::raw;
 
-/// Tells the node that request `ticket` to server `to`, or the reply to it, was lost,
-/// so that it need not wait for its own timeout. Not needed for correctness.
+/// Reports that the request with ID `ticket` to server `to`, or its reply, was lost, so that the
+/// node need not wait for its own timeout. It is not needed for correctness.
 ///
 /// Errors: the usual, STRUCT_SIZE, UNKNOWN_PEER.
 #[unsafe(no_mangle)]
@@ -35,9 +35,9 @@ pub unsafe extern "C" fn pontoon_undelivered(
     })
 }
 
-/// Takes what happened inside the node since the last call, if PontoonConfig.trace_events
-/// asks for it. There may be nothing; that is no error. What `*events` points to is
-/// valid until the next pontoon_events or pontoon_free.
+/// Takes the events that the node has recorded since the last call, if PontoonConfig.trace_events
+/// is not 0. An empty list is not an error. What `*events` points to is valid until the next
+/// pontoon_events or pontoon_free.
 ///
 /// Errors: the usual, NULL, STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -51,11 +51,10 @@ pub unsafe extern "C" fn pontoon_events(node: PontoonNode, events: *mut PontoonE
     })
 }
 
-/// Writes a sentence about the last call on this node that failed, in any thread;
-/// NO_WORK is no failure. At most `buffer_len` bytes are written to `buffer`, with the
-/// final NUL, and what does not fit is cut. `*needed`, unless `needed` is NULL, is the
-/// buffer_len that is needed: to learn it, pass NULL and 0. May be called from a
-/// callback.
+/// Writes the error message of the last failed call on this node, in any thread. NO_WORK does not
+/// count as a failure. At most `buffer_len` bytes are written to `buffer`, including the final NUL,
+/// and a longer message is truncated. Unless `needed` is NULL, `*needed` is set to the required
+/// buffer_len: to query it, pass NULL and 0. May be called from a callback.
 ///
 /// Errors: BAD_HANDLE, NULL.
 #[unsafe(no_mangle)]
@@ -80,8 +79,8 @@ pub unsafe extern "C" fn pontoon_last_error(
     })
 }
 
-/// Says what a message is about: `len` bytes of any PontoonMessage. For programs that
-/// watch the network.
+/// Decodes the `len` bytes of any PontoonMessage into `*info`. It is for programs that observe the
+/// network.
 ///
 /// Errors: NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE.
 #[unsafe(no_mangle)]
@@ -97,11 +96,11 @@ pub unsafe extern "C" fn pontoon_describe(data: *const u8, len: usize, info: *mu
     }))
 }
 
-/// Writes the reference in a message that brings a snapshot, as it was given to
-/// pontoon_snapshot: at most `buffer_len` bytes. `*needed` is how many there are: to learn
-/// it, pass NULL and 0.
+/// Writes the snapshot reference in a message to `buffer`, as it was passed to pontoon_snapshot. At
+/// most `buffer_len` bytes are written. `*needed` is set to the reference's length: to query it,
+/// pass NULL and 0.
 ///
-/// Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message brings no snapshot).
+/// Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message has no snapshot).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_snapshot_reference(
@@ -122,7 +121,7 @@ pub unsafe extern "C" fn pontoon_snapshot_reference(
     }))
 }
 
-/// Says in a few words what a status means. Any number has a text; it is static.
+/// Returns a short description of a status, as a static string. It accepts any number.
 #[unsafe(no_mangle)]
 pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
     let text = match status {
@@ -151,7 +150,7 @@ pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
     text.as_ptr()
 }
 
-/// The library's PONTOON_ABI_VERSION. It must be the header's.
+/// Returns the library's PONTOON_ABI_VERSION, which must equal the header's.
 #[unsafe(no_mangle)]
 pub extern "C" fn pontoon_abi_version() -> u32 {
     PONTOON_ABI_VERSION

@@ -10,8 +10,8 @@ use crate::failure::Failure;
 use crate::raw;
 use crate::stored::read_snapshot;
 
-/// Tells the node the time. Call it when PontoonStep.deadline_ms has come; earlier
-/// calls do no harm.
+/// Advances the node's clock. Call it when PontoonStep.deadline_ms is reached. An earlier call is
+/// harmless.
 ///
 /// Errors: the usual, STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -26,12 +26,12 @@ pub unsafe extern "C" fn pontoon_tick(node: PontoonNode, now_ms: u64, step: *mut
     }
 }
 
-/// Gives the node a message: `len` bytes of a PontoonMessage from another server. A
-/// request gets exactly one reply, with this `ticket`, in a later batch of work,
-/// however long that takes. For a reply, `ticket` is ignored.
+/// Passes the node a message: the `len` bytes of a PontoonMessage from another server. `ticket` is
+/// a request ID that the caller chooses. A request gets exactly one reply, with this `ticket`, in a
+/// later batch of work, however long that takes. For a reply, `ticket` is ignored.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE, UNKNOWN_PEER,
-/// SNAPSHOT. Treat a message that is refused as lost.
+/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE, UNKNOWN_PEER, SNAPSHOT. Treat
+/// a rejected message as lost.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_receive(
@@ -61,11 +61,12 @@ pub unsafe extern "C" fn pontoon_receive(
     })
 }
 
-/// Gives the node a message that brought a snapshot, as pontoon_receive does, once its state
-/// is here. `snapshot` says which state that is, if not the one in the message: its index may
-/// be higher. Otherwise it is NULL. Only with PontoonConfig.snapshots_by_reference.
+/// Like pontoon_receive, for a message that refers to a snapshot. Call it after the program has
+/// fetched that snapshot. `snapshot` is NULL if the program fetched the snapshot that the message
+/// names. Otherwise it describes the fetched one, whose index may be higher. Only with
+/// PontoonConfig.snapshots_by_reference.
 ///
-/// Errors: those of pontoon_receive.
+/// Errors: as for pontoon_receive.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_receive_snapshot(
@@ -110,9 +111,9 @@ fn refused(error: ReceiveError) -> Failure {
     }
 }
 
-/// Gives the leader a command, which may be empty. On success `*started`, unless it is
-/// NULL, says where the command stands in the log. It is committed only when
-/// pontoon_apply hands it out.
+/// Proposes a command, which may be empty, on the leader. On success `*started`, unless it is NULL,
+/// is the command's position in the log. The command is committed only when pontoon_apply returns
+/// it.
 ///
 /// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, NOT_LEADER.
 #[unsafe(no_mangle)]
@@ -149,7 +150,7 @@ pub unsafe extern "C" fn pontoon_start(
 ///
 /// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE (above 1.5 GiB, or a reference above
 /// PONTOON_COMMAND_BYTES_MAX), OUT_OF_RANGE (the last snapshot already has `index`, or
-/// pontoon_apply has not handed it out).
+/// pontoon_apply has not returned it yet).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_snapshot(

@@ -12,15 +12,15 @@ use crate::failure::Failure;
 use crate::node::{Node, TIME_MS_MAX};
 use crate::stored::{self, Size};
 
-/// Makes a node. `stored` is NULL for a server that never ran; otherwise it is all that
-/// was made durable for this server, and is copied. On success `*node` is the new node,
-/// which pontoon_free takes back.
+/// Creates a node. `stored` is NULL for a server that has never run. Otherwise it is the server's
+/// whole persistent state, and is copied. On success `*node` is the new node. Free it with
+/// pontoon_free.
 ///
-/// On failure a sentence about it is written to `error`, unless that is NULL: at most
-/// `error_len` bytes, with the final NUL.
+/// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
+/// bytes, including the final NUL.
 ///
-/// Errors: NULL, STRUCT_SIZE, CONFIG, DECODE (what is stored is damaged, contradicts
-/// itself, or is of another server), VERSION, TOO_LARGE, PANIC.
+/// Errors: NULL, STRUCT_SIZE, CONFIG, DECODE (the stored state is corrupt, is inconsistent, or
+/// belongs to another server), VERSION, TOO_LARGE, PANIC.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_make(

@@ -10,13 +10,13 @@ use crate::node::Node;
 use crate::raw;
 use crate::stored::{read_change, read_members};
 
-/// Gives the leader a change of the membership: `len` bytes, as PONTOON_ENTRY_CHANGE says.
-/// It takes effect on a server when pontoon_apply_change answers it there. With
-/// `only_caught_up`, servers that become voters must be learners that keep up with the
-/// log. Only the service profile changes its members.
+/// Proposes a membership change on the leader: `len` bytes in the format that PONTOON_ENTRY_CHANGE
+/// describes. The change takes effect on each server when its program calls pontoon_apply_change.
+/// With `only_caught_up`, servers that become voters must be learners that have caught up with the
+/// log. Only the service profile can change its membership.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, DECODE, NOT_LEADER, BUSY (possible
-/// later), MEMBERS (it makes no sense).
+/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, DECODE, NOT_LEADER, BUSY (possible later),
+/// MEMBERS (the change is invalid).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_start_change(
@@ -61,10 +61,10 @@ pub(super) fn refused(refused: Refused) -> Failure {
     }
 }
 
-/// Answers the entry of kind PONTOON_ENTRY_CHANGE that pontoon_apply handed out last: the
-/// service has applied it. The change takes effect unless `accepted` is 0; all servers
-/// must decide alike. Until then pontoon_apply hands out nothing. pontoon_drain does
-/// this by itself, and accepts.
+/// Reports that the service has applied the PONTOON_ENTRY_CHANGE entry that pontoon_apply returned
+/// last. The change takes effect unless `accepted` is 0, and all servers must make the same
+/// decision. pontoon_apply returns nothing more until this call. pontoon_drain makes the call
+/// itself, and accepts every change.
 ///
 /// Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (there is no such entry; perhaps a snapshot
 /// took its place).
@@ -89,8 +89,8 @@ pub unsafe extern "C" fn pontoon_apply_change(
     })
 }
 
-/// Writes the membership in effect, in the form of PontoonSnapshot.members: at most
-/// `buffer_len` bytes. `*needed` is how many there are: to learn it, pass NULL and 0.
+/// Writes the membership in effect, in the form of PontoonSnapshot.members: at most `buffer_len`
+/// bytes. `*needed` is set to its length: to query it, pass NULL and 0.
 ///
 /// Errors: the usual, NULL.
 #[unsafe(no_mangle)]
@@ -108,8 +108,8 @@ pub unsafe extern "C" fn pontoon_get_members(
     })
 }
 
-/// Writes what the leader knows of every other server, in order of their numbers: at most
-/// `peers_len` structs. `*needed` is how many there are; 0 if this server does not lead.
+/// Writes the leader's view of every other server, in order of ID: at most `peers_len` structs.
+/// `*needed` is set to the number of those servers, or to 0 if this server is not the leader.
 ///
 /// Errors: the usual, NULL.
 #[unsafe(no_mangle)]
@@ -140,11 +140,11 @@ pub unsafe extern "C" fn pontoon_get_peers(
     })
 }
 
-/// Hands leadership over to server `to`, another voter, once it has the whole log. Until
-/// then, for one election timeout at most, the leader takes no commands. Only in the service
+/// Transfers leadership to server `to`, another voter, as soon as it has the whole log. Until then,
+/// and for at most one election timeout, the leader accepts no commands. Only in the service
 /// profile.
 ///
-/// Errors: the usual, STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is no other voter).
+/// Errors: the usual, STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is not another voter).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_transfer(
@@ -162,8 +162,9 @@ pub unsafe extern "C" fn pontoon_transfer(
     }
 }
 
-/// Makes a follower vote for others at once, and not only when it misses its leader: the
-/// program knows that the leader is gone. A server that answers reads by lease does not.
+/// Makes a follower forget its leader, so that it can grant votes without waiting for the election
+/// timeout. Call it when you know that the leader is down. It has no effect if
+/// PontoonConfig.read_lease is set.
 ///
 /// Errors: the usual, STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -182,11 +183,11 @@ pub unsafe extern "C" fn pontoon_forget_leader(
     }
 }
 
-/// Asks, on any server, up to where the log must be applied for a linearizable read. The
-/// answer comes with pontoon_reads, unless a message about it is lost: ask again after an
-/// election timeout, with another number. `read` is a number that this server never used
-/// before, not before a restart either; a clock's nanoseconds will do. In the lab profile the
-/// index may be the next command's: a new leader commits nothing before that.
+/// Requests the index up to which the log must be applied for a linearizable read. It works on any
+/// server. pontoon_reads returns the result, unless a message is lost: retry after an election
+/// timeout, with a new ID. `read` is an ID that this server has never used, even before a restart,
+/// such as the time in nanoseconds. In the lab profile the result may be the index of the next
+/// command, because a new leader commits nothing until it gets one.
 ///
 /// Errors: the usual, STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -206,8 +207,8 @@ pub unsafe extern "C" fn pontoon_read(
     }
 }
 
-/// Takes the answers to pontoon_read since the last call. What `*reads` points to is valid
-/// until the next pontoon_reads or pontoon_free.
+/// Takes the results of pontoon_read since the last call. What `*reads` points to is valid until
+/// the next pontoon_reads or pontoon_free.
 ///
 /// Errors: the usual, NULL, STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -233,9 +234,9 @@ pub unsafe extern "C" fn pontoon_reads(node: PontoonNode, reads: *mut PontoonRea
     })
 }
 
-/// Tells the leader that the program has carried a snapshot to server `to`. If it could not,
-/// call pontoon_undelivered instead: until one of them, that server is sent nothing else.
-/// Only with PontoonConfig.snapshots_by_reference.
+/// Reports to the leader that the program has transferred a snapshot to server `to`. If the
+/// transfer failed, call pontoon_undelivered instead. Until one of these calls, that server gets
+/// only heartbeats. Only with PontoonConfig.snapshots_by_reference.
 ///
 /// Errors: the usual, STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -284,9 +285,10 @@ pub extern "C" fn pontoon_set_max_inflight_bytes(node: PontoonNode, bytes: usize
 }
 
 /// Replaces the membership in effect, without a log entry: `len` bytes in the form of
-/// PontoonSnapshot.members. This is for a program that keeps the membership itself, as those of
-/// etcd's Raft do. Nothing is stored, and the program is responsible for safety: all servers must go
-/// through the same memberships. Only in the service profile, and without identities.
+/// PontoonSnapshot.members. This is for a program that keeps the membership itself, as programs
+/// written for etcd's Raft do. Nothing is stored, and the program is responsible for safety: all
+/// servers must go through the same memberships. Only in the service profile, and without
+/// identities.
 ///
 /// Errors: the usual, NULL, STRUCT_SIZE, DECODE, MEMBERS.
 #[unsafe(no_mangle)]

@@ -23,7 +23,7 @@ pub unsafe extern "C" fn pontoon_work(node: PontoonNode, now_ms: u64, work: *mut
     })
 }
 
-/// Tells the node that batch `sequence` is durable and that its messages were sent.
+/// Reports that batch `sequence` is durable and that its messages were sent.
 ///
 /// Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (that batch is not outstanding),
 /// WORK_OUTSTANDING (another thread is draining the node).
@@ -87,11 +87,11 @@ pub unsafe extern "C" fn pontoon_early(
     })
 }
 
-/// Takes what the service is to do next: a snapshot, or at least one entry. There are
-/// more entries while they have at most `max_bytes`, with 32 added for each. A node
-/// hands out every committed entry once, in order, beginning after the snapshot that
-/// pontoon_make was given. What `*apply` points to is valid until the next
-/// pontoon_apply, pontoon_drain with an apply callback, or pontoon_free.
+/// Takes the next thing to apply: a snapshot, or at least one entry. Further entries are included
+/// while the total is at most `max_bytes`, with 32 added for each entry. A node returns every
+/// committed entry once, in order, starting after the snapshot that was passed to pontoon_make.
+/// What `*apply` points to is valid until the next pontoon_apply, pontoon_drain with an apply
+/// callback, or pontoon_free.
 ///
 /// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK, WORK_OUTSTANDING (another thread is
 /// draining the node, with an apply callback).

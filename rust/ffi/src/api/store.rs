@@ -14,17 +14,17 @@ use crate::durable::{self, with_store};
 use crate::failure::Failure;
 use crate::raw;
 
-/// Opens the store in a folder, which is made if it is not there. One process can have it
-/// open, once. What a crash left unfinished is removed; if anything else is not as it was
-/// written, the store is refused and stays as it is. A store of format 1 is migrated to
-/// format 2. That needs free space for a second copy of the log, and older libraries cannot
-/// open the result. Only the owner has access to the files.
+/// Opens the store in the directory `folder`, and creates the directory if it does not exist. A
+/// store can be open only once, in one process. A write that a crash interrupted is discarded. With
+/// any other corruption, the call fails and changes nothing. A store of format 1 is migrated to
+/// format 2. That needs free space for a second copy of the log, and older libraries cannot open
+/// the result. Only the owner has access to the files.
 ///
-/// On failure a sentence about it is written to `error`, unless that is NULL: at most
-/// `error_len` bytes, with the final NUL. So do all functions of stores.
+/// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
+/// bytes, including the final NUL. All store functions report errors this way.
 ///
-/// Errors: NULL, BUSY (it is open already), DECODE (it is damaged: the sentence says where,
-/// and what to do), VERSION, STORAGE, PANIC.
+/// Errors: NULL, BUSY (it is open already), DECODE (it is corrupt: the message says where, and what
+/// to do), VERSION, STORAGE, PANIC.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_store_open(
@@ -41,7 +41,7 @@ pub unsafe extern "C" fn pontoon_store_open(
 /// Opens an existing store of any format for pontoon_store_load. No file changes:
 /// pontoon_store_save and pontoon_store_drop fail with OUT_OF_RANGE.
 ///
-/// Errors: those of pontoon_store_open.
+/// Errors: as for pontoon_store_open.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_store_open_read_only(
@@ -78,9 +78,9 @@ unsafe fn open_with(
     unsafe { told(result, error, error_len) }
 }
 
-/// Reads all that was saved for a group, for pontoon_make. A group without saves is a server
-/// that never ran. What `*stored` points to is valid until the next pontoon_store_load or
-/// pontoon_store_close. If `stored` is NULL, the call only frees that memory.
+/// Reads all that was saved for a group, for pontoon_make. A group without saves yields the state
+/// of a server that has never run. What `*stored` points to is valid until the next
+/// pontoon_store_load or pontoon_store_close. If `stored` is NULL, the call only frees that memory.
 ///
 /// Errors: BAD_HANDLE, STRUCT_SIZE, DECODE, STORAGE, PANIC.
 #[unsafe(no_mangle)]
@@ -107,14 +107,14 @@ pub unsafe extern "C" fn pontoon_store_load(
     unsafe { told(result, error, error_len) }
 }
 
-/// Makes changes of any number of nodes durable, all of them or none, with one write and
-/// one sync. Save the changes of many nodes together: the sync takes most of the time. Each
-/// group may be there once.
+/// Makes the changes of any number of nodes durable atomically, with one write and one sync. Save
+/// the changes of many nodes together, because the sync takes most of the time. Each group may
+/// appear only once.
 ///
-/// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change
-/// contradicts itself), OUT_OF_RANGE (it cannot follow what is stored), TOO_LARGE (above
-/// 2 GiB): nothing has changed. STORAGE, PANIC: nobody knows what a crash would leave.
-/// The store fails from now on. Free all of its nodes, close it, and open it again.
+/// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change is
+/// inconsistent), OUT_OF_RANGE (it cannot follow the stored state), TOO_LARGE (above 2 GiB). After
+/// these, nothing has changed. After STORAGE or PANIC it is unknown what is durable, and every
+/// later call fails: free all nodes of the store, close it, and open it again.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_store_save(
@@ -149,8 +149,8 @@ pub unsafe extern "C" fn pontoon_store_drop(
     unsafe { told(result, error, error_len) }
 }
 
-/// Closes a store, once calls in other threads have left it. Nothing is lost if a program
-/// ends without it. The store is closed even if the call fails.
+/// Closes a store, after its calls in other threads have returned. No data is lost if a program
+/// exits without this call. The store is closed even if the call fails.
 ///
 /// Errors: BAD_HANDLE, STORAGE, PANIC.
 #[unsafe(no_mangle)]
@@ -164,12 +164,12 @@ pub unsafe extern "C" fn pontoon_store_close(
     unsafe { told(result, error, error_len) }
 }
 
-/// Checks the store in a folder, which must not be open, and writes what is in it to
-/// `report`: a line for the store and one for each group, or on failure a sentence. At most
-/// `report_len` bytes are written, with the final NUL. `*needed`, unless `needed` is NULL, is
-/// the report_len that is needed. The store is not changed.
+/// Verifies the store in the directory `folder`, which must not be open, and writes a summary to
+/// `report`: one line for the store and one for each group, or on failure an error message. At most
+/// `report_len` bytes are written, including the final NUL. Unless `needed` is NULL, `*needed` is
+/// set to the required report_len. The store is not changed.
 ///
-/// Errors: those of pontoon_store_open.
+/// Errors: as for pontoon_store_open.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_store_check(
