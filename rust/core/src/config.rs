@@ -4,16 +4,15 @@ use std::fmt;
 
 use crate::NodeId;
 
-/// Which of Raft's extensions are on. Safety is the same in both.
+/// Selects Raft's extensions. Both profiles are equally safe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Profile {
-    /// What the course's tests demand: the first command has index 1 and no
-    /// index is used up by anything else.
+    /// For the course's tests: the first command has index 1, and only commands have an index.
     Lab,
-    /// What a service needs: a leader opens its term with a no-op entry, so
-    /// that entries of older terms commit without waiting for a command (§8);
-    /// members change (§6); servers ask before they stand for election (PreVote, thesis
-    /// §9.6), and a leader that hears no majority steps down (CheckQuorum, thesis §6.2).
+    /// For services. A new leader appends a no-op entry, so that entries of older terms commit
+    /// without waiting for a command (§8). The membership can change (§6), elections use PreVote
+    /// (thesis §9.6), and a leader without recent contact with a majority steps down (CheckQuorum,
+    /// thesis §6.2).
     Service,
 }
 
@@ -29,43 +28,43 @@ pub struct Config {
     pub voters: Vec<NodeId>,
     /// Which extensions are on.
     pub profile: Profile,
-    /// Seed of the generator behind election timeouts. Servers of a cluster
-    /// need different ones, or their timeouts tie for ever.
+    /// Seed of the random election timeouts. Give each server of a cluster a different one, so that
+    /// their timeouts do not tie.
     pub seed: u64,
     /// Election timeouts are uniform in `[min, max)` (§5.2).
     pub election_timeout_ms_min: u64,
     /// Exclusive upper end of the election timeout.
     pub election_timeout_ms_max: u64,
-    /// A peer hears from the leader at least this often.
+    /// The longest time for which a leader sends nothing to a peer.
     pub heartbeat_interval_ms: u64,
-    /// While an AppendEntries to a peer is unanswered, further entries for it
-    /// are held back at most this long, so that bursts share messages. A peer
-    /// learns of a commit within the same time when nothing else is sent to it.
+    /// While an AppendEntries to a peer is in flight, further entries for it are held back at most
+    /// this long, so that bursts share messages. A peer also learns of a commit within this time if
+    /// nothing else is sent to it.
     pub coalesce_ms: u64,
-    /// AppendEntries with entries that may be unanswered at once, per peer.
+    /// Limit of the AppendEntries requests with entries that are in flight to one peer.
     pub max_inflight: usize,
     /// The most bytes of entries in one AppendEntries; a larger single entry is still sent. In the
     /// service profile, a slow link gets shorter requests.
     pub max_append_bytes: usize,
     /// The same limit for the chunk in an InstallSnapshot.
     pub snapshot_chunk_bytes: usize,
-    /// Longest snapshot that this server takes from its service or from a leader, in
-    /// bytes. The same on all servers, or some could not receive what others send.
+    /// Size limit, in bytes, of a snapshot from this server's service or from a leader. Use the
+    /// same value on all servers, or some could not receive the others' snapshots.
     pub max_snapshot_bytes: u64,
-    /// Whether the host carries snapshots: the core hands out and takes
-    /// [`Snapshot::data`](crate::Snapshot::data) as a reference of a few bytes, in one
-    /// message, and waits for [`Raft::snapshot_sent`](crate::Raft::snapshot_sent).
+    /// Whether the host transfers snapshots out of band. [`Snapshot::data`](crate::Snapshot::data)
+    /// is then a short reference to the state. The leader sends it in one message, and waits for
+    /// [`Raft::snapshot_sent`](crate::Raft::snapshot_sent).
     pub snapshots_by_reference: bool,
-    /// Whether a leader that a majority answered of late answers reads at once (thesis
-    /// §6.4.1). That relies on all servers' clocks: none may run a tenth faster than
-    /// another, or stand still. All servers need the same value.
+    /// Whether a leader serves reads immediately, under a lease, after recent replies from a
+    /// majority (thesis §6.4.1). It needs bounded clock drift: no server's clock may run 10% faster
+    /// than another's, or pause. All servers need the same value.
     pub read_lease: bool,
-    /// Events that are kept until [`Raft::take_events`](crate::Raft::take_events);
-    /// of more, the oldest are lost. 0 records none, and costs nothing.
+    /// The number of events that are kept for [`Raft::take_events`](crate::Raft::take_events). If
+    /// there are more, the oldest are lost. 0 records none, and costs nothing.
     pub trace_events: usize,
 }
 
-/// Why a configuration or a restored state was refused.
+/// Why a configuration or a restored state was rejected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct ConfigError(pub(crate) String);
 
@@ -111,7 +110,7 @@ impl Config {
         }
     }
 
-    /// Whether the values make sense together.
+    /// Checks that the values are valid and consistent with each other.
     pub fn validate(&self) -> Result<(), ConfigError> {
         let fail = |text: String| Err(ConfigError(text));
         let is_fixed = self.profile == Profile::Lab;

@@ -1,9 +1,12 @@
-//! A digest against damage, not against malice: eight bytes a step, and every
-//! step one-to-one, so that damage within any eight bytes is always seen.
+//! A fast, non-cryptographic hash. It mixes in eight bytes per step, and every step is one-to-one.
 
 const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// The digest of `bytes`, another one for another `seed`.
+/// Returns a 64-bit hash of `bytes`. Different values of `seed` give different hashes.
+///
+/// It is a weak checksum, and no protection against deliberate changes. It always detects
+/// corruption within one aligned 8-byte word, but changes in two words can cancel out. For example,
+/// flipping bit 7 of byte 7 and bit 2 of byte 11 leaves the digest unchanged.
 pub fn digest(seed: u64, bytes: &[u8]) -> u64 {
     let mut state = mix(seed, bytes.len() as u64);
     let (words, rest) = bytes.as_chunks::<8>();

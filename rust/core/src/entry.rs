@@ -8,23 +8,22 @@ use crate::bytes::Bytes;
 use crate::membership::{Change, Membership};
 use crate::{Index, NodeId, Term};
 
-/// What an entry holds.
+/// The content of a log entry.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload {
     /// A command for the state machine, opaque to Raft.
     Command(Bytes),
-    /// The entry with which a leader of the service profile opens its term, so
-    /// that older entries commit (§8). The state machine never sees it.
+    /// The no-op entry that a new leader of the service profile appends, so that entries of older
+    /// terms commit (§8). It has nothing for the state machine to apply.
     Noop,
-    /// A change of the membership (§6). The host answers it with
-    /// [`Raft::apply_change`](crate::Raft::apply_change) when it applies the entry.
+    /// A membership change (§6). The host calls [`Raft::apply_change`](crate::Raft::apply_change)
+    /// when it applies the entry.
     Change(Arc<Change>),
 }
 
 impl Payload {
-    /// Bytes this payload counts for in a message or batch limit. The constant
-    /// covers what an entry costs in memory, so that very many empty entries
-    /// are bounded too.
+    /// The size of this payload for message and batch limits, in bytes. It includes 32 bytes for
+    /// the entry's memory overhead, so that the limits also bound the number of empty entries.
     pub fn cost(&self) -> usize {
         match self {
             Payload::Command(bytes) => 32 + bytes.len(),
@@ -34,12 +33,12 @@ impl Payload {
     }
 }
 
-/// One log entry. Its index is implied by where it stands.
+/// One log entry. Its position in the log determines its index.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Entry {
     /// The term in which a leader created it.
     pub term: Term,
-    /// What it holds.
+    /// The entry's content.
     pub payload: Payload,
 }
 
@@ -65,8 +64,8 @@ pub struct Snapshot {
     pub data: Bytes,
 }
 
-/// Figure 2, *Persistent state on all servers*, less the log. Written as one
-/// unit: a term without its vote can vote twice.
+/// Figure 2, *Persistent state on all servers*, without the log. Write it atomically: a server that
+/// stores a term without its vote can vote twice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HardState {
     /// Latest term this server has seen.
@@ -75,7 +74,7 @@ pub struct HardState {
     pub voted_for: Option<NodeId>,
 }
 
-/// What storage gives back at start. The default is a server that never ran.
+/// The persistent state that a server starts from. The default is a server that has never run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Restored {
     /// Term and vote.
@@ -84,10 +83,10 @@ pub struct Restored {
     pub snapshot: Option<Snapshot>,
     /// The log after the snapshot: the first entry has index `snapshot.index + 1`, or 1.
     pub entries: Vec<Entry>,
-    /// An index that was committed; 0 if storage does not keep one. No server needs it to
-    /// be safe. Where members change, storage should keep it: the log alone does not tell
-    /// that the last change is committed, and a server that restarts after it might wait
-    /// for votes of servers that have left. A server [with an identity](crate::Raft::with_identity)
-    /// stores that itself, and needs none.
+    /// An index that is known to be committed, or 0 if storage does not keep one. Safety does not
+    /// depend on it. Storage should keep it if the membership can change: the log alone does not
+    /// show that the last change is committed, so a restarted server might wait for votes from
+    /// removed servers. A server [with an identity](crate::Raft::with_identity) stores that
+    /// information itself, and does not need this field.
     pub commit_index: Index,
 }

@@ -18,9 +18,9 @@ pub enum Event {
         /// The term before the election.
         term: Term,
     },
-    /// A message put off this server's own election (§5.2).
+    /// A message reset the election timer (§5.2).
     TimerReset {
-        /// The leader that was heard, or the candidate that received the vote.
+        /// The leader that sent it, or the candidate that received the vote.
         peer: NodeId,
     },
     /// The role or the term changed.
@@ -30,7 +30,7 @@ pub enum Event {
         /// The term now.
         term: Term,
     },
-    /// A vote was granted; a candidate's for itself is one too.
+    /// A vote was granted. A candidate's vote for itself is recorded too.
     Vote {
         /// The candidate.
         peer: NodeId,
@@ -41,9 +41,9 @@ pub enum Event {
         /// The term of that entry.
         log_term: Term,
     },
-    /// Entries `first..=last`, all of `log_term`, were put at the log's end.
+    /// Entries `first..=last`, all of `log_term`, were appended to the log.
     Append {
-        /// Who sent them; this server itself if it leads.
+        /// The leader that sent them, which may be this server.
         peer: NodeId,
         /// This server's term.
         term: Term,
@@ -56,9 +56,9 @@ pub enum Event {
         /// [`command_digest`] of the last one.
         digest: u64,
     },
-    /// Entries `first..=last`, the log's end, were taken out of it.
+    /// Entries `first..=last` were removed from the end of the log.
     Truncate {
-        /// Who sent what contradicts them.
+        /// The leader that sent the conflicting entries or snapshot.
         peer: NodeId,
         /// This server's term.
         term: Term,
@@ -69,7 +69,7 @@ pub enum Event {
         /// Term of the first one.
         log_term: Term,
     },
-    /// A batch of work is done that wrote this.
+    /// A batch of work made this state durable.
     Persist {
         /// The term that was written.
         term: Term,
@@ -82,18 +82,18 @@ pub enum Event {
     },
     /// The commit index moved.
     Commit {
-        /// From here,
+        /// The previous commit index.
         from: Index,
-        /// to here.
+        /// The new commit index.
         to: Index,
         /// Term of the entry there.
         log_term: Term,
-        /// A leader counted it, all others were told.
+        /// This server's role. A leader counted replicas; any other role learned the index.
         role: Role,
     },
-    /// An entry was handed to the state machine.
+    /// An entry was delivered to the state machine.
     Apply {
-        /// Where it stands in the log.
+        /// The entry's index.
         index: Index,
         /// The term in which a leader created it.
         log_term: Term,
@@ -107,8 +107,8 @@ pub enum Event {
         /// Term of that entry.
         log_term: Term,
     },
-    /// A leader's snapshot replaced the log up to `index`. What stood after
-    /// that is there still, unless a [`Event::Truncate`] came before.
+    /// A leader's snapshot replaced the log up to `index`. Later entries remain, unless an
+    /// [`Event::Truncate`] precedes this event.
     Install {
         /// The leader.
         peer: NodeId,
@@ -117,20 +117,20 @@ pub enum Event {
         /// Term of that entry.
         log_term: Term,
     },
-    /// A membership takes effect: there is one event for each of its servers. A server
-    /// whose members can change also begins with these.
+    /// A membership takes effect. There is one event for each of its servers. A server whose
+    /// membership can change also records these events when it starts.
     Member {
         /// The server.
         peer: NodeId,
-        /// What it is now, as [`seat`](crate::seat)s.
+        /// The sum of its membership flags, from [`seat`](crate::seat).
         seats: u8,
-        /// The entry that changed the membership, or the last one of the snapshot that
-        /// brought it; 0 if it is that of the configuration.
+        /// The entry that changed the membership, or the last entry of the snapshot that contained
+        /// it. It is 0 for the initial membership from the configuration.
         index: Index,
     },
 }
 
-/// [`digest`] of an entry's command, to tell entries of one index and term apart.
+/// [`digest`] of an entry's command, which distinguishes entries with the same index and term.
 pub fn command_digest(payload: &Payload) -> u64 {
     let bytes: &[u8] = match payload {
         Payload::Command(bytes) => bytes,

@@ -15,8 +15,8 @@
 //!
 //! "Rule 22" refers to the list in `docs/rules.md`.
 //!
-//! "Figure" and "§" are of *In Search of an Understandable Consensus Algorithm
-//! (Extended Version)*; "thesis" is Ongaro's.
+//! "Figure" and "§" refer to *In Search of an Understandable Consensus Algorithm (Extended
+//! Version)*; "thesis" is Ongaro's dissertation.
 #![forbid(unsafe_code)]
 
 /// Identifies a server. Never reused for another server of the same cluster.

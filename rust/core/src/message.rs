@@ -11,14 +11,14 @@ use crate::entry::Entry;
 use crate::membership::Membership;
 use crate::{Index, NodeId, Term};
 
-/// A message on its way from one server to another.
+/// A message with its sender and receiver.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
     /// The sender.
     pub from: NodeId,
     /// The receiver.
     pub to: NodeId,
-    /// What is said.
+    /// The request or reply.
     pub message: Message,
 }
 
@@ -48,8 +48,8 @@ pub enum Message {
 }
 
 impl Message {
-    /// The sender's current term (§5.1: every message carries it); of a PreVote, the term
-    /// for which it would stand.
+    /// The sender's current term, which every message carries (§5.1). In a PreVote request it is
+    /// the term in which the sender would campaign.
     pub fn term(&self) -> Term {
         match self {
             Message::RequestVote(m) => m.term,
@@ -65,7 +65,7 @@ impl Message {
         }
     }
 
-    /// Whether this asks for an answer.
+    /// Whether this is a request, and not a reply.
     pub fn is_request(&self) -> bool {
         matches!(
             self,
@@ -78,17 +78,17 @@ impl Message {
     }
 }
 
-/// What a vote is asked for.
+/// The kind of election that a vote request belongs to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Ballot {
-    /// To lead the term (§5.2).
+    /// An ordinary election (§5.2).
     #[default]
     Vote,
-    /// To know whether the server would be elected: nobody's state changes (PreVote,
-    /// thesis §9.6).
+    /// A PreVote, which asks whether the server would win an election. It changes no term and no
+    /// vote (thesis §9.6).
     PreVote,
-    /// To lead the term, as its leader wishes: voters do not wait until they miss that
-    /// leader (thesis §3.10).
+    /// An election for a leadership transfer. Voters may grant their vote even if they have recent
+    /// contact with the leader (thesis §3.10).
     TakeOver,
 }
 
@@ -101,39 +101,39 @@ pub struct RequestVote {
     pub last_log_index: Index,
     /// Term of the candidate's last log entry (§5.4.1).
     pub last_log_term: Term,
-    /// What the vote is for.
+    /// The kind of election.
     pub ballot: Ballot,
-    /// Once the membership has changed: a committed entry, the last change or a later one.
-    /// Whoever has it in its log learns that the change is committed; 0 without a change.
+    /// The index of a committed entry at or after the sender's last membership change, or 0 if
+    /// there was no change. A receiver that has this entry learns that the change is committed.
     pub known_index: Index,
     /// Term of that entry.
     pub known_term: Term,
 }
 
-/// The answer to [`RequestVote`].
+/// The reply to [`RequestVote`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct RequestVoteReply {
     /// The voter's term.
     pub term: Term,
-    /// The term of the request that this answers.
+    /// The term of the request.
     pub request_term: Term,
     /// Whether the candidate received the vote.
     pub granted: bool,
-    /// What the vote was asked for.
+    /// The kind of election, as in the request.
     pub ballot: Ballot,
-    /// Once the membership has changed: a committed entry, the last change or a later one.
-    /// Whoever has it in its log learns that the change is committed; 0 without a change.
+    /// The index of a committed entry at or after the sender's last membership change, or 0 if
+    /// there was no change. A receiver that has this entry learns that the change is committed.
     pub known_index: Index,
     /// Term of that entry.
     pub known_term: Term,
 }
 
-/// The leader replicates entries, or says that it is alive (Figure 2, AppendEntries RPC).
+/// The leader replicates entries, or sends a heartbeat (Figure 2, AppendEntries RPC).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppendEntries {
     /// The leader's term.
     pub term: Term,
-    /// The leader's number for this message, unique in its term.
+    /// The request's sequence number, unique within the leader's term.
     pub seq: u64,
     /// Index of the entry before `entries`.
     pub prev_log_index: Index,
@@ -145,16 +145,16 @@ pub struct AppendEntries {
     pub leader_commit: Index,
 }
 
-/// The answer to [`AppendEntries`].
+/// The reply to [`AppendEntries`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AppendEntriesReply {
     /// The follower's term.
     pub term: Term,
-    /// The term of the request that this answers.
+    /// The term of the request.
     pub request_term: Term,
-    /// The number of the request that this answers.
+    /// The sequence number of the request.
     pub seq: u64,
-    /// What became of the entries.
+    /// Whether the follower accepted the entries.
     pub outcome: Appended,
 }
 
@@ -166,7 +166,7 @@ pub enum Appended {
         /// Highest index known to match: what this message covered.
         match_index: Index,
     },
-    /// The log has no entry `prev_log_term` at `prev_log_index`.
+    /// The log has no entry with term `prev_log_term` at `prev_log_index`.
     Conflict {
         /// The highest index at or below `prev_log_index` whose term is at most
         /// `prev_log_term`: no later index can match (§5.3, fast backup).
@@ -178,12 +178,12 @@ pub enum Appended {
     StaleTerm,
 }
 
-/// The leader sends a piece of its snapshot (Figure 13).
+/// The leader sends a chunk of its snapshot (Figure 13).
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallSnapshot {
     /// The leader's term.
     pub term: Term,
-    /// The leader's number for this message, unique in its term.
+    /// The request's sequence number, unique within the leader's term.
     pub seq: u64,
     /// The snapshot replaces all entries up to and including this index.
     pub last_included_index: Index,
@@ -191,62 +191,62 @@ pub struct InstallSnapshot {
     pub last_included_term: Term,
     /// The membership as of that entry; `None` in the lab profile.
     pub members: Option<Box<Membership>>,
-    /// Where `data` stands in the snapshot, in bytes.
+    /// The byte offset of `data` in the snapshot.
     pub offset: u64,
-    /// The piece.
+    /// The chunk.
     pub data: Bytes,
-    /// Whether this is the last piece.
+    /// Whether this is the last chunk.
     pub done: bool,
 }
 
-/// The answer to [`InstallSnapshot`].
+/// The reply to [`InstallSnapshot`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct InstallSnapshotReply {
     /// The follower's term.
     pub term: Term,
-    /// The term of the request that this answers.
+    /// The term of the request.
     pub request_term: Term,
-    /// The number of the request that this answers.
+    /// The sequence number of the request.
     pub seq: u64,
-    /// Which snapshot this is about.
+    /// The last index of the request's snapshot.
     pub last_included_index: Index,
-    /// How many bytes of it the follower holds: where the next piece begins.
+    /// The number of bytes that the follower has, which is the offset of the next chunk.
     pub next_offset: u64,
-    /// Once nothing more is needed: the index up to which the follower's state
-    /// now agrees with the leader's.
+    /// Set when the follower needs no more chunks: the index up to which its state now matches the
+    /// leader's.
     pub installed: Option<Index>,
 }
 
-/// The leader asks a server to take over: to stand for election at once.
+/// The leader asks the transfer target to start an election immediately.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimeoutNow {
     /// The leader's term.
     pub term: Term,
 }
 
-/// The answer to [`TimeoutNow`]: it arrived.
+/// The reply to [`TimeoutNow`]. It only confirms that the request arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimeoutNowReply {
     /// The receiver's term.
     pub term: Term,
 }
 
-/// A server asks its leader up to where the log must be applied for a read.
+/// A server asks its leader for the index up to which the log must be applied for a read.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadIndex {
-    /// The asking server's term.
+    /// The sender's term.
     pub term: Term,
-    /// The asking host's number for the read.
+    /// The read ID that the sender's host chose.
     pub read: u64,
 }
 
-/// The answer to [`ReadIndex`].
+/// The reply to [`ReadIndex`].
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ReadIndexReply {
-    /// The answering server's term.
+    /// The replying server's term.
     pub term: Term,
-    /// The number of the read.
+    /// The read ID of the request.
     pub read: u64,
-    /// The index, unless the answering server does not lead.
+    /// The read index, or `None` if the replying server is not the leader.
     pub index: Option<Index>,
 }

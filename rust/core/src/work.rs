@@ -4,20 +4,19 @@ use crate::Index;
 use crate::entry::{Entry, HardState, Snapshot};
 use crate::message::Envelope;
 
-/// A message to hand to the network.
+/// A message for the host to send.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outgoing {
     /// Sender, receiver and content.
     pub envelope: Envelope,
-    /// Of a request: this server's number for it, to be given to
-    /// [`Raft::undelivered`](crate::Raft::undelivered) if the host learns that it was lost.
-    /// Of a reply: the number that came in with the request, by which an RPC
-    /// transport finds the waiting caller.
+    /// The request ID. For a request, pass it to [`Raft::undelivered`](crate::Raft::undelivered) if
+    /// the message is lost. For a reply, it is the ID that the host passed in with the request, so
+    /// that an RPC transport can find the waiting caller.
     pub ticket: u64,
 }
 
-/// One batch of work. The host does it in the order of the fields and then
-/// calls [`Raft::work_done`](crate::Raft::work_done). Committed entries are taken apart from it, by
+/// One batch of work. The host does it in the order of the fields and then calls
+/// [`Raft::work_done`](crate::Raft::work_done). The host takes committed entries separately, with
 /// [`Raft::next_apply`](crate::Raft::next_apply), whenever the state machine is free.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Work {
@@ -32,11 +31,11 @@ pub struct Work {
     pub send: Vec<Outgoing>,
 }
 
-/// What has to be durable, as one atomic unit. Apply `snapshot` first, then `log`. A storage
-/// that keeps a commit index writes that of [`Raft::status`](crate::Raft::status) with it.
+/// The changes to make durable, as one atomic unit. Apply `snapshot` first, then `log`. A storage
+/// that keeps a commit index also writes the one from [`Raft::status`](crate::Raft::status).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Persist {
-    /// Term and vote as they now are.
+    /// The current term and vote.
     pub hard_state: HardState,
     /// A new snapshot: it replaces the former one, and every entry up to and
     /// including `snapshot.index` is dropped.
@@ -45,10 +44,10 @@ pub struct Persist {
     pub log: Option<LogDelta>,
 }
 
-/// A change of the log: cut everything from index `from` on, then append `entries`.
+/// A change of the log: truncate it from index `from` on, then append `entries`.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct LogDelta {
-    /// Index of the first of `entries`; whatever stood from here on is gone.
+    /// Index of the first of `entries`. Existing entries from this index on are removed.
     pub from: Index,
     /// The new tail, possibly empty.
     pub entries: Vec<Entry>,

@@ -7,7 +7,7 @@ use crate::record::{ALIGNMENT, ENTRY_BYTES, HEAD_BYTES, PART_BYTES, Part};
 /// Memory that an empty batch keeps.
 const KEPT_BYTES_MAX: usize = 1 << 20;
 
-/// What an entry holds; the numbers are those of the C ABI.
+/// The type of an entry. The values are the same as in the C ABI.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Kind {
@@ -15,7 +15,7 @@ pub enum Kind {
     Command = 0,
     /// [`Payload::Noop`], without bytes.
     Noop = 1,
-    /// [`Payload::Change`], in its own form as bytes.
+    /// [`Payload::Change`], encoded with its `to_bytes`.
     Change = 2,
 }
 
@@ -25,8 +25,8 @@ impl Kind {
     }
 }
 
-/// Changes of several groups, at most one for each, that become durable together. Bytes
-/// are copied once, to where they are written from. Use a batch again after
+/// Changes of several groups, at most one for each, that become durable atomically. Their bytes are
+/// copied once, directly into the write buffer. A batch can be reused after
 /// [`clear`](Batch::clear).
 #[derive(Debug)]
 pub struct Batch {
@@ -53,7 +53,7 @@ impl Batch {
         self.bytes.shrink_to(KEPT_BYTES_MAX);
     }
 
-    /// Adds what a group's server wants durable. `commit_index` may be 0.
+    /// Adds the change that a group's server must persist. `commit_index` may be 0.
     pub fn persist(&mut self, group: u64, persist: &Persist, commit_index: Index) {
         self.change(group, persist.hard_state, commit_index);
         if let Some(snapshot) = &persist.snapshot {
@@ -72,7 +72,7 @@ impl Batch {
         }
     }
 
-    /// Begins the change of a group: term, vote and commit index as they now are.
+    /// Starts the change of a group, with its current term, vote and commit index.
     pub fn change(&mut self, group: u64, hard_state: HardState, commit_index: Index) {
         self.add(Part {
             group,
@@ -112,8 +112,8 @@ impl Batch {
         self.parts.last_mut().expect("a change begins with Batch::change")
     }
 
-    /// The change has a new snapshot: the old one goes, and with it every entry up to
-    /// `index`. `members` is [`Membership::to_bytes`], or empty.
+    /// Adds a new snapshot to the current change. It replaces the old snapshot and every entry up
+    /// to `index`. `members` is the result of [`Membership::to_bytes`], or empty.
     ///
     /// # Panics
     /// There is no change, or it has a log or a snapshot already.
@@ -128,8 +128,8 @@ impl Batch {
         self.bytes.extend_from_slice(data);
     }
 
-    /// The change removes every entry from index `from` on. [`entry`](Batch::entry) adds
-    /// the new ones.
+    /// Makes the current change truncate the log from index `from` on. [`entry`](Batch::entry) adds
+    /// the new entries.
     ///
     /// # Panics
     /// There is no change.
@@ -137,7 +137,7 @@ impl Batch {
         self.growing().0.entries_from = from;
     }
 
-    /// The next entry of the log.
+    /// Appends a log entry to the current change.
     ///
     /// # Panics
     /// There is no change.

@@ -5,18 +5,18 @@ use std::{fmt, io};
 /// Why a call failed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Error {
-    /// A process has the store open: another one, or this one.
+    /// This or another process already has the store open.
     Locked {
-        /// The store's folder.
+        /// The store's directory.
         folder: String,
     },
-    /// The store is not as it was written. Nothing was changed.
+    /// The store is corrupt. Nothing was changed.
     Damaged {
-        /// Where.
+        /// The corrupt file.
         file: String,
-        /// From which byte on.
+        /// The byte offset of the corruption.
         offset: u64,
-        /// How that is known.
+        /// A description of the corruption.
         what: String,
     },
     /// A later version of Pontoon wrote the store. Nothing was changed.
@@ -26,19 +26,20 @@ pub enum Error {
         /// The latest format that this version reads.
         known: u64,
     },
-    /// The operating system failed to read or write. After a failed write nobody knows
-    /// what is durable: the store accepts no further call, and its servers must end.
+    /// The operating system failed to read or write. After a failed write it is unknown what is
+    /// durable: the store accepts no further call, and its servers must stop.
     Io {
-        /// What was tried.
+        /// The operation that failed.
         doing: &'static str,
-        /// With which file.
+        /// The file that it failed on.
         file: String,
-        /// What the system says.
+        /// The operating system's error message.
         error: String,
     },
-    /// The changes cannot follow what is stored. Nothing was changed.
+    /// The changes were rejected, for example because they cannot follow the stored state. Nothing
+    /// was changed.
     Refused(String),
-    /// The changes are too many bytes for one record. Nothing was changed.
+    /// The changes are too large for one record. Nothing was changed.
     TooLarge {
         /// Their length.
         bytes: usize,

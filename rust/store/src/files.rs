@@ -12,23 +12,23 @@ pub(crate) const LOCK_NAME: &str = "lock";
 const FILE_MODE: u32 = 0o600;
 const DIRECTORY_MODE: u32 = 0o700;
 
-/// A folder of files.
+/// A directory of files: the store's interface to the file system.
 pub trait Folder {
-    /// One of them.
+    /// An open file in the directory.
     type File: File;
-    /// The folder's own name, for error messages.
+    /// The directory's name, for error messages.
     fn name(&self) -> String;
     /// The names of all files.
     fn files(&self) -> io::Result<Vec<String>>;
-    /// Opens a file that is there.
+    /// Opens an existing file.
     fn open(&self, name: &str) -> io::Result<Self::File>;
-    /// Makes an empty file, in place of one that is there.
+    /// Creates an empty file, replacing any file of that name.
     fn create(&self, name: &str) -> io::Result<Self::File>;
-    /// Gives a file another name, in place of the file that had it.
+    /// Renames a file, replacing any file with the new name.
     fn rename(&self, from: &str, to: &str) -> io::Result<()>;
     /// Removes a file.
     fn remove(&self, name: &str) -> io::Result<()>;
-    /// Makes durable which files there are, and their names.
+    /// Syncs the directory, so that created, renamed and removed files are durable.
     fn sync(&self) -> io::Result<()>;
 }
 
@@ -36,13 +36,13 @@ pub trait Folder {
 pub trait File {
     /// Its length in bytes.
     fn bytes(&self) -> io::Result<u64>;
-    /// Cuts it or adds zeros.
+    /// Sets the file's length, by truncating it or by appending zeros.
     fn set_bytes(&self, bytes: u64) -> io::Result<()>;
-    /// Fills `buffer` with what stands at `offset`.
+    /// Fills `buffer` with the bytes at `offset`.
     fn read_at(&self, offset: u64, buffer: &mut [u8]) -> io::Result<()>;
     /// Writes all of `bytes` at `offset`.
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
-    /// Makes durable what was written.
+    /// Makes all earlier writes durable.
     fn sync(&self) -> io::Result<()>;
 }
 
@@ -68,7 +68,7 @@ impl Directory {
     /// Opens the directory, creates it if it does not exist, and makes it private to its owner.
     ///
     /// # Errors
-    /// [`io::ErrorKind::WouldBlock`]: another process has it open, or this one.
+    /// [`io::ErrorKind::WouldBlock`]: this or another process already has it open.
     pub fn open(path: impl Into<PathBuf>) -> io::Result<Directory> {
         let mut directory = Directory::unlocked(path.into())?;
         create_folder(&directory.path)?;
@@ -85,7 +85,7 @@ impl Directory {
         Ok(directory)
     }
 
-    /// Opens a folder that is there, and adds no file to it.
+    /// Opens an existing directory, and creates no file in it.
     ///
     /// # Errors
     /// As for [`open`](Directory::open).

@@ -1,10 +1,10 @@
-//! The durable log of Pontoon's servers. [`Store::save`] makes changes of any number of
-//! Raft groups durable with one write and one sync, and [`Store::load`] returns what a
-//! group's server must find again. There is no thread here and no decision about Raft.
+//! The durable log of Pontoon's servers. [`Store::save`] makes changes of any number of Raft groups
+//! durable with one write and one sync, and [`Store::load`] returns a group's persistent state. The
+//! crate starts no thread and has no Raft logic.
 //!
 //! # Files
 //!
-//! A store is a folder:
+//! A store is a directory:
 //!
 //! | file | what |
 //! |---|---|
@@ -20,47 +20,47 @@
 //! name, and its length; the checksum of all that; and the format 1 checksum of everything
 //! before it, so that older versions recognize a newer store. Each is 8 bytes long.
 //!
-//! A record begins with 40 bytes: `PNTNREC2`; the record's number, which is one more than
-//! that of the record before; its length and the number of its parts, 4 bytes each; a
-//! checksum of its parts' checksums; and a checksum of these fields. Then come the parts, one
-//! for each group that has changed. A part begins with 88 bytes:
+//! A record begins with 40 bytes: `PNTNREC2`; the record's number, which is the previous record's
+//! number plus one; its length and the number of its parts, 4 bytes each; a checksum of its parts'
+//! checksums; and a checksum of these fields. Then come the parts, one for each group that has
+//! changed. A part begins with 88 bytes:
 //!
 //! | bytes | field |
 //! |---|---|
 //! | 8 | checksum of the rest of the part |
 //! | 4 | length, a multiple of 8 |
-//! | 4 | flags: 1 a vote is held, 2 restated, 4 the group is dropped |
+//! | 4 | flags: 1 a vote is held, 2 restated (see Space), 4 the group is dropped |
 //! | 8, 8, 8, 8 | group, term, voted for, commit index |
-//! | 8, 8 | snapshot: last index and its term; 0 if the snapshot stays |
-//! | 8 | index from which on the log changes; 0 if the log stays |
+//! | 8, 8 | snapshot: last index and its term; 0 if the snapshot is unchanged |
+//! | 8 | first index at which the log changes; 0 if the log is unchanged |
 //! | 4, 4 | number of entries, length of the snapshot's membership |
 //! | 8 | length of the snapshot's data |
 //!
-//! The membership, the data and the entries follow: term (8 bytes), length (4), kind (4) and
-//! bytes of each. Checksums are XXH3-64, seeded with the store's id, the segment and the
-//! position, so that a record is valid only where it was written. What follows the last record
-//! means nothing: segments are used again without being erased.
+//! The membership, the data and the entries follow: term (8 bytes), length (4), kind (4) and bytes
+//! of each. Checksums are XXH3-64, seeded with the store's id, the segment and the position, so
+//! that a record is valid only where it was written. Bytes after the last record are ignored,
+//! because segments are reused without being erased.
 //!
 //! Version 1 has the same layout with `PNTNREC1` and the weaker [`Format::V1`] checksum, which is
 //! also the only checksum of its manifest. [`Store::open`] migrates it.
 //!
 //! # After a crash
 //!
-//! Every record is synced before the next one is written. So only the last one can be
-//! unfinished, and [`Store::open`] cuts it. Everything else that is not as it was written is
-//! damage, and refused: a bad record with another one behind it, a segment that is missing
-//! or short, and fewer records than the manifest knows of. Damage to the very last record
-//! looks like an unfinished write, unless the store was closed after it.
+//! Every record is synced before the next one is written. So only the last one can be incomplete,
+//! and [`Store::open`] discards it. Any other difference is corruption, and the store is rejected:
+//! a bad record that is followed by another one, a segment that is missing or short, or fewer
+//! records than the manifest lists. Corruption of the very last record looks like an incomplete
+//! write, unless the store was closed after it.
 //!
 //! This holds on disks that change nothing outside of the sectors being written, and for
 //! which a sector is either old or new after a power cut.
 //!
 //! # Space
 //!
-//! A segment is given up when no group needs it or one before it any more. Its file is
-//! used again, so that the file system need not find new blocks. Groups that rarely change
-//! do not hold old segments back: once less than half of the log is in use, what is still
-//! needed of the oldest segment is restated at the end of the log.
+//! A segment is released when no group needs it or any earlier segment. Its file is reused, so that
+//! the file system need not allocate new blocks. Groups that rarely change do not pin old segments:
+//! once less than half of the log is in use, the live data of the oldest segment is copied to the
+//! end of the log, in parts with the flag "restated".
 #![forbid(unsafe_code)]
 
 mod batch;

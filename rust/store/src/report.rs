@@ -11,22 +11,22 @@ use crate::group::Group;
 use crate::recovery;
 use crate::store::open_to_read;
 
-/// What [`check`] found. Its text has a line for each group.
+/// The result of [`check`]. Its text has one line for each group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
-    /// The folder.
+    /// The store's directory.
     pub folder: String,
     /// Number of segments.
     pub segments: usize,
-    /// Their length.
+    /// Total size of the segments, in bytes.
     pub bytes: u64,
     /// Number of the last record.
     pub last_record: u64,
-    /// By number.
+    /// The groups, in ascending order of their numbers.
     pub groups: Vec<GroupReport>,
 }
 
-/// What a store holds of one group.
+/// A summary of one group's stored state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupReport {
     /// Its number.
@@ -43,7 +43,7 @@ pub struct GroupReport {
     pub bytes: u64,
 }
 
-/// Checks every record of the store in a folder, and reports its content. It changes nothing and
+/// Checks every record of the store in a directory, and reports its content. It changes nothing and
 /// needs no write access.
 ///
 /// # Errors

@@ -1,5 +1,5 @@
-//! A disk in memory that keeps its promises and no more: what was not synced is at the
-//! mercy of a power cut. For tests and the simulator.
+//! An in-memory disk that guarantees only what a real one does: a power cut can lose or corrupt any
+//! data that was not synced. It is for tests and the simulator.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -19,11 +19,11 @@ pub enum Fate {
     Lost,
     /// It is as it was written.
     Kept,
-    /// The sector has other bytes. A name is lost.
+    /// The sector is corrupt. For a file name this is the same as `Lost`.
     Garbage,
 }
 
-/// A folder on such a disk. A clone is the same folder.
+/// A directory on a simulated disk. Clones share the same directory.
 #[derive(Clone, Debug, Default)]
 pub struct Disk(Rc<RefCell<Medium>>);
 
@@ -104,7 +104,7 @@ impl Disk {
             .collect()
     }
 
-    /// After so many further operations that change something, every one fails until
+    /// Lets this many further modifying operations run. Every later one fails, until
     /// [`cut_power`](Disk::cut_power).
     pub fn stop_after(&self, operations: u64) {
         self.0.borrow_mut().fault = Some(Fault::Stop { operations });
@@ -115,18 +115,18 @@ impl Disk {
         self.0.borrow_mut().fault = Some(Fault::Sync);
     }
 
-    /// From now on there is no space for any write, or there is again.
+    /// Makes every write fail for lack of space, or ends that fault.
     pub fn set_full(&self, is_full: bool) {
         self.0.borrow_mut().fault = is_full.then_some(Fault::Full);
     }
 
-    /// From now on a sync returns at once, and is under way until the next operation that
-    /// changes something, or [`end_sync`](Disk::end_sync). A power cut can come before that.
+    /// Makes later syncs return immediately, but stay in progress until the next modifying
+    /// operation or [`end_sync`](Disk::end_sync). A power cut can interrupt them.
     pub fn delay_syncs(&self) {
         self.0.borrow_mut().delays_syncs = true;
     }
 
-    /// The sync that is under way ends.
+    /// Completes the sync that is in progress.
     pub fn end_sync(&self) {
         self.0.borrow_mut().end_sync();
     }
@@ -143,8 +143,9 @@ impl Disk {
         medium.files.iter().map(changed).sum()
     }
 
-    /// The power goes, and comes back. `fate` is asked for every sector that has changed since
-    /// it was synced, in the order of the writes to a file, and then for every name.
+    /// Simulates a power cut and a restart. It calls `fate` for the outcome of every sector that
+    /// has changed since it was synced, in the order of the writes to a file, and then of every
+    /// changed file name.
     pub fn cut_power(&self, mut fate: impl FnMut() -> Fate) {
         let mut medium = self.0.borrow_mut();
         let medium = &mut *medium;

@@ -21,7 +21,7 @@ const PAGE_BYTES: u64 = 4096;
 /// A new file gets its blocks in steps of this size, together with a record.
 const STEP_BYTES: u64 = 1 << 20;
 
-/// How a store is set up. It may be different each time.
+/// The options of a store. They may differ each time it is opened.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
     /// Length of new segments, at least 4096. A record that is longer gets one of its own.
@@ -66,8 +66,8 @@ pub struct Store<F: Folder = Directory> {
 }
 
 impl<F: Folder> Store<F> {
-    /// All that a group's server must find again: the sum of its changes. The default if
-    /// it has none.
+    /// Returns a group's persistent state, which is the result of all its saved changes. A group
+    /// without changes has the default state.
     ///
     /// # Errors
     /// [`Error::Damaged`], [`Error::Io`].
@@ -109,7 +109,8 @@ impl<F: Folder> Store<F> {
         Ok(restored)
     }
 
-    /// The number of the last record. Every save writes one, and sometimes the store another.
+    /// The number of the last record. Every save writes one record, and sometimes a second one to
+    /// reclaim space.
     pub fn last_record(&self) -> u64 {
         self.next - 1
     }
@@ -170,12 +171,12 @@ impl<F: Folder> Store<F> {
         }
     }
 
-    /// Makes a batch durable, all of it or nothing, and empties it.
+    /// Makes a batch durable atomically, and empties it.
     ///
     /// # Errors
-    /// [`Error::Refused`] or [`Error::TooLarge`]: nothing has changed. [`Error::Io`]: the
-    /// batch may be durable or not. Every later call fails, too;
-    /// end all servers whose state is here, and start them again from what is stored.
+    /// [`Error::Refused`] or [`Error::TooLarge`]: nothing has changed. [`Error::Io`]: the batch may
+    /// or may not be durable, and every later call fails too. Stop all servers that use this store,
+    /// and restart them from the stored state.
     pub fn save(&mut self, batch: &mut Batch) -> Result<(), Error> {
         self.check_alive()?;
         let result = self.check(batch).and_then(|()| self.write_all(batch));
@@ -183,7 +184,7 @@ impl<F: Folder> Store<F> {
         result
     }
 
-    /// Forgets a group, durably.
+    /// Deletes a group's state durably.
     ///
     /// # Errors
     /// As for [`save`](Store::save).
@@ -194,8 +195,8 @@ impl<F: Folder> Store<F> {
         self.write_all(&mut batch)
     }
 
-    /// Ends the store. Nothing is lost without it; but only then damage to the very last
-    /// record can be told from a crash.
+    /// Closes the store. No data is lost without this call, but corruption of the very last record
+    /// can be distinguished from a crash only after it.
     ///
     /// # Errors
     /// [`Error::Io`].

@@ -13,8 +13,8 @@ pub struct IdentityStatus {
     pub storage: u64,
     /// The cluster's ID, once it is final.
     pub cluster: Option<u64>,
-    /// Servers whose storage this one has on record, in ascending order. It cannot tell when
-    /// another server loses its storage.
+    /// Servers whose storage this one has on record, in ascending order. It cannot detect that a
+    /// server outside this list has lost its storage.
     pub recorded: Vec<NodeId>,
     /// Servers that have a new or rolled-back storage and do not count yet, in ascending order.
     /// This server may be one of them.

@@ -19,7 +19,8 @@ const TRANSITIONS: [Transition; 3] = [Transition::Auto, Transition::Implicit, Tr
 const CARRIER: u8 = 3;
 
 impl Membership {
-    /// One byte for `auto_leave`; then for each server its id, and its [`seat`](super::seat)s.
+    /// Encodes the membership: one byte for `auto_leave`, then for each server its ID (8 bytes,
+    /// little-endian) and its [`seat`](super::seat) flags (1 byte).
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = vec![self.auto_leave.into()];
         for (id, seats) in self.seats() {
@@ -28,7 +29,7 @@ impl Membership {
         bytes
     }
 
-    /// The reverse of [`to_bytes`](Membership::to_bytes); `None` for other bytes.
+    /// Decodes the result of [`to_bytes`](Membership::to_bytes). Returns `None` for invalid bytes.
     pub fn from_bytes(bytes: &[u8]) -> Option<Membership> {
         let (auto_leave, servers) = bytes.split_first()?;
         let (servers, rest) = servers.as_chunks::<SERVER_BYTES>();
@@ -39,8 +40,9 @@ impl Membership {
 }
 
 impl Change {
-    /// One byte for the transition; the number of steps, in 4 bytes; for each step the
-    /// server's id, and a byte for what it becomes; and the context.
+    /// Encodes the change: the transition (1 byte), the number of steps (4 bytes), for each step
+    /// the server ID (8 bytes) and its new role (1 byte), and the context. Integers are
+    /// little-endian.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = vec![if self.is_carrier() {
             CARRIER
@@ -55,7 +57,7 @@ impl Change {
         bytes
     }
 
-    /// The reverse of [`to_bytes`](Change::to_bytes); `None` for other bytes.
+    /// Decodes the result of [`to_bytes`](Change::to_bytes). Returns `None` for invalid bytes.
     pub fn from_bytes(bytes: &[u8]) -> Option<Change> {
         let (transition, rest) = bytes.split_first()?;
         let (count, rest) = rest.split_first_chunk()?;

@@ -10,29 +10,30 @@ use crate::bytes::Bytes;
 /// The servers of a cluster. All lists are in ascending order.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
-    /// Servers whose majority elects and commits: C_new while a change is under way.
+    /// The voters, whose majority elects leaders and commits entries. In a joint configuration this
+    /// is C_new.
     pub voters: Vec<NodeId>,
-    /// C_old of a joint configuration: their majority is needed, too. Empty if no
-    /// such change is under way.
+    /// C_old of a joint configuration, whose majority is needed too. It is empty outside a joint
+    /// configuration.
     pub outgoing: Vec<NodeId>,
-    /// Servers that receive the log and count for nothing (thesis §4.2.1).
+    /// Servers that receive the log and have no vote (thesis §4.2.1).
     pub learners: Vec<NodeId>,
-    /// Voters of `outgoing` that become learners when the change ends.
+    /// Voters in `outgoing` that become learners when the joint configuration ends.
     pub demoted: Vec<NodeId>,
-    /// Servers that belonged to the cluster once. Their ids are not used again (rule 46).
+    /// Servers that were removed from the cluster. Their IDs are not used again (rule 46).
     pub removed: Vec<NodeId>,
     /// Whether the leader ends the joint configuration by itself.
     pub auto_leave: bool,
 }
 
-/// What a server becomes.
+/// A server's role in the membership after a change.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Standing {
-    /// Belongs to the cluster no longer.
+    /// The server is no longer a member.
     Removed,
-    /// Elects and commits.
+    /// The server votes, and counts in majorities.
     Voter,
-    /// Receives the log.
+    /// The server receives the log, and has no vote.
     Learner,
 }
 
@@ -52,7 +53,8 @@ pub enum Transition {
 /// An entry that changes the membership.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Change {
-    /// What becomes of whom. No steps, and [`Transition::Auto`]: the joint configuration ends.
+    /// The new role of each affected server. An empty list with [`Transition::Auto`] leaves the
+    /// joint configuration.
     pub steps: Vec<(NodeId, Standing)>,
     /// How it takes effect.
     pub transition: Transition,
@@ -61,7 +63,7 @@ pub struct Change {
 }
 
 impl Change {
-    /// A change that takes effect as it has to.
+    /// Creates a change with [`Transition::Auto`] and no context.
     pub fn new(steps: Vec<(NodeId, Standing)>) -> Change {
         Change {
             steps,
@@ -79,8 +81,8 @@ impl Change {
     }
 }
 
-/// What a server is in a [`Membership`], as bits: a server can be two things at once
-/// while a change is under way.
+/// Membership flags: the lists of a [`Membership`] that contain a server, as bits. A server can
+/// have two flags during a joint configuration.
 pub mod seat {
     /// In [`Membership::voters`](super::Membership::voters).
     pub const VOTER: u8 = 1;
@@ -104,12 +106,12 @@ impl Membership {
         }
     }
 
-    /// Whether a change of several voters is under way (C_old,new).
+    /// Whether this is a joint configuration (C_old,new).
     pub fn is_joint(&self) -> bool {
         !self.outgoing.is_empty()
     }
 
-    /// Whether the server elects and commits.
+    /// Whether the server is a voter, in either half of a joint configuration.
     pub fn is_voter(&self, id: NodeId) -> bool {
         has(&self.voters, id) || has(&self.outgoing, id)
     }
@@ -123,7 +125,7 @@ impl Membership {
         all
     }
 
-    /// Every server with its [`seat`]s, in ascending order.
+    /// Every server with the sum of its [`seat`] flags, in ascending order of ID.
     pub fn seats(&self) -> Vec<(NodeId, u8)> {
         let mut all = self.members();
         all.extend(&self.removed);

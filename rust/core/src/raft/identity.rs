@@ -26,8 +26,8 @@ impl Raft {
     /// then discards that entry, and delivers index 1 again when it has the cluster's.
     ///
     /// # Errors
-    /// Those of `new`; the profile is not [`Profile::Service`]; the storage belongs to
-    /// another server.
+    /// As for `new`. It also fails if the profile is not [`Profile::Service`], or if the storage
+    /// belongs to another server.
     pub fn with_identity(
         config: Config,
         mut restored: Restored,

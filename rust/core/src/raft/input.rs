@@ -118,8 +118,8 @@ impl Raft {
         self.on_election_timeout();
     }
 
-    /// Handles a message. A request gets exactly one reply with this `ticket`, in a later
-    /// [`Work::send`](crate::Work::send).
+    /// Handles a message. `ticket` is a request ID that the host chooses. A request gets exactly
+    /// one reply with this `ticket`, in a later [`Work::send`](crate::Work::send).
     ///
     /// # Errors
     /// The message is invalid or is not for this server. Nothing changed.
@@ -127,8 +127,8 @@ impl Raft {
         self.receive_labelled(now_ms, ticket, envelope, &Label::Absent)
     }
 
-    /// Reports that request `ticket`, or its reply, was lost. This is optional and only saves
-    /// time, because a leader retries unacknowledged requests.
+    /// Reports that the request with ID `ticket`, or its reply, was lost. This is optional and only
+    /// saves time, because a leader retries unacknowledged requests.
     pub fn undelivered(&mut self, now_ms: u64, to: NodeId, ticket: u64) {
         self.begin_input(now_ms, self.config.id);
         if let Ok(position) = self.peers.binary_search(&to) {

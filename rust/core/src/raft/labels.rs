@@ -117,8 +117,8 @@ impl Raft {
     /// for its label still gets one reply, unless the sender could not read it.
     ///
     /// # Errors
-    /// Those of `receive`. [`ReceiveError::UnknownSender`] also means that the message needs
-    /// a label and has none.
+    /// As for `receive`. [`ReceiveError::UnknownSender`] also means that the message needs a label
+    /// and has none.
     pub fn receive_labelled(
         &mut self,
         now_ms: u64,

@@ -123,11 +123,13 @@ impl Raft {
         self.changing.is_some() || next.is_some()
     }
 
-    /// The host has applied the membership change that [`next_apply`](Raft::next_apply) handed
-    /// out last; nothing else is handed out until then. It takes effect if the host
-    /// `accepted` it, which all servers' hosts must decide alike. They accept the end that a
-    /// leader puts to a joint configuration: it would only try again. Returns the membership
-    /// that is now in effect, or `None` if no change waits for this.
+    /// Reports that the host has applied the membership change that
+    /// [`next_apply`](Raft::next_apply) returned last. `next_apply` returns no further entries
+    /// until this call. The change takes effect if `accepted` is true, and the hosts of all servers
+    /// must make the same decision. They should accept the change with which a leader leaves a
+    /// joint configuration, because the leader would only propose it again.
+    ///
+    /// Returns the membership that is now in effect, or `None` if no change is waiting.
     pub fn apply_change(&mut self, now_ms: u64, accepted: bool) -> Option<&Membership> {
         self.begin_input(now_ms, self.config.id);
         let (index, change) = self.changing.take()?;

@@ -30,7 +30,7 @@ impl Raft {
     /// [`context`](Change::context), for instance the server's new address.
     ///
     /// # Errors
-    /// Those of `recover`.
+    /// As for `recover`.
     pub fn recover_with_context(&mut self, now_ms: u64, cluster_id: u64, context: Bytes) -> Result<(), Refused> {
         self.begin_input(now_ms, self.config.id);
         let Some(state) = &self.identity else {

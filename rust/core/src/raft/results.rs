@@ -4,7 +4,8 @@ use std::fmt;
 
 use crate::{Index, NodeId, Term};
 
-/// Where a command was put: it is committed if this term's entry stays at this index.
+/// The log position of a proposed command. The command is committed if the entry that commits at
+/// this index has this term.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposal {
     /// Index of the new entry.
@@ -16,7 +17,7 @@ pub struct Proposal {
 /// The command was rejected: this server is not the leader.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct NotLeader {
-    /// Who is, as far as known.
+    /// The leader, if it is known.
     pub leader: Option<NodeId>,
 }
 
@@ -40,7 +41,7 @@ pub enum Refused {
     Busy(&'static str),
     /// It is invalid; the text says why.
     Invalid(&'static str),
-    /// This server would become a voter and does not keep up with the log yet.
+    /// The server would become a voter, but has not caught up with the log yet.
     Behind {
         /// The server.
         server: NodeId,
@@ -72,14 +73,14 @@ impl From<NotLeader> for Refused {
 /// A snapshot was rejected; nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SnapshotError {
-    /// A snapshot can hold only what was delivered, and has to hold more than the present one.
+    /// The index is not delivered yet, or the current snapshot already covers it.
     OutOfRange {
         /// The present snapshot's last index: `index` must be above.
         snapshot_index: Index,
         /// Highest index delivered: `index` must not be above.
         delivered_index: Index,
     },
-    /// Followers would refuse it: it is longer than
+    /// Followers would reject the snapshot, because it is longer than
     /// [`Config::max_snapshot_bytes`](crate::Config::max_snapshot_bytes).
     TooLarge {
         /// Its length.

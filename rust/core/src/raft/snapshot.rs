@@ -11,8 +11,8 @@ use crate::message::{InstallSnapshot, InstallSnapshotReply, Message};
 use crate::{Index, NodeId, Term};
 
 impl Raft {
-    /// The service has put everything up to `index` into `data`; the log up to there
-    /// can go.
+    /// Takes `data`, the service's state after the entry at `index`, as the new snapshot, and
+    /// compacts the log up to there.
     ///
     /// # Errors
     /// `index` is not above the present snapshot or was not delivered yet, or `data`

@@ -18,7 +18,7 @@ pub struct Status {
     pub leader: Option<NodeId>,
     /// Highest index known to be committed.
     pub commit_index: Index,
-    /// Highest index handed out by [`Raft::next_apply`].
+    /// Highest index that [`Raft::next_apply`] has returned.
     pub delivered_index: Index,
     /// Highest index durable on this server.
     pub stable_index: Index,
@@ -52,16 +52,16 @@ pub struct PeerStatus {
     pub match_index: Index,
     /// The next index to send, after the snapshot if that is being sent.
     pub next_index: Index,
-    /// How it is being sent to.
+    /// How the leader is replicating to it.
     pub mode: PeerMode,
-    /// Whether it answered within the shortest election timeout.
+    /// Whether it replied within the shortest election timeout.
     pub is_active: bool,
     /// Whether it keeps up with the log, so that a learner can become a voter.
     pub is_caught_up: bool,
 }
 
 impl Raft {
-    /// What an observer may know.
+    /// Returns the server's current status.
     pub fn status(&self) -> Status {
         Status {
             id: self.config.id,
@@ -78,8 +78,8 @@ impl Raft {
         }
     }
 
-    /// What a leader knows of every other server, in order of id; nothing if this
-    /// server does not lead.
+    /// Returns the leader's view of every other server, in order of ID. It is empty if this server
+    /// is not the leader.
     pub fn peers(&self) -> Vec<PeerStatus> {
         let RoleState::Leader(Leadership { followers, .. }) = &self.role else {
             return Vec::new();

@@ -13,7 +13,7 @@ use crate::{Index, NodeId, Term};
 /// Terms and indexes stay below, so that sums never overflow.
 pub(super) const NUMBER_MAX: u64 = 1 << 62;
 
-/// A message was refused; nothing changed.
+/// A message was rejected; nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReceiveError {
     /// It is addressed to another server.
@@ -21,12 +21,13 @@ pub enum ReceiveError {
         /// The server it is for.
         to: NodeId,
     },
-    /// The sender is not another voter of this cluster.
+    /// The sender is this server itself or, in the lab profile, is not a voter. A server with an
+    /// identity also returns it for a message that needs a label and has none.
     UnknownSender {
         /// The sender.
         from: NodeId,
     },
-    /// It contradicts itself.
+    /// The message is invalid; the text says why.
     Malformed(&'static str),
 }
 

@@ -109,7 +109,7 @@ impl Raft {
         }
     }
 
-    /// The batch taken last is durable and its messages are on their way.
+    /// Reports that the last batch is durable and that its messages were sent.
     ///
     /// # Panics
     /// No batch is outstanding.
@@ -177,10 +177,10 @@ impl Raft {
         self.commit.min(self.log.stable())
     }
 
-    /// What the state machine is to do next: each committed index once, in
-    /// order, or a leader's snapshot in place of entries. Entries stop at
-    /// `max_bytes`, but there is at least one. They also stop at a membership change, and
-    /// go on after [`apply_change`](Raft::apply_change).
+    /// Returns the next work for the state machine: committed entries, each once and in order, or a
+    /// leader's snapshot in place of entries. It returns at most `max_bytes` of entries, but at
+    /// least one. The entries also stop after a membership change, and resume after
+    /// [`apply_change`](Raft::apply_change).
     pub fn next_apply(&mut self, max_bytes: usize) -> Option<Apply> {
         if !self.has_apply() {
             return None;

@@ -85,10 +85,11 @@ impl Raft {
         self.continue_removal(position, seq);
     }
 
-    /// Reports that the host has finished transferring a snapshot to server `to`, or cannot tell
-    /// whether it arrived. With [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference)
-    /// that server gets only heartbeats until the host calls this, or
-    /// [`undelivered`](Raft::undelivered) if the transfer failed.
+    /// Reports that the host has finished transferring a snapshot to server `to`, or does not know
+    /// whether it arrived. With
+    /// [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference) that server gets
+    /// only heartbeats until the host calls this, or [`undelivered`](Raft::undelivered) if the
+    /// transfer failed.
     pub fn snapshot_sent(&mut self, now_ms: u64, to: NodeId) {
         self.begin_input(now_ms, self.config.id);
         if let (Ok(position), RoleState::Leader(leader)) = (self.peers.binary_search(&to), &mut self.role) {
