@@ -93,6 +93,8 @@ type shownFinding struct {
 	Harmless bool `json:"harmless"`
 	// Cause is true for the panic or exit that ended the test.
 	Cause bool `json:"cause,omitempty"`
+	// Details are blocks of lines, such as the source lines. They appear only below the chart.
+	Details []string `json:"details,omitempty"`
 }
 
 // check refuses an empty trace, and findings of events that it does not have.
@@ -135,11 +137,10 @@ func newDocument(t *trace.Trace, findings []explain.Finding, title string, limit
 	for _, f := range findings {
 		s := shownFinding{ID: f.Rule.ID, Title: f.Rule.Title, Section: f.Rule.Section, Says: f.Rule.Says, Check: f.Rule.Check, Read: f.Rule.Read,
 			At: place[f.At], Servers: slices.Clone(f.Servers), Because: f.Because, Maybe: f.Suspicion, Harmless: f.Harmless, Cause: f.Suspicion && explain.IsCause(f)}
-		for _, section := range f.Sections {
-			s.Because += " " + section.Title + " " + strings.Join(section.Lines, " ")
-		}
-		if len(f.Lines.Lines) > 0 {
-			s.Because += " " + f.Lines.Title + " " + strings.Join(f.Lines.Lines, "; ")
+		for _, section := range append(slices.Clip(f.Sections), f.Lines) {
+			if len(section.Lines) > 0 {
+				s.Details = append(s.Details, section.Title+"\n  "+strings.Join(section.Lines, "\n  "))
+			}
 		}
 		for _, c := range f.Context {
 			s.Context = append(s.Context, place[c])

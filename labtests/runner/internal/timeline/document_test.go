@@ -206,3 +206,15 @@ func TestTimesAddUp(t *testing.T) {
 		t.Errorf("times %v µs apart", got)
 	}
 }
+
+func TestSourceLinesStayOutOfTheBanner(t *testing.T) {
+	run, findings := sample.Run(sample.Options{})
+	findings[0].Lines.Title, findings[0].Lines.Lines = "Your lines:", []string{"raft.go:1", "raft.go:2"}
+	d, err := newDocument(run, findings, "", len(run.Events))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if f := d.Findings[0]; f.Because != findings[0].Because || len(f.Details) != 1 || f.Details[0] != "Your lines:\n  raft.go:1\n  raft.go:2" {
+		t.Errorf("got %q and %q", f.Because, f.Details)
+	}
+}

@@ -56,6 +56,7 @@ function listFindings(run, go) {
     head.append("span").text(f.title);
     head.append("small").text(f.section);
     box.append("p").text(f.because);
+    for (const block of f.details || []) box.append("pre").text(block);
     box.append("p").attr("class", "muted").text(f.says + (f.read ? " More: docs/" + f.read.replace(/^docs\//, "").replace(/(\.md)?$/, ".md") + "." : ""));
     const list = box.append("ol");
     for (const i of d3.sort(new Set([...(f.context || []), f.at]))) {
