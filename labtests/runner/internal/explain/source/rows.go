@@ -76,7 +76,7 @@ func (s *selection) object(i int) string {
 	case e.Kind == trace.Receive || e.Kind == trace.LateReceive:
 		return "receives " + entry(e) + " from applyCh"
 	case e.Kind == trace.Send && e.Message != nil:
-		return fmt.Sprintf("calls %s on server %d", e.Message.Method, e.Peer)
+		return strings.TrimSuffix(fmt.Sprintf("calls %s on server %d", e.Message.Method, e.Peer), fmt.Sprint(" on server ", trace.None))
 	case e.Kind == trace.Reply && e.Server != trace.None:
 		return fmt.Sprintf("replies to server %d", e.Server)
 	case e.Kind == trace.Reply:
