@@ -71,7 +71,11 @@ func (p Preset) parse(args []string) (*options, error) {
 	o.files.AddFlags(flags)
 	flags.BoolVar(&o.markdown, "markdown", false, "print Markdown tables instead of text")
 	flags.StringVar(&o.from, "from", "", "print the results in this -json file instead of measuring")
-	flags.DurationVar(&o.limit, "limit", 0, fmt.Sprintf("time limit of one run, after which its partial result counts (default %v; with -quick %v)", p.Limit, quickLimit))
+	quickNote := ""
+	if p.Limit != quickLimit {
+		quickNote = fmt.Sprint("; with -quick ", quickLimit)
+	}
+	flags.DurationVar(&o.limit, "limit", 0, fmt.Sprintf("time limit of one run, after which its partial result counts (default %v%s)", p.Limit, quickNote))
 	if err := cli.Parse(flags, p.Help, args); err != nil {
 		return nil, err
 	}
