@@ -79,7 +79,7 @@ LONG  ?=
 SHARED = $(MAKE) --no-print-directory -j2 $(if $(filter output-sync,$(.FEATURES)),-Oline)
 GOTEST = test -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
 
-test: tools ## test each part of the product once, in four to six minutes
+test: tools ## test each part of the product once, in about ten minutes on two cores
 	@echo "Two steps run at a time. A command's output appears when it ends."
 	@$(SHARED) LONG= test-rust test-go
 	@$(MAKE) --no-print-directory LONG= test-lab
