@@ -109,7 +109,7 @@ ifeq ($(LONG),)
 	nice $(GO) -C go-shim/example/bolt $(GOTEST) .
 	nice $(GO) -C go-shim/etcd $(GOTEST) ./...
 	nice $(GO) -C go-shim/etcd $(GOTEST) $(RAFT37) .
-	nice $(GO) -C go-shim/bench $(GOTEST) .
+	nice $(GO) -C labtests/bench $(GOTEST) .
 	$(call TREES,)
 	nice $(GO) -C labtests/runner test -short ./...
 else
@@ -181,7 +181,7 @@ etcd: shimlib ## build etcd, etcdctl and etcdutl (ETCD_VERSION=3.6 or 3.7); or s
 test-etcd: shimlib ## etcd's own tests: SUITE=integration (or common, e2e, robustness; kill: COUNT rounds of kill -9) RUN=regexp SKIP=regexp COUNT=n SHORT=1 RAFT=own ETCD_VERSION=3.7
 	@$(ETCD) $(if $(SUITE),-suite $(SUITE)) $(if $(RUN),-run '$(value RUN)') $(if $(SKIP),-skip '$(value SKIP)') $(if $(COUNT),-count $(COUNT)) $(if $(filter-out 0,$(SHORT)),-short) test
 
-BENCH = $(GO) -C go-shim/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) $(if $(ONLY),-only '$(value ONLY)') \
+BENCH = $(GO) -C labtests/bench run . -work "$(TARGET)/etcd" $(if $(REPEATS),-repeats $(REPEATS)) $(if $(ONLY),-only '$(value ONLY)') \
         $(if $(SYSTEMS),-systems "$(SYSTEMS)") $(if $(DURATION),-duration $(DURATION)) $(if $(KILLS),-kills $(KILLS)) -json "$(TARGET)/$@.json"
 bench-etcd: shimlib ## benchmark etcd on Pontoon and on its own Raft: ONLY=regexp REPEATS=n DURATION=5s KILLS=n
 	@$(BENCH) etcd

@@ -73,9 +73,9 @@ func build(root, raft string) error {
 	return err
 }
 
-// bench runs a benchmark of the module go-shim/bench.
+// bench runs a benchmark of the module labtests/bench.
 func bench(root string, repeats int, name string) error {
-	cmd := command("../../bench", "go", "run", ".", "-work", root, "-repeats", fmt.Sprint(repeats), name)
+	cmd := command("../../../labtests/bench", "go", "run", ".", "-work", root, "-repeats", fmt.Sprint(repeats), name)
 	cmd.Stdout = os.Stdout
 	return cmd.Run()
 }

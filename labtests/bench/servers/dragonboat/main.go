@@ -17,7 +17,7 @@ import (
 	"github.com/lni/dragonboat/v4/plugin/tan"
 	"github.com/lni/dragonboat/v4/statemachine"
 
-	"pontoon.dev/go-shim/bench/servers/kv"
+	"pontoon.dev/bench/servers/kv"
 )
 
 var useTan = flag.Bool("tan", false, "keep the log in Tan instead of Pebble")

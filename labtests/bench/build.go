@@ -39,27 +39,27 @@ func buildServer(name, checkout string) func(context.Context, string) (string, e
 		if checkout != thisCheckout {
 			program += "-" + fileName(checkout)
 			modfile := program + ".mod"
-			if err := errors.Join(copyFile("servers/go.mod", modfile), copyFile("servers/go.sum", program+".sum")); err != nil {
+			if err := errors.Join(copyFile(serversDir+"/go.mod", modfile), copyFile(serversDir+"/go.sum", program+".sum")); err != nil {
 				return "", err
 			}
 			replace := "-replace=pontoon.dev/go-shim=" + filepath.Join(checkout, "go-shim")
-			if err := goCommand(ctx, "servers", "mod", "edit", replace, modfile).Run(); err != nil {
+			if err := goCommand(ctx, serversDir, "mod", "edit", replace, modfile).Run(); err != nil {
 				return "", fmt.Errorf("go mod edit: %w", err)
 			}
 			args = append([]string{"-modfile=" + modfile}, args...)
 		}
-		return goBuild(ctx, "servers", program, checkout, args...)
+		return goBuild(ctx, serversDir, program, checkout, args...)
 	}
 }
 
 func buildPontoonKV(ctx context.Context, work string) (string, error) {
-	return goBuild(ctx, "../pontoon-kv", filepath.Join(work, "pontoon-kv"), thisCheckout, ".")
+	return goBuild(ctx, thisCheckout+"/go-shim/pontoon-kv", filepath.Join(work, "pontoon-kv"), thisCheckout, ".")
 }
 
 // buildEtcd has the etcd suite build etcd on a Raft: pontoon or own.
 func buildEtcd(raft string) func(context.Context, string) (string, error) {
 	return func(ctx context.Context, work string) (string, error) {
-		out, err := goCommand(ctx, "../etcd/suite", "run", ".", "-work", work, "-raft", raft, "build").Output()
+		out, err := goCommand(ctx, thisCheckout+"/go-shim/etcd/suite", "run", ".", "-work", work, "-raft", raft, "build").Output()
 		if err != nil {
 			return "", fmt.Errorf("building etcd: %w", err)
 		}

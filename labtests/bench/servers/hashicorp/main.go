@@ -16,7 +16,7 @@ import (
 	"github.com/hashicorp/raft"
 	wal "github.com/hashicorp/raft-wal"
 
-	"pontoon.dev/go-shim/bench/servers/kv"
+	"pontoon.dev/bench/servers/kv"
 )
 
 func main() { kv.Main(start) }

@@ -8,7 +8,7 @@ import (
 	"errors"
 	"log/slog"
 
-	"pontoon.dev/go-shim/bench/servers/kv"
+	"pontoon.dev/bench/servers/kv"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"

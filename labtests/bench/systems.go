@@ -29,8 +29,11 @@ var defaultSystems = map[string][]string{
 	"etcd":    {"pontoon", "own"},
 }
 
-// thisCheckout is the root of the repository, from this program's directory.
-const thisCheckout = "../.."
+const (
+	// thisCheckout is the root of the repository, from this directory and from go-shim/bench.
+	thisCheckout = "../.."
+	serversDir   = thisCheckout + "/labtests/bench/servers"
+)
 
 func findSystem(suite, name string) (*system, error) {
 	s := &system{name: name, sections: []string{oneGroup.ID}}

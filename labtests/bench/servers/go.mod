@@ -1,4 +1,4 @@
-module pontoon.dev/go-shim/bench/servers
+module pontoon.dev/bench/servers
 
 go 1.25.0
 
@@ -63,4 +63,4 @@ require (
 	golang.org/x/sys v0.47.0 // indirect
 )
 
-replace pontoon.dev/go-shim => ../..
+replace pontoon.dev/go-shim => ../../../go-shim
