@@ -111,7 +111,7 @@ func (c *Config) validate() error {
 	case c.ReadOnlyOption == ReadOnlyLeaseBased && !c.CheckQuorum:
 		return errors.New("Config.CheckQuorum must be true with ReadOnlyLeaseBased")
 	case c.AsyncStorageWrites:
-		return errors.New("Config.AsyncStorageWrites is not possible on Pontoon's Raft: set it to false, and call Advance")
+		return errors.New("Config.AsyncStorageWrites is not supported by Pontoon's Raft: set it to false, and call Advance")
 	}
 	return nil
 }

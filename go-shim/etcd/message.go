@@ -94,7 +94,7 @@ func (rn *RawNode) stepMessage(m *message) error {
 		rn.foundLeader(m)
 	}
 	if errors.Is(err, core.ErrDecode) || errors.Is(err, core.ErrVersion) {
-		rn.config.Logger.Warningf("%x: a %v from %x is not understood: do all servers of the cluster run on the same Raft? %v", rn.config.ID, m.typ, m.from, err)
+		rn.config.Logger.Warningf("%x: a %v from %x cannot be decoded: do all servers of the cluster run on the same Raft? %v", rn.config.ID, m.typ, m.from, err)
 	} else if err != nil {
 		rn.config.Logger.Warningf("%x: dropping a %v from %x: %v", rn.config.ID, m.typ, m.from, err)
 	}

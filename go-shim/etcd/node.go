@@ -56,7 +56,7 @@ func StartNode(c *Config, peers []Peer) Node {
 	}
 	return start(c, func(raw *RawNode) {
 		if err := raw.Bootstrap(peers); err != nil {
-			c.Logger.Warningf("%x: this server founds no cluster: %v", c.ID, err)
+			c.Logger.Warningf("%x: Bootstrap was skipped: %v", c.ID, err)
 		}
 	})
 }
@@ -149,7 +149,7 @@ func (n *node) offer() {
 	rn := n.raw
 	if now := (situation{rn.lead(), rn.state.CommitIndex}); now != n.seen {
 		if now.lead != n.seen.lead {
-			rn.config.Logger.Infof("%x: the leader of term %d is %x, it was %x", rn.config.ID, rn.state.Term, now.lead, n.seen.lead)
+			rn.config.Logger.Infof("%x: the leader of term %d is %x, previously %x", rn.config.ID, rn.state.Term, now.lead, n.seen.lead)
 		}
 		n.seen = now
 		close(n.changed)

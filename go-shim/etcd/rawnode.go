@@ -116,7 +116,7 @@ func (rn *RawNode) Bootstrap(peers []Peer) error {
 		return err
 	}
 	if len(peers) == 0 || last != 0 {
-		return errors.New("only a server with peers and an empty Storage can found a cluster")
+		return errors.New("Bootstrap needs at least one peer and an empty Storage")
 	}
 	if rn.founding, err = founding(peers); err != nil {
 		return err

@@ -22,7 +22,7 @@ var (
 	ErrMaybe = errors.New("kv: the write may or may not have been executed")
 	// ErrProtocol: a server rejected the request as invalid, or the client could not decode the
 	// reply.
-	ErrProtocol = errors.New("kv: server and client do not understand each other")
+	ErrProtocol = errors.New("kv: the server and the client use incompatible protocols")
 )
 
 // pause is how long a client rests after all servers have denied to lead: a

@@ -118,7 +118,7 @@ func (s *Store) Restore(snapshot []byte) error {
 		left := len(r.B)
 		key, version, value := r.Bytes(), r.Uvarint(), r.Bytes()
 		if r.Bad {
-			return fmt.Errorf("kv: a snapshot of %d bytes is damaged, %d bytes before its end", len(snapshot), left)
+			return fmt.Errorf("kv: a snapshot of %d bytes is corrupt, %d bytes before its end", len(snapshot), left)
 		}
 		entries[string(key)] = entry{append([]byte(nil), value...), version}
 	}

@@ -30,7 +30,7 @@ const (
 // description is gob's stream of a blank command with the same types, each
 // decoder reads it once, and within one process a number stands for it.
 
-var errDamaged = errors.New("its bytes are damaged")
+var errDamaged = errors.New("its bytes are corrupt")
 
 // codec turns commands into bytes and back into values of the same type.
 type codec struct {

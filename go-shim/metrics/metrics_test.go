@@ -49,7 +49,7 @@ func TestMetrics(t *testing.T) {
 # HELP pontoon_raft_certificate_expiry_timestamp_seconds When this server's certificate expires, in Unix time.
 # TYPE pontoon_raft_certificate_expiry_timestamp_seconds gauge
 pontoon_raft_certificate_expiry_timestamp_seconds{group="7"} 2e+09
-# HELP pontoon_raft_commands_total Commands that this server has put into the log as a leader.
+# HELP pontoon_raft_commands_total Commands that this server has appended to the log as leader.
 # TYPE pontoon_raft_commands_total counter
 pontoon_raft_commands_total{group="7"} 1
 # HELP pontoon_raft_healthy 1 if the server takes part in its cluster.
@@ -58,10 +58,10 @@ pontoon_raft_healthy{group="7"} 1
 # HELP pontoon_raft_last_index The index of the log's last entry.
 # TYPE pontoon_raft_last_index gauge
 pontoon_raft_last_index{group="7"} 4
-# HELP pontoon_raft_leader 1 if this server leads.
+# HELP pontoon_raft_leader 1 if this server is the leader.
 # TYPE pontoon_raft_leader gauge
 pontoon_raft_leader{group="7"} 1
-# HELP pontoon_raft_peer_entries_behind Entries that another server has not stored yet, as the leader knows.
+# HELP pontoon_raft_peer_entries_behind Entries that another server has not acknowledged to the leader yet.
 # TYPE pontoon_raft_peer_entries_behind gauge
 pontoon_raft_peer_entries_behind{group="7",peer="2"} 4
 `

@@ -93,7 +93,7 @@ func TestCheckRejectsCorruptFiles(t *testing.T) {
 		{"missing snapshot", "snapshots/*", "not there", func([]byte) []byte { return nil }},
 		{"truncated snapshot", "snapshots/*", ".snapshot", func(b []byte) []byte { return b[:len(b)-1] }},
 		{"two bits in the snapshot", "snapshots/*", ".snapshot", flipTwoBits},
-		{"two bits in the log", "log/log-*", "log-1 is damaged", flipTwoBits},
+		{"two bits in the log", "log/log-*", "log-1 is corrupt", flipTwoBits},
 	} {
 		dir := unpackFixture(t, "store2")
 		editFile(t, filepath.Join(dir, c.pattern), c.edit)

@@ -34,7 +34,7 @@ func demo(folder string) error {
 			"-status", fmt.Sprint("127.0.0.1:", 8000+id), "-bootstrap", found}
 		servers.Go(func() { keep(ctx, own, name, args) })
 	}
-	fmt.Print("\nTry:  redis-cli -c set greeting hello\n      redis-cli -c -p 6381 get greeting\n      kill -9 one of the processes: the others go on, and it comes back\n\nCtrl-C ends them; started again, they have everything that was written.\n\n")
+	fmt.Print("\nTry:  redis-cli -c set greeting hello\n      redis-cli -c -p 6381 get greeting\n      kill -9 one of the processes: the others keep serving, and it is restarted\n\nCtrl-C stops them. They keep their data for the next start.\n\n")
 	servers.Wait()
 	return nil
 }
@@ -51,7 +51,7 @@ func keep(ctx context.Context, program, name string, args []string) {
 		}
 		select {
 		case <-time.After(5 * time.Second):
-			fmt.Printf("server %s ended 5 s ago (%v)\n", name, err)
+			fmt.Printf("server %s exited 5 s ago (%v)\n", name, err)
 		case <-ctx.Done():
 		}
 	}

@@ -65,7 +65,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.clients, "clients", "127.0.0.1:6379", "address for Redis clients; a key or value has at most 16 MiB")
 	flags.StringVar(&o.status, "status", "", "address for /metrics (Prometheus), /health and /leader")
 	flags.StringVar(&o.password, "password-file", "", "file with the password that clients need")
-	flags.BoolVar(&o.anyoneMayIn, "no-password", false, "let clients of other machines in without a password")
+	flags.BoolVar(&o.anyoneMayIn, "no-password", false, "accept clients from other machines without a password")
 	flags.StringVar(&o.found, "bootstrap", "", `initial members of a new cluster: "ID=LISTEN,CLIENTS …", the same on each server`)
 	flags.StringVar(&o.found, "found", "", "older name of -bootstrap")
 	flags.StringVar(&o.clientsCert, "clients-cert", "", "PEM certificate chain that enables TLS on -clients")
@@ -73,7 +73,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.clientsCA, "clients-ca", "", "PEM authorities of the other servers' -clients-cert (default: the system's)")
 	flags.BoolVar(&o.showVersion, "version", false, "print the version and exit")
 	flags.StringVar(&o.address, "address", "", "where others reach this server, if not at -listen and -clients: LISTEN,CLIENTS")
-	flags.StringVar(&o.join, "join", "", "join the cluster of the server with this clients' address")
+	flags.StringVar(&o.join, "join", "", "join a cluster through the server that has this -clients address")
 	flags.Var(&o.snapshotBytes, "snapshot-bytes", "`size` of the log at which a snapshot is taken (64MiB)")
 	flags.Var(&o.logTailBytes, "log-tail-bytes", "`size` of the log that stays in memory behind a snapshot, for followers that are slightly behind")
 	flags.DurationVar(&o.idleTimeout, "idle-timeout", 0, "close a client connection after this time without progress (default: never)")
@@ -90,7 +90,7 @@ func parseOptions(args []string) (*options, error) {
 	if _, err := strconv.ParseBool(flags.Arg(0)); err == nil {
 		return nil, fmt.Errorf(stray+"a switch takes its value after an equals sign, as in -insecure=true", flags.Arg(0))
 	}
-	return nil, fmt.Errorf(stray+"put quotes around a value with spaces, such as that of -bootstrap, and put a command before its flags", flags.Arg(0))
+	return nil, fmt.Errorf(stray+"put quotes around a value with spaces, such as the value of -bootstrap, and put a command before its flags", flags.Arg(0))
 }
 
 // check parses the addresses and rejects mistakes. It creates no file.

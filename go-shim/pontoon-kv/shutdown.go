@@ -22,7 +22,7 @@ func runUntilStopped(id uint64, node *raft.Node, disk *storage.Disk, failed <-ch
 	case err := <-failed:
 		return err
 	case <-node.Done():
-		return fmt.Errorf("server %d ended: %w", id, node.Err())
+		return fmt.Errorf("server %d stopped: %w", id, node.Err())
 	case <-signaled.Done():
 		stop()
 	}

@@ -189,7 +189,7 @@ func (c *Config) settings() settings {
 func (c *Config) checkMembers(stored *Stored) error {
 	isNew := stored.Term == 0 && len(stored.WholeState) == 0
 	if isNew && len(c.Voters) == 0 && !c.Join {
-		return fmt.Errorf("%w: nobody has named the members: give Voters, found the cluster with Bootstrap, or set Join to be added to one", ErrConfig)
+		return fmt.Errorf("%w: no initial membership: set Config.Voters, call Bootstrap, or set Config.Join", ErrConfig)
 	}
 	if c.Join || stored.Term != 1 || len(stored.Entries) != 1 || !stored.Entries[0].Change {
 		return nil

@@ -12,9 +12,9 @@ var (
 	// ErrConfig: the configuration is invalid.
 	ErrConfig = errors.New("raft: bad configuration")
 	// ErrCorrupt: the stored state is corrupt or inconsistent.
-	ErrCorrupt = errors.New("raft: stored state is damaged")
+	ErrCorrupt = errors.New("raft: stored state is corrupt")
 	// ErrVersion: the stored state was written by a later version of Pontoon.
-	ErrVersion = errors.New("raft: stored state is of a later version")
+	ErrVersion = errors.New("raft: stored state was written by a later version")
 )
 
 // Errors of Node's methods, for errors.Is. Each error that a command can get says whether the
@@ -36,7 +36,7 @@ var (
 	// ErrOvertaken: a snapshot from another leader replaced the entries around
 	// the command's index. The command may be part of it. A forwarded command also fails with it if
 	// 65,536 entries with commands equal to those in flight were applied before the leader replied.
-	ErrOvertaken = errors.New("raft: a snapshot overtook the command")
+	ErrOvertaken = errors.New("raft: a snapshot was installed before the command's result was known")
 	// ErrClosed: the node was closed. A command that waited may still be
 	// committed.
 	ErrClosed = errors.New("raft: node is closed")

@@ -15,10 +15,10 @@ func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *St
 		return nil, nil
 	}
 	if _, ok := fsm.(Saver); !ok {
-		return nil, fmt.Errorf("%w: SnapshotDir is set, and the FSM is no Saver", ErrConfig)
+		return nil, fmt.Errorf("%w: SnapshotDir is set, and the FSM does not implement Saver", ErrConfig)
 	}
 	if _, ok := transport.(Fetcher); !ok {
-		return nil, fmt.Errorf("%w: SnapshotDir is set, and the Transport is no Fetcher", ErrConfig)
+		return nil, fmt.Errorf("%w: SnapshotDir is set, and the Transport does not implement Fetcher", ErrConfig)
 	}
 	err := makeDir(c.SnapshotDir)
 	if err != nil {
@@ -30,7 +30,7 @@ func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *St
 	}
 	if !lock(f.own) {
 		f.own.Close()
-		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each a folder of its own, also those of one process", ErrConfig, f.folder)
+		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each node its own directory, even within one process", ErrConfig, f.folder)
 	}
 	if err := checkLogExists(f.folder, storage, stored); err != nil {
 		f.close()

@@ -211,7 +211,7 @@ func TestCloseGivesSnapshotsUp(t *testing.T) {
 		default:
 			t.Error("after Close a snapshot is still being fetched")
 		}
-		if log := c.logs.String(); strings.Contains(log, "no snapshot") || strings.Contains(log, "level=ERROR") {
+		if log := c.logs.String(); strings.Contains(log, "snapshot from the leader") || strings.Contains(log, "level=ERROR") {
 			t.Errorf("the log says: %s", log)
 		}
 	})

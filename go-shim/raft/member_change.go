@@ -21,7 +21,7 @@ type memberChange struct {
 	isForced     bool // the next voters need no reachable majority
 }
 
-var errFixed = fmt.Errorf("%w: Config.Voters names them: found the cluster with Bootstrap", ErrMembers)
+var errFixed = fmt.Errorf("%w: Config.Voters fixes the membership: create the cluster with Bootstrap instead", ErrMembers)
 
 // changePause is the interval at which a change that has to wait is tried again.
 const changePause = 20 * time.Millisecond

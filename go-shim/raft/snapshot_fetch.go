@@ -92,7 +92,7 @@ func (n *Node) fetchFile(from, index uint64, ref *reference) error {
 	}
 	if to.size != ref.size || !bytes.Equal(to.digest.Sum(nil), ref.digest) {
 		os.Remove(to.file.Name())
-		return fmt.Errorf("raft: snapshot %s of server %d arrived damaged", ref.name, from)
+		return fmt.Errorf("raft: snapshot %s from server %d is corrupt", ref.name, from)
 	}
 	return to.finish(ref.name)
 }
@@ -116,7 +116,7 @@ func (n *Node) download(ctx context.Context, from uint64, ref *reference, to *wr
 func (n *Node) delayAfterFailedFetch(err error) {
 	_ = n.locked(func(r *replica) error { // a stopped node has nothing to report
 		if r.snapshots.fetchFailure == nil {
-			r.logLater(slog.LevelWarn, "raft: no snapshot from the leader", "error", err)
+			r.logLater(slog.LevelWarn, "raft: fetching a snapshot from the leader failed", "error", err)
 		}
 		r.snapshots.fetchFailure = err
 		return nil

@@ -48,7 +48,7 @@ func (s *snapshotState) isBusy() bool { return s.isWriting || s.stored < s.taken
 // With a Config.SnapshotDir the node calls Saver.Save instead, and Snapshot returns an ErrConfig.
 func (n *Node) Snapshot(index uint64, data []byte) error {
 	if n.files != nil {
-		return fmt.Errorf("%w: there is a SnapshotDir, so the node makes the snapshots, by Save", ErrConfig)
+		return fmt.Errorf("%w: SnapshotDir is set, so the node takes snapshots itself by calling Save", ErrConfig)
 	}
 	err := n.locked(func(r *replica) error { return r.compact(index, data) })
 	if err != nil || n.replica.isService {
@@ -208,7 +208,7 @@ func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {
 		s.taken = index
 		return
 	}
-	r.logLater(slog.LevelError, "raft: no snapshot", "index", index, "error", err)
+	r.logLater(slog.LevelError, "raft: taking a snapshot failed", "index", index, "error", err)
 	r.counters.SnapshotFailures++
 	if r.refresh(); r.state.SnapshotIndex < index { // otherwise the leader's snapshot has replaced this one
 		s.failure = fmt.Errorf("%w: index %d: %w", ErrSnapshotFailed, index, err)

@@ -53,7 +53,7 @@ const (
 )
 
 // errForm: a snapshot is a file, and this server keeps bytes, or the other way round.
-var errForm = fmt.Errorf("%w: a snapshot was made with another setting of SnapshotDir: all servers of a cluster have one at all times, or none", ErrConfig)
+var errForm = fmt.Errorf("%w: a snapshot was made with another setting of SnapshotDir: set it on all servers of a cluster or on none, and do not change that later", ErrConfig)
 
 // reference says which file holds a snapshot.
 type reference struct {
@@ -146,7 +146,7 @@ func unwrap(b []byte) (book, []byte, error) {
 	r := wire.Reader{B: b}
 	addresses := book{}
 	if encoded := r.Bytes(); r.Bad || !addresses.add(encoded) {
-		return nil, nil, fmt.Errorf("%w: a snapshot is damaged", ErrCorrupt)
+		return nil, nil, fmt.Errorf("%w: a snapshot is corrupt", ErrCorrupt)
 	}
 	return addresses, r.B, nil
 }

@@ -218,7 +218,7 @@ func TestDamagedSnapshotFileOfTheLeader(t *testing.T) {
 		damage(t, folder(c.id(leader)))
 		c.Network.Isolate(slow, false)
 		time.Sleep(time.Minute)
-		if tries := strings.Count(c.logs.String(), "arrived damaged"); tries == 0 || tries > 300 {
+		if tries := strings.Count(c.logs.String(), "is corrupt"); tries == 0 || tries > 300 {
 			t.Errorf("%d tries in a minute", tries)
 		}
 	})
@@ -294,7 +294,7 @@ func TestDamagedSnapshotFileEndsTheServer(t *testing.T) {
 		damage(t, folder(id))
 		c.Start(id)
 		<-c.Nodes[id].Done()
-		if err := c.Nodes[id].Err(); err == nil || !strings.Contains(err.Error(), "damaged") {
+		if err := c.Nodes[id].Err(); err == nil || !strings.Contains(err.Error(), "corrupt") {
 			t.Errorf("it ended with %v", err)
 		}
 	})

@@ -39,7 +39,7 @@ func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 		return isTransferred
 	})
 	if err == nil && !isTransferred {
-		return fmt.Errorf("%w: server %d did not take over", ErrNotTransferred, to)
+		return fmt.Errorf("%w: server %d did not become the leader", ErrNotTransferred, to)
 	}
 	return err
 }

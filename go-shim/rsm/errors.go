@@ -21,5 +21,5 @@ var (
 	// ErrSnapshot: a snapshot is corrupt, or the machine rejected it.
 	ErrSnapshot = errors.New("rsm: bad snapshot")
 	// ErrVersion: a snapshot was written by a later version.
-	ErrVersion = errors.New("rsm: snapshot of a later version")
+	ErrVersion = errors.New("rsm: snapshot was written by a later version")
 )

@@ -16,7 +16,7 @@ var (
 	// ErrInUse: this or another process already has the directory open.
 	ErrInUse = errors.New("storage: in use")
 	// ErrDamaged: the files are corrupt. They were not modified.
-	ErrDamaged = errors.New("storage: damaged")
+	ErrDamaged = errors.New("storage: corrupt")
 )
 
 // Disk is a durable log in a directory. Any number of nodes can share it, each with its own Group.
@@ -57,7 +57,7 @@ func OpenReadOnly(folder string) (*Disk, error) { return open(folder, core.OpenS
 
 func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, error) {
 	if strings.Contains(folder, "\x00") {
-		return nil, fmt.Errorf("storage: %q cannot be a folder", folder)
+		return nil, fmt.Errorf("storage: %q is not a valid directory name", folder)
 	}
 	store, err := openStore(folder)
 	if err != nil {
@@ -181,7 +181,7 @@ func (g *Group) isNews(c *raft.Change) bool {
 // Save implements raft.Storage.
 func (g *Group) Save(c *raft.Change) error {
 	if len(c.WholeState) > 0 {
-		return errors.New("storage: a Disk writes what has changed: leave Config.WholeState false")
+		return errors.New("storage: a Disk saves incremental changes: leave Config.WholeState false")
 	}
 	if !g.isNews(c) && g.disk.hasWorked() {
 		return nil // an idle leader asks whether the disk works, and it does

@@ -109,7 +109,7 @@ func TestFoldersThatCannotBeOpened(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, err := range []error{second(storage.Open(folder)), second(storage.Check(folder))} {
-		if !errors.Is(err, storage.ErrDamaged) || !strings.Contains(err.Error(), "log-1 is damaged at byte 100") {
+		if !errors.Is(err, storage.ErrDamaged) || !strings.Contains(err.Error(), "log-1 is corrupt at byte 100") {
 			t.Errorf("a segment was cut: %v", err)
 		}
 	}

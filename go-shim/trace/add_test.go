@@ -121,10 +121,10 @@ func TestAddFailureLeavesAlone(t *testing.T) {
 		{whole, int64(len(whole)) + maxText, maxEvents, "no room for another event"},
 		{whole, maxFile, len(recorded()), "events"},
 		{whole, maxFile, len(recorded()) - 1, "events"},
-		{damaged, maxFile, maxEvents, "there is no kind of event 99"},
+		{damaged, maxFile, maxEvents, "unknown event kind 99"},
 		{nil, maxFile, maxEvents, "nothing was recorded"},
 		{make([]byte, 1<<10), maxFile, maxEvents, "nothing was recorded"},
-		{[]byte("notes of a student, longer than a header"), maxFile, maxEvents, "not a trace of Pontoon's"},
+		{[]byte("notes of a student, longer than a header"), maxFile, maxEvents, "not a Pontoon trace"},
 	} {
 		path := write(t, t.TempDir(), "a.trace", test.b)
 		if err := addFailure(path, text, time.Time{}, test.bytes, test.events); err == nil || !strings.Contains(err.Error(), test.want) {

@@ -89,13 +89,13 @@ func headerTime(b []byte) (unixNano int64, blank bool, err error) {
 	case strings.Trim(string(b), "\x00") == "":
 		return 0, true, nil
 	case len(b) < headerSize || string(b[:len(magic)]) != magic:
-		return 0, false, errors.New("this is not a trace of Pontoon's")
+		return 0, false, errors.New("this is not a Pontoon trace")
 	case b[len(magic)] == 0 || b[len(magic)] > version:
-		return 0, false, fmt.Errorf("the trace is of format %d, and this program reads formats 1 to %d: read it with the build that recorded it", b[len(magic)], version)
+		return 0, false, fmt.Errorf("the trace has format %d, and this program reads formats 1 to %d: read it with the build that recorded it", b[len(magic)], version)
 	}
 	unixNano = int64(binary.LittleEndian.Uint64(b[headerSize-8:]))
 	if unixNano < 0 || unixNano > maxStart {
-		return 0, false, fmt.Errorf("the trace says that it was begun at %d ns, which cannot be", unixNano)
+		return 0, false, fmt.Errorf("the trace has the invalid start time %d ns", unixNano)
 	}
 	return unixNano, false, nil
 }

@@ -32,7 +32,7 @@ func parseRecord(record []byte) (e Event, since int64, err error) {
 	f := fields{rest: record}
 	e.Kind = Kind(f.byte("kind", math.MaxUint8))
 	if f.err == nil && kindNames[e.Kind] == "" {
-		f.fail("there is no kind of event %d", uint8(e.Kind))
+		f.fail("unknown event kind %d", uint8(e.Kind))
 	}
 	mask := f.mask(eventBits)
 	since = f.signed()
@@ -56,7 +56,7 @@ func parseRecord(record []byte) (e Event, since int64, err error) {
 	}
 	group := f.number(mask & hasGroup)
 	if group > math.MaxUint16 {
-		f.fail("a group is number %d", group)
+		f.fail("group number %d is out of range", group)
 	}
 	e.Group = uint16(group)
 	if len(f.rest) > 0 {
@@ -98,7 +98,7 @@ var zeros [8]byte
 // take takes n bytes, at most eight of them.
 func (f *fields) take(n int) []byte {
 	if len(f.rest) < n {
-		f.fail("the record is too short for what it says it has")
+		f.fail("the record is shorter than its fields")
 		return zeros[:n]
 	}
 	taken := f.rest[:n]
@@ -118,13 +118,13 @@ func (f *fields) byte(what string, most byte) byte {
 func (f *fields) mask(known uint16) uint16 {
 	mask := binary.LittleEndian.Uint16(f.take(2))
 	if mask&^known != 0 {
-		f.fail("it has fields that are not known (%#x)", mask)
+		f.fail("it has unknown fields (%#x)", mask)
 		return 0
 	}
 	return mask
 }
 
-var errVarint = errors.New("a number is cut short or has over 64 bits")
+var errVarint = errors.New("a number is truncated or has over 64 bits")
 
 // number reads a number that is there.
 func (f *fields) number(there uint16) uint64 {
@@ -156,7 +156,7 @@ func (f *fields) signed() int64 {
 func (f *fields) server() int {
 	server := f.signed()
 	if !isServer(server) {
-		f.fail("a server is number %d", server)
+		f.fail("server number %d is out of range", server)
 		return None
 	}
 	return int(server)
@@ -165,7 +165,7 @@ func (f *fields) server() int {
 func (f *fields) count(there uint16) int {
 	n := f.number(there)
 	if n > math.MaxInt32 {
-		f.fail("a count is %d", n)
+		f.fail("count %d is out of range", n)
 		return 0
 	}
 	return int(n)
@@ -175,7 +175,7 @@ func (f *fields) count(there uint16) int {
 func (f *fields) text(there uint16) string {
 	n := f.number(there)
 	if n > uint64(len(f.rest)) || n > maxText {
-		f.fail("a text has %d bytes", n)
+		f.fail("a string of %d bytes is too long", n)
 		return ""
 	}
 	text := string(f.rest[:n])

@@ -104,7 +104,7 @@ func TestDefaultWithoutADirectory(t *testing.T) {
 	cmd := process("exit", file)
 	cmd.Stderr = nil
 	out, _ := cmd.CombinedOutput()
-	if said := string(out); strings.Count(said, "pontoon: nothing is traced") != 1 || !strings.Contains(said, file) || !strings.HasSuffix(said, "nothing\n") {
+	if said := string(out); strings.Count(said, "pontoon: tracing is disabled") != 1 || !strings.Contains(said, file) || !strings.HasSuffix(said, "nothing\n") {
 		t.Fatalf("%q", said)
 	}
 }

@@ -52,7 +52,7 @@ func TestMergeByTimeKeepsOrder(t *testing.T) {
 		"1.trace": fileOf(start, at(1, 1, 3, 3, 6)...),
 		"2.trace": fileOf(start+int64(time.Second), at(2, 0, 1, 4, 4)...),
 		"3.trace": {}, // killed at once
-		"notes":   []byte("not a trace"),
+		"notes":   []byte("not a Pontoon trace"),
 	} {
 		if err := os.WriteFile(filepath.Join(dir, name), b, 0o666); err != nil {
 			t.Fatal(err)
@@ -127,17 +127,17 @@ func TestHostileFiles(t *testing.T) {
 		at   int64
 		want string
 	}{
-		"text":             {[]byte("hello, this is no trace at all"), 0, "not a trace"},
-		"short":            {[]byte("PONTRACE"), 0, "not a trace"},
+		"text":             {[]byte("hello, this is no trace at all"), 0, "not a Pontoon trace"},
+		"short":            {[]byte("PONTRACE"), 0, "not a Pontoon trace"},
 		"version":          {with(set(8, version+1)), 0, "format 5"},
-		"time":             {with(set(headerSize-1, 0xff)), 0, "begun"},
-		"kind":             {with(set(headerSize+2, 200)), headerSize, "kind of event 200"},
-		"zero kind":        {with(set(headerSize+2, 0)), headerSize, "kind of event 0"},
-		"mask":             {with(set(headerSize+4, 0x80)), headerSize, "not known"},
+		"time":             {with(set(headerSize-1, 0xff)), 0, "invalid start time"},
+		"kind":             {with(set(headerSize+2, 200)), headerSize, "unknown event kind 200"},
+		"zero kind":        {with(set(headerSize+2, 0)), headerSize, "unknown event kind 0"},
+		"mask":             {with(set(headerSize+4, 0x80)), headerSize, "unknown fields"},
 		"role":             {with(set(headerSize+3, hasRole), set(headerSize+7, 4)), headerSize, "role is 4"},
-		"too much in mask": {with(set(headerSize+3, 0xff)), headerSize, "cut short"},
-		"digest":           {with(set(headerSize+3, hasDigest)), headerSize, "too short"},
-		"varint":           {with(set(headerSize+5, 0xff), set(headerSize+6, 0xff), set(headerSize+7, 0xff)), headerSize, "cut short"},
+		"too much in mask": {with(set(headerSize+3, 0xff)), headerSize, "truncated"},
+		"digest":           {with(set(headerSize+3, hasDigest)), headerSize, "shorter than its fields"},
+		"varint":           {with(set(headerSize+5, 0xff), set(headerSize+6, 0xff), set(headerSize+7, 0xff)), headerSize, "truncated"},
 		"server":           {with(set(headerSize+6, 3)), headerSize, "number -2"},
 		"size":             {with(set(headerSize, plain[headerSize]+1)), headerSize, "left over"},
 		"century":          {fileOf(0, century...), 1524, "century"},
@@ -159,7 +159,7 @@ func TestReadNamesFileAndPlace(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, p := range []string{path, dir} {
-		if _, err := Read(p); err == nil || !strings.Contains(err.Error(), path+": at byte 24: there is no kind of event 99") {
+		if _, err := Read(p); err == nil || !strings.Contains(err.Error(), path+": at byte 24: unknown event kind 99") {
 			t.Errorf("Read(%s): %v", p, err)
 		}
 	}

@@ -92,7 +92,7 @@ func Default() *Recorder {
 		}
 		r, err := createIn(dir, 0)
 		if err != nil {
-			fmt.Fprintf(os.Stderr, "pontoon: nothing is traced: %v (%s=%s)\n", err, DirEnv, dir)
+			fmt.Fprintf(os.Stderr, "pontoon: tracing is disabled: %v (%s=%s)\n", err, DirEnv, dir)
 			return
 		}
 		byDefault.recorder = r

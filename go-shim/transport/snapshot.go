@@ -77,7 +77,7 @@ func (d *download) next() error {
 	case n == noSnapshot:
 		return ErrNoSnapshot
 	case n > pieceMax:
-		return fmt.Errorf("transport: a piece of a snapshot has %d bytes", n)
+		return fmt.Errorf("transport: invalid snapshot chunk of %d bytes", n)
 	default:
 		d.left, d.end = int(n), n == 0
 		return nil

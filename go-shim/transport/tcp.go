@@ -205,7 +205,7 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 			conn.Close()
 			var untrusted *tls.CertificateVerificationError
 			if errors.As(err, &untrusted) { // the other one is only told that it was refused
-				t.options.Logger.Warn("transport: certificate refused", "server", at.id, "address", at.address, "reason", err)
+				t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", err)
 			}
 			return nil, fmt.Errorf("transport: server %d at %s: %w", at.id, at.address, err)
 		}

@@ -65,7 +65,7 @@ func dispatch(ctx context.Context, args []string) error {
 			return c.run(ctx, args[1:])
 		}
 	}
-	return fmt.Errorf("there is no command %q: labrun help lists the commands", args[0])
+	return fmt.Errorf("unknown command %q: labrun help lists the commands", args[0])
 }
 
 func usage(w io.Writer) {

@@ -456,7 +456,7 @@ func TestSentences(t *testing.T) {
 		"no such part":      {args: []string{"2E"}, want: "this 2023 checkout has no part 2E: it has 2A, 2C, 2D (package raft); "},
 		"no such kv part":   {args: []string{"-part", "3E"}, want: "has no part 3E: it has 2A, 2C, 2D (package raft)"},
 		"no such test":      {args: []string{"-run", "Nothing"}, want: "no test matches"},
-		"bad expression":    {args: []string{"-run", "("}, want: "is no regular expression"},
+		"bad expression":    {args: []string{"-run", "("}, want: "is not a valid regular expression"},
 		"argument":          {args: []string{"./lab"}, want: `unexpected argument "./lab": the lab's directory is given with -lab`},
 		"two parts":         {args: []string{"2A", "-race", "2B"}, want: `unexpected argument "2B": one part at a time`},
 		"part and -part":    {args: []string{"2A", "-part", "2B"}, want: `unexpected argument "2A": one part at a time`},

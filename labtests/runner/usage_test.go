@@ -14,7 +14,7 @@ func TestUsage(t *testing.T) {
 	}{
 		{nil, 2, "usage:"},
 		{[]string{"help"}, 0, "usage:"},
-		{[]string{"tset"}, 2, `there is no command "tset"`},
+		{[]string{"tset"}, 2, `unknown command "tset"`},
 		{[]string{"test", "-h"}, 0, "-virtual"},
 		{[]string{"test", "-what"}, 2, "-what"},
 		{[]string{"test", "-keep", "kvraft"}, 2, "name your checkout with -lab"},
@@ -29,7 +29,7 @@ func TestUsage(t *testing.T) {
 		{[]string{"test", "-lab=~/nowhere"}, 2, "labrun: " + os.Getenv("HOME") + "/nowhere does not exist"},
 		{[]string{"bench", "-impl", "pontoon,~/nowhere"}, 2, os.Getenv("HOME") + "/nowhere does not exist"},
 		{[]string{"years", "labs"}, 2, `unexpected argument "labs"`},
-		{[]string{"years", "-labs", "/nowhere"}, 2, "/nowhere is no directory"},
+		{[]string{"years", "-labs", "/nowhere"}, 2, "/nowhere is not a directory"},
 	} {
 		cmd := command(t, nil, c.args...)
 		code, out, words := result(t, cmd)

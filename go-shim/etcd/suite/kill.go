@@ -153,7 +153,7 @@ func (c *cluster) holds(writes *ledger) error {
 		for _, kv := range all.Kvs {
 			k, err := strconv.Atoi(string(kv.Key))
 			if err != nil || k < 0 || k >= keys {
-				return fmt.Errorf("the member at %s has key %q, which nobody wrote", m.address, kv.Key)
+				return fmt.Errorf("the member at %s has key %q, which no client wrote", m.address, kv.Key)
 			}
 			versions[k] = kv.Version
 		}

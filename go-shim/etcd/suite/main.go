@@ -28,7 +28,7 @@ func main() {
 	flag.Parse()
 	err := func() error {
 		if *raft != pontoon && *raft != own {
-			return fmt.Errorf("there is no Raft %q: say pontoon or own", *raft)
+			return fmt.Errorf("unknown Raft %q: use pontoon or own", *raft)
 		}
 		if modfiles[version] == "" {
 			return fmt.Errorf("etcd %q is not supported: use 3.6 or 3.7", version)
@@ -53,7 +53,7 @@ func main() {
 		case "bench-service":
 			return bench(root, *repeats, "service")
 		}
-		return fmt.Errorf("say build, test, bench or bench-service after the flags")
+		return fmt.Errorf("give build, test, bench or bench-service after the flags")
 	}()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

@@ -33,7 +33,7 @@ func (t *tally) read(from io.Reader, subtests bool) error {
 		if err := decoder.Decode(&e); errors.Is(err, io.EOF) {
 			return nil
 		} else if err != nil {
-			return fmt.Errorf("go test says something that is no JSON: %w", err)
+			return fmt.Errorf("the output of go test is not JSON: %w", err)
 		}
 		function, _, _ := strings.Cut(e.Test, "/")
 		key := e.Package + e.ImportPath + "." + function

@@ -41,13 +41,13 @@ type choice struct {
 // test runs a suite and ends with a line that counts its tests.
 func test(root, raft, name string, tests choice) error {
 	if tests.count < 1 {
-		return fmt.Errorf("a count of %d runs nothing: say 1 or more", tests.count)
+		return fmt.Errorf("a count of %d runs nothing: use 1 or more", tests.count)
 	}
 	if name == "kill" {
 		return killRounds(root, raft, tests.count)
 	}
 	if _, ok := suites[name]; !ok {
-		return fmt.Errorf("there is no suite %q: say integration, common, e2e, robustness or kill", name)
+		return fmt.Errorf("unknown suite %q: use integration, common, e2e, robustness or kill", name)
 	}
 	if tests.short && tests.run == "" {
 		tests.run = selection

@@ -86,7 +86,7 @@ func DecodeMembership(b []byte) (Membership, error) {
 		return m, nil
 	}
 	if b[0] > 1 || len(b)%serverBytes != 1 {
-		return m, fmt.Errorf("a membership of %d bytes is damaged", len(b))
+		return m, fmt.Errorf("a membership of %d bytes is corrupt", len(b))
 	}
 	m.AutoLeave = b[0] == 1
 	for b = b[1:]; len(b) > 0; b = b[serverBytes:] {
@@ -113,7 +113,7 @@ func (c *Change) Encode() []byte {
 
 // DecodeChange reads what Encode writes. Context is part of b.
 func DecodeChange(b []byte) (Change, error) {
-	damaged := fmt.Errorf("a membership change of %d bytes is damaged", len(b))
+	damaged := fmt.Errorf("a membership change of %d bytes is corrupt", len(b))
 	if len(b) < 5 {
 		return Change{}, damaged
 	}

@@ -131,7 +131,7 @@ func ackOfEarlierTerm(reply rig.Action, delayed string) func(*rig.Cluster) {
 		c.Sleep(heartbeat + instant)
 
 		second, voters := settle(c, majority...)
-		c.Step("%v is elected, and commits a command that replaces those of %v.", second, leader)
+		c.Step("%v is elected, and commits a command that replaces the commands of %v.", second, leader)
 		c.Link(second, leader, rig.Pass, rig.Pass)
 		commit(c, second, 1, second, leader, voters[0], voters[1])
 		c.Require(firstApplied(stale) == nil, "a leader committed a command without a majority")

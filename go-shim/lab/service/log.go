@@ -165,7 +165,7 @@ func (l *Log) Command(index int, command interface{}) {
 // with a wrong state.
 func (l *Log) Install(index int, snapshot []byte) {
 	covers, used := binary.Uvarint(snapshot)
-	err := fmt.Errorf("its index is damaged, or not %d", index)
+	err := fmt.Errorf("its index is corrupt, or is not %d", index)
 	if used > 0 && (index == 0 || covers == uint64(index)) {
 		if covers <= uint64(l.applied) || l.ended() {
 			return

@@ -86,7 +86,7 @@ func (c *Controller) write(r record, version uint64) {
 
 func mustParse(text string, value any) {
 	if err := json.Unmarshal([]byte(text), value); err != nil {
-		panic(fmt.Sprintf("pontoon: %q is no configuration: %v", text, err))
+		panic(fmt.Sprintf("pontoon: invalid configuration %q: %v", text, err))
 	}
 }
 

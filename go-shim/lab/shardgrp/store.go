@@ -182,7 +182,7 @@ func restore(snapshot []byte) (store, error) {
 	r := wire.Reader{B: snapshot}
 	s := readShards(&r)
 	if r.Bad {
-		return nil, fmt.Errorf("shardgrp: a snapshot of %d bytes is damaged", len(snapshot))
+		return nil, fmt.Errorf("shardgrp: a snapshot of %d bytes is corrupt", len(snapshot))
 	}
 	return s, nil
 }

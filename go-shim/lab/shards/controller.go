@@ -106,7 +106,7 @@ func (c *Controller) Restore(snapshot []byte) error {
 		configs = append(configs, readConfig(&r))
 	}
 	if r.Bad || len(configs) == 0 {
-		return errors.New("the list of configurations is damaged")
+		return errors.New("the list of configurations is corrupt")
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -237,7 +237,7 @@ func (s *state) restore(b []byte) error {
 		restored.parcels = append(restored.parcels, p)
 	}
 	if r.Bad {
-		return errors.New("the snapshot of a group is damaged")
+		return errors.New("the snapshot of a group is corrupt")
 	}
 	*s = restored
 	return nil

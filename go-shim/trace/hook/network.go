@@ -119,11 +119,11 @@ func Cleanup(net any) { global.change(net, func(n *network) { n.closed = true })
 
 // What is in a request's way.
 const (
-	cutWay     = "the way is cut"
+	cutWay     = "the link is disconnected"
 	noServer   = "the server is gone"
 	netClosed  = "the network is closed"
 	dropped    = "the network dropped it"
-	unknownWay = "no answer"
+	unknownWay = "no reply"
 )
 
 // obstacle says what is in the way of a request through e; "" if nothing is.

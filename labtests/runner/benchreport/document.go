@@ -70,7 +70,7 @@ func Read(file string) (*Document, error) {
 	}
 	var d Document
 	if err := json.Unmarshal(text, &d); err != nil {
-		return nil, fmt.Errorf("%s is no document of labrun bench: %w", file, err)
+		return nil, fmt.Errorf("%s is not a result file of labrun bench: %w", file, err)
 	}
 	if err := d.check(); err != nil {
 		return nil, fmt.Errorf("%s: %w", file, err)

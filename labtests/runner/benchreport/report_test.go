@@ -33,8 +33,8 @@ func TestWriteAndRead(t *testing.T) {
 
 func TestReadSaysWhatIsWrong(t *testing.T) {
 	for text, want := range map[string]string{
-		"":             "no document",
-		"[]":           "no document",
+		"":             "not a result file",
+		"[]":           "not a result file",
 		`{"format":1}`: "format 1",
 		`{"format":2}`: "without an implementation",
 		`{"format":2,"implementations":[{"name":"a"}],"sections":[{"id":"x","rows":[{"name":"r"}]}]}`: `row "r" of section "x" has 0 cells`,

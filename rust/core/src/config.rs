@@ -136,7 +136,7 @@ impl Config {
         }
         if self.election_timeout_ms_max <= self.election_timeout_ms_min {
             return fail(format!(
-                "election_timeout_ms_max ({}) must exceed election_timeout_ms_min ({}), or servers tie for ever",
+                "election_timeout_ms_max ({}) must exceed election_timeout_ms_min ({}), or split votes repeat forever",
                 self.election_timeout_ms_max, self.election_timeout_ms_min
             ));
         }

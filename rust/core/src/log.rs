@@ -140,7 +140,7 @@ impl Log {
     /// Appends one entry and returns its index.
     #[inline(always)]
     pub(crate) fn append(&mut self, entry: Entry) -> Index {
-        assert!(entry.term >= self.last_term(), "terms in a log never fall");
+        assert!(entry.term >= self.last_term(), "terms in a log never decrease");
         let index = self.last_index() + 1;
         if entry.is_change() {
             self.changes.push(index);
@@ -152,7 +152,7 @@ impl Log {
 
     /// Drops `index` and everything after it.
     pub(crate) fn truncate(&mut self, index: Index) {
-        assert!(index > self.base_index, "cannot cut into the snapshot");
+        assert!(index > self.base_index, "cannot truncate into the snapshot");
         if index > self.last_index() {
             return;
         }

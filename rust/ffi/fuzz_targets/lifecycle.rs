@@ -59,7 +59,7 @@ impl Caller<'_> {
             let own = known && intact && voters == count;
             assert!(
                 config || !own,
-                "its own state is refused: {}",
+                "its own state is rejected: {}",
                 String::from_utf8_lossy(text)
             );
             return;

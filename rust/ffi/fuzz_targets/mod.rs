@@ -43,7 +43,7 @@ pub const TARGETS: [Target; 5] = [
 
 /// What a node may say when it ends over messages that no correct server sends.
 /// Any other panic is a defect, whatever the input.
-const VIOLATIONS: [&str; 3] = ["lacks committed entry", "would be cut", "both lead term"];
+const VIOLATIONS: [&str; 3] = ["lacks committed entry", "would be truncated", "both lead term"];
 
 /// Whether a panic's text tells of a violated invariant of Raft, which the
 /// library turns into a status.

@@ -26,7 +26,7 @@ fn panic_text(panic: &(dyn Any + Send)) -> Arc<str> {
     } else if let Some(text) = panic.downcast_ref::<&str>() {
         (*text).into()
     } else {
-        "panic without a text".into()
+        "panic without a message".into()
     }
 }
 

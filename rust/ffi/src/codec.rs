@@ -166,7 +166,7 @@ pub(crate) fn check_command(bytes: &[u8]) -> Result<(), Failure> {
 }
 
 fn read<'a, T: Deserialize<'a>>(bytes: &'a [u8], what: &str) -> Result<(T, usize), Failure> {
-    borrow_decode_from_slice(bytes, CONFIG).map_err(|error| Failure::Decode(format!("{what} is damaged: {error}")))
+    borrow_decode_from_slice(bytes, CONFIG).map_err(|error| Failure::Decode(format!("{what} is corrupt: {error}")))
 }
 
 fn append<T: Serialize>(value: &T, to: &mut Vec<u8>) {

@@ -109,7 +109,7 @@ impl Durable {
 unsafe fn add(batch: &mut Batch, group: u64, change: PontoonStored) -> Result<(), Failure> {
     if change.whole_state.len.max(change.whole_snapshot.len) > 0 {
         return Err(Failure::Config(
-            "a store keeps the plain fields of a change: leave PontoonConfig.whole_state 0".into(),
+            "a store saves incremental changes: leave PontoonConfig.whole_state 0".into(),
         ));
     }
     batch.change(group, stored::read_hard_state(&change)?, change.commit_index);

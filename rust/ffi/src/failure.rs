@@ -97,24 +97,27 @@ impl fmt::Display for Failure {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Failure::Null(what) => write!(f, "{what} is NULL"),
-            Failure::BadHandle => f.write_str("no such node: it was never made, or it was freed"),
+            Failure::BadHandle => f.write_str("no such node: it was never created, or it was freed"),
             Failure::Killed => f.write_str("the node was killed"),
             Failure::Reentry => f.write_str(
                 "called from a callback of this node, or pontoon_free from any callback: \
-                 note what is to be done and do it after pontoon_drain returned",
+                 defer the call until pontoon_drain has returned",
             ),
-            Failure::Panic(text) => write!(f, "the node is of no further use: {text}"),
+            Failure::Panic(text) => write!(f, "the node is unusable: {text}"),
             Failure::Config(text)
             | Failure::Decode(text)
             | Failure::UnknownPeer(text)
             | Failure::OutOfRange(text)
             | Failure::Busy(text) => f.write_str(text),
             Failure::Members(text) => f.write_str(text),
-            Failure::Snapshot => f.write_str(
-                "the message brings a snapshot by reference: fetch its state, then call pontoon_receive_snapshot",
-            ),
+            Failure::Snapshot => {
+                f.write_str("the message refers to a snapshot: fetch its state, then call pontoon_receive_snapshot")
+            }
             Failure::NoStore => f.write_str("no such store: it was never opened, or it was closed"),
-            Failure::StorePanic(text) => write!(f, "a bug ended the store, close it and open it again: {text}"),
+            Failure::StorePanic(text) => write!(
+                f,
+                "the store is unusable after a panic, close it and open it again: {text}"
+            ),
             Failure::Store(error) => error.fmt(f),
             Failure::Version { what, found, known } => write!(
                 f,
@@ -128,7 +131,7 @@ impl fmt::Display for Failure {
             Failure::NoWork => f.write_str("there is nothing to do"),
             Failure::WorkOutstanding(text) => f.write_str(text),
             Failure::Storage => {
-                f.write_str("writing to stable storage failed: free the node and make it again from what storage holds")
+                f.write_str("writing to stable storage failed: free the node and create it again from the stored state")
             }
             Failure::StructSize { what, size, known } => write!(
                 f,

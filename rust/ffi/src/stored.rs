@@ -282,7 +282,10 @@ unsafe fn read_entries(given: &PontoonStored, entries: &[PontoonEntry]) -> Resul
 /// As for [`read`].
 pub(crate) unsafe fn read_entry<'a>(expected: u64, entry: &PontoonEntry) -> Result<(Kind, &'a [u8]), Failure> {
     if entry.index != expected {
-        return refused(format!("entry {} stands in the place of entry {expected}", entry.index));
+        return refused(format!(
+            "entry {} was given where entry {expected} was expected",
+            entry.index
+        ));
     }
     // SAFETY: as promised by the caller.
     let data = unsafe { raw::bytes(entry.data, "an entry's data")? };
@@ -303,14 +306,14 @@ pub(crate) unsafe fn read_entry<'a>(expected: u64, entry: &PontoonEntry) -> Resu
 /// What stands in PontoonSnapshot.members, if anything.
 pub(crate) fn read_members(bytes: &[u8]) -> Result<Option<Box<Membership>>, Failure> {
     match Membership::from_bytes(bytes) {
-        None if !bytes.is_empty() => refused("a membership is damaged"),
+        None if !bytes.is_empty() => refused("a membership is corrupt"),
         members => Ok(members.map(Box::new)),
     }
 }
 
 /// What stands in an entry of kind PONTOON_ENTRY_CHANGE.
 pub(crate) fn read_change(bytes: &[u8]) -> Result<MemberChange, Failure> {
-    let damaged = || Failure::Decode("a membership change is damaged".into());
+    let damaged = || Failure::Decode("a membership change is corrupt".into());
     MemberChange::from_bytes(bytes).ok_or_else(damaged)
 }
 

@@ -14,7 +14,7 @@ pontoon-sim --seeds A..B [--jobs J]             run many
 pontoon-sim --search [--servers N --depth D --elections N --proposals N --heartbeats N --crashes N --duplicates N
             --inflight N --seconds N --service --founders N --changes N --snapshots N --transfers N]
                                                 every order of events within small bounds
-pontoon-sim --mutant NAME --seeds A..B          with a bug put back (needs the feature mutants)
+pontoon-sim --mutant NAME --seeds A..B          with a planted bug (needs the feature mutants)
 pontoon-sim --mutants [--mutant NAME] [--seeds A..B] [--jobs J]
                                                 every bug in turn, or one (seeds 0..2000)";
 
@@ -75,7 +75,7 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Options, String> {
         return Err("--changes and --transfers need --service".into());
     }
     if options.seeds.is_empty() && !options.search {
-        return Err("say which seeds: --seed S or --seeds A..B".into());
+        return Err("no seeds were given: use --seed S or --seeds A..B".into());
     }
     Ok(options)
 }
@@ -160,7 +160,7 @@ fn run_search(bounds: &Bounds) -> ExitCode {
     let Some((violation, lines)) = found.violation else {
         return ExitCode::SUCCESS;
     };
-    println!("\nVIOLATION {violation}\nThe shortest way there:");
+    println!("\nVIOLATION {violation}\nThe shortest path to it:");
     lines.iter().for_each(|line| println!("  {line}"));
     ExitCode::FAILURE
 }

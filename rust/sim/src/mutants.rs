@@ -20,7 +20,7 @@ pub fn put_back(name: &str) -> Result<(), String> {
     }
     let all = ALL.iter().chain(&store_mutant::ALL);
     let names: Vec<&str> = all.map(|(name, _)| *name).collect();
-    Err(format!("no mutant is called {name}; there are: {}", names.join(", ")))
+    Err(format!("unknown mutant {name}; the mutants are: {}", names.join(", ")))
 }
 
 /// Runs every mutant, or the one that is named, on the seeds and prints a line for each as it is done.

@@ -33,9 +33,9 @@ pub fn summary(summary: &Summary, wall_seconds: f64) -> String {
     let hours = simulated_us as f64 / 3.6e9;
     let per_minute = hours / wall_seconds * 60.0;
     format!(
-        "{} seeds: {hours:.2} simulated hours in {wall_seconds:.1} s, {per_minute:.0} cluster-hours a wall minute\n\
-         {elections} elections, {crashes} crashes ({damages} amid a write), {messages} messages, {entries} entries committed, \
-         {operations} operations answered ({reads} reads without an entry), {installs} snapshots installed, \
+        "{} seeds: {hours:.2} simulated hours in {wall_seconds:.1} s, {per_minute:.0} cluster-hours per wall-clock minute\n\
+         {elections} elections, {crashes} crashes ({damages} during a write), {messages} messages, {entries} entries committed, \
+         {operations} operations completed ({reads} reads without an entry), {installs} snapshots installed, \
          {changes} membership changes, {steps} events\n\
          trace {:016x}",
         summary.seeds, summary.hash
@@ -51,7 +51,7 @@ pub fn failure(failure: &Failure, command: &str, steps_max: u64) -> String {
         return format!("{text}\nThe storage faults that lead to it:\n{faults}\nVIOLATION  {violation}\n");
     }
     let (plan, outcome) = shrink::minimise(&Plan::of_seed(*seed), violation.property, steps_max);
-    let _ = write!(text, "\nThe least that leads to it:\n{}", describe(&plan));
+    let _ = write!(text, "\nThe minimized plan:\n{}", describe(&plan));
     if let Some(violation) = &outcome.violation {
         let _ = writeln!(
             text,
@@ -61,7 +61,7 @@ Its end, heartbeats left out (all of it for a seed: --trace):"
         text += &last_lines(&outcome.lines, LINES_MAX);
         let _ = writeln!(text, "\n{violation}");
     } else {
-        text += "\n(the smaller run passes in words: look at the full one)\n";
+        text += "\n(the minimized run passes when it is traced: look at the full one)\n";
     }
     text
 }
@@ -137,7 +137,7 @@ fn describe_setup(setup: &Setup) -> String {
     } = setup;
     format!(
         "  {servers} servers, {profile:?}, election timeout {}..{} ms, heartbeat {heartbeat_ms} ms, \
-         coalesce {} ms, {} in flight of {} bytes, pieces of {} bytes\n  \
+         coalesce {} ms, {} in flight of {} bytes, chunks of {} bytes\n  \
          {}latency {:?} us, write {:?} us, done {:?} us, wake {:?} us, apply {:?} us, late {:?} us, {} clients, snapshot every {:?}{}{}\n",
         election_ms.0,
         election_ms.1,
@@ -185,7 +185,7 @@ fn describe_mishap(mishap: Mishap) -> String {
         Mishap::Lost => "is lost".into(),
         Mishap::Duplicated { after_us } => format!("arrives again {} us later", after_us),
         Mishap::Delayed { by_us } => format!("is {by_us} us late"),
-        Mishap::Misreported { after_us } => format!("is said to be lost after {after_us} us, and arrives"),
+        Mishap::Misreported { after_us } => format!("is reported lost after {after_us} us, and arrives"),
     }
 }
 
@@ -198,7 +198,7 @@ fn describe_trouble(trouble: &Trouble) -> String {
         Trouble::PowerLoss { down_us } => format!("all crash, for up to {}", ms(down_us)),
         Trouble::Partition { who, with, for_us } => {
             format!(
-                "{} with [{}] cut off for {}",
+                "{} with [{}] partitioned for {}",
                 describe_who(who),
                 names(with),
                 ms(for_us)
@@ -219,7 +219,7 @@ fn describe_trouble(trouble: &Trouble) -> String {
             )
         }
         Trouble::Weather { weather, for_us } => format!("{weather:?} for {}", ms(for_us)),
-        Trouble::Pause { who, for_us } => format!("{} stands still for {}", describe_who(who), ms(for_us)),
+        Trouble::Pause { who, for_us } => format!("{} is paused for {}", describe_who(who), ms(for_us)),
         Trouble::ClockJump { who, by_us } => format!("the clock of {} jumps by {}", describe_who(who), ms(by_us)),
         Trouble::ClockRate { who, ppm, for_us } => {
             format!(
@@ -236,7 +236,7 @@ fn describe_trouble(trouble: &Trouble) -> String {
                 ms(for_us)
             )
         }
-        Trouble::Burst { commands } => format!("{commands} commands at once for everybody who leads"),
+        Trouble::Burst { commands } => format!("{commands} concurrent commands for every leader"),
         Trouble::Amnesia { who, entries, down_us } => {
             let who = describe_who(who);
             format!(
@@ -246,14 +246,14 @@ fn describe_trouble(trouble: &Trouble) -> String {
         }
         Trouble::Impostor { who, down_us } => {
             let who = describe_who(who);
-            format!("{who} hears of a second leader, and is gone for {}", ms(down_us))
+            format!("{who} learns of a second leader, and is down for {}", ms(down_us))
         }
         Trouble::Snapshot { who } => format!("{} takes a snapshot", describe_who(who)),
         Trouble::Quarrel {
             between: (a, b),
             for_us,
         } => {
-            format!("{} and {} do not hear each other for {}", name(a), name(b), ms(for_us))
+            format!("{} and {} cannot reach each other for {}", name(a), name(b), ms(for_us))
         }
         Trouble::Members(wish) => describe_wish(wish),
         Trouble::Transfer { to } => format!("{} is to lead", name(to)),

@@ -38,7 +38,7 @@ pub(crate) fn guarded(f: impl FnOnce()) -> Result<(), String> {
         let noted = PANIC.with(|text| text.borrow_mut().take());
         let said = payload.downcast_ref::<String>().cloned();
         let said = said.or_else(|| payload.downcast_ref::<&str>().map(|text| (*text).to_owned()));
-        noted.or(said).unwrap_or_else(|| "a panic without a text".into())
+        noted.or(said).unwrap_or_else(|| "a panic without a message".into())
     })
 }
 

@@ -28,13 +28,13 @@ fn good_seeds_end_well_and_say_so() {
     }
     assert!(sim(&["--seed", "1", "--steps", "1000"]).status.success());
     let transcript = text(&sim(&["--seed", "1", "--trace", "--steps", "2000"]).stdout);
-    assert!(transcript.contains("stands for term 1"), "{transcript}");
+    assert!(transcript.contains("starts an election for term 1"), "{transcript}");
 }
 
 #[test]
 fn what_makes_no_sense_is_told() {
     let cases: [(&[&str], &str); 5] = [
-        (&[], "say which seeds"),
+        (&[], "no seeds were given"),
         (&["--seed"], "--seed needs a value"),
         (&["--seed", "x"], "--seed takes a number, not x"),
         (&["--seeds", "3"], "--seeds takes A..B, not 3"),

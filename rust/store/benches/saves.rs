@@ -17,8 +17,8 @@ fn main() {
     let argument = std::env::args().skip(1).find(|argument| !argument.starts_with("--"));
     let folder = argument.map_or_else(std::env::temp_dir, PathBuf::from);
     let folder = folder.join(format!("pontoon-store-bench-{}", std::process::id()));
-    let mut store = Store::open(&folder, Options::default()).expect("the folder can be written");
-    let raw = File::create(folder.join("raw")).expect("the folder can be written");
+    let mut store = Store::open(&folder, Options::default()).expect("the directory is writable");
+    let raw = File::create(folder.join("raw")).expect("the directory is writable");
     raw.write_all_at(&vec![0; RAW_BYTES as usize], 0)
         .expect("the disk has space");
     raw.sync_all().expect("the disk works");

@@ -17,7 +17,7 @@ pub(crate) enum Mutant {
 
 /// Name and meaning of every mutant, in the order of the variants.
 pub const ALL: [(&str, &str); 7] = [
-    ("store-trusts-records", "rule 8: a record's digest is not looked at"),
+    ("store-trusts-records", "rule 8: a record's digest is not checked"),
     ("store-never-syncs", "rule 7: a write counts as durable without a sync"),
     (
         "store-folder-not-synced",
@@ -25,7 +25,7 @@ pub const ALL: [(&str, &str); 7] = [
     ),
     (
         "store-ignores-manifest",
-        "rule 8: nobody notices that the end of the log is missing",
+        "rule 8: a missing end of the log is not detected",
     ),
     (
         "store-keeps-torn-tail",

@@ -64,7 +64,7 @@ impl Error {
             Error::Damaged { file, offset, what } => Error::Io {
                 doing: "read",
                 file,
-                error: format!("it is damaged at byte {offset}: {what}"),
+                error: format!("it is corrupt at byte {offset}: {what}"),
             },
             other => other,
         }
@@ -76,11 +76,11 @@ impl fmt::Display for Error {
         match self {
             Error::Locked { folder } => write!(
                 f,
-                "{folder} is in use: end the process that has it open, or give each server a folder of its own"
+                "{folder} is in use: stop the process that has it open, or give each server its own directory"
             ),
             Error::Damaged { file, offset, what } => write!(
                 f,
-                "{file} is damaged at byte {offset}: {what}. Nothing was changed. Keep this directory: it may hold the \
+                "{file} is corrupt at byte {offset}: {what}. Nothing was changed. Keep this directory: it may hold the \
                  last copy of some data. Put back the files as this server last wrote them. If the other servers have \
                  a leader, you can instead move the directory aside and start this server with a new one. Do not \
                  remove single files: the server would forget its votes and acknowledged entries"
@@ -94,7 +94,7 @@ impl fmt::Display for Error {
             Error::TooLarge { bytes, max_bytes } => {
                 write!(
                     f,
-                    "the changes are {bytes} bytes long, the limit is {max_bytes}: save fewer at once"
+                    "the changes are {bytes} bytes long, the limit is {max_bytes}: save fewer in one batch"
                 )
             }
         }

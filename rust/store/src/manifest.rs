@@ -124,7 +124,7 @@ impl Manifest {
         let buffer = content(folder, NAME)?.ok_or_else(|| damaged("it is longer than any manifest"))?;
         match Manifest::decode(&buffer) {
             Ok(Some(manifest)) => Ok(Some(manifest)),
-            Ok(None) => Err(damaged("it is not as it was written")),
+            Ok(None) => Err(damaged("it is malformed or does not match its checksum")),
             Err(found) => Err(Error::Version {
                 found,
                 known: Format::CURRENT as u64,

@@ -52,7 +52,7 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
                 promised - 1
             )
         } else if follows(&bytes, log.end, log.next + 1, home) {
-            format!("record {} is damaged, and a later one is whole", log.next)
+            format!("record {} is corrupt, and a later one is intact", log.next)
         } else {
             continue;
         };

@@ -195,7 +195,7 @@ impl Disk {
         let mut medium = self.0.borrow_mut();
         medium.end_sync();
         match &mut medium.fault {
-            Some(Fault::Stop { operations: 0 }) => return Err(io::Error::other("the computer has stopped")),
+            Some(Fault::Stop { operations: 0 }) => return Err(io::Error::other("the simulated machine has crashed")),
             Some(Fault::Full) => return Err(io::ErrorKind::StorageFull.into()),
             Some(Fault::Stop { operations }) => *operations -= 1,
             Some(Fault::Sync) | None => {}
@@ -204,7 +204,7 @@ impl Disk {
         match medium.fault {
             Some(Fault::Stop { operations: 0 }) => {
                 medium.syncing = None;
-                Err(io::Error::other("the computer stops"))
+                Err(io::Error::other("the simulated machine crashes"))
             }
             _ => Ok(result),
         }
@@ -350,7 +350,7 @@ impl File for OpenFile {
         if let Some(Fault::Sync) = medium.fault {
             (medium.fault, medium.syncing) = (None, None);
             medium.files[self.file].unsynced.clear();
-            return Err(io::Error::other("the disk does not answer"));
+            return Err(io::Error::other("simulated disk failure"));
         }
         if !medium.delays_syncs {
             medium.end_sync();

@@ -167,7 +167,7 @@ impl<F: Folder> Store<F> {
         Error::Damaged {
             file: path(&self.folder, &self.segment(place).at.file_name()),
             offset: place.offset,
-            what: "a record is not as it was written".into(),
+            what: "a record is malformed or does not match its checksum".into(),
         }
     }
 

@@ -106,7 +106,7 @@ func (m *module) copyRaft(shim, to string) error {
 	}
 	rest := stateMethod.ReplaceAll(util, nil)
 	if len(rest) == len(util) {
-		return fmt.Errorf("%s %s is not as Pontoon knows it: util.go has no StateType.MarshalJSON", raftPath, m.version)
+		return fmt.Errorf("%s %s is not supported: util.go has no StateType.MarshalJSON", raftPath, m.version)
 	}
 	if err := os.WriteFile(filepath.Join(to, "util.go"), rest, 0o666); err != nil {
 		return err
@@ -118,7 +118,7 @@ func (m *module) copyRaft(shim, to string) error {
 	if err != nil {
 		return err
 	}
-	text := fmt.Sprintf("package raft\n\n// libpontoon is the hash of Pontoon's C library. Go's caches notice by it that the library was built anew.\nvar libpontoon = %q\n", hash)
+	text := fmt.Sprintf("package raft\n\n// libpontoon is the hash of Pontoon's C library. It invalidates Go's caches when the library is rebuilt.\nvar libpontoon = %q\n", hash)
 	if err := os.WriteFile(filepath.Join(to, "libpontoon.go"), []byte(text), 0o666); err != nil {
 		return err
 	}

@@ -291,7 +291,7 @@ func TestCommandAgainstACheckout(t *testing.T) {
 	if text, err := os.ReadFile(page); err != nil || !bytes.Contains(text, []byte("<canvas")) {
 		t.Errorf("%v: no page in %d bytes", err, len(text))
 	}
-	if err := Command(t.Context(), []string{"-from", page}); err == nil || !strings.Contains(err.Error(), "no document") {
+	if err := Command(t.Context(), []string{"-from", page}); err == nil || !strings.Contains(err.Error(), "not a result file") {
 		t.Errorf("a page as a document: %v", err)
 	}
 	if err := Command(t.Context(), []string{"-root", t.TempDir()}); err == nil || !strings.Contains(err.Error(), "is not a Pontoon checkout") {

@@ -213,7 +213,7 @@ func (r row) byDefault(quick bool) bool {
 func choose(all []section, pattern string, quick bool) ([]section, error) {
 	match, err := regexp.Compile(pattern)
 	if err != nil {
-		return nil, fmt.Errorf("-only %q is no regular expression: %v", pattern, err)
+		return nil, fmt.Errorf("-only %q is not a valid regular expression: %v", pattern, err)
 	}
 	var kept []section
 	for _, s := range all {

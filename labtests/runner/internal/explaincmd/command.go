@@ -103,7 +103,7 @@ func readTrace(paths []string) (*trace.Trace, error) {
 	for _, path := range paths {
 		info, err := os.Stat(path)
 		if errors.Is(err, fs.ErrNotExist) {
-			return nil, fmt.Errorf("there is no trace at %s: labrun test -trace DIR writes one, and keeps those of tests that fail", path)
+			return nil, fmt.Errorf("there is no trace at %s: labrun test -trace DIR writes one, and keeps the traces of failed tests", path)
 		}
 		if err != nil {
 			return nil, err

@@ -349,7 +349,7 @@ func TestSelect(t *testing.T) {
 		{new, "4A", "", "has no part 4A: it has 3A, 3B"},
 		{old, "election", "", `there is no part "election"`},
 		{old, "2A", "Agree", "no test matches"},
-		{old, "", "(", "is no regular expression"},
+		{old, "", "(", "is not a valid regular expression"},
 	} {
 		if _, err := c.tree.Select(c.part, c.run); err == nil || !strings.Contains(err.Error(), c.want) {
 			t.Errorf("%d -part %q -run %q: got %v, want %q", c.tree.Year, c.part, c.run, err, c.want)

@@ -117,7 +117,7 @@ type Selection struct {
 func (t *Tree) Select(part, run string) (Selection, error) {
 	match, err := regexp.Compile(run)
 	if err != nil {
-		return Selection{}, fmt.Errorf("-run %q is no regular expression: %v", run, err)
+		return Selection{}, fmt.Errorf("-run %q is not a valid regular expression: %v", run, err)
 	}
 	if part == "" && run == "" {
 		part = "all"

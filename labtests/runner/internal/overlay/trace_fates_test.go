@@ -239,7 +239,7 @@ func TestTraceWithoutHandlers(t *testing.T) {
 			}
 			lost := map[int]string{1: cutWay, 2: cutWay, 6: noServer}[i]
 			if lost == "" && !f.ok {
-				lost = "no answer"
+				lost = "no reply"
 			}
 			if !slices.Equal(f.kinds, want) || f.lost != lost || f.back != "" && f.back != f.n {
 				t.Errorf("phase %d: %+v, want %v, %q", i, *f, want, lost)
@@ -299,7 +299,7 @@ func testFates(t *testing.T, tr tracedTest) {
 
 // What hook says of a loss.
 const (
-	cutWay   = "the way is cut"
+	cutWay   = "the link is disconnected"
 	noServer = "the server is gone"
 	dropped  = "the network dropped it"
 )

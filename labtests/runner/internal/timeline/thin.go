@@ -28,7 +28,7 @@ func thin(all []trace.Event, findings []explain.Finding, limit int) (kept []int,
 	}
 	drop("of servers beyond the 32nd", func(i int) bool { return !drawable(&all[i]) })
 	if rest > limit {
-		drop("restarts of election timers, and signs of life", func(i int) bool { return all[i].Kind == trace.TimerReset || all[i].Kind == trace.Alive })
+		drop("election timer resets and liveness events", func(i int) bool { return all[i].Kind == trace.TimerReset || all[i].Kind == trace.Alive })
 	}
 	if rest > limit {
 		drop("calls of Start, GetState and so on", func(i int) bool {

@@ -39,7 +39,7 @@ func Find(folder string) ([]Checkout, error) {
 		return nil, err
 	}
 	if info, err := os.Stat(folder); err != nil || !info.IsDir() {
-		return nil, fmt.Errorf("%s is no directory: give one that holds lab checkouts", folder)
+		return nil, fmt.Errorf("%s is not a directory: give one that holds lab checkouts", folder)
 	}
 	found, err := search(folder, depth)
 	if err != nil {

@@ -179,7 +179,7 @@ impl Membership {
         let mut next = self.clone();
         if change.is_end() {
             if !self.is_joint() {
-                return Err("no change is under way that could end");
+                return Err("there is no joint configuration to leave");
             }
             next.outgoing.clear();
             next.auto_leave = false;
@@ -188,7 +188,7 @@ impl Membership {
             }
         } else {
             if self.is_joint() {
-                return Err("the change before it is still under way");
+                return Err("the previous change is still in progress");
             }
             // The first members of a cluster have nobody to ask.
             if change.is_joint() && !self.voters.is_empty() {

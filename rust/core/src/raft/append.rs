@@ -77,7 +77,7 @@ impl Raft {
     /// `prev` is `entries[committed]`.
     fn append_after(&mut self, prev: Index, entries: Vec<Entry>, committed: usize) {
         if let Some(index) = self.first_conflict(prev, &entries[committed..]) {
-            assert!(index > self.commit, "committed entry {index} would be cut");
+            assert!(index > self.commit, "committed entry {index} would be truncated");
             self.truncate(index);
         }
         let known = (self.log.last_index() - prev) as usize;

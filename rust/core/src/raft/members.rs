@@ -84,7 +84,7 @@ impl Raft {
             return Err(self.not_leader().into());
         };
         if !leader.accepts_proposals() {
-            return Err(Refused::Busy("another server is about to lead"));
+            return Err(Refused::Busy("a leadership transfer is in progress"));
         }
         // An earlier leader may have started a change that this one does not know (rule 39).
         if !self.is_of_current_term(self.commit) {
@@ -93,7 +93,7 @@ impl Raft {
         let members = self.members();
         // One change at a time (rule 40).
         if self.is_changing() || (members.is_joint() && !change.is_end()) {
-            return Err(Refused::Busy("the membership change before it is not finished"));
+            return Err(Refused::Busy("the previous membership change is not finished"));
         }
         members.after(change).map_err(Refused::Invalid)?;
         if change.is_carrier() {

@@ -35,7 +35,10 @@ impl fmt::Display for ReceiveError {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             ReceiveError::WrongReceiver { to } => write!(f, "the message is for server {to}"),
-            ReceiveError::UnknownSender { from } => write!(f, "server {from} is not another voter of this cluster"),
+            ReceiveError::UnknownSender { from } => write!(
+                f,
+                "server {from} is not another voter of this cluster, or sent no label"
+            ),
             ReceiveError::Malformed(what) => write!(f, "malformed message: {what}"),
         }
     }
@@ -78,13 +81,13 @@ impl Raft {
                 check_terms(&m.entries, m.prev_log_term, term)
             }
             Message::InstallSnapshot(m) => {
-                check(m.last_included_index > 0, "snapshot of nothing")?;
+                check(m.last_included_index > 0, "a snapshot at index 0")?;
                 let is_fixed = self.config.profile == Profile::Lab;
                 let has_voters = m
                     .members
                     .as_ref()
                     .map_or(is_fixed, |members| !members.voters.is_empty());
-                check(has_voters, "a snapshot that does not say who has a vote")?;
+                check(has_voters, "a snapshot without voters")?;
                 check_position(m.last_included_index, m.last_included_term, term)?;
                 check(
                     m.offset.saturating_add(m.data.len() as u64) <= self.config.max_snapshot_bytes,
@@ -94,7 +97,10 @@ impl Raft {
             // A voter that keeps to its leader stays in an older term.
             Message::RequestVoteReply(m) if self.config.profile == Profile::Service => {
                 let asked_term = self.hard_state.term + Term::from(m.ballot == Ballot::PreVote);
-                check(m.request_term <= asked_term, "answers a request that was not made yet")
+                check(
+                    m.request_term <= asked_term,
+                    "replies to a request that was not sent yet",
+                )
             }
             Message::RequestVoteReply(m) => self.check_request_term(m.request_term, term),
             Message::AppendEntriesReply(m) => {
@@ -128,7 +134,7 @@ impl Raft {
     fn check_request_term(&self, request_term: Term, term: Term) -> Result<(), &'static str> {
         check(
             request_term <= term && request_term <= self.hard_state.term,
-            "answers a request of a term that was not ours yet",
+            "replies to a request of a future term",
         )
     }
 
@@ -150,7 +156,7 @@ impl Raft {
         match &followers[position].progress.mode {
             Mode::Snapshot { snapshot, .. } if snapshot.index == index => check(
                 next_offset <= snapshot.data.len() as u64,
-                "asks for what is beyond the snapshot",
+                "asks for bytes beyond the end of the snapshot",
             ),
             _ => Ok(()),
         }
@@ -174,7 +180,7 @@ fn check_position(index: Index, at: Term, term: Term) -> Result<(), &'static str
 fn check_terms(entries: &[Entry], after: Term, up_to: Term) -> Result<(), &'static str> {
     let mut previous = after.max(1);
     for entry in entries {
-        check(entry.term >= previous, "the entries' terms fall")?;
+        check(entry.term >= previous, "the entries' terms decrease")?;
         previous = entry.term;
     }
     check(entries.is_empty() || previous <= up_to, "an entry of a future term")
@@ -208,7 +214,7 @@ pub(super) fn check_restored(config: &Config, restored: &Restored) -> Result<(),
         return corrupt("its snapshot does not have the members that were stored with it");
     }
     if restored.snapshot.is_some() && base == 0 {
-        return corrupt("it has a snapshot of nothing");
+        return corrupt("it has a snapshot at index 0");
     }
     if restored.commit_index > base + restored.entries.len() as Index {
         return corrupt("its commit index is beyond its log");

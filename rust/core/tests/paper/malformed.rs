@@ -99,9 +99,9 @@ fn a_position_that_contradicts_itself_is_refused() {
 /// Entries' terms never fall and never exceed their leader's (§5.3, Log Matching).
 #[test]
 fn entries_with_impossible_terms_are_refused() {
-    malformed(append(9).entries("3:a 2:b"), "the entries' terms fall");
-    malformed(append(9).prev(4, 4).entries("3:a"), "the entries' terms fall");
-    malformed(append(9).entries("0:a"), "the entries' terms fall");
+    malformed(append(9).entries("3:a 2:b"), "the entries' terms decrease");
+    malformed(append(9).prev(4, 4).entries("3:a"), "the entries' terms decrease");
+    malformed(append(9).entries("0:a"), "the entries' terms decrease");
     malformed(append(9).entries("3:a 10:b"), "an entry of a future term");
     malformed(append(9).commit(HUGE), "commit index out of range");
 }
@@ -109,7 +109,7 @@ fn entries_with_impossible_terms_are_refused() {
 /// A snapshot covers something, and does not exceed what a server will hold.
 #[test]
 fn an_impossible_snapshot_is_refused() {
-    malformed(install(9, 0, 0, ""), "snapshot of nothing");
+    malformed(install(9, 0, 0, ""), "a snapshot at index 0");
     malformed(install(9, 5, 3, "s").piece(1 << 32), "snapshot too large");
     malformed(install(9, 5, 3, "s").piece(u64::MAX), "snapshot too large");
 }
@@ -117,7 +117,7 @@ fn an_impossible_snapshot_is_refused() {
 /// Nobody answers a request that was not made yet.
 #[test]
 fn a_reply_to_a_future_request_is_refused() {
-    let why = "answers a request of a term that was not ours yet";
+    let why = "replies to a request of a future term";
     malformed(granted(9), why);
     malformed(matched(9, 1, 1), why);
     malformed(holds(9, 1, 5, 0), why);
@@ -144,7 +144,7 @@ fn an_offset_beyond_the_snapshot_is_refused() {
     leader.is_acked_by(2).snapshots(1, "abc").sent();
     leader.is_acked_by(3);
     let piece = leader.piece_to(3);
-    let why = ReceiveError::Malformed("asks for what is beyond the snapshot");
+    let why = ReceiveError::Malformed("asks for bytes beyond the end of the snapshot");
     refused_by(&mut leader, holds(1, piece.seq, 1, 4).by(3), why);
 }
 
@@ -196,8 +196,8 @@ fn a_corrupt_restored_state_is_refused() {
     assert_eq!(restore_error(3, Some(2), Some((4, 2)), "2:a 3:b"), "");
     assert!(restore_error(HUGE, None, None, "").contains("term is out of range"));
     assert!(restore_error(3, Some(4), None, "").contains("voted for server 4"));
-    assert!(restore_error(3, None, Some((0, 0)), "").contains("snapshot of nothing"));
+    assert!(restore_error(3, None, Some((0, 0)), "").contains("a snapshot at index 0"));
     assert!(restore_error(3, None, Some((4, 0)), "").contains("snapshot: a position"));
-    assert!(restore_error(3, None, Some((4, 2)), "1:a").contains("terms fall"));
-    assert!(restore_error(3, None, None, "2:a 1:b").contains("terms fall"));
+    assert!(restore_error(3, None, Some((4, 2)), "1:a").contains("terms decrease"));
+    assert!(restore_error(3, None, None, "2:a 1:b").contains("terms decrease"));
 }

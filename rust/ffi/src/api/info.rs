@@ -114,7 +114,7 @@ pub unsafe extern "C" fn pontoon_snapshot_reference(
         // SAFETY: the caller's pointers are valid during this call.
         let data = unsafe { raw::slice(data, len, "data")? };
         let Message::InstallSnapshot(m) = codec::decode_message(data)?.message else {
-            return Err(Failure::Decode("the message brings no snapshot".into()));
+            return Err(Failure::Decode("the message has no snapshot".into()));
         };
         // SAFETY: as above.
         unsafe { raw::write_array(&m.data, buffer, buffer_len, needed) }
@@ -130,22 +130,22 @@ pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
         2 => c"no such node or store",
         3 => c"the node was killed",
         4 => c"called from a callback",
-        5 => c"an invariant was violated, the node is of no further use",
-        6 => c"the configuration makes no sense",
-        7 => c"the bytes are damaged or of something else",
-        8 => c"the bytes are of a later version of Pontoon",
+        5 => c"an invariant was violated, the node is unusable",
+        6 => c"the configuration is invalid",
+        7 => c"the bytes are corrupt or in another format",
+        8 => c"the bytes were written by a later version of Pontoon",
         9 => c"longer than the limit",
         10 => c"this server is not the leader",
         11 => c"no such server in this cluster",
         12 => c"out of range",
         13 => c"nothing to do",
         14 => c"the last batch of work is not done",
-        15 => c"stable storage failed, the node is of no further use",
+        15 => c"stable storage failed, the node is unusable",
         16 => c"struct_size is not known",
         17 => c"not possible yet",
         18 => c"the membership does not allow it",
-        19 => c"the message brings a snapshot, whose state has to be fetched first",
-        _ => c"no status of this version of Pontoon",
+        19 => c"the message refers to a snapshot that must be fetched first",
+        _ => c"unknown status",
     };
     text.as_ptr()
 }

@@ -85,7 +85,7 @@ pub unsafe extern "C" fn pontoon_receive_snapshot(
         let data = unsafe { raw::slice(data, len, "data")? };
         let (mut envelope, label) = codec::decode_for(node.has_identity, data)?;
         let Message::InstallSnapshot(m) = &mut envelope.message else {
-            return Err(Failure::Decode("the message brings no snapshot".into()));
+            return Err(Failure::Decode("the message has no snapshot".into()));
         };
         if !snapshot.is_null() {
             // SAFETY: as above.

@@ -82,7 +82,9 @@ pub unsafe extern "C" fn pontoon_apply_change(
         node.check_not_applying()?;
         let now_ms = node.clock(now_ms);
         if node.raft.apply_change(now_ms, accepted != 0).is_none() {
-            return Err(Failure::OutOfRange("no membership change waits for an answer".into()));
+            return Err(Failure::OutOfRange(
+                "no membership change is waiting to be applied".into(),
+            ));
         }
         write_step(step, node);
         Ok(())

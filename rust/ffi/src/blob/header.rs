@@ -67,11 +67,11 @@ impl Header {
     pub(super) fn decode(state: &[u8]) -> Result<Header, Failure> {
         let known = state.len().min(MAGIC.len());
         if state[..known] != MAGIC[..known] {
-            return damaged("this is no state of a Pontoon server: pass the bytes that pontoon_work handed out".into());
+            return damaged("this is not a Pontoon server's state: pass the bytes that pontoon_work returned".into());
         }
         let format = format_of(state)?;
         let Some(bytes) = state.get(..HEADER_BYTES) else {
-            return damaged(format!("the state was cut short: {} bytes are left", state.len()));
+            return damaged(format!("the state is truncated: {} bytes are left", state.len()));
         };
         let word = |at: usize| u64::from_le_bytes(bytes[at..at + 8].try_into().expect("eight bytes"));
         let field = |number: usize| word(8 + 8 * number);
@@ -95,7 +95,7 @@ impl Header {
         };
         // The digest, and that whatever a flag says is not there is 0.
         if header.encode() != bytes {
-            return damaged("the header of the state is damaged".into());
+            return damaged("the header of the state is corrupt".into());
         }
         let snapshot = [
             header.snapshot_index,
@@ -105,7 +105,7 @@ impl Header {
         ];
         let is_odd = header.has_members && !header.has_snapshot;
         if is_odd || header.snapshot_index > INDEX_MAX || (!header.has_snapshot && snapshot != [0; 4]) {
-            return damaged("the state says impossible things of its snapshot".into());
+            return damaged("the state's header describes an invalid snapshot".into());
         }
         Ok(header)
     }
@@ -130,7 +130,7 @@ impl Header {
         }
         if self.has_snapshot && self.format.checksum(0, snapshot) != self.snapshot_digest {
             return damaged(
-                "the snapshot is damaged, or another one than the state belongs to: \
+                "the snapshot is corrupt, or does not belong to this state: \
                  pass both as they were stored together"
                     .into(),
             );

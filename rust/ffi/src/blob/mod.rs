@@ -227,7 +227,7 @@ pub(crate) fn decode(id: u64, state: &[u8], snapshot: &[u8]) -> Result<Restored,
     let split = records.split_at_checked(record_bytes);
     let Some((records, members)) = split.filter(|(_, members)| members.is_empty() != header.has_members) else {
         return damaged(format!(
-            "the state is {} bytes long, its header says {}: it was cut short or something was added",
+            "the state is {} bytes long, its header says {}: it was truncated or extended",
             state.len(),
             header.record_bytes.saturating_add(HEADER_BYTES as u64)
         ));
@@ -241,7 +241,7 @@ pub(crate) fn decode(id: u64, state: &[u8], snapshot: &[u8]) -> Result<Restored,
         used += len;
     }
     if entries.len() as u64 != header.entry_count || sum != header.record_sum {
-        return damaged("the log in the state is damaged".into());
+        return damaged("the log in the state is corrupt".into());
     }
     let members = read_members(members)?;
     Ok(Restored {

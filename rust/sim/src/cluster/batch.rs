@@ -18,7 +18,9 @@ impl Cluster {
         let mut rounds = 0;
         while self.violation.is_none() && self.servers[at].raft.is_some() {
             rounds += 1;
-            let ends = liveness::require(rounds < ROUNDS_MAX, || format!("the work of {} has no end", name(at)));
+            let ends = liveness::require(rounds < ROUNDS_MAX, || {
+                format!("the work loop of {} does not terminate", name(at))
+            });
             self.check(ends);
             let worked = self.servers[at].awake && self.begin_batch(scenario, at);
             let applied = self.servers[at].raft.is_some() && self.begin_apply(scenario, at);

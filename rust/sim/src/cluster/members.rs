@@ -16,7 +16,7 @@ impl Cluster {
         server.watch.expects(members, took_office);
         if let Some(index) = changed_at {
             self.trace
-                .say(|| format!("{} goes by {members} as of entry {index}", name(at)));
+                .say(|| format!("{} uses the membership {members} as of entry {index}", name(at)));
             let checked = self.oracle.takes_effect(at, index, members);
             self.check(checked);
         }
@@ -58,8 +58,13 @@ impl Cluster {
     /// The operator wants another leader.
     pub(crate) fn transfer(&mut self, scenario: &mut Scenario, at: usize, to: usize) -> Result<(), Refused> {
         let result = self.input(at, |raft, now_ms| raft.transfer(now_ms, to as NodeId + 1));
-        self.trace
-            .say(|| format!("{} is to hand over to {}: {result:?}", name(at), name(to)));
+        self.trace.say(|| {
+            format!(
+                "{} is asked to transfer leadership to {}: {result:?}",
+                name(at),
+                name(to)
+            )
+        });
         if result.is_ok() {
             self.servers[at].watch.transfers();
             self.oracle.hands_over(at, self.servers[at].status.last_index);

@@ -189,7 +189,7 @@ impl Cluster {
         let stands_for = self.servers[at].status.term;
         if stands_for != term {
             self.trace
-                .say(|| format!("{} times out and stands for term {stands_for}", name(at)));
+                .say(|| format!("{} times out and starts an election for term {stands_for}", name(at)));
         }
         self.settle(scenario, at);
     }
@@ -343,7 +343,7 @@ impl Cluster {
             .say(|| format!("{} takes a snapshot up to {index}: {:?}", name(at), result.0));
         self.trace.note(index);
         let checked = liveness::require(result.0.is_ok() == result.1, || {
-            format!("{} answers {:?} to a snapshot up to {index}", name(at), result.0)
+            format!("{} returns {:?} for a snapshot up to {index}", name(at), result.0)
         });
         self.check(checked);
         self.loop_round(scenario, at);
@@ -372,7 +372,7 @@ impl Cluster {
         let takes_round = matches!(envelope.message, Message::ReadIndex(_));
         let result = self.input(at, |raft, now_ms| raft.receive(now_ms, ticket, envelope));
         if let Err(error) = result {
-            let text = format!("{} refuses a message of {}: {error}", name(at), name(from));
+            let text = format!("{} rejects a message from {}: {error}", name(at), name(from));
             return self.check(liveness::require(false, || text));
         }
         let server = &mut self.servers[at];

@@ -103,7 +103,7 @@ impl Watch {
         let is_costly = is_snapshot && self.snapshots_by_reference;
         liveness::require(!is_costly || self.hears(to), || {
             format!(
-                "the host of {} carries a snapshot to {}, which does not answer",
+                "the host of {} transfers a snapshot to {}, which does not reply",
                 name(at),
                 name(to)
             )
@@ -232,7 +232,7 @@ impl Watch {
         let now_ms = self.called_ms;
         liveness::require(deadline_ms > now_ms, || {
             let leader = name(at);
-            format!("{leader} leads, has work due at {deadline_ms} ms, and hands out none at {now_ms} ms")
+            format!("{leader} leads, has work due at {deadline_ms} ms, and returns none at {now_ms} ms")
         })?;
         let peers = (0..SERVERS_MAX).filter(|peer| *peer != at && members.members() >> peer & 1 == 1);
         let Some(heard_ms) = peers.map(|peer| self.said_ms[peer]).min() else {
@@ -240,7 +240,7 @@ impl Watch {
         };
         liveness::require(deadline_ms <= heard_ms + self.heartbeat_ms, || {
             let leader = name(at);
-            format!("{leader} means to speak at {deadline_ms} ms, and last spoke to someone at {heard_ms} ms")
+            format!("{leader} plans its next heartbeat for {deadline_ms} ms, and last sent a request at {heard_ms} ms")
         })
     }
 }

@@ -25,7 +25,7 @@ pub(crate) fn check(
     let leader = || format!("{} (term {term})", name(server));
     PROPERTY.require(link.is_some(), || {
         format!(
-            "{} commits index {index}, which it never handed out to be written",
+            "{} commits index {index}, which it never asked its host to write",
             leader()
         )
     })?;

@@ -17,7 +17,7 @@ const PROPERTY: Property = Property {
 pub(crate) fn check_term(server: usize, term: Term, durable: &HardState) -> Checked {
     PROPERTY.require(durable.term >= term, || {
         let server = name(server);
-        format!("{server} answers in term {term} and has term {} on disk", durable.term)
+        format!("{server} replies in term {term} and has term {} on disk", durable.term)
     })
 }
 
@@ -84,7 +84,7 @@ pub(crate) fn check_recovered(server: usize, disk: &HardState, log: &Shadow, fou
 pub(crate) fn check_majority(server: usize, committed: Index, holders: u32, members: Seats) -> Checked {
     PROPERTY.require(members.is_quorum(holders), || {
         let (server, holders) = (name(server), names(holders));
-        format!("{server} cut its log, and [{holders}] of {members} hold what is committed up to {committed}")
+        format!("{server} truncated its log, and [{holders}] of {members} hold what is committed up to {committed}")
     })
 }
 

@@ -81,7 +81,10 @@ impl ElectionSafety {
 /// A server heard of a second leader in `term`.
 pub(crate) fn check_impostor(server: usize, term: Term, stopped: bool) -> Checked {
     PROPERTY.require(stopped, || {
-        format!("{} heard of a second leader in term {term} and went on", name(server))
+        format!(
+            "{} learned of a second leader in term {term} and kept running",
+            name(server)
+        )
     })
 }
 

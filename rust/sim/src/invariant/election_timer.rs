@@ -57,13 +57,13 @@ pub(crate) fn check_received(
         Kind::Leader(term) if term >= before.term => {
             PROPERTY.require(after.role == Role::Follower, || {
                 format!(
-                    "{} heard the leader of term {term} and is still a candidate",
+                    "{} received a request from the leader of term {term} and is still a candidate",
                     name(server)
                 )
             })?;
             PROPERTY.require(after.deadline_ms > now_ms, || {
                 format!(
-                    "{} heard its leader and did not set its election timer anew",
+                    "{} received a request from its leader and did not reset its election timer",
                     name(server)
                 )
             })?;
@@ -74,7 +74,7 @@ pub(crate) fn check_received(
             // Votes before an election, or its leader's wish, make a server stand.
             let stands = after.role == Role::Candidate && after.term > before.term;
             PROPERTY.require(!moved || stands, || {
-                format!("{} set its election timer anew upon {kind:?}", name(server))
+                format!("{} reset its election timer on {kind:?}", name(server))
             })?;
             Ok(false)
         }
@@ -84,6 +84,6 @@ pub(crate) fn check_received(
 /// The answer to a vote request leaves.
 pub(crate) fn check_refused(server: usize, moved_timer: bool, granted: bool) -> Checked {
     PROPERTY.require(granted || !moved_timer, || {
-        format!("{} refused a vote and set its election timer anew", name(server))
+        format!("{} rejected a vote request and reset its election timer", name(server))
     })
 }

@@ -61,7 +61,7 @@ impl Told {
         };
         PROPERTY.require(told == is.seats(), || {
             format!(
-                "{} told of {told:?} as its membership, and has {is:?}",
+                "{} reported {told:?} as its membership, and has {is:?}",
                 name(self.server)
             )
         })?;
@@ -84,7 +84,7 @@ impl Told {
     pub(crate) fn happens(&mut self, event: Event, disk: (HardState, (Index, Term))) -> Checked {
         PROPERTY.require(self.take(event, disk), || {
             let (server, last) = (name(self.server), self.last());
-            format!("{server} tells of {event:?}, with its log up to {last:?} and {disk:?} on disk")
+            format!("{server} reports {event:?}, with its log up to {last:?} and {disk:?} on disk")
         })
     }
 
@@ -189,7 +189,7 @@ impl Told {
         );
         PROPERTY.require(told == is, || {
             let server = name(self.server);
-            format!("term, role, commit index, last entry and snapshot of {server} are {is:?}; it told of {told:?}")
+            format!("term, role, commit index, last entry and snapshot of {server} are {is:?}; it reported {told:?}")
         })
     }
 
@@ -207,7 +207,7 @@ impl Told {
         });
         PROPERTY.require(is_told && is_written, || {
             format!(
-                "{} writes its log from {from} on, and told of another one",
+                "{} writes its log from {from} on, and reported a different log",
                 name(self.server)
             )
         })

@@ -66,7 +66,7 @@ impl Memberships {
         self.known.push((index, next));
         let back = before.removed & next.members();
         PROPERTY.require(back == 0, || {
-            format!("entry {index} takes {} in again, which was removed", names(back))
+            format!("entry {index} adds {} again, which was removed", names(back))
         })
     }
 
@@ -113,7 +113,7 @@ impl Memberships {
         let before = self.written.iter().filter(stands).map(|known| known.index).max();
         PROPERTY.require(before.is_none_or(|before| before <= settled), || {
             let leader = name(server);
-            format!("{leader} begins a membership change at index {index} while the one before it is under way")
+            format!("{leader} begins a membership change at index {index} while the previous one is in progress")
         })?;
         PROPERTY.require(log.get(commit).is_some_and(|link| link.term == term), || {
             let leader = name(server);
@@ -126,7 +126,7 @@ impl Memberships {
 pub(super) fn check_known(server: usize, index: Index, is: Seats, expected: Seats) -> Checked {
     PROPERTY.require(is == expected, || {
         let server = name(server);
-        format!("{server} takes {is} for the cluster as of index {index}, where the log makes it {expected}")
+        format!("{server} uses the membership {is} as of index {index}, where the log makes it {expected}")
     })
 }
 
@@ -134,7 +134,7 @@ pub(super) fn check_known(server: usize, index: Index, is: Seats, expected: Seat
 pub(super) fn check_stands(server: usize, by: Seats, committed: Seats) -> Checked {
     PROPERTY.require(by == committed, || {
         let server = name(server);
-        format!("{server} stands for election by {by}, and knows that {committed} is committed")
+        format!("{server} starts an election with the membership {by}, and knows that {committed} is committed")
     })
 }
 
@@ -142,7 +142,7 @@ pub(super) fn check_stands(server: usize, by: Seats, committed: Seats) -> Checke
 pub(super) fn check_promoted(server: usize, joined_at: Index, disk: Option<Link>, log: Option<Link>) -> Checked {
     PROPERTY.require(disk.is_some() && disk == log, || {
         let server = name(server);
-        format!("{server} becomes a voter and was to keep up first: it lacks entry {joined_at}, with which it joined")
+        format!("{server} becomes a voter before it has caught up: it lacks entry {joined_at}, with which it joined")
     })
 }
 

@@ -40,7 +40,7 @@ pub(crate) fn check_restart(
         && after.snapshot_index == snapshot_index
         && after.last_index == last_index;
     PROPERTY.require(same, || {
-        format!("{} came back from {disk:?} as {after:?}", name(server))
+        format!("{} restarted from {disk:?} as {after:?}", name(server))
     })
 }
 

@@ -45,7 +45,7 @@ impl OpenRequests {
         match found {
             Some(at) => Ok(self.open.remove(at)),
             None => Err(PROPERTY.violated(format!(
-                "{} answers request {ticket} of {}, which it does not have",
+                "{} replies to request {ticket} of {}, which it does not have",
                 name(server),
                 name(to)
             ))),
@@ -55,7 +55,7 @@ impl OpenRequests {
     /// The server has nothing left to do.
     pub(crate) fn check_idle(&self, server: usize) -> Checked {
         PROPERTY.require(self.open.iter().all(|request| request.takes_round), || {
-            format!("{} is idle and owes answers to {:?}", name(server), self.open)
+            format!("{} is idle and owes replies to {:?}", name(server), self.open)
         })
     }
 

@@ -29,7 +29,7 @@ impl Reads {
         let committed = self.committed[read as usize - 1];
         PROPERTY.require(index.is_none_or(|index| index >= committed), || {
             let server = name(server);
-            format!("{server} answers read {read} as of {index:?}, and {committed} was committed when it was asked")
+            format!("{server} serves read {read} as of {index:?}, and {committed} was committed when it was asked")
         })
     }
 }
@@ -38,7 +38,7 @@ impl Reads {
 pub(crate) fn check_confirmed(server: usize, read: u64, holds: bool) -> Checked {
     PROPERTY.require(holds, || {
         format!(
-            "{} answers read {read}, and no majority has confirmed that it leads",
+            "{} serves read {read}, and no majority has confirmed that it leads",
             name(server)
         )
     })

@@ -14,14 +14,14 @@ const PROPERTY: Property = Property {
 pub(super) fn check_asked(server: usize, to: usize, index: Index, disk: Option<Link>, log: Option<Link>) -> Checked {
     PROPERTY.require(disk.is_some() && disk == log, || {
         let (leader, to) = (name(server), name(to));
-        format!("{leader} asks {to} to take over, which lacks entry {index}")
+        format!("{leader} sends TimeoutNow to {to}, which lacks entry {index}")
     })
 }
 
 /// A leader took a command.
 pub(crate) fn check_proposed(server: usize, transferee: Option<NodeId>) -> Checked {
     PROPERTY.require(transferee.is_none(), || {
-        format!("{} takes a command while another server is to take over", name(server))
+        format!("{} accepts a command during a leadership transfer", name(server))
     })
 }
 
@@ -29,6 +29,6 @@ pub(crate) fn check_proposed(server: usize, transferee: Option<NodeId>) -> Check
 pub(crate) fn check_over(server: usize, transferee: Option<NodeId>, since_ms: u64, timeout_ms: u64) -> Checked {
     PROPERTY.require(transferee.is_none() || since_ms < timeout_ms, || {
         let leader = name(server);
-        format!("{leader} still waits for another server to take over, after {since_ms} ms")
+        format!("{leader} is still transferring leadership after {since_ms} ms")
     })
 }

@@ -38,13 +38,13 @@ pub(crate) fn check_asked(
     let keeps = profile == Profile::Service && hears_leader;
     PROPERTY.require(!is_bound || !keeps || m.ballot == Ballot::TakeOver, || {
         format!(
-            "{} hears its leader and follows a candidate into term {}",
+            "{} has recent contact with its leader and follows a candidate into term {}",
             name(server),
             after.term
         )
     })?;
     PROPERTY.require(after.term >= m.term || m.ballot != Ballot::TakeOver, || {
-        format!("{} does not listen to the server that its leader wants", name(server))
+        format!("{} ignores the target of a leadership transfer", name(server))
     })?;
     let is_better = (m.last_log_term, m.last_log_index) >= (before.last_term, before.last_index);
     let is_free = before.leader.is_none() || profile == Profile::Lab || m.ballot == Ballot::TakeOver;
@@ -69,7 +69,7 @@ pub(crate) fn check_answered(
     PROPERTY.require(m.term >= expected.term, || {
         let (server, term) = (name(server), expected.term);
         format!(
-            "{server} is in term {term} and answers S{to} as if it were in term {}",
+            "{server} is in term {term} and replies to S{to} as if it were in term {}",
             m.term
         )
     })?;
@@ -79,7 +79,7 @@ pub(crate) fn check_answered(
     };
     PROPERTY.require(m.granted || !expected.vote || is_given, || {
         format!(
-            "{} refuses S{to} its vote in term {} without a reason",
+            "{} denies S{to} its vote in term {} without a reason",
             name(server),
             m.request_term
         )
@@ -91,7 +91,7 @@ pub(crate) fn check_answered(
 pub(crate) fn check_heard(server: usize, hears_quorum: bool, timeout_ms: u64) -> Checked {
     PROPERTY.require(hears_quorum, || {
         format!(
-            "{} leads on and has not heard a majority for {timeout_ms} ms",
+            "{} still leads without replies from a majority for {timeout_ms} ms",
             name(server)
         )
     })

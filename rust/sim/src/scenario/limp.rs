@@ -45,9 +45,9 @@ impl Scenario {
         cluster.trace.say(|| {
             let leader = name(leader);
             match what {
-                0 => format!("{leader} hears nobody from now on"),
-                1 => format!("nobody hears {leader} from now on"),
-                2 => format!("{leader} and {} do not hear each other from now on", name(other)),
+                0 => format!("{leader} receives no messages from now on"),
+                1 => format!("all messages from {leader} are lost from now on"),
+                2 => format!("{leader} and {} cannot reach each other from now on", name(other)),
                 _ => format!("{leader} is gone for good"),
             }
         });
@@ -77,14 +77,14 @@ impl Scenario {
         let heartbeat_us = 1000 * self.plan.setup.heartbeat_ms;
         cluster
             .trace
-            .say(|| format!("nobody hears {} for half a heartbeat", name(leader)));
+            .say(|| format!("all messages from {} are lost for half a heartbeat", name(leader)));
         self.network.cut(links, 1);
         cluster.run(self, cluster.now_us + heartbeat_us / 2, u64::MAX);
         self.network.mend();
         let bound_us = cluster.now_us + self.recovery_us(cluster);
         while cluster.violation.is_none() && !cluster.oracle.is_committed(index, term) {
             let checked = liveness::require(cluster.now_us < bound_us, || {
-                format!("entry {index} was lost on its way, and is not sent again while there are reads")
+                format!("entry {index} was lost in flight, and is not sent again while there are reads")
             });
             cluster.check(checked);
             if cluster.responds(leader) {

@@ -211,7 +211,7 @@ impl Scenario {
         }
         cluster.trace.say(|| {
             let what = match (cut, mishap) {
-                (true, _) => "   CUT OFF".into(),
+                (true, _) => "   PARTITIONED".into(),
                 (false, Some(mishap)) => format!("   {mishap:?}"),
                 (false, None) => String::new(),
             };

@@ -85,7 +85,7 @@ impl Scenario {
             let applied: Vec<u64> = self.services.iter().map(|service| service.applied).collect();
             let checked = liveness::require(cluster.now_us < bound_us, || {
                 format!(
-                    "somebody does not keep up with {} committed: {applied:?} applied",
+                    "a server does not keep up with {} committed: {applied:?} applied",
                     cluster.oracle.committed_index()
                 )
             });
@@ -166,10 +166,10 @@ impl Scenario {
     }
 
     fn all_agree(&self, cluster: &Cluster) -> Result<(), Violation> {
-        let one = self.members(cluster).next().expect("somebody belongs to a cluster");
-        let first = cluster.status(one).expect("everybody is up");
+        let one = self.members(cluster).next().expect("the cluster has a member");
+        let first = cluster.status(one).expect("every server is up");
         for at in self.members(cluster) {
-            let status = cluster.status(at).expect("everybody is up");
+            let status = cluster.status(at).expect("every server is up");
             let same = (
                 status.term,
                 status.last_index,

@@ -92,7 +92,7 @@ impl Scenario {
             Trouble::Pause { who, for_us } => {
                 let at = self.target(cluster, who);
                 cluster.servers[at].paused_until_us = cluster.now_us + for_us;
-                cluster.trace.say(|| format!("{} stands still", name(at)));
+                cluster.trace.say(|| format!("{} is paused", name(at)));
             }
             Trouble::ClockJump { who, by_us } => {
                 let at = self.target(cluster, who);

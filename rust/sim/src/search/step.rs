@@ -126,11 +126,11 @@ impl World {
             Step::Finish(at) => format!("{}'s batch is durable, its messages leave", name(at)),
             Step::Change { at, what } => match self.change(at, what) {
                 Some(change) => format!("{} begins the membership change {:?}", name(at), change.steps),
-                None => format!("{} has nobody for a membership change", name(at)),
+                None => format!("{} has no server for a membership change", name(at)),
             },
             Step::Answer(at) => format!("{}'s host has applied the membership change", name(at)),
             Step::Snapshot(at) => format!("{} takes a snapshot", name(at)),
-            Step::Transfer { at, to } => format!("{} is to hand over to {}", name(at), name(to)),
+            Step::Transfer { at, to } => format!("{} is asked to transfer leadership to {}", name(at), name(to)),
             Step::Crash { at, kept } => {
                 let kept = if kept { "is" } else { "is not" };
                 format!(
@@ -140,7 +140,7 @@ impl World {
             }
             Step::Deliver { message, again } => {
                 let Envelope { from, to, message } = &*self.network[message];
-                let again = if again { ", and stays under way" } else { "" };
+                let again = if again { ", and stays in flight" } else { "" };
                 format!("S{from} to S{to}: {message:?}{again}")
             }
         }

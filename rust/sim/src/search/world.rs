@@ -156,8 +156,7 @@ impl World {
                 let at = envelope.to as usize - 1;
                 let envelope = Envelope::clone(&envelope);
                 self.input(at, |raft, now_ms| {
-                    raft.receive(now_ms, 0, envelope)
-                        .expect("a server's message makes sense");
+                    raft.receive(now_ms, 0, envelope).expect("a server's message is valid");
                 })
             }
             Step::Finish(at) => self.finish(at, true),

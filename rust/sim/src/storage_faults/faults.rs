@@ -231,7 +231,7 @@ impl World {
         let survivor = self.any() % self.initial; // empty servers know only the initial members
         self.crash(survivor);
         self.run(3 * TIMEOUT_MS);
-        self.say(format!("every disk but that of {} is wiped", self.name(survivor)));
+        self.say(format!("all disks except for {} are wiped", self.name(survivor)));
         for at in (0..self.size).filter(|at| *at != survivor) {
             self.crash(at);
             self.machines[at].disk = self.new_disk(at, at < self.initial);

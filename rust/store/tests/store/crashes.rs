@@ -115,7 +115,7 @@ fn records_go_on_in_the_place_of_an_unfinished_one() {
     disk.stop_after(1);
     let mut batch = Batch::default();
     batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 900])]), 0);
-    store.save(&mut batch).expect_err("the computer stops");
+    store.save(&mut batch).expect_err("the simulated machine crashes");
     let mut sectors = 0;
     disk.cut_power(|| {
         sectors += 1;

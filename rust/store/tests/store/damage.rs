@@ -125,7 +125,7 @@ fn an_error_says_where_and_what_to_do() {
     let error = open(&Disk::with(&files)).err().expect("the second record is damaged");
     let text = error.to_string();
     assert!(
-        text.starts_with("disk/log-1 is damaged at byte 648: record 2 is "),
+        text.starts_with("disk/log-1 is corrupt at byte 648: record 2 is "),
         "{text}"
     );
     assert!(text.contains("Keep this directory"), "{text}");

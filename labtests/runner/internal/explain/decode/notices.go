@@ -71,9 +71,9 @@ func unreadReason(kind trace.Type, m *trace.Message) string {
 	case m.Known:
 		return fmt.Sprintf("it has a flag (%s) that may mark a pre-vote. Name the flag PreVote if it does.", m.Text)
 	case len(missing) == 0 && m.Text == "":
-		return "it has no fields. Add those of Figure 2."
+		return "it has no fields. Add the fields of Figure 2."
 	case len(missing) == 0:
-		return fmt.Sprintf("its fields (%s) are not those of Figure 2.", m.Text)
+		return fmt.Sprintf("its fields (%s) do not match Figure 2.", m.Text)
 	}
 	example := make([]string, len(missing))
 	for i, field := range missing {

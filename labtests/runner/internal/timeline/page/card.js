@@ -80,13 +80,13 @@ function factsOfMessage(run, a) {
   if (arrows.fate[a] === ARRIVED) rows.push(["arrived", clock(to.at) + ", " + clock(to.at - from.at) + " later"]);
   else if (arrows.fate[a] === LOST) rows.push(["lost", clock(to.at) + (to.kind === KIND.Lost && to.text ? ": " + to.text : "")]);
   else rows.push(["arrived", "not before the trace ends"]);
-  if (!answer && from.last && from.last !== run.life(from.server, from.i)) rows.push(["sent by", server(sender) + "'s life " + from.last + ", which is over"]);
+  if (!answer && from.last && from.last !== run.life(from.server, from.i)) rows.push(["sent by", server(sender) + "'s incarnation " + from.last + ", which was killed"]);
   if (m && m.known) rows.push(...(answer ? answerRows(m) : requestRows(m)));
   if (m && m.bytes) rows.push(["size", plural(m.bytes, "byte")]);
-  if (m && !m.known) rows.push(["fields", "not known: no struct of Figure 2's names"]);
+  if (m && !m.known) rows.push(["fields", "unknown: the fields do not have Figure 2's names"]);
   const other = arrows.other[a] - 1;
-  return { title: (m ? nameOf(m) : "message") + (answer ? " answer" : run.arrows.beat[a] ? ", heartbeat" : ""), of: party(sender) + " → " + party(receiver), rows,
-    text: m ? m.text : "", swatch: colours.types[m ? m.type : 0], other: other >= 0 ? { arrow: other, label: answer ? "its request" : "its answer" } : null };
+  return { title: (m ? nameOf(m) : "message") + (answer ? " reply" : run.arrows.beat[a] ? ", heartbeat" : ""), of: party(sender) + " → " + party(receiver), rows,
+    text: m ? m.text : "", swatch: colours.types[m ? m.type : 0], other: other >= 0 ? { arrow: other, label: answer ? "its request" : "its reply" } : null };
 }
 
 function requestRows(m) {

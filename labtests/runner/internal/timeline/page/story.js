@@ -11,8 +11,8 @@ function tellFacts(run) {
   const left = (doc.left || []).map((l) => count(l.count) + " " + l.what), notes = [];
   if (doc.names) notes.push(doc.names);
   if (left.length) notes.push("Left out of this page to keep it small: " + left.join(", ") + ".");
-  if (doc.full) notes.push("The recording stopped at its limit of size, before the test ended.");
-  if (doc.inferred) notes.push("These servers tell nothing of themselves: role, term, log and commit index are what their messages and answers show.");
+  if (doc.full) notes.push("The recording stopped at its size limit, before the test ended.");
+  if (doc.inferred) notes.push("These servers record no internal events: role, term, log and commit index are inferred from their messages.");
   if (notes.length) d3.select("#notice").text(notes.join(" ")).property("hidden", false);
 }
 
@@ -21,7 +21,7 @@ function tellStory(run, view, go) {
   const verdict = d3.select("#verdict"), ends = run.eventsOf(KIND.TestEnd).map((i) => run.event(i));
   if (!failed.length && !findings.length) {
     const good = ends.length > 0 && ends.every((e) => e.flag);
-    verdict.property("hidden", !good).attr("class", "good").text(good ? "✓ " + (ends.length === 1 ? "The test passed" : "All tests passed") + ", and no rule was seen broken." : "");
+    verdict.property("hidden", !good).attr("class", "good").text(good ? "✓ " + (ends.length === 1 ? "The test passed" : "All tests passed") + ", and no rule violation was found." : "");
     d3.select("#failure").property("disabled", true);
   } else {
     verdict.property("hidden", false).attr("class", findings[0]?.maybe ? "maybe" : "bad");
@@ -48,7 +48,7 @@ function listFindings(run, go) {
   const story = d3.select("#story");
   if (!run.findings.length) return;
   const proven = run.findings.length === 1 ? "The rule that was broken" : "The rules that were broken, in order: the first may be why there are others";
-  story.append("h2").text(run.findings[0].maybe ? "No rule is seen broken, but this is unusual" : proven);
+  story.append("h2").text(run.findings[0].maybe ? "No rule violation was found, but this is unusual" : proven);
   run.findings.forEach((f, n) => {
     const box = story.append("article").attr("class", "finding");
     const head = box.append("h3");
@@ -85,7 +85,7 @@ function drawLegend() {
   d3.range(4).forEach((k) => terms.append("i").attr("class", "bar short").style("background", `var(--leader-${k})`));
   terms.append("span").text("leader, a colour per term");
   item("bar hatched", "down");
-  item("bar rail", "cut off");
+  item("bar rail", "partitioned");
   item("bar log", "log");
   item("bar committed", "committed");
   item("glyph clock", "election timeout");

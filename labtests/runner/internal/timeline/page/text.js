@@ -20,11 +20,11 @@ function describeEvent(e) {
     case KIND.Run: return "the trace begins";
     case KIND.TestStart: return e.text + " begins";
     case KIND.TestEnd: return e.text + (e.flag ? " passed" : " failed");
-    case KIND.Failure: return (e.server >= 0 ? who + " ends of itself: " : "the test: ") + e.text;
+    case KIND.Failure: return (e.server >= 0 ? who + " stops: " : "the test: ") + e.text;
     case KIND.Make: return who + " starts" + (e.term || e.index ? " with term " + e.term + " and a log up to " + e.index : "");
     case KIND.Kill: return who + " is killed";
-    case KIND.Link: return "the way " + who + " → " + server(e.peer) + (e.flag ? " is open" : " is cut");
-    case KIND.Propose: return who + (e.flag ? " takes " + e.text + " as entry " + e.index + " in term " + e.term : " refuses " + e.text);
+    case KIND.Link: return "the link " + who + " → " + server(e.peer) + (e.flag ? " is connected" : " is disconnected");
+    case KIND.Propose: return who + (e.flag ? " takes " + e.text + " as entry " + e.index + " in term " + e.term : " rejects " + e.text);
     case KIND.State: return who + " says: term " + e.term + (e.flag ? ", leader" : "");
     case KIND.Receive: return who + (e.flag ? " delivers a snapshot through " + e.index : " delivers " + e.text + " as entry " + e.index);
     case KIND.LateReceive: return "a killed instance of " + who + " delivers entry " + e.index;
@@ -32,7 +32,7 @@ function describeEvent(e) {
     case KIND.Result: return "operation " + e.last + " returns";
     case KIND.Enter: return who + ": a call of " + callOf(e) + " begins";
     case KIND.Leave: return who + ": a call of " + callOf(e) + " ends";
-    case KIND.Timeout: return who + " waited too long for a leader of term " + e.term;
+    case KIND.Timeout: return who + " has an election timeout in term " + e.term;
     case KIND.TimerReset: return who + " resets its election timer" + (e.peer >= 0 && e.peer !== e.server ? ", because of " + server(e.peer) : "");
     case KIND.RoleChange: return who + " is now " + roleText({ role: e.role, term: e.term });
     case KIND.Vote: return who + " votes for " + (e.peer === e.server ? "itself" : server(e.peer)) + " in term " + e.term;
@@ -53,7 +53,7 @@ function describeEvent(e) {
 // seatsOf names a sum of trace's seats.
 function seatsOf(seats) {
   const names = ["voter", "voter until the change ends", "learner", "learner when the change ends", "removed"];
-  return names.filter((_, i) => seats & (1 << i)).join(", ") || "nobody";
+  return names.filter((_, i) => seats & (1 << i)).join(", ") || "not a member";
 }
 
 const callOf = (e) => e.text + (Number(e.index) ? "(" + e.index + ")" : "");
@@ -62,7 +62,7 @@ function nameOf(m) { return m.type === 0 && m.method ? m.method : RPC[m.type]; }
 
 // describeMessage is what stands beside an arrow: request is what an answer is to.
 function describeMessage(m, answer, beat, request) {
-  if (!m || !m.known) return (m ? nameOf(m) : "message") + (answer ? " answer" : "");
+  if (!m || !m.known) return (m ? nameOf(m) : "message") + (answer ? " reply" : "");
   if (answer) {
     if (m.type === 2) return m.ok ? "vote" : "no vote";
     if (m.type === 1) return m.ok ? (beat ? "ok" : "has " + upTo(m, request)) : "no" + (request && m.term > request.term ? ": term " + m.term : "");
@@ -86,9 +86,9 @@ function describe(run, item) {
   if (item.arrow === undefined) return describeEvent(run.event(item.event));
   const a = item.arrow, [from, to, answer] = run.ways(a);
   const m = run.event(run.arrows.from[a]).message;
-  const fate = ["is still on its way", "arrives", "is lost"][run.arrows.fate[a]];
+  const fate = ["is still in flight", "arrives", "is lost"][run.arrows.fate[a]];
   const what = m ? nameOf(m) : "message";
-  return (answer ? "answer to " : "") + what + " " + party(from) + " → " + party(to) + ": " + describeMessage(m, answer, run.arrows.beat[a], requestOf(run, a)) + ", " + fate;
+  return (answer ? "reply to " : "") + what + " " + party(from) + " → " + party(to) + ": " + describeMessage(m, answer, run.arrows.beat[a], requestOf(run, a)) + ", " + fate;
 }
 
 function requestOf(run, a) {

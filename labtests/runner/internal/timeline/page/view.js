@@ -114,8 +114,8 @@ const sideways = (e) => Math.abs(e.deltaX) > Math.abs(e.deltaY) || e.shiftKey;
 // their checkboxes: name, label, and whether they are shown at first.
 const KINDS = {
   messages: [["append", "AppendEntries", true], ["beat", "heartbeats", true], ["vote", "RequestVote", true], ["snapshot", "InstallSnapshot", true],
-    ["other", "other", true], ["answers", "answers", true]],
-  events: [["election", "elections", true], ["propose", "commands", true], ["refused", "refused commands", false], ["log", "log", true], ["apply", "applied", true], ["snapshots", "snapshots", true],
+    ["other", "other", true], ["answers", "replies", true]],
+  events: [["election", "elections", true], ["propose", "commands", true], ["refused", "rejected commands", false], ["log", "log", true], ["apply", "applied", true], ["snapshots", "snapshots", true],
     ["timer", "timers", false], ["disk", "disk", false], ["state", "GetState", false], ["calls", "calls", false]],
 };
 const EVENT_KINDS = { Timeout: "election", RoleChange: "election", Vote: "election", Member: "election", Propose: "propose", Append: "log", Truncate: "log", Commit: "log", Apply: "apply",

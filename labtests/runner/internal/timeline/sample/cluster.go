@@ -153,7 +153,7 @@ func (c *cluster) clerk(at time.Duration, s int) {
 func (c *cluster) loses(from, to int) string {
 	switch {
 	case from >= 0 && to >= 0 && c.cut[from][to]:
-		return "the way is cut"
+		return "the link is disconnected"
 	case to >= 0 && !c.servers[to].up:
 		return "the server is down"
 	case c.rng.Float64() < c.loss:

@@ -147,7 +147,7 @@ func (b broken) findings(t *trace.Trace, leader, s int) []explain.Finding {
 		Rule: explain.Rule{ID: "commit-majority", Title: "Commit without a majority", Section: "§5.3, §5.4.2",
 			Says: "An entry is committed once its leader has stored it on a majority of the servers."},
 		At: first, Servers: []int{s, leader},
-		Because: fmt.Sprintf("S%d moved its commit index to %d, but S%d, the leader, had told it of %d alone.", s, b.index, leader, b.index-1),
+		Because: fmt.Sprintf("S%d moved its commit index to %d, but S%d, the leader, had sent it only %d.", s, b.index, leader, b.index-1),
 		Context: []int{first, received},
 	}, {
 		Rule: explain.Rule{ID: "state-machine-safety", Title: "State Machine Safety", Section: "§5.4.3, Figure 3",

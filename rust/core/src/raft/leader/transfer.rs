@@ -21,7 +21,7 @@ impl Raft {
             return Err(self.not_leader().into());
         };
         let Some(position) = position.ok().filter(|_| is_voter) else {
-            return Err(Refused::Invalid("only another voter can take over"));
+            return Err(Refused::Invalid("the transfer target must be another voter"));
         };
         leader.transfer = Some(Transfer {
             target: to,
