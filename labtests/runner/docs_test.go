@@ -190,7 +190,7 @@ func gather(t *testing.T, root string) *facts {
 	f.tests = names(t, testFunc, root, "labtests/src/*/*_test.go")
 	for _, m := range regexp.MustCompile(`(?m)^  (\w+)  `).FindAllStringSubmatch(usageText(), -1) {
 		_, out, words := result(t, command(t, nil, m[1], "-h"))
-		f.flags[m[1]] = map[string]bool{}
+		f.flags[m[1]] = map[string]bool{"h": true} // the help does not list itself
 		for _, flag := range helpFlag.FindAllStringSubmatch(out+words, -1) {
 			f.flags[m[1]][flag[1]] = true
 		}
