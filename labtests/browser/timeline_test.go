@@ -410,7 +410,7 @@ func textIsText(b *tab) error {
 }
 
 func rolesAreInferred(b *tab) error {
-	return all(b.holds(`document.getElementById("notice").textContent.includes("tell nothing")`), b.click("#whole"),
+	return all(b.holds(`document.getElementById("notice").textContent.includes("record no internal events")`), b.click("#whole"),
 		b.holds(`document.querySelector('.lane[data-server="4"] .role').textContent === "leader · term 2"`))
 }
 

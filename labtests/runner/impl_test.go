@@ -235,14 +235,14 @@ func TestRaftsThatDoNotFit(t *testing.T) {
 	checkout := newLab(t, 2021, nil).dir
 	for _, c := range []struct{ impl, want string }{
 		{"/no/such/raft", "/no/such/raft does not exist"},
-		{"pontoo", "or say own, pontoon, etcd or hashicorp"},
-		{write("x.go", "package kvraft\n"), "is of package kvraft: give the directory of a package raft"},
+		{"pontoo", "or use own, pontoon, etcd or hashicorp"},
+		{write("x.go", "package kvraft\n"), "is in package kvraft: give the directory of a package raft"},
 		{write("raft.go", "package raft\n\nfunc {"), "this Raft does not compile: "},
 		{write("raft.go", "package raft\n\ntype Raft struct{}\n"), "has a func Make"},
 		{write("notes.txt", ""), "has a func Make"},
 		{old, `imports "6.824/labrpc", and the lab of 2023`},
 		{new, `raftapi", and the lab of 2023`},
-		{checkout, "this is a Raft of 2021, and the tests are of 2023, with another interface: run it in its own tree, with -lab " + checkout},
+		{checkout, "this Raft is from 2021, and the tests from 2023 have a different interface: run it in its own tree, with -lab " + checkout},
 	} {
 		code, _, words := l.run(nil, "-impl", c.impl)
 		if code != cli.ExitUsage || !strings.Contains(words, c.want) || strings.Count(words, "\n") != 1 {

@@ -461,7 +461,7 @@ func TestSentences(t *testing.T) {
 		"two parts":         {args: []string{"2A", "-race", "2B"}, want: `unexpected argument "2B": one part at a time`},
 		"part and -part":    {args: []string{"2A", "-part", "2B"}, want: `unexpected argument "2A": one part at a time`},
 		"keep what":         {args: []string{"-keep", "paxos"}, want: "this 2023 checkout has no part paxos"},
-		"keep in Raft":      {args: []string{"-keep", "kvraft", "-part", "2A"}, want: "-keep kvraft: package raft, whose tests these are, does not use that"},
+		"keep in Raft":      {args: []string{"-keep", "kvraft", "-part", "2A"}, want: "-keep kvraft: package raft, whose tests these are, does not use it"},
 		"count":             {args: []string{"-count", "0"}, want: "must be at least 1"},
 		"jobs":              {args: []string{"-jobs", "0"}, want: "must be at least 1"},
 		"both clocks":       {args: []string{"-real", "-virtual"}, want: "choose one"},

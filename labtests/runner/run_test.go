@@ -238,7 +238,7 @@ func TestStarvedRun(t *testing.T) {
 		run := d.Runs[0]
 		// A timer is set all the time, so one was while they stood still. On a busy
 		// machine the threads have waited for a processor besides, which is said then.
-		if !strings.HasPrefix(run.Blame, "this failure is likely the machine's: ") || !strings.Contains(words.String(), run.Blame) ||
+		if !strings.HasPrefix(run.Blame, "the machine probably caused this failure: ") || !strings.Contains(words.String(), run.Blame) ||
 			run.Late < (still/2).Seconds() || run.How != "fail" {
 			t.Errorf("both %v: %+v\n%s", both, run, &words)
 		}

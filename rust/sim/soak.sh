@@ -13,7 +13,7 @@ run() { # run WHAT COMMAND...
   if ! "$@" >>"$log" 2>&1; then
     echo "$(date -u +%FT%TZ) round $round FAILED in $what: $*" | tee -a "$summary"
     tail -n 60 "$log"
-    echo "All of it is in $log"
+    echo "The full output is in $log"
     exit 1
   fi
 }

@@ -72,7 +72,7 @@ func (r *RSM) Apply(entry raft.Entry) any {
 // Restore implements raft.FSM.
 func (r *RSM) Restore(snapshot raft.Snapshot) error {
 	if snapshot.Index == 0 {
-		return errors.New("it is of index 0")
+		return errors.New("its index is 0")
 	}
 	r.snapshot = int(snapshot.Index)
 	r.machine.Restore(append([]byte(nil), snapshot.Data...))

@@ -70,7 +70,7 @@ func main() {
 func run(impl string, outstanding, ops, size int, limit time.Duration) (*result, error) {
 	start, ok := clusters[impl]
 	if !ok {
-		return nil, fmt.Errorf("-impl %q: say pontoon, etcd or hashicorp", impl)
+		return nil, fmt.Errorf("-impl %q: use pontoon, etcd or hashicorp", impl)
 	}
 	if outstanding < 1 || ops < 1 || size < 8 {
 		return nil, errors.New("-outstanding and -ops must be at least 1, and -size 8")

@@ -114,7 +114,7 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 	}
 }
 
-var errMessage = errors.New("no message of this Raft")
+var errMessage = errors.New("not a message of this Raft")
 
 // encode writes each message behind its length.
 func encode(messages []raftpb.Message) ([]byte, error) {

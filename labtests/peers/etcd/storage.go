@@ -78,7 +78,7 @@ func (rf *Raft) load() error {
 	}
 	h := &rf.disk.head
 	if n, err := binary.Decode(text, binary.LittleEndian, h); err != nil || n < len(text) {
-		return errors.New("the persister's state has another head than this Raft writes")
+		return errors.New("the persister's state has a header that this Raft does not write")
 	}
 	rf.disk.image, rf.disk.snapshot = image, rf.host.Persister.ReadSnapshot()
 	if h.Base > 0 {

@@ -37,7 +37,7 @@ func (s *snapshot) lab() uint64 {
 	return s.composite.last()
 }
 
-var errHead = errors.New("the persister's state has another head than this Raft writes")
+var errHead = errors.New("the persister's state has a header that this Raft does not write")
 
 // head is what the image has beside the log: the stable store, and of a snapshot
 // what is not the service's.

@@ -140,7 +140,7 @@ func appendBytes(b, data []byte) []byte {
 	return append(binary.AppendUvarint(b, uint64(len(data))), data...)
 }
 
-var errSnapshot = errors.New("a snapshot is damaged")
+var errSnapshot = errors.New("a snapshot is corrupt")
 
 // reader takes encoded fields apart. After a failure it has nothing more.
 type reader struct {

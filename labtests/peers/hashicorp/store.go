@@ -129,7 +129,7 @@ func (s *store) DeleteRange(low, high uint64) error {
 	if tail {
 		if high < s.last() {
 			s.mu.Unlock()
-			return fmt.Errorf("entries %d to %d are amid the log", low, high)
+			return fmt.Errorf("entries %d to %d are in the middle of the log", low, high)
 		}
 		clear(s.logs[low-s.first:])
 		s.logs = s.logs[:low-s.first]

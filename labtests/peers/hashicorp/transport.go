@@ -51,7 +51,7 @@ func unpack(b []byte, value interface{}) error {
 
 var (
 	errNoAnswer = errors.New("no answer")
-	errRequest  = errors.New("no request of this Raft")
+	errRequest  = errors.New("not a request of this Raft")
 )
 
 // call sends a request with what follows it, and takes its answer apart.

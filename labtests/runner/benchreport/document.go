@@ -80,7 +80,7 @@ func Read(file string) (*Document, error) {
 
 func (d *Document) check() error {
 	if d.Format != Format {
-		return fmt.Errorf("a document of format %d, and this labrun knows format %d: write it again with labrun bench -json", d.Format, Format)
+		return fmt.Errorf("the file has format %d, and this labrun reads format %d: write it again with labrun bench -json", d.Format, Format)
 	}
 	if len(d.Implementations) == 0 {
 		return errors.New("a document without an implementation")

@@ -77,8 +77,8 @@ func TestText(t *testing.T) {
 		`1 outstanding +pontoon +3 +40,000\n +etcd +3 +81,000 +2\.02×`,
 		`hashicorp +3 +TO 13,000 +0\.33×`,
 		`hashicorp +not run`,
-		`direct +throughput +won 1, even 0, lost 1, by more than a tenth 1 +1 outstanding 0\.49×`,
-		`tests +time +won 1, even 0, lost 1, by more than a tenth 0 +Figure8Unreliable 1\.02×`,
+		`direct +throughput +won 1, even 0, lost 1 \(1 by over 10 %\) +1 outstanding 0\.49×`,
+		`tests +time +won 1, even 0, lost 1 \(0 by over 10 %\) +Figure8Unreliable 1\.02×`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("the text does not match %s", want)

@@ -80,7 +80,7 @@ func (d *Document) standing(w io.Writer) {
 	lines := [][]string{}
 	for _, st := range d.Standings() {
 		lines = append(lines, []string{st.Section, st.Figure,
-			fmt.Sprintf("won %d, even %d, lost %d, by more than a tenth %d", st.Won, st.Even, len(st.Lost), st.Far), strings.Join(st.Lost, ", ")})
+			fmt.Sprintf("won %d, even %d, lost %d (%d by over 10 %%)", st.Won, st.Even, len(st.Lost), st.Far), strings.Join(st.Lost, ", ")})
 	}
 	if len(lines) > 0 {
 		fmt.Fprintf(w, "\n%s against the best of the others\n", d.Implementations[0].Name)

@@ -37,7 +37,7 @@ const (
 	roomMin    = 128
 )
 
-var errImage = errors.New("the persister holds what this Raft has not saved, or what was damaged")
+var errImage = errors.New("the persister's state is corrupt, or was not saved by this Raft")
 
 // NewImage returns an image whose log is empty after the index base.
 func NewImage(base uint64) *Image {

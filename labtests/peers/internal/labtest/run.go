@@ -18,7 +18,7 @@ func snapshotOf(index int) []byte { return []byte("through " + strconv.Itoa(inde
 func indexOf(t *testing.T, snapshot []byte) int {
 	index, err := strconv.Atoi(strings.TrimPrefix(string(snapshot), "through "))
 	if err != nil {
-		t.Errorf("%q is no snapshot that a service took", snapshot)
+		t.Errorf("%q is not a snapshot that a service took", snapshot)
 	}
 	return index
 }

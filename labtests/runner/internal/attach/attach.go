@@ -80,7 +80,7 @@ func generate(tree *labtree.Tree, plan *overlay.Replacement, shim string, librar
 	}
 	for _, path := range append(slices.Sorted(maps.Keys(c.files)), c.dir) {
 		if _, err := os.Lstat(path); err == nil {
-			return nil, fmt.Errorf("%s is in the way of labrun's files: rename it", path)
+			return nil, fmt.Errorf("%s conflicts with labrun's files: rename it", path)
 		}
 	}
 	return c.files, nil

@@ -41,10 +41,10 @@ var about = map[string]string{
 		"256 messages in flight, PreVote and CheckQuorum off (the library's defaults). Messages are etcd's protobuf; messages that are ready for one server share an RPC, and its reply carries the responses. " +
 		"Without the lab: the same RawNode with MemoryStorage alone; it has no transport, so messages are passed in memory, unencoded, and proposals that arrive during a Ready are appended together.",
 	hashi: "github.com/hashicorp/raft 1.8 with its defaults: timeouts of 1 s, 64 entries in an AppendEntries, PreVote; BatchApplyCh is on, and no log stays behind a snapshot. " +
-		"Its stores are in memory and in the Persister, messages are msgpack as on its network transport, and AppendEntries is not pipelined, for labrpc does not keep order. " +
+		"Its stores are in memory and in the Persister, messages are msgpack as on its network transport, and AppendEntries is not pipelined, because labrpc reorders messages. " +
 		"Without the lab: its InmemTransport, pipelined and unencoded, InmemStore and a BatchingFSM.",
 	textbook: "a Go Raft in the usual student style, part of labrun.",
-	own:      "the own Raft of the tree under test.",
+	own:      "the Raft that the tree under test contains.",
 }
 
 // implementation is a Raft that is measured.
@@ -128,7 +128,7 @@ func (b *builder) identify(name string) (*implementation, error) {
 	}
 	dir, other, err := labtree.FindRaft(name)
 	if err != nil {
-		return nil, fmt.Errorf("%w (or say pontoon, etcd, hashicorp, textbook or own)", err)
+		return nil, fmt.Errorf("%w (or use pontoon, etcd, hashicorp, textbook or own)", err)
 	}
 	impl.raft, impl.About = dir, fmt.Sprintf("the package raft in %s, put into the tree under test.", name)
 	if root, err := checkout.Find(name); err == nil {
@@ -136,7 +136,7 @@ func (b *builder) identify(name string) (*implementation, error) {
 		impl.About = fmt.Sprintf("the Pontoon checkout in %s, built from its own sources, in the same tree as the others.", name)
 	} else if other != nil {
 		impl.tree, impl.raft = other, own
-		impl.About = fmt.Sprintf("the own Raft of the lab tree in %s, of %d, on that tree's network and in its tests.", name, other.Year)
+		impl.About = fmt.Sprintf("the Raft of the lab tree in %s (year %d), on that tree's network and in its tests.", name, other.Year)
 	}
 	return impl, nil
 }

@@ -185,7 +185,7 @@ func (b *builder) measure(ctx context.Context, impls []*implementation, sections
 			tests = append(tests, runs[r.name()])
 		}
 		if s.ID == "tests" && len(tests) > 1 {
-			s.Rows = append(s.Rows, benchreport.NewRow("sum of those that all passed", len(impls), benchreport.Sum(tests)))
+			s.Rows = append(s.Rows, benchreport.NewRow("sum of the tests that passed on all", len(impls), benchreport.Sum(tests)))
 		}
 		d.Sections = append(d.Sections, s.Section)
 	}

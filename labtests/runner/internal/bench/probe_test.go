@@ -189,7 +189,7 @@ func TestFindSaysWhatIsWrong(t *testing.T) {
 		t.Errorf("an empty directory: %v", err)
 	}
 	b.tree = &labtree.Tree{Year: 2018, Layout: labtree.GOPATH, Src: "/x/src", GoPath: "/x"}
-	if _, err := b.find(own); err == nil || !strings.Contains(err.Error(), "give one of 2021 to 2025") {
+	if _, err := b.find(own); err == nil || !strings.Contains(err.Error(), "give a tree from 2021 to 2025") {
 		t.Errorf("a tree of 2018: %v", err)
 	}
 }

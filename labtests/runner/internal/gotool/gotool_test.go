@@ -38,7 +38,7 @@ func TestFind(t *testing.T) {
 	}{
 		"no go":          {map[string]string{"cc": ""}, "go is not on PATH: install", false},
 		"go fails":       {map[string]string{"go": "exit 3"}, "env failed", false},
-		"go says nought": {map[string]string{"go": "echo hello"}, "printed no JSON", false},
+		"go says nought": {map[string]string{"go": "echo hello"}, "did not print valid JSON", false},
 		"too old":        {map[string]string{"go": goEnv("go1.24.9", "1", "cc"), "cc": ""}, "is go1.24.9, which is too old: install Go 1.25", false},
 		"just new":       {map[string]string{"go": goEnv("go1.25", "1", "cc"), "cc": ""}, "", true},
 		"development":    {map[string]string{"go": goEnv("devel go1.28-abc Tue", "1", "cc -m64"), "cc": ""}, "", true},

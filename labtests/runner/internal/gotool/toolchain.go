@@ -94,7 +94,7 @@ func query(path, dir string, settings ...string) (toolchain, error) {
 		return found, fmt.Errorf("%s env failed (%s): %s", path, reason, installGo)
 	}
 	if err := json.Unmarshal(out, &found); err != nil {
-		return found, fmt.Errorf("%s env -json printed no JSON (%w): %s", path, err, installGo)
+		return found, fmt.Errorf("%s env -json did not print valid JSON (%w): %s", path, err, installGo)
 	}
 	return found, nil
 }

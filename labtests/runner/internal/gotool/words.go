@@ -28,7 +28,7 @@ func Unfetched(words string) string {
 		} else if match := module.FindStringSubmatch(words); match != nil {
 			what = "the module " + match[1] + "@" + match[2]
 		}
-		return fmt.Sprintf("go could not fetch %s (%s): it needs the network for that once, and keeps the module; see that `go env GOPROXY` names a proxy that can be reached, and run the same again",
+		return fmt.Sprintf("go could not fetch %s (%s): it needs the network for that once, and keeps the module; check that `go env GOPROXY` names a reachable proxy, and run the command again",
 			what, strings.TrimSpace(why))
 	}
 	return ""

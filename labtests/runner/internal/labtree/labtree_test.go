@@ -347,7 +347,7 @@ func TestSelect(t *testing.T) {
 		{old, "3A", "", "has no part 3A: it has 2A, 2B, 2D"},
 		{old, "2C", "", "has no part 2C: it has 2A, 2B, 2D"},
 		{new, "4A", "", "has no part 4A: it has 3A, 3B"},
-		{old, "election", "", `there is no part "election"`},
+		{old, "election", "", `unknown part "election"`},
 		{old, "2A", "Agree", "no test matches"},
 		{old, "", "(", "is not a valid regular expression"},
 	} {

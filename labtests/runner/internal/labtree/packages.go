@@ -103,7 +103,7 @@ func (t *Tree) For(part string) ([]*Tree, error) {
 		}
 		at, err := t.at(p)
 		if err == nil && at.Tests == nil && !at.MapReduce() && named {
-			err = fmt.Errorf("package %s has no tests of its own, the tests of package shardkv1 use it: run labrun test shardkv, with -keep %s to test yours", at.Package, at.Package)
+			err = fmt.Errorf("package %s has no tests of its own, but the tests of package shardkv1 use it: run labrun test shardkv, with -keep %s to test yours", at.Package, at.Package)
 		}
 		if err != nil {
 			failed = cmp.Or(failed, err)

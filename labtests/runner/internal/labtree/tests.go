@@ -93,7 +93,7 @@ func (t *Tree) Part(name string) (string, error) {
 	parts := t.Parts()
 	match := partName.FindStringSubmatch(strings.ToUpper(name))
 	if match == nil {
-		return "", fmt.Errorf("there is no part %q: package %s has %s", name, t.Package, strings.Join(parts, ", "))
+		return "", fmt.Errorf("unknown part %q: package %s has %s", name, t.Package, strings.Join(parts, ", "))
 	}
 	digit, letter := match[1], match[2]
 	// 2A is every year's name for Raft's first part. 3A is so since 2024 only:

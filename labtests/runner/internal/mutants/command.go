@@ -46,7 +46,7 @@ func parseOptions(args []string) (*options, error) {
 	o.suites = strings.Split(*suites, ",")
 	for _, name := range o.suites {
 		if !slices.Contains(suiteNames, name) {
-			return nil, fmt.Errorf("-suites %q: say some of %s", name, strings.Join(suiteNames, ","))
+			return nil, fmt.Errorf("-suites %q: choose from %s", name, strings.Join(suiteNames, ","))
 		}
 	}
 	if flags.NArg() > 0 {
@@ -127,7 +127,7 @@ func (o *options) build(ctx context.Context, work string) (map[string]suite, err
 			return nil, err
 		}
 		if result.Killed || result.Own != "" {
-			return nil, fmt.Errorf("%s fails without any mutant (%s %s %s): what it says about mutants would mean nothing", name, result.By, result.Own, result.Reason)
+			return nil, fmt.Errorf("%s fails without any mutant (%s %s %s): its results for the mutants would be meaningless", name, result.By, result.Own, result.Reason)
 		}
 		fmt.Fprintf(os.Stderr, "labrun: %s passes without a bug, in %.1f s of CPU time\n", name, result.Seconds)
 		suites[name] = s

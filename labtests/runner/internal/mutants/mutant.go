@@ -50,7 +50,7 @@ func pick(all []Mutant, names string) ([]Mutant, error) {
 			for _, m := range all {
 				known = append(known, m.Name)
 			}
-			return nil, fmt.Errorf("-only: no mutant is called %q; there are %s", name, strings.Join(known, ", "))
+			return nil, fmt.Errorf("-only: unknown mutant %q; the mutants are %s", name, strings.Join(known, ", "))
 		}
 		picked = append(picked, all[at])
 	}

@@ -55,13 +55,13 @@ func FindRaft(name string, tree *labtree.Tree) (Raft, error) {
 		return Raft{own: true, attached: tree.Attached}, nil
 	case Etcd, Hashicorp:
 		if tree.Layout != labtree.Modules || tree.Year < 2022 {
-			return Raft{}, fmt.Errorf("-impl %s: runs in trees of 2022 and later, which are Go modules, and this one is of %d: leave out -lab to run it in the bundled lab", name, tree.Year)
+			return Raft{}, fmt.Errorf("-impl %s: runs in trees of 2022 and later, which are Go modules, and this one is from %d: leave out -lab to run it in the bundled lab", name, tree.Year)
 		}
 		return Raft{peer: name}, nil
 	}
 	dir, other, err := labtree.FindRaft(name)
 	if err != nil {
-		err = fmt.Errorf("%w (or say own, pontoon, etcd or hashicorp)", err)
+		err = fmt.Errorf("%w (or use own, pontoon, etcd or hashicorp)", err)
 	} else if other != nil {
 		err = sameAPI(other, tree)
 	}
@@ -144,9 +144,9 @@ func sameAPI(other, tree *labtree.Tree) error {
 		return nil
 	}
 	if other.Year == tree.Year && other.Save != tree.Save {
-		return fmt.Errorf("this is a Raft for persisters with %s, and this tree's have %s: run it in its own tree, with -lab %s -impl own", other.Save, tree.Save, filepath.Dir(other.Src))
+		return fmt.Errorf("this Raft needs a persister with %s, but this tree's persister has %s: run it in its own tree, with -lab %s -impl own", other.Save, tree.Save, filepath.Dir(other.Src))
 	}
-	return fmt.Errorf("this is a Raft of %d, and the tests are of %d, with another interface: run it in its own tree, with -lab %s -impl own, or give a Raft of the tests' year",
+	return fmt.Errorf("this Raft is from %d, and the tests from %d have a different interface: run it in its own tree, with -lab %s -impl own, or give a Raft of the tests' year",
 		other.Year, tree.Year, filepath.Dir(other.Src))
 }
 
@@ -173,7 +173,7 @@ func readRaft(dir string, skip []string, tree *labtree.Tree) (map[string]string,
 			return nil, fmt.Errorf("this Raft does not compile: %w", err)
 		}
 		if file.Name.Name != "raft" {
-			return nil, fmt.Errorf("%s is of package %s: give the directory of a package raft, such as src/raft of a checkout", path, file.Name.Name)
+			return nil, fmt.Errorf("%s is in package %s: give the directory of a package raft, such as src/raft of a checkout", path, file.Name.Name)
 		}
 		if err := checkImports(path, file, tree); err != nil {
 			return nil, err
@@ -230,7 +230,7 @@ func checkImports(path string, file *ast.File, tree *labtree.Tree) error {
 			continue
 		}
 		if want := importOf(tree, base); prefix != tree.Import || base == "raftapi" && tree.Year < 2025 || base == "tester1" && tree.Year < 2025 {
-			return fmt.Errorf("%s imports %q, and the lab of %d in %s would have it import %s or nothing like it: give a Raft of the same year, or its own tree with -lab",
+			return fmt.Errorf("%s imports %q, and the lab of %d in %s needs it to import %s instead: give a Raft of the same year, or its own tree with -lab",
 				path, imported, tree.Year, tree.Src, want)
 		}
 	}

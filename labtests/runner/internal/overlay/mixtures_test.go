@@ -174,7 +174,7 @@ func TestRaftsFitByInterface(t *testing.T) {
 	if !slices.Equal(fits, []bool{true, true, false}) {
 		t.Errorf("got %v", fits)
 	}
-	if err := sameAPI(trees[2], trees[1]); err == nil || !strings.Contains(err.Error(), "persisters with SaveStateAndSnapshot, and this tree's have Save:") {
+	if err := sameAPI(trees[2], trees[1]); err == nil || !strings.Contains(err.Error(), "a persister with SaveStateAndSnapshot, but this tree's persister has Save:") {
 		t.Errorf("got %v", err)
 	}
 }

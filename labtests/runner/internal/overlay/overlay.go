@@ -121,7 +121,7 @@ func (o *Overlay) stack(tree *labtree.Tree, more ...*labtree.Tree) error {
 	}
 	for _, name := range o.Keep {
 		if !slices.ContainsFunc(trees, func(t *labtree.Tree) bool { return !t.OfRaft() && t.Named(name) }) {
-			return fmt.Errorf("-keep %s: package %s, whose tests these are, does not use that: keep your package that does, too, or run labrun test %s", name, tree.Package, name)
+			return fmt.Errorf("-keep %s: package %s, whose tests these are, does not use it: also keep your package that uses it, or run labrun test %s", name, tree.Package, name)
 		}
 	}
 	for i, t := range trees {
@@ -221,7 +221,7 @@ func (o *Overlay) packages() []*Files {
 // name.
 func (o *Overlay) Add(name, text string) error {
 	if _, err := os.Lstat(filepath.Join(o.Dir, name)); err == nil {
-		return fmt.Errorf("%s is in the way of a file that labrun adds: rename it", filepath.Join(o.Dir, name))
+		return fmt.Errorf("%s conflicts with a file that labrun adds: rename it", filepath.Join(o.Dir, name))
 	}
 	return o.add(name, text)
 }

@@ -175,7 +175,7 @@ func TestPlanOfKeptPackages(t *testing.T) {
 			t.Errorf("%s: %v", keep, err)
 		}
 	}
-	if _, err := New(tree, Options{Keep: []string{"shardkv"}}); err == nil || !strings.Contains(err.Error(), "package kvraft, whose tests these are, does not use that") {
+	if _, err := New(tree, Options{Keep: []string{"shardkv"}}); err == nil || !strings.Contains(err.Error(), "package kvraft, whose tests these are, does not use it") {
 		t.Errorf("got %v", err)
 	}
 }

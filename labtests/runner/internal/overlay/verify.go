@@ -31,7 +31,7 @@ func (o *Overlay) Verify(ctx context.Context, goPath string, env, flags []string
 	for _, f := range o.packages() {
 		for _, name := range f.Hidden {
 			if _, err := os.Lstat(filepath.Join(f.Dir, name)); err != nil {
-				return "", fmt.Errorf("a file of the tree went away while labrun looked at it: %w", err)
+				return "", fmt.Errorf("a file of the tree was removed while labrun read it: %w", err)
 			}
 		}
 	}
@@ -90,7 +90,7 @@ func (o *Overlay) check(out io.Reader) (string, error) {
 			break
 		}
 		if err != nil {
-			return "", fmt.Errorf("go list printed no JSON: %w", err)
+			return "", fmt.Errorf("go list did not print valid JSON: %w", err)
 		}
 		if _, again := found[p.Dir]; !again && p.ForTest == "" && len(p.GoFiles) > 0 {
 			found[p.Dir] = p
@@ -104,7 +104,7 @@ func (o *Overlay) check(out io.Reader) (string, error) {
 	}
 	for dir, p := range found {
 		if o.Tree.Students(dir) && !slices.ContainsFunc(o.packages(), func(f *Files) bool { return f.Dir == dir }) {
-			return "", fmt.Errorf("go would compile the checkout's own package %s, and labrun does not know what for", p.ImportPath)
+			return "", fmt.Errorf("go would compile the checkout's own package %s, and labrun cannot determine why", p.ImportPath)
 		}
 	}
 	for _, f := range o.packages() {
@@ -120,7 +120,7 @@ func (o *Overlay) check(out io.Reader) (string, error) {
 		got := slices.Concat(p.GoFiles, p.CgoFiles, p.TestGoFiles, p.XTestGoFiles)
 		slices.Sort(got)
 		if !slices.Equal(got, want) {
-			return "", fmt.Errorf("the overlay had no full effect: go would compile %v in %s, instead of %v", got, f.Dir, want)
+			return "", fmt.Errorf("the overlay had only a partial effect: go would compile %v in %s, instead of %v", got, f.Dir, want)
 		}
 	}
 	return found[o.Dir].ImportPath, nil

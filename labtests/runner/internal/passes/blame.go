@@ -10,7 +10,7 @@ var taken = regexp.MustCompile(`(?i)file exists|already exists|already in use|re
 
 // ownProcess explains a failure that go test, with its one process, would not have.
 const ownProcess = "labrun runs each test in its own process, so init and TestMain run again for each test, and files and ports that " +
-	"one test takes can be in another's way: labrun test -real runs all tests in one process, as go test does"
+	"one test takes can conflict with another test: labrun test -real runs all tests in one process, as go test does"
 
 // blame returns what, apart from the code under test, may have caused a failure.
 func (e *engine) blame(run *Run) string {

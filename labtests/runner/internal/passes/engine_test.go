@@ -191,10 +191,10 @@ func TestBlameIsTold(t *testing.T) {
 	}, "TestA")
 	s.Real, s.Count = true, 2
 	report := Do(context.Background(), s.Job)
-	s.want(t, s.out.String(), `\n    labrun: TestA: this failure is likely the machine's: the test's threads waited 5.0 s`,
-		`(?m)^  TestA: 2 times: .*\n    in 2 of them, such as: this failure is likely`, `--- FAIL: TestA \(10.00s wall\), pass 1, `,
+	s.want(t, s.out.String(), `\n    labrun: TestA: the machine probably caused this failure: the test's threads waited 5.0 s`,
+		`(?m)^  TestA: 2 times: .*\n    in 2 of them, such as: the machine probably caused`, `--- FAIL: TestA \(10.00s wall\), pass 1, `,
 		`(?m)^\d+ CPUs?, one run at a time; labrun's own timers were late by up to \S+$`)
-	if log, err := os.ReadFile(report.Runs[0].Log); err != nil || !strings.Contains(string(log), "likely the machine's") {
+	if log, err := os.ReadFile(report.Runs[0].Log); err != nil || !strings.Contains(string(log), "probably caused this failure") {
 		t.Errorf("the log is %q (%v)", log, err)
 	}
 }

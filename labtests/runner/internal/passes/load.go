@@ -128,9 +128,9 @@ func Judge(l Load) string {
 	case own || test && busy && !runner && !starved:
 		return fmt.Sprintf("its process kept %.1f of %d CPUs busy, and timers were late by up to %v: look for a goroutine that never sleeps or waits", l.CPU.Seconds()/wall, l.CPUs, ms(worst))
 	case runner || test && !starved:
-		return fmt.Sprintf("this failure is likely the machine's: timers were late by up to %v, and by over %v for %.0f %% of the run; %s"+unlessWrong, ms(worst), virtual.LateFrom, min(100, 100*max(l.Runner.Late, l.Test.Late).Seconds()/wall), l.advice())
+		return fmt.Sprintf("the machine probably caused this failure: timers were late by up to %v, and by over %v for %.0f %% of the run; %s"+unlessWrong, ms(worst), virtual.LateFrom, min(100, 100*max(l.Runner.Late, l.Test.Late).Seconds()/wall), l.advice())
 	case starved:
-		return fmt.Sprintf("this failure is likely the machine's: the test's threads waited %.1f s for a CPU, and ran for %.1f s; %s"+unlessWrong, l.Test.Waited.Seconds(), l.CPU.Seconds(), l.advice())
+		return fmt.Sprintf("the machine probably caused this failure: the test's threads waited %.1f s for a CPU, and ran for %.1f s; %s"+unlessWrong, l.Test.Waited.Seconds(), l.CPU.Seconds(), l.advice())
 	}
 	return ""
 }

@@ -134,12 +134,12 @@ func (r *Run) files(text *strings.Builder, whole bool) {
 		fmt.Fprintf(text, "    labrun: trace %s\n", r.Trace)
 	}
 	if r.Page != "" {
-		fmt.Fprintf(text, "    labrun: its page %s\n", r.Page)
+		fmt.Fprintf(text, "    labrun: timeline %s\n", r.Page)
 	}
 	if r.Log != "" && r.Failure.Folded > 0 && !whole {
 		fmt.Fprintf(text, "    labrun: and %s (-v prints them) in %s\n", plural(r.Failure.Folded, "more line"), r.Log)
 	} else if r.Log != "" {
-		fmt.Fprintf(text, "    labrun: all of it in %s\n", r.Log)
+		fmt.Fprintf(text, "    labrun: full log in %s\n", r.Log)
 	}
 	if r.Repeat != "" {
 		fmt.Fprintf(text, "    labrun: repeat it with: %s\n", r.Repeat)

@@ -68,7 +68,7 @@ func (s *session) findRaft(ctx context.Context, root string, tree *labtree.Tree)
 	case s.plugin == nil:
 		return overlay.FindRaft(s.impl, tree)
 	case tree.Layout != labtree.Modules || tree.Year < 2021:
-		return overlay.Raft{}, fmt.Errorf("%s needs a lab of 2021 or later, and this checkout is of %d: name another with -lab", s.plugin.Label, tree.Year)
+		return overlay.Raft{}, fmt.Errorf("%s needs a lab of 2021 or later, and this checkout is from %d: name another with -lab", s.plugin.Label, tree.Year)
 	}
 	err := s.plugin.Prepare(ctx, root, tree.Dir)
 	return overlay.RaftOfPlugin(s.plugin.Label, s.plugin.Library), err

@@ -100,12 +100,12 @@ type shownFinding struct {
 // check refuses an empty trace, and findings of events that it does not have.
 func check(t *trace.Trace, findings []explain.Finding) error {
 	if t == nil || len(t.Events) == 0 {
-		return errors.New("timeline: there is nothing in the trace to draw")
+		return errors.New("timeline: the trace has nothing to draw")
 	}
 	for _, f := range findings {
 		for _, i := range append([]int{f.At}, f.Context...) {
 			if i < 0 || i >= len(t.Events) {
-				return fmt.Errorf("timeline: finding %s is of event %d, and the trace has %d", f.Rule.ID, i, len(t.Events))
+				return fmt.Errorf("timeline: finding %s refers to event %d, but the trace has only %d", f.Rule.ID, i, len(t.Events))
 			}
 		}
 	}

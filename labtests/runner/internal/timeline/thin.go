@@ -26,12 +26,12 @@ func thin(all []trace.Event, findings []explain.Finding, limit int) (kept []int,
 			left = append(left, leftOut{n, what})
 		}
 	}
-	drop("of servers beyond the 32nd", func(i int) bool { return !drawable(&all[i]) })
+	drop("events of servers beyond the 32nd", func(i int) bool { return !drawable(&all[i]) })
 	if rest > limit {
 		drop("election timer resets and liveness events", func(i int) bool { return all[i].Kind == trace.TimerReset || all[i].Kind == trace.Alive })
 	}
 	if rest > limit {
-		drop("calls of Start, GetState and so on", func(i int) bool {
+		drop("calls of Start, GetState and other methods", func(i int) bool {
 			return slices.Contains([]trace.Kind{trace.Enter, trace.Leave, trace.Invoke, trace.Result}, all[i].Kind)
 		})
 	}
@@ -40,11 +40,11 @@ func thin(all []trace.Event, findings []explain.Finding, limit int) (kept []int,
 	}
 	if rest > limit {
 		idle := idleCalls(all)
-		drop("of heartbeats that changed nothing", func(i int) bool { return all[i].Message != nil && idle[all[i].Message.ID] })
+		drop("events of heartbeats that changed nothing", func(i int) bool { return all[i].Message != nil && idle[all[i].Message.ID] })
 	}
 	if rest > limit {
 		from := limitedTo(gone, need, limit)
-		drop("from the run's beginning", func(i int) bool { return i < from })
+		drop("events from the start of the run", func(i int) bool { return i < from })
 	}
 	for i := range all {
 		if !gone[i] {

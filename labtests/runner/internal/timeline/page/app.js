@@ -220,6 +220,6 @@ function setUpMouse(view, chart, pick, cards, plot) {
 }
 
 start().catch((err) => {
-  d3.select("#notice").property("hidden", false).text("The page could not be drawn: " + err.message + ". A current Chrome, Firefox or Safari can.");
+  d3.select("#notice").property("hidden", false).text("The page could not be drawn: " + err.message + ". Use a current Chrome, Firefox or Safari.");
   throw err;
 });

@@ -61,7 +61,7 @@ class Cards {
     }
     if (facts.text) card.append("pre").text(facts.text);
     if (facts.other) card.append("button").attr("type", "button").attr("class", "link").text(facts.other.label).on("click", () => this.pin({ arrow: facts.other.arrow }));
-    if (!pinned) card.append("footer").text("click to keep");
+    if (!pinned) card.append("footer").text("click to pin");
     return card;
   }
 }
@@ -72,7 +72,7 @@ function draggable(card, handle) {
   }));
 }
 
-const entryText = (index, term) => (Number(index) ? "index " + index + ", term " + term : "none: the log's beginning");
+const entryText = (index, term) => (Number(index) ? "index " + index + ", term " + term : "none: the start of the log");
 
 function factsOfMessage(run, a) {
   const { arrows } = run, from = run.event(arrows.from[a]), to = run.event(arrows.to[a]);
@@ -107,7 +107,7 @@ function answerRows(m) {
   const rows = [["term", m.term]];
   if (m.type === 1) rows.push(["success", m.ok ? "yes" : "no"]);
   if (m.type === 2) rows.push(["voteGranted", m.ok ? "yes" : "no"]);
-  if (m.type === 1 && Number(m.index)) rows.push(["log agrees up to", m.index]);
+  if (m.type === 1 && Number(m.index)) rows.push(["log matches up to", m.index]);
   return rows;
 }
 
@@ -127,7 +127,7 @@ function factsOfEvent(run, item) {
   if (e.digest) add("digest", e.digest);
   if (e.server >= 0) {
     const s = run.state(e.server, e.i);
-    add(server(e.server) + " then", roleText(s) + "; log " + s.log + ", commit " + s.commit);
+    add(server(e.server) + " at that time", roleText(s) + "; log " + s.log + ", commit " + s.commit);
   }
   return { title: NAME[e.kind] || "Event", of: e.server >= 0 ? server(e.server) : "", says: describeEvent(e), rows };
 }

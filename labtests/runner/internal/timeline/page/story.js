@@ -47,7 +47,7 @@ function tellStory(run, view, go) {
 function listFindings(run, go) {
   const story = d3.select("#story");
   if (!run.findings.length) return;
-  const proven = run.findings.length === 1 ? "The rule that was broken" : "The rules that were broken, in order: the first may be why there are others";
+  const proven = run.findings.length === 1 ? "The rule that was broken" : "The rules that were broken, in order: the first may have caused the others";
   story.append("h2").text(run.findings[0].maybe ? "No rule violation was found, but this is unusual" : proven);
   run.findings.forEach((f, n) => {
     const box = story.append("article").attr("class", "finding");
@@ -89,7 +89,7 @@ function drawLegend() {
   item("bar log", "log");
   item("bar committed", "committed");
   item("glyph clock", "election timeout");
-  item("glyph tick", "votes");
+  item("glyph tick", "vote");
   item("glyph command", "command");
   item("glyph shot", "snapshot");
   item("glyph cross", "lost");

@@ -24,7 +24,7 @@ function describeEvent(e) {
     case KIND.Make: return who + " starts" + (e.term || e.index ? " with term " + e.term + " and a log up to " + e.index : "");
     case KIND.Kill: return who + " is killed";
     case KIND.Link: return "the link " + who + " → " + server(e.peer) + (e.flag ? " is connected" : " is disconnected");
-    case KIND.Propose: return who + (e.flag ? " takes " + e.text + " as entry " + e.index + " in term " + e.term : " rejects " + e.text);
+    case KIND.Propose: return who + (e.flag ? " accepts " + e.text + " as entry " + e.index + " in term " + e.term : " rejects " + e.text);
     case KIND.State: return who + " says: term " + e.term + (e.flag ? ", leader" : "");
     case KIND.Receive: return who + (e.flag ? " delivers a snapshot through " + e.index : " delivers " + e.text + " as entry " + e.index);
     case KIND.LateReceive: return "a killed instance of " + who + " delivers entry " + e.index;
@@ -32,14 +32,14 @@ function describeEvent(e) {
     case KIND.Result: return "operation " + e.last + " returns";
     case KIND.Enter: return who + ": a call of " + callOf(e) + " begins";
     case KIND.Leave: return who + ": a call of " + callOf(e) + " ends";
-    case KIND.Timeout: return who + " has an election timeout in term " + e.term;
+    case KIND.Timeout: return who + " times out in term " + e.term;
     case KIND.TimerReset: return who + " resets its election timer" + (e.peer >= 0 && e.peer !== e.server ? ", because of " + server(e.peer) : "");
     case KIND.RoleChange: return who + " is now " + roleText({ role: e.role, term: e.term });
     case KIND.Vote: return who + " votes for " + (e.peer === e.server ? "itself" : server(e.peer)) + " in term " + e.term;
     case KIND.Append: return who + " appends " + entriesOf(e.index, e.last) + " of term " + e.logTerm + (e.peer >= 0 && e.peer !== e.server ? " from " + server(e.peer) : "");
-    case KIND.Truncate: return who + " removes " + entriesOf(e.index, e.last) + ", in conflict with " + server(e.peer) + "'s";
+    case KIND.Truncate: return who + " truncates " + entriesOf(e.index, e.last) + ", in conflict with " + server(e.peer) + "'s";
     case KIND.Save: return who + " persists " + e.last + " bytes of state" + (e.flag ? " and " + e.logTerm + " bytes of snapshot" : "");
-    case KIND.Persist: return who + " has stored term " + e.term + " and its log up to " + e.index;
+    case KIND.Persist: return who + " has persisted term " + e.term + " and its log up to " + e.index;
     case KIND.Commit: return who + " moves its commit index from " + e.last + " to " + e.index;
     case KIND.Apply: return who + " applies entry " + e.index;
     case KIND.Snapshot: return who + " has a snapshot through " + e.index;
@@ -52,7 +52,7 @@ function describeEvent(e) {
 
 // seatsOf names a sum of trace's seats.
 function seatsOf(seats) {
-  const names = ["voter", "voter until the change ends", "learner", "learner when the change ends", "removed"];
+  const names = ["voter", "outgoing voter", "learner", "learner when the change ends", "removed"];
   return names.filter((_, i) => seats & (1 << i)).join(", ") || "not a member";
 }
 
