@@ -22,8 +22,9 @@ const checkerSleep = time.Millisecond
 
 var checkerSteps, checkerCPU, busyCheckers atomic.Int64
 
-// CheckerStep starts each step of the model. Without a seed, the first sleep is limited, because
-// it follows the whole test.
+// CheckerStep is called before each step of the linearizability checker's model. It sleeps now and
+// then, so that the checker's work takes virtual time. Without a seed the first sleep is limited,
+// because the CPU time before it includes the whole test.
 func CheckerStep() {
 	if seeded {
 		chargeChecker(stepCost)
@@ -33,8 +34,9 @@ func CheckerStep() {
 	}
 }
 
-// CheckerComparison precedes each comparison with a state that the checker has visited. After
-// concurrent appends, one step can take thousands of them.
+// CheckerComparison is called before the linearizability checker compares a state with one that it
+// has visited, so that this work takes virtual time too. After concurrent appends, one step can
+// need thousands of comparisons.
 func CheckerComparison() {
 	if seeded {
 		chargeChecker(comparisonCost)

@@ -12,22 +12,23 @@ import (
 	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
-// Limit is a time limit of a test or of its harness. labrun declares one for each statement that
-// fails because time ran out. If the test fails on it, labrun learns how much of that time it
-// added itself, and may repeat the test without it. The zero value starts with the test.
+// Limit tracks one time limit in a lab's test or harness. labrun declares a Limit for each
+// statement that fails the test on a timeout. If that statement runs, labrun learns how much of the
+// elapsed time came from its own delays, and may repeat the test without them. The zero value
+// measures from the start of the test.
 type Limit struct{ start, held, paused time.Duration }
 
-// Start precedes the statement at which the limited time starts.
+// Start is called where the test begins to measure the limited time.
 func (l *Limit) Start() {
 	if now := time.Now(); virtual && inBubble(now) {
 		*l = Limit{sinceStart(now), held.total(now), paused.total(now)}
 	}
 }
 
-// Exceed precedes the failure for work that took too long.
+// Exceed is called before the test fails because finished work took too long.
 func (l *Limit) Exceed() { l.expire(protocol.Measured) }
 
-// GiveUp precedes the failure for something that has not happened in time.
+// GiveUp is called before the test fails because it has stopped waiting for something.
 func (l *Limit) GiveUp() { l.expire(protocol.Wait) }
 
 func (l *Limit) expire(kind protocol.LimitKind) {

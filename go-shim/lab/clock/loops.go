@@ -23,14 +23,15 @@ const (
 	noteAt        = 1000                      // consecutive pauses
 )
 
-// Loop is the state of the open-ended loops in one call of a function.
+// Loop detects busy loops, which would stop the virtual clock. labrun declares one in each function
+// that has a loop without a fixed number of iterations.
 type Loop struct {
 	turns  int       // since the last look at the clock
 	pauses int       // since the loop last waited by itself
 	at     time.Time // after the last look
 }
 
-// Turn starts each iteration of a loop that may never end, and precedes each goto.
+// Turn is called at the start of each iteration of a loop that may never end, and before each goto.
 func (l *Loop) Turn() {
 	l.turns++
 	if l.turns%spinningEvery == 0 && virtual {
@@ -61,8 +62,8 @@ func (l *Loop) check() {
 	l.turns, l.at = 0, time.Now()
 }
 
-// Step starts each iteration of a counting or range loop. It lets the virtual clock advance
-// by one tick after a long computation.
+// Step is called at the start of each iteration of a counting or range loop. It lets the virtual
+// clock advance by one tick after a long computation.
 func Step() {
 	if isStalled() {
 		time.Sleep(tickEvery)

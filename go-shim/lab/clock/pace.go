@@ -21,11 +21,12 @@ const rpcTime = 100 * time.Microsecond
 // clientCalls counts the RPCs of clients.
 var clientCalls atomic.Int64
 
-// Call delays an RPC in a lab with Raft. raft is the name of the Raft service.
+// Call simulates the latency of an RPC in a lab that uses Raft. raft is the name of the Raft's RPC
+// service, which distinguishes RPCs between servers from clients' RPCs.
 //
-// Between servers an RPC takes about as long as in real time. A client's takes longer,
-// because twenty clients at full speed produce minutes of work in five virtual seconds. The
-// first 3,000 are faster: the lab times 1,000 operations, and a clerk may try three servers.
+// An RPC between servers takes about as long as in real time. A client's RPC takes longer, because
+// twenty clients at full speed produce minutes of work in five virtual seconds. The first 3,000 are
+// faster: the lab times 1,000 operations, and a clerk may try three servers.
 func Call(method, raft string) {
 	service, _, _ := strings.Cut(method, ".")
 	Point(crc32.ChecksumIEEE([]byte(method)))
@@ -42,8 +43,8 @@ func Call(method, raft string) {
 	}
 }
 
-// CallWithoutRaft delays an RPC in a lab with a single server. Its memory tests must serve
-// 100,000 clerks in two minutes, so there the first RPCs are the slow ones.
+// CallWithoutRaft simulates the latency of an RPC in a lab with a single server. Only the first
+// RPCs are slow, because that lab's memory tests must serve 100,000 clerks in two minutes.
 func CallWithoutRaft() {
 	if virtual {
 		clientCall(15000, 200*time.Microsecond)

@@ -51,8 +51,8 @@ var Scenarios = slices.Concat(
 	in(Snapshots, snapshotScenarios, installScenarios),
 )
 
-// Extends reports whether the scenario is another one with one more difficulty. If both violate
-// an invariant, that says nothing about this one's rule.
+// Extends reports whether s is a harder variant of other. If both violate an invariant, the
+// violation is not attributed to the rule that s tests.
 func (s *Scenario) Extends(other *Scenario) bool {
 	return s.Name == "outdated-snapshot-call" && other.Name == "install-behind-commands"
 }

@@ -10,7 +10,7 @@ import (
 	"os"
 )
 
-// Coordinator gives the tasks of one job to the workers that come to its socket.
+// Coordinator assigns the tasks of one job to the workers that connect to its socket.
 type Coordinator struct {
 	files         []string
 	maps, reduces *table
@@ -24,9 +24,9 @@ type assignment struct {
 	Out     string   // what it calls that file when it is complete
 }
 
-// NewCoordinator listens at a socket from now on, and removes what a coordinator before it
-// has left there. It does not open the files: their names are for the workers, which may run in
-// another directory.
+// NewCoordinator starts listening on a Unix socket, and removes a socket file that an earlier
+// coordinator left there. It does not open the input files: it only passes their names to the
+// workers, which may run in another directory.
 func NewCoordinator(socket string, files []string, partitions int) *Coordinator {
 	c := &Coordinator{files: files, maps: newTable(len(files), Patience), reduces: newTable(partitions, Patience)}
 	if err := os.Remove(socket); !errors.Is(err, fs.ErrNotExist) {
@@ -44,8 +44,8 @@ func NewCoordinator(socket string, files []string, partitions int) *Coordinator 
 	return c
 }
 
-// Done waits until all outputs are complete, and returns true. The labs' main asks again a
-// second after a false, and would learn of the end too late.
+// Done blocks until all outputs are complete, and returns true. It never returns false, because the
+// labs' main function would then sleep for a second before it asks again.
 func (c *Coordinator) Done() bool {
 	c.reduces.wait()
 	return true

@@ -1,20 +1,19 @@
-// Package mapreduce stands in for what students write in the first lab of MIT's
-// distributed-systems course. It imports nothing of any lab.
+// Package mapreduce replaces the code that students write in the MapReduce lab of MIT's
+// distributed-systems course. It imports no lab code.
 //
-// Since 2020 workers ask a coordinator for tasks: NewCoordinator and Work. In 2017
-// and 2018 the lab has the master and the workers, and calls Map, Reduce and
-// Schedule. Both hand tasks out from one kind of table.
+// In the labs since 2020, workers ask a coordinator for tasks: see [NewCoordinator] and [Work]. The
+// labs of 2017 and 2018 provide the master and the workers, which call [Map], [Reduce] and
+// [Schedule].
 //
-// # What the coordinator and its workers rely on
+// # The protocol between coordinator and workers
 //
-// A worker has one connection to the coordinator, and one task at a time. A task is
-// given to another worker once its worker's connection is closed, which the system does
-// for a process that ends, or after Patience. It is done when the first worker says so.
+// A worker has one connection to the coordinator, and runs one task at a time. The coordinator
+// reassigns a task when its worker's connection closes, as it does when the worker's process exits,
+// or after the timeout [Patience]. A task is done when the first worker reports it as done.
 //
-// No reduce begins before all maps are done. Every run of a map has files of its own, and
-// reduces read those of the run that counted. An output appears under its name when it
-// is complete.
+// No reduce task starts before all map tasks are done. Each attempt at a map task writes its own
+// files, and reduce tasks read the files of the attempt that finished first. An output file gets
+// its final name only when it is complete.
 //
-// When nothing is left to do workers wait for the coordinator's process to end, and
-// then end as well.
+// When no task is left, the workers wait until the coordinator's process exits, and then exit too.
 package mapreduce

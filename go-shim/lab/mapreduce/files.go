@@ -10,14 +10,14 @@ import (
 	"sort"
 )
 
-// KeyValue is what a map function makes of a file, and a reduce function's result.
+// KeyValue is a pair that a map function emits, or a key with the result of its reduce function.
 type KeyValue struct {
 	Key   string
 	Value string
 }
 
-// Map calls mapF for a file. Of what that returns, equal keys go to the same partition, and
-// each of the partitions to a file whose name is name(0), name(1) and so on.
+// Map calls mapF for one input file, and divides the resulting pairs into partitions so that equal
+// keys share a partition. It writes partition i to the file name(i).
 func Map[KV ~struct{ Key, Value string }](file string, partitions int, name func(partition int) string, mapF func(file, text string) []KV) {
 	text, err := os.ReadFile(file)
 	check(err)
@@ -37,8 +37,8 @@ func partitionOf(key string, partitions int) int {
 	return int(hash.Sum32()&0x7fffffff) % partitions
 }
 
-// Reduce reads one partition of every map's output, and calls reduceF for each key in
-// it. With the results it calls put, which writes to the file out.
+// Reduce reads files, which hold one partition of every map task's output, and calls reduceF for
+// each key in sorted order. It calls put to write each result to the file out.
 func Reduce(out string, files []string, reduceF func(key string, values []string) string, put func(w io.Writer, pair KeyValue) error) {
 	values := map[string][]string{}
 	for _, name := range files {

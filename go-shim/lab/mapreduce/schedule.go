@@ -1,8 +1,8 @@
 package mapreduce
 
-// Schedule runs the tasks of one phase on all workers that come, and returns when every
-// task is done. A worker gets one task at a time. When call returns false its worker has
-// failed: the task goes to another, and this worker gets no more.
+// Schedule runs the tasks of one phase on the workers that it receives from the channel, and
+// returns when every task is done. A worker gets one task at a time. If call returns false, the
+// worker has failed: its task is reassigned, and it gets no further tasks.
 func Schedule(tasks int, workers <-chan string, call func(worker string, task int) bool) {
 	t := newTable(tasks, 0)
 	done := make(chan struct{})

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// Patience is how long a worker may take for a task before another one gets it,
-// too. The slowest task of the labs that must not run twice takes 5 s.
+// Patience is how long a worker may take for a task before the task is also assigned to another
+// worker. In the labs' tests, the slowest task that must not run twice takes 5 s.
 const Patience = 10 * time.Second
 
 // table has the tasks of one phase, by their numbers from 0.

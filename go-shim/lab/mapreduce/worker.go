@@ -16,8 +16,8 @@ const (
 	dialPause = 100 * time.Millisecond
 )
 
-// Work does the tasks that the coordinator at a socket has, one at a time, and returns when
-// the coordinator has ended. It writes to the working directory.
+// Work runs tasks from the coordinator at a Unix socket, one at a time, and returns when the
+// coordinator has exited. It writes its output files to the working directory.
 func Work(socket string, mapF func(file, text string) []KeyValue, reduceF func(key string, values []string) string) {
 	conn, err := net.Dial("unix", socket)
 	for n := 1; err != nil && n < dials; n++ {

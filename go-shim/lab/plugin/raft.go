@@ -1,11 +1,13 @@
-// Package plugin runs a shared library that implements include/pontoon_lab.h behind the lab's
-// interface. It has the names of package lab that labrun's adapter uses.
+// Package plugin runs a Raft from a shared library that implements include/pontoon_lab.h, behind
+// the lab's Go interface. It exports the names of package lab that labrun's adapter uses, so the
+// adapter can import either package.
 //
-// The library is passive, so this package owns the goroutines of a server: one for its timer,
-// one that feeds applyCh, and one for each RPC in flight.
+// The library starts no threads. This package runs the goroutines of a server: one for its timer,
+// one that sends on applyCh, and one for each RPC in flight.
 //
-// A request is the sender's ID as a varint and then the library's bytes. A reply is one byte and
-// then the library's bytes, because an empty reply means that there is none.
+// A request consists of the sender's ID as a varint, followed by the library's bytes. A reply
+// consists of one marker byte, followed by the library's bytes. The marker distinguishes an empty
+// reply from no reply.
 package plugin
 
 import (
@@ -24,9 +26,9 @@ import (
 )
 
 type (
-	// ApplyMsg is what a server delivers.
+	// ApplyMsg is a committed command or a snapshot that a server delivers on applyCh.
 	ApplyMsg = lab.ApplyMsg
-	// Options is what a server needs of its lab.
+	// Options connects a server to the lab's network, persister and applyCh.
 	Options = lab.Options
 	// Encoder is a gob encoder or a wrapper of one.
 	Encoder = lab.Encoder
@@ -66,7 +68,8 @@ type Raft struct {
 	queue    []abi.Effect // to deliver
 }
 
-// Make starts a server. The first call loads the library; later ones must name the same.
+// Make starts a server. The first call loads the shared library, and all later calls must name the
+// same library.
 func Make(library string, o Options) *Raft {
 	loading.Do(func() {
 		// A seeded run has one running goroutine, and timestamps what it prints.
@@ -197,7 +200,7 @@ func (rf *Raft) message(e abi.Effect) ApplyMsg {
 	return ApplyMsg{CommandValid: true, Command: command, CommandIndex: int(e.Number)}
 }
 
-// Step is the one RPC method.
+// Step is the handler of all RPCs between servers. It passes the request to the library.
 func (rf *Raft) Step(args []byte, reply *[]byte) {
 	peer, used := binary.Uvarint(args)
 	if used <= 0 {
@@ -241,7 +244,7 @@ func (rf *Raft) Snapshot(index int, snapshot []byte) {
 // CondInstallSnapshot accepts every snapshot, because they are delivered in order with the commands.
 func (rf *Raft) CondInstallSnapshot(term, index int, snapshot []byte) bool { return rf != nil }
 
-// PersistBytes is the size of the persisted state, without the snapshot.
+// PersistBytes returns the size of the persisted state, without the snapshot.
 func (rf *Raft) PersistBytes() int {
 	if rf == nil {
 		return 0

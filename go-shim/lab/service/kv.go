@@ -8,15 +8,15 @@ import (
 	"pontoon.dev/go-shim/rsm"
 )
 
-// KV is a server of the key/value service. The lab's own server has a goroutine
-// that hands on to Command and Install what arrives on applyCh, until Done.
+// KV is one server of the lab's replicated key/value service. The lab's adapter must run a
+// goroutine that passes each message from applyCh to Command or Install, until Done is closed.
 type KV struct {
 	*Log
 	server *kv.Server
 }
 
-// NewKV makes a server. It panics, for the labs' functions have no other way
-// to say so, if the snapshot is not one of this package's.
+// NewKV creates a server. It panics if the snapshot in o was not written by this package, because
+// the lab's constructors cannot return an error.
 func NewKV(o Options) *KV {
 	log := NewLog(o)
 	r, err := rsm.New(log, rsm.Config{Machine: kv.NewStore(), MaxStateBytes: o.MaxRaftState})
@@ -27,12 +27,11 @@ func NewKV(o Options) *KV {
 	return &KV{log, kv.NewServer(r, 0)}
 }
 
-// Handle is the one RPC.
+// Handle is the handler of all RPCs from clients.
 func (s *KV) Handle(request []byte, reply *[]byte) { *reply = s.server.Handle(request) }
 
-// MaxRaftState returns what the arguments of a lab's server process say of the
-// limit of the Raft state, in bytes: the value of the flag max-raft-state, or -1
-// if there is none.
+// MaxRaftState returns the value of the flag max-raft-state in the command-line arguments of a
+// lab's server process, or -1 if the flag is absent. The value limits the Raft state, in bytes.
 func MaxRaftState(args []string) int {
 	limit := -1
 	for i, arg := range args {

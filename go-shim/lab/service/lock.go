@@ -6,9 +6,9 @@ import (
 	"time"
 )
 
-// Lock is one client's access to a lock that is a value in a key/value service:
-// the name of its holder, "" while it is free. Each time that somebody takes it
-// has a name of its own.
+// Lock is one client's handle to a distributed lock that is stored under a key of a versioned
+// key/value service. The key's value is "" while the lock is free. Otherwise it is a random token
+// that identifies the current acquisition.
 type Lock struct {
 	get func() (value string, version uint64)
 	put func(value string, version uint64) (done bool)
@@ -17,9 +17,9 @@ type Lock struct {
 	version uint64 // that of the value
 }
 
-// NewLock returns the access to a lock by two functions. get returns its value, which
-// is "" with version 0 before the first put. put replaces it if it still has this
-// version, and reports whether that was surely done.
+// NewLock returns a Lock that accesses its key through get and put. get returns the value and its
+// version, or "" and 0 before the first put. put replaces the value if the key still has the given
+// version, and returns true only if the write is known to have succeeded.
 func NewLock(get func() (string, uint64), put func(string, uint64) bool) *Lock {
 	return &Lock{get: get, put: put}
 }
@@ -45,8 +45,8 @@ func (l *Lock) Acquire() {
 	}
 }
 
-// Release gives the lock back. Where it is not sure whether that was done, somebody
-// else may hold the lock by now, who must not lose it.
+// Release frees the lock. If the outcome of its write is unknown, it reads the key before it
+// retries, so that it never frees a lock that another client has acquired meanwhile.
 func (l *Lock) Release() {
 	name, version := l.holder, l.version
 	for value := name; value == name && !l.put("", version); {

@@ -1,12 +1,12 @@
-// Package service has what the labs put above Raft, on the Raft of a lab,
-// Pontoon's or another one. Log gives that Raft the methods of a raft.Node, for
-// packages such as rsm. RSM stands in for the replicated state machine that
-// students write since 2025, KV for the server of the key/value service, whose
-// client is package kv's.
+// Package service implements the services that the labs build on Raft. They run on any Raft with
+// the labs' interface, Pontoon's or a student's.
 //
-// The package imports nothing of any lab: an adapter in the lab's own package,
-// which labrun writes for each year, adds the lab's names and hands on what
-// arrives on applyCh.
+// [Log] wraps such a Raft in the methods of a raft.Node, so that packages such as rsm can use it.
+// [RSM] replaces the replicated state machine that students write since 2025. [KV] replaces the
+// server of the key/value service; its client is in package kv.
+//
+// The package imports no lab code. labrun generates an adapter in the lab's own package, which
+// declares the names that the lab's tests expect and passes on the messages from applyCh.
 package service
 
 import (
@@ -20,21 +20,22 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Peer is what a lab's Raft can do in all years.
+// Peer is the part of the labs' Raft interface that the services use.
 type Peer interface {
 	Start(command interface{}) (index int, term int, leader bool)
 	GetState() (term int, leader bool)
 	Snapshot(index int, snapshot []byte)
 }
 
-// Options is what a lab's replica is made of.
+// Options configures one replica of a service.
 type Options struct {
 	Peer Peer
-	// StateBytes is the persister's RaftStateSize; Snapshot its ReadSnapshot,
-	// from before the Raft was made.
+	// StateBytes is the persister's method RaftStateSize. Snapshot is the result of its method
+	// ReadSnapshot, which must be called before the Raft is created.
 	StateBytes func() int
 	Snapshot   []byte
-	// MaxRaftState is the lab's maxraftstate: a limit in bytes, or -1.
+	// MaxRaftState is the lab's maxraftstate: the limit on the size of the Raft state, in bytes,
+	// that the service keeps by taking snapshots. -1 means that the test sets no limit.
 	MaxRaftState int
 }
 
@@ -42,10 +43,10 @@ type Options struct {
 // Raft does not announce a new term. An election takes longer.
 const pollInterval = 20 * time.Millisecond
 
-// Log is a lab's Raft with the methods of a raft.Node that package rsm needs.
-// The lab's ApplyMsg does not tell an entry's term, so every entry begins with
-// the term in which it was started. Command and Install are called from one
-// goroutine, the other methods from any.
+// Log wraps a lab's Raft in the methods of a raft.Node that package rsm needs. The lab's ApplyMsg
+// does not include an entry's term, so Log prefixes each command with the term in which it was
+// proposed. Call Command and Install from a single goroutine. The other methods may be called from
+// any goroutine.
 type Log struct {
 	options Options
 	fsm     raft.FSM
@@ -60,12 +61,11 @@ type Log struct {
 	polling bool
 }
 
-// NewLog returns the log of a server. Begin comes before everything else.
+// NewLog returns the log of one server. Call Begin before any other method.
 func NewLog(o Options) *Log { return &Log{options: o, done: make(chan struct{})} }
 
-// Begin names the state machine, and restores it from the persister's snapshot.
-// It panics if the snapshot is not one of this package's, for the labs'
-// functions have no other way to say so.
+// Begin sets the state machine, and restores it from the persister's snapshot. It panics if the
+// snapshot was not written by this package, because the lab's constructors cannot return an error.
 func (l *Log) Begin(fsm raft.FSM) {
 	l.fsm = fsm
 	if len(l.options.Snapshot) > 0 {
@@ -73,7 +73,7 @@ func (l *Log) Begin(fsm raft.FSM) {
 	}
 }
 
-// Propose is raft.Node.Propose.
+// Propose replicates a command and waits until it is applied, like [raft.Node.Propose].
 func (l *Log) Propose(ctx context.Context, command []byte) (raft.Result, error) {
 	if err := ctx.Err(); err != nil {
 		return raft.Result{}, err
@@ -131,19 +131,19 @@ func (l *Log) poll() {
 	}
 }
 
-// State tells the size of the persisted state, and nothing else.
+// State returns a raft.State in which only StateBytes, the size of the persisted state, is set.
 func (l *Log) State() raft.State { return raft.State{StateBytes: uint64(l.options.StateBytes())} }
 
-// Snapshot gives a snapshot to the lab's Raft, behind its index: that is not
-// known when a server begins from its persister.
+// Snapshot passes a snapshot to the lab's Raft. It prefixes the data with the index, because a
+// restarted server reads the snapshot from its persister, which does not store the index.
 func (l *Log) Snapshot(index uint64, data []byte) error {
 	snapshot := binary.AppendUvarint(make([]byte, 0, binary.MaxVarintLen64+len(data)), index)
 	l.options.Peer.Snapshot(int(index), append(snapshot, data...))
 	return nil
 }
 
-// Command executes a command that was delivered, unless it was executed before.
-// All servers skip a command that no Log has started.
+// Command applies a command from applyCh to the state machine, unless its index was already
+// applied. It skips a command that was not proposed through a Log.
 func (l *Log) Command(index int, command interface{}) {
 	if index <= l.applied || l.ended() {
 		return
@@ -160,9 +160,9 @@ func (l *Log) Command(index int, command interface{}) {
 	l.calls.Applied(uint64(index), term, value, raft.ErrSuperseded)
 }
 
-// Install switches to a snapshot that was delivered, unless it is behind. It
-// panics if the snapshot is none of this package's: the server could only go on
-// with a wrong state.
+// Install restores the state machine from a snapshot that arrived on applyCh, unless the snapshot's
+// index was already applied. It panics if the snapshot was not written by this package, because the
+// server would otherwise continue with a wrong state.
 func (l *Log) Install(index int, snapshot []byte) {
 	covers, used := binary.Uvarint(snapshot)
 	err := fmt.Errorf("its index is corrupt, or is not %d", index)
@@ -181,8 +181,8 @@ func (l *Log) Install(index int, snapshot []byte) {
 	l.calls.Fail(raft.ErrOvertaken, func(c *pending.Call) bool { return c.Index <= covers })
 }
 
-// Stop ends all waiting calls, and refuses later ones. What is delivered
-// afterwards is ignored. Stop waits for nothing and may be called again.
+// Stop makes all pending and later calls of Propose fail. Commands and snapshots that are delivered
+// afterwards are ignored. Stop does not block, and may be called more than once.
 func (l *Log) Stop() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -193,7 +193,7 @@ func (l *Log) Stop() {
 	l.calls.Fail(raft.ErrClosed, func(*pending.Call) bool { return true })
 }
 
-// Done is closed by Stop.
+// Done returns a channel that Stop closes.
 func (l *Log) Done() <-chan struct{} { return l.done }
 
 func (l *Log) ended() bool {

@@ -11,16 +11,16 @@ import (
 
 // Machine is the lab's StateMachine. It is called from one goroutine.
 type Machine interface {
-	// DoOp executes a committed request. On the server where it was submitted
-	// the answer goes to the submitter as it is; elsewhere it is dropped.
+	// DoOp executes a committed request. On the server where the request was submitted, Submit returns
+	// the result unchanged. The other servers discard it.
 	DoOp(request any) (answer any)
-	// Snapshot returns the whole state, Restore replaces it by such a one.
+	// Snapshot returns the encoded state. Restore replaces the state with a result of Snapshot.
 	Snapshot() []byte
 	Restore(snapshot []byte)
 }
 
-// RSM is a server's replica of a Machine. It executes a request each time that
-// the request is committed: the lab's clients know how to repeat.
+// RSM is one server's replica of a Machine. It does not detect duplicates: a request that is
+// committed twice is executed twice. The lab's clients are written for that.
 type RSM struct {
 	*Log
 	machine  Machine
@@ -28,18 +28,17 @@ type RSM struct {
 	snapshot int // the index of the last one
 }
 
-// NewRSM makes a replica. It panics if the snapshot is not one of this package's.
+// NewRSM creates a replica. It panics if the snapshot in o was not written by this package.
 func NewRSM(o Options, machine Machine) *RSM {
 	r := &RSM{Log: NewLog(o), machine: machine, requests: lab.NewCommands(lab.Options{})}
 	r.Begin(r)
 	return r
 }
 
-// Submit replicates a request, waits until it was executed here, and returns
-// DoOp's answer. Otherwise ok is false: this server does not lead, or no longer,
-// or is shut down, and whether the request will be executed is not known. While
-// the server is the leader of a minority, Submit waits. It panics if the type of
-// the request was not registered, as the labs' Raft would.
+// Submit replicates a request, waits until this server has executed it, and returns the result of
+// DoOp. It returns false for ok if this server is not the leader, loses leadership or is stopped.
+// The request may then still be executed. Submit blocks while the server is a leader that cannot
+// reach a majority. It panics if the request's type is not registered with labgob.
 func (r *RSM) Submit(request any) (answer any, ok bool) {
 	encoded, err := r.requests.Encode(request)
 	if err != nil {
@@ -53,8 +52,8 @@ func (r *RSM) Submit(request any) (answer any, ok bool) {
 // the state can lag behind the last snapshot.
 const minEntries = 3
 
-// Apply implements raft.FSM. It panics if this server does not know the type of
-// a request that others may know: to go on would be to diverge.
+// Apply implements raft.FSM. It panics if the request's type is not registered on this server,
+// because skipping the request would make the replicas diverge.
 func (r *RSM) Apply(entry raft.Entry) any {
 	request, err := r.requests.Decode(entry.Command)
 	if err != nil {

@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// Single is a key/value server without replicas and without a log, which executes
-// every Put and Append once. Of a client it remembers the latest of these, in some
-// 50 bytes, and nothing of a Get.
+// Single is an unreplicated key/value server that executes every Put and Append exactly once. To
+// detect duplicates it remembers each client's latest write, in about 50 bytes. It stores nothing
+// for a Get.
 type Single struct {
 	mu      sync.Mutex
 	values  map[string]*value
@@ -43,9 +43,9 @@ const (
 // singleHead is the length of what comes before the key.
 const singleHead = 1 + 8 + 8 + 8
 
-// Do is the one RPC. The reply to a Get is the value, that to an Append what the value
-// was before. It is not copied, for these bytes do not change any more. What is no request
-// gets no answer.
+// Do is the handler of all RPCs from clients. The reply to a Get is the value, and the reply to an
+// Append is the previous value. The reply shares memory with the stored value and must not be
+// modified. A malformed request gets an empty reply.
 func (s *Single) Do(request []byte, reply *[]byte) {
 	if len(request) < singleHead || binary.LittleEndian.Uint64(request[17:]) > uint64(len(request)-singleHead) {
 		return
@@ -77,7 +77,7 @@ func (s *Single) Do(request []byte, reply *[]byte) {
 	}
 }
 
-// SingleClient is a client of a Single. It does one thing at a time.
+// SingleClient is a client of a Single. It is not safe for concurrent use.
 type SingleClient struct {
 	end interface {
 		Call(method string, args, reply any) bool
@@ -86,7 +86,7 @@ type SingleClient struct {
 	serial uint64 // of its latest write
 }
 
-// NewSingleClient returns a client that calls the server by an end of labrpc.
+// NewSingleClient returns a client that calls the server through a labrpc.ClientEnd.
 func NewSingleClient(end interface {
 	Call(method string, args, reply any) bool
 }) *SingleClient {
@@ -111,13 +111,13 @@ func (c *SingleClient) do(what byte, key, value string) string {
 // Get returns the value of key, "" if there is none.
 func (c *SingleClient) Get(key string) string { return c.do(singleGet, key, "") }
 
-// Put makes value the value of key.
+// Put sets the value of key.
 func (c *SingleClient) Put(key, value string) {
 	c.serial++
 	c.do(singlePut, key, value)
 }
 
-// Append appends value to that of key, and returns what it was before.
+// Append appends value to the value of key, and returns the previous value.
 func (c *SingleClient) Append(key, value string) string {
 	c.serial++
 	return c.do(singleAppend, key, value)

@@ -8,7 +8,8 @@ import (
 	"pontoon.dev/go-shim/internal/wire"
 )
 
-// Clerk is a client of all groups. It belongs to one goroutine.
+// Clerk is a client of the sharded service. It sends each request to the group that owns the key's
+// shard. It is not safe for concurrent use.
 type Clerk struct {
 	controller *Controller
 	call       Call
@@ -18,14 +19,13 @@ type Clerk struct {
 	groups     map[int]*Group
 }
 
-// NewClerk returns a client that asks the controller which group has a shard, and
-// shard which shard has a key.
+// NewClerk returns a client. It asks controller which group owns a shard, and calls shard to map a
+// key to its shard.
 func NewClerk(controller *Controller, call Call, shard func(key string) int) *Clerk {
 	return &Clerk{controller: controller, call: call, shard: shard, groups: map[int]*Group{}}
 }
 
-// Group returns the client that the clerk uses for a group, nil if it knows of no
-// such group.
+// Group returns the clerk's client for the group with ID gid, or nil if it knows no such group.
 func (c *Clerk) Group(gid int) *Group {
 	servers := c.record.Now.Groups[gid]
 	if next := c.record.Next; next != nil && servers == nil {
@@ -80,8 +80,7 @@ func (c *Clerk) Get(key string) (value string, version uint64) {
 	return string(r.B), version
 }
 
-// Put makes value the value of key if the key has this version; 0 stands for a
-// key that does not exist.
+// Put sets the value of key if the key has the given version. Pass version 0 to create a key.
 func (c *Clerk) Put(key, value string, version uint64) Outcome {
 	shard, command := c.begin(opPut, key)
 	answer, lost := c.ask(shard, append(binary.AppendUvarint(command, version), value...))

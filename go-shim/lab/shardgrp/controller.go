@@ -8,20 +8,19 @@ import (
 	"time"
 )
 
-// Config says which group has which shard. Its JSON is that of the lab's
-// ShardConfig.
+// Config assigns shards to groups. It has the same JSON encoding as the lab's ShardConfig.
 type Config struct {
 	Num    int
 	Shards []int            // the owner of each shard, 0 if there is none
 	Groups map[int][]string // the names of each group's servers
 }
 
-// Register is one key of a server that counts the key's versions.
+// Register is one key of a versioned key/value server. Controllers store the configuration in it.
 type Register interface {
 	// Read returns the value, and version 0 if there is none yet.
 	Read() (value string, version uint64)
-	// Write replaces the value if it has this version. Whether that was done is
-	// for Read to tell.
+	// Write replaces the value if the key has the given version. It does not report the outcome: call
+	// Read to find out.
 	Write(value string, version uint64)
 }
 
@@ -44,23 +43,26 @@ func (r *record) owners(shard int) []int {
 	return owners
 }
 
-// Controller changes the configuration. There may be several. Each belongs to one
-// goroutine.
+// Controller changes the configuration and moves shards accordingly. Several controllers may run
+// concurrently, but a single Controller is not safe for concurrent use.
 type Controller struct {
 	register Register
 	transfer Transfer
 }
 
-// Transfer moves shards from the group of some servers to that of others, for the change of
-// this number. Either may have no servers. It need not go on when stop is closed.
+// Transfer moves shards from one group to another, for the configuration with number num. from and
+// to list the servers of the two groups, and either may be empty. It may return early once stop is
+// closed.
 type Transfer func(from, to []string, num uint64, shards []uint64, stop <-chan struct{})
 
-// NewController returns a controller that has shards moved so.
+// NewController returns a controller that stores the configuration in register, and calls transfer
+// to move shards.
 func NewController(register Register, transfer Transfer) *Controller {
 	return &Controller{register, transfer}
 }
 
-// By returns what moves shards between the groups of this package.
+// By returns a Transfer that moves shards between groups of this package's servers, which it
+// reaches through call.
 func By(call Call) Transfer {
 	return func(from, to []string, num uint64, shards []uint64, stop <-chan struct{}) {
 		transfer(NewGroup(from, call), NewGroup(to, call), num, shards, stop)
@@ -90,7 +92,7 @@ func mustParse(text string, value any) {
 	}
 }
 
-// Init makes a configuration, as JSON, the first one, unless there is one.
+// Init stores the initial configuration, given as JSON. It has no effect if a configuration exists.
 func (c *Controller) Init(config string) {
 	var first Config
 	mustParse(config, &first)
@@ -99,9 +101,8 @@ func (c *Controller) Init(config string) {
 	}
 }
 
-// Query returns the present configuration as JSON. One that is not yet complete
-// does not count: a group that it leaves out may still have the only copy of a
-// shard.
+// Query returns the current configuration as JSON. During a change it returns the old
+// configuration, because a group that the new one omits may still have the only copy of a shard.
 func (c *Controller) Query() string {
 	r, _ := c.read()
 	value, err := json.Marshal(r.Now)
@@ -118,9 +119,9 @@ func (c *Controller) Recover() {
 	}
 }
 
-// ChangeTo makes a configuration, as JSON, the present one. It waits as long as
-// groups are down. If another controller is faster, it returns without effect when
-// the other's change is complete.
+// ChangeTo moves shards as the new configuration requires, and then makes it the current one.
+// config is JSON. ChangeTo blocks while a group that it needs is down. If another controller starts
+// its change first, ChangeTo has no effect and returns when that change is complete.
 func (c *Controller) ChangeTo(config string) {
 	var next Config
 	mustParse(config, &next)

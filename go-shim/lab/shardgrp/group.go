@@ -16,8 +16,8 @@ const pause = 20 * time.Millisecond
 // Then the group may be gone.
 const patient = time.Second
 
-// Call carries a request to the server of this name and brings back the reply;
-// false if either was lost.
+// Call sends a request to the named server and returns the reply. ok is false if the request or the
+// reply was lost.
 type Call func(server string, request []byte) (reply []byte, ok bool)
 
 // Group is a client of one group. Its methods may be called from any goroutine.
@@ -27,10 +27,10 @@ type Group struct {
 	leader  atomic.Int64
 }
 
-// NewGroup returns a client of the servers of these names.
+// NewGroup returns a client of the group that consists of the named servers.
 func NewGroup(servers []string, call Call) *Group { return &Group{servers: servers, call: call} }
 
-// Leader is the index of the server that answered last.
+// Leader returns the index of the server that replied last.
 func (g *Group) Leader() int { return int(g.leader.Load()) }
 
 // ask asks each server once, and the last leader twice, for a lost message does
@@ -76,8 +76,8 @@ func access(op byte, shard int, key string) []byte {
 	return wire.Append(binary.AppendUvarint([]byte{op}, uint64(shard)), key)
 }
 
-// Get returns the value of a shard's key and its version. WrongGroup may mean that no
-// server answers.
+// Get returns the value and the version of a key in a shard. The outcome WrongGroup can also mean
+// that no server replied.
 func (g *Group) Get(shard int, key string) (value string, version uint64, outcome Outcome) {
 	answer, _ := g.try(access(opGet, shard, key))
 	if len(answer) == 0 {
@@ -91,8 +91,8 @@ func (g *Group) Get(shard int, key string) (value string, version uint64, outcom
 	return value, version, Outcome(answer[0])
 }
 
-// Put makes value the value of a shard's key if the key has this version. WrongGroup
-// means that it was not done here, and Maybe that it may have been.
+// Put sets the value of a key in a shard if the key has the given version. The outcome WrongGroup
+// means that this group did not execute the write, and Maybe that it may have.
 func (g *Group) Put(shard int, key, value string, version uint64) Outcome {
 	answer, lost := g.try(append(binary.AppendUvarint(access(opPut, shard, key), version), value...))
 	outcome := WrongGroup
@@ -105,15 +105,15 @@ func (g *Group) Put(shard int, key, value string, version uint64) Outcome {
 	return outcome
 }
 
-// Freeze has the group serve a shard no more, for the change of this number, and returns
-// the shard. Freeze, Install and Delete wait as long as the group is down; ok is false if a
-// later change has moved the shard.
+// Freeze makes the group stop serving shard id, for the configuration with number num, and returns
+// the shard's state. Freeze, Install and Delete block while the group is down. They return false
+// for ok if a later configuration has already moved the shard.
 func (g *Group) Freeze(id, num uint64) (state []byte, ok bool) {
 	return g.insist(opFreeze, binary.AppendUvarint(binary.AppendUvarint(nil, num), id), nil)
 }
 
-// Install has the group serve a shard that Freeze has returned. The state of one that no group
-// has had is empty.
+// Install makes the group serve shard id, with the state that Freeze returned. Pass an empty state
+// for a shard that no group has owned yet.
 func (g *Group) Install(id, num uint64, state []byte) (ok bool) {
 	if len(state) == 0 {
 		state = appendShard(nil, id, &shard{})
@@ -122,7 +122,7 @@ func (g *Group) Install(id, num uint64, state []byte) (ok bool) {
 	return ok
 }
 
-// Delete has the group delete its copy of a shard.
+// Delete makes the group delete its copy of shard id.
 func (g *Group) Delete(id, num uint64) (ok bool) {
 	_, ok = g.insist(opDelete, binary.AppendUvarint(binary.AppendUvarint(nil, num), id), nil)
 	return ok

@@ -1,16 +1,14 @@
-// Package shardgrp is the sharded key/value service of the lab since 2025: groups
-// of servers that each have some of the shards, controllers that move shards from
-// group to group, and clerks.
+// Package shardgrp implements the sharded key/value service of the labs since 2025. It has replica
+// groups that each own some of the shards, controllers that move shards between groups, and clerks.
 //
-// A change of the configuration goes through these steps. The controller writes
-// down what it is about to do. The old group of a shard freezes it, which is to
-// say that it serves the shard no more. The new group installs the copy and
-// serves it from then on; the old group deletes its own. When that is done for
-// all shards that change hands, the new configuration is the present one. Any
-// controller can take over at any point, because each step can be repeated.
+// To change the configuration, a controller first stores the next configuration. Then it moves each
+// affected shard in three steps: the old group freezes the shard, which stops serving it; the new
+// group installs a copy and starts serving it; the old group deletes its copy. When all shards have
+// moved, the next configuration becomes the current one. Each step is idempotent, so any controller
+// can complete a change that another has begun.
 //
-// The package imports nothing of any lab. What it needs of the network is a Call,
-// of the versioned key/value server below the controllers a Register.
+// The package imports no lab code. It reaches the network through a [Call], and the key/value
+// server that stores the configuration through a [Register].
 package shardgrp
 
 import (
@@ -34,8 +32,8 @@ const stateLimit = 50_000
 // the Raft state can lag behind the last snapshot.
 const minEntries = 3
 
-// Server is a server of a group. The lab's own server has a goroutine that hands
-// on to Command and Install what arrives on applyCh, until Done.
+// Server is one server of a group. The lab's adapter must run a goroutine that passes each message
+// from applyCh to Command or Install, until Done is closed.
 type Server struct {
 	*service.Log
 	options service.Options
@@ -43,8 +41,8 @@ type Server struct {
 	covered uint64 // the index of the last snapshot
 }
 
-// NewServer makes a server. Before any change its group owns the first shards, so
-// many as owned says. It panics if the snapshot is not one of this package's.
+// NewServer creates a server whose group initially owns the shards 0 to owned-1. It panics if the
+// snapshot in o was not written by this package.
 func NewServer(o service.Options, owned int) *Server {
 	if o.MaxRaftState < 0 {
 		o.MaxRaftState = stateLimit
@@ -54,7 +52,7 @@ func NewServer(o service.Options, owned int) *Server {
 	return s
 }
 
-// Handle is the one RPC.
+// Handle is the handler of all RPCs from clerks and controllers.
 func (s *Server) Handle(request []byte, reply *[]byte) {
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()

@@ -18,16 +18,16 @@ const (
 	opDelete                  // num, shards
 )
 
-// Outcome is what became of a command; the first byte of its answer.
+// Outcome is the status of a command. It is the first byte of the reply.
 type Outcome byte
 
-// The outcomes. The answer to a Get goes on with version and value, that to
-// opFreeze with the shards.
+// The outcomes. In the reply to a Get, the version and the value follow the outcome. In the reply
+// to a Freeze, the shards follow it.
 const (
 	OK           Outcome = iota + 1
 	NoKey                // there is no such key
 	WrongVersion         // the key has another version; nothing was changed
-	Maybe                // only clients say so: a Put was done once or not at all
+	Maybe                // returned only by clients: a Put was executed once or not at all
 	WrongGroup           // this group does not serve the shard; nothing was changed
 
 	outdated  // a later change has moved one of the shards; nothing was changed

@@ -13,7 +13,7 @@ import (
 // it knows has not served it. Mostly the shard is on its way there.
 const pause = 30 * time.Millisecond
 
-// Client is a client of the sharded service. One goroutine at a time uses it.
+// Client is a client of the sharded service. It is not safe for concurrent use.
 type Client struct {
 	directory Directory
 	call      Call
@@ -23,7 +23,8 @@ type Client struct {
 	leader    map[int]int // by gid, which of its servers to ask first
 }
 
-// NewClient returns a client.
+// NewClient returns a client that looks up configurations in directory, and reaches the groups'
+// servers through call.
 func NewClient(directory Directory, call Call) *Client {
 	return &Client{directory: directory, call: call, id: rand.Uint64() >> 8, leader: map[int]int{}}
 }
@@ -31,10 +32,10 @@ func NewClient(directory Directory, call Call) *Client {
 // Get returns the value of key, "" if there is none.
 func (c *Client) Get(key string) string { return c.do(opGet, key, "") }
 
-// Put makes value the value of key.
+// Put sets the value of key.
 func (c *Client) Put(key string, value string) { c.do(opPut, key, value) }
 
-// Append appends value to that of key.
+// Append appends value to the value of key.
 func (c *Client) Append(key string, value string) { c.do(opAppend, key, value) }
 
 // do repeats an operation until the group that has the key's shard has done it.

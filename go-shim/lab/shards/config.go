@@ -19,12 +19,12 @@ func Of(key string) int {
 	return int(key[0]) % NShards
 }
 
-// Config says which group has which shard. A configuration never changes: each
-// Join, Leave and Move makes the next one.
+// Config assigns shards to groups. A Config is immutable: each Join, Leave and Move creates a new
+// one with the next number.
 type Config struct {
 	Num    int
-	Shards [NShards]int     // gid, 0 for none
-	Groups map[int][]string // by gid, the names of the group's servers
+	Shards [NShards]int     // the group ID of each shard's owner, or 0
+	Groups map[int][]string // the names of each group's servers, by group ID
 }
 
 // next returns a copy with the next number.

@@ -24,8 +24,7 @@ const (
 	opAwait                 // number, milliseconds; never an entry of the log
 )
 
-// Controller is a server of the controller, whose state is the list of all
-// configurations.
+// Controller is one replica of the shard controller. Its state is the list of all configurations.
 type Controller struct {
 	*service.Log
 	server *kv.Server
@@ -36,8 +35,8 @@ type Controller struct {
 	grown   chan struct{}
 }
 
-// NewController makes a server. It panics, for the labs' functions have no other
-// way to say so, if the snapshot is not one of this package's.
+// NewController creates a replica. It panics if the snapshot in o was not written by this package,
+// because the lab's constructors cannot return an error.
 func NewController(o service.Options) *Controller {
 	c := &Controller{Log: service.NewLog(o), peer: o.Peer, configs: []Config{{}}, grown: make(chan struct{})}
 	r, err := rsm.New(c.Log, rsm.Config{Machine: c, MaxStateBytes: o.MaxRaftState})
@@ -49,7 +48,7 @@ func NewController(o service.Options) *Controller {
 	return c
 }
 
-// Handle is the one RPC.
+// Handle is the handler of all RPCs from clerks.
 func (c *Controller) Handle(request []byte, reply *[]byte) { *reply = c.server.Handle(request) }
 
 // Apply implements rsm.Machine.
@@ -155,18 +154,17 @@ func (w waiting) Submit(ctx context.Context, command []byte) ([]byte, error) {
 // Clerk is a client of the controller.
 type Clerk struct{ client *kv.Client }
 
-// NewClerk returns a client of so many servers.
+// NewClerk returns a client of a controller with the given number of servers.
 func NewClerk(servers int, call kv.Call) *Clerk { return &Clerk{kv.NewClient(servers, call)} }
 
-// Query returns the configuration of this number, or the newest if num is -1 or
-// too large.
+// Query returns the configuration with number num, or the latest one if num is -1 or too large.
 func (ck *Clerk) Query(num int) Config {
 	answer, err := ck.client.Query(context.Background(), binary.AppendUvarint([]byte{opQuery}, uint64(max(num, -1)+1)))
 	ck.must(err)
 	return readConfig(&wire.Reader{B: answer})
 }
 
-// Join adds groups: their servers' names by gid.
+// Join adds groups. servers maps each group ID to the names of the group's servers.
 func (ck *Clerk) Join(servers map[int][]string) { ck.write(appendGroups([]byte{opJoin}, servers)) }
 
 // Leave removes groups.
@@ -178,7 +176,7 @@ func (ck *Clerk) Leave(gids []int) {
 	ck.write(command)
 }
 
-// Move gives a shard to a group, until the next Join or Leave.
+// Move assigns a shard to a group. The next Join or Leave may reassign it.
 func (ck *Clerk) Move(shard int, gid int) {
 	ck.write(binary.AppendUvarint(binary.AppendUvarint([]byte{opMove}, uint64(shard)), uint64(gid)))
 }
@@ -196,7 +194,7 @@ func (ck *Clerk) must(err error) {
 	}
 }
 
-// Directory is the clerk itself, also where another type embeds it.
+// Directory returns ck. [DirectoryOf] uses it to find a Clerk that is embedded in another type.
 func (ck *Clerk) Directory() Directory { return ck }
 
 // Await implements Directory.

@@ -1,34 +1,34 @@
-// Package shards has the sharded key/value service of the labs until 2024, and its
-// controller. Keys are divided into ten shards. The controller, three replicated
-// servers, numbers configurations: which group of servers has which shard. Groups
-// hand shards to each other. An adapter in the lab's own packages adds the lab's names.
+// Package shards implements the sharded key/value service of the labs until 2024, and its
+// controller. Keys are divided into ten shards. The controller is a replicated service that keeps a
+// numbered sequence of configurations, each of which assigns the shards to replica groups. The
+// groups transfer shards to each other. An adapter in the lab's own packages declares the names
+// that the lab's tests expect.
 //
-// # What a group agrees on
+// # A group's replicated state
 //
-// Its state is the configuration that it has come to, each shard that it has, and the
-// parcels that are on their way to other groups. A shard is its data together with
-// the serial number of each client's latest write, so that a write is done once
-// although its client repeats it at another group.
+// The state consists of the group's current configuration, the shards that it owns, and its
+// outgoing shard transfers. A shard includes the serial number of each client's latest write, so a
+// write is executed once even if the client retries it at another group.
 //
-// The log has these entries:
+// The log has four kinds of entries:
 //
-//   - A client's operation. Whether the group has the key's shard is decided when the
-//     entry is executed, for the shard may have left while it was in the log.
-//   - The next configuration. It is ignored unless it is the next, and unless all shards
-//     of the present one have come. The shards that leave go into one parcel for
-//     each group that gets any, and are served no more.
-//   - The arrival of a parcel. It is ignored unless it belongs to the present
-//     configuration and its shards are still to come. They are served from then on,
-//     whatever else is to come.
-//   - The end of a parcel, after the other group has said that it has it.
+//   - A client's operation. The group checks that it owns the key's shard when it applies the
+//     entry, because the shard may have moved since the entry was proposed.
+//   - A new configuration. It is ignored unless it has the next number and all shards of the
+//     current one have arrived. The group stops serving the shards that it loses, and creates one
+//     transfer for each group that receives some of them.
+//   - An incoming transfer. It is ignored unless it belongs to the current configuration and its
+//     shards are still missing. The group serves these shards immediately, without waiting for
+//     other transfers.
+//   - The deletion of an outgoing transfer, after the receiving group has acknowledged it.
 //
-// So all entries may come twice, and late.
+// Duplicate and delayed entries are therefore harmless.
 //
-// # Who does what
+// # The leader's tasks
 //
-// The leader of a group asks the controller for the next configuration. The
-// controller's leader keeps the question until there is one, half a second at most, and needs
-// no entry of its log for the answer. Whoever leads a group sends its parcels. A new
-// leader begins with an empty entry, for it can commit those of former terms only with one of
-// its own (§5.4.2).
+// A group's leader asks the controller for the next configuration. The controller's leader delays
+// its reply until that configuration exists, for at most half a second, and appends no log entry
+// for it. A group's leader also sends the outgoing transfers. A new leader first appends an empty
+// entry, because it can commit entries of earlier terms only together with an entry of its own term
+// (§5.4.2).
 package shards

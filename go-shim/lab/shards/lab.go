@@ -6,21 +6,20 @@ import (
 	"time"
 )
 
-// Directory tells groups and clients the configurations.
+// Directory is the interface through which groups and clients look up configurations.
 type Directory interface {
-	// Query returns the configuration of this number, or the newest if num is -1
-	// or too large.
+	// Query returns the configuration with number num, or the latest one if num is -1 or too large.
 	Query(num int) Config
-	// Await returns the configuration of this number as soon as there is one, or
-	// false when patience or ctx has ended.
+	// Await returns the configuration with number num as soon as it exists. Otherwise it returns
+	// false, at the latest when the timeout expires or ctx is done.
 	Await(ctx context.Context, num int, patience time.Duration) (Config, bool)
 }
 
 // pollInterval is how often a controller that cannot Await is asked.
 const pollInterval = 100 * time.Millisecond
 
-// DirectoryOf returns the Directory that is in a clerk of the controller, or makes one
-// of the Query method of another clerk, such as a student's.
+// DirectoryOf returns a Directory for a clerk of the shard controller. If clerk is or embeds a
+// [Clerk], that is the result. For any other clerk, such as a student's, the result calls query.
 func DirectoryOf(clerk any, query func(num int) Config) Directory {
 	if c, ok := clerk.(interface{ Directory() Directory }); ok {
 		return c.Directory()
@@ -43,8 +42,8 @@ func (query polled) Await(ctx context.Context, num int, patience time.Duration) 
 	return Config{}, false
 }
 
-// Call carries a request to the server of this name, and brings back the reply;
-// false if either was lost. It may be called from several goroutines at once.
+// Call sends a request to the named server and returns the reply. ok is false if the request or the
+// reply was lost. It may be called concurrently.
 type Call func(server string, request []byte) (reply []byte, ok bool)
 
 // End is a lab's *labrpc.ClientEnd.
@@ -52,8 +51,8 @@ type End interface {
 	Call(method string, args interface{}, reply interface{}) bool
 }
 
-// Dial returns a Call for the RPC of this name. It makes one end for each server,
-// for the labs never delete any.
+// Dial returns a Call for the named RPC method. It calls makeEnd only once for each server, because
+// the labs never delete a ClientEnd.
 func Dial(method string, makeEnd func(server string) End) Call {
 	var mu sync.Mutex
 	ends := map[string]End{}

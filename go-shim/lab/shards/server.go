@@ -21,7 +21,7 @@ const (
 	patience     = 500 * time.Millisecond // how long the controller may keep a question
 )
 
-// Options is what a server of a group is made of.
+// Options configures one server of a group.
 type Options struct {
 	service.Options
 	Gid       int
@@ -29,7 +29,7 @@ type Options struct {
 	Call      Call
 }
 
-// Server is a server of a group.
+// Server is one replica of a group in the sharded key/value service.
 type Server struct {
 	*service.Log
 	options Options
@@ -42,8 +42,8 @@ type Server struct {
 	state
 }
 
-// NewServer makes a server. It panics, for the labs' functions have no other way
-// to say so, if the snapshot is not one of this package's.
+// NewServer creates a server. It panics if the snapshot in o was not written by this package,
+// because the lab's constructors cannot return an error.
 func NewServer(o Options) *Server {
 	s := &Server{Log: service.NewLog(o.Options), options: o, arrived: make(chan struct{}, 1), state: state{gid: o.Gid}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -52,13 +52,13 @@ func NewServer(o Options) *Server {
 	return s
 }
 
-// Stop ends the server. It waits for nothing.
+// Stop stops the server. It does not wait for the server's goroutines.
 func (s *Server) Stop() {
 	s.Log.Stop()
 	s.cancel()
 }
 
-// Handle is the one RPC, of clients and of other groups.
+// Handle is the handler of all RPCs from clients and from other groups.
 func (s *Server) Handle(request []byte, reply *[]byte) {
 	*reply = []byte{notTaken}
 	if len(request) == 0 || request[0] > opInstall {

@@ -14,7 +14,7 @@ import (
 // The odd nanoseconds keep its timer apart from the lab's, so tracing does not change a seeded run.
 const settle = 50*time.Millisecond + 137*time.Nanosecond
 
-// Call is a labrpc call under way. Its methods do nothing on nil.
+// Call is a labrpc call in progress. Its methods do nothing on nil.
 type Call struct {
 	c        *cluster
 	id       uint64
@@ -34,9 +34,9 @@ type Call struct {
 	lost     bool // it is recorded that the request is
 }
 
-// Send is the beginning of ClientEnd.Call. The call goes on with the name of
-// the method that is returned, which is the same text at another place: by the
-// place Handle knows the request again, through all that the network does.
+// Send is called at the start of ClientEnd.Call, which must continue with the returned method name.
+// That string is a copy of method at a new address, by which Handle recognizes the request after it
+// has passed through the network.
 func Send(clientEnd any, method string, args any) (*Call, string) {
 	return global.send(clientEnd, method, args)
 }
@@ -124,9 +124,9 @@ func (call *Call) lose(answer bool, why string) {
 	call.c.record(e)
 }
 
-// Handle is a handler's beginning: one of the texts that are at hand there is
-// the name of the method that Send has returned, or what follows its dot. The
-// result is nil if none is.
+// Handle is called before an RPC handler runs, and returns the call that is being handled. One of
+// texts must be the method name that Send returned, or its part after the dot. Otherwise the result
+// is nil.
 func Handle(texts ...string) *Call { return global.handle(texts) }
 
 // Text returns a value of any string type as a string with the same data pointer.
@@ -160,7 +160,7 @@ func (c *cluster) handle(texts []string) *Call {
 	return nil
 }
 
-// Reply is the handler's end.
+// Reply records the reply when the handler has returned.
 func (call *Call) Reply(reply any) {
 	if call == nil {
 		return
@@ -179,7 +179,7 @@ func (call *Call) reply(message *trace.Message) {
 	call.c.record(e)
 }
 
-// Return is the end of ClientEnd.Call, which has returned ok.
+// Return records the result of ClientEnd.Call.
 func (call *Call) Return(ok bool, reply any) {
 	if call == nil {
 		return

@@ -1,18 +1,17 @@
-// Package hook records what a lab's tests do to their servers, and what its
-// network does to messages, whatever Raft there is. Labrun puts calls of it
-// into copies of the lab's files, at what the labs have in common in all years:
-// the exported methods of labrpc, raft.Make and the methods of what it returns,
-// the harness's loops over applyCh, and the tests.
+// Package hook records a lab's test in a trace, for any Raft implementation: what the test does to
+// the servers, and what the network does to messages. labrun inserts calls of this package into
+// copies of the lab's files, at places that exist in every year: the exported methods of labrpc,
+// raft.Make, the Raft's methods, the harness's loops over applyCh, and the tests.
 //
-// Unless a trace is recorded (trace.Default) all of it does nothing. Servers are
-// told by raft.Make's arguments: the ends in peers are those of the server me.
-// Ends that no Make has had are clients'. Servers whose ends lead to other servers
-// are of another group: the sharded labs have several in one process.
+// The functions do nothing unless a trace is being recorded (see trace.Default). Servers are
+// identified by the arguments of raft.Make: the ClientEnds in peers belong to server me. All other
+// ClientEnds belong to clients. Servers with different sets of peers are in different groups, of
+// which the sharded labs have several in one process.
 //
 // # Goroutines
 //
-// Everything may be called from any. One timer runs for each request whose way
-// is cut.
+// All functions may be called from any goroutine. One timer runs for each request that is sent over
+// a disconnected link.
 package hook
 
 import (
@@ -81,7 +80,8 @@ type server struct {
 	lines *lines.Server // of its latest life
 }
 
-// Life is a server from one Make to the next. Its methods do nothing on nil.
+// Life is one incarnation of a server, from a call of Make to the next. Its methods do nothing on
+// nil.
 type Life struct {
 	member
 	c       *cluster
@@ -118,8 +118,8 @@ func (c *cluster) begin(servers int) {
 	}
 }
 
-// Apart tells that servers are processes, whose calls must have numbers of
-// their own.
+// Apart declares that each server is a separate process, so that call IDs must be unique across
+// processes.
 func Apart() bool {
 	global.mu.Lock()
 	defer global.mu.Unlock()
@@ -136,7 +136,8 @@ func WithoutKill() bool {
 	return true
 }
 
-// Blind tells that Handle is called nowhere.
+// Blind declares that the lab's labrpc never calls Handle, so the trace cannot record when a
+// request arrives.
 func Blind() bool {
 	global.mu.Lock()
 	defer global.mu.Unlock()
@@ -144,8 +145,8 @@ func Blind() bool {
 	return true
 }
 
-// Make is the beginning of raft.Make, whose arguments it gets; impl names the
-// Raft. One that tells records its Make itself.
+// Make is called at the start of raft.Make, with its arguments. impl names the Raft. tells is true
+// for a Raft that records its own events, including its start.
 func Make(impl string, tells bool, peers any, me int, persister, applyCh any) *Life {
 	return global.make(impl, tells, peers, me, persister, applyCh)
 }
@@ -210,7 +211,8 @@ func (c *cluster) own(clientEnd any, life *Life, peer int) {
 	c.link(e)
 }
 
-// Is tells what raft.Make returns.
+// Is records the value that raft.Make returns, so that later calls of its methods are attributed to
+// this server.
 func (l *Life) Is(raft any) {
 	if l == nil || raft == nil {
 		return
@@ -235,7 +237,7 @@ func (c *cluster) lifeOf(raft any) *Life {
 	return nil
 }
 
-// Kill is the beginning of a Raft's method Kill.
+// Kill is called at the start of a Raft's method Kill.
 func Kill(raft any) { global.killRaft(raft) }
 
 func (c *cluster) killRaft(raft any) {

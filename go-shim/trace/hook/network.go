@@ -39,7 +39,7 @@ func (c *cluster) change(net any, f func(n *network)) {
 	f(c.network(net))
 }
 
-// MakeEnd is what Network.MakeEnd has returned for a name.
+// MakeEnd records the ClientEnd that Network.MakeEnd has returned for a name.
 func MakeEnd(net, name, clientEnd any) { global.makeEnd(net, name, clientEnd) }
 
 func (c *cluster) makeEnd(net, name, clientEnd any) {
@@ -53,10 +53,10 @@ func (c *cluster) makeEnd(net, name, clientEnd any) {
 	})
 }
 
-// DeleteEnd is the beginning of Network.DeleteEnd.
+// DeleteEnd is called at the start of labrpc's Network.DeleteEnd.
 func DeleteEnd(net, name any) { global.enable(net, name, false) }
 
-// Connect is the beginning of Network.Connect.
+// Connect is called at the start of labrpc's Network.Connect.
 func Connect(net, name, server any) { global.connect(net, name, server) }
 
 func (c *cluster) connect(net, name, server any) {
@@ -70,7 +70,7 @@ func (c *cluster) connect(net, name, server any) {
 	})
 }
 
-// Enable is the beginning of Network.Enable.
+// Enable is called at the start of labrpc's Network.Enable.
 func Enable(net, name any, enabled bool) { global.enable(net, name, enabled) }
 
 func (c *cluster) enable(net, name any, enabled bool) {
@@ -96,12 +96,12 @@ func (c *cluster) link(e *end) {
 	c.record(trace.Event{Kind: trace.Link, Server: w.from.server, Peer: w.to, Group: w.from.group, Flag: e.enabled})
 }
 
-// AddServer is the beginning of Network.AddServer.
+// AddServer is called at the start of labrpc's Network.AddServer.
 func AddServer(net, name, server any) {
 	global.change(net, func(n *network) { n.servers[name] = server })
 }
 
-// DeleteServer is the beginning of Network.DeleteServer.
+// DeleteServer is called at the start of labrpc's Network.DeleteServer.
 func DeleteServer(net, name any) {
 	global.change(net, func(n *network) {
 		n.servers[name] = nil
@@ -111,10 +111,10 @@ func DeleteServer(net, name any) {
 	})
 }
 
-// Reliable is the beginning of Network.Reliable.
+// Reliable is called at the start of labrpc's Network.Reliable.
 func Reliable(net any, yes bool) { global.change(net, func(n *network) { n.unreliable = !yes }) }
 
-// Cleanup is the beginning of Network.Cleanup.
+// Cleanup is called at the start of labrpc's Network.Cleanup.
 func Cleanup(net any) { global.change(net, func(n *network) { n.closed = true }) }
 
 // What is in a request's way.

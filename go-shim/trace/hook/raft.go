@@ -10,14 +10,15 @@ import (
 // maxText is how much of a command or a struct a trace has, in bytes.
 const maxText = 200
 
-// Command is what an event says of a command: read before Raft has it.
+// Command is the text and the digest of a command. They are computed before the Raft gets the
+// command, because it may be modified afterwards.
 type Command struct {
 	text   string
 	digest uint64
 	call   uint64
 }
 
-// Start is the beginning of a Raft's method Start.
+// Start is called at the start of a Raft's method Start. Pass its result to Propose.
 func Start(raft, command any) Command { return global.start(raft, command) }
 
 func (c *cluster) start(raft, command any) Command {
@@ -46,7 +47,7 @@ func shorten(text string) string {
 	return text[:cut] + "…"
 }
 
-// Propose is what a Raft's method Start has returned.
+// Propose records the results of a Raft's method Start.
 func Propose(raft any, command Command, index, term int, taken bool) {
 	global.propose(raft, command, index, term, taken)
 }
@@ -66,7 +67,7 @@ func (c *cluster) propose(raft any, command Command, index, term int, taken bool
 	}
 }
 
-// State is what a Raft's method GetState has returned, which Enter told of.
+// State records the results of a Raft's method GetState. call is the result of Enter.
 func State(raft any, call uint64, term int, leader bool) { global.state(raft, call, term, leader) }
 
 func (c *cluster) state(raft any, call uint64, term int, leader bool) {
@@ -80,8 +81,9 @@ func (c *cluster) state(raft any, call uint64, term int, leader bool) {
 	}
 }
 
-// Enter is the beginning of a Raft's method: one that does not come back may
-// wait for a lock. index is what a snapshot covers. It returns the call's number.
+// Enter records the start of a call of a Raft's method, so that the trace shows calls that never
+// return. index is the snapshot's last index if the method takes one. Enter returns a number that
+// identifies the call.
 func Enter(raft any, method string, index any) (call uint64) {
 	return global.enter(raft, method, index)
 }
@@ -106,7 +108,7 @@ func (c *cluster) enter(raft any, method string, index any) (call uint64) {
 	return life.entered
 }
 
-// Leave is the end of a method that Enter told of.
+// Leave records that a method has returned. call is the result of Enter.
 func Leave(raft any, method string, call uint64) { global.leave(raft, method, call) }
 
 func (c *cluster) leave(raft any, method string, call uint64) {

@@ -7,8 +7,8 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// Test is the beginning of the test name; impl names the Raft. What it returns
-// is the test's end, and has to be deferred.
+// Test records the start of the named test. impl names the Raft. The caller must defer the returned
+// function, which records the test's end.
 func Test(impl, name string, t interface{ Failed() bool }) (end func()) {
 	return global.startTest(impl, name, t)
 }
@@ -53,7 +53,7 @@ func (c *cluster) fail(text string) {
 	c.record(trace.Event{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: strings.TrimSpace(text)})
 }
 
-// Failed is the beginning of a function of the harness that ends the test.
+// Failed records a failure. It is called at the start of each harness function that fails the test.
 func Failed(format string, args []any) { global.fail(fmt.Sprintf(format, args...)) }
 
 // failer is a *testing.T, or a testing.TB.
@@ -65,42 +65,41 @@ type failer interface {
 	Fatalf(string, ...any)
 }
 
-// Judge is a test whose failures are recorded.
+// Judge wraps a testing.T, and records each failure in the trace before it reports it.
 type Judge struct{ t failer }
 
-// T is what stands for t where it says that something is wrong.
+// T wraps t in a Judge. labrun inserts it wherever a test reports a failure.
 func T(t failer) Judge { return Judge{t} }
 
-// Error is testing.T's.
+// Error records the failure, and calls testing.T's Error.
 func (j Judge) Error(args ...any) {
 	j.t.Helper()
 	global.fail(fmt.Sprintln(args...))
 	j.t.Error(args...)
 }
 
-// Errorf is testing.T's.
+// Errorf records the failure, and calls testing.T's Errorf.
 func (j Judge) Errorf(format string, args ...any) {
 	j.t.Helper()
 	global.fail(fmt.Sprintf(format, args...))
 	j.t.Errorf(format, args...)
 }
 
-// Fatal is testing.T's.
+// Fatal records the failure, and calls testing.T's Fatal.
 func (j Judge) Fatal(args ...any) {
 	j.t.Helper()
 	global.fail(fmt.Sprintln(args...))
 	j.t.Fatal(args...)
 }
 
-// Fatalf is testing.T's.
+// Fatalf records the failure, and calls testing.T's Fatalf.
 func (j Judge) Fatalf(format string, args ...any) {
 	j.t.Helper()
 	global.fail(fmt.Sprintf(format, args...))
 	j.t.Fatalf(format, args...)
 }
 
-// Exit stands for log.Fatal and log.Fatalln, which end the process and with it
-// the test.
+// Exit wraps log.Fatal or log.Fatalln, and records the failure before the process exits.
 func Exit(fatal func(...any)) func(...any) {
 	return func(args ...any) {
 		global.fail(fmt.Sprintln(args...))
@@ -109,7 +108,7 @@ func Exit(fatal func(...any)) func(...any) {
 	}
 }
 
-// Exitf stands for log.Fatalf.
+// Exitf wraps log.Fatalf, and records the failure before the process exits.
 func Exitf(fatal func(string, ...any)) func(string, ...any) {
 	return func(format string, args ...any) {
 		global.fail(fmt.Sprintf(format, args...))

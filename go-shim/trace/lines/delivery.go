@@ -22,8 +22,8 @@ var sends = map[delivery]string{}
 // maxSends bounds sends, for channels from which no recorded receiver takes messages.
 const maxSends = 1 << 14
 
-// Deliver precedes a send on a channel of ApplyMsg. It returns the message, which may be any other
-// value if it is not known.
+// Deliver is called before a send on a channel of ApplyMsg, and records the sending line. It
+// returns message. If the caller does not have the message, it may pass any other value.
 func Deliver(channel, message any) any {
 	if current() == nil {
 		return message
@@ -47,7 +47,7 @@ func Deliver(channel, message any) any {
 	return message
 }
 
-// Delivery returns the line that sent the message which e receives from a channel, if it is known.
+// Delivery returns the line that sent the message of event e on a channel, or nil if it is unknown.
 func Delivery(channel any, e *trace.Event) []trace.Line {
 	g := current()
 	if g == nil {

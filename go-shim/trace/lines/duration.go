@@ -17,9 +17,10 @@ var (
 	usedDurations sync.Map
 )
 
-// Duration wraps a duration that use describes, such as "raft.go:12 sleeps for". It warns if the
-// first value there seems to lack a unit. Later values may be the rest of a longer time. Unlike
-// lines, this works in every traced run in virtual time.
+// Duration returns d, and warns if d is so short that it probably lacks a unit. use describes the
+// place, such as "raft.go:12 sleeps for". Only the first value at each place is checked, because
+// later ones may be the remainder of a longer time. Unlike the rest of this package, Duration works
+// in every traced run in virtual time.
 func Duration(use string, d time.Duration) time.Duration {
 	if !inVirtualTime || d <= 1 { // 1 is a way to say "now"
 		return d

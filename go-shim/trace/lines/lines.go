@@ -123,7 +123,7 @@ func Event(e *trace.Event) []trace.Line {
 	return []trace.Line{l}
 }
 
-// Return precedes a return from a handler, or from a function that takes a lock.
+// Return is called before a return statement in an RPC handler, or in a function that takes a lock.
 func Return() {
 	if on {
 		returning()
@@ -141,7 +141,7 @@ func returning() {
 // maxAssigned limits the assignments that are recorded for one request or entry.
 const maxAssigned = 12
 
-// Assign precedes a service's assignment to an expression.
+// Assign is called before a service assigns to an expression, and records the line.
 func Assign(expression string) {
 	if on {
 		assign(expression)

@@ -16,7 +16,8 @@ type constant struct {
 
 var roleConstants []constant
 
-// Role declares such a constant.
+// Role declares an integer constant in the student's code that is named like a Raft role, such as
+// Leader. typ is the name of its type, or "" for a predeclared type.
 func Role(name, typ string, value int64) bool {
 	roleConstants = append(roleConstants, constant{name, typ, value})
 	return on
@@ -25,7 +26,8 @@ func Role(name, typ string, value int64) bool {
 // roleFields has the names of the fields that the student's code uses with such a constant.
 var roleFields = map[string]bool{}
 
-// RoleField declares such a field.
+// RoleField declares a struct field that the student's code uses with a constant declared by
+// [Role].
 func RoleField(name string) bool {
 	roleFields[name] = true
 	return on

@@ -22,7 +22,7 @@ type Server struct {
 // servers are all incarnations, oldest first, and live are those that have not been killed.
 var servers, live []*Server
 
-// Making is the start of a Raft's constructor. It returns nil if lines are not recorded.
+// Making is called at the start of a Raft's constructor. It returns nil if lines are not recorded.
 func Making(group uint16, id, peers int) *Server {
 	g := current()
 	if g == nil {
@@ -36,7 +36,7 @@ func Making(group uint16, id, peers int) *Server {
 	return g.server
 }
 
-// Made is the end of the constructor, which returns raft.
+// Made is called when the constructor returns raft.
 func (s *Server) Made(raft any) {
 	if g := current(); s != nil && g != nil {
 		s.adopt(raft)
@@ -97,15 +97,17 @@ func serverAt(address uintptr) *Server {
 	return nil
 }
 
-// Before precedes a statement of Raft's that may change its state. root is the variable at the start
-// of the assigned expression if that is a pointer. Changes that it finds have no known line.
+// Before is called before a statement in the student's Raft that may change its state. root is the
+// variable at the start of the assigned expression, if that is a pointer. State changes that Before
+// detects are recorded without a line.
 func Before(root any) {
 	if on {
 		inspect(root, false)
 	}
 }
 
-// After follows such a statement, which made the changes that it finds.
+// After is called after a statement for which [Before] was called. It attributes the state changes
+// that it detects to that statement.
 func After(root any) {
 	if on {
 		inspect(root, true)

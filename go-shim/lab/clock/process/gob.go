@@ -32,7 +32,8 @@ func (s *typeSet) has(t reflect.Type) bool {
 // The types that were registered during initialization, and those that only some processes did.
 var everywhere, somewhere typeSet
 
-// Registered wraps the value that gob.Register gets.
+// Registered wraps the argument of gob.Register. It records that the calling process has registered
+// the value's type, and returns the value.
 func Registered(value any) any {
 	if value == nil {
 		return nil
@@ -54,8 +55,8 @@ func baseType(t reflect.Type) reflect.Type {
 	return t
 }
 
-// Coded follows labgob's encoding or decoding of a value, which may be a reflect.Value. It ends
-// the test if that only worked because another process has registered a type.
+// Coded is called after labgob has encoded or decoded a value, which may be a reflect.Value. It
+// ends the test if that only worked because another simulated process has registered a type.
 func Coded(value any) {
 	p := current().process
 	if p == nil || p.types.size.Load() == somewhere.size.Load() {

@@ -53,8 +53,9 @@ func (p *Process) hold(resource io.Closer) {
 	p.resources[resource] = system.opened
 }
 
-// Check does not return if the caller's process has been killed. It follows every wait, so a
-// goroutine never stops within a critical section that does not wait, such as a logger's.
+// Check blocks forever if the caller's simulated process has been killed. labrun inserts it after
+// every blocking operation, so a goroutine never stops inside a critical section that does not
+// block, such as a logger's.
 func Check() {
 	if p := current().process; p != nil && p.dead.Load() {
 		park()
@@ -79,10 +80,8 @@ func Owned(f func()) func() {
 // owners has the Pid of recent goroutines, at their IDs modulo its length.
 var owners [1 << 20]uint32
 
-// Identify records the ID of the calling goroutine for [Stopped]. Only a seeded run knows
-// these IDs, and there one goroutine runs at a time.
-//
-//go:norace
+// Identify records the ID of the calling goroutine for [Stopped]. Goroutine IDs are available only
+// in a seeded run, where one goroutine runs at a time.
 func Identify(goroutine uint64) {
 	if p := current().process; p != nil {
 		owners[goroutine%uint64(len(owners))] = uint32(p.Pid)

@@ -14,7 +14,7 @@ import (
 // the servers to that network directly. This saves most of the encoding, and lets a trace
 // follow a request to its handler.
 
-// Dispatch has an encoded request handled, and returns the encoded reply.
+// Dispatch passes an encoded request to its handler, and returns the encoded reply.
 type Dispatch = func(method string, args []byte) ([]byte, bool)
 
 var (
@@ -23,14 +23,15 @@ var (
 	services sync.Map // the name of each *Service, until it is added to a server
 )
 
-// NewEnd records a result of Network.MakeEnd.
+// NewEnd records a ClientEnd that labrpc's Network.MakeEnd has returned for a name.
 func NewEnd(name, end any) {
 	if server() == nil {
 		ends.Store(name, end)
 	}
 }
 
-// TestersEnd returns the tester's end of a name if the caller is a server, or nil.
+// TestersEnd returns the ClientEnd that the tester created for a name, so that a server can use the
+// tester's network directly. It returns nil if the caller is not a server.
 func TestersEnd(name any) any {
 	end, ok := ends.Load(name)
 	if !ok || server() == nil {
@@ -40,8 +41,8 @@ func TestersEnd(name any) any {
 	return end
 }
 
-// Connected reports whether an end that a server wants to redirect to the tester is the
-// tester's own already.
+// Connected reports whether a ClientEnd belongs to the tester's network. A server need not redirect
+// such an end to the tester.
 func Connected(end any) bool {
 	_, ok := shared.Load(end)
 	if !ok && server() != nil {
@@ -50,8 +51,9 @@ func Connected(end any) bool {
 	return ok
 }
 
-// NewService records a result of MakeService. If library is true, the Raft is not the
-// student's: its goroutines do not call Check, so its Kill method stops them.
+// NewService records an RPC service that labrpc's MakeService has returned. library is true if the
+// Raft is not the student's. Such a Raft's goroutines do not call Check, so killing the process
+// calls its Kill method instead.
 func NewService(service, receiver any, library bool) {
 	p := server()
 	if p == nil {

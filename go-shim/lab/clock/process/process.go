@@ -16,7 +16,8 @@ import (
 	"unsafe"
 )
 
-// Unsupported begins the line with which a test gives up because it needs real processes.
+// Unsupported is the prefix of the line that a test prints when it stops because it needs real
+// processes.
 const Unsupported = "labrun: not in one process: "
 
 // startup is how long a program takes to reach main.
@@ -28,7 +29,7 @@ var programs = map[string]func(){}
 // Register makes a program known to [Cmd.Start]. Call it from an init function.
 func Register(name string, main func()) { programs[name] = main }
 
-// Process is the tester or a server. It replaces os.Process.
+// Process is a simulated process: the tester or a server. It replaces os.Process.
 type Process struct {
 	Pid int
 
@@ -108,8 +109,9 @@ func newProcess(args []string) *Process {
 // failed reports whether the test has failed.
 var failed = func() bool { return false }
 
-// Begin makes the calling goroutine the tester's. It has no effect if no program is registered.
-// Each request of the tester to a server takes longer by what delay returns.
+// Begin assigns the calling goroutine to the tester's process. It has no effect if no program is
+// registered. Each request from the tester to a server is delayed by the duration that delay
+// returns.
 func Begin(delay func() time.Duration, hasFailed func() bool) {
 	if len(programs) > 0 {
 		throttle, failed = delay, hasFailed

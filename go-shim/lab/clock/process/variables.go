@@ -73,7 +73,8 @@ func ParseFlags() {
 	_ = Flags().Parse(Args()[1:]) // an error exits
 }
 
-// ReadMemStats replaces runtime.ReadMemStats. A server's figures would include the tester's.
+// ReadMemStats replaces runtime.ReadMemStats. If a server calls it, the test stops as unsupported,
+// because the statistics would include the tester's memory.
 func ReadMemStats(stats *runtime.MemStats) {
 	if server() != nil {
 		unsupported("it measures the memory of a server's process")

@@ -1,5 +1,6 @@
 package protocol
 
-// Killed begins the line of a panic at the virtual time limit that lists the IDs of the goroutines
-// of killed servers. A dump does not show that, unless they have woken up since.
+// Killed is the prefix of a line that lists the goroutine IDs of killed servers. The line is part
+// of the panic at the virtual time limit, because a stack dump alone does not identify all of these
+// goroutines.
 const Killed = "goroutines of killed servers:"

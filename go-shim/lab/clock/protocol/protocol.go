@@ -13,7 +13,8 @@ const (
 	StatusEnv = "PONTOON_VIRTUAL_VERDICT" // path of the status file
 	SeedEnv   = "PONTOON_SEED"            // seed, in decimal; the patched runtime and the trace read it
 	DebugEnv  = "PONTOON_VIRTUAL_DEBUG"   // if set, a debugger may stop the process: no watchdog
-	// UnpacedEnv is the virtual time from which labrun adds no charges, pacing or delays.
+	// UnpacedEnv is the virtual time after which labrun stops adding simulated CPU time, RPC latency
+	// and scheduling delays.
 	UnpacedEnv = "PONTOON_VIRTUAL_UNPACED"
 )
 
@@ -49,14 +50,14 @@ const (
 	Stamp = "\x17"
 )
 
-// Expiry is a time limit on which a test fails before it has failed in any other way.
+// Expiry describes a time limit that caused a test's first failure.
 type Expiry struct {
-	Start, End time.Duration // of the limited time, since the start of the test
-	Added      time.Duration // the part of that time in which labrun held a goroutine back
+	Start, End time.Duration // when the limited time began and ended, since the start of the test
+	Added      time.Duration // how much of that time labrun spent delaying goroutines
 	Kind       LimitKind
 }
 
-// LimitKind is how a time limit ends.
+// LimitKind is the way in which a test exceeded a time limit.
 type LimitKind string
 
 // Kinds of time limits.

@@ -21,8 +21,8 @@ import (
 	"pontoon.dev/go-shim/trace/hook"
 )
 
-// Run runs the scenarios that [rig.ScenariosEnv] names. Only a single one is logged and traced.
-// impl names the Raft in traces; the other parameters are those of [rig.Lab].
+// Run runs the scenarios that [rig.ScenariosEnv] names. It logs and traces only if that is a single
+// scenario. impl names the Raft in traces. The other parameters set the fields of [rig.Lab].
 func Run(t *testing.T, impl string, constructor any, year int, condInstall bool) {
 	lab := rig.Lab{Make: constructor, Year: year, CondInstall: condInstall}
 	if year >= 2026 {
@@ -79,7 +79,8 @@ func logRecord(t *testing.T, r rig.Record) {
 // cluster belongs to the scenario that is running.
 var cluster atomic.Pointer[rig.Cluster]
 
-// Call begins labrpc's ClientEnd.Call, which returns ok if ours is true.
+// Call is inserted at the start of labrpc's ClientEnd.Call. If ours is true, the scenario's network
+// has handled the RPC, and ClientEnd.Call must return ok.
 func Call(clientEnd any, method string, args, reply any) (ok, ours bool) {
 	if c := cluster.Load(); c != nil {
 		return c.Call(clientEnd, method, args, reply)

@@ -135,8 +135,9 @@ func (c *Cluster) Expect(ok bool, format string, args ...any) {
 	c.stopIfEnded()
 }
 
-// Eventually expects attempt to succeed, which waits for progress. The text is a clause that
-// says what did not happen; the time and the servers' states are added.
+// Eventually ends the scenario with a finding unless attempt, which waits for progress, returns
+// true. The text is a clause that says what did not happen. The elapsed time and the servers'
+// states are appended to it.
 func (c *Cluster) Eventually(attempt func() bool, format string, args ...any) {
 	begin := time.Now()
 	c.awaited = fmt.Sprintf(format, args...)

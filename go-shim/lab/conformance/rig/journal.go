@@ -24,7 +24,7 @@ type Record struct {
 	Kind      Kind
 	At        time.Duration // since the start of the scenario
 	Text      string
-	Invariant string // the ID of the violated one
+	Invariant string // the ID of the violated invariant
 }
 
 const (
@@ -36,13 +36,14 @@ const (
 
 // Tracer follows what the network and the services do, which the Raft's own hooks cannot see.
 type Tracer interface {
-	// Booting precedes Make. ends are its peers.
+	// Booting is called before Make. ends are the server's peers.
 	Booting(server int, ends []any)
 	Crashed(server int, raft any)
 	Link(end any, open bool)
-	// Handle precedes a handler, and the result follows it.
+	// Handle is called before an RPC handler, and the returned function after it.
 	Handle(method string) (replied func(reply any))
-	// Repeat sends a copy of a request. The copy goes by the returned name, and lost ends it.
+	// Repeat records that a copy of a request is sent. The copy must use the returned method name.
+	// Call lost when the copy's reply is dropped.
 	Repeat(end any, method string, args any) (name string, lost func())
 	Receive(applyCh, message any)
 }

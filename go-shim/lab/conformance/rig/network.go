@@ -9,11 +9,11 @@ import (
 type Action int
 
 const (
-	// Drop loses it, and the call returns false.
+	// Drop loses the message, and the call returns false.
 	Drop Action = iota
-	// Pass delivers it.
+	// Pass delivers the message.
 	Pass
-	// Hold keeps it in flight until it is released or lost.
+	// Hold keeps the message in flight until the scenario calls Release or Lose.
 	Hold
 	// VotesOnly drops a request if its sender leads a term that the receiver would accept. So a
 	// server can win an election, but replicates nothing.

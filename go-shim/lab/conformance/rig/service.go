@@ -221,7 +221,8 @@ func (in *incarnation) snapshot(index int) {
 // SavedSnapshot returns the index of the snapshot in the server's persister, or 0.
 func (s *Server) SavedSnapshot() int { return snapshotIndex(s.persister.snapshot()) }
 
-// SnapshotSize is a lower bound of a snapshot's size, which no request with a few ints reaches.
+// SnapshotSize is the minimum size of a snapshot, in bytes. A request with a few small commands is
+// always smaller, so scenarios can recognize a snapshot by its size.
 const SnapshotSize = 1500
 
 const snapshotMark = "snapshot up to "
