@@ -50,7 +50,7 @@ func unpack(b []byte, value interface{}) error {
 }
 
 var (
-	errNoAnswer = errors.New("no answer")
+	errNoAnswer = errors.New("no reply")
 	errRequest  = errors.New("not a request of this Raft")
 )
 

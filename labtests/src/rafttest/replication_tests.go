@@ -13,7 +13,7 @@ func (c *Cluster) mustStart(leader int, command int, indexes ...int) {
 	c.t.Helper()
 	got, _, ok := c.Raft(leader).Start(command)
 	if !ok {
-		c.Fatalf("leader %d refused a command", leader)
+		c.Fatalf("leader %d rejected a command", leader)
 	}
 	for _, index := range indexes {
 		if got == index {

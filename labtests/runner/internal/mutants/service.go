@@ -21,7 +21,7 @@ type Bug struct {
 
 // Bugs are the known ones.
 var Bugs = []Bug{
-	{"map-twice", "lab/mapreduce/table.go", "Patience = 10 * time.Second", "Patience = time.Second", "raft", "mr", "job_count"},
+	{"map-twice", "lab/mapreduce/table.go", "= 10 * time.Second", "= time.Second", "raft", "mr", "job_count"},
 	{"lost-map-counts", "lab/mapreduce/schedule.go", "t.giveUp(r)", "t.finish(r)", "raft", "mr", "crash"},
 	{"command-twice", "rsm/sessions.go", "case serial > entry.serial:", "case serial >= entry.serial:", "raft", "kvraft", "TestUnreliable3A TestUnreliableOneKey3A"},
 	{"append-twice", "lab/service/single.go", "latest.serial == serial {", "latest.serial > serial {", "raft", "kvsrv", "TestUnreliable2 TestUnreliableOneKey2"},
