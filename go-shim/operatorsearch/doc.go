@@ -19,7 +19,7 @@
 // Properties 2, 3, 4, 6 and 8 are checked after each step, and the others whenever the cluster settles.
 //
 //  1. No request makes things worse. A cluster that served still serves after requests without
-//     force, and no voter is cut off. An intact, connected majority serves, also after a restart.
+//     force, and no voter is isolated. An intact, connected majority serves, also after a restart.
 //  2. Data is never stranded. After each change of its members or snapshot, a copy of each
 //     directory is recovered, and must serve with all that its server had applied.
 //  3. Nothing erases the last copy of an acknowledged write, and no message advises that. A

@@ -81,8 +81,8 @@ func DialTimeout(network, address string, _ time.Duration) (net.Conn, error) {
 	return Dial(network, address)
 }
 
-// Remove replaces os.Remove. The name of a simulated socket may be that of a real one, which
-// belongs to another test.
+// Remove replaces os.Remove. It never removes a real socket, which may have the name of a simulated
+// one and belong to another test.
 func Remove(name string) error {
 	if info, err := os.Lstat(name); err == nil && info.Mode()&os.ModeSocket != 0 {
 		return nil

@@ -90,7 +90,7 @@ func TestTable(t *testing.T) {
 
 func TestSentences(t *testing.T) {
 	for _, c := range []struct{ args, want string }{
-		{"-suites lob", `-suites "lob": say some of paper,sim,lab`},
+		{"-suites lob", `-suites "lob": choose from paper,sim,lab`},
 		{"-only vote-thrice", `unknown mutant "vote-thrice"; the mutants are commit-old-term`},
 		{"-passes 0", "must be positive"},
 		{"vote-twice", "mutants are given with -only"},
