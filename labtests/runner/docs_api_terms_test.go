@@ -11,16 +11,18 @@ import (
 	"testing"
 )
 
-// The files of the API reference. Exported names that contain a listed term need no exception:
-// terms match whole words only, and not inside backquotes.
+// The API reference consists of the importable packages of go-shim, the C headers and these crates.
+// Exported names need no exception: terms match whole words only, and not inside backquotes, Go's doc
+// links, or the exported names of the same Go file.
 var (
-	publicPackages = []string{"raft", "raft/rafttest", "storage", "transport", "rsm", "kv", "lab", "trace", "metrics", "etcd"}
-	publicCrates   = []string{"core", "store"}
+	publicCrates = []string{"core", "store", "lab"}
 	// publicModules are the files whose //! comments rustdoc shows.
 	publicModules = []string{"lib.rs", "simulated.rs"}
 )
 
 var (
+	mainPackage    = regexp.MustCompile(`(?m)^package main$`)
+	goName         = regexp.MustCompile(`\[[\w.]+\]|\b[A-Z]\w*`) // a doc link, or possibly an exported name
 	cComment       = regexp.MustCompile(`(?s)/\*.*?\*/|//[^\n]*`)
 	commentMarker  = regexp.MustCompile(`(?m)^[ \t]*(//[/!]?|/?\*)`)
 	rustPublicBody = regexp.MustCompile(`^pub (enum|trait) `) // its variants and methods have no pub of their own
@@ -49,18 +51,26 @@ func goReference(t *testing.T, path, source string) string {
 	}
 	ast.FileExports(file)
 	var ranges [][]int
+	names := map[string]bool{}
 	ast.Inspect(file, func(node ast.Node) bool {
 		switch node := node.(type) {
 		case *ast.FuncDecl:
 			return node.Recv == nil || hasExportedReceiver(node)
 		case *ast.BlockStmt:
 			return false
+		case *ast.Ident:
+			names[node.Name] = node.IsExported()
 		case *ast.CommentGroup:
 			ranges = append(ranges, []int{files.Position(node.Pos()).Offset, files.Position(node.End()).Offset})
 		}
 		return true
 	})
-	return keepRanges(source, ranges)
+	return goName.ReplaceAllStringFunc(keepRanges(source, ranges), func(word string) string {
+		if names[word] || word[0] == '[' {
+			return "_"
+		}
+		return word
+	})
 }
 
 func hasExportedReceiver(method *ast.FuncDecl) bool {
@@ -119,15 +129,12 @@ func TestDocumentsOfTheAPIUseStandardTerms(t *testing.T) {
 			t.Errorf("%s has no doc comments: update the lists in this file", part)
 		}
 	}
-	for _, name := range publicPackages {
-		dir := "go-shim/" + name + "/"
-		check(dir, func(path, source string) string {
-			if strings.Contains(path[len(dir):], "/") || !strings.HasSuffix(path, ".go") || strings.HasSuffix(path, "_test.go") {
-				return ""
-			}
-			return goReference(t, path, source)
-		})
-	}
+	check("go-shim/", func(path, source string) string {
+		if !isProductFile(path, ".go") || strings.Contains(path, "/internal/") || mainPackage.MatchString(source) {
+			return ""
+		}
+		return goReference(t, path, source)
+	})
 	for _, name := range publicCrates {
 		check("rust/"+name+"/src/", rustReference)
 	}
@@ -153,6 +160,9 @@ func (u) M() {}
 
 // f is damaged.
 func f() {}
+
+// Folder is not a [Seat].
+type Folder int
 `
 	const rustSource = "//! A folder.\n" +
 		"/// Like [`Folder`](Folder), but damaged.\n#[derive(Clone)]\npub enum E {\n    /// A ticket.\n    A,\n}\n" +
