@@ -23,7 +23,10 @@ const (
 type forwarding struct {
 	calls     forward.Tracker // also used without the lock
 	isRunning bool            // the forwarder goroutine exists
-	header    forward.Message // of the latest batch; the forwarder owns it
+	header    forward.Message // has the session for the next batch, unless its Term is 0
+	sentAt    time.Time       // of the latest batch
+	roundTrip time.Duration   // of the latest receipt or hello
+	ended     chan struct{}   // wakes the forwarder when a batch has ended
 	sessions  forward.Sessions
 	joins     joins
 }
@@ -72,7 +75,7 @@ func (n *Node) enqueue(command []byte) (*forward.Call, error) {
 		return nil, fmt.Errorf("%w: forwarded commands have reached Config.MaxBacklogBytes, %d: retry later", ErrOverloaded, r.backlogBytesMax)
 	}
 	if !f.isRunning {
-		f.isRunning = true
+		f.isRunning, f.ended = true, make(chan struct{}, 1)
 		n.spawn(n.runForwarder)
 	}
 	return f.calls.Add(command), nil
@@ -93,7 +96,8 @@ func (n *Node) awaitForwarded(ctx context.Context, call *forward.Call) (Result, 
 	}
 }
 
-// runForwarder is the forwarder goroutine. It sends the queued commands, one batch at a time.
+// runForwarder is the forwarder goroutine. It sends the queued commands in batches. While others are
+// in flight it spreads them over the round trip, so that a burst does not use up the lanes.
 func (n *Node) runForwarder() {
 	r := n.replica
 	f := &r.forwarding
@@ -103,22 +107,30 @@ func (n *Node) runForwarder() {
 			f.calls.FailQueued(r.notLeader())
 		}
 		f.isRunning = f.calls.HasQueued()
-		isRunning, state, cluster := f.isRunning, r.state, r.identity.Cluster
+		isRunning, header, ended, state, cluster := f.isRunning, f.header, f.ended, r.state, r.identity.Cluster
+		spacing := min(f.roundTrip/forward.Lanes, r.heartbeat) - time.Since(f.sentAt)
 		n.mu.Unlock()
-		switch {
+		switch isAny, isFull := f.calls.InFlight(); {
 		case !isRunning:
 			return
-		case f.header.Term != state.Term:
+		case header.Term != state.Term:
 			n.openSession(&state, cluster)
+		case isFull:
+			<-ended
+		case isAny && spacing > 0:
+			select {
+			case <-ended:
+			case <-time.After(spacing):
+			}
 		default:
-			n.forwardBatch(&state)
+			n.startBatch(header, &state)
 		}
 	}
 }
 
 // openSession opens a session at the leader, or fails the queued commands.
 func (n *Node) openSession(state *core.State, cluster uint64) {
-	f := &n.replica.forwarding
+	f, began := &n.replica.forwarding, time.Now()
 	welcome, err := n.hello(context.Background(), state.Leader, func() bool { return n.State().Term != state.Term })
 	if err == nil && welcome.Cluster != cluster { // also for a moment after the cluster got its ID
 		err = fmt.Errorf("the server at its address belongs to cluster %016x, not %016x", welcome.Cluster, cluster)
@@ -127,26 +139,38 @@ func (n *Node) openSession(state *core.State, cluster uint64) {
 		f.calls.FailQueued(fmt.Errorf("%w: forwarding failed: %w", notLeaderAt(state), err))
 		return
 	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
 	f.header = forward.Message{Kind: forward.Commands, From: state.ID, Cluster: cluster, Session: welcome.Session, Term: state.Term}
+	f.roundTrip = time.Since(began)
 }
 
 func notLeaderAt(state *core.State) error {
 	return &NotLeaderError{Term: state.Term, Leader: state.Leader, Known: true}
 }
 
-// forwardBatch sends one batch and waits for its receipt.
-func (n *Node) forwardBatch(state *core.State) {
+// startBatch takes a batch from the queue and starts its goroutine.
+func (n *Node) startBatch(header forward.Message, state *core.State) {
 	r := n.replica
 	f := &r.forwarding
-	f.header.Sequence++
-	batch, request := f.calls.Take(f.header)
+	batch, request := f.calls.Take(header)
 	if batch == nil {
 		return
 	}
-	if n.State().Term != state.Term { // the batch may have missed the entries that would end it
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if r.refresh(); r.state.Term != state.Term { // the batch may have missed the entries that would end it
 		f.calls.Place(batch, nil, notLeaderAt(state))
 		return
 	}
+	f.sentAt = time.Now()
+	n.spawn(func() { n.forwardBatch(batch, request, header.Session, state) })
+}
+
+// forwardBatch sends one batch and waits for its receipt.
+func (n *Node) forwardBatch(batch *forward.Batch, request []byte, session uint64, state *core.State) {
+	r := n.replica
+	f, began := &r.forwarding, time.Now()
 	var receipt forward.Message
 	err := n.exchange(context.Background(), state.Leader, request, forwardTimeouts*r.electionTimeout,
 		func() bool { return f.calls.IsObsolete(batch) },
@@ -156,12 +180,17 @@ func (n *Node) forwardBatch(state *core.State) {
 		})
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	defer signal(f.ended)
 	r.notify() // Shutdown waits for these calls
+	if err == nil {
+		f.roundTrip = time.Since(began)
+	} else if f.header.Session == session {
+		f.header.Term = 0 // the next batch gets a new session
+	}
 	switch {
 	case r.err != nil:
 		f.calls.Abandon(batch, r.err)
 	case err != nil:
-		f.header.Term = 0 // the next batch gets a new session
 		f.calls.Abandon(batch, fmt.Errorf("%w: the leader did not confirm the forwarded command: %w", ErrLeadershipLost, err))
 	case receipt.Status == forward.Overloaded:
 		f.calls.Place(batch, receipt.Indexes, fmt.Errorf("%w at the leader, server %d: retry later", ErrOverloaded, state.Leader))

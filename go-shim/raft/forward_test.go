@@ -3,10 +3,13 @@
 package raft_test
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -57,6 +60,79 @@ func TestForwardedProposalTakesTwoRoundTrips(t *testing.T) {
 	})
 }
 
+func TestConcurrentForwardedProposalsWaitForNoReceipt(t *testing.T) {
+	runLedgers(t, 3, func(config *raft.Config) { config.SnapshotBytes = 0 }, func(c *ledgers) {
+		_, follower := c.roles()
+		const roundTrip = 80 * time.Millisecond
+		c.Network.SetLinks(rafttest.Link{Delay: roundTrip / 2})
+		c.write(follower, 1)
+		var clients sync.WaitGroup
+		durations := make([]time.Duration, 300)
+		for i := range durations {
+			clients.Go(func() {
+				began := time.Now()
+				if _, err := c.Nodes[follower].Propose(context.Background(), []byte("x")); err != nil {
+					c.Error(err)
+				}
+				durations[i] = time.Since(began)
+			})
+			time.Sleep(time.Millisecond)
+		}
+		clients.Wait()
+		if longest := slices.Max(durations); longest > 2*roundTrip+roundTrip/4 {
+			c.Errorf("a command takes %v with a round trip of %v", longest, roundTrip)
+		}
+	})
+}
+
+func TestStuckForwardedCommandBlocksNoOther(t *testing.T) {
+	runLedgers(t, 3, nil, func(c *ledgers) {
+		_, follower := c.roles()
+		c.onForward(forward.Commands, func(request []byte, done replyFunc, send func(replyFunc)) {
+			if !bytes.Contains(request, []byte("stuck")) {
+				send(done)
+			}
+		})
+		wait := c.start(context.Background(), follower, "stuck")
+		time.Sleep(20 * time.Millisecond)
+		began := time.Now()
+		if c.write(follower, 30); time.Since(began) > time.Second {
+			c.Errorf("the other commands take %v", time.Since(began))
+		}
+		c.onForward(0, nil)
+		c.written = append(c.written, "stuck")
+		if result, err := wait(); err != nil || result.Value != len(c.written) {
+			c.Errorf("%+v, %v", result, err)
+		}
+		c.agree()
+	})
+}
+
+func TestLargeForwardedCommandsAreSentOnceOnASlowLink(t *testing.T) {
+	runLedgers(t, 3, func(config *raft.Config) { config.SnapshotBytes = 0 }, func(c *ledgers) {
+		leader, follower := c.roles()
+		c.Network.SetLink(follower, leader, rafttest.Link{Delay: time.Millisecond, BytesPerSecond: 1 << 20})
+		var sent atomic.Int64
+		c.onForward(forward.Commands, func(request []byte, done replyFunc, send func(replyFunc)) {
+			sent.Add(int64(len(request)))
+			send(done)
+		})
+		const count, size = 8, 300 << 10
+		var calls []func() (raft.Result, error)
+		for range count {
+			calls = append(calls, c.start(context.Background(), follower, strings.Repeat("x", size)))
+			time.Sleep(5 * time.Millisecond)
+		}
+		for _, wait := range calls {
+			_, err := wait()
+			c.must(err)
+		}
+		if sent.Load() > count*size+1000 {
+			c.Errorf("%d bytes were sent for %d", sent.Load(), count*size)
+		}
+	})
+}
+
 func TestEqualCommandsGetTheirOwnResultsBeforeTheReceipt(t *testing.T) {
 	runLedgers(t, 3, func(config *raft.Config) { config.SnapshotBytes = 0 }, func(c *ledgers) {
 		c.roles()
@@ -68,6 +144,7 @@ func TestEqualCommandsGetTheirOwnResultsBeforeTheReceipt(t *testing.T) {
 		for i := range 30 {
 			calls = append(calls, c.start(context.Background(), uint64(i%3+1), "same"))
 			c.written = append(c.written, "same")
+			time.Sleep(time.Millisecond) // they go into several batches
 		}
 		seen := map[uint64]bool{}
 		for _, wait := range calls {

@@ -2,8 +2,9 @@
 // state that gives each of them one effect on a transport that loses, duplicates and reorders them.
 //
 // The sender first gets a session number with a hello. It then has one numbered batch of commands in
-// flight, and repeats it until it gets the receipt. The leader appends a batch once and keeps its
-// receipt (Sessions). The sender matches the receipt with the entries that it applies (Tracker).
+// flight on each of a few lanes, and repeats it until it gets the receipt. The leader appends a batch
+// once and keeps the latest receipt of each lane (Sessions). The sender matches the receipt with the
+// entries that it applies (Tracker). Batches on different lanes are appended in any order.
 package forward
 
 import (
@@ -15,6 +16,9 @@ import (
 
 // marker is the first byte of a Message. A message of the core begins with its version.
 const marker = 0xfe
+
+// Lanes is the number of batches that a sender may have in flight. It is a part of the protocol.
+const Lanes = 8
 
 // Kind is the type of a request.
 type Kind uint64
@@ -52,7 +56,7 @@ type Message struct {
 	Kind          Kind
 	From, Cluster uint64
 	Session       uint64
-	Sequence      uint64 // of a batch within its session
+	Sequence      uint64 // of a batch within its session; modulo Lanes, its lane
 	Term          uint64 // the commands may be appended only in this term
 	Commands      [][]byte
 	Member        Member

@@ -2,14 +2,16 @@ package forward
 
 import "math/rand/v2"
 
-// Sessions is the receiver's side. It keeps one receipt for each server that has forwarded to it.
+// Sessions is the receiver's side. It keeps one receipt for each lane of each sender.
 // The zero value is ready. It is not safe for concurrent use.
 type Sessions struct {
 	// The issued numbers are in (base, last]. The base is random, so a restarted server does not
 	// accept the requests whose receipts it has forgotten.
 	base, last uint64
-	latest     map[uint64]receipt // by sender
+	latest     map[lane]receipt
 }
+
+type lane struct{ sender, number uint64 }
 
 type receipt struct {
 	session, sequence uint64
@@ -20,7 +22,7 @@ type receipt struct {
 func (s *Sessions) Open() uint64 {
 	if s.last == 0 {
 		s.base = rand.Uint64() >> 1
-		s.last, s.latest = s.base, map[uint64]receipt{}
+		s.last, s.latest = s.base, map[lane]receipt{}
 	}
 	s.last++
 	return s.last
@@ -31,16 +33,17 @@ func (s *Sessions) IsIssued(session uint64) bool { return s.base < session && se
 
 // Once calls execute for the first copy of a batch, and returns that reply for every copy. A
 // rejection is kept too, or else a late copy could append commands whose callers were told otherwise.
-// A batch that its sender has replaced by a later one is not executed.
+// A batch that its sender has replaced by a later one on the same lane is not executed.
 func (s *Sessions) Once(request *Message, execute func() Message) Message {
-	latest := s.latest[request.From]
+	at := lane{request.From, request.Sequence % Lanes}
+	latest := s.latest[at]
 	isSameSession := request.Session == latest.session
 	switch {
 	case !s.IsIssued(request.Session), request.Session < latest.session, isSameSession && request.Sequence < latest.sequence:
 		return Message{Status: Unknown}
 	case !isSameSession || request.Sequence > latest.sequence:
 		latest = receipt{request.Session, request.Sequence, execute()}
-		s.latest[request.From] = latest
+		s.latest[at] = latest
 	}
 	return latest.reply
 }

@@ -1,10 +1,12 @@
 package forward
 
 import (
+	"cmp"
 	"container/list"
 	"context"
 	"errors"
 	"hash/maphash"
+	"slices"
 	"sync"
 	"sync/atomic"
 )
@@ -12,6 +14,9 @@ import (
 const (
 	// A batch ends at these limits, but has at least one command.
 	batchCommands, batchBytes = 4096, 4 << 20
+	// No further batch is sent while this many bytes are in flight. On a slow link it would wait
+	// behind them, and be taken for lost.
+	inFlightBytes = 256 << 10
 	// earlyMax bounds the results that are kept until a receipt arrives.
 	earlyMax = 1 << 16
 	// callOverhead is what a waiting call counts beyond its command.
@@ -39,10 +44,12 @@ type Call struct {
 	err     error
 }
 
-// Batch is the commands in flight. Their entries may be applied before the receipt names them, so it
+// Batch is the commands in flight on one lane. Their entries may be applied before the receipt names them, so it
 // keeps the results of the entries that could be one of them.
 type Batch struct {
 	term    uint64
+	lane    int
+	bytes   int
 	calls   []*Call
 	matched map[uint64]bool // by the commands' hashes: whether such an entry was applied in term
 	early   map[uint64]any  // the results of those entries, by index
@@ -52,15 +59,16 @@ type Batch struct {
 }
 
 // Tracker is the sender's side. The zero value is ready. Its methods may be called from any
-// goroutine, but only one batch may be in flight, and the terms of batches must not decrease.
+// goroutine, but only one may call Take.
 type Tracker struct {
 	count atomic.Int64 // calls that are not settled
 
-	mu     sync.Mutex
-	bytes  uint64
-	queue  list.List
-	batch  *Batch
-	placed list.List // calls whose index is known, in order of term and index
+	mu      sync.Mutex
+	bytes   uint64
+	queue   list.List
+	batches [Lanes]*Batch
+	taken   uint64    // the number of batches so far
+	placed  list.List // calls whose index is known, in order of term and index
 }
 
 var seed = maphash.MakeSeed()
@@ -125,16 +133,30 @@ func (t *Tracker) HasQueued() bool {
 	return t.queue.Len() > 0
 }
 
-// Take moves queued calls into a batch, and returns header with their commands, encoded. The batch
-// is nil if the queue is empty. The caller ends a batch with Place or Abandon.
+// InFlight reports whether any batch is in flight, and whether one must end before the next Take.
+func (t *Tracker) InFlight() (isAny, isFull bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	count, bytes := 0, 0
+	for _, b := range t.batches {
+		if b != nil {
+			count, bytes = count+1, bytes+b.bytes
+		}
+	}
+	return count > 0, count == Lanes || bytes >= inFlightBytes
+}
+
+// Take moves queued calls into a batch on a free lane, and returns header with its number and commands,
+// encoded. The batch is nil if the queue is empty. The caller ends a batch with Place or Abandon.
 func (t *Tracker) Take(header Message) (*Batch, []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	b, size := &Batch{term: header.Term, matched: map[uint64]bool{}, early: map[uint64]any{}}, 0
+	b := &Batch{term: header.Term, lane: slices.Index(t.batches[:], nil), matched: map[uint64]bool{}, early: map[uint64]any{}}
 	for c := front(&t.queue); c != nil && len(b.calls) < batchCommands; c = front(&t.queue) {
-		if size += len(c.command); size > batchBytes && len(b.calls) > 0 {
+		if b.bytes+len(c.command) > batchBytes && len(b.calls) > 0 {
 			break
 		}
+		b.bytes += len(c.command)
 		t.queue.Remove(c.element)
 		c.list, c.hash = nil, maphash.Bytes(seed, c.command)
 		b.calls, b.matched[c.hash] = append(b.calls, c), false
@@ -143,7 +165,8 @@ func (t *Tracker) Take(header Message) (*Batch, []byte) {
 	if len(b.calls) == 0 {
 		return nil, nil
 	}
-	t.batch = b
+	t.taken++
+	t.batches[b.lane], header.Sequence = b, t.taken*Lanes+uint64(b.lane)
 	return b, header.Encode()
 }
 
@@ -164,7 +187,8 @@ func (t *Tracker) IsObsolete(b *Batch) bool {
 func (t *Tracker) Place(b *Batch, indexes []uint64, rejection error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.batch = nil
+	t.batches[b.lane] = nil
+	var previous *list.Element
 	for i, c := range b.calls {
 		if c.settled || i >= len(indexes) {
 			t.settle(c, nil, rejection)
@@ -179,9 +203,21 @@ func (t *Tracker) Place(b *Batch, indexes []uint64, rejection error) {
 		case c.Index <= b.applied || b.isOver:
 			t.settle(c, nil, ErrSuperseded)
 		default:
-			c.list, c.element = &t.placed, t.placed.PushBack(c)
+			previous = t.insertPlaced(c, previous)
+			c.list, c.element = &t.placed, previous
 		}
 	}
+}
+
+// insertPlaced keeps the order of placed, because receipts may arrive in another. The entries of a
+// batch are adjacent, so a call follows the previous one of its batch, if that is not nil.
+func (t *Tracker) insertPlaced(c *Call, previous *list.Element) *list.Element {
+	for e := cmp.Or(previous, t.placed.Back()); e != nil; e = e.Prev() {
+		if other := e.Value.(*Call); other.Term < c.Term || other.Term == c.Term && other.Index < c.Index {
+			return t.placed.InsertAfter(c, e)
+		}
+	}
+	return t.placed.PushFront(c)
 }
 
 // Abandon ends a batch without a receipt. Its calls fail with unknown, unless the applied entries
@@ -189,7 +225,7 @@ func (t *Tracker) Place(b *Batch, indexes []uint64, rejection error) {
 func (t *Tracker) Abandon(b *Batch, unknown error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.batch = nil
+	t.batches[b.lane] = nil
 	for _, c := range b.calls {
 		if b.isOver && b.unseen == 0 && !b.matched[c.hash] {
 			t.settle(c, nil, ErrSuperseded)
@@ -216,20 +252,18 @@ func (t *Tracker) applied(index, term uint64, isCommand bool, command []byte, va
 			t.settle(c, nil, ErrSuperseded)
 		}
 	}
-	b := t.batch
-	if b == nil {
-		return
-	}
-	b.applied, b.isOver = index, term > b.term
-	if !isCommand || term != b.term {
-		return
-	}
 	hash := maphash.Bytes(seed, command)
-	if _, isCandidate := b.matched[hash]; isCandidate {
-		if b.matched[hash] = true; len(b.early) < earlyMax {
-			b.early[index] = value
-		} else {
-			b.unseen = index
+	for _, b := range t.batches {
+		if b == nil {
+			continue
+		}
+		b.applied, b.isOver = index, term > b.term
+		if _, isCandidate := b.matched[hash]; isCandidate && isCommand && term == b.term {
+			if b.matched[hash] = true; len(b.early) < earlyMax {
+				b.early[index] = value
+			} else {
+				b.unseen = index
+			}
 		}
 	}
 }
@@ -246,8 +280,10 @@ func (t *Tracker) Restored(index, term uint64) {
 			t.settle(c, nil, ErrSuperseded)
 		}
 	}
-	if b := t.batch; b != nil && !b.isOver {
-		b.applied, b.unseen, b.isOver = index, index, term > b.term
+	for _, b := range t.batches {
+		if b != nil && !b.isOver {
+			b.applied, b.unseen, b.isOver = index, index, term > b.term
+		}
 	}
 }
 

@@ -50,3 +50,33 @@ func TestOnlyProofMakesACommandSuperseded(t *testing.T) {
 		}
 	}
 }
+
+func TestReceiptsMayArriveInAnyOrder(t *testing.T) {
+	var tracker Tracker
+	var calls []*Call
+	var batches []*Batch
+	for range Lanes {
+		if _, isFull := tracker.InFlight(); isFull {
+			t.Fatalf("only %d lanes", len(batches))
+		}
+		calls = append(calls, tracker.Add([]byte("x")))
+		batch, _ := tracker.Take(Message{Term: 1})
+		batches = append(batches, batch)
+	}
+	if _, isFull := tracker.InFlight(); !isFull {
+		t.Error("a lane is left")
+	}
+	indexes := [Lanes]uint64{5, 2, 8, 3, 1, 7, 4, 6}
+	tracker.Applied(1, 1, true, []byte("x"), uint64(1))
+	for i, batch := range batches {
+		tracker.Place(batch, indexes[i:i+1], nil)
+	}
+	for index := uint64(2); index <= Lanes; index++ {
+		tracker.Applied(index, 1, true, []byte("x"), index)
+	}
+	for i, call := range calls {
+		if value, err := tracker.Wait(context.Background(), call); value != indexes[i] {
+			t.Errorf("index %d: %v, %v", indexes[i], value, err)
+		}
+	}
+}
