@@ -137,8 +137,12 @@ func (s *server) change(args [][]byte) error {
 		return errNumber
 	}
 	switch what := lower(args[0]); {
-	case what == "add" && (len(args) == 4 || len(args) == 5 && lower(args[4]) == "force"):
-		return s.add(ctx, id, string(args[2]), string(args[3]), len(args) == 5)
+	case what == "add" && len(args) == 4:
+		return s.add(ctx, id, string(args[2]), string(args[3]), addOptions{})
+	case what == "add" && len(args) == 5 && lower(args[4]) == "force":
+		return s.add(ctx, id, string(args[2]), string(args[3]), addOptions{isForced: true})
+	case what == "join" && len(args) == 4:
+		return s.add(ctx, id, string(args[2]), string(args[3]), addOptions{isJoin: true})
 	case what == "remove" && len(args) == 3 && lower(args[2]) == "force":
 		return s.node.ForceRemoveServer(ctx, id)
 	case what == "remove" && len(args) == 2:
@@ -151,9 +155,13 @@ func (s *server) change(args [][]byte) error {
 	return errRaft
 }
 
-// add is RAFT ADD. The node verifies the address for servers. Unless isForced, this verifies the one
-// for clients.
-func (s *server) add(ctx context.Context, id uint64, listen, clients string, isForced bool) error {
+type addOptions struct {
+	isForced bool // the address for clients is not verified
+	isJoin   bool // the server itself asks, so a demotion stays in effect
+}
+
+// add is RAFT ADD and RAFT JOIN. The node verifies the address for servers, and this the one for clients.
+func (s *server) add(ctx context.Context, id uint64, listen, clients string, how addOptions) error {
 	listen, err := address.Dial(listen)
 	if err == nil {
 		clients, err = address.Dial(clients)
@@ -172,7 +180,7 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, isF
 	} else if err := s.checkLeader(); err != nil {
 		return err
 	}
-	if known := s.member(id); address.Clients(known.Address) != clients && !isForced {
+	if known := s.member(id); address.Clients(known.Address) != clients && !how.isForced {
 		if err := s.checkClientAddress(ctx, id, clients, known.ID != id); err != nil {
 			return fmt.Errorf("%w: server %d %v", raft.ErrMembers, id, err)
 		}
@@ -190,7 +198,7 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, isF
 			cancel(fmt.Errorf("%w: server %d does not reply at %s: %v. Start it or correct the address", raft.ErrMembers, id, listen, err))
 		}
 	}).Stop()
-	err = s.node.AddServer(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
+	err = s.node.AddServer(ctx, raft.Member{ID: id, Address: address.Join(listen, clients), Learner: how.isJoin && s.node.IsDemoted(id)})
 	if errors.Is(err, context.Canceled) {
 		return context.Cause(ctx)
 	}

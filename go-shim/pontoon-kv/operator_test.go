@@ -49,6 +49,7 @@ func (c *cluster) settled(p *process) {
 
 // The steps of docs/operations.md: a replaced disk, new addresses, recovery, and a wrong directory.
 func TestOperatorProcedures(t *testing.T) {
+	t.Parallel()
 	c := newCluster(t, 3)
 	first, second, third := c.all[0], c.all[1], c.all[2]
 	c.expect(first, "SET paid yes", "+OK")
@@ -115,6 +116,29 @@ func TestOnlyAMovedMajorityOverridesStoredAddresses(t *testing.T) {
 	} {
 		if got := movedMembers(&options{id: 1, address: test.own}, found, test.stored); !reflect.DeepEqual(got, test.want) {
 			t.Errorf("%s: %v, want %v", name, got, test.want)
+		}
+	}
+}
+
+func TestJoinFlagKeepsADemotion(t *testing.T) {
+	t.Parallel()
+	c := newCluster(t, 1)
+	first, second := c.all[0], c.add(os.Args[0])
+	second.join(first)
+	c.expect(first, "SET paid yes", "+OK")
+	for round, prepare := range []func(){
+		func() {},
+		func() { c.expect(first, "RAFT DEMOTE 2", "+OK"); second.kill() },
+		func() { second.kill(); second.folder = c.path("new-disk", 2) },
+	} {
+		prepare()
+		c.start(second)
+		c.until("server 2 has joined", func() bool {
+			log, _ := os.ReadFile(c.path("log", 2))
+			return strings.Count(string(log), "server 2 has joined") > round
+		})
+		if nodes, err := ask(first.clients, access{}, "CLUSTER", "NODES"); err != nil || strings.Contains(nodes, "nofailover") != (round > 0) {
+			t.Fatalf("after start %d: %s %v", round+1, nodes, err)
 		}
 	}
 }

@@ -159,7 +159,10 @@ func (s *server) askToJoin(o *options) error {
 		// -join may stay on the command line, also after a recovery has made it name the old cluster.
 		ctx, cancel := context.WithTimeout(context.Background(), quorumTimeout)
 		defer cancel()
-		if want := (raft.Member{ID: o.id, Address: o.address}); s.member(o.id) == want && s.node.Read(ctx) == nil && s.member(o.id) == want {
+		hasJoined := func() bool {
+			return s.member(o.id) == raft.Member{ID: o.id, Address: o.address, Learner: s.node.IsDemoted(o.id)}
+		}
+		if hasJoined() && s.node.Read(ctx) == nil && hasJoined() {
 			return nil
 		}
 		if theirs, err := clusterAt(o.join, s.access, timeout); err != nil {
@@ -168,7 +171,14 @@ func (s *server) askToJoin(o *options) error {
 			return fmt.Errorf("the server at %s: %w: %016x, not %016x", o.join, errOtherCluster, theirs, own)
 		}
 	}
-	_, err := ask(o.join, s.access, "RAFT", "ADD", fmt.Sprint(o.id), address.Servers(o.address), address.Clients(o.address))
+	send := func(subcommand string) error {
+		_, err := ask(o.join, s.access, "RAFT", subcommand, fmt.Sprint(o.id), address.Servers(o.address), address.Clients(o.address))
+		return err
+	}
+	err := send("JOIN")
+	if err != nil && strings.HasPrefix(err.Error(), "ERR syntax error") { // 0.1.1 and earlier
+		err = send("ADD")
+	}
 	return err
 }
 

@@ -26,10 +26,10 @@ var joinCauses = [...]error{ErrMembers, ErrAddress, ErrNoMajority, ErrUnsupporte
 // ErrMembers or ErrTooLarge of AddServer, with ErrIdentity if this server belongs to another cluster,
 // and with ErrUnsupported if the leader, or every server in via, runs an earlier version.
 //
-// Join may be repeated, and a server that knows its leader asks that first. A voter keeps its vote,
-// and a member's ID at another address is an ErrMembers. But Join promotes a learner unless
-// self.Learner is set, and stores self.Data unless it is empty. So to keep the effect of DemoteServer
-// and SetMemberData, do not call Join again after it has succeeded.
+// A service may call Join at every start. A server that knows its leader asks that first. A voter keeps
+// its vote, a server that DemoteServer has made a learner stays one, and a member's ID at another
+// address is an ErrMembers. Any other learner is promoted unless self.Learner is set. self.Data replaces
+// the member's data unless it is empty, so leave it empty if SetMemberData manages the data.
 func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	id := n.State().ID
 	var others []Member
@@ -229,8 +229,8 @@ func errTaken(m Member) error {
 	return fmt.Errorf("%w: server %d is already a member at %q: use a new ID, or move it with AddServer", ErrMembers, m.ID, m.Address)
 }
 
-// admit is AddServer for a server that runs and asks for it. A member keeps its address and its vote,
-// and a new learner too must reply at its address.
+// admit is AddServer for a server that runs and asks for it. A member keeps its address, its vote
+// and its demotion, and a new learner too must reply at its address.
 func (n *Node) admit(ctx context.Context, m Member) error {
 	var before Member
 	var isMember bool
@@ -247,8 +247,16 @@ func (n *Node) admit(ctx context.Context, m Member) error {
 			return fmt.Errorf("the leader does not reach this server: %w", err)
 		}
 	}
-	m.Learner = m.Learner && (before.Learner || !isMember)
-	return n.AddServer(ctx, m)
+	if _, _, err := n.place(ctx, Member{ID: m.ID, Address: m.Address, Data: m.Data}); err != nil {
+		return err
+	}
+	return n.editMember(ctx, m.ID, func(now *memberRecord) error {
+		if now.Address != m.Address {
+			return errTaken(now.Member)
+		}
+		now.Learner = now.Learner && (m.Learner || now.wasDemoted)
+		return nil
+	})
 }
 
 // expire cancels and forgets the joins whose servers have not asked since a time.

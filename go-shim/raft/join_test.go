@@ -60,6 +60,62 @@ func TestJoinThroughAFollower(t *testing.T) {
 	})
 }
 
+func TestJoinAtEveryStartKeepsADemotion(t *testing.T) {
+	runLedgers(t, 3, nil, func(c *ledgers) {
+		ctx := context.Background()
+		leader, follower := c.roles()
+		self := voter(4)
+		restartAndExpect := func(when string, isLearner bool) {
+			c.Helper()
+			c.Start(4)
+			c.must(c.Nodes[4].Join(ctx, self, voter(follower)))
+			want := self
+			want.Learner = isLearner
+			if members, _ := c.Nodes[4].Members(); !slices.Contains(members, want) {
+				c.Fatalf("%s, the members are %+v", when, members)
+			}
+		}
+		c.Start(4)
+		c.must(c.Nodes[leader].AddServer(ctx, raft.Member{ID: 4, Address: self.Address, Learner: true}))
+		restartAndExpect("after a Join that had only added the learner", false)
+
+		c.must(c.Nodes[leader].DemoteServer(ctx, 4))
+		restartAndExpect("after the demotion", true)
+		self.Data = "new data"
+		restartAndExpect("with other data", true)
+		c.must(c.Nodes[leader].SetMemberData(ctx, 4, ""))
+		self.Data = ""
+		c.write(leader, 200)
+		c.StartAll()
+		c.Crash(4)
+		c.Stores[4], c.fsms[4] = nil, nil
+		restartAndExpect("with a new disk, after the log was compacted", true)
+
+		c.must(c.Leader().AddServer(ctx, self))
+		restartAndExpect("after the operator's promotion", false)
+	})
+}
+
+func TestDemotionEndsAJoinInProgress(t *testing.T) {
+	runLedgers(t, 3, nil, func(c *ledgers) {
+		ctx := context.Background()
+		leader, follower := c.roles()
+		c.Start(4)
+		learner := raft.Member{ID: 4, Address: rafttest.Address(4), Learner: true}
+		c.must(c.Nodes[leader].AddServer(ctx, learner))
+		c.Network.Filter(func(_, to uint64, _ []byte) bool { return to != 4 })
+		c.Crash(follower) // the promotion now has to wait for server 4
+		joined := make(chan error)
+		go func() { joined <- c.Nodes[4].Join(ctx, voter(4), voter(leader)) }()
+		time.Sleep(200 * time.Millisecond)
+		c.must(c.Nodes[leader].DemoteServer(ctx, 4))
+		c.Network.Filter(nil)
+		c.must(<-joined)
+		c.write(4, 1)
+		c.everyServerHas(learner)
+	})
+}
+
 func TestJoinOutlastsTheLeader(t *testing.T) {
 	runLedgers(t, 3, nil, func(c *ledgers) {
 		leader, follower := c.roles()
@@ -149,7 +205,7 @@ func TestMemberDataSurvivesSnapshotsAndRecovery(t *testing.T) {
 		ctx := context.Background()
 		leader, follower := c.roles()
 		m, other := voter(leader), voter(follower)
-		m.Data = "\x00data:\xff"
+		m.Data = "\x00demoted:1\x00data:\xff" // the prefixes of the stored form
 		c.Crash(follower)
 		c.must(c.Nodes[leader].AddServer(ctx, m))
 		c.must(c.Nodes[leader].AddServer(ctx, voter(leader)))

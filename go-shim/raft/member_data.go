@@ -18,16 +18,40 @@ const memberDataMax = 4096
 // and the member's real address follows it, so earlier versions read it and then overwrite it.
 const dataPrefix = "\x00data:"
 
+// demotedPrefix and the digit 1 precede the stored data of a server that was ever demoted. A voter
+// becomes a learner in no other way, so the mark is never removed. With the digit 0 the prefix
+// escapes data that itself begins with it.
+const demotedPrefix = "\x00demoted:"
+
+// storedData returns the form that Member.Data has in the log, in snapshots and in a book.
+func storedData(data string, wasDemoted bool) string {
+	switch {
+	case wasDemoted:
+		return demotedPrefix + "1" + data
+	case strings.HasPrefix(data, demotedPrefix):
+		return demotedPrefix + "0" + data
+	}
+	return data
+}
+
+// parseData is the inverse of storedData.
+func parseData(stored string) (data string, wasDemoted bool) {
+	if data, ok := strings.CutPrefix(stored, demotedPrefix+"1"); ok {
+		return data, true
+	}
+	return strings.TrimPrefix(stored, demotedPrefix+"0"), false
+}
+
 func appendAddress(to []byte, id uint64, address string) []byte {
 	return wire.Append(appendNumber(to, id), address)
 }
 
-// appendData appends a member's data and address. Empty data removes the member's.
+// appendData appends a member's stored data and address. Empty data removes the member's.
 func appendData(to []byte, m Member) []byte {
 	return appendAddress(appendAddress(to, m.ID, dataPrefix+m.Data), m.ID, m.Address)
 }
 
-// appendMember appends a member's address, and its data unless that is empty.
+// appendMember appends a member's address, and its stored data unless that is empty.
 func appendMember(to []byte, m Member) []byte {
 	if m.Data == "" {
 		return appendAddress(to, m.ID, m.Address)
@@ -41,8 +65,10 @@ func (b book) addData(encoded []byte) {
 	var previous string
 	for r := (wire.Reader{B: encoded}); len(r.B) > 0; {
 		id, text := r.Uvarint(), string(r.Bytes())
-		if data, ok := strings.CutPrefix(previous, dataPrefix); ok && id == previousID && !r.Bad {
-			if b[id], text = data, ""; data == "" {
+		if stored, ok := strings.CutPrefix(previous, dataPrefix); ok && id == previousID && !r.Bad {
+			data, isDemotion := parseData(stored)
+			_, wasDemoted := parseData(b[id])
+			if b[id], text = storedData(data, isDemotion || wasDemoted), ""; b[id] == "" {
 				delete(b, id)
 			}
 		}
@@ -81,12 +107,12 @@ func (n *Node) SetMemberData(ctx context.Context, id uint64, data string) error 
 	if err := (Member{ID: id, Data: data}).checkData(); err != nil {
 		return err
 	}
-	return n.editMember(ctx, id, func(m Member) (Member, error) {
+	return n.editMember(ctx, id, func(m *memberRecord) error {
 		if m.Data == data {
-			return m, nil
+			return nil
 		}
 		m.Data = data
-		return m, n.checkVersions(ctx, n.otherMembers())
+		return n.checkVersions(ctx, n.otherMembers())
 	})
 }
 

@@ -80,6 +80,7 @@ func changeTo(members ...Member) *core.Change {
 			standing = core.Learner
 		}
 		change.Steps = append(change.Steps, core.ChangeStep{ID: m.ID, Standing: standing})
+		m.Data = storedData(m.Data, false)
 		change.Context = appendMember(change.Context, m)
 	}
 	return change
@@ -101,10 +102,10 @@ func (r *replica) members() ([]Member, error) {
 	}
 	var members []Member
 	for _, id := range m.Voters {
-		members = append(members, Member{ID: id, Address: r.addresses.applied[id], Data: r.addresses.data[id]})
+		members = append(members, r.addresses.record(id, false).Member)
 	}
 	for _, id := range m.Learners {
-		members = append(members, Member{ID: id, Address: r.addresses.applied[id], Learner: true, Data: r.addresses.data[id]})
+		members = append(members, r.addresses.record(id, true).Member)
 	}
 	slices.SortFunc(members, byID)
 	return members, nil
@@ -130,7 +131,7 @@ func (n *Node) AddServer(ctx context.Context, m Member) error {
 	return n.changeMembers(ctx, memberChange{Change: changeTo(m), precondition: hasAddress(m)})
 }
 
-// errOutdated makes place start again.
+// errOutdated makes place and editMember start again.
 var errOutdated = errors.New("raft: the member has changed")
 
 // place makes the server a member with m.Address and m.Data, and returns that member. A new one is a learner,
@@ -178,52 +179,6 @@ func isUnchanged(id uint64, before Member, wasMember bool) func(r *replica) erro
 			return errOutdated
 		}
 		return nil
-	}
-}
-
-// DemoteServer makes a voter a learner: it keeps receiving the log, but no longer votes or counts in
-// a majority. It may be this server, and then another one becomes the leader. A learner stays one, and
-// AddServer promotes it again. The only voter cannot be demoted, and the condition of RemoveServer applies.
-func (n *Node) DemoteServer(ctx context.Context, id uint64) error {
-	return n.editMember(ctx, id, func(m Member) (Member, error) {
-		m.Learner = true
-		return m, nil
-	})
-}
-
-// editMember changes the role or the data of a member. It appends an entry even if edit changes
-// nothing, because only a commit shows that this leader's members are current.
-func (n *Node) editMember(ctx context.Context, id uint64, edit func(Member) (Member, error)) error {
-	for {
-		var before Member
-		var isMember bool
-		err := n.locked(func(r *replica) error {
-			before, isMember = r.member(id)
-			return r.checkLeader()
-		})
-		if err == nil && !isMember { // a new leader may not have applied the entry that adds it
-			if err = n.Read(ctx); err == nil {
-				err = n.locked(isUnchanged(id, before, false))
-			}
-			if err == errOutdated {
-				continue
-			}
-			return cmp.Or(err, fmt.Errorf("%w: server %d is not a member", ErrMembers, id))
-		}
-		after := before
-		if err == nil {
-			after, err = edit(before)
-		}
-		if err != nil {
-			return err
-		}
-		change := changeTo(after)
-		if after.Data != before.Data {
-			change.Context = appendData(nil, after)
-		}
-		if err := n.changeMembers(ctx, memberChange{Change: change, precondition: isUnchanged(id, before, true)}); err != errOutdated {
-			return err
-		}
 	}
 }
 

@@ -1,0 +1,88 @@
+package raft
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+)
+
+// memberRecord is a member with what the log keeps beside it.
+type memberRecord struct {
+	Member
+	wasDemoted bool
+}
+
+func (a *addressState) record(id uint64, isLearner bool) memberRecord {
+	data, wasDemoted := parseData(a.data[id])
+	return memberRecord{Member{ID: id, Address: a.applied[id], Learner: isLearner, Data: data}, wasDemoted}
+}
+
+func (r *replica) memberRecord(id uint64) (record memberRecord, isMember bool) {
+	m, isMember := r.member(id)
+	return r.addresses.record(id, m.Learner), isMember
+}
+
+// DemoteServer makes a voter a learner: it keeps receiving the log, but no longer votes or counts in
+// a majority. It may be this server, and then another one becomes the leader. A learner stays one.
+// AddServer promotes it again, and Join does not. The only voter cannot be demoted, and the condition
+// of RemoveServer applies.
+func (n *Node) DemoteServer(ctx context.Context, id uint64) error {
+	return n.editMember(ctx, id, func(m *memberRecord) error {
+		m.Learner, m.wasDemoted = true, true
+		return nil
+	})
+}
+
+// IsDemoted reports whether this server knows a member as a learner because of DemoteServer. Any other
+// learner may be waiting for its promotion. The snapshots of a version without member data lose that
+// distinction.
+func (n *Node) IsDemoted(id uint64) (isDemoted bool) {
+	_ = n.locked(func(r *replica) error { // a stopped node knows no members
+		m, _ := r.memberRecord(id)
+		isDemoted = m.Learner && m.wasDemoted
+		return nil
+	})
+	return isDemoted
+}
+
+// editMember changes the role or the data of a member. It appends an entry even if edit changes
+// nothing, because only a commit shows that this leader's members are current.
+func (n *Node) editMember(ctx context.Context, id uint64, edit func(*memberRecord) error) error {
+	for {
+		var before memberRecord
+		var isMember bool
+		err := n.locked(func(r *replica) error {
+			before, isMember = r.memberRecord(id)
+			return r.checkLeader()
+		})
+		isCurrent := func(r *replica) error {
+			if now, ok := r.memberRecord(id); now != before || ok != isMember {
+				return errOutdated
+			}
+			return nil
+		}
+		if err == nil && !isMember { // a new leader may not have applied the entry that adds it
+			if err = n.Read(ctx); err == nil {
+				err = n.locked(isCurrent)
+			}
+			if err == errOutdated {
+				continue
+			}
+			return cmp.Or(err, fmt.Errorf("%w: server %d is not a member", ErrMembers, id))
+		}
+		after := before
+		if err == nil {
+			err = edit(&after)
+		}
+		if err != nil {
+			return err
+		}
+		change := changeTo(Member{ID: id, Address: after.Address, Learner: after.Learner})
+		if after.Data != before.Data || after.wasDemoted != before.wasDemoted {
+			change.Context = appendData(nil, Member{ID: id, Address: after.Address, Data: storedData(after.Data, after.wasDemoted)})
+		}
+		if err := n.changeMembers(ctx, memberChange{Change: change, precondition: isCurrent}); err != errOutdated {
+			return err
+		}
+	}
+}
