@@ -46,6 +46,8 @@ func (c *counters) open() (err error) {
 	return dir.Sync() // makes the file's name durable
 }
 
+func (c *counters) Close() error { return c.db.Close() }
+
 // number reads a value, which is 0 if it or its bucket does not exist.
 func number(bucket *bbolt.Bucket, key []byte) (value uint64) {
 	if bucket != nil {

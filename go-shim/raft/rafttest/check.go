@@ -15,11 +15,16 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Spec describes an FSM of type F to Check. New and Command are required.
+// Spec describes an FSM of type F to Check. Command is required, and either New or Open.
 type Spec[F raft.FSM] struct {
 	// New returns an empty FSM for a node that has not called it yet. If the FSM is a raft.Saver,
 	// the node gets a SnapshotDir. To find that out, Check first calls New once for an idle node.
 	New func(node *raft.Node) F
+	// Open replaces New for a raft.DurableFSM, and needs State. It opens the FSM in a directory that is
+	// empty at first and outlasts the server's crashes. Before the next Open, Check calls the FSM's Close
+	// if it is an io.Closer. Check simulates no power failure: files keep all that was written to them,
+	// so an incomplete Sync shows only if Close discards the writes that were not synced.
+	Open func(dir string) (F, error)
 	// Command returns a random command. Use few distinct keys, so that commands affect each other.
 	Command func(random *rand.Rand) []byte
 
@@ -56,6 +61,7 @@ type Spec[F raft.FSM] struct {
 //
 //   - two replicas return different results, or have different states, after the same command
 //   - a snapshot restores another state than the one at its index, or cannot be saved or restored
+//   - a reopened DurableFSM is behind its last Sync, or has another state than the one at its DurableIndex
 //   - a node stops without a storage fault, or the cluster does not commit once the faults end
 //
 // It does not know what the right result of a command is, and it does not change the members.
@@ -74,8 +80,10 @@ func check[F raft.FSM](t *testing.T, spec Spec[F], seed uint64) error {
 	t.Helper()
 	spec.Servers, spec.Duration = cmp.Or(spec.Servers, 3), cmp.Or(spec.Duration, time.Hour)
 	switch {
-	case spec.New == nil || spec.Command == nil:
-		return errors.New("set Spec.New and Spec.Command")
+	case (spec.New == nil) == (spec.Open == nil) || spec.Command == nil:
+		return errors.New("set Spec.New or else Spec.Open, and Spec.Command")
+	case spec.Open != nil && (spec.State == nil || spec.Snapshot != nil):
+		return errors.New("with Spec.Open, set Spec.State and leave Spec.Snapshot nil")
 	case spec.Servers < 0 || spec.Duration < 0:
 		return fmt.Errorf("Spec.Servers (%d) and Spec.Duration (%v) must not be negative", spec.Servers, spec.Duration)
 	case spec.Config.WholeState || spec.Config.NoSnapshotRestoreOnStart:
@@ -97,22 +105,24 @@ func check[F raft.FSM](t *testing.T, spec Spec[F], seed uint64) error {
 // trial is one run of Check.
 type trial[F raft.FSM] struct {
 	*Cluster
-	spec     Spec[F]
-	history  *history
-	dir      string // of the snapshot files; empty unless the FSM is a Saver
-	replicas map[uint64]*replica[F]
-	faults   *rand.Rand
-	commands *rand.Rand
+	spec      Spec[F]
+	history   *history
+	dir       string // of the snapshot files; empty unless the FSM is a Saver
+	replicas  map[uint64]*replica[F]
+	stateDirs map[uint64]*stateDir
+	faults    *rand.Rand
+	commands  *rand.Rand
 }
 
 func runOnce[F raft.FSM](t *testing.T, spec Spec[F], seed uint64, h *history) (summary string) {
 	run(t, spec.Servers, seed, func(c *Cluster) {
 		tr := &trial[F]{
-			Cluster: c, spec: spec, history: h, replicas: map[uint64]*replica[F]{},
+			Cluster: c, spec: spec, history: h, replicas: map[uint64]*replica[F]{}, stateDirs: map[uint64]*stateDir{},
 			faults: rand.New(rand.NewPCG(seed, 1)), commands: rand.New(rand.NewPCG(seed, 2)),
 		}
 		c.New = tr.newNode
-		if tr.isSaver() && spec.Snapshot == nil && spec.Config.Profile == raft.ProfileService {
+		defer tr.closeAll()
+		if spec.Open != nil || tr.isSaver() && spec.Snapshot == nil && spec.Config.Profile == raft.ProfileService {
 			tr.dir = c.TempDir()
 		}
 		c.StartAll()
@@ -130,14 +140,20 @@ func runOnce[F raft.FSM](t *testing.T, spec Spec[F], seed uint64, h *history) (s
 // isSaver asks an FSM, because F may be an interface.
 func (tr *trial[F]) isSaver() bool {
 	r := &replica[F]{spec: &tr.spec, ready: make(chan struct{})}
-	node, err := raft.New(raft.Config{Join: true}, r, &Storage{}, NewNetwork(0).Endpoint(0))
-	if err != nil {
-		tr.Fatal("rafttest:", err)
-	}
+	node := tr.idleNode(r)
 	defer node.Close()
 	r.attach(node)
 	_, ok := any(r.fsm).(raft.Saver)
 	return ok
+}
+
+// idleNode returns a node that belongs to no cluster, and so applies nothing.
+func (tr *trial[F]) idleNode(fsm raft.FSM) *raft.Node {
+	node, err := raft.New(raft.Config{Join: true}, fsm, &Storage{}, NewNetwork(0).Endpoint(0))
+	if err != nil {
+		tr.Fatal("rafttest:", err)
+	}
+	return node
 }
 
 func (tr *trial[F]) newNode(given raft.Config) (*raft.Node, error) {
@@ -148,9 +164,13 @@ func (tr *trial[F]) newNode(given raft.Config) (*raft.Node, error) {
 		config.SnapshotBytes = cmp.Or(config.SnapshotBytes, 2048+config.Seed%8192)
 	}
 	r := &replica[F]{spec: &tr.spec, history: tr.history, id: config.ID, ready: make(chan struct{}), snapshotInterval: 30 + int(config.Seed%100)}
+	r.origin.server, tr.replicas[config.ID] = config.ID, r
+	if tr.spec.Open != nil {
+		r.attach(tr.openNode(config, r))
+		return r.node, nil
+	}
 	node, err := raft.New(config, r, tr.Stores[config.ID], tr.Network.Endpoint(config.ID))
 	if err == nil {
-		tr.replicas[config.ID] = r
 		r.attach(node)
 	}
 	return node, err
@@ -214,7 +234,9 @@ func (tr *trial[F]) snapshotOne() {
 	if tr.dir != "" {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
 		defer cancel()
-		tr.Nodes[1].TakeSnapshot(ctx) // the replica reports a failure
+		if index, err := tr.Nodes[1].TakeSnapshot(ctx); err == nil && tr.spec.Open != nil { // the replica reports a failure
+			tr.dropState(1, index)
+		}
 	}
 }
 

@@ -52,12 +52,15 @@ type record struct {
 type origin struct {
 	server     uint64
 	restoredAt uint64 // the index of the last snapshot that the FSM restored, or 0
+	reopenedAt uint64 // the index of a DurableFSM when it was opened
 	wasInUse   bool   // the FSM was not empty then
 	equalAt    uint64 // the last index at which its state was compared
 }
 
 func (o origin) String() string {
 	switch {
+	case o.restoredAt == 0 && o.reopenedAt > 0:
+		return fmt.Sprintf("server %d (reopened at index %d)", o.server, o.reopenedAt)
 	case o.restoredAt == 0:
 		return fmt.Sprintf("server %d", o.server)
 	case o.wasInUse:
@@ -65,6 +68,15 @@ func (o origin) String() string {
 	}
 	return fmt.Sprintf("server %d (restored the snapshot at index %d)", o.server, o.restoredAt)
 }
+
+// occasion is how an FSM has reached the state that is compared.
+type occasion int
+
+const (
+	whenApplied occasion = iota
+	whenRestored
+	whenReopened
+)
 
 func newHistory(exactUntil uint64) *history {
 	return &history{exactUntil: exactUntil, seed: maphash.MakeSeed(), records: map[uint64]*record{0: {}}}
@@ -103,7 +115,7 @@ func (h *history) lastIndex() (index uint64) {
 // commandAtOrBefore skips the entries that have no command.
 func (h *history) commandAtOrBefore(index uint64) uint64 {
 	h.locked(func() {
-		for h.records[index] == nil {
+		for index = min(index, h.last); h.records[index] == nil; {
 			index--
 		}
 	})
@@ -135,7 +147,7 @@ func (h *history) compareResult(index uint64, command, result []byte, from origi
 }
 
 // compareState records or compares the state after a command, and reports whether it is equal.
-func (h *history) compareState(index uint64, state []byte, from origin, isRestored, isWholeFSM bool) bool {
+func (h *history) compareState(index uint64, state []byte, from origin, when occasion, isWholeFSM bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	r, hash := h.records[index], maphash.Bytes(h.seed, state)
@@ -150,14 +162,16 @@ func (h *history) compareState(index uint64, state []byte, from origin, isRestor
 	}
 	var what string
 	switch {
-	case isRestored:
+	case when == whenReopened:
+		what = fmt.Sprintf("after a restart, the state is not the result of the entries up to its DurableIndex, %d", from.reopenedAt)
+	case when == whenRestored:
 		what = fmt.Sprintf("the snapshot at index %d does not restore the state that it was taken from", from.restoredAt)
 	case from.equalAt == r.previous:
 		what = fmt.Sprintf("replicas have different states after the command %s at index %d", quote(r.command), index)
 	default:
 		what = fmt.Sprintf("replicas have different states after a command between the indexes %d and %d", from.equalAt+1, index)
 	}
-	if !isRestored && from.equalAt != r.previous {
+	if when == whenApplied && from.equalAt != r.previous {
 		h.vagueUntil = 2 * index // a second run may commit other commands
 	}
 	first, second := excerpts(r.state, state)

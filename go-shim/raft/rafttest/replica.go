@@ -24,7 +24,7 @@ type replica[F raft.FSM] struct {
 	fsm     F
 
 	applied atomic.Uint64
-	calls   atomic.Uint64 // how many calls of Apply and Restore have returned
+	calls   atomic.Uint64 // how many calls of Apply, Restore and Sync have returned
 
 	// The node's applier owns these.
 	origin           origin
@@ -35,7 +35,9 @@ type replica[F raft.FSM] struct {
 
 func (r *replica[F]) attach(node *raft.Node) {
 	defer close(r.ready)
-	r.node, r.fsm, r.origin.server = node, r.spec.New(node), r.id
+	if r.node = node; r.spec.New != nil {
+		r.fsm = r.spec.New(node)
+	}
 }
 
 // enter begins a call of the FSM.
@@ -54,8 +56,8 @@ func (r *replica[F]) state() []byte {
 	return render(r.fsm)
 }
 
-func (r *replica[F]) compareState(index uint64, isRestored bool) {
-	if r.history.compareState(index, r.state(), r.origin, isRestored, r.spec.State == nil) {
+func (r *replica[F]) compareState(index uint64, when occasion) {
+	if r.history.compareState(index, r.state(), r.origin, when, r.spec.State == nil) {
 		r.origin.equalAt = index
 	}
 }
@@ -69,7 +71,7 @@ func (r *replica[F]) Apply(entry raft.Entry) any {
 	r.sinceSnapshot++
 	takesSnapshot := r.spec.Snapshot != nil && r.sinceSnapshot >= r.snapshotInterval
 	if isDue || takesSnapshot || r.node.State().SnapshotIndex == entry.Index {
-		r.compareState(entry.Index, false)
+		r.compareState(entry.Index, whenApplied)
 	}
 	if takesSnapshot {
 		r.sinceSnapshot = 0
@@ -107,7 +109,7 @@ func (r *replica[F]) Restore(snapshot raft.Snapshot) error {
 	r.history.restores.Add(1)
 	r.origin.restoredAt, r.origin.wasInUse = snapshot.Index, r.applied.Load() > 0
 	r.origin.equalAt = r.history.commandAtOrBefore(snapshot.Index)
-	r.compareState(r.origin.equalAt, true)
+	r.compareState(r.origin.equalAt, whenRestored)
 	r.applied.Store(r.origin.equalAt)
 	return nil
 }
@@ -127,7 +129,7 @@ func (r *replica[F]) failUnlessStopped(err error) {
 func (r *replica[F]) Save() (func(w io.Writer) error, error) {
 	r.enter()
 	index := r.applied.Load()
-	r.compareState(index, false)
+	r.compareState(index, whenApplied)
 	failed := func(err error) error {
 		if err != nil {
 			r.failUnlessStopped(fmt.Errorf("server %d cannot save a snapshot after index %d: %w", r.id, index, err))
@@ -159,7 +161,7 @@ func (r *replica[F]) Save() (func(w io.Writer) error, error) {
 func (r *replica[F]) Stopped() {
 	r.enter()
 	if index := r.applied.Load(); index > r.origin.equalAt {
-		r.compareState(index, false)
+		r.compareState(index, whenApplied)
 	}
 	if stopper, ok := any(r.fsm).(raft.Stopper); ok {
 		stopper.Stopped()
