@@ -80,7 +80,8 @@
 //	pruner           after a snapshot is stored   the old snapshot files
 //	verifier         while a snapshot is fetched  the check of that file's checksum
 //	file watcher     while a snapshot is open     nothing; it closes the file if the node stops
-//	forwarder        while commands are queued    the session at the leader, and the batch in flight
+//	forwarder        while commands are queued    the session at the leader
+//	batch sender     for one forwarded batch      that request, until its receipt arrives
 //	joiner           for another server's Join    the leader's call of AddServer
 //	logger           while records are queued     the calls of Config.Logger
 //
