@@ -97,7 +97,7 @@ func TestOwnAddressIsNeverAnotherMachines(t *testing.T) {
 	}
 }
 
-// tryStart runs a server with -bootstrap until it has a key of the fixtures, leads, or fails.
+// tryStart runs a server with -bootstrap until it has applied its snapshot and committed entries, or fails.
 func tryStart(dir datadir.Dir) error {
 	o := &options{id: 1, data: dir, insecure: true, listen: "127.0.0.1:1", clients: "127.0.0.1:2", found: "1=127.0.0.1:1,127.0.0.1:2"}
 	if err := o.check(); err != nil {
@@ -119,13 +119,9 @@ func tryStart(dir datadir.Dir) error {
 		return err
 	}
 	defer node.Close()
-	for ; node.Err() == nil && !node.State().HasLeader; time.Sleep(time.Millisecond) { // it restores its snapshot meanwhile
-		if replies, ok := db.read(parseLines("EXISTS plain"), 0); ok && replies[0].number == 1 {
-			return nil
-		}
-	}
-	node.Read(context.Background()) // it fails only if the node does
-	return node.Err()
+	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+	defer cancel()
+	return node.WaitApplied(ctx, node.State().CommitIndex)
 }
 
 // Only the ID and the lock hold no data. Without any other file, every command rejects the directory.
