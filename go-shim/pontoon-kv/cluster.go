@@ -107,7 +107,7 @@ func clusterNodes(state raft.State, members []raft.Member) reply {
 	return verbatim(lines.String())
 }
 
-var errRaft = fmt.Errorf("%w: use RAFT ADD id address clients-address, RAFT REMOVE id, RAFT LEADER id or RAFT CLOCK", errSyntax)
+var errRaft = fmt.Errorf("%w: use RAFT ADD id address clients-address, RAFT REMOVE id, RAFT DEMOTE id, RAFT LEADER id or RAFT CLOCK", errSyntax)
 
 // raft executes the operator's commands.
 func (c *connection) raft(args [][]byte) reply {
