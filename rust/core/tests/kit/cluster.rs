@@ -4,8 +4,8 @@
 use std::collections::BTreeSet;
 
 use pontoon_core::*;
+use pontoon_testhost::{Batch, Disk, Step};
 
-use super::disk::Disk;
 use super::prose;
 
 /// Where in a batch a server crashes.
@@ -26,7 +26,7 @@ struct Node {
     seen: Option<Status>,
     /// The disk does not come back; the batch that waits for it.
     stalled: bool,
-    waiting: Option<Work>,
+    waiting: Option<Batch>,
     crash_at: Option<Point>,
 }
 
@@ -105,7 +105,10 @@ impl Cluster {
     fn start(&mut self, id: NodeId) {
         let now_ms = self.now_ms;
         let node = self.node(id);
-        let raft = Raft::new(node.config.clone(), node.disk.0.clone(), now_ms).expect("the disk is sound");
+        let raft = node
+            .disk
+            .start(node.config.clone(), None, now_ms)
+            .expect("the disk is sound");
         node.seen = Some(raft.status());
         node.raft = Some(raft);
         (node.stalled, node.waiting, node.crash_at) = (false, None, None);
@@ -133,8 +136,8 @@ impl Cluster {
 
     pub fn unstall(&mut self, id: NodeId) {
         self.node(id).stalled = false;
-        if let Some(work) = self.node(id).waiting.take() {
-            self.finish(id, work);
+        if let Some(batch) = self.node(id).waiting.take() {
+            self.finish(id, batch);
         }
         self.settle(id);
     }
@@ -303,7 +306,7 @@ impl Cluster {
             let (envelope, ticket) = packet
                 .map(|packet| (packet.envelope.clone(), packet.ticket))
                 .expect("it is named");
-            self.send(vec![Outgoing { envelope, ticket }]);
+            self.send(Outgoing { envelope, ticket });
         }
         numbers.len()
     }
@@ -321,34 +324,27 @@ impl Cluster {
         self.network.iter_mut().for_each(|packet| packet.held = false);
     }
 
-    fn send(&mut self, out: Vec<Outgoing>) {
-        for Outgoing { envelope, ticket } in out {
-            self.next_number += 1;
-            let number = self.next_number;
-            let Envelope { from, to, message } = &envelope;
-            self.say(format!("  m{number} {from}→{to} {}", prose::message(message)));
-            self.network.push(Packet {
-                number,
-                envelope,
-                ticket,
-                held: false,
-            });
-        }
+    fn send(&mut self, Outgoing { envelope, ticket }: Outgoing) {
+        self.next_number += 1;
+        let number = self.next_number;
+        let Envelope { from, to, message } = &envelope;
+        self.say(format!("  m{number} {from}→{to} {}", prose::message(message)));
+        self.network.push(Packet {
+            number,
+            envelope,
+            ticket,
+            held: false,
+        });
     }
 
-    /// Does whatever work a server has, as far as its disk and its fate allow.
+    /// Does whatever work a server has, unless its disk stalls or it crashes.
     fn settle(&mut self, id: NodeId) {
         let now_ms = self.now_ms;
-        while let Some(work) = self.node(id).raft.as_mut().and_then(|raft| raft.take_work(now_ms)) {
-            self.send(work.send_early.clone());
-            if self.node(id).stalled {
-                if let Some(persist) = &work.persist {
-                    self.say(format!("  {id} begins to write {}", prose::persist(persist)));
-                }
-                self.node(id).waiting = Some(work);
+        while let Some(batch) = self.node(id).raft.as_mut().and_then(|raft| Batch::take(raft, now_ms)) {
+            self.finish(id, batch);
+            if self.node(id).waiting.is_some() {
                 return;
             }
-            self.finish(id, work);
         }
         self.apply(id);
         let reads = self.node(id).raft.as_mut().map_or(Vec::new(), Raft::take_reads);
@@ -360,22 +356,28 @@ impl Cluster {
         }
     }
 
-    /// Persists and sends, or crashes where it was told to.
-    fn finish(&mut self, id: NodeId, work: Work) {
-        let now_ms = self.now_ms;
-        let crash_at = self.node(id).crash_at.take();
-        if crash_at == Some(Point::BeforePersist) {
-            return self.crash(id);
-        }
-        if let Some(persist) = &work.persist {
-            self.write(id, persist);
-        }
-        if crash_at == Some(Point::BeforeSend) {
-            return self.crash(id);
-        }
-        self.send(work.send);
-        if crash_at == Some(Point::AfterSend) {
-            return self.crash(id);
+    /// Does the rest of a batch, or stalls or crashes where the script says.
+    fn finish(&mut self, id: NodeId, mut batch: Batch) {
+        let (now_ms, crash_at) = (self.now_ms, self.node(id).crash_at);
+        loop {
+            match batch.step() {
+                Step::SendEarly((outgoing, _)) | Step::Send((outgoing, _)) => self.send(outgoing),
+                Step::Write if self.node(id).stalled => {
+                    if let Some(persist) = &batch.persist {
+                        self.say(format!("  {id} begins to write {}", prose::persist(persist)));
+                    }
+                    return self.node(id).waiting = Some(batch);
+                }
+                Step::Write if crash_at == Some(Point::BeforePersist) => return self.crash(id),
+                Step::Write => {
+                    batch.take_persist().iter().for_each(|persist| self.write(id, persist));
+                    if crash_at == Some(Point::BeforeSend) {
+                        return self.crash(id);
+                    }
+                }
+                Step::Done if crash_at == Some(Point::AfterSend) => return self.crash(id),
+                Step::Done => break,
+            }
         }
         let raft = self.node(id).raft.as_mut().expect("it is up");
         raft.work_done(now_ms);

@@ -2,13 +2,13 @@
 #![allow(dead_code, unused_imports)]
 
 pub mod cluster;
-pub mod disk;
 pub mod prose;
 pub mod say;
 pub mod script;
 pub mod server;
 pub mod trio;
 
+pub use pontoon_testhost as disk;
 pub use say::*;
 pub use server::*;
 

@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use pontoon_core::*;
+use pontoon_testhost::{Batch, Disk, Packet, apply, work};
 
-use super::disk::Disk;
 use super::say::{IntoMessage, Said, append, conflict, granted, installed, matched};
 use super::{activate_mutant, entries, prose, read_change, text};
 
@@ -117,7 +117,7 @@ pub struct Server {
 
 impl Server {
     fn start(config: Config, disk: Disk, now_ms: u64) -> Server {
-        let raft = Raft::new(config.clone(), disk.0.clone(), now_ms).expect("the test's configuration is valid");
+        let raft = disk.start(config.clone(), None, now_ms).expect("a valid configuration");
         Server {
             raft,
             disk,
@@ -163,24 +163,24 @@ impl Server {
 
     /// Does all work there is, and lets the state machine take what it may.
     pub fn work(&mut self) -> &mut Self {
-        for _ in 0..1000 {
-            match self.raft.take_work(self.now_ms) {
-                Some(work) => self.finish(work),
-                None if self.raft.has_apply() => self.apply(),
-                None => return self,
+        loop {
+            let sent = work(&mut self.raft, &mut self.disk, self.now_ms);
+            self.records(sent);
+            if !self.raft.has_apply() {
+                return self;
             }
+            self.apply();
         }
-        panic!("the work has no end");
     }
 
     /// Does one batch: persist, then send.
     pub fn finish(&mut self, work: Work) {
-        self.sends(work.send_early);
-        if let Some(persist) = &work.persist {
-            self.disk.write(persist);
-        }
-        self.sends(work.send);
-        self.raft.work_done(self.now_ms);
+        let sent = Batch::new(work, Vec::new()).finish(&mut self.raft, &mut self.disk, self.now_ms);
+        self.records(sent);
+    }
+
+    fn records(&mut self, sent: Vec<Packet>) {
+        self.sends(sent.into_iter().map(|(outgoing, _)| outgoing).collect());
     }
 
     pub fn sends(&mut self, out: Vec<Outgoing>) {
@@ -191,10 +191,7 @@ impl Server {
     }
 
     pub fn apply(&mut self) {
-        while let Some(apply) = self.raft.next_apply(usize::MAX) {
-            self.applied.push(apply);
-            self.raft.apply_change(self.now_ms, self.accepts);
-        }
+        self.applied.extend(apply(&mut self.raft, self.now_ms, self.accepts));
     }
 
     /// Takes a batch without doing it.

@@ -1,20 +1,31 @@
 //! Three servers with identities on a perfect network. Their disks keep no commit index.
 
-use std::collections::VecDeque;
+use std::ops::{Deref, DerefMut};
 
 use pontoon_core::*;
-
-use super::disk::Disk;
+use pontoon_testhost::{Disk, Group};
 
 /// Three servers. Index 0 is server 1.
 pub struct Trio {
-    pub servers: [Option<Raft>; 3],
-    pub disks: [Disk; 3],
+    group: Group<3>,
     /// Makes storage IDs and election timeouts differ.
     seed: u64,
-    pub now_ms: u64,
     /// Empty if the first entry names the members. The hosts then apply what is committed.
     voters: Vec<NodeId>,
+}
+
+impl Deref for Trio {
+    type Target = Group<3>;
+
+    fn deref(&self) -> &Group<3> {
+        &self.group
+    }
+}
+
+impl DerefMut for Trio {
+    fn deref_mut(&mut self) -> &mut Group<3> {
+        &mut self.group
+    }
 }
 
 pub fn config(at: usize, seed: u64) -> Config {
@@ -36,13 +47,8 @@ impl Trio {
     }
 
     pub fn stopped(seed: u64, voters: Vec<NodeId>) -> Trio {
-        Trio {
-            servers: Default::default(),
-            disks: Default::default(),
-            seed,
-            now_ms: 0,
-            voters,
-        }
+        let group = Group::new(voters.is_empty());
+        Trio { group, seed, voters }
     }
 
     fn settled(self) -> (Trio, [usize; 3]) {
@@ -60,23 +66,19 @@ impl Trio {
                 voters: self.voters.clone(),
                 ..config(at, self.seed)
             };
-            let raft = Raft::with_identity(config, self.disks[at].0.clone(), self.seed, self.now_ms);
+            let raft = self.disks[at].start(config, Some(self.seed), self.now_ms);
             self.servers[at] = Some(raft.unwrap());
         }
     }
 
     pub fn start_without_identity(&mut self, at: usize) {
-        let raft = Raft::new(config(at, 99), self.disks[at].0.clone(), self.now_ms);
+        let raft = self.disks[at].start(config(at, 99), None, self.now_ms);
         self.servers[at] = Some(raft.unwrap());
     }
 
     /// Gives a server a new disk whose first entry names these voters.
     pub fn bootstrap(&mut self, at: usize, voters: &[NodeId]) {
-        let change = Change::new(voters.iter().map(|id| (*id, Standing::Voter)).collect());
-        let payload = Payload::Change(change.into());
-        self.disks[at] = Disk::default();
-        self.disks[at].0.hard_state.term = 1;
-        self.disks[at].0.entries.push(Entry { term: 1, payload });
+        self.disks[at] = Disk::bootstrapped(voters.iter().copied());
     }
 
     /// Has the leader propose a change, and runs until it is committed if it can be.
@@ -103,10 +105,8 @@ impl Trio {
         request.to = at as NodeId + 1;
         let (now_ms, before) = (self.now_ms, self.raft(at).status());
         self.raft(at).receive_labelled(now_ms, 0, request, &label).unwrap();
-        let mut network = VecDeque::new();
-        self.work(at, &mut network);
+        let (reply, label) = self.work(at).pop().expect("a reply");
         assert_eq!(self.raft(at).status().term, before.term);
-        let (reply, label) = network.pop_back().expect("a reply");
         self.raft(from).check_probe(to as NodeId + 1, &reply.envelope, &label)
     }
 
@@ -141,35 +141,7 @@ impl Trio {
 
     pub fn run(&mut self, duration_ms: u64) {
         for _ in 0..duration_ms / 10 {
-            self.now_ms += 10;
-            let mut network = VecDeque::new();
-            for at in 0..3 {
-                self.servers[at].iter_mut().for_each(|raft| raft.tick(self.now_ms));
-                self.work(at, &mut network);
-            }
-            while let Some((outgoing, label)) = network.pop_front() {
-                let at = outgoing.envelope.to as usize - 1;
-                if let Some(raft) = &mut self.servers[at] {
-                    if raft.take_identity_status().is_none() && matches!(label, Label::Present(_)) {
-                        continue; // it cannot decode the message
-                    }
-                    let _ = raft.receive_labelled(self.now_ms, 0, outgoing.envelope, &label);
-                    self.work(at, &mut network);
-                }
-            }
-        }
-    }
-
-    fn work(&mut self, at: usize, network: &mut VecDeque<(pontoon_core::Outgoing, Label)>) {
-        let Some(raft) = &mut self.servers[at] else { return };
-        while let Some((work, labels)) = raft.take_labelled_work(self.now_ms) {
-            work.persist.iter().for_each(|persist| self.disks[at].write(persist));
-            let labels = labels.into_iter().chain(std::iter::repeat(Label::Absent));
-            network.extend(work.send_early.into_iter().chain(work.send).zip(labels));
-            raft.work_done(self.now_ms);
-        }
-        while self.voters.is_empty() && raft.next_apply(usize::MAX).is_some() {
-            raft.apply_change(self.now_ms, true);
+            self.tick(10, |_| false);
         }
     }
 

@@ -5,14 +5,12 @@ use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
-use pontoon_core::{
-    Apply, Bytes, Change, Config, Envelope, Index, NodeId, Outgoing, Payload, Persist, Profile, Raft, Role, Status,
-};
+use pontoon_core::{Apply, Bytes, Change, Config, Envelope, Index, NodeId, Payload, Profile, Raft, Role, Status};
+use pontoon_testhost::{self as host, Batch, Disk};
 
 use super::Bounds;
 use super::digest::{Numbers, canonical};
 use super::step::{Exchange, Step};
-use crate::cluster::Contents;
 use crate::invariant::seats::Seats;
 use crate::invariant::{Checked, Link, Oracle, Violation};
 use crate::run::guarded;
@@ -23,9 +21,9 @@ pub(super) struct Node {
     raft: Raft,
     pub(super) status: Status,
     members: Seats,
-    disk: Contents,
-    /// A batch that is being written, and what leaves when it is.
-    pub(super) batch: Option<(Persist, Vec<Outgoing>)>,
+    disk: Disk,
+    /// A batch that is being written.
+    pub(super) batch: Option<Batch>,
     /// A membership change is applied, and the host has not answered yet.
     pub(super) is_changing: bool,
     now_ms: u64,
@@ -83,13 +81,13 @@ fn config(at: usize, bounds: &Bounds) -> Config {
 impl World {
     pub(super) fn new(bounds: &Bounds) -> World {
         let node = |at| {
-            let raft = Raft::new(config(at, bounds), Contents::default().restore(), 0).expect("it is in order");
+            let raft = Raft::new(config(at, bounds), Default::default(), 0).expect("it is in order");
             let text = canonical(&raft);
             Rc::new(Node {
                 status: raft.status(),
                 members: Seats::of(raft.members()),
                 raft,
-                disk: Contents::default(),
+                disk: Disk::default(),
                 batch: None,
                 is_changing: false,
                 now_ms: 0,
@@ -159,7 +157,11 @@ impl World {
                     raft.receive(now_ms, 0, envelope).expect("a server's message is valid");
                 })
             }
-            Step::Finish(at) => self.finish(at, true),
+            Step::Finish(at) => {
+                let batch = self.write(at)?;
+                self.advance(at, batch)?;
+                self.settle(at)
+            }
             Step::Crash { at, kept } => {
                 self.spent.crashes += 1;
                 self.crash(at, kept)
@@ -255,21 +257,14 @@ impl World {
             let node = self.node(at);
             let now_ms = node.now_ms;
             if node.batch.is_none()
-                && let Some(work) = node.raft.take_work(now_ms)
+                && let Some(batch) = Batch::take(&mut node.raft, now_ms)
             {
                 self.stepped(at)?;
                 let status = self.nodes[at].status.clone();
-                let snapshot = work.persist.as_ref().and_then(|persist| persist.snapshot.as_ref());
+                let snapshot = batch.persist.as_ref().and_then(|persist| persist.snapshot.as_ref());
                 let seen = snapshot.and_then(|snapshot| sealed::link(&snapshot.data));
-                self.oracle.taken(at, &status, work.persist.as_ref(), seen)?;
-                self.send(at, work.send_early)?;
-                match work.persist {
-                    Some(persist) => self.node(at).batch = Some((persist, work.send)),
-                    None => {
-                        self.oracle.durable(at)?;
-                        self.done(at, work.send)?;
-                    }
-                }
+                self.oracle.taken(at, &status, batch.persist.as_ref(), seen)?;
+                self.advance(at, batch)?;
             } else if let Some(apply) = node.raft.next_apply(usize::MAX) {
                 self.stepped(at)?;
                 self.applied(at, &apply)?;
@@ -303,50 +298,51 @@ impl World {
         })
     }
 
-    fn finish(&mut self, at: usize, alive: bool) -> Checked {
-        let node = self.node(at);
-        let (persist, send) = node.batch.take().expect("a batch is being written");
-        node.disk.apply(persist);
-        self.oracle.durable(at)?;
-        if !alive {
-            return Ok(());
+    /// Does a batch up to its end, or up to a write.
+    fn advance(&mut self, at: usize, mut batch: Batch) -> Checked {
+        loop {
+            match batch.step() {
+                host::Step::SendEarly((outgoing, _)) | host::Step::Send((outgoing, _)) => {
+                    self.oracle.sent(at, &outgoing)?;
+                    self.network.push(Rc::new(outgoing.envelope));
+                }
+                host::Step::Write if batch.persist.is_some() => {
+                    self.node(at).batch = Some(batch);
+                    return Ok(());
+                }
+                host::Step::Write => drop(batch.take_persist()),
+                host::Step::Done => break,
+            }
         }
-        self.done(at, send)?;
-        self.settle(at)
-    }
-
-    fn done(&mut self, at: usize, send: Vec<Outgoing>) -> Checked {
-        self.send(at, send)?;
         let node = self.node(at);
         node.raft.work_done(node.now_ms);
         self.stepped(at)
     }
 
-    fn send(&mut self, at: usize, messages: Vec<Outgoing>) -> Checked {
-        for outgoing in messages {
-            self.oracle.sent(at, &outgoing)?;
-            self.network.push(Rc::new(outgoing.envelope));
-        }
-        Ok(())
+    /// Makes the waiting batch durable, and returns the rest of it.
+    fn write(&mut self, at: usize) -> Result<Batch, Violation> {
+        let node = self.node(at);
+        let mut batch = node.batch.take().expect("a batch is being written");
+        batch.take_persist().iter().for_each(|persist| node.disk.write(persist));
+        self.oracle.durable(at).map(|()| batch)
     }
 
     /// The server stops and is back at once; that it is down for a while is
     /// the same as messages that stay away.
     fn crash(&mut self, at: usize, kept: bool) -> Checked {
         if kept {
-            self.finish(at, false)?;
+            self.write(at)?;
         }
         self.oracle.crashed(at);
         let config = config(at, &self.bounds);
         let node = self.node(at);
         (node.batch, node.is_changing) = (None, false);
-        let restored = node.disk.restore();
-        node.raft = Raft::new(config, restored.clone(), 0).expect("a disk holds what was written to it");
+        node.raft = node.disk.start(config, None, 0).expect("a valid disk");
         node.now_ms = 0;
         node.status = node.raft.status();
         node.members = Seats::of(node.raft.members());
         let (status, members) = (node.status.clone(), node.members);
-        self.oracle.recovered(at, &restored)?;
+        self.oracle.recovered(at, &self.nodes[at].disk.0)?;
         self.oracle.restarted(at, &status)?;
         self.oracle.takes_effect(at, status.snapshot_index, members)?;
         self.settle(at)
@@ -360,7 +356,7 @@ impl World {
         let written = self
             .nodes
             .iter()
-            .flat_map(|node| node.batch.iter().flat_map(|(_, send)| send));
+            .flat_map(|node| node.batch.iter().flat_map(|batch| batch.later.as_slice()));
         let numbers = Numbers::new(
             own,
             written
@@ -375,8 +371,8 @@ impl World {
                 .for_each(|seq| numbers.rank(at, *seq).hash(&mut hasher));
             // Whether a service's server would vote for another.
             (self.bounds.service && node.now_ms >= node.raft.deadline_ms()).hash(&mut hasher);
-            format!("{:?}{:?}", node.disk, node.batch.as_ref().map(|(persist, _)| persist)).hash(&mut hasher);
-            for outgoing in node.batch.iter().flat_map(|(_, send)| send) {
+            format!("{:?}{:?}", node.disk, node.batch.as_ref().map(|batch| &batch.persist)).hash(&mut hasher);
+            for outgoing in node.batch.iter().flat_map(|batch| batch.later.as_slice()) {
                 numbers.digest(&outgoing.envelope).hash(&mut hasher);
             }
         }

@@ -1,12 +1,35 @@
 //! A disk that holds exactly what a server had written when it crashed.
 
-use pontoon_core::{Entry, Index, Persist, Restored, Term};
+use pontoon_core::{
+    Change, Config, ConfigError, Entry, Index, NodeId, Payload, Persist, Raft, Restored, Standing, Term,
+};
 
 /// What a restart finds.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Disk(pub Restored);
 
 impl Disk {
+    /// A new disk whose first entry names these voters.
+    pub fn bootstrapped(voters: impl IntoIterator<Item = NodeId>) -> Disk {
+        let change = Change::new(voters.into_iter().map(|id| (id, Standing::Voter)).collect());
+        let payload = Payload::Change(change.into());
+        let mut disk = Disk::default();
+        disk.0.hard_state.term = 1;
+        disk.0.entries.push(Entry { term: 1, payload });
+        disk
+    }
+
+    /// Starts a server on this disk. It has an identity if there is a `storage_id`.
+    ///
+    /// # Errors
+    /// The core rejects the configuration or the disk.
+    pub fn start(&self, config: Config, storage_id: Option<u64>, now_ms: u64) -> Result<Raft, ConfigError> {
+        match storage_id {
+            Some(storage_id) => Raft::with_identity(config, self.0.clone(), storage_id, now_ms),
+            None => Raft::new(config, self.0.clone(), now_ms),
+        }
+    }
+
     /// Writes one batch, in the order that [`Persist`] prescribes.
     pub fn write(&mut self, persist: &Persist) {
         self.0.hard_state = persist.hard_state;
