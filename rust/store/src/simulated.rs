@@ -44,6 +44,7 @@ struct Medium {
     /// Whether the last sync stays under way until somebody ends it.
     delays_syncs: bool,
     syncing: Option<Syncing>,
+    written_bytes: usize,
 }
 
 /// A sync that is under way.
@@ -129,6 +130,11 @@ impl Disk {
     /// Completes the sync that is in progress.
     pub fn end_sync(&self) {
         self.0.borrow_mut().end_sync();
+    }
+
+    /// The total length of all writes so far.
+    pub fn written_bytes(&self) -> usize {
+        self.0.borrow().written_bytes
     }
 
     /// How many sectors have changed since they were synced.
@@ -337,6 +343,7 @@ impl File for OpenFile {
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()> {
         self.disk.change(|medium| {
             let (offset, bytes) = (offset as usize, bytes.to_vec());
+            medium.written_bytes += bytes.len();
             let file = &mut medium.files[self.file];
             put(&mut file.seen, offset, &bytes);
             file.unsynced.push(Change::Write { offset, bytes });

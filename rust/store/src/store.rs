@@ -20,6 +20,9 @@ pub(crate) use open::open_to_read;
 const PAGE_BYTES: u64 = 4096;
 /// A new file gets its blocks in steps of this size, together with a record.
 const STEP_BYTES: u64 = 1 << 20;
+/// A record of this length allocates only its own blocks. Allocating ahead makes later syncs cheaper,
+/// but writes each block twice, which costs more with long records.
+const LONG_RECORD_BYTES: u64 = STEP_BYTES / 4;
 
 /// The options of a store. They may differ each time it is opened.
 #[derive(Clone, Copy, Debug)]
@@ -265,7 +268,8 @@ impl<F: Folder> Store<F> {
         let offset = self.end;
         seal(record, self.next, offset as usize, self.home(active));
         self.end += bytes;
-        let ahead = if self.end > self.prepared { STEP_BYTES } else { 0 };
+        let allocates_ahead = self.end > self.prepared && bytes < LONG_RECORD_BYTES;
+        let ahead = if allocates_ahead { STEP_BYTES } else { 0 };
         let written = (self.end + ahead).next_multiple_of(PAGE_BYTES).min(active.at.bytes);
         record.resize((written - offset) as usize, 0);
         let result = active

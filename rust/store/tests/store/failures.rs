@@ -2,7 +2,7 @@
 
 use pontoon_core::{HardState, Index, Persist, Restored};
 use pontoon_store::simulated::{Disk, Fate};
-use pontoon_store::{Batch, Error, File, Folder};
+use pontoon_store::{Batch, Error, File, Folder, Options, Store};
 
 use crate::kit::*;
 
@@ -193,4 +193,18 @@ fn long_records_have_their_own_segments() {
     }
     assert!((1..8).contains(&long), "{long} long files");
     assert_eq!(Model::of(&open(&disk).expect("in order"), 1), Ok(model));
+}
+
+#[test]
+fn only_short_records_allocate_blocks_ahead() {
+    let written_with = |command_bytes: usize| {
+        let (disk, mut model) = (Disk::default(), Model::default());
+        let options = Options { segment_bytes: 2 << 20 };
+        let mut store = Store::open_in(disk.clone(), options).expect("an empty disk");
+        let persist = entries(1, 1, vec![entry(1, vec![1; command_bytes])]);
+        save(&mut store, &mut model, 1, &persist);
+        disk.written_bytes()
+    };
+    assert!(written_with(100) > 1 << 20);
+    assert!((512 << 10..520 << 10).contains(&written_with(512 << 10)));
 }
