@@ -26,10 +26,8 @@ const metricPrefix = "pontoon_raft_"
 
 // foreignNames are identifiers of other projects that the pages mention and the sources do not use.
 var foreignNames = []string{
-	"LD_LIBRARY_PATH",
 	"io_ordering.md", // openraft's documentation
-	// Examples of names in a student's Raft, and the prefix that labrun reserves.
-	"Idx", "PrevLogTrem", "IndexBeforeNewEntries", "TestPontoon",
+	"TestPontoon",    // the prefix that labrun reserves
 }
 
 // sourceFiles returns every file below root by its slash-separated path, with its contents if it is source code.
