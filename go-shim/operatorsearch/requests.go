@@ -152,21 +152,40 @@ func (w *world) joinThrough(s step) {
 	m.Data = fmt.Sprint("data of ", joiner)
 	w.send(request{
 		text: fmt.Sprintf("let %s Join through %v", describe(m), h), member: m, isRoutine: isRoutine,
-		call: func(ctx context.Context, _ *raft.Node) error {
-			err := node.Join(ctx, m, via)
-			if err != nil {
-				time.Sleep(4 * electionTimeout) // until the leader has given up too
-			}
-			return err
-		},
+		call: func(ctx context.Context, _ *raft.Node) error { return joinAndWait(ctx, node, m, via) },
 	})
 }
 
+// joinAndWait is Join. After a failure it waits until the leader has given up too.
+func joinAndWait(ctx context.Context, node *raft.Node, self raft.Member, via ...raft.Member) error {
+	err := node.Join(ctx, self, via...)
+	if err != nil {
+		time.Sleep(4 * electionTimeout)
+	}
+	return err
+}
+
+// demote makes a server a learner. In half of the variants that server then calls Join, as at a start.
 func (w *world) demote(s step) {
 	id := w.pickID(s.who)
+	text, rejoin := fmt.Sprint("DemoteServer ", id), func(context.Context) {}
+	if h := w.pickHost(s.who); s.how >= 4 && h != nil && h.id == id && h.server != nil {
+		node, self, via := h.server.node, raft.Member{ID: id, Address: h.address()}, h.server.members()
+		text, rejoin = text+" and let it Join", func(ctx context.Context) {
+			if joinAndWait(ctx, node, self, via...) == nil {
+				w.count("check 7: a demoted server joins again")
+			}
+		}
+	}
 	w.send(request{
-		text: fmt.Sprint("DemoteServer ", id), leaves: id, demotes: true,
-		call: func(ctx context.Context, node *raft.Node) error { return node.DemoteServer(ctx, id) },
+		text: text, leaves: id, demotes: true,
+		call: func(ctx context.Context, node *raft.Node) error {
+			err := node.DemoteServer(ctx, id)
+			if err == nil {
+				rejoin(ctx)
+			}
+			return err
+		},
 	})
 }
 

@@ -55,6 +55,7 @@ var regressions = map[string]string{
 	"copy replays the original's addresses":        "1 memory bytes 17; recover 0 0 9 0; replace 2 1 2 26",
 	"new disk after the members changed":           "4 memory files 28; join 0 2 1 0; wipe 1 7 8 0",
 	"survivor of a rollback":                       "2 commit-index bytes 23; join 0 3 1 0; roll-back 1 7 0 0",
+	"Join after a demotion":                        "3 memory files 0; demote 1 4 0 0; demote 0 4 0 0",
 	"demotion of the only voter":                   "1 no-commit-index files 23; add 3 7 6 0",
 	"removal soon after an outage":                 "2 memory files 24; crash 0 6 15 0; remove 6 6 9 0",
 	"late replies after requests are dropped":      "2 commit-index bytes 0; break-links 1 2 0 0; break-links 0 5 0 0",
