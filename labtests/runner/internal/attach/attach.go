@@ -12,7 +12,7 @@ import (
 
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
@@ -26,7 +26,7 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 		}
 		return fmt.Errorf("%s has no go.mod and is not where GOPATH would find it, so go test does not work there: %s, or use labrun test -impl pontoon", tree.Src, fix)
 	}
-	if err := errors.Join(tree.Supported(), overlay.CheckReplaceable(tree, packages)); err != nil {
+	if err := errors.Join(tree.Supported(), replace.CheckReplaceable(tree, packages)); err != nil {
 		return err
 	}
 	goCmd, err := findGo(tree)
@@ -40,7 +40,7 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 	if _, err := detach(tree); err != nil { // plan for the student's files, not for an earlier attach
 		return err
 	}
-	plan, err := overlay.NewReplacement(tree, packages)
+	plan, err := replace.NewReplacement(tree, packages)
 	if err != nil {
 		return err
 	}
@@ -61,7 +61,7 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 }
 
 // generate returns the contents of all new files by their paths, none of which exists yet.
-func generate(tree *labtree.Tree, plan *overlay.Replacement, shim string, library rustlib.Library) (map[string][]byte, error) {
+func generate(tree *labtree.Tree, plan *replace.Replacement, shim string, library rustlib.Library) (map[string][]byte, error) {
 	c, err := newShimCopy(tree, shim)
 	if err != nil {
 		return nil, err
@@ -106,7 +106,7 @@ func generatedName(name string) string {
 
 // apply adds the new files first: the checkout counts as attached before any file of
 // the student's is disabled.
-func apply(plan *overlay.Replacement, files map[string][]byte) error {
+func apply(plan *replace.Replacement, files map[string][]byte) error {
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		if err := os.MkdirAll(filepath.Dir(path), 0o777); err != nil {
 			return err
@@ -127,7 +127,7 @@ func apply(plan *overlay.Replacement, files map[string][]byte) error {
 
 // check compiles the tests of the replaced packages, and warns of the student's
 // packages that do not compile on them.
-func check(ctx context.Context, goCmd goCommand, tree *labtree.Tree, plan *overlay.Replacement) error {
+func check(ctx context.Context, goCmd goCommand, tree *labtree.Tree, plan *replace.Replacement) error {
 	for _, p := range plan.Replaced {
 		if output, err := goCmd.run(ctx, p.Dir, "test", "-c", "-vet=off", "-o", os.DevNull); err != nil {
 			return fmt.Errorf("package %s does not compile with Pontoon in it (%w):\n%s", p.Name, err, strings.Join(append(plan.Notes, output), "\n"))

@@ -16,7 +16,7 @@ import (
 	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/workspace"
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
@@ -53,7 +53,7 @@ func (c *shimCopy) addGoFile(to string, text []byte, language string) error {
 	}
 	for _, spec := range slices.Backward(file.Imports) {
 		imported, _ := strconv.Unquote(spec.Path.Value)
-		pkg, ok := strings.CutPrefix(imported, overlay.ShimModule+"/")
+		pkg, ok := strings.CutPrefix(imported, workspace.ShimModule+"/")
 		if !ok {
 			continue
 		}

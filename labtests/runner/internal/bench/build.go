@@ -18,7 +18,7 @@ import (
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/plugin"
 	"pontoon.dev/labrun/internal/rustlib"
 	textbookraft "pontoon.dev/labrun/internal/textbook"
@@ -26,11 +26,11 @@ import (
 
 // The implementations that need no directory.
 const (
-	pontoon  = overlay.Pontoon // this checkout's, in the tree under test
+	pontoon  = replace.Pontoon // this checkout's, in the tree under test
 	textbook = "textbook"      // the embedded Go Raft, in the tree under test
-	own      = overlay.Own     // the tree's own
-	etcd     = overlay.Etcd    // etcd-io/raft, in the tree under test
-	hashi    = overlay.Hashicorp
+	own      = replace.Own     // the tree's own
+	etcd     = replace.Etcd    // etcd-io/raft, in the tree under test
+	hashi    = replace.Hashicorp
 )
 
 // about is what a reader has to know of an implementation.

@@ -3,7 +3,7 @@ package explain_test
 import (
 	"testing"
 
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 )
 
 // Pontoon's deliberate bugs, a lab test in which each shows, and the rule that
@@ -40,7 +40,7 @@ var bugs = []struct{ mutant, test, rule string }{
 // Of a Raft that tells what goes on inside the rule is named where it breaks,
 // often in a test that passes.
 func TestMutantsAreNamed(t *testing.T) {
-	c := compile(t, overlay.Raft{}, "mutants")
+	c := compile(t, replace.Raft{}, "mutants")
 	c.program.Wall = enough
 	for _, bug := range bugs {
 		t.Run(bug.mutant, func(t *testing.T) { c.named(t, []string{bug.test}, bug.rule, "PONTOON_MUTANT="+bug.mutant) })

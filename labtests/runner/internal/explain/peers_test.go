@@ -7,7 +7,7 @@ import (
 
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 )
 
 // The well-known Rafts break no rule, although they differ from Figure 2: they
@@ -27,9 +27,9 @@ func TestPeersAreClean(t *testing.T) {
 	if passes() > 1 {
 		tests = nil
 	}
-	for _, name := range []string{overlay.Etcd, overlay.Hashicorp} {
+	for _, name := range []string{replace.Etcd, replace.Hashicorp} {
 		t.Run(name, func(t *testing.T) {
-			raft, err := overlay.FindRaft(name, tree)
+			raft, err := replace.FindRaft(name, tree)
 			if err != nil {
 				t.Fatal(err)
 			}

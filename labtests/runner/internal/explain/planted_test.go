@@ -6,7 +6,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -253,5 +253,5 @@ func TestTextbookIsClean(t *testing.T) {
 
 // So is Pontoon.
 func TestPontoonIsClean(t *testing.T) {
-	compile(t, overlay.Raft{}, "", some()...).clean()
+	compile(t, replace.Raft{}, "", some()...).clean()
 }

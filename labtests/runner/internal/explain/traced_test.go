@@ -20,6 +20,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/rustlib"
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -39,12 +40,12 @@ type outcome struct {
 
 // compile puts a Raft into the embedded tree; feature is of the Rust library, if
 // that is linked; tests are those that clean runs, none is all.
-func compile(t *testing.T, raft overlay.Raft, feature string, tests ...string) *traced {
+func compile(t *testing.T, raft replace.Raft, feature string, tests ...string) *traced {
 	t.Helper()
 	return compileIn(t, raft, feature, "labtests/src/raft", false, tests...)
 }
 
-func compileIn(t *testing.T, raft overlay.Raft, feature, lab string, real bool, tests ...string) *traced {
+func compileIn(t *testing.T, raft replace.Raft, feature, lab string, real bool, tests ...string) *traced {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it compiles lab trees: make test-long runs it")
@@ -188,7 +189,7 @@ func (c *traced) keep(dir string, o outcome) {
 
 // textbook is labrun bench's Raft with more files, and with edits: pairs of what
 // is there once, and what to put in its place.
-func textbook(t *testing.T, more map[string]string, edits ...string) overlay.Raft {
+func textbook(t *testing.T, more map[string]string, edits ...string) replace.Raft {
 	t.Helper()
 	texts := textbookFiles(t)
 	maps.Copy(texts, more)
@@ -202,16 +203,16 @@ func textbook(t *testing.T, more map[string]string, edits ...string) overlay.Raf
 			t.Fatalf("%q is %d times in the textbook Raft", edits[i], times)
 		}
 	}
-	return overlay.RaftOfFiles("the textbook", texts)
+	return replace.RaftOfFiles("the textbook", texts)
 }
 
 // renamed is the textbook Raft with other names in it.
-func renamed(t *testing.T, names *strings.Replacer) overlay.Raft {
+func renamed(t *testing.T, names *strings.Replacer) replace.Raft {
 	texts := textbookFiles(t)
 	for name, text := range texts {
 		texts[name] = names.Replace(text)
 	}
-	return overlay.RaftOfFiles("the textbook", texts)
+	return replace.RaftOfFiles("the textbook", texts)
 }
 
 func textbookFiles(t *testing.T) map[string]string {

@@ -3,12 +3,14 @@ package overlay
 import (
 	"context"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
 	"testing"
 
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/overlay/internal/testlab"
 )
 
 // add appends to a file.
@@ -19,7 +21,7 @@ func add(t *testing.T, dir, name, text string) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	put(t, file, string(old)+"\n"+text+"\n")
+	testlab.Put(t, file, string(old)+"\n"+text+"\n")
 }
 
 // printer is what many a student has in util.go, and calls everywhere.
@@ -41,6 +43,7 @@ func Printer(t topic, format string, a ...interface{}) {
 `
 
 func TestHarnessKeepsWhatItUsesOfTheStudent(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		year       int
 		part       string
@@ -56,33 +59,37 @@ func TestHarnessKeepsWhatItUsesOfTheStudent(t *testing.T) {
 		"not to be had":              {2024, "", "func used() { Printer(nowhere) }", printer, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
-			tree := lab(t, c.year, false)
+			t.Parallel()
+			tree := testlab.Write(t, c.year, false)
 			if c.util != "" {
-				put(t, filepath.Join(tree.Raft, "util.go"), "package raft\n\nimport (\n\t\"fmt\"\n\t\"time\"\n)\n"+c.util)
+				testlab.Put(t, filepath.Join(tree.Raft, "util.go"), "package raft\n\nimport (\n\t\"fmt\"\n\t\"time\"\n)\n"+c.util)
 			}
-			tree = part(t, tree, c.part)
+			tree = testlab.Part(t, tree, c.part)
 			harness := "config.go"
 			switch c.part {
 			case "kv":
-				put(t, filepath.Join(tree.Dir, "common.go"), "package kvraft\n\ntype Err string\n\nconst OK = \"OK\"\n\ntype Clerk struct{}\n")
+				testlab.Put(t, filepath.Join(tree.Dir, "common.go"), "package kvraft\n\ntype Err string\n\nconst OK = \"OK\"\n\ntype Clerk struct{}\n")
 			case "rsm":
 				harness = "test.go"
-				put(t, filepath.Join(tree.Dir, "rsm.go"), "package rsm\n\nvar anotherRaft bool\n\ntype RSM struct{}\n")
-				put(t, filepath.Join(tree.Dir, "proxy.go"), "package rsm\n\ntype proxy struct{}\n")
+				testlab.Put(t, filepath.Join(tree.Dir, "rsm.go"), "package rsm\n\nvar anotherRaft bool\n\ntype RSM struct{}\n")
+				testlab.Put(t, filepath.Join(tree.Dir, "proxy.go"), "package rsm\n\ntype proxy struct{}\n")
 			}
 			add(t, tree.Dir, harness, c.uses)
 			o := plan(t, tree)
-			if !slices.Equal(o.added, c.borrowed) {
-				t.Fatalf("added are %v, want %v", o.added, c.borrowed)
+			if !slices.Equal(o.plan.Tested.Added, c.borrowed) {
+				t.Fatalf("added are %v, want %v", o.plan.Tested.Added, c.borrowed)
 			}
-			if c.part == "rsm" && !slices.Contains(o.Kept, "proxy.go") {
-				t.Errorf("kept are %v", o.Kept)
+			if c.part == "rsm" && !slices.Contains(o.plan.Tested.Kept, "proxy.go") {
+				t.Errorf("kept are %v", o.plan.Tested.Kept)
 			}
 			if c.borrowed == nil {
-				if c.part == "" && o.texts["util.go"] != utilText {
+				if c.part == "" && !strings.Contains(o.plan.Tested.Texts["util.go"], "func DPrintf(") {
 					t.Error("Pontoon's util.go is not there")
 				}
 				return
+			}
+			if testing.Short() {
+				return // make test-long also compiles the result
 			}
 			if err := o.Write(); err != nil {
 				t.Fatal(err)
@@ -93,5 +100,43 @@ func TestHarnessKeepsWhatItUsesOfTheStudent(t *testing.T) {
 				t.Errorf("%v\n%s", err, said)
 			}
 		})
+	}
+}
+
+// What a kept package names of one below it comes from the student's, unless Pontoon's or the
+// harness has it.
+func TestKeptPackagesBorrowFromThoseBelow(t *testing.T) {
+	t.Parallel()
+	tree := testlab.Service(t, 2023, "raft.Printer(raft.Topic, raft.MakePersister())")
+	testlab.Put(t, filepath.Join(tree.Raft, "util.go"), "package raft\n\nimport \"fmt\"\n\nconst Topic = 1\n\ntype hidden struct{}\n\nfunc Printer(args ...interface{}) { fmt.Println(args...) }\n")
+	o := planWith(t, tree, Options{Keep: []string{"kvraft"}})
+	if text := o.plan.RaftFiles.Texts["pontoon_util.go"]; !strings.Contains(text, "Topic") || !strings.Contains(text, "func Printer") || strings.Contains(text, "hidden") || len(o.plan.RaftFiles.Added) != 1 {
+		t.Errorf("added are %v\n%s", o.plan.RaftFiles.Added, text)
+	}
+	if err := o.Write(); err != nil {
+		t.Fatal(err)
+	}
+	goPath, env, flags := goList(t, o)
+	if _, err := o.Verify(context.Background(), goPath, env, flags); err != nil {
+		t.Error(err)
+	}
+}
+
+// What a student's groups call of a configuration comes along, with what that needs.
+func TestKeptGroupsHaveTheMethodsOfAConfiguration(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
+	tree := testlab.Part(t, testlab.Write(t, 2023, false), "shardkv")
+	testlab.Put(t, filepath.Join(tree.Dir, "more.go"), "package shardkv\n\nimport \"6.5840/shardctrler\"\n\nfunc next(c shardctrler.Config) int { return c.Next() }\n")
+	testlab.Put(t, filepath.Join(tree.Src, "shardctrler", "more.go"), "package shardctrler\n\nfunc one() int { return 1 }\n\nfunc (c *Config) Next() int { return c.Num + one() }\n")
+	o := planWith(t, tree, Options{Keep: []string{"shardkv"}})
+	if err := o.Write(); err != nil {
+		t.Fatal(err)
+	}
+	goPath, env, flags := goList(t, o)
+	vet := exec.Command(goPath, append([]string{"vet", "-copylocks"}, append(flags, ".")...)...)
+	vet.Dir, vet.Env = tree.Dir, env
+	if out, err := vet.CombinedOutput(); err != nil {
+		t.Errorf("%v\n%s", err, out)
 	}
 }

@@ -5,14 +5,15 @@ import (
 	"go/ast"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
 
+	"pontoon.dev/labrun/internal/overlay/rewrite"
+	"pontoon.dev/labrun/internal/overlay/workspace"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
 const (
-	conformancePackage = labPackage + "/conformance/entry"
+	conformancePackage = workspace.ShimModule + "/lab/conformance/entry"
 	// conformanceEntry replaces the file of [virtual.Entry], and has the same test.
 	conformanceEntry = `package %s
 
@@ -30,8 +31,12 @@ func TestPontoonVirtual(t *testing.T) { entry.Run(t, %q, Make, %d, %s) }
 // calls to their network. The scenarios treat the Raft as the harness of year does. Call it
 // instead of AddEntry, and after Pace.
 func (o *Overlay) AddConformance(year int) error {
-	p := o.labrpc.parse()
-	file, call := p.function("ClientEnd", "Call")
+	labrpc, err := o.plan.Labrpc()
+	if err != nil {
+		return err
+	}
+	p := labrpc.Parse()
+	file, call := p.Function("ClientEnd", "Call")
 	var names []string
 	if call != nil {
 		for _, field := range slices.Concat(call.Recv.List, call.Type.Params.List) {
@@ -41,47 +46,43 @@ func (o *Overlay) AddConformance(year int) error {
 		}
 	}
 	if len(names) != 4 {
-		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the lab's parameters: restore it", o.labrpc.Dir)
+		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the lab's parameters: restore it", labrpc.Dir)
 	}
-	const entry = ownPrefix + "entry"
-	p.insert(file, p.offset(p.files[file].Name.End()), "; import "+entry+" "+strconv.Quote(conformancePackage))
-	p.insert(file, p.offset(call.Body.Lbrace)+1, fmt.Sprintf(" if ok, ours := %s.Call(%s); ours { return ok };", entry, strings.Join(names, ", ")))
+	const entry = rewrite.Prefix + "entry"
+	p.Import(file, p.Offset(p.Syntax[file].Name.End()), entry, conformancePackage)
+	p.Insert(file, p.Offset(call.Body.Lbrace)+1, fmt.Sprintf(" if ok, ours := %s.Call(%s); ours { return ok };", entry, strings.Join(names, ", ")))
 	if year >= 2025 {
 		o.muteAnnotations()
 	}
 
-	if _, constructor := o.parse().function("", "Make"); constructor == nil {
+	if _, constructor := o.plan.Tested.Parse().Function("", "Make"); constructor == nil {
 		return fmt.Errorf("cannot run the scenarios: package %s has no function Make", o.Name)
 	}
-	condInstall := "0 != 0" // the package may redeclare true and false
-	if o.Tree.CondInstall {
-		condInstall = "0 == 0"
-	}
-	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, condInstall))
+	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, rewrite.Bool(o.Tree.CondInstall)))
 }
 
 // muteAnnotations empties the functions by which a Raft annotates the tester's visualization.
 // They need a running tester, and the scenarios have none.
 func (o *Overlay) muteAnnotations() {
 	dir := filepath.Join(o.Tree.Src, o.Tree.Directory("tester1"))
-	i := slices.IndexFunc(o.others, func(f *Files) bool { return f.Dir == dir })
+	i := slices.IndexFunc(o.plan.Others, func(f *rewrite.Files) bool { return f.Dir == dir })
 	if i < 0 {
-		tester, err := keepAll(dir, "tester")
+		tester, err := rewrite.KeepAll(dir, "tester")
 		if err != nil {
 			return // go reports a missing package
 		}
-		i, o.others = len(o.others), append(o.others, tester)
+		i, o.plan.Others = len(o.plan.Others), append(o.plan.Others, tester)
 	}
-	p := o.others[i].parse()
-	p.eachFunction(func(file string, fn *ast.FuncDecl) {
+	p := o.plan.Others[i].Parse()
+	p.EachFunction(func(file string, fn *ast.FuncDecl) {
 		if fn.Recv != nil || !fn.Name.IsExported() || !strings.Contains(fn.Name.Name, "Annotat") {
 			return
 		}
-		switch results, _ := p.typesOf(fn.Type.Results); strings.Join(results, ",") {
+		switch results, _ := p.TypesOf(fn.Type.Results); strings.Join(results, ",") {
 		case "":
-			p.insert(file, p.offset(fn.Body.Lbrace)+1, " return;")
+			p.Insert(file, p.Offset(fn.Body.Lbrace)+1, " return;")
 		case "int64": // a timestamp
-			p.insert(file, p.offset(fn.Body.Lbrace)+1, " return 0;")
+			p.Insert(file, p.Offset(fn.Body.Lbrace)+1, " return 0;")
 		}
 	})
 }

@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pontoon.dev/labrun/internal/oneprocess"
+	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
 const (
@@ -26,8 +27,8 @@ func (o *Overlay) JoinProcesses() error {
 		Src: o.Tree.Src, Import: o.Tree.Import, Tested: o.Dir, Tester: filepath.Join(o.Tree.Src, o.Tree.Directory("tester1")),
 		Students: o.Tree.Students, Read: o.sources,
 	}
-	if o.raft != nil && (o.Raft.attached || !o.Raft.own && o.Raft.texts == nil) {
-		lab.Library = o.raft.Dir
+	if o.plan.RaftFiles != nil && (o.Raft.Attached() || !o.Raft.Own() && o.Raft.Sources() == nil) {
+		lab.Library = o.plan.RaftFiles.Dir
 	}
 	imports := "package " + o.Name + "_test\n"
 	for _, daemon := range o.Tree.Daemons() {
@@ -37,9 +38,9 @@ func (o *Overlay) JoinProcesses() error {
 			return err
 		}
 		// The file's own build constraint may exclude it from its directory's package.
-		source := located(path, strings.Replace(string(text), "//go:build ", "// go:build ", 1))
-		program := &Files{Dir: filepath.Join(o.Tree.Src, programsDir, daemon), Name: "main", texts: map[string]string{"main.go": source}}
-		o.others, lab.Programs = append(o.others, program), append(lab.Programs, program.Dir)
+		source := rewrite.Located(path, strings.Replace(string(text), "//go:build ", "// go:build ", 1))
+		program := &rewrite.Files{Dir: filepath.Join(o.Tree.Src, programsDir, daemon), Name: "main", Texts: map[string]string{"main.go": source}}
+		lab.Programs = append(lab.Programs, o.plan.Include(program).Dir)
 		imports += "\nimport _ " + strconv.Quote(o.Tree.Import+"/"+programsDir+"/"+daemon) + "\n"
 	}
 	edits, err := oneprocess.Plan(lab)
@@ -47,37 +48,18 @@ func (o *Overlay) JoinProcesses() error {
 		return err
 	}
 	for _, e := range edits {
-		o.filesIn(e.Dir).replace(e.File, e.From, e.To, e.Text)
+		o.plan.Include(o.plan.PackageIn(e.Dir)).Replace(e.File, e.From, e.To, e.Text)
 	}
 	return o.Add(programsName, imports)
 }
 
-// filesIn returns the package in a directory. One that the overlay did not know stays as it is.
-func (o *Overlay) filesIn(dir string) *Files {
-	f := o.packageIn(dir)
-	if !slices.Contains(o.packages(), f) {
-		o.others = append(o.others, f)
-	}
-	return f
-}
-
 // sources returns the files of the package in a directory, without edits and added files.
 func (o *Overlay) sources(dir string) map[string][]byte {
-	f, texts := o.filesIn(dir), map[string][]byte{}
+	f, texts := o.plan.Include(o.plan.PackageIn(dir)), map[string][]byte{}
 	for _, name := range slices.Concat(f.Kept, f.Replaced()) {
-		if text, err := f.read(name); err == nil {
+		if text, err := f.Read(name); err == nil {
 			texts[name] = text
 		}
 	}
 	return texts
-}
-
-// daemonImports returns what the servers' programs import.
-func (o *Overlay) daemonImports() []string {
-	var paths []string
-	for _, daemon := range o.Tree.Daemons() {
-		dir, name := filepath.Split(o.Tree.DaemonFile(daemon))
-		paths = append(paths, (&Files{Dir: dir, Kept: []string{name}}).imports(false)...)
-	}
-	return paths
 }

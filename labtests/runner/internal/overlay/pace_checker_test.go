@@ -7,12 +7,15 @@ import (
 	"testing"
 
 	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/overlay/internal/testlab"
 )
 
 // The lab stops the checker of histories after a second, which must come in
 // virtual time, too, while the checker computes.
 func TestTimePassesWhileAHistoryIsChecked(t *testing.T) {
-	tree := part(t, lab(t, 2024, false), "kv")
+	skipIfShort(t)
+	t.Parallel()
+	tree := testlab.Part(t, testlab.Write(t, 2024, false), "kv")
 	models, other := filepath.Join(tree.Src, "histories"), filepath.Join(tree.Src, "histories1")
 	for _, dir := range []string{models, other} {
 		if err := os.Mkdir(dir, 0o777); err != nil {
@@ -20,11 +23,11 @@ func TestTimePassesWhileAHistoryIsChecked(t *testing.T) {
 		}
 	}
 	// A package of the same name is not to be taken for it.
-	put(t, filepath.Join(other, "kv.go"), `package histories
+	testlab.Put(t, filepath.Join(other, "kv.go"), `package histories
 
 var Other = struct{ Step func(a, b, c int) (bool, int) }{Step: func(a, b, c int) (bool, int) { return true, a }}
 `)
-	put(t, filepath.Join(models, "kv.go"), `package histories
+	testlab.Put(t, filepath.Join(models, "kv.go"), `package histories
 
 type Model struct {
 	Step func(state, input, output interface{}) (bool, interface{})
@@ -44,7 +47,7 @@ func slow(state, input, output interface{}) (bool, interface{}) {
 	return x != 2, state
 }
 `)
-	put(t, filepath.Join(tree.Dir, "check_test.go"), `package kvraft
+	testlab.Put(t, filepath.Join(tree.Dir, "check_test.go"), `package kvraft
 
 import (
 	"testing"
@@ -54,6 +57,7 @@ import (
 )
 
 func TestCheck4A(t *testing.T) {
+	t.Parallel()
 	for _, model := range []histories.Model{histories.KV, histories.Slow} {
 		late := time.After(time.Second)
 		for over := false; !over; {
@@ -74,16 +78,17 @@ func TestCheck4A(t *testing.T) {
 
 // Since 2025 a Raft may have any name, and its calls are still no clients'.
 func TestCallsOfARaftByAnotherName(t *testing.T) {
-	tree := part(t, lab(t, 2025, false), "kv")
+	t.Parallel()
+	tree := testlab.Part(t, testlab.Write(t, 2025, false), "kv")
 	raft := textbookOf(t, tree)
-	for name, text := range raft.texts {
-		raft.texts[name] = strings.NewReplacer("*Raft)", "*Peer)", "*Raft {", "*Peer {", "&Raft{", "&Peer{", "type Raft ", "type Peer ", `"Raft.`, `"Peer.`).Replace(text)
+	for name, text := range raft.Sources() {
+		raft.Sources()[name] = strings.NewReplacer("*Raft)", "*Peer)", "*Raft {", "*Peer {", "&Raft{", "&Peer{", "type Raft ", "type Peer ", `"Raft.`, `"Peer.`).Replace(text)
 	}
 	o := planWith(t, tree, Options{Raft: raft})
 	if err := o.Pace(); err != nil {
 		t.Fatal(err)
 	}
-	texts, err := o.labrpc.edited()
+	texts, err := o.plan.PackageIn(filepath.Join(tree.Src, "labrpc")).Edited()
 	if err != nil {
 		t.Fatal(err)
 	}

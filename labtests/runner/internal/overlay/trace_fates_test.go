@@ -9,6 +9,9 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
+
+	"pontoon.dev/labrun/internal/overlay/internal/testlab"
+	"pontoon.dev/labrun/internal/overlay/replace"
 )
 
 // pinger is a Raft that does nothing but to answer.
@@ -64,6 +67,7 @@ import (
 )
 
 func TestSchedule2A(t *testing.T) {
+	t.Parallel()
 	net := labrpc.MakeNetwork()
 	add := func(i int) {
 		srv := labrpc.MakeServer()
@@ -131,15 +135,15 @@ func TestSchedule2A(t *testing.T) {
 // server.go what change makes of it.
 func scripted(t *testing.T, change func(server string) string) (*Overlay, tracedTest) {
 	t.Helper()
-	tree := lab(t, 2023, false)
-	put(t, filepath.Join(tree.Raft, "test_test.go"), schedule)
+	tree := testlab.Write(t, 2023, false)
+	testlab.Put(t, filepath.Join(tree.Raft, "test_test.go"), schedule)
 	file := filepath.Join(tree.Src, "labrpc", "server.go")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
 	}
-	put(t, file, change(string(text)))
-	o := planWith(t, find(t, tree.Src), Options{Raft: RaftOfFiles("the pinger", map[string]string{"raft.go": pinger}), Trace: true})
+	testlab.Put(t, file, change(string(text)))
+	o := planWith(t, testlab.Find(t, tree.Src), Options{Raft: replace.RaftOfFiles("the pinger", map[string]string{"raft.go": pinger}), Trace: true})
 	return o, traced(t, o)["TestSchedule2A"]
 }
 
@@ -208,6 +212,8 @@ var handlers = []string{
 // Every message's fate is told, and told of that message: equal ones that are
 // under way at once are not mixed up. The sums are labrpc's own.
 func TestTraceTellsFates(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	for _, handler := range handlers {
 		o, tr := scripted(t, func(server string) string {
 			if !strings.Contains(server, handlers[0]) {
@@ -224,6 +230,8 @@ func TestTraceTellsFates(t *testing.T) {
 
 // Where labrpc's inside is not understood, a trace has what the callers see.
 func TestTraceWithoutHandlers(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	o, tr := scripted(t, func(server string) string {
 		return strings.Replace(server, handlers[0], "invoke(method, []reflect.Value{svc.receiver, args.Elem(), reply})", 1) +
 			"\nfunc invoke(method reflect.Method, in []reflect.Value) { method.Func.Call(in) }\n"

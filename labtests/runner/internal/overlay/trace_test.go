@@ -15,11 +15,13 @@ import (
 
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/overlay/internal/testlab"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
 // textbookOf is labrun bench's Raft as a student of the tree's year would have it.
-func textbookOf(t *testing.T, tree *labtree.Tree) Raft {
+func textbookOf(t *testing.T, tree *labtree.Tree) replace.Raft {
 	t.Helper()
 	paths, err := filepath.Glob("../textbook/_raft/*.go")
 	if err != nil || len(paths) == 0 {
@@ -42,7 +44,7 @@ func textbookOf(t *testing.T, tree *labtree.Tree) Raft {
 		texts[name] = strings.ReplaceAll(string(text), `"6.5840/`, imports)
 	}
 	texts["more.go"] = otherMethods
-	return RaftOfFiles("the textbook", texts)
+	return replace.RaftOfFiles("the textbook", texts)
 }
 
 // otherMethods are named as Raft's and time's, and of another kind.
@@ -146,9 +148,14 @@ func counts(tr tracedTest) map[trace.Kind]int {
 
 // In every year a trace says who was made, what was sent and received.
 func TestTraceEachYear(t *testing.T) {
+	t.Parallel()
 	for _, year := range []int{2018, 2020, 2021, 2022, 2023, 2024, 2025} {
 		t.Run(fmt.Sprint(year), func(t *testing.T) {
-			tree := lab(t, year, false)
+			if year != 2024 {
+				skipIfShort(t)
+			}
+			t.Parallel()
+			tree := testlab.Write(t, year, false)
 			o := planWith(t, tree, Options{Raft: textbookOf(t, tree), Trace: true})
 			if len(o.Untraced) > 0 {
 				t.Errorf("not traced: %q", o.Untraced)
@@ -220,35 +227,41 @@ func endsWell(tr tracedTest) bool {
 }
 
 // changed is the textbook with one statement of raft.go changed.
-func changed(t *testing.T, tree *labtree.Tree, old, new string) Raft {
+func changed(t *testing.T, tree *labtree.Tree, old, new string) replace.Raft {
 	t.Helper()
 	raft := textbookOf(t, tree)
-	if !strings.Contains(raft.texts["raft.go"], old) {
+	if !strings.Contains(raft.Sources()["raft.go"], old) {
 		t.Fatalf("raft.go does not have %q any more", old)
 	}
-	raft.texts["raft.go"] = strings.Replace(raft.texts["raft.go"], old, new, 1)
+	raft.Sources()["raft.go"] = strings.Replace(raft.Sources()["raft.go"], old, new, 1)
 	return raft
 }
 
 // What a test finds wrong is told before its end: by the test, by the tester's
 // own Fatalf since 2025, and by the harness as it ends the process.
 func TestTraceOfFailures(t *testing.T) {
+	skipIfShort(t)
+	t.Parallel()
 	for _, c := range []struct {
 		year int
 		how  string
-		raft func(tree *labtree.Tree) Raft
+		raft func(tree *labtree.Tree) replace.Raft
 		want string
 	}{
-		{2017, "fail", func(*labtree.Tree) Raft { return Raft{own: true} }, "no connected server became leader"},
-		{2025, "fail", func(tree *labtree.Tree) Raft {
+		{2017, "fail", func(tree *labtree.Tree) replace.Raft {
+			own, _ := replace.FindRaft(replace.Own, tree)
+			return own
+		}, "no connected server became leader"},
+		{2025, "fail", func(tree *labtree.Tree) replace.Raft {
 			return changed(t, tree, "GetState() (int, bool) {", "GetState() (int, bool) {\nif rf != nil {\nreturn 0, false\n}\n")
 		}, "no connected server became leader"},
-		{2024, "exit", func(tree *labtree.Tree) Raft {
+		{2024, "exit", func(tree *labtree.Tree) replace.Raft {
 			return changed(t, tree, "case rf.applyCh <- m:", "case rf.applyCh <- ApplyMsg{CommandValid: true, Command: rf.me, CommandIndex: m.CommandIndex}:")
 		}, "apply error"},
 	} {
 		t.Run(fmt.Sprint(c.year), func(t *testing.T) {
-			tree := lab(t, c.year, false)
+			t.Parallel()
+			tree := testlab.Write(t, c.year, false)
 			tree.Tests = tree.Tests[:2][map[string]int{"fail": 0, "exit": 1}[c.how]:][:1]
 			o := planWith(t, tree, Options{Raft: c.raft(tree), Trace: true})
 			for name, test := range tracedTo(t, o, c.how) {
@@ -273,10 +286,9 @@ func TestTraceOfFailures(t *testing.T) {
 
 // With the race detector nothing of it is noticed.
 func TestTraceWithoutRaces(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it compiles go's library for -race: make test-long runs it")
-	}
-	tree := lab(t, 2022, false)
+	t.Parallel()
+	skipIfShort(t)
+	tree := testlab.Write(t, 2022, false)
 	o := planWith(t, tree, Options{Raft: textbookOf(t, tree), Trace: true})
 	traced(t, o, "-race")
 }

@@ -14,6 +14,7 @@ import (
 	"slices"
 
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
 // listed is what go list says of one package.
@@ -28,7 +29,7 @@ type listed struct {
 // unless every package consists of exactly the planned files, and what they are
 // to have of Pontoon is among what they import.
 func (o *Overlay) Verify(ctx context.Context, goPath string, env, flags []string) (string, error) {
-	for _, f := range o.packages() {
+	for _, f := range o.plan.Packages() {
 		for _, name := range f.Hidden {
 			if _, err := os.Lstat(filepath.Join(f.Dir, name)); err != nil {
 				return "", fmt.Errorf("a file of the tree was removed while labrun read it: %w", err)
@@ -103,19 +104,19 @@ func (o *Overlay) check(out io.Reader) (string, error) {
 		}
 	}
 	for dir, p := range found {
-		if o.Tree.Students(dir) && !slices.ContainsFunc(o.packages(), func(f *Files) bool { return f.Dir == dir }) {
+		if o.Tree.Students(dir) && !slices.ContainsFunc(o.plan.Packages(), func(f *rewrite.Files) bool { return f.Dir == dir }) {
 			return "", fmt.Errorf("go would compile the checkout's own package %s, and labrun cannot determine why", p.ImportPath)
 		}
 	}
-	for _, f := range o.packages() {
+	for _, f := range o.plan.Packages() {
 		p, ok := found[f.Dir]
-		if !ok && slices.Contains(o.others, f) {
+		if !ok && slices.Contains(o.plan.Others, f) {
 			continue // what nothing imports here
 		}
 		if !ok {
 			return "", fmt.Errorf("the overlay had no effect: go finds no package %s in %s", f.Name, f.Dir)
 		}
-		want := slices.Concat(f.Kept, f.Replaced(), f.added)
+		want := slices.Concat(f.Kept, f.Replaced(), f.Added)
 		slices.Sort(want)
 		got := slices.Concat(p.GoFiles, p.CgoFiles, p.TestGoFiles, p.XTestGoFiles)
 		slices.Sort(got)

@@ -13,6 +13,7 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/mutants"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/plugin"
 	"pontoon.dev/labrun/internal/rustlib"
 )
@@ -29,7 +30,7 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 	if err != nil {
 		return err
 	}
-	if mutant != "" && (patched == nil || s.attached) && s.impl == overlay.Pontoon && s.cargoFeature == "" {
+	if mutant != "" && (patched == nil || s.attached) && s.impl == replace.Pontoon && s.cargoFeature == "" {
 		return fmt.Errorf("PONTOON_MUTANT=%s has no effect without -cargo-feature mutants", mutant)
 	}
 	if s.race {
@@ -61,17 +62,17 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 }
 
 // findRaft returns the Raft that -impl names. It builds and verifies a shared library once.
-func (s *session) findRaft(ctx context.Context, root string, tree *labtree.Tree) (overlay.Raft, error) {
+func (s *session) findRaft(ctx context.Context, root string, tree *labtree.Tree) (replace.Raft, error) {
 	switch {
 	case s.attached:
-		return overlay.FindRaft(overlay.Own, tree) // the checkout compiles as it is
+		return replace.FindRaft(replace.Own, tree) // the checkout compiles as it is
 	case s.plugin == nil:
-		return overlay.FindRaft(s.impl, tree)
+		return replace.FindRaft(s.impl, tree)
 	case tree.Layout != labtree.Modules || tree.Year < 2021:
-		return overlay.Raft{}, fmt.Errorf("%s needs a lab of 2021 or later, and this checkout is from %d: name another with -lab", s.plugin.Label, tree.Year)
+		return replace.Raft{}, fmt.Errorf("%s needs a lab of 2021 or later, and this checkout is from %d: name another with -lab", s.plugin.Label, tree.Year)
 	}
 	err := s.plugin.Prepare(ctx, root, tree.Dir)
-	return overlay.RaftOfPlugin(s.plugin.Label, s.plugin.Library), err
+	return replace.RaftOfPlugin(s.plugin.Label, s.plugin.Library), err
 }
 
 // announce prints one short line that says what is tested, and the details with -v.

@@ -7,7 +7,7 @@ import (
 	"path/filepath"
 
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/plugin"
 )
 
@@ -35,13 +35,13 @@ func (o *options) open(root string) (*labtree.Tree, error) {
 		}
 	}
 	if o.impl == "" {
-		o.impl = overlay.Own
+		o.impl = replace.Own
 		if lab, err := realPath(o.lab); err == nil && labtree.Within(bundled, lab) || wantsPontoon {
-			o.impl = overlay.Pontoon
+			o.impl = replace.Pontoon
 		}
 	}
 	find := labtree.Find
-	if o.impl == overlay.Own {
+	if o.impl == replace.Own {
 		find = labtree.Open
 	}
 	tree, err := find(o.lab)
@@ -51,7 +51,7 @@ func (o *options) open(root string) (*labtree.Tree, error) {
 	case tree.Attached && chosen:
 		return nil, fmt.Errorf("Pontoon is attached to %s: run labrun detach before you choose a Raft with -impl, -keep, -lib or -cargo-feature", tree.Src)
 	case tree.Attached:
-		o.impl, o.attached = overlay.Pontoon, true
+		o.impl, o.attached = replace.Pontoon, true
 	case !chosen && o.stands != "" && labtree.HasRaft(o.stands) && !tree.Uses(o.stands):
 		return nil, fmt.Errorf("the Raft in %s has no tests, and the tests in %s use another Raft: run them on this one with -impl .", o.stands, tree.Raft)
 	}
@@ -90,7 +90,7 @@ func (o *options) locate(root string, chosen bool) error {
 		o.stands = dir
 		return nil
 	}
-	if o.impl != "" && o.impl != overlay.Own && o.impl != overlay.Pontoon {
+	if o.impl != "" && o.impl != replace.Own && o.impl != replace.Pontoon {
 		return nil // the user's Raft runs in the bundled lab
 	}
 	if !chosen && labtree.HasRaft(dir) {

@@ -11,14 +11,14 @@ import (
 	"time"
 
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
 // mapReduce runs the tests of the first lab. They write to where they stand, and so run in
 // a copy of the tree.
 func (s *session) mapReduce(ctx context.Context, root string, tree *labtree.Tree) error {
-	if s.impl != overlay.Own && s.impl != overlay.Pontoon {
+	if s.impl != replace.Own && s.impl != replace.Pontoon {
 		return fmt.Errorf("-impl %s is a Raft, and the MapReduce lab has none: use own or pontoon", s.impl)
 	}
 	if s.virtual {

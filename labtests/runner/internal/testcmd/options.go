@@ -13,7 +13,7 @@ import (
 
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/plugin"
 )
 
@@ -117,7 +117,7 @@ func (o *options) check(parts []string) error {
 		return errors.New("-strict checks traces: leave out -trace off")
 	case o.timeout < 0:
 		return fmt.Errorf("-timeout %v: must not be negative", o.timeout)
-	case o.impl != "" && o.impl != overlay.Pontoon && (o.cargoFeature != "" || o.lib != "static"):
+	case o.impl != "" && o.impl != replace.Pontoon && (o.cargoFeature != "" || o.lib != "static"):
 		return fmt.Errorf("-impl %s: -lib and -cargo-feature apply to Pontoon only: leave them out", o.impl)
 	case o.lib != "static" && o.lib != "shared":
 		return fmt.Errorf("-lib %q: must be static or shared", o.lib)

@@ -11,7 +11,7 @@ import (
 
 	"pontoon.dev/labrun/internal/diagnose"
 	"pontoon.dev/labrun/internal/labtree"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/passes"
 )
 
@@ -41,7 +41,7 @@ func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagno
 	}
 	o := diagnose.Options{
 		Parent: s.work, Keeper: keeper, Real: s.real, Title: s.overlay.Raft.Label(), Fields: s.fields,
-		Passed: s.impl != overlay.Pontoon || s.cargoFeature != "" || s.strict, // Pontoon is known to be correct
+		Passed: s.impl != replace.Pontoon || s.cargoFeature != "" || s.strict, // Pontoon is known to be correct
 	}
 	switch single := s.seed != 0 && s.count*len(s.sel.Names) == 1; {
 	case s.seeds == nil || s.race || s.debug || !s.overlay.HasLines:

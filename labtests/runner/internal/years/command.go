@@ -17,7 +17,7 @@ import (
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/gotool"
-	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/passes"
 )
 
@@ -161,7 +161,7 @@ func (o *options) runTests(ctx context.Context, row *Row) error {
 
 // arguments are those of labrun test.
 func (o *options) arguments(row Row, file string) []string {
-	args := []string{"test", "-lab", row.Dir, "-root", o.root, "-impl", overlay.Pontoon, "-part", row.Package.Name(), "-json", file}
+	args := []string{"test", "-lab", row.Dir, "-root", o.root, "-impl", replace.Pontoon, "-part", row.Package.Name(), "-json", file}
 	if sel, err := row.Package.Select(o.part, ""); err == nil && o.part != "" { // a part may be in several packages
 		args = append(args, "-run", "^("+strings.Join(sel.Names, "|")+")$")
 	}

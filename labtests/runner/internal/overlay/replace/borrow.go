@@ -1,0 +1,224 @@
+package replace
+
+import (
+	"fmt"
+	"go/ast"
+	"go/parser"
+	"go/token"
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strconv"
+	"strings"
+
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/overlay/rewrite"
+)
+
+// borrow lets the lab's own files keep what they use of the student's beyond
+// what the lab asks for: many students call their debug printer from config.go
+// and test_test.go, too. Only the declarations that are missed are copied, and what they
+// need in turn. If all of it is not to be had nothing is copied, and go says
+// what is missing. The candidates are other files that may stay.
+func (f *sorter) borrow(harness, candidates []string) {
+	own := maps.Clone(f.Texts)
+	var lenders []*lender
+	if slices.Contains(f.wanted, "Config") { // of the controller: what is called of it is not known here
+		lenders = f.lenders(slices.Concat(harness, candidates))
+		for _, l := range lenders {
+			if l.lent = l.methods("Config"); l.lent != nil {
+				f.Texts[l.copy], f.Added = l.copied(), append(f.Added, l.copy)
+			}
+		}
+	}
+	seen := map[string]bool{}
+	for {
+		name := f.missing(harness, candidates)
+		if name == "" {
+			return
+		}
+		if lenders == nil {
+			lenders = f.lenders(slices.Concat(harness, candidates))
+			if f.Texts["util.go"] == utilText {
+				// The student's Debug may be a function.
+				f.Texts["util.go"] = "package " + f.Name + "\n"
+				continue
+			}
+		}
+		i := slices.IndexFunc(lenders, func(l *lender) bool { return l.lend(name) })
+		if i < 0 || seen[name] {
+			f.Texts, f.Added = own, nil
+			return
+		}
+		seen[name] = true
+		f.Texts[lenders[i].copy] = lenders[i].copied()
+		if !slices.Contains(f.Added, lenders[i].copy) {
+			f.Added = append(f.Added, lenders[i].copy)
+		}
+	}
+}
+
+// unknown is said of a name that nothing declares, and of a constant Debug that
+// the student has made a function.
+var unknown = regexp.MustCompile(`(?:undefined: |cannot call (?:non-function )?)(\w+)(?:$| \()`)
+
+// missing is a name that the harness, or something borrowed, uses and that
+// nothing declares; "" if there is none.
+func (f *sorter) missing(harness, candidates []string) string {
+	bad := f.complaints(harness, candidates, unknown)
+	for _, name := range slices.Sorted(maps.Keys(bad)) {
+		return unknown.FindStringSubmatch(bad[name].Error())[1]
+	}
+	return ""
+}
+
+// inside is said of a harness that looks into the student's Raft.
+var inside = regexp.MustCompile(`type \*?(Raft|RaftKV|KVServer) has no field or method`)
+
+// reaching has a sentence for each of the lab's own files that was changed so
+// that it needs the student's work.
+func (f *sorter) reaching(harness []string) []string {
+	var all []string
+	bad := f.complaints(harness, nil, inside)
+	for _, name := range slices.Sorted(maps.Keys(bad)) {
+		if own, borrowed := strings.CutPrefix(name, "pontoon_"); borrowed {
+			all = append(all, fmt.Sprintf("the tests use code in %s that needs the internals of your own Raft or service: restore the lab's tests, or test your own code", own))
+			continue
+		}
+		all = append(all, fmt.Sprintf("%s is a part of the lab, but uses what only your own code has (%v): restore this file, or test your own code", name, bad[name]))
+	}
+	return all
+}
+
+// complaints has the first type error that matches of each of the harness's
+// files and of what was borrowed. The candidates are there, and not asked. Of what does not
+// parse go will speak, if it gets to see it.
+func (f *sorter) complaints(harness, candidates []string, match *regexp.Regexp) map[string]error {
+	set := token.NewFileSet()
+	files := map[string]*ast.File{}
+	for _, name := range slices.Concat(harness, candidates, slices.Collect(maps.Keys(f.Texts))) {
+		text, err := f.Read(name)
+		if err != nil {
+			continue
+		}
+		if file, err := parser.ParseFile(set, name, text, parser.SkipObjectResolution); err == nil && file.Name.Name == f.Name {
+			files[name] = file
+		}
+	}
+	bad := typeErrors(set, nil, files, match.MatchString)
+	maps.DeleteFunc(bad, func(name string, _ error) bool {
+		return !slices.Contains(harness, name) && !slices.Contains(f.Added, name)
+	})
+	return bad
+}
+
+// lender is a file that others stand in for.
+type lender struct {
+	copy string // the name of the file with what is lent
+	text []byte
+	set  *token.FileSet
+	file *ast.File
+	lent []loan
+}
+
+// loan is a declaration, or a part of a group's with the word that goes before.
+type loan struct {
+	word string
+	node ast.Node
+}
+
+// lenders are the files that do not stay, as far as they parse.
+func (f *sorter) lenders(stay []string) []*lender {
+	var all []*lender
+	names, _ := labtree.GoFiles(f.Dir)
+	for _, name := range names {
+		if slices.Contains(stay, name) || !rewrite.IsBuilt(f.Dir, name) {
+			continue
+		}
+		text, err := os.ReadFile(filepath.Join(f.Dir, name))
+		if err != nil {
+			continue
+		}
+		l := &lender{copy: "pontoon_" + name, text: text, set: token.NewFileSet()}
+		if l.file, err = parser.ParseFile(l.set, name, text, parser.SkipObjectResolution); err == nil && l.file.Name.Name == f.Name {
+			all = append(all, l)
+		}
+	}
+	return all
+}
+
+// lend adds the declaration of name to what is copied; false if there is none.
+func (l *lender) lend(name string) bool {
+	before := len(l.lent)
+	l.lent = append(l.lent, l.methods(name)...)
+	for _, decl := range l.file.Decls {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			if decl.Recv == nil && decl.Name.Name == name {
+				l.lent = append(l.lent, loan{"", decl})
+			}
+		case *ast.GenDecl:
+			i := slices.IndexFunc(decl.Specs, func(spec ast.Spec) bool { return declares(spec, name) })
+			switch {
+			case i >= 0 && decl.Tok == token.CONST: // it may count on those before it
+				l.lent = append(l.lent, loan{"", decl})
+			case i >= 0:
+				l.lent = append(l.lent, loan{decl.Tok.String() + " ", decl.Specs[i]})
+			}
+		}
+	}
+	return len(l.lent) > before
+}
+
+// methods are those of a type, which come with it.
+func (l *lender) methods(name string) (all []loan) {
+	for _, decl := range l.file.Decls {
+		if fn, ok := decl.(*ast.FuncDecl); ok && rewrite.ReceiverOf(fn) == name {
+			all = append(all, loan{"", fn})
+		}
+	}
+	return all
+}
+
+func declares(spec ast.Spec, name string) bool {
+	switch spec := spec.(type) {
+	case *ast.TypeSpec:
+		return spec.Name.Name == name
+	case *ast.ValueSpec:
+		return slices.ContainsFunc(spec.Names, func(id *ast.Ident) bool { return id.Name == name })
+	}
+	return false
+}
+
+// copied is a file with all that was lent, and the imports that it takes.
+func (l *lender) copied() string {
+	uses := map[string]bool{}
+	var body strings.Builder
+	for _, loan := range l.lent {
+		from, to := l.set.Position(loan.node.Pos()), l.set.Position(loan.node.End())
+		fmt.Fprintf(&body, "\n%s%s\n", loan.word, l.text[from.Offset:to.Offset])
+		ast.Inspect(loan.node, func(n ast.Node) bool {
+			if selector, ok := n.(*ast.SelectorExpr); ok {
+				if ident, ok := selector.X.(*ast.Ident); ok {
+					uses[ident.Name] = true
+				}
+			}
+			return true
+		})
+	}
+	text := "package " + l.file.Name.Name + "\n"
+	rewrite.NameImports(l.file)
+	for _, spec := range l.file.Imports {
+		path, _ := strconv.Unquote(spec.Path.Value)
+		name := path[strings.LastIndex(path, "/")+1:]
+		if spec.Name != nil {
+			name = spec.Name.Name
+		}
+		if uses[name] {
+			text += "\nimport " + name + " " + spec.Path.Value + "\n"
+		}
+	}
+	return text + body.String()
+}

@@ -1,0 +1,105 @@
+package replace
+
+import (
+	"fmt"
+	"go/ast"
+	"go/types"
+	"strings"
+
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/overlay/rewrite"
+)
+
+// ownRaft is what the student's own Raft has for a kept service. It tells what a name means
+// that nobody else has: until 2020 the lab does not say how a service and Raft exchange snapshots.
+type ownRaft struct {
+	fields  map[string]string     // types of ApplyMsg's, by name
+	state   map[string]string     // types of Raft's fields, by name
+	methods map[string][]variable // parameters of Raft's methods without results
+}
+
+// variable is a field or a parameter.
+type variable struct{ name, typ string }
+
+func readOwnRaft(tree *labtree.Tree) ownRaft {
+	own := ownRaft{map[string]string{}, map[string]string{}, map[string][]variable{}}
+	structs := map[string]map[string]string{"ApplyMsg": own.fields, "Raft": own.state}
+	f := &sorter{Files: &rewrite.Files{Dir: tree.Raft, Name: "raft"}}
+	for _, l := range f.lenders(tree.RaftHarness) {
+		ast.Inspect(l.file, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.TypeSpec:
+				if body, ok := n.Type.(*ast.StructType); ok && structs[n.Name.Name] != nil {
+					for _, field := range variablesIn(body.Fields) {
+						structs[n.Name.Name][field.name] = field.typ
+					}
+				}
+			case *ast.FuncDecl:
+				if rewrite.ReceiverOf(n) == "Raft" && n.Type.Results == nil {
+					own.methods[n.Name.Name] = variablesIn(n.Type.Params)
+				}
+			}
+			return true
+		})
+	}
+	return own
+}
+
+// variablesIn has an element for each name in a list of fields or parameters.
+func variablesIn(list *ast.FieldList) (all []variable) {
+	for _, field := range list.List {
+		for _, name := range field.Names {
+			all = append(all, variable{name.Name, types.ExprString(field.Type)})
+		}
+	}
+	return all
+}
+
+// field returns the field of ApplyMsg that fits a name and its type.
+func (own ownRaft) field(name string) (member, bool) {
+	standard, lower := "", strings.ToLower(name)
+	switch t := own.fields[name]; {
+	case t == "bool" && strings.Contains(lower, "snap"):
+		standard = "SnapshotValid"
+	case t == "[]byte":
+		standard = "Snapshot"
+	case t == "int" && strings.Contains(lower, "term"):
+		standard = "Term"
+	case t == "int" && strings.Contains(lower, "index"):
+		standard = "Index"
+	}
+	m, ok := memberOf(fields, standard)
+	m.Name = name
+	return m, ok
+}
+
+// raftField returns a field of Raft that holds one of Make's arguments: the persister, or the server's index.
+func (own ownRaft) raftField(name, persister string) (member, bool) {
+	switch t := own.state[name]; {
+	case strings.HasPrefix(t, "*") && strings.HasSuffix(t, "Persister"):
+		return member{Name: name, Type: persister, Value: "persister"}, true
+	case t == "int" && ownIndex.names.MatchString(name):
+		return member{Name: name, Type: t, Value: "me"}, true
+	}
+	return member{}, false
+}
+
+// method returns the method of Raft that takes a snapshot and its index, in any order. It may
+// also take the snapshot's term, which Pontoon knows already.
+func (own ownRaft) method(name string) (member, bool) {
+	params, index, snapshot := []string{}, "", ""
+	for i, p := range own.methods[name] {
+		param := fmt.Sprint("p", i)
+		params = append(params, param+" "+p.typ)
+		switch {
+		case p.typ == "int" && strings.Contains(strings.ToLower(p.name), "term"):
+		case p.typ == "int" && index == "":
+			index = param
+		case p.typ == "[]byte" && snapshot == "":
+			snapshot = param
+		default:
+			return member{}, false
+		}
+	}
+	return member{Name: name, Type: "(" + strings.Join(params, ", ") + ")", Value: fmt.Sprintf("rf.node().Snapshot(%s, %s)", index, snapshot)}, index != "" && snapshot != ""
+}

@@ -1,0 +1,52 @@
+// Package workspace lets a lab tree import Pontoon's modules: through a go.work file, or through a
+// GOPATH if the tree is not a module. Nothing is written to the tree.
+package workspace
+
+import (
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"pontoon.dev/labrun/internal/labtree"
+)
+
+// The paths of Pontoon's modules that a lab may import.
+const (
+	ShimModule  = "pontoon.dev/go-shim"
+	PeersModule = "pontoon.dev/peers"
+)
+
+// git refuses to speak of a checkout that is another user's, and go would give up
+// on that.
+const goFlags = "GOFLAGS=-vet=off -buildvcs=false"
+
+// Write writes into the directory work what a tree needs to import these packages of Pontoon's
+// modules. Shim is the directory of [ShimModule].
+//
+// It returns the environment settings for go. Every setting is explicit: a student's
+// GO111MODULE=off of 2020, or GOFLAGS kept by go env -w, would reach go otherwise.
+func Write(tree *labtree.Tree, shim, work string, imports []string) (env []string, err error) {
+	// The tree's own go.work is copied, because go writes a go.work.sum next to it.
+	needed := len(imports) > 0 || tree.WorkFile != ""
+	if tree.Layout == labtree.Modules {
+		file, with := "off", []string{shim}
+		if slices.ContainsFunc(imports, func(path string) bool { return strings.HasPrefix(path, PeersModule) }) {
+			with = append(with, filepath.Join(filepath.Dir(shim), "labtests", "peers"))
+		}
+		if needed {
+			file = filepath.Join(work, "go.work")
+			err = writeWorkFile(file, tree, with...)
+		}
+		return []string{"GOWORK=" + file, "GO111MODULE=on", goFlags}, err
+	}
+	gopath := filepath.Join(work, "gopath")
+	if needed {
+		gopath, err = linkShim(shim, gopath)
+	}
+	if tree.Layout == labtree.Relative {
+		// Relative imports work only outside of GOPATH.
+		return gopathEnv(tree, gopath), err
+	}
+	// The tree comes second: go install would write to the first.
+	return gopathEnv(tree, gopath, tree.GoPath), err
+}
