@@ -14,6 +14,7 @@ import (
 	"pontoon.dev/labrun/benchreport"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -122,7 +123,7 @@ func (b *builder) reason(ctx context.Context, output []byte, err error) string {
 		Ended:  !bytes.Contains(output, []byte("panic: ")) && !bytes.Contains(output, []byte("fatal error: ")),
 		Reason: fmt.Sprintf("%v: %s", err, lastLines(output, 5)),
 	}
-	return passes.Reason(&end, b.goRoot)
+	return failure.Fold(&end, b.goRoot).Text
 }
 
 // turn is one run that is to be made.

@@ -10,7 +10,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/explain"
-	labpasses "pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -164,7 +164,7 @@ func TestLinesAreShownAndChangeNothing(t *testing.T) {
 		t.Run(p.name, func(t *testing.T) {
 			o := run(t, p.test, p.name)
 			if last := &o.trace.Events[len(o.trace.Events)-1]; last.Kind == trace.Failure {
-				last.Text = labpasses.Reason(&o.Outcome, "") // as labrun test records it
+				last.Text = failure.Fold(&o.Outcome, "").Text // as labrun test records it
 			}
 			o.found = explain.WithOutput(o.trace, string(o.Output))
 			got := text(o) + " note: " + strings.Join(o.Notes, " ")

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -138,7 +139,7 @@ func (e *engine) complete(run *Run) {
 		Runner: e.probe.between(run.Started(), run.Started().Add(run.Wall)), Test: run.Probe,
 	}
 	if run.Failed() {
-		run.Failure = fold(&run.Outcome, e.GoRoot)
+		run.Failure = failure.Fold(&run.Outcome, e.GoRoot)
 		run.Blame = e.blame(run)
 	}
 	if e.Tracer != nil {

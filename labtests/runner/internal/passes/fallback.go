@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/labrun/internal/passes/failure"
 
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -27,7 +28,7 @@ func (e *engine) execute(ctx context.Context, run *Run, settings []string) {
 	reason := ""
 	// Without a seed the attempts share nothing, so repeating a hang would hide a rare deadlock.
 	if over := run.Overrun; over != nil && (seed != nil || over.Kind != protocol.Hang) {
-		why := fmt.Sprintf("it failed with %q, and %v", fold(&run.Outcome, e.GoRoot).Text, over)
+		why := fmt.Sprintf("it failed with %q, and %v", failure.Fold(&run.Outcome, e.GoRoot).Text, over)
 		e.again(run, func(settings []string) virtual.Outcome {
 			return e.Once(ctx, run.Test, slices.Concat(settings, seed, over.Unpaced(seed != nil))...)
 		})
@@ -38,7 +39,7 @@ func (e *engine) execute(ctx context.Context, run *Run, settings []string) {
 	}
 	if run.Obstacle != "" {
 		reason = run.Obstacle
-		if place := fold(&run.Outcome, e.GoRoot).Loop; place != "" {
+		if place := failure.Fold(&run.Outcome, e.GoRoot).Loop; place != "" {
 			reason += ", at " + place
 		}
 	}

@@ -9,6 +9,8 @@ import (
 	"pontoon.dev/labrun/internal/virtual"
 )
 
+const spinning = "goroutine 9 [runnable, synctest bubble 1]:\n6.5840/raft.(*Raft).ticker(0x1)\n\t/home/me/src/raft/raft.go:98 +0x2\n\n"
+
 // fallbackScript has a test that stops the virtual clock, one that fails and one that passes.
 // In real time every test has the given outcome. The slice lists the runs in real time.
 func fallbackScript(t *testing.T, inRealTime virtual.Outcome) (*script, *[]string) {
@@ -17,7 +19,7 @@ func fallbackScript(t *testing.T, inRealTime virtual.Outcome) (*script, *[]strin
 		case "TestStalls":
 			return virtual.Outcome{
 				Verdict: virtual.Fail, Obstacle: "it computes", Reason: "use -real",
-				Output: []byte("panic: the test has not ended after 10s " + virtual.Spins + "\n\n" + look(9, 98)),
+				Output: []byte("panic: the test has not ended after 10s " + virtual.Spins + "\n\n" + spinning),
 			}
 		case "TestFails":
 			return failed("    config.go:1: no leader\n")

@@ -52,6 +52,11 @@ func TestBrokenRuleIsInTheLastLine(t *testing.T) {
 	}
 }
 
+const raced = "==================\nWARNING: DATA RACE\n" +
+	"Write at 0x00c0000140 by goroutine 9:\n  6.5840/raft.(*Raft).ticker()\n      /src/raft/raft.go:71 +0x30\n\n" +
+	"Previous read at 0x00c0000140 by goroutine 8:\n  6.5840/raft.(*Raft).GetState()\n      /src/raft/raft.go:72 +0xbd\n" +
+	"==================\n"
+
 const serverPanic = "panic: runtime error: index out of range [3] with length 3\n\ngoroutine 9 [running]:\n" +
 	"pontoon.dev/go-shim/trace/hook.Test.func1()\n\t/cache/go-shim/trace/hook/test.go:31 +0x1\n" +
 	"6.5840/raft1.(*Raft).applier(0x1)\n\t/src/raft1/raft.go:353 +0x1\n" +
@@ -89,21 +94,16 @@ func TestConflictBetweenProcessesIsNamed(t *testing.T) {
 	s.want(t, s.out.String(), "labrun runs each test in its own process")
 }
 
-func TestDumpLeavesOutKilledServers(t *testing.T) {
-	const ticker = "6.5840/raft1.(*Raft).ticker(0x1)\n\t/src/raft1/raft.go:400 +0x2\n\n"
-	const output = "panic: the test has not ended after 10m0s of virtual time\n\ngoroutine 1 [running]:\n\n" +
-		"goroutine 8 [sleep]:\n" + ticker + "goroutine 9 [select (no cases)]:\n" + parked + ")\n\t/process/kill.go:67 +0x2\n" + ticker
-	lines := fold(&virtual.Outcome{Verdict: virtual.Fail, Output: []byte(output)}, "").Lines
-	if len(lines) != 2 || !strings.Contains(lines[1], "1 goroutine: sleep at raft1/raft.go:400") {
-		t.Errorf("%q", lines)
-	}
-}
-
-func TestDumpNamesTheCallerOfALockingMethod(t *testing.T) {
-	const output = "SIGQUIT: quit\n\ngoroutine 1 [running]:\n\ngoroutine 8 [sync.Mutex.Lock]:\n" +
-		"6.5840/raft.(*Raft).GetState(0x1)\n\t/src/raft/raft.go:289 +0x2\n6.5840/raft.(*Raft).Start(0x1)\n\t/src/raft/raft.go:311 +0x2\n"
-	lines := fold(&virtual.Outcome{Verdict: virtual.Fail, Late: true, Output: []byte(output)}, "").Lines
-	if !strings.Contains(strings.Join(lines, "\n"), "(*Raft).GetState, called from raft/raft.go:311  (*Raft).Start") {
-		t.Errorf("%q", lines)
+func TestGeneral(t *testing.T) {
+	for text, want := range map[string]string{
+		"config.go:601: one(1234) failed after 3.5 s":                    "config.go:601: one(…) failed after … s",
+		"panic: bad address 0xc000123 at raft/raft.go:12":                "panic: bad address … at raft/raft.go:12",
+		"data race: raft/raft.go:71 and raft/raft.go:72":                 "data race: raft/raft.go:71 and raft/raft.go:72",
+		"the test has not ended after 10m0s of virtual time":             "the test has not ended after …m…s of virtual time",
+		"2 different leaders in term 7, servers 0 and 3; 1 then 2 (2A2)": "… different leaders in term …, servers … and …; … then … (…A…)",
+	} {
+		if got := general(text); got != want {
+			t.Errorf("%q: got %q, want %q", text, got, want)
+		}
 	}
 }

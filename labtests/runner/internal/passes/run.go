@@ -8,6 +8,7 @@ import (
 	"io"
 	"time"
 
+	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -70,11 +71,11 @@ type Run struct {
 	Fallback  string
 	restarted time.Time // when the second attempt started, if there was one
 
-	Failure Failure // if it failed
-	Log     string  // path of the whole output, if it failed
-	Trace   string  // path of its trace, if kept
-	Page    string  // path of the page of its trace
-	Finding string  // what the trace shows, in one sentence
+	Failure failure.Summary // if it failed
+	Log     string          // path of the whole output, if it failed
+	Trace   string          // path of its trace, if kept
+	Page    string          // path of the page of its trace
+	Finding string          // what the trace shows, in one sentence
 	// Cause is the headline of Explained. Failures with the same Cause are explained once.
 	Cause string
 	// Explained is what to print of it.

@@ -149,6 +149,8 @@ func known(n int) string {
 	return fmt.Sprint(n)
 }
 
+func first[T any](all []T, n int) []T { return all[:min(n, len(all))] }
+
 func plural(n int, noun string) string {
 	switch {
 	case n == 1:

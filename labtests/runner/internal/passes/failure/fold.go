@@ -1,4 +1,5 @@
-package passes
+// Package failure summarizes the output of a failed test: its messages, data races and goroutine dump.
+package failure
 
 import (
 	"fmt"
@@ -9,8 +10,8 @@ import (
 	"pontoon.dev/labrun/internal/virtual"
 )
 
-// Failure is what matters of a failed run's output.
-type Failure struct {
+// Summary is what matters of a failed run's output.
+type Summary struct {
 	Text   string   // in one line
 	Lines  []string // for the screen
 	Folded int      // lines of the output that are not among them
@@ -124,12 +125,12 @@ func fatal(reason string, rest []string) (line string, places int) {
 	return "    " + at + ": " + strings.TrimPrefix(reason, virtual.Fatal), places
 }
 
-// fold tells what matters of a failed test's output.
-func fold(o *virtual.Outcome, goRoot string) Failure {
+// Fold summarizes a failed test's output. Frames below goRoot, Go's own directory, do not count.
+func Fold(o *virtual.Outcome, goRoot string) Summary {
 	s := sortLines(o.Output)
 	d := parseDump(s.dump, goRoot)
 	races := foldRaces(s.races, goRoot)
-	var f Failure
+	var f Summary
 	shown := 0 // lines of the output
 	show := func(lines ...string) {
 		f.Lines = append(f.Lines, lines...)
@@ -166,11 +167,7 @@ func fold(o *virtual.Outcome, goRoot string) Failure {
 	return f
 }
 
-// Reason is a failure in one line. goRoot is the directory of go's own files,
-// whose frames do not count.
-func Reason(o *virtual.Outcome, goRoot string) string { return fold(o, goRoot).Text }
-
-// text is Reason.
+// text returns a failure in one line.
 func text(o *virtual.Outcome, s *sorted, d *dump, races []*race) string {
 	switch how := o.How(); {
 	case s.survived && d.crashed() && how != "hang":

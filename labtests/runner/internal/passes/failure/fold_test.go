@@ -1,4 +1,4 @@
-package passes
+package failure
 
 import (
 	"fmt"
@@ -167,7 +167,7 @@ func TestFold(t *testing.T) {
 		"nothing": {reason: "the process exited with status 0 before the test finished", text: "the process exited with status 0 before the test finished"},
 	} {
 		o := &virtual.Outcome{Test: "TestX", Verdict: virtual.Fail, Output: []byte(c.output), Ended: c.ended, Late: c.late, Reason: c.reason}
-		f := fold(o, "/usr/lib/go")
+		f := Fold(o, "/usr/lib/go")
 		if f.Text != c.text {
 			t.Errorf("%s: text %q, want %q", name, f.Text, c.text)
 		}
@@ -176,20 +176,6 @@ func TestFold(t *testing.T) {
 		}
 		if f.Folded != c.folded {
 			t.Errorf("%s: folded %d, want %d", name, f.Folded, c.folded)
-		}
-	}
-}
-
-func TestGeneral(t *testing.T) {
-	for text, want := range map[string]string{
-		"config.go:601: one(1234) failed after 3.5 s":                    "config.go:601: one(…) failed after … s",
-		"panic: bad address 0xc000123 at raft/raft.go:12":                "panic: bad address … at raft/raft.go:12",
-		"data race: raft/raft.go:71 and raft/raft.go:72":                 "data race: raft/raft.go:71 and raft/raft.go:72",
-		"the test has not ended after 10m0s of virtual time":             "the test has not ended after …m…s of virtual time",
-		"2 different leaders in term 7, servers 0 and 3; 1 then 2 (2A2)": "… different leaders in term …, servers … and …; … then … (…A…)",
-	} {
-		if got := general(text); got != want {
-			t.Errorf("%q: got %q, want %q", text, got, want)
 		}
 	}
 }
