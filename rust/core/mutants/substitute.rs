@@ -8,13 +8,7 @@ use std::path::Path;
 use std::{env, fs};
 
 /// The modules that `lib.rs` takes from `OUT_DIR`.
-const MODULES: [&str; 5] = [
-    "identity/mod.rs",
-    "leadership/mod.rs",
-    "log.rs",
-    "quorum.rs",
-    "raft/mod.rs",
-];
+const MODULES: [&str; 4] = ["leadership/mod.rs", "log.rs", "quorum.rs", "raft/mod.rs"];
 
 /// One row of the table.
 struct Substitution<'a> {

@@ -11,7 +11,7 @@
 //! 2. `log`, `membership` and `quorum`: the log, the members, and what a majority is;
 //! 3. `leadership`: the state that only a leader has;
 //! 4. `raft`: the server, with one file for each job. The commit rule is in `raft/leader/commit.rs`;
-//! 5. `identity`, which detects lost and foreign storage, and `event`, for observers.
+//! 5. `raft/identity`, which detects lost and foreign storage, and `event`, for observers.
 //!
 //! "Rule 22" refers to the list in `docs/rules.md`.
 //!
@@ -38,8 +38,6 @@ mod work;
 
 // The feature `mutants` compiles copies of these modules, with deliberate bugs (see `build.rs`).
 #[cfg(not(feature = "mutants"))]
-mod identity;
-#[cfg(not(feature = "mutants"))]
 mod leadership;
 #[cfg(not(feature = "mutants"))]
 mod log;
@@ -59,11 +57,11 @@ pub use config::{Config, ConfigError, Profile};
 pub use digest::digest;
 pub use entry::{Entry, HardState, Payload, Restored, Snapshot};
 pub use event::{Event, command_digest};
-pub use identity::{Conflict, Credentials, IdentityStatus, Label};
 pub use membership::{Change, Membership, Standing, Transition, seat};
 pub use message::*;
 pub use raft::{
-    NotLeader, PeerMode, PeerStatus, Probed, Proposal, Raft, ReadState, ReceiveError, Refused, SnapshotError, Status,
+    Conflict, Credentials, IdentityStatus, Label, NotLeader, PeerMode, PeerStatus, Probed, Proposal, Raft, ReadState,
+    ReceiveError, Refused, SnapshotError, Status,
 };
 pub use role::Role;
 pub use work::{Apply, LogDelta, Outgoing, Persist, Work};

@@ -25,9 +25,10 @@ pub(crate) fn quorum_index(members: &Membership, stored: impl Fn(NodeId) -> Inde
         all.iter_mut().zip(voters).for_each(|(index, id)| *index = stored(*id));
         majority_index(all)
     };
-    match members.is_joint() {
-        true => index(&members.voters).min(index(&members.outgoing)),
-        false => index(&members.voters),
+    if members.is_joint() {
+        index(&members.voters).min(index(&members.outgoing))
+    } else {
+        index(&members.voters)
     }
 }
 

@@ -14,8 +14,8 @@ const STEPS_MAX: usize = 1024;
 const STANDINGS: [Standing; 3] = [Standing::Removed, Standing::Voter, Standing::Learner];
 const TRANSITIONS: [Transition; 3] = [Transition::Auto, Transition::Implicit, Transition::Explicit];
 
-/// Stands for the transition in a carrier of an identity. Versions without identities reject
-/// it, and so never mistake a carrier for a change.
+/// The transition byte of an entry that stores a server's identity (`raft/identity/stored.rs`).
+/// Versions without identities reject it, and so never mistake that entry for a membership change.
 const CARRIER: u8 = 3;
 
 impl Membership {

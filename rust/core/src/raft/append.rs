@@ -1,19 +1,21 @@
 //! A follower's side of log replication (§5.3).
 
-use super::history::stop_contradicted;
+use super::input::stop_contradicted;
 use super::state::{ElectionTimer, Raft};
 use crate::entry::Entry;
 use crate::message::{AppendEntries, AppendEntriesReply, Appended, Message};
-use crate::{Index, NodeId};
+use crate::{Index, NodeId, Term};
 
 impl Raft {
     /// Figure 2, AppendEntries RPC, receiver implementation.
     pub(super) fn on_append_entries(&mut self, from: NodeId, ticket: u64, m: AppendEntries) -> ElectionTimer {
         let (request_term, seq) = (m.term, m.seq);
-        // The leader is alive even if its entries are rejected (rule 14).
-        let (timer, outcome) = match self.accept_leader(from, m.term) {
-            true => (ElectionTimer::Reset, self.append(m)),
-            false => (ElectionTimer::Keep, Appended::StaleTerm),
+        // Step 1: a stale term is rejected. Any other leader is alive, even if its entries are
+        // rejected (rule 14).
+        let (timer, outcome) = if self.accept_leader(from, m.term) {
+            (ElectionTimer::Reset, self.append(m))
+        } else {
+            (ElectionTimer::Keep, Appended::StaleTerm)
         };
         let reply = AppendEntriesReply {
             term: self.hard_state.term,
@@ -25,51 +27,58 @@ impl Raft {
         timer
     }
 
+    /// Figure 2, AppendEntries RPC, steps 2 to 5.
     fn append(&mut self, m: AppendEntries) -> Appended {
         let covered = m.prev_log_index + m.entries.len() as Index;
         if covered <= self.commit {
-            // The message is outdated. Every later leader has our committed entries
-            // (§5.4), so the logs agree at least up to there.
-            let is_unchecked = self.is_history_unchecked(m.term);
+            // The request has nothing new. Every later leader has this server's committed entries
+            // (§5.4), so the logs agree up to the commit index and the leader may skip ahead.
+            let may_skip = !self.identity_checks_history(m.term);
             return Appended::Success {
-                match_index: if is_unchecked { covered } else { self.commit },
+                match_index: if may_skip { self.commit } else { covered },
             };
         }
-        // Our log may be compacted up to the commit index, where the logs agree: the
-        // comparison starts there.
+        // The log may be compacted up to the commit index, so the comparison starts no earlier.
         let committed = self.commit.saturating_sub(m.prev_log_index) as usize;
         let (prev, prev_term) = match committed {
             0 => (m.prev_log_index, m.prev_log_term),
             _ => (self.commit, m.entries[committed - 1].term),
         };
+        // Step 2: the log must have the entry that precedes the new ones.
         if self.log.term(prev) != Some(prev_term) {
-            assert!(
-                prev > self.commit,
-                "the leader of term {} lacks committed entry {prev}",
-                m.term
-            );
-            // §5.3: which indexes cannot agree either, so that the leader need not
-            // try them one by one.
-            let hint_index = self.log.last_not_after(prev.min(self.log.last_index()), prev_term);
-            let Some(hint_term) = self.log.term(hint_index) else {
-                // Terms never fall along a log, so the leader lacks the last compacted entry (rule 69).
-                let (id, base) = (self.config.id, self.log.base_index());
-                stop_contradicted(format!(
-                    "server {id} has committed entry {base} of a term above {prev_term}, but the leader of term {} \
-                     has entry {prev} of term {prev_term}",
-                    m.term
-                ));
-            };
-            return Appended::Conflict { hint_index, hint_term };
+            return self.conflict(m.term, prev, prev_term);
         }
         self.append_after(prev, m.entries, committed);
-        // The log may continue beyond `covered` with entries that the leader does not have. They are
-        // neither committed (rule 24) nor acknowledged (rule 25).
+        // Step 5. The log may continue beyond `covered` with entries that the leader does not have.
+        // They are neither committed (rule 24) nor acknowledged (rule 25).
         let commit = m.leader_commit.min(covered).max(self.commit);
         // A removed leader steps down on this reply, so a committed change must be durable (rule 43).
         self.pending.is_commit_new |= self.log.first_change(self.commit + 1, commit).is_some();
         self.commit_to(commit);
         Appended::Success { match_index: covered }
+    }
+
+    /// The rejection for a log that lacks the leader's entry `prev` of `prev_term` (§5.3).
+    ///
+    /// Its hint saves the leader from trying one index after another. Terms never decrease along a
+    /// log, so no entry of the leader up to `prev` has a term above `prev_term`, and the entries here
+    /// that have one cannot match. The hint is the last entry before those. The leader skips its own
+    /// entries with a term above `hint_term` in the same way, and tries again from there.
+    fn conflict(&self, leader_term: Term, prev: Index, prev_term: Term) -> Appended {
+        assert!(
+            prev > self.commit,
+            "the leader of term {leader_term} lacks committed entry {prev}"
+        );
+        let hint_index = self.log.last_not_after(prev.min(self.log.last_index()), prev_term);
+        let Some(hint_term) = self.log.term(hint_index) else {
+            // Even the last compacted entry has a higher term, so the leader lacks it (rule 69).
+            let (id, base) = (self.config.id, self.log.base_index());
+            stop_contradicted(format!(
+                "server {id} has committed entry {base} of a term above {prev_term}, but the leader of term \
+                 {leader_term} has entry {prev} of term {prev_term}"
+            ));
+        };
+        Appended::Conflict { hint_index, hint_term }
     }
 
     /// Figure 2, AppendEntries RPC, steps 3 and 4: truncates the log at the first entry that

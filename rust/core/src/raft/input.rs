@@ -3,7 +3,7 @@
 use rand::SeedableRng;
 use rand::rngs::SmallRng;
 
-use super::history::stop_contradicted;
+use super::identity::Label;
 use super::memberships::Memberships;
 use super::state::{ElectionTimer, Pending, Raft, RoleState, hard_state_in};
 use super::validate::{ReceiveError, check_restored};
@@ -11,7 +11,6 @@ use crate::bytes::Bytes;
 use crate::config::{Config, ConfigError, Profile};
 use crate::entry::{Restored, Snapshot};
 use crate::event::{Event, Events};
-use crate::identity::Label;
 use crate::log::Log;
 use crate::message::{Ballot, Envelope, Message};
 use crate::role::Role;
@@ -22,6 +21,16 @@ const NEVER_MS: u64 = 1 << 40;
 
 /// Enough for a gigabit per second with a round trip of 130 ms.
 const INFLIGHT_BYTES_DEFAULT: usize = 16 << 20;
+
+/// Stops a server whose leader contradicts its history. It unwinds like a panic, but the panic hook
+/// does not print a source location, because the cause is not a bug.
+#[cold]
+pub(super) fn stop_contradicted(evidence: String) -> ! {
+    std::panic::resume_unwind(Box::new(format!(
+        "{evidence}: their histories differ. Keep this server's storage: it may have the only copy of acknowledged \
+         writes, and you can recover a cluster from it"
+    )))
+}
 
 impl Raft {
     /// Starts a server as a follower, from what its storage holds. `Restored::default()` is a
@@ -124,7 +133,12 @@ impl Raft {
     /// # Errors
     /// The message is invalid or is not for this server. Nothing changed.
     pub fn receive(&mut self, now_ms: u64, ticket: u64, envelope: Envelope) -> Result<(), ReceiveError> {
-        self.receive_labelled(now_ms, ticket, envelope, &Label::Absent)
+        if self.identity.is_some() {
+            return self.receive_labelled(now_ms, ticket, envelope, &Label::Absent);
+        }
+        self.validate(&envelope)?;
+        self.step(now_ms, ticket, envelope.from, envelope.message);
+        Ok(())
     }
 
     /// Reports that the request with ID `ticket`, or its reply, was lost. This is optional and only

@@ -108,7 +108,7 @@ impl Raft {
             let is_caught_up = || {
                 let position = self.peers.binary_search(server);
                 let keeps_up = |position: usize| leader.followers[position].is_caught_up(&self.config, self.now_ms);
-                position.is_ok_and(keeps_up) && !self.untrusted().contains(server)
+                position.is_ok_and(keeps_up) && !self.identity_untrusted().contains(server)
             };
             if is_promoted && only_caught_up && !is_caught_up() {
                 return Err(Refused::Behind { server: *server });
@@ -194,7 +194,7 @@ impl Raft {
         self.peers = peers;
         self.memberships.push(index, members);
         self.record_members();
-        self.forget_removed();
+        self.identity_on_members_changed();
         self.start_removal();
         // A smaller majority may have more, and have confirmed the leader.
         self.advance_commit();

@@ -3,36 +3,35 @@
 //! | file | job |
 //! |---|---|
 //! | `input` | start, clock and incoming messages (Figure 2, *Rules for Servers*) |
-//! | `election` | leader election (§5.2, §5.4.1) and PreVote (thesis §9.6) |
+//! | `election` | leader election (§5.2, §5.4.1) |
+//! | `pre_vote` | PreVote (thesis §9.6) and leader stickiness (thesis §4.2.3) |
+//! | `quorum` | which servers count for a vote, a commit or a read |
 //! | `append` | AppendEntries on a follower (§5.3) |
 //! | `leader` | replication, the commit rule, reads, leadership transfer |
 //! | `work` | batches for storage and the network, and entries for the state machine |
 //! | `snapshot` | taking and installing snapshots (§7) |
 //! | `members`, `memberships` | membership changes (§6) |
-//! | `identity`, `labels`, `trust`, `history`, `probe`, `recover` | lost, rolled-back and foreign storage |
+//! | `identity` | lost, rolled-back and foreign storage; a first reading can skip it and all calls of `identity_*` |
 //! | `validate` | checks of messages and of the restored state |
 //! | `status`, `results` | what the host sees |
 
 mod append;
 mod election;
-mod history;
 mod identity;
 mod input;
-mod labels;
 mod leader;
 mod members;
 mod memberships;
-mod probe;
-mod recover;
+mod pre_vote;
+mod quorum;
 mod results;
 mod snapshot;
 mod state;
 mod status;
-mod trust;
 mod validate;
 mod work;
 
-pub use probe::Probed;
+pub use identity::{Conflict, Credentials, IdentityStatus, Label, Probed};
 pub use results::{NotLeader, Proposal, ReadState, Refused, SnapshotError};
 pub use state::Raft;
 pub use status::{PeerMode, PeerStatus, Status};

@@ -22,8 +22,7 @@ impl Raft {
         self.begin_input(now_ms, self.config.id);
         // A membership change is part of the state once the host has answered it.
         let mut delivered_index = self.delivered - Index::from(self.changing.is_some());
-        // Until the server has joined its cluster, it may have to discard its first entry (rule 77).
-        if self.has_only_initial_entry() && self.identity.as_ref().is_some_and(|state| state.own.is_blank) {
+        if self.identity_delays_snapshot() {
             delivered_index = 0;
         }
         if index <= self.snapshot.index || index > delivered_index {
@@ -40,7 +39,7 @@ impl Raft {
             .log
             .term(index)
             .expect("what is delivered and not compacted is in the log");
-        self.remember_terms(index);
+        self.identity_on_snapshot(index);
         // A joint configuration is stored with both sets of voters (rule 38).
         let members = (self.config.profile == Profile::Service).then(|| self.memberships.at(index).clone().into());
         self.snapshot = Snapshot {

@@ -3,12 +3,12 @@
 use rand::Rng;
 use rand::rngs::SmallRng;
 
+use super::identity::IdentityState;
 use super::memberships::Memberships;
 use super::results::{NotLeader, Proposal, ReadState};
 use crate::config::Config;
 use crate::entry::{Entry, HardState, Payload, Snapshot};
 use crate::event::{Event, Events, command_digest};
-use crate::identity::Identified;
 use crate::leadership::{Follower, Leadership};
 use crate::log::Log;
 use crate::membership::Change;
@@ -50,7 +50,7 @@ pub struct Raft {
     /// The membership change that was delivered last, until the host has applied it.
     pub(super) changing: Option<(Index, Change)>,
     /// Only for a server that was made by [`with_identity`](Raft::with_identity).
-    pub(super) identity: Option<Box<Identified>>,
+    pub(super) identity: Option<Box<IdentityState>>,
 
     /// When a follower or candidate starts an election.
     pub(super) election_deadline_ms: u64,
@@ -136,9 +136,10 @@ pub(super) struct Pending {
 /// Term and vote in `term`. They change together (rule 1): a new term starts without a vote, and
 /// within a term the vote stays (rule 2).
 pub(super) fn hard_state_in(term: Term, before: HardState) -> HardState {
-    match term > before.term {
-        true => HardState { term, voted_for: None },
-        false => before,
+    if term > before.term {
+        HardState { term, voted_for: None }
+    } else {
+        before
     }
 }
 

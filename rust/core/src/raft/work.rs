@@ -29,7 +29,7 @@ impl Raft {
                 || self.pending.is_snapshot_new
                 || self.pending.is_commit_new
                 || self.pending.is_log_sent
-                || self.identity.as_ref().is_some_and(|state| state.is_dirty)
+                || self.identity_has_work()
                 || self.is_log_due())
     }
 
@@ -60,7 +60,7 @@ impl Raft {
             || snapshot.is_some()
             || log.is_some()
             || self.hard_state != self.pending.hard_state
-            || self.is_identity_unstored();
+            || self.identity_is_unstored();
         // Term, vote and log become durable together (rules 1 and 3).
         let mut persist = is_changed.then_some(Persist {
             hard_state: self.hard_state,
@@ -75,7 +75,7 @@ impl Raft {
             self.pending.done = persist.as_ref().map(|persist| self.persisted(persist));
         }
         if let Some(persist) = &mut persist {
-            self.store_identity(persist);
+            self.identity_on_persist(persist);
         }
         Some(Work {
             send_early,
@@ -123,7 +123,7 @@ impl Raft {
         }
         self.elect_alone(self.pending.hard_state);
         self.advance_commit();
-        self.review_trust();
+        self.identity_on_work_done();
     }
 
     /// Whether [`take_early`](Raft::take_early) would return messages, as of the latest input.

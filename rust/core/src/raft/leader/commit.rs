@@ -37,13 +37,13 @@ impl Raft {
         if self.commit == self.log.last_index() {
             return;
         }
-        let stored = |id: NodeId| match id == self.config.id {
+        let stored = |id: NodeId| {
             // The leader counts what it has written, not what it has sent (thesis §10.2.1, rule 5).
-            true => self.log.stable(),
-            false => {
-                let position = self.peers.binary_search(&id);
-                position.map_or(0, |position| leader.followers[position].progress.match_index)
+            if id == self.config.id {
+                return self.log.stable();
             }
+            let position = self.peers.binary_search(&id);
+            position.map_or(0, |position| leader.followers[position].progress.match_index)
         };
         let index = self.quorum_index(stored);
         if index > self.commit && self.is_of_current_term(index) {

@@ -35,7 +35,7 @@ impl Raft {
         };
         let has_replied = |follower: &Follower| follower.pace.replied_within(interval_ms, self.now_ms);
         // Every proposal calls this, and usually all followers have replied.
-        self.untrusted().is_empty() && followers.iter().all(has_replied)
+        self.identity_untrusted().is_empty() && followers.iter().all(has_replied)
             || self.is_quorum(|position| has_replied(&followers[position]))
     }
 

@@ -86,7 +86,7 @@ impl Credentials {
 }
 
 impl Roster {
-    pub(crate) fn digest(&self) -> u64 {
+    pub(super) fn digest(&self) -> u64 {
         let mut bytes = Vec::new();
         self.encode(&[], &mut bytes);
         digest(0, &bytes)

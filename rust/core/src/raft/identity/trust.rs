@@ -1,23 +1,17 @@
 //! Which servers count in a quorum, how a leader admits a new storage, and how a cluster gets
 //! its ID. `docs/operations.md` describes the same from the operator's side.
 
-use super::state::{Raft, RoleState, Vote};
+use super::{Cluster, Record};
 use crate::entry::Payload;
-use crate::identity::{Cluster, Record};
 use crate::leadership::Leadership;
-use crate::{Index, NodeId, digest, quorum};
+use crate::raft::state::{Raft, RoleState};
+use crate::{Index, NodeId, digest};
 
 impl Raft {
-    /// Servers whose storage is not the one that the cluster knows (rule 66).
-    #[inline]
-    pub(super) fn untrusted(&self) -> &[NodeId] {
-        self.identity.as_ref().map_or(&[], |state| &state.untrusted)
-    }
-
-    /// Recomputes [`untrusted`](Raft::untrusted) after a change of the roster or of a contact.
+    /// Recomputes the untrusted servers after a change of the roster or of a contact.
     pub(super) fn refresh_trust(&mut self) {
         let id = self.config.id;
-        let state = self.identified();
+        let state = self.identity_mut();
         let is_trusted = |server: NodeId| {
             let contact = state.contacts.get(&server).and_then(|contact| contact.identity);
             state.is_trusted(server, if server == id { Some(state.own) } else { contact })
@@ -30,36 +24,10 @@ impl Raft {
         state.untrusted = untrusted;
     }
 
-    /// Whether this server and the peers at the positions for which `agrees` holds are a quorum. An
-    /// untrusted server does not count, because it has forgotten its votes and entries (rule 66).
-    pub(super) fn is_quorum(&self, agrees: impl Fn(usize) -> bool) -> bool {
-        let agrees = |id: NodeId| id == self.config.id || self.peers.binary_search(&id).is_ok_and(&agrees);
-        let untrusted = self.untrusted();
-        let counts = |id| agrees(id) && !untrusted.contains(&id);
-        let is_unanimous = |all: Vec<NodeId>| !all.is_empty() && all.into_iter().all(agrees);
-        quorum::is_quorum(self.members(), counts)
-            || !untrusted.is_empty() && self.unanimous_quorum().is_some_and(is_unanimous)
-    }
-
-    /// The highest index that a quorum has stored. An untrusted server does not count, because it
-    /// has forgotten its term and may be following a deposed leader (rule 66).
-    pub(super) fn quorum_index(&self, stored: impl Fn(NodeId) -> Index) -> Index {
-        let untrusted = self.untrusted();
-        let counted = |id| if untrusted.contains(&id) { 0 } else { stored(id) };
-        let index = quorum::quorum_index(self.members(), counted);
-        if untrusted.is_empty() {
-            return index;
-        }
-        let by_all = self
-            .unanimous_quorum()
-            .and_then(|all| all.into_iter().map(&stored).min());
-        index.max(by_all.unwrap_or(0))
-    }
-
     /// The servers that are a quorum if all of them agree, although the trusted ones are no
-    /// majority; `None` if too few are trusted. They include the voters after each change in the
+    /// majority; empty if too few are trusted. They include the voters after each change in the
     /// log, because those may already have decided alone.
-    fn unanimous_quorum(&self) -> Option<Vec<NodeId>> {
+    pub(super) fn unanimous_quorum(&self) -> Vec<NodeId> {
         let changing = self.changing.iter().map(|(_, change)| change);
         let mut memberships = vec![self.members().clone()];
         for change in changing.chain(self.log.changes_after(self.delivered)) {
@@ -72,40 +40,18 @@ impl Raft {
         };
         // The trusted voters need only overlap every majority, so two servers survive one lost storage.
         let overlaps = |voters: &Vec<NodeId>| {
-            let trusted = voters.iter().filter(|id| !self.untrusted().contains(id));
+            let trusted = voters.iter().filter(|id| !self.identity_untrusted().contains(id));
             2 * trusted.count() >= voters.len()
         };
-        sets().all(overlaps).then(|| sets().flatten().copied().collect())
-    }
-
-    /// The servers whose votes a candidate needs although they may not be voters yet.
-    pub(super) fn extra_voters(&self) -> Vec<NodeId> {
-        match self.untrusted() {
-            [] => Vec::new(),
-            _ => self.unanimous_quorum().unwrap_or_default(),
+        if !sets().all(overlaps) {
+            return Vec::new();
         }
-    }
-
-    /// Counts an election timeout, for [`delays_first_election`](Raft::delays_first_election).
-    pub(super) fn note_election_timeout(&mut self) {
-        if let Some(state) = &mut self.identity {
-            state.timeouts += 1;
-        }
-    }
-
-    /// Whether a PreVote that has a majority must still wait. An empty server cannot tell a new
-    /// cluster from one whose storage was lost, so it first asks every voter once (rule 68).
-    pub(super) fn delays_first_election(&self, votes: &[Vote]) -> bool {
-        let Some(state) = self.identity.as_ref().filter(|state| state.own.is_blank) else {
-            return false;
-        };
-        let is_open = |(id, vote): (&NodeId, &Vote)| vote.granted.is_none() && self.members().is_voter(*id);
-        state.knows_cluster || state.timeouts <= 1 && self.peers.iter().zip(votes).any(is_open)
+        sets().flatten().copied().collect()
     }
 
     /// A new leader forgets the replies to earlier leaders, and names the cluster if it has no
     /// ID. The no-op of the term is not appended yet.
-    pub(super) fn begin_trust(&mut self) {
+    pub(super) fn begin_term(&mut self) {
         let Some(state) = &mut self.identity else { return };
         for contact in state.contacts.values_mut() {
             (contact.seq, contact.barrier) = (0, None);
@@ -125,7 +71,7 @@ impl Raft {
         let Some(state) = &self.identity else { return };
         if self.is_leader() && !(state.own.is_final() && state.untrusted.is_empty()) {
             self.finalize_cluster();
-            for server in self.untrusted().to_vec() {
+            for server in self.identity_untrusted().to_vec() {
                 self.admit(server);
             }
         }
@@ -144,9 +90,10 @@ impl Raft {
                 .is_some_and(|(_, held)| held >= leader.first_index)
         };
         let is_mixed = self.peers.iter().any(|id| state.is_unlabelled(*id));
-        let is_known = match state.own.has_unlabelled_history() || is_mixed {
-            true => self.peers.iter().all(|id| has_id(*id)),
-            false => self.is_quorum(|position| has_id(self.peers[position])),
+        let is_known = if state.own.has_unlabelled_history() || is_mixed {
+            self.peers.iter().all(|id| has_id(*id))
+        } else {
+            self.is_quorum(|position| has_id(self.peers[position]))
         };
         if !state.own.is_final() && is_known && has_id(self.config.id) && self.commit >= leader.first_index {
             self.edit_identity(|own, _| own.cluster.iter_mut().for_each(|cluster| cluster.is_final = true));
@@ -177,18 +124,18 @@ impl Raft {
             return;
         };
         let accepts_proposals = leader.accepts_proposals();
-        let barrier = self.identified().contact(server).barrier;
+        let barrier = self.identity_mut().contact(server).barrier;
         match barrier {
             None if accepts_proposals => {
                 // Followers store the revocation with the barrier, so the old storage cannot return.
                 self.edit_identity(|_, roster| roster.replace(server, Record::Revoked));
                 self.events.caused_by(self.config.id);
-                self.identified().contact(server).barrier = Some(self.append_own(Payload::Noop).index);
+                self.identity_mut().contact(server).barrier = Some(self.append_own(Payload::Noop).index);
             }
             // The barrier was committed without the new storage, which now has all that the old one
             // acknowledged. No candidate can win with a vote of the old one any more.
             Some(barrier) if self.commit >= barrier && held >= barrier => {
-                self.identified().contact(server).barrier = None;
+                self.identity_mut().contact(server).barrier = None;
                 self.edit_identity(|_, roster| roster.replace(server, Record::Storage(storage)));
                 self.advance_commit();
             }
@@ -196,10 +143,9 @@ impl Raft {
         }
     }
 
-    /// The follower at `position` rejected an entry that it had acknowledged. Its storage was rolled
-    /// back and may have lost votes too, so it is treated like a new one (rule 76).
-    pub(crate) fn on_lost_entries(&mut self, position: usize) {
-        let server = self.peers[position];
+    /// Reports a follower whose storage was rolled back. It may have lost votes too, so it is treated
+    /// like a new storage (rule 76).
+    pub(super) fn revoke_rolled_back(&mut self, server: NodeId) {
         let can_be_admitted = self.member_storage(server).is_some();
         let Some(state) = &mut self.identity else { return };
         if !state.rolled_back.contains(&server) {

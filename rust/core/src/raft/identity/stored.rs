@@ -27,9 +27,9 @@ const NOOP: u8 = 1;
 const COMMAND: u8 = 2;
 
 /// What a carrier stores.
-pub(crate) struct Stamp {
-    pub(crate) server: NodeId,
-    pub(crate) credentials: Credentials,
+pub(super) struct Stamp {
+    pub(super) server: NodeId,
+    pub(super) credentials: Credentials,
 }
 
 impl Change {
@@ -46,7 +46,7 @@ impl Entry {
 }
 
 /// Whether `persist` removes the entry at `index` from storage.
-pub(crate) fn removes(persist: &Persist, index: Index) -> bool {
+pub(super) fn removes(persist: &Persist, index: Index) -> bool {
     persist.log.as_ref().is_some_and(|delta| delta.from <= index)
         || persist
             .snapshot
@@ -55,7 +55,7 @@ pub(crate) fn removes(persist: &Persist, index: Index) -> bool {
 }
 
 /// Adds a carrier to a batch that leaves the log ending at `last`. Returns its index.
-pub(crate) fn embed(persist: &mut Persist, stamp: &Stamp, (last_index, last_term): (Index, Term)) -> Index {
+pub(super) fn embed(persist: &mut Persist, stamp: &Stamp, (last_index, last_term): (Index, Term)) -> Index {
     let delta = persist.log.get_or_insert_with(|| LogDelta {
         from: last_index + 1,
         entries: Vec::new(),
@@ -106,14 +106,14 @@ fn open(entry: &Entry) -> Option<(Stamp, Option<Payload>)> {
 }
 
 /// The latest stamp in a stored log.
-pub(crate) fn latest(entries: &[Entry]) -> Option<Stamp> {
+pub(super) fn latest(entries: &[Entry]) -> Option<Stamp> {
     let carrier = entries.iter().rfind(|entry| entry.is_carrier())?;
     open(carrier).map(|(stamp, _)| stamp)
 }
 
 /// Replaces every carrier by the entry that it wraps. Returns the latest stamp and the index
 /// of its carrier; `base` is the index before the first entry.
-pub(crate) fn extract(entries: &mut Vec<Entry>, base: Index) -> Result<Option<(Stamp, Index)>, String> {
+pub(super) fn extract(entries: &mut Vec<Entry>, base: Index) -> Result<Option<(Stamp, Index)>, String> {
     let mut latest = None;
     for at in 0..entries.len() {
         if !entries[at].is_carrier() {

@@ -14,50 +14,50 @@ const CONFLICTS_MAX: usize = 16;
 
 /// The state of a server that has an identity.
 #[derive(Clone, Debug)]
-pub(crate) struct Identified {
-    pub(crate) own: Identity,
-    pub(crate) roster: Roster,
-    pub(crate) digest: u64,
+pub(in crate::raft) struct IdentityState {
+    pub(super) own: Identity,
+    pub(super) roster: Roster,
+    pub(super) digest: u64,
     /// The terms of the entries in the snapshot.
-    pub(crate) terms: Terms,
+    pub(super) terms: Terms,
     /// The last committed membership change that was stored with the identity.
-    pub(crate) commit: Index,
+    pub(super) commit: Index,
     /// Index of the stored entry that holds the fields above; `None` if they are not stored.
-    pub(crate) carrier: Option<Index>,
+    pub(super) carrier: Option<Index>,
     /// Whether they changed, so that a batch has to store them.
-    pub(crate) is_dirty: bool,
+    pub(super) is_dirty: bool,
     /// What the messages of each server have shown since this one started.
-    pub(crate) contacts: BTreeMap<NodeId, Contact>,
+    pub(super) contacts: BTreeMap<NodeId, Contact>,
     /// Servers that do not count, in ascending order.
-    pub(crate) untrusted: Vec<NodeId>,
+    pub(super) untrusted: Vec<NodeId>,
     /// Followers that lost acknowledged entries, until the host takes them.
-    pub(crate) rolled_back: Vec<NodeId>,
+    pub(super) rolled_back: Vec<NodeId>,
     /// Another server has shown that the cluster already exists.
-    pub(crate) knows_cluster: bool,
-    /// Election timeouts since this server started.
-    pub(crate) timeouts: u64,
+    pub(super) knows_cluster: bool,
+    /// PreVotes that this server has begun since it started.
+    pub(super) pre_votes: u64,
     /// Each with the time of its last contact.
-    pub(crate) conflicts: Vec<(Conflict, u64)>,
+    pub(super) conflicts: Vec<(Conflict, u64)>,
     /// Whether the status changed since the host took it.
-    pub(crate) has_news: bool,
+    pub(super) has_news: bool,
 }
 
 /// What a server's messages have shown.
 #[derive(Clone, Debug, Default)]
-pub(crate) struct Contact {
-    pub(crate) reads_labels: bool,
+pub(super) struct Contact {
+    pub(super) reads_labels: bool,
     /// The digest of its roster, if it belongs to this cluster.
-    pub(crate) digest: Option<u64>,
+    pub(super) digest: Option<u64>,
     /// Its identity in the reply that was counted last.
-    pub(crate) identity: Option<Identity>,
+    pub(super) identity: Option<Identity>,
     /// For a leader: the latest request of this term that it replied to.
-    pub(crate) seq: u64,
+    pub(super) seq: u64,
     /// For a leader: the entry that admits its new storage (rule 67).
-    pub(crate) barrier: Option<Index>,
+    pub(super) barrier: Option<Index>,
 }
 
-impl Identified {
-    pub(crate) fn credentials(&self, with_roster: bool) -> Credentials {
+impl IdentityState {
+    pub(super) fn credentials(&self, with_roster: bool) -> Credentials {
         Credentials {
             identity: self.own,
             digest: self.digest,
@@ -68,20 +68,20 @@ impl Identified {
     }
 
     /// The credentials that go with a snapshot.
-    pub(crate) fn credentials_with_terms(&self) -> Credentials {
+    pub(super) fn credentials_with_terms(&self) -> Credentials {
         Credentials {
             terms: self.terms.clone(),
             ..self.credentials(true)
         }
     }
 
-    pub(crate) fn set_terms(&mut self, terms: Terms) {
+    pub(super) fn set_terms(&mut self, terms: Terms) {
         self.is_dirty |= terms != self.terms;
         self.terms = terms;
     }
 
     /// Whether a server counts in a quorum, given the identity that it has `shown` (rule 66).
-    pub(crate) fn is_trusted(&self, server: NodeId, shown: Option<Identity>) -> bool {
+    pub(super) fn is_trusted(&self, server: NodeId, shown: Option<Identity>) -> bool {
         let is_blank = shown.is_some_and(|shown| shown.is_blank);
         match self.roster.get(server) {
             Some(Record::Storage(storage)) => shown.is_none_or(|shown| shown.storage == storage),
@@ -93,18 +93,18 @@ impl Identified {
     }
 
     /// Whether a server has shown that it runs a version without identities.
-    pub(crate) fn is_unlabelled(&self, server: NodeId) -> bool {
+    pub(super) fn is_unlabelled(&self, server: NodeId) -> bool {
         match self.roster.get(server) {
             Some(record) => record == Record::Unlabelled,
             None => self.contacts.get(&server).is_some_and(|contact| !contact.reads_labels),
         }
     }
 
-    pub(crate) fn contact(&mut self, server: NodeId) -> &mut Contact {
+    pub(super) fn contact(&mut self, server: NodeId) -> &mut Contact {
         self.contacts.entry(server).or_default()
     }
 
-    pub(crate) fn note_conflict(&mut self, conflict: Conflict, now_ms: u64, config: &Config) {
+    pub(super) fn note_conflict(&mut self, conflict: Conflict, now_ms: u64, config: &Config) {
         self.conflicts.retain(|(_, at_ms)| is_recent(*at_ms, now_ms, config));
         let known = self.conflicts.iter().position(|(known, _)| *known == conflict);
         match known {
@@ -116,7 +116,7 @@ impl Identified {
     }
 
     /// The server at this member's address belongs to the cluster.
-    pub(crate) fn end_conflict(&mut self, server: NodeId) {
+    pub(super) fn end_conflict(&mut self, server: NodeId) {
         let before = self.conflicts.len();
         self.conflicts
             .retain(|(conflict, _)| conflict.other.0 != server || !conflict.is_reply);
@@ -124,6 +124,6 @@ impl Identified {
     }
 }
 
-pub(crate) fn is_recent(at_ms: u64, now_ms: u64, config: &Config) -> bool {
+pub(super) fn is_recent(at_ms: u64, now_ms: u64, config: &Config) -> bool {
     now_ms < at_ms + CONFLICT_TIMEOUTS * config.election_timeout_ms_max
 }

@@ -1,12 +1,12 @@
 //! Recovery from one surviving storage, after a cluster has lost its majority for good.
 
-use super::results::Refused;
-use super::state::Raft;
+use super::{Cluster, Record, Roster};
 use crate::Index;
 use crate::bytes::Bytes;
 use crate::entry::{Entry, Payload};
-use crate::identity::{Cluster, Record, Roster};
 use crate::membership::{Change, Standing};
+use crate::raft::results::Refused;
+use crate::raft::state::Raft;
 
 impl Raft {
     /// Makes this server the only member of a new cluster, which starts with its whole log. The
@@ -49,7 +49,7 @@ impl Raft {
             self.append_entry(Entry { term, payload });
         }
         self.commit_to(self.log.last_index());
-        self.identified().contacts.clear();
+        self.identity_mut().contacts.clear();
         self.edit_identity(|own, roster| {
             own.cluster = Some(Cluster {
                 id: cluster_id,

@@ -1,10 +1,10 @@
 //! Finds out which server replies at an address, before the address is used.
 
 use super::labels::Verdict;
-use super::state::Raft;
+use super::{Conflict, Label};
 use crate::NodeId;
-use crate::identity::{Conflict, Label};
 use crate::message::{Ballot, Envelope, Message, RequestVote};
+use crate::raft::state::Raft;
 
 /// Which server replied to a [`probe`](Raft::probe).
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -49,10 +49,8 @@ impl Raft {
                 let (own, other, is_reply) = ((self.config.id, state.own), (to, other), true);
                 Probed::Rejected(Conflict { own, other, is_reply }.to_string())
             }
-            (_, Label::Present(sender), Some(state)) => match state.is_trusted(to, Some(sender.identity)) {
-                true => Probed::Known,
-                false => Probed::NewStorage,
-            },
+            (_, Label::Present(sender), Some(state)) if state.is_trusted(to, Some(sender.identity)) => Probed::Known,
+            (_, Label::Present(_), Some(_)) => Probed::NewStorage,
             (Verdict::Accept, ..) if term <= own_term => Probed::Known,
             (Verdict::Accept, ..) => Probed::Rejected(format!(
                 "server {to} has no identity and is in term {term}, after this server's term {own_term}"

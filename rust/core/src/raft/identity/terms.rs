@@ -10,21 +10,21 @@ const TERMS_MAX: usize = 32;
 /// The first known index of each of the latest terms in a snapshot, in ascending order. No term
 /// between the first and the last is missing.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Terms(pub(super) Vec<(Index, Term)>);
+pub(super) struct Terms(pub(super) Vec<(Index, Term)>);
 
 impl Terms {
-    pub(crate) fn starts(&self) -> impl Iterator<Item = (Index, Term)> {
+    pub(super) fn starts(&self) -> impl Iterator<Item = (Index, Term)> {
         self.0.iter().copied()
     }
 
     /// The term of an entry in the snapshot, if it is remembered.
-    pub(crate) fn at(&self, index: Index) -> Option<Term> {
+    pub(super) fn at(&self, index: Index) -> Option<Term> {
         self.0.iter().rfind(|(first, _)| *first <= index).map(|(_, term)| *term)
     }
 
     /// The terms of the snapshot that ends with this entry. If they do not reach its term, a
     /// version that remembers none took the snapshot, and only its last entry is known.
-    pub(crate) fn ending_at(&self, index: Index, term: Term) -> Terms {
+    pub(super) fn ending_at(&self, index: Index, term: Term) -> Terms {
         match self.at(index) {
             _ if index == 0 => Terms::default(),
             Some(known) if known == term => Terms::latest(self.starts().filter(|(first, _)| *first <= index).collect()),
@@ -33,7 +33,7 @@ impl Terms {
     }
 
     /// Adds the terms of the entries `from..=to`, which follow the snapshot.
-    pub(crate) fn extended(&self, log: &Log, mut from: Index, to: Index) -> Terms {
+    pub(super) fn extended(&self, log: &Log, mut from: Index, to: Index) -> Terms {
         let mut starts = self.0.clone();
         while let Some(term) = log.term(from).filter(|_| from <= to) {
             if starts.last().is_none_or(|(_, last)| *last != term) {

@@ -7,37 +7,37 @@ use crate::NodeId;
 
 /// What a cluster knows about the storage of one server.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Record {
+pub(super) enum Record {
     /// The server has replied without an identity.
     Unlabelled,
     /// The server counts only with this storage.
     Storage(u64),
-    /// The server does not count with any storage, until a leader admits one.
+    /// The server lost its storage. It counts in no quorum until a leader admits its new one.
     Revoked,
 }
 
 /// For each server a generation and a record. A server enters its own storage in generation
 /// 0, and only leaders start later generations.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub(crate) struct Roster(pub(super) BTreeMap<NodeId, (u64, Record)>);
+pub(super) struct Roster(pub(super) BTreeMap<NodeId, (u64, Record)>);
 
 impl Roster {
-    pub(crate) fn get(&self, server: NodeId) -> Option<Record> {
+    pub(super) fn get(&self, server: NodeId) -> Option<Record> {
         self.0.get(&server).map(|(_, record)| *record)
     }
 
-    pub(crate) fn servers(&self) -> impl Iterator<Item = NodeId> {
+    pub(super) fn servers(&self) -> impl Iterator<Item = NodeId> {
         self.0.keys().copied()
     }
 
     /// Whether the server is known to have an identity.
-    pub(crate) fn is_labelled(&self, server: NodeId) -> bool {
+    pub(super) fn is_labelled(&self, server: NodeId) -> bool {
         self.get(server).is_some_and(|record| record != Record::Unlabelled)
     }
 
     /// Adds a record. The later generation wins, and two storages in one generation revoke
     /// each other.
-    pub(crate) fn add(&mut self, server: NodeId, generation: u64, record: Record) {
+    pub(super) fn add(&mut self, server: NodeId, generation: u64, record: Record) {
         let known = self.0.entry(server).or_insert((generation, record));
         if generation > known.0 || generation == known.0 && known.1 == Record::Unlabelled {
             *known = (generation, record);
@@ -46,19 +46,19 @@ impl Roster {
         }
     }
 
-    pub(crate) fn merge(&mut self, other: &Roster) {
+    pub(super) fn merge(&mut self, other: &Roster) {
         for (server, (generation, record)) in &other.0 {
             self.add(*server, *generation, *record);
         }
     }
 
     /// Replaces a server's record in a new generation.
-    pub(crate) fn replace(&mut self, server: NodeId, record: Record) {
+    pub(super) fn replace(&mut self, server: NodeId, record: Record) {
         let generation = self.0.get(&server).map_or(0, |(generation, _)| *generation);
         self.add(server, generation.saturating_add(1), record);
     }
 
-    pub(crate) fn retain(&mut self, keep: impl Fn(NodeId) -> bool) {
+    pub(super) fn retain(&mut self, keep: impl Fn(NodeId) -> bool) {
         self.0.retain(|server, _| keep(*server));
     }
 }

@@ -1,17 +1,16 @@
-//! A server's own identity: how it is restored, changed, stored and reported.
+//! A server's own identity: how it is restored, changed and stored.
 
 use std::collections::BTreeMap;
 
-use super::memberships::Memberships;
-use super::state::{Raft, RoleState};
+use super::credentials::origin;
+use super::stored::{self, Stamp};
+use super::{Credentials, Identity, IdentityState, Record, Roster, Terms};
+use crate::Index;
 use crate::config::{Config, ConfigError, Profile};
 use crate::entry::Restored;
-use crate::identity::stored::{self, Stamp};
-use crate::identity::{
-    self, Conflict, Credentials, Identified, Identity, IdentityStatus, Record, Roster, Terms, is_recent,
-};
+use crate::raft::memberships::Memberships;
+use crate::raft::state::{Raft, RoleState};
 use crate::work::Persist;
-use crate::{Index, NodeId};
 
 impl Raft {
     /// Like [`new`](Raft::new), for a server that detects lost and foreign storage. The host
@@ -56,13 +55,13 @@ impl Raft {
             None => (Identity::new(storage_id, &config, &restored), Roster::default()),
         };
         if own.is_blank {
-            own.origin = identity::origin(&config, &restored); // the operator may have corrected the voters
+            own.origin = origin(&config, &restored); // the operator may have corrected the voters
         }
         roster.add(config.id, 0, Record::Storage(own.storage));
         let commit = commit.min(base.saturating_add(restored.entries.len() as Index));
         restored.commit_index = restored.commit_index.max(commit);
         let mut raft = Raft::new(config, restored, now_ms)?;
-        raft.identity = Some(Box::new(Identified {
+        raft.identity = Some(Box::new(IdentityState {
             own,
             digest: roster.digest(),
             roster,
@@ -74,7 +73,7 @@ impl Raft {
             untrusted: Vec::new(),
             rolled_back: Vec::new(),
             knows_cluster: false,
-            timeouts: 0,
+            pre_votes: 0,
             conflicts: Vec::new(),
             has_news: false,
         }));
@@ -82,55 +81,8 @@ impl Raft {
         Ok(raft)
     }
 
-    /// This server's identity; `None` unless it was made by [`with_identity`](Raft::with_identity).
-    /// Clears [`has_identity_news`](Raft::has_identity_news).
-    pub fn take_identity_status(&mut self) -> Option<IdentityStatus> {
-        self.identity.as_mut()?.has_news = false;
-        let state = self.identity.as_ref()?;
-        let recent =
-            |(conflict, at_ms): &(Conflict, u64)| is_recent(*at_ms, self.now_ms, &self.config).then_some(*conflict);
-        let conflicts: Vec<Conflict> = state.conflicts.iter().filter_map(recent).collect();
-        let voters = &self.members().voters;
-        let is_foreign = |id: &&NodeId| conflicts.iter().any(|c| c.is_reply && c.other.0 == **id);
-        Some(IdentityStatus {
-            storage: state.own.storage,
-            cluster: state.own.cluster_id().filter(|_| state.own.is_final()),
-            recorded: state
-                .roster
-                .servers()
-                .filter(|id| state.roster.is_labelled(*id))
-                .collect(),
-            untrusted: state.untrusted.clone(),
-            is_waiting: state.own.is_blank && state.knows_cluster,
-            // While the server has a leader, some of the conflicts must be outdated.
-            is_rejected: self.leader().is_none() && voters.iter().filter(is_foreign).count() > voters.len() / 2,
-            conflicts,
-        })
-    }
-
-    /// The followers that have lost entries after acknowledging them to this leader, since the
-    /// last call. One with an identity does not count until it is admitted again.
-    pub fn take_rolled_back(&mut self) -> Vec<NodeId> {
-        let state = self.identity.as_mut();
-        state.map_or(Vec::new(), |state| std::mem::take(&mut state.rolled_back))
-    }
-
-    /// Whether so many voters have lost their storage that no leader can be elected, even with
-    /// all servers running. [`recover`](Raft::recover) is the way out.
-    pub fn needs_recovery(&self) -> bool {
-        let has_lost_voter = self.untrusted().iter().any(|id| self.members().is_voter(*id));
-        self.leader().is_none() && has_lost_voter && !self.is_quorum(|_| true)
-    }
-
-    /// Whether [`take_identity_status`](Raft::take_identity_status) or
-    /// [`take_rolled_back`](Raft::take_rolled_back) has changed.
-    #[inline]
-    pub fn has_identity_news(&self) -> bool {
-        self.identity.as_ref().is_some_and(|state| state.has_news)
-    }
-
     /// The identity state. Only code that runs for a server with an identity calls this.
-    pub(super) fn identified(&mut self) -> &mut Identified {
+    pub(super) fn identity_mut(&mut self) -> &mut IdentityState {
         self.identity.as_mut().expect("the server has an identity")
     }
 
@@ -145,7 +97,7 @@ impl Raft {
         if own == state.own && roster == state.roster {
             return;
         }
-        let state = self.identified();
+        let state = self.identity_mut();
         (state.own, state.digest, state.roster) = (own, roster.digest(), roster);
         (state.is_dirty, state.has_news) = (true, true);
         self.refresh_trust();
@@ -170,22 +122,6 @@ impl Raft {
         self.memberships = Memberships::new(&self.config, &Restored::default());
         self.peers.clear();
         self.edit_identity(|own, _| own.origin = 0);
-    }
-
-    /// Drops what is known about removed servers.
-    pub(super) fn forget_removed(&mut self) {
-        if self.identity.is_some() {
-            let removed = self.members().removed.clone();
-            self.identified().contacts.retain(|server, _| !removed.contains(server));
-            self.edit_identity(|_, _| {});
-            self.refresh_trust();
-        }
-    }
-
-    /// Whether the next batch has to store the identity, even if nothing else changed.
-    pub(super) fn is_identity_unstored(&self) -> bool {
-        let state = self.identity.as_ref();
-        state.is_some_and(|state| state.is_dirty || state.carrier.is_none())
     }
 
     /// Adds the identity to a batch, unless storage still holds it after the batch. It includes

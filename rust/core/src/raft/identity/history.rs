@@ -1,21 +1,12 @@
 //! Detects a leader whose history contradicts what this server has committed. That takes a
 //! storage that lost entries unnoticed, so this server may have their last copy.
 
-use super::state::Raft;
+use super::{Credentials, Terms};
 use crate::entry::Entry;
-use crate::identity::{Credentials, Terms};
 use crate::message::Message;
+use crate::raft::input::stop_contradicted;
+use crate::raft::state::Raft;
 use crate::{Index, NodeId, Term};
-
-/// Stops the server. It unwinds like a panic, but the panic hook does not print a source
-/// location, because the cause is not a bug.
-#[cold]
-pub(super) fn stop_contradicted(evidence: String) -> ! {
-    std::panic::resume_unwind(Box::new(format!(
-        "{evidence}: their histories differ. Keep this server's storage: it may have the only copy of acknowledged \
-         writes, and you can recover a cluster from it"
-    )))
-}
 
 impl Raft {
     /// Stops this server if a message contradicts a committed entry (rule 69).
@@ -64,23 +55,10 @@ impl Raft {
         }
     }
 
-    /// Whether the leader of `term` has yet to show that its log has this server's committed
-    /// entries. Until then it must send them, or a contradiction would stay unnoticed (rule 69).
-    pub(super) fn is_history_unchecked(&self, term: Term) -> bool {
-        self.identity.is_some() && self.log.term(self.commit) != Some(term)
-    }
-
-    /// Remembers the terms of the entries that a new snapshot up to `index` replaces.
-    pub(super) fn remember_terms(&mut self, index: Index) {
-        if let Some(state) = &mut self.identity {
-            state.set_terms(state.terms.extended(&self.log, self.snapshot.index + 1, index));
-        }
-    }
-
     /// Takes the terms of the snapshot that was just installed from its sender.
     pub(super) fn adopt_terms(&mut self, sender: Option<&Credentials>) {
         let sent = sender.map(|sender| sender.terms.clone()).unwrap_or_default();
         let terms = sent.ending_at(self.snapshot.index, self.snapshot.term);
-        self.identified().set_terms(terms);
+        self.identity_mut().set_terms(terms);
     }
 }

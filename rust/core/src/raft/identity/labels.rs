@@ -6,11 +6,11 @@
 //! and the sender repeats the request with one. Once the cluster's ID is final, a server that is not
 //! on record as unlabelled gets only labelled requests, which excludes it if it cannot read them.
 
-use super::state::{Raft, RoleState};
-use super::validate::ReceiveError;
-use crate::identity::{Conflict, Credentials, Identified, Identity, Label, Record};
+use super::{Conflict, Credentials, Identity, IdentityState, Label, Record};
 use crate::leadership::{Leadership, Progress};
 use crate::message::{AppendEntriesReply, Appended, Envelope, Message};
+use crate::raft::state::{Raft, RoleState};
+use crate::raft::validate::ReceiveError;
 use crate::role::Role;
 use crate::work::{Outgoing, Work};
 use crate::{NodeId, Term};
@@ -60,7 +60,7 @@ fn replied_request(message: &Message) -> Option<(Term, u64)> {
     }
 }
 
-impl Identified {
+impl IdentityState {
     /// Whether a server may take part without an identity. A final cluster ID tells the host that
     /// every member is upgraded, so no such server joins afterwards (rule 78).
     fn allows_unlabelled(&self, server: NodeId) -> bool {
@@ -126,12 +126,11 @@ impl Raft {
         envelope: Envelope,
         label: &Label,
     ) -> Result<(), ReceiveError> {
+        if self.identity.is_none() {
+            return self.receive(now_ms, ticket, envelope);
+        }
         self.validate(&envelope)?;
         let Envelope { from, message, .. } = envelope;
-        if self.identity.is_none() {
-            self.step(now_ms, ticket, from, message);
-            return Ok(());
-        }
         let verdict = self.screen(from, &message, label);
         if verdict != Verdict::Accept && *label == Label::Absent {
             return Err(ReceiveError::UnknownSender { from });
@@ -217,14 +216,14 @@ impl Raft {
         let Ok(position) = self.peers.binary_search(&from) else {
             return;
         };
-        let contact = self.identified().contact(from);
+        let contact = self.identity_mut().contact(from);
         let is_first = !std::mem::replace(&mut contact.reads_labels, reads_labels);
         contact.digest = None;
-        let ticket = match &self.role {
+        let seq = match &self.role {
             RoleState::Candidate { votes, .. } => votes[position].seq,
             _ => seq,
         };
-        self.undelivered(self.now_ms, from, ticket);
+        self.undelivered(self.now_ms, from, seq);
         if is_first && self.is_leader() {
             self.role.follower(position).pace.resend_now();
         }
@@ -235,13 +234,13 @@ impl Raft {
         if let Some(sender) = sender {
             self.learn(sender, is_from_leader);
         }
-        if is_from_leader && !self.untrusted().is_empty() {
+        if is_from_leader && !self.identity_untrusted().is_empty() {
             // A follower counts no replies, so the storages that it saw in them may be outdated.
-            let contacts = self.identified().contacts.values_mut();
+            let contacts = self.identity_mut().contacts.values_mut();
             contacts.for_each(|contact| contact.identity = None);
             self.refresh_trust();
         }
-        let state = self.identified();
+        let state = self.identity_mut();
         let member = sender.filter(|sender| state.own.is_same_cluster(&sender.identity));
         let contact = state.contact(from);
         (contact.reads_labels, contact.digest) = (sender.is_some(), member.map(|member| member.digest));
@@ -268,7 +267,7 @@ impl Raft {
     /// Takes the cluster ID from the current leader, and the roster from any member.
     fn learn(&mut self, sender: &Credentials, is_from_leader: bool) {
         let id = self.config.id;
-        let state = self.identified();
+        let state = self.identity_mut();
         let other = &sender.identity;
         if !state.own.is_same_cluster(other) {
             let (Some(cluster), Some(known)) = (other.cluster, &sender.roster) else {
@@ -290,7 +289,7 @@ impl Raft {
                 (own.cluster, own.is_blank) = (Some(cluster), false);
             });
         }
-        let own = self.identified().own;
+        let own = self.identity_mut().own;
         if sender.roster.is_some() || other.is_final() && !own.is_final() {
             self.edit_identity(|own, roster| {
                 if other.is_final() {
@@ -315,12 +314,12 @@ impl Raft {
             (Role::Candidate | Role::PreCandidate, _) if matches!(message, Message::RequestVoteReply(_)) => u64::MAX,
             _ => return true,
         };
-        let state = self.identified();
+        let state = self.identity_mut();
         if identity.is_none() && state.own.cluster.is_some() && state.roster.get(from).is_none() {
             self.edit_identity(|_, roster| roster.add(from, 0, Record::Unlabelled));
         }
         let is_leader = self.is_leader();
-        let contact = self.identified().contact(from);
+        let contact = self.identity_mut().contact(from);
         let storage = |identity: Option<Identity>| identity.map(|identity| identity.storage);
         let is_replaced = storage(contact.identity) != storage(identity);
         if is_replaced && seq <= contact.seq {

@@ -1,30 +1,7 @@
-//! Which cluster a storage belongs to, and which storage each server has.
-//!
-//! Raft assumes that a server keeps its storage. A server that lost it has forgotten its
-//! votes and entries, and a server on another cluster's storage has entries with the right
-//! numbers and the wrong content. Three pieces of state detect both cases:
-//!
-//! - a random storage ID, drawn when the storage is first used;
-//! - a random cluster ID, drawn by the first leader;
-//! - the [`Roster`], which maps each server to its storage ID.
-//!
-//! None of this is in the replicated log, so it uses no index and servers without identity
-//! never receive it. It travels in a [`Label`] beside each message, and `stored` puts it
-//! into the local copy of the log. `raft/labels.rs` decides which messages are accepted, and
-//! `raft/trust.rs` which servers count.
+//! The identity of a storage, the label that shows it to other servers, and when two storages
+//! belong to different clusters.
 
-mod bytes;
-mod report;
-mod roster;
-mod state;
-pub(crate) mod stored;
-mod terms;
-
-pub use report::{Conflict, IdentityStatus};
-pub(crate) use roster::{Record, Roster};
-pub(crate) use state::{Identified, is_recent};
-pub(crate) use terms::Terms;
-
+use super::{Record, Roster, Terms, stored};
 use crate::entry::{Payload, Restored};
 use crate::{Change, Config, Index, NodeId, Standing, digest};
 
@@ -43,42 +20,42 @@ pub enum Label {
 /// A server's identity as other servers see it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Credentials {
-    pub(crate) identity: Identity,
+    pub(super) identity: Identity,
     /// Digest of the sender's roster.
-    pub(crate) digest: u64,
+    pub(super) digest: u64,
     /// The sender's roster, unless the receiver has reported the same digest.
-    pub(crate) roster: Option<Roster>,
+    pub(super) roster: Option<Roster>,
     /// Only in storage: the index of the last committed membership change (rule 75).
-    pub(crate) commit: Index,
+    pub(super) commit: Index,
     /// Only in storage and with a snapshot: the terms of the compacted entries.
-    pub(crate) terms: Terms,
+    pub(super) terms: Terms,
 }
 
 /// The identity of one storage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Identity {
-    pub(crate) storage: u64,
+pub(super) struct Identity {
+    pub(super) storage: u64,
     /// Digest of the initial configuration; 0 if it is unknown. Initial members write the
     /// first entry themselves, so its index and term do not prove that they agree on it.
-    pub(crate) origin: u64,
-    pub(crate) cluster: Option<Cluster>,
+    pub(super) origin: u64,
+    pub(super) cluster: Option<Cluster>,
     /// The storage started empty and has not joined a cluster since.
-    pub(crate) is_blank: bool,
+    pub(super) is_blank: bool,
 }
 
 /// A cluster's ID.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) struct Cluster {
-    pub(crate) id: u64,
+pub(super) struct Cluster {
+    pub(super) id: u64,
     /// Every later leader has this ID. Until then a later leader may replace it.
-    pub(crate) is_final: bool,
+    pub(super) is_final: bool,
     /// The cluster had a log before it had an ID.
-    pub(crate) is_upgraded: bool,
+    pub(super) is_upgraded: bool,
 }
 
 impl Identity {
     /// The identity of a storage that has none yet.
-    pub(crate) fn new(storage: u64, config: &Config, restored: &Restored) -> Identity {
+    pub(super) fn new(storage: u64, config: &Config, restored: &Restored) -> Identity {
         let own_entries = usize::from(initial_change(restored).is_some());
         Identity {
             storage,
@@ -88,27 +65,27 @@ impl Identity {
         }
     }
 
-    pub(crate) fn cluster_id(&self) -> Option<u64> {
+    pub(super) fn cluster_id(&self) -> Option<u64> {
         self.cluster.map(|cluster| cluster.id)
     }
 
-    pub(crate) fn is_final(&self) -> bool {
+    pub(super) fn is_final(&self) -> bool {
         self.cluster.is_some_and(|cluster| cluster.is_final)
     }
 
-    pub(crate) fn is_same_cluster(&self, other: &Identity) -> bool {
+    pub(super) fn is_same_cluster(&self, other: &Identity) -> bool {
         self.cluster.is_some() && self.cluster_id() == other.cluster_id()
     }
 
     /// Whether the two storages were bootstrapped with different members, and have not joined
     /// one cluster since.
-    pub(crate) fn has_other_origin(&self, other: &Identity) -> bool {
+    pub(super) fn has_other_origin(&self, other: &Identity) -> bool {
         self.origin != 0 && other.origin != 0 && self.origin != other.origin && !self.is_same_cluster(other)
     }
 
     /// Whether two storages cannot belong to one cluster (rule 65). `own_record` is what the
     /// other server's roster says about this one, and `other_record` is the reverse.
-    pub(crate) fn is_foreign(
+    pub(super) fn is_foreign(
         &self,
         other: &Identity,
         own_record: Option<Record>,
@@ -136,7 +113,7 @@ impl Identity {
     }
 
     /// Whether the log may hold entries that were committed without a cluster ID.
-    pub(crate) fn has_unlabelled_history(&self) -> bool {
+    pub(super) fn has_unlabelled_history(&self) -> bool {
         self.cluster.map_or(!self.is_blank, |cluster| cluster.is_upgraded)
     }
 }
@@ -151,16 +128,16 @@ fn initial_change(restored: &Restored) -> Option<&Change> {
 
 /// The digest of the initial configuration; 0 if this server does not have it. Addresses
 /// are not part of it, because later entries can correct them.
-pub(crate) fn origin(config: &Config, restored: &Restored) -> u64 {
+pub(super) fn origin(config: &Config, restored: &Restored) -> u64 {
     let mut steps: Vec<(NodeId, Standing)> = match initial_change(restored) {
         Some(change) if config.voters.is_empty() => change.steps.clone(),
         _ => config.voters.iter().map(|id| (*id, Standing::Voter)).collect(),
     };
     steps.sort_unstable_by_key(|(id, _)| *id);
-    match steps.is_empty() {
-        true => 0,
-        false => digest(0, &Change::new(steps).to_bytes()).max(1),
+    if steps.is_empty() {
+        return 0;
     }
+    digest(0, &Change::new(steps).to_bytes()).max(1)
 }
 
 impl Restored {

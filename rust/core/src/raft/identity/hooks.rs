@@ -1,0 +1,110 @@
+//! The only methods of this module that the algorithm calls. The module's comment says when.
+
+use crate::raft::state::{Raft, Vote};
+use crate::work::Persist;
+use crate::{Index, NodeId, Term};
+
+impl Raft {
+    /// The servers that do not count, because their storage is not the one that the cluster knows.
+    /// They have forgotten their votes and entries, and may be following a deposed leader (rule 66).
+    #[inline]
+    pub(in crate::raft) fn identity_untrusted(&self) -> &[NodeId] {
+        self.identity.as_ref().map_or(&[], |state| &state.untrusted)
+    }
+
+    /// The servers that are a quorum if all of them agree, untrusted ones included. The list is empty
+    /// if there is no such quorum, or no untrusted server. It may name servers that are not voters yet.
+    #[inline]
+    pub(in crate::raft) fn identity_fallback_quorum(&self) -> Vec<NodeId> {
+        if self.identity_untrusted().is_empty() {
+            return Vec::new();
+        }
+        self.unanimous_quorum()
+    }
+
+    /// The election timeout has passed, and a PreVote starts.
+    pub(in crate::raft) fn identity_on_pre_vote(&mut self) {
+        if let Some(state) = &mut self.identity {
+            state.pre_votes += 1;
+        }
+    }
+
+    /// Whether a PreVote that has a quorum must still wait. An empty server cannot tell a new
+    /// cluster from one whose storage was lost, so it first asks every voter once (rule 68).
+    pub(in crate::raft) fn identity_delays_election(&self, votes: &[Vote]) -> bool {
+        let Some(state) = self.identity.as_ref().filter(|state| state.own.is_blank) else {
+            return false;
+        };
+        let is_open = |(id, vote): (&NodeId, &Vote)| vote.granted.is_none() && self.members().is_voter(*id);
+        state.knows_cluster || state.pre_votes <= 1 && self.peers.iter().zip(votes).any(is_open)
+    }
+
+    /// This server has become the leader, and has not appended its no-op yet.
+    pub(in crate::raft) fn identity_on_elected(&mut self) {
+        self.begin_term();
+    }
+
+    /// Whether the leader of `term` has yet to show that its log has this server's committed
+    /// entries. Until then it must send them, or a contradiction would stay unnoticed (rule 69).
+    pub(in crate::raft) fn identity_checks_history(&self, term: Term) -> bool {
+        self.identity.is_some() && self.log.term(self.commit) != Some(term)
+    }
+
+    /// The follower at `position` has rejected an entry that it had acknowledged.
+    pub(in crate::raft) fn identity_on_lost_entries(&mut self, position: usize) {
+        self.revoke_rolled_back(self.peers[position]);
+    }
+
+    pub(in crate::raft) fn on_lost_entries(&mut self, position: usize) {
+        self.identity_on_lost_entries(position);
+    }
+
+    /// A new membership is in effect. Drops what is known about removed servers.
+    pub(in crate::raft) fn identity_on_members_changed(&mut self) {
+        if self.identity.is_some() {
+            let removed = self.members().removed.clone();
+            self.identity_mut()
+                .contacts
+                .retain(|server, _| !removed.contains(server));
+            self.edit_identity(|_, _| {}); // every edit drops their records from the roster
+            self.refresh_trust();
+        }
+    }
+
+    /// Whether it is too early for a snapshot. Until a bootstrapped server has joined its cluster,
+    /// it may have to discard its first entry (rule 77).
+    pub(in crate::raft) fn identity_delays_snapshot(&self) -> bool {
+        self.identity.as_ref().is_some_and(|state| state.own.is_blank) && self.has_only_initial_entry()
+    }
+
+    /// A snapshot is about to replace the entries up to `index`. Remembers their terms (rule 74).
+    pub(in crate::raft) fn identity_on_snapshot(&mut self, index: Index) {
+        if let Some(state) = &mut self.identity {
+            state.set_terms(state.terms.extended(&self.log, self.snapshot.index + 1, index));
+        }
+    }
+
+    /// Whether the identity has changed, which needs a batch even if there is no other work.
+    #[inline]
+    pub(in crate::raft) fn identity_has_work(&self) -> bool {
+        self.identity.as_ref().is_some_and(|state| state.is_dirty)
+    }
+
+    /// Whether the next batch must write to storage, even if nothing else has changed. A new
+    /// identity causes no batch, but is stored before the first message shows it.
+    pub(in crate::raft) fn identity_is_unstored(&self) -> bool {
+        let state = self.identity.as_ref();
+        state.is_some_and(|state| state.is_dirty || state.carrier.is_none())
+    }
+
+    /// A batch is about to write `persist`. Adds the identity if storage would lack it afterwards.
+    pub(in crate::raft) fn identity_on_persist(&mut self, persist: &mut Persist) {
+        self.store_identity(persist);
+    }
+
+    /// A batch is durable, so a leader's own log may have reached an entry that it was waiting for.
+    #[inline]
+    pub(in crate::raft) fn identity_on_work_done(&mut self) {
+        self.review_trust();
+    }
+}

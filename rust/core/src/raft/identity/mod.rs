@@ -1,0 +1,75 @@
+//! Identity: which cluster a storage belongs to, and which storage each server has.
+//!
+//! Raft assumes that a server keeps its storage. A server that lost it has forgotten its
+//! votes and entries, and a server on another cluster's storage has entries with the right
+//! numbers and the wrong content. Three pieces of state detect both cases:
+//!
+//! - a random storage ID, drawn when the storage is first used;
+//! - a random cluster ID, drawn by the first leader;
+//! - the [`Roster`], which maps each server to its storage ID.
+//!
+//! None of this is in the replicated log, so it uses no index and servers without identity
+//! never receive it. It travels in a [`Label`] beside each message, and is stored in the local copy
+//! of the log.
+//!
+//! # Hooks
+//!
+//! The state is private to this module. The module wraps the server's start, inputs and outputs:
+//! [`with_identity`](crate::Raft::with_identity) calls `new`,
+//! [`receive_labelled`](crate::Raft::receive_labelled) checks a label and then calls `step`, and
+//! [`take_labelled_work`](crate::Raft::take_labelled_work) adds labels to the result of `take_work`.
+//!
+//! The algorithm calls back only through the methods in `hooks.rs`, whose names start with
+//! `identity_`. For a server without identity they do nothing, or return false or an empty list.
+//!
+//! | hook | called | purpose |
+//! |---|---|---|
+//! | `untrusted` | when servers are counted, and before a promotion | the servers that do not count |
+//! | `fallback_quorum` | when servers are counted or asked for votes | the servers that are a quorum if all agree |
+//! | `on_pre_vote` | when a PreVote starts | counts the attempts |
+//! | `delays_election` | when a PreVote has a quorum | keeps empty servers from starting a second cluster |
+//! | `on_elected` | before a new leader appends its no-op | draws the cluster ID |
+//! | `checks_history` | on an AppendEntries within the commit index | makes a new leader send the committed entries |
+//! | `on_lost_entries` | when a follower rejects what it had acknowledged | stops counting that follower |
+//! | `on_members_changed` | when a membership takes effect | forgets removed servers |
+//! | `delays_snapshot`, `on_snapshot` | before the log is compacted | protects entry 1; remembers the terms |
+//! | `has_work`, `is_unstored`, `on_persist` | when a batch is made | stores the identity |
+//! | `on_work_done` | when a batch is durable | finalizes the cluster ID, admits storages |
+//!
+//! Apart from these, code that validates or encodes an entry recognizes a stored identity with
+//! `is_carrier`, and `set_members` rejects a server that has an identity.
+//!
+//! # Files
+//!
+//! | file | job |
+//! |---|---|
+//! | `credentials`, `roster`, `terms`, `state` | the data |
+//! | `bytes`, `stored` | its encoding in messages and in the stored log |
+//! | `lifecycle` | restoring, changing and storing a server's own identity |
+//! | `labels` | which messages are accepted, and what a server learns from them |
+//! | `trust` | which servers count, and how a leader admits a new storage |
+//! | `history` | leaders that contradict a committed entry |
+//! | `report`, `probe`, `recover` | calls for operators |
+
+mod bytes;
+mod credentials;
+mod history;
+mod hooks;
+mod labels;
+mod lifecycle;
+mod probe;
+mod recover;
+mod report;
+mod roster;
+mod state;
+mod stored;
+mod terms;
+mod trust;
+
+use credentials::{Cluster, Identity};
+pub use credentials::{Credentials, Label};
+pub use probe::Probed;
+pub use report::{Conflict, IdentityStatus};
+use roster::{Record, Roster};
+pub(super) use state::IdentityState;
+use terms::Terms;

@@ -1,0 +1,118 @@
+//! What a server reports about its identity.
+
+use std::fmt;
+
+use super::Identity;
+use super::state::is_recent;
+use crate::NodeId;
+use crate::raft::state::Raft;
+
+/// A server's identity, and what is wrong with it.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct IdentityStatus {
+    /// The ID of this server's storage.
+    pub storage: u64,
+    /// The cluster's ID, once it is final.
+    pub cluster: Option<u64>,
+    /// Servers whose storage this one has on record, in ascending order. It cannot detect that a
+    /// server outside this list has lost its storage.
+    pub recorded: Vec<NodeId>,
+    /// Servers that have a new or rolled-back storage and do not count yet, in ascending order.
+    /// This server may be one of them.
+    pub untrusted: Vec<NodeId>,
+    /// This server's storage is empty and its cluster already exists, so it waits for a leader.
+    pub is_waiting: bool,
+    /// Servers of other clusters that this one recently had contact with.
+    pub conflicts: Vec<Conflict>,
+    /// A majority of this server's voters belongs to another cluster. The host should stop it.
+    pub is_rejected: bool,
+}
+
+/// Contact with a server of another cluster. The text names both sides.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Conflict {
+    pub(super) own: (NodeId, Identity),
+    pub(super) other: (NodeId, Identity),
+    /// The other server was reached at a member's address. Otherwise it sent a request.
+    pub(super) is_reply: bool,
+}
+
+impl fmt::Display for Conflict {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let ((own_id, own), (other_id, other)) = (&self.own, &self.other);
+        let contact = if self.is_reply {
+            "replies from"
+        } else {
+            "sends requests from"
+        };
+        write!(
+            f,
+            "server {own_id} runs on {}, but server {other_id} {contact} {}",
+            describe(own),
+            describe(other)
+        )?;
+        if own.has_other_origin(other) {
+            f.write_str(", and they were bootstrapped with different members")?;
+        }
+        Ok(())
+    }
+}
+
+fn describe(identity: &Identity) -> String {
+    let storage = identity.storage;
+    match identity.cluster {
+        Some(cluster) => format!("storage {storage:016x} of cluster {:016x}", cluster.id),
+        None if identity.is_blank => format!("the new storage {storage:016x}"),
+        None => format!("storage {storage:016x} with a log of its own and no cluster ID"),
+    }
+}
+
+impl Raft {
+    /// This server's identity; `None` unless it was made by [`with_identity`](Raft::with_identity).
+    /// Clears [`has_identity_news`](Raft::has_identity_news).
+    pub fn take_identity_status(&mut self) -> Option<IdentityStatus> {
+        self.identity.as_mut()?.has_news = false;
+        let state = self.identity.as_ref()?;
+        let recent =
+            |(conflict, at_ms): &(Conflict, u64)| is_recent(*at_ms, self.now_ms, &self.config).then_some(*conflict);
+        let conflicts: Vec<Conflict> = state.conflicts.iter().filter_map(recent).collect();
+        let voters = &self.members().voters;
+        let is_foreign = |id: &&NodeId| conflicts.iter().any(|c| c.is_reply && c.other.0 == **id);
+        Some(IdentityStatus {
+            storage: state.own.storage,
+            cluster: state.own.cluster_id().filter(|_| state.own.is_final()),
+            recorded: state
+                .roster
+                .servers()
+                .filter(|id| state.roster.is_labelled(*id))
+                .collect(),
+            untrusted: state.untrusted.clone(),
+            is_waiting: state.own.is_blank && state.knows_cluster,
+            // While the server has a leader, some of the conflicts must be outdated.
+            is_rejected: self.leader().is_none() && voters.iter().filter(is_foreign).count() > voters.len() / 2,
+            conflicts,
+        })
+    }
+
+    /// The followers that have lost entries after acknowledging them to this leader, since the
+    /// last call. One with an identity does not count until it is admitted again.
+    pub fn take_rolled_back(&mut self) -> Vec<NodeId> {
+        let state = self.identity.as_mut();
+        state.map_or(Vec::new(), |state| std::mem::take(&mut state.rolled_back))
+    }
+
+    /// Whether so many voters have lost their storage that no leader can be elected, even with
+    /// all servers running. [`recover`](Raft::recover) is the way out.
+    pub fn needs_recovery(&self) -> bool {
+        let has_lost_voter = self.identity_untrusted().iter().any(|id| self.members().is_voter(*id));
+        self.leader().is_none() && has_lost_voter && !self.is_quorum(|_| true)
+    }
+
+    /// Whether [`take_identity_status`](Raft::take_identity_status) or
+    /// [`take_rolled_back`](Raft::take_rolled_back) has changed.
+    #[inline]
+    pub fn has_identity_news(&self) -> bool {
+        self.identity.as_ref().is_some_and(|state| state.has_news)
+    }
+}
