@@ -17,6 +17,9 @@ const (
 	// forwardTimeouts is how many election timeouts a forwarded command waits for a leader, and then
 	// for that leader's reply.
 	forwardTimeouts = 3
+	// forwardSpacingMin is the least time between two batches in flight. On a fast link the receipt
+	// comes sooner, and the larger batches that result cost less CPU time.
+	forwardSpacingMin = time.Millisecond
 )
 
 // forwarding is the state of Config.ForwardProposals, on both sides.
@@ -108,7 +111,7 @@ func (n *Node) runForwarder() {
 		}
 		f.isRunning = f.calls.HasQueued()
 		isRunning, header, ended, state, cluster := f.isRunning, f.header, f.ended, r.state, r.identity.Cluster
-		spacing := min(f.roundTrip/forward.Lanes, r.heartbeat) - time.Since(f.sentAt)
+		spacing := min(max(f.roundTrip/forward.Lanes, forwardSpacingMin), r.heartbeat) - time.Since(f.sentAt)
 		n.mu.Unlock()
 		switch isAny, isFull := f.calls.InFlight(); {
 		case !isRunning:
