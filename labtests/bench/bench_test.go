@@ -23,6 +23,8 @@ func TestBadArgumentsAreRejected(t *testing.T) {
 	for args, want := range map[string]string{
 		"":                                   "expected service or etcd",
 		"service -repeats 1":                 "after the flags",
+		"kill":                               "path of an etcd program",
+		"-kills 0 kill etcd":                 "at least 1",
 		"-repeats 0 service":                 "at least 1",
 		"-duration 0s service":               "-duration",
 		"-keys 5000001 service":              "-keys",

@@ -148,13 +148,18 @@ func (m *member) hasCrashed() bool {
 
 // stop kills the members and removes their data.
 func (c *cluster) stop() {
+	c.kill()
+	_ = os.RemoveAll(c.dir)
+}
+
+// kill kills the members and keeps their data.
+func (c *cluster) kill() {
 	for _, m := range c.members {
 		m.kill()
 		if m.link != nil {
 			_ = m.link.listener.Close()
 		}
 	}
-	_ = os.RemoveAll(c.dir)
 }
 
 // lastOutput returns the end of a crashed member's output, to append to an error message.

@@ -21,15 +21,18 @@ import (
 )
 
 const usage = `usage: bench [flags] service|etcd
+       bench [-work DIR] [-kills N] kill PROGRAM
 
 service compares durable key/value servers. Its systems are pontoon, pontoon-kv, dragonboat,
 dragonboat-tan, hashicorp, etcd, redis, and the absolute path of another Pontoon checkout.
 etcd compares etcd on Pontoon with etcd on its own Raft. Its systems are pontoon and own.
+kill checks that a cluster of the etcd in PROGRAM loses no write in N rounds of kill -9.
 
 `
 
 type options struct {
 	suite    string
+	etcd     string // the program for kill
 	work     string
 	systems  []string
 	only     *regexp.Regexp
@@ -77,13 +80,15 @@ func parse(args []string) (*options, error) {
 	if err := flags.Parse(args); err != nil {
 		return nil, err
 	}
-	o.suite = flags.Arg(0)
+	o.suite, o.etcd = flags.Arg(0), flags.Arg(1)
 	o.systems = defaultSystems[o.suite]
 	if *systems != "" {
 		o.systems = strings.Split(*systems, ",")
 	}
 	switch {
-	case flags.NArg() != 1 || defaultSystems[o.suite] == nil:
+	case o.suite == "kill" && flags.NArg() != 2:
+		return nil, errors.New("kill needs the path of an etcd program; make test-etcd SUITE=kill builds one")
+	case o.suite != "kill" && (flags.NArg() != 1 || defaultSystems[o.suite] == nil):
 		return nil, fmt.Errorf("expected service or etcd after the flags, got %q", flags.Args())
 	case o.repeats < 1 || o.kills < 1:
 		return nil, errors.New("-repeats and -kills must be at least 1")
@@ -111,6 +116,9 @@ func parse(args []string) (*options, error) {
 
 // run prints the report also after an interrupt, with the runs that were complete.
 func run(ctx context.Context, o *options) error {
+	if o.suite == "kill" {
+		return killRounds(ctx, o)
+	}
 	d, err := measure(ctx, o, os.Stderr)
 	if d == nil {
 		return err

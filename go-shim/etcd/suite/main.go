@@ -49,9 +49,9 @@ func main() {
 		case "test":
 			return test(root, *raft, *name, tests)
 		case "bench":
-			return bench(root, *repeats, "etcd")
+			return bench(root, "-repeats", fmt.Sprint(*repeats), "etcd")
 		case "bench-service":
-			return bench(root, *repeats, "service")
+			return bench(root, "-repeats", fmt.Sprint(*repeats), "service")
 		}
 		return fmt.Errorf("give build, test, bench or bench-service after the flags")
 	}()
@@ -73,9 +73,21 @@ func build(root, raft string) error {
 	return err
 }
 
-// bench runs a benchmark of the module labtests/bench.
-func bench(root string, repeats int, name string) error {
-	cmd := command("../../../labtests/bench", "go", "run", ".", "-work", root, "-repeats", fmt.Sprint(repeats), name)
+// killRounds builds etcd, and has labtests/bench kill and restart its members under load.
+func killRounds(root, raft string, rounds int) error {
+	m, err := newModule(root, raft, false)
+	if err == nil {
+		err = m.build()
+	}
+	if err != nil {
+		return err
+	}
+	return bench(root, "-kills", fmt.Sprint(rounds), "kill", filepath.Join(m.bin(), "etcd"))
+}
+
+// bench runs labtests/bench, which starts clusters of server processes.
+func bench(root string, args ...string) error {
+	cmd := command("../../../labtests/bench", "go", append([]string{"run", ".", "-work", root}, args...)...)
 	cmd.Stdout = os.Stdout
 	return cmd.Run()
 }

@@ -14,8 +14,6 @@ const (
 	own     = "own"
 )
 
-var rafts = []string{own, pontoon}
-
 const defaultVersion = "3.6"
 
 // version is the chosen version of etcd.

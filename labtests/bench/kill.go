@@ -15,33 +15,52 @@ import (
 	"time"
 
 	clientv3 "go.etcd.io/etcd/client/v3"
+
+	"pontoon.dev/labrun/benchreport"
 )
 
 const (
 	writersPerMember = 6
 	// keptEntries is how far a member can fall behind before it needs a snapshot.
 	keptEntries = 2000
+	// recoveryTimeout limits an election, a restart, and a pause in acknowledged writes.
+	recoveryTimeout = 30 * time.Second
 )
+
+func withRecoveryTimeout(ctx context.Context) (context.Context, context.CancelFunc) {
+	return context.WithTimeoutCause(ctx, recoveryTimeout, fmt.Errorf("no leader, or a member does not reply, after %v", recoveryTimeout))
+}
+
+func plural(n int, noun string) string {
+	if n > 1 {
+		noun += "s"
+	}
+	return fmt.Sprint(n, " ", noun)
+}
+
+func (m *member) logFile() string { return filepath.Join(m.dir, "log") }
 
 // killRounds kills members of an etcd with SIGKILL while clients write, and starts them again.
 // It fails if a member does not serve again, or if a write is lost or applied twice.
-func killRounds(root, raft string, rounds int) error {
-	etcd, err := etcdOn(root, raft)
-	if err != nil {
-		return err
-	}
-	etcd.args = func(folder string, i int, addresses []string) []string {
-		return append(etcdArgs(folder, i, addresses), "--log-level=info", "--auto-compaction-retention=20s",
+func killRounds(ctx context.Context, o *options) error {
+	etcd := &system{program: o.etcd, dial: dialEtcd, args: func(c *cluster, m *member) []string {
+		return append(etcdArgs(c, m), "--log-level=info", "--log-outputs="+m.logFile(), "--auto-compaction-retention=20s",
 			"--snapshot-count=1000", fmt.Sprint("--snapshot-catchup-entries=", keptEntries))
-	}
-	c, err := startCluster(etcd, root, 3)
-	if err != nil {
+	}}
+	if err := os.MkdirAll(o.work, 0o777); err != nil {
 		return err
+	}
+	starting, cancel := withRecoveryTimeout(ctx)
+	defer cancel()
+	c, err := startCluster(starting, etcd, defaultShape(3, 1), o.work)
+	if err != nil {
+		defer c.stop()
+		return fmt.Errorf("%w%s", err, c.lastOutput())
 	}
 	writes := new(ledger)
-	delays, err := c.killUnderLoad(writes, rounds)
+	delays, err := c.killUnderLoad(ctx, writes, o.kills)
 	if err == nil {
-		err = c.holds(writes)
+		err = c.holds(ctx, writes)
 	}
 	snapshots := c.installedSnapshots()
 	if err == nil && snapshots == 0 {
@@ -53,25 +72,25 @@ func killRounds(root, raft string, rounds int) error {
 	}
 	c.stop()
 	fmt.Printf("%s of kill -9, %s installed, %d writes, none lost; a restarted member served after %.1f s (median), %.1f s at worst\n",
-		plural(rounds, "round"), plural(snapshots, "snapshot"), writes.total.Load(), median(delays), slices.Max(delays))
+		plural(o.kills, "round"), plural(snapshots, "snapshot"), writes.total.Load(), benchreport.Median(delays), slices.Max(delays))
 	return nil
 }
 
 // killUnderLoad returns the seconds from each round's restart until the members served.
-func (c *cluster) killUnderLoad(writes *ledger, rounds int) (delays []float64, err error) {
-	ctx, cancel := context.WithCancel(context.Background())
+func (c *cluster) killUnderLoad(ctx context.Context, writes *ledger, rounds int) (delays []float64, err error) {
+	ctx, cancel := context.WithCancel(ctx)
 	var writers sync.WaitGroup
 	defer writers.Wait()
 	defer cancel()
 	for _, m := range slices.Repeat(c.members, writersPerMember) {
-		to, err := m.dial(m.address)
+		to, err := c.dial(m.address)
 		if err != nil {
 			return nil, err
 		}
 		writers.Go(func() { writes.write(ctx, to) })
 	}
 	for round := 1; round <= rounds; round++ {
-		delay, err := c.killRound(writes, round)
+		delay, err := c.killRound(ctx, writes, round)
 		if err != nil {
 			return nil, fmt.Errorf("round %d: %w", round, err)
 		}
@@ -82,29 +101,32 @@ func (c *cluster) killUnderLoad(writes *ledger, rounds int) (delays []float64, e
 
 // killRound kills a follower, the leader or all members. In every other round the victim
 // misses so many writes that it needs a snapshot.
-func (c *cluster) killRound(writes *ledger, round int) (time.Duration, error) {
-	if err := writes.await(100 + rand.Int64N(500)); err != nil {
+func (c *cluster) killRound(ctx context.Context, writes *ledger, round int) (time.Duration, error) {
+	if err := writes.await(ctx, 100+rand.Int64N(500)); err != nil {
 		return 0, err
 	}
-	leader, err := c.leader()
+	electing, cancel := withRecoveryTimeout(ctx)
+	defer cancel()
+	leaders, err := c.leaders(electing)
 	if err != nil {
 		return 0, err
 	}
-	who, victims := "a follower", []*member{c.others(leader)[rand.IntN(len(c.members)-1)]}
+	followers := slices.DeleteFunc(slices.Clone(c.members), func(m *member) bool { return m == leaders[0] })
+	who, victims := "a follower", []*member{followers[rand.IntN(len(followers))]}
 	missed := int64(round%2)*keptEntries*5/4 + rand.Int64N(keptEntries)
 	switch {
 	case round%10 == 0:
 		who, victims, missed = "every member", c.members, 0
 	case round%3 == 0:
-		who, victims = "the leader", []*member{leader}
+		who, victims = "the leader", leaders
 	}
 	for _, m := range victims {
 		m.kill()
 	}
-	if err := writes.await(missed); err != nil {
+	if err := writes.await(ctx, missed); err != nil {
 		return 0, err
 	}
-	delay, err := restart(victims)
+	delay, err := c.restart(victims)
 	if err == nil {
 		fmt.Printf("round %d: %s missed %d writes, and served after %.1f s\n", round, who, missed, delay.Seconds())
 	}
@@ -112,17 +134,15 @@ func (c *cluster) killRound(writes *ledger, round int) (time.Duration, error) {
 }
 
 // restart starts members, and returns the time until each has answered a linearizable read.
-func restart(members []*member) (time.Duration, error) {
+func (c *cluster) restart(members []*member) (time.Duration, error) {
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
-	defer cancel()
 	for _, m := range members {
-		if err := m.start(); err != nil {
+		if err := c.start(m); err != nil {
 			return 0, err
 		}
 	}
 	for _, m := range members {
-		if err := read(ctx, m.client); err != nil {
+		if err := read(m.client, start.Add(recoveryTimeout), keyName(rand.IntN(loadKeys))); err != nil {
 			return 0, fmt.Errorf("the restarted member at %s does not serve: %w", m.address, err)
 		}
 	}
@@ -131,16 +151,16 @@ func restart(members []*member) (time.Duration, error) {
 
 // installedSnapshots counts the snapshots from a leader that the members have logged.
 func (c *cluster) installedSnapshots() (count int) {
-	for i := range c.members {
-		log, _ := os.ReadFile(filepath.Join(c.dir, fmt.Sprint(i+1), "log"))
+	for _, m := range c.members {
+		log, _ := os.ReadFile(m.logFile())
 		count += bytes.Count(log, []byte(`"applied snapshot"`))
 	}
 	return count
 }
 
 // holds checks that every member has the writes, and that all members have the same.
-func (c *cluster) holds(writes *ledger) error {
-	ctx, cancel := context.WithTimeout(context.Background(), patience)
+func (c *cluster) holds(ctx context.Context, writes *ledger) error {
+	ctx, cancel := context.WithTimeout(ctx, recoveryTimeout)
 	defer cancel()
 	var revision int64 // the first member's: a write that was given up may still arrive
 	var first []int64
@@ -149,10 +169,10 @@ func (c *cluster) holds(writes *ledger) error {
 		if err != nil {
 			return err
 		}
-		versions := make([]int64, keys)
+		versions := make([]int64, loadKeys)
 		for _, kv := range all.Kvs {
 			k, err := strconv.Atoi(string(kv.Key))
-			if err != nil || k < 0 || k >= keys {
+			if err != nil || k < 0 || k >= loadKeys {
 				return fmt.Errorf("the member at %s has key %q, which no client wrote", m.address, kv.Key)
 			}
 			versions[k] = kv.Version
@@ -171,7 +191,7 @@ func (c *cluster) holds(writes *ledger) error {
 
 // ledger counts the writes to each key. etcd counts them too, in the key's version.
 type ledger struct {
-	sent, acknowledged [keys]atomic.Int64
+	sent, acknowledged [loadKeys]atomic.Int64
 	total              atomic.Int64 // of the acknowledged writes
 }
 
@@ -179,24 +199,25 @@ type ledger struct {
 func (l *ledger) write(ctx context.Context, to client) {
 	defer to.close()
 	for ctx.Err() == nil {
-		k := rand.IntN(keys)
+		k := rand.IntN(loadKeys)
 		l.sent[k].Add(1)
-		attempt, cancel := context.WithTimeout(ctx, time.Second)
-		if to.put(attempt, strconv.Itoa(k), value) == nil {
+		if write(to, time.Now().Add(time.Second), keyName(k)) == nil {
 			l.acknowledged[k].Add(1)
 			l.total.Add(1)
 		}
-		cancel()
 	}
 }
 
 // await waits until so many more writes are acknowledged.
-func (l *ledger) await(writes int64) error {
+func (l *ledger) await(ctx context.Context, writes int64) error {
 	goal := l.total.Load() + writes
 	for seen, since := l.total.Load(), time.Now(); seen < goal; time.Sleep(10 * time.Millisecond) {
+		if ctx.Err() != nil {
+			return context.Cause(ctx)
+		}
 		if now := l.total.Load(); now > seen {
 			seen, since = now, time.Now()
-		} else if time.Since(since) > patience {
+		} else if time.Since(since) > recoveryTimeout {
 			return errors.New("a majority is alive, but takes no writes")
 		}
 	}
