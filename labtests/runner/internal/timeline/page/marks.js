@@ -106,7 +106,7 @@ function drawFindings(chart, c) {
     const covers = () => pins.some((p) => Math.abs(p.x - px2) < 19 && Math.abs(p.y - y) < 19);
     while (covers() && y - 20 > FLAGS) y -= 20;
     while (covers()) px2 -= 20; // no more room above
-    pins.push({ event: f.at, at: px, x: px2, y, foot, finding: n, title: (f.maybe ? "perhaps: " : "broken: ") + f.title, colour: colours[f.maybe ? "candidate" : "bad"], on: colours[f.maybe ? "on-candidate" : "on-leader"] });
+    pins.push({ event: f.at, at: px, x: px2, y, foot, finding: n, title: (f.maybe ? "perhaps: " : "violation: ") + f.title, colour: colours[f.maybe ? "candidate" : "bad"], on: colours[f.maybe ? "on-candidate" : "on-leader"] });
   });
   c.setLineDash([2, 3]);
   for (const p of pins) { c.strokeStyle = p.colour; line(c, p.at, 22, p.at, chart.height - 4); }
