@@ -137,6 +137,7 @@ func TestAttachedCheckout(t *testing.T) {
 }
 
 func TestFailedAttachChangesNothing(t *testing.T) {
+	t.Parallel()
 	for want, c := range map[string]struct {
 		files, args []string
 	}{

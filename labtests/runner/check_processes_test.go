@@ -9,6 +9,7 @@ import (
 
 // In 2026 each server has its own package-level variables, which a restart resets.
 func TestCheckSimulatesProcesses(t *testing.T) {
+	t.Parallel()
 	// Only one server would ever start an election if they shared the lock.
 	edits := strings.NewReplacer(
 		`import "time"`, `import ("sync"; "time"); var alone sync.Mutex`,

@@ -36,6 +36,7 @@ func textbookLab(t *testing.T, year int, old, new string) *lab {
 
 // In every year, check finds the one planted bug, and passes a scenario of each part.
 func TestCheckInEachYear(t *testing.T) {
+	t.Parallel()
 	for _, year := range fixture.Years() {
 		t.Run(fmt.Sprint(year), func(t *testing.T) {
 			l := textbookLab(t, year, "args.LastLogTerm == lastTerm && ", "")
@@ -61,6 +62,7 @@ func TestCheckInEachYear(t *testing.T) {
 }
 
 func TestCheckPassesPontoon(t *testing.T) {
+	t.Parallel()
 	code, out, words := newLab(t, 2026, nil).check("all", "-impl", "pontoon")
 	if code != 0 || !strings.Contains(out, "ok\t3A 3B 3C 3D: 0 findings, 0 advice") {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
@@ -68,6 +70,7 @@ func TestCheckPassesPontoon(t *testing.T) {
 }
 
 func TestCheckRejectsAnotherMake(t *testing.T) {
+	t.Parallel()
 	l := textbookLab(t, 2023, "", "")
 	l.editRaft("api.go", "applyCh chan ApplyMsg) *Raft", "applyCh chan ApplyMsg, more ...int) *Raft")
 	code, out, words := l.check()

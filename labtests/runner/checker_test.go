@@ -59,6 +59,7 @@ func TestCheckerTime4A(t *testing.T) {
 // Each case is a tenth of a second of the checker's work on three CPUs, and takes as long in
 // virtual time.
 func TestSeededCheckerIsChargedForStepsAndComparisons(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2024, func(dir string) error {
 		return writeAll(dir, "src/search/search.go", checkerSource, "src/register/model.go", modelSource, "src/kvraft/checker_test.go", checkerTest)
 	})

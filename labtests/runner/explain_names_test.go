@@ -33,6 +33,7 @@ func withTextbook(replacements ...string) func(dir string) error {
 // The Raft has a renamed constructor and calls its own Start. Its RPC for votes has a
 // name that only -fields can explain; the other names can be inferred.
 func TestRaftWithItsOwnNamesIsRead(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2024, withTextbook(
 		"Make(", "NewPeer(",
 		"RequestVoteArgs", "Ballot", "Raft.RequestVote", "Raft.Canvass", "Raft) RequestVote(", "Raft) Canvass(",

@@ -55,6 +55,7 @@ func noFindings(t *testing.T, traces map[string]*trace.Trace) {
 // The first year's harness has other messages and no labgob; Pontoon tells of
 // itself what the hooks cannot see.
 func TestTraceOfPontoonIn2017(t *testing.T) {
+	t.Parallel()
 	l, dir := newLab(t, 2017, nil), t.TempDir()
 	code, out, words := l.run(nil, "-trace", dir)
 	traces := keptTraces(t, dir)

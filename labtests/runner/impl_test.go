@@ -116,6 +116,7 @@ func isExecutable(path string) bool {
 // A student's own Raft gets the course's whole suite in the time of a breath,
 // with traces in which nothing is found.
 func TestOwnRaftInVirtualTime(t *testing.T) {
+	t.Parallel()
 	l, traces := wholeTree(t), t.TempDir()
 	code, out, words := l.run(noTools(t), "-virtual", "-impl", "own", "-part", "all", "-trace", traces)
 	if code != 0 || strings.Count(out, "... Passed --") != 31 || !strings.Contains(words, "testing the checkout's own Raft in ") {
@@ -131,6 +132,7 @@ func TestOwnRaftInVirtualTime(t *testing.T) {
 // Servers that are made while virtual time stands still have seeds of their own, although
 // they take them from the clock.
 func TestSeedsFromTheClock(t *testing.T) {
+	t.Parallel()
 	for _, seed := range []string{"time.Now().UnixNano()", "int64(time.Now().Nanosecond())"} {
 		testSeeds(t, seed)
 	}
@@ -154,6 +156,7 @@ func testSeeds(t *testing.T, seed string) {
 
 // Every year's tree runs a Raft of that year from anywhere, and its own.
 func TestOtherRaftsInEachYear(t *testing.T) {
+	t.Parallel()
 	for _, year := range fixture.Years() {
 		t.Run(fmt.Sprint(year), func(t *testing.T) {
 			how, tests := []string{"-virtual", "-impl"}, 3
@@ -191,6 +194,7 @@ func TestOtherRaftsInEachYear(t *testing.T) {
 
 // The skeleton of 2017 elects nobody, but it is what runs.
 func TestOwnRaftOf2017(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2017, nil)
 	code, out, words := l.run(noTools(t), "-virtual", "-impl", "own", "-part", "2A")
 	if code != 1 || !strings.Contains(out, "--- FAIL: TestSmoke2A") || !strings.Contains(words, "the checkout's own Raft") {
@@ -201,6 +205,7 @@ func TestOwnRaftOf2017(t *testing.T) {
 // With the key/value lab's parts the tree stays what it is, too, or it gets
 // another Raft below its own service, or below Pontoon's.
 func TestOwnKeyValueService(t *testing.T) {
+	t.Parallel()
 	raft := t.TempDir()
 	textbookRaft(t, 2022, raft)
 	l := newLab(t, 2022, func(dir string) error {
@@ -221,6 +226,7 @@ func TestOwnKeyValueService(t *testing.T) {
 
 // A Raft that does not fit gets a sentence.
 func TestRaftsThatDoNotFit(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2023, nil)
 	write := func(name, text string) string {
 		dir := t.TempDir()
@@ -257,6 +263,7 @@ func TestRaftsThatDoNotFit(t *testing.T) {
 
 // What the compiler says of another Raft comes with whose files they are.
 func TestARaftThatDoesNotCompile(t *testing.T) {
+	t.Parallel()
 	raft := t.TempDir()
 	textbookRaft(t, 2023, raft)
 	if err := os.WriteFile(filepath.Join(raft, "more.go"), []byte("package raft\n\nvar more int = \"\"\n"), 0o666); err != nil {

@@ -16,6 +16,7 @@ import (
 // A key/value service that knows only the Raft of the lab runs on Pontoon's, in
 // the API of an early year and of a late one. Its clients never rest.
 func TestKeepAServiceThatWorks(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2022, func(dir string) error { return fixture.AddStudentKV(root(t), 2022, dir) })
 	code, out, words := l.run(nil, "-part", "kv", "-keep", "kvraft", "-virtual")
 	if code != 0 || strings.Count(out, "... Passed --") != 2 || !strings.Contains(words, "testing your kvraft on Pontoon in ") {
@@ -39,6 +40,7 @@ func TestKeepAServiceThatWorks(t *testing.T) {
 // Since 2025 a service is several packages. Pontoon's and the student's meet where the lab
 // says how, whichever of them stay.
 func TestKeepPackagesSince2025(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2025, func(dir string) error { return fixture.AddStudentServices(root(t), dir) })
 	for keep, passed := range map[string]int{
 		"kvraft": 3, "shardkv": 1, "shardkv,shardctrler": 1, "shardkv,shardgrp": 1, "shardkv,shardctrler,shardgrp": 1,
@@ -56,6 +58,7 @@ func TestKeepPackagesSince2025(t *testing.T) {
 
 // A service may use more of the student's other packages than the lab asks for.
 func TestKeepAServiceThatNeedsItsOwnRSM(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2025, func(dir string) error {
 		kvraft := filepath.Join(dir, "src", "kvraft1")
 		return errors.Join(fixture.AddStudentServices(root(t), dir),
@@ -70,6 +73,7 @@ func TestKeepAServiceThatNeedsItsOwnRSM(t *testing.T) {
 
 // Many services have a Raft that does more than the lab asks for.
 func TestKeepAServiceThatNeedsItsOwnRaft(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2020, func(dir string) error {
 		return os.WriteFile(filepath.Join(dir, "src", "kvraft", "more.go"), []byte("package kvraft\n\nimport \"../raft\"\n\nvar _ = (&raft.Raft{}).TakeSnapshot\n"), 0o666)
 	})
@@ -81,6 +85,7 @@ func TestKeepAServiceThatNeedsItsOwnRaft(t *testing.T) {
 
 // Until 2020 the lab does not say how Raft and a service exchange snapshots.
 func TestKeepAServiceWithSnapshotsOfItsOwn(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2020, func(dir string) error {
 		if err := fixture.AddStudentKV(root(t), 2020, dir); err != nil {
 			return err
@@ -121,6 +126,7 @@ func edited(t *testing.T, words ...string) func(dir string) error {
 // What a service asks of Raft beyond the lab has the right values, too. What it prints
 // for debugging is folded.
 func TestKeepAServiceWithWishes(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2024, edited(t,
 		"\tkv.rf.Kill()\n", "\tkv.rf.Kill()\n\tif !kv.rf.Killed() || kv.rf.IsLeader() {\n\t\tpanic(\"it lives\")\n\t}\n",
 		"persister, applyCh)\n", "persister, applyCh)\n\tif kv.rf.GetId() != me {\n\t\tpanic(\"wrong index\")\n\t}\n",
@@ -164,6 +170,7 @@ func TestRestart4B(t *testing.T) {
 
 // A service that does not read its persister is handed the snapshot after a restart.
 func TestKeepAServiceThatWaitsForItsSnapshot(t *testing.T) {
+	t.Parallel()
 	for _, restores := range []string{"kv.restore(persister.ReadSnapshot())", "kv.restore(nil)"} {
 		change := edited(t, "kv.restore(persister.ReadSnapshot())", restores)
 		l := newLab(t, 2024, func(dir string) error {
@@ -177,6 +184,7 @@ func TestKeepAServiceThatWaitsForItsSnapshot(t *testing.T) {
 
 // The reason of a failure is a snapshot that the service did nothing with.
 func TestKeepAServiceThatIgnoresSnapshots(t *testing.T) {
+	t.Parallel()
 	testIgnoredSnapshot(t, edited(t, "} else if m.SnapshotValid && m.SnapshotIndex > kv.applied {\n\t\t\t\tkv.restore(m.Snapshot)\n", ""), 105)
 	testIgnoredSnapshot(t, edited(t, "\t\tcase m := <-applyCh:\n", "\t\tcase m := <-applyCh:\n\t\t\tif !m.CommandValid {\n\t\t\t\tcontinue\n\t\t\t}\n"), 104)
 }
@@ -216,6 +224,8 @@ func TestMissing4B(t *testing.T) {
 
 // Checkouts with files of several years run.
 func TestMixtures(t *testing.T) {
+	t.Parallel()
+	builds(t)
 	for _, c := range []struct {
 		mix  fixture.Mix
 		drop string // a method of its persister
@@ -251,6 +261,7 @@ func TestMixtures(t *testing.T) {
 // The lab allows 33 ms for each of a thousand operations: what they take on a
 // student's Raft is to be the Raft's time, in virtual time too.
 func TestVirtualTimeHardlyHoldsUpAClient(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2022, put("calls_test.go", `package raft
 
 import (

@@ -50,6 +50,7 @@ func rename(dir, from, to string) error {
 
 // Each of these checkouts works with go test.
 func TestRearrangedCheckoutsRun(t *testing.T) {
+	t.Parallel()
 	const usesLogger = "package raft\n\nimport _ \"example.org/logger\"\n"
 	gopath := t.TempDir()
 	if err := writeAll(gopath, "src/example.org/logger/logger.go", "package logger\n"); err != nil {
@@ -102,6 +103,7 @@ func TestRearrangedCheckoutsRun(t *testing.T) {
 }
 
 func TestMissingGopathPackageSaysWhereToPutIt(t *testing.T) {
+	t.Parallel()
 	l := studentLab(t, 2018, func(src string) error {
 		return writeAll(src, "raft/logging.go", "package raft\n\nimport _ \"example.org/logger\"\n")
 	})
@@ -113,6 +115,7 @@ func TestMissingGopathPackageSaysWhereToPutIt(t *testing.T) {
 
 // The Raft in src/raft passes, and the second one fails.
 func TestSecondRaftIsTheOneTested(t *testing.T) {
+	t.Parallel()
 	l := studentLab(t, 2023, func(src string) error {
 		copied := filepath.Join(t.TempDir(), "raft")
 		return errors.Join(os.CopyFS(copied, os.DirFS(filepath.Join(src, "raft"))),
@@ -134,6 +137,7 @@ func TestSecondRaftIsTheOneTested(t *testing.T) {
 }
 
 func TestBundledLabNeverReplacesTheUsersCheckout(t *testing.T) {
+	t.Parallel()
 	for name, c := range map[string]struct {
 		change func(src string) error
 		dirs   []string
@@ -182,6 +186,7 @@ func TestInstrumentsThatDoNotBuildAreSwitchedOff(t *testing.T) {
 }
 
 func TestErrorInGeneratedFileIsAttributedToLabrun(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2023, put("config.go", "\ntype Raft int\n"))
 	for _, mode := range [][]string{nil, {"-real"}} {
 		code, _, words := l.run(nil, append(mode, "2A")...)

@@ -79,6 +79,7 @@ func (b plantedBug) caught(t *testing.T, seed string, runs int) (n int) {
 // TestPlantedBugs checks one bug that needs a yield and one that needs a long delay. With
 // -planted it measures all.
 func TestPlantedBugs(t *testing.T) {
+	t.Parallel()
 	for _, b := range plantedBugs {
 		t.Run(b.name, func(t *testing.T) {
 			switch {
@@ -98,6 +99,7 @@ func TestPlantedBugs(t *testing.T) {
 // Long delays are recorded with their place, stay within windows of 800 ms that are 5 s apart,
 // and leave out the tests that expect a leader to stay.
 func TestLongDelaysAreBounded(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	if code, out, words := wholeTree(t).run(nil, "-impl", "own", "-run", "TestFigure82C|TestReElection2A", "-seed", "1", "-count", "3", "-trace", dir); code != 0 {
 		t.Fatalf("exit code %d\n%s%s", code, out, words)
@@ -136,6 +138,7 @@ func TestLongDelaysAreBounded(t *testing.T) {
 // A correct Raft checks killed() and then sends on applyCh. The harness takes a message that
 // arrives after a restart for one of the new server, so no delay may outlast Kill.
 func TestNoDelayOutlastsKill(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2023, func(dir string) error {
 		textbookRaft(t, 2023, filepath.Join(dir, "src", "raft"))
 		return errors.Join(put("sender.go", sender)(dir), put("sender_test.go", senderTest)(dir))

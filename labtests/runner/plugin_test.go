@@ -81,6 +81,7 @@ func TestNewRejectsBadInput(t *testing.T) {
 }
 
 func TestPluginFromTheSkeleton(t *testing.T) {
+	t.Parallel()
 	builds(t)
 	w := newWorkspace(t)
 	w.env = append(w.env, "CARGO_TARGET_DIR="+filepath.Join(root(t), "target", "skeleton"))
@@ -109,6 +110,7 @@ func TestPluginFromTheSkeleton(t *testing.T) {
 }
 
 func TestPluginOfPontoonsCore(t *testing.T) {
+	t.Parallel()
 	builds(t)
 	w := newWorkspace(t)
 	w.dir = filepath.Join(root(t), "labtests", "plugins", "pontoon")

@@ -27,6 +27,7 @@ func TestServersAsProcesses(t *testing.T) {
 
 // Each package of the key/value lab has a servers' program of its own.
 func TestKeyValueLabInProcesses(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2026, nil)
 	for part, want := range map[string]int{"4A": 2, "4B": 1} {
 		code, out, words := l.run(nil, "-part", part)
@@ -47,6 +48,7 @@ func TestKeyValueLabInProcesses(t *testing.T) {
 }
 
 func TestServersProgramThatDoesNotCompile(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2026, func(dir string) error {
 		return os.WriteFile(filepath.Join(dir, "src", "main", "raft1d.go"), []byte("package main\n\nfunc main() { missing() }\n"), 0o666)
 	})
@@ -68,6 +70,7 @@ func ownRaft2026(t *testing.T, statement, declarations string) *lab {
 }
 
 func TestKilledServerStopsInOneProcess(t *testing.T) {
+	t.Parallel()
 	l := ownRaft2026(t, "chatter(me)", `import ("fmt"; "os"; "sync"; "time")
 
 var mu sync.Mutex
@@ -103,6 +106,7 @@ func chatter(me int) {
 }
 
 func TestEachServerHasItsOwnArgumentsAndLogger(t *testing.T) {
+	t.Parallel()
 	l := ownRaft2026(t, "introduce(me)", `import ("fmt"; "log"; "os"; "path/filepath"; "time")
 
 func introduce(me int) {

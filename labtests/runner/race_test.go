@@ -8,6 +8,7 @@ import (
 // Timers that are due at once, set by several goroutines, crash an unpatched race
 // detector in virtual time without a seed. A real race is reported with a seed, too.
 func TestRaceDetectorWithTimersThatAreDue(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2024, put("timers_test.go", `package raft
 
 import (

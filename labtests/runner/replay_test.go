@@ -38,6 +38,7 @@ func readTrace(t *testing.T, path string) *trace.Trace {
 
 // The years are one of each layout: GOPATH, relative imports, a module, and tester1.
 func TestSeedsRepeatInEachKindOfTree(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		year int
 		part string
@@ -52,6 +53,7 @@ func TestSeedsRepeatInEachKindOfTree(t *testing.T) {
 }
 
 func TestPrintsDoNotChangeASeededRun(t *testing.T) {
+	t.Parallel()
 	l := wholeTree(t)
 	record := func(args ...string) (first, second *trace.Trace) {
 		dir := t.TempDir()
@@ -73,6 +75,7 @@ func TestPrintsDoNotChangeASeededRun(t *testing.T) {
 
 // -race and -debug record no trace, and must repeat a run that did.
 func TestTracingDoesNotChangeASeededRun(t *testing.T) {
+	t.Parallel()
 	l := wholeTree(t)
 	var results [2]map[uint64]string
 	for i, tracing := range []string{"auto", "off"} {
@@ -156,6 +159,7 @@ func TestUnseeded(t *testing.T) {
 `
 
 func TestFailureIsRepeatedFromItsSeed(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2023, func(dir string) error {
 		textbookRaft(t, 2023, filepath.Join(dir, "src", "raft"))
 		return put("seeded_test.go", seededTests)(dir)
@@ -261,6 +265,7 @@ func otherGo(t *testing.T) string {
 }
 
 func TestGoThatThePatchDoesNotFitRunsWithoutSeeds(t *testing.T) {
+	t.Parallel()
 	l, env := wholeTree(t), []string{"GOROOT=" + otherGo(t)}
 	code, out, words := l.run(env, "-impl", "own", "-virtual", "-run", "TestInitialElection", "-json", "-")
 	if code != 0 || !strings.Contains(words, "labrun: seeds are off, because labrun's patch does not fit this Go: ") || decode(t, []byte(out)).Runs[0].Seed != 0 {

@@ -122,6 +122,7 @@ func checkDocument(t *testing.T, d *passes.Document, clock, keep string) {
 
 // With the document on standard output all else is on the other.
 func TestDocumentOnStandardOutput(t *testing.T) {
+	t.Parallel()
 	l := newLab(t, 2023, put("mixed_test.go", mixed))
 	code, out, words := l.run(nil, "-run", "Quick2A", "-json", "-", "-trace", "off")
 	if d := decode(t, []byte(out)); code != 0 || !d.Passed || len(d.Runs) != 1 || !strings.Contains(words, "... Passed --") || !strings.Contains(words, "\nok  \t") {

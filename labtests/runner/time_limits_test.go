@@ -20,6 +20,7 @@ func limitsLab(t *testing.T) *lab {
 }
 
 func TestAddedTimeDecidesNoVerdict(t *testing.T) {
+	t.Parallel()
 	l := limitsLab(t)
 	_, out, words := l.run(ownCache(t), "-impl", "own", "-virtual", "-run", "TestPaced|TestBroken|TestEstimate", "-seed", "1", "-json", "-")
 	runs := runsByName(t, out)

@@ -16,12 +16,18 @@ import (
 	textbookraft "pontoon.dev/labrun/internal/textbook"
 )
 
-// inLab returns a builder for the lab tree at dir, or for the one that comes along.
-func inLab(t *testing.T, dir string) *builder {
+// builds skips, under -short, a test that compiles lab trees.
+func builds(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("it compiles lab trees: make test-long runs it")
 	}
+}
+
+// inLab returns a builder for the lab tree at dir, or for the one that comes along.
+func inLab(t *testing.T, dir string) *builder {
+	t.Helper()
+	builds(t)
 	work, err := filepath.EvalSymlinks(t.TempDir())
 	if err != nil {
 		t.Fatal(err)
@@ -218,6 +224,7 @@ func TestBrokenLabTree(t *testing.T) {
 // A Raft of one's own that does not compile, or ends its process in the middle,
 // is named, and takes nothing from the others.
 func TestCommandKeepsTheRest(t *testing.T) {
+	builds(t)
 	dir := t.TempDir()
 	const start = "func (rf *Raft) Start(command interface{}) (int, int, bool) {\n"
 	impls := []string{
@@ -260,9 +267,7 @@ func TestCommandKeepsTheRest(t *testing.T) {
 // With the Rust library: Pontoon beside another checkout, which is built from its own
 // sources, in a row of each program. Then the document is shown again.
 func TestCommandAgainstACheckout(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it compiles lab trees: make test-long runs it")
-	}
+	builds(t)
 	file, page := filepath.Join(t.TempDir(), "bench.json"), filepath.Join(t.TempDir(), "page.html")
 	other := filepath.Join(t.TempDir(), "before")
 	here, err := filepath.Abs(root)

@@ -146,6 +146,9 @@ func job(t *testing.T, clock bool, tests ...string) (Job, *bytes.Buffer) {
 // jobOf is job for another file of tests.
 func jobOf(t *testing.T, text string, clock bool, tests ...string) (Job, *bytes.Buffer) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("it compiles a lab package: make test-long runs it")
+	}
 	goPath, err := exec.LookPath("go")
 	if err != nil {
 		t.Fatal(err)
@@ -369,9 +372,6 @@ func TestRunStops(t *testing.T) {
 }
 
 func TestRaceDetector(t *testing.T) {
-	if testing.Short() {
-		t.Skip("it compiles go's library for -race: make test-long runs it")
-	}
 	for _, clock := range []bool{bubbled, real} {
 		j, out := job(t, clock, "TestRaces", "TestQuick")
 		j.Flags = []string{"-race"}
