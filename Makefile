@@ -21,9 +21,9 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
-.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-lab test-peers test-tikv test-pages test-fixtures test-2026 \
+.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv test-pages test-fixtures test-2026 \
         test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
-        etcd test-etcd bench-etcd bench-service check fix header pictures compare bench mutants sim fuzz sanitize search soak clean
+        etcd test-etcd bench-etcd bench-service check check-rust check-go fix header pictures compare bench mutants sim fuzz sanitize search soak clean
 
 COMMON = test-2A test-2B test-2C test-2D test-all install serve compare bench check test clean
 help: ## list the common targets
@@ -73,63 +73,70 @@ test-years: tools labrun ## test every checkout in the directory LABS and print 
 	@"$(LABRUN)" years -root "$(CURDIR)" -labs "$(LABS)" $(if $(filter-out 0,$(RACE)),-race) $(if $(filter-out 0,$(VIRTUAL)),,-real)
 
 ## Before a commit
-# Every step has a short part, for make test, and a long one, LONG=1, for make test-long. Two steps run side by side, and
-# what only computes is started with nice: suites that measure time get a processor when they need one.
+# Every step has a short part, for make test, and a long one, LONG=1, for make test-long. Three steps run side by side,
+# because tests in real time mostly wait. What only computes is started with nice, so that they get a processor in time.
 LONG  ?=
-SHARED = $(MAKE) --no-print-directory -j2 $(if $(filter output-sync,$(.FEATURES)),-Oline)
-GOTEST = test -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
+SHARED = $(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),-Oline)
+# make check runs vet. In go test it would analyse every dependency again, for each set of build flags.
+GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
 
-test: tools ## test each part of the product once, in about ten minutes on two cores
-	@echo "Two steps run at a time. A command's output appears when it ends."
-	@$(SHARED) LONG= test-rust test-go
-	@$(MAKE) --no-print-directory LONG= test-lab
+test: tools ## test each part of the product once, in about eight minutes on two cores
+	@echo "Three steps run at a time. A command's output appears when it ends."
+	@$(SHARED) LONG= test-rust test-go test-lab
 
 test-long: tools ## the slow tests: -race, pointer checks, deliberate bugs, every year, other Rafts, whole suites in real time
-	@$(SHARED) LONG=1 test-waiting test-beside
-	@$(MAKE) --no-print-directory -j1 test-peers test-pages
-	@$(MAKE) --no-print-directory test-etcd SHORT=1
-	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
-	$(GO) -C go-shim/etcd/suite test .
+	@$(SHARED) LONG=1 test-waiting test-labrun test-beside
 
-# Tests in real time wait most of the time, so the others run beside them.
 test-waiting: test-lab
 	@$(MAKE) --no-print-directory test-fixtures
 test-beside: test-rust
-	@$(MAKE) --no-print-directory test-go
+	@$(MAKE) --no-print-directory test-shim
+	@$(MAKE) --no-print-directory test-peers
+	@$(MAKE) --no-print-directory test-pages
+	@nice $(MAKE) --no-print-directory etcd
+	@$(MAKE) --no-print-directory test-etcd SHORT=1
+	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
+	nice $(GO) -C go-shim/etcd/suite test -vet=off .
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
 	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),--features mutants --test mutants --test paper --test golden)
 
-test-go: shimlib ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter
+test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter
+
+test-shim: shimlib
 ifeq ($(LONG),)
-	nice $(GO) -C go-shim $(GOTEST) ./...
-	nice $(GO) -C go-shim/pontoon-kv $(GOTEST) ./...
+	$(GO) -C go-shim $(GOTEST) ./...
+	$(GO) -C go-shim/pontoon-kv $(GOTEST) -parallel 4 ./...
 	nice $(GO) -C go-shim/metrics $(GOTEST) ./...
 	nice $(GO) -C go-shim/operatorsearch $(GOTEST) .
 	nice $(GO) -C go-shim/example/bolt $(GOTEST) .
-	nice $(GO) -C go-shim/etcd $(GOTEST) ./...
-	nice $(GO) -C go-shim/etcd $(GOTEST) $(RAFT37) .
-	nice $(GO) -C labtests/bench $(GOTEST) .
-	$(call TREES,)
-	nice $(GO) -C labtests/runner test -short ./...
+	nice $(GO) -C go-shim/etcd $(GOTEST) .
 else
 	nice $(GO) -C go-shim $(GOTEST) -race ./...
 	nice $(GO) -C go-shim/etcd $(GOTEST) -race .
-	nice $(GO) -C go-shim/etcd $(GOTEST) -race $(RAFT37) .
+	nice $(GO) -C go-shim/etcd $(GOTEST) -race -modfile=raft37.mod -tags=raft37 .
+	nice $(GO) -C go-shim/etcd $(GOTEST) ./cmd/...
 	GOEXPERIMENT=cgocheck2 nice $(GO) -C go-shim $(GOTEST) -exec 'env GOGC=1' ./...
-	$(call TREES,-race)
-	nice $(GO) -C labtests/runner test -count=1 -timeout=30m ./...
-	nice $(GO) -C labtests/runner test -count=1 -race ./internal/passes
+	nice $(GO) -C labtests/bench $(GOTEST) .
 endif
-RAFT37 = -modfile=raft37.mod -tags=raft37
-TREES = $(GO) -C labtests/src test $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
-  $(GO) -C labtests/src test $(1) -run Harness ./raft ./raft1 ./kvraft
+
+test-labrun: shimlib
+ifeq ($(LONG),)
+	nice $(GO) -C labtests/runner test -vet=off -short ./...
+	$(call TREES,)
+else
+	nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m ./...
+	nice $(GO) -C labtests/runner test -vet=off -count=1 -race ./internal/passes
+	$(call TREES,-race)
+endif
+TREES = nice $(GO) -C labtests/src test -vet=off $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
+  nice $(GO) -C labtests/src test -vet=off $(1) -run Harness ./raft ./raft1 ./kvraft
 
 test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG=1: in real time, and with -race
 	@.ci/test-lab "$(LABRUN)" $(if $(LONG),long)
 
 test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interface (downloads their modules)
-	$(GO) -C labtests/peers test -count=1 ./...
+	$(GO) -C labtests/peers test -vet=off -count=1 ./...
 	"$(LABRUN)" test -root "$(CURDIR)" -impl etcd -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
 	"$(LABRUN)" test -root "$(CURDIR)" -impl hashicorp -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
 	"$(LABRUN)" bench -root "$(CURDIR)" -quick -only '^(seq/3x2000x16|outstanding64|direct64|test/BasicAgree)' -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
@@ -217,8 +224,12 @@ sanitize: tools ## ThreadSanitizer over the C programs with threads, and Address
 mutants: tools labrun ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab)
 	@"$(LABRUN)" mutants -root "$(CURDIR)"
 
-check: shimlib ## run the linters and check the formatting
+check: tools ## run the linters and check the formatting
 	@.ci/tidy
+	@$(SHARED) check-go check-rust
+	@echo "check: clean"
+
+check-rust:
 	$(CARGO) fmt --all --check
 	$(CARGO) fmt --manifest-path rust/fuzz/Cargo.toml --check
 	$(CARGO) update --workspace --locked --quiet --manifest-path rust/fuzz/Cargo.toml
@@ -227,9 +238,10 @@ check: shimlib ## run the linters and check the formatting
 	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
 	$(CARGO) fmt --manifest-path rust/labrun/Cargo.toml --check
 	LABRUN_PROGRAM=/dev/null $(CARGO) clippy --manifest-path rust/labrun/Cargo.toml --target-dir target --locked --quiet -- -D warnings
+
+check-go: shimlib
 	@.ci/lint
 	$(GO) -C go-shim build -tags=pontoon_none ./...
-	@echo "check: clean"
 
 fix: ## format, and rewrite the generated header
 	$(CARGO) fmt --all
