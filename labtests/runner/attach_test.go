@@ -142,8 +142,8 @@ func TestFailedAttachChangesNothing(t *testing.T) {
 		files, args []string
 	}{
 		"does not compile with Pontoon in it": {files: []string{"src/raft/test_test.go", "package raft\n\nimport \"testing\"\n\nfunc TestInside2A(t *testing.T) { _ = (&Raft{}).role }\n"}},
-		"util_pontoon.go conflicts with":       {files: []string{"src/raft/util_pontoon.go", "package raft\n"}},
-		"_pontoon conflicts with":              {files: []string{"src/_pontoon/notes.txt", "mine"}},
+		"util_pontoon.go conflicts with":      {files: []string{"src/raft/util_pontoon.go", "package raft\n"}},
+		"_pontoon conflicts with":             {files: []string{"src/_pontoon/notes.txt", "mine"}},
 		`cannot replace "mr"`:                 {args: []string{"mr"}},
 	} {
 		l := newLab(t, 2024, func(dir string) error { return writeAll(dir, c.files...) })
