@@ -29,6 +29,10 @@ pub fn write_modules() {
             "substitutions.txt: there is no file src/{file}"
         );
     }
+    // The copy of a file that has since moved would clash with the new one.
+    if out.join("src").exists() {
+        fs::remove_dir_all(out.join("src")).expect("OUT_DIR is writable");
+    }
     copy(Path::new(""), &out.join("src"), &table);
     let declare = |file: &str| {
         let name = file.split(['/', '.']).next().unwrap_or(file);
