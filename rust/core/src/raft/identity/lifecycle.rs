@@ -22,7 +22,8 @@ impl Raft {
     /// call: a storage that was emptied must not get its earlier ID.
     ///
     /// A replaced storage may be bootstrapped with other members than the initial ones. The server
-    /// then discards that entry, and delivers index 1 again when it has the cluster's.
+    /// then discards that entry, and delivers index 1 again when it has the cluster's. It also does so
+    /// if its leader does not know the initial members.
     ///
     /// # Errors
     /// As for `new`. It also fails if the profile is not [`Profile::Service`], or if the storage
