@@ -15,7 +15,8 @@ use crate::{Index, NodeId, Term};
 const RETRIES_MAX: u32 = 3;
 
 impl Raft {
-    /// Figure 2, Followers and Candidates: the election timeout has passed, so an election starts.
+    /// Figure 2, Followers and Candidates: the election timeout has passed. A server that can campaign
+    /// starts an election, or in the service profile a PreVote.
     pub(super) fn on_election_timeout(&mut self) {
         // Leader stickiness must not make this server reject other candidates now (rule 18).
         self.leader_contact_ms = None;
@@ -93,24 +94,6 @@ impl Raft {
         self.send(self.peers[position], seq, message);
     }
 
-    /// Repeats vote request `seq`, which is known to be lost. The paper expects servers to retry
-    /// indefinitely (§5.1), but a dead peer need not be flooded.
-    pub(super) fn on_vote_request_lost(&mut self, position: usize, seq: u64) {
-        let RoleState::Candidate { votes, .. } = &mut self.role else {
-            return;
-        };
-        let vote = &mut votes[position];
-        if vote.seq != seq || vote.granted.is_some() {
-            return;
-        }
-        if vote.retries < RETRIES_MAX {
-            vote.retries += 1;
-            self.request_vote(position);
-        } else {
-            self.on_voter_unreachable(position);
-        }
-    }
-
     /// Counts the vote of the peer at `position`.
     pub(super) fn on_request_vote_reply(&mut self, position: usize, m: RequestVoteReply) {
         self.learn_of_change(m.known_index, m.known_term, m.term);
@@ -126,15 +109,6 @@ impl Raft {
         let granted = &mut votes[position].granted;
         *granted = Some(m.granted || *granted == Some(true));
         self.count_votes();
-    }
-
-    /// Called when the term and vote `written` are durable. The only voter of a cluster gets no
-    /// replies, so it wins now (rule 16). If it won earlier, it could crash and lead the same term
-    /// twice. Other candidates send their requests only after this write.
-    pub(super) fn elect_alone(&mut self, written: HardState) {
-        if self.hard_state == written {
-            self.count_votes();
-        }
     }
 
     /// Figure 2, Candidates: with the votes of a majority, becomes the leader.
@@ -206,6 +180,33 @@ impl Raft {
         };
         self.send(from, ticket, Message::RequestVoteReply(reply));
         timer
+    }
+
+    /// Called when the term and vote `written` are durable. The only voter of a cluster gets no
+    /// replies, so it wins now (rule 16). If it won earlier, it could crash and lead the same term
+    /// twice. Other candidates send their requests only after this write.
+    pub(super) fn elect_alone(&mut self, written: HardState) {
+        if self.hard_state == written {
+            self.count_votes();
+        }
+    }
+
+    /// Repeats vote request `seq`, which is known to be lost. The paper expects servers to retry
+    /// indefinitely (§5.1), but a dead peer need not be flooded.
+    pub(super) fn on_vote_request_lost(&mut self, position: usize, seq: u64) {
+        let RoleState::Candidate { votes, .. } = &mut self.role else {
+            return;
+        };
+        let vote = &mut votes[position];
+        if vote.seq != seq || vote.granted.is_some() {
+            return;
+        }
+        if vote.retries < RETRIES_MAX {
+            vote.retries += 1;
+            self.request_vote(position);
+        } else {
+            self.on_voter_unreachable(position);
+        }
     }
 
     /// Records this server's vote as an event. `index` and `log_term` are the candidate's last entry.

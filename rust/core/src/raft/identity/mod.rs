@@ -36,8 +36,9 @@
 //! | `has_work`, `is_unstored`, `on_persist` | when a batch is made | stores the identity |
 //! | `on_work_done` | when a batch is durable | finalizes the cluster ID, admits storages |
 //!
-//! Apart from these, code that validates or encodes an entry recognizes a stored identity with
-//! `is_carrier`, and `set_members` rejects a server that has an identity.
+//! The algorithm has three other uses of identity. For a server that has one, `receive` passes the
+//! message to `receive_labelled`, and `set_members` fails. Code that validates or encodes an entry
+//! recognizes a stored identity with `is_carrier`.
 //!
 //! # Files
 //!
