@@ -54,8 +54,7 @@ func killRounds(ctx context.Context, o *options) error {
 	defer cancel()
 	c, err := startCluster(starting, etcd, defaultShape(3, 1), o.work)
 	if err != nil {
-		defer c.stop()
-		return fmt.Errorf("%w%s", err, c.lastOutput())
+		return c.fail(err)
 	}
 	writes := new(ledger)
 	delays, err := c.killUnderLoad(ctx, writes, o.kills)
@@ -67,13 +66,18 @@ func killRounds(ctx context.Context, o *options) error {
 		err = errors.New("no member has installed a snapshot, so the rounds show too little")
 	}
 	if err != nil {
-		c.kill()
-		return fmt.Errorf("%w\nThe members' logs and data are in %s", err, c.dir)
+		return c.fail(err)
 	}
 	c.stop()
 	fmt.Printf("%s of kill -9, %s installed, %d writes, none lost; a restarted member served after %.1f s (median), %.1f s at worst\n",
 		plural(o.kills, "round"), plural(snapshots, "snapshot"), writes.total.Load(), benchreport.Median(delays), slices.Max(delays))
 	return nil
+}
+
+// fail kills the members, and adds to an error where to look for its cause.
+func (c *cluster) fail(err error) error {
+	defer c.kill()
+	return fmt.Errorf("%w%s\nThe members' logs and data are in %s", err, c.lastOutput(), c.dir)
 }
 
 // killUnderLoad returns the seconds from each round's restart until the members served.

@@ -1,6 +1,10 @@
 package main
 
-import "testing"
+import (
+	"os"
+	"strings"
+	"testing"
+)
 
 func TestLedgerNoticesLostAndRepeatedWrites(t *testing.T) {
 	writes := new(ledger)
@@ -10,5 +14,16 @@ func TestLedgerNoticesLostAndRepeatedWrites(t *testing.T) {
 		if err := writes.check([]int64{0, int64(version)}); (err == nil) != isRight {
 			t.Errorf("version %d: %v", version, err)
 		}
+	}
+}
+
+func TestKillRoundsKeepTheLogsOfAnEtcdThatDoesNotStart(t *testing.T) {
+	err := run(t.Context(), mustParse(t, "kill false"))
+	if err == nil || !strings.Contains(err.Error(), "exit status 1") {
+		t.Fatalf("got %v", err)
+	}
+	_, dir, _ := strings.Cut(err.Error(), "logs and data are in ")
+	if members, _ := os.ReadDir(dir); len(members) != 3 {
+		t.Errorf("no directory with three members in %q", err)
 	}
 }
