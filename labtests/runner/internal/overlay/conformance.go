@@ -58,7 +58,7 @@ func (o *Overlay) AddConformance(year int) error {
 	if _, constructor := o.plan.Tested.Parse().Function("", "Make"); constructor == nil {
 		return fmt.Errorf("cannot run the scenarios: package %s has no function Make", o.Name)
 	}
-	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, rewrite.Bool(o.Tree.CondInstall)))
+	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, rewrite.BoolExpr(o.Tree.CondInstall)))
 }
 
 // muteAnnotations empties the functions by which a Raft annotates the tester's visualization.

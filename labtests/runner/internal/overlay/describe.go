@@ -22,7 +22,7 @@ func (o *Overlay) Describe() string {
 	}
 	standing := map[string][]string{} // by who stands in
 	var kept string
-	for _, f := range o.plan.Stack() {
+	for _, f := range o.plan.TestedAndBelow() {
 		by := "Pontoon"
 		if f == o.plan.RaftFiles {
 			by = who

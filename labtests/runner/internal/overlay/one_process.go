@@ -38,7 +38,7 @@ func (o *Overlay) JoinProcesses() error {
 			return err
 		}
 		// The file's own build constraint may exclude it from its directory's package.
-		source := rewrite.Located(path, strings.Replace(string(text), "//go:build ", "// go:build ", 1))
+		source := rewrite.WithLineDirective(path, strings.Replace(string(text), "//go:build ", "// go:build ", 1))
 		program := &rewrite.Files{Dir: filepath.Join(o.Tree.Src, programsDir, daemon), Name: "main", Texts: map[string]string{"main.go": source}}
 		lab.Programs = append(lab.Programs, o.plan.Include(program).Dir)
 		imports += "\nimport _ " + strconv.Quote(o.Tree.Import+"/"+programsDir+"/"+daemon) + "\n"

@@ -112,7 +112,7 @@ func (o *Overlay) Library() bool { return o.plan.RaftFiles != nil && o.Raft.IsPo
 // imports are the packages of Pontoon's modules that are compiled in.
 func (o *Overlay) imports() []string {
 	var paths []string
-	for _, f := range o.plan.Stack() {
+	for _, f := range o.plan.TestedAndBelow() {
 		for _, path := range f.Imports(false) {
 			if strings.HasPrefix(path, workspace.ShimModule) || strings.HasPrefix(path, workspace.PeersModule) {
 				paths = append(paths, path)

@@ -24,7 +24,7 @@ func startBlock(f *rewrite.Files, name string, brace int, statement string) {
 // adaptToClock routes the loops, clock readings and timers of the packages under test
 // through package clock, and adds scheduling points.
 func adaptToClock(plan *rewrite.Plan) {
-	for _, f := range plan.Stack() {
+	for _, f := range plan.TestedAndBelow() {
 		p := parse(f)
 		for _, name := range p.Names() {
 			if !slices.Contains(f.Added, name) {

@@ -18,7 +18,7 @@ import (
 // markTimeLimits makes the tests and the harness report to package clock when a time limit starts
 // and when they fail on it.
 func markTimeLimits(plan *rewrite.Plan) {
-	tested := plan.Stack()
+	tested := plan.TestedAndBelow()
 	for _, f := range tested {
 		p := parse(f)
 		p.markTimeLimits(func(name string) bool { return isHarnessDir(f.Dir) || p.IsHarness(name) })

@@ -157,7 +157,7 @@ func execute(name string, data any) (string, error) {
 	if err := templates.ExecuteTemplate(&text, name, data); err != nil {
 		return "", err
 	}
-	own, err := rewrite.OwnNames(text.String())
+	own, err := rewrite.PrefixImports(text.String())
 	if err != nil {
 		return "", err
 	}

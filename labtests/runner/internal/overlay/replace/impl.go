@@ -195,7 +195,7 @@ func readRaft(dir string, skip []string, tree *labtree.Tree) (map[string]string,
 		for _, decl := range file.Decls {
 			addNames(declared, decl)
 		}
-		texts[name] = rewrite.Located(path, string(text))
+		texts[name] = rewrite.WithLineDirective(path, string(text))
 	}
 	if !declared["Make"] {
 		return nil, fmt.Errorf("no file in %s has a func Make, which starts a Raft in the labs: give the directory of a package raft, such as src/raft of a checkout", dir)

@@ -88,21 +88,21 @@ func (f *Files) Edited() (map[string]string, error) {
 		out.Write(text[at:])
 		texts[name] = out.String()
 		if _, own := f.Texts[name]; !own {
-			texts[name] = Located(filepath.Join(f.Dir, name), texts[name])
+			texts[name] = WithLineDirective(filepath.Join(f.Dir, name), texts[name])
 		}
 	}
 	return texts, nil
 }
 
-// Located is the text of a file with a line before it that has go and a panic name
+// WithLineDirective is the text of a file with a line before it that has go and a panic name
 // that file, and not labrun's copy, which is gone when the reader looks for it. A
 // byte order mark may stand at the very beginning only.
-func Located(path, text string) string {
+func WithLineDirective(path, text string) string {
 	return "//line " + path + ":1:1\n" + strings.TrimPrefix(text, "\ufeff")
 }
 
-// Bool returns an expression with this value. A package may redeclare true and false.
-func Bool(value bool) string {
+// BoolExpr returns an expression with this value. A package may redeclare true and false.
+func BoolExpr(value bool) string {
 	if value {
 		return "0 == 0"
 	}

@@ -104,7 +104,7 @@ func (f *Files) Read(name string) ([]byte, error) {
 
 // Add puts one more file into the package.
 func (f *Files) Add(name, text string) error {
-	own, err := OwnNames(text)
+	own, err := PrefixImports(text)
 	if err != nil {
 		return err
 	}

@@ -19,12 +19,12 @@ type Plan struct {
 	labrpc    *Files
 }
 
-// Stack returns the package to test and those below it.
-func (p *Plan) Stack() []*Files { return append([]*Files{p.Tested}, p.Below...) }
+// TestedAndBelow returns the package to test and those below it.
+func (p *Plan) TestedAndBelow() []*Files { return append([]*Files{p.Tested}, p.Below...) }
 
 // Packages returns all packages of the plan.
 func (p *Plan) Packages() []*Files {
-	all := p.Stack()
+	all := p.TestedAndBelow()
 	if p.labrpc != nil {
 		all = append(all, p.labrpc)
 	}

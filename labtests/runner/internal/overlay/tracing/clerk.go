@@ -32,7 +32,7 @@ func traceClerk(plan *rewrite.Plan) {
 		if !known || rewrite.ReceiverOf(fn) != "Clerk" {
 			return
 		}
-		before := fmt.Sprintf("pontoonOp := %s.Invoke(%q, %s, %s); ", hooked, fn.Name.Name, rewrite.Bool(versioned), nameList("p", params))
+		before := fmt.Sprintf("pontoonOp := %s.Invoke(%q, %s, %s); ", hooked, fn.Name.Name, rewrite.BoolExpr(versioned), nameList("p", params))
 		if p.Wrap(file, fn, params, results, before, "pontoonOp.Return("+nameList("r", results)+"); ") {
 			methods = append(methods, fn.Name.Pos())
 		}

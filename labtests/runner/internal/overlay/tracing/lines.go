@@ -25,7 +25,7 @@ const (
 // raftSources are the files of a Raft that replaces the tree's, if it was given as source code. AddLines
 // must follow the edits for the clock, because its calls come after theirs where both are at one offset.
 func AddLines(plan *rewrite.Plan, raftSources map[string]string) (edited bool) {
-	for _, f := range plan.Stack() {
+	for _, f := range plan.TestedAndBelow() {
 		if !f.Own && (f != plan.RaftFiles || raftSources == nil) {
 			continue
 		}

@@ -50,7 +50,7 @@ func (p *parsed) traceConstructor(file string, fn *ast.FuncDecl, raft Options) b
 		}
 		peers, me, persister, applyCh = 0, 1, 2, 3 // the types have names of the Raft's own
 	}
-	before := fmt.Sprintf("pontoonLife := %s.Make(%q, %s, p%d, p%d, p%d, p%d); ", hooked, raft.Label, rewrite.Bool(raft.IsPontoon), peers, me, persister, applyCh)
+	before := fmt.Sprintf("pontoonLife := %s.Make(%q, %s, p%d, p%d, p%d, p%d); ", hooked, raft.Label, rewrite.BoolExpr(raft.IsPontoon), peers, me, persister, applyCh)
 	return p.Wrap(file, fn, len(params), len(results), before, "pontoonLife.Is(r0); ")
 }
 

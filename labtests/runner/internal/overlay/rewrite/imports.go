@@ -9,11 +9,11 @@ import (
 	"strconv"
 )
 
-// OwnNames returns a Go file in which every import has a name that nobody else
+// PrefixImports returns a Go file in which every import has a name that nobody else
 // uses, such as pontoonfmt for fmt. A file cannot import fmt as fmt if another file of
 // its package declares something called fmt. An import without a name must have that
 // of its path's last element.
-func OwnNames(text string) (string, error) {
+func PrefixImports(text string) (string, error) {
 	file, err := parser.ParseFile(token.NewFileSet(), "", text, 0)
 	if err != nil {
 		return "", err

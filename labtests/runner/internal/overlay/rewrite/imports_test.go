@@ -5,7 +5,7 @@ import (
 )
 
 // Names that a file declares itself, and fields, are none of an import.
-func TestOwnNames(t *testing.T) {
+func TestPrefixImports(t *testing.T) {
 	const text = `package raft
 
 import (
@@ -38,7 +38,7 @@ func f(fmt string) { o.lab(fmt) }
 
 func g() { pontoonfmt.Println(o.fmt, "fmt.Println") }
 `
-	if got, err := OwnNames(text); got != want || err != nil {
+	if got, err := PrefixImports(text); got != want || err != nil {
 		t.Errorf("%v\n%s", err, got)
 	}
 }
