@@ -282,10 +282,8 @@ impl Raft {
             }
             self.edit_identity(|own, roster| {
                 roster.retain(|server| server == id); // the rest describes another attempt at a cluster
-                // This server may have been a member before the cluster recorded storages. An upgraded
-                // cluster has recorded all such members by the time its ID is final (rule 78).
-                let is_upgrading = cluster.is_upgraded && !cluster.is_final;
-                if own.is_blank && (is_upgrading || known.get(id) == Some(Record::Unlabelled)) {
+                // This server may have been a member before the cluster recorded storages.
+                if own.is_blank && (other.is_upgrading() || known.get(id) == Some(Record::Unlabelled)) {
                     roster.add(id, 0, Record::Revoked);
                 }
                 (own.cluster, own.is_blank) = (Some(cluster), false);

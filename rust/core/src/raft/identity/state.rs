@@ -87,8 +87,8 @@ impl IdentityState {
             Some(Record::Storage(storage)) => shown.is_none_or(|shown| shown.storage == storage),
             Some(Record::Revoked) => false,
             Some(Record::Unlabelled) => !is_blank,
-            // An initial member that starts late, unless the cluster predates its roster.
-            None => !(is_blank && self.own.has_unlabelled_history()),
+            // A new or late member. During an upgrade it may also be an old one that lost its storage.
+            None => !(is_blank && self.own.is_upgrading()),
         }
     }
 
