@@ -65,6 +65,7 @@ var regressions = map[string]string{
 	"only initial member bootstraps again":         "1 commit-index files 3; join 0 0 0 0; wipe 0 0 0 0",
 	"only voter bootstraps again beside a learner": "3 memory files 10; roll-back 0 7 1 0; remove 1 6 6 0; demote 2 5 7 3; demote 3 1 3 0; crash 3 0 4 0; wipe 7 7 3 0; wipe 1 1 9 0; wipe 2 0 8 0",
 	"durable FSM without its snapshot file":        "3 disk durable 50; replace 2 7 15 0; wipe 3 7 15 0; isolate 1 1 8 0; wipe 3 2 12 10; wipe 0 2 14 0; isolate 2 6 5 30; remove 0 5 6 0; delete-files 0 4 11 0; delete-files 2 0 12 45",
+	"missing snapshot file on a real disk":         "4 disk durable 27; delete-files 0 3 0 0",
 	"snapshot of an empty server":                  "5 commit-index files 15; remove 1 0 0 0; move 0 0 9 0; wipe 4 7 0 0; snapshot 0 0 0 1",
 	"snapshot of an empty server after a storm":    "4 memory files 27; isolate 0 1 10 0; join 3 7 10 0; wipe 3 7 9 0; crash 0 3 10 3; storm 4 4 7 22; snapshot 2 5 2 10",
 }

@@ -85,7 +85,7 @@ func hasFile(dir string, snapshot *StoredSnapshot) bool {
 
 // replaceMissingFile writes the snapshot's file again if it is missing and the FSM is at its index.
 // A running node could replace it only after another commit.
-func (d *durableState) replaceMissingFile(fsm FSM, files *files, storage Storage, stored *Stored) error {
+func (d *durableState) replaceMissingFile(fsm FSM, files *files, _ Storage, stored *Stored) error {
 	snapshot := &stored.Snapshot
 	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index || hasFile(files.folder, snapshot) {
 		return nil
@@ -98,13 +98,10 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *files, storage Storage
 	if err != nil {
 		return fmt.Errorf("%w: replacing the missing file of index %d: %w", ErrSnapshotFailed, snapshot.Index, err)
 	}
-	// The same state may have been written as other bytes, and then has another name.
+	// The same state may have been written as other bytes, and then has another name. A storage takes
+	// only a later snapshot, so it keeps the old name until then, and a restart repeats this repair.
 	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
 	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.encode())
-	change := &Change{Term: stored.Term, HasVote: stored.HasVote, VotedFor: stored.VotedFor, CommitIndex: stored.CommitIndex, Snapshot: *snapshot}
-	if err := storage.Save(change); err != nil {
-		return fmt.Errorf("%w: %w", ErrStorage, err)
-	}
 	entries, _ := os.ReadDir(files.folder)
 	for _, entry := range entries {
 		if name := entry.Name(); name != ref.name && strings.HasPrefix(name, fileIndex(snapshot.Index)) {

@@ -76,11 +76,22 @@ func TestDurableFSMReplacesAMissingFileWithoutACommit(t *testing.T) {
 		c.Crash(leader)
 		path, _ := raft.CheckSnapshot(c.Stores[leader], c.dirs[leader])
 		c.must(os.Truncate(path, 1))
-		c.Start(leader)
-		files, _ := os.ReadDir(c.dirs[leader])
-		if _, err := raft.CheckSnapshot(c.Stores[leader], c.dirs[leader]); err != nil || len(files) != 1 {
-			c.Errorf("after the repair: %v, files %v", err, files)
+		before, _ := c.Stores[leader].Load()
+		for range 2 {
+			c.Start(leader)
+			files, _ := os.ReadDir(c.dirs[leader])
+			after, _ := c.Stores[leader].Load()
+			if len(files) != 1 || !bytes.Equal(before.Snapshot.Data, after.Snapshot.Data) { // a disk rejects a second snapshot at one index
+				c.Errorf("after the repair: files %v, snapshot %q, before %q", files, after.Snapshot.Data, before.Snapshot.Data)
+			}
 		}
+		c.Start(follower)
+		c.agree()
+		c.write(leader, 1)
+		c.Start(leader)
+		c.Start(6 - leader - follower)
+		c.Crash(follower)
+		c.Stores[follower], c.fsms[follower] = nil, nil
 		c.Start(follower)
 		c.agree()
 	})
