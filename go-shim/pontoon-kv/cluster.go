@@ -198,7 +198,11 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, how
 			cancel(fmt.Errorf("%w: server %d does not reply at %s: %v. Start it or correct the address", raft.ErrMembers, id, listen, err))
 		}
 	}).Stop()
-	err = s.node.AddServer(ctx, raft.Member{ID: id, Address: address.Join(listen, clients), Learner: how.isJoin && s.node.IsDemoted(id)})
+	add := s.node.AddServer
+	if how.isJoin {
+		add = s.node.AddJoiningServer
+	}
+	err = add(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
 	if errors.Is(err, context.Canceled) {
 		return context.Cause(ctx)
 	}

@@ -229,8 +229,8 @@ func errTaken(m Member) error {
 	return fmt.Errorf("%w: server %d is already a member at %q: use a new ID, or move it with AddServer", ErrMembers, m.ID, m.Address)
 }
 
-// admit is AddServer for a server that runs and asks for it. A member keeps its address, its vote
-// and its demotion, and a new learner too must reply at its address.
+// admit is the leader's side of Join. A member keeps its address, and a new learner too must reply
+// at its address.
 func (n *Node) admit(ctx context.Context, m Member) error {
 	var before Member
 	var isMember bool
@@ -247,6 +247,13 @@ func (n *Node) admit(ctx context.Context, m Member) error {
 			return fmt.Errorf("the leader does not reach this server: %w", err)
 		}
 	}
+	return n.AddJoiningServer(ctx, m)
+}
+
+// AddJoiningServer is AddServer on that server's own request, for a service whose servers join through a
+// protocol of its own. It changes no role that an operator has chosen: a voter keeps its vote, and a
+// server stays a learner after DemoteServer, even if that is called meanwhile.
+func (n *Node) AddJoiningServer(ctx context.Context, m Member) error {
 	if _, _, err := n.place(ctx, Member{ID: m.ID, Address: m.Address, Data: m.Data}); err != nil {
 		return err
 	}

@@ -21,8 +21,11 @@ type Spec[F raft.FSM] struct {
 	// the node gets a SnapshotDir. To find that out, Check first calls New once for an idle node.
 	New func(node *raft.Node) F
 	// Open replaces New for a raft.DurableFSM, and needs State. It opens the FSM in a directory that is
-	// empty at first and outlasts the server's crashes. Before the next Open, Check calls the FSM's Close
-	// if it is an io.Closer. Check simulates no power failure: files keep all that was written to them,
+	// empty at first and outlasts the server's crashes; near the end one is emptied, to test Restore.
+	// Before the next Open, Check calls the FSM's Close if it is an io.Closer.
+	//
+	// Two faults need a test that kills a process or a machine. A crash never interrupts a call, so an
+	// index that is stored in a separate transaction is not found. And files keep all that was written,
 	// so an incomplete Sync shows only if Close discards the writes that were not synced.
 	Open func(dir string) (F, error)
 	// Command returns a random command. Use few distinct keys, so that commands affect each other.
