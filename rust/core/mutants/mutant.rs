@@ -116,6 +116,7 @@ mutants! {
     IgnoresLinkRate = "ignores-link-rate", "rule 82: a slow link gets as much data at once as a fast one";
     RetriesEveryRoundTrip = "retries-every-round-trip", "rule 83: each reply to a heartbeat triggers another retry of failing entries";
     OneChunkAtATime = "one-chunk-at-a-time", "rule 84: each snapshot chunk waits for the reply to the one before";
+    IgnoresDelivery = "ignores-delivery", "rule 85: a timeout decides what is lost, although the transport reveals it";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

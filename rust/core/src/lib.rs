@@ -57,6 +57,7 @@ pub use config::{Config, ConfigError, Profile};
 pub use digest::digest;
 pub use entry::{Entry, HardState, Payload, Restored, Snapshot};
 pub use event::{Event, command_digest};
+pub use leadership::Delivery;
 pub use membership::{Change, Membership, Standing, Transition, seat};
 pub use message::*;
 pub use raft::{

@@ -10,17 +10,41 @@ use std::ops::Range;
 
 use crate::config::{Config, Profile};
 
+/// What a host's transport guarantees. A leader always resends data that is rejected or reported as
+/// lost; this decides what it does about data without a reply.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Delivery {
+    /// Messages may be reordered, and lost without a report. Data is sent again after a timeout of
+    /// about a second per MiB, or longer on a link that is known to be slower.
+    #[default]
+    BestEffort,
+    /// Messages from one server to another arrive in order, if at all. Data is sent again when a
+    /// later request has a reply, and never before.
+    Ordered,
+    /// Every request gets a reply or a call of [`Raft::undelivered`](crate::Raft::undelivered).
+    /// Without either, data is sent again only after the maximum election timeout plus a second for
+    /// each 16 KiB in flight.
+    Reported,
+}
+
 /// The window before the first measurement.
 const WINDOW_BYTES_INITIAL: u64 = 64 << 10;
+
+/// The same on a long link, where each round trip that the window needs to grow is costly.
+const WINDOW_BYTES_INITIAL_MAX: u64 = 256 << 10;
 
 /// A request may always have this much data.
 const REQUEST_BYTES_MIN: u64 = 4 << 10;
 
-/// The rate that timeouts assume until a slower or faster one is measured.
+/// The rate that is assumed until a slower or faster one is measured.
 const BYTES_PER_S_INITIAL: u64 = 512 << 10;
 
 /// The lowest rate that timeouts assume.
 const BYTES_PER_S_MIN: u64 = 16 << 10;
+
+/// The most that a timeout grants to data beyond the measured amount, unless a request is long.
+const UNSAMPLED_MS_MAX: u64 = 500;
 
 /// A request with more data than this gets a millisecond for each KiB to arrive, whatever the rate.
 const LONG_REQUEST_BYTES: u64 = 64 << 10;
@@ -49,6 +73,8 @@ struct Sent {
 /// includes requests that the leader has given up, because they may still occupy the link.
 #[derive(Clone, Debug)]
 pub(crate) struct Flow {
+    /// As of the latest request.
+    pub(crate) delivery: Delivery,
     /// Oldest first.
     sent: VecDeque<Sent>,
     /// The sum of their bytes.
@@ -57,6 +83,8 @@ pub(crate) struct Flow {
     delivered_bytes: u64,
     /// How long a request with data takes when it waits for no other.
     unloaded_ms: u64,
+    /// The bytes of the request that last changed `unloaded_ms`.
+    unloaded_bytes: u64,
     /// When the latest request was sent that waited for no other.
     lone_sent_ms: u64,
     /// Whether the link is to run empty, so that `unloaded_ms` is measured again.
@@ -84,10 +112,12 @@ pub(super) fn is_measured(config: &Config) -> bool {
 impl Flow {
     pub(crate) fn new() -> Flow {
         Flow {
+            delivery: Delivery::default(),
             sent: VecDeque::new(),
             bytes: 0,
             delivered_bytes: 0,
             unloaded_ms: 0,
+            unloaded_bytes: 0,
             lone_sent_ms: 0,
             is_draining: false,
             bytes_per_s: BYTES_PER_S_INITIAL,
@@ -108,32 +138,45 @@ impl Flow {
     /// How much data the next request may have, at most `limit`. A follower's election timer runs
     /// while a request arrives, so a slow link gets short ones (rule 82).
     pub(crate) fn request_bytes(&self, config: &Config, limit: usize) -> usize {
-        match is_measured(config) {
-            true => self.request_bytes.min(limit as u64) as usize,
-            false => limit,
+        if is_measured(config) {
+            self.request_bytes.min(limit as u64) as usize
+        } else {
+            limit
         }
     }
 
-    /// How long the data in flight may take beyond a round trip: twice its time at the measured
-    /// rate (rule 81). Copies count too, so each retry waits longer than the one before.
+    /// Whether data is in flight that is given up only on evidence or after its transit time.
+    pub(crate) fn expects_reply(&self, config: &Config) -> bool {
+        !self.sent.is_empty() && (is_measured(config) || self.delivery != Delivery::BestEffort)
+    }
+
+    /// How long the data in flight may take beyond a round trip. A transport that reveals every loss
+    /// needs no estimate of that (rule 85).
     pub(crate) fn transit_ms(&self, config: &Config) -> u64 {
-        let Some(latest) = self.sent.back() else {
-            return 0;
-        };
+        match (self.sent.back(), self.delivery) {
+            (None, _) => 0,
+            (Some(latest), Delivery::BestEffort) => self.estimated_transit_ms(config, latest),
+            (Some(_), Delivery::Ordered) => u64::MAX,
+            (Some(_), Delivery::Reported) => config.election_timeout_ms_max + 1000 * self.bytes / BYTES_PER_S_MIN,
+        }
+    }
+
+    /// Twice the time that the data in flight needs at the measured rate (rule 81). After a second
+    /// copy without a reply the link is probably slow, so further copies wait longer.
+    fn estimated_transit_ms(&self, config: &Config, latest: &Sent) -> u64 {
         // The link may have become much slower, and a needless copy of a long request is costly.
         let longest = self.sent.iter().map(|sent| sent.bytes).max().unwrap_or(0);
         let copies = self.sent.iter().filter(|sent| sent.covers == latest.covers).count() - 1;
-        let least_ms = match longest > LONG_REQUEST_BYTES || copies > 0 {
-            true => (longest / 1024) << (2 * copies.min(2)),
-            false => 0,
-        };
+        let is_costly = longest > LONG_REQUEST_BYTES || copies > 0;
+        let backoff = 1 << (2 * copies.saturating_sub(1).min(2));
+        let least_ms = if is_costly { backoff * (longest / 1024) } else { 0 };
         if !is_measured(config) {
             return least_ms;
         }
         // A low rate may only reflect the delay of a short request, so it says nothing about long ones.
         let sampled = self.bytes.min(2 * self.sample_bytes);
         let rest_ms = 2000 * (self.bytes - sampled) / self.bytes_per_s.max(BYTES_PER_S_INITIAL);
-        least_ms.max(2000 * sampled / self.bytes_per_s + rest_ms)
+        least_ms.max(2000 * sampled / self.bytes_per_s + rest_ms.min(UNSAMPLED_MS_MAX))
     }
 
     /// Records a request with data.
@@ -167,16 +210,21 @@ impl Flow {
     }
 
     /// Records the reply to request `seq`, and returns whether the request had data. Earlier data
-    /// has then left the link too. If `is_accepted`, the data that it continues has arrived.
-    pub(crate) fn replied(&mut self, config: &Config, now_ms: u64, seq: u64, is_accepted: bool) -> bool {
-        let Some(position) = self.position(seq) else {
+    /// has then left the link too. Unless the reply is a rejection, it says how far the data `reaches`.
+    pub(crate) fn replied(&mut self, config: &Config, now_ms: u64, seq: u64, reaches: Option<u64>) -> bool {
+        let is_settled = |position: &usize| reaches.is_none_or(|end| end >= self.sent[*position].covers.end);
+        let Some(position) = self.position(seq).filter(is_settled) else {
+            // On an ordered transport, data before a heartbeat has left the link too (rule 85).
+            while self.delivery == Delivery::Ordered && self.sent.front().is_some_and(|oldest| oldest.seq < seq) {
+                self.remove(0);
+            }
             return false;
         };
         let request = self.remove(position);
         self.delivered_bytes += request.bytes;
         for earlier in self.sent.drain(..position) {
             self.bytes -= earlier.bytes;
-            if is_accepted && earlier.covers.end <= request.covers.start {
+            if reaches.is_some() && earlier.covers.end <= request.covers.start {
                 self.delivered_bytes += earlier.bytes;
             }
         }
@@ -190,17 +238,30 @@ impl Flow {
         let carried_in = |ms: u64| bytes.saturating_mul(ms) / took_ms;
         // Waiting for the requests ahead explains only so much. The rest is a slow disk or a long
         // link, for which a smaller window would be no cure.
-        self.unloaded_ms = self.unloaded_ms.clamp(took_ms / (request.ahead + 1), took_ms);
+        let unloaded_ms = self.unloaded_ms.clamp(took_ms / (request.ahead + 1), took_ms);
+        if unloaded_ms != self.unloaded_ms {
+            (self.unloaded_ms, self.unloaded_bytes) = (unloaded_ms, request.bytes);
+        }
+        // So far the replies show only the round trip.
+        if self.delivered_bytes < REQUEST_BYTES_MIN {
+            let assumed_bytes = BYTES_PER_S_INITIAL * unloaded_ms / 1000;
+            self.window_bytes = assumed_bytes.clamp(WINDOW_BYTES_INITIAL, WINDOW_BYTES_INITIAL_MAX);
+        }
         let queue_ms = queue_ms(config);
         // A request may wait for one write of the follower and take another. The third lets the window grow.
-        let target_ms = 3 * self.unloaded_ms + queue_ms;
+        let target_ms = 3 * unloaded_ms + queue_ms;
         // A quick reply may only show that there was little to send, so it lowers no estimate.
         if took_ms > target_ms {
             (self.window_bytes, self.request_bytes) = (0, 0);
         }
-        // A full window hides a round trip that has grown, so the link runs empty now and then.
+        // A full window hides a round trip that has grown, so the link runs empty now and then. It does
+        // so early if the time of a much longer request would otherwise keep the queue long.
         let is_full = 4 * took_ms > 3 * target_ms && !self.sent.is_empty();
-        self.is_draining |= is_full && now_ms > self.lone_sent_ms + DRAIN_INTERVAL * target_ms;
+        let is_stale =
+            now_ms > self.lone_sent_ms + DRAIN_INTERVAL * target_ms || self.unloaded_bytes > 4 * request.bytes;
+        if is_full && is_stale {
+            (self.is_draining, self.unloaded_bytes) = (true, 0);
+        }
         // A request must be long enough for the few that the configuration allows to fill the window.
         let request_ms = (queue_ms / 2)
             .max(target_ms / config.max_inflight as u64)

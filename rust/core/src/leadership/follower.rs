@@ -64,7 +64,7 @@ impl Follower {
     pub(crate) fn detect_lost_entries(&mut self, config: &Config, now_ms: u64) {
         let Follower { progress, pace, .. } = self;
         let is_overdue = progress.inflight() > 0 && pace.may_resend(config, &progress.flow, now_ms, 1);
-        if progress.is_replicating() && (is_overdue || pace.is_unreachable()) {
+        if progress.is_replicating() && (is_overdue || pace.is_unreachable() && !progress.flow.expects_reply(config)) {
             progress.probe(progress.match_index + 1);
         }
         if !self.progress.is_replicating() && self.may_send_chunk(config, now_ms) {

@@ -6,6 +6,7 @@ mod pace;
 mod progress;
 mod reads;
 
+pub use flow::Delivery;
 pub(crate) use follower::{Follower, Request};
 pub(crate) use progress::{Mode, Progress};
 pub(crate) use reads::{Acks, ReadRound, Reader, Reads};

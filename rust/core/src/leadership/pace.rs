@@ -97,7 +97,7 @@ impl Pace {
         let is_overtaken = self.data_seq == 0 || !is_measured(config);
         let reply_ms = (heartbeats * config.heartbeat_interval_ms).max(2 * self.round_trip_ms.unwrap_or(0));
         let reply_due_ms = sent_ms.max(self.data_replied_ms) + reply_ms;
-        is_overtaken && now_ms >= reply_due_ms && now_ms >= reply_due_ms + flow.transit_ms(config)
+        is_overtaken && now_ms >= reply_due_ms && now_ms - reply_due_ms >= flow.transit_ms(config)
     }
 
     /// Whether the reply to a heartbeat is no reason to send data again yet: a long message is still

@@ -11,6 +11,7 @@ use crate::bytes::Bytes;
 use crate::config::{Config, ConfigError, Profile};
 use crate::entry::{Restored, Snapshot};
 use crate::event::{Event, Events};
+use crate::leadership::Delivery;
 use crate::log::Log;
 use crate::message::{Ballot, Envelope, Message};
 use crate::role::Role;
@@ -77,6 +78,7 @@ impl Raft {
             snapshot,
             log_tail_bytes: 0,
             max_inflight_bytes: INFLIGHT_BYTES_DEFAULT,
+            delivery: Delivery::default(),
             election_deadline_ms: 0,
             is_deadline_extended: false,
             last_seq: 0,

@@ -9,7 +9,7 @@ use super::results::{NotLeader, Proposal, ReadState};
 use crate::config::Config;
 use crate::entry::{Entry, HardState, Payload, Snapshot};
 use crate::event::{Event, Events, command_digest};
-use crate::leadership::{Follower, Leadership};
+use crate::leadership::{Delivery, Follower, Leadership};
 use crate::log::Log;
 use crate::membership::Change;
 use crate::message::{Ballot, Envelope, Message};
@@ -43,6 +43,7 @@ pub struct Raft {
     pub(super) log_tail_bytes: usize,
     /// Limit of the entries in flight to one follower; 0 if there is none.
     pub(super) max_inflight_bytes: usize,
+    pub(super) delivery: Delivery,
     pub(super) commit: Index,
     /// Highest index that the state machine was given.
     pub(super) delivered: Index,

@@ -1,4 +1,4 @@
-//! Flow control by bytes in the service profile, rules 80 to 84.
+//! Flow control by bytes in the service profile, rules 80 to 85.
 
 use pontoon_core::*;
 
@@ -71,7 +71,7 @@ fn rule_81_the_timeout_follows_bytes_and_rate() {
         (100_000, 10, 100, 0),
         (100_000, 1000, 200_000, 4000),
         (100_000, 10, 4_000_000, 3900), // a high rate is not trusted with a long request
-        (5000, 200, 1_000_000, 4500),   // nor is a low rate that a short one has measured
+        (5000, 200, 1_000_000, 1300),   // nor is a low rate that a short one has measured
     ] {
         let got_ms = timeout_ms(first_bytes, first_ms, second_bytes);
         assert!(
@@ -79,6 +79,43 @@ fn rule_81_the_timeout_follows_bytes_and_rate() {
             "{second_bytes} bytes are resent after {got_ms} ms"
         );
     }
+}
+
+#[test]
+fn rule_81_further_copies_of_a_long_entry_wait_longer() {
+    let mut server = leader();
+    server.proposes(&"x".repeat(1 << 20));
+    server.sent();
+    let seconds = [(); 4].map(|()| ms_until_resent(&mut server) / 1000);
+    assert_eq!(seconds, [1, 1, 4, 16]);
+}
+
+#[test]
+fn rule_80_lost_heartbeats_are_no_reason_to_resend_entries() {
+    let mut server = leader();
+    server.proposes(&"x".repeat(1 << 20));
+    server.proposes("a");
+    let inflight = with_entries(&mut server);
+    assert_eq!(inflight.len(), 2);
+    wait(&mut server, 150);
+    for _ in 0..3 {
+        let heartbeat = server.append_to(3);
+        assert_eq!(heartbeat.entries.len(), 0);
+        server.raft.undelivered(server.now_ms, 3, heartbeat.seq);
+        server.work();
+    }
+    acknowledge(&mut server, &inflight[0]);
+    assert_eq!(with_entries(&mut server).len(), 0);
+}
+
+#[test]
+fn rule_85_a_missing_report_only_delays_the_retry() {
+    let mut server = leader();
+    server.raft.set_delivery(Delivery::Reported);
+    server.proposes(&"x".repeat(32 << 10));
+    server.sent();
+    let got_ms = ms_until_resent(&mut server);
+    assert!((2600..3000).contains(&got_ms), "{got_ms} ms");
 }
 
 #[test]

@@ -12,6 +12,13 @@ use crate::kit::{activate_mutant, entries};
 /// crossed it.
 struct Line {
     servers: Vec<(Raft, Disk)>,
+    /// The messages of server 1 that wait for bandwidth, with the bytes that each still needs.
+    queue: VecDeque<(usize, Outgoing)>,
+    bytes_per_ms: usize,
+    /// With `Reported`, heartbeats overtake the queue, as on Go's TCP transport.
+    delivery: Delivery,
+    /// How many of the next requests with data are lost.
+    losses: usize,
     wire: VecDeque<(u64, Outgoing)>,
     one_way_ms: u64,
     now_ms: u64,
@@ -34,6 +41,10 @@ impl Line {
         };
         Line {
             servers: (1..).zip(logs).map(server).collect(),
+            queue: VecDeque::new(),
+            bytes_per_ms: usize::MAX,
+            delivery: Delivery::BestEffort,
+            losses: 0,
             wire: VecDeque::new(),
             one_way_ms: round_trip_ms / 2,
             now_ms: 0,
@@ -62,18 +73,75 @@ impl Line {
                     raft.work_done(now_ms);
                     let due_ms = now_ms + self.one_way_ms;
                     for sent in work.send_early.into_iter().chain(work.send) {
-                        match &sent.envelope.message {
-                            Message::InstallSnapshot(m) => self.chunk_bytes += m.data.len(),
-                            Message::AppendEntries(m) => self.entries += m.entries.len(),
-                            _ => {}
+                        let bytes = match &sent.envelope.message {
+                            Message::InstallSnapshot(m) => {
+                                self.chunk_bytes += m.data.len();
+                                m.data.len()
+                            }
+                            Message::AppendEntries(m) => {
+                                self.entries += m.entries.len();
+                                m.entries.iter().map(|entry| entry.payload.cost()).sum()
+                            }
+                            _ => 0,
+                        };
+                        let is_reported = self.delivery == Delivery::Reported;
+                        if bytes > 0 && self.losses > 0 {
+                            self.losses -= 1;
+                            if is_reported {
+                                raft.undelivered(now_ms, 2, sent.ticket);
+                            }
+                        } else if at == 1 || bytes == 0 && is_reported {
+                            self.wire.push_back((due_ms, sent));
+                        } else {
+                            self.queue.push_back((bytes, sent));
                         }
-                        self.wire.push_back((due_ms, sent));
                     }
                 }
                 while raft.next_apply(usize::MAX).is_some() {}
             }
+            self.transmit();
         }
         self.now_ms += 1;
+    }
+
+    /// Moves a millisecond's bytes from the queue to the wire.
+    fn transmit(&mut self) {
+        let mut credit = self.bytes_per_ms;
+        while let Some((bytes, sent)) = self.queue.pop_front() {
+            if bytes > credit {
+                return self.queue.push_front((bytes - credit, sent));
+            }
+            credit -= bytes;
+            self.wire.push_back((self.now_ms + self.one_way_ms, sent));
+        }
+    }
+
+    /// An idle service on a line of 100 MB/s.
+    fn idle(round_trip_ms: u64, delivery: Delivery) -> Line {
+        let config = Config::service(1, vec![1, 2], 1);
+        let mut line = Line::new(round_trip_ms, config, [log(0, ""), log(0, "")]);
+        line.servers[0].0.set_delivery(delivery);
+        (line.delivery, line.bytes_per_ms) = (delivery, 100_000);
+        line.run(5_000);
+        line.entries = 0;
+        line
+    }
+
+    fn propose(&mut self, count: usize, bytes: usize) {
+        let command = Bytes::from(vec![0; bytes]);
+        for _ in 0..count {
+            self.servers[0].0.propose(self.now_ms, command.clone()).unwrap();
+        }
+    }
+
+    /// Runs until the follower has the whole log, and returns how long that took.
+    fn catch_up(&mut self) -> u64 {
+        let began_ms = self.now_ms;
+        while self.status(2).last_index < self.status(1).last_index {
+            assert!(self.now_ms < began_ms + 60_000, "the follower never catches up");
+            self.run(1);
+        }
+        self.now_ms - began_ms
     }
 
     fn status(&self, id: NodeId) -> Status {
@@ -107,7 +175,7 @@ fn a_snapshot_in_pieces_arrives() {
     for round_trip_ms in [310, 900] {
         let config = Config::service(1, vec![1, 2], 1);
         let mut line = Line::new(round_trip_ms, config, [restored.clone(), log(1, "")]);
-        line.run(15_000); // the window takes some round trips to grow
+        line.run(10_000);
         assert_eq!(line.status(2).snapshot_index, 10, "round trip {round_trip_ms} ms");
         assert_eq!(line.status(2).commit_index, line.status(1).commit_index);
         assert_eq!(line.chunk_bytes, 3 << 20, "round trip {round_trip_ms} ms");
@@ -175,4 +243,69 @@ fn entries_under_way_are_sent_once() {
     line.run(1_000);
     assert_eq!(line.status(2).commit_index, 101);
     assert_eq!(line.entries, 100);
+}
+
+#[test]
+fn rule_85_the_time_to_repair_a_loss_does_not_depend_on_its_size() {
+    for delivery in [Delivery::Ordered, Delivery::Reported] {
+        for (bytes, losses) in [(100, 1), (1 << 20, 1), (8 << 20, 1), (8 << 20, 2), (1 << 20, 6)] {
+            for round_trip_ms in [2, 150] {
+                let mut line = Line::idle(round_trip_ms, delivery);
+                (line.losses, line.bytes_per_ms) = (losses, usize::MAX);
+                line.propose(1, bytes);
+                let (took_ms, each_ms) = (line.catch_up(), 2 * 100 + 2 * round_trip_ms);
+                let case = format!("{delivery:?}, {bytes} bytes, {losses} losses, round trip {round_trip_ms} ms");
+                assert!(took_ms <= losses as u64 * each_ms, "{took_ms} ms: {case}");
+                assert_eq!(line.entries, losses + 1, "{case}");
+            }
+        }
+    }
+}
+
+#[test]
+fn rule_85_data_that_is_only_slow_is_sent_once() {
+    for delivery in [Delivery::Ordered, Delivery::Reported] {
+        // One stream must carry an entry within the election timeout.
+        let bytes = if delivery == Delivery::Ordered { 80_000 } else { 2 << 20 };
+        let mut line = Line::idle(2, delivery);
+        line.propose(500, 16 << 10);
+        line.catch_up();
+        (line.bytes_per_ms, line.entries) = (100, 0);
+        line.propose(1, bytes);
+        line.catch_up();
+        line.run(1_000);
+        assert_eq!(line.entries, 1, "{delivery:?}");
+    }
+}
+
+#[test]
+fn rule_81_a_silent_loss_is_repaired_after_a_second_per_mib() {
+    for (mib, losses) in [(1, 1), (1, 2), (8, 1)] {
+        let mut line = Line::idle(150, Delivery::BestEffort);
+        line.propose(1, 4096);
+        line.run(1_000);
+        line.losses = losses;
+        line.propose(1, mib << 20);
+        let took_ms = line.catch_up() as usize;
+        assert!(took_ms <= losses * (mib * 1040 + 600), "{took_ms} ms for {mib} MiB");
+    }
+}
+
+#[test]
+fn rule_82_the_window_follows_a_rate_that_falls_and_rises() {
+    let mut line = Line::idle(20, Delivery::Reported);
+    line.propose(20_000, 16 << 10);
+    line.run(500);
+    line.bytes_per_ms = 1000;
+    line.run(25_000); // the old window of 16 MiB takes 17 s
+    let queued: usize = line.queue.iter().map(|(bytes, _)| bytes).sum();
+    assert!(queued < 500_000, "{queued} bytes wait for a link of 1 MB/s");
+    line.bytes_per_ms = 100_000;
+    line.run(5 * 20);
+    let before = line.status(2).last_index;
+    line.run(100);
+    let bytes = (line.status(2).last_index - before) << 14;
+    assert!(bytes > 8_000_000, "{bytes} of 10 MB, five round trips after the rise");
+    line.catch_up();
+    assert_eq!(line.entries, 20_000);
 }

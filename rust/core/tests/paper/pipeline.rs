@@ -304,19 +304,17 @@ fn a_long_entry_is_not_repeated_at_once() {
     server.proposes(&"x".repeat(4 << 20));
     assert_eq!(server.append_to(2).entries.len(), 1);
     let mut repeated = 0;
-    for _ in 0..120 {
+    for _ in 0..60 {
         server.waits(150);
         for message in server.sent_to(2) {
             let Message::AppendEntries(heartbeat) = message else {
                 panic!("{message:?}");
             };
             repeated += heartbeat.entries.len();
-            if heartbeat.entries.is_empty() {
-                server.hears(matched(1, heartbeat.seq, 1));
-            }
+            server.hears(matched(1, heartbeat.seq, 1));
         }
     }
-    assert_eq!(repeated, 1, "in 18 seconds");
+    assert_eq!(repeated, 2, "in nine seconds");
 }
 
 /// Rule 72: entries wait while the limit of bytes in flight is reached.

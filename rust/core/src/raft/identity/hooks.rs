@@ -55,10 +55,6 @@ impl Raft {
         self.revoke_rolled_back(self.peers[position]);
     }
 
-    pub(in crate::raft) fn on_lost_entries(&mut self, position: usize) {
-        self.identity_on_lost_entries(position);
-    }
-
     /// A new membership is in effect. Drops what is known about removed servers.
     pub(in crate::raft) fn identity_on_members_changed(&mut self) {
         if self.identity.is_some() {

@@ -7,8 +7,11 @@ use crate::{NodeId, Term};
 
 impl Raft {
     pub(crate) fn on_append_entries_reply(&mut self, position: usize, m: AppendEntriesReply) {
-        let is_accepted = matches!(m.outcome, Appended::Success { .. });
-        if !self.accept_reply(position, m.request_term, m.seq, is_accepted) {
+        let reaches = match m.outcome {
+            Appended::Success { match_index } => Some(match_index),
+            _ => None,
+        };
+        if !self.accept_reply(position, m.request_term, m.seq, reaches) {
             return;
         }
         let Follower { progress, pace, .. } = self.role.follower(position);
@@ -29,7 +32,7 @@ impl Raft {
                     pace.resend_now();
                 }
                 if progress.match_index < acknowledged {
-                    self.on_lost_entries(position);
+                    self.identity_on_lost_entries(position);
                 }
             }
             Appended::StaleTerm => {}
@@ -38,7 +41,7 @@ impl Raft {
     }
 
     pub(crate) fn on_install_snapshot_reply(&mut self, position: usize, m: InstallSnapshotReply) {
-        if !self.accept_reply(position, m.request_term, m.seq, true) {
+        if !self.accept_reply(position, m.request_term, m.seq, Some(u64::MAX)) {
             return;
         }
         let Follower { progress, pace, .. } = self.role.follower(position);
@@ -59,11 +62,11 @@ impl Raft {
 
     /// Records a reply to request `seq`. Returns false unless this server still leads the term of
     /// that request, because other replies do not count (rule 12).
-    fn accept_reply(&mut self, position: usize, request_term: Term, seq: u64, is_accepted: bool) -> bool {
+    fn accept_reply(&mut self, position: usize, request_term: Term, seq: u64, reaches: Option<u64>) -> bool {
         let counts = request_term == self.hard_state.term && self.is_leader();
         if counts {
             let Follower { progress, pace, .. } = self.role.follower(position);
-            let had_data = progress.flow.replied(&self.config, self.now_ms, seq, is_accepted);
+            let had_data = progress.flow.replied(&self.config, self.now_ms, seq, reaches);
             pace.replied(&self.config, self.now_ms, seq, had_data);
         }
         counts
@@ -120,6 +123,13 @@ impl Raft {
             Mode::Replicate if progress.is_inflight(seq) => {
                 progress.probe(progress.match_index + 1);
                 true
+            }
+            // A lost heartbeat says nothing about the data before it.
+            _ if !had_data && progress.flow.expects_reply(&self.config) => {
+                if may_retry && progress.is_latest(seq) {
+                    pace.send_now();
+                }
+                false
             }
             // Only the latest probe or heartbeat needs a retry.
             _ => progress.is_latest(seq),

@@ -1,7 +1,7 @@
 //! The requests that a leader sends: AppendEntries (§5.3) and InstallSnapshot (§7).
 
 use crate::bytes::Bytes;
-use crate::leadership::{Follower, Leadership, Mode, Request};
+use crate::leadership::{Delivery, Follower, Leadership, Mode, Request};
 use crate::message::{AppendEntries, InstallSnapshot, Message};
 use crate::raft::state::{Raft, RoleState};
 use crate::{Index, NodeId};
@@ -17,6 +17,12 @@ impl Raft {
     /// below the limit if the measured rate of the link needs less.
     pub fn set_max_inflight_bytes(&mut self, bytes: usize) {
         self.max_inflight_bytes = bytes;
+    }
+
+    /// Declares what the host's transport guarantees, so that a leader can tell lost data from slow
+    /// data. A wrong declaration costs time or bandwidth, and never safety.
+    pub fn set_delivery(&mut self, delivery: Delivery) {
+        self.delivery = delivery;
     }
 
     /// When the next request to any follower is due.
@@ -72,7 +78,7 @@ impl Raft {
             (entries, bytes) = self.log.slice(prev + 1, self.log.last_index(), limit);
         }
         let last = prev + entries.len() as Index;
-        progress.max_bytes = self.max_inflight_bytes;
+        (progress.max_bytes, progress.flow.delivery) = (self.max_inflight_bytes, self.delivery);
         progress.sent(seq, prev, last, bytes);
         pace.sent(self.now_ms, seq, bytes > 0);
         if bytes > 0 {
@@ -118,7 +124,7 @@ impl Raft {
             data: Bytes::from(&snapshot.data[start..end]),
             done: end == snapshot.data.len(),
         });
-        progress.max_bytes = self.max_inflight_bytes;
+        (progress.max_bytes, progress.flow.delivery) = (self.max_inflight_bytes, self.delivery);
         progress.sent_chunk(seq, start..end, is_out_of_band);
         pace.sent(self.now_ms, seq, true);
         if !is_out_of_band {
