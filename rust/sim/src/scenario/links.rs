@@ -1,7 +1,7 @@
-//! A healthy cluster on links that are slow, silent or fail long messages: the leader must use
-//! them without sending its data many times (rules 80 to 84).
+//! A healthy cluster on links that are slow, change, are silent or lose long messages: the leader
+//! must use them without sending its data many times, and repair a loss soon (rules 80 to 85).
 
-use pontoon_core::Index;
+use pontoon_core::{Delivery, Index};
 use rand::Rng;
 use rand::rngs::SmallRng;
 
@@ -15,7 +15,7 @@ use crate::invariant::{Property, name};
 
 const PROPERTY: Property = Property {
     name: "flow control",
-    section: "rules 80 to 84",
+    section: "rules 80 to 85",
 };
 
 /// The size of a burst.
@@ -23,6 +23,18 @@ const BURST_BYTES: u64 = 600_000;
 
 /// What a leader may send before it has measured the link.
 const UNMEASURED_BYTES: u64 = 64 << 10;
+
+/// The slowest link: a little above the lowest rate that a leader's timeouts assume.
+const US_PER_KIB_MAX: u64 = 60 * MS;
+
+/// What happens to the links in the middle of a burst.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+enum Change {
+    RateFalls,
+    RateRises,
+    RoundTripGrows,
+    RoundTripShrinks,
+}
 
 /// A leader and one of its followers.
 #[derive(Clone, Copy)]
@@ -38,13 +50,13 @@ impl Pair {
 }
 
 impl Scenario {
-    /// Runs one of the cases below, in half of the seeds.
+    /// Runs one of the cases below, in most seeds.
     pub(super) fn strain_links(&mut self, cluster: &mut Cluster) {
         let mut rng = dice(self.plan.seed, Purpose::Bandwidth, 1, 0);
         let case = rng.random_range(0..10);
-        // The core measures no rate for a host in the style of etcd.
+        // The core measures no rate for a host in the style of etcd, so a burst may depose its leader.
         let is_like_etcd = self.plan.setup.service.carry_us.is_some() && self.plan.setup.coalesce_ms == 0;
-        if case >= 5 || is_like_etcd {
+        if case >= 7 || is_like_etcd && (3..6).contains(&case) {
             return;
         }
         // Snapshots would replace entries, and reordered requests are sent again.
@@ -61,28 +73,69 @@ impl Scenario {
         };
         let pair = Pair { leader, follower };
         self.network.traffic.fill(Traffic::default());
+        if is_like_etcd {
+            declare(cluster, leader, Delivery::Ordered); // as the adapter does
+        }
         match case {
             0 => self.silent_follower(cluster, pair),
             1 => self.failing_entries(cluster, pair),
             2 => self.chunked_snapshot(cluster, pair),
-            _ => self.burst_on_slow_links(cluster, pair, &mut rng),
+            3 => self.burst_on_slow_links(cluster, pair, None, &mut rng),
+            4 | 5 => {
+                use Change::*;
+                let change = pick(&mut rng, &[RateFalls, RateRises, RoundTripGrows, RoundTripShrinks]);
+                self.burst_on_slow_links(cluster, pair, Some(change), &mut rng);
+            }
+            _ if is_like_etcd => self.lost_entry(cluster, pair, Delivery::Ordered, &mut rng),
+            _ => {
+                let delivery = pick(&mut rng, &[Delivery::BestEffort, Delivery::Ordered, Delivery::Reported]);
+                self.lost_entry(cluster, pair, delivery, &mut rng);
+            }
         }
         self.network.mend();
         self.recover(cluster);
     }
 
-    /// Every byte is sent about once, the link is kept busy, and the leader stays (rules 81 and 82).
-    fn burst_on_slow_links(&mut self, cluster: &mut Cluster, pair: Pair, rng: &mut SmallRng) {
+    /// Every byte is sent about once, the link is kept busy, and the leader stays (rules 81, 82 and 85).
+    fn burst_on_slow_links(
+        &mut self,
+        cluster: &mut Cluster,
+        pair: Pair,
+        mut change: Option<Change>,
+        rng: &mut SmallRng,
+    ) {
         let setup = self.plan.setup.clone();
-        let (entry_bytes, heartbeats_overtake) = (pick(rng, &[2000, 8000, 30_000]), rng.random());
+        let entry_bytes = pick(rng, &[2000, 8000, 30_000]);
+        // A fall of the rate would delay heartbeats that queue, and a shorter round trip would reorder them.
+        let heartbeats_overtake = rng.random() || matches!(change, Some(Change::RateFalls | Change::RoundTripShrinks));
+        // Without a guarantee, a leader cannot tell a fall of the rate from a loss.
+        if rng.random() || change == Some(Change::RateFalls) {
+            let delivery = if heartbeats_overtake {
+                Delivery::Reported
+            } else {
+                Delivery::Ordered
+            };
+            declare(cluster, pair.leader, delivery);
+        }
         // Where heartbeats wait behind entries, one entry must arrive well within an election timeout.
         let longest_us = setup.election_ms.0 * MS / if heartbeats_overtake { 1 } else { 4 };
         let entry_us = between(rng, (MS, longest_us));
-        let us_per_kib = (entry_us * 1024 / u64::max(entry_bytes, 4096)).min(60 * MS);
-        (self.network.weather.us_per_kib, self.network.heartbeats_overtake) = (us_per_kib, heartbeats_overtake);
-        cluster.trace.say(|| {
-            format!("links take {us_per_kib} us per KiB from now on; heartbeats overtake: {heartbeats_overtake}")
-        });
+        let slow = (entry_us * 1024 / u64::max(entry_bytes, 4096)).min(US_PER_KIB_MAX);
+        let fast = slow.div_ceil(between(rng, (2, 100)));
+        let (near_us, far_us) = (setup.latency_us.1, setup.latency_us.1.max(setup.election_ms.0 * MS / 8));
+        // The microseconds per KiB and the latency, before and after the change.
+        let (before, after) = match change {
+            None => ((slow, near_us), (slow, near_us)),
+            Some(Change::RateFalls) => ((fast, near_us), (slow, near_us)),
+            Some(Change::RateRises) => ((slow, near_us), (fast, near_us)),
+            Some(Change::RoundTripGrows) => ((fast, near_us), (fast, far_us)),
+            Some(Change::RoundTripShrinks) => ((slow, far_us), (slow, near_us)),
+        };
+        self.network.heartbeats_overtake = heartbeats_overtake;
+        cluster
+            .trace
+            .say(|| format!("heartbeats overtake: {heartbeats_overtake}; change: {change:?}"));
+        self.shape_links(cluster, before);
         let count = BURST_BYTES / entry_bytes;
         let burst = (0..count).map(|_| self.propose_padded(cluster, entry_bytes as usize));
         let Some(probe) = burst.last().flatten() else { return };
@@ -90,13 +143,30 @@ impl Scenario {
         // Limits on the pipeline, or a host that is slow to send, leave the link idle.
         let host_us = self.round_us() - 2 * setup.latency_us.1 + setup.coalesce_ms * MS;
         let is_limited = setup.max_inflight < 64 || setup.inflight_bytes > 0 || host_us > setup.election_ms.0 * MS / 20;
-        let idle_us = self.few_rounds_us() + u64::from(is_limited) * count * (self.round_us() + host_us);
-        let busy_us = (BURST_BYTES + UNMEASURED_BYTES) * us_per_kib / 1024;
-        let bound_us = cluster.now_us + busy_us * 5 / 4 + idle_us;
+        let idle_us = |scenario: &Scenario| {
+            scenario.few_rounds_us() + u64::from(is_limited) * count * (scenario.round_us() + host_us)
+        };
+        let busy_us = |bytes: u64, us_per_kib: u64| bytes * us_per_kib / 1024 * 5 / 4;
+        let began_us = cluster.now_us;
+        let mut allowed_us = busy_us(BURST_BYTES + UNMEASURED_BYTES, before.0) + idle_us(self);
+        let mut seen_requests = 0;
         let (leader, follower) = (name(pair.leader), name(pair.follower));
         while cluster.violation.is_none() && !has_entry(cluster, pair.follower, probe) {
             cluster.run(self, cluster.now_us + LOOK_US, u64::MAX);
-            let sent = self.network.traffic[pair.link()].bytes;
+            let Traffic {
+                bytes: sent, requests, ..
+            } = self.network.traffic[pair.link()];
+            if change == Some(Change::RoundTripShrinks) {
+                // Each step is shorter than an entry, so no request overtakes the one before it.
+                if std::mem::replace(&mut seen_requests, requests) < requests {
+                    let latency_us = self.plan.setup.latency_us.1.saturating_sub(slow).max(after.1);
+                    self.shape_links(cluster, (slow, latency_us));
+                }
+            } else if sent >= BURST_BYTES / 3 && change.take().is_some() {
+                self.shape_links(cluster, after);
+                let unsent = (BURST_BYTES + UNMEASURED_BYTES).saturating_sub(sent);
+                allowed_us = allowed_us - busy_us(unsent, before.0) + busy_us(unsent, after.0) + idle_us(self);
+            }
             let checked = PROPERTY
                 .require(self.still_led(cluster, probe), || {
                     format!("{leader} is deposed during a burst")
@@ -106,11 +176,55 @@ impl Scenario {
                         format!("{leader} has sent {follower} {sent} bytes for a burst of {BURST_BYTES}")
                     }),
                 )
-                .and(PROPERTY.require(cluster.now_us <= bound_us, || {
-                    format!("{follower} still lacks a burst that keeps its link busy for {busy_us} us")
+                .and(PROPERTY.require(cluster.now_us <= began_us + allowed_us, || {
+                    format!("{follower} still lacks a burst after {allowed_us} us")
                 }));
             cluster.check(checked);
         }
+    }
+
+    fn shape_links(&mut self, cluster: &mut Cluster, (us_per_kib, latency_us): (u64, u64)) {
+        (self.network.weather.us_per_kib, self.plan.setup.latency_us) = (us_per_kib, (latency_us, latency_us));
+        cluster
+            .trace
+            .say(|| format!("links take {latency_us} us plus {us_per_kib} us per KiB from now on"));
+    }
+
+    /// A lost entry arrives within a few round trips and heartbeats, and is sent only once more. Its
+    /// size matters only if the transport guarantees nothing (rules 81 and 85).
+    fn lost_entry(&mut self, cluster: &mut Cluster, pair: Pair, delivery: Delivery, rng: &mut SmallRng) {
+        let entry_bytes = pick(rng, &[2000, BURST_BYTES]);
+        declare(cluster, pair.leader, delivery);
+        if delivery == Delivery::Reported {
+            self.network.fails_data = Some(pair.link());
+        } else {
+            self.network.cut(1 << pair.link(), 1);
+        }
+        let Some(probe) = self.propose_padded(cluster, entry_bytes as usize) else {
+            return;
+        };
+        let sent_by_us = cluster.now_us + self.few_rounds_us();
+        while cluster.now_us < sent_by_us && self.network.traffic[pair.link()].bytes < entry_bytes {
+            cluster.run(self, cluster.now_us + MS, u64::MAX);
+        }
+        self.network.mend();
+        self.network.traffic[pair.link()].bytes = 0;
+        let timeout_ms = if delivery == Delivery::BestEffort {
+            2 * entry_bytes / 1000
+        } else {
+            0
+        };
+        let allowed_us = self.few_rounds_us() + timeout_ms * MS;
+        cluster.run(self, cluster.now_us + allowed_us, u64::MAX);
+        let (sent, follower) = (self.network.traffic[pair.link()].bytes, name(pair.follower));
+        let checked = PROPERTY
+            .require(has_entry(cluster, pair.follower, probe), || {
+                format!("{follower} still lacks a lost entry of {entry_bytes} bytes after {allowed_us} us")
+            })
+            .and(PROPERTY.require(sent < 2 * entry_bytes, || {
+                format!("{follower} gets {sent} bytes for a lost entry of {entry_bytes}")
+            }));
+        cluster.check(checked);
     }
 
     /// A follower that replies to nothing gets an entry once (rule 80).
@@ -166,6 +280,15 @@ impl Scenario {
         cluster.check(PROPERTY.require(chunks < 8 || overlaps > 0, || {
             format!("{} gets {chunks} chunks, one per round trip", name(pair.follower))
         }));
+    }
+}
+
+fn declare(cluster: &mut Cluster, at: usize, delivery: Delivery) {
+    cluster
+        .trace
+        .say(|| format!("{} has {delivery:?} delivery from now on", name(at)));
+    if let Some(raft) = &mut cluster.servers[at].raft {
+        raft.set_delivery(delivery);
     }
 }
 

@@ -54,6 +54,8 @@ pub(crate) struct Network {
     pub(super) heartbeats_overtake: bool,
     /// A link that fails every request with data, and reports that to the sender.
     pub(super) fails_data: Option<usize>,
+    /// Such a link has failed a request, so reports arrive even after the faults have ended.
+    has_failed_data: bool,
     /// How many messages went over each link.
     sent: [u64; SIDE * SIDE],
     /// How many faults cut each link.
@@ -71,6 +73,7 @@ impl Network {
             traffic: [Traffic::default(); SIDE * SIDE],
             heartbeats_overtake: false,
             fails_data: None,
+            has_failed_data: false,
             sent: [0; SIDE * SIDE],
             cuts: [0; SIDE * SIDE],
             weather: Weather::default(),
@@ -195,7 +198,7 @@ impl Scenario {
             None => cut = true,
         }
         if bytes > 0 && self.network.fails_data == Some(link) {
-            cut = true;
+            (cut, self.network.has_failed_data) = (true, true);
             self.report(cluster, request, latency_us);
         }
         if let (Message::InstallSnapshot(m), false) = (&envelope.message, cut) {
@@ -300,7 +303,7 @@ impl Scenario {
     pub(super) fn reported(&mut self, cluster: &mut Cluster, request: Request) {
         let (sender, receiver) = (usize::from(request.sender), usize::from(request.receiver));
         let server = &cluster.servers[sender];
-        let is_reported = !self.calm || self.network.fails_data == Some(Network::link(sender, receiver));
+        let is_reported = !self.calm || self.network.has_failed_data;
         if !is_reported || server.raft.is_none() || server.incarnation != request.incarnation {
             return;
         }
