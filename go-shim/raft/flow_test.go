@@ -10,6 +10,7 @@ import (
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
+	"pontoon.dev/go-shim/transport"
 )
 
 // shapedLinks is a cluster of three on links with limited bandwidth.
@@ -26,6 +27,11 @@ type shapedEndpoint struct {
 	id    uint64
 }
 
+// reportingEndpoint declares that it reports every loss, as transport.Group does.
+type reportingEndpoint struct{ raft.Transport }
+
+func (reportingEndpoint) ReportsLosses() bool { return new(transport.Group).ReportsLosses() }
+
 func (e shapedEndpoint) Send(to uint64, request []byte, done func([]byte, error)) {
 	e.links.sent[to].Add(int64(len(request)))
 	network := e.links.Network
@@ -37,7 +43,7 @@ func (e shapedEndpoint) Send(to uint64, request []byte, done func([]byte, error)
 	network.Endpoint(e.id).Send(to, request, done)
 }
 
-func startShaped(c *rafttest.Cluster, link rafttest.Link, heartbeatsOvertake bool) *shapedLinks {
+func startShaped(c *rafttest.Cluster, link rafttest.Link, heartbeatsOvertake bool, wrap ...func(raft.Transport) raft.Transport) *shapedLinks {
 	s := &shapedLinks{Cluster: c, link: link}
 	c.Network.SetLinks(link)
 	if heartbeatsOvertake {
@@ -45,7 +51,11 @@ func startShaped(c *rafttest.Cluster, link rafttest.Link, heartbeatsOvertake boo
 		s.overtaking.SetLinks(rafttest.Link{Delay: link.Delay})
 	}
 	c.New = func(config raft.Config) (*raft.Node, error) {
-		node, err := raft.New(config, &counter{}, c.Stores[config.ID], shapedEndpoint{s, config.ID})
+		var endpoint raft.Transport = shapedEndpoint{s, config.ID}
+		for _, f := range wrap {
+			endpoint = f(endpoint)
+		}
+		node, err := raft.New(config, &counter{}, c.Stores[config.ID], endpoint)
 		if err == nil && heartbeatsOvertake {
 			s.overtaking.Attach(config.ID, node)
 		}
@@ -107,6 +117,17 @@ func TestBurstIsSentOnceAndFillsTheLink(t *testing.T) {
 			}
 		}
 	}
+}
+
+// An entry that takes many seconds looks like a lost one, unless the transport would report that.
+func TestSlowEntryIsSentOnceIfLossesAreReported(t *testing.T) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		const size = 1 << 20
+		reporting := func(t raft.Transport) raft.Transport { return reportingEndpoint{t} }
+		s := startShaped(c, rafttest.Link{BytesPerSecond: 200e3, Delay: time.Millisecond}, true, reporting)
+		state, began := s.Leader().State(), time.Now()
+		s.checkTransfer(state.ID%3+1, s.burst(1, size), state.Term, size, began)
+	})
 }
 
 func TestCatchingUpFillsTheLinkAndDelaysNoWrite(t *testing.T) {

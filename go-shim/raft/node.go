@@ -45,6 +45,9 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err != nil {
 		return nil, err
 	}
+	if t, ok := transport.(interface{ ReportsLosses() bool }); ok && t.ReportsLosses() {
+		c.Delivery = core.DeliveryReported
+	}
 	stored, err := storage.Load()
 	if err != nil {
 		return nil, fmt.Errorf("raft: loading from storage: %w", err)

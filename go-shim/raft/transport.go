@@ -8,6 +8,12 @@ package raft
 // Handle waits for storage, so the receiver needs a goroutine per request or a queue per sender.
 // Any server may send to any other, and a request can be 33 MiB long. Treat requests as opaque: not
 // all are Raft messages.
+//
+// A leader cannot tell a silent loss from a slow link, so it resends data without a reply after
+// about a second per MiB. A transport that calls done for every request can prevent such copies
+// with a method ReportsLosses() bool that returns true. If it drops a request silently all the same,
+// as a wrapper that inherits the method may, the retry only comes later: when the follower rejects
+// later entries, or after two election timeouts plus a second per 16 KiB.
 type Transport interface {
 	// Send sends a request and returns without waiting for the network or for another node. The
 	// transport owns the request from then on. Send must not call any method of the node.

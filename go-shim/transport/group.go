@@ -74,6 +74,9 @@ func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err erro
 	}
 }
 
+// ReportsLosses returns true, because Send calls done for every request. See raft.Transport.
+func (g *Group) ReportsLosses() bool { return true }
+
 // hasData reports whether a request belongs on the connection for data. All entries and snapshot
 // chunks share it, because a follower rejects a request that overtakes an earlier one.
 func hasData(request []byte) bool {

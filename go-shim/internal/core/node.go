@@ -170,6 +170,9 @@ func Make(config Config, stored *Stored, nowMS uint64) (*Node, error) {
 	if status == C.PONTOON_OK && config.MaxInflightBytes > 0 {
 		status = C.pontoon_set_max_inflight_bytes(n.handle, C.size_t(config.MaxInflightBytes))
 	}
+	if status == C.PONTOON_OK {
+		status = C.pontoon_set_delivery(n.handle, C.uint32_t(config.Delivery))
+	}
 	if status != C.PONTOON_OK {
 		n.Free()
 		return nil, Status(status)

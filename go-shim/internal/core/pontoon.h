@@ -75,6 +75,7 @@
  *                                             transfer snapshots out of band
  *   pontoon_set_log_tail                      keep some entries behind a snapshot
  *   pontoon_set_max_inflight_bytes            limit the entries in flight to a follower
+ *   pontoon_set_delivery                      declare what the transport guarantees
  *   pontoon_set_members                       replace the membership without a log entry
  *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
@@ -148,6 +149,18 @@
 // can change, elections use PreVote, and a leader without recent contact with a majority steps
 // down (CheckQuorum).
 #define PONTOON_PROFILE_SERVICE 1
+
+// pontoon_set_delivery: messages may be reordered, and lost without a report. Data without a reply
+// is sent again after about a second per MiB, or later on a link that is known to be slower.
+#define PONTOON_DELIVERY_BEST_EFFORT 0
+
+// pontoon_set_delivery: messages from one server to another arrive in order, if at all. Data
+// without a reply is sent again when a later request has one.
+#define PONTOON_DELIVERY_ORDERED 1
+
+// pontoon_set_delivery: every request gets a reply or a call of pontoon_undelivered. Without
+// either, data is sent again after the longest election timeout plus a second per 16 KiB.
+#define PONTOON_DELIVERY_REPORTED 2
 
 // PontoonStep.ready: call pontoon_work.
 #define PONTOON_READY_WORK 1
@@ -1069,6 +1082,13 @@ PONTOON_MUST_USE PontoonStatus pontoon_set_log_tail(PontoonNode node, size_t byt
 //
 // Errors: the usual.
 PONTOON_MUST_USE PontoonStatus pontoon_set_max_inflight_bytes(PontoonNode node, size_t bytes);
+
+// Declares what the program's transport guarantees, so that a leader can tell lost data from slow
+// data. The default is PONTOON_DELIVERY_BEST_EFFORT. A wrong declaration costs time or bandwidth,
+// and never safety.
+//
+// Errors: the usual, CONFIG (`delivery` is not a PONTOON_DELIVERY constant).
+PONTOON_MUST_USE PontoonStatus pontoon_set_delivery(PontoonNode node, uint32_t delivery);
 
 // Replaces the membership in effect, without a log entry: `len` bytes in the form of
 // PontoonSnapshot.members. This is for a program that keeps the membership itself, as programs

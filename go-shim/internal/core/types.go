@@ -24,10 +24,21 @@ type Config struct {
 	ReadLease            bool // a leader answers reads for a while without asking anybody
 	LogTailBytes         uint // of entries that stay in memory behind a snapshot
 	MaxInflightBytes     uint // of unacknowledged entries per follower; 0 is the default
+	Delivery             Delivery
 	// StorageID, unless it is 0, gives the node an identity. It is drawn at random for every
 	// Make, and used if the storage has no identity yet.
 	StorageID uint64
 }
+
+// Delivery is what the host's transport guarantees: a PONTOON_DELIVERY constant.
+type Delivery uint32
+
+// The guarantees of a transport.
+const (
+	DeliveryBestEffort Delivery = iota
+	DeliveryOrdered
+	DeliveryReported
+)
 
 // Identity is PontoonIdentity.
 type Identity struct {

@@ -19,6 +19,16 @@ pub const PONTOON_PROFILE_LAB: u32 = 0;
 /// down (CheckQuorum).
 pub const PONTOON_PROFILE_SERVICE: u32 = 1;
 
+/// pontoon_set_delivery: messages may be reordered, and lost without a report. Data without a reply
+/// is sent again after about a second per MiB, or later on a link that is known to be slower.
+pub const PONTOON_DELIVERY_BEST_EFFORT: u32 = 0;
+/// pontoon_set_delivery: messages from one server to another arrive in order, if at all. Data
+/// without a reply is sent again when a later request has one.
+pub const PONTOON_DELIVERY_ORDERED: u32 = 1;
+/// pontoon_set_delivery: every request gets a reply or a call of pontoon_undelivered. Without
+/// either, data is sent again after the longest election timeout plus a second per 16 KiB.
+pub const PONTOON_DELIVERY_REPORTED: u32 = 2;
+
 /// PontoonStep.ready: call pontoon_work.
 pub const PONTOON_READY_WORK: u32 = 1;
 /// PontoonStep.ready: call pontoon_apply.

@@ -1,6 +1,6 @@
 //! Who belongs to the cluster, who leads it, and reads.
 
-use pontoon_core::{PeerMode, Refused};
+use pontoon_core::{Delivery, PeerMode, Refused};
 
 use super::{input, started_out, step_out, write_started, write_step};
 use crate::abi::*;
@@ -282,6 +282,28 @@ pub extern "C" fn pontoon_set_log_tail(node: PontoonNode, bytes: usize) -> Ponto
 pub extern "C" fn pontoon_set_max_inflight_bytes(node: PontoonNode, bytes: usize) -> PontoonStatus {
     with_node(node, |node| {
         node.raft.set_max_inflight_bytes(bytes);
+        Ok(())
+    })
+}
+
+/// Declares what the program's transport guarantees, so that a leader can tell lost data from slow
+/// data. The default is PONTOON_DELIVERY_BEST_EFFORT. A wrong declaration costs time or bandwidth,
+/// and never safety.
+///
+/// Errors: the usual, CONFIG (`delivery` is not a PONTOON_DELIVERY constant).
+#[unsafe(no_mangle)]
+#[must_use]
+pub extern "C" fn pontoon_set_delivery(node: PontoonNode, delivery: u32) -> PontoonStatus {
+    with_node(node, |node| {
+        node.raft.set_delivery(match delivery {
+            PONTOON_DELIVERY_BEST_EFFORT => Delivery::BestEffort,
+            PONTOON_DELIVERY_ORDERED => Delivery::Ordered,
+            PONTOON_DELIVERY_REPORTED => Delivery::Reported,
+            other => {
+                let text = format!("delivery is {other}: use a PONTOON_DELIVERY constant");
+                return Err(Failure::Config(text));
+            }
+        });
         Ok(())
     })
 }
