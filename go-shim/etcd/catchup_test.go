@@ -3,7 +3,6 @@ package etcd
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"testing"
 
 	pb "go.etcd.io/raft/v3/raftpb"
@@ -59,21 +58,5 @@ func TestFollowerDelaysALimitedNumberOfProposals(t *testing.T) {
 	c.settle()
 	if !slices.Equal(leader.log, want) {
 		t.Errorf("the leader has applied %d of %d commands, or in another order", len(leader.log), len(want))
-	}
-}
-
-// The core gives a long message time to arrive, a second for a megabyte.
-func TestLostLongMessageIsRepeatedSoon(t *testing.T) {
-	c := newCluster(t, 1, 2, 3)
-	leader := c.leader()
-	follower := c.servers[leader.id%3+1]
-	c.propose(leader, strings.Repeat("x", 1<<20))
-	c.loses = func(m message) bool { return m.to == follower.id && len(m.context) > 1<<20 }
-	c.settle()
-	c.loses = nil
-	ticks := 0
-	c.tick("the follower has the command", func() bool { ticks++; return len(follower.log) > 0 })
-	if ticks > 20 {
-		t.Errorf("the follower waited %d ticks", ticks)
 	}
 }

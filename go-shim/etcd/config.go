@@ -132,7 +132,7 @@ func (c *Config) logOverrides() {
 }
 
 // tickMS is how long a tick is for the core: etcd's default. Programs do not say how long
-// theirs is. It matters only for the time that the core gives a long message to arrive.
+// theirs is.
 const tickMS = 100
 
 // core is the configuration for the core, whose clock stands still between two ticks.
@@ -150,6 +150,7 @@ func (c *Config) core(voters []uint64) core.Config {
 		CoalesceMS:           core.AtOnce,
 		MaxAppendBytes:       uint(min(max(c.MaxSizePerMsg, 1), maxEntryBytes)),
 		SnapshotsByReference: true,
+		Delivery:             core.DeliveryOrdered, // raft/v3 also takes a reordered MsgApp for a loss
 		ReadLease:            c.ReadOnlyOption == ReadOnlyLeaseBased,
 	}
 }

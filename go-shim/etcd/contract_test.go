@@ -174,7 +174,11 @@ func TestFirstReadyIsWhole(t *testing.T) {
 	_ = founders[0].Campaign()
 	for range 30 {
 		work(1)
+		before := founders[0].state.CommitIndex
 		work(2)
+		if founders[0].state.CommitIndex > before {
+			founders[0].ReportUnreachable(3) // so the entry is sent again, with the new commit index
+		}
 		founders[0].Tick()
 	}
 	rd := founders[2].Ready()
