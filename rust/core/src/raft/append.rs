@@ -33,9 +33,9 @@ impl Raft {
         if covered <= self.commit {
             // The request has nothing new. Every later leader has this server's committed entries
             // (§5.4), so the logs agree up to the commit index and the leader may skip ahead.
-            let may_skip = !self.identity_checks_history(m.term);
+            let needs_entries = self.identity_needs_committed_entries(m.term);
             return Appended::Success {
-                match_index: if may_skip { self.commit } else { covered },
+                match_index: if needs_entries { covered } else { self.commit },
             };
         }
         // The log may be compacted up to the commit index, so the comparison starts no earlier.

@@ -60,7 +60,7 @@ impl Raft {
             || snapshot.is_some()
             || log.is_some()
             || self.hard_state != self.pending.hard_state
-            || self.identity_is_unstored();
+            || self.identity_needs_write();
         // Term, vote and log become durable together (rules 1 and 3).
         let mut persist = is_changed.then_some(Persist {
             hard_state: self.hard_state,

@@ -46,7 +46,7 @@ impl Raft {
 
     /// Whether the leader of `term` has yet to show that its log has this server's committed
     /// entries. Until then it must send them, or a contradiction would stay unnoticed (rule 69).
-    pub(in crate::raft) fn identity_checks_history(&self, term: Term) -> bool {
+    pub(in crate::raft) fn identity_needs_committed_entries(&self, term: Term) -> bool {
         self.identity.is_some() && self.log.term(self.commit) != Some(term)
     }
 
@@ -88,7 +88,7 @@ impl Raft {
 
     /// Whether the next batch must write to storage, even if nothing else has changed. A new
     /// identity causes no batch, but is stored before the first message shows it.
-    pub(in crate::raft) fn identity_is_unstored(&self) -> bool {
+    pub(in crate::raft) fn identity_needs_write(&self) -> bool {
         let state = self.identity.as_ref();
         state.is_some_and(|state| state.is_dirty || state.carrier.is_none())
     }

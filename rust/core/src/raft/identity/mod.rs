@@ -29,11 +29,12 @@
 //! | `on_pre_vote` | when a PreVote starts | counts the attempts |
 //! | `delays_election` | when a PreVote has a quorum | keeps empty servers from starting a second cluster |
 //! | `on_elected` | before a new leader appends its no-op | draws the cluster ID |
-//! | `checks_history` | on an AppendEntries within the commit index | makes a new leader send the committed entries |
+//! | `needs_committed_entries` | on an AppendEntries within the commit index | whether a new leader must send them |
 //! | `on_lost_entries` | when a follower rejects what it had acknowledged | stops counting that follower |
 //! | `on_members_changed` | when a membership takes effect | forgets removed servers |
 //! | `delays_snapshot`, `on_snapshot` | before the log is compacted | protects entry 1; remembers the terms |
-//! | `has_work`, `is_unstored`, `on_persist` | when a batch is made | stores the identity |
+//! | `has_work` | in `has_work` | whether a changed identity needs a batch |
+//! | `needs_write`, `on_persist` | when a batch is made | whether it must write; adds the identity |
 //! | `on_work_done` | when a batch is durable | finalizes the cluster ID, admits storages |
 //!
 //! The algorithm has three other uses of identity. For a server that has one, `receive` passes the
