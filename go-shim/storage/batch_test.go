@@ -72,7 +72,7 @@ func TestARefusedChangeFailsAlone(t *testing.T) {
 	}
 	defer disk.Close()
 	errs := saveTogether(disk, []uint64{1, 7, 1})
-	if errs[0] != nil || errs[1] == nil || errs[2] != nil || !strings.Contains(errs[1].Error(), "not at 7") {
+	if errs[0] != nil || errs[1] == nil || errs[2] != nil || !strings.Contains(errs[1].Error(), "not from 7") {
 		t.Errorf("%v", errs)
 	}
 }

@@ -76,6 +76,15 @@ func messages(lexer *regexp.Regexp, source string) string {
 	return text.String()
 }
 
+// releasedTexts are parts of error messages that the C test programs of 0.1.0 and 0.1.1 match.
+// .ci/compat runs those programs on today's library, so each text must stay as it is, in its file.
+var releasedTexts = map[string][]string{
+	"rust/core/src/raft/validate.rs": {"terms fall"},
+	"rust/ffi/src/blob/header.rs":    {"no state of a Pontoon server"},
+	"rust/ffi/src/stored.rs":         {"entry {} stands in the place of entry {expected}", "a membership change is damaged"},
+	"rust/store/src/group.rs":        {"group {group} can change its log from entry {} to {end} on, not from {from}"},
+}
+
 func nonstandardMessages(lexer *regexp.Regexp, source string) []string {
 	text := messages(lexer, source)
 	problems := nonstandardTerms(text)
@@ -88,6 +97,14 @@ func nonstandardMessages(lexer *regexp.Regexp, source string) []string {
 
 func TestDocumentsAndMessagesUseTheSameTerms(t *testing.T) {
 	files := sourceFiles(t, root(t))
+	for path, texts := range releasedTexts {
+		for _, text := range texts {
+			if !strings.Contains(files[path], text) {
+				t.Errorf("%s no longer has %q, which released programs match", path, text)
+			}
+			files[path] = strings.ReplaceAll(files[path], text, "")
+		}
+	}
 	used := map[*regexp.Regexp]bool{}
 	for _, path := range slices.Sorted(maps.Keys(files)) {
 		lexer := lexerFor(path)

@@ -282,10 +282,7 @@ unsafe fn read_entries(given: &PontoonStored, entries: &[PontoonEntry]) -> Resul
 /// As for [`read`].
 pub(crate) unsafe fn read_entry<'a>(expected: u64, entry: &PontoonEntry) -> Result<(Kind, &'a [u8]), Failure> {
     if entry.index != expected {
-        return refused(format!(
-            "entry {} was given where entry {expected} was expected",
-            entry.index
-        ));
+        return refused(format!("entry {} stands in the place of entry {expected}", entry.index));
     }
     // SAFETY: as promised by the caller.
     let data = unsafe { raw::bytes(entry.data, "an entry's data")? };
@@ -313,7 +310,7 @@ pub(crate) fn read_members(bytes: &[u8]) -> Result<Option<Box<Membership>>, Fail
 
 /// What stands in an entry of kind PONTOON_ENTRY_CHANGE.
 pub(crate) fn read_change(bytes: &[u8]) -> Result<MemberChange, Failure> {
-    let damaged = || Failure::Decode("a membership change is corrupt".into());
+    let damaged = || Failure::Decode("a membership change is damaged".into());
     MemberChange::from_bytes(bytes).ok_or_else(damaged)
 }
 

@@ -80,7 +80,7 @@ impl Group {
         let fits = from == 0 || (index + 1..=end).contains(&from);
         (!fits).then(|| {
             format!(
-                "group {group} can change its log starting at an entry from {} to {end}, not at {from}",
+                "group {group} can change its log from entry {} to {end} on, not from {from}",
                 index + 1
             )
         })

@@ -180,7 +180,7 @@ fn check_position(index: Index, at: Term, term: Term) -> Result<(), &'static str
 fn check_terms(entries: &[Entry], after: Term, up_to: Term) -> Result<(), &'static str> {
     let mut previous = after.max(1);
     for entry in entries {
-        check(entry.term >= previous, "the entries' terms decrease")?;
+        check(entry.term >= previous, "the entries' terms fall")?;
         previous = entry.term;
     }
     check(entries.is_empty() || previous <= up_to, "an entry of a future term")

@@ -99,9 +99,9 @@ fn a_position_that_contradicts_itself_is_refused() {
 /// Entries' terms never fall and never exceed their leader's (§5.3, Log Matching).
 #[test]
 fn entries_with_impossible_terms_are_refused() {
-    malformed(append(9).entries("3:a 2:b"), "the entries' terms decrease");
-    malformed(append(9).prev(4, 4).entries("3:a"), "the entries' terms decrease");
-    malformed(append(9).entries("0:a"), "the entries' terms decrease");
+    malformed(append(9).entries("3:a 2:b"), "the entries' terms fall");
+    malformed(append(9).prev(4, 4).entries("3:a"), "the entries' terms fall");
+    malformed(append(9).entries("0:a"), "the entries' terms fall");
     malformed(append(9).entries("3:a 10:b"), "an entry of a future term");
     malformed(append(9).commit(HUGE), "commit index out of range");
 }
@@ -198,6 +198,6 @@ fn a_corrupt_restored_state_is_refused() {
     assert!(restore_error(3, Some(4), None, "").contains("voted for server 4"));
     assert!(restore_error(3, None, Some((0, 0)), "").contains("a snapshot at index 0"));
     assert!(restore_error(3, None, Some((4, 0)), "").contains("snapshot: a position"));
-    assert!(restore_error(3, None, Some((4, 2)), "1:a").contains("terms decrease"));
-    assert!(restore_error(3, None, None, "2:a 1:b").contains("terms decrease"));
+    assert!(restore_error(3, None, Some((4, 2)), "1:a").contains("terms fall"));
+    assert!(restore_error(3, None, None, "2:a 1:b").contains("terms fall"));
 }

@@ -67,7 +67,7 @@ impl Header {
     pub(super) fn decode(state: &[u8]) -> Result<Header, Failure> {
         let known = state.len().min(MAGIC.len());
         if state[..known] != MAGIC[..known] {
-            return damaged("this is not a Pontoon server's state: pass the bytes that pontoon_work returned".into());
+            return damaged("this is no state of a Pontoon server: pass the bytes that pontoon_work returned".into());
         }
         let format = format_of(state)?;
         let Some(bytes) = state.get(..HEADER_BYTES) else {

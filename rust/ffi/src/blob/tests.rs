@@ -208,7 +208,7 @@ fn something_else_is_no_state() {
     for wrong in [&b"P"[..], b"#!/bin/sh", &[0; 200]] {
         let known = matches!(wrong, b"P");
         let text = refused(wrong, b"").to_string();
-        assert!(known || text.contains("not a Pontoon server's state"), "{text}");
+        assert!(known || text.contains("no state of a Pontoon server"), "{text}");
     }
 }
 

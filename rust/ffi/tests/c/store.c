@@ -99,7 +99,7 @@ static void refusals(const char *folder) {
     save.change = &stored;
     stored.entries_from = 5, stored.entries = &entry, stored.entries_len = 1;
     CHECK_STATUS(PONTOON_ERR_OUT_OF_RANGE, pontoon_store_save(store, &save, 1, error, sizeof error));
-    CHECK(strstr(error, "group 1 can change its log starting at an entry from 1 to 1, not at 5") != NULL);
+    CHECK(strstr(error, "group 1 can change its log from entry 1 to 1 on, not from 5") != NULL);
     entry.index = 6;
     CHECK_STATUS(PONTOON_ERR_DECODE, pontoon_store_save(store, &save, 1, NULL, 0));
     stored.whole_state.len = stored.whole_snapshot.len = (size_t)-1;
