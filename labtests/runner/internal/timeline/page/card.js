@@ -80,7 +80,7 @@ function factsOfMessage(run, a) {
   if (arrows.fate[a] === ARRIVED) rows.push(["arrived", clock(to.at) + ", " + clock(to.at - from.at) + " later"]);
   else if (arrows.fate[a] === LOST) rows.push(["lost", clock(to.at) + (to.kind === KIND.Lost && to.text ? ": " + to.text : "")]);
   else rows.push(["arrived", "not before the trace ends"]);
-  if (!answer && from.last && from.last !== run.life(from.server, from.i)) rows.push(["sent by", server(sender) + "'s incarnation " + from.last + ", which was killed"]);
+  if (!answer && from.last && from.last !== run.life(from.server, from.i)) rows.push(["sent by", server(sender) + "'s incarnation " + from.last + ", which has ended"]);
   if (m && m.known) rows.push(...(answer ? answerRows(m) : requestRows(m)));
   if (m && m.bytes) rows.push(["size", plural(m.bytes, "byte")]);
   if (m && !m.known) rows.push(["fields", "unknown: the fields do not have Figure 2's names"]);

@@ -157,7 +157,7 @@ class Chart {
       c.fillStyle = colours.cut;
       c.fillRect(x1, y - 4, x2 - x1, 3);
       const all = cut.length === this.view.run.servers.length - 1;
-      const text = all ? "partitioned" : "partitioned from " + cut.map(server).join(" ");
+      const text = all ? "isolated" : "partitioned from " + cut.map(server).join(" ");
       if (c.measureText(text).width + 10 < Math.min(x2, this.width) - Math.max(x1, 0)) halo(c, text, Math.max(x1, 0) + 7, y - 8, colours.cut);
     }
   }
