@@ -8,7 +8,7 @@ type ApplyMsg struct {
 	CommandValid bool
 	Command      interface{}
 	CommandIndex int
-	CommandTerm  int // the term of the command's entry; the labs do not require it
+	CommandTerm  int // the term of the command's log entry; an addition to the labs' ApplyMsg
 
 	SnapshotValid bool
 	Snapshot      []byte
@@ -16,14 +16,15 @@ type ApplyMsg struct {
 	SnapshotIndex int
 }
 
-// Persister has the methods that every year's persister has. To save, the server uses the first of
-// these sets of methods that the persister implements:
+// Persister is a server's stable storage, which the lab provides. The interface has only the
+// methods that are the same in every year's lab. The methods for saving differ, so the server uses
+// the first of these sets that the persister implements:
 //
 //	Save(state, snapshot []byte)
-//	SaveStateAndSnapshot(state, snapshot []byte), perhaps SaveRaftState(state []byte)
+//	SaveStateAndSnapshot(state, snapshot []byte), optionally with SaveRaftState(state []byte)
 //	SaveSnapshot(snapshot []byte) and SaveRaftState(state []byte)
 //
-// The persister's snapshot holds only the service's own bytes.
+// The persister's snapshot holds exactly the bytes that the service passed to Raft.Snapshot.
 type Persister interface {
 	ReadRaftState() []byte
 	ReadSnapshot() []byte
@@ -40,19 +41,21 @@ type Decoder interface {
 	Decode(value interface{}) error
 }
 
-// Options connect a server to its lab.
+// Options holds the arguments of [Make], which connect a server to the lab's network, persister and
+// applyCh.
 type Options struct {
 	// Servers is the size of the cluster. Me is this server's index in it, from 0.
 	Servers, Me int
 	// Persister is the server's stable storage. Servers must not share one.
 	Persister Persister
 
-	// Call makes an RPC: peers[server].Call(method, args, reply). Each call runs on its own
-	// goroutine, and may block for any time.
+	// Call sends an RPC to another server and reports whether a reply arrived. In a lab it is
+	// peers[server].Call(method, args, reply). Each call runs on its own goroutine, and may block
+	// for any time.
 	Call func(server int, method string, args []byte, reply *[]byte) bool
 
-	// Deliver sends m to the service and returns true. It returns false if done is closed before m
-	// was delivered:
+	// Deliver sends m to the service on applyCh and returns true. It must give up and return false
+	// if done is closed first. A typical implementation is:
 	//
 	//	select {
 	//	case applyCh <- m:
@@ -61,35 +64,37 @@ type Options struct {
 	//		return false
 	//	}
 	//
-	// The server makes one call at a time, and none before Make is called or after Kill has
-	// returned. It holds no lock, so the service may call any method of Raft.
+	// The server makes one call of Deliver at a time, and none after Kill has returned. It holds no
+	// lock during the call, so the service may call any method of Raft.
 	Deliver func(m ApplyMsg, done <-chan struct{}) bool
 
-	// Closed, if not nil, is called once after the last Deliver, from the same goroutine. Close
-	// applyCh here if the year's lab requires that.
+	// Closed is an optional callback for the end of deliveries. The server calls it once after its
+	// last call of Deliver, from the same goroutine. Close applyCh here if the lab requires that.
 	Closed func()
 
-	// NewEncoder and NewDecoder create the codec for commands other than int, string and []byte.
-	// nil means encoding/gob.
+	// NewEncoder and NewDecoder create the encoder and the decoder for commands whose type is not
+	// int, string or []byte. If they are nil, encoding/gob is used.
 	NewEncoder func(io.Writer) Encoder
 	NewDecoder func(io.Reader) Decoder
 
-	// OneProcess declares that all servers of the cluster run in this process, and that their
-	// persisters do not outlive it. Commands then have a shorter encoding in the log.
+	// OneProcess, if true, promises that all servers of the cluster run in this process, and that
+	// their persisters do not outlive it. This allows a shorter encoding of commands in the log.
 	OneProcess bool
 
-	// SnapshotFirst delivers the persister's snapshot after a restart, before anything else.
-	// It is for a service that does not read the persister itself.
+	// SnapshotFirst, if true, makes a restarted server deliver the persister's snapshot on applyCh
+	// before anything else. Set it if the service does not read that snapshot from the persister
+	// itself.
 	SnapshotFirst bool
 
-	// IgnoresSnapshots is set for a service that ignores snapshots on applyCh. It is the place
-	// where the service receives from applyCh, such as server.go:52. When the first snapshot is
-	// delivered, a warning goes to standard error, in the format of a test's log.
+	// IgnoresSnapshots, if not empty, turns on a warning for a service that ignores the snapshots
+	// on applyCh. Its value is the source position where the service receives from applyCh, such as
+	// "server.go:52". When the first snapshot is delivered, a warning with this position is printed
+	// to standard error.
 	IgnoresSnapshots string
 
-	// KeepSnapshot also saves a snapshot of up to 64 bytes inside the Raft state. It is for the
-	// test harness of early 2021, which loses the persister's snapshot in a crash. Make uses the
-	// copy if the persister has no snapshot. If a longer snapshot is lost, Make panics with an
-	// explanation.
+	// KeepSnapshot, if true, makes the server save a second copy of a small snapshot (up to 64
+	// bytes) inside its Raft state. It works around the test harness of early 2021, which loses the
+	// persister's snapshot in a crash. Make uses the copy if the persister has no snapshot. If a
+	// larger snapshot is lost, Make panics with an explanation.
 	KeepSnapshot bool
 }

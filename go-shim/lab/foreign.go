@@ -7,8 +7,9 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Host connects one server of another Raft implementation to a lab. That Raft sees only bytes: Host
-// handles commands, the persister and applyCh as Make does.
+// Host connects one server of a Raft implementation other than Pontoon to a lab. It encodes
+// commands, saves to the persister, sends RPCs and delivers on applyCh in the same way as [Make],
+// so that the Raft has to handle only byte slices.
 type Host struct{ host *host }
 
 // NewHost returns the Host of one server. It fails if an option is missing or unusable.
@@ -22,11 +23,12 @@ func (h Host) Load() (state, snapshot []byte) {
 	return resolveKept(h.host.persister.ReadRaftState(), h.host.persister.ReadSnapshot())
 }
 
-// Save writes to the persister. changed is true if the snapshot differs from the saved one.
+// Save writes the Raft state and the snapshot to the persister. Pass true for changed if the
+// snapshot differs from the one that was saved last.
 func (h Host) Save(state, snapshot []byte, changed bool) { h.host.save(state, snapshot, changed) }
 
-// Start passes the encoding of a command to start, which reports whether it appended it.
-// It panics if the command cannot be encoded.
+// Start encodes a command and passes the bytes to the callback start. The callback should append
+// them to the Raft's log, and return whether it did. Start panics if the command cannot be encoded.
 func (h Host) Start(command interface{}, start func(encoded []byte) bool) {
 	encoded, err := h.host.codec.encode(command)
 	if err != nil {
@@ -47,13 +49,15 @@ func (h Host) Start(command interface{}, start func(encoded []byte) bool) {
 // Decode returns the command that Start encoded. The result may share memory with encoded.
 func (h Host) Decode(encoded []byte) (interface{}, error) { return h.host.decode(encoded) }
 
-// Call makes the RPC Raft.Step. It reports false if there was no reply, or an empty one.
+// Call sends a request to another server as the RPC "Raft.Step", and returns the reply. ok is false
+// if there was no reply, or an empty one.
 func (h Host) Call(server int, request []byte) (reply []byte, ok bool) {
 	ok = !h.host.killed() && h.host.call(server, step, request, &reply)
 	return reply, ok && len(reply) > 0
 }
 
-// Deliver blocks until the service has received m or the server is killed.
+// Deliver sends m to the service on applyCh. It blocks until the service has received m or the
+// server is killed.
 func (h Host) Deliver(m ApplyMsg) {
 	if m.SnapshotValid {
 		_ = h.host.Restore(raft.Snapshot{Index: uint64(m.SnapshotIndex), Term: uint64(m.SnapshotTerm), Data: m.Snapshot}) // never fails
@@ -62,13 +66,14 @@ func (h Host) Deliver(m ApplyMsg) {
 	}
 }
 
-// Done is closed by Kill.
+// Done returns a channel that is closed when Kill is called.
 func (h Host) Done() <-chan struct{} { return h.host.done }
 
-// Stopped must follow the last Deliver, on the same goroutine.
+// Stopped signals that the server will deliver nothing more, which lets Kill return. Call it once,
+// after the last call of Deliver and on the same goroutine.
 func (h Host) Stopped() { h.host.Stopped() }
 
-// Kill stops RPCs and deliveries, and waits for the call of Stopped.
+// Kill stops the server's RPCs and deliveries. It returns once the Raft has called [Host.Stopped].
 func (h Host) Kill() {
 	h.host.kill()
 	<-h.host.stopped

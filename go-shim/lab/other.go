@@ -4,11 +4,12 @@ package lab
 // The comparisons with other Rafts use it, so that all of them pay the same for
 // commands and for saving.
 
-// Commands turns commands into bytes and back into values of the same type.
-// Its methods may be called from any goroutine.
+// Commands encodes a service's commands as bytes for the Raft log, and decodes them into values of
+// their original type. Its methods may be called from any goroutine.
 type Commands struct{ codec codec }
 
-// NewCommands returns the encoding that Make uses with the same options.
+// NewCommands returns a Commands that encodes in the same way as a server that [Make] starts with
+// the options o.
 func NewCommands(o Options) Commands { return Commands{newCodec(o)} }
 
 // Encode returns the encoding of a command, which is never empty. It returns the encoder's error if
@@ -18,9 +19,10 @@ func (c Commands) Encode(command interface{}) ([]byte, error) { return c.codec.e
 // Decode is Encode's inverse. The value shares no memory with b.
 func (c Commands) Decode(b []byte) (interface{}, error) { return c.codec.decode(b) }
 
-// NewSaver returns the function with which Make writes to the persister in o. The function takes
-// the state, the snapshot, and whether the snapshot has changed since the last call. It copies the
-// slices if necessary. The error names the methods that the persister lacks.
+// NewSaver returns a function that saves the Raft state and the snapshot to o.Persister, in the
+// same way as a server that [Make] starts. Pass that function true for changed if the snapshot
+// differs from the previous call's. It copies the slices if necessary. NewSaver fails if the
+// persister has no supported method for saving.
 func NewSaver(o Options) (func(state, snapshot []byte, changed bool), error) {
 	return saveWith(o.Persister)
 }

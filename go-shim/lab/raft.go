@@ -35,8 +35,8 @@ func init() {
 	})
 }
 
-// Raft is one server. All methods may be called from any goroutine, also on a
-// nil *Raft, which behaves like a server that was killed.
+// Raft is one server of a Raft cluster. Its methods may be called from any goroutine. A nil *Raft
+// behaves like a killed server.
 type Raft struct {
 	node *raft.Node
 	host *host
@@ -47,8 +47,8 @@ type Raft struct {
 // Make starts a server from its persister, or a new server if the persister is empty. Make itself
 // delivers and sends nothing: the server's goroutines do that.
 //
-// The labs' Make cannot return an error, so it panics if an option is missing, or if the persister
-// holds data that Pontoon did not save.
+// In the labs' API Make cannot return an error, so it panics if an option is missing, or if the
+// persister holds data that Pontoon did not save.
 func Make(o Options) *Raft {
 	host, err := newHost(o)
 	if err != nil {
@@ -94,8 +94,8 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 //
 // ApplyMsg delivers the command with its original Go type. Basic types need no registration. Other
 // types must be registered with labgob.Register or gob.Register, and are delivered as gob decodes
-// them. If gob would change a command, such as a pointer or a struct with a channel, the server
-// that started it delivers the original value.
+// them. Some commands do not survive gob unchanged, such as a pointer or a struct with a channel.
+// The server on which Start was called delivers the original value of such a command.
 //
 // Start panics if the command is longer than 32 MiB. It also panics with gob's error if the command
 // cannot be encoded, as the labs' RPC package does when it sends such a command.
@@ -127,8 +127,8 @@ func (rf *Raft) Start(command interface{}) (int, int, bool) {
 	return int(index), int(term), true
 }
 
-// HasEntryOfTerm reports whether this server leads and has started a command in its term.
-// Without one it commits nothing of earlier terms (§5.4.2).
+// HasEntryOfTerm reports whether this server is the leader and has appended a command in its
+// current term. Until it has, it cannot commit entries of earlier terms (§5.4.2).
 func (rf *Raft) HasEntryOfTerm() bool {
 	term, leads := rf.GetState()
 	return leads && rf.started.Load() == int64(term)
@@ -144,7 +144,8 @@ func (rf *Raft) GetState() (int, bool) {
 	return int(state.Term), state.Role == raft.Leader
 }
 
-// Leader returns the index of the current term's leader, or -1 if this server knows no leader.
+// Leader returns the current term's leader as an index into the cluster's servers, or -1 if this
+// server knows no leader.
 func (rf *Raft) Leader() int {
 	if rf == nil {
 		return -1
@@ -158,9 +159,9 @@ func (rf *Raft) Leader() int {
 // Killed reports whether Kill was called.
 func (rf *Raft) Killed() bool { return rf == nil || rf.host.killed() }
 
-// Snapshot passes the service's state up to and including index, so that the server can discard the
-// log up to there. The call is ignored if this server has not delivered index yet, or if its last
-// snapshot covers index.
+// Snapshot gives the server a snapshot of the service's state up to and including index, so that it
+// can discard the log up to there. The call is ignored if this server has not delivered index yet,
+// or if its last snapshot covers index.
 func (rf *Raft) Snapshot(index int, snapshot []byte) {
 	if rf == nil || index <= 0 {
 		return

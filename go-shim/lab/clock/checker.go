@@ -22,9 +22,9 @@ const checkerSleep = time.Millisecond
 
 var checkerSteps, checkerCPU, busyCheckers atomic.Int64
 
-// CheckerStep is called before each step of the linearizability checker's model. It sleeps now and
-// then, so that the checker's work takes virtual time. Without a seed the first sleep is limited,
-// because the CPU time before it includes the whole test.
+// CheckerStep makes the work of the lab's linearizability checker take virtual time, so that the
+// checker's timeout can expire. The labrun tool inserts a call before each step of the checker's
+// model. Some of the calls sleep for the CPU time that the checker has used.
 func CheckerStep() {
 	if seeded {
 		chargeChecker(stepCost)
@@ -34,9 +34,9 @@ func CheckerStep() {
 	}
 }
 
-// CheckerComparison is called before the linearizability checker compares a state with one that it
-// has visited, so that this work takes virtual time too. After concurrent appends, one step can
-// need thousands of comparisons.
+// CheckerComparison makes the state comparisons of the lab's linearizability checker take virtual
+// time, as [CheckerStep] does for its steps. The labrun tool inserts a call before each comparison
+// with a visited state. After concurrent appends, one step can need thousands of comparisons.
 func CheckerComparison() {
 	if seeded {
 		chargeChecker(comparisonCost)

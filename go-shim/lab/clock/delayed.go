@@ -33,11 +33,13 @@ func wait(d time.Duration) {
 	}
 }
 
-// Killed is deferred in every method named Kill. It ends all delays, and returns when the other
-// goroutines have blocked.
+// Killed wakes the goroutines that the labrun tool has delayed to vary the schedule (see [Point]),
+// and returns when all other goroutines have blocked. labrun defers a call of it in every method
+// named Kill.
 //
-// A correct Raft may check that it is alive and then be killed before it sends on applyCh. If
-// the server restarts first, the harness takes that message for one of the new server.
+// Without this, a delay could fail a correct Raft. A goroutine could check that its server is
+// alive, be delayed until after the server's restart, and then send on applyCh. The harness would
+// attribute that message to the restarted server.
 //
 //go:norace
 func Killed() {

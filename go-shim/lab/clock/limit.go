@@ -12,23 +12,27 @@ import (
 	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
-// Limit tracks one time limit in a lab's test or harness. labrun declares a Limit for each
-// statement that fails the test on a timeout. If that statement runs, labrun learns how much of the
-// elapsed time came from its own delays, and may repeat the test without them. The zero value
-// measures from the start of the test.
+// Limit tracks one time limit in a lab's test or harness. The labrun tool adds artificial delays to
+// a test, and uses a Limit to find out whether they caused a timeout. It declares one for each
+// statement that fails the test on a timeout. If that statement runs, the Limit reports how much of
+// the elapsed time came from the delays, and labrun may repeat the test without them. The zero
+// value measures from the start of the test.
 type Limit struct{ start, held, paused time.Duration }
 
-// Start is called where the test begins to measure the limited time.
+// Start marks the beginning of the period that the time limit applies to. The labrun tool inserts a
+// call where the test starts measuring.
 func (l *Limit) Start() {
 	if now := time.Now(); virtual && inBubble(now) {
 		*l = Limit{sinceStart(now), held.total(now), paused.total(now)}
 	}
 }
 
-// Exceed is called before the test fails because finished work took too long.
+// Exceed reports to the labrun tool that an operation finished, but took longer than the time
+// limit. labrun inserts a call before the statement that fails the test.
 func (l *Limit) Exceed() { l.expire(protocol.Measured) }
 
-// GiveUp is called before the test fails because it has stopped waiting for something.
+// GiveUp reports to the labrun tool that the test has reached the time limit while it was still
+// waiting for something. labrun inserts a call before the statement that fails the test.
 func (l *Limit) GiveUp() { l.expire(protocol.Wait) }
 
 func (l *Limit) expire(kind protocol.LimitKind) {

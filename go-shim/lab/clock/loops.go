@@ -23,15 +23,18 @@ const (
 	noteAt        = 1000                      // consecutive pauses
 )
 
-// Loop detects busy loops, which would stop the virtual clock. labrun declares one in each function
-// that has a loop without a fixed number of iterations.
+// Loop detects a busy loop and makes it sleep. The virtual clock advances only when all goroutines
+// are blocked, so a busy loop would stop it. The labrun tool declares a Loop in each function that
+// has a loop without a fixed number of iterations.
 type Loop struct {
 	turns  int       // since the last look at the clock
 	pauses int       // since the loop last waited by itself
 	at     time.Time // after the last look
 }
 
-// Turn is called at the start of each iteration of a loop that may never end, and before each goto.
+// Turn counts one iteration of a loop, and sleeps briefly if the loop has run many times without
+// blocking. The labrun tool inserts a call at the start of the body of each loop that may never
+// end, and before each goto.
 func (l *Loop) Turn() {
 	l.turns++
 	if l.turns%spinningEvery == 0 && virtual {
@@ -62,8 +65,9 @@ func (l *Loop) check() {
 	l.turns, l.at = 0, time.Now()
 }
 
-// Step is called at the start of each iteration of a counting or range loop. It lets the virtual
-// clock advance by one tick after a long computation.
+// Step keeps a long computation from stopping the virtual clock. It sleeps for 100 ms of virtual
+// time if the process has computed for a long time without the clock advancing. The labrun tool
+// inserts a call at the start of the body of each counting or range loop.
 func Step() {
 	if isStalled() {
 		time.Sleep(tickEvery)

@@ -21,12 +21,13 @@ const rpcTime = 100 * time.Microsecond
 // clientCalls counts the RPCs of clients.
 var clientCalls atomic.Int64
 
-// Call simulates the latency of an RPC in a lab that uses Raft. raft is the name of the Raft's RPC
-// service, which distinguishes RPCs between servers from clients' RPCs.
+// Call sleeps to simulate the latency of an RPC in a lab that uses Raft. method is the RPC's name,
+// such as "Raft.AppendEntries". raft is the service name (the part before the dot) of the RPCs
+// between Raft servers. All other RPCs count as clients' RPCs.
 //
-// An RPC between servers takes about as long as in real time. A client's RPC takes longer, because
-// twenty clients at full speed produce minutes of work in five virtual seconds. The first 3,000 are
-// faster: the lab times 1,000 operations, and a clerk may try three servers.
+// An RPC between servers takes about as long as in real time. A client's RPC takes 20 ms, because
+// faster clients would produce minutes of CPU work in a few virtual seconds. The first 3,000 client
+// RPCs take only 1 ms, so that the lab's speed test can pass.
 func Call(method, raft string) {
 	service, _, _ := strings.Cut(method, ".")
 	Point(crc32.ChecksumIEEE([]byte(method)))
@@ -43,8 +44,9 @@ func Call(method, raft string) {
 	}
 }
 
-// CallWithoutRaft simulates the latency of an RPC in a lab with a single server. Only the first
-// RPCs are slow, because that lab's memory tests must serve 100,000 clerks in two minutes.
+// CallWithoutRaft sleeps to simulate the latency of an RPC in a lab with a single server. The first
+// 15,000 RPCs take 1 ms each. Later ones take 0.2 ms, because that lab's memory tests must serve
+// 100,000 clients in two minutes.
 func CallWithoutRaft() {
 	if virtual {
 		clientCall(15000, 200*time.Microsecond)

@@ -25,9 +25,9 @@ func increasing(last *atomic.Int64, now int64) int64 {
 	}
 }
 
-// Now wraps time.Now(). Each result is at least a nanosecond after the previous one, so
-// seeds, IDs and timestamps differ. Readings outside the bubble, which have a monotonic
-// part, are returned unchanged.
+// Now adjusts a result of time.Now so that it is at least a nanosecond after the previous one. The
+// virtual clock does not advance while code runs, so IDs and random seeds taken from it would
+// otherwise be equal. A time from the real clock is returned unchanged.
 func Now(now time.Time) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
@@ -35,7 +35,8 @@ func Now(now time.Time) time.Time {
 	return now.Add(time.Duration(increasing(&lastNano, now.UnixNano()) - now.UnixNano()))
 }
 
-// NowMicro wraps time.Now() in time.Now().UnixMicro(), with steps of a microsecond.
+// NowMicro is like [Now], but makes each result at least a microsecond later than the previous one.
+// The labrun tool uses it where the code calls time.Now().UnixMicro().
 func NowMicro(now time.Time) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
@@ -49,8 +50,9 @@ func inBubble(now time.Time) bool { return now == now.Round(0) }
 // maxJitter is typical of how late a real timer fires, and more than an RPC takes.
 const maxJitter = 250 * time.Microsecond
 
-// Sleep wraps the argument of time.Sleep. The random delay keeps servers with equal timeouts
-// from staying in lockstep, and makes time.Since(start) > d true after sleeping for d.
+// Sleep returns d plus a random delay of up to 250 µs, because real timers fire slightly late. The
+// labrun tool passes the argument of each time.Sleep through it. The delay keeps servers with equal
+// timeouts from staying in lockstep, and makes time.Since(start) > d true after sleeping for d.
 func Sleep(d time.Duration) time.Duration {
 	if !virtual || d <= 0 || d > d+maxJitter { // the last is an overflow
 		return d
@@ -61,10 +63,13 @@ func Sleep(d time.Duration) time.Duration {
 // timersOutside is true if a timer was created outside the bubble, where it runs in real time.
 var timersOutside atomic.Bool
 
-// Timer wraps the duration of a new timer.
+// Timer returns d plus a small random delay, as [Sleep] does. The labrun tool passes the duration
+// of each new timer through it.
 func Timer(d time.Duration) time.Duration { return Sleep(Ticker(d)) }
 
-// Ticker wraps the period of a new ticker. It stays exact, because a real ticker does not drift.
+// Ticker returns d unchanged, because a real ticker does not drift. The labrun tool passes the
+// period of each new ticker through it, to detect tickers that are created outside the test and so
+// run in real time.
 func Ticker(d time.Duration) time.Duration {
 	if virtual && !inBubble(time.Now()) {
 		timersOutside.Store(true)

@@ -50,9 +50,9 @@ type result struct {
 	elapsed time.Duration
 }
 
-// Run runs the registered test that the environment names, and writes the verdict to the
-// status file. The bubble stays frozen afterwards: the labs leave goroutines behind, which
-// a bubble does not allow when it ends.
+// Run runs one test in virtual time, and writes its result to the status file that the labrun tool
+// reads. The environment variable [protocol.TestEnv] names the test, which must have been passed to
+// [Register]. Unlike synctest.Test, Run allows the test to leave goroutines behind.
 func Run(t *testing.T) {
 	s, err := newSession()
 	if err != nil {

@@ -31,7 +31,9 @@ func enterSlot(slot int) time.Time {
 	return time.Unix(0, start).Add(time.Duration(slot) * slotLength)
 }
 
-// RunInSlot is [Run] for a test that has a slot, instead of a registered name.
+// RunInSlot is like [Run], but runs the given test function. Use it to repeat a single test of
+// [RunSeries]: with the same seed and slot, the test runs the same way. slot is the number of the
+// hour of virtual time in which the test starts.
 func RunInSlot(t *testing.T, slot int, test func(*testing.T)) {
 	if seeded {
 		seedStart = enterSlot(slot)
@@ -43,8 +45,10 @@ func RunInSlot(t *testing.T, slot int, test func(*testing.T)) {
 	Run(t)
 }
 
-// RunSeries calls test for each of the ascending slots, each time in a new bubble. It needs a seed.
-// It diagnoses nothing, so a test that does not pass should be repeated with [RunInSlot].
+// RunSeries runs several short tests in one process, each in its own numbered hour of virtual time,
+// called a slot. It calls test once for each of slots, which must be in ascending order. The run
+// must have a seed. RunSeries does not diagnose failures, so repeat a test that does not pass with
+// [RunInSlot].
 func RunSeries(t *testing.T, slots []int, test func(slot int)) {
 	registered[os.Getenv(protocol.TestEnv)] = func(*testing.T) {}
 	s, err := newSession()

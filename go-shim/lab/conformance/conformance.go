@@ -1,11 +1,11 @@
-// Package conformance has the scenarios of labrun check. Each isolates one rule of Raft, and
-// runs on any Raft with the labs' interface: see package rig.
+// Package conformance has the test scenarios that the command labrun check runs. Each scenario
+// tests one rule of Raft, and runs on any Raft with the labs' interface: see package rig.
 //
-// An expectation must hold for every correct Raft, including one with PreVote, no-op entries or
-// slow timers. So a scenario expects safety only of entries that were applied, and progress only
-// of a majority that is fully connected for many election timeouts. Whatever else it needs is a
-// part of its set-up. That includes the election of a particular server, whose timeout may always
-// be the longest.
+// Every correct Raft must pass, including one with PreVote, no-op entries or slow timers. So a
+// scenario checks safety only for entries that were applied. It expects progress only from a
+// majority that is fully connected for many election timeouts. Any other condition that it needs,
+// such as a particular server winning an election, belongs to its set-up. If the set-up is not
+// reached, the Raft has not failed.
 //
 // The package is a part of labrun, and its API can change in any release.
 package conformance
@@ -16,10 +16,10 @@ import (
 	"pontoon.dev/go-shim/lab/conformance/rig"
 )
 
-// Part is a part of the Raft lab, by the letter that it has in every year.
+// Part is one of the four parts of the Raft lab. Its value is the part's letter, 'A' to 'D'.
 type Part byte
 
-// The parts, in the order in which students write them.
+// The parts of the Raft lab, in the order in which students implement them.
 const (
 	Elections Part = 'A' + iota
 	Log
@@ -31,19 +31,23 @@ func (p Part) String() string {
 	return [...]string{"leader election", "log", "persistence", "snapshots"}[p-Elections]
 }
 
-// Scenario is one directed experiment.
+// Scenario is a scripted test of one rule of Raft. Its Run function drives a cluster with the given
+// number of servers.
 type Scenario struct {
-	Name    string
-	Part    Part
-	Rule    *rig.Rule // the rule that it tests; nil for a probe
+	Name string
+	Part Part
+	// Rule is the rule of Raft that the scenario tests. It is nil for the scenarios in [Probes].
+	Rule    *rig.Rule
 	Servers int
 	Run     func(*rig.Cluster)
 }
 
-// NeedsKill reports whether the scenario applies only to labs that have the method Kill.
+// NeedsKill reports whether the scenario tests the Raft's Kill method, and so applies only to labs
+// whose Raft has one.
 func (s *Scenario) NeedsKill() bool { return s.Rule == stopsAfterKill }
 
-// Scenarios are all scenarios. Within a part they go from basic to subtle.
+// Scenarios lists all scenarios that test a rule, ordered by the part of the lab. Within a part
+// they go from basic to subtle.
 var Scenarios = slices.Concat(
 	in(Elections, electionScenarios, voteScenarios, electionAdvice),
 	in(Log, applyScenarios, commitScenarios, restrictionScenarios, repairScenarios, lateMessageScenarios, logAdvice),
@@ -51,8 +55,9 @@ var Scenarios = slices.Concat(
 	in(Snapshots, snapshotScenarios, installScenarios),
 )
 
-// Extends reports whether s is a harder variant of other. If both violate an invariant, the
-// violation is not attributed to the rule that s tests.
+// Extends reports whether s is a harder variant of the scenario other. If both scenarios violate an
+// invariant, the labrun tool does not blame the rule that s tests, because the simpler scenario
+// already shows the bug.
 func (s *Scenario) Extends(other *Scenario) bool {
 	return s.Name == "outdated-snapshot-call" && other.Name == "install-behind-commands"
 }

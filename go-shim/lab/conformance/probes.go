@@ -7,8 +7,9 @@ import (
 	"pontoon.dev/go-shim/lab/conformance/rig"
 )
 
-// Probes find out whether each part has been written. A part is unwritten if its probe's
-// expectation fails, and written if anything else happens after the probe's set-up.
+// Probes are scenarios that detect which parts of the lab the student has implemented, one for each
+// part. A part counts as not implemented if its probe's expectation fails. Any other outcome after
+// the probe's set-up, even a crash, counts as implemented.
 var Probes = []*Scenario{
 	{Name: "elections-written", Part: Elections, Servers: 3, Run: probeElections},
 	{Name: "log-written", Part: Log, Servers: 3, Run: probeLog},

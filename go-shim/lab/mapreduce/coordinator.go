@@ -44,8 +44,8 @@ func NewCoordinator(socket string, files []string, partitions int) *Coordinator 
 	return c
 }
 
-// Done blocks until all outputs are complete, and returns true. It never returns false, because the
-// labs' main function would then sleep for a second before it asks again.
+// Done blocks until all output files of the job are complete, and returns true. It blocks instead
+// of returning false because the lab's main function sleeps for a second after each false result.
 func (c *Coordinator) Done() bool {
 	c.reduces.wait()
 	return true

@@ -1,6 +1,6 @@
 // Package plugin runs a Raft from a shared library that implements include/pontoon_lab.h, behind
-// the lab's Go interface. It exports the names of package lab that labrun's adapter uses, so the
-// adapter can import either package.
+// the lab's Go interface. Its API mirrors package lab, so the code that labrun generates for a lab
+// can import either package.
 //
 // The library starts no threads. This package runs the goroutines of a server: one for its timer,
 // one that sends on applyCh, and one for each RPC in flight.
@@ -39,7 +39,8 @@ type (
 // minWait lets the virtual clock advance if tick keeps returning a time in the past.
 const minWait = time.Millisecond
 
-// LibraryEnv names the environment variable that overrides the library's path.
+// LibraryEnv names the environment variable that, if set, overrides the path of the shared library
+// that is passed to [Make].
 const LibraryEnv = "PONTOON_LAB_LIBRARY"
 
 var (
@@ -51,8 +52,8 @@ var (
 // test sees the same times alone and after others, and a Raft can subtract a timeout from it.
 func now() time.Duration { return time.Duration(loaded.UnixNano()) + time.Since(loaded) }
 
-// Raft is one server. Its methods may be called from any goroutine, and on nil, which behaves
-// like a killed server.
+// Raft is one server of a Raft cluster, implemented by the shared library. Its methods may be
+// called from any goroutine. A nil *Raft behaves like a killed server.
 type Raft struct {
 	host        lab.Host
 	persister   lab.Persister
@@ -68,8 +69,8 @@ type Raft struct {
 	queue    []abi.Effect // to deliver
 }
 
-// Make starts a server. The first call loads the shared library, and all later calls must name the
-// same library.
+// Make starts a server. library is the path of the shared library that implements Raft. The first
+// call loads it, and all later calls must pass the same path.
 func Make(library string, o Options) *Raft {
 	loading.Do(func() {
 		// A seeded run has one running goroutine, and timestamps what it prints.
@@ -213,7 +214,8 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 	}
 }
 
-// Start proposes a command. It returns its index or -1, the term, and whether the server is the leader.
+// Start proposes a command for the log. It returns the command's log index, the current term, and
+// whether the server is the leader. The index is -1 if the command was not appended.
 func (rf *Raft) Start(command interface{}) (int, int, bool) {
 	var r abi.Result
 	if rf != nil {
@@ -234,14 +236,17 @@ func (rf *Raft) GetState() (int, bool) {
 	return int(r.Term), r.Leads
 }
 
-// Snapshot passes the service's snapshot of all entries through index.
+// Snapshot gives the server a snapshot of the service's state up to and including index, so that it
+// can discard the log up to there.
 func (rf *Raft) Snapshot(index int, snapshot []byte) {
 	if index > 0 {
 		rf.call(abi.Call{Op: abi.Snapshot, Number: uint64(index), Data: snapshot})
 	}
 }
 
-// CondInstallSnapshot accepts every snapshot, because they are delivered in order with the commands.
+// CondInstallSnapshot reports whether the service may install a snapshot that it received on
+// applyCh. It is true for every non-nil Raft, because snapshots are delivered in order with the
+// commands and so are never stale.
 func (rf *Raft) CondInstallSnapshot(term, index int, snapshot []byte) bool { return rf != nil }
 
 // PersistBytes returns the size of the persisted state, without the snapshot.

@@ -8,15 +8,16 @@ import (
 	"pontoon.dev/go-shim/rsm"
 )
 
-// KV is one server of the lab's replicated key/value service. The lab's adapter must run a
-// goroutine that passes each message from applyCh to Command or Install, until Done is closed.
+// KV is one server of the lab's replicated key/value service. The caller must run a goroutine that
+// reads applyCh until Done is closed, and passes each command to [Log.Command] and each snapshot to
+// [Log.Install].
 type KV struct {
 	*Log
 	server *kv.Server
 }
 
-// NewKV creates a server. It panics if the snapshot in o was not written by this package, because
-// the lab's constructors cannot return an error.
+// NewKV creates a server. If o.Snapshot was not written by this package, it panics, since the lab's
+// constructors cannot return an error.
 func NewKV(o Options) *KV {
 	log := NewLog(o)
 	r, err := rsm.New(log, rsm.Config{Machine: kv.NewStore(), MaxStateBytes: o.MaxRaftState})

@@ -30,12 +30,13 @@ type Peer interface {
 // Options configures one replica of a service.
 type Options struct {
 	Peer Peer
-	// StateBytes is the persister's method RaftStateSize. Snapshot is the result of its method
-	// ReadSnapshot, which must be called before the Raft is created.
+	// StateBytes returns the size of the persisted Raft state: pass the persister's RaftStateSize
+	// method. The Snapshot field is the snapshot to start from: pass the result of the persister's
+	// ReadSnapshot, called before the Raft is created.
 	StateBytes func() int
 	Snapshot   []byte
-	// MaxRaftState is the lab's maxraftstate: the limit on the size of the Raft state, in bytes,
-	// that the service keeps by taking snapshots. -1 means that the test sets no limit.
+	// MaxRaftState is the lab's maxraftstate. The service takes snapshots to keep the persisted
+	// Raft state below this many bytes. -1 means that the test sets no limit.
 	MaxRaftState int
 }
 
@@ -43,10 +44,10 @@ type Options struct {
 // Raft does not announce a new term. An election takes longer.
 const pollInterval = 20 * time.Millisecond
 
-// Log wraps a lab's Raft in the methods of a raft.Node that package rsm needs. The lab's ApplyMsg
-// does not include an entry's term, so Log prefixes each command with the term in which it was
-// proposed. Call Command and Install from a single goroutine. The other methods may be called from
-// any goroutine.
+// Log adapts a Raft with the labs' interface so that package rsm, the replicated state machine, can
+// use it like a raft.Node. The lab's ApplyMsg does not include an entry's term, so Log prefixes
+// each command with the term in which it was proposed. Call the methods Command and Install from a
+// single goroutine. The other methods may be called from any goroutine.
 type Log struct {
 	options Options
 	fsm     raft.FSM
@@ -64,8 +65,9 @@ type Log struct {
 // NewLog returns the log of one server. Call Begin before any other method.
 func NewLog(o Options) *Log { return &Log{options: o, done: make(chan struct{})} }
 
-// Begin sets the state machine, and restores it from the persister's snapshot. It panics if the
-// snapshot was not written by this package, because the lab's constructors cannot return an error.
+// Begin sets the state machine to which commands are applied, and restores it from
+// Options.Snapshot. If that snapshot was not written by this package, Begin panics, since the lab's
+// constructors cannot return an error.
 func (l *Log) Begin(fsm raft.FSM) {
 	l.fsm = fsm
 	if len(l.options.Snapshot) > 0 {

@@ -9,10 +9,11 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Machine is the lab's StateMachine. It is called from one goroutine.
+// Machine is the state machine that an [RSM] replicates. It corresponds to the lab's StateMachine
+// interface. Its methods are called from one goroutine.
 type Machine interface {
-	// DoOp executes a committed request. On the server where the request was submitted, Submit returns
-	// the result unchanged. The other servers discard it.
+	// DoOp executes a committed request and returns its result. On the server where the request was
+	// submitted, [RSM.Submit] returns that result. The other servers discard it.
 	DoOp(request any) (answer any)
 	// Snapshot returns the encoded state. Restore replaces the state with a result of Snapshot.
 	Snapshot() []byte
@@ -20,7 +21,7 @@ type Machine interface {
 }
 
 // RSM is one server's replica of a Machine. It does not detect duplicates: a request that is
-// committed twice is executed twice. The lab's clients are written for that.
+// committed twice is executed twice. The lab's clients expect this.
 type RSM struct {
 	*Log
 	machine  Machine
@@ -52,8 +53,9 @@ func (r *RSM) Submit(request any) (answer any, ok bool) {
 // the state can lag behind the last snapshot.
 const minEntries = 3
 
-// Apply implements raft.FSM. It panics if the request's type is not registered on this server,
-// because skipping the request would make the replicas diverge.
+// Apply executes the request in a committed entry on the Machine, and returns the result. It
+// implements raft.FSM. It panics if the request's type is not registered with labgob on this
+// server, because skipping the request would make the replicas diverge.
 func (r *RSM) Apply(entry raft.Entry) any {
 	request, err := r.requests.Decode(entry.Command)
 	if err != nil {
@@ -68,7 +70,7 @@ func (r *RSM) Apply(entry raft.Entry) any {
 	return answer
 }
 
-// Restore implements raft.FSM.
+// Restore replaces the Machine's state with a snapshot. It implements raft.FSM.
 func (r *RSM) Restore(snapshot raft.Snapshot) error {
 	if snapshot.Index == 0 {
 		return errors.New("its index is 0")

@@ -25,7 +25,8 @@ func NewClerk(controller *Controller, call Call, shard func(key string) int) *Cl
 	return &Clerk{controller: controller, call: call, shard: shard, groups: map[int]*Group{}}
 }
 
-// Group returns the clerk's client for the group with ID gid, or nil if it knows no such group.
+// Group returns the client through which this clerk talks to the replica group with ID gid, or nil
+// if the clerk knows no such group.
 func (c *Clerk) Group(gid int) *Group {
 	servers := c.record.Now.Groups[gid]
 	if next := c.record.Next; next != nil && servers == nil {

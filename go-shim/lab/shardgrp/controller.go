@@ -11,13 +11,14 @@ import (
 // Config assigns shards to groups. It has the same JSON encoding as the lab's ShardConfig.
 type Config struct {
 	Num    int
-	Shards []int            // the owner of each shard, 0 if there is none
-	Groups map[int][]string // the names of each group's servers
+	Shards []int            // the group ID of each shard's owner, or 0 if it has none
+	Groups map[int][]string // the names of each group's servers, by group ID
 }
 
 // Register is one key of a versioned key/value server. Controllers store the configuration in it.
 type Register interface {
-	// Read returns the value, and version 0 if there is none yet.
+	// Read returns the key's value and version. The version is 0 if the key has not been written
+	// yet.
 	Read() (value string, version uint64)
 	// Write replaces the value if the key has the given version. It does not report the outcome: call
 	// Read to find out.
@@ -50,9 +51,9 @@ type Controller struct {
 	transfer Transfer
 }
 
-// Transfer moves shards from one group to another, for the configuration with number num. from and
-// to list the servers of the two groups, and either may be empty. It may return early once stop is
-// closed.
+// Transfer is a function that moves shards from one replica group to another, as part of the change
+// to configuration number num. from and to list the servers of the two groups, and either may be
+// empty. The function may return early once stop is closed.
 type Transfer func(from, to []string, num uint64, shards []uint64, stop <-chan struct{})
 
 // NewController returns a controller that stores the configuration in register, and calls transfer
@@ -61,8 +62,8 @@ func NewController(register Register, transfer Transfer) *Controller {
 	return &Controller{register, transfer}
 }
 
-// By returns a Transfer that moves shards between groups of this package's servers, which it
-// reaches through call.
+// By returns a [Transfer] function for groups that consist of this package's [Server]. It sends its
+// RPCs through call.
 func By(call Call) Transfer {
 	return func(from, to []string, num uint64, shards []uint64, stop <-chan struct{}) {
 		transfer(NewGroup(from, call), NewGroup(to, call), num, shards, stop)
@@ -112,7 +113,8 @@ func (c *Controller) Query() string {
 	return string(value)
 }
 
-// Recover completes the change that a controller has left unfinished, if any.
+// Recover completes a configuration change that any controller began and did not finish, for
+// example because it crashed. It does nothing if there is none.
 func (c *Controller) Recover() {
 	if r, _ := c.read(); r.Next != nil {
 		c.change(*r.Next)

@@ -20,7 +20,8 @@ const patient = time.Second
 // reply was lost.
 type Call func(server string, request []byte) (reply []byte, ok bool)
 
-// Group is a client of one group. Its methods may be called from any goroutine.
+// Group is a client of one replica group, which is a Raft cluster that serves some of the shards.
+// Its methods may be called from any goroutine.
 type Group struct {
 	servers []string
 	call    Call
@@ -30,7 +31,8 @@ type Group struct {
 // NewGroup returns a client of the group that consists of the named servers.
 func NewGroup(servers []string, call Call) *Group { return &Group{servers: servers, call: call} }
 
-// Leader returns the index of the server that replied last.
+// Leader returns the presumed leader, as an index into the group's servers. It is the server that
+// last executed one of this client's requests, or 0 at first.
 func (g *Group) Leader() int { return int(g.leader.Load()) }
 
 // ask asks each server once, and the last leader twice, for a lost message does
@@ -76,8 +78,8 @@ func access(op byte, shard int, key string) []byte {
 	return wire.Append(binary.AppendUvarint([]byte{op}, uint64(shard)), key)
 }
 
-// Get returns the value and the version of a key in a shard. The outcome WrongGroup can also mean
-// that no server replied.
+// Get returns the value and the version of a key in a shard. The outcome is WrongGroup if the group
+// does not serve the shard, and also if no server replied.
 func (g *Group) Get(shard int, key string) (value string, version uint64, outcome Outcome) {
 	answer, _ := g.try(access(opGet, shard, key))
 	if len(answer) == 0 {
@@ -92,7 +94,8 @@ func (g *Group) Get(shard int, key string) (value string, version uint64, outcom
 }
 
 // Put sets the value of a key in a shard if the key has the given version. The outcome WrongGroup
-// means that this group did not execute the write, and Maybe that it may have.
+// means that this group did not execute the write. The outcome Maybe means that it is unknown
+// whether it did.
 func (g *Group) Put(shard int, key, value string, version uint64) Outcome {
 	answer, lost := g.try(append(binary.AppendUvarint(access(opPut, shard, key), version), value...))
 	outcome := WrongGroup
@@ -105,15 +108,17 @@ func (g *Group) Put(shard int, key, value string, version uint64) Outcome {
 	return outcome
 }
 
-// Freeze makes the group stop serving shard id, for the configuration with number num, and returns
-// the shard's state. Freeze, Install and Delete block while the group is down. They return false
-// for ok if a later configuration has already moved the shard.
+// Freeze makes the group stop serving shard id, and returns the shard's state. It is the first step
+// in moving the shard, and num is the number of the new configuration. Freeze blocks while the
+// group is down. ok is false if a later configuration has already moved the shard.
 func (g *Group) Freeze(id, num uint64) (state []byte, ok bool) {
 	return g.insist(opFreeze, binary.AppendUvarint(binary.AppendUvarint(nil, num), id), nil)
 }
 
-// Install makes the group serve shard id, with the state that Freeze returned. Pass an empty state
-// for a shard that no group has owned yet.
+// Install makes the group start serving shard id. num is the number of the configuration that
+// assigns the shard to it. state is the result of [Group.Freeze] at the previous owner, or empty if
+// the shard had no owner. Install blocks while the group is down. ok is false if a later
+// configuration has already moved the shard.
 func (g *Group) Install(id, num uint64, state []byte) (ok bool) {
 	if len(state) == 0 {
 		state = appendShard(nil, id, &shard{})
@@ -122,7 +127,9 @@ func (g *Group) Install(id, num uint64, state []byte) (ok bool) {
 	return ok
 }
 
-// Delete makes the group delete its copy of shard id.
+// Delete makes the group delete its copy of shard id. num is the number of the configuration that
+// moved the shard to another group. Delete blocks while the group is down. ok is false if a later
+// configuration has already moved the shard.
 func (g *Group) Delete(id, num uint64) (ok bool) {
 	_, ok = g.insist(opDelete, binary.AppendUvarint(binary.AppendUvarint(nil, num), id), nil)
 	return ok

@@ -32,8 +32,9 @@ const stateLimit = 50_000
 // the Raft state can lag behind the last snapshot.
 const minEntries = 3
 
-// Server is one server of a group. The lab's adapter must run a goroutine that passes each message
-// from applyCh to Command or Install, until Done is closed.
+// Server is one server of a replica group. The caller must run a goroutine that reads applyCh until
+// Done is closed, and passes each command to [service.Log.Command] and each snapshot to
+// [service.Log.Install].
 type Server struct {
 	*service.Log
 	options service.Options
@@ -67,7 +68,8 @@ func (s *Server) Handle(request []byte, reply *[]byte) {
 	}
 }
 
-// Apply implements raft.FSM.
+// Apply executes the command in a committed entry, and returns the encoded reply. It implements
+// raft.FSM.
 func (s *Server) Apply(entry raft.Entry) any {
 	answer := s.store.execute(entry.Command)
 	// The last snapshot still has what was deleted, so a new one is due.
@@ -80,7 +82,7 @@ func (s *Server) Apply(entry raft.Entry) any {
 	return answer
 }
 
-// Restore implements raft.FSM.
+// Restore replaces the server's shards with the contents of a snapshot. It implements raft.FSM.
 func (s *Server) Restore(snapshot raft.Snapshot) error {
 	store, err := restore(snapshot.Data)
 	if err == nil {

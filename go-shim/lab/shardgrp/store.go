@@ -21,14 +21,16 @@ const (
 // Outcome is the status of a command. It is the first byte of the reply.
 type Outcome byte
 
-// The outcomes. In the reply to a Get, the version and the value follow the outcome. In the reply
-// to a Freeze, the shards follow it.
+// The outcomes of a command. The outcome is the first byte of a reply. After it, the reply to a Get
+// has the version and the value, and the reply to a Freeze has the state of the frozen shards.
 const (
 	OK           Outcome = iota + 1
 	NoKey                // there is no such key
 	WrongVersion         // the key has another version; nothing was changed
-	Maybe                // returned only by clients: a Put was executed once or not at all
-	WrongGroup           // this group does not serve the shard; nothing was changed
+	// Maybe means that the client does not know whether its Put was executed, because a reply was
+	// lost. The Put was executed at most once. Servers never send this outcome.
+	Maybe
+	WrongGroup // this group does not serve the shard; nothing was changed
 
 	outdated  // a later change has moved one of the shards; nothing was changed
 	notLeader // the server has not taken the command

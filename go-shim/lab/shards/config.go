@@ -23,7 +23,7 @@ func Of(key string) int {
 // one with the next number.
 type Config struct {
 	Num    int
-	Shards [NShards]int     // the group ID of each shard's owner, or 0
+	Shards [NShards]int     // the group ID of each shard's owner, or 0 if it has none
 	Groups map[int][]string // the names of each group's servers, by group ID
 }
 

@@ -35,8 +35,8 @@ type Controller struct {
 	grown   chan struct{}
 }
 
-// NewController creates a replica. It panics if the snapshot in o was not written by this package,
-// because the lab's constructors cannot return an error.
+// NewController creates one replica of the shard controller. If o.Snapshot was not written by this
+// package, it panics, since the lab's constructors cannot return an error.
 func NewController(o service.Options) *Controller {
 	c := &Controller{Log: service.NewLog(o), peer: o.Peer, configs: []Config{{}}, grown: make(chan struct{})}
 	r, err := rsm.New(c.Log, rsm.Config{Machine: c, MaxStateBytes: o.MaxRaftState})
@@ -51,7 +51,8 @@ func NewController(o service.Options) *Controller {
 // Handle is the handler of all RPCs from clerks.
 func (c *Controller) Handle(request []byte, reply *[]byte) { *reply = c.server.Handle(request) }
 
-// Apply implements rsm.Machine.
+// Apply executes a committed Query, Join, Leave or Move, and returns the encoded reply. It
+// implements rsm.Machine.
 func (c *Controller) Apply(command []byte) []byte {
 	if len(command) == 0 {
 		return nil
@@ -89,7 +90,7 @@ func (c *Controller) Apply(command []byte) []byte {
 	return nil
 }
 
-// Snapshot implements rsm.Machine.
+// Snapshot returns the encoded list of all configurations. It implements rsm.Machine.
 func (c *Controller) Snapshot() (b []byte) {
 	for _, config := range c.configs {
 		b = config.append(b)
@@ -97,7 +98,7 @@ func (c *Controller) Snapshot() (b []byte) {
 	return b
 }
 
-// Restore implements rsm.Machine.
+// Restore replaces the list of configurations with a result of Snapshot. It implements rsm.Machine.
 func (c *Controller) Restore(snapshot []byte) error {
 	var configs []Config
 	r := wire.Reader{B: snapshot}
@@ -151,7 +152,7 @@ func (w waiting) Submit(ctx context.Context, command []byte) ([]byte, error) {
 	}
 }
 
-// Clerk is a client of the controller.
+// Clerk is a client of the shard controller.
 type Clerk struct{ client *kv.Client }
 
 // NewClerk returns a client of a controller with the given number of servers.
@@ -164,10 +165,11 @@ func (ck *Clerk) Query(num int) Config {
 	return readConfig(&wire.Reader{B: answer})
 }
 
-// Join adds groups. servers maps each group ID to the names of the group's servers.
+// Join adds replica groups to the configuration. servers maps each group ID to the names of the
+// group's servers.
 func (ck *Clerk) Join(servers map[int][]string) { ck.write(appendGroups([]byte{opJoin}, servers)) }
 
-// Leave removes groups.
+// Leave removes the replica groups with these IDs from the configuration.
 func (ck *Clerk) Leave(gids []int) {
 	command := []byte{opLeave}
 	for _, gid := range gids {
@@ -194,10 +196,12 @@ func (ck *Clerk) must(err error) {
 	}
 }
 
-// Directory returns ck. [DirectoryOf] uses it to find a Clerk that is embedded in another type.
+// Directory returns the clerk itself as a [Directory]. A type that embeds a Clerk inherits this
+// method, which is how [DirectoryOf] finds the embedded Clerk.
 func (ck *Clerk) Directory() Directory { return ck }
 
-// Await implements Directory.
+// Await waits until the configuration with number num exists, and returns it. It returns false if
+// the timeout expires or ctx is done first. It implements [Directory].
 func (ck *Clerk) Await(ctx context.Context, num int, patience time.Duration) (Config, bool) {
 	command := binary.AppendUvarint([]byte{opAwait}, uint64(num))
 	answer, err := ck.client.Query(ctx, binary.AppendUvarint(command, uint64(patience.Milliseconds())))

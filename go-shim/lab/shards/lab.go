@@ -10,16 +10,18 @@ import (
 type Directory interface {
 	// Query returns the configuration with number num, or the latest one if num is -1 or too large.
 	Query(num int) Config
-	// Await returns the configuration with number num as soon as it exists. Otherwise it returns
-	// false, at the latest when the timeout expires or ctx is done.
+	// Await waits until the configuration with number num exists, and returns it and true. It gives
+	// up and returns false when the timeout expires or ctx is done. An implementation may also give
+	// up earlier.
 	Await(ctx context.Context, num int, patience time.Duration) (Config, bool)
 }
 
 // pollInterval is how often a controller that cannot Await is asked.
 const pollInterval = 100 * time.Millisecond
 
-// DirectoryOf returns a Directory for a clerk of the shard controller. If clerk is or embeds a
-// [Clerk], that is the result. For any other clerk, such as a student's, the result calls query.
+// DirectoryOf returns a Directory that looks up configurations through clerk, a client of the shard
+// controller. If clerk is or embeds this package's [Clerk], DirectoryOf returns that Clerk. For any
+// other client, such as a student's, it returns a Directory that polls by calling query.
 func DirectoryOf(clerk any, query func(num int) Config) Directory {
 	if c, ok := clerk.(interface{ Directory() Directory }); ok {
 		return c.Directory()
@@ -46,13 +48,14 @@ func (query polled) Await(ctx context.Context, num int, patience time.Duration) 
 // reply was lost. It may be called concurrently.
 type Call func(server string, request []byte) (reply []byte, ok bool)
 
-// End is a lab's *labrpc.ClientEnd.
+// End is an RPC endpoint that leads to one server. The labs' *labrpc.ClientEnd implements it.
 type End interface {
 	Call(method string, args interface{}, reply interface{}) bool
 }
 
-// Dial returns a Call for the named RPC method. It calls makeEnd only once for each server, because
-// the labs never delete a ClientEnd.
+// Dial returns a [Call] that sends each request as the named RPC method. makeEnd creates the RPC
+// endpoint for a server. It is called only once for each server, because the labs never free an
+// endpoint.
 func Dial(method string, makeEnd func(server string) End) Call {
 	var mu sync.Mutex
 	ends := map[string]End{}

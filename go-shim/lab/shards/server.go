@@ -42,8 +42,8 @@ type Server struct {
 	state
 }
 
-// NewServer creates a server. It panics if the snapshot in o was not written by this package,
-// because the lab's constructors cannot return an error.
+// NewServer creates a server. If o.Snapshot was not written by this package, it panics, since the
+// lab's constructors cannot return an error.
 func NewServer(o Options) *Server {
 	s := &Server{Log: service.NewLog(o.Options), options: o, arrived: make(chan struct{}, 1), state: state{gid: o.Gid}}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
@@ -80,7 +80,8 @@ func (s *Server) Handle(request []byte, reply *[]byte) {
 	}
 }
 
-// Apply implements raft.FSM.
+// Apply executes the command in a committed entry, and takes a snapshot if the Raft state has grown
+// too large. It implements raft.FSM.
 func (s *Server) Apply(entry raft.Entry) any {
 	s.mu.Lock()
 	before := len(s.parcels)
@@ -103,7 +104,8 @@ func (s *Server) Apply(entry raft.Entry) any {
 	return answer
 }
 
-// Restore implements raft.FSM.
+// Restore replaces the server's state with a snapshot, and resumes the outgoing shard transfers in
+// it. It implements raft.FSM.
 func (s *Server) Restore(snapshot raft.Snapshot) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -1,10 +1,10 @@
-// Package probe measures how late timers fire while a lab's test runs in real time.
-// labrun imports it into the test binary for its side effect.
+// Package probe measures how late timers fire while a lab's test runs in real time. labrun,
+// Pontoon's test runner, imports it into the test binary, where it starts by itself.
 //
-// It writes three numbers of nanoseconds to the file that protocol.ProbeEnv names: the
-// longest delay, the sum of the delays that count as late, and how long the process's
-// threads waited for a CPU (0 except on Linux). It rewrites them periodically, because the
-// process may exit at any time.
+// The package writes three durations, in nanoseconds, to the file named in the environment variable
+// [protocol.ProbeEnv]: the longest delay, the sum of the delays above [protocol.LateFrom], and how
+// long the process's threads waited for a CPU (0 except on Linux). It rewrites them periodically,
+// because the process may exit at any time.
 package probe
 
 import (

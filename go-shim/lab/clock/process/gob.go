@@ -32,8 +32,9 @@ func (s *typeSet) has(t reflect.Type) bool {
 // The types that were registered during initialization, and those that only some processes did.
 var everywhere, somewhere typeSet
 
-// Registered wraps the argument of gob.Register. It records that the calling process has registered
-// the value's type, and returns the value.
+// Registered records that the calling simulated process has registered the type of value with gob,
+// and returns value. The labrun tool rewrites gob.Register(v) to gob.Register(Registered(v)), so
+// that [Coded] can check each process's registrations.
 func Registered(value any) any {
 	if value == nil {
 		return nil
@@ -55,8 +56,10 @@ func baseType(t reflect.Type) reflect.Type {
 	return t
 }
 
-// Coded is called after labgob has encoded or decoded a value, which may be a reflect.Value. It
-// ends the test if that only worked because another simulated process has registered a type.
+// Coded checks a value that labgob has just encoded or decoded. It stops the test if the value
+// contains a type that only other simulated processes have registered with gob. Simulated processes
+// share gob's table of types, so the missing registration would otherwise go unnoticed. value may
+// be a reflect.Value.
 func Coded(value any) {
 	p := current().process
 	if p == nil || p.types.size.Load() == somewhere.size.Load() {

@@ -19,8 +19,9 @@ func (p *Process) Kill() error {
 	return err
 }
 
-// Exit replaces os.Exit. A server that fails ends the test, as does a panic or log.Fatal: the
-// lab's tester fails every test in which a server has died.
+// Exit replaces os.Exit. If a simulated server calls it with code 0, only that server exits. Any
+// other call exits the real process and so ends the test, because the lab's tester fails every test
+// in which a server has died.
 func Exit(code int) {
 	Check()
 	p := server()
@@ -53,9 +54,10 @@ func (p *Process) hold(resource io.Closer) {
 	p.resources[resource] = system.opened
 }
 
-// Check blocks forever if the caller's simulated process has been killed. labrun inserts it after
-// every blocking operation, so a goroutine never stops inside a critical section that does not
-// block, such as a logger's.
+// Check blocks forever if the caller's simulated process has been killed. This is how the
+// goroutines of a killed process stop. The labrun tool inserts a call after every blocking
+// operation, so a goroutine does not stop in the middle of non-blocking code that holds a shared
+// lock, such as a logger's.
 func Check() {
 	if p := current().process; p != nil && p.dead.Load() {
 		park()
@@ -67,7 +69,9 @@ func Check() {
 //go:noinline
 func park() { select {} }
 
-// Owned wraps the function of time.AfterFunc, so that it runs in the caller's process.
+// Owned returns a function that runs f as part of the caller's simulated process. The labrun tool
+// wraps the callback of time.AfterFunc in it, because a timer's goroutine would otherwise belong to
+// no process.
 func Owned(f func()) func() {
 	r := current()
 	return func() {
@@ -80,15 +84,17 @@ func Owned(f func()) func() {
 // owners has the Pid of recent goroutines, at their IDs modulo its length.
 var owners [1 << 20]uint32
 
-// Identify records the ID of the calling goroutine for [Stopped]. Goroutine IDs are available only
-// in a seeded run, where one goroutine runs at a time.
+// Identify records which simulated process the calling goroutine belongs to, so that [Stopped] can
+// look it up. goroutine is the caller's goroutine ID. These IDs are available only in a run with a
+// seed, where one goroutine runs at a time.
 func Identify(goroutine uint64) {
 	if p := current().process; p != nil {
 		owners[goroutine%uint64(len(owners))] = uint32(p.Pid)
 	}
 }
 
-// Stopped reports whether an identified goroutine belongs to a process that has been killed.
+// Stopped reports whether the goroutine with this ID belongs to a simulated process that has been
+// killed. It returns false if the goroutine has not called [Identify].
 //
 //go:norace
 func Stopped(goroutine uint64) bool {

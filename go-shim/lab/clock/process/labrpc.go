@@ -14,7 +14,8 @@ import (
 // the servers to that network directly. This saves most of the encoding, and lets a trace
 // follow a request to its handler.
 
-// Dispatch passes an encoded request to its handler, and returns the encoded reply.
+// Dispatch is a function that passes the encoded arguments of an RPC to the handler of the named
+// method. It returns the encoded reply, and whether the call succeeded.
 type Dispatch = func(method string, args []byte) ([]byte, bool)
 
 var (
@@ -23,15 +24,19 @@ var (
 	services sync.Map // the name of each *Service, until it is added to a server
 )
 
-// NewEnd records a ClientEnd that labrpc's Network.MakeEnd has returned for a name.
+// NewEnd remembers the RPC endpoint (a labrpc.ClientEnd) that the tester has created under the
+// given name, so that [TestersEnd] can find it. The labrun tool inserts a call into labrpc's
+// Network.MakeEnd.
 func NewEnd(name, end any) {
 	if server() == nil {
 		ends.Store(name, end)
 	}
 }
 
-// TestersEnd returns the ClientEnd that the tester created for a name, so that a server can use the
-// tester's network directly. It returns nil if the caller is not a server.
+// TestersEnd returns the RPC endpoint (a labrpc.ClientEnd) that the tester, the process that runs
+// the test, created under the given name. With it a simulated server sends RPCs directly on the
+// tester's network, instead of through a socket. It returns nil if the caller is not a server, or
+// if the name is unknown.
 func TestersEnd(name any) any {
 	end, ok := ends.Load(name)
 	if !ok || server() == nil {
@@ -41,8 +46,9 @@ func TestersEnd(name any) any {
 	return end
 }
 
-// Connected reports whether a ClientEnd belongs to the tester's network. A server need not redirect
-// such an end to the tester.
+// Connected reports whether an RPC endpoint (a labrpc.ClientEnd) came from [TestersEnd]. Such an
+// endpoint is already on the tester's simulated network, so a server need not forward its RPCs to
+// the tester through a socket.
 func Connected(end any) bool {
 	_, ok := shared.Load(end)
 	if !ok && server() != nil {
@@ -51,9 +57,10 @@ func Connected(end any) bool {
 	return ok
 }
 
-// NewService records an RPC service that labrpc's MakeService has returned. library is true if the
-// Raft is not the student's. Such a Raft's goroutines do not call Check, so killing the process
-// calls its Kill method instead.
+// NewService records an RPC service that labrpc's MakeService has created in a simulated server.
+// receiver is the object whose methods handle the RPCs. library is true if the lab runs on a
+// library's Raft instead of the student's. A library's goroutines do not call [Check], so when the
+// process is killed, that Raft is stopped through its Kill method.
 func NewService(service, receiver any, library bool) {
 	p := server()
 	if p == nil {
@@ -82,7 +89,9 @@ func (k *killer) Close() error {
 	return nil
 }
 
-// AddService records how the calling server handles the requests for a service.
+// AddService registers dispatch as the handler of an RPC service in the calling simulated server,
+// so that [Route] can deliver requests to it directly. service is a value that was passed to
+// [NewService].
 func AddService(service any, dispatch Dispatch) {
 	name, ok := services.LoadAndDelete(service)
 	p, label := server(), current().label
@@ -98,8 +107,9 @@ func AddService(service any, dispatch Dispatch) {
 	}
 }
 
-// Route wraps the function by which the tester's network reaches the server that the caller
-// has just started. A request fails when the server exits.
+// Route returns the function that delivers RPCs to the simulated server that the caller has just
+// started. That function calls the handler registered with [AddService] directly, and uses
+// throughSocket if there is none. A request in progress fails if the server exits.
 func Route(throughSocket Dispatch) Dispatch {
 	p := current().child
 	system.mu.Lock()

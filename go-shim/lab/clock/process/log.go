@@ -4,8 +4,9 @@ package process
 
 import "log"
 
-// Log replaces the standard logger of package log. A server gets a logger of its own, which
-// starts with the settings that initialization left.
+// Log returns the logger that replaces package log's standard logger. Each simulated server gets
+// its own, which starts with the standard logger's output, prefix and flags. Other callers get the
+// standard logger.
 func Log() *log.Logger {
 	p := server()
 	if p == nil {

@@ -16,7 +16,8 @@ import (
 	"unsafe"
 )
 
-// Unsupported is the prefix of the line that a test prints when it stops because it needs real
+// Unsupported is the prefix of the line that a test prints when it stops because it does something
+// that simulated processes do not support. The labrun tool then repeats the test with real
 // processes.
 const Unsupported = "labrun: not in one process: "
 
@@ -26,10 +27,12 @@ const startup = 3 * time.Millisecond
 // programs are the main functions of the servers, by the names of their programs.
 var programs = map[string]func(){}
 
-// Register makes a program known to [Cmd.Start]. Call it from an init function.
+// Register records the main function of the program with the given name, so that [Cmd.Start] can
+// run it as a simulated process. Call it from an init function.
 func Register(name string, main func()) { programs[name] = main }
 
-// Process is a simulated process: the tester or a server. It replaces os.Process.
+// Process is a simulated process: either a server, or the tester, which runs the test. It replaces
+// os.Process.
 type Process struct {
 	Pid int
 
@@ -109,9 +112,10 @@ func newProcess(args []string) *Process {
 // failed reports whether the test has failed.
 var failed = func() bool { return false }
 
-// Begin assigns the calling goroutine to the tester's process. It has no effect if no program is
-// registered. Each request from the tester to a server is delayed by the duration that delay
-// returns.
+// Begin creates the simulated process of the tester, which runs the test, and puts the calling
+// goroutine in it. It has no effect unless [Register] has been called. delay returns the extra
+// latency of each request from the tester to a server. hasFailed reports whether the test has
+// failed.
 func Begin(delay func() time.Duration, hasFailed func() bool) {
 	if len(programs) > 0 {
 		throttle, failed = delay, hasFailed
@@ -129,7 +133,8 @@ func unsupported(format string, args ...any) {
 	os.Exit(2)
 }
 
-// Cmd replaces exec.Cmd. All processes write to the test's own output.
+// Cmd replaces exec.Cmd, and runs a program as a simulated process. The Stdout and Stderr fields
+// are ignored: all processes write to the test's own output.
 type Cmd struct {
 	Path           string
 	Args           []string
@@ -137,7 +142,8 @@ type Cmd struct {
 	Process        *Process
 }
 
-// Command replaces exec.Command.
+// Command replaces exec.Command. It returns a Cmd that runs the named program as a simulated
+// process.
 func Command(name string, args ...string) *Cmd {
 	return &Cmd{Path: name, Args: append([]string{name}, args...)}
 }
@@ -167,7 +173,7 @@ func (c *Cmd) Wait() error {
 	return c.Process.status
 }
 
-// Args replaces os.Args.
+// Args replaces os.Args. It returns the command-line arguments of the caller's simulated process.
 func Args() []string {
 	if p := server(); p != nil {
 		return p.args
@@ -178,7 +184,7 @@ func Args() []string {
 // firstPid is the ID that Getpid reports for the tester.
 const firstPid = 1000
 
-// Getpid replaces os.Getpid.
+// Getpid replaces os.Getpid. It returns the ID of the caller's simulated process.
 func Getpid() int {
 	if p := current().process; p != nil {
 		return firstPid + p.Pid
@@ -186,7 +192,8 @@ func Getpid() int {
 	return os.Getpid()
 }
 
-// FindProcess replaces os.FindProcess, for a server that looks for itself.
+// FindProcess replaces os.FindProcess. It supports only a simulated server that passes its own
+// process ID. Any other call stops the test: see [Unsupported].
 func FindProcess(pid int) (*Process, error) {
 	p := server()
 	if p == nil || pid != Getpid() {

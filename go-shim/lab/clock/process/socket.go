@@ -45,7 +45,7 @@ func leave() {
 	Check()
 }
 
-// Listen replaces net.Listen.
+// Listen replaces net.Listen. It listens on a simulated Unix socket, which exists only in memory.
 func Listen(network, address string) (net.Listener, error) {
 	p := enter(network)
 	defer leave()
@@ -61,7 +61,7 @@ func Listen(network, address string) (net.Listener, error) {
 	return l, nil
 }
 
-// Dial replaces net.Dial.
+// Dial replaces net.Dial. It connects to a simulated Unix socket that [Listen] has created.
 func Dial(network, address string) (net.Conn, error) {
 	p := enter(network)
 	defer leave()
@@ -76,13 +76,14 @@ func Dial(network, address string) (net.Conn, error) {
 	return near, nil
 }
 
-// DialTimeout replaces net.DialTimeout. Dial does not wait.
+// DialTimeout replaces net.DialTimeout. It ignores the timeout and calls [Dial], which never
+// blocks.
 func DialTimeout(network, address string, _ time.Duration) (net.Conn, error) {
 	return Dial(network, address)
 }
 
-// Remove replaces os.Remove. It never removes a real socket, which may have the name of a simulated
-// one and belong to another test.
+// Remove replaces os.Remove. It does nothing if the file is a socket. This test's sockets are
+// simulated and have no files, so a real socket of the same name may belong to another test.
 func Remove(name string) error {
 	if info, err := os.Lstat(name); err == nil && info.Mode()&os.ModeSocket != 0 {
 		return nil

@@ -10,9 +10,10 @@ import (
 	"unsafe"
 )
 
-// Own returns the address of the caller's copy of a package-level variable. A process gets a
-// shallow copy of the initialized variable at its first use. The tester has a copy too, so
-// the variable itself does not change during the test.
+// Own gives each simulated process its own copy of a package-level variable. It takes the
+// variable's address, and returns the address of the calling process's copy. The copy is shallow,
+// and is made at the process's first use. The process that runs the test has a copy too, so the
+// original keeps its initial value.
 func Own[T any](variable *T) *T {
 	p := current().process
 	if p == nil || variable == nil {
@@ -36,7 +37,8 @@ type flagSet struct {
 	set  *flag.FlagSet
 }
 
-// Flags replaces flag.CommandLine. A server's flags set its own copies of their variables.
+// Flags replaces flag.CommandLine. It returns the flag set of the caller's simulated process.
+// Parsing a server's flags sets only that server's copies of the flag variables: see [Own].
 func Flags() *flag.FlagSet {
 	p := server()
 	if p == nil {
@@ -68,13 +70,14 @@ func (f foreignFlag) Set(string) error {
 	return nil
 }
 
-// ParseFlags replaces flag.Parse.
+// ParseFlags replaces flag.Parse. It parses the command line of the caller's simulated process.
 func ParseFlags() {
 	_ = Flags().Parse(Args()[1:]) // an error exits
 }
 
-// ReadMemStats replaces runtime.ReadMemStats. If a server calls it, the test stops as unsupported,
-// because the statistics would include the tester's memory.
+// ReadMemStats replaces runtime.ReadMemStats. If a simulated server calls it, the test stops (see
+// [Unsupported]), because all simulated processes share one heap and the server's part cannot be
+// measured.
 func ReadMemStats(stats *runtime.MemStats) {
 	if server() != nil {
 		unsupported("it measures the memory of a server's process")

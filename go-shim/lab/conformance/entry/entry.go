@@ -1,7 +1,8 @@
 //go:build go1.25
 
-// Package entry connects the conformance scenarios to a lab's test binary. labrun adds a test
-// that calls [Run] to the checkout's Raft package, and a call of [Call] to its labrpc.
+// Package entry connects the conformance scenarios to a lab's test binary. labrun, Pontoon's test
+// runner, adds a test to the student's Raft package, and that test calls [Run]. It also inserts a
+// call of [Call] into labrpc, the lab's RPC package.
 //
 // The package is a part of labrun, and its API can change in any release.
 package entry
@@ -21,8 +22,10 @@ import (
 	"pontoon.dev/go-shim/trace/hook"
 )
 
-// Run runs the scenarios that [rig.ScenariosEnv] names. It logs and traces only if that is a single
-// scenario. impl names the Raft in traces. The other parameters set the fields of [rig.Lab].
+// Run runs the scenarios that the environment variable [rig.ScenariosEnv] lists. It prints a log
+// and records a trace only if the list has exactly one scenario. impl is the name of the Raft
+// implementation in the trace. constructor is the Raft's Make function. For year and condInstall,
+// see the fields of [rig.Lab].
 func Run(t *testing.T, impl string, constructor any, year int, condInstall bool) {
 	lab := rig.Lab{Make: constructor, Year: year, CondInstall: condInstall}
 	if year >= 2026 {
@@ -79,8 +82,10 @@ func logRecord(t *testing.T, r rig.Record) {
 // cluster belongs to the scenario that is running.
 var cluster atomic.Pointer[rig.Cluster]
 
-// Call is inserted at the start of labrpc's ClientEnd.Call. If ours is true, the scenario's network
-// has handled the RPC, and ClientEnd.Call must return ok.
+// Call sends an RPC through the network of the running scenario. The labrun tool inserts a call at
+// the start of labrpc's ClientEnd.Call. The result ours is true if clientEnd belongs to the
+// scenario. In that case ok says whether a reply arrived, and ClientEnd.Call must return it
+// immediately.
 func Call(clientEnd any, method string, args, reply any) (ok, ours bool) {
 	if c := cluster.Load(); c != nil {
 		return c.Call(clientEnd, method, args, reply)

@@ -8,13 +8,14 @@ import (
 	"time"
 )
 
-// Cluster is the servers of one scenario and their network. At first no server runs, and all
-// messages are dropped.
+// Cluster holds the servers of one test scenario and their simulated network. At first no server
+// runs, and the network drops all messages.
 type Cluster struct {
-	// Servers are in random order, so that a scenario's roles do not depend on their IDs.
+	// Servers lists the cluster's servers in random order, so that Servers[0], for example, does
+	// not have the same server ID in every run.
 	Servers []*Server
 	Lab     Lab
-	// Latency is how long a request or a reply takes.
+	// Latency is how long a request or a reply takes to cross the network.
 	Latency time.Duration
 
 	constructor *constructor
@@ -35,8 +36,9 @@ type Cluster struct {
 	history
 }
 
-// New returns a cluster of n servers. It reports to journal, and returns nil if the Raft
-// does not have the lab's interface.
+// New returns a cluster of n servers that run the Raft described by lab. The cluster calls journal
+// with each [Record] of the run, and reports network activity to tracer. New returns nil if the
+// Raft does not have the lab's interface.
 func New(lab Lab, n int, tracer Tracer, journal func(Record)) *Cluster {
 	constructor, err := newConstructor(lab.Make)
 	if err != nil {
@@ -104,22 +106,25 @@ func (c *Cluster) violate(invariant *Rule, format string, args ...any) {
 	c.end(Unreached, "another finding ended the scenario")
 }
 
-// Step describes what the scenario does next, in a sentence.
+// Step adds a sentence to the run's journal that describes what the scenario does next. The
+// arguments are as for fmt.Sprintf.
 func (c *Cluster) Step(format string, args ...any) {
 	c.stopIfEnded()
 	c.sinceProgress = 0
 	c.record(Record{Kind: c.phase, Text: fmt.Sprintf(format, args...)})
 }
 
-// Test ends the set-up, and describes the first step of the experiment. Call it before that
-// step changes anything, so that every consequence counts for the scenario's rule.
+// Test marks the end of the scenario's set-up and the start of the actual test, and describes the
+// next step as [Cluster.Step] does. Call it before that step changes anything, so that any
+// resulting failure is attributed to the rule that the scenario tests.
 func (c *Cluster) Test(format string, args ...any) {
 	c.phase = Tested
 	c.Step(format, args...)
 }
 
-// Require ends the scenario as not reached unless ok is true. The reason names no server, so
-// that equal reasons can be listed together.
+// Require checks a precondition of the scenario. If ok is false, it ends the scenario as
+// [Unreached], which is not a failure of the Raft. reason should not name a server, so that the
+// report can group equal reasons.
 func (c *Cluster) Require(ok bool, reason string) {
 	if !ok {
 		c.end(Unreached, reason)
@@ -127,7 +132,8 @@ func (c *Cluster) Require(ok bool, reason string) {
 	c.stopIfEnded()
 }
 
-// Expect ends the scenario with a finding unless ok is true. The text states only what was seen.
+// Expect ends the scenario as [Failed] if ok is false. format and args give the failure message,
+// which should state what was observed and not guess at the cause.
 func (c *Cluster) Expect(ok bool, format string, args ...any) {
 	if !ok {
 		c.end(Failed, fmt.Sprintf(format, args...))
@@ -135,9 +141,9 @@ func (c *Cluster) Expect(ok bool, format string, args ...any) {
 	c.stopIfEnded()
 }
 
-// Eventually ends the scenario with a finding unless attempt, which waits for progress, returns
-// true. The text is a clause that says what did not happen. The elapsed time and the servers'
-// states are appended to it.
+// Eventually calls attempt, which should wait for some progress, and ends the scenario as [Failed]
+// if it returns false. format and args say what did not happen. The elapsed time and the servers'
+// states are appended to that message.
 func (c *Cluster) Eventually(attempt func() bool, format string, args ...any) {
 	begin := time.Now()
 	c.awaited = fmt.Sprintf(format, args...)
@@ -146,8 +152,9 @@ func (c *Cluster) Eventually(attempt func() bool, format string, args ...any) {
 	c.awaited = ""
 }
 
-// ExpectProgress is Expect for a step that many scenarios share. Its failure violates [Progress]
-// instead of the scenario's rule, because many other bugs can cause it.
+// ExpectProgress is like [Cluster.Expect], for routine steps such as committing a command. If ok is
+// false, it reports a violation of the general rule [Progress]. It does not blame the rule that the
+// scenario tests, because many other bugs can make such a step fail.
 func (c *Cluster) ExpectProgress(ok bool, format string, args ...any) {
 	if !ok {
 		c.violate(Progress, format, args...)
@@ -204,7 +211,8 @@ func (c *Cluster) spawn(f func()) {
 	}()
 }
 
-// States describes the running servers in a sentence.
+// States returns a sentence that gives each running server's term, whether it is the leader, and
+// how far it has applied the log.
 func (c *Cluster) States() string {
 	var states []string
 	for id := range c.Servers {

@@ -1,13 +1,13 @@
-// Package rig runs a directed scenario on any Raft that has the labs' interface.
+// Package rig runs a scripted test scenario on any Raft that has the labs' interface.
 //
 // A [Cluster] has servers, a network and a service for each server. The network passes, drops,
 // holds or repeats requests and replies, and never interprets them: it knows only a request's
 // time and size, and what its sender's GetState returned. The rig also checks the [Invariants]
 // throughout every scenario.
 //
-// A scenario narrates what it does. [Cluster.Step] describes the set-up, and [Cluster.Test]
-// begins the experiment. If [Cluster.Require] fails, the set-up was not reached, which is no
-// fault of the Raft. If [Cluster.Expect] fails, that is a finding.
+// A scenario narrates what it does. [Cluster.Step] describes the set-up, and [Cluster.Test] begins
+// the experiment. If [Cluster.Require] fails, the set-up was not reached, which is no fault of the
+// Raft. If [Cluster.Expect] fails, the Raft has broken the rule under test.
 //
 // # Goroutines
 //

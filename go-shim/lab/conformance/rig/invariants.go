@@ -2,11 +2,16 @@ package rig
 
 // Rule is something that the Raft paper or the labs require.
 type Rule struct {
-	ID     string
-	Source string // a section of the paper, or "the lab"
+	ID string
+	// Source says where the rule is stated: a section of the Raft paper, or "the lab".
+	Source string
 	Text   string
-	Guide  string // the name of a page of labrun guide, or ""
-	Advice bool   // the labs allow a Raft to deviate from it
+	// Guide names the help page that explains the rule, as shown by the command labrun guide. It is
+	// empty if there is none.
+	Guide string
+	// Advice is true if the rule is only a recommendation, which a Raft may break and still pass
+	// the labs.
+	Advice bool
 }
 
 var (
@@ -33,13 +38,15 @@ var (
 	requestStorm = &Rule{ID: "request-storm", Source: "the lab", Advice: true,
 		Text: "A server pauses between requests that make no progress."}
 
-	// CallsReturn is violated by a deadlock.
+	// CallsReturn is the rule that calls of a Raft's methods must return. A deadlock violates it.
 	CallsReturn = &Rule{ID: "calls-return", Source: "the lab", Guide: "applych",
 		Text: "Make, GetState, Start and Snapshot return without waiting for other servers."}
-	// Progress is violated if [Cluster.ExpectProgress] fails.
+	// Progress is the rule that a connected majority must commit new commands.
+	// [Cluster.ExpectProgress] reports its violations.
 	Progress = &Rule{ID: "progress", Source: "§2",
 		Text: "A connected majority commits new commands, whatever happened before."}
-	// NoCrash is violated by a run that ends its process. Only the parent process can see that.
+	// NoCrash is the rule that a server must not panic or exit. A violation ends the test process,
+	// so the labrun tool detects it from outside that process.
 	NoCrash = &Rule{ID: "no-crash", Source: "§5.1",
 		Text: "A server does not panic or exit when messages are lost, delayed or repeated, or when servers restart."}
 )

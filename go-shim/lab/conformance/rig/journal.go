@@ -5,45 +5,52 @@ import "time"
 // Kind is the kind of a [Record].
 type Kind string
 
-// The kinds of records. A run that ends its process has none of the last four.
+// The kinds of records in the journal of a scenario's run. Failed, Unreached, Aborted or Passed is
+// the last record, unless the process crashes first.
 const (
-	Unusable  Kind = "unusable"  // the Raft does not have the lab's interface
-	Started   Kind = "started"   // the first call of Make has returned
-	SetUp     Kind = "set-up"    // a step of the set-up
-	Tested    Kind = "tested"    // a step of the experiment
-	Violated  Kind = "violated"  // an invariant does not hold
-	Failed    Kind = "failed"    // the scenario's expectation does not hold
-	Unreached Kind = "unreached" // the set-up was not reached
-	Aborted   Kind = "aborted"   // the scenario itself panicked
+	Unusable  Kind = "unusable"  // the Raft cannot be tested, because it lacks the lab's interface
+	Started   Kind = "started"   // the Raft's constructor, Make, has returned for the first time
+	SetUp     Kind = "set-up"    // describes a step that prepares the situation to be tested
+	Tested    Kind = "tested"    // describes a step of the actual test, after the set-up
+	Violated  Kind = "violated"  // the Raft has violated one of the [Invariants]
+	Failed    Kind = "failed"    // the Raft did not do what the scenario expects
+	Unreached Kind = "unreached" // the scenario could not create the situation that it tests
+	Aborted   Kind = "aborted"   // the scenario's own code panicked, which is not the Raft's fault
 	Passed    Kind = "passed"
 )
 
-// Record is one entry in the journal of a run.
+// Record is one entry in the journal of a scenario's run: a step, a violated invariant, or the
+// final result.
 type Record struct {
 	Scenario  string
 	Kind      Kind
-	At        time.Duration // since the start of the scenario
+	At        time.Duration // the time since the start of the scenario
 	Text      string
-	Invariant string // the ID of the violated invariant
+	Invariant string // if Kind is Violated, the ID of the violated [Rule]
 }
 
 const (
-	// ScenariosEnv lists the scenarios that a process runs, separated by spaces.
+	// ScenariosEnv names the environment variable that lists the scenarios for a test process to
+	// run, separated by spaces.
 	ScenariosEnv = "PONTOON_SCENARIOS"
-	// JournalFile is the file in its working directory that has their records, as JSON.
+	// JournalFile is the name of the file to which a test process writes each [Record] as a line of
+	// JSON. The file is in the process's working directory.
 	JournalFile = "labrun-journal"
 )
 
-// Tracer follows what the network and the services do, which the Raft's own hooks cannot see.
+// Tracer is notified of what a [Cluster] does to its servers and their messages, so that it can
+// record a trace. These events cannot be observed from inside the Raft.
 type Tracer interface {
-	// Booting is called before Make. ends are the server's peers.
+	// Booting is called just before a server is started with Make. ends are the RPC endpoints
+	// (labrpc.ClientEnd) that Make gets as its peers argument.
 	Booting(server int, ends []any)
 	Crashed(server int, raft any)
 	Link(end any, open bool)
-	// Handle is called before an RPC handler, and the returned function after it.
+	// Handle is called just before the handler of an RPC runs. The function that it returns is
+	// called with the reply when the handler has returned.
 	Handle(method string) (replied func(reply any))
-	// Repeat records that a copy of a request is sent. The copy must use the returned method name.
-	// Call lost when the copy's reply is dropped.
+	// Repeat records that the network sends a duplicate of a request. The caller must deliver the
+	// duplicate under the returned method name, and call lost when it drops the duplicate's reply.
 	Repeat(end any, method string, args any) (name string, lost func())
 	Receive(applyCh, message any)
 }

@@ -5,21 +5,27 @@ import (
 	"reflect"
 )
 
-// Lab is the Raft to check. The rig reaches it by reflection, so that it fits every year and
-// imports nothing of a checkout.
+// Lab describes the Raft implementation to test and the lab that it was written for. This package
+// calls the Raft by reflection, so it works with every year's types and imports none of the
+// student's code.
 type Lab struct {
 	Make any // the Raft's constructor
-	Year int // the rig treats the Raft as that year's harness does
+	Year int // the year of the lab, whose test harness the cluster imitates
 	// CondInstall is true if the service calls CondInstallSnapshot, as in 2021 and 2022.
 	CondInstall bool
-	// NewProcess is set if servers are processes, as in 2026. Kill ends a server otherwise.
+	// NewProcess creates a simulated process for one server. Set it for labs whose servers are
+	// separate processes, as in 2026. If it is nil, a server is crashed by calling its Raft's Kill
+	// method.
 	NewProcess func() Process
 }
 
-// Process owns the goroutines of one server until it crashes.
+// Process is a simulated process: the set of goroutines of one server, which all stop when the
+// server crashes.
 type Process struct {
-	Enter func() // adds the calling goroutine, and every goroutine that it starts
-	Kill  func() // stops them all
+	// Enter adds the calling goroutine to the process, and with it every goroutine that it starts.
+	Enter func()
+	// Kill stops all goroutines of the process.
+	Kill func()
 }
 
 // raft is the part of the interface that all years have.

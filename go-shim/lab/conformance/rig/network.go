@@ -5,18 +5,19 @@ import (
 	"time"
 )
 
-// Action is what a link does with a request or a reply.
+// Action is what the simulated network does with a request or a reply between two servers.
 type Action int
 
 const (
-	// Drop loses the message, and the call returns false.
+	// Drop discards the message, so that the sender's RPC fails.
 	Drop Action = iota
 	// Pass delivers the message.
 	Pass
 	// Hold keeps the message in flight until the scenario calls Release or Lose.
 	Hold
-	// VotesOnly drops a request if its sender leads a term that the receiver would accept. So a
-	// server can win an election, but replicates nothing.
+	// VotesOnly lets a server win an election but not replicate entries. It drops the requests of a
+	// leader and delivers all others. As an exception, it delivers a leader's request if the
+	// destination has a higher term, and so will reject it.
 	VotesOnly
 )
 
@@ -24,11 +25,13 @@ const (
 type Request struct {
 	From, To *Server
 	Sent     time.Time
-	Size     int // in bytes
-	// Term and ByLeader are what the sender's GetState returned right after it sent the request.
+	Size     int // the encoded size of the arguments, in bytes
+	// The Term and ByLeader fields are the sender's term and whether it was the leader, as its
+	// GetState reported right after it sent the request.
 	Term     int
 	ByLeader bool
-	// Handled is true once the handler has returned, and Lost once the call is going to fail.
+	// Handled is true once the RPC's handler has returned. Lost is true once it is certain that the
+	// sender will get no reply.
 	Handled, Lost bool
 
 	end    any
@@ -70,7 +73,8 @@ func (c *Cluster) attach(in *incarnation) {
 	}
 }
 
-// Link sets what happens to the requests from one server to another, and to their replies.
+// Link sets how the network treats the RPCs that the server from makes to the server to. The
+// parameter request is the [Action] for their requests, and reply is the Action for their replies.
 func (c *Cluster) Link(from, to *Server, request, reply Action) {
 	c.links[way{from, to}] = link{request, reply}
 	if from.current != nil && from != to {
@@ -78,8 +82,8 @@ func (c *Cluster) Link(from, to *Server, request, reply Action) {
 	}
 }
 
-// Connect connects these servers with each other, and isolates every other server. Held messages
-// stay in flight.
+// Connect connects these servers with each other, and isolates every other server. Messages that
+// the network is holding back (see [Hold]) stay in flight.
 func (c *Cluster) Connect(servers ...*Server) {
 	for _, from := range c.Servers {
 		for _, to := range c.Servers {
@@ -92,7 +96,8 @@ func (c *Cluster) Connect(servers ...*Server) {
 	}
 }
 
-// IsolateAll drops all further messages.
+// IsolateAll disconnects all servers from each other, so that the network drops all further
+// messages.
 func (c *Cluster) IsolateAll() { c.Connect() }
 
 // Requests returns all requests from one server to another so far, the oldest first.
@@ -100,7 +105,8 @@ func (c *Cluster) Requests(from, to *Server) []*Request {
 	return slices.Clip(c.requests[way{from, to}])
 }
 
-// Held returns the requests from one server to another that are held, or whose replies are.
+// Held returns the RPCs from one server to another whose request or reply the network is holding
+// back: see [Hold].
 func (c *Cluster) Held(from, to *Server) []*Request {
 	var held []*Request
 	for _, r := range c.Requests(from, to) {
@@ -111,10 +117,12 @@ func (c *Cluster) Held(from, to *Server) []*Request {
 	return held
 }
 
-// Release delivers held messages.
+// Release delivers the requests or replies of these RPCs, which the network has been holding back:
+// see [Hold].
 func (c *Cluster) Release(held ...*Request) { open(held, true) }
 
-// Lose drops held messages.
+// Lose drops the requests or replies of these RPCs, which the network has been holding back: see
+// [Hold].
 func (c *Cluster) Lose(held ...*Request) { open(held, false) }
 
 func open(held []*Request, deliver bool) {
@@ -124,7 +132,8 @@ func open(held []*Request, deliver bool) {
 	}
 }
 
-// Repeat delivers a copy of a request, and drops the reply.
+// Repeat delivers a duplicate of an earlier request to its destination, and drops the reply to the
+// duplicate.
 func (c *Cluster) Repeat(r *Request) {
 	done := false
 	c.spawn(func() {

@@ -12,26 +12,33 @@ const (
 	pollInterval = 50 * time.Millisecond
 )
 
-// Server is one member of a cluster, through all of its restarts.
+// Server is one member of a cluster. The same Server represents the member across crashes and
+// restarts.
 type Server struct {
 	ID int
 
-	// Term and Leads are the latest results of GetState.
+	// The Term and Leads fields are the server's term and whether it is the leader, from the latest
+	// call of its GetState.
 	Term  int
 	Leads bool
-	// Applied is the last index that the service has.
+	// Applied is the highest log index that the server's service has applied, as a command or as
+	// part of a snapshot.
 	Applied int
-	// Installed is the index of the last snapshot that the service took from applyCh, or 0.
+	// Installed is the last log index of the latest snapshot that the server's service received on
+	// applyCh. It is 0 if there has been none since the server started.
 	Installed int
-	// LastSent is when the server last sent a request, even after a crash.
+	// LastSent is the time at which the server last tried to send a request. Requests from
+	// goroutines that keep running after a crash count too.
 	LastSent time.Time
 
-	// ServiceDelay is how long the service takes for each message on applyCh.
+	// ServiceDelay simulates a slow service: it is how long the server's service sleeps after each
+	// message that it receives on applyCh.
 	ServiceDelay time.Duration
-	// SnapshotEvery makes the service call Snapshot at the multiples of this index.
+	// SnapshotEvery, if positive, makes the server's service take a snapshot whenever it applies an
+	// index that is a multiple of this number.
 	SnapshotEvery int
-	// CrashAtReply selects the requests after whose handler the server crashes. The reply is
-	// already in flight then.
+	// CrashAtReply, if not nil, is called each time the server has handled a request. If it returns
+	// true, the server crashes immediately, but its reply is still sent.
 	CrashAtReply func(*Request) bool
 
 	c         *Cluster
@@ -67,7 +74,7 @@ func (s *Server) SavedState() []byte { return s.persister.state() }
 
 func (in *incarnation) crashed() bool { return in.current != in }
 
-// Boot starts servers from their persisters.
+// Boot starts the given servers, each from the state in its persister.
 func (c *Cluster) Boot(servers ...*Server) {
 	for _, s := range servers {
 		c.boot(s)
@@ -105,7 +112,7 @@ func (c *Cluster) await(returned func() bool) {
 	c.Require(c.Within(3*callTimeout, returned), "a call into Raft waits for the paused service")
 }
 
-// Crash stops servers. Their persisters keep what they have now.
+// Crash stops the given servers. Each keeps the state that it has persisted so far.
 func (c *Cluster) Crash(servers ...*Server) {
 	for _, s := range servers {
 		if !s.Up() {
@@ -124,8 +131,9 @@ func (c *Cluster) Crash(servers ...*Server) {
 	}
 }
 
-// Wipe crashes a server and empties its persister. Raft does not tolerate that, so the terms so
-// far may get a second leader without violating an invariant.
+// Wipe crashes a server and erases its persisted state. The server may then vote twice in a term,
+// so the cluster also forgets the leaders seen so far: a second leader of such a term is not
+// reported as a violation.
 func (c *Cluster) Wipe(s *Server) {
 	c.Crash(s)
 	s.persister = c.constructor.newPersister()
@@ -227,7 +235,8 @@ func (in *incarnation) observe() <-chan struct{} {
 	return in.observed
 }
 
-// Refresh updates Term and Leads of running servers.
+// Refresh calls GetState on each of the given servers, which must be running, and updates their
+// Term and Leads fields.
 func (c *Cluster) Refresh(servers ...*Server) {
 	for _, s := range servers {
 		observed, done := s.current.observe(), false

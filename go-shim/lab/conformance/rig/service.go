@@ -9,10 +9,12 @@ import (
 	"time"
 )
 
-// Command is a call of Start.
+// Command is a command that a scenario has submitted with the Raft's Start method, and what has
+// become of it.
 type Command struct {
-	Value any // an int or a string
-	// Returned is true once Start has returned the next three fields.
+	Value any // the command that was passed to Start: an int or a string
+	// Returned is true once the call of Start has returned. The Index, Term and Accepted fields
+	// then hold its results.
 	Returned    bool
 	Index, Term int
 	Accepted    bool
@@ -51,17 +53,19 @@ const firstCommand = 101
 // Has reports whether the server's service has applied a command, or a snapshot that covers it.
 func (s *Server) Has(cmd *Command) bool { return cmd.AppliedBy != nil && s.Applied >= cmd.appliedAt }
 
-// Start calls Start on a server with a new command, and waits for the result.
+// Start submits a new, unique command to the Raft of server s by calling its Start method. It waits
+// for that call to return, but not for the command to commit.
 func (c *Cluster) Start(s *Server) *Command { return c.StartLarge(s, 0) }
 
-// StartLarge is Start with a string of at least size bytes, or with an int if size is 0.
+// StartLarge is like [Cluster.Start], but the command is a string of at least size bytes. If size
+// is 0, the command is an int.
 func (c *Cluster) StartLarge(s *Server, size int) *Command {
 	cmd := c.start(s, size)
 	c.await(func() bool { return cmd.Returned })
 	return cmd
 }
 
-// GoStart is Start without waiting for the result.
+// GoStart is like [Cluster.Start], but does not wait for the Raft's Start method to return.
 func (c *Cluster) GoStart(s *Server) *Command { return c.start(s, 0) }
 
 func (c *Cluster) start(s *Server, size int) *Command {
@@ -198,7 +202,8 @@ func (in *incarnation) install(m applyMsg) {
 	in.Applied, in.Installed = m.index, m.index
 }
 
-// Snapshot has the services of servers call Snapshot, and waits for the calls.
+// Snapshot makes the service on each of the given servers pass its Raft a snapshot through index.
+// It waits until these calls have returned.
 func (c *Cluster) Snapshot(index int, servers ...*Server) {
 	for _, s := range servers {
 		in, done := s.current, false
