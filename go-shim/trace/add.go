@@ -12,11 +12,11 @@ import (
 // path is a file or a directory. It is for failures that only another process can see, such as the
 // reason why the recording process exited.
 //
-// The event comes last. Its time is at, or the time of the last record if at is earlier, so pass
-// the zero time if the recording's clock is unknown. A partly written last record is discarded. A
-// trace that reached its size limit stays marked as full, and the new event may exceed that limit.
-// If Read would reject the trace before or after the change, AddFailure returns an error and
-// changes nothing.
+// The parameter at is the event's time. If it is earlier than the last record, that record's time
+// is used instead, so the zero time is always safe to pass. A partly written last record is
+// discarded. A trace that reached its size limit stays marked as full, and the new event may exceed
+// that limit. If Read would reject the trace before or after the change, AddFailure returns an
+// error and changes nothing.
 func AddFailure(path, text string, at time.Time) error {
 	return addFailure(path, text, at, maxFile, maxEvents)
 }

@@ -4,7 +4,7 @@
 // Each component records the Events that it observes. A node of package raft or lab records its
 // internal events, a lab's test harness records its calls and the messages on applyCh, and labrpc
 // records the outcome of each RPC. Every process writes its own file, and reading a directory
-// merges the files. The program labrun explains and draws a trace.
+// merges the files. labrun, Pontoon's test runner, explains and draws a trace.
 //
 // Times come from the process's clock, so a run in virtual time records virtual times.
 //

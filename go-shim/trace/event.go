@@ -2,226 +2,291 @@ package trace
 
 import "time"
 
-// Kind is the type of an Event. Each kind's comment lists the fields that it sets besides At,
-// Server and Kind. All other fields are zero.
+// Kind is the type of an [Event]. The comment of each Kind constant says which fields of Event it
+// uses besides At, Server and Kind. All other fields are zero.
 type Kind uint8
 
-// Events of the test and the network. The harness that drives the servers records them, so they
+// The kinds of events that the test and the network observe. The test harness records them, so they
 // exist for any Raft implementation.
 const (
 	_ Kind = iota
-	// Run begins a trace. Text names the implementation; Index is the number
-	// of servers, 0 if not known yet. Server is None.
+	// A Run event begins a trace. Its Text field names the Raft implementation. Index is the number
+	// of servers, or 0 if that is not known yet. Server is None.
 	Run
-	// TestStart and TestEnd enclose one test. Text is its name, and Server is None. In TestEnd,
-	// Flag is true if the test passed.
+	// TestStart and TestEnd events mark the start and the end of one test. Their Text field is the
+	// test's name, and Server is None. In a TestEnd event, Flag is true if the test passed.
 	TestStart
 	TestEnd
-	// Failure is a test failure: Text is the test's message, and Server is None. If Server is set,
-	// that node stopped by itself, and Text is the reason.
+	// A Failure event records that the test failed or that a server stopped on an error. For a
+	// test, the Server field is None and Text is the test's message. Otherwise Server is the server
+	// that stopped, and Text is the reason.
 	Failure
-	// Make is a server's start or restart. A node that records its own events adds a second Make,
-	// with Flag set, after it has read its persistent state. In that event Term is the persisted
-	// term, Index and LogTerm identify the last entry, and Last is the snapshot's last index.
+	// A Make event records that a server starts or restarts (Make is the constructor in the labs).
+	// A Raft that records its own events adds a second Make event, with the Flag field set, after
+	// it has read its persistent state. In that event, Term is the persisted term. Index and
+	// LogTerm identify the last log entry. The Last field is the snapshot's last index.
 	Make
-	// Kill means that a server was stopped, by the test or because a new instance replaced it.
+	// A Kill event records that a server was stopped, either by the test or because the test
+	// restarted it.
 	Kill
-	// Link means that the link from Server to Peer was connected (Flag is true) or disconnected.
+	// A Link event records that the network link from Server to Peer was connected or disconnected.
+	// The Flag field is true if it was connected.
 	Link
-	// Propose is the result of a call of Start. Flag is true if the server appended the command, at
-	// Index in Term. Text is the command, and Last is the same as in the call's Enter.
+	// A Propose event records the result of a call of Start, which submits a command. The Text
+	// field is the command. Flag is true if the server appended it, and Index and Term then give
+	// its position in the log. The Last field is the call's sequence number, as in its [Enter]
+	// event.
 	Propose
-	// State is the result of a call of GetState. Term is the term, and Flag is true for a leader.
-	// Last is the same as in the call's Enter.
+	// A State event records the result of a call of GetState. The Term field is the server's term,
+	// and Flag is true if it is the leader. The Last field is the call's sequence number, as in its
+	// [Enter] event.
 	State
-	// Receive is a message that the test received from applyCh. Index is its index, Text is the
-	// command, and Digest is the digest of Text. If Flag is true, it is a snapshot through Index,
-	// and Text is NoData if the snapshot is empty. Index is 0 if the message does not say where the
-	// snapshot ends.
+	// A Receive event records a message that the test received from a server's applyCh.
+	//
+	// For a command, the Flag field is false. Index is the command's log index, Text is the
+	// command, and Digest is its hash.
+	//
+	// For a snapshot, Flag is true. Index is the snapshot's last index, or 0 if the message does
+	// not give it. Text is [NoData] if the snapshot is empty.
 	Receive
-	// Send is a request that Server sent to Peer, with its Message. Last is the sender's
-	// incarnation: 1 if it used a labrpc endpoint that was created for its first Make, and so on,
-	// or 0 if unknown. A killed incarnation's goroutines may keep sending. For a clerk's request,
-	// Index counts the identical requests since the last recorded one, which got the same reply and
-	// were omitted.
+	// A Send event records that Server sent an RPC request to Peer. The Message field describes the
+	// request.
+	//
+	// The Last field says which incarnation of the server sent it: 1 for the first start, 2 after
+	// the first restart, and so on, or 0 if unknown. It is needed because the goroutines of a
+	// killed incarnation may keep sending.
+	//
+	// A client's identical retries that get the same reply are not all recorded. The Index field
+	// counts the retries that were omitted before this request.
 	Send
-	// Handle is that request's arrival at Peer, just before its handler runs.
+	// A Handle event records that an RPC request from Server has arrived at Peer, just before its
+	// handler runs.
 	Handle
-	// Reply means that the handler returned, and Peer sent the reply to Server. Message is the
-	// reply.
+	// A Reply event records that an RPC handler on Peer has returned, and that its reply is sent to
+	// Server, the caller. The Message field describes the reply.
 	Reply
-	// Return means that the call returned at Server. Flag is true if it succeeded. Otherwise no
-	// Reply with the same Message.ID reached the caller.
+	// A Return event records that an RPC has returned to its caller, Server. The Flag field is true
+	// if the caller got the reply, and false if the call failed.
 	Return
-	// Lost means that the network lost a request, or its reply if Flag is true. Text says whether
-	// the message was dropped or its link was disconnected.
+	// A Lost event records that the network lost an RPC's request or reply. The Flag field is true
+	// for a reply. Text gives the reason, such as a random drop or a disconnected link.
 	Lost
-	// Enter is the start of a call of a server's method by the test or the service. Text is the
-	// method: Start, GetState, Snapshot, CondInstallSnapshot or Kill. Index is a snapshot's last
-	// index. Last numbers the calls within one incarnation of the server.
+	// An Enter event records that the test or the service has called a method of a server's Raft.
+	// The Text field is the method's name: Start, GetState, Snapshot, CondInstallSnapshot or Kill.
+	// For the two snapshot methods, Index is the snapshot's last index. The Last field is a
+	// sequence number that identifies the call, and starts again when the server restarts.
 	Enter
-	// Leave is the return of such a call, with the Text and Last of its Enter. Start and GetState
-	// record a Propose and a State instead.
+	// A Leave event records that a method of a server's Raft has returned. Its Text and Last fields
+	// are the same as in the call's [Enter] event. The return of Start is recorded as [Propose]
+	// instead, and the return of GetState as [State].
 	Leave
-	// Group declares one of several Raft groups in a trace. Text is its name, Index is the number
-	// of its servers, and Server is None.
+	// A Group event declares a Raft group (a cluster) in a trace that has several. Its Text field
+	// is the group's name, Index is the number of its servers, and Server is None.
 	Group
-	// Name maps the number Server in this file to a server ID, which is in Digest. It is used where
-	// IDs are not small numbers. For the server that records the file, Text is the host name. See
-	// Recorder.Number.
+	// A Name event gives the real ID of a server. Events refer to servers by small numbers, which
+	// need not be their IDs: see [Recorder.Number]. The Server field is the number, and Digest is
+	// the ID. If this server is the one that records the file, Text is its host name.
 	Name
-	// Resume is a server's state at the start of a new file, after the previous file became full.
-	// It has the fields of a Make, and Role.
+	// A Resume event restates a server's state at the start of a new trace file, after the previous
+	// file became full. It sets the Role field, and the same fields as a [Make] event.
 	Resume
-	// Save is a write to the lab's persister by a Raft that records no Persist. Last is the
-	// size of the Raft state in bytes, or 0 if the call writes only a snapshot. Flag is true if
-	// the call replaces the snapshot, and LogTerm is then the new snapshot's size. Text is
-	// HasSnapshot if the Raft state contains the data of the server's latest snapshot.
+	// A Save event records a write to the lab's persister, for a Raft that does not record
+	// [Persist] events itself. The Last field is the size of the Raft state in bytes, or 0 if only
+	// a snapshot is written. Flag is true if the write replaces the snapshot, and LogTerm then
+	// holds the new snapshot's size. Text is [HasSnapshot] if the Raft state contains a copy of the
+	// server's latest snapshot.
 	Save
-	// Invoke and Result are the start and the end of a clerk's Get, Put or Append. Last numbers
-	// the operations, and Server is None. Operations decodes the other fields.
+	// Invoke and Result events mark the start and the end of a key/value client's Get, Put or
+	// Append. Both have the operation's sequence number in the Last field, and Server is None. Use
+	// the function [Operations] to decode the other fields.
 	Invoke
 	Result
-	// LateReceive is a Receive from the applyCh of an instance that a later Make has replaced.
+	// A LateReceive event is like a [Receive] event, but the message came from an old incarnation
+	// of the server, after the server had been restarted.
 	LateReceive
 )
 
-// Events inside a server. They exist only for a Raft that records them itself, such as Pontoon.
+// The kinds of events that happen inside a server. They exist only for a Raft that records them
+// itself, such as Pontoon.
 const (
-	// Timeout means that the election timeout expired. Term is the term before the election.
+	// A Timeout event records that a server's election timeout expired. The Term field is its term
+	// before the election.
 	Timeout Kind = iota + 64
-	// TimerReset means that the election timer was reset. Peer is the cause: the current leader
-	// that sent a message, the candidate that was granted a vote, or Server itself.
+	// A TimerReset event records that a server reset its election timer. The Peer field is the
+	// server that caused the reset: the leader that sent a message, the candidate that was granted
+	// a vote, or the server itself.
 	TimerReset
-	// RoleChange is a change of role or term. Role and Term are the new values.
+	// A RoleChange event records that a server's role or term changed. The Role and Term fields are
+	// the new values.
 	RoleChange
-	// Vote is a vote granted to Peer in Term. Index and LogTerm identify the candidate's last
-	// entry. A candidate's vote for itself is recorded too.
+	// A Vote event records that a server voted for the candidate Peer in the term Term. The Index
+	// and LogTerm fields identify the candidate's last log entry. A candidate's vote for itself is
+	// recorded too.
 	Vote
-	// Append means that the entries Index to Last, all of term LogTerm, were appended to the log.
-	// Term is the server's term, and Digest is the digest of the last command. Peer is the sender,
-	// or Server itself for a leader's own entries.
+	// An Append event records that a server appended entries to its log. The Index and Last fields
+	// are the first and the last new index, and all these entries have the term LogTerm. Term is
+	// the server's current term, and Digest is the hash of the last command. Peer is the leader
+	// that sent the entries, or the server itself if it is the leader.
 	Append
-	// Truncate means that the entries Index to Last were removed from the log, because they
-	// conflict with entries that Peer sent in Term. LogTerm is the term of the first removed entry.
+	// A Truncate event records that a server removed entries from its log, because they conflict
+	// with entries from the leader Peer, whose term is Term. The Index and Last fields are the
+	// first and the last removed index. LogTerm is the term of the first removed entry.
 	Truncate
-	// Persist means that Term, the vote and the log up to Index are durable. LogTerm is the term of
-	// the entry at Index. Peer is the server that got the vote, or None.
+	// A Persist event records that a server's term, vote and log have become durable. The Term
+	// field is the term, and Peer is the server that it voted for, or None. Index is the last
+	// durable log index, and LogTerm is the term of that entry.
 	Persist
-	// Commit means that the commit index advanced from Last to Index, whose entry has LogTerm. Role
-	// shows whether a leader counted replicas or a follower learned the index. Directly after a
-	// Make, a Commit without LogTerm is the commit index from storage.
+	// A Commit event records that a server's commit index advanced. The Last field is the old
+	// commit index, Index is the new one, and LogTerm is the term of the entry at Index. Role is
+	// the server's role. Directly after a [Make] event, a Commit event with LogTerm 0 gives the
+	// commit index that was read from storage.
 	Commit
-	// Apply means that the entry with Index and LogTerm was taken from the log for the state
-	// machine. Digest is the digest of its command. A whole batch is recorded when it is taken, so
-	// a server that is killed may not apply the last entries.
+	// An Apply event records that a committed entry was taken from the log to be applied to the
+	// state machine. The Index and LogTerm fields identify the entry, and Digest is the hash of its
+	// command. Entries are taken and recorded in batches, so a server that is killed may never
+	// apply the last ones recorded.
 	Apply
-	// Snapshot means that the service took a snapshot through Index, whose entry has LogTerm.
+	// A Snapshot event records that the service took a snapshot. The Index and LogTerm fields
+	// identify the last entry that the snapshot covers.
 	Snapshot
-	// Install means that a snapshot from Peer replaced the log through Index, whose entry has
-	// LogTerm. Later entries remain, unless a Truncate directly precedes the event.
+	// An Install event records that a server installed a snapshot that it received from Peer. The
+	// Index and LogTerm fields identify the last entry that the snapshot covers. Later entries stay
+	// in the log, unless a [Truncate] event comes directly before this one.
 	Install
-	// Member describes one server, Peer, of a membership that takes effect. Last is the sum of its
-	// membership flags, such as SeatVoter. Index is the entry that changed the membership, or the
-	// last entry of the snapshot that contained it. Clusters with a fixed membership record no
-	// Member.
+	// A Member event describes one server of a new cluster configuration when that configuration
+	// takes effect. The Peer field is the server described, and the Last field holds its membership
+	// flags, such as [SeatVoter]. Index is the index of the configuration's log entry, or the last
+	// index of the snapshot that contained it. Clusters with a fixed membership record no Member
+	// events.
 	Member
 )
 
-// Alive shows that a server is running while it has no other events. It sets Role and Term. Only
+// An Alive event shows that an idle server is still running. It sets the Role and Term fields. Only
 // servers that run as separate processes record it.
 const Alive Kind = 127
 
-// The membership flags of a Member event.
+// The membership flags, which describe a server's place in a cluster configuration. A [Member]
+// event has a combination of them in its Last field.
 const (
-	SeatVoter    = 1 << iota // votes, and counts in majorities
-	SeatOutgoing             // is a voter of the old configuration during a joint one, and still counts
-	SeatLearner              // receives the log, and has no vote
-	SeatDemoted              // becomes a learner when the joint configuration ends
-	SeatRemoved              // was removed from the cluster
+	// SeatVoter marks a server that votes and counts toward majorities.
+	SeatVoter = 1 << iota
+	// SeatOutgoing marks a voter of the old configuration during joint consensus. It still counts
+	// toward that configuration's majority.
+	SeatOutgoing
+	// SeatLearner marks a server that receives the log but has no vote.
+	SeatLearner
+	// SeatDemoted marks a voter that becomes a learner when joint consensus ends.
+	SeatDemoted
+	// SeatRemoved marks a server that was removed from the cluster.
+	SeatRemoved
 )
 
-// None is the Server or Peer of an event that has none.
+// None means "no server" in the Server and Peer fields of an [Event].
 const None = -1
 
-// NoData is the Text of a Receive whose snapshot is nil or empty.
+// NoData is the Text field of a [Receive] event for a snapshot that arrived on applyCh with nil or
+// empty data.
 const NoData = "without data"
 
-// HasSnapshot is the Text of a Save whose Raft state contains the snapshot.
+// HasSnapshot is the Text field of a [Save] event if the Raft state that was saved contains a copy
+// of the snapshot's bytes.
 const HasSnapshot = "contains the snapshot"
 
 // Role is a server's role in its term.
 type Role uint8
 
-// The roles.
+// The roles of a Raft server.
 const (
 	Follower Role = iota
 	Candidate
 	Leader
-	// PreCandidate is asking whether it would win an election (PreVote). It has not incremented its
-	// term yet.
+	// PreCandidate is the role of a server that is asking the others whether it would win an
+	// election (PreVote). It has not incremented its term yet.
 	PreCandidate
 )
 
-// Event is one recorded event. Servers are numbered from 0, as in the labs. A Trace is sorted by
-// time, and events with the same At are in the order in which they were recorded. A negative term
-// or index is stored as its two's complement, so int64(e.Index) recovers -1.
+// Event is one thing that happened in a run, such as a vote or the arrival of a message. Its [Kind]
+// determines what the other fields mean. Servers are numbered from 0, as in the labs. Events with
+// the same time keep the order in which they were recorded. A negative term or index is stored as
+// its two's complement, so int64(e.Index) recovers -1.
 type Event struct {
-	At      time.Duration // since the first event of the trace, on its process's clock
-	Server  int           // the server of the event; for a message, the caller
-	Peer    int           // the other server, or None
-	Kind    Kind
-	Role    Role
-	Flag    bool
-	Group   uint16 // the group of Server and Peer; each group numbers its servers from 0
+	// At is the time of the event, measured from the first event of the trace. It comes from the
+	// clock of the process that recorded the event.
+	At time.Duration
+	// Server is the server at which the event happened, or None. In all events of an RPC it is the
+	// caller, even if the event happened at the other end.
+	Server int
+	// Peer is the other server involved, such as the destination of an RPC, or None.
+	Peer int
+	Kind Kind
+	Role Role
+	Flag bool
+	// Group is the Raft group (cluster) that Server and Peer belong to, in a trace that has
+	// several. Each group numbers its servers from 0.
+	Group   uint16
 	Term    uint64
 	Index   uint64
 	LogTerm uint64
 	Last    uint64
-	Digest  uint64 // a hash of a command's bytes or text, or a server ID
-	Text    string
-	Message *Message // set for Send, Handle, Reply, Return and Lost
+	// Digest is a hash of the event's command. In a [Name] event it is a server ID instead.
+	Digest uint64
+	Text   string
+	// Message describes the RPC in events of the kinds Send, Handle, Reply, Return and Lost.
+	Message *Message
 }
 
-// Type is an RPC of Figures 2 and 13, or one of an extension.
+// Type says which RPC a [Message] belongs to: one of the Raft paper's (Figures 2 and 13), or one of
+// an extension such as PreVote.
 type Type uint8
 
-// The RPCs. Other is any that is not Raft's, or not understood.
+// The types of RPCs. Other is for an RPC that is not part of Raft, or that was not recognized.
 const (
 	Other Type = iota
 	AppendEntries
 	RequestVote
 	InstallSnapshot
-	// PreVote asks whether an election would be won (§9.6 of Ongaro's
-	// dissertation). It changes nothing. If it is not Known, Text says what it is.
+	// PreVote asks whether the sender would win an election, without changing any state (§9.6 of
+	// Ongaro's dissertation). If the message's Known field is false, its contents are only in its
+	// Text field.
 	PreVote
-	// TimeoutNow asks a server to start an election immediately (§3.10 of the dissertation).
+	// TimeoutNow asks a server to start an election immediately (§3.10 of Ongaro's dissertation).
 	TimeoutNow
-	// ReadIndex asks the leader for the commit index (§6.4 of the dissertation).
+	// ReadIndex asks the leader for its commit index, in order to serve a read (§6.4 of Ongaro's
+	// dissertation).
 	ReadIndex
 )
 
-// Message is a request or a reply. In a Handle, Return or Lost event it is the request, and only ID
-// is set if the request was not seen.
+// Message describes the request or the reply of an RPC. In a Reply event it is the reply, and in
+// all other events the request. If the trace lacks the request's Send event, the request's Message
+// has only its ID set.
 type Message struct {
-	ID   uint64 // identifies the call; a reply has its request's ID
+	// ID identifies the RPC within the trace. A request and its reply have the same ID.
+	ID   uint64
 	Type Type
-	// Known is true if OK and the fields from Term to Commit are valid. It is false if one of them
-	// was not recognized, and Missing then returns which.
-	Known  bool
-	OK     bool   // success, or voteGranted
-	Method string // as labrpc calls it, such as Raft.AppendEntries
+	// Known is true if the message was fully decoded, so that the fields OK, Term, Index, LogTerm,
+	// Entries, EntriesTerm and Commit are valid. If only some of them could be decoded,
+	// [Message.Missing] lists the others.
+	Known bool
+	// OK is the result in a reply: success for AppendEntries, and voteGranted for RequestVote.
+	OK     bool
+	Method string // the name of the RPC method, such as "Raft.AppendEntries"
 	Term   uint64
-	// Index and LogTerm are prevLogIndex and prevLogTerm, a candidate's last entry, or a snapshot's
-	// last entry. In a reply to AppendEntries, Index is the follower's match index, if the reply
-	// has one. It is below the request's last index if the follower accepted only some of the
-	// entries.
+	// Index and LogTerm identify a log entry. In AppendEntries they are prevLogIndex and
+	// prevLogTerm. In RequestVote they identify the candidate's last entry, and in InstallSnapshot
+	// the snapshot's last entry.
+	//
+	// In a reply to AppendEntries, Index is the follower's match index, if the reply has one. It is
+	// below the request's last index if the follower accepted only some of the entries.
 	Index, LogTerm uint64
-	Entries        int    // the number of entries in an AppendEntries, or after a snapshot
-	EntriesTerm    uint64 // the term of the last entry
-	Commit         uint64 // leaderCommit
-	Bytes          int    // the encoded size, if known
-	Text           string // the struct's other fields as Name:value, shortened
+	// Entries is the number of log entries in an AppendEntries request, or in an InstallSnapshot
+	// request that also carries the entries after the snapshot.
+	Entries     int
+	EntriesTerm uint64 // the term of the last log entry that the request carries
+	Commit      uint64 // the leader's commit index (leaderCommit in AppendEntries)
+	Bytes       int    // the encoded size of the message in bytes, or 0 if unknown
+	// Text lists the fields of the RPC's Go struct that Message has no field for, as Name:value
+	// pairs. Long text is truncated.
+	Text string
 }
 
 // Trace is a recording, with its events in order of time.
@@ -231,17 +296,20 @@ type Trace struct {
 	Begin time.Time
 	// Full is true if the recording reached its size limit while the test was still running.
 	Full bool
-	// Seed repeats the run with labrun test -seed. It is 0 if the run had none.
+	// Seed is the run's random seed, with which labrun test -seed repeats the run. It is 0 if the
+	// run had none.
 	Seed uint64
-	// Prints is the output of a seeded run. It is kept apart from Events, so that
-	// adding prints to a program does not change them.
+	// Prints is what the program wrote to standard output and standard error. It is recorded only
+	// in a run with a seed. It is kept apart from Events, so that adding print statements to a
+	// program does not change its events.
 	Prints []Print
-	// Lines is what the code under test did at which line, if a seeded run recorded that. It is
-	// kept apart from Events too.
+	// Lines says which source lines of the code under test changed Raft's state, sent messages or
+	// held locks. It is recorded only in a run with a seed and with [LinesEnv] set.
 	Lines []Line
 }
 
-// Natural returns e, or a copy of e in which negative terms and indexes are replaced with 0.
+// Natural returns the event with every negative term and index replaced by 0. It returns e itself
+// if there is none, and a copy otherwise.
 func (e *Event) Natural() *Event {
 	m := e.Message
 	if int64(e.Term|e.Index|e.LogTerm|e.Last) >= 0 && (m == nil || int64(m.Term|m.Index|m.LogTerm|m.EntriesTerm|m.Commit) >= 0) {

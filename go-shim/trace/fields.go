@@ -14,7 +14,7 @@ const FieldsEnv = "PONTOON_TRACE_FIELDS"
 // Field is a field of an RPC, named as in Figures 2 and 13 of the Raft paper.
 type Field string
 
-// The fields that a Message records.
+// The RPC fields of the Raft paper whose values a [Message] can hold.
 const (
 	FieldTerm              Field = "Term"
 	FieldPrevLogIndex      Field = "PrevLogIndex"
@@ -37,7 +37,8 @@ var allFields = []Field{
 
 var rpcNames = map[string]Type{"AppendEntries": AppendEntries, "RequestVote": RequestVote, "InstallSnapshot": InstallSnapshot, "PreVote": PreVote}
 
-// Number returns where m stores an integer field, or nil if f is not an integer.
+// Number returns a pointer to the field of m that holds the paper's RPC field f, such as &m.Index
+// for FieldPrevLogIndex. It returns nil if f is not a term or an index.
 func (m *Message) Number(f Field) *uint64 {
 	switch f {
 	case FieldTerm:
@@ -56,8 +57,9 @@ func (m *Message) Number(f Field) *uint64 {
 
 const missingMark = "(not found: "
 
-// SetMissing marks m as partly read: every field except the missing ones is valid. It
-// appends their names to Text.
+// SetMissing marks m as only partly decoded: the listed RPC fields were not found in the original
+// message, and all others are valid. It sets m.Known to false, and appends the names of the missing
+// fields to m.Text.
 func (m *Message) SetMissing(missing []Field) {
 	names := make([]string, len(missing))
 	for i, f := range missing {
@@ -66,8 +68,8 @@ func (m *Message) SetMissing(missing []Field) {
 	m.Known, m.Text = false, strings.TrimSpace(m.Text+" "+missingMark+strings.Join(names, ", ")+")")
 }
 
-// Missing returns the fields that were passed to SetMissing, and Text without them.
-// It returns no fields if m is Known or was not read at all.
+// Missing returns the RPC fields that could not be decoded (see [Message.SetMissing]), and m.Text
+// without the list of their names. It returns no fields if m was decoded fully or not at all.
 func (m *Message) Missing() (missing []Field, text string) {
 	at := strings.LastIndex(m.Text, missingMark)
 	if m.Known || at < 0 {
@@ -82,22 +84,31 @@ func (m *Message) Missing() (missing []Field, text string) {
 	return missing, strings.TrimSpace(m.Text[:at])
 }
 
-// FieldMap maps a Raft's own names for RPCs and fields to the paper's.
+// FieldMap tells the tracer which of a Raft implementation's RPC methods and struct fields
+// correspond to the RPCs and fields of the Raft paper.
 type FieldMap struct {
-	Methods map[string]Type // by method name, without the service
+	// Methods maps the implementation's name for an RPC method to the RPC's type. The name has no
+	// service prefix: "Elect", not "Raft.Elect".
+	Methods map[string]Type
 	Fields  []MappedField
 }
 
-// MappedField is one field of a FieldMap.
+// MappedField maps one RPC field of the Raft paper to a struct field of a Raft implementation. It
+// is an element of a [FieldMap].
 type MappedField struct {
 	Field Field
-	Path  string // the struct field; a nested one is written Outer.Inner
-	Value string // for Success and VoteGranted, the value that means yes; empty for true
+	// Path is the name of the field in the implementation's RPC struct. A nested field is written
+	// as Outer.Inner.
+	Path string
+	// Value is the value of the struct field that means success or a granted vote, such as "0" for
+	// a status code. If Value is empty, the boolean true has that meaning. It applies only to
+	// FieldSuccess and FieldVoteGranted.
+	Value string
 }
 
-// ParseFieldMap parses comma-separated pairs such as
-// "PrevLogIndex=Before,Success=Status:0,RequestVote=Elect". A name may appear on the
-// left more than once.
+// ParseFieldMap parses comma-separated pairs of the form PaperName=YourName, such as
+// "PrevLogIndex=Before,RequestVote=Elect". For Success and VoteGranted, a colon adds the value that
+// means yes, as in "Success=Status:0". The same paper name may appear more than once.
 func ParseFieldMap(text string) (FieldMap, error) {
 	m := FieldMap{Methods: map[string]Type{}}
 	for _, pair := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {

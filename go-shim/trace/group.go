@@ -9,16 +9,17 @@ import (
 // record events themselves, by their persisters.
 var joined sync.Map
 
-// Join records the group of the server that will use this persister. Call it before that server
-// starts.
+// Join notes which Raft group (cluster) a server belongs to, in a test that has several. The server
+// is identified by the persister that it will use. Call Join before the server starts, so that it
+// can look up its group with [Joined] and put it in its events.
 func Join(persister any, group uint16) {
 	if group > 0 && isKey(persister) {
 		joined.Store(persister, group)
 	}
 }
 
-// Joined returns the group that Join recorded for the persister, and forgets it. It returns 0 if
-// there is none.
+// Joined returns the Raft group that [Join] noted for the server with this persister, and deletes
+// the note. It returns 0 if there is none.
 func Joined(persister any) uint16 {
 	if !isKey(persister) {
 		return 0

@@ -5,7 +5,8 @@ import (
 	"time"
 )
 
-// LinesEnv names the environment variable that makes a seeded run record Lines, if it is not empty.
+// LinesEnv names the environment variable that turns on the recording of source lines (see [Line])
+// if it is not empty. It has an effect only in a run with a seed.
 const LinesEnv = "PONTOON_TRACE_LINES"
 
 // The kinds of the records that hold a Line, and a string that later lines refer to by its
@@ -15,88 +16,116 @@ const (
 	lineString Kind = 130
 )
 
-// LineKind says what the code did at a Line.
+// LineKind says what the code under test did at the source line that a [Line] records.
 type LineKind uint8
 
-// The kinds of lines. Each comment names the fields that are set besides Stack and the server.
+// The kinds of [Line] records. Each comment names the fields of Line that the kind sets besides
+// Stack and Server.
 const (
 	_ LineKind = iota
-	// LineCall caused the event at Before: it called Call, Start or the persister, or received from applyCh.
+	// LineCall marks the source line that caused an event: it sent an RPC, called a method of the
+	// Raft or the persister, or received from applyCh. The Before field is the index of that event.
 	LineCall
-	// LineReturn is the return statement of the handler or method whose result is the event at Before.
+	// LineReturn marks the return statement by which an RPC handler or a method of the Raft
+	// returned. The Before field is the index of the event that records the result.
 	LineReturn
-	// LineDelivery sent the message on applyCh that the event at Before receives.
+	// LineDelivery marks the source line that sent a message on applyCh. The Before field is the
+	// index of the event that records the receipt of the message.
 	LineDelivery
-	// LineWrite changed a Field of Raft's state, whose own name is Name, to Value, which reads as Text.
-	// Peer is the index into nextIndex or matchIndex. Stack is empty if the line is not known.
+	// LineWrite marks a source line that changed one of Raft's state variables. Field says which
+	// variable, and Name is its name in the code under test. Value is the new value, and Text is
+	// its printed form. For nextIndex and matchIndex, Peer is the server whose element changed.
+	// Stack is empty if the source line is not known.
 	LineWrite
-	// LineInitial is a LineWrite for the value that a field has when it is first seen. Stack is the constructor.
+	// LineInitial gives the value that one of Raft's state variables has when it is first seen. It
+	// sets the same fields as [LineWrite], and its Stack field points to the Raft's constructor.
 	LineInitial
-	// LineAssign is a service's assignment to the expression Name. Value is the index that the
-	// goroutine last received from applyCh, or 0.
+	// LineAssign marks an assignment in the service that runs on top of Raft. The Name field is the
+	// expression assigned to. Value is the log index that the goroutine last received from applyCh,
+	// or 0.
 	LineAssign
-	// LineHold took a lock Age ago, and others have long waited for it. Value identifies this hold.
-	// Text is the holder's state, such as "chan send" or HolderEnded, and Name is its stack now.
+	// LineHold marks the source line that acquired a lock for which another goroutine has waited a
+	// second or more. The Age field is how long the lock has been held. Value is an ID for this
+	// acquisition. Text is what the holder is doing now, such as "chan send" or [HolderEnded], and
+	// Name is the holder's current stack.
 	LineHold
-	// LineKept returned with the lock of hold Value held.
+	// LineKept marks a return statement that left its function without releasing a lock. The Value
+	// field identifies the acquisition of the lock, as in its [LineHold].
 	LineKept
-	// LineWait has waited for the lock of hold Value for Age. Text is HolderWaits if it is the holder.
+	// LineWait marks a source line at which a goroutine is waiting for a lock. The Age field is how
+	// long it has waited. Value identifies the acquisition that blocks it, as in its [LineHold].
+	// Text is [HolderWaits] if the goroutine holds the lock itself.
 	LineWait
-	// LineUnlock ends hold Value, which lasted for Age.
+	// LineUnlock records the release of a lock that a [LineHold] has reported. The Value field is
+	// the same as in that LineHold, and Age is how long the lock was held.
 	LineUnlock
-	// LineMisuse caused the warning or error Text from labgob or gob.
+	// LineMisuse marks a source line that caused a warning or an error from the encoder, labgob or
+	// gob. The Text field is the message.
 	LineMisuse
-	// LineEnd panicked or exited.
+	// LineEnd marks the source line at which the process panicked or exited.
 	LineEnd
-	// LinesFull is the last line of a trace that has no room for more.
+	// LinesFull is the kind of the last [Line] in a trace that ran out of room for them. Later ones
+	// were not recorded.
 	LinesFull
 )
 
-// Texts of a LineHold and of a LineWait.
+// Values of the Text field of a [Line] about a lock. In a LineHold, HolderEnded means that the
+// goroutine that holds the lock has exited, and HolderInRPC that it is waiting for an RPC. In a
+// LineWait, HolderWaits means that the goroutine waits for a lock that it holds itself.
 const (
 	HolderEnded = "ended"
 	HolderInRPC = "in an RPC"
 	HolderWaits = "holder"
 )
 
-// StateField is a part of Raft's state in Figure 2.
+// StateField identifies one of a Raft server's state variables, such as currentTerm or commitIndex
+// in Figure 2 of the paper.
 type StateField uint8
 
-// The fields that a LineWrite can change.
+// The state variables of a Raft server whose changes a [Line] of kind LineWrite can record.
 const (
 	_ StateField = iota
 	StateTerm
-	StateRole // Value is a Role, or -1 if the value has no known meaning
+	// StateRole is the server's role. Line.Value is a [Role], or -1 if the implementation's value
+	// could not be matched to one.
+	StateRole
 	StateVote
-	StateLogLength // Value is the length of the slice
-	StateLogIndex  // replaces StateLogLength if entries store their index; Value is the last one's, or -1
-	StateSnapshot  // lastIncludedIndex
+	// StateLogLength is the length of the slice that holds the server's log.
+	StateLogLength
+	// StateLogIndex is the index of the last log entry, or -1 if the log is empty. It is recorded
+	// instead of StateLogLength if the implementation's entries store their own index.
+	StateLogIndex
+	// StateSnapshot is the last index that the server's snapshot covers (lastIncludedIndex).
+	StateSnapshot
 	StateCommit
 	StateApplied
 	StateNext
 	StateMatch
 )
 
-// Line is something that the code under test did, and where.
+// Line records one action of the code under test, such as a change to Raft's state, together with
+// the source line that performed it. Its [LineKind] determines which fields are set.
 type Line struct {
-	At     time.Duration // like Event.At
-	Before int           // index of the first event after it
+	At     time.Duration // the time since the first event of the trace
+	Before int           // the index in Trace.Events of the first event after this line
 	Kind   LineKind
 	Field  StateField
 	Group  uint16
-	Server int // None if it is not known, or is a clerk
+	Server int // the server whose code ran; None for a client, or if unknown
 	Peer   int
-	// Call is the ID of the request that the goroutine handles, or whose reply it received last, or 0.
+	// Call is the Message.ID of the RPC that the goroutine was working on: the request that it was
+	// handling, or else the last one that it sent. It is 0 if there is none.
 	Call       uint64
 	Value      int64
 	Age        time.Duration
 	Name, Text string
-	// Stack is the line and its callers, such as "log.go:12 merge < rpc.go:80 AppendEntries".
+	// Stack is the source line and its callers, innermost first, such as "log.go:12 merge <
+	// rpc.go:80 AppendEntries".
 	Stack string
 }
 
-// Line records what the code did at a time. It changes no event, and does nothing in a run without
-// a seed. Lines may take a quarter of the file.
+// Line adds l to the trace, with the time at. It does nothing in a run without a seed. Lines may
+// fill up to a quarter of the file's size limit, and later ones are dropped.
 func (r *Recorder) Line(at time.Time, l *Line) {
 	if r == nil || r.seed == 0 {
 		return

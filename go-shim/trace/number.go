@@ -7,10 +7,10 @@ import (
 	"time"
 )
 
-// Number returns the number that represents the server with this ID in the recording. A new ID gets
-// the next number, and a Name event is recorded. The first call must pass the ID of this process's
-// own server. Different processes may number a server differently; Read gives it the same number in
-// all files.
+// Number returns the small number by which events refer to the server with this ID. A new ID gets
+// the next unused number, and a [Name] event records the pair. The first call must pass the ID of
+// this process's own server. Different processes may number a server differently, but [Read]
+// renumbers the servers consistently when it merges their files.
 func (r *Recorder) Number(id uint64) int {
 	if r == nil {
 		return None

@@ -5,23 +5,31 @@ import (
 	"strings"
 )
 
-// Operation is a call of a clerk's Get, Put or Append.
+// Operation is one call of a key/value client's Get, Put or Append, with its arguments and results.
 type Operation struct {
 	Method     string
 	Key, Value string
-	// Versioned is true in the labs since 2025, whose Put takes a Version and whose methods return Err.
+	// Versioned is true if the operation is from a lab whose keys have versions (2025 and later).
+	// The Version field is then the version passed to Put, and Err is the error code that the
+	// operation returned.
 	Versioned bool
 	Version   uint64
 
-	HasOutput     bool   // the method returned a value
-	Output        string // that value; if it is shorter than OutputLen, only its beginning was recorded
+	// HasOutput is true if the operation returned a value, which is then in Output.
+	HasOutput bool
+	// Output is the value that the operation returned. A long value is truncated, and OutputLen is
+	// its full length.
+	Output        string
 	OutputLen     int
 	OutputVersion uint64
 	Err           string
 
-	// Operations sets the remaining fields.
-	Truncated         bool // Key or Value was too long to be recorded completely
-	Invoked, Returned int  // positions of the events; Returned is -1 if the call had not returned
+	// Truncated is true if Key or Value was too long to be recorded completely. It is set when the
+	// operation is decoded from a trace.
+	Truncated bool
+	// Invoked and Returned are the indexes of the operation's Invoke and Result events in the slice
+	// that was passed to [Operations]. Returned is -1 if the operation never returned.
+	Invoked, Returned int
 }
 
 // Limits of what is recorded of operations, in bytes and keys. They also bound the memory that
@@ -33,16 +41,18 @@ const (
 	maxKeys     = 1024
 )
 
-// OperationEncoder turns operations into events. Appends make values long, so a Result holds only
-// the part that differs from the previous output for its key. Record the events in the order in
-// which they are returned. The zero value is ready to use.
+// OperationEncoder turns key/value operations into [Invoke] and [Result] events. To save space, a
+// Result event holds only the part of the output that differs from the previous output for the same
+// key. The events must therefore be recorded in the order in which the encoder returns them. The
+// zero value is ready to use.
 type OperationEncoder struct {
 	count   uint64
 	outputs map[string]string // by key
 }
 
-// Invoke returns the first event of op. Its Text is the method, the quoted key and the quoted value.
-// Index is the version, and Flag is Versioned. LogTerm is the full length of key and value.
+// Invoke returns the event that marks the start of op. The event's Text field holds the method, the
+// quoted key and the quoted value. Its Index is op.Version, and its Flag is op.Versioned. Its
+// LogTerm is the combined length of the key and the value before any truncation.
 func (c *OperationEncoder) Invoke(op *Operation) Event {
 	c.count++
 	text := op.Method + " " + strconv.Quote(prefix(op.Key, maxArgument)) + " " + strconv.Quote(prefix(op.Value, maxArgument))
@@ -52,9 +62,12 @@ func (c *OperationEncoder) Invoke(op *Operation) Event {
 	}
 }
 
-// Result returns the second event of op, whose Invoke had the given Last. Its Text is Err, a newline,
-// and the output without the first Term bytes, which the previous output has too. LogTerm is the
-// output's full length, Index its version, and Flag is HasOutput.
+// Result returns the event that marks the end of op. number must be the Last field of the
+// operation's Invoke event.
+//
+// The event's Text field holds op.Err, a newline, and the output. The prefix that the output shares
+// with the key's previous output is omitted, and the Term field is the length of that prefix.
+// LogTerm is the output's full length, Index is op.OutputVersion, and Flag is op.HasOutput.
 func (c *OperationEncoder) Result(number uint64, op *Operation) Event {
 	e := Event{Kind: Result, Server: None, Peer: None, Last: number, Flag: op.HasOutput, Index: op.OutputVersion}
 	e.Text = strings.ReplaceAll(prefix(op.Err, 200), "\n", " ") + "\n"
@@ -83,8 +96,8 @@ func prefix(text string, n int) string {
 	return strings.Clone(text[:n])
 }
 
-// Operations returns the clerks' operations in the events of one test, in the order of their Invokes.
-// It ignores events that are corrupt.
+// Operations decodes the key/value clients' operations from the events of one test, and returns
+// them in the order in which they started. It ignores corrupt events.
 func Operations(events []Event) []Operation {
 	var all []Operation
 	open, outputs := map[uint64]int{}, map[string]string{}
@@ -113,7 +126,8 @@ func Operations(events []Event) []Operation {
 	return all
 }
 
-// Operation returns the method and the arguments of an Invoke, or false if e is corrupt.
+// Operation decodes the method and the arguments of a key/value operation from e, which must be an
+// [Invoke] event. It returns false if e is corrupt.
 func (e *Event) Operation() (Operation, bool) {
 	method, rest, _ := strings.Cut(e.Text, " ")
 	quotedKey, _ := strconv.QuotedPrefix(rest)

@@ -6,10 +6,12 @@ import (
 	"time"
 )
 
-// SeedEnv names the environment variable with the seed that Default records.
+// SeedEnv names the environment variable that holds the run's random seed. The Recorder that
+// [Default] returns stores this seed in the trace.
 const SeedEnv = "PONTOON_SEED"
 
-// MaxSeed is the largest seed. JavaScript represents all seeds exactly.
+// MaxSeed is the largest random seed that a run can have. It is chosen so that a JavaScript number
+// can represent every seed exactly.
 const MaxSeed = 1<<53 - 1
 
 // printed is the kind of a record that holds a Print in its Text.
@@ -17,8 +19,8 @@ const printed Kind = 128
 
 // Print is one write to standard output or standard error.
 type Print struct {
-	At     time.Duration // like Event.At
-	Before int           // index of the first event after it
+	At     time.Duration // the time since the first event of the trace
+	Before int           // the index in Trace.Events of the first event after this write
 	Text   string
 }
 
@@ -31,8 +33,9 @@ func seedOfProcess() uint64 {
 	return seed
 }
 
-// Print records output of a seeded run, and does nothing in other runs. Prints may take a
-// quarter of the file; the last one then says that the others are missing.
+// Print records text that the program wrote to standard output or standard error. It does nothing
+// in a run without a seed. Such text may fill up to a quarter of the file's size limit. After that,
+// one last record says that further output is missing.
 func (r *Recorder) Print(text string) {
 	if r == nil || r.seed == 0 {
 		return

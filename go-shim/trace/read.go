@@ -37,8 +37,9 @@ func Read(paths ...string) (*Trace, error) {
 	return t, err
 }
 
-// ReadFirst is like Read, but returns only the beginning of the trace. It reads up to most events
-// from each file. more is true if the trace has further events.
+// ReadFirst is like [Read], but returns only the beginning of the trace. The parameter most limits
+// the number of events read from each file. The result more is true if the trace has further
+// events.
 func ReadFirst(path string, most int) (t *Trace, more bool, err error) {
 	return read([]string{path}, min(most, maxEvents), errEnough)
 }

@@ -23,8 +23,9 @@ const DefaultLimit = 256 << 20
 // lies further back is of another clock.
 const aMoment = int64(time.Second)
 
-// Recorder writes a trace. Its methods may be called from any goroutine, even in a testing/synctest
-// bubble. On a nil Recorder they do nothing. Recorded events survive the process, however it exits.
+// Recorder writes a trace. Its methods may be called from any goroutine, including one that runs in
+// virtual time under testing/synctest. On a nil Recorder they do nothing. Recorded events survive
+// the process, however it exits.
 type Recorder struct {
 	mu     sync.Mutex
 	file   *file
@@ -47,8 +48,8 @@ type Recorder struct {
 	turn        int
 }
 
-// Create creates the file and returns a Recorder that writes at most limit bytes to it. 0 means
-// DefaultLimit. It fails if the file exists.
+// Create creates a trace file at path, and returns a Recorder that writes at most limit bytes to
+// it. A limit of 0 means DefaultLimit. Create fails if the file exists.
 func Create(path string, limit int64) (*Recorder, error) { return createSeeded(path, limit, 0) }
 
 func createSeeded(path string, limit int64, seed uint64) (*Recorder, error) {
@@ -118,8 +119,9 @@ func createIn(dir string, limit int64) (*Recorder, error) {
 	}
 }
 
-// Record appends the event, with the current time in place of At. It does not retain e. Texts are
-// truncated to 16 KiB. An event with an invalid Kind, Role, Type or server number is dropped.
+// Record appends e to the trace, with the current time in place of e.At. It does not retain e.
+// Strings are truncated to 16 KiB. An event with an invalid Kind, Role, Type or server number is
+// dropped.
 func (r *Recorder) Record(e *Event) {
 	if r == nil {
 		return
@@ -130,14 +132,16 @@ func (r *Recorder) Record(e *Event) {
 	r.mu.Unlock()
 }
 
-// RecordAll appends events with the same time. No other goroutine's event comes between them.
+// RecordAll appends several events, all with the current time. No other goroutine's event comes
+// between them.
 func (r *Recorder) RecordAll(events []Event) {
 	if r != nil {
 		r.RecordAt(time.Now(), events)
 	}
 }
 
-// RecordAt is like RecordAll, for events that happened at a recent time.
+// RecordAt is like [Recorder.RecordAll], but gives the events the time at, which should be in the
+// recent past.
 func (r *Recorder) RecordAt(at time.Time, events []Event) {
 	if r == nil || len(events) == 0 {
 		return

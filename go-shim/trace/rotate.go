@@ -6,9 +6,10 @@ import (
 	"slices"
 )
 
-// Rotate makes the recording continue in a new file whenever its file is full. Only the latest full
-// file is kept, so a long-running process keeps its recent events. Servers record a Resume in each
-// new file, when they see that Turn has changed.
+// Rotate turns on file rotation: whenever the trace file is full, the recording continues in a new
+// file. Only the current file and the previous one are kept, so a long-running process keeps its
+// recent events. A server should record a [Resume] event in each new file. It can detect a new file
+// with [Recorder.Turn].
 func (r *Recorder) Rotate() {
 	if r != nil {
 		r.mu.Lock()

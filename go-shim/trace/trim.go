@@ -8,8 +8,9 @@ import (
 	"os"
 )
 
-// Trim removes the unused space after the last record, which a process leaves if it exits without
-// Close. No process may still be recording to the file.
+// Trim truncates a trace file after its last record. A process that exits without calling
+// [Recorder.Close] leaves unused space there. Do not call Trim while a process is still recording
+// to the file.
 func Trim(path string) error {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {

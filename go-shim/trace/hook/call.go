@@ -14,7 +14,8 @@ import (
 // The odd nanoseconds keep its timer apart from the lab's, so tracing does not change a seeded run.
 const settle = 50*time.Millisecond + 137*time.Nanosecond
 
-// Call is a labrpc call in progress. Its methods do nothing on nil.
+// Call tracks one RPC in progress on labrpc, the labs' simulated network. The methods of a nil
+// *Call do nothing.
 type Call struct {
 	c        *cluster
 	id       uint64
@@ -34,9 +35,10 @@ type Call struct {
 	lost     bool // it is recorded that the request is
 }
 
-// Send is called at the start of ClientEnd.Call, which must continue with the returned method name.
-// That string is a copy of method at a new address, by which Handle recognizes the request after it
-// has passed through the network.
+// Send records that an RPC request is sent, and returns the Call that tracks it. The labrun tool
+// inserts a call at the start of labrpc's ClientEnd.Call, which must then use the returned string
+// in place of method. The string is a copy of method at a new address. [Handle] recognizes the
+// request by that address when it arrives.
 func Send(clientEnd any, method string, args any) (*Call, string) {
 	return global.send(clientEnd, method, args)
 }
@@ -124,17 +126,19 @@ func (call *Call) lose(answer bool, why string) {
 	call.c.record(e)
 }
 
-// Handle is called before an RPC handler runs, and returns the call that is being handled. One of
-// texts must be the method name that Send returned, or its part after the dot. Otherwise the result
-// is nil.
+// Handle records that an RPC request has arrived, just before its handler runs, and returns the
+// Call that tracks it. It finds the Call by the address of a string: one of texts must be the
+// method name that [Send] returned, or the part of it after the dot. Otherwise Handle returns nil.
 func Handle(texts ...string) *Call { return global.handle(texts) }
 
-// Text returns a value of any string type as a string with the same data pointer.
-// Instrumented code calls it because a package may redeclare the identifier string.
+// Text converts a value of any string type to a string, without copying its bytes. The code that
+// the labrun tool inserts calls Text instead of writing string(value), because the lab's package
+// may have redeclared the identifier string.
 func Text(value any) string { return reflect.ValueOf(value).String() }
 
-// Last returns the last argument of a handler, which is its reply. Instrumented code
-// calls it because a package may redeclare the identifier len.
+// Last returns the last of an RPC handler's arguments, which is the reply. The code that the labrun
+// tool inserts calls Last instead of using len, because the lab's package may have redeclared that
+// identifier.
 func Last(arguments []reflect.Value) reflect.Value { return arguments[len(arguments)-1] }
 
 func (c *cluster) handle(texts []string) *Call {
@@ -179,7 +183,7 @@ func (call *Call) reply(message *trace.Message) {
 	call.c.record(e)
 }
 
-// Return records the result of ClientEnd.Call.
+// Return records that the RPC has returned to its caller. ok is true if the caller got the reply.
 func (call *Call) Return(ok bool, reply any) {
 	if call == nil {
 		return

@@ -6,15 +6,17 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// Operation is a call of a clerk's method that is in progress. Its methods do nothing on nil.
+// Operation tracks a key/value client's Get, Put or Append that is in progress. The methods of a
+// nil *Operation do nothing.
 type Operation struct {
 	c      *cluster
 	number uint64
 	op     trace.Operation
 }
 
-// Invoke records the start of a clerk's Get, Put or Append. The arguments are the key and, if the
-// method has them, the value and the version.
+// Invoke records the start of a key/value client's Get, Put or Append. versioned is true in the
+// labs whose keys have versions. arguments are the key and, if the method has them, the value and
+// the version.
 func Invoke(method string, versioned bool, arguments ...any) *Operation {
 	return global.invoke(method, versioned, arguments)
 }
@@ -33,7 +35,8 @@ func (c *cluster) invoke(method string, versioned bool, arguments []any) *Operat
 	return o
 }
 
-// Return records the results of the method, which are some of a value, a version and an error.
+// Return records the end of the operation. results are the return values of the client's method.
+// Depending on the method, they include a value, a version and an error.
 func (o *Operation) Return(results ...any) {
 	if o == nil {
 		return

@@ -1,7 +1,8 @@
 // Package hook records a lab's test in a trace, for any Raft implementation: what the test does to
-// the servers, and what the network does to messages. labrun inserts calls of this package into
-// copies of the lab's files, at places that exist in every year: the exported methods of labrpc,
-// raft.Make, the Raft's methods, the harness's loops over applyCh, and the tests.
+// the servers, and what the network does to messages. labrun, Pontoon's test runner, inserts calls
+// of this package into copies of the lab's files, at places that exist in every year: the exported
+// methods of labrpc, raft.Make, the Raft's methods, the harness's loops over applyCh, and the
+// tests.
 //
 // The functions do nothing unless a trace is being recorded (see trace.Default). Servers are
 // identified by the arguments of raft.Make: the ClientEnds in peers belong to server me. All other
@@ -80,8 +81,8 @@ type server struct {
 	lines *lines.Server // of its latest life
 }
 
-// Life is one incarnation of a server, from a call of Make to the next. Its methods do nothing on
-// nil.
+// Life is one incarnation of a server, from one call of raft.Make until the server is restarted.
+// The methods of a nil *Life do nothing.
 type Life struct {
 	member
 	c       *cluster
@@ -118,8 +119,9 @@ func (c *cluster) begin(servers int) {
 	}
 }
 
-// Apart declares that each server is a separate process, so that call IDs must be unique across
-// processes.
+// Apart declares that each server of the lab runs in a separate process, so that the IDs of RPCs in
+// the trace must be unique across processes. It always returns true, so that it can be called in a
+// variable declaration.
 func Apart() bool {
 	global.mu.Lock()
 	defer global.mu.Unlock()
@@ -127,8 +129,9 @@ func Apart() bool {
 	return true
 }
 
-// WithoutKill declares that the harness does not call Kill. A server then counts as killed
-// when it is deleted from the network.
+// WithoutKill declares that the lab's test harness stops servers without calling their Kill method.
+// The trace then records a server as killed when it is deleted from the network. WithoutKill always
+// returns true, so that it can be called in a variable declaration.
 func WithoutKill() bool {
 	global.mu.Lock()
 	defer global.mu.Unlock()
@@ -136,8 +139,9 @@ func WithoutKill() bool {
 	return true
 }
 
-// Blind declares that the lab's labrpc never calls Handle, so the trace cannot record when a
-// request arrives.
+// Blind declares that the lab's RPC package has no calls of [Handle] inserted, so the trace cannot
+// record when a request arrives. It always returns true, so that it can be called in a variable
+// declaration.
 func Blind() bool {
 	global.mu.Lock()
 	defer global.mu.Unlock()
@@ -145,8 +149,10 @@ func Blind() bool {
 	return true
 }
 
-// Make is called at the start of raft.Make, with its arguments. impl names the Raft. tells is true
-// for a Raft that records its own events, including its start.
+// Make records that a server starts, and returns its new incarnation. The labrun tool inserts a
+// call at the start of raft.Make, and passes on that function's arguments. impl is the name of the
+// Raft implementation. tells is true if that implementation records its own events, in which case
+// Make leaves the start event to it.
 func Make(impl string, tells bool, peers any, me int, persister, applyCh any) *Life {
 	return global.make(impl, tells, peers, me, persister, applyCh)
 }
@@ -211,8 +217,8 @@ func (c *cluster) own(clientEnd any, life *Life, peer int) {
 	c.link(e)
 }
 
-// Is records the value that raft.Make returns, so that later calls of its methods are attributed to
-// this server.
+// Is associates this incarnation with raft, the value that raft.Make returns. Later calls of that
+// value's methods are then attributed to this server.
 func (l *Life) Is(raft any) {
 	if l == nil || raft == nil {
 		return
@@ -237,7 +243,8 @@ func (c *cluster) lifeOf(raft any) *Life {
 	return nil
 }
 
-// Kill is called at the start of a Raft's method Kill.
+// Kill records that a server is stopped. The labrun tool inserts a call at the start of the Raft's
+// Kill method.
 func Kill(raft any) { global.killRaft(raft) }
 
 func (c *cluster) killRaft(raft any) {

@@ -39,7 +39,8 @@ func (c *cluster) change(net any, f func(n *network)) {
 	f(c.network(net))
 }
 
-// MakeEnd records the ClientEnd that Network.MakeEnd has returned for a name.
+// MakeEnd notes that the simulated network net has created the RPC endpoint clientEnd under the
+// given name. The labrun tool inserts a call into labrpc's Network.MakeEnd.
 func MakeEnd(net, name, clientEnd any) { global.makeEnd(net, name, clientEnd) }
 
 func (c *cluster) makeEnd(net, name, clientEnd any) {
@@ -53,10 +54,12 @@ func (c *cluster) makeEnd(net, name, clientEnd any) {
 	})
 }
 
-// DeleteEnd is called at the start of labrpc's Network.DeleteEnd.
+// DeleteEnd notes that the named RPC endpoint is deleted, which disconnects its link. The labrun
+// tool inserts a call at the start of labrpc's Network.DeleteEnd.
 func DeleteEnd(net, name any) { global.enable(net, name, false) }
 
-// Connect is called at the start of labrpc's Network.Connect.
+// Connect notes which server the named RPC endpoint leads to. The labrun tool inserts a call at the
+// start of labrpc's Network.Connect.
 func Connect(net, name, server any) { global.connect(net, name, server) }
 
 func (c *cluster) connect(net, name, server any) {
@@ -70,7 +73,8 @@ func (c *cluster) connect(net, name, server any) {
 	})
 }
 
-// Enable is called at the start of labrpc's Network.Enable.
+// Enable records that the link of the named RPC endpoint is connected or disconnected. The labrun
+// tool inserts a call at the start of labrpc's Network.Enable.
 func Enable(net, name any, enabled bool) { global.enable(net, name, enabled) }
 
 func (c *cluster) enable(net, name any, enabled bool) {
@@ -96,12 +100,14 @@ func (c *cluster) link(e *end) {
 	c.record(trace.Event{Kind: trace.Link, Server: w.from.server, Peer: w.to, Group: w.from.group, Flag: e.enabled})
 }
 
-// AddServer is called at the start of labrpc's Network.AddServer.
+// AddServer notes that a server is added to the simulated network under the given name. The labrun
+// tool inserts a call at the start of labrpc's Network.AddServer.
 func AddServer(net, name, server any) {
 	global.change(net, func(n *network) { n.servers[name] = server })
 }
 
-// DeleteServer is called at the start of labrpc's Network.DeleteServer.
+// DeleteServer notes that the named server is removed from the simulated network. The labrun tool
+// inserts a call at the start of labrpc's Network.DeleteServer.
 func DeleteServer(net, name any) {
 	global.change(net, func(n *network) {
 		n.servers[name] = nil
@@ -111,10 +117,12 @@ func DeleteServer(net, name any) {
 	})
 }
 
-// Reliable is called at the start of labrpc's Network.Reliable.
+// Reliable notes whether the simulated network is reliable or drops messages at random. The labrun
+// tool inserts a call at the start of labrpc's Network.Reliable.
 func Reliable(net any, yes bool) { global.change(net, func(n *network) { n.unreliable = !yes }) }
 
-// Cleanup is called at the start of labrpc's Network.Cleanup.
+// Cleanup notes that the simulated network is shut down, so that later RPCs fail. The labrun tool
+// inserts a call at the start of labrpc's Network.Cleanup.
 func Cleanup(net any) { global.change(net, func(n *network) { n.closed = true }) }
 
 // What is in a request's way.

@@ -10,13 +10,15 @@ import (
 // distinctive is the size from which a snapshot's bytes do not occur in a Raft state by chance.
 const distinctive = 16
 
-// SaveState records a call of a persister that replaces only the Raft state.
+// SaveState records that a server writes its Raft state to its persister, and leaves the snapshot
+// unchanged.
 func SaveState(persister any, state []byte) { global.save(persister, state, nil, false) }
 
-// SaveSnapshot records a call of a persister that replaces only the snapshot.
+// SaveSnapshot records that a server writes a snapshot to its persister, and leaves the Raft state
+// unchanged.
 func SaveSnapshot(persister any, snapshot []byte) { global.save(persister, nil, snapshot, true) }
 
-// SaveBoth records a call of a persister that replaces the Raft state and the snapshot.
+// SaveBoth records that a server writes both its Raft state and a snapshot to its persister.
 func SaveBoth(persister any, state, snapshot []byte) { global.save(persister, state, snapshot, true) }
 
 func (c *cluster) save(persister any, state, snapshot []byte, replaces bool) {
@@ -45,7 +47,8 @@ func (c *cluster) save(persister any, state, snapshot []byte, replaces bool) {
 	c.record(e)
 }
 
-// SnapshotData notes the data that a Raft's method Snapshot is called with.
+// SnapshotData remembers the data that the service passes to a Raft's Snapshot method, so that the
+// trace can show whether the Raft later saves that data inside its Raft state.
 func SnapshotData(raft, data any) { global.snapshotData(raft, data) }
 
 func (c *cluster) snapshotData(raft, data any) {

@@ -10,15 +10,16 @@ import (
 // maxText is how much of a command or a struct a trace has, in bytes.
 const maxText = 200
 
-// Command is the text and the digest of a command. They are computed before the Raft gets the
-// command, because it may be modified afterwards.
+// Command holds the text and the hash of a command that was passed to a Raft's Start method. They
+// are computed before the Raft gets the command, because the command may be modified afterwards.
 type Command struct {
 	text   string
 	digest uint64
 	call   uint64
 }
 
-// Start is called at the start of a Raft's method Start. Pass its result to Propose.
+// Start records that a Raft's Start method is called with a command. The labrun tool inserts a call
+// at the beginning of that method. Pass the result to [Propose] when the method returns.
 func Start(raft, command any) Command { return global.start(raft, command) }
 
 func (c *cluster) start(raft, command any) Command {
@@ -47,7 +48,9 @@ func shorten(text string) string {
 	return text[:cut] + "…"
 }
 
-// Propose records the results of a Raft's method Start.
+// Propose records the three results of a Raft's Start method. taken is the third: whether the
+// server is the leader and accepted the command. command is the value that this package's [Start]
+// returned.
 func Propose(raft any, command Command, index, term int, taken bool) {
 	global.propose(raft, command, index, term, taken)
 }
@@ -67,7 +70,8 @@ func (c *cluster) propose(raft any, command Command, index, term int, taken bool
 	}
 }
 
-// State records the results of a Raft's method GetState. call is the result of Enter.
+// State records what a Raft's GetState method returned. call is the number that [Enter] returned
+// for this call.
 func State(raft any, call uint64, term int, leader bool) { global.state(raft, call, term, leader) }
 
 func (c *cluster) state(raft any, call uint64, term int, leader bool) {
@@ -108,7 +112,8 @@ func (c *cluster) enter(raft any, method string, index any) (call uint64) {
 	return life.entered
 }
 
-// Leave records that a method has returned. call is the result of Enter.
+// Leave records that a method of a Raft has returned. call is the number that [Enter] returned for
+// this call.
 func Leave(raft any, method string, call uint64) { global.leave(raft, method, call) }
 
 func (c *cluster) leave(raft any, method string, call uint64) {

@@ -7,8 +7,8 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// Test records the start of the named test. impl names the Raft. The caller must defer the returned
-// function, which records the test's end.
+// Test records the start of the named test. impl is the name of the Raft implementation. The caller
+// must defer the returned function, which records the test's end.
 func Test(impl, name string, t interface{ Failed() bool }) (end func()) {
 	return global.startTest(impl, name, t)
 }
@@ -68,7 +68,7 @@ type failer interface {
 // Judge wraps a testing.T, and records each failure in the trace before it reports it.
 type Judge struct{ t failer }
 
-// T wraps t in a Judge. labrun inserts it wherever a test reports a failure.
+// T wraps t in a Judge. The labrun tool inserts it wherever a test reports a failure.
 func T(t failer) Judge { return Judge{t} }
 
 // Error records the failure, and calls testing.T's Error.

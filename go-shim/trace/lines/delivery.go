@@ -22,8 +22,9 @@ var sends = map[delivery]string{}
 // maxSends bounds sends, for channels from which no recorded receiver takes messages.
 const maxSends = 1 << 14
 
-// Deliver is called before a send on a channel of ApplyMsg, and records the sending line. It
-// returns message. If the caller does not have the message, it may pass any other value.
+// Deliver notes which source line is about to send a message on an applyCh, so that [Delivery] can
+// look it up. It returns message. Where the message cannot be evaluated before the send, the caller
+// may pass any other value.
 func Deliver(channel, message any) any {
 	if current() == nil {
 		return message
@@ -47,7 +48,9 @@ func Deliver(channel, message any) any {
 	return message
 }
 
-// Delivery returns the line that sent the message of event e on a channel, or nil if it is unknown.
+// Delivery returns the source line that sent a message on the applyCh channel, as noted by
+// [Deliver]. e is the event that records the receipt of that message. The result has one element,
+// or is nil if the line is unknown.
 func Delivery(channel any, e *trace.Event) []trace.Line {
 	g := current()
 	if g == nil {

@@ -17,10 +17,11 @@ var (
 	usedDurations sync.Map
 )
 
-// Duration returns d, and warns if d is so short that it probably lacks a unit. use describes the
-// place, such as "raft.go:12 sleeps for". Only the first value at each place is checked, because
+// Duration returns d, and prints a warning if d is so short that the student probably forgot a unit
+// such as time.Millisecond. The parameter use is the start of the warning and identifies the call
+// site, such as "raft.go:12 sleeps for". Only the first value at each call site is checked, because
 // later ones may be the remainder of a longer time. Unlike the rest of this package, Duration works
-// in every traced run in virtual time.
+// in every traced run in virtual time, even if source lines are not recorded.
 func Duration(use string, d time.Duration) time.Duration {
 	if !inVirtualTime || d <= 1 { // 1 is a way to say "now"
 		return d

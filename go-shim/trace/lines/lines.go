@@ -1,15 +1,16 @@
-// Package lines records at which line the code under test does what: it changes Raft's state,
-// sends an RPC, delivers on applyCh, or holds a lock for which others wait. labrun inserts calls of
-// this package into copies of the student's files, and its patch of the standard library reports
-// locks, gob's errors and the end of the process.
+// Package lines records the source lines at which the code under test changes Raft's state, sends
+// an RPC, delivers on applyCh, or holds a lock for which others wait. labrun, Pontoon's test
+// runner, inserts calls of this package into copies of the student's files, and its patch of the
+// standard library reports locks, gob's errors and the end of the process.
 //
-// Lines are recorded only in a seeded run with [trace.LinesEnv] set. Recording never blocks, yields or
-// draws a random number, so it does not change the run.
+// Lines are recorded only if [trace.LinesEnv] is set and the run is seeded (repeatable from a
+// random seed). Recording never blocks, yields or draws a random number, so it does not change the
+// run.
 //
 // # Goroutines
 //
-// None. In a seeded run one goroutine runs at a time, so the package needs no lock. It must not
-// be switched on together with the race detector.
+// The package starts no goroutines. In a seeded run one goroutine runs at a time, so the recording
+// needs no lock. The package must not be switched on together with the race detector.
 package lines
 
 import (
@@ -84,7 +85,8 @@ func (g *goroutine) line(kind trace.LineKind, stack string) trace.Line {
 
 func record(l trace.Line) { trace.Default().Line(time.Now(), &l) }
 
-// Event returns the line at which the calling goroutine causes e, if it is known.
+// Event returns the source line in the student's code at which the calling goroutine causes the
+// event e. The result has one element, or is nil if the line is unknown.
 func Event(e *trace.Event) []trace.Line {
 	g := current()
 	if g == nil {
@@ -123,7 +125,9 @@ func Event(e *trace.Event) []trace.Line {
 	return []trace.Line{l}
 }
 
-// Return is called before a return statement in an RPC handler, or in a function that takes a lock.
+// Return notes the source line of a return statement, so that the trace can show where a function
+// returned. The labrun tool inserts a call before each return statement in RPC handlers and in
+// functions that take a lock.
 func Return() {
 	if on {
 		returning()
@@ -141,7 +145,8 @@ func returning() {
 // maxAssigned limits the assignments that are recorded for one request or entry.
 const maxAssigned = 12
 
-// Assign is called before a service assigns to an expression, and records the line.
+// Assign records the source line of an assignment in the service that runs on top of Raft. The
+// labrun tool inserts a call before the assignment. expression is the text of its left-hand side.
 func Assign(expression string) {
 	if on {
 		assign(expression)

@@ -16,8 +16,9 @@ type constant struct {
 
 var roleConstants []constant
 
-// Role declares an integer constant in the student's code that is named like a Raft role, such as
-// Leader. typ is the name of its type, or "" for a predeclared type.
+// Role registers an integer constant of the student's code that is named like a Raft role, such as
+// Leader, so that the trace can show roles by name. typ is the name of the constant's type, or ""
+// for a predeclared type. The result says whether source lines are being recorded.
 func Role(name, typ string, value int64) bool {
 	roleConstants = append(roleConstants, constant{name, typ, value})
 	return on
@@ -26,8 +27,9 @@ func Role(name, typ string, value int64) bool {
 // roleFields has the names of the fields that the student's code uses with such a constant.
 var roleFields = map[string]bool{}
 
-// RoleField declares a struct field that the student's code uses with a constant declared by
-// [Role].
+// RoleField registers the name of a struct field that probably holds the server's role, because the
+// student's code uses it with a constant that was passed to [Role]. The result says whether source
+// lines are being recorded.
 func RoleField(name string) bool {
 	roleFields[name] = true
 	return on

@@ -7,7 +7,8 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// Server is one incarnation of a Raft. Its methods do nothing on nil.
+// Server tracks the state variables of one Raft server from its start until it is killed, in order
+// to record which source lines change them. The methods of a nil *Server do nothing.
 type Server struct {
 	group       uint16
 	id, peers   int
@@ -22,7 +23,9 @@ type Server struct {
 // servers are all incarnations, oldest first, and live are those that have not been killed.
 var servers, live []*Server
 
-// Making is called at the start of a Raft's constructor. It returns nil if lines are not recorded.
+// Making starts tracking a new Raft server, and is called at the start of its constructor. group is
+// the server's Raft group, id is its index in the group, and peers is the group's size. Making
+// returns nil if source lines are not being recorded.
 func Making(group uint16, id, peers int) *Server {
 	g := current()
 	if g == nil {
@@ -36,7 +39,8 @@ func Making(group uint16, id, peers int) *Server {
 	return g.server
 }
 
-// Made is called when the constructor returns raft.
+// Made finds Raft's state variables in raft, the value that the server's constructor returns, and
+// records their values. It is called when the constructor returns.
 func (s *Server) Made(raft any) {
 	if g := current(); s != nil && g != nil {
 		s.adopt(raft)
@@ -45,7 +49,7 @@ func (s *Server) Made(raft any) {
 	}
 }
 
-// Killed ends the recording of the server's state.
+// Killed stops recording changes to the server's state. It is called when the server is killed.
 func (s *Server) Killed() {
 	if s != nil {
 		s.compare(nil, false)
@@ -56,7 +60,8 @@ func (s *Server) Killed() {
 
 func (s *Server) isKilled() bool { return s != nil && s.killed }
 
-// Runs declares that the calling goroutine runs the server's code.
+// Runs notes that the calling goroutine is running this server's code, so that the source lines
+// that it records are attributed to this server.
 func (s *Server) Runs() {
 	if g := current(); g != nil {
 		g.server = s
@@ -97,24 +102,28 @@ func serverAt(address uintptr) *Server {
 	return nil
 }
 
-// Before is called before a statement in the student's Raft that may change its state. root is the
-// variable at the start of the assigned expression, if that is a pointer. State changes that Before
-// detects are recorded without a line.
+// Before checks Raft's state for changes that have not been recorded yet, and records them without
+// a source line, so that [After] does not attribute them to the next statement. The labrun tool
+// inserts a call before each statement of the student's Raft that may change the state. root
+// identifies the server: it is the pointer through which the statement assigns, such as rf in
+// rf.term = 1, or nil.
 func Before(root any) {
 	if on {
 		inspect(root, false)
 	}
 }
 
-// After is called after a statement for which [Before] was called. It attributes the state changes
-// that it detects to that statement.
+// After records the changes to Raft's state since the call of [Before], and attributes them to the
+// calling source line. The labrun tool inserts a call after each statement that may change the
+// state. root is as for Before.
 func After(root any) {
 	if on {
 		inspect(root, true)
 	}
 }
 
-// Condition is After for a statement that is the condition of an if. It returns its argument.
+// Condition is like [After], for code in the condition of an if statement, where no statement can
+// be inserted. It wraps the condition and returns its value.
 func Condition(value bool) bool {
 	After(nil)
 	return value

@@ -26,7 +26,9 @@ var constructor = regexp.MustCompile(`(?i)^(make|new|start\w*server)`)
 // ofClerk matches the full names of a clerk's methods and constructor.
 var ofClerk = regexp.MustCompile(`Clerk\)\.|\.MakeClerk$`)
 
-// Source declares that the calling file is the student's, and names it. Stacks show no other files.
+// Source registers the calling source file as one of the student's, to be shown under the given
+// name. Recorded stacks include only registered files. The result says whether source lines are
+// being recorded.
 func Source(name string) bool {
 	if on {
 		_, file, _, _ := runtime.Caller(1)
