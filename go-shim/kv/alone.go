@@ -6,8 +6,8 @@ import (
 	"sync"
 )
 
-// Alone is a standalone server, without replicas and without a log. It keeps no sessions, so it
-// serves only a Client's Get and TryPutIf.
+// Alone is a standalone key/value server that does not use Raft. It keeps no client sessions, which
+// are needed to detect duplicate writes, so it supports only Client.Get and Client.TryPutIf.
 type Alone struct {
 	mu    sync.Mutex
 	store *Store
@@ -28,10 +28,12 @@ func (s *Alone) Handle(request []byte) (reply []byte) {
 	return append([]byte{replyDone}, s.store.Apply(r.command)...)
 }
 
-// TryPutIf is like PutIf without a session, so the servers keep no state for the client. If a
-// request is executed and its reply is lost, the retry finds the version that the first request
-// wrote. So TryPutIf returns WrongVersion only for a first attempt, and ErrMaybe if a retry finds
-// another version.
+// TryPutIf sets the value of key if the key has this version, like PutIf. Unlike PutIf it uses no
+// session, so the servers keep no state for the client and cannot recognize a retry.
+//
+// If the first attempt finds another version, the outcome is WrongVersion. If a retry finds another
+// version, the error is ErrMaybe, because an earlier attempt whose reply was lost may have written
+// that version.
 func (c *Client) TryPutIf(ctx context.Context, key, value string, version uint64) (Outcome, error) {
 	command := encode(opPutIf, key, string(binary.AppendUvarint(nil, version))+value)
 	answer, first, err := c.ask(ctx, request{kind: requestQuery, command: command})

@@ -16,9 +16,9 @@ type Call func(server int, request []byte) (reply []byte, ok bool)
 // Errors of a Client's methods, for errors.Is. The methods also return the context's error, after
 // which a write may still take effect.
 var (
-	// ErrMaybe: the write may or may not have been executed, but at most once. Either the servers
-	// evicted the client's session for newer sessions before a reply arrived, or the write had no
-	// session.
+	// ErrMaybe is returned if the client cannot know whether its write was executed. The write was
+	// executed at most once. This happens if the servers evicted the client's session, which detects
+	// retries, before a reply arrived. It also happens with TryPutIf, which uses no session.
 	ErrMaybe = errors.New("kv: the write may or may not have been executed")
 	// ErrProtocol: a server rejected the request as invalid, or the client could not decode the
 	// reply.
@@ -29,8 +29,8 @@ var (
 // fraction of an election.
 const pause = 20 * time.Millisecond
 
-// Client finds the leader and retries each request until it gets a reply. Its methods may be called
-// from any goroutine. Writes are sent one at a time.
+// Client is a client of the key/value service. It finds the leader, and retries each request until
+// it gets a reply. Its methods may be called from any goroutine. Writes are sent one at a time.
 type Client struct {
 	servers int
 	call    Call
@@ -48,8 +48,8 @@ func NewClient(servers int, call Call) *Client {
 	return &Client{servers: servers, call: call, writing: make(chan struct{}, 1)}
 }
 
-// Query executes a read-only command. Like Write, it works with any state machine, not only with a
-// Store.
+// Query sends a read-only command to the servers' state machine, and returns its result. The
+// command is opaque to the client, so Query also works with state machines other than Store.
 func (c *Client) Query(ctx context.Context, command []byte) ([]byte, error) {
 	answer, _, err := c.ask(ctx, request{kind: requestQuery, command: command})
 	return answer, err
@@ -67,7 +67,8 @@ func (c *Client) write(ctx context.Context, command []byte) (Outcome, error) {
 	return Outcome(answer[0]), nil
 }
 
-// Write executes a command once, and returns its result.
+// Write sends a command to the servers' state machine, and returns its result. The command is
+// executed only once, even if the client has to resend it.
 func (c *Client) Write(ctx context.Context, command []byte) ([]byte, error) {
 	select {
 	case c.writing <- struct{}{}:
@@ -198,8 +199,9 @@ func (c *Client) Append(ctx context.Context, key, value string) error {
 	return err
 }
 
-// PutIf sets the value of key if the key has this version. Version 0 means that the key must not
-// exist. The outcome is exact even if requests or replies were lost.
+// PutIf sets the value of key if the key's current version equals version. Version 0 means that the
+// key must not exist. The Outcome says whether the value was set, and is correct even if requests
+// or replies were lost and the client had to retry.
 func (c *Client) PutIf(ctx context.Context, key, value string, version uint64) (Outcome, error) {
 	return c.write(ctx, encode(opPutIf, key, string(binary.AppendUvarint(nil, version))+value))
 }

@@ -10,25 +10,29 @@ import (
 	"pontoon.dev/go-shim/rsm"
 )
 
-// DefaultTimeout is how long a request waits at a server by default. It keeps a partitioned leader
-// from blocking a client that could use the other servers. It is longer than a normal commit takes.
+// DefaultTimeout is how long a Server waits by default for a request to be committed and applied.
+// The limit keeps a partitioned leader from blocking a client that could use the other servers. It
+// is longer than a normal commit takes.
 const DefaultTimeout = 500 * time.Millisecond
 
-// Replica has the methods of rsm.RSM that a Server uses.
+// Replica is the replicated state machine to which a Server submits its clients' commands. *rsm.RSM
+// implements it.
 type Replica interface {
 	Submit(ctx context.Context, command []byte) (answer []byte, err error)
 	SubmitOnce(ctx context.Context, client, serial uint64, command []byte) (answer []byte, err error)
 	Open(ctx context.Context) (client uint64, err error)
 }
 
-// Server serves clients' requests from a replica of a Store, or of another state machine whose
-// commands the clients know.
+// Server handles the requests of Clients on one server of the cluster, by submitting their commands
+// to a Replica. The replicated state machine is usually a Store. With another state machine,
+// clients use Client.Query and Client.Write.
 type Server struct {
 	replica Replica
 	timeout time.Duration
 }
 
-// NewServer returns a server at which a request waits for at most timeout. 0 means DefaultTimeout.
+// NewServer returns a server that submits its clients' commands to replica, and waits at most
+// timeout for each result. A timeout of 0 means DefaultTimeout.
 func NewServer(replica Replica, timeout time.Duration) *Server {
 	if timeout == 0 {
 		timeout = DefaultTimeout

@@ -19,8 +19,8 @@ const (
 // Outcome is the result code of an operation.
 type Outcome byte
 
-// The outcomes. Each result of Store.Apply begins with one. In the result of a Get, the version and
-// the value follow.
+// These are the outcomes of a key/value operation. The first byte of a result of Store.Apply is one
+// of them. For a Get, the key's version and value come after that byte.
 const (
 	OK           Outcome = iota + 1
 	NoKey                // there is no such key

@@ -58,8 +58,10 @@ var metrics = []metric{
 	{"timeouts_total", "Heartbeats and election timeouts that came due.", counter, func(s *raft.Stats) float64 { return float64(s.Ticks) }},
 }
 
-// CanServe reports whether a result of Node.Health is nil or has only warnings: ErrCertificate,
-// ErrSnapshotFailed and ErrForeignCluster. It is the value of the healthy metric, and suits a load balancer's check.
+// CanServe reports whether a node can serve clients, given the error that its Node.Health returned.
+// That is the case if the error is nil or consists only of the warnings ErrCertificate,
+// ErrSnapshotFailed and ErrForeignCluster. The metric pontoon_raft_healthy has the same value. Use
+// it for a load balancer's health check.
 func CanServe(health error) bool {
 	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind, raft.ErrNotCommitting} {
 		if errors.Is(health, fault) {

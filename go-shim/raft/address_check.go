@@ -10,8 +10,9 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// ErrAddress: the server did not reply at its new address with its own identity. Nothing changed.
-// The error is also an ErrMembers.
+// ErrAddress is returned by a membership change, such as AddServer, that gives a server a new
+// address. The leader contacted that address, and got no reply or a reply from a different server.
+// Nothing changed. The error also matches ErrMembers.
 var ErrAddress = errors.New("the address is not confirmed")
 
 var errOtherStorage = errors.New("a server with that ID and another storage replies there, while the member runs at its present address")

@@ -8,11 +8,13 @@ import (
 	"pontoon.dev/go-shim/internal/wire"
 )
 
-// Addresser is a Transport that needs addresses. The node sets the other members' addresses when it
-// starts and whenever one changes, before it sends to them. An empty address removes a server.
+// Addresser is an optional interface of a Transport that needs to know the servers' addresses. The
+// node calls SetAddress for the other members when it starts and whenever an address changes,
+// before it sends to them. An empty address tells the transport to forget that server.
 //
-// To check a new address, the leader sets it, sends a request, and sets the previous one again. It
-// does so for its own ID too. So every Send after SetAddress must go to the new address.
+// Every Send after SetAddress must go to the new address. The leader relies on that to test an
+// address: it sets the address, sends one request, and sets the previous address again. It also
+// tests its own new address in this way, by sending to its own ID.
 //
 // The node holds no lock on its state during SetAddress, and never calls it concurrently with
 // itself or with Send. It sends nothing until SetAddress returns. SetAddress may call State,

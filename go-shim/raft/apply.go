@@ -237,9 +237,10 @@ func (r *replica) finishApply(batch *core.Apply) {
 	r.notify()
 }
 
-// WaitApplied waits until this server has applied the log up to index. With the Result.Index of a
-// Propose on another server, a client can read its own write here without the round trip of Read.
-// That read is not linearizable: it may miss the later writes of other clients.
+// WaitApplied waits until this server has applied the log up to index. It lets a client read its
+// own write on any server: pass the Result.Index that Propose returned for the write, and then read
+// the state machine. Unlike Read, it does not contact the leader. Such a read is therefore not
+// linearizable: it may miss the later writes of other clients.
 func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
 	return n.await(ctx, func(r *replica) (bool, error) { return r.applier.applied >= index, nil })
 }

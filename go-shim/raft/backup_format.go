@@ -26,14 +26,15 @@ var ErrBadBackup = errors.New("raft: invalid backup")
 
 // BackupInfo describes a backup.
 type BackupInfo struct {
-	// Index is the last entry that the state includes. Term is at least that entry's term. A
-	// restored cluster continues after both.
+	// Index is the index of the last log entry that the backup includes, and Term is at least that
+	// entry's term. A cluster that is restored from the backup continues with higher indexes and
+	// terms.
 	Index, Term uint64
 	// Cluster is the ID of the cluster that the backup came from, or 0 if it had none yet.
 	Cluster uint64
 	// Time is when the backup began, in whole milliseconds.
 	Time time.Time
-	// StateBytes is the length of the state.
+	// StateBytes is the length in bytes of the state machine's serialized state in the backup.
 	StateBytes int64
 }
 
@@ -46,9 +47,13 @@ func headerChecksum(header []byte) uint32 {
 	return crc32.Checksum(header, crc32.MakeTable(crc32.Castagnoli))
 }
 
-// WriteBackup writes a backup of the first info.StateBytes of state. It is for a service without
-// Config.SnapshotDir: call Node.Read, then pass the bytes and the index that Node.Snapshot would
-// get, and the term of Node.State. Other services call Node.Backup.
+// WriteBackup writes a backup of a state machine to w, in the format that Restore reads. It copies
+// info.StateBytes bytes from state. It is for a service without Config.SnapshotDir; other services
+// call Node.Backup.
+//
+// Call Node.Read first, so that the state machine is up to date, and then serialize it as for
+// Node.Snapshot. Set info.Index to the index of the last entry that the state includes, and
+// info.Term to the term that Node.State reports.
 func WriteBackup(w io.Writer, info BackupInfo, state io.Reader) error {
 	return writeBackup(w, info, state, func([]byte) error { return nil })
 }
@@ -78,9 +83,10 @@ func writeBackup(w io.Writer, info BackupInfo, state io.Reader, verify func(dige
 	return nil
 }
 
-// BackupReader reads the state in a backup. The bytes are unverified until Read has returned io.EOF.
+// BackupReader is an io.Reader for the state machine's serialized state inside a backup. The
+// checksum is at the end, so the bytes are known to be intact only when Read has returned io.EOF.
 type BackupReader struct {
-	// Info is the backup's header, which is verified.
+	// Info is the backup's header. OpenBackup has already verified its checksum.
 	Info BackupInfo
 
 	source io.Reader
@@ -89,8 +95,9 @@ type BackupReader struct {
 	err    error
 }
 
-// OpenBackup reads the header of a backup. The error is an ErrVersion for a later format, and
-// otherwise an ErrBadBackup or an error of r.
+// OpenBackup reads the header of a backup from r, and returns a reader for the state that follows.
+// It returns ErrVersion if a later version of Pontoon wrote the backup in a newer format,
+// ErrBadBackup if the header is invalid, or the error from reading r.
 func OpenBackup(r io.Reader) (*BackupReader, error) {
 	header := make([]byte, backupHeaderBytes)
 	n, err := io.ReadFull(r, header)

@@ -14,16 +14,17 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// Profile selects Raft's extensions and the default timing. Both profiles are equally safe.
+// Profile selects a preset of Raft extensions and default timeouts: ProfileService for production
+// services, or ProfileLab for MIT's Raft labs. Both have the same safety guarantees.
 type Profile int
 
 const (
-	// ProfileService is for services. A new leader appends a no-op entry, so that entries of older
-	// terms commit without waiting for a command (§8). By default the election timeout is 1 to 2 s,
-	// and the heartbeat interval is 100 ms.
+	// ProfileService is the default profile, for production services. A new leader appends a no-op
+	// entry, so that entries of older terms commit without waiting for a command (Raft paper, §8). By
+	// default the election timeout is 1 to 2 s, and the heartbeat interval is 100 ms.
 	ProfileService Profile = iota
-	// ProfileLab is for programs that count entries: only commands have an index, and
-	// the first has index 1.
+	// ProfileLab is the profile for programs that expect the nth command at log index n, such as the
+	// tests of MIT's Raft labs. The log holds only commands: a new leader appends no no-op entry.
 	ProfileLab
 )
 
@@ -35,14 +36,16 @@ const (
 type Config struct {
 	// ID identifies this server. It must never be reused for another server.
 	ID uint64
-	// Voters lists all servers, including this one, of a cluster whose membership never changes.
-	// Leave it empty if the storage holds the membership, from Bootstrap or from an earlier run,
-	// and for a server that joins.
+	// Voters lists the IDs of all servers, including this one, for a cluster whose membership never
+	// changes. Leave it empty for a cluster whose membership can change. The server then reads the
+	// membership from its storage (see Bootstrap), or gets it from a leader (see Join).
 	Voters []uint64
-	// Join lets a server with an empty storage start, and wait until a leader adds it. Node.Join
-	// asks a leader to do that.
+	// Join, if true, lets a new server start with an empty storage and no membership. The server then
+	// waits until the leader of an existing cluster adds it, which Node.Join can request.
 	Join bool
-	// Profile defaults to ProfileService. Use ProfileLab only if every index must have a command.
+	// Profile selects a preset of Raft extensions and default timeouts. The default is
+	// ProfileService. Use ProfileLab only if the program cannot accept log entries without a command,
+	// such as a new leader's no-op entry.
 	Profile Profile
 	// Seed is the seed of the random election timeouts. 0 picks a random seed.
 	Seed uint64
@@ -70,13 +73,16 @@ type Config struct {
 	// FSM must implement Saver, the Transport must implement Fetcher, and Node.Snapshot is not
 	// used. Set it on all servers of a cluster from their first start, or on none.
 	SnapshotDir string
-	// SnapshotBytes is the size of the log at which the node takes a snapshot; 64 MiB if 0. With a
-	// DurableFSM it compacts the log without a snapshot. A leader then first waits for its
-	// reachable followers to catch up, until the log has four times this size.
+	// SnapshotBytes is the size of the log at which the node takes a snapshot; 64 MiB if 0.
+	//
+	// If the state machine is a DurableFSM, the node compacts the log at this size without writing a
+	// snapshot. A leader postpones that compaction while a reachable follower still needs the
+	// entries, but only until the log has grown to four times this size.
 	SnapshotBytes uint64
-	// LogTailBytes is how much of the log stays in memory behind a snapshot, so that a follower
-	// that is slightly behind gets entries instead. Each entry counts 32 extra bytes. 0 keeps none,
-	// or a quarter of SnapshotBytes with a DurableFSM.
+	// LogTailBytes is how many bytes of the newest compacted entries stay in memory after a snapshot.
+	// A leader can then send entries instead of the snapshot to a follower that is slightly behind.
+	// Each entry counts as its length plus 32 bytes. If the field is 0, no entries are kept, except
+	// that with a DurableFSM the default is a quarter of SnapshotBytes.
 	LogTailBytes int
 
 	// ReadLease lets a leader serve Read under a lease, which lasts most of an election timeout,
@@ -89,9 +95,10 @@ type Config struct {
 	// is for a service that has already loaded that snapshot itself.
 	NoSnapshotRestoreOnStart bool
 
-	// WholeState is for a Storage that rewrites its whole content in every Save. The node then
-	// passes that content as two byte strings, Change.WholeState and Change.WholeSnapshot, and
-	// keeps a second copy of its log in memory.
+	// WholeState, if true, makes the node pass its entire persistent state to every Storage.Save,
+	// instead of only the changes. It is for a Storage that cannot append. The state is passed as two
+	// byte strings, Change.WholeState and Change.WholeSnapshot. The node then keeps a second copy of
+	// its log in memory.
 	WholeState bool
 
 	// Trace, if not nil, records the node's events: timeouts, votes, changes of role and log,
@@ -99,7 +106,8 @@ type Config struct {
 	// in ascending order of Voters. The nodes of a process may share a recorder, and the node does
 	// not close it. Tracing adds a few percent to the cost of a commit; nil adds nothing.
 	Trace *trace.Recorder
-	// TraceGroup distinguishes this cluster's events from other clusters' events in the same trace.
+	// TraceGroup is a number that is recorded with this node's events in Trace. Give each cluster its
+	// own number if several clusters share one recorder.
 	TraceGroup uint16
 
 	// Logger gets errors and warnings and, with ProfileService, changes of leadership and
@@ -107,25 +115,30 @@ type Config struct {
 	// nil is slog.Default().
 	Logger *slog.Logger
 
-	// MaxBacklogBytes bounds the commands that this server has accepted as leader and not applied
-	// yet, committed or not. Each counts with 32 extra bytes. At the bound, Propose and Start return
-	// ErrOverloaded, so the backlog exceeds it by at most one command. The default is 256 MiB.
-	// ProfileLab has no bound, and the field must be 0.
+	// MaxBacklogBytes limits the total size of the commands that this server has accepted as leader
+	// and not yet applied. Each command counts as its length plus 32 bytes. Once the limit is
+	// reached, Propose and Start return ErrOverloaded, so it is exceeded by at most one command. The
+	// default is 256 MiB. With ProfileLab there is no limit, and the field must be 0.
 	MaxBacklogBytes uint64
 
-	// ForwardProposals lets Propose succeed on any member: a follower or learner sends the command
-	// to the leader, and returns its own FSM's result. The leader need not have the option.
-	// MaxBacklogBytes also bounds the forwarded commands that wait here. It needs ProfileService.
+	// ForwardProposals, if true, lets Propose succeed on a follower or learner. That server forwards
+	// the command to the leader, waits until it has applied the command itself, and returns the
+	// result of its own FSM. The leader does not need this option. MaxBacklogBytes also limits the
+	// commands that this server has waiting to be forwarded or applied. The option needs
+	// ProfileService.
 	ForwardProposals bool
 
-	// AcceptJoins lets this server, while it is the leader, add the servers that call Node.Join. Set
-	// it on all members. Any server that the Transport lets in can then become a voter and get the state.
+	// AcceptJoins, if true, lets this server, while it is the leader, add the servers that call
+	// Node.Join. Set it on all members. Any server whose connection the Transport accepts can then
+	// become a voter and receive the replicated data.
 	AcceptJoins bool
 
-	// MaxInflightBytes bounds the entries and snapshot chunks that are sent to one follower and not
-	// acknowledged yet; the last request may exceed it. The default is 16 MiB. With ProfileService the
-	// leader stays below it on a slow link: it sends what the link carries in a few round trips plus a
-	// tenth of ElectionTimeoutMin.
+	// MaxInflightBytes limits the bytes of entries and snapshot chunks that the leader has sent to
+	// one follower and that are not acknowledged yet. The last request may exceed the limit. The
+	// default is 16 MiB.
+	//
+	// With ProfileService the leader lowers the limit by itself on a slow link, to the bytes that the
+	// link can transfer in a few round trips plus a tenth of ElectionTimeoutMin.
 	MaxInflightBytes int
 }
 

@@ -23,23 +23,24 @@
 //
 // # Identity
 //
-// With ProfileService each storage has a random ID, and so has the cluster. A server
-// that restarts with an empty storage counts in no majority until a leader has brought
-// it up to date. A storage of another server or cluster is an ErrIdentity. A storage
-// that is restored from a copy is not detected: keep the copy, and start the server empty.
-// Recover starts a new cluster from one storage after a majority is lost.
+// With ProfileService, the default, each storage has a random ID, and so has the cluster. A server
+// that restarts with an empty storage does not count toward any majority until a leader has brought
+// it up to date. Using the storage of another server or cluster fails with ErrIdentity. An outdated
+// copy of a server's own storage has the same ID and is not detected, so do not start a server from
+// a copy: set the copy aside, and start the server with an empty storage. After a majority of the
+// storages is lost, Recover starts a new cluster from one that remains.
 //
 // # Operation
 //
 // Health reports whether a node can serve, Stats has its metrics, and Subscribe reports changes of
-// leadership and membership. A membership change that would end the majority is rejected.
-// A leader that cannot commit or apply commands as fast as they arrive returns ErrOverloaded.
-// Shutdown transfers leadership and then closes the node.
+// leadership and membership. A membership change is rejected if no majority would be reachable
+// after it. A leader that cannot commit or apply commands as fast as they arrive returns
+// ErrOverloaded. Shutdown transfers leadership and then closes the node.
 //
 // # Errors
 //
-// Errors are compared with errors.Is. For each that Propose returns it is
-// documented whether the command may still be committed.
+// Compare errors with errors.Is. The documentation of each error that Propose returns says whether
+// the command may still be committed.
 //
 // # Design
 //
@@ -57,15 +58,17 @@
 //	                            └─────────┘ ◄─────────── └─────────┘
 //	                                          applied
 //
-// A leader sends a batch's entries before it saves them, so followers write while it does. During
-// the Save the replica keeps accepting commands, counting replies, advancing the commit index and
-// feeding the applier. Once a Save has lasted 2 ms, a leader of ProfileService also sends new entries
-// and confirms reads without waiting for it. Other messages leave with the next batch, and one write
-// serves all of them. If a Save lasts half an election timeout, the leader falls silent until it
-// ends. If it hangs, another server is elected, and this one steps down and redirects its clients.
+// A batch is the writes and messages that have accumulated since the previous batch. A leader sends
+// a batch's entries before it saves them, so followers write while it does. During the Save the
+// replica keeps accepting commands, counting replies, advancing the commit index and feeding the
+// applier. Once a Save has lasted 2 ms, a leader with ProfileService also sends new entries and
+// confirms reads without waiting for it. Other messages are sent with the next batch, and one write
+// serves all of them. If a Save lasts half an election timeout, the leader stops sending until the
+// Save returns. If the Save hangs, another server is elected, and this one steps down and redirects
+// its clients.
 //
-// While the FSM applies a group of commands, the writer waits for their clients' next commands,
-// for at most 5 ms.
+// While the FSM applies a group of commands, the writer delays its next batch by at most 5 ms, so
+// that the next commands of the same clients can share one write.
 //
 // There is one inline fast path: if the writer of a follower is idle, Handle writes the one batch
 // that holds its own reply. No other caller waits for storage.
@@ -85,7 +88,7 @@
 //	joiner           for another server's Join    the leader's call of AddServer
 //	logger           while records are queued     the calls of Config.Logger
 //
-// A snapshot file is downloaded by the Handle call that announces it.
+// A follower downloads a snapshot file inside the Handle call for the leader's InstallSnapshot.
 //
 // The package runs nothing outside the lifetime of a node, and waits only on Go's channels, timers
 // and locks. So a cluster can be tested in the virtual time of testing/synctest, as this package's

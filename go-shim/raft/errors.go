@@ -17,42 +17,47 @@ var (
 	ErrVersion = errors.New("raft: stored state was written by a later version")
 )
 
-// Errors of Node's methods, for errors.Is. Each error that a command can get says whether the
-// command may still be committed and applied.
+// These errors are returned by Node's methods; test for them with errors.Is. For each error that
+// Propose can return, the comment says whether the command may still be committed and applied.
 var (
 	// ErrNotLeader: this server is not the leader, or is a leader without recent contact with a
 	// majority. The command was not appended. To find the leader, use errors.As with a
 	// *NotLeaderError.
 	ErrNotLeader = errors.New("raft: not the leader")
-	// ErrOverloaded: the leader has Config.MaxBacklogBytes of commands that are not applied yet.
-	// The command was not appended. Retry at the same server after a pause.
+	// ErrOverloaded is returned for a command if the commands that are accepted but not yet applied
+	// have reached Config.MaxBacklogBytes. The command was not appended. Retry at the same server
+	// after a pause.
 	ErrOverloaded = errors.New("raft: too many commands are pending")
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.
 	ErrSuperseded = errors.New("raft: another leader's entry took the command's place")
-	// ErrLeadershipLost: a newer term began, this server stepped down, or it lost contact with the
-	// leader to which it forwarded, while the command was not yet applied. It may still be committed.
+	// ErrLeadershipLost is returned by Propose if leadership was lost before the command was applied.
+	// The command may still be committed. The cause is that a newer term began, that this server
+	// stepped down, or that it lost contact with the leader to which it had forwarded the command.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
-	// ErrOvertaken: a snapshot from another leader replaced the entries around
-	// the command's index. The command may be part of it. A forwarded command also fails with it if
-	// 65,536 entries with commands equal to those in flight were applied before the leader replied.
-	ErrOvertaken = errors.New("raft: a snapshot was installed before the command's result was known")
-	// ErrClosed: the node was closed. A command that waited may still be
+	// ErrOvertaken is returned by Propose if this server installed a snapshot that covers the
+	// command's index, and so cannot know the command's result. The command may or may not have been
 	// committed.
+	//
+	// A forwarded command also gets this error in one rare case: this server applied 65,536 entries
+	// with the same bytes as its forwarded commands before the leader reported their indexes.
+	ErrOvertaken = errors.New("raft: a snapshot was installed before the command's result was known")
+	// ErrClosed is returned by calls on a node that was stopped or closed. A command whose Propose
+	// was still waiting at that time may still be committed.
 	ErrClosed = errors.New("raft: node is closed")
 	// ErrTooLarge: the command exceeds 32 MiB and was not appended.
 	ErrTooLarge = errors.New("raft: too large")
-	// ErrOutOfRange: the index of a snapshot is not applied yet, or the previous snapshot already
-	// covers it. Nothing changed.
+	// ErrOutOfRange is returned by Node.Snapshot for an index that is not applied yet, or that the
+	// previous snapshot already covers. Nothing changed.
 	ErrOutOfRange = errors.New("raft: snapshot index out of range")
-	// ErrBadRequest: the bytes passed to Handle are not a valid request for this server. For
-	// example, they are corrupt, a reply, or addressed to another server. Only ProfileLab also
-	// rejects a sender because it is not a voter. Nothing changed.
+	// ErrBadRequest is returned by Handle for bytes that are not a valid request for this server: for
+	// example, they are corrupt, are a reply, or are addressed to another server. With ProfileLab, a
+	// request from a server that is not a voter is invalid too. Nothing changed.
 	ErrBadRequest = errors.New("raft: bad request")
 )
 
-// Errors that stop a node, for errors.Is. Err and the node's other methods then return them. A
-// command that was waiting may still be committed.
+// These errors stop a node permanently; test for them with errors.Is. Node.Err and the node's other
+// methods then return the error. A command whose Propose was waiting may still be committed.
 var (
 	// ErrStorage: Storage.Save failed. The node does not retry, because it cannot know what is
 	// durable. Create a new node with New.
@@ -66,16 +71,18 @@ var (
 	ErrInvariant = errors.New("raft: invariant violated")
 )
 
-// NotLeaderError is the ErrNotLeader of a rejected command. It names the leader, if that is known.
+// NotLeaderError is the error for a command that was rejected because this server is not the
+// leader. It matches ErrNotLeader, and names the leader if this server knows it.
 type NotLeaderError struct {
 	// Term is the current term.
 	Term uint64
-	// Leader is the server to ask instead, if Known.
+	// Leader is the ID of the leader, at which the caller should retry. It is valid only if the Known
+	// field is true.
 	Leader uint64
 	Known  bool
 }
 
-// Error names the leader, if it is known.
+// Error returns the error message, which includes the leader's ID if it is known.
 func (e *NotLeaderError) Error() string {
 	if !e.Known {
 		return ErrNotLeader.Error() + ", and none is known"

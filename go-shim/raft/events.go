@@ -16,7 +16,8 @@ const (
 	// LeaderChanged reports that this server became the leader, learned of a leader in a new
 	// term, or no longer knows a leader.
 	LeaderChanged EventKind = iota + 1
-	// MembersChanged reports that a server was added, removed, promoted, demoted, moved or given other Data.
+	// MembersChanged reports a change of the membership: a server was added, removed, promoted or
+	// demoted, or its Member.Address or Member.Data changed.
 	MembersChanged
 )
 
@@ -31,28 +32,31 @@ func (k EventKind) String() string {
 	return fmt.Sprintf("EventKind(%d)", int(k))
 }
 
-// Event is a change of leadership or membership, as this server sees it. Every event describes
-// both in full, whatever its kind.
+// Event reports a change of leadership or membership, as this server sees it. Whatever its Kind,
+// every event includes both the current leader and the full list of members.
 type Event struct {
 	Kind EventKind
 	Term uint64
-	// Leader is the leader of Term, if HasLeader. IsLeader is true if that is this server. An
-	// isolated leader learns late that it was replaced, so IsLeader is not a lock.
+	// HasLeader is true if this server knows the leader of the event's term. The Leader field then
+	// holds its ID. IsLeader is true if this server is that leader. A partitioned leader may already
+	// have been replaced without knowing it, so do not use IsLeader for mutual exclusion.
 	HasLeader, IsLeader bool
 	Leader              uint64
-	// Members is the result of Node.Members. It belongs to the receiver.
+	// Members lists the cluster's members at the time of the event, as Node.Members returns them. The
+	// subscriber may keep or modify the slice.
 	Members []Member
 }
 
 // subscriptionBuffer is the capacity of a subscription's channel.
 const subscriptionBuffer = 64
 
-// Subscribe returns a channel of leadership and membership events. The first two describe the
-// present: a LeaderChanged and a MembersChanged. The channel is closed when ctx is done or the node
-// stops.
+// Subscribe returns a channel of leadership and membership events. The first two events, a
+// LeaderChanged and a MembersChanged, report the state at the time of the call. The channel is
+// closed when ctx is done or the node stops.
 //
-// The node never waits for a receiver. If 64 events are unread, it drops the oldest, so the last
-// event is always current. After a restart, the membership changes in the log are reported again.
+// The node never waits for a slow subscriber. If 64 events are unread, it drops the oldest, so the
+// last event is always current. After a restart, the membership changes in the log are reported
+// again.
 func (n *Node) Subscribe(ctx context.Context) <-chan Event {
 	channel := make(chan Event, subscriptionBuffer)
 	err := n.locked(func(r *replica) error {

@@ -12,8 +12,8 @@ import (
 
 // This file has the requests between nodes that the core does not see. Package forward describes them.
 
-// ErrUnsupported: the call needs another server to run a later version of Pontoon. Nothing changed.
-// The text names the server.
+// ErrUnsupported is returned if a call needs a feature that another server lacks, because that
+// server runs an older version of Pontoon. The error message names the server. Nothing changed.
 var ErrUnsupported = errors.New("raft: another server runs a version without this feature")
 
 // slowLinkBytes is the rate, per second, at which a request is given time to arrive before it is repeated.

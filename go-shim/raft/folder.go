@@ -76,11 +76,15 @@ func syncDir(path string) error {
 	return dir.Sync()
 }
 
-// VolatileStorage is a Storage that loses its content with the process, such as storage.Memory. New
-// accepts an empty one although SnapshotDir has an earlier process's snapshots, which the node deletes.
+// VolatileStorage is a Storage whose content is lost when the process exits, such as
+// storage.Memory.
+//
+// New normally rejects an empty storage if Config.SnapshotDir holds snapshots, because the log
+// seems to be lost. With a VolatileStorage that is expected, so the node starts and deletes the old
+// snapshots.
 type VolatileStorage interface {
 	Storage
-	// Volatile marks the type. It is never called.
+	// Volatile is a marker method: having it declares the storage volatile. It is never called.
 	Volatile()
 }
 

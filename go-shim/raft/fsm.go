@@ -8,16 +8,18 @@ import "io"
 // An FSM may call these methods of its node: Done, Err, Health, Identity, Members, OpenSnapshot,
 // Snapshot, Start, State, Stats, Stop, Subscribe, TransferLeadership.
 //
-// It must not call any other, or wait for a goroutine that does. Propose, Read, WaitApplied, TakeSnapshot,
-// Shutdown and the membership changes wait for the FSM, so they would block it until their
-// context is done, and Close would block it forever. Health reports that as ErrApplyStalled.
+// An FSM must not call any other method of its node, or wait for a goroutine that does. Propose,
+// Read, WaitApplied, TakeSnapshot, Shutdown and the membership changes wait for the FSM, so they
+// would block it until their context is done, and Close would block it forever. Health reports a
+// blocked FSM as ErrApplyStalled.
 //
 // The node does not recover a panic of the FSM: the process exits with that panic.
 type FSM interface {
-	// Apply applies a committed entry. Indexes ascend, and a node applies each once. After a restart
-	// they begin after the last snapshot, or after the index of a DurableFSM. All servers apply the
-	// same entries in the same order, so Apply must depend only on the state and the entry. The
-	// result goes to the Propose that waits for the entry on this server, if there is one.
+	// Apply applies a committed entry to the state machine. A node passes each entry once, in order
+	// of index. After a restart it resumes after the last snapshot, or for a DurableFSM after the
+	// index that DurableIndex returned. All servers apply the same entries in the same order, so
+	// Apply must depend only on the state and the entry. If a Propose call on this server is waiting
+	// for the entry, it returns Apply's result.
 	Apply(entry Entry) any
 	// Restore replaces the whole state with a snapshot. The node calls it at startup, and when this
 	// server is so far behind that the leader no longer has the entries that it needs. An error
@@ -33,31 +35,36 @@ type BatchFSM interface {
 	// Their indexes ascend and may have gaps. Servers divide the log into different batches, so the
 	// outcome must not depend on that. It returns one result for each entry, or none at all.
 	//
-	// An error stops the node with ErrApply. It is for a fault of this server, such as a full disk.
-	// Reject an invalid command in its result, because every server will get the same command.
+	// Returning an error stops the node with ErrApply. Do so only for a local fault, such as a full
+	// disk. Report an invalid command in that command's result instead: every server gets the same
+	// command, so an error would stop them all.
 	ApplyBatch(entries []Entry) (results []any, err error)
 }
 
-// DurableFSM is an FSM that keeps its state on disk, together with the index of the last entry in it.
-// A restart then neither restores a snapshot nor applies an entry again. The node compacts its log
-// without writing a snapshot, and calls Save only for a follower that is too far behind, for Backup
-// and for TakeSnapshot. It needs a Config.SnapshotDir.
+// DurableFSM is an FSM that keeps its state on disk, together with the index of the last entry that
+// it has applied. After a restart the node continues from that index, and does not restore a
+// snapshot or replay earlier entries. The node also compacts its log without writing a snapshot. It
+// calls Save only for a follower that is too far behind, for Backup and for TakeSnapshot. A
+// DurableFSM needs Config.SnapshotDir.
 //
-// The state is a part of the server's data: keep, copy and remove it together with the storage. New
-// returns ErrCorrupt if it is ahead of the log, or behind the log's start with no snapshot to restore.
-// It does not detect another cluster's state whose index lies within the log.
+// The FSM's files are part of the server's data: keep, copy and remove them together with the
+// Storage. New returns ErrCorrupt if the FSM's index is beyond the end of the log. It also does so
+// if the entries after that index were compacted and there is no snapshot to restore. New cannot
+// detect that the files come from another cluster if their index lies within the log.
 //
 // Restore need not be atomic, provided that DurableIndex stays below the snapshot's index until the
 // whole state is durable. After a crash the node then calls Restore again.
 type DurableFSM interface {
 	Saver
-	// DurableIndex returns the index that was made durable with the state, or 0 for an empty state.
-	// Store it in the same transaction as the entry's effect. When New calls it, the state must be
-	// exactly the result of the entries up to that index. The writes since the last Sync may be lost.
+	// DurableIndex returns the log index up to which the FSM's state is stored on disk, or 0 for an
+	// empty state. Store each entry's index in the same transaction as the entry's effect. New calls
+	// DurableIndex at startup, and the state must then be exactly the result of the entries up to
+	// that index. A crash may lose the entries that were applied since the last Sync.
 	DurableIndex() (uint64, error)
-	// Sync makes the present state durable, with this index. It may be higher than the last entry's,
-	// because not every entry has a command. The node calls Sync after Restore and before it drops
-	// entries from the log. An error stops the node with ErrApply.
+	// Sync makes the current state durable, and stores index as the value for DurableIndex to return.
+	// index may be higher than the index of the last entry passed to Apply, because the FSM does not
+	// get entries without a command. The node calls Sync after Restore and before it drops entries
+	// from the log. An error stops the node with ErrApply.
 	Sync(index uint64) error
 }
 
@@ -81,7 +88,8 @@ type Snapshot struct {
 	// Data is the state that the service passed to Node.Snapshot, on this or another server, or nil
 	// if it was empty. The FSM owns the slice.
 	Data []byte
-	// State replaces Data if Config.SnapshotDir is set, and reads the bytes that Saver.Save wrote.
-	// Read it before Restore returns. Reading fails if the node is closed.
+	// The State field is set instead of Data if Config.SnapshotDir is set. It is a reader for the
+	// bytes that Saver.Save wrote, and is valid only until FSM.Restore returns. Reading fails if the
+	// node is closed.
 	State io.Reader
 }

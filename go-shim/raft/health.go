@@ -10,12 +10,14 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// The faults that Health reports, for errors.Is. The server cannot serve while one lasts.
+// These errors are the faults that Node.Health reports; test for them with errors.Is. The server
+// cannot serve clients while it has one of them.
 var (
 	// ErrNoLeader: an election is in progress, or this server cannot reach a majority.
 	ErrNoLeader = errors.New("raft: no leader is known")
-	// ErrLeaderUnreachable: the leader reaches this follower, but has replied to none of its requests
-	// of the last three election timeouts, so Read waits. The error is also an ErrNoLeader.
+	// ErrLeaderUnreachable is reported by Health on a follower whose connection to the leader works
+	// in one direction only. The leader's requests arrive, but the follower's own requests have had
+	// no reply for three election timeouts, so Read blocks. The error also matches ErrNoLeader.
 	ErrLeaderUnreachable error = unreachableLeaderError{}
 	// ErrNotCommitting: there is a leader, but the uncommitted entries in this server's log have
 	// waited for three election timeouts without a commit.
@@ -32,13 +34,17 @@ var (
 
 // The warnings that Health reports, for errors.Is. The server still serves.
 var (
-	// ErrSnapshotFailed: the latest snapshot could not be written, so the log keeps growing, or its
-	// file is corrupt. The node tries again every 10 seconds. The error wraps the cause.
+	// ErrSnapshotFailed reports that the latest snapshot file could not be written, or is corrupt.
+	// The log keeps growing while no snapshot can be written. The node retries every 10 seconds. The
+	// error wraps the cause.
 	ErrSnapshotFailed = errors.New("raft: snapshot failed")
-	// ErrCertificate: this server's certificate expires soon or has expired.
+	// ErrCertificate is a warning from Health that this server's TLS certificate expires soon or has
+	// expired.
 	ErrCertificate = errors.New("raft: certificate needs renewal")
-	// ErrForeignCluster: within about five election timeouts, another cluster has addressed this
-	// server as its member, or has replied at a member's address. Clients may reach both clusters.
+	// ErrForeignCluster is a warning from Health that two different clusters list the same server
+	// address, so clients may reach the wrong cluster. Either another cluster has sent requests to
+	// this server, or a server of another cluster has replied at a member's address. The warning
+	// lasts for about five election timeouts after the last such message.
 	ErrForeignCluster = errors.New("raft: another cluster uses a member's address")
 )
 

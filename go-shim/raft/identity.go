@@ -12,29 +12,34 @@ import (
 
 // Errors about a server's identity, for errors.Is.
 var (
-	// ErrIdentity: a storage belongs to another server or cluster. The text names both sides.
-	// New returns it for another server's storage. A node stops with it when a majority of
-	// its voters belongs to another cluster. Nothing in the storage is lost.
+	// ErrIdentity reports that a storage belongs to another server or another cluster. The error
+	// message names the two servers or clusters. New returns it if another server wrote the storage.
+	// A running node stops with it if a majority of the voters turns out to belong to another
+	// cluster. Nothing in the storage is lost.
 	ErrIdentity = errors.New("raft: identity mismatch")
-	// ErrNotAdmitted: Health returns it for a server that has a new storage, until a leader
-	// has brought it up to date. Until then the server does not count in a majority.
+	// ErrNotAdmitted is reported by Health for a server that started with an empty storage, for
+	// example after its disk was replaced. Such a server may have forgotten votes and entries, so it
+	// does not count toward a majority until a leader has brought it up to date ("admitted" it).
 	ErrNotAdmitted = errors.New("raft: this server has a new storage and waits for a leader to admit it")
 )
 
-// Identity identifies a server's storage and the cluster that the storage belongs to. It is zero
-// with ProfileLab.
+// Identity holds the random IDs of a server's storage and of its cluster. Servers compare them to
+// detect a storage that was replaced or that belongs to another cluster. With ProfileLab there are
+// no such IDs, and all fields are zero.
 type Identity struct {
 	// Storage is the storage's ID. It is chosen at random when the storage is first used.
 	Storage uint64
 	// Cluster is the cluster's ID, which the first leader chooses at random. It is 0 until the
 	// members have stored it.
 	Cluster uint64
-	// Untrusted are the servers that have a new or rolled-back storage and do not count in a
-	// majority yet, in ascending order. This server may be one of them.
+	// Untrusted lists, in ascending order, the IDs of the servers that may have lost data, because
+	// their storage is new or was reset to an older state. They do not count toward a majority until
+	// a leader has brought them up to date. The list may include this server.
 	Untrusted []uint64
 }
 
-// Identity returns the server's identity. After the node has stopped it is the last one.
+// Identity returns the IDs of this server's storage and cluster. After the node has stopped, it
+// returns the last values.
 func (n *Node) Identity() Identity {
 	n.mu.Lock()
 	defer n.mu.Unlock()

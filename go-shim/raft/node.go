@@ -34,9 +34,10 @@ type Node struct {
 // New starts a server from its storage, or a new server if the storage is empty. After an error, no
 // part of the node is running.
 //
-// An invalid configuration is an ErrConfig, as from Validate. A storage that another server has
-// used is an ErrIdentity. The error is an ErrCorrupt if a DurableFSM does not match the log, or if
-// the storage is empty although Config.SnapshotDir has a snapshot, unless it is a VolatileStorage.
+// New returns ErrConfig for an invalid configuration, as Validate does, and ErrIdentity for a
+// storage that another server has used. It returns ErrCorrupt if the index of a DurableFSM does not
+// match the log. It also returns ErrCorrupt if the log seems to be lost: the storage is empty, but
+// Config.SnapshotDir has a snapshot. A VolatileStorage is exempt from that last check.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)
@@ -181,18 +182,19 @@ func (n *Node) stop(cause error) {
 	n.replica.stop(cause)
 }
 
-// Stop stops the node without waiting for calls of the storage and the FSM that are in
-// progress. When it returns, no Send is running or will be made, every waiting call returns
-// ErrClosed, and so does every later one. It may be called again, and by the FSM.
+// Stop stops the node without waiting for the Storage and FSM calls that are in progress. After it
+// returns, the node makes no more calls of Transport.Send, and none is still running. The node's
+// blocked calls, and all later ones, return ErrClosed. Stop may be called more than once, and from
+// the FSM.
 func (n *Node) Stop() {
 	n.stop(ErrClosed)
 	n.sendMu.Lock() // the next holder sees that the node has stopped
 	defer n.sendMu.Unlock()
 }
 
-// Close stops the node and waits for its goroutines, and so for calls of the storage and the FSM
-// that are in progress. It returns the error that had stopped the node, if there was one. It may
-// be called again, but not by the FSM. Shutdown transfers leadership first.
+// Close stops the node and waits for its goroutines to exit, including any Storage or FSM call in
+// progress. If an error had already stopped the node, Close returns that error. Close may be called
+// more than once, but not from the FSM. To transfer leadership before closing, use Shutdown.
 func (n *Node) Close() error {
 	n.Stop()
 	<-n.replica.released

@@ -10,10 +10,11 @@ import (
 	"pontoon.dev/go-shim/internal/pending"
 )
 
-// Result is an applied command.
+// Result is what Propose returns for a command that was applied: the index and term of its log
+// entry, and the state machine's result.
 type Result struct {
 	Index, Term uint64
-	// Value is what FSM.Apply returned for it on this server.
+	// Value is what FSM.Apply returned for the command on this server.
 	Value any
 }
 
@@ -25,9 +26,10 @@ type Result struct {
 // committed and applied. A client that then retries needs an FSM that detects duplicates, such as
 // package rsm's.
 //
-// A forwarded command is committed at most once, whatever the transport duplicates. Propose waits up
-// to three election timeouts for a leader that accepts it, and then returns ErrNotLeader. If the
-// leader runs a version without forwarding, the error is both ErrUnsupported and a NotLeaderError.
+// With Config.ForwardProposals, a command is committed at most once, even if the transport
+// duplicates messages. Propose waits up to three election timeouts for a leader that accepts the
+// command, and then returns ErrNotLeader. If the leader runs an older version of Pontoon without
+// forwarding, the error matches both ErrUnsupported and *NotLeaderError.
 func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
 	return n.propose(ctx, command, true)
 }
@@ -68,10 +70,10 @@ func (n *Node) wait(ctx context.Context, call *pending.Call) (any, error) {
 	return value, err
 }
 
-// Start appends a command to the log, if this server is the leader, and returns immediately. The
-// command is committed when the FSM gets an entry with this index and this term. If the entry at
-// the index has another term, the command is lost. The command is copied.
-// Start never forwards.
+// Start appends a command to the log, if this server is the leader, and returns immediately with
+// the entry's index and term. The command is committed when the FSM gets an entry with that index
+// and term. If the entry at that index has another term, the command is lost. The command is
+// copied. Unlike Propose, Start never forwards a command to the leader.
 //
 // After an error the command was not appended, and term is the current term. The error is a
 // *NotLeaderError, ErrOverloaded, ErrTooLarge, ErrClosed, or the failure that stopped the node.

@@ -29,10 +29,11 @@ type readGroup struct {
 	isCheck bool          // the health check made the group, and no call waits for it
 }
 
-// Read waits until the FSM of this server, which need not be the leader, has applied every
-// command that was acknowledged before the call. Reading the FSM afterwards is linearizable.
-// Nothing is written to the log: the leader confirms its leadership, once for all waiting reads
-// (Raft thesis, §6.4). Without a leader Read waits until ctx ends, and Health says why.
+// Read waits until this server's FSM has applied every command that was acknowledged before the
+// call. Reading the FSM afterwards is linearizable. Read works on any server, not only on the
+// leader. It writes nothing to the log: the leader confirms its leadership once for all waiting
+// reads (ReadIndex, Raft thesis, §6.4). While there is no leader, Read blocks until ctx ends, and
+// Health reports the cause.
 func (n *Node) Read(ctx context.Context) error {
 	var group *readGroup
 	err := n.locked(func(r *replica) error {

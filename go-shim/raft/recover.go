@@ -12,16 +12,17 @@ import (
 // in its storage. It is the last resort after a majority of the storages is lost for good. Start
 // the server with the same config afterwards, and add new servers with new IDs.
 //
-// It works on every storage that has an entry of a cluster, whatever its members are: the server
-// may be a learner, removed, or not yet added or admitted. With Config.Voters it stays the only
-// member; Backup and Restore turn it into a cluster that can grow.
+// Recover works on any storage that holds at least one log entry of a cluster. The server need not
+// be a voter: it may be a learner, a removed server, or a new server that is still catching up. If
+// Config.Voters is set, no servers can be added afterwards; use Backup and Restore to get a cluster
+// that can grow.
 //
 // Commands that were acknowledged without this server are lost, and commands in its log that were
 // never acknowledged take effect. The new cluster has a new ID, so it rejects the old servers. If a
 // majority of them still runs, the old cluster goes on separately.
 //
-// The server keeps the last address and Data that its storage has for it. For a copy of a storage that
-// address leads to the original, so use RecoverAt.
+// The server keeps the Member.Address and Member.Data that its storage last recorded for it. If the
+// storage is a copy, that address still points to the original server, so use RecoverAt instead.
 //
 // The storage changes in one Save. After an ErrConfig, ErrIdentity or ErrMembers it is unchanged.
 func Recover(config Config, storage Storage) error {
@@ -33,9 +34,9 @@ func Recover(config Config, storage Storage) error {
 	})
 }
 
-// RecoverAt is Recover for a server that runs at address from now on. The new cluster keeps no
-// address or Member.Data of the old one. If address is empty the server has none: give it one with AddServer
-// before other servers join.
+// RecoverAt is like Recover, which makes a stopped server the only member of a new cluster, but it
+// also sets that server's address. All addresses and Member.Data of the old cluster are discarded.
+// If address is empty, the server has no address: set one with AddServer before other servers join.
 func RecoverAt(config Config, storage Storage, address string) error {
 	return recoverStorage(config, storage, func(*Stored) []byte { return appendAddress(nil, config.ID, address) })
 }

@@ -14,17 +14,19 @@ import (
 // restoreBytesMax is the core's limit for a snapshot that is not a file, less room for the address.
 const restoreBytesMax = 3<<29 - 1<<20
 
-// Restore starts a new cluster from a backup. Its only member is server config.ID, which the others
-// reach at address. Start that server with the same config and storage, then add servers with empty
-// storages and Config.Join. They may have the IDs of the old servers. The new cluster has a new ID, so
-// it rejects the old cluster's storages.
+// Restore initializes storage from a backup, as the first server of a new cluster. The cluster's
+// only member is server config.ID, with the given address. Start that server with the same config
+// and storage. Then add the other servers, each with an empty storage and Config.Join; they may
+// reuse the old servers' IDs. The new cluster has a new cluster ID, so it rejects servers that
+// still use a storage of the old cluster.
 //
-// The storage and config.SnapshotDir must be empty, else the error is an ErrNotEmpty. With a
-// SnapshotDir the memory use is constant. Without one the state is read into memory. Remove the
-// files of a DurableFSM too.
+// The storage and config.SnapshotDir must be empty, or Restore returns ErrNotEmpty. If the state
+// machine is a DurableFSM, remove its files too. With a SnapshotDir the memory use is constant;
+// without one, the whole state is read into memory.
 //
-// The storage changes in one Save, after the whole backup is verified. After an ErrStorage or a crash,
-// keep the backup, empty both and call Restore again. Every other error, such as ErrBadBackup, leaves them empty.
+// Restore verifies the whole backup and then writes the storage in one Save. After ErrStorage or a
+// crash, keep the backup, empty the storage and the SnapshotDir, and call Restore again. Any other
+// error, such as ErrBadBackup, leaves both empty.
 func Restore(config Config, storage Storage, address string, backup io.Reader) (BackupInfo, error) {
 	if len(config.Voters) > 0 || config.Profile != ProfileService {
 		return BackupInfo{}, fmt.Errorf("%w: Restore sets the members, so it needs ProfileService and empty Config.Voters", ErrConfig)

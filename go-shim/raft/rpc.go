@@ -46,11 +46,12 @@ func (rs *requests) complete(id uint64, reply []byte, err error) {
 	}
 }
 
-// Handle takes a request from another server's transport and returns the reply for that server.
-// It waits until everything that the reply promises is durable. After an error there is no reply.
-// ErrBadRequest means that the bytes are not a valid request. Other errors mean that the node has
-// stopped, that 256 requests already wait for storage, or that a snapshot could not be fetched.
-// The request is not kept, and the reply belongs to the caller.
+// Handle processes a request that the transport has received from another server, and returns the
+// reply to send back. It returns only when the state changes that the reply acknowledges are
+// durable. After an error there is no reply. ErrBadRequest means that the bytes are not a valid
+// request. Other errors mean that the node has stopped, that 256 requests are already waiting for
+// storage, or that a snapshot could not be fetched. Handle does not retain the request, and the
+// caller owns the reply.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
 	return n.handleInOrder(request, func() {})
 }

@@ -10,9 +10,10 @@ import (
 	"path/filepath"
 )
 
-// CheckSnapshot verifies the snapshot file that a stopped server needs to start, and returns its
-// path. The server has this storage and this Config.SnapshotDir. The path is empty if the server
-// has no snapshot, or its DurableFSM holds the state. A missing or corrupt file is an ErrCorrupt. Nothing is changed.
+// CheckSnapshot verifies the snapshot file that a stopped server would load at its next start, and
+// returns the file's path. Pass that server's Storage and Config.SnapshotDir. The path is empty if
+// the server needs no file, because it has no snapshot or because its DurableFSM holds the state.
+// CheckSnapshot returns ErrCorrupt if the file is missing or corrupt. It changes nothing.
 func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error) {
 	stored, err := storage.Load()
 	if err != nil {

@@ -40,10 +40,11 @@ type snapshotState struct {
 // the core still reports the size of the log from before the snapshot.
 func (s *snapshotState) isBusy() bool { return s.isWriting || s.stored < s.taken }
 
-// Snapshot passes the service's state after the entry at index, so that the log up to it can be
-// dropped. The index must be applied and later than the last snapshot's, otherwise the error is
-// ErrOutOfRange. The data is copied. It may not be durable yet when Snapshot returns, and need
-// not be. With ProfileLab it is, because the labs measure the size of the storage.
+// Snapshot gives the node a snapshot of the state machine, so that the node can discard the log up
+// to index. data is the state after the entry at index, and is copied. The index must be applied
+// and later than the last snapshot's, otherwise the error is ErrOutOfRange. With ProfileService,
+// Snapshot may return before the snapshot is durable, which is safe. With ProfileLab it waits for
+// the write, because the tests of MIT's labs check the size of the storage.
 //
 // With a Config.SnapshotDir the node calls Saver.Save instead, and Snapshot returns an ErrConfig.
 func (n *Node) Snapshot(index uint64, data []byte) error {
@@ -77,15 +78,15 @@ func (r *replica) compact(index uint64, data []byte) error {
 	return r.fail(err)
 }
 
-// TakeSnapshot takes a snapshot now, whatever the size of the log, and waits until it is stored.
-// It returns the snapshot's index, which includes every entry that this server had applied when
-// the call began. If the latest snapshot includes them already, it takes none. The index is 0 if
-// the server has applied nothing. A server that has applied only the entry of Bootstrap first waits
-// for the next one.
+// TakeSnapshot takes a snapshot now, whatever the size of the log, and waits until it is stored. It
+// returns the snapshot's index. The snapshot includes every entry that this server had applied when
+// the call began; if the latest snapshot already does, no new one is taken. If the server has
+// applied nothing, the index is 0. If it has applied only the first entry, which Bootstrap wrote,
+// TakeSnapshot waits for the next entry.
 //
-// It needs Config.SnapshotDir, else it is an ErrConfig. It returns ErrSnapshotFailed if the
-// snapshot cannot be written. If ctx ends first, the snapshot may still be taken. The FSM must not
-// call TakeSnapshot, because the snapshot waits for the FSM.
+// It returns ErrConfig if Config.SnapshotDir is not set, and ErrSnapshotFailed if the snapshot
+// cannot be written. If ctx ends first, the snapshot may still be taken. The FSM must not call
+// TakeSnapshot, because the snapshot waits for the FSM.
 func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
 	if n.files == nil {
 		return 0, fmt.Errorf("%w: TakeSnapshot needs a SnapshotDir: without one, pass the state to Node.Snapshot", ErrConfig)

@@ -18,10 +18,11 @@ import (
 // Saver is an FSM that writes its snapshots to files. Config.SnapshotDir requires one.
 type Saver interface {
 	FSM
-	// Save returns a function that writes the state as it is now. The node calls Save
-	// between two calls of Apply, when the log has grown to Config.SnapshotBytes or
-	// TakeSnapshot asks for it. The function runs in its own goroutine, while Apply goes on.
-	// It is called exactly once, even if the file cannot be created, so it can release a transaction.
+	// Save begins a snapshot: it captures the current state, and returns a function that writes that
+	// state to w. The node calls Save between two calls of Apply, when the log has grown to
+	// Config.SnapshotBytes or TakeSnapshot asks for it. The returned function runs in its own
+	// goroutine, concurrently with later calls of Apply. It is called exactly once, even if the
+	// snapshot file cannot be created, so it can release resources such as a read transaction.
 	Save() (write func(w io.Writer) error, err error)
 }
 
@@ -30,8 +31,9 @@ type Fetcher interface {
 	// FetchSnapshot opens the snapshot file with this name on server from, starting at offset. On
 	// that server the transport calls Node.OpenSnapshot.
 	//
-	// A Fetcher's Send must call done for lost requests too, because only then does the leader
-	// announce a snapshot again.
+	// A Transport that implements Fetcher must call Send's done callback for lost requests too.
+	// Otherwise the leader does not resend a lost InstallSnapshot, which tells a follower to fetch
+	// the file.
 	FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error)
 }
 

@@ -9,12 +9,12 @@ import (
 // Role is a server's role in its term.
 type Role uint32
 
-// The roles, §5.1.
+// These are the roles that a server can have (Raft paper, §5.1), plus PreCandidate for PreVote.
 const (
 	Follower  = Role(core.Follower)
 	Candidate = Role(core.Candidate)
-	// PreCandidate is asking whether it would win an election (PreVote). It has not incremented its
-	// term yet.
+	// PreCandidate is the role of a server that is asking the others whether it would win an election
+	// (PreVote). It has not incremented its term yet.
 	PreCandidate = Role(core.PreCandidate)
 	Leader       = Role(core.Leader)
 )
@@ -34,12 +34,13 @@ func (r Role) String() string {
 	return fmt.Sprintf("Role(%d)", uint32(r))
 }
 
-// State describes a server. After the node has stopped it is the last state, with the role
-// Follower.
+// State is a server's Raft state at one moment: its term, role, leader and log indexes. A node that
+// has stopped reports its last values, with the role Follower.
 type State struct {
 	ID, Term uint64
 	Role     Role
-	// Leader is the leader of Term, if HasLeader.
+	// HasLeader is true if this server knows the leader of its current term. The Leader field then
+	// holds that leader's ID.
 	HasLeader bool
 	Leader    uint64
 	// CommitIndex is the highest index known to be committed, AppliedIndex is the highest index

@@ -6,17 +6,19 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Counters are totals since the node was created.
+// Counters holds a node's running totals since it was created. It is part of Stats.
 type Counters struct {
-	// Started counts the commands that this server appended as leader, including forwarded ones.
+	// The Started field counts the commands that this server appended as leader, including the ones
+	// that other servers forwarded to it.
 	Started uint64
-	// Received counts the requests that Handle accepted.
+	// The Received field counts the requests from other servers that Node.Handle accepted.
 	Received uint64
 	// Undelivered counts this server's requests that the transport reported as lost, or that got an
 	// invalid reply.
 	Undelivered uint64
-	// Batches counts the batches of work that the node processed, and Saves counts the batches that
-	// needed a Storage.Save. SaveTime is the total time spent in Save.
+	// Batches counts the rounds in which the node wrote its pending changes and sent its pending
+	// messages. Saves counts the rounds that needed a call of Storage.Save, and SaveTime is the total
+	// time spent in those calls.
 	Batches, Saves uint64
 	SaveTime       time.Duration
 	// Ticks counts the election and heartbeat timers that expired.
@@ -36,7 +38,8 @@ type Stats struct {
 	Counters
 	// Proposals is the number of Propose calls that are waiting.
 	Proposals int
-	// Handling is the number of Handle calls that are waiting.
+	// Handling is the number of Node.Handle calls in progress, that is, requests from other servers
+	// that are waiting for their reply.
 	Handling int
 	// Saving is how long the current Storage.Save has been running; 0 if storage is idle.
 	Saving time.Duration
@@ -48,11 +51,12 @@ type Stats struct {
 	CertificateExpiry time.Time
 	// Applying is how long the FSM has been busy with its current batch or snapshot; 0 if it is idle.
 	Applying time.Duration
-	// BacklogBytes is the size that Config.MaxBacklogBytes bounds.
+	// BacklogBytes is the size of the commands that this server has accepted, as leader or for
+	// forwarding, and not yet applied. Config.MaxBacklogBytes limits it.
 	BacklogBytes uint64
 }
 
-// Peer is another server, as the leader knows it.
+// Peer is the leader's view of another server: its replication progress and whether it replies.
 type Peer struct {
 	ID uint64
 	// MatchIndex is the last entry that the server is known to have stored.

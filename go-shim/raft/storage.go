@@ -9,8 +9,8 @@ import "pontoon.dev/go-shim/internal/core"
 // a time, and holds no lock during it. The node does not recover from a panic in either method:
 // Save runs on the node's goroutines, so a panic there terminates the process.
 type Storage interface {
-	// Load returns the result of all Saves so far, or the zero Stored if there was none. New calls
-	// it once.
+	// Load returns the state that all calls of Save so far have produced, including the calls before
+	// a restart. It returns the zero Stored if nothing was ever saved. raft.New calls it once.
 	Load() (Stored, error)
 
 	// Save makes a change durable before it returns. After a crash at any moment, Load must return
@@ -32,8 +32,8 @@ type Storage interface {
 
 // Stored is the whole content of a Storage.
 type Stored struct {
-	// Term is the latest term that the server has seen. If HasVote is set, VotedFor got
-	// this server's vote in that term.
+	// Term is the latest term that the server has seen. If the HasVote field is true, the server has
+	// voted in that term, for the server whose ID is in the VotedFor field.
 	Term     uint64
 	HasVote  bool
 	VotedFor uint64
@@ -41,33 +41,38 @@ type Stored struct {
 	Snapshot StoredSnapshot
 	// Entries are the log after the snapshot. The first has the index Snapshot.Index + 1.
 	Entries []LogEntry
-	// CommitIndex is the CommitIndex of the last Change, or 0 if the Storage does not keep it. If
-	// it is set, the entries up to it are applied immediately after a restart. It is optional,
-	// because the node's stored identity also records which membership changes are committed.
+	// CommitIndex is the value of Change.CommitIndex in the last Save. If it is set, a restarted node
+	// applies the entries up to it immediately, without waiting for a leader. A Storage need not keep
+	// it, and then returns 0. That is safe because the node separately records which membership
+	// changes are committed.
 	CommitIndex uint64
 
-	// WholeState and WholeSnapshot are the fields of the same names in the last Change. A Storage
-	// that keeps these two leaves the other fields zero.
+	// WholeState and WholeSnapshot are used only with Config.WholeState. They hold the entire
+	// persistent state, as passed to the last Save in Change.WholeState and Change.WholeSnapshot. A
+	// Storage that returns these two fields leaves the other fields zero.
 	WholeState, WholeSnapshot []byte
 }
 
 // Change is the update that one Save makes durable.
 type Change struct {
-	// Term, HasVote and VotedFor are as in Stored, and always set.
+	// Term is the server's current term. If the HasVote field is true, the server has voted in that
+	// term, for the server in the VotedFor field. Every Change sets all three fields, even if they
+	// are unchanged.
 	Term     uint64
 	HasVote  bool
 	VotedFor uint64
 	// Snapshot is a new snapshot. Its Index is 0 if the stored snapshot is unchanged.
 	Snapshot StoredSnapshot
-	// EntriesFrom is the index from which Entries replace the log. It is 0 if the log is unchanged.
+	// EntriesFrom is the index at which the log changes: Save removes all stored entries from this
+	// index on, and then appends the Entries field. It is 0 if the log is unchanged.
 	EntriesFrom uint64
 	Entries     []LogEntry
 	// CommitIndex is an index that is known to be committed.
 	CommitIndex uint64
 
-	// WholeState is the whole persistent state, except the snapshot's data, as one byte string.
-	// WholeSnapshot is the snapshot's data. Both are empty unless Config.WholeState is set, and
-	// then Entries is empty.
+	// WholeState and WholeSnapshot are empty unless Config.WholeState is set. In that mode,
+	// WholeState is the entire persistent state except the snapshot's data, as one byte string.
+	// WholeSnapshot is the snapshot's data, and the Entries field is empty.
 	WholeState, WholeSnapshot []byte
 }
 
@@ -81,9 +86,9 @@ type StoredSnapshot struct {
 // LogEntry is an entry of the log.
 type LogEntry struct {
 	Index, Term uint64
-	// Noop is true if the entry has no command. Change is true if Data is a membership change
-	// instead of a command. The node also stores its identity in entries with Change set, so a
-	// Storage must return every entry exactly as it was saved.
+	// Noop is true for a no-op entry, which has no command. The Change field is true if Data holds a
+	// membership change instead of a command. The node also uses such entries to record the IDs of
+	// the cluster and its storages, so a Storage must return every entry exactly as it was saved.
 	Noop, Change bool
 	Data         []byte
 }

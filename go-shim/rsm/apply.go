@@ -17,8 +17,9 @@ type outcome struct {
 	err    error
 }
 
-// Apply implements raft.FSM. Every server skips an entry that is not a command of this package. If
-// the entry makes a snapshot due, Apply takes the snapshot before it returns.
+// Apply implements raft.FSM: it executes a committed entry on the Machine. An entry that was not
+// proposed through this package is skipped. If the log has grown large enough for a snapshot (see
+// Config.MaxStateBytes), Apply takes one before it returns.
 func (r *RSM) Apply(entry raft.Entry) any {
 	o := r.apply(entry)
 	r.grown += len(entry.Command) + entryOverhead
@@ -80,8 +81,10 @@ func (r *RSM) snapshot() []byte {
 	return append(r.sessions.appendSnapshot(make([]byte, 0, 64+len(machine))), machine...)
 }
 
-// Restore implements raft.FSM. The error is ErrSnapshot or ErrVersion. After an error nothing has
-// changed, unless StreamMachine.Load has changed it.
+// Restore implements raft.FSM: it replaces the Machine's state and the client sessions with a
+// snapshot. It returns ErrSnapshot for an invalid snapshot, and ErrVersion for one that a later
+// version wrote. After an error the state is unchanged, except that a failed StreamMachine.Load may
+// have modified it.
 func (r *RSM) Restore(snapshot raft.Snapshot) error {
 	var table *sessions
 	var err error

@@ -4,11 +4,13 @@ import "errors"
 
 // Errors of SubmitOnce, for errors.Is. It can also return the errors of raft.Node.Propose.
 var (
-	// ErrNoSession: the session does not exist, because it was ended or was evicted by newer
-	// sessions. This attempt was not executed. It is unknown whether an earlier attempt was.
+	// ErrNoSession is returned by SubmitOnce if the client's session does not exist, because it was
+	// closed with End or evicted to make room for newer sessions. This call did not execute the
+	// command. It is unknown whether an earlier call with the same command did.
 	ErrNoSession = errors.New("rsm: no such session")
-	// ErrOutdated: the session has already executed a command with a higher serial number. This
-	// attempt was not executed; an earlier one may have been.
+	// ErrOutdated is returned by SubmitOnce if the client's session has already executed a command
+	// with a higher serial number. This call did not execute the command, but an earlier call may
+	// have.
 	ErrOutdated = errors.New("rsm: the session is past this command")
 )
 

@@ -7,13 +7,14 @@ import (
 	"io"
 )
 
-// StreamMachine is a Machine whose state is too large to copy in one piece. With a
-// raft.Config.SnapshotDir, the RSM calls these methods in place of Snapshot and Restore. Load must
-// also accept the result of Snapshot, if the cluster has ever run without these methods.
+// StreamMachine is a Machine that streams its snapshots, for a state that is too large to copy in
+// memory. If raft.Config.SnapshotDir is set, the RSM calls Save instead of Machine.Snapshot, and
+// Load instead of Machine.Restore. If the cluster has ever run with a plain Machine, Load must also
+// accept the bytes that Machine.Snapshot returned.
 type StreamMachine interface {
 	Machine
-	// Save returns a function that writes the state as it is now. The function runs in its own
-	// goroutine, while Apply goes on.
+	// Save begins a snapshot: it captures the current state, and returns a function that writes that
+	// state to w. That function runs in its own goroutine, concurrently with later calls of Apply.
 	Save() (write func(w io.Writer) error, err error)
 	// Load replaces the state by what Save wrote on some server. An error stops the node.
 	Load(r io.Reader) error

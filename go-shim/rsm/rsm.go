@@ -22,15 +22,16 @@ type Machine interface {
 	Restore(snapshot []byte) error
 }
 
-// Log has the methods of raft.Node that an RSM uses.
+// Log is the replicated log to which an RSM proposes commands and passes snapshots. *raft.Node
+// implements it.
 type Log interface {
 	Propose(ctx context.Context, command []byte) (raft.Result, error)
 	State() raft.State
 	Snapshot(index uint64, data []byte) error
 }
 
-// Config configures an RSM. Start needs Raft, Machine, Storage and Transport. The other fields are
-// optional.
+// Config configures an RSM. The function Start requires the fields Raft, Machine, Storage and
+// Transport. The other fields are optional.
 type Config struct {
 	Raft      raft.Config
 	Machine   Machine
@@ -41,15 +42,16 @@ type Config struct {
 	// half of it, because more entries arrive before the snapshot takes effect. With 0 or less it
 	// takes no snapshots.
 	//
-	// With a Raft.SnapshotDir, snapshots are files and Raft.SnapshotBytes decides. If that
-	// is 0, Start sets it to half of a positive MaxStateBytes. Else the node's default applies.
+	// If Raft.SnapshotDir is set, the node takes the snapshots instead, when the log reaches
+	// Raft.SnapshotBytes. A positive MaxStateBytes then only supplies a default: if
+	// Raft.SnapshotBytes is 0, Start sets it to half of MaxStateBytes.
 	MaxStateBytes int
 	// MaxSessions limits the number of open sessions; 0 means 10,000. Each session takes about 200
 	// bytes, plus the result of its latest command.
 	MaxSessions int
 }
 
-// DefaultMaxSessions is used if Config.MaxSessions is 0.
+// DefaultMaxSessions is the limit on open client sessions if Config.MaxSessions is 0.
 const DefaultMaxSessions = 10000
 
 // RSM is one server's replica of a state machine. It implements raft.FSM for its node. Its other
@@ -86,8 +88,9 @@ func Start(config Config) (*RSM, *raft.Node, error) {
 	return r, node, nil
 }
 
-// New creates an RSM for an existing log. The caller must make that log deliver its entries to the
-// RSM. New uses only Machine, MaxStateBytes, MaxSessions and Raft.SnapshotDir of the configuration.
+// New creates an RSM for a Raft node that the caller creates itself, whereas Start creates both.
+// The caller must make that node deliver its committed entries to the RSM. New uses only these
+// fields of config: Machine, MaxStateBytes, MaxSessions and Raft.SnapshotDir.
 func New(log Log, config Config) (*RSM, error) {
 	r, err := newRSM(config)
 	if err != nil {

@@ -9,12 +9,13 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Submit replicates a command outside of any session, and waits until this server has executed it.
-// It returns the machine's result from an execution between the call and its return. The caller
-// must not modify the result. The command is copied.
+// Submit replicates a command, waits until this server has executed it, and returns the Machine's
+// result. The execution always happens during the call. Unlike SubmitOnce, Submit uses no client
+// session, and so does not detect retries. The caller must not modify the result. The command is
+// copied.
 //
-// The errors are the same as for raft.Node.Propose, and say whether the command may still be
-// executed. If it may, a retry can execute it twice.
+// The errors are the same as for raft.Node.Propose. After some of them the command may still be
+// executed, so a retry can execute it twice.
 func (r *RSM) Submit(ctx context.Context, body []byte) ([]byte, error) {
 	return r.submit(ctx, command{kind: plain, body: body})
 }
@@ -53,8 +54,8 @@ func (r *RSM) look(client, serial uint64) (execute bool, answer []byte, err erro
 	return r.sessions.look(client, serial)
 }
 
-// Open opens a session and returns its client ID. A failed attempt may leave an unused session,
-// which is eventually evicted.
+// Open opens a client session, in which SubmitOnce detects retried commands, and returns the client
+// ID to pass to SubmitOnce. A failed call may leave an unused session, which is eventually evicted.
 func (r *RSM) Open(ctx context.Context) (client uint64, err error) {
 	answer, err := r.submit(ctx, command{kind: open, limit: uint64(r.config.MaxSessions)})
 	if err != nil {
@@ -64,7 +65,8 @@ func (r *RSM) Open(ctx context.Context) (client uint64, err error) {
 	return client, nil
 }
 
-// End closes a session. It is not an error if the session does not exist.
+// End closes the session that Open created for a client. It is not an error if the session does not
+// exist.
 func (r *RSM) End(ctx context.Context, client uint64) error {
 	_, err := r.submit(ctx, command{kind: end, client: client})
 	return err

@@ -19,8 +19,8 @@ var (
 	ErrDamaged = errors.New("storage: corrupt")
 )
 
-// Disk is a durable log in a directory. Any number of nodes can share it, each with its own Group.
-// Its methods may be called from any goroutine.
+// Disk is a durable Raft log in a directory. Any number of nodes can share it: each node gets its
+// own raft.Storage from the Group method. Its methods may be called from any goroutine.
 //
 // After a failed write the Disk fails permanently, and so do all nodes that use it. Close it and
 // open it again to continue from the state on disk.
@@ -46,13 +46,16 @@ func newBatch() *batch { return &batch{done: make(chan struct{})} }
 // Open opens the log in a directory, and creates the directory if it does not exist. A write that a
 // crash interrupted is discarded. Any other corruption is an ErrDamaged.
 //
-// A log of format 1 is migrated to format 2. That needs free space for a second copy of the
-// log, and older versions cannot open the result. Only the owner has access to the files.
-// If root opens another user's log, new files belong to that user.
+// A log in the older on-disk format 1 is migrated to format 2. That needs free space for a second
+// copy of the log, and older versions of Pontoon cannot open the result.
+//
+// The files are accessible only to the user who owns them. If root opens another user's log, new
+// files belong to that user.
 func Open(folder string) (*Disk, error) { return open(folder, core.OpenStore) }
 
-// OpenReadOnly opens an existing log for Group.Load, while no Disk has it open for writing. It needs
-// no write access and changes no file: the log is not migrated, and Save and Drop fail.
+// OpenReadOnly opens an existing log so that Group.Load can read it. The log must not be open for
+// writing at the same time. OpenReadOnly needs no write access and changes no file: an older format
+// is not migrated, and Save and Drop fail.
 func OpenReadOnly(folder string) (*Disk, error) { return open(folder, core.OpenStoreReadOnly) }
 
 func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, error) {
@@ -66,8 +69,9 @@ func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, er
 	return &Disk{store: store, next: newBatch()}, nil
 }
 
-// Check verifies the log in a directory, which must not be open, and returns a summary: one line
-// for the log and one for each group. It changes nothing and needs no write access.
+// Check verifies the log in a directory, which must not be open. It returns a summary with one line
+// for the whole log and one for each group, that is, for each node that stores its state there. It
+// changes nothing and needs no write access.
 func Check(folder string) (string, error) {
 	report, err := core.CheckStore(folder)
 	return report, openError(err)
@@ -89,7 +93,8 @@ func openError(err error) error {
 // node's state in this directory across restarts. No other node may use the same number.
 func (d *Disk) Group(group uint64) *Group { return &Group{disk: d, group: group} }
 
-// Drop deletes everything that was saved for a group. Stop the group's node first.
+// Drop deletes everything that was saved through Disk.Group with this group number. Stop the node
+// that uses the group first.
 func (d *Disk) Drop(group uint64) error { return d.store.Drop(group) }
 
 // Close closes the log. Stop its nodes first. No data is lost if a process exits without Close.
@@ -146,7 +151,8 @@ func (d *Disk) hasWorked() bool {
 	return time.Since(d.worked) < probePause
 }
 
-// Group is a raft.Storage for one node on a Disk.
+// Group is the raft.Storage of one node, inside a Disk that several nodes may share. Disk.Group
+// returns it.
 type Group struct {
 	disk   *Disk
 	group  uint64

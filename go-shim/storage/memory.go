@@ -176,8 +176,8 @@ func (m *Memory) Fail(err error) {
 	m.err = err
 }
 
-// Copy returns a Memory with the same content, which is the state that a crash at this moment would
-// leave.
+// Copy returns a new Memory with the same content. A test can start a node from the copy to
+// simulate a crash at this moment.
 func (m *Memory) Copy() *Memory {
 	m.mu.Lock()
 	defer m.mu.Unlock()

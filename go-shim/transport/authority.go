@@ -78,10 +78,10 @@ func certificate(name string, years int) *x509.Certificate {
 	}
 }
 
-// WriteServer issues a certificate for server id, and writes three files to a directory:
-// server.crt, server.key and authority.crt, which LoadTLS reads. The certificate is valid for two
-// years. An authority.crt that includes this authority is kept, so it can list a second one during
-// a rotation.
+// WriteServer issues a certificate for server id, valid for two years. It writes the three files
+// that LoadTLS reads to a directory: server.crt, server.key and authority.crt. An existing
+// authority.crt that already contains this authority's certificate is left unchanged. That file can
+// therefore list both the old and the new authority while one replaces the other.
 func (a *Authority) WriteServer(folder string, id uint64) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -11,7 +11,8 @@ import (
 )
 
 const (
-	// DefaultExpiryWarning is used if Options.ExpiryWarning is 0.
+	// DefaultExpiryWarning is how long before a certificate expires the transport starts to warn, if
+	// Options.ExpiryWarning is 0.
 	DefaultExpiryWarning = 14 * 24 * time.Hour
 	// reloadInterval is how often the files of Options.TLSDir are read.
 	reloadInterval = time.Second
@@ -89,9 +90,10 @@ func (o *Options) load() (*credentials, error) {
 	return newCredentials(config, o.ID)
 }
 
-// CheckCertificate implements raft.CertificateChecker. It returns when this server's certificate
-// or its authority expires, and an error if that is within Options.ExpiryWarning. The time is
-// zero for plain text, and if TLS.GetClientCertificate chooses the certificate.
+// CheckCertificate implements raft.CertificateChecker. It returns when this server's certificate or
+// its authority's certificate expires, whichever is first. The error is not nil if less than
+// Options.ExpiryWarning remains. The time is zero if TLS is disabled, or if the certificate comes
+// from the callback Options.TLS.GetClientCertificate.
 func (g *Group) CheckCertificate() (expiry time.Time, err error) { return g.tcp.checkCertificate() }
 
 func (t *TCP) checkCertificate() (time.Time, error) {

@@ -14,7 +14,8 @@ import (
 	"pontoon.dev/go-shim/internal/stack"
 )
 
-// ErrUnreachable is the error of a request that got no reply, for errors.Is. TCP adds the cause.
+// ErrUnreachable is the error for a request that got no reply. Test for it with errors.Is, because
+// the TCP transport wraps it with the cause.
 var ErrUnreachable = errors.New("transport: server is unreachable")
 
 // Handler handles requests from other servers. A raft.Node implements it.
@@ -22,8 +23,8 @@ type Handler interface {
 	Handle(request []byte) (reply []byte, err error)
 }
 
-// Network connects the servers of one process. The zero value is an empty
-// network, ready for use. Its methods may be called from any goroutine.
+// Network is an in-memory network that connects the servers of one process, for tests and examples.
+// The zero value is an empty network, ready for use. Its methods may be called from any goroutine.
 type Network struct {
 	mu       sync.Mutex
 	handlers map[uint64]Handler

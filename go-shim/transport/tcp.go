@@ -21,17 +21,18 @@ type Options struct {
 	Address string
 	// Listener, if not nil, is used in place of Address.
 	Listener net.Listener
-	// TLS has this server's certificate in Certificates, and the cluster's certificate authorities
-	// in RootCAs. A server's certificate must be valid for the ServerName of its ID, and for both
-	// client and server authentication. An Authority issues such certificates. Incoming connections
-	// need TLS 1.3 and a client certificate, whatever GetConfigForClient returns.
+	// TLS configures mutual TLS. Put this server's certificate in its Certificates field, and the
+	// cluster's certificate authorities in RootCAs. The certificate must be valid for the name
+	// ServerName(ID), and for both client and server authentication. An Authority issues such
+	// certificates. Incoming connections always need TLS 1.3 and a client certificate, even if the
+	// GetConfigForClient callback returns weaker settings.
 	TLS *tls.Config
-	// TLSDir, in place of TLS, is a directory with the files that LoadTLS reads. They are read
-	// again every second, so a renewed certificate or authority needs no restart. Invalid files
-	// are logged and not used. Established connections stay open.
+	// TLSDir is a directory with the certificate and key files that LoadTLS reads. Set it instead of
+	// the TLS field. The files are read again every second, so a renewed certificate or authority
+	// needs no restart. Invalid files are logged and not used. Established connections stay open.
 	TLSDir string
-	// ExpiryWarning is how long before its expiry a certificate is reported, in the log and by
-	// raft.Node.Health. 0 is DefaultExpiryWarning.
+	// ExpiryWarning is how long before a certificate expires the transport starts to warn, in the log
+	// and through raft.Node.Health. 0 means DefaultExpiryWarning.
 	ExpiryWarning time.Duration
 	// InsecurePlainText disables TLS. Any host that can reach the port can then read and change all
 	// data.
@@ -40,30 +41,34 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// ServerName returns the name in the certificate of server id.
+// ServerName returns the DNS name for which the TLS certificate of server id must be valid.
 func ServerName(id uint64) string { return fmt.Sprintf("server-%d.pontoon", id) }
 
-// Peer handles other servers' requests and snapshot downloads. A raft.Node implements it, and gets
-// requests in the order of their arrival. With another implementation the calls only start in that
-// order, so a leader may have to resend more.
+// Peer is the local node to which a Group passes other servers' requests and snapshot downloads. A
+// raft.Node implements it, and processes requests in the order of their arrival. For any other
+// implementation, the Handle calls start in that order but run concurrently. They may then be
+// reordered, and the leader may have to resend more entries.
 type Peer interface {
 	Handler
-	// OpenSnapshot opens a snapshot that the server has announced, starting at offset.
+	// OpenSnapshot opens one of this server's snapshot files, starting at offset, so that another
+	// server can download it.
 	OpenSnapshot(name string, offset int64) (io.ReadCloser, error)
 }
 
-// TCP sends requests between processes, over TLS 1.3 with certificates on both sides. Any number of
-// nodes can share it, each with its own Group, so one process can be a member of many clusters.
+// TCP is a transport that sends requests between processes, over TLS 1.3 with certificates on both
+// sides. Any number of nodes can share it, so one process can be a member of many clusters. Each
+// node gets its own raft.Transport from the Group method.
 //
-// Each pair of processes has two connections for either direction, one for entries and other
-// long requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots
-// have connections of their own.
+// A process opens two connections to each process that it sends to: one for entries and other large
+// requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots have
+// connections of their own.
 //
 // A connection is closed when requests wait on it and nothing has arrived for 10 seconds.
 //
-// The listener keeps at most 256 connections in their handshake, 4,096 for requests and 256 for
-// snapshots, and in total at most a quarter of the process's limit of open files. At the first two
-// limits, a new connection replaces the one that has been idle longest.
+// The listener keeps at most 256 connections that are still in their handshake, 4,096 connections
+// for requests, and 256 for snapshots. Together they use at most a quarter of the process's limit
+// of open files. When the handshake limit or the request limit is reached, a new connection
+// replaces the one that has been idle longest.
 //
 // Goroutines: one that accepts connections, one that watches the certificate, two or three for each
 // connection, and one for each request that is being handled. Close stops them all.
@@ -103,7 +108,8 @@ const longRequest = 512
 // ErrOptions is returned by Listen for invalid options.
 var ErrOptions = errors.New("transport: bad options")
 
-// Listen starts a TCP transport. Requests to a group are lost until its Serve is called.
+// Listen starts a TCP transport that accepts connections from other servers. Incoming requests for
+// a Raft group are dropped until Group.Serve has registered a node to handle them.
 func Listen(options Options) (*TCP, error) {
 	switch hasTLS := options.TLS != nil || options.TLSDir != ""; {
 	case !hasTLS && !options.InsecurePlainText:

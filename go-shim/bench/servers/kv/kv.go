@@ -1,4 +1,5 @@
-// Package kv keeps the import path and the API that release 0.1.1 had for the benchmark's servers.
+// Package kv is the key/value server that Pontoon's benchmark runs on each Raft library. The code
+// has moved; this package remains so that programs written for release 0.1.1 still compile.
 //
 // Deprecated: Use pontoon.dev/bench/servers/kv, in labtests/bench/servers.
 package kv
@@ -6,26 +7,29 @@ package kv
 import "pontoon.dev/bench/servers/kv"
 
 type (
-	// Options are a server's flags.
+	// Options holds the command-line flags of a benchmark server.
 	Options = kv.Options
-	// Table is the state machine of one group.
+	// Table is the key/value state machine of one Raft group.
 	Table = kv.Table
 )
 
-// Timeout limits one proposal or read.
+// Timeout is the longest time for which a benchmark server waits for one proposal or read.
 const Timeout = kv.Timeout
 
-// ErrNoSnapshots is what the servers return when a library asks for a snapshot.
+// ErrNoSnapshots is returned when a Raft library asks a benchmark server for a snapshot. The
+// benchmark takes none.
 var ErrNoSnapshots = kv.ErrNoSnapshots
 
-// Group is this server's member of one Raft group.
+// Group is the interface through which a benchmark server uses its Raft node in one Raft group.
+// Each benchmarked Raft library has its own implementation.
 type Group interface {
 	Propose(command []byte) error
 	Get(key []byte) ([]byte, error)
 	IsLeader() bool
 }
 
-// Main parses the flags, starts the groups and serves clients. It exits on any error.
+// Main runs a benchmark server: it parses the command-line flags, calls start to create the Raft
+// groups, and serves clients. It exits the process on any error.
 func Main(start func(*Options) ([]Group, error)) {
 	kv.Main(func(o *Options) ([]kv.Group, error) {
 		groups, err := start(o)
@@ -33,7 +37,8 @@ func Main(start func(*Options) ([]Group, error)) {
 	})
 }
 
-// Serve replies to clients until the listener fails.
+// Serve listens on address and serves clients' key/value requests from the groups, until the
+// listener fails.
 func Serve(address string, groups []Group) error { return kv.Serve(address, adapt(groups)) }
 
 func adapt(groups []Group) (adapted []kv.Group) {
