@@ -23,7 +23,7 @@ pub(super) struct Life {
 
 impl Life {
     /// What every call but a few fails with, whatever its arguments: the
-    /// header's "usual" errors in the header's order.
+    /// header's common errors in the header's order.
     pub(super) fn usual(&self) -> Option<PontoonStatus> {
         match self {
             _ if self.in_callback => Some(PontoonErrReentry),
@@ -33,7 +33,7 @@ impl Life {
     }
 }
 
-/// What a function's documentation says that it can return, besides the usual.
+/// What a function's documentation says that it can return, besides the common errors.
 pub(super) fn documented(function: &str) -> &'static [PontoonStatus] {
     use PontoonStatus::{
         PontoonErrConfig as Config, PontoonErrDecode as Decode, PontoonErrKilled as Killed, PontoonErrNoWork as NoWork,

@@ -2,13 +2,14 @@
 
 use super::PontoonMessage;
 
-/// A leader's requests that need not wait for the outstanding batch.
+/// The result of pontoon_early: requests that a leader may send while its own disk write is still
+/// in progress.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonEarly {
-    /// sizeof(PontoonEarly).
+    /// The caller must set this to sizeof(PontoonEarly).
     pub struct_size: usize,
-    /// Send them like PontoonWork.early.
+    /// The requests. They may be sent immediately.
     pub messages: *const PontoonMessage,
     /// Number of messages.
     pub messages_len: usize,

@@ -2,44 +2,48 @@
 
 use super::PontoonBytes;
 
-/// The identity of a node that was created by pontoon_make_with_identity.
+/// The IDs with which a node detects that a server has lost its storage or belongs to another
+/// cluster, and what it has detected. Only nodes from pontoon_make_with_identity have them.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonIdentity {
-    /// sizeof(PontoonIdentity).
+    /// The caller must set this to sizeof(PontoonIdentity).
     pub struct_size: usize,
-    /// The ID of the node's storage.
+    /// The random ID that this node's storage got when it was first used.
     pub storage_id: u64,
-    /// The cluster's ID; 0 until it is final.
+    /// The random ID that the cluster's first leader chose; 0 until that choice is final.
     pub cluster_id: u64,
-    /// 1 if the storage is empty and the cluster already exists. The node waits for a leader.
+    /// 1 if this node started with empty storage in a cluster that already exists, and is waiting
+    /// for a leader to send it the log.
     pub is_waiting: u32,
-    /// 1 if a majority of the node's voters belongs to another cluster. Stop the node.
+    /// 1 if a majority of this node's configured voters turn out to belong to another cluster. The
+    /// application should stop the node.
     pub is_rejected: u32,
-    /// Servers that have a new or rolled-back storage and do not count in a majority yet, in
-    /// ascending order. This server may be one of them.
+    /// The IDs of servers whose storage is new or has lost data, in ascending order. They do not
+    /// count toward a majority until a leader has brought them up to date. This server may be one
+    /// of them.
     pub untrusted: *const u64,
-    /// Number of such servers.
+    /// Number of IDs in `untrusted`.
     pub untrusted_len: usize,
-    /// One line of UTF-8 for each server of another cluster that the node recently had
-    /// contact with. It names both sides.
+    /// UTF-8 text for the operator, with one line for each server of another cluster that this node
+    /// recently had contact with. Each line names both servers and their storage.
     pub conflicts: PontoonBytes,
 }
 
-/// What a node with an identity knows about storages that lost data.
+/// The result of pontoon_take_losses: what a node has detected about servers that lost stored data.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonLosses {
-    /// sizeof(PontoonLosses).
+    /// The caller must set this to sizeof(PontoonLosses).
     pub struct_size: usize,
-    /// 1 if so many voters have lost their storage that no leader can be elected, even with
-    /// all servers running. pontoon_recover is the way out.
+    /// 1 if so many voters have lost their storage that no leader can be elected, even with all
+    /// servers running. Call pontoon_recover to start a new cluster from a surviving server.
     pub needs_recovery: u32,
-    /// 0.
+    /// Reserved for later versions. It is always 0.
     pub reserved: u32,
     /// Followers that have lost entries after acknowledging them to this leader, since the
     /// last pontoon_take_losses.
     pub rolled_back: *const u64,
-    /// Number of such servers.
+    /// Number of IDs in `rolled_back`.
     pub rolled_back_len: usize,
 }

@@ -23,8 +23,8 @@ pub enum PontoonStatus {
     PontoonErrBadHandle = 2,
     /// pontoon_kill was called on the node. Nothing changed.
     PontoonErrKilled = 3,
-    /// A callback called a function on its own node, or pontoon_free. Nothing
-    /// changed.
+    /// The call was made from inside a callback of the same node, or pontoon_free was called from inside any callback.
+    /// Nothing changed.
     PontoonErrReentry = 4,
     /// An invariant of Raft was violated, in this call or an earlier one. The node is unusable: free
     /// it. Other nodes are not affected.
@@ -42,13 +42,13 @@ pub enum PontoonStatus {
     /// The other server is not in this cluster, or the message is addressed to another server. Nothing
     /// changed.
     PontoonErrUnknownPeer = 11,
-    /// An index that cannot be snapshotted, or a batch that is not outstanding.
-    /// Nothing changed.
+    /// An argument does not fit the current state, such as a snapshot index that is not applied yet, or the number of a
+    /// batch that is not in progress. Nothing changed.
     PontoonErrOutOfRange = 12,
     /// There is nothing to do. Not an error.
     PontoonErrNoWork = 13,
-    /// The last batch of work is not done yet, or another thread is draining
-    /// the node. Nothing changed.
+    /// pontoon_work_done has not been called for the previous batch of work, or another thread is running pontoon_drain
+    /// on the node. Nothing changed.
     PontoonErrWorkOutstanding = 14,
     /// The persist callback failed, or a store could not read or write, in this call or an earlier one.
     /// The node, or every node of the store, is unusable: free it, and create it again from the stored
@@ -72,7 +72,7 @@ pub type PontoonNode = u64;
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonBytes {
-    /// The first byte.
+    /// Points to the first byte.
     pub data: *const u8,
     /// Number of bytes.
     pub len: usize,
@@ -84,37 +84,36 @@ pub struct PontoonBytes {
 pub struct PontoonEntry {
     /// The entry's index. The first entry of a log has index 1.
     pub index: u64,
-    /// The term in which a leader appended it.
+    /// The term in which a leader created the entry.
     pub term: u64,
-    /// PONTOON_ENTRY_COMMAND, _NOOP or _CHANGE.
+    /// The type of the entry: PONTOON_ENTRY_COMMAND, _NOOP or _CHANGE.
     pub kind: u32,
-    /// 0.
+    /// Reserved for later versions. It must be 0.
     pub reserved: u32,
-    /// The command or the change, exactly as it was given to pontoon_start or
-    /// pontoon_start_change.
+    /// The command or the membership change, exactly as it was given to pontoon_start or pontoon_start_change.
     pub data: PontoonBytes,
 }
 
-/// A snapshot of the service's state, which replaces the log up to `index`.
+/// A snapshot of the state machine, which replaces the log up to `index`.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonSnapshot {
-    /// Last entry that is part of the state; 0 if there is no snapshot.
+    /// Index of the last entry that the snapshot includes; 0 if there is no snapshot.
     pub index: u64,
-    /// Term of that entry.
+    /// Term of the last entry that the snapshot includes.
     pub term: u64,
-    /// The state, exactly as it was given to pontoon_snapshot.
+    /// The state machine's bytes, exactly as they were given to pontoon_snapshot.
     pub data: PontoonBytes,
-    /// The membership after that entry; empty in the lab profile. Store it with the snapshot, and pass
-    /// it back to pontoon_make and pontoon_receive_snapshot. pontoon_snapshot ignores it. The first
-    /// byte is 1 if the leader leaves a joint configuration automatically. Each server follows as its
-    /// ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1 byte).
+    /// The cluster's membership as of `index`; empty with PONTOON_PROFILE_LAB. Store it with the snapshot, and pass it
+    /// back to pontoon_make and pontoon_receive_snapshot. The first byte is 1 if the leader ends a joint configuration
+    /// automatically. Then comes each server's ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1
+    /// byte).
     pub members: PontoonBytes,
 }
 
-/// A server's persistent state, or a change of it. pontoon_work returns the change since the last
-/// batch, and pontoon_make takes the whole state. Storage keeps either the individual fields or, if
-/// that is simpler, the two byte strings whole_state and whole_snapshot.
+/// A server's persistent state, or an incremental change to it. pontoon_make takes the whole state, and pontoon_work
+/// returns the change since the previous write. Storage keeps either the individual fields or, if that is simpler, the
+/// two byte strings whole_state and whole_snapshot.
 ///
 /// To apply a change to the individual fields: replace the term and the vote. If there is a new
 /// snapshot, replace the old one and remove the entries up to snapshot.index. If entries_from is not 0,
@@ -122,48 +121,48 @@ pub struct PontoonSnapshot {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStored {
-    /// sizeof(PontoonStored).
+    /// The caller must set this to sizeof(PontoonStored).
     pub struct_size: usize,
     /// The server's current term.
     pub term: u64,
-    /// The server that got this one's vote in that term; 0 if has_vote is 0.
+    /// The candidate that this server voted for in `term`; 0 if has_vote is 0.
     pub voted_for: u64,
-    /// Whether the server has voted in that term. Store it atomically with the term: a server that
-    /// loses its vote can vote twice.
+    /// Whether the server has voted in `term`. Store it atomically with the term: a server that loses its vote can vote
+    /// twice.
     pub has_vote: u32,
-    /// 0.
+    /// Reserved for later versions. It must be 0.
     pub reserved: u32,
-    /// The snapshot. In a change, its index is 0 if the stored snapshot is unchanged.
+    /// The latest snapshot. In an incremental change, its index is 0 if there is no new snapshot.
     pub snapshot: PontoonSnapshot,
-    /// Index of the first of `entries`. In a change, 0 if the log stays as it is. For
-    /// pontoon_make, snapshot.index + 1, or 0 if there are no entries.
+    /// Log index of `entries[0]`. In an incremental change, stored entries from this index on are replaced, and 0 means
+    /// that the log is unchanged. For pontoon_make it must be snapshot.index + 1, or 0 if there are no entries.
     pub entries_from: u64,
-    /// Consecutive entries. In a change there may be none: the log ends before
-    /// entries_from.
+    /// Consecutive log entries, starting at index entries_from. An incremental change that only truncates the log has
+    /// none.
     pub entries: *const PontoonEntry,
     /// Number of entries.
     pub entries_len: usize,
-    /// All fields above except the snapshot's data, as one byte string. In a change it is empty unless
-    /// PontoonConfig.whole_state is 1. pontoon_make accepts it in place of the individual fields, which
-    /// must then be 0.
+    /// The whole persistent state except the snapshot's data, encoded as one byte string. The node fills it only if
+    /// PontoonConfig.whole_state is 1. pontoon_make accepts it in place of the individual fields, which must then be 0.
     pub whole_state: PontoonBytes,
-    /// The snapshot's data, also in a change that has no new snapshot. It belongs to
-    /// whole_state: store both or neither.
+    /// The data of the latest snapshot, even if it has not changed. It accompanies whole_state: store both atomically,
+    /// or use neither.
     pub whole_snapshot: PontoonBytes,
-    /// The commit index. Storage need not keep it: pontoon_make also accepts 0. If it is kept, the
-    /// entries up to it are applied immediately after a restart. Keep it if the membership can change:
-    /// a server that restarts after the last change may otherwise wait for votes from removed servers.
+    /// The commit index. Storage need not keep it: pontoon_make also accepts 0. If it is kept, the committed entries
+    /// are applied immediately after a restart. Keep it if the membership can change: a server that restarts after the
+    /// last change may otherwise wait for votes from removed servers.
     pub commit_index: u64,
 }
 
 /// A store's handle. It is never 0, and never used again after pontoon_store_close.
 pub type PontoonStore = u64;
 
-/// One node's change, for pontoon_store_save.
+/// One node's change to its persistent state, as an argument of pontoon_store_save.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonSave {
-    /// The node's group in the store: any number that belongs to no other node.
+    /// The key under which the store keeps this node's state. The caller chooses a different number for each node that
+    /// shares the store.
     pub group: u64,
     /// The change from PontoonWork.persist or from the persist callback. NULL if nothing has changed.
     pub change: *const PontoonStored,
@@ -174,67 +173,67 @@ pub struct PontoonSave {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonConfig {
-    /// sizeof(PontoonConfig).
+    /// The caller must set this to sizeof(PontoonConfig).
     pub struct_size: usize,
     /// This server's ID.
     pub id: u64,
-    /// The IDs of all servers in the cluster, including this one. In the service profile these are the
-    /// initial voters, which entries and snapshots change later. A server that joins later passes the
-    /// same list as the initial members did. It is empty if the first entry names them.
+    /// The IDs of all servers in the cluster, including this one. With PONTOON_PROFILE_SERVICE these are only the
+    /// initial voters: a server that joins later passes the same list as the initial members did. The list is empty if
+    /// the first log entry defines the membership instead.
     pub voters: *const u64,
-    /// Number of servers, at most PONTOON_VOTERS_MAX.
+    /// Number of IDs in `voters`, at most PONTOON_VOTERS_MAX.
     pub voters_len: usize,
-    /// Seed of the random election timeouts. Give every server its own: with equal
-    /// timeouts no election succeeds.
+    /// Seed of the random election timeouts. Give every server a different one: with equal timeouts no election
+    /// succeeds.
     pub seed: u64,
-    /// PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE.
+    /// Selects the Raft extensions in use: PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE.
     pub profile: u32,
-    /// Limit of the messages with entries that are in flight to one peer.
+    /// The most AppendEntries requests with entries that may be in flight to one follower.
     pub max_inflight: u32,
-    /// Shortest election timeout.
+    /// Lower bound of the random election timeout, in milliseconds.
     pub election_timeout_ms_min: u64,
-    /// Election timeouts are shorter than this.
+    /// Exclusive upper bound of the random election timeout, in milliseconds.
     pub election_timeout_ms_max: u64,
-    /// Longest time in which a leader sends nothing to a peer.
+    /// A leader sends a heartbeat to a follower after sending it nothing for this many milliseconds.
     pub heartbeat_interval_ms: u64,
-    /// Longest time for which a leader holds back new entries while earlier ones are in flight to the
-    /// peer, so that many entries share a message. With UINT64_MAX it holds none back.
+    /// While entries are in flight to a follower, the leader delays newer ones for at most this many milliseconds, to
+    /// send them in one message. UINT64_MAX turns the delay off.
     pub coalesce_ms: u64,
-    /// Limit of the entries in one message, in bytes, with 32 added for each entry. A single entry that
-    /// is larger is still sent. At most PONTOON_COMMAND_BYTES_MAX.
+    /// The most bytes of entries in one AppendEntries, counting 32 bytes of overhead per entry. A single entry that is
+    /// larger is still sent. At most PONTOON_COMMAND_BYTES_MAX.
     pub max_append_bytes: usize,
-    /// Limit of the snapshot chunk in one message, in bytes. At most PONTOON_COMMAND_BYTES_MAX.
+    /// The most bytes of a snapshot in one InstallSnapshot. At most PONTOON_COMMAND_BYTES_MAX.
     pub snapshot_chunk_bytes: usize,
     /// Number of events that are kept for pontoon_events. If there are more, the
     /// oldest are lost. 0 records none.
     pub trace_events: usize,
-    /// 1: PontoonStored has whole_state and whole_snapshot. The node then keeps a
-    /// second copy of its log in memory. 0: they are empty.
+    /// If 1, every write also offers the whole persistent state as two byte strings, PontoonStored.whole_state and
+    /// whole_snapshot, for storage that cannot apply incremental changes. The node then keeps a second copy of its log
+    /// in memory. If 0, both strings are empty.
     pub whole_state: u32,
-    /// 1: the program transfers snapshots out of band. It passes pontoon_snapshot a short reference to
-    /// the state, which the leader sends in one message. The receiver's program fetches the state and
-    /// then passes that message to pontoon_receive_snapshot. The leader's program calls
-    /// pontoon_snapshot_sent.
+    /// If 1, the application transfers snapshots out of band. It passes pontoon_snapshot only a short reference, such
+    /// as a file name, and the leader sends that reference. On the follower, the application fetches the snapshot and
+    /// then calls pontoon_receive_snapshot. On the leader, it calls pontoon_snapshot_sent afterwards.
     pub snapshots_by_reference: u32,
-    /// 1: a leader serves reads under a lease, for most of an election timeout, without contacting
-    /// other servers. That needs bounded clock drift: no server's clock may run 10% faster than
-    /// another's, or pause. Give all servers the same value.
+    /// If 1, a leader serves reads under a lease, for most of an election timeout, without contacting other servers.
+    /// That needs bounded clock drift: no server's clock may run 10% faster than another's, or pause. Give all servers
+    /// the same value.
     pub read_lease: u32,
-    /// 0.
+    /// Reserved for later versions. It must be 0.
     pub reserved: u32,
 }
 
-/// The node's next deadline and its pending outputs, after a call.
+/// What to do after a call on a node: when to call pontoon_tick next, and which outputs are ready to be taken.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStep {
-    /// sizeof(PontoonStep).
+    /// The caller must set this to sizeof(PontoonStep).
     pub struct_size: usize,
     /// When to call pontoon_tick, unless a later call returns another deadline.
     pub deadline_ms: u64,
-    /// The sum of the PONTOON_READY flags that apply.
+    /// The outputs that are ready to be taken, as a sum of PONTOON_READY flags.
     pub ready: u32,
-    /// 0.
+    /// Reserved for later versions. It is always 0.
     pub reserved: u32,
 }
 
@@ -243,11 +242,11 @@ pub struct PontoonStep {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStarted {
-    /// sizeof(PontoonStarted).
+    /// The caller must set this to sizeof(PontoonStarted).
     pub struct_size: usize,
     /// Index of the new entry.
     pub index: u64,
-    /// Its term.
+    /// Term of the new entry.
     pub term: u64,
 }
 
@@ -255,17 +254,17 @@ pub struct PontoonStarted {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonState {
-    /// sizeof(PontoonState).
+    /// The caller must set this to sizeof(PontoonState).
     pub struct_size: usize,
-    /// This server.
+    /// This server's ID.
     pub id: u64,
-    /// Its current term.
+    /// The server's current term.
     pub term: u64,
-    /// PONTOON_ROLE_FOLLOWER, _PRE_CANDIDATE, _CANDIDATE or _LEADER.
+    /// The server's role: PONTOON_ROLE_FOLLOWER, _PRE_CANDIDATE, _CANDIDATE or _LEADER.
     pub role: u32,
     /// Whether the leader of this term is known.
     pub has_leader: u32,
-    /// That leader; 0 if has_leader is 0.
+    /// The ID of the current leader; 0 if has_leader is 0.
     pub leader: u64,
     /// Highest index that is known to be committed.
     pub commit_index: u64,
@@ -275,34 +274,35 @@ pub struct PontoonState {
     pub stable_index: u64,
     /// Last index of the log.
     pub last_index: u64,
-    /// Term of that entry.
+    /// Term of the last log entry.
     pub last_term: u64,
-    /// Last index in the snapshot; 0 without one.
+    /// Index of the last entry that the snapshot includes; 0 if there is no snapshot.
     pub snapshot_index: u64,
-    /// Term of that entry.
+    /// Term of the last entry that the snapshot includes.
     pub snapshot_term: u64,
-    /// Size of all stored entries in bytes, with 32 added for each. Use it to decide when to take a
+    /// Size of all stored entries in bytes, counting 32 bytes of overhead per entry. Use it to decide when to take a
     /// snapshot.
     pub log_bytes: u64,
 }
 
-/// What a leader knows of another server.
+/// The leader's record of the replication progress of one follower.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonPeer {
-    /// The server.
+    /// The follower's ID.
     pub id: u64,
-    /// Highest index that is known to be durable there.
+    /// Highest index that is known to be durable on the follower (matchIndex).
     pub match_index: u64,
-    /// Index of the next entry to send, after the snapshot if that is being sent.
+    /// Index of the next entry to send to the follower (nextIndex). While a snapshot is being sent, it is the first
+    /// index after the snapshot.
     pub next_index: u64,
-    /// PONTOON_PEER_PROBE, _REPLICATE or _SNAPSHOT.
+    /// How the leader is replicating to the follower: PONTOON_PEER_PROBE, _REPLICATE or _SNAPSHOT.
     pub mode: u32,
-    /// Whether the server replied within the shortest election timeout.
+    /// Whether the follower has replied within the last election_timeout_ms_min milliseconds.
     pub is_active: u32,
     /// For a learner: whether it has caught up with the log.
     pub is_caught_up: u32,
-    /// 0.
+    /// Reserved for later versions. It is always 0.
     pub reserved: u32,
 }
 
@@ -314,9 +314,9 @@ pub struct PontoonRead {
     pub read: u64,
     /// The service may serve the read once it has applied the log up to this index.
     pub index: u64,
-    /// 0 if no leader was found: retry the read.
+    /// 1 if `index` is valid. 0 if no leader was found: retry the read.
     pub has_index: u32,
-    /// 0.
+    /// Reserved for later versions. It is always 0.
     pub reserved: u32,
 }
 
@@ -324,7 +324,7 @@ pub struct PontoonRead {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonReads {
-    /// sizeof(PontoonReads).
+    /// The caller must set this to sizeof(PontoonReads).
     pub struct_size: usize,
     /// The results, in any order.
     pub reads: *const PontoonRead,
@@ -336,10 +336,10 @@ pub struct PontoonReads {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonMessage {
-    /// The receiver's ID.
+    /// The ID of the server to send the message to.
     pub to: u64,
-    /// The request ID. For a request, pass it to pontoon_undelivered if the message is lost. For a
-    /// reply, it is the `ticket` that was passed to pontoon_receive with the request.
+    /// The request ID. If a request is lost, pass its ID to pontoon_undelivered. A reply has the ID that the
+    /// application passed to pontoon_receive with the request, so that it can be routed back to the caller.
     pub ticket: u64,
     /// Whether this is the reply to a request.
     pub is_reply: u32,
@@ -349,24 +349,23 @@ pub struct PontoonMessage {
     pub data: PontoonBytes,
 }
 
-/// One batch of work. Do it in the order of the fields: send `early`, make `persist`
-/// durable, send `messages`, call pontoon_work_done.
+/// A batch of messages to send and state to store. Process it in the order of the fields: send `early`, make `persist`
+/// durable, send `messages`, and then call pontoon_work_done.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonWork {
-    /// sizeof(PontoonWork).
+    /// The caller must set this to sizeof(PontoonWork).
     pub struct_size: usize,
-    /// The batch's number, for pontoon_work_done.
+    /// Identifies this batch. Pass it to pontoon_work_done.
     pub sequence: u64,
-    /// A leader's requests. They may leave before `persist` is durable (Raft thesis,
-    /// section 10.2.1).
+    /// A leader's replication requests. They may be sent before `persist` is durable (Raft thesis, section 10.2.1).
     pub early: *const PontoonMessage,
     /// Number of early messages.
     pub early_len: usize,
-    /// What has changed and must be durable, all of it or nothing, before any of
-    /// `messages` leaves. NULL if nothing has changed.
+    /// The change to the persistent state, or NULL if there is none. Write it atomically, and wait until it is durable
+    /// before sending any of `messages`.
     pub persist: *const PontoonStored,
-    /// All other messages.
+    /// The messages that may be sent only after `persist` is durable.
     pub messages: *const PontoonMessage,
     /// Number of messages.
     pub messages_len: usize,
@@ -376,10 +375,10 @@ pub struct PontoonWork {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonApply {
-    /// sizeof(PontoonApply).
+    /// The caller must set this to sizeof(PontoonApply).
     pub struct_size: usize,
-    /// If its index is not 0, the service's whole state is replaced by it, and there
-    /// are no entries.
+    /// A snapshot that replaces the state machine's whole state, if its index is not 0. There are no entries in that
+    /// case.
     pub snapshot: PontoonSnapshot,
     /// Consecutive entries, to be applied in order.
     pub entries: *const PontoonEntry,
@@ -387,30 +386,33 @@ pub struct PontoonApply {
     pub entries_len: usize,
 }
 
-/// Something that happened inside a node. Each PONTOON_EVENT says which fields it
-/// has; the others are 0.
+/// A trace event: something that happened inside a node. The comment on each PONTOON_EVENT constant says which fields
+/// that kind of event uses. The other fields are 0.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonEvent {
-    /// PONTOON_EVENT_TIMEOUT, _TIMER_RESET and so on.
+    /// What happened: one of the PONTOON_EVENT constants.
     pub kind: u32,
-    /// A PONTOON_ROLE constant, or for PONTOON_EVENT_MEMBER a sum of PONTOON_SEAT flags.
+    /// This server's role, as a PONTOON_ROLE constant. For PONTOON_EVENT_MEMBER it holds the PONTOON_SEAT membership
+    /// flags of `peer` instead.
     pub role: u32,
-    /// Whether there is a `peer`.
+    /// 1 if `peer` is set, and otherwise 0.
     pub has_peer: u32,
-    /// 0.
+    /// Reserved for later versions. It is always 0.
     pub reserved: u32,
-    /// A server; 0 if has_peer is 0.
+    /// The ID of the server that the event concerns, such as the leader that sent entries or the candidate that got a
+    /// vote; 0 if has_peer is 0.
     pub peer: u64,
-    /// A term.
+    /// The term that the server was in, or for PONTOON_EVENT_PERSIST the term that it stored.
     pub term: u64,
-    /// An index.
+    /// The log index that the event concerns. For a range of entries, it is the first index.
     pub index: u64,
-    /// The term of an entry.
+    /// The term of the log entry at `index`.
     pub log_term: u64,
-    /// A second index.
+    /// The last index of the entries that were appended or truncated. For PONTOON_EVENT_COMMIT, it is the previous
+    /// commit index.
     pub last: u64,
-    /// A hash of a command. Equal commands have equal hashes.
+    /// A hash of the command that was applied, or of the last one that was appended. Equal commands have equal hashes.
     pub digest: u64,
 }
 
@@ -418,9 +420,9 @@ pub struct PontoonEvent {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonEvents {
-    /// sizeof(PontoonEvents).
+    /// The caller must set this to sizeof(PontoonEvents).
     pub struct_size: usize,
-    /// The oldest first.
+    /// The events, oldest first.
     pub events: *const PontoonEvent,
     /// Number of events.
     pub events_len: usize,
@@ -433,33 +435,33 @@ pub struct PontoonEvents {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonMessageInfo {
-    /// sizeof(PontoonMessageInfo).
+    /// The caller must set this to sizeof(PontoonMessageInfo).
     pub struct_size: usize,
-    /// The server that sends it.
+    /// The sender's ID.
     pub from: u64,
-    /// The server that it is for.
+    /// The ID of the server that the message is addressed to.
     pub to: u64,
-    /// A PONTOON_MESSAGE number.
+    /// The RPC that the message belongs to: one of the PONTOON_MESSAGE constants.
     pub kind: u32,
-    /// Whether it is the reply to a request of that kind.
+    /// 1 if the message is a reply, and 0 if it is a request.
     pub is_reply: u32,
     /// The sender's term.
     pub term: u64,
-    /// In a request: prevLogIndex, the candidate's last index, or the snapshot's last index. In a reply
-    /// to AppendEntries: the last index at which the logs match or, if `ok` is 0, a hint where the
-    /// leader should look for it.
+    /// The log index in the message. In a request it is prevLogIndex, lastLogIndex or lastIncludedIndex. In a reply to
+    /// AppendEntries it is the last matching index or, if `ok` is 0, the index at which the leader should try next.
     pub index: u64,
-    /// The term of that entry, if the message has it.
+    /// The term of the entry at `index`, if the message contains it.
     pub log_term: u64,
-    /// Number of entries.
+    /// Number of entries in an AppendEntries request.
     pub entries_len: u64,
-    /// Term of the last one.
+    /// Term of the last entry in an AppendEntries request.
     pub entries_term: u64,
-    /// leaderCommit.
+    /// The leader's commit index in an AppendEntries request (leaderCommit).
     pub commit_index: u64,
-    /// In a reply: success, vote granted, or snapshot installed.
+    /// 1 in a positive reply: the entries were accepted, the vote was granted, the snapshot was installed, or a read
+    /// index was found.
     pub ok: u32,
-    /// 0.
+    /// Reserved for later versions. It is always 0.
     pub reserved: u32,
 }
 
@@ -468,10 +470,10 @@ pub struct PontoonMessageInfo {
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonCallbacks {
-    /// sizeof(PontoonCallbacks).
+    /// The caller must set this to sizeof(PontoonCallbacks).
     pub struct_size: usize,
-    /// Makes the change durable atomically, and returns 0. Any other result stops the node with
-    /// PONTOON_ERR_STORAGE. Must not be NULL.
+    /// Writes `change` to stable storage atomically, and returns 0 once it is durable. Any other result stops the node
+    /// with PONTOON_ERR_STORAGE. Must not be NULL.
     pub persist: Option<unsafe extern "C" fn(context: *mut c_void, change: *const PontoonStored) -> c_int>,
     /// Sends a message. The network may lose it. Must not be NULL.
     pub send: Option<unsafe extern "C" fn(context: *mut c_void, message: *const PontoonMessage)>,

@@ -14,16 +14,17 @@ use crate::raw;
 /// Bytes of entries in one apply callback.
 const APPLY_BYTES_MAX: usize = 1 << 20;
 
-/// Does all the work that a node has, by callbacks: for each batch it sends the early
-/// messages, persists the change, sends the other messages, and applies what is
-/// committed. `context` is passed to every callback.
+/// Performs all of the node's pending output through `callbacks`: it stores state, sends messages
+/// and applies committed entries, in the order that Raft requires. `context` is passed to every
+/// callback.
 ///
 /// Other threads may call the node meanwhile, and the drain also does the work that their calls
 /// cause. A callback may call other nodes. On its own node it may call only pontoon_kill and
 /// pontoon_last_error: other functions fail with REENTRY.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, STORAGE (persist failed), WORK_OUTSTANDING (a batch of
-/// pontoon_work is not done, or another thread is draining the node and will do all pending work).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, STORAGE (persist
+/// failed), WORK_OUTSTANDING (a batch of pontoon_work is not done, or another thread is draining
+/// the node and will do all pending work).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_drain(

@@ -11,19 +11,21 @@ use crate::boundary::with_node;
 use crate::failure::Failure;
 use crate::{codec, raw};
 
-/// Like pontoon_make, for a node of the service profile that detects lost and foreign
-/// storage. A server that restarts with an empty storage does not count in a majority until
-/// a leader has brought it up to date, and messages of other clusters are rejected.
+/// Like pontoon_make, but the node has an identity: a storage ID and a cluster ID, which it stores
+/// and sends with its messages. A server that restarts with empty storage then does not count
+/// toward a majority until a leader has brought it up to date, and messages from other clusters are
+/// rejected. It requires PONTOON_PROFILE_SERVICE.
 ///
-/// Draw `storage_id` at random for every call. It is used only if `stored` has no identity yet.
+/// Pass a new random `storage_id` in every call. It is used only if `stored` has no identity yet.
 /// Storage needs no change: it keeps the identity in entries of kind PONTOON_ENTRY_CHANGE whose
 /// first byte is 3. Such an entry is stored in place of a new entry, or after the last one, and
 /// pontoon_apply never returns it. The node works with nodes of pontoon_make, so a cluster can
 /// switch one server at a time. A server cannot switch back, and no node of pontoon_make can join
 /// once the cluster has its ID.
 ///
-/// A replaced storage may be bootstrapped with other members than the initial ones. The node
-/// then discards that entry, and pontoon_apply returns index 1 again with the cluster's.
+/// If a server with a replaced disk is bootstrapped with a first entry that lists other members
+/// than the cluster's first entry, it discards its own entry. pontoon_apply then returns index 1 a
+/// second time, with the cluster's entry.
 ///
 /// Errors: as for pontoon_make, and UNKNOWN_PEER (the storage belongs to another server).
 #[unsafe(no_mangle)]
@@ -41,10 +43,12 @@ pub unsafe extern "C" fn pontoon_make_with_identity(
     unsafe { make_node(config, stored, Some(storage_id), now_ms, node, error, error_len) }
 }
 
-/// Describes the node's identity, and clears PONTOON_READY_IDENTITY. What `*identity` points
-/// to is valid until the next pontoon_get_identity or pontoon_free.
+/// Returns the node's storage ID and cluster ID, and what it has detected about servers with lost
+/// storage or from other clusters. It clears PONTOON_READY_IDENTITY. What `*identity` points to is
+/// valid until the next pontoon_get_identity or pontoon_free.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK (pontoon_make made the node).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK (the node is
+/// not from pontoon_make_with_identity).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_get_identity(node: PontoonNode, identity: *mut PontoonIdentity) -> PontoonStatus {
@@ -69,10 +73,11 @@ pub unsafe extern "C" fn pontoon_get_identity(node: PontoonNode, identity: *mut 
     })
 }
 
-/// Describes storages that lost data. Call it with pontoon_get_identity. What `*losses` points to
-/// is valid until the next pontoon_take_losses or pontoon_free.
+/// Reports which followers have lost acknowledged entries, and whether the cluster has lost too
+/// much storage to elect a leader. Call it when PONTOON_READY_IDENTITY is set. What `*losses`
+/// points to is valid until the next pontoon_take_losses or pontoon_free.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE.
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_take_losses(node: PontoonNode, losses: *mut PontoonLosses) -> PontoonStatus {
@@ -91,13 +96,14 @@ pub unsafe extern "C" fn pontoon_take_losses(node: PontoonNode, losses: *mut Pon
     })
 }
 
-/// Writes a request that finds out which server replies at an address. It changes nothing at its
-/// receiver, and every version of the service profile replies to it. `to` may be this server.
-/// Pass the reply to pontoon_check_probe, not to pontoon_receive.
+/// Writes a request to `buffer` that checks whether server `to` is the one listening at an address.
+/// Send it to that address, and pass the reply to pontoon_check_probe, not to pontoon_receive. The
+/// request changes nothing on its receiver, and every version of Pontoon replies to it with
+/// PONTOON_PROFILE_SERVICE. `to` may be this server.
 ///
 /// At most `len` bytes are written, and `*needed` is the request's length, which is below 64.
 ///
-/// Errors: the usual, NULL.
+/// Errors: the common errors (see the top of this file), NULL.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_probe(
@@ -115,12 +121,13 @@ pub unsafe extern "C" fn pontoon_probe(
     })
 }
 
-/// Checks that the reply to pontoon_probe is from server `to` of this cluster, or from one that
-/// can join it. `*is_new` is 1 if that server counts only after a leader has admitted its
-/// storage, and otherwise 0. Nothing changes.
+/// Checks that the reply to a pontoon_probe request comes from server `to`, and that this server
+/// belongs to the cluster or can join it. `*is_new` is set to 1 if that server has new storage, and
+/// so does not count toward a majority until a leader has brought it up to date. The node is not
+/// changed.
 ///
-/// Errors: the usual, NULL, DECODE, VERSION, TOO_LARGE, UNKNOWN_PEER (another server replied;
-/// pontoon_last_error says which).
+/// Errors: the common errors (see the top of this file), NULL, DECODE, VERSION, TOO_LARGE,
+/// UNKNOWN_PEER (another server replied; pontoon_last_error says which).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_check_probe(
@@ -147,12 +154,13 @@ pub unsafe extern "C" fn pontoon_check_probe(
     })
 }
 
-/// Makes this server the only member of a new cluster, which starts with its whole log. It is
-/// the last resort after a majority of the storages is lost: committed entries that this server
-/// lacks are lost, and its uncommitted entries take effect. The next batch of work stores the
-/// result. Draw `cluster_id` at random, and not 0. The old servers are rejected from then on.
+/// Makes this server the only member of a new cluster, which starts with its whole log. It is the
+/// last resort after a majority of the storages is lost: committed entries that this server lacks
+/// are lost, and its uncommitted entries take effect. The next batch of work stores the result.
+/// Pass a random `cluster_id` other than 0. The old servers are rejected from then on.
 ///
-/// Errors: the usual, STRUCT_SIZE, MEMBERS (the node has no identity, or no entry of a cluster).
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node is not from
+/// pontoon_make_with_identity, or its storage has no data to recover).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_recover(
@@ -169,8 +177,8 @@ pub unsafe extern "C" fn pontoon_recover(
     }
 }
 
-/// Like pontoon_recover. The last change, which names only this server, has these bytes as its
-/// context, for instance the server's new address.
+/// Like pontoon_recover, and attaches `context` to the membership change that makes this server the
+/// only member. The bytes are the application's own, for instance the server's new address.
 ///
 /// Errors: as for pontoon_recover, and NULL, TOO_LARGE.
 #[unsafe(no_mangle)]

@@ -14,7 +14,7 @@ use crate::raw;
 /// Reports that the request with ID `ticket` to server `to`, or its reply, was lost, so that the
 /// node need not wait for its own timeout. It is not needed for correctness.
 ///
-/// Errors: the usual, STRUCT_SIZE, UNKNOWN_PEER.
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE, UNKNOWN_PEER.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_undelivered(
@@ -39,7 +39,7 @@ pub unsafe extern "C" fn pontoon_undelivered(
 /// is not 0. An empty list is not an error. What `*events` points to is valid until the next
 /// pontoon_events or pontoon_free.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE.
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_events(node: PontoonNode, events: *mut PontoonEvents) -> PontoonStatus {
@@ -96,9 +96,10 @@ pub unsafe extern "C" fn pontoon_describe(data: *const u8, len: usize, info: *mu
     }))
 }
 
-/// Writes the snapshot reference in a message to `buffer`, as it was passed to pontoon_snapshot. At
-/// most `buffer_len` bytes are written. `*needed` is set to the reference's length: to query it,
-/// pass NULL and 0.
+/// Extracts the reference to an out-of-band snapshot from an InstallSnapshot message, and writes it
+/// to `buffer`. These are the bytes that the leader passed to pontoon_snapshot. At most
+/// `buffer_len` bytes are written. `*needed` is set to the reference's length: to query it, pass
+/// NULL and 0.
 ///
 /// Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message has no snapshot).
 #[unsafe(no_mangle)]

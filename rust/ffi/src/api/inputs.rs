@@ -13,7 +13,7 @@ use crate::stored::read_snapshot;
 /// Advances the node's clock. Call it when PontoonStep.deadline_ms is reached. An earlier call is
 /// harmless.
 ///
-/// Errors: the usual, STRUCT_SIZE.
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_tick(node: PontoonNode, now_ms: u64, step: *mut PontoonStep) -> PontoonStatus {
@@ -26,12 +26,13 @@ pub unsafe extern "C" fn pontoon_tick(node: PontoonNode, now_ms: u64, step: *mut
     }
 }
 
-/// Passes the node a message: the `len` bytes of a PontoonMessage from another server. `ticket` is
-/// a request ID that the caller chooses. A request gets exactly one reply, with this `ticket`, in a
-/// later batch of work, however long that takes. For a reply, `ticket` is ignored.
+/// Passes the node a message from another server: the `len` bytes of a PontoonMessage. If the
+/// message is a request, pontoon_work later returns exactly one reply to it. `ticket` is a request
+/// ID that the caller chooses, and that this reply will carry. It is ignored if the message is
+/// itself a reply.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE, UNKNOWN_PEER, SNAPSHOT. Treat
-/// a rejected message as lost.
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, VERSION,
+/// DECODE, UNKNOWN_PEER, SNAPSHOT. Treat a rejected message as lost.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_receive(
@@ -61,10 +62,10 @@ pub unsafe extern "C" fn pontoon_receive(
     })
 }
 
-/// Like pontoon_receive, for a message that refers to a snapshot. Call it after the program has
-/// fetched that snapshot. `snapshot` is NULL if the program fetched the snapshot that the message
-/// names. Otherwise it describes the fetched one, whose index may be higher. Only with
-/// PontoonConfig.snapshots_by_reference.
+/// Like pontoon_receive, for an InstallSnapshot whose snapshot is transferred out of band
+/// (PontoonConfig.snapshots_by_reference). Call it after fetching the snapshot. Pass NULL as
+/// `snapshot` if you fetched the one that the message refers to. Otherwise `snapshot` describes the
+/// one that you fetched, which may be newer.
 ///
 /// Errors: as for pontoon_receive.
 #[unsafe(no_mangle)]
@@ -115,7 +116,7 @@ fn refused(error: ReceiveError) -> Failure {
 /// is the command's position in the log. The command is committed only when pontoon_apply returns
 /// it.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, NOT_LEADER.
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, NOT_LEADER.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_start(
@@ -145,12 +146,12 @@ pub unsafe extern "C" fn pontoon_start(
     })
 }
 
-/// Gives the node the service's state after it has applied entry `index`, and none
-/// after it. The node then drops the entries up to there.
+/// Takes a snapshot and compacts the log up to `index`. `data` is the state machine's state after
+/// applying exactly the entries up to `index`.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE (above 1.5 GiB, or a reference above
-/// PONTOON_COMMAND_BYTES_MAX), OUT_OF_RANGE (the last snapshot already has `index`, or
-/// pontoon_apply has not returned it yet).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE (above 1.5
+/// GiB, or a reference above PONTOON_COMMAND_BYTES_MAX), OUT_OF_RANGE (the last snapshot already
+/// includes `index`, or pontoon_apply has not returned it yet).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_snapshot(

@@ -13,10 +13,10 @@ use crate::stored::{read_change, read_members};
 /// Proposes a membership change on the leader: `len` bytes in the format that PONTOON_ENTRY_CHANGE
 /// describes. The change takes effect on each server when its program calls pontoon_apply_change.
 /// With `only_caught_up`, servers that become voters must be learners that have caught up with the
-/// log. Only the service profile can change its membership.
+/// log. It requires PONTOON_PROFILE_SERVICE.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, TOO_LARGE, DECODE, NOT_LEADER, BUSY (possible later),
-/// MEMBERS (the change is invalid).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, DECODE,
+/// NOT_LEADER, BUSY (retry later), MEMBERS (the change is invalid).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_start_change(
@@ -66,8 +66,8 @@ pub(super) fn refused(refused: Refused) -> Failure {
 /// decision. pontoon_apply returns nothing more until this call. pontoon_drain makes the call
 /// itself, and accepts every change.
 ///
-/// Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (there is no such entry; perhaps a snapshot
-/// took its place).
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (there is no
+/// such entry; perhaps a snapshot took its place).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_apply_change(
@@ -91,10 +91,11 @@ pub unsafe extern "C" fn pontoon_apply_change(
     })
 }
 
-/// Writes the membership in effect, in the form of PontoonSnapshot.members: at most `buffer_len`
-/// bytes. `*needed` is set to its length: to query it, pass NULL and 0.
+/// Writes the current membership to `buffer`, encoded like PontoonSnapshot.members. At most
+/// `buffer_len` bytes are written, and `*needed` is set to the full length. To query only the
+/// length, pass NULL and 0.
 ///
-/// Errors: the usual, NULL.
+/// Errors: the common errors (see the top of this file), NULL.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_get_members(
@@ -113,7 +114,7 @@ pub unsafe extern "C" fn pontoon_get_members(
 /// Writes the leader's view of every other server, in order of ID: at most `peers_len` structs.
 /// `*needed` is set to the number of those servers, or to 0 if this server is not the leader.
 ///
-/// Errors: the usual, NULL.
+/// Errors: the common errors (see the top of this file), NULL.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_get_peers(
@@ -143,10 +144,11 @@ pub unsafe extern "C" fn pontoon_get_peers(
 }
 
 /// Transfers leadership to server `to`, another voter, as soon as it has the whole log. Until then,
-/// and for at most one election timeout, the leader accepts no commands. Only in the service
-/// profile.
+/// and for at most one election timeout, the leader accepts no commands. It requires
+/// PONTOON_PROFILE_SERVICE.
 ///
-/// Errors: the usual, STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is not another voter).
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is
+/// not another voter).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_transfer(
@@ -168,7 +170,7 @@ pub unsafe extern "C" fn pontoon_transfer(
 /// timeout. Call it when you know that the leader is down. It has no effect if
 /// PontoonConfig.read_lease is set.
 ///
-/// Errors: the usual, STRUCT_SIZE.
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_forget_leader(
@@ -185,13 +187,13 @@ pub unsafe extern "C" fn pontoon_forget_leader(
     }
 }
 
-/// Requests the index up to which the log must be applied for a linearizable read. It works on any
-/// server. pontoon_reads returns the result, unless a message is lost: retry after an election
-/// timeout, with a new ID. `read` is an ID that this server has never used, even before a restart,
-/// such as the time in nanoseconds. In the lab profile the result may be the index of the next
-/// command, because a new leader commits nothing until it gets one.
+/// Starts a linearizable read, on any server. pontoon_reads later returns the index up to which the
+/// log must be applied before the read is served. If no result arrives within an election timeout,
+/// retry with a new ID. `read` is an ID that this server has never used, even before a restart,
+/// such as the time in nanoseconds. With PONTOON_PROFILE_LAB, a read on a new leader may have to
+/// wait for the next command, because that leader appends no no-op entry.
 ///
-/// Errors: the usual, STRUCT_SIZE.
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_read(
@@ -212,7 +214,7 @@ pub unsafe extern "C" fn pontoon_read(
 /// Takes the results of pontoon_read since the last call. What `*reads` points to is valid until
 /// the next pontoon_reads or pontoon_free.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE.
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_reads(node: PontoonNode, reads: *mut PontoonReads) -> PontoonStatus {
@@ -240,7 +242,7 @@ pub unsafe extern "C" fn pontoon_reads(node: PontoonNode, reads: *mut PontoonRea
 /// transfer failed, call pontoon_undelivered instead. Until one of these calls, that server gets
 /// only heartbeats. Only with PontoonConfig.snapshots_by_reference.
 ///
-/// Errors: the usual, STRUCT_SIZE.
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_snapshot_sent(
@@ -258,12 +260,12 @@ pub unsafe extern "C" fn pontoon_snapshot_sent(
     }
 }
 
-/// Keeps the last `bytes` of entries that a snapshot replaces, with 32 added for each entry. A
-/// follower that is only slightly behind then gets entries instead of the snapshot. The default is
-/// 0, and a change applies from the next snapshot. The tail is only in memory: it is empty after
-/// pontoon_make, and after a snapshot from a leader.
+/// Makes log compaction keep the newest `bytes` of the compacted entries in memory, counting 32
+/// bytes of overhead per entry. A follower that is only slightly behind then gets entries instead
+/// of the snapshot. The default is 0, and a change applies from the next snapshot. These entries
+/// are lost in a restart, and when a leader's snapshot is installed.
 ///
-/// Errors: the usual.
+/// Errors: the common errors (see the top of this file).
 #[unsafe(no_mangle)]
 #[must_use]
 pub extern "C" fn pontoon_set_log_tail(node: PontoonNode, bytes: usize) -> PontoonStatus {
@@ -273,10 +275,11 @@ pub extern "C" fn pontoon_set_log_tail(node: PontoonNode, bytes: usize) -> Ponto
     })
 }
 
-/// Stops sending entries to a follower while `bytes` or more of them are in flight, with 32 added
-/// for each entry. The last message may exceed the limit. The default is 16 MiB, and 0 is no limit.
+/// Limits the bytes of entries in flight to each follower, counting 32 bytes of overhead per entry.
+/// The leader pauses once `bytes` is reached, so the last message may exceed the limit. The default
+/// is 16 MiB, and 0 means no limit.
 ///
-/// Errors: the usual.
+/// Errors: the common errors (see the top of this file).
 #[unsafe(no_mangle)]
 #[must_use]
 pub extern "C" fn pontoon_set_max_inflight_bytes(node: PontoonNode, bytes: usize) -> PontoonStatus {
@@ -290,7 +293,8 @@ pub extern "C" fn pontoon_set_max_inflight_bytes(node: PontoonNode, bytes: usize
 /// data. The default is PONTOON_DELIVERY_BEST_EFFORT. A wrong declaration costs time or bandwidth,
 /// and never safety.
 ///
-/// Errors: the usual, CONFIG (`delivery` is not a PONTOON_DELIVERY constant).
+/// Errors: the common errors (see the top of this file), CONFIG (`delivery` is not a
+/// PONTOON_DELIVERY constant).
 #[unsafe(no_mangle)]
 #[must_use]
 pub extern "C" fn pontoon_set_delivery(node: PontoonNode, delivery: u32) -> PontoonStatus {
@@ -311,10 +315,10 @@ pub extern "C" fn pontoon_set_delivery(node: PontoonNode, delivery: u32) -> Pont
 /// Replaces the membership in effect, without a log entry: `len` bytes in the form of
 /// PontoonSnapshot.members. This is for a program that keeps the membership itself, as programs
 /// written for etcd's Raft do. Nothing is stored, and the program is responsible for safety: all
-/// servers must go through the same memberships. Only in the service profile, and without
-/// identities.
+/// servers must go through the same memberships. It requires PONTOON_PROFILE_SERVICE, and fails on
+/// a node from pontoon_make_with_identity.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, DECODE, MEMBERS.
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, DECODE, MEMBERS.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_set_members(

@@ -5,12 +5,13 @@ use crate::abi::*;
 use crate::boundary::with_node;
 use crate::raw;
 
-/// Takes the next batch of work. What it points to is valid, and does not change,
-/// until pontoon_work_done or pontoon_free; all other functions may be called
-/// meanwhile. If the change cannot be made durable, send none of `messages`, free the
-/// node, and make it again from what is stored.
+/// Returns the next batch of messages to send and state to store. The memory that `*work` points to
+/// is valid and unchanged until pontoon_work_done or pontoon_free, and other functions may be
+/// called meanwhile. If the write fails, send none of `messages`, free the node, and create it
+/// again from the stored state.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK, WORK_OUTSTANDING.
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK,
+/// WORK_OUTSTANDING.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_work(node: PontoonNode, now_ms: u64, work: *mut PontoonWork) -> PontoonStatus {
@@ -23,10 +24,11 @@ pub unsafe extern "C" fn pontoon_work(node: PontoonNode, now_ms: u64, work: *mut
     })
 }
 
-/// Reports that batch `sequence` is durable and that its messages were sent.
+/// Reports that a batch from pontoon_work is done: its state is durable and its messages were sent.
+/// `sequence` is the batch's PontoonWork.sequence.
 ///
-/// Errors: the usual, STRUCT_SIZE, OUT_OF_RANGE (that batch is not outstanding),
-/// WORK_OUTSTANDING (another thread is draining the node).
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (that batch is
+/// not in progress), WORK_OUTSTANDING (another thread is draining the node).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_work_done(
@@ -45,10 +47,10 @@ pub unsafe extern "C" fn pontoon_work_done(
     })
 }
 
-/// Makes later steps report PONTOON_READY_EARLY. A program that does not call this never
-/// sees that flag.
+/// Makes the node set PONTOON_READY_EARLY in PontoonStep.ready whenever pontoon_early has messages
+/// to return. Without this call, the flag is never set.
 ///
-/// Errors: the usual.
+/// Errors: the common errors (see the top of this file).
 #[unsafe(no_mangle)]
 #[must_use]
 pub extern "C" fn pontoon_enable_early(node: PontoonNode) -> PontoonStatus {
@@ -58,18 +60,17 @@ pub extern "C" fn pontoon_enable_early(node: PontoonNode) -> PontoonStatus {
     })
 }
 
-/// Takes the requests that a leader would otherwise hold until the outstanding batch is
-/// done: new entries, the commit index, heartbeats, read confirmations and snapshots. They
-/// may leave before that batch is durable (Raft thesis, section 10.2.1). The leader still
-/// counts itself only for durable entries, and the next batch writes the entries that were
-/// sent this way. Calling this is optional. Stop calling it when a write hangs: the
-/// heartbeats would keep a leader in place that can apply nothing.
+/// Lets a leader keep replicating while its own disk write is in progress, that is, between
+/// pontoon_work and pontoon_work_done. It returns requests that may be sent immediately (Raft
+/// thesis, section 10.2.1). The leader still counts itself toward a majority only for durable
+/// entries. Calling this is optional. Stop calling it when a write hangs, or the heartbeats would
+/// keep a leader in place that can apply nothing.
 ///
-/// What `*early` points to is valid until the next pontoon_early or pontoon_free. The
-/// outstanding batch is not changed, so another thread may be writing it.
+/// What `*early` points to is valid until the next pontoon_early or pontoon_free. The batch from
+/// pontoon_work is not changed, so another thread may be writing it.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK (nothing is due, no batch is outstanding,
-/// or this server is not the leader).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK (nothing is
+/// due, no batch is in progress, or this server is not the leader).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_early(
@@ -87,14 +88,14 @@ pub unsafe extern "C" fn pontoon_early(
     })
 }
 
-/// Takes the next thing to apply: a snapshot, or at least one entry. Further entries are included
-/// while the total is at most `max_bytes`, with 32 added for each entry. A node returns every
-/// committed entry once, in order, starting after the snapshot that was passed to pontoon_make.
-/// What `*apply` points to is valid until the next pontoon_apply, pontoon_drain with an apply
-/// callback, or pontoon_free.
+/// Returns what the state machine must apply next: a snapshot, or at least one committed entry.
+/// Further entries are included up to a total of `max_bytes`, counting 32 bytes of overhead per
+/// entry. A node returns every committed entry once, in order, starting after the snapshot that was
+/// passed to pontoon_make. What `*apply` points to is valid until the next pontoon_apply,
+/// pontoon_drain with an apply callback, or pontoon_free.
 ///
-/// Errors: the usual, NULL, STRUCT_SIZE, NO_WORK, WORK_OUTSTANDING (another thread is
-/// draining the node, with an apply callback).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK,
+/// WORK_OUTSTANDING (another thread is draining the node, with an apply callback).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_apply(node: PontoonNode, max_bytes: usize, apply: *mut PontoonApply) -> PontoonStatus {

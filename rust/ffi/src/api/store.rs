@@ -14,11 +14,11 @@ use crate::durable::{self, with_store};
 use crate::failure::Failure;
 use crate::raw;
 
-/// Opens the store in the directory `folder`, and creates the directory if it does not exist. A
-/// store can be open only once, in one process. A write that a crash interrupted is discarded. With
-/// any other corruption, the call fails and changes nothing. A store of format 1 is migrated to
-/// format 2. That needs free space for a second copy of the log, and older libraries cannot open
-/// the result. Only the owner has access to the files.
+/// Opens the on-disk log store in the directory `folder`, and creates the directory if it does not
+/// exist. A store can be open only once, in one process. A write that a crash interrupted is
+/// discarded. With any other corruption, the call fails and changes nothing. A store of format 1 is
+/// migrated to format 2. That needs free space for a second copy of the log, and older libraries
+/// cannot open the result. Only the owner has access to the files.
 ///
 /// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
 /// bytes, including the final NUL. All store functions report errors this way.
@@ -78,9 +78,10 @@ unsafe fn open_with(
     unsafe { told(result, error, error_len) }
 }
 
-/// Reads all that was saved for a group, for pontoon_make. A group without saves yields the state
-/// of a server that has never run. What `*stored` points to is valid until the next
-/// pontoon_store_load or pontoon_store_close. If `stored` is NULL, the call only frees that memory.
+/// Reads the persistent state of the node that was saved under the key `group`, to be passed to
+/// pontoon_make. An unused key yields the state of a server that has never run. What `*stored`
+/// points to is valid until the next pontoon_store_load or pontoon_store_close. If `stored` is
+/// NULL, the call only frees that memory.
 ///
 /// Errors: BAD_HANDLE, STRUCT_SIZE, DECODE, STORAGE, PANIC.
 #[unsafe(no_mangle)]
@@ -108,8 +109,8 @@ pub unsafe extern "C" fn pontoon_store_load(
 }
 
 /// Makes the changes of any number of nodes durable atomically, with one write and one sync. Save
-/// the changes of many nodes together, because the sync takes most of the time. Each group may
-/// appear only once.
+/// the changes of many nodes together, because the sync takes most of the time. No two elements of
+/// `saves` may have the same `group`.
 ///
 /// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change is
 /// inconsistent), OUT_OF_RANGE (it cannot follow the stored state), TOO_LARGE (above 2 GiB). After
@@ -133,7 +134,7 @@ pub unsafe extern "C" fn pontoon_store_save(
     unsafe { told(result, error, error_len) }
 }
 
-/// Removes all that was saved for a group, durably.
+/// Durably deletes the state of the node that was saved under the key `group`.
 ///
 /// Errors: BAD_HANDLE, STORAGE and PANIC as for pontoon_store_save.
 #[unsafe(no_mangle)]
@@ -165,9 +166,9 @@ pub unsafe extern "C" fn pontoon_store_close(
 }
 
 /// Verifies the store in the directory `folder`, which must not be open, and writes a summary to
-/// `report`: one line for the store and one for each group, or on failure an error message. At most
-/// `report_len` bytes are written, including the final NUL. Unless `needed` is NULL, `*needed` is
-/// set to the required report_len. The store is not changed.
+/// `report`: one line for the store and one for each node's state, or on failure an error message.
+/// At most `report_len` bytes are written, including the final NUL. Unless `needed` is NULL,
+/// `*needed` is set to the required report_len. The store is not changed.
 ///
 /// Errors: as for pontoon_store_open.
 #[unsafe(no_mangle)]
