@@ -4,10 +4,11 @@ use std::fmt;
 
 use crate::NodeId;
 
-/// Selects Raft's extensions. Both profiles are equally safe.
+/// Selects which extensions of Raft a server uses. Both profiles are equally safe.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Profile {
-    /// For the course's tests: the first command has index 1, and only commands have an index.
+    /// Basic Raft, for the tests of MIT's 6.824 labs. Every log entry is a command: a new leader
+    /// appends no no-op entry, and the membership is fixed.
     Lab,
     /// For services. A new leader appends a no-op entry, so that entries of older terms commit
     /// without waiting for a command (§8). The membership can change (§6), elections use PreVote
@@ -16,44 +17,43 @@ pub enum Profile {
     Service,
 }
 
-/// A server's configuration. Times are milliseconds of the host's monotonic clock.
+/// A server's configuration. Times are milliseconds on the caller's monotonic clock.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Config {
-    /// This server.
+    /// This server's ID.
     pub id: NodeId,
-    /// The voters before the first entry of the log: the same on every server of a
-    /// cluster, also on one that joins later. A snapshot's membership replaces them, and
-    /// entries change them. In the service profile they may be empty, if the first entry
-    /// names the members.
+    /// The cluster's initial voters. Every server passes the same list, even one that joins later:
+    /// membership changes in the log and in snapshots override it. With [`Profile::Service`] the
+    /// list may be empty, if the first log entry defines the membership instead.
     pub voters: Vec<NodeId>,
-    /// Which extensions are on.
+    /// Selects the extensions of Raft in use, such as PreVote and membership changes.
     pub profile: Profile,
     /// Seed of the random election timeouts. Give each server of a cluster a different one, so that
     /// their timeouts do not tie.
     pub seed: u64,
-    /// Election timeouts are uniform in `[min, max)` (§5.2).
+    /// Lower bound of the election timeout, which is drawn uniformly from `[min, max)` (§5.2).
     pub election_timeout_ms_min: u64,
     /// Exclusive upper end of the election timeout.
     pub election_timeout_ms_max: u64,
-    /// The longest time for which a leader sends nothing to a peer.
+    /// A leader sends a heartbeat to a follower after sending it nothing for this long.
     pub heartbeat_interval_ms: u64,
-    /// While an AppendEntries to a peer is in flight, further entries for it are held back at most
-    /// this long, so that bursts share messages. A peer also learns of a commit within this time if
-    /// nothing else is sent to it.
+    /// While an AppendEntries to a follower is in flight, the leader delays newer entries for at
+    /// most this long, to send them in one message. It also bounds the delay before an idle
+    /// follower is sent a new commit index.
     pub coalesce_ms: u64,
-    /// Limit of the AppendEntries requests with entries that are in flight to one peer.
+    /// The most AppendEntries requests with entries that may be in flight to one follower.
     pub max_inflight: usize,
-    /// The most bytes of entries in one AppendEntries; a larger single entry is still sent. In the
-    /// service profile, a slow link gets shorter requests.
+    /// The most bytes of entries in one AppendEntries; a larger single entry is still sent. With
+    /// [`Profile::Service`], the leader sends shorter requests over a slow link.
     pub max_append_bytes: usize,
-    /// The same limit for the chunk in an InstallSnapshot.
+    /// The most bytes of a snapshot in one InstallSnapshot.
     pub snapshot_chunk_bytes: usize,
     /// Size limit, in bytes, of a snapshot from this server's service or from a leader. Use the
     /// same value on all servers, or some could not receive the others' snapshots.
     pub max_snapshot_bytes: u64,
-    /// Whether the host transfers snapshots out of band. [`Snapshot::data`](crate::Snapshot::data)
-    /// is then a short reference to the state. The leader sends it in one message, and waits for
-    /// [`Raft::snapshot_sent`](crate::Raft::snapshot_sent).
+    /// Whether the application transfers snapshots out of band.
+    /// [`Snapshot::data`](crate::Snapshot::data) is then a short reference to the state. The leader
+    /// sends it in one message, and waits for [`Raft::snapshot_sent`](crate::Raft::snapshot_sent).
     pub snapshots_by_reference: bool,
     /// Whether a leader serves reads immediately, under a lease, after recent replies from a
     /// majority (thesis §6.4.1). It needs bounded clock drift: no server's clock may run 10% faster
@@ -77,7 +77,7 @@ impl fmt::Display for ConfigError {
 impl std::error::Error for ConfigError {}
 
 impl Config {
-    /// Defaults for the course's tests.
+    /// Returns the default configuration for the tests of MIT's 6.824 labs.
     pub fn lab(id: NodeId, voters: Vec<NodeId>, seed: u64) -> Config {
         Config {
             id,
@@ -98,7 +98,7 @@ impl Config {
         }
     }
 
-    /// Defaults for a service on a local network.
+    /// Returns the default configuration for a service on a local network.
     pub fn service(id: NodeId, voters: Vec<NodeId>, seed: u64) -> Config {
         Config {
             profile: Profile::Service,

@@ -13,11 +13,12 @@ use crate::{Index, NodeId, Term};
 pub enum Payload {
     /// A command for the state machine, opaque to Raft.
     Command(Bytes),
-    /// The no-op entry that a new leader of the service profile appends, so that entries of older
-    /// terms commit (§8). It has nothing for the state machine to apply.
+    /// The no-op entry that a new leader appends with
+    /// [`Profile::Service`](crate::Profile::Service), so that entries of older terms commit (§8).
+    /// It has nothing for the state machine to apply.
     Noop,
-    /// A membership change (§6). The host calls [`Raft::apply_change`](crate::Raft::apply_change)
-    /// when it applies the entry.
+    /// A membership change (§6). The application calls
+    /// [`Raft::apply_change`](crate::Raft::apply_change) when it applies the entry.
     Change(Arc<Change>),
 }
 
@@ -54,18 +55,19 @@ impl Entry {
 pub struct Snapshot {
     /// Last index that the snapshot replaces (lastIncludedIndex).
     pub index: Index,
-    /// Term of that entry (lastIncludedTerm).
+    /// Term of the last entry that the snapshot replaces (lastIncludedTerm).
     pub term: Term,
-    /// The membership as of that entry; `None` in the lab profile, where it never changes.
+    /// The cluster's membership as of `index`. It is `None` with
+    /// [`Profile::Lab`](crate::Profile::Lab), where the membership never changes.
     pub members: Option<Box<Membership>>,
-    /// The service's bytes, exactly as it gave them. With
-    /// [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference) they only
-    /// say where the host finds the state.
+    /// The state machine's serialized state. With
+    /// [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference) it is only a
+    /// reference, such as a file name, with which the application finds that state.
     pub data: Bytes,
 }
 
-/// Figure 2, *Persistent state on all servers*, without the log. Write it atomically: a server that
-/// stores a term without its vote can vote twice.
+/// The persistent state other than the log: currentTerm and votedFor (Figure 2). Write it
+/// atomically: a server that stores a term without its vote can vote twice.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HardState {
     /// Latest term this server has seen.
@@ -77,16 +79,15 @@ pub struct HardState {
 /// The persistent state that a server starts from. The default is a server that has never run.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Restored {
-    /// Term and vote.
+    /// The stored term and vote.
     pub hard_state: HardState,
     /// The latest snapshot, if one was ever taken or installed.
     pub snapshot: Option<Snapshot>,
     /// The log after the snapshot: the first entry has index `snapshot.index + 1`, or 1.
     pub entries: Vec<Entry>,
-    /// An index that is known to be committed, or 0 if storage does not keep one. Safety does not
-    /// depend on it. Storage should keep it if the membership can change: the log alone does not
-    /// show that the last change is committed, so a restarted server might wait for votes from
-    /// removed servers. A server [with an identity](crate::Raft::with_identity) stores that
-    /// information itself, and does not need this field.
+    /// The stored commit index, or 0 if storage does not keep it. Safety does not depend on it.
+    /// Keep it if the membership can change: otherwise a restarted server may not know that the
+    /// last change is committed, and wait for votes from removed servers. A server created by
+    /// [`Raft::with_identity`](crate::Raft::with_identity) does not need it.
     pub commit_index: Index,
 }

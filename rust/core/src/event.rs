@@ -10,7 +10,7 @@ use crate::entry::Payload;
 use crate::role::Role;
 use crate::{Index, NodeId, Term};
 
-/// One event. It says what the code did, not what it should have done.
+/// A trace event: something that happened inside a server, recorded for debugging and checking.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Event {
     /// The election timeout ran out (§5.2).
@@ -25,20 +25,20 @@ pub enum Event {
     },
     /// The role or the term changed.
     RoleChange {
-        /// The role now.
+        /// The server's role after the change.
         role: Role,
-        /// The term now.
+        /// The server's term after the change.
         term: Term,
     },
     /// A vote was granted. A candidate's vote for itself is recorded too.
     Vote {
-        /// The candidate.
+        /// The candidate that received the vote.
         peer: NodeId,
         /// The term of the vote.
         term: Term,
-        /// The candidate's last entry.
+        /// Index of the candidate's last log entry.
         index: Index,
-        /// The term of that entry.
+        /// Term of the candidate's last log entry.
         log_term: Term,
     },
     /// Entries `first..=last`, all of `log_term`, were appended to the log.
@@ -47,13 +47,13 @@ pub enum Event {
         peer: NodeId,
         /// This server's term.
         term: Term,
-        /// Index of the first one.
+        /// Index of the first appended entry.
         first: Index,
-        /// Index of the last one.
+        /// Index of the last appended entry.
         last: Index,
-        /// Their term.
+        /// The term of the appended entries.
         log_term: Term,
-        /// [`command_digest`] of the last one.
+        /// A hash of the last appended entry's command, from [`command_digest`].
         digest: u64,
     },
     /// Entries `first..=last` were removed from the end of the log.
@@ -62,22 +62,22 @@ pub enum Event {
         peer: NodeId,
         /// This server's term.
         term: Term,
-        /// Index of the first one.
+        /// Index of the first removed entry.
         first: Index,
-        /// Index of the last one.
+        /// Index of the last removed entry.
         last: Index,
-        /// Term of the first one.
+        /// Term of the first removed entry.
         log_term: Term,
     },
-    /// A batch of work made this state durable.
+    /// A write to stable storage has finished. The fields describe what is now durable.
     Persist {
         /// The term that was written.
         term: Term,
-        /// The vote that was written with it.
+        /// The vote that was written.
         voted_for: Option<NodeId>,
-        /// The log up to here is on disk.
+        /// Index of the last durable log entry.
         index: Index,
-        /// Term of that entry.
+        /// Term of the last durable log entry.
         log_term: Term,
     },
     /// The commit index moved.
@@ -86,43 +86,44 @@ pub enum Event {
         from: Index,
         /// The new commit index.
         to: Index,
-        /// Term of the entry there.
+        /// Term of the entry at the new commit index.
         log_term: Term,
-        /// This server's role. A leader counted replicas; any other role learned the index.
+        /// This server's role. A leader commits by counting replicas, and any other server learns
+        /// the commit index from a message.
         role: Role,
     },
     /// An entry was delivered to the state machine.
     Apply {
         /// The entry's index.
         index: Index,
-        /// The term in which a leader created it.
+        /// The term in which a leader created the entry.
         log_term: Term,
-        /// [`command_digest`] of it.
+        /// A hash of the entry's command, from [`command_digest`].
         digest: u64,
     },
     /// The service took a snapshot (§7).
     Snapshot {
-        /// Its last index.
+        /// Index of the last entry that the snapshot includes.
         index: Index,
-        /// Term of that entry.
+        /// Term of the last entry that the snapshot includes.
         log_term: Term,
     },
     /// A leader's snapshot replaced the log up to `index`. Later entries remain, unless an
     /// [`Event::Truncate`] precedes this event.
     Install {
-        /// The leader.
+        /// The leader that sent the snapshot.
         peer: NodeId,
-        /// The snapshot's last index.
+        /// Index of the last entry that the snapshot includes.
         index: Index,
-        /// Term of that entry.
+        /// Term of the last entry that the snapshot includes.
         log_term: Term,
     },
     /// A membership takes effect. There is one event for each of its servers. A server whose
     /// membership can change also records these events when it starts.
     Member {
-        /// The server.
+        /// The member that this event describes.
         peer: NodeId,
-        /// The sum of its membership flags, from [`seat`](crate::seat).
+        /// The member's roles, such as voter or learner, as a sum of [`seat`](crate::seat) flags.
         seats: u8,
         /// The entry that changed the membership, or the last entry of the snapshot that contained
         /// it. It is 0 for the initial membership from the configuration.
@@ -130,7 +131,8 @@ pub enum Event {
     },
 }
 
-/// [`digest`] of an entry's command, which distinguishes entries with the same index and term.
+/// Returns a hash of an entry's command, computed with [`digest`]. Traces use it to distinguish
+/// entries that have the same index and term.
 pub fn command_digest(payload: &Payload) -> u64 {
     let bytes: &[u8] = match payload {
         Payload::Command(bytes) => bytes,

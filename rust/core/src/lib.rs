@@ -21,7 +21,7 @@
 
 /// Identifies a server. Never reused for another server of the same cluster.
 pub type NodeId = u64;
-/// A term, §5.1. 0 is before the first election.
+/// A Raft term number (§5.1). It is 0 before the first election.
 pub type Term = u64;
 /// A position in the log. The first entry has index 1; 0 is "before the log".
 pub type Index = u64;

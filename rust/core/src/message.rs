@@ -14,9 +14,9 @@ use crate::{Index, NodeId, Term};
 /// A message with its sender and receiver.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Envelope {
-    /// The sender.
+    /// The ID of the server that sends the message.
     pub from: NodeId,
-    /// The receiver.
+    /// The ID of the server that the message is addressed to.
     pub to: NodeId,
     /// The request or reply.
     pub message: Message,
@@ -25,25 +25,26 @@ pub struct Envelope {
 /// The RPCs of Raft and their replies.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// §5.2
+    /// A candidate requests a vote (§5.2).
     RequestVote(RequestVote),
-    /// §5.2
+    /// A server grants or rejects a vote (§5.2).
     RequestVoteReply(RequestVoteReply),
-    /// §5.3
+    /// The leader replicates entries, or sends a heartbeat (§5.3).
     AppendEntries(AppendEntries),
-    /// §5.3
+    /// A follower accepts or rejects entries (§5.3).
     AppendEntriesReply(AppendEntriesReply),
-    /// §7
+    /// The leader sends a chunk of its snapshot (§7).
     InstallSnapshot(InstallSnapshot),
-    /// §7
+    /// A follower reports how much of the snapshot it has (§7).
     InstallSnapshotReply(InstallSnapshotReply),
-    /// Thesis §3.10
+    /// The leader asks a server to start an election, to transfer leadership to it (thesis §3.10).
     TimeoutNow(TimeoutNow),
-    /// Thesis §3.10
+    /// A server acknowledges a `TimeoutNow` request (thesis §3.10).
     TimeoutNowReply(TimeoutNowReply),
-    /// Thesis §6.4
+    /// A server asks the leader for the index at which it may serve a linearizable read (thesis
+    /// §6.4).
     ReadIndex(ReadIndex),
-    /// Thesis §6.4
+    /// The leader returns the index for a linearizable read (thesis §6.4).
     ReadIndexReply(ReadIndexReply),
 }
 
@@ -101,12 +102,12 @@ pub struct RequestVote {
     pub last_log_index: Index,
     /// Term of the candidate's last log entry (§5.4.1).
     pub last_log_term: Term,
-    /// The kind of election.
+    /// Whether this is an ordinary election, a PreVote or a leadership transfer.
     pub ballot: Ballot,
     /// The index of a committed entry at or after the sender's last membership change, or 0 if
     /// there was no change. A receiver that has this entry learns that the change is committed.
     pub known_index: Index,
-    /// Term of that entry.
+    /// Term of the entry at `known_index`.
     pub known_term: Term,
 }
 
@@ -124,7 +125,7 @@ pub struct RequestVoteReply {
     /// The index of a committed entry at or after the sender's last membership change, or 0 if
     /// there was no change. A receiver that has this entry learns that the change is committed.
     pub known_index: Index,
-    /// Term of that entry.
+    /// Term of the entry at `known_index`.
     pub known_term: Term,
 }
 
@@ -163,7 +164,7 @@ pub struct AppendEntriesReply {
 pub enum Appended {
     /// The log matches the leader's up to `match_index`, durably.
     Success {
-        /// Highest index known to match: what this message covered.
+        /// The last index that the request covered. The logs match up to it.
         match_index: Index,
     },
     /// The log has no entry with term `prev_log_term` at `prev_log_index`.
@@ -187,13 +188,14 @@ pub struct InstallSnapshot {
     pub seq: u64,
     /// The snapshot replaces all entries up to and including this index.
     pub last_included_index: Index,
-    /// Term of that entry.
+    /// Term of the entry at `last_included_index`.
     pub last_included_term: Term,
-    /// The membership as of that entry; `None` in the lab profile.
+    /// The cluster's membership as of `last_included_index`. It is `None` with
+    /// [`Profile::Lab`](crate::Profile::Lab), where the membership never changes.
     pub members: Option<Box<Membership>>,
     /// The byte offset of `data` in the snapshot.
     pub offset: u64,
-    /// The chunk.
+    /// The bytes of this chunk of the snapshot.
     pub data: Bytes,
     /// Whether this is the last chunk.
     pub done: bool,
@@ -227,7 +229,7 @@ pub struct TimeoutNow {
 /// The reply to [`TimeoutNow`]. It only confirms that the request arrived.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TimeoutNowReply {
-    /// The receiver's term.
+    /// The replying server's term.
     pub term: Term,
 }
 
@@ -236,7 +238,7 @@ pub struct TimeoutNowReply {
 pub struct ReadIndex {
     /// The sender's term.
     pub term: Term,
-    /// The read ID that the sender's host chose.
+    /// The ID that the application chose for this read.
     pub read: u64,
 }
 

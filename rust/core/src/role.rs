@@ -1,6 +1,6 @@
 //! The roles of a server (§5.1).
 
-/// A server's role, as observers see it.
+/// A server's role in Raft.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Role {
     /// Replies to candidates and leaders.

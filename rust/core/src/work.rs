@@ -4,29 +4,30 @@ use crate::Index;
 use crate::entry::{Entry, HardState, Snapshot};
 use crate::message::Envelope;
 
-/// A message for the host to send.
+/// A message for the caller to send to another server.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Outgoing {
-    /// Sender, receiver and content.
+    /// The message with its sender and receiver.
     pub envelope: Envelope,
     /// The request ID. For a request, pass it to [`Raft::undelivered`](crate::Raft::undelivered) if
-    /// the message is lost. For a reply, it is the ID that the host passed in with the request, so
-    /// that an RPC transport can find the waiting caller.
+    /// the message is lost. For a reply, it is the ID that the application passed in with the
+    /// request, so that an RPC transport can find the waiting caller.
     pub ticket: u64,
 }
 
-/// One batch of work. The host does it in the order of the fields and then calls
-/// [`Raft::work_done`](crate::Raft::work_done). The host takes committed entries separately, with
-/// [`Raft::next_apply`](crate::Raft::next_apply), whenever the state machine is free.
+/// A batch of messages to send and state to store. Process it in the order of the fields, and then
+/// call [`Raft::work_done`](crate::Raft::work_done). Committed entries are not part of it: take
+/// them with [`Raft::next_apply`](crate::Raft::next_apply) whenever the state machine is free.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Work {
-    /// A leader's AppendEntries and InstallSnapshot. MAY leave BEFORE `persist`
-    /// is durable: the leader counts itself only AFTER its own write is done
-    /// (thesis §10.2.1), and its term was durable before it asked for votes.
+    /// A leader's AppendEntries and InstallSnapshot requests, which MAY be sent BEFORE `persist` is
+    /// durable (thesis §10.2.1). That is safe because the leader's term is already durable, and it
+    /// counts itself toward a majority only AFTER its own write is done.
     pub send_early: Vec<Outgoing>,
-    /// MUST be durable BEFORE anything in `send` leaves, and BEFORE `work_done`.
+    /// The changes to the persistent state, if any. They MUST be durable BEFORE any message in
+    /// `send` is sent, and BEFORE `work_done` is called.
     pub persist: Option<Persist>,
-    /// Vote requests and all replies. MUST NOT leave before `persist` is durable (Figure 2:
+    /// Vote requests and all replies. They MUST NOT be sent before `persist` is durable (Figure 2:
     /// "updated on stable storage before responding to RPCs").
     pub send: Vec<Outgoing>,
 }
@@ -49,7 +50,7 @@ pub struct Persist {
 pub struct LogDelta {
     /// Index of the first of `entries`. Existing entries from this index on are removed.
     pub from: Index,
-    /// The new tail, possibly empty.
+    /// The entries to append. There are none if the log is only truncated.
     pub entries: Vec<Entry>,
 }
 
@@ -58,11 +59,11 @@ pub struct LogDelta {
 pub enum Apply {
     /// Replace the whole state by this snapshot.
     Snapshot(Snapshot),
-    /// Apply these committed entries, in order; no-ops only move the index.
+    /// Apply these committed entries in order. A no-op entry only advances the applied index.
     Entries {
-        /// Index of the first.
+        /// Log index of the first of `entries`.
         first_index: Index,
-        /// At least one, contiguous.
+        /// One or more consecutive entries.
         entries: Vec<Entry>,
     },
 }

@@ -49,7 +49,8 @@ pub(crate) struct Callbacks {
     pub fail: extern "C" fn(Slice),
 }
 
-/// `PontoonLab`.
+/// The table of functions through which labrun, the test runner, calls a Raft implementation. It is
+/// the struct `PontoonLab` of `pontoon_lab.h`.
 #[repr(C)]
 pub struct Table {
     version: u32,

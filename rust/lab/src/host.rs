@@ -8,10 +8,12 @@ use crate::Raft;
 use crate::abi::{Callbacks, Slice};
 use crate::codec::encode;
 
-/// A server's clock, network, disk and service.
+/// The interface through which a [`Raft`] implementation uses the clock, the network and the disk,
+/// and delivers commands to the service.
 ///
-/// Its actions take effect when the calling method returns: first the last save, then the others
-/// in order. A server never crashes within a method.
+/// Calls on it take effect when the current [`Raft`] method returns: first the most recently
+/// persisted state is saved, and then the other calls run in order. A server never crashes within a
+/// method.
 pub struct Host<R: Raft> {
     pub(crate) callbacks: &'static Callbacks,
     pub(crate) me: usize,
@@ -38,7 +40,8 @@ impl<R: Raft> Host<R> {
         (0..self.servers).filter(move |&peer| peer != me)
     }
 
-    /// The time since a start that is decades ago. It does not advance within a method.
+    /// Returns the current time, measured from an arbitrary point decades in the past. It does not
+    /// advance during a call of a [`Raft`] method.
     pub fn now(&self) -> Duration {
         self.now
     }
@@ -61,7 +64,7 @@ impl<R: Raft> Host<R> {
         (self.callbacks.send)(to as u32, Slice::new(&encode(&request)));
     }
 
-    /// Saves the state, and keeps the saved snapshot.
+    /// Saves the server's persistent state. The saved snapshot is left unchanged.
     #[track_caller]
     pub fn persist(&mut self, state: &R::State) {
         (self.callbacks.persist)(Slice::new(&encode(state)), None);

@@ -32,7 +32,8 @@ pub trait Raft: Sized + Send + 'static {
     type Request: Serialize + DeserializeOwned;
     /// An enum with one variant for each RPC's reply, named like the request's.
     type Reply: Serialize + DeserializeOwned;
-    /// What survives a crash: see [`Host::persist`].
+    /// The persistent state that survives a crash, such as the term, the vote and the log. Save it
+    /// with [`Host::persist`].
     type State: Serialize + DeserializeOwned;
 
     /// Creates a server from what it last persisted. For a new server, `saved` is `None` and

@@ -11,11 +11,11 @@ const KEPT_BYTES_MAX: usize = 1 << 20;
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u32)]
 pub enum Kind {
-    /// [`Payload::Command`].
+    /// A command for the state machine ([`Payload::Command`]).
     Command = 0,
-    /// [`Payload::Noop`], without bytes.
+    /// A new leader's no-op entry ([`Payload::Noop`]). It has no data.
     Noop = 1,
-    /// [`Payload::Change`], encoded with its `to_bytes`.
+    /// A membership change ([`Payload::Change`]), encoded with its `to_bytes` method.
     Change = 2,
 }
 
@@ -25,9 +25,9 @@ impl Kind {
     }
 }
 
-/// Changes of several groups, at most one for each, that become durable atomically. Their bytes are
-/// copied once, directly into the write buffer. A batch can be reused after
-/// [`clear`](Batch::clear).
+/// A set of writes that become durable atomically. It holds at most one change to the persistent
+/// state of each Raft group. The bytes are copied once, directly into the write buffer. A batch can
+/// be reused after [`clear`](Batch::clear).
 #[derive(Debug)]
 pub struct Batch {
     /// A record without its head and digests.
@@ -46,14 +46,15 @@ impl Default for Batch {
 }
 
 impl Batch {
-    /// Forgets all changes.
+    /// Empties the batch, so that it can be reused.
     pub fn clear(&mut self) {
         self.parts.clear();
         self.bytes.truncate(HEAD_BYTES);
         self.bytes.shrink_to(KEPT_BYTES_MAX);
     }
 
-    /// Adds the change that a group's server must persist. `commit_index` may be 0.
+    /// Adds `persist`, a server's change to its persistent state, to the batch under the Raft group
+    /// `group`. `commit_index` is stored with it, and may be 0.
     pub fn persist(&mut self, group: u64, persist: &Persist, commit_index: Index) {
         self.change(group, persist.hard_state, commit_index);
         if let Some(snapshot) = &persist.snapshot {
@@ -72,7 +73,8 @@ impl Batch {
         }
     }
 
-    /// Starts the change of a group, with its current term, vote and commit index.
+    /// Begins a change to the stored state of the Raft group `group`, with its current term, vote
+    /// and commit index. Later calls of `snapshot`, `log` and `entry` add to this change.
     pub fn change(&mut self, group: u64, hard_state: HardState, commit_index: Index) {
         self.add(Part {
             group,
@@ -112,11 +114,12 @@ impl Batch {
         self.parts.last_mut().expect("a change begins with Batch::change")
     }
 
-    /// Adds a new snapshot to the current change. It replaces the old snapshot and every entry up
-    /// to `index`. `members` is the result of [`Membership::to_bytes`], or empty.
+    /// Adds a new snapshot to the change that [`change`](Batch::change) began. It replaces the old
+    /// snapshot and every entry up to `index`. `members` is the result of [`Membership::to_bytes`],
+    /// or empty.
     ///
     /// # Panics
-    /// There is no change, or it has a log or a snapshot already.
+    /// No change was begun, or `log` or `snapshot` was already called for it.
     pub fn snapshot(&mut self, index: Index, term: Term, members: &[u8], data: &[u8]) {
         let end = self.bytes.len();
         let (part, start) = self.growing();
@@ -128,19 +131,19 @@ impl Batch {
         self.bytes.extend_from_slice(data);
     }
 
-    /// Makes the current change truncate the log from index `from` on. [`entry`](Batch::entry) adds
-    /// the new entries.
+    /// Adds a truncation of the log, from index `from` on, to the change that
+    /// [`change`](Batch::change) began. [`entry`](Batch::entry) then appends the new entries.
     ///
     /// # Panics
-    /// There is no change.
+    /// No change was begun.
     pub fn log(&mut self, from: Index) {
         self.growing().0.entries_from = from;
     }
 
-    /// Appends a log entry to the current change.
+    /// Appends a log entry to the change that [`change`](Batch::change) began.
     ///
     /// # Panics
-    /// There is no change.
+    /// No change was begun.
     pub fn entry(&mut self, term: Term, kind: Kind, data: &[u8]) {
         self.growing().0.entries += 1;
         let mut head = [0; ENTRY_BYTES];

@@ -21,7 +21,7 @@ pub enum Error {
     },
     /// A later version of Pontoon wrote the store. Nothing was changed.
     Version {
-        /// Its format.
+        /// The format version of the store.
         found: u64,
         /// The latest format that this version reads.
         known: u64,
@@ -39,11 +39,11 @@ pub enum Error {
     /// The changes were rejected, for example because they cannot follow the stored state. Nothing
     /// was changed.
     Refused(String),
-    /// The changes are too large for one record. Nothing was changed.
+    /// The batch is too large to be written as one record. Nothing was changed.
     TooLarge {
-        /// Their length.
+        /// The size of the batch in bytes.
         bytes: usize,
-        /// The limit.
+        /// The largest size of a record in bytes.
         max_bytes: usize,
     },
 }

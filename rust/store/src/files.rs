@@ -34,7 +34,7 @@ pub trait Folder {
 
 /// An open file.
 pub trait File {
-    /// Its length in bytes.
+    /// Returns the file's length in bytes.
     fn bytes(&self) -> io::Result<u64>;
     /// Sets the file's length, by truncating it or by appending zeros.
     fn set_bytes(&self, bytes: u64) -> io::Result<()>;
@@ -46,7 +46,8 @@ pub trait File {
     fn sync(&self) -> io::Result<()>;
 }
 
-/// A directory of the file system, which is locked until it is dropped.
+/// A directory of the file system, which is locked against other users of the store until this
+/// value is dropped.
 #[derive(Debug)]
 pub struct Directory {
     path: PathBuf,

@@ -2,19 +2,21 @@
 
 use twox_hash::XxHash3_64;
 
-/// A version of the store's format, or of the whole-state blob of the C ABI.
+/// A version of Pontoon's on-disk format, which determines the checksum. It applies to the store,
+/// and to the serialized state that the C API returns in `whole_state`.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Format {
-    /// Uses [`pontoon_core::digest`], which misses some two-bit errors. It is only read.
+    /// The old format, which is read but no longer written. Its checksum, [`pontoon_core::digest`],
+    /// misses some two-bit errors.
     V1 = 1,
-    /// Uses XXH3-64.
+    /// The current format, whose checksum is XXH3-64.
     #[default]
     V2 = 2,
 }
 
 impl Format {
-    /// The format that is written.
+    /// The format in which this library writes.
     pub const CURRENT: Format = Format::V2;
 
     /// The format with this version number, if this library reads it.
@@ -24,7 +26,7 @@ impl Format {
             .find(|format| *format as u64 == version)
     }
 
-    /// The checksum of `bytes` with this `seed`.
+    /// Returns this format's checksum of `bytes`, seeded with `seed`.
     pub fn checksum(self, seed: u64, bytes: &[u8]) -> u64 {
         match self {
             Format::V1 => pontoon_core::digest(seed, bytes),

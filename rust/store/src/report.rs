@@ -11,35 +11,35 @@ use crate::group::Group;
 use crate::recovery;
 use crate::store::open_to_read;
 
-/// The result of [`check`]. Its text has one line for each group.
+/// A summary of a store, from [`check`]. Its `Display` text has one line for each Raft group.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Report {
     /// The store's directory.
     pub folder: String,
-    /// Number of segments.
+    /// Number of segment files that make up the log.
     pub segments: usize,
     /// Total size of the segments, in bytes.
     pub bytes: u64,
-    /// Number of the last record.
+    /// Sequence number of the last record that was written to the store.
     pub last_record: u64,
-    /// The groups, in ascending order of their numbers.
+    /// A summary of each Raft group in the store, in ascending order of group number.
     pub groups: Vec<GroupReport>,
 }
 
-/// A summary of one group's stored state.
+/// A summary of one Raft group's stored state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct GroupReport {
-    /// Its number.
+    /// The number that identifies the group in the store.
     pub group: u64,
-    /// Term and vote.
+    /// The stored term and vote.
     pub hard_state: HardState,
     /// The commit index that was saved last.
     pub commit_index: Index,
-    /// Index and term of the snapshot.
+    /// Index and term of the last entry that the snapshot includes, if there is a snapshot.
     pub snapshot: Option<(Index, Term)>,
     /// Last index of the log.
     pub last_index: Index,
-    /// Length of the records that the group needs.
+    /// Size in bytes of the group's live data in the store.
     pub bytes: u64,
 }
 

@@ -15,9 +15,9 @@ const SECTOR_BYTES: usize = 64;
 /// What a power cut does to a sector, or to the name of a file, that was not synced.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Fate {
-    /// It is as it was at the last sync.
+    /// The write is lost: the sector or name is as it was at the last sync.
     Lost,
-    /// It is as it was written.
+    /// The write survives, although it was not synced.
     Kept,
     /// The sector is corrupt. For a file name this is the same as `Lost`.
     Garbage,
@@ -78,7 +78,7 @@ enum Fault {
 }
 
 impl Disk {
-    /// A disk with these files, all durable.
+    /// Creates a simulated disk that holds these files, all already durable.
     pub fn with(files: &BTreeMap<String, Vec<u8>>) -> Disk {
         let disk = Disk::default();
         let mut medium = disk.0.borrow_mut();
@@ -96,7 +96,7 @@ impl Disk {
         disk
     }
 
-    /// All files as programs see them.
+    /// Returns the name and content of every file, including writes that are not synced yet.
     pub fn content(&self) -> BTreeMap<String, Vec<u8>> {
         let medium = self.0.borrow();
         let names = medium.names.iter();
@@ -105,13 +105,13 @@ impl Disk {
             .collect()
     }
 
-    /// Lets this many further modifying operations run. Every later one fails, until
-    /// [`cut_power`](Disk::cut_power).
+    /// Simulates a crash after this many more modifying operations: every later one fails, until
+    /// [`cut_power`](Disk::cut_power) restarts the disk.
     pub fn stop_after(&self, operations: u64) {
         self.0.borrow_mut().fault = Some(Fault::Stop { operations });
     }
 
-    /// The next sync of a file fails.
+    /// Makes the next sync of a file fail.
     pub fn fail_sync(&self) {
         self.0.borrow_mut().fault = Some(Fault::Sync);
     }
@@ -121,13 +121,14 @@ impl Disk {
         self.0.borrow_mut().fault = is_full.then_some(Fault::Full);
     }
 
-    /// Makes later syncs return immediately, but stay in progress until the next modifying
-    /// operation or [`end_sync`](Disk::end_sync). A power cut can interrupt them.
+    /// Simulates slow syncs. From now on a sync returns immediately, but its data becomes durable
+    /// only at the next modifying operation or at [`end_sync`](Disk::end_sync), so a power cut can
+    /// interrupt it.
     pub fn delay_syncs(&self) {
         self.0.borrow_mut().delays_syncs = true;
     }
 
-    /// Completes the sync that is in progress.
+    /// Completes a sync that [`delay_syncs`](Disk::delay_syncs) left in progress.
     pub fn end_sync(&self) {
         self.0.borrow_mut().end_sync();
     }
@@ -149,9 +150,9 @@ impl Disk {
         medium.files.iter().map(changed).sum()
     }
 
-    /// Simulates a power cut and a restart. It calls `fate` for the outcome of every sector that
-    /// has changed since it was synced, in the order of the writes to a file, and then of every
-    /// changed file name.
+    /// Simulates a power cut and a restart. `fate` decides whether each unsynced write survives. It
+    /// is called for every unsynced sector, in the order of the writes to each file, and then for
+    /// every unsynced file name.
     pub fn cut_power(&self, mut fate: impl FnMut() -> Fate) {
         let mut medium = self.0.borrow_mut();
         let medium = &mut *medium;

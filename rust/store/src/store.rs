@@ -27,7 +27,8 @@ const LONG_RECORD_BYTES: u64 = STEP_BYTES / 4;
 /// The options of a store. They may differ each time it is opened.
 #[derive(Clone, Copy, Debug)]
 pub struct Options {
-    /// Length of new segments, at least 4096. A record that is longer gets one of its own.
+    /// Size of each new log segment file in bytes, at least 4096. A record that is larger gets a
+    /// segment of its own.
     pub segment_bytes: u64,
 }
 
@@ -44,8 +45,8 @@ struct Segment<F> {
     file: F,
 }
 
-/// The durable state of any number of Raft groups. A group is a number that the caller
-/// chooses.
+/// The durable state of any number of Raft groups. The caller identifies each group by a number of
+/// its choice.
 pub struct Store<F: Folder = Directory> {
     folder: F,
     /// Older than the current format only if the store is read-only.
@@ -112,8 +113,8 @@ impl<F: Folder> Store<F> {
         Ok(restored)
     }
 
-    /// The number of the last record. Every save writes one record, and sometimes a second one to
-    /// reclaim space.
+    /// Returns the sequence number of the last record that was written to the store. Every save
+    /// writes one record, and sometimes a second one to reclaim space.
     pub fn last_record(&self) -> u64 {
         self.next - 1
     }
@@ -187,7 +188,7 @@ impl<F: Folder> Store<F> {
         result
     }
 
-    /// Deletes a group's state durably.
+    /// Durably deletes all stored state of the Raft group `group`.
     ///
     /// # Errors
     /// As for [`save`](Store::save).
@@ -198,8 +199,9 @@ impl<F: Folder> Store<F> {
         self.write_all(&mut batch)
     }
 
-    /// Closes the store. No data is lost without this call, but corruption of the very last record
-    /// can be distinguished from a crash only after it.
+    /// Closes the store. Skipping this call loses no data. After a clean close, however, the next
+    /// open reports a corrupt last record as an error, instead of discarding it as a write that a
+    /// crash interrupted.
     ///
     /// # Errors
     /// [`Error::Io`].

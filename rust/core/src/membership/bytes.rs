@@ -20,7 +20,7 @@ const CARRIER: u8 = 3;
 
 impl Membership {
     /// Encodes the membership: one byte for `auto_leave`, then for each server its ID (8 bytes,
-    /// little-endian) and its [`seat`](super::seat) flags (1 byte).
+    /// little-endian) and its roles as [`seat`](super::seat) flags (1 byte).
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = vec![self.auto_leave.into()];
         for (id, seats) in self.seats() {

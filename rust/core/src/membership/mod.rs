@@ -11,18 +11,19 @@ use crate::bytes::Bytes;
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Membership {
     /// The voters, whose majority elects leaders and commits entries. In a joint configuration this
-    /// is C_new.
+    /// is the new configuration (C_new).
     pub voters: Vec<NodeId>,
-    /// C_old of a joint configuration, whose majority is needed too. It is empty outside a joint
-    /// configuration.
+    /// During joint consensus, the voters of the old configuration (C_old), whose majority is
+    /// needed too. It is empty at other times.
     pub outgoing: Vec<NodeId>,
     /// Servers that receive the log and have no vote (thesis §4.2.1).
     pub learners: Vec<NodeId>,
     /// Voters in `outgoing` that become learners when the joint configuration ends.
     pub demoted: Vec<NodeId>,
-    /// Servers that were removed from the cluster. Their IDs are not used again (rule 46).
+    /// Servers that were removed from the cluster. Their IDs must not be used again.
     pub removed: Vec<NodeId>,
-    /// Whether the leader ends the joint configuration by itself.
+    /// Whether the leader ends the joint configuration automatically, by proposing the final
+    /// change.
     pub auto_leave: bool,
 }
 
@@ -37,16 +38,17 @@ pub enum Standing {
     Learner,
 }
 
-/// How a change takes effect.
+/// Whether a membership change uses joint consensus, and how the joint configuration ends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Transition {
-    /// In one step if one server changes, otherwise by a joint configuration, which
-    /// the leader ends by itself.
+    /// A change of a single server takes effect directly. A change of several uses a joint
+    /// configuration, which the leader ends automatically.
     #[default]
     Auto,
-    /// By a joint configuration, which the leader ends by itself.
+    /// The change always uses a joint configuration, which the leader ends automatically.
     Implicit,
-    /// By a joint configuration, which ends with a change without steps.
+    /// The change always uses a joint configuration, which lasts until the application proposes a
+    /// [`Change`] with an empty list of `steps`.
     Explicit,
 }
 
@@ -56,9 +58,10 @@ pub struct Change {
     /// The new role of each affected server. An empty list with [`Transition::Auto`] leaves the
     /// joint configuration.
     pub steps: Vec<(NodeId, Standing)>,
-    /// How it takes effect.
+    /// Whether the change uses joint consensus, and how the joint configuration ends.
     pub transition: Transition,
-    /// The host's own bytes, for instance addresses.
+    /// Bytes that the application attaches to the change, such as server addresses. Raft does not
+    /// interpret them.
     pub context: Bytes,
 }
 
@@ -71,7 +74,7 @@ impl Change {
         }
     }
 
-    /// Whether this ends a joint configuration.
+    /// Whether this is the empty change that ends a joint configuration.
     pub fn is_end(&self) -> bool {
         self.steps.is_empty() && self.transition == Transition::Auto
     }
@@ -81,23 +84,27 @@ impl Change {
     }
 }
 
-/// Membership flags: the lists of a [`Membership`] that contain a server, as bits. A server can
-/// have two flags during a joint configuration.
+/// Bit flags for a server's roles in a [`Membership`], such as voter or learner. A server can have
+/// two flags during a joint configuration.
 pub mod seat {
-    /// In [`Membership::voters`](super::Membership::voters).
+    /// The server is a voter: it is in [`Membership::voters`](super::Membership::voters).
     pub const VOTER: u8 = 1;
-    /// In [`Membership::outgoing`](super::Membership::outgoing).
+    /// During joint consensus, the server is a voter of the old configuration: it is in
+    /// [`Membership::outgoing`](super::Membership::outgoing).
     pub const OUTGOING: u8 = 2;
-    /// In [`Membership::learners`](super::Membership::learners).
+    /// The server receives the log and has no vote: it is in
+    /// [`Membership::learners`](super::Membership::learners).
     pub const LEARNER: u8 = 4;
-    /// In [`Membership::demoted`](super::Membership::demoted).
+    /// The server becomes a learner when the joint configuration ends: it is in
+    /// [`Membership::demoted`](super::Membership::demoted).
     pub const DEMOTED: u8 = 8;
-    /// In [`Membership::removed`](super::Membership::removed).
+    /// The server was removed from the cluster: it is in
+    /// [`Membership::removed`](super::Membership::removed).
     pub const REMOVED: u8 = 16;
 }
 
 impl Membership {
-    /// A cluster of these voters.
+    /// Creates a membership that has these voters and no other servers.
     pub fn of(mut voters: Vec<NodeId>) -> Membership {
         voters.sort_unstable();
         Membership {
@@ -125,7 +132,8 @@ impl Membership {
         all
     }
 
-    /// Every server with the sum of its [`seat`] flags, in ascending order of ID.
+    /// Returns each server's ID with its roles, such as voter or learner, as a sum of [`seat`]
+    /// flags. The IDs are in ascending order.
     pub fn seats(&self) -> Vec<(NodeId, u8)> {
         let mut all = self.members();
         all.extend(&self.removed);
@@ -147,7 +155,8 @@ impl Membership {
         all.into_iter().map(|id| (id, seats(id))).collect()
     }
 
-    /// The reverse of [`seats`](Membership::seats).
+    /// Builds a membership from pairs of a server's ID and its [`seat`] flags (voter, learner and
+    /// so on), as [`seats`](Membership::seats) returns them.
     pub fn from_seats(seats: impl IntoIterator<Item = (NodeId, u8)>, auto_leave: bool) -> Membership {
         let mut membership = Membership {
             auto_leave,
@@ -170,11 +179,11 @@ impl Membership {
         membership
     }
 
-    /// The membership once `change` is applied. Every server computes it from the same
-    /// entry and the same membership before.
+    /// Returns the membership that results from applying `change` to this one. The result is
+    /// deterministic, so all servers compute the same.
     ///
     /// # Errors
-    /// The change cannot follow this membership; the text says why.
+    /// The change is invalid for this membership. The error message says why.
     pub fn after(&self, change: &Change) -> Result<Membership, &'static str> {
         let mut next = self.clone();
         if change.is_end() {

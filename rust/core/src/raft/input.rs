@@ -95,8 +95,9 @@ impl Raft {
         Ok(raft)
     }
 
-    /// When [`tick`](Raft::tick) is due, on the host's clock. Every input and
-    /// [`work_done`](Raft::work_done) can move it either way. An early tick is harmless.
+    /// Returns the time at which to call [`tick`](Raft::tick) next. Check it again after every
+    /// input and after [`work_done`](Raft::work_done), which can make it earlier or later. An early
+    /// tick is harmless.
     pub fn deadline_ms(&self) -> u64 {
         match &self.role {
             RoleState::Leader(leader) => match self.replication_due_ms(leader) {
@@ -129,8 +130,9 @@ impl Raft {
         self.on_election_timeout();
     }
 
-    /// Handles a message. `ticket` is a request ID that the host chooses. A request gets exactly
-    /// one reply with this `ticket`, in a later [`Work::send`](crate::Work::send).
+    /// Handles a message from another server. If it is a request, exactly one reply appears in a
+    /// later [`Work::send`](crate::Work::send). `ticket` is a request ID that the caller chooses,
+    /// and that this reply will carry.
     ///
     /// # Errors
     /// The message is invalid or is not for this server. Nothing changed.

@@ -68,8 +68,9 @@ impl Raft {
     /// cluster may have to wait for them.
     ///
     /// # Errors
-    /// This server does not lead, the change is invalid, or it is too early for it. In the lab
-    /// profile every change is invalid, because its snapshots do not hold the membership.
+    /// This server is not the leader, the change is invalid, or it must be retried later. With
+    /// [`Profile::Lab`](crate::Profile::Lab) every change is invalid, because its snapshots do not
+    /// hold the membership.
     pub fn propose_change(&mut self, now_ms: u64, change: Change, only_caught_up: bool) -> Result<Proposal, Refused> {
         self.begin_input(now_ms, self.config.id);
         self.check_change(&change, only_caught_up)?;
@@ -123,11 +124,11 @@ impl Raft {
         self.changing.is_some() || next.is_some()
     }
 
-    /// Reports that the host has applied the membership change that
+    /// Reports that the application has applied the membership change that
     /// [`next_apply`](Raft::next_apply) returned last. `next_apply` returns no further entries
-    /// until this call. The change takes effect if `accepted` is true, and the hosts of all servers
-    /// must make the same decision. They should accept the change with which a leader leaves a
-    /// joint configuration, because the leader would only propose it again.
+    /// until this call. The change takes effect only if `accepted` is true, and all servers must
+    /// make the same decision. Always accept the change that ends a joint configuration, because
+    /// the leader would propose it again.
     ///
     /// Returns the membership that is now in effect, or `None` if no change is waiting.
     pub fn apply_change(&mut self, now_ms: u64, accepted: bool) -> Option<&Membership> {
@@ -145,12 +146,13 @@ impl Raft {
         Some(self.members())
     }
 
-    /// Replaces the membership in effect, without a log entry. This is for a host that keeps the
-    /// membership itself, as the programs of etcd's Raft do. Nothing is stored, and the host is
-    /// responsible for safety: all servers must go through the same memberships.
+    /// Replaces the membership in effect, without a log entry. This is for an application that
+    /// stores the membership itself, as users of etcd's Raft library do. Nothing is stored, and the
+    /// application is responsible for safety: all servers must go through the same memberships.
     ///
     /// # Errors
-    /// `members` has no voter, or this server has an identity or the lab profile.
+    /// `members` has no voter, or this server was created by [`with_identity`](Raft::with_identity)
+    /// or with [`Profile::Lab`](crate::Profile::Lab).
     pub fn set_members(&mut self, now_ms: u64, members: Membership) -> Result<(), Refused> {
         if self.config.profile == Profile::Lab || self.identity.is_some() {
             return Err(Refused::Invalid(

@@ -32,18 +32,18 @@ impl fmt::Display for NotLeader {
 
 impl std::error::Error for NotLeader {}
 
-/// A leader rejected a change of the membership or a transfer; nothing changed.
+/// Why a membership change, a leadership transfer or a recovery was rejected. Nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Refused {
-    /// Only the leader can do it.
+    /// This server is not the leader.
     NotLeader(NotLeader),
-    /// It is possible later; the text says what has to happen first.
+    /// The operation is not possible yet. The string says what has to happen first.
     Busy(&'static str),
-    /// It is invalid; the text says why.
+    /// The operation is invalid. The string says why.
     Invalid(&'static str),
-    /// The server would become a voter, but has not caught up with the log yet.
+    /// The change would make a server a voter before it has caught up with the leader's log.
     Behind {
-        /// The server.
+        /// The server that has not caught up.
         server: NodeId,
     },
 }
@@ -73,19 +73,20 @@ impl From<NotLeader> for Refused {
 /// A snapshot was rejected; nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum SnapshotError {
-    /// The index is not delivered yet, or the current snapshot already covers it.
+    /// The snapshot's index has not been applied yet, or the current snapshot already covers it.
     OutOfRange {
-        /// The present snapshot's last index: `index` must be above.
+        /// The last index of the current snapshot. A new snapshot's index must be higher.
         snapshot_index: Index,
-        /// Highest index delivered: `index` must not be above.
+        /// The highest index that the state machine has been given. A new snapshot's index must not
+        /// be higher.
         delivered_index: Index,
     },
     /// Followers would reject the snapshot, because it is longer than
     /// [`Config::max_snapshot_bytes`](crate::Config::max_snapshot_bytes).
     TooLarge {
-        /// Its length.
+        /// The snapshot's length in bytes.
         bytes: u64,
-        /// The limit.
+        /// The configured limit in bytes.
         max_bytes: u64,
     },
 }
@@ -112,8 +113,9 @@ impl std::error::Error for SnapshotError {}
 /// The result of a [`Raft::read`](crate::Raft::read).
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ReadState {
-    /// The host's ID for the read.
+    /// The read ID that was passed to [`Raft::read`](crate::Raft::read).
     pub read: u64,
-    /// The read may be served when the log is applied up to here; `None`: no leader was found, retry.
+    /// The read may be served once the log is applied up to this index. `None` means that no leader
+    /// was found: retry the read.
     pub index: Option<Index>,
 }

@@ -15,9 +15,10 @@ impl Raft {
     /// compacts the log up to there.
     ///
     /// # Errors
-    /// `index` is not above the present snapshot or was not delivered yet, or `data`
-    /// is too long. A bootstrapped server with an identity takes no snapshot before it has
-    /// joined its cluster.
+    /// The current snapshot already covers `index`, [`next_apply`](Raft::next_apply) has not
+    /// returned `index` yet, or `data` is too long. A newly bootstrapped server from
+    /// [`with_identity`](Raft::with_identity) also rejects snapshots until it has joined its
+    /// cluster.
     pub fn snapshot(&mut self, now_ms: u64, index: Index, data: Bytes) -> Result<(), SnapshotError> {
         self.begin_input(now_ms, self.config.id);
         // A membership change is part of the state once the host has answered it.
@@ -57,11 +58,13 @@ impl Raft {
         Ok(())
     }
 
-    /// Keeps the last `bytes` of entries that a snapshot replaces, so that a follower that is only
-    /// slightly behind gets entries instead of the snapshot. An entry counts as its
-    /// [`cost`](crate::Payload::cost). The default is 0, and a change applies from the next snapshot.
+    /// Makes log compaction keep the newest `bytes` of the compacted entries, so that a follower
+    /// that is only slightly behind gets entries instead of the snapshot. An entry counts as its
+    /// [`cost`](crate::Payload::cost). The default is 0, and a change applies from the next
+    /// snapshot.
     ///
-    /// The tail is only in memory. It is empty after a restart, and after a snapshot from a leader.
+    /// These entries are only in memory. They are lost in a restart, and when a leader's snapshot
+    /// is installed.
     pub fn set_log_tail_bytes(&mut self, bytes: usize) {
         self.log_tail_bytes = bytes;
     }
@@ -89,7 +92,7 @@ impl Raft {
         self.log.term(index) == Some(term)
     }
 
-    /// Whether this server would install the snapshot that `message` names. A host that
+    /// Whether this server would install the snapshot that `message` refers to. An application that
     /// transfers snapshots out of band must then fetch the state first.
     pub fn needs_snapshot(&self, message: &Message) -> bool {
         let Message::InstallSnapshot(m) = message else {

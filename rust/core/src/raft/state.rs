@@ -17,14 +17,15 @@ use crate::role::Role;
 use crate::work::Outgoing;
 use crate::{Index, NodeId, Term};
 
-/// One Raft server. The host gives it inputs and does the work that it returns.
+/// One Raft server, which does no I/O. The caller passes it the time, messages and commands, and
+/// performs the writes and sends that it returns.
 ///
 /// Invariants, which release builds assert too:
 /// - `delivered <= commit <= log.last_index()`, and only durable entries are delivered;
 /// - committed entries are never truncated;
 /// - a term has at most one leader (§5.2).
 ///
-/// `Clone` is for the simulator's model search.
+/// It implements `Clone` so that a model checker can explore several continuations of one state.
 #[derive(Clone, Debug)]
 pub struct Raft {
     pub(super) config: Config,

@@ -5,16 +5,16 @@ use crate::leadership::{Follower, Leadership, Mode};
 use crate::role::Role;
 use crate::{Index, NodeId, Term};
 
-/// A snapshot of a server's state, for observers.
+/// A server's term, role, leader and log positions at one moment.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Status {
-    /// This server.
+    /// This server's ID.
     pub id: NodeId,
-    /// Its current term.
+    /// The server's current term.
     pub term: Term,
-    /// Its role in that term.
+    /// The server's current role.
     pub role: Role,
-    /// The leader of that term, when known.
+    /// The leader of the current term, if it is known.
     pub leader: Option<NodeId>,
     /// Highest index known to be committed.
     pub commit_index: Index,
@@ -24,39 +24,41 @@ pub struct Status {
     pub stable_index: Index,
     /// Last index of the log.
     pub last_index: Index,
-    /// Term of that entry.
+    /// Term of the last log entry.
     pub last_term: Term,
     /// Last index that the snapshot replaces; 0 without one.
     pub snapshot_index: Index,
-    /// Term of that entry.
+    /// Term of the last entry that the snapshot replaces.
     pub snapshot_term: Term,
 }
 
-/// How a leader sends to another server.
+/// How the leader is replicating to a follower.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum PeerMode {
-    /// It is finding out where the logs agree.
+    /// The leader is searching for the last index at which the follower's log matches its own.
     Probe,
-    /// It sends entries as they come.
+    /// The logs match, and the leader may send new entries without waiting for each reply.
     Replicate,
-    /// It is sending a snapshot.
+    /// The leader is sending a snapshot.
     Snapshot,
 }
 
-/// What a leader knows of another server, for operators.
+/// The leader's record of the replication progress of one follower.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct PeerStatus {
-    /// The server.
+    /// The follower's ID.
     pub id: NodeId,
-    /// Highest index known to be durable there.
+    /// Highest index that is known to be durable on the follower (matchIndex).
     pub match_index: Index,
-    /// The next index to send, after the snapshot if that is being sent.
+    /// Index of the next entry to send to the follower (nextIndex). While a snapshot is being sent,
+    /// it is the first index after the snapshot.
     pub next_index: Index,
-    /// How the leader is replicating to it.
+    /// How the leader is replicating to the follower.
     pub mode: PeerMode,
-    /// Whether it replied within the shortest election timeout.
+    /// Whether the follower has replied within the last `election_timeout_ms_min` milliseconds.
     pub is_active: bool,
-    /// Whether it keeps up with the log, so that a learner can become a voter.
+    /// Whether the follower keeps up with the leader's log. A learner that does is ready to become
+    /// a voter.
     pub is_caught_up: bool,
 }
 

@@ -16,13 +16,14 @@ pub(super) const NUMBER_MAX: u64 = 1 << 62;
 /// A message was rejected; nothing changed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum ReceiveError {
-    /// It is addressed to another server.
+    /// The message is addressed to another server.
     WrongReceiver {
-        /// The server it is for.
+        /// The server that the message is addressed to.
         to: NodeId,
     },
-    /// The sender is this server itself or, in the lab profile, is not a voter. A server with an
-    /// identity also returns it for a message that needs a label and has none.
+    /// The sender is not acceptable: it is this server itself, it is not a voter (only with
+    /// [`Profile::Lab`](crate::Profile::Lab)), or it omitted the [`Label`](crate::Label) with its
+    /// storage and cluster IDs although this server requires one.
     UnknownSender {
         /// The sender.
         from: NodeId,

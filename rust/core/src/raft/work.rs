@@ -44,8 +44,9 @@ impl Raft {
         }
     }
 
-    /// One batch of work, or `None` if there is nothing to do or the previous
-    /// batch is not done. Inputs may go on while a batch is outstanding.
+    /// Returns the next batch of messages to send and state to store. The result is `None` if there
+    /// is nothing to do, or if [`work_done`](Raft::work_done) has not been called for the previous
+    /// batch. The server accepts further inputs while the caller processes a batch.
     pub fn take_work(&mut self, now_ms: u64) -> Option<Work> {
         self.begin_input(now_ms, self.config.id);
         if !self.has_work() {
@@ -109,10 +110,11 @@ impl Raft {
         }
     }
 
-    /// Reports that the last batch is durable and that its messages were sent.
+    /// Reports that the batch from [`take_work`](Raft::take_work) is done: its state is durable and
+    /// its messages were sent.
     ///
     /// # Panics
-    /// No batch is outstanding.
+    /// No batch is in progress.
     pub fn work_done(&mut self, now_ms: u64) {
         assert!(self.pending.is_outstanding, "work_done without take_work");
         self.begin_input(now_ms, self.config.id);
@@ -135,14 +137,14 @@ impl Raft {
         }
     }
 
-    /// The AppendEntries and InstallSnapshot requests that a leader would otherwise hold until the
-    /// outstanding batch is done: new entries, the commit index, heartbeats and read confirmations.
-    /// Send them like [`Work::send_early`](crate::Work::send_early). The result is empty if no
-    /// batch is outstanding or this server is not the leader.
+    /// Lets a leader keep replicating while its own disk write is in progress, that is, between
+    /// [`take_work`](Raft::take_work) and [`work_done`](Raft::work_done). It returns AppendEntries
+    /// and InstallSnapshot requests that may be sent immediately. The result is empty at other
+    /// times, or if this server is not the leader.
     ///
-    /// Calling this is optional. It is safe because a leader's term was durable before it asked
-    /// for votes. The leader still counts itself only for durable entries, and the next batch
-    /// writes the entries that were sent this way (thesis §10.2.1, rule 71).
+    /// Calling this is optional. It is safe because a leader's term was durable before it asked for
+    /// votes. The leader still counts itself only for durable entries, and the next batch writes
+    /// the entries that were sent this way (thesis §10.2.1).
     ///
     /// Stop calling it when a write hangs. The heartbeats would keep a leader in place that can
     /// apply nothing.
@@ -207,8 +209,8 @@ impl Raft {
         Some(Apply::Entries { first_index, entries })
     }
 
-    /// The number of events that were lost since the last call, and the others, oldest first. Call
-    /// it after every input to lose none.
+    /// Returns the trace events since the last call: the number that were lost because the buffer
+    /// was full, and the remaining events, oldest first. Call it after every input to lose none.
     pub fn take_events(&mut self) -> (u64, vec_deque::Drain<'_, Event>) {
         self.events.take()
     }

@@ -25,8 +25,9 @@ impl Store {
         Store::open_in(directory, options)
     }
 
-    /// Opens an existing store of any format for [`load`](Store::load). No file changes, and
-    /// every write is an [`Error::Refused`]. It needs no write access, and excludes only writers.
+    /// Opens an existing store of any format for [`load`](Store::load). It changes no file and
+    /// needs no write access, and every write fails with [`Error::Refused`]. Other readers may have
+    /// the store open at the same time, but no writer.
     ///
     /// # Errors
     /// As for [`Store::open`].
@@ -68,7 +69,8 @@ fn not_opened(folder: &Path) -> impl FnOnce(io::Error) -> Error {
 }
 
 impl<F: Folder> Store<F> {
-    /// Opens the store in any [`Folder`]. The caller makes sure that it is not open already.
+    /// Opens the store in any implementation of [`Folder`], such as a simulated disk. The caller
+    /// makes sure that it is not open already.
     ///
     /// # Errors
     /// As for [`Store::open`].

@@ -21,7 +21,7 @@ const UPGRADED: u8 = 8;
 const HAS_ROSTER: u8 = 16;
 
 impl Credentials {
-    /// Appends the encoded credentials.
+    /// Serializes the credentials, and appends the bytes to `to`.
     pub fn encode(&self, to: &mut Vec<u8>) {
         let Identity {
             storage,

@@ -5,19 +5,23 @@ use super::{Record, Roster, Terms, stored};
 use crate::entry::{Payload, Restored};
 use crate::{Change, Config, Index, NodeId, Standing, digest};
 
-/// What a message says about the identity of its sender.
+/// Metadata that is sent with each message. It identifies the sender's storage and cluster, so that
+/// the receiver can detect a lost disk or a server of another cluster. Only servers created by
+/// [`Raft::with_identity`](crate::Raft::with_identity) have such an identity.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Label {
-    /// The sender has no identity, or is replying to a server that has none.
+    /// The message carries no storage and cluster IDs, because the sender has none or is replying
+    /// to a server that has none.
     Absent,
-    /// The sender has an identity, and does not know yet whether the receiver can read it.
-    /// Encode this so that a server without identity reads it as [`Label::Absent`].
+    /// The sender has storage and cluster IDs, but omits them because it does not know yet whether
+    /// the receiver can decode them. Encode this variant so that a receiver without that support
+    /// reads it as [`Label::Absent`].
     Withheld,
-    /// The sender's identity.
+    /// The message carries the sender's storage and cluster IDs.
     Present(Credentials),
 }
 
-/// A server's identity as other servers see it.
+/// The IDs of a server's storage and cluster, in the form in which it sends them with its messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Credentials {
     pub(super) identity: Identity,
@@ -147,7 +151,9 @@ pub(super) fn origin(config: &Config, restored: &Restored) -> u64 {
 }
 
 impl Restored {
-    /// The server whose identity this storage holds, if it holds one.
+    /// Returns the ID of the server that wrote this state. Only a server created by
+    /// [`Raft::with_identity`](crate::Raft::with_identity) records it, so the result is `None` for
+    /// others.
     pub fn owner(&self) -> Option<NodeId> {
         stored::latest(&self.entries).map(|stamp| stamp.server)
     }

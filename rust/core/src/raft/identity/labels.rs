@@ -90,8 +90,10 @@ impl IdentityState {
 }
 
 impl Raft {
-    /// Like [`take_work`](Raft::take_work). The labels belong to the messages of
-    /// `send_early` and then of `send`. There are none if the server has no identity.
+    /// Like [`take_work`](Raft::take_work), and also returns the [`Label`] (the sender's storage
+    /// and cluster IDs) to send with each message: first for the messages in `send_early`, then for
+    /// the messages in `send`. There are no labels unless the server was created by
+    /// [`with_identity`](Raft::with_identity).
     pub fn take_labelled_work(&mut self, now_ms: u64) -> Option<(Work, Vec<Label>)> {
         let work = self.take_work(now_ms)?;
         let Some(state) = &self.identity else {
@@ -102,8 +104,9 @@ impl Raft {
         Some((work, labels))
     }
 
-    /// Like [`take_early`](Raft::take_early), with one label for each message. There are none if
-    /// the server has no identity.
+    /// Like [`take_early`](Raft::take_early), and also returns the [`Label`] (the sender's storage
+    /// and cluster IDs) to send with each message. There are no labels unless the server was
+    /// created by [`with_identity`](Raft::with_identity).
     pub fn take_labelled_early(&mut self, now_ms: u64) -> (Vec<Outgoing>, Vec<Label>) {
         let early = self.take_early(now_ms);
         let labels = match &self.identity {
@@ -113,8 +116,9 @@ impl Raft {
         (early, labels)
     }
 
-    /// Like [`receive`](Raft::receive), for a message and its label. A request that is rejected
-    /// for its label still gets one reply, unless the sender could not read it.
+    /// Like [`receive`](Raft::receive), but first checks `label`, the sender's storage and cluster
+    /// IDs that arrived with the message. A request that fails this check still gets one reply,
+    /// unless its sender could not decode that reply.
     ///
     /// # Errors
     /// As for `receive`. [`ReceiveError::UnknownSender`] also means that the message needs a label
@@ -151,8 +155,9 @@ impl Raft {
         Ok(())
     }
 
-    /// Whether [`receive_labelled`](Raft::receive_labelled) would accept the label. A host that
-    /// transfers snapshots itself asks before it fetches one.
+    /// Whether [`receive_labelled`](Raft::receive_labelled) would accept the sender's storage and
+    /// cluster IDs in `label`. An application that transfers snapshots out of band checks this
+    /// before it fetches one.
     pub fn accepts_label(&self, envelope: &Envelope, label: &Label) -> bool {
         self.screen(envelope.from, &envelope.message, label) == Verdict::Accept
     }

@@ -13,17 +13,19 @@ use crate::raft::state::{Raft, RoleState};
 use crate::work::Persist;
 
 impl Raft {
-    /// Like [`new`](Raft::new), for a server that detects lost and foreign storage. The host
-    /// uses [`take_labelled_work`](Raft::take_labelled_work) and
-    /// [`receive_labelled`](Raft::receive_labelled), and carries each label with its message.
-    /// Storage needs no change.
+    /// Like [`new`](Raft::new), but the server has an identity: a storage ID and a cluster ID, with
+    /// which it detects servers that lost their disk or belong to another cluster. The IDs are
+    /// stored in the log, and sent with each message as a [`Label`](crate::Label). The caller must
+    /// therefore use [`take_labelled_work`](Raft::take_labelled_work) and
+    /// [`receive_labelled`](Raft::receive_labelled).
     ///
-    /// `storage_id` is used if `restored` has no identity yet. Draw it at random for every
+    /// `storage_id` is used if `restored` has no identity yet. Pass a new random value in every
     /// call: a storage that was emptied must not get its earlier ID.
     ///
-    /// A replaced storage may be bootstrapped with other members than the initial ones. The server
-    /// then discards that entry, and delivers index 1 again when it has the cluster's. It also does so
-    /// if its leader does not know the initial members.
+    /// A server with a replaced disk may be bootstrapped with a first entry that lists other
+    /// members than the cluster's first entry. It then discards its own entry, and delivers index 1
+    /// a second time, with the cluster's entry. It also does so if its leader does not know the
+    /// initial members.
     ///
     /// # Errors
     /// As for `new`. It also fails if the profile is not [`Profile::Service`], or if the storage

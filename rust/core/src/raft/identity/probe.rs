@@ -6,22 +6,26 @@ use crate::NodeId;
 use crate::message::{Ballot, Envelope, Message, RequestVote};
 use crate::raft::state::Raft;
 
-/// Which server replied to a [`probe`](Raft::probe).
+/// The result of [`Raft::check_probe`]: whether the server that replied at an address is the
+/// expected one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Probed {
-    /// The expected server, and it would count in a quorum.
+    /// The expected server replied, and it would count toward a majority.
     Known,
-    /// The expected ID on a storage that counts only after a leader has admitted it.
+    /// The expected server replied, but its storage is new. It does not count toward a majority
+    /// until a leader has brought it up to date.
     NewStorage,
-    /// A server that this cluster cannot use. The text says why.
+    /// The reply came from a server that this cluster cannot use, such as one with another ID or of
+    /// another cluster. The string says why.
     Rejected(String),
 }
 
 impl Raft {
-    /// A request for server `to` that changes nothing there, and that every version of the service
-    /// profile replies to. `to` may be this server. Pass the reply to
-    /// [`check_probe`](Raft::check_probe), not to `receive`.
+    /// Returns a request that checks whether server `to` is the one listening at an address. Send
+    /// it to that address, and pass the reply to [`check_probe`](Raft::check_probe), not to
+    /// `receive`. The request changes nothing on its receiver, and every version of Pontoon replies
+    /// to it with [`Profile::Service`](crate::Profile::Service). `to` may be this server.
     pub fn probe(&self, to: NodeId) -> (Envelope, Label) {
         let message = Message::RequestVote(RequestVote {
             term: 1,
@@ -35,7 +39,8 @@ impl Raft {
         (Envelope { from, to, message }, Label::Withheld)
     }
 
-    /// Checks the reply to a [`probe`](Raft::probe) of server `to`.
+    /// Checks that the reply to a [`probe`](Raft::probe) request comes from server `to`, and that
+    /// this server belongs to the cluster or can join it.
     pub fn check_probe(&self, to: NodeId, Envelope { from, message, .. }: &Envelope, label: &Label) -> Probed {
         if message.is_request() {
             return Probed::Rejected(format!("server {from} returned a request instead of a reply"));

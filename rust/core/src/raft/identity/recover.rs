@@ -9,25 +9,27 @@ use crate::raft::results::Refused;
 use crate::raft::state::Raft;
 
 impl Raft {
-    /// Makes this server the only member of a new cluster, which starts with its whole log. The
-    /// next batch stores that atomically. Draw `cluster_id` at random: the other servers keep
-    /// the old ID, so they cannot disturb the new cluster.
+    /// Recovers from the loss of a majority: makes this server the only member of a new cluster,
+    /// which starts with this server's whole log. The next [`Work`](crate::Work) stores that
+    /// atomically. Pass a random `cluster_id`: the other servers keep the old ID, so they cannot
+    /// disturb the new cluster.
     ///
-    /// This is not safe in Raft's sense. Committed entries that this server lacks are lost, and
-    /// its uncommitted entries take effect. The host must accept every change in the log.
+    /// This is not safe in Raft's sense. Committed entries that this server lacks are lost, and its
+    /// uncommitted entries take effect. The application must accept every membership change in the
+    /// log.
     ///
-    /// The log need not name this server as a member: it may have been removed, or not added yet
-    /// (rule 79).
+    /// The log need not name this server as a member: it may have been removed, or not added yet.
     ///
     /// # Errors
-    /// The server has no identity, or has no entry of a cluster, or does not know the initial
-    /// members. Nothing changed.
+    /// The server was not created by [`with_identity`](Raft::with_identity), has no data to
+    /// recover, or does not know the initial members. Nothing changed.
     pub fn recover(&mut self, now_ms: u64, cluster_id: u64) -> Result<(), Refused> {
         self.recover_with_context(now_ms, cluster_id, Bytes::default())
     }
 
-    /// Like [`recover`](Raft::recover). The last change, which names only this server, has this
-    /// [`context`](Change::context), for instance the server's new address.
+    /// Like [`recover`](Raft::recover), and attaches [`context`](Change::context) to the membership
+    /// change that makes this server the only member. The bytes are the application's own, for
+    /// instance the server's new address.
     ///
     /// # Errors
     /// As for `recover`.

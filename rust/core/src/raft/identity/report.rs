@@ -7,29 +7,34 @@ use super::state::is_recent;
 use crate::NodeId;
 use crate::raft::state::Raft;
 
-/// A server's identity, and what is wrong with it.
+/// The IDs with which a server detects that a member has lost its storage or belongs to another
+/// cluster, and what it has detected.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct IdentityStatus {
-    /// The ID of this server's storage.
+    /// The random ID that this server's storage got when it was first used.
     pub storage: u64,
-    /// The cluster's ID, once it is final.
+    /// The random ID that the cluster's first leader chose, or `None` until that choice is final.
     pub cluster: Option<u64>,
-    /// Servers whose storage this one has on record, in ascending order. It cannot detect that a
-    /// server outside this list has lost its storage.
+    /// The servers whose storage ID this server knows, in ascending order. It can detect a lost
+    /// disk only for these servers.
     pub recorded: Vec<NodeId>,
-    /// Servers that have a new or rolled-back storage and do not count yet, in ascending order.
-    /// This server may be one of them.
+    /// The servers whose storage is new or has lost data, in ascending order. They do not count
+    /// toward a majority until a leader has brought them up to date. This server may be one of
+    /// them.
     pub untrusted: Vec<NodeId>,
-    /// This server's storage is empty and its cluster already exists, so it waits for a leader.
+    /// Whether this server started with empty storage in a cluster that already exists, and is
+    /// waiting for a leader to send it the log.
     pub is_waiting: bool,
     /// Servers of other clusters that this one recently had contact with.
     pub conflicts: Vec<Conflict>,
-    /// A majority of this server's voters belongs to another cluster. The host should stop it.
+    /// Whether a majority of this server's configured voters turn out to belong to another cluster.
+    /// The application should then stop this server.
     pub is_rejected: bool,
 }
 
-/// Contact with a server of another cluster. The text names both sides.
+/// A record that this server exchanged messages with a server of another cluster. Its `Display`
+/// text names both servers and their storage.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Conflict {
     pub(super) own: (NodeId, Identity),
@@ -69,8 +74,10 @@ fn describe(identity: &Identity) -> String {
 }
 
 impl Raft {
-    /// This server's identity; `None` unless it was made by [`with_identity`](Raft::with_identity).
-    /// Clears [`has_identity_news`](Raft::has_identity_news).
+    /// Returns this server's storage ID and cluster ID, and what it has detected about servers with
+    /// lost storage or from other clusters. The result is `None` unless the server was created by
+    /// [`with_identity`](Raft::with_identity). The call resets
+    /// [`has_identity_news`](Raft::has_identity_news).
     pub fn take_identity_status(&mut self) -> Option<IdentityStatus> {
         self.identity.as_mut()?.has_news = false;
         let state = self.identity.as_ref()?;
@@ -95,22 +102,25 @@ impl Raft {
         })
     }
 
-    /// The followers that have lost entries after acknowledging them to this leader, since the
-    /// last call. One with an identity does not count until it is admitted again.
+    /// Returns the followers that were found, since the last call, to have lost entries that they
+    /// had acknowledged to this leader. Only a leader created by
+    /// [`with_identity`](Raft::with_identity) reports them. If the follower was created that way
+    /// too, it does not count toward a majority until the leader has brought it up to date.
     pub fn take_rolled_back(&mut self) -> Vec<NodeId> {
         let state = self.identity.as_mut();
         state.map_or(Vec::new(), |state| std::mem::take(&mut state.rolled_back))
     }
 
-    /// Whether so many voters have lost their storage that no leader can be elected, even with
-    /// all servers running. [`recover`](Raft::recover) is the way out.
+    /// Whether so many voters have lost their storage that no leader can be elected, even with all
+    /// servers running. Call [`recover`](Raft::recover) to start a new cluster from a surviving
+    /// server.
     pub fn needs_recovery(&self) -> bool {
         let has_lost_voter = self.identity_untrusted().iter().any(|id| self.members().is_voter(*id));
         self.leader().is_none() && has_lost_voter && !self.is_quorum(|_| true)
     }
 
     /// Whether [`take_identity_status`](Raft::take_identity_status) or
-    /// [`take_rolled_back`](Raft::take_rolled_back) has changed.
+    /// [`take_rolled_back`](Raft::take_rolled_back) has something new to report.
     #[inline]
     pub fn has_identity_news(&self) -> bool {
         self.identity.as_ref().is_some_and(|state| state.has_news)

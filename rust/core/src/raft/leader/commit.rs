@@ -12,7 +12,8 @@ impl Raft {
     ///
     /// # Errors
     /// This server is not the leader, is about to step down, or has had no reply from a majority
-    /// for an election timeout while its host was running. Nothing changed.
+    /// for an election timeout. That timeout starts again after its own process was paused. Nothing
+    /// changed.
     pub fn propose(&mut self, now_ms: u64, command: Bytes) -> Result<Proposal, NotLeader> {
         self.begin_input(now_ms, self.config.id);
         self.expire_transfer();

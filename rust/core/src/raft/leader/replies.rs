@@ -88,11 +88,10 @@ impl Raft {
         self.continue_removal(position, seq);
     }
 
-    /// Reports that the host has finished transferring a snapshot to server `to`, or does not know
-    /// whether it arrived. With
-    /// [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference) that server gets
-    /// only heartbeats until the host calls this, or [`undelivered`](Raft::undelivered) if the
-    /// transfer failed.
+    /// Reports that an out-of-band snapshot transfer to server `to` has ended, successfully or with
+    /// an unknown result. If it failed, call [`undelivered`](Raft::undelivered) instead. Until one
+    /// of these calls, that server gets only heartbeats. It applies only with
+    /// [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference).
     pub fn snapshot_sent(&mut self, now_ms: u64, to: NodeId) {
         self.begin_input(now_ms, self.config.id);
         if let (Ok(position), RoleState::Leader(leader)) = (self.peers.binary_search(&to), &mut self.role) {

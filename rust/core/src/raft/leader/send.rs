@@ -11,16 +11,17 @@ use crate::{Index, NodeId};
 const INACTIVE_FOLLOWER_BYTES: usize = 4 << 10;
 
 impl Raft {
-    /// Stops sending entries to a follower while `bytes` or more of them are in flight, so the last
-    /// request may exceed the limit. An entry counts as its [`cost`](crate::Payload::cost). Snapshot chunks
-    /// count too. The default is 16 MiB, and 0 is no limit. In the service profile the leader stays
-    /// below the limit if the measured rate of the link needs less.
+    /// Sets a limit on the bytes of entries and snapshot chunks in flight to each follower. The
+    /// leader pauses once `bytes` is reached, so the last request may exceed the limit. An entry
+    /// counts as its [`cost`](crate::Payload::cost). The default is 16 MiB, and 0 means no limit.
+    /// With [`Profile::Service`](crate::Profile::Service), the leader uses a lower limit on a link
+    /// that it measures to be slow.
     pub fn set_max_inflight_bytes(&mut self, bytes: usize) {
         self.max_inflight_bytes = bytes;
     }
 
-    /// Declares what the host's transport guarantees, so that a leader can tell lost data from slow
-    /// data. A wrong declaration costs time or bandwidth, and never safety.
+    /// Declares what the application's transport guarantees, so that a leader can tell lost data
+    /// from slow data. A wrong declaration costs time or bandwidth, and never safety.
     pub fn set_delivery(&mut self, delivery: Delivery) {
         self.delivery = delivery;
     }
