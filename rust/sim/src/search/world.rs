@@ -1,6 +1,7 @@
 //! A state of the search: servers, their disks, the messages under way, and
 //! what the properties remember.
 
+use std::cell::OnceCell;
 use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
@@ -28,10 +29,14 @@ pub(super) struct Node {
     pub(super) is_changing: bool,
     now_ms: u64,
     /// The core's part of the digest: text without times, and numbers of messages.
-    text: (u64, Vec<u64>),
+    text: OnceCell<(u64, Vec<u64>)>,
 }
 
 impl Node {
+    fn text(&self) -> &(u64, Vec<u64>) {
+        self.text.get_or_init(|| canonical(&self.raft))
+    }
+
     /// What a snapshot can stand for now.
     pub(super) fn snapshot_index(&self) -> Index {
         self.status.delivered_index - Index::from(self.is_changing)
@@ -82,7 +87,6 @@ impl World {
     pub(super) fn new(bounds: &Bounds) -> World {
         let node = |at| {
             let raft = Raft::new(config(at, bounds), Default::default(), 0).expect("it is in order");
-            let text = canonical(&raft);
             Rc::new(Node {
                 status: raft.status(),
                 members: Seats::of(raft.members()),
@@ -91,7 +95,7 @@ impl World {
                 batch: None,
                 is_changing: false,
                 now_ms: 0,
-                text,
+                text: OnceCell::new(),
             })
         };
         let profile = if bounds.service { Profile::Service } else { Profile::Lab };
@@ -269,8 +273,7 @@ impl World {
                 self.stepped(at)?;
                 self.applied(at, &apply)?;
             } else {
-                let node = self.node(at);
-                node.text = canonical(&node.raft);
+                self.node(at).text.take();
                 return Ok(());
             }
         }
@@ -352,7 +355,7 @@ impl World {
         let mut hasher = DefaultHasher::new();
         self.spent.hash(&mut hasher);
         self.oracle.digest(&mut hasher);
-        let own = self.nodes.iter().map(|node| node.text.1.clone()).collect();
+        let own = self.nodes.iter().map(|node| node.text().1.clone()).collect();
         let written = self
             .nodes
             .iter()
@@ -364,8 +367,8 @@ impl World {
                 .chain(self.network.iter().map(|envelope| &**envelope)),
         );
         for (at, node) in self.nodes.iter().enumerate() {
-            node.text.0.hash(&mut hasher);
-            node.text
+            node.text().0.hash(&mut hasher);
+            node.text()
                 .1
                 .iter()
                 .for_each(|seq| numbers.rank(at, *seq).hash(&mut hasher));
