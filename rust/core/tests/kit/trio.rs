@@ -72,7 +72,14 @@ impl Trio {
     }
 
     pub fn start_without_identity(&mut self, at: usize) {
-        let raft = self.disks[at].start(config(at, 99), None, self.now_ms);
+        let raft = self.disks[at].start(
+            Config {
+                voters: self.voters.clone(),
+                ..config(at, 99)
+            },
+            None,
+            self.now_ms,
+        );
         self.servers[at] = Some(raft.unwrap());
     }
 

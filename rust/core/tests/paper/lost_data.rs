@@ -1,8 +1,8 @@
 //! Rolled-back and replaced storage, and servers without identity (rules 74 to 78).
 
-use pontoon_core::{Label, NodeId, Standing};
+use pontoon_core::{Envelope, Label, NodeId, Standing};
 
-use crate::kit::trio::Trio;
+use crate::kit::trio::{Trio, config};
 use crate::kit::{append, server};
 
 /// Two servers are rolled back, go on without the third, and compact their logs beyond its end.
@@ -179,23 +179,84 @@ fn rule_78_a_mixed_cluster_gets_its_id_after_the_upgrade() {
     assert!((0..3).all(|at| trio.identity(at).cluster.is_some()));
 }
 
-/// The message left before its sender had the cluster's ID, and looks like one of another cluster.
+/// The snapshot looks like a history of its own, although it has only the first entry.
 #[test]
-fn a_message_that_an_upgrade_delayed_is_no_conflict() {
-    let mut trio = Trio::stopped(0, vec![1, 2, 3]);
-    (0..3).for_each(|at| trio.start_without_identity(at));
+fn rule_78_a_late_server_with_a_snapshot_is_rejected_until_its_disk_is_replaced() {
+    let mut trio = Trio::stopped(0, Vec::new());
+    (0..3).for_each(|at| trio.bootstrap(at, &[1, 2, 3]));
+    trio.start(&[0, 1]);
+    trio.run(10_000);
+    trio.start_without_identity(2);
+    trio.run(100);
+    trio.snapshot(2);
+    trio.start(&[2]);
+    trio.run(10_000);
+    assert!(trio.identity(2).is_rejected && trio.raft(2).status().last_index == 1);
+    trio.wipe(&[2]);
+    let leader = trio.propose();
+    assert_eq!(trio.commit(2), trio.commit(leader));
+}
+
+/// The cluster's ID is final, so every earlier member is on record and the empty servers are new.
+#[test]
+fn an_upgraded_cluster_adds_a_majority_of_new_voters() {
+    for restarts in [false, true] {
+        let mut trio = Trio::stopped(0, Vec::new());
+        trio.bootstrap(0, &[1]);
+        trio.start_without_identity(0);
+        trio.run(5000);
+        trio.start(&[0]);
+        trio.run(5000);
+        trio.change(&[(1, Standing::Voter), (2, Standing::Voter)]);
+        trio.start(if restarts { &[0, 1, 2] } else { &[1, 2] });
+        trio.run(10_000);
+        assert_eq!(trio.identity(0).untrusted, []);
+        assert_eq!(trio.raft(0).members().voters, [1, 2, 3]);
+        assert!(!trio.raft(0).members().is_joint());
+    }
+}
+
+/// An upgraded cluster, and a reply from server 2 to server 1 that left before the cluster had its ID.
+fn delayed_by_upgrade() -> (Trio, Envelope, Label) {
+    let mut trio = Trio::stopped(0, Vec::new());
+    for at in 0..3 {
+        trio.bootstrap(at, &[1, 2, 3]);
+        trio.start_without_identity(at);
+    }
     trio.run(5000);
     trio.start(&[0, 1, 2]);
     let ((request, label), now_ms) = (trio.raft(0).probe(2), trio.now_ms);
     trio.raft(1).receive_labelled(now_ms, 0, request, &label).unwrap();
-    let (mut work, labels) = trio.raft(1).take_labelled_work(now_ms).unwrap();
-    trio.disks[1].write(&work.persist.unwrap());
-    trio.raft(1).work_done(now_ms);
+    let (reply, label) = trio.work(1).remove(0);
     trio.run(10_000);
-    assert!(trio.identity(0).cluster.is_some() && matches!(labels[0], Label::Present(_)));
-    let (reply, now_ms) = (work.send.remove(0).envelope, trio.now_ms);
-    trio.raft(0).receive_labelled(now_ms, 0, reply, &labels[0]).unwrap();
+    assert!(trio.identity(0).cluster.is_some() && matches!(label, Label::Present(_)));
+    (trio, reply.envelope, label)
+}
+
+/// The message looks like one of another cluster, but its sender is on record.
+#[test]
+fn a_message_that_an_upgrade_delayed_is_no_conflict() {
+    let (mut trio, reply, label) = delayed_by_upgrade();
+    let now_ms = trio.now_ms;
+    trio.raft(0).receive_labelled(now_ms, 0, reply, &label).unwrap();
     assert_eq!(trio.identity(0).conflicts, []);
+}
+
+/// Without the cluster's ID, the message does not show that the new storage replaces a known one.
+#[test]
+fn rule_77_a_delayed_message_is_a_conflict_for_at_most_five_election_timeouts() {
+    let (mut trio, reply, label) = delayed_by_upgrade();
+    trio.bootstrap(0, &[1, 2]);
+    trio.start(&[0]);
+    let now_ms = trio.now_ms;
+    trio.raft(0).receive_labelled(now_ms, 0, reply, &label).unwrap();
+    let identity = trio.identity(0);
+    assert!(identity.conflicts.len() == 1 && !identity.is_rejected, "{identity:?}");
+    trio.run(5 * config(0, 0).election_timeout_ms_max);
+    assert_eq!(
+        (trio.identity(0).conflicts, trio.identity(0).untrusted),
+        (vec![], vec![])
+    );
 }
 
 /// The leader's first request follows an entry beyond the survivor's log, of an earlier term.
