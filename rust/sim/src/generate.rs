@@ -4,31 +4,42 @@ use pontoon_core::Profile;
 use rand::Rng;
 use rand::rngs::SmallRng;
 
-use crate::changes;
 use crate::cluster::CrashPoint;
 use crate::dice::{Purpose, between, chance, dice};
 use crate::plan::{Fault, MessageFaults, Plan, Service, Setup, Trouble, Weather, Who};
 use crate::recipes::{RECIPES, recipe};
+use crate::{changes, mistakes};
 
 pub(crate) const MS: u64 = 1000;
 const SECOND: u64 = 1000 * MS;
 
 impl Plan {
-    /// The run of this seed.
+    /// The run of this seed. In every fourth one, servers have identities.
     pub(crate) fn of_seed(seed: u64) -> Plan {
         let mut rng = dice(seed, Purpose::Plan, 0, 0);
         let mut setup = setup(&mut rng);
         setup.sends_early = chance(&mut dice(seed, Purpose::Early, 0, 0), 400);
         let limits = [0, 0, 0, 0, 0, 0, 1, 500];
         setup.inflight_bytes = pick(&mut dice(seed, Purpose::InflightBytes, 0, 0), &limits);
+        let has_identities = seed % 4 == 3;
+        if has_identities {
+            setup.profile = Profile::Service;
+        }
         let mut service_rng = dice(seed, Purpose::Service, 0, 0);
         if setup.profile == Profile::Service {
             changes::set_up(&mut service_rng, &mut setup);
             let tails = [0, 0, 0, 0, 0, 100, 2000, usize::MAX];
             setup.service.log_tail_bytes = pick(&mut dice(seed, Purpose::LogTail, 0, 0), &tails);
         }
+        let timeout_us = setup.election_ms.1 * MS;
         // Short and rough, or long and with room to breathe.
-        let (length_us, every_us, think_us) = match rng.random_range(0..4) {
+        let (length_us, every_us, think_us) = match rng.random_range(0..4_u32) {
+            // Storage faults need a healthy cluster between them.
+            pace if has_identities => (
+                (40 * timeout_us, 80 * timeout_us),
+                u64::from(2 + 2 * pace) * timeout_us,
+                (timeout_us / 20, timeout_us),
+            ),
             0 => ((10 * SECOND, 30 * SECOND), 300 * MS, (MS, 50 * MS)),
             1 => ((20 * SECOND, 90 * SECOND), SECOND, (10 * MS, 200 * MS)),
             2 => ((60 * SECOND, 300 * SECOND), 4 * SECOND, (50 * MS, SECOND)),
@@ -51,6 +62,11 @@ impl Plan {
             faults.extend(changes::troubles(&mut service_rng, &setup, length_us, every_us));
         }
         faults.extend(slow_links(&mut dice(seed, Purpose::Bandwidth, 0, 0), &setup, length_us));
+        if has_identities {
+            let rng = &mut dice(seed, Purpose::Storage, 0, 0);
+            mistakes::set_up(rng, &mut setup);
+            mistakes::add(rng, &setup, length_us, &mut faults);
+        }
         faults.sort_by_key(|fault| fault.at_us);
         Plan {
             faults,
@@ -124,6 +140,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
             carry_us: None,
             tears_batches: false,
             keeps_commit: false,
+            identities: None,
         },
     };
     setup.service.founders = setup.servers;

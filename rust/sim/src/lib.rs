@@ -2,14 +2,13 @@
 //! clocks that misbehave, and Raft's properties checked after every step.
 //!
 //! In the order in which to read it:
-//! - `plan`, `generate`, `recipes`, `changes`: what a seed stands for, a setup and a list
-//!   of faults, drawn before anything runs;
+//! - `plan`, `generate`, `recipes`, `changes`, `mistakes`: what a seed stands for, a setup
+//!   and a list of faults, drawn before anything runs;
 //! - `cluster`: servers on simulated time, each a core with a clock, a disk and
 //!   a loop that does its batches of work in the contract's order;
 //! - `scenario`: what is around them, a network, clients, state machines, the
 //!   faults; then everything is mended, and the cluster has to recover;
 //! - `invariant`: one property a file, with its section of the paper;
-//! - `storage_faults`: wiped, swapped and foreign disks, in a second run of each seed;
 //! - `run`, `shrink`, `report`: many seeds, and the least that makes one fail;
 //! - [`search`]: every order of events within small bounds, on the real core.
 //!
@@ -25,6 +24,7 @@ mod cluster;
 mod dice;
 mod generate;
 mod invariant;
+mod mistakes;
 #[cfg(feature = "mutants")]
 pub mod mutants;
 mod plan;
@@ -36,7 +36,6 @@ mod scenario;
 mod sealed;
 pub mod search;
 mod shrink;
-mod storage_faults;
 mod trace;
 
 pub use cluster::Stats;

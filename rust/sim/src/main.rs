@@ -98,6 +98,10 @@ fn range(option: &str, text: &str) -> Result<Range<u64>, String> {
 
 fn main() -> ExitCode {
     silence_panics();
+    if std::env::args().any(|arg| arg == "-h" || arg == "--help") {
+        println!("{USAGE}");
+        return ExitCode::SUCCESS;
+    }
     match parse(std::env::args().skip(1)) {
         Ok(options) => match put_back(&options) {
             Ok(()) if options.mutants => hunt_mutants(&options),

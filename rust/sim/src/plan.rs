@@ -125,6 +125,60 @@ pub(crate) enum Trouble {
     Transfer {
         to: usize,
     },
+    /// The operator makes a mistake with a member's storage or address.
+    Storage {
+        who: Who,
+        mistake: Mistake,
+        for_us: u64,
+    },
+    /// A server restarts with a build that has identities.
+    Upgrade {
+        who: Who,
+        down_us: u64,
+    },
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Mistake {
+    WipeAndJoin,
+    WipeAndBootstrap,
+    /// The new disk names the present members instead of the initial ones (rule 77).
+    WipeAndBootstrapPresent,
+    /// The disk that was replaced is mounted again.
+    OldDisk,
+    /// The disk is copied, and later restored from the copy.
+    RollBack,
+    SwapDirectories,
+    ForeignDirectory,
+    /// Another cluster reaches the server at the address of its namesake.
+    ForeignRequests,
+    /// Each of two clusters reaches the other's server.
+    SwapAddresses,
+}
+
+/// How a run with identities begins and ends.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+pub(crate) struct Identities {
+    pub(crate) opening: Opening,
+    pub(crate) ending: Ending,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Opening {
+    Together,
+    /// No server has an identity until it is upgraded.
+    OldBuilds,
+    /// One initial member starts late, and without an identity.
+    LateOldBuild,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub(crate) enum Ending {
+    RestartAlone,
+    WipeMajority,
+    RollBackMajority,
+    RollBackAndCompact,
+    Recover,
 }
 
 /// Who is to belong to the cluster; servers that were removed stay so.
@@ -228,6 +282,8 @@ pub(crate) struct Service {
     /// See the simulated disk.
     pub(crate) tears_batches: bool,
     pub(crate) keeps_commit: bool,
+    #[serde(default)]
+    pub(crate) identities: Option<Identities>,
 }
 
 impl Setup {

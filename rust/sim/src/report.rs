@@ -9,7 +9,7 @@ use crate::invariant::seats::names;
 use crate::invariant::{Violation, name};
 use crate::plan::{Fault, MessageFaults, Mishap, Plan, Setup, Trouble, Who, Wish};
 use crate::run::{Failure, Summary};
-use crate::{shrink, storage_faults};
+use crate::shrink;
 
 /// Lines of a transcript that are printed; all of them with `--trace`.
 const LINES_MAX: usize = 150;
@@ -46,10 +46,6 @@ pub fn summary(summary: &Summary, wall_seconds: f64) -> String {
 pub fn failure(failure: &Failure, command: &str, steps_max: u64) -> String {
     let Failure { seed, violation } = failure;
     let mut text = format!("FAILED seed {seed}: {violation}\nreplay: {command}\n");
-    if violation.property == storage_faults::PROPERTY.name {
-        let faults = storage_faults::simulate(*seed).lines.join("\n");
-        return format!("{text}\nThe storage faults that lead to it:\n{faults}\nVIOLATION  {violation}\n");
-    }
     let (plan, outcome) = shrink::minimise(&Plan::of_seed(*seed), violation.property, steps_max);
     let _ = write!(text, "\nThe minimized plan:\n{}", describe(&plan));
     if let Some(violation) = &outcome.violation {
@@ -85,18 +81,7 @@ pub fn transcript(seed: u64, steps_max: u64) -> (Vec<String>, Option<Violation>)
     let outcome = crate::scenario::simulate(&plan, steps_max, true);
     let mut lines: Vec<String> = describe(&plan).lines().map(str::to_owned).collect();
     lines.extend(outcome.lines);
-    if outcome.violation.is_some() || steps_max < u64::MAX {
-        return (lines, outcome.violation);
-    }
-    let storage = storage_faults::simulate(seed);
-    lines.extend(storage.lines);
-    lines.extend(
-        storage
-            .violation
-            .iter()
-            .map(|violation| format!("VIOLATION  {violation}")),
-    );
-    (lines, storage.violation)
+    (lines, outcome.violation)
 }
 
 fn describe(plan: &Plan) -> String {
@@ -255,6 +240,8 @@ fn describe_trouble(trouble: &Trouble) -> String {
         } => {
             format!("{} and {} cannot reach each other for {}", name(a), name(b), ms(for_us))
         }
+        Trouble::Storage { who, mistake, for_us } => format!("{}: {mistake:?} for {}", describe_who(who), ms(for_us)),
+        Trouble::Upgrade { who, down_us } => format!("{} is upgraded, and down for {}", describe_who(who), ms(down_us)),
         Trouble::Members(wish) => describe_wish(wish),
         Trouble::Transfer { to } => format!("{} is to lead", name(to)),
     }

@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use crate::cluster::Stats;
 use crate::invariant::Violation;
 use crate::plan::{MessageFault, Plan};
-use crate::{scenario, storage_faults};
+use crate::scenario;
 
 /// What came of a run.
 pub(crate) struct Outcome {
@@ -18,6 +18,9 @@ pub(crate) struct Outcome {
     /// The transcript, if it was asked for.
     pub(crate) lines: Vec<String>,
     pub(crate) mishaps: Vec<MessageFault>,
+    /// The storage faults that took effect.
+    #[cfg_attr(not(test), expect(dead_code))]
+    pub(crate) storage_faults: Vec<&'static str>,
 }
 
 thread_local! {
@@ -64,19 +67,10 @@ pub struct Summary {
     pub failure: Option<Failure>,
 }
 
-/// Runs one seed, at most `steps_max` events of it, and returns the hash of its trace. Without a
-/// limit, the storage faults of the seed follow.
+/// Runs one seed, at most `steps_max` events of it, and returns the hash of its trace.
 pub fn run_seed(seed: u64, steps_max: u64) -> (u64, Stats, Option<Violation>) {
     let outcome = scenario::simulate(&Plan::of_seed(seed), steps_max, false);
-    if outcome.violation.is_some() || steps_max < u64::MAX {
-        return (outcome.hash, outcome.stats, outcome.violation);
-    }
-    let storage = storage_faults::simulate(seed);
-    (
-        crate::dice::mix(outcome.hash, storage.hash),
-        outcome.stats,
-        storage.violation,
-    )
+    (outcome.hash, outcome.stats, outcome.violation)
 }
 
 /// The plan of a seed as JSON. Unlike the seed, it stays the same run when the generator changes.

@@ -129,7 +129,7 @@ impl Shrinker {
 
     /// Plainer setups, each kept if it still fails.
     fn setup(&mut self, best: &mut Plan) {
-        let plainer: [fn(&mut Setup); 24] = [
+        let plainer: [fn(&mut Setup); 25] = [
             |setup| setup.clients = 0,
             |setup| setup.clients = 1,
             |setup| {
@@ -157,6 +157,7 @@ impl Shrinker {
             |setup| setup.service.carry_us = None,
             |setup| setup.service.tears_batches = false,
             |setup| setup.service.keeps_commit = false,
+            |setup| setup.service.identities = None,
         ];
         for change in plainer {
             let mut candidate = best.clone();

@@ -7,6 +7,7 @@ pub(crate) struct Trace {
     hash: u64,
     lines: Option<Vec<String>>,
     now_us: u64,
+    pub(crate) storage_faults: Vec<&'static str>,
 }
 
 impl Trace {
@@ -15,6 +16,7 @@ impl Trace {
             hash: 0,
             lines: in_words.then(Vec::new),
             now_us: 0,
+            storage_faults: Vec::new(),
         }
     }
 
@@ -36,6 +38,19 @@ impl Trace {
         if let Some(lines) = &mut self.lines {
             let ms = self.now_us as f64 / 1000.0;
             lines.push(format!("{ms:>11.3} ms  {}", words()));
+        }
+    }
+
+    /// Records a storage fault of a server.
+    pub(crate) fn storage_fault(&mut self, at: usize, what: &'static str) {
+        self.say(|| format!("{} {what}", crate::invariant::name(at)));
+        self.storage_faults.push(what);
+    }
+
+    /// Records a lasting consequence of storage faults, the first time only.
+    pub(crate) fn storage_effect(&mut self, at: usize, what: &'static str) {
+        if !self.storage_faults.contains(&what) {
+            self.storage_fault(at, what);
         }
     }
 

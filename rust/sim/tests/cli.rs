@@ -32,6 +32,12 @@ fn good_seeds_end_well_and_say_so() {
 }
 
 #[test]
+fn help_prints_the_usage() {
+    let output = sim(&["--help"]);
+    assert!(output.status.success() && text(&output.stdout).contains("--seeds A..B"));
+}
+
+#[test]
 fn what_makes_no_sense_is_told() {
     let cases: [(&[&str], &str); 5] = [
         (&[], "no seeds were given"),

@@ -99,8 +99,7 @@ fn bugs_are_noticed_and_boiled_down() {
 
 /// The report of the first of these seeds that notices a bug.
 fn boiled_down(name: &str, property: &str, seeds: Range<u64>) -> String {
-    // Any limit leaves out the storage faults, whose failures are not boiled down.
-    let failure = run_seeds(seeds, 2, u64::MAX - 1).failure;
+    let failure = run_seeds(seeds, 2, u64::MAX).failure;
     let failure = failure.unwrap_or_else(|| panic!("{name} survives"));
     assert_eq!(failure.violation.property, property, "{name}");
     let text = report::failure(&failure, "the replay command", u64::MAX);

@@ -33,8 +33,9 @@ fn regression_plans_pass() {
 
 #[test]
 fn a_stored_plan_replays_its_seed() {
-    // A step limit leaves out the storage faults, which are not part of a plan.
-    assert_eq!(run_plan(&plan_json(0)), Ok((run_seed(0, u64::MAX - 1).0, None)));
+    for seed in [0, 3] {
+        assert_eq!(run_plan(&plan_json(seed)), Ok((run_seed(seed, STEPS_MAX).0, None)));
+    }
     assert!(run_plan("{}").unwrap_err().contains("missing field"));
 }
 

@@ -2,12 +2,13 @@
 //! committed entries to the state machine beside it. A crash can be set for
 //! every step.
 
-use super::server::Batch;
+use super::disk::unwrap_carriers;
 use super::{Cluster, CrashPoint, Doing, Event};
 use crate::invariant::{election_timer, liveness, name, votes};
 use crate::scenario::Scenario;
 use crate::sealed;
-use pontoon_core::{Apply, Message, NodeId, Outgoing, Persist, Role};
+use pontoon_core::{Apply, Message, NodeId, Persist, Role};
+use pontoon_testhost::{Batch, Packet, Step, take_early};
 
 /// How many batches a server may have at one moment. Disks may take no time.
 const ROUNDS_MAX: u32 = 10_000;
@@ -40,44 +41,63 @@ impl Cluster {
         let now_ms = server.clock.read_ms(self.now_us);
         server.watch.called(at, now_ms);
         let raft = server.raft.as_mut().expect("the caller saw it running");
-        let Some(work) = raft.take_work(now_ms) else {
+        let Some(batch) = Batch::take(raft, now_ms) else {
             let checked = self.servers[at].check_idle(at).and(self.oracle.idle(at));
             self.check(checked);
             return false;
         };
-        let seen = work.persist.as_ref().and_then(|persist| persist.snapshot.as_ref());
+        let mut plain = batch.persist.clone();
+        plain
+            .iter_mut()
+            .flat_map(|persist| &mut persist.log)
+            .for_each(|delta| unwrap_carriers(&mut delta.entries));
+        let seen = plain.as_ref().and_then(|persist| persist.snapshot.as_ref());
         let seen = seen.and_then(|snapshot| sealed::link(&snapshot.data));
         self.stepped(at);
         let status = &self.servers[at].status;
-        let checked = self.oracle.taken(at, status, work.persist.as_ref(), seen);
+        let checked = self.oracle.taken(at, status, plain.as_ref(), seen);
         self.check(checked);
-        if let Some(persist) = &work.persist {
+        if let Some(persist) = &plain {
             let told = self.servers[at].told.check_batch(persist);
             self.check(told);
         }
-        self.servers[at].batch = Some(Batch {
-            commit: self.servers[at].status.commit_index,
-            persist: work.persist,
-            send: work.send,
-        });
-        for outgoing in work.send_early {
-            self.send(scenario, at, outgoing);
-            if self.springs(scenario, at, CrashPoint::AmidEarlySends) {
-                return true;
-            }
-        }
-        self.begin_persist(scenario, at);
+        let server = &mut self.servers[at];
+        (server.batch, server.batch_commit) = (Some(batch), server.status.commit_index);
+        server.identity.taken = server.identity.known;
+        server.identity.sender.has_cluster_id = server.identity.known.has_cluster_id;
+        self.advance(scenario, at);
         true
+    }
+
+    /// Takes the steps of the batch until one takes time, or the server crashes.
+    fn advance(&mut self, scenario: &mut Scenario, at: usize) {
+        while let Some(batch) = &mut self.servers[at].batch {
+            let (packet, point) = match batch.step() {
+                Step::SendEarly(packet) => (packet, CrashPoint::AmidEarlySends),
+                Step::Send(packet) => (packet, CrashPoint::AmidSends),
+                Step::Write => match batch.take_persist() {
+                    Some(persist) => return self.begin_persist(scenario, at, persist),
+                    None => continue,
+                },
+                Step::Done if self.springs(scenario, at, CrashPoint::BeforeDone) => return,
+                Step::Done => {
+                    let after_us = scenario.done_us(at);
+                    return self.finishes(scenario, at, after_us, Doing::Sending);
+                }
+            };
+            self.send(scenario, at, packet);
+            self.springs(scenario, at, point);
+        }
     }
 
     /// Sends what need not wait for the outstanding batch (rule 71). Returns whether there was any.
     fn send_early(&mut self, scenario: &mut Scenario, at: usize) -> bool {
-        let (early, last_index) = self.input(at, |raft, now_ms| (raft.take_early(now_ms), raft.status().last_index));
+        let (early, last_index) = self.input(at, |raft, now_ms| (take_early(raft, now_ms), raft.status().last_index));
         let is_any = !early.is_empty();
-        for outgoing in early {
-            let checked = self.oracle.sent_early(at, &outgoing, last_index);
+        for packet in early {
+            let checked = self.oracle.sent_early(at, &packet.0, last_index);
             self.check(checked);
-            self.send(scenario, at, outgoing);
+            self.send(scenario, at, packet);
             if self.springs(scenario, at, CrashPoint::AmidEarlySends) {
                 break;
             }
@@ -85,17 +105,8 @@ impl Cluster {
         is_any
     }
 
-    fn begin_persist(&mut self, scenario: &mut Scenario, at: usize) {
-        let server = &self.servers[at];
-        let Some(Batch {
-            persist: Some(persist), ..
-        }) = &server.batch
-        else {
-            return self.finish_batch(scenario, at);
-        };
-        self.trace.say(|| format!("{} writes {}", name(at), describe(persist)));
-        let batch = self.servers[at].batch.as_mut();
-        let persist = batch.and_then(|batch| batch.persist.take()).expect("just seen");
+    fn begin_persist(&mut self, scenario: &mut Scenario, at: usize, persist: Persist) {
+        self.trace.say(|| format!("{} writes {}", name(at), describe(&persist)));
         self.servers[at].disk.write(persist);
         if self.springs(scenario, at, CrashPoint::BeforePersist) {
             return;
@@ -107,31 +118,17 @@ impl Cluster {
     pub(super) fn persisted(&mut self, scenario: &mut Scenario, at: usize) {
         let server = &mut self.servers[at];
         server.disk.sync();
-        server.disk.commit_index = server.batch.as_ref().map_or(0, |batch| batch.commit);
+        server.disk.commit_index = server.batch_commit;
         let checked = self.oracle.durable(at);
         self.check(checked);
         if !self.springs(scenario, at, CrashPoint::AfterPersist) {
-            self.finish_batch(scenario, at);
+            self.advance(scenario, at);
         }
-    }
-
-    fn finish_batch(&mut self, scenario: &mut Scenario, at: usize) {
-        let batch = self.servers[at].batch.as_mut().expect("a batch is being done");
-        for outgoing in std::mem::take(&mut batch.send) {
-            self.send(scenario, at, outgoing);
-            if self.springs(scenario, at, CrashPoint::AmidSends) {
-                return;
-            }
-        }
-        if self.springs(scenario, at, CrashPoint::BeforeDone) {
-            return;
-        }
-        let after_us = scenario.done_us(at);
-        self.finishes(scenario, at, after_us, Doing::Sending);
     }
 
     pub(super) fn done(&mut self, scenario: &mut Scenario, at: usize) {
-        self.servers[at].batch = None;
+        let server = &mut self.servers[at];
+        (server.batch, server.identity.stored) = (None, server.identity.taken);
         self.input(at, |raft, now_ms| raft.work_done(now_ms));
         self.springs(scenario, at, CrashPoint::AfterDone);
     }
@@ -146,7 +143,7 @@ impl Cluster {
         true
     }
 
-    fn send(&mut self, scenario: &mut Scenario, at: usize, outgoing: Outgoing) {
+    fn send(&mut self, scenario: &mut Scenario, at: usize, (outgoing, label): Packet) {
         self.stats.messages += 1;
         self.trace.note(outgoing.ticket);
         let checked = self.oracle.sent(at, &outgoing);
@@ -172,12 +169,12 @@ impl Cluster {
             }
         }
         if let (Message::RequestVoteReply(reply), Some(request)) = (message, &answers) {
-            let disk = self.servers[at].disk.contents().last().0;
+            let disk = self.servers[at].disk.contents().0.hard_state;
             let checked = election_timer::check_refused(at, request.moved_timer, reply.granted)
                 .and_then(|()| votes::check_answered(at, to as NodeId + 1, reply, request.expected, &disk));
             self.check(checked);
         }
-        scenario.transmit(self, at, outgoing, answers);
+        scenario.transmit(self, at, (outgoing, label), answers);
     }
 
     fn begin_apply(&mut self, scenario: &mut Scenario, at: usize) -> bool {

@@ -12,10 +12,11 @@ impl Cluster {
     /// promise rests on it: whoever counted on it must notice (rule 31).
     pub(crate) fn lose_tail(&mut self, at: usize, entries: u64) {
         let server = &mut self.servers[at];
-        let lost = (server.disk.contents().len() as u64).min(entries);
-        let from = server.disk.contents().base() + server.disk.contents().len() as u64 - lost + 1;
+        let contents = server.disk.contents();
+        let lost = (contents.0.entries.len() as u64).min(entries);
+        let from = contents.last() - lost + 1;
         if server.raft.is_none() && lost > 0 && self.oracle.may_lose(at, from) {
-            server.disk.lose(lost as usize);
+            server.disk.lose(from);
             self.trace.say(|| format!("{} loses its log from {from} on", name(at)));
         }
     }

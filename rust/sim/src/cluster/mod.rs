@@ -5,14 +5,16 @@
 mod batch;
 mod breach;
 mod disk;
+mod identity;
 mod members;
 mod server;
 mod stats;
 mod watch;
 
-use pontoon_core::{Bytes, Config, Envelope, Index, Message, NodeId, Profile, Proposal, Raft, Role, Status};
+use pontoon_core::{Bytes, Config, Index, Label, Message, NodeId, Outgoing, Profile, Proposal, Raft, Role, Status};
+use pontoon_testhost::Packet;
 
-use crate::dice::mix;
+use crate::dice::{mix, spread};
 use crate::invariant::election_timer::Kind;
 use crate::invariant::seats::Seats;
 use crate::invariant::votes::Expected;
@@ -22,6 +24,7 @@ use crate::scenario::{Happening, Scenario};
 use crate::trace::Trace;
 use disk::Found;
 pub(crate) use disk::{Contents, Damage};
+pub(crate) use identity::{PROPERTY as IDENTITY, Sender};
 pub(crate) use server::{CrashPoint, Server};
 pub use stats::Stats;
 
@@ -62,6 +65,8 @@ pub(crate) struct Cluster {
     pub(crate) trace: Trace,
     pub(crate) stats: Stats,
     pub(crate) violation: Option<Violation>,
+    /// The cluster began without identities.
+    pub(crate) is_upgraded: bool,
 }
 
 impl Cluster {
@@ -74,6 +79,7 @@ impl Cluster {
             trace,
             stats: Stats::default(),
             violation: None,
+            is_upgraded: false,
         }
     }
 
@@ -207,12 +213,13 @@ impl Cluster {
         assert!(server.raft.is_none(), "{} runs already", name(at));
         server.boot(self.now_us, clock_us, &config);
         let now_ms = server.clock.read_ms(self.now_us);
-        let restored = server.disk.restore();
-        if let Err(violation) = self.oracle.recovered(at, &restored) {
+        let disk = server.disk.plain();
+        if let Err(violation) = self.oracle.recovered(at, &disk) {
             return self.check(Err(violation));
         }
-        let disk = restored.clone();
-        let mut raft = Raft::new(config, restored, now_ms).expect("a disk holds what was written to it");
+        let storage_id = server.identity.is_enabled.then(|| spread(mix(config.seed, config.id)));
+        let started = server.disk.restore().start(config, storage_id, now_ms);
+        let mut raft = started.expect("a disk holds what was written to it");
         raft.set_log_tail_bytes(tail_bytes);
         raft.set_max_inflight_bytes(inflight_bytes);
         server.watch.longest_request = (inflight_bytes == 1).then_some(0);
@@ -234,6 +241,7 @@ impl Cluster {
             .and_then(|()| self.oracle.takes_effect(at, status.snapshot_index, members));
         self.servers[at].raft = Some(raft);
         self.servers[at].status = status;
+        let checked = checked.and(self.identity_started(at));
         self.check(checked);
         self.settle(scenario, at);
     }
@@ -261,7 +269,7 @@ impl Cluster {
                 };
                 format!("{} was writing: {damage:?}; for recovery the batch {outcome}", name(at))
             });
-            let (_, (last_index, _)) = server.disk.contents().last();
+            let last_index = server.disk.contents().last();
             let checked = match found {
                 Found::Nothing => Ok(()),
                 Found::Entries => self.oracle.torn(at, last_index),
@@ -301,7 +309,15 @@ impl Cluster {
     fn stepped(&mut self, at: usize) {
         let server = &mut self.servers[at];
         let status = server.raft.as_ref().expect("the caller saw it running").status();
-        let told = server.check_events(&status);
+        let mut is_emptied = false;
+        let told = server.check_events(&status, &mut is_emptied);
+        if is_emptied && self.oracle.discards_first(at, self.is_upgraded) {
+            (
+                server.status.commit_index,
+                server.status.delivered_index,
+                server.applying,
+            ) = (0, 0, None);
+        }
         let took_office = status.role == Role::Leader && server.status.role != Role::Leader;
         let changed_at = told.as_ref().map_or(None, |changed_at| *changed_at);
         if changed_at.is_some() || took_office {
@@ -313,7 +329,8 @@ impl Cluster {
             let checked = self.oracle.stepped(at, &before, &self.servers[at].status);
             self.check(checked);
         }
-        self.check(told.map(drop));
+        let checked = told.and(self.check_identity(at));
+        self.check(checked);
     }
 
     pub(crate) fn propose(
@@ -342,7 +359,10 @@ impl Cluster {
         self.trace
             .say(|| format!("{} takes a snapshot up to {index}: {:?}", name(at), result.0));
         self.trace.note(index);
-        let checked = liveness::require(result.0.is_ok() == result.1, || {
+        // A server that has not joined its cluster takes no snapshot of its first entry (rule 77).
+        let server = &self.servers[at];
+        let may_wait = server.identity.is_enabled && server.status.last_index == 1 && result.1;
+        let checked = liveness::require(result.0.is_ok() == result.1 || may_wait, || {
             format!("{} returns {:?} for a snapshot up to {index}", name(at), result.0)
         });
         self.check(checked);
@@ -355,37 +375,60 @@ impl Cluster {
         self.loop_round(scenario, at);
     }
 
-    /// A message arrives; `origin` is the sender's number of a request.
-    pub(crate) fn receive(&mut self, scenario: &mut Scenario, at: usize, envelope: Envelope, origin: u64) {
-        let from = envelope.from as usize - 1;
-        let (kind, is_request) = (Kind::of(&envelope.message), envelope.message.is_request());
+    /// A message arrives.
+    pub(crate) fn receive(&mut self, scenario: &mut Scenario, at: usize, (outgoing, label): Packet, sender: Sender) {
+        let Outgoing {
+            envelope,
+            ticket: origin,
+        } = outgoing;
+        let (from, is_request) = (envelope.from as usize - 1, envelope.message.is_request());
         self.trace
             .note(mix(mix(at as u64, envelope.from), envelope.message.term()));
+        let Some(is_accepted) = self.screen(at, &envelope, &label, sender) else {
+            return;
+        };
+        let kind = if is_accepted {
+            Kind::of(&envelope.message)
+        } else {
+            Kind::Other
+        };
         let server = &mut self.servers[at];
         let ticket = server.next_ticket();
-        let before = server.timer_before();
+        let (before, status) = (server.timer_before(), server.status.clone());
         let asked = match &envelope.message {
-            Message::RequestVote(m) => Some((m.clone(), server.status.clone())),
+            Message::RequestVote(m) if is_accepted => Some(m.clone()),
             _ => None,
         };
-        let term = server.status.term;
-        let takes_round = matches!(envelope.message, Message::ReadIndex(_));
-        let result = self.input(at, |raft, now_ms| raft.receive(now_ms, ticket, envelope));
+        let takes_round = is_accepted && matches!(envelope.message, Message::ReadIndex(_));
+        if !is_accepted && label == Label::Absent {
+            let raft = server.raft.as_mut().expect("the caller saw it running");
+            let is_error = raft.receive(0, ticket, envelope).is_err(); // the sender could read no rejection
+            return self.check(IDENTITY.require(is_error, || format!("{} takes a message without a label", name(at))));
+        }
+        let result = self.input(at, |raft, now_ms| {
+            raft.receive_labelled(now_ms, ticket, envelope, &label)
+        });
         if let Err(error) = result {
-            let text = format!("{} rejects a message from {}: {error}", name(at), name(from));
+            let text = format!("{} refuses a message of {}: {error}", name(at), name(from));
             return self.check(liveness::require(false, || text));
         }
+        if self.servers[at].status.delivered_index < status.delivered_index {
+            scenario.reset_service(at); // the server has discarded its first entry
+        }
+        let is_unchanged = is_accepted || !is_request || self.servers[at].status == status;
+        self.check(IDENTITY.require(is_unchanged, || format!("a rejected request changes {}", name(at))));
         let server = &mut self.servers[at];
-        let expected = asked.map_or(Ok(Expected::default()), |(m, before)| {
-            server.watch.asked(at, &m, &before, &server.status)
+        let expected = asked.map_or(Ok(Expected::default()), |m| {
+            server.watch.asked(at, &m, &status, &server.status)
         });
-        server.watch.heard(from, kind, term);
+        server.watch.heard(from, kind, status.term);
         let moved_timer = server.timer_after(at, self.now_us, before, kind);
         match moved_timer.and_then(|moved_timer| Ok((moved_timer, expected?))) {
             Err(violation) => self.check(Err(violation)),
             Ok((moved_timer, expected)) if is_request => server.open.opened(OpenRequest {
                 ticket,
                 from,
+                sender,
                 origin,
                 moved_timer,
                 takes_round,

@@ -1,8 +1,10 @@
 //! One server as its host sees it.
 
-use pontoon_core::{Apply, Config, Event, Index, Outgoing, Persist, Raft, Restored, Role, Status};
+use pontoon_core::{Apply, Config, Event, Index, Raft, Restored, Role, Status};
+use pontoon_testhost::Batch;
 
 use super::disk::Disk;
+use super::identity::Identity;
 use super::watch::Watch;
 use crate::clock::Clock;
 use crate::invariant::election_timer::{self, Kind, Timer};
@@ -28,20 +30,13 @@ pub(crate) enum CrashPoint {
     AfterDone,
 }
 
-/// A batch of work that is being done.
-pub(super) struct Batch {
-    /// The commit index that comes with it.
-    pub(super) commit: Index,
-    pub(super) persist: Option<Persist>,
-    pub(super) send: Vec<Outgoing>,
-}
-
 pub(crate) struct Server {
     pub(crate) raft: Option<Raft>,
     /// Counts starts, so that what was meant for an earlier life is recognised.
     pub(crate) incarnation: u32,
     pub(crate) clock: Clock,
     pub(crate) disk: Disk,
+    pub(crate) identity: Identity,
     pub(crate) open: OpenRequests,
     /// What it told of itself since its start.
     pub(super) told: Told,
@@ -51,6 +46,8 @@ pub(crate) struct Server {
     /// As of the latest step; meaningless while it is down.
     pub(super) status: Status,
     pub(super) batch: Option<Batch>,
+    /// The commit index that comes with the batch.
+    pub(super) batch_commit: Index,
     pub(super) applying: Option<Apply>,
     /// When the next timer fires; MAX: none is set.
     pub(super) timer_us: u64,
@@ -82,12 +79,14 @@ impl Server {
             incarnation: 0,
             clock: Clock::new(0, 0),
             disk: Disk::default(),
+            identity: Identity::default(),
             open: OpenRequests::default(),
             told: Told::new(at, &Restored::default(), 0),
             paused_until_us: 0,
             trap: None,
             status: NEVER_RAN,
             batch: None,
+            batch_commit: 0,
             applying: None,
             timer_us: u64::MAX,
             wake_scheduled: false,
@@ -115,16 +114,21 @@ impl Server {
     }
 
     /// The server's events fit to what it says of itself now. Returns the entry that made a
-    /// new membership, if there is one.
-    pub(super) fn check_events(&mut self, status: &Status) -> Result<Option<Index>, Violation> {
+    /// new membership, if there is one. Sets `is_emptied` if the whole log was truncated.
+    pub(super) fn check_events(&mut self, status: &Status, is_emptied: &mut bool) -> Result<Option<Index>, Violation> {
         let raft = self.raft.as_mut().expect("the caller saw it running");
-        let disk = self.disk.contents().last();
         for event in raft.take_events().1 {
             self.watch.has_whole_log &= !matches!(event, Event::Install { .. });
-            self.told.happens(event, disk)?;
+            *is_emptied |= matches!(event, Event::Truncate { first: 1, .. });
+            self.told.happens(event, self.disk.last())?;
         }
         self.told.check_status(status)?;
         self.told.new_members(raft.members())
+    }
+
+    /// Whether it runs, and has written and sent everything.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.batch.is_none() && self.raft.as_ref().is_some_and(|raft| !raft.has_work())
     }
 
     /// A number for a request that comes in, never used before.

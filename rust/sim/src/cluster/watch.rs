@@ -24,7 +24,7 @@ pub(super) struct Watch {
     pub(super) longest_request: Option<usize>,
     heartbeat_ms: u64,
     timeout_ms: u64,
-    longest_timeout_ms: u64,
+    pub(super) longest_timeout_ms: u64,
     /// When it last said something to each server as a leader, and when each answered.
     said_ms: [u64; SERVERS_MAX],
     heard_ms: [u64; SERVERS_MAX],
@@ -38,7 +38,7 @@ pub(super) struct Watch {
     /// When it last heard a leader.
     leader_ms: u64,
     /// When its host last called, and when that last was after a pause.
-    called_ms: u64,
+    pub(super) called_ms: u64,
     awake_ms: u64,
     /// When it was last told to hand over.
     transfer_ms: u64,

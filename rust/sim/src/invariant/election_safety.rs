@@ -6,6 +6,7 @@
 use pontoon_core::Term;
 
 use super::seats::{Seats, names};
+use super::storage::Support;
 use super::{Checked, Property, name};
 
 const PROPERTY: Property = Property {
@@ -24,6 +25,8 @@ struct Ballot {
     leader: u8,
     /// Whom each server voted for.
     votes: [u8; SERVERS_MAX],
+    /// For each candidate, the servers that voted for it with a former storage.
+    former: [u8; SERVERS_MAX],
 }
 
 /// What happened in every term so far.
@@ -43,6 +46,7 @@ impl ElectionSafety {
             let empty = Ballot {
                 leader: NOBODY,
                 votes: [NOBODY; SERVERS_MAX],
+                former: [0; SERVERS_MAX],
             };
             self.terms.resize(at + 1, empty);
         }
@@ -59,14 +63,24 @@ impl ElectionSafety {
         })
     }
 
-    /// `leader` took office; `members` is its membership.
-    pub(crate) fn elected(&mut self, term: Term, leader: usize, members: Seats) -> Checked {
+    /// The voter has another storage, which does not remember its votes.
+    pub(crate) fn replaced(&mut self, voter: usize) {
+        for ballot in self.terms.iter_mut().filter(|ballot| ballot.votes[voter] != NOBODY) {
+            let candidate = std::mem::replace(&mut ballot.votes[voter], NOBODY);
+            ballot.former[usize::from(candidate)] |= 1 << voter;
+        }
+    }
+
+    /// `leader` took office; `members` is its membership. The `new` servers are not admitted.
+    pub(crate) fn elected(&mut self, term: Term, leader: usize, members: Seats, new: u32) -> Checked {
         let ballot = self.ballot(term);
         let before = std::mem::replace(&mut ballot.leader, leader as u8);
         let voted = |(_, vote): &(usize, &u8)| **vote == leader as u8;
         let votes = ballot.votes.iter().enumerate().filter(voted);
         // Its own vote is not told where there is nobody to ask.
-        let votes = votes.fold(1 << leader, |votes, (voter, _)| votes | 1 << voter);
+        let present = votes.fold(1 << leader, |votes, (voter, _)| votes | 1 << voter);
+        let former = ballot.former[leader].into();
+        let votes = Support { present, former }.counted(members, new);
         PROPERTY.require(before == NOBODY || before == leader as u8, || {
             let (first, second) = (name(before.into()), name(leader));
             format!("{first} and {second} both lead term {term}")
@@ -96,13 +110,13 @@ mod tests {
     fn one_vote_and_one_leader_a_term() {
         let mut safety = ElectionSafety::new();
         let (three, one) = (Seats::first(3), Seats::first(1));
-        assert!(safety.elected(3, 0, three).is_err(), "nobody voted");
+        assert!(safety.elected(3, 0, three, 0).is_err(), "nobody voted");
         assert!(safety.voted(3, 1, 0).is_ok());
         assert!(safety.voted(3, 1, 0).is_ok(), "a vote may be repeated");
-        assert!(safety.elected(3, 0, three).is_ok());
+        assert!(safety.elected(3, 0, three, 0).is_ok());
         assert!(safety.voted(3, 1, 2).is_err());
         let mut safety = ElectionSafety::new();
-        assert!(safety.elected(3, 0, one).is_ok());
-        assert!(safety.elected(3, 1, one).is_err());
+        assert!(safety.elected(3, 0, one, 0).is_ok());
+        assert!(safety.elected(3, 1, one, 0).is_err());
     }
 }

@@ -77,6 +77,8 @@ impl Oracle {
                 durability::check_vote(at, m.request_term, outgoing.envelope.to, disk)?;
                 self.elections.voted(m.request_term, at, to)
             }
+            // The rejection of a label promises nothing.
+            Message::AppendEntriesReply(m) if m.request_term == 0 => Ok(()),
             Message::AppendEntriesReply(m) => {
                 durability::check_term(at, m.term, disk)?;
                 match m.outcome {
@@ -123,7 +125,8 @@ impl Oracle {
         let is_voter = (members.voters | members.outgoing) >> at & 1 == 1;
         match view.handover {
             Some(index) if is_voter && index < self.servers[to].lost_from => {
-                transfer::check_asked(at, to, index, self.servers[to].durable.get(index), view.known(index))
+                let link = view.known(index);
+                transfer::check_asked(at, to, index, self.servers[to].stored(index, link), link)
             }
             None if !is_voter => {
                 let aware = self

@@ -21,6 +21,7 @@ pub(crate) mod reads;
 pub(crate) mod seats;
 mod shadow;
 mod state_machine_safety;
+mod storage;
 pub(crate) mod transfer;
 pub(crate) mod votes;
 

@@ -3,6 +3,7 @@
 
 use super::votes::Expected;
 use super::{Checked, Property, name};
+use crate::cluster::Sender;
 
 const PROPERTY: Property = Property {
     name: "one reply to a request",
@@ -15,6 +16,7 @@ pub(crate) struct OpenRequest {
     /// The number under which it was let in.
     pub(crate) ticket: u64,
     pub(crate) from: usize,
+    pub(crate) sender: Sender,
     /// The sender's own number for it.
     pub(crate) origin: u64,
     /// Whether it moved the receiver's election timer.
@@ -75,6 +77,7 @@ mod tests {
             ticket: 7,
             from: 1,
             origin: 3,
+            sender: Sender::default(),
             moved_timer: false,
             takes_round: false,
             expected: Expected::default(),

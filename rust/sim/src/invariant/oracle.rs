@@ -17,6 +17,7 @@ use super::profile;
 use super::reads::Reads;
 use super::seats::Seats;
 use super::state_machine_safety;
+use super::storage::Storages;
 use super::{Checked, Link, Shadow};
 
 /// What is known of one server.
@@ -29,7 +30,7 @@ pub(super) struct View {
     pub(super) unwritten: Vec<Link>,
     /// Its term and last index when it last sent a request during a write.
     pub(super) early_end: (Term, Index),
-    hard_state: HardState,
+    pub(super) hard_state: HardState,
     pub(super) durable_hard_state: HardState,
     /// The latest batch changed the log from here on.
     changed_from: Index,
@@ -39,17 +40,18 @@ pub(super) struct View {
     pub(super) leads_visibly: bool,
     /// Up to where a new leader must have everything, until that was checked.
     required: Option<Index>,
-    applied: Index,
+    pub(super) applied: Index,
     /// The membership in effect, and the entry that made it.
     pub(super) members: (Index, Seats),
     /// Its host has answered every membership change up to here.
-    settled: Index,
+    pub(super) settled: Index,
     /// Up to where it was ever told that the log is committed.
     pub(super) aware: Index,
     /// Its disk lost what it had from here on, and others may still count on that.
     pub(super) lost_from: Index,
     /// Where its log ended when it was to hand leadership over, in its present office.
     pub(super) handover: Option<Index>,
+    pub(super) storages: Storages,
 }
 
 impl View {
@@ -77,13 +79,15 @@ pub(crate) struct Oracle {
     pub(super) committed: Committed,
     pub(super) elections: ElectionSafety,
     pub(super) matching: LogMatching,
-    memberships: Memberships,
+    pub(super) memberships: Memberships,
     /// Who committed the latest entry.
-    committed_by: Seats,
+    pub(super) committed_by: Seats,
     /// The cluster began with so many committed entries.
-    founding: Index,
+    pub(super) founding: Index,
     pub(crate) reads: Reads,
     pub(crate) elected: u64,
+    /// Leaders then also append a no-op to admit a storage (rule 67).
+    pub(crate) has_identities: bool,
 }
 
 impl Oracle {
@@ -105,6 +109,7 @@ impl Oracle {
             aware: 0,
             lost_from: Index::MAX,
             handover: None,
+            storages: Storages::default(),
         };
         Oracle {
             profile,
@@ -117,6 +122,7 @@ impl Oracle {
             founding: 0,
             reads: Reads::default(),
             elected: 0,
+            has_identities: false,
         }
     }
 
@@ -215,6 +221,11 @@ impl Oracle {
         let (disk, last_index) = (view.durable_hard_state, view.durable.last_index());
         let last_term = view.durable.get(last_index).map_or(0, |link| link.term);
         monotonic::check_restart(at, &disk, base, (last_index, last_term), status)?;
+        let first = view.durable.get(self.founding);
+        view.storages.has_own_first = last_index == 1 && first != self.committed.log.get(self.founding);
+        if view.storages.has_own_first {
+            return Ok(());
+        }
         state_machine_safety::check_commit(at, commit, view.durable.get(commit), &self.committed)
     }
 
@@ -223,6 +234,9 @@ impl Oracle {
         let view = &mut self.servers[at];
         view.members = (index, is);
         view.settled = view.settled.max(index);
+        if view.storages.has_own_first {
+            return Ok(());
+        }
         // A leader's snapshot takes effect with the commit index that it brings.
         membership::check_known(at, index, is, self.memberships.at(index))
     }
@@ -237,7 +251,7 @@ impl Oracle {
     pub(crate) fn promoted(&self, leader: usize, server: usize) -> Checked {
         let joined_at = self.memberships.joined_at(server);
         let log = self.servers[leader].known(joined_at);
-        membership::check_promoted(server, joined_at, self.servers[server].durable.get(joined_at), log)
+        membership::check_promoted(server, joined_at, self.servers[server].stored(joined_at, log), log)
     }
 
     /// The leader is to hand over to another server.
@@ -269,7 +283,7 @@ impl Oracle {
             return Ok(());
         }
         let holders = self.holders(committed, self.committed.log.get(committed));
-        durability::check_majority(at, committed, holders, self.committed_by)
+        durability::check_majority(at, committed, holders.present | holders.former, self.committed_by)
     }
 
     /// The crash left the batch's entries up to `last_index`, and not the hard state.
@@ -280,39 +294,6 @@ impl Oracle {
         self.durable(at)
     }
 
-    /// The disk is about to lose its log from `from` on. `false`: it must not,
-    /// for something committed is not on a majority of the others, or something
-    /// else may be committed because this server acknowledged it.
-    pub(crate) fn may_lose(&mut self, at: usize, from: Index) -> bool {
-        let committed = self.committed.last_index();
-        let link = self.committed.log.get(committed);
-        let others = self.holders(committed, link) & !(1 << at);
-        let mut members = self.memberships.recent().chain([self.committed_by]);
-        let view = &self.servers[at];
-        let all_committed = view.durable.last_index() <= committed && {
-            let last_index = view.durable.last_index();
-            view.durable.get(last_index) == self.committed.log.get(last_index)
-        };
-        let is_kept = members.all(|members| members.is_quorum(others));
-        // Whoever forgets a membership change would go by the one before.
-        let (changed_at, _) = self.memberships.change_before(view.durable.last_index());
-        if !is_kept || !all_committed || from <= changed_at {
-            return false;
-        }
-        let view = &mut self.servers[at];
-        view.lost_from = view.lost_from.min(from);
-        view.durable.cut(from);
-        view.written.cut(from);
-        true
-    }
-
-    /// Whose disks hold `link` at `index`, and so all before it.
-    fn holders(&self, index: Index, link: Option<Link>) -> u32 {
-        let holds = |view: &View| link.is_some() && view.durable.get(index) == link;
-        let servers = self.servers.iter().enumerate();
-        servers.fold(0, |holders, (at, view)| holders | u32::from(holds(view)) << at)
-    }
-
     /// One step was made.
     pub(crate) fn stepped(&mut self, at: usize, before: &Status, after: &Status) -> Checked {
         monotonic::check(at, before, after)?;
@@ -321,7 +302,8 @@ impl Oracle {
         let view = &mut self.servers[at];
         view.aware = view.aware.max(commit);
         let led = std::mem::replace(&mut view.leads, leads.then_some(term));
-        if matches!(after.role, Role::PreCandidate | Role::Candidate) && before.role == Role::Follower {
+        let stands = matches!(after.role, Role::PreCandidate | Role::Candidate) && before.role == Role::Follower;
+        if stands && !view.storages.has_own_first {
             let committed = self.memberships.at(before.commit_index);
             membership::check_stands(at, view.members.1, committed)?;
         }
@@ -349,13 +331,15 @@ impl Oracle {
         view.leads_visibly = false;
         view.required = Some(self.committed.required(term));
         view.handover = None;
-        self.elections.elected(term, at, view.members.1)
+        let members = view.members.1;
+        let new = self.admit(members);
+        self.elections.elected(term, at, members, new)
     }
 
     fn leader_commits(&mut self, at: usize, term: Term, commit: Index) -> Checked {
         let link = self.servers[at].known(commit);
-        let holders = self.holders(commit, link);
         let members = self.servers[at].members.1;
+        let holders = self.holders(commit, link).counted(members, self.admit(members));
         commit_rule::check(at, term, commit, link, holders, members)?;
         self.committed.confirm(commit.min(self.committed.last_index()), term);
         if commit <= self.committed.last_index() {
@@ -406,7 +390,9 @@ impl Oracle {
             durability::check_sent_written(at, sent_index, view.written.get(sent_index) == sent)?;
         }
         let commit = status.commit_index;
-        state_machine_safety::check_commit(at, commit, view.written.get(commit), &self.committed)?;
+        if !view.storages.has_own_first {
+            state_machine_safety::check_commit(at, commit, view.written.get(commit), &self.committed)?;
+        }
         if let Some(term) = view.leads {
             view.leads_visibly = true;
             if let Some(required) = view.required.take() {
@@ -443,7 +429,8 @@ impl Oracle {
             for (index, entry) in (delta.from..).zip(&delta.entries) {
                 let link = view.written.get(index).expect("just appended");
                 self.matching.written(at, index, link)?;
-                if index > self.founding {
+                let may_admit = self.has_identities && entry.payload == Payload::Noop;
+                if index > self.founding && !may_admit {
                     profile::check(at, self.profile, before, entry)?;
                 }
                 self.memberships.written(index, link, &entry.payload);
@@ -461,6 +448,9 @@ impl Oracle {
     /// The state machine receives `apply`; `seen` is what a snapshot in it stands for.
     pub(crate) fn applied(&mut self, at: usize, apply: &Apply, seen: Option<Link>) -> Checked {
         let view = &mut self.servers[at];
+        if view.storages.has_own_first {
+            return Ok(());
+        }
         state_machine_safety::check_apply(at, view.applied, apply, &self.committed)?;
         if let Apply::Snapshot(snapshot) = apply {
             state_machine_safety::check_snapshot(at, snapshot.index, seen.unwrap_or(Link::START), &self.committed)?;

@@ -19,7 +19,7 @@ pub(crate) struct Seats {
     pub(crate) auto_leave: bool,
 }
 
-fn bits(servers: &[NodeId]) -> u32 {
+pub(crate) fn bits(servers: &[NodeId]) -> u32 {
     servers.iter().map(|id| 1 << (id - 1)).sum()
 }
 

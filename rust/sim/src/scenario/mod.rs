@@ -9,8 +9,10 @@ mod operator;
 mod phases;
 mod recovery;
 mod service;
+mod storage;
 mod troubles;
 
+use pontoon_core::Delivery;
 use rand::rngs::SmallRng;
 
 use crate::cluster::{Cluster, Damage, Event};
@@ -22,6 +24,7 @@ use network::{Network, Request};
 use operator::Operator;
 pub(crate) use phases::simulate;
 use service::Service;
+use storage::Storage;
 use troubles::Troubles;
 
 /// What happens around the servers.
@@ -67,6 +70,7 @@ pub(crate) enum Happening {
     },
     /// The operator asks again.
     Operate,
+    TickOutsiders,
 }
 
 pub(crate) struct Scenario {
@@ -76,6 +80,7 @@ pub(crate) struct Scenario {
     services: Vec<Service>,
     clients: Vec<Client>,
     operator: Operator,
+    storage: Storage,
     /// States that hosts carry for their cores, by number.
     states: Vec<Vec<u64>>,
     history: History,
@@ -98,6 +103,7 @@ impl Scenario {
             services: (0..setup.servers).map(|_| Service::new(setup.keys)).collect(),
             clients: (0..setup.clients).map(|_| Client::default()).collect(),
             operator: Operator::default(),
+            storage: Storage::default(),
             states: Vec::new(),
             history: History::default(),
             values: 0,
@@ -125,12 +131,12 @@ impl Scenario {
 
     /// Starts a server, its service from the snapshot on disk.
     fn boot(&mut self, cluster: &mut Cluster, at: usize) {
-        if cluster.servers[at].raft.is_some() {
+        if cluster.servers[at].raft.is_some() || self.storage.stopped >> at & 1 == 1 {
             return;
         }
         let incarnation = u64::from(cluster.servers[at].incarnation) + 1;
         let mut service = Service::new(self.plan.setup.keys);
-        if let Some(snapshot) = cluster.servers[at].disk.contents().snapshot() {
+        if let Some(snapshot) = &cluster.servers[at].disk.contents().0.snapshot {
             service.install(snapshot, &self.states);
         }
         let rng = &mut self.dice[at];
@@ -143,6 +149,11 @@ impl Scenario {
         let ppm = between(rng, (0, 2 * drift.unsigned_abs())) as i64 - drift;
         let limits = (self.plan.setup.service.log_tail_bytes, self.plan.setup.inflight_bytes);
         cluster.start(self, at, config, limits, clock_us);
+        // A host in the style of etcd declares ordered delivery, whatever the network then does.
+        let is_like_etcd = self.plan.setup.service.carry_us.is_some() && self.plan.setup.coalesce_ms == 0;
+        if let Some(raft) = cluster.servers[at].raft.as_mut().filter(|_| is_like_etcd) {
+            raft.set_delivery(Delivery::Ordered);
+        }
         self.set_rate(cluster, at, ppm);
     }
 
@@ -215,6 +226,11 @@ impl Scenario {
         self.plan.setup.apply_bytes
     }
 
+    /// The state machine starts again from the first entry.
+    pub(crate) fn reset_service(&mut self, at: usize) {
+        self.services[at] = Service::new(self.plan.setup.keys);
+    }
+
     pub(crate) fn crashed(&mut self, cluster: &mut Cluster, at: usize) {
         self.services[at].waiters.clear();
         self.services[at].readers.clear();
@@ -236,6 +252,7 @@ impl Scenario {
             Happening::Carried { at, incarnation, to } => {
                 self.carried(cluster, event, at.into(), incarnation, to.into())
             }
+            Happening::TickOutsiders => self.tick_outsiders(cluster),
             Happening::Operate => self.operator_returns(cluster),
         }
     }

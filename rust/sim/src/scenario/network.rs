@@ -1,11 +1,12 @@
 //! A network that loses, repeats, delays, reorders and queues messages, and is cut
 //! here and there. Sometimes it tells a sender of a loss, sometimes wrongly.
 
-use pontoon_core::{Envelope, Message, Outgoing};
+use pontoon_core::Message;
+use pontoon_testhost::Packet;
 use rand::rngs::SmallRng;
 
 use super::{Happening, Scenario};
-use crate::cluster::{Cluster, Event};
+use crate::cluster::{Cluster, Event, Sender};
 use crate::dice::{Purpose, between, chance, dice};
 use crate::invariant::{OpenRequest, SERVERS_MAX, name};
 use crate::plan::{MessageFault, MessageFaults, Mishap, Weather};
@@ -14,7 +15,7 @@ use crate::plan::{MessageFault, MessageFaults, Mishap, Weather};
 const SIDE: usize = SERVERS_MAX;
 
 /// The request that a sender would be told is lost.
-#[derive(Clone, Copy, Debug)]
+#[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct Request {
     sender: u8,
     receiver: u8,
@@ -25,10 +26,12 @@ pub(crate) struct Request {
 /// Snapshots that a host begins to carry and cannot bring, per mille.
 const CARRYING_FAILS: u32 = 200;
 
+#[derive(Clone)]
 struct InFlight {
-    envelope: Envelope,
-    /// The sender's number, of a request.
-    ticket: u64,
+    packet: Packet,
+    sender: Sender,
+    /// For a reply, the sender of the request.
+    asker: Option<Sender>,
     request: Request,
 }
 
@@ -166,10 +169,10 @@ impl Scenario {
         &mut self,
         cluster: &mut Cluster,
         from: usize,
-        outgoing: Outgoing,
+        packet: Packet,
         answers: Option<OpenRequest>,
     ) {
-        let Outgoing { envelope, ticket } = outgoing;
+        let (envelope, ticket) = (&packet.0.envelope, packet.0.ticket);
         let to = envelope.to as usize - 1;
         let (sender, receiver, number) = match answers {
             None => (from, to, ticket),
@@ -223,27 +226,47 @@ impl Scenario {
         if cut || mishap == Some(Mishap::Lost) {
             return self.lose(cluster, request, &mut rng);
         }
+        let message = InFlight {
+            packet,
+            sender: cluster.servers[from].identity.sender,
+            asker: answers.map(|request| request.sender),
+            request,
+        };
         let mut arrives_us = latency_us;
         match mishap {
             Some(Mishap::Delayed { by_us }) => arrives_us += by_us,
             Some(Mishap::Misreported { after_us }) => self.report(cluster, request, after_us),
             Some(Mishap::Duplicated { after_us }) => {
-                let copy = InFlight {
-                    envelope: envelope.clone(),
-                    ticket,
-                    request,
-                };
-                let slot = self.network.put(copy);
+                let slot = self.network.put(message.clone());
                 cluster.schedule(latency_us + after_us, Event::Outside(Happening::Arrival { slot }));
             }
             Some(Mishap::Lost) | None => {}
         }
-        let slot = self.network.put(InFlight {
-            envelope,
-            ticket,
-            request,
-        });
+        let slot = self.network.put(message);
         cluster.schedule(arrives_us, Event::Outside(Happening::Arrival { slot }));
+    }
+
+    /// A message leaves a server that is not one of the simulated cluster's.
+    pub(super) fn transmit_from_outside(&mut self, cluster: &mut Cluster, packet: Packet, sender: Sender) {
+        let envelope = &packet.0.envelope;
+        cluster.trace.say(|| {
+            format!(
+                "outside S{} -> S{}  {}",
+                envelope.from,
+                envelope.to,
+                describe(&envelope.message)
+            )
+        });
+        let slot = self.network.put(InFlight {
+            packet,
+            sender,
+            asker: None,
+            request: Request::default(),
+        });
+        cluster.schedule(
+            self.plan.setup.latency_us.1,
+            Event::Outside(Happening::Arrival { slot }),
+        );
     }
 
     /// The host brings a snapshot to `to`, and tells its core when it is done.
@@ -286,18 +309,33 @@ impl Scenario {
         let message = self.network.in_flight[slot as usize]
             .as_ref()
             .expect("a message arrives once");
-        let to = message.envelope.to as usize - 1;
+        let (to, sender) = (message.packet.0.envelope.to as usize - 1, message.sender);
         let server = &cluster.servers[to];
+        if !sender.is_outsider
+            && message
+                .asker
+                .map_or(self.is_diverted(sender, to), |asker| asker.is_outsider)
+        {
+            let message = self.network.take(slot);
+            return self.deliver_outside(cluster, message.packet);
+        }
+        // A reply travels on its request's connection, which does not outlast a change of disks.
+        let is_replaced = message
+            .asker
+            .is_some_and(|asker| asker.storage != server.identity.sender.storage);
+        if is_replaced || sender.is_outsider && !self.has_outsiders() {
+            return drop(self.network.take(slot));
+        }
         if server.raft.is_some() && server.paused_until_us > cluster.now_us {
             let at_us = server.paused_until_us;
             return cluster.queue.push(at_us, Event::Outside(Happening::Arrival { slot }));
         }
         let message = self.network.take(slot);
         if server.raft.is_none() {
-            let mut rng = dice(self.plan.seed, Purpose::Link, to as u64, message.ticket);
+            let mut rng = dice(self.plan.seed, Purpose::Link, to as u64, message.packet.0.ticket);
             return self.lose(cluster, message.request, &mut rng);
         }
-        cluster.receive(self, to, message.envelope, message.ticket);
+        cluster.receive(self, to, message.packet, sender);
     }
 
     pub(super) fn reported(&mut self, cluster: &mut Cluster, request: Request) {

@@ -1,6 +1,6 @@
 //! The operator: wants certain members and leaders, and asks until it is so.
 
-use pontoon_core::{Bytes, Change, NodeId, Standing};
+use pontoon_core::{Bytes, Change, Index, NodeId, Standing};
 
 use super::{Happening, Scenario};
 use crate::cluster::{Cluster, Event};
@@ -15,6 +15,15 @@ pub(super) struct Operator {
     decisions: u64,
     /// Whether it is going to ask again.
     timed: bool,
+    /// The highest index at which it has proposed a change.
+    proposed: Index,
+    /// A change from or to fewer than three voters may be in progress.
+    is_fragile: bool,
+}
+
+/// Whether the voters have no majority while one of them is down.
+fn are_few(voters: u32) -> bool {
+    voters.count_ones() < 3
 }
 
 /// The next change on the way to what is wished; `None`: it is so.
@@ -74,6 +83,26 @@ impl Scenario {
             .is_none_or(|wish| next_change(members, wish).is_none())
     }
 
+    /// Whether every member has applied all changes that were proposed.
+    pub(super) fn is_settled(&self, cluster: &Cluster) -> bool {
+        let members = cluster.oracle.members();
+        let has_applied =
+            |at: usize| self.services[at].applied >= self.operator.proposed && cluster.members(at) == members;
+        !members.is_joint() && self.members(cluster).all(has_applied)
+    }
+
+    /// Notices that the latest change is finished.
+    pub(super) fn watch_members(&mut self, cluster: &Cluster) {
+        self.operator.is_fragile &= !self.is_settled(cluster);
+    }
+
+    /// Whether the cluster can admit a new storage of this server. With fewer than three voters
+    /// that takes another voter, and no change of the voters meanwhile.
+    pub(super) fn may_count_as_down(&self, cluster: &Cluster, at: usize) -> bool {
+        let voters = cluster.oracle.members().voters;
+        voters != 1 << at && (self.is_settled(cluster) || !self.operator.is_fragile && !are_few(voters))
+    }
+
     /// What the operator still wants.
     pub(super) fn wish(&self, cluster: &Cluster) -> Option<Wish> {
         self.operator.wish.filter(|_| !self.is_as_wished(cluster))
@@ -82,11 +111,16 @@ impl Scenario {
     /// The operator asks again, if its last question was long enough ago.
     pub(super) fn operates(&mut self, cluster: &mut Cluster) {
         self.operator.decisions += 1;
+        self.watch_admission(cluster);
         let mut rng = dice(self.plan.seed, Purpose::Operator, 0, self.operator.decisions);
         if let Some(wish) = self.operator.wish
             && let Some(at) = self.leading(cluster)
         {
             let members = cluster.members(at);
+            // During an upgrade a new server looks wiped, and has to be admitted before it can vote.
+            let is_upgrading = cluster.is_upgraded && !cluster.servers[at].identity.known.has_cluster_id;
+            let only_caught_up = wish.only_caught_up || is_upgrading && cluster.has_identities();
+            let wish = Wish { only_caught_up, ..wish };
             let refused = !self.calm && chance(&mut rng, self.plan.setup.service.refused);
             if let Some(change) = next_change(members, wish) {
                 let context = if refused {
@@ -95,9 +129,12 @@ impl Scenario {
                     Bytes::default()
                 };
                 let is_end = change == Change::default();
-                if !is_end || !members.auto_leave {
-                    let change = Change { context, ..change };
-                    let _ = cluster.propose_change(self, at, change, wish.only_caught_up);
+                let is_fragile = are_few(members.voters) || are_few(wish.voters & !members.removed);
+                let must_wait = is_end && members.auto_leave || is_fragile && self.storage.awaits_admission();
+                let change = Change { context, ..change };
+                if !must_wait && let Ok(proposal) = cluster.propose_change(self, at, change, wish.only_caught_up) {
+                    self.operator.proposed = self.operator.proposed.max(proposal.index);
+                    self.operator.is_fragile |= is_fragile;
                 }
             }
             // It forgets who was removed, and is told. The first question may have been too much

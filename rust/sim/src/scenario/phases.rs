@@ -1,7 +1,8 @@
 //! A run from beginning to end: trouble, recovery, quiet, and the bill.
 
-use pontoon_core::{Change, Entry, NodeId, Payload, Profile, Standing};
+use pontoon_core::Profile;
 
+use super::storage::bootstrapped;
 use super::{Happening, Scenario};
 use crate::cluster::{Cluster, Event};
 use crate::invariant::Violation;
@@ -26,6 +27,7 @@ pub(crate) fn simulate(plan: &Plan, steps_max: u64, in_words: bool) -> Outcome {
         violation: cluster.violation.take(),
         hash: cluster.trace.hash(),
         stats: cluster.finish_stats(),
+        storage_faults: std::mem::take(&mut cluster.trace.storage_faults),
         lines: cluster.trace.into_lines(),
         mishaps: scenario.into_mishaps(),
     }
@@ -34,6 +36,10 @@ pub(crate) fn simulate(plan: &Plan, steps_max: u64, in_words: bool) -> Outcome {
 impl Scenario {
     fn play(&mut self, cluster: &mut Cluster, steps_max: u64) {
         self.found(cluster);
+        let identities = self.plan.setup.service.identities;
+        if let Some(identities) = identities {
+            self.open(cluster, identities.opening);
+        }
         for at in 0..self.plan.setup.service.founders {
             cluster.schedule(0, Event::Outside(Happening::Restart { at: at as u8 }));
         }
@@ -43,7 +49,7 @@ impl Scenario {
         for (fault, begins) in self.plan.faults.iter().enumerate() {
             cluster.schedule(begins.at_us, Event::Outside(Happening::Begin { fault: fault as u32 }));
         }
-        let calm_us = self.plan.calm_us;
+        let calm_us = cluster.now_us + self.plan.calm_us;
         cluster.run(self, calm_us, steps_max);
         if cluster.violation.is_some() || cluster.stats.steps >= steps_max {
             return;
@@ -56,10 +62,13 @@ impl Scenario {
             self.open = false;
             self.recover(cluster);
         }
+        if cluster.violation.is_none() && identities.is_some() {
+            self.finish_upgrade(cluster);
+        }
         if cluster.violation.is_none() && self.plan.setup.profile == Profile::Service {
             self.limp(cluster);
         }
-        if cluster.violation.is_none() && self.plan.setup.profile == Profile::Service {
+        if cluster.violation.is_none() && self.plan.setup.profile == Profile::Service && identities.is_none() {
             self.strain_links(cluster);
         }
         if cluster.violation.is_none() {
@@ -70,6 +79,9 @@ impl Scenario {
             cluster.check(checked);
         }
         cluster.trace.note(self.history.len() as u64);
+        if let (None, Some(identities)) = (&cluster.violation, identities) {
+            self.finish(cluster, identities.ending);
+        }
     }
 
     /// The cluster begins: its members stand in the configuration, or in a first entry on
@@ -82,13 +94,10 @@ impl Scenario {
         }
         let mut entries = Vec::new();
         if service.founded_by_entry {
-            let voters = (1..=service.founders as NodeId).map(|id| (id, Standing::Voter));
-            entries.push(Entry {
-                term: 1,
-                payload: Payload::Change(Change::new(voters.collect()).into()),
-            });
+            let disk = bootstrapped((1 << service.founders) - 1);
+            entries.clone_from(&disk.0.entries);
             for server in &mut cluster.servers[..service.founders] {
-                server.disk.found(1, entries.clone());
+                server.disk.mount(disk.clone());
             }
         }
         cluster.oracle.found(service.founders, &entries);

@@ -20,6 +20,7 @@ enum Ongoing {
     SlowDisk {
         at: usize,
     },
+    Mistake,
 }
 
 pub(crate) struct Troubles {
@@ -57,6 +58,8 @@ impl Scenario {
         }
         let trouble = self.plan.faults[fault].trouble;
         cluster.trace.say(|| format!("FAULT {trouble:?}"));
+        self.watch_admission(cluster);
+        self.watch_members(cluster);
         match trouble {
             Trouble::Crash { who, point, down_us } => {
                 let at = self.target(cluster, who);
@@ -131,6 +134,13 @@ impl Scenario {
                     [(a, b), (b, a)].contains(&(from, to))
                 });
             }
+            Trouble::Storage { who, mistake, for_us } => {
+                if self.make_mistake(cluster, self.target(cluster, who), mistake, for_us) {
+                    self.troubles.ongoing[fault] = Some(Ongoing::Mistake);
+                    self.ends(cluster, fault, for_us);
+                }
+            }
+            Trouble::Upgrade { who, down_us } => self.upgrade(cluster, self.target(cluster, who), down_us),
             Trouble::Members(wish) => self.wishes(cluster, wish),
             Trouble::Transfer { to } => {
                 if let Some(leader) = self.leading(cluster) {
@@ -233,6 +243,7 @@ impl Scenario {
                     _ => all,
                 });
             }
+            Ongoing::Mistake => self.end_mistake(cluster),
             Ongoing::Rate { at } => self.set_rate(cluster, at, 0),
             Ongoing::SlowDisk { at } => self.troubles.extra_write_us[at] = 0,
         }
@@ -243,6 +254,7 @@ impl Scenario {
         cluster.trace.say(|| "all faults end".into());
         self.calm = true;
         self.network.mend();
+        self.storage.heal();
         self.troubles.extra_write_us.fill(0);
         self.operates(cluster);
         let now_us = cluster.now_us;

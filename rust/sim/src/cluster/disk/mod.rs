@@ -3,17 +3,18 @@
 //! tears, scatters or drops what was written; recovery finds the batch whole or not at all,
 //! and everything before it.
 
-mod contents;
+mod carriers;
 mod damage;
 #[cfg(test)]
 mod tests;
 
-use pontoon_core::{Entry, HardState, Index, LogDelta, Persist, Restored, Term};
+use pontoon_core::{HardState, Index, LogDelta, Persist, Restored, Term};
 use pontoon_store::simulated::Disk as Device;
 use pontoon_store::{Batch, Error, Options, Store};
 
-pub(crate) use contents::Contents;
+pub(super) use carriers::unwrap_carriers;
 pub(crate) use damage::Damage;
+pub(crate) use pontoon_testhost::Disk as Contents;
 
 /// Small segments, so that the log begins a new one often.
 const OPTIONS: Options = Options { segment_bytes: 1 << 14 };
@@ -78,7 +79,7 @@ impl Disk {
     pub(crate) fn sync(&mut self) {
         let writing = self.writing.take().expect("a batch is being written");
         self.device.end_sync();
-        self.contents.apply(writing.persist);
+        self.contents.write(&writing.persist);
     }
 
     /// Whether a crash now has something to damage.
@@ -86,17 +87,35 @@ impl Disk {
         self.device.unsynced_sectors() > 0
     }
 
+    /// Term and vote, and the index and term of the last entry that is not only a carrier.
+    pub(crate) fn last(&self) -> (HardState, (Index, Term)) {
+        let is_carrier = self.contents.0.entries.last().and_then(carriers::wrapped) == Some(None);
+        let index = self.contents.last() - Index::from(is_carrier);
+        (
+            self.contents.0.hard_state,
+            (index, self.contents.term(index).unwrap_or(0)),
+        )
+    }
+
+    /// A copy of what is durable.
+    pub(crate) fn copy(&self) -> Contents {
+        let mut copy = self.contents.clone();
+        copy.0.commit_index = self.commit_index.min(copy.last());
+        copy
+    }
+
     /// What a server that starts finds.
-    pub(crate) fn restore(&self) -> Restored {
-        let (_, (last_index, _)) = self.contents.last();
-        Restored {
-            commit_index: if self.keeps_commit {
-                self.commit_index.min(last_index)
-            } else {
-                0
-            },
-            ..self.contents.restore()
-        }
+    pub(crate) fn restore(&self) -> Contents {
+        let mut found = self.copy();
+        found.0.commit_index *= Index::from(self.keeps_commit);
+        found
+    }
+
+    /// The log that the server has after a start.
+    pub(crate) fn plain(&self) -> Restored {
+        let mut plain = self.contents.0.clone();
+        unwrap_carriers(&mut plain.entries);
+        plain
     }
 
     /// The power goes, and the disk is read again: what is there of the batch being written.
@@ -126,7 +145,7 @@ impl Disk {
     /// Reads the disk again. Returns the number of the last record.
     fn recover(&mut self) -> Result<u64, Error> {
         let store = Store::open_in(self.device.clone(), OPTIONS)?;
-        self.contents = Contents::of(store.load(GROUP)?);
+        self.contents = Contents(store.load(GROUP)?);
         let last_record = store.last_record();
         self.store = Some(store);
         Ok(last_record)
@@ -143,7 +162,7 @@ impl Disk {
             return Found::Nothing;
         }
         self.write(Persist {
-            hard_state: self.contents.hard_state,
+            hard_state: self.contents.0.hard_state,
             snapshot: None,
             log: Some(LogDelta { from, entries }),
         });
@@ -151,25 +170,29 @@ impl Disk {
         Found::Entries
     }
 
-    /// The disk of a server that is new begins with these entries, of `term`.
-    pub(crate) fn found(&mut self, term: Term, entries: Vec<Entry>) {
-        self.commit_index = entries.len() as Index;
+    /// Replaces the device by one with these contents.
+    pub(crate) fn mount(&mut self, contents: Contents) {
+        (self.device, self.store, self.contents, self.writing) = Default::default();
+        let (from, Contents(stored)) = (contents.base() + 1, contents);
+        self.commit_index = stored.commit_index;
         self.write(Persist {
-            hard_state: HardState { term, voted_for: None },
-            snapshot: None,
-            log: Some(LogDelta { from: 1, entries }),
+            hard_state: stored.hard_state,
+            snapshot: stored.snapshot,
+            log: Some(LogDelta {
+                from,
+                entries: stored.entries,
+            }),
         });
         self.sync();
     }
 
-    /// Loses the last entries, which no disk may do.
-    pub(super) fn lose(&mut self, entries: usize) {
-        let kept = self.contents.len() - entries;
+    /// Loses the entries from `from` on, which no disk may do.
+    pub(super) fn lose(&mut self, from: Index) {
         self.write(Persist {
-            hard_state: self.contents.hard_state,
+            hard_state: self.contents.0.hard_state,
             snapshot: None,
             log: Some(LogDelta {
-                from: self.contents.base() + kept as u64 + 1,
+                from,
                 entries: Vec::new(),
             }),
         });

@@ -6,9 +6,9 @@ use super::{Contents, Damage, Disk, Found};
 
 /// A batch that fits behind `contents`.
 fn batch(rng: &mut SmallRng, contents: &Contents) -> Persist {
-    let last_index = contents.base() + contents.len() as u64;
-    let term = contents.hard_state.term + rng.random_range(0..2);
-    let snapshot = (rng.random_range(0..6) == 0 && contents.len() > 0).then(|| Snapshot {
+    let last_index = contents.last();
+    let term = contents.0.hard_state.term + rng.random_range(0..2);
+    let snapshot = (rng.random_range(0..6) == 0 && !contents.0.entries.is_empty()).then(|| Snapshot {
         members: None,
         index: rng.random_range(contents.base() + 1..=last_index),
         term,
@@ -46,7 +46,7 @@ fn after_a_crash_a_batch_is_there_or_not_and_all_before_it_is() {
         for _ in 0..40 {
             let persist = batch(&mut rng, &durable);
             let mut with = durable.clone();
-            with.apply(persist.clone());
+            with.write(&persist);
             disk.write(persist);
             if rng.random_range(0..3) > 0 {
                 disk.sync();
