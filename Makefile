@@ -86,22 +86,22 @@ test: tools ## test each part of the product once, in about eight minutes on two
 
 test-long: tools ## the slow tests: -race, pointer checks, deliberate bugs, every year, other Rafts, whole suites in real time
 	@$(SHARED) LONG=1 test-waiting test-labrun test-beside
+	@$(MAKE) --no-print-directory test-etcd SHORT=1
+	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
 
 test-waiting: test-lab
 	@$(MAKE) --no-print-directory test-fixtures
 test-beside: test-rust
 	@$(MAKE) --no-print-directory test-shim
 	@$(MAKE) --no-print-directory test-peers
-	@$(MAKE) --no-print-directory test-pages
+	@nice $(MAKE) --no-print-directory test-pages
 	@nice $(MAKE) --no-print-directory etcd
-	@$(MAKE) --no-print-directory test-etcd SHORT=1
-	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
 	nice $(GO) -C go-shim/etcd/suite test -vet=off .
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
 	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),--features mutants --test mutants --test paper --test golden)
 
-test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter
+test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter, the tools
 
 test-shim: shimlib
 ifeq ($(LONG),)
@@ -136,7 +136,7 @@ test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG
 	@.ci/test-lab "$(LABRUN)" $(if $(LONG),long)
 
 test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interface (downloads their modules)
-	$(GO) -C labtests/peers test -vet=off -count=1 ./...
+	nice $(GO) -C labtests/peers test -vet=off -count=1 ./...
 	"$(LABRUN)" test -root "$(CURDIR)" -impl etcd -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
 	"$(LABRUN)" test -root "$(CURDIR)" -impl hashicorp -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
 	"$(LABRUN)" bench -root "$(CURDIR)" -quick -only '^(seq/3x2000x16|outstanding64|direct64|test/BasicAgree)' -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"

@@ -26,11 +26,12 @@ esac
 // Each deliberate bug in what stands above Raft fails the tests that are said to notice it. In
 // some passes nothing happens that would show the bug, hence several.
 func TestBugsOfServicesAreNoticed(t *testing.T) {
-	t.Parallel()
 	builds(t)
 	for _, bug := range mutants.Bugs {
 		t.Run(bug.Name, func(t *testing.T) {
-			t.Parallel()
+			if bug.Part != "mr" { // which runs in real time, one at a time
+				t.Parallel()
+			}
 			tests, said := strings.Fields(bug.Tests), ""
 			for pass := 0; pass < 10 && len(tests) > 0; pass++ {
 				cmd := command(t, []string{"PONTOON_MUTANT=" + bug.Name, "TMPDIR=" + t.TempDir()}, "test", "-root", root(t), "-trace", "off",
