@@ -221,8 +221,8 @@ fuzz: tools ## fuzz the C ABI and every decoder, by coverage: about a minute, or
 sanitize: tools ## ThreadSanitizer over the C programs with threads, and AddressSanitizer over the fuzzer's corpus
 	@CARGO="$(CARGO)" rust/fuzz/sanitize.sh
 
-mutants: tools labrun ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab)
-	@"$(LABRUN)" mutants -root "$(CURDIR)"
+mutants: tools labrun ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes
+	@"$(LABRUN)" mutants -root "$(CURDIR)" -ranges $(or $(REPEATS),1) -passes $(or $(REPEATS),1)
 
 check: tools ## run the linters and check the formatting
 	@.ci/tidy
