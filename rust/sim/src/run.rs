@@ -18,8 +18,8 @@ pub(crate) struct Outcome {
     /// The transcript, if it was asked for.
     pub(crate) lines: Vec<String>,
     pub(crate) mishaps: Vec<MessageFault>,
-    /// The storage faults that took effect.
-    #[cfg_attr(not(test), expect(dead_code))]
+    /// The storage faults that took place, and their effects.
+    #[cfg(test)]
     pub(crate) storage_faults: Vec<&'static str>,
 }
 

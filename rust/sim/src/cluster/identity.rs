@@ -53,11 +53,12 @@ pub(crate) struct Identity {
     /// Its disk was rolled back, and whether a leader has reported that.
     pub(crate) has_lost_entries: bool,
     pub(crate) is_reported: bool,
-    conflicts: Vec<Conflict>,
-    /// Whether the present input justifies a conflict.
-    may_conflict: bool,
-    /// Until when an earlier message does.
-    conflict_until_ms: u64,
+    /// Each with the server whose message caused it.
+    conflicts: Vec<(Conflict, usize)>,
+    /// The sender of the present input, if that justifies a conflict.
+    cause: Option<usize>,
+    /// Until when each server's messages justify one.
+    conflict_until_ms: [u64; SERVERS_MAX],
     /// Until when each server's reply counts towards rejecting this one.
     rejects_until_ms: [u64; SERVERS_MAX],
 }
@@ -112,12 +113,13 @@ impl Cluster {
         let predates = self.is_upgraded && !(has_id && sender_has_id);
         let is_unrecorded = is_removed(at) || is_removed(from) || is_replaced;
         let is_foreign = sender.is_foreign || own.sender.is_foreign;
-        own.may_conflict = is_foreign || (differs || predates) && is_unrecorded || differs && !has_id && !sender_has_id;
-        if own.may_conflict {
-            own.conflict_until_ms =
+        let may_conflict = is_foreign || (differs || predates) && is_unrecorded || differs && !has_id && !sender_has_id;
+        own.cause = may_conflict.then_some(from);
+        if may_conflict {
+            own.conflict_until_ms[from] =
                 server.clock.read_ms(self.now_us) + CONFLICT_TIMEOUTS * server.watch.longest_timeout_ms;
             if !envelope.message.is_request() && (is_foreign || is_removed(at)) {
-                own.rejects_until_ms[from] = own.conflict_until_ms;
+                own.rejects_until_ms[from] = own.conflict_until_ms[from];
             }
         }
         let is_accepted = server.raft.as_ref()?.accepts_label(envelope, label);
@@ -133,12 +135,12 @@ impl Cluster {
         let has_news = server.raft.as_ref().is_some_and(|raft| raft.has_identity_news());
         let is_due = has_news || !server.identity.conflicts.is_empty();
         let checked = if is_due { self.read_identity(at) } else { Ok(()) };
-        self.servers[at].identity.may_conflict = false;
+        self.servers[at].identity.cause = None;
         checked
     }
 
-    /// A conflict begins only with a message that justifies it, and ends in time. Only foreign
-    /// replies from a majority reject a server, and only one without a leader.
+    /// A conflict begins only with a message that justifies it, and ends in time after its sender's last
+    /// such message. Only foreign replies from a majority reject a server, and only one without a leader.
     fn read_identity(&mut self, at: usize) -> Checked {
         let server = &mut self.servers[at];
         let raft = server.raft.as_mut().expect("the caller saw it running");
@@ -146,25 +148,29 @@ impl Cluster {
             return Ok(());
         };
         let (own, now_ms, voters) = (&mut server.identity, server.watch.called_ms, &raft.members().voters);
-        let is_justified =
-            |conflict| now_ms < own.conflict_until_ms && (own.may_conflict || own.conflicts.contains(conflict));
+        let justified = |conflict: &Conflict| {
+            let known = own.conflicts.iter().find(|(known, _)| known == conflict);
+            let from = known.map(|(_, from)| *from).or(own.cause)?;
+            (now_ms < own.conflict_until_ms[from]).then_some((*conflict, from))
+        };
+        let conflicts: Vec<_> = status.conflicts.iter().map_while(justified).collect();
         let rejecting = voters
             .iter()
             .filter(|id| now_ms < own.rejects_until_ms[**id as usize - 1]);
         let is_outvoted = 2 * rejecting.count() > voters.len();
         let may_be_rejected = is_outvoted && raft.status().leader.is_none();
-        if is_outvoted && !may_be_rejected {
+        if is_outvoted && !may_be_rejected && 2 * conflicts.len() > voters.len() {
             self.trace
                 .storage_effect(at, "has a leader after foreign replies from a majority");
         }
-        let holds = status.conflicts.iter().all(is_justified) && (may_be_rejected || !status.is_rejected);
+        let holds = conflicts.len() == status.conflicts.len() && (may_be_rejected || !status.is_rejected);
         PROPERTY.require(holds, || format!("{} reports {status:?}", name(at)))?;
         own.known = Known {
             has_cluster_id: status.cluster.is_some(),
             recorded: bits(&status.recorded),
             untrusted: bits(&status.untrusted),
         };
-        (own.conflicts, own.is_rejected) = (status.conflicts, status.is_rejected);
+        (own.conflicts, own.is_rejected) = (conflicts, status.is_rejected);
         for id in raft.take_rolled_back() {
             let follower = &mut self.servers[id as usize - 1].identity;
             follower.is_reported = true;

@@ -409,7 +409,7 @@ impl Cluster {
             raft.receive_labelled(now_ms, ticket, envelope, &label)
         });
         if let Err(error) = result {
-            let text = format!("{} refuses a message of {}: {error}", name(at), name(from));
+            let text = format!("{} rejects a message from {}: {error}", name(at), name(from));
             return self.check(liveness::require(false, || text));
         }
         if self.servers[at].status.delivered_index < status.delivered_index {

@@ -31,7 +31,7 @@ struct InFlight {
     packet: Packet,
     sender: Sender,
     /// For a reply, the sender of the request.
-    asker: Option<Sender>,
+    requester: Option<Sender>,
     request: Request,
 }
 
@@ -229,7 +229,7 @@ impl Scenario {
         let message = InFlight {
             packet,
             sender: cluster.servers[from].identity.sender,
-            asker: answers.map(|request| request.sender),
+            requester: answers.map(|request| request.sender),
             request,
         };
         let mut arrives_us = latency_us;
@@ -260,7 +260,7 @@ impl Scenario {
         let slot = self.network.put(InFlight {
             packet,
             sender,
-            asker: None,
+            requester: None,
             request: Request::default(),
         });
         cluster.schedule(
@@ -313,16 +313,16 @@ impl Scenario {
         let server = &cluster.servers[to];
         if !sender.is_outsider
             && message
-                .asker
-                .map_or(self.is_diverted(sender, to), |asker| asker.is_outsider)
+                .requester
+                .map_or(self.is_diverted(sender, to), |requester| requester.is_outsider)
         {
             let message = self.network.take(slot);
             return self.deliver_outside(cluster, message.packet);
         }
         // A reply travels on its request's connection, which does not outlast a change of disks.
         let is_replaced = message
-            .asker
-            .is_some_and(|asker| asker.storage != server.identity.sender.storage);
+            .requester
+            .is_some_and(|requester| requester.storage != server.identity.sender.storage);
         if is_replaced || sender.is_outsider && !self.has_outsiders() {
             return drop(self.network.take(slot));
         }

@@ -2,7 +2,7 @@
 
 use pontoon_core::Profile;
 
-use super::storage::bootstrapped;
+use super::storage::initial_disk;
 use super::{Happening, Scenario};
 use crate::cluster::{Cluster, Event};
 use crate::invariant::Violation;
@@ -27,6 +27,7 @@ pub(crate) fn simulate(plan: &Plan, steps_max: u64, in_words: bool) -> Outcome {
         violation: cluster.violation.take(),
         hash: cluster.trace.hash(),
         stats: cluster.finish_stats(),
+        #[cfg(test)]
         storage_faults: std::mem::take(&mut cluster.trace.storage_faults),
         lines: cluster.trace.into_lines(),
         mishaps: scenario.into_mishaps(),
@@ -94,7 +95,7 @@ impl Scenario {
         }
         let mut entries = Vec::new();
         if service.founded_by_entry {
-            let disk = bootstrapped((1 << service.founders) - 1);
+            let disk = initial_disk((1 << service.founders) - 1);
             entries.clone_from(&disk.0.entries);
             for server in &mut cluster.servers[..service.founders] {
                 server.disk.mount(disk.clone());

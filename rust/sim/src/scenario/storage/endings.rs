@@ -5,7 +5,7 @@ use pontoon_core::{Apply, Change, NodeId, Standing, Transition};
 use pontoon_testhost::{Group, apply};
 use rand::Rng;
 
-use super::{Outsiders, bootstrapped};
+use super::{Outsiders, initial_disk};
 use crate::cluster::{Cluster, Contents, IDENTITY};
 use crate::dice::{Purpose, between, dice};
 use crate::generate::pick;
@@ -110,7 +110,7 @@ impl Scenario {
         let (service, elected) = (self.plan.setup.service.clone(), cluster.oracle.elected);
         for at in self.members(cluster).filter(|at| *at != survivor) {
             let is_bootstrapped = service.founded_by_entry && at < service.founders;
-            let disk = is_bootstrapped.then(|| bootstrapped((1 << service.founders) - 1));
+            let disk = is_bootstrapped.then(|| initial_disk((1 << service.founders) - 1));
             self.mount(cluster, at, disk.unwrap_or_default(), false, "is wiped with a majority");
         }
         self.members(cluster).for_each(|at| self.resume(cluster, at));

@@ -1,5 +1,6 @@
-//! An operator's mistakes with storage, amid the other faults (rules 64 to 79). A mistake happens
-//! only within the limits that `docs/operations.md` states, so every property must still hold.
+//! An operator's mistakes with storage, amid the other faults (rules 64 to 79). A mistake is skipped
+//! unless identities protect against it, so every property must still hold. That is narrower than the
+//! limits in `docs/operations.md`: only a member is wiped, and only if all members have it on record.
 
 mod endings;
 mod outsiders;
@@ -38,8 +39,8 @@ impl Storage {
     }
 }
 
-/// A new disk whose first entry names these voters.
-pub(super) fn bootstrapped(voters: u32) -> Contents {
+/// A new disk whose first entry names these voters and is committed.
+pub(super) fn initial_disk(voters: u32) -> Contents {
     let mut disk = Contents::bootstrapped((1..=SERVERS_MAX as NodeId).filter(|id| voters >> (id - 1) & 1 == 1));
     disk.0.commit_index = 1;
     disk
@@ -119,11 +120,11 @@ impl Scenario {
         let (disk, what) = match (mistake, self.storage.old_disks[at].take()) {
             (Mistake::OldDisk, Some(disk)) => (disk, "gets its old disk back"),
             (Mistake::WipeAndBootstrapPresent, _) if by_entry && members.voters != founders => (
-                bootstrapped(members.voters),
+                initial_disk(members.voters),
                 "is wiped and bootstraps with the present members",
             ),
             (Mistake::WipeAndJoin, _) => (Contents::default(), "is wiped and joins"),
-            _ if by_entry && founders != 1 << at => (bootstrapped(founders), "is wiped and bootstraps"),
+            _ if by_entry && founders != 1 << at => (initial_disk(founders), "is wiped and bootstraps"),
             _ => (Contents::default(), "is wiped and joins"),
         };
         for removed in (0..cluster.servers.len()).filter(|other| members.removed >> other & 1 == 1) {
@@ -134,7 +135,7 @@ impl Scenario {
         self.crash_for(cluster, at, down_us);
         self.storage.old_disks[at] = Some(cluster.servers[at].disk.copy());
         let is_old = disk.0.owner().is_some();
-        let has_other_members = !is_old && disk.last() == 1 && disk != bootstrapped(founders);
+        let has_other_members = !is_old && disk.last() == 1 && disk != initial_disk(founders);
         self.mount(cluster, at, disk, is_old, what);
         cluster.servers[at].identity.sender.has_other_members = has_other_members;
     }
@@ -207,22 +208,4 @@ fn has_record(cluster: &Cluster, at: usize, other: usize) -> bool {
 }
 
 #[cfg(test)]
-mod tests {
-    use crate::plan::Plan;
-
-    #[test]
-    fn every_storage_fault_occurs_and_is_survived() {
-        let mut counts = std::collections::BTreeMap::new();
-        for seed in (3..480).step_by(4) {
-            let outcome = crate::scenario::simulate(&Plan::of_seed(seed), u64::MAX, false);
-            assert_eq!(outcome.violation, None, "seed {seed}");
-            for fault in std::collections::BTreeSet::from_iter(outcome.storage_faults) {
-                *counts.entry(fault).or_insert(0) += 1;
-            }
-        }
-        assert!(
-            counts.len() == 19 && counts.values().all(|count| *count >= 5),
-            "{counts:#?}"
-        );
-    }
-}
+mod tests;

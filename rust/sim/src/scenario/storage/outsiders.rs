@@ -5,7 +5,7 @@ use pontoon_core::{Config, NodeId, Outgoing};
 use pontoon_testhost::{Group, Packet};
 use rand::Rng;
 
-use super::bootstrapped;
+use super::initial_disk;
 use crate::cluster::{Cluster, Event, IDENTITY, Sender};
 use crate::invariant::{SERVERS_MAX, name};
 use crate::plan::Mistake;
@@ -64,7 +64,7 @@ impl Scenario {
                 ..setup.config(at, rng.random())
             };
             if setup.service.founded_by_entry {
-                group.disks[at] = bootstrapped((1 << size) - 1);
+                group.disks[at] = initial_disk((1 << size) - 1);
             } else {
                 config.voters = (1..=size as NodeId).collect();
             }

@@ -2,7 +2,7 @@
 
 use pontoon_core::Index;
 
-use super::bootstrapped;
+use super::initial_disk;
 use crate::cluster::{Cluster, IDENTITY};
 use crate::invariant::name;
 use crate::plan::Opening;
@@ -54,7 +54,7 @@ impl Scenario {
             });
             self.stop(cluster, late);
             self.run_timeouts(cluster, 1);
-            let disk = bootstrapped((1 << (late + 1)) - 1);
+            let disk = initial_disk((1 << (late + 1)) - 1);
             self.mount(cluster, late, disk, true, "is rejected and bootstraps again");
             self.resume(cluster, late);
         }

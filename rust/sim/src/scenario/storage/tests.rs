@@ -1,0 +1,56 @@
+use std::collections::BTreeSet;
+
+use crate::plan::Plan;
+
+const FOREIGN_MAJORITY: &str = "has a leader after foreign replies from a majority";
+
+/// The storage faults of a run, which must pass.
+fn faults_of(plan: &Plan) -> BTreeSet<&'static str> {
+    let outcome = crate::scenario::simulate(plan, u64::MAX, false);
+    assert_eq!(outcome.violation, None, "seed {}", plan.seed);
+    BTreeSet::from_iter(outcome.storage_faults)
+}
+
+#[test]
+fn every_storage_fault_occurs_and_is_survived() {
+    let runs: Vec<_> = (3..480)
+        .step_by(4)
+        .map(|seed| faults_of(&Plan::of_seed(seed)))
+        .collect();
+    for fault in [
+        "is upgraded",
+        "starts late without an identity",
+        "is rejected and bootstraps again",
+        "is wiped and joins",
+        "is wiped and bootstraps",
+        "is wiped and bootstraps with the present members",
+        "gets its old disk back",
+        "is rolled back",
+        "is given the next server's directory",
+        "starts on another cluster's directory",
+        "gets another cluster's requests",
+        "swaps addresses with another cluster",
+        "is rolled back under its leader",
+        "restarts alone",
+        "is wiped with a majority",
+        "is rolled back with a majority",
+        "compacts the new history",
+        "is recovered",
+    ] {
+        assert!(runs.iter().filter(|run| run.contains(fault)).count() >= 5, "{fault}");
+    }
+}
+
+/// A skipped mistake would let these plans pass without testing anything.
+#[test]
+fn stored_plans_reach_their_situation() {
+    for (name, fault) in [
+        ("outdated-conflicts-stop-a-follower", FOREIGN_MAJORITY),
+        ("wipe-and-restarts-after-a-promotion", "is wiped and bootstraps"),
+        ("upgraded-cluster-distrusts-new-voter", "is upgraded"),
+    ] {
+        let path = format!("{}/tests/regressions/{name}.json", env!("CARGO_MANIFEST_DIR"));
+        let plan = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();
+        assert!(faults_of(&plan).contains(fault), "{name}");
+    }
+}
