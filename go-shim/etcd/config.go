@@ -12,44 +12,54 @@ import (
 type Config struct {
 	// ID is this server's ID. It must not be 0.
 	ID uint64
-	// ElectionTick is the shortest election timeout. The longest is nearly twice as long.
+	// ElectionTick is the shortest election timeout, as a number of calls of Tick. Each timeout is
+	// chosen at random, from ElectionTick to just under twice that.
 	ElectionTick int
-	// HeartbeatTick is the interval between a leader's heartbeats.
+	// HeartbeatTick is the interval between a leader's heartbeats, as a number of calls of Tick.
 	HeartbeatTick int
-	// Storage holds the state that the program has stored, in earlier runs and in this one.
+	// Storage gives the node read access to the log, snapshot and hard state that the application has
+	// persisted, both before a restart and while the node runs.
 	Storage Storage
 	// Applied is the last index that the program has applied. Entries up to there are not delivered
 	// again.
 	Applied uint64
-	// AsyncStorageWrites must be false.
+	// AsyncStorageWrites is an option of etcd's Raft that Pontoon does not support. It must be false.
 	AsyncStorageWrites bool
 	// MaxSizePerMsg limits the bytes of entries in one message. A single entry may exceed it.
 	MaxSizePerMsg uint64
-	// MaxCommittedSizePerReady is the same limit for Ready.CommittedEntries. 0 means MaxSizePerMsg.
+	// MaxCommittedSizePerReady limits the bytes of the entries in one Ready.CommittedEntries. A
+	// single entry may exceed it. If it is 0, the value of MaxSizePerMsg is used.
 	MaxCommittedSizePerReady uint64
 	// MaxUncommittedEntriesSize limits the bytes of uncommitted proposals at a leader, which drops
 	// further proposals. 0 is no limit.
 	MaxUncommittedEntriesSize uint64
 	// MaxInflightMsgs limits the messages with entries that are in flight to one server.
 	MaxInflightMsgs int
-	// MaxInflightBytes is the same limit in bytes; 0 is no limit. The last message may exceed it.
+	// MaxInflightBytes limits the bytes of entries that are in flight to one server. The last message
+	// may exceed it. 0 is no limit.
 	MaxInflightBytes uint64
-	// CheckQuorum is always on. If this is false, the node logs a warning at start-up.
+	// CheckQuorum makes a leader step down when it loses contact with a majority. Pontoon always does
+	// that; if the field is false, the node logs a warning at startup.
 	CheckQuorum bool
-	// PreVote is always on. If this is false, the node logs a warning at start-up.
+	// PreVote makes a server check that it could win before it starts an election. Pontoon always
+	// does that; if the field is false, the node logs a warning at startup.
 	PreVote bool
 	// ReadOnlyOption selects how a leader confirms its leadership before it replies to ReadIndex.
 	ReadOnlyOption ReadOnlyOption
-	// Logger must be set.
+	// Logger receives the node's log messages. It must be set.
 	Logger Logger
-	// DisableProposalForwarding makes followers drop proposals.
+	// DisableProposalForwarding makes a follower drop proposals instead of forwarding them to the
+	// leader.
 	DisableProposalForwarding bool
-	// DisableConfChangeValidation makes a leader queue a membership change that follows an
-	// unfinished one. Otherwise the leader drops it.
+	// DisableConfChangeValidation decides what a leader does with a membership change that is
+	// proposed while an earlier one is unfinished. If it is true, the leader queues the new change;
+	// if it is false, the leader drops it.
 	DisableConfChangeValidation bool
-	// StepDownOnRemoval is always on. If this is false, the node logs that at start-up.
+	// StepDownOnRemoval makes a leader step down when it is removed from the voters. Pontoon always
+	// does that; if the field is false, the node logs a notice at startup.
 	StepDownOnRemoval bool
-	// TraceLogger is not called, as in raft/v3 without the build tag with_tla.
+	// TraceLogger is ignored. It exists for compatibility with go.etcd.io/raft/v3, which also ignores
+	// it unless it is built with the tag with_tla.
 	TraceLogger any
 }
 

@@ -1,13 +1,14 @@
 // Package etcd is the API of go.etcd.io/raft/v3, 3.6 or 3.7, with Pontoon's Raft behind it. etcd
 // and other programs written for that module run on it unmodified.
 //
-// Programs do not import this package. They go on importing go.etcd.io/raft/v3, which a replace
-// directive turns into a copy of that module without its algorithm. In the copy, files/raft.go.txt
-// defines the missing names as aliases for this package's. Command pontoon-etcd makes the copy.
+// Programs do not import this package. They keep importing go.etcd.io/raft/v3, and a replace
+// directive in their go.mod points that path to a modified copy of the module, which the command
+// pontoon-etcd creates. The copy omits etcd's Raft algorithm, and defines the removed names as
+// aliases for the names in this package (see files/raft.go.txt).
 //
-// A program stores what etcd's Raft would have stored, so a cluster can be stopped and started
-// again on the other Raft. The messages differ: all servers of a cluster must run on the same Raft.
-// docs/etcd.md lists the other differences.
+// A program stores the same data as with etcd's Raft, so a cluster can be stopped and restarted on
+// either implementation. The messages differ, so all servers of a cluster must run the same
+// implementation. docs/etcd.md lists the other differences.
 //
 // # Versions
 //
@@ -18,5 +19,6 @@
 //
 // # Goroutines
 //
-// None. A Node holds a mutex while it works, and calls Storage in the caller's goroutine.
+// The package starts no goroutines. A Node holds a mutex while it works, and calls Storage in the
+// caller's goroutine.
 package etcd

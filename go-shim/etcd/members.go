@@ -46,8 +46,9 @@ const (
 	lossTimeout = 100
 )
 
-// ApplyConfChange puts a membership change into effect and returns the new membership. To reject a
-// committed change, pass it with server ID 0, or do not call this.
+// ApplyConfChange puts a committed membership change into effect, and returns the new membership.
+// The application calls it when it applies the change's log entry. To reject the change instead,
+// set its server ID to 0 before the call, or skip the call.
 func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	change := readConfChange(cc)
 	hasServer := func(single singleChange) bool { return single.id != None }

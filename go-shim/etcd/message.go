@@ -55,7 +55,7 @@ func (rn *RawNode) outgoing(to []Message, messages []core.Message) []Message {
 	return to
 }
 
-// Step takes a message from another server.
+// Step passes a message that was received from another server to the node.
 func (rn *RawNode) Step(wire Message) error {
 	m, err := readMessage(wire)
 	if err != nil {
@@ -118,7 +118,8 @@ func (rn *RawNode) receive(m *message) error {
 	return err
 }
 
-// ReportUnreachable reports that the last message to a server could not be sent.
+// ReportUnreachable tells the node that the application could not send the last message to server
+// id.
 func (rn *RawNode) ReportUnreachable(id uint64) {
 	_ = rn.took(rn.core.Undelivered(rn.now, id, rn.requests[id]))
 }
@@ -130,7 +131,8 @@ type carried struct {
 	index   uint64
 }
 
-// ReportSnapshot reports whether a MsgSnap was sent successfully.
+// ReportSnapshot tells the node whether the application succeeded in sending a snapshot (a MsgSnap
+// message) to server id.
 func (rn *RawNode) ReportSnapshot(id uint64, status SnapshotStatus) {
 	snapshot := rn.snapshots[id]
 	delete(rn.snapshots, id)

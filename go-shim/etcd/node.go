@@ -8,27 +8,30 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Node is one server's Raft, safe for concurrent use.
+// Node is one server of a Raft cluster, with the API of raft.Node in go.etcd.io/raft/v3. It is safe
+// for concurrent use.
 type Node interface {
 	// Tick advances the node's clock by one tick.
 	Tick()
 	// Campaign starts an election now.
 	Campaign(ctx context.Context) error
-	// Propose appends a command to the log, through the leader. It waits until a leader is known.
-	// The command may still be lost.
+	// Propose proposes a command for the log; a follower forwards it to the leader. It waits until a
+	// leader is known. The command may be lost even if Propose returns nil.
 	Propose(ctx context.Context, data []byte) error
-	// ProposeConfChange does the same with a membership change. The leader drops it if the
-	// previous change is unfinished.
+	// ProposeConfChange proposes a membership change; a follower forwards it to the leader. The
+	// leader drops it if the previous change is unfinished.
 	ProposeConfChange(ctx context.Context, cc pb.ConfChangeI) error
-	// Step takes a message from another server.
+	// Step passes a message that was received from another server to the node.
 	Step(ctx context.Context, msg Message) error
-	// Ready returns the channel that delivers the program's work. Call Advance after each Ready.
+	// Ready returns the channel on which the node delivers work to the application: state to store,
+	// messages to send and entries to apply. Call Advance after handling each Ready value.
 	Ready() <-chan Ready
-	// Advance reports that the program has stored and sent everything in the last Ready. It may
-	// still be applying the entries.
+	// Advance tells the node that the application has stored and sent everything in the last Ready,
+	// so that the node can deliver the next one. The application may still be applying the entries.
 	Advance()
-	// ApplyConfChange puts a membership change into effect. To reject a committed change, pass it
-	// with server ID 0, or do not call this.
+	// ApplyConfChange puts a committed membership change into effect, and returns the new membership.
+	// The application calls it when it applies the change's log entry. To reject the change instead,
+	// set its server ID to 0 before the call, or skip the call.
 	ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState
 	// TransferLeadership transfers leadership from server lead to transferee.
 	TransferLeadership(ctx context.Context, lead, transferee uint64)
@@ -38,18 +41,21 @@ type Node interface {
 	// ReadIndex requests the index up to which the log must be applied for a linearizable read. The
 	// result arrives in Ready.ReadStates, unless a message is lost.
 	ReadIndex(ctx context.Context, rctx []byte) error
-	// Status describes the server.
+	// Status returns the server's current Raft state, its membership and, on a leader, each member's
+	// replication progress.
 	Status() Status
-	// ReportUnreachable reports that the last message to a server could not be sent.
+	// ReportUnreachable tells the node that the application could not send the last message to server
+	// id.
 	ReportUnreachable(id uint64)
-	// ReportSnapshot reports whether a MsgSnap was sent successfully.
+	// ReportSnapshot tells the node whether the application succeeded in sending a snapshot (a
+	// MsgSnap message) to server id.
 	ReportSnapshot(id uint64, status SnapshotStatus)
 	// Stop stops the node.
 	Stop()
 }
 
-// StartNode bootstraps a cluster with these initial members. A server that has run before continues
-// from its Storage instead.
+// StartNode starts a server of a new cluster whose initial members are peers. If c.Storage shows
+// that the server has run before, peers is ignored and the server continues from the stored state.
 func StartNode(c *Config, peers []Peer) Node {
 	if len(peers) == 0 {
 		panic("no peers are given: use RestartNode")

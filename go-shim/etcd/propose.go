@@ -19,10 +19,10 @@ const waitingMax = 64
 // errNoLeader rejects a proposal that is possible once there is a leader.
 var errNoLeader = errors.New("no leader is known")
 
-// Propose appends a command to the log, through the leader.
+// Propose proposes a command for the log. A follower forwards it to the leader.
 func (rn *RawNode) Propose(data []byte) error { return dropped(rn.propose(proposal(data))) }
 
-// ProposeConfChange proposes a membership change, through the leader.
+// ProposeConfChange proposes a membership change. A follower forwards it to the leader.
 func (rn *RawNode) ProposeConfChange(change pb.ConfChangeI) error {
 	entries, err := changeProposal(change)
 	if err != nil {

@@ -8,7 +8,7 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// The protobuf types as raft/v3 3.6 passes them.
+// These are aliases for the protobuf types of go.etcd.io/raft/v3. Version 3.6 passes them by value.
 type (
 	Entry     = pb.Entry
 	Message   = pb.Message
@@ -20,26 +20,28 @@ type (
 // mergesReads is true if pending ReadIndex requests with the same context share one ReadState.
 const mergesReads = true
 
-// Ready is the next work for the program. It stores Snapshot, HardState and Entries, sends
-// Messages, applies Snapshot or CommittedEntries, and calls Advance. A follower sends after it has
-// stored everything; a leader may send before.
+// Ready is a batch of work that the node gives to the application. The application stores the
+// Snapshot, HardState and Entries fields, sends Messages, applies Snapshot or CommittedEntries, and
+// then calls Advance. A follower must send only after it has stored everything; a leader may send
+// earlier.
 type Ready struct {
-	*SoftState       // nil if unchanged
-	pb.HardState     // empty if unchanged
+	*SoftState       // the new leader and role, or nil if both are unchanged
+	pb.HardState     // the term, vote and commit index to store, or empty if unchanged
 	ReadStates       []ReadState
 	Entries          []Entry
-	Snapshot         Snapshot // from the leader, or empty
+	Snapshot         Snapshot // a snapshot from the leader to store and apply, or empty
 	CommittedEntries []Entry
 	Messages         []Message
-	MustSync         bool // HardState and Entries must be written durably
+	MustSync         bool // true if HardState and Entries must be synced to disk
 }
 
-// BasicStatus describes a node, without its view of the other servers.
+// BasicStatus is a node's own Raft state, such as its term, role and leader. Unlike Status, it
+// omits the membership and the other servers' progress.
 type BasicStatus struct {
 	ID uint64
 	pb.HardState
 	SoftState
-	Applied        uint64 // the last index of a Ready for which Advance was called
+	Applied        uint64 // the highest log index that the application has applied, as reported by Advance
 	LeadTransferee uint64
 }
 

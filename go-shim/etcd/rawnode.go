@@ -11,7 +11,8 @@ import (
 	"pontoon.dev/go-shim/internal/observer"
 )
 
-// RawNode is one server's Raft. It is not safe for concurrent use: a Node is.
+// RawNode is one server of a Raft cluster, with the API of raft.RawNode in go.etcd.io/raft/v3.
+// Unlike Node, it is not safe for concurrent use.
 type RawNode struct {
 	config   Config
 	core     *core.Node
@@ -184,7 +185,8 @@ func (rn *RawNode) timeOut() {
 	rn.tick()
 }
 
-// TickQuiesced advances the clock by one tick, but leaves expired timers to the next Tick.
+// TickQuiesced advances the node's clock by one tick, but does not start an election or send
+// heartbeats. A timer that expires is handled by the next call of Tick.
 func (rn *RawNode) TickQuiesced() {
 	rn.ticks++
 	rn.now += tickMS

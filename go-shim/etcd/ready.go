@@ -12,7 +12,8 @@ func (rn *RawNode) HasReady() bool {
 		rn.deliverable() > rn.delivered || rn.softState() != rn.soft || rn.hardState() != rn.hard)
 }
 
-// Ready returns the next work for the program, which calls Advance when it is done.
+// Ready returns the next batch of work for the application: state to store, messages to send and
+// entries to apply. Call Advance when that work is done.
 func (rn *RawNode) Ready() Ready {
 	if rn.isOut {
 		rn.config.Logger.Panicf("%x: Ready was called twice without Advance", rn.config.ID)
@@ -43,8 +44,9 @@ func (rn *RawNode) Ready() Ready {
 	return rd
 }
 
-// Advance reports that the program has done the work of the last Ready, and has applied its
-// entries. A membership change for which it did not call ApplyConfChange counts as rejected.
+// Advance tells the node that the application has done the work of the last Ready, including
+// applying its committed entries. If those entries contain a membership change and the application
+// did not call ApplyConfChange for it, the change counts as rejected.
 func (rn *RawNode) Advance(Ready) {
 	rn.advance()
 	rn.rejectSkipped(0)

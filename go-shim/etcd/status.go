@@ -10,7 +10,7 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// BasicStatus describes the node.
+// BasicStatus returns the node's own Raft state, such as its term, role and leader.
 func (rn *RawNode) BasicStatus() BasicStatus {
 	hard := rn.hardState()
 	if hard.term != rn.state.Term { // the next Ready brings the new term
@@ -22,7 +22,8 @@ func (rn *RawNode) BasicStatus() BasicStatus {
 	return BasicStatus{ID: rn.config.ID, HardState: hard.wire(), SoftState: rn.softState(), Applied: rn.applied, LeadTransferee: rn.transferee()}
 }
 
-// Status describes the node, its cluster, and on a leader the progress of the members.
+// Status returns the node's current Raft state, its membership and, on a leader, each member's
+// replication progress.
 func (rn *RawNode) Status() Status {
 	s := Status{BasicStatus: rn.BasicStatus()}
 	members := &rn.members
@@ -38,7 +39,8 @@ func (rn *RawNode) Status() Status {
 	return s
 }
 
-// WithProgress visits every member in order of ID. Only a leader knows their progress.
+// WithProgress calls visitor for every member, in order of ID, with that member's replication
+// progress. The progress of other servers is meaningful only on a leader.
 func (rn *RawNode) WithProgress(visitor func(id uint64, typ ProgressType, pr tracker.Progress)) {
 	progress := rn.Status().Progress
 	if progress == nil {

@@ -12,7 +12,8 @@ import (
 // None is the server ID that means no server.
 const None uint64 = 0
 
-// The message targets that raft/v3 uses only with Config.AsyncStorageWrites.
+// These reserved IDs exist for compatibility. go.etcd.io/raft/v3 uses them as message destinations
+// with Config.AsyncStorageWrites, which Pontoon does not support.
 const (
 	LocalAppendThread uint64 = math.MaxUint64
 	LocalApplyThread  uint64 = math.MaxUint64 - 1
@@ -20,7 +21,7 @@ const (
 
 // Errors of a node's methods.
 var (
-	// ErrStopped: Stop was called.
+	// ErrStopped is returned by a Node's methods after Stop was called.
 	ErrStopped = errors.New("raft: stopped")
 	// ErrProposalDropped: no leader can accept the proposal now.
 	ErrProposalDropped = errors.New("raft proposal dropped")
@@ -33,7 +34,7 @@ var (
 // StateType is a server's role.
 type StateType uint64
 
-// The roles, in the core's order.
+// These are the roles that a server can have. StatePreCandidate is the role during PreVote.
 const (
 	StateFollower StateType = iota
 	StateCandidate
@@ -52,42 +53,48 @@ func (st StateType) MarshalJSON() ([]byte, error) { return fmt.Appendf(nil, "%q"
 // SnapshotStatus is the result of sending a snapshot.
 type SnapshotStatus int
 
-// The results for ReportSnapshot.
+// These are the values that the application passes to ReportSnapshot: the snapshot was sent
+// successfully, or sending it failed.
 const (
 	SnapshotFinish  SnapshotStatus = 1
 	SnapshotFailure SnapshotStatus = 2
 )
 
-// Peer is an initial member of a cluster. Context is stored in the entry that adds it.
+// Peer is an initial member of a cluster. The Context field is application data, which is stored in
+// the log entry that adds the member.
 type Peer struct {
 	ID      uint64
 	Context []byte
 }
 
-// ReadState is the result of a ReadIndex. The program may read once it has applied the log up to
-// Index.
+// ReadState is the result of a ReadIndex call, whose rctx argument is returned in RequestCtx. The
+// application may serve the read once it has applied the log up to Index.
 type ReadState struct {
 	Index      uint64
 	RequestCtx []byte
 }
 
-// SoftState is the volatile state, which need not be stored. Lead is None if no leader is known.
+// SoftState is a node's volatile state, which need not be stored: the ID of its leader and its own
+// role. The Lead field is None if no leader is known.
 type SoftState struct {
 	Lead      uint64
 	RaftState StateType
 }
 
-// MustSync reports whether a write must be synced, as Ready.MustSync does. That is true if it has
-// entries, or if the term or the vote in st differs from prevst.
+// MustSync reports whether a write to storage must be synced to disk, like the Ready.MustSync
+// field. st is the new hard state, prevst is the previous one, and entsnum is the number of entries
+// in the write. The result is true if there are entries, or if the term or the vote has changed.
 func MustSync(st, prevst HardState, entsnum int) bool {
 	now, before := readHardState(st), readHardState(prevst)
 	return entsnum != 0 || now.vote != before.vote || now.term != before.term
 }
 
-// IsEmptyHardState reports whether nothing was stored yet, or nothing has changed.
+// IsEmptyHardState reports whether st has no term, vote or commit index. In a Ready, an empty
+// HardState means that the hard state has not changed.
 func IsEmptyHardState(st HardState) bool { return readHardState(st) == hardState{} }
 
-// IsEmptySnap reports whether there is no snapshot.
+// IsEmptySnap reports whether sp is empty, that is, has index 0. An empty Snapshot means that there
+// is no snapshot.
 func IsEmptySnap(sp Snapshot) bool {
 	index, _ := snapshotPosition(sp)
 	return index == 0
@@ -96,13 +103,14 @@ func IsEmptySnap(sp Snapshot) bool {
 // ProgressType distinguishes voters from learners.
 type ProgressType byte
 
-// The types of a voter and of a learner.
+// These are the kinds of member. ProgressTypePeer is a voter, and ProgressTypeLearner is a learner.
 const (
 	ProgressTypePeer ProgressType = iota
 	ProgressTypeLearner
 )
 
-// Status describes a node. Progress has an entry for each member, and is set only on a leader.
+// Status is a node's Raft state and its cluster's membership. On a leader, the Progress field has
+// each member's replication progress; on other servers it is nil.
 type Status struct {
 	BasicStatus
 	Config   tracker.Config

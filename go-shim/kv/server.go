@@ -40,9 +40,10 @@ func NewServer(replica Replica, timeout time.Duration) *Server {
 	return &Server{replica, timeout}
 }
 
-// Handle returns the reply to a Client's request. A server that is not the leader replies
-// immediately. The leader replies when it has executed the command, or when it can no longer learn
-// the outcome. The caller must not modify the request until Handle returns.
+// Handle processes a Client's request and returns the reply. A server that is not the leader
+// replies immediately. The leader replies when it has executed the command, or when it gives up
+// waiting, for example after a timeout or a loss of leadership. The caller must not modify the
+// request until Handle returns.
 func (s *Server) Handle(request []byte) (reply []byte) {
 	r, ok := decodeRequest(request)
 	if !ok {

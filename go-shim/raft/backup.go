@@ -11,13 +11,15 @@ import (
 	"time"
 )
 
-// Backup writes the state of a running cluster to w, as a stream for Restore. The backup includes
-// every command that was acknowledged before the call. The node may be any member that reaches a
-// leader. It needs a Config.SnapshotDir; a service without one uses WriteBackup.
+// Backup writes a backup of a running cluster's state machine to w, in the format that Restore
+// reads. The backup includes every command that was acknowledged before the call. Call it on any
+// member that can reach the leader. It needs Config.SnapshotDir; a service without one uses
+// WriteBackup.
 //
-// Backup takes a snapshot and copies its file, so the node keeps serving and the memory use is
-// constant. A corrupt file is an ErrCorrupt. After any error, w has an incomplete backup, which
-// Restore rejects. ctx does not interrupt a blocked Write. The FSM must not call Backup.
+// Backup takes a snapshot and copies the snapshot file, so the node keeps serving and the memory
+// use is constant. It returns ErrCorrupt if that file is corrupt. After any error, w holds an
+// incomplete backup, which Restore rejects. ctx does not interrupt a blocked w.Write. The FSM must
+// not call Backup.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	if n.files == nil {
 		return BackupInfo{}, fmt.Errorf("%w: Backup needs the node's SnapshotDir: without one, use WriteBackup", ErrConfig)

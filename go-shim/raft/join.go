@@ -16,20 +16,27 @@ const joinsMax = 64
 // joinCauses are the errors that end a Join. The position of each is its bit in the leader's reply.
 var joinCauses = [...]error{ErrMembers, ErrAddress, ErrNoMajority, ErrUnsupported, ErrTooLarge}
 
-// Join adds this server to a cluster through any of its members. It asks the servers in via for
-// their leader, and asks that leader to call AddServer with self. Each server in via needs an ID
-// and an Address. Join returns when this server has applied the change. Start the node with
-// Config.Join, and let its transport serve first. The leader needs Config.AcceptJoins, or else the
-// error is an ErrMembers.
+// Join adds this server to an existing cluster. self describes this server, and via lists one or
+// more members of the cluster, each with its ID and Address. Join asks those members who the leader
+// is, and asks the leader to call AddServer with self. It returns when this server has applied the
+// membership change.
 //
-// Join keeps trying until ctx ends, also across changes of the leader. It returns early with an
-// ErrMembers or ErrTooLarge of AddServer, with ErrIdentity if this server belongs to another cluster,
-// and with ErrUnsupported if the leader, or every server in via, runs an earlier version.
+// Before calling Join, start the node with Config.Join and make its transport accept requests. The
+// leader must have Config.AcceptJoins set, or Join returns ErrMembers.
 //
-// A service may call Join at every start. A server that knows its leader asks that first. A voter keeps
-// its vote, a server that DemoteServer has made a learner stays one, and a member's ID at another
-// address is an ErrMembers. Any other learner is promoted unless self.Learner is set. self.Data replaces
-// the member's data unless it is empty, so leave it empty if SetMemberData manages the data.
+// Join keeps trying until ctx ends, even if the leader changes. It gives up earlier with:
+//
+//   - ErrMembers or ErrTooLarge, if the leader's AddServer returns that error
+//   - ErrIdentity, if this server already belongs to another cluster
+//   - ErrUnsupported, if the leader or every server in via runs a version of Pontoon without Join
+//
+// A service may call Join at every start. If this server already knows the leader, Join asks the
+// leader first. For a server that is already a member:
+//
+//   - A voter stays a voter.
+//   - A learner is promoted, unless self.Learner is set or DemoteServer made it a learner.
+//   - If self.Address differs from the member's recorded address, Join returns ErrMembers.
+//   - A non-empty self.Data replaces the member's data, so leave it empty if you use SetMemberData.
 func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	id := n.State().ID
 	var others []Member

@@ -9,8 +9,9 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// ErrNoMajority: after the change, no majority of the voters would be reachable from the leader.
-// Nothing changed. The error is also an ErrMembers.
+// ErrNoMajority is returned for a membership change that was rejected because the leader could not
+// reach a majority of the voters that would remain. The voters are unchanged. The error also
+// matches ErrMembers.
 var ErrNoMajority = errors.New("no majority would be reachable")
 
 // nextVoters are the voters after a change.

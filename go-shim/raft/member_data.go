@@ -100,9 +100,12 @@ func (m Member) checkData() error {
 	return nil
 }
 
-// SetMemberData replaces the Data of a member, or removes it if data is empty. Only the leader can
-// do that. The error is an ErrUnsupported if a member replies that runs a version without member
-// data, because its snapshots would lose it. A member that is down is not checked.
+// SetMemberData replaces the Member.Data of server id, or removes it if data is empty. Call it on
+// the leader.
+//
+// Older versions of Pontoon do not support Member.Data, and their snapshots would lose it.
+// SetMemberData therefore asks the other members first, and returns ErrUnsupported if one of them
+// runs such a version. A member that does not reply is not checked.
 func (n *Node) SetMemberData(ctx context.Context, id uint64, data string) error {
 	if err := (Member{ID: id, Data: data}).checkData(); err != nil {
 		return err

@@ -22,10 +22,13 @@ func (r *replica) memberRecord(id uint64) (record memberRecord, isMember bool) {
 	return r.addresses.record(id, m.Learner), isMember
 }
 
-// DemoteServer makes a voter a learner: it keeps receiving the log, but no longer votes or counts in
-// a majority. It may be this server, and then another one becomes the leader. A learner stays one.
-// AddServer promotes it again, and Join does not. The only voter cannot be demoted, and the condition
-// of RemoveServer applies.
+// DemoteServer turns a voter into a learner, which keeps receiving the log but no longer votes or
+// counts toward a majority. If the leader demotes itself, another server becomes the leader. A
+// server that is already a learner stays one. AddServer can promote a demoted server again, but
+// Join does not.
+//
+// The only voter cannot be demoted. As with RemoveServer, the error is ErrNoMajority unless a
+// majority of the remaining voters replies to the leader during the call.
 func (n *Node) DemoteServer(ctx context.Context, id uint64) error {
 	return n.editMember(ctx, id, func(m *memberRecord) error {
 		m.Learner, m.wasDemoted = true, true
@@ -33,9 +36,10 @@ func (n *Node) DemoteServer(ctx context.Context, id uint64) error {
 	})
 }
 
-// IsDemoted reports whether this server knows a member as a learner because of DemoteServer. Any other
-// learner may be waiting for its promotion. The snapshots of a version without member data lose that
-// distinction.
+// IsDemoted reports whether server id is a learner because DemoteServer was called for it, as far
+// as this server knows. A learner that was not demoted may be a new server that is waiting to be
+// promoted. An older version of Pontoon without Member.Data does not record demotions in its
+// snapshots, so IsDemoted can wrongly return false after such a snapshot is restored.
 func (n *Node) IsDemoted(id uint64) (isDemoted bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node knows no members
 		m, _ := r.memberRecord(id)

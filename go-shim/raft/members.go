@@ -12,14 +12,17 @@ import (
 
 // Member is a server of a cluster.
 type Member struct {
-	// ID must never be reused for another server, even after this one was removed.
+	// ID identifies the server. It must never be reused for another server, even after this one was
+	// removed.
 	ID uint64
-	// Address is where the other servers reach it, as the Transport understands it.
+	// Address is the address at which the other servers reach this member. Its format depends on the
+	// Transport, such as "host:port" for TCP.
 	Address string
 	// Learner is true if the server receives the log and has no vote.
 	Learner bool
-	// Data is the application's own, such as the server's address for clients: any bytes, at most
-	// 4 KiB. It is replicated with the membership. SetMemberData says which versions keep it.
+	// Data is application-defined metadata about the member, such as its address for clients. It may
+	// hold any bytes, up to 4 KiB, and is replicated with the membership. Older versions of Pontoon
+	// do not keep it; see Node.SetMemberData.
 	Data string `json:",omitempty"`
 }
 
@@ -30,8 +33,8 @@ func byID(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
 var (
 	// ErrNotEmpty: the Storage passed to Bootstrap already holds a server's state.
 	ErrNotEmpty = errors.New("raft: storage is not empty")
-	// ErrMembers: the change is invalid. For example, it would leave no voter, removes a server
-	// that is not a member, or reuses the ID of a removed server.
+	// ErrMembers is returned for an invalid membership change, such as one that leaves no voter,
+	// removes a server that is not a member, or reuses the ID of a removed server.
 	ErrMembers = errors.New("raft: the members cannot change this way")
 	// ErrNotTransferred: the transfer target did not become the leader within an election timeout.
 	ErrNotTransferred = errors.New("raft: leadership was not transferred")
@@ -42,8 +45,9 @@ var (
 // with the same members, and leave Config.Voters empty. Servers that are added later start with an
 // empty storage and Config.Join.
 //
-// A service may call it at every start and ignore ErrNotEmpty. If a server's storage was lost,
-// the other members notice, and the server does not count until a leader has admitted it again.
+// A service may call Bootstrap at every start and ignore ErrNotEmpty. That is safe even if the
+// server's storage was lost: the other members detect the new storage, and the server does not
+// count toward a majority until a leader has brought it up to date.
 func Bootstrap(storage Storage, members ...Member) error {
 	stored, err := storage.Load()
 	if err != nil {
@@ -111,17 +115,21 @@ func (r *replica) members() ([]Member, error) {
 	return members, nil
 }
 
-// AddServer adds a server, changes a member's address, or promotes a learner. A new server receives the
-// log as a learner first, and gets its vote when it has caught up, unless m.Learner is set. For a
-// voter, m.Learner is an ErrMembers. Only the leader changes the members, one change at a time. If
-// ctx ends or leadership is lost, the change may be partly done, and the same call continues it. If
-// m.Data is empty a member keeps its data; otherwise the conditions of SetMemberData apply.
+// AddServer adds server m to the cluster. For an existing member, it changes the address or
+// promotes a learner. Call it on the leader, which makes one membership change at a time. If ctx
+// ends or leadership is lost, the change may be partly done; repeat the call to complete it.
 //
-// If the Transport is an Addresser, a new address is stored only after the server has replied there
-// with its own identity, so start it first. AddServer waits for a new server until ctx ends, and
-// returns ErrAddress for a member after two election timeouts. A learner that is not running and
-// the only member need not reply. While an address is checked, that member gets no other requests,
-// for less than the shortest election timeout.
+// A new server first receives the log as a learner. It becomes a voter when it has caught up,
+// unless m.Learner is set. Setting m.Learner for a server that is already a voter returns
+// ErrMembers. If m.Data is empty, an existing member keeps its data; otherwise the data is replaced
+// as by SetMemberData.
+//
+// If the Transport is an Addresser, the leader stores a new address only after the right server has
+// replied there, so start that server first. For a new server, AddServer waits for the reply until
+// ctx ends. For an existing member, it returns ErrAddress after two election timeouts. No reply is
+// required from a learner that is not running, or from the cluster's only member. Each attempt to
+// reach a new address suspends other requests to that member, for less than the shortest election
+// timeout.
 func (n *Node) AddServer(ctx context.Context, m Member) error {
 	placed, isChanged, err := n.place(ctx, m)
 	if err != nil || m.Learner || isChanged && !placed.Learner {
@@ -207,8 +215,9 @@ func (n *Node) RemoveServer(ctx context.Context, id uint64) error {
 	return n.changeMembers(ctx, memberChange{Change: removal(id)})
 }
 
-// ForceRemoveServer is RemoveServer without the check for a reachable majority. The cluster
-// then has no leader until enough of the remaining voters return.
+// ForceRemoveServer removes a server like RemoveServer, but does not check that a majority of the
+// remaining voters is reachable. If no majority is reachable, the cluster has no leader until
+// enough of those voters return.
 func (n *Node) ForceRemoveServer(ctx context.Context, id uint64) error {
 	return n.changeMembers(ctx, memberChange{Change: removal(id), isForced: true})
 }
@@ -217,10 +226,11 @@ func removal(id uint64) *core.Change {
 	return &core.Change{Steps: []core.ChangeStep{{ID: id, Standing: core.Removed}}}
 }
 
-// ReplaceServer replaces server old with m in one membership change, so that the cluster is never
-// one voter short. The new server receives the log first. If old is not a member, or m is already a
-// voter, the error is an ErrMembers and nothing has changed. The conditions of AddServer and
-// RemoveServer apply.
+// ReplaceServer removes the server with ID old and adds server m in one membership change, so that
+// the number of voters does not drop in between. The new server first catches up as a learner. If
+// old is not a member, or m is already a voter, the error is ErrMembers and nothing has changed. As
+// with AddServer, the new server must be running at its address. As with RemoveServer, a majority
+// of the resulting voters must be reachable.
 func (n *Node) ReplaceServer(ctx context.Context, old uint64, m Member) error {
 	change := changeTo(m)
 	change.Steps = append(change.Steps, removal(old).Steps...)

@@ -76,8 +76,9 @@ type Change struct {
 	WholeState, WholeSnapshot []byte
 }
 
-// StoredSnapshot is the service's state after all entries up to Index, and the membership at that
-// index. Index is 0 if there is no snapshot.
+// StoredSnapshot is a snapshot as a Storage holds it. It covers the log up to Index, which is 0 if
+// there is no snapshot. The Data field encodes the state machine's state, and the Members field
+// encodes the membership at that index. A Storage treats both as opaque bytes.
 type StoredSnapshot struct {
 	Index, Term   uint64
 	Data, Members []byte

@@ -4,16 +4,17 @@ package raft
 // and replies may be lost, delayed, duplicated and reordered, but not altered. Package transport
 // has implementations for TCP and in memory.
 //
-// The receiving side passes each request to Node.Handle, and sends the result back as the reply.
-// Handle waits for storage, so the receiver needs a goroutine per request or a queue per sender.
-// Any server may send to any other, and a request can be 33 MiB long. Treat requests as opaque: not
-// all are Raft messages.
+// The destination's transport passes each request to Node.Handle, and sends the result back as the
+// reply. Handle waits for storage, so that transport needs a goroutine per request or a queue per
+// sender. Any server may send to any other, and a request can be 33 MiB long. Treat requests as
+// opaque: not all are Raft messages.
 //
-// A leader cannot tell a silent loss from a slow link, so it resends data without a reply after
-// about a second per MiB. A transport that calls done for every request can prevent such copies
-// with a method ReportsLosses() bool that returns true. If it drops a request silently all the same,
-// as a wrapper that inherits the method may, the retry only comes later: when the follower rejects
-// later entries, or after two election timeouts plus a second per 16 KiB.
+// A leader cannot distinguish a lost request from a slow link, so by default it resends
+// unacknowledged data after about one second per MiB. To avoid those duplicates, a transport that
+// calls Send's done callback for every request can add a method ReportsLosses() bool that returns
+// true. If such a transport still drops a request without calling done, as a wrapper that inherits
+// the method might, the retry is only delayed. It then happens when the follower rejects later
+// entries, or after two election timeouts plus one second per 16 KiB.
 type Transport interface {
 	// Send sends a request and returns without waiting for the network or for another node. The
 	// transport owns the request from then on. Send must not call any method of the node.

@@ -20,11 +20,12 @@ func (r *RSM) Submit(ctx context.Context, body []byte) ([]byte, error) {
 	return r.submit(ctx, command{kind: plain, body: body})
 }
 
-// SubmitOnce is like Submit, for a command in a client's session. serial numbers the session's
-// commands, starting at 1. The command is executed at most once, however often and on whichever
-// servers the client submits it, and every successful attempt gets the same result. A client has at
-// most one command outstanding: using the next serial number abandons the previous command.
-// SubmitOnce can also return ErrNoSession and ErrOutdated.
+// SubmitOnce replicates a command and returns its result, like Submit, but detects retries. client
+// is a session ID from Open, and serial is the command's sequence number in that session, starting
+// at 1. The command is executed at most once, however often and on whichever servers the client
+// submits it, and every successful attempt gets the same result. A client has at most one command
+// outstanding: using the next serial number abandons the previous command. SubmitOnce can also
+// return ErrNoSession and ErrOutdated.
 func (r *RSM) SubmitOnce(ctx context.Context, client, serial uint64, body []byte) ([]byte, error) {
 	if client > maxClient || serial == 0 {
 		return nil, fmt.Errorf("%w: client %d, serial %d", ErrNoSession, client, serial)

@@ -21,8 +21,8 @@ import (
 	"pontoon.dev/go-shim/internal/textfile"
 )
 
-// Authority is a certificate authority that signs the certificates of a cluster's servers. Its key
-// can create servers that the cluster trusts, so do not store the key on the servers.
+// Authority is a certificate authority that signs the TLS certificates of a cluster's servers. Its
+// private key can issue a certificate for any server ID, so do not store the key on the servers.
 type Authority struct {
 	certificate *x509.Certificate
 	key         crypto.PrivateKey

@@ -18,13 +18,15 @@ type Group struct {
 	peers map[uint64]*remote
 }
 
-// Group returns the transport of one node. The number identifies the cluster: all its servers must
-// use the same number, and other clusters in the same processes must use different ones.
+// Group returns a new raft.Transport for one node. number identifies the node's cluster, so that
+// several clusters can share the TCP connections. All servers of a cluster must use the same
+// number, and clusters that share a TCP must use different numbers.
 func (t *TCP) Group(number uint64) *Group {
 	return &Group{tcp: t, number: number, peers: map[uint64]*remote{}}
 }
 
-// Serve makes peer handle the requests from other servers. With nil, the group stops serving.
+// Serve registers peer, usually the local raft.Node, to handle the requests that other servers send
+// to this group. With nil, the group stops handling requests.
 func (g *Group) Serve(peer Peer) {
 	g.tcp.mu.Lock()
 	defer g.tcp.mu.Unlock()
@@ -74,7 +76,8 @@ func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err erro
 	}
 }
 
-// ReportsLosses returns true, because Send calls done for every request. See raft.Transport.
+// ReportsLosses returns true. It tells the node that Send calls its done callback for every
+// request, including a lost one, so the leader need not resend data just because a reply is slow.
 func (g *Group) ReportsLosses() bool { return true }
 
 // hasData reports whether a request belongs on the connection for data. All entries and snapshot

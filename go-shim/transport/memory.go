@@ -1,5 +1,5 @@
-// Package transport delivers a cluster's messages. TCP connects processes. Network connects the
-// nodes of one process, for tests and examples.
+// Package transport implements raft.Transport, which delivers a cluster's messages. The type TCP
+// connects processes. The type Network connects the nodes of one process, for tests and examples.
 //
 // A Network runs one goroutine per request, until the request has its reply or is lost. The
 // documentation of TCP lists its goroutines.

@@ -15,14 +15,20 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Spec describes an FSM of type F to Check. Command is required, and either New or Open.
+// Spec tells Check how to create and test a state machine of type F. The Command field is required,
+// and so is exactly one of the New and Open fields.
 type Spec[F raft.FSM] struct {
-	// New returns an empty FSM for a node that has not called it yet. If the FSM is a raft.Saver,
-	// the node gets a SnapshotDir. To find that out, Check first calls New once for an idle node.
+	// New creates an empty FSM for node, before the node has made any call to its FSM. If the FSM is
+	// a raft.Saver, Check configures the nodes with a SnapshotDir. To learn the FSM's type, Check
+	// makes one extra call of New at the start, with a node that stays idle.
 	New func(node *raft.Node) F
-	// Open replaces New for a raft.DurableFSM, and needs State. It opens the FSM in a directory that is
-	// empty at first and outlasts the server's crashes; near the end one is emptied, to test Restore.
-	// Before the next Open, Check calls the FSM's Close if it is an io.Closer.
+	// Open opens a raft.DurableFSM that keeps its files in dir. For such an FSM, set the Open and
+	// State fields instead of New. The directory is empty at first, and is kept when the server
+	// crashes. If the FSM is an io.Closer, Check closes it before it calls Open again.
+	//
+	// Check does not simulate a power failure, so files keep everything that was written to them. It
+	// therefore detects a faulty Sync only if the FSM's Close discards the writes that were not
+	// synced.
 	//
 	// Two faults need a test that kills a process or a machine. A crash never interrupts a call, so an
 	// index that is stored in a separate transaction is not found. And files keep all that was written,
@@ -40,18 +46,22 @@ type Spec[F raft.FSM] struct {
 	// compared as instants and errors by their text. Functions, channels, locks, loggers and nodes
 	// are ignored.
 	State func(fsm F) any
-	// Snapshot returns the data for Node.Snapshot. Check then takes snapshots between two calls of
-	// Apply. Leave it nil for a raft.Saver, and for an FSM that calls Node.Snapshot itself.
+	// Snapshot serializes the state of an FSM. If it is set, Check takes snapshots by calling it
+	// between two calls of Apply and passing the result to Node.Snapshot. Leave it nil for a
+	// raft.Saver, and for an FSM that calls Node.Snapshot itself.
 	Snapshot func(fsm F) []byte
-	// NoSnapshots says that the FSM takes no snapshots. Otherwise Check fails if it could test none.
+	// NoSnapshots declares that the FSM does not support snapshots. If it is false, Check fails a run
+	// in which no snapshot was tested.
 	NoSnapshots bool
-	// Submit sends a command through the leader's FSM, for a service that wraps its commands, as
-	// package rsm does. It must return when ctx is done. The default is Node.Propose.
+	// Submit, if set, is how Check submits a command, instead of calling Node.Propose. It gets the
+	// leader's FSM. Use it for a service that wraps commands before it proposes them, as package rsm
+	// does. It must return when ctx is done.
 	Submit func(ctx context.Context, fsm F, command []byte) error
 
 	// Servers is the size of the cluster. The default is 3.
 	Servers int
-	// Duration is the virtual time with faults. The default is an hour, with about 8,000 commands.
+	// Duration is how long Check submits commands and injects faults, in virtual time. The default
+	// is an hour, which is about 8,000 commands.
 	Duration time.Duration
 	// Config is each node's configuration. Check sets ID, Voters, Seed, Logger and SnapshotDir, and
 	// a small SnapshotBytes if that is 0.
@@ -67,9 +77,10 @@ type Spec[F raft.FSM] struct {
 //   - a reopened DurableFSM is behind its last Sync, or has another state than the one at its DurableIndex
 //   - a node stops without a storage fault, or the cluster does not commit once the faults end
 //
-// It does not know what the right result of a command is, and it does not change the members.
-// States are compared after every command while their text is below 2 KiB. Larger ones are compared
-// at snapshots and at intervals; after a difference Check runs the seed again to find the command.
+// Check does not know the correct result of a command, and it makes no membership changes. It
+// compares the replicas' states after every command as long as a state, printed as text, is below 2
+// KiB. It compares larger states only at snapshots and at intervals. If those differ, it repeats
+// the run with the same seed to find the first command that caused the difference.
 func Check[F raft.FSM](t *testing.T, spec Spec[F]) {
 	t.Helper()
 	seed := drawSeed(t)

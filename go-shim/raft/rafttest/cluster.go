@@ -20,33 +20,34 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Cluster is a set of servers on one Network. Only the goroutine of the test may start and crash
-// servers or change the fields.
+// Cluster is a test cluster: a set of servers on one simulated Network. Only the test's own
+// goroutine may start and crash servers or change the fields.
 type Cluster struct {
-	// T is the test inside the testing/synctest bubble. Report failures to it, and not to the outer
-	// test.
+	// T is the *testing.T that testing/synctest created to run the cluster in virtual time. Report
+	// failures to it, and not to the T that was passed to Run.
 	*testing.T
 	Network *Network
 	// Voters are the IDs of the initial servers, from 1 up.
 	Voters []uint64
 	// Stores has each server's storage. Replace one to give a stopped server another disk.
 	Stores map[uint64]*Storage
-	// Nodes has the servers that were started and not crashed.
+	// Nodes holds the running nodes by server ID. Start adds a node, and Crash removes it.
 	Nodes map[uint64]*raft.Node
 	// New creates a server's node. The test sets it, usually to a function that returns
 	//
 	//	raft.New(config, fsm, c.Stores[config.ID], c.Network.Endpoint(config.ID))
 	//
-	// The config has ID, Voters, Seed and Logger. For a cluster whose members change, call
-	// raft.Bootstrap on the storages and clear config.Voters.
+	// Cluster.Start calls it with a config whose ID, Voters, Seed and Logger are filled in. To test
+	// membership changes, call raft.Bootstrap on the storages and clear config.Voters.
 	New func(config raft.Config) (*raft.Node, error)
 
 	random *rand.Rand
 	logs   logBuffer
 }
 
-// Run calls f in virtual time, with a cluster of size servers of which none runs yet. Afterwards it
-// crashes the servers that still run.
+// Run creates a test cluster of size servers and calls f with it, in the virtual time of
+// testing/synctest. No server is running yet when f is called. When f returns, Run crashes the
+// servers that are still running.
 func Run(t *testing.T, size int, f func(c *Cluster)) {
 	t.Helper()
 	seed := drawSeed(t)
@@ -99,8 +100,8 @@ func replayHint(t *testing.T, seed uint64) string {
 	return fmt.Sprintf("rafttest: replay with %s=%d go test -run '%s'", seedVariable, seed, strings.ReplaceAll(pattern, "'", `'\''`))
 }
 
-// Start starts a server on its storage, or on an empty one if Stores has none. If the server is
-// running, Start crashes it first.
+// Start starts server id from its storage in c.Stores, or from a new, empty storage if there is
+// none. If the server is already running, Start crashes it first.
 func (c *Cluster) Start(id uint64) {
 	c.Helper()
 	if c.New == nil {
@@ -142,8 +143,9 @@ func (c *Cluster) Crash(id uint64) {
 	delete(c.Nodes, id)
 }
 
-// Until lets virtual time pass until condition is true. After a minute it fails the test, and
-// prints what it was waiting for.
+// Until advances virtual time until condition returns true. If that takes more than a minute of
+// virtual time, it fails the test. The argument named what describes the condition in the failure
+// message.
 func (c *Cluster) Until(what string, condition func() bool) {
 	c.Helper()
 	if !await(time.Minute, condition) {
@@ -160,8 +162,8 @@ func await(limit time.Duration, condition func() bool) bool {
 	return false
 }
 
-// Leader waits for a leader whose ID is not in except. Of several, it returns the one with the
-// highest term.
+// Leader waits until a server whose ID is not in except is the leader, and returns its node. If
+// several servers consider themselves leader, it returns the one with the highest term.
 func (c *Cluster) Leader(except ...uint64) (leader *raft.Node) {
 	c.Helper()
 	c.Until("a leader", func() bool {
@@ -181,7 +183,8 @@ func (c *Cluster) leader(except ...uint64) (leader *raft.Node) {
 	return leader
 }
 
-// Logs returns what the servers have written to the Logger that New was given.
+// Logs returns the log output of all servers: the text written to the Config.Logger that the
+// Cluster passes to its New function.
 func (c *Cluster) Logs() string {
 	c.logs.mu.Lock()
 	defer c.logs.mu.Unlock()

@@ -8,23 +8,24 @@
 //
 // # Virtual time
 //
-// A cluster runs in a bubble of testing/synctest, whose clock advances when every goroutine waits.
-// Code under test must therefore not use real sockets or wait for goroutines from outside the
-// bubble, and must not sleep while another goroutine waits for its mutex. A goroutine that is
-// still blocked at the end fails the test.
+// A cluster runs under testing/synctest, which gives a group of goroutines a virtual clock. That
+// clock advances only when all of them are blocked. Code under test must therefore not use real
+// sockets or wait for goroutines that were started outside the test. It must not sleep while
+// another goroutine waits for its mutex. A goroutine that is still blocked at the end fails the
+// test.
 //
 // # Seeds
 //
-// Each run draws a seed. Check always logs it, and Run does after a failure, with the command that
-// replays it. The environment variable RAFTTEST_SEED sets it. With one version of this package, a
-// seed fixes:
+// Each run picks a random seed, unless the environment variable RAFTTEST_SEED sets one. The seed is
+// logged with the command that replays it: always by Check, and after a failure by Run. With one
+// version of this package, the seed determines:
 //
 //   - the commands and faults of Check, their times, and the servers that the faults hit
 //   - each server's sequence of election timeouts
 //   - each link's sequence of losses, duplicates and delays
 //
-// It does not fix the order of goroutines that are ready at the same virtual instant, the IDs of
-// storages and clusters, or the FSM's own randomness, such as the order of a map. So a replay can
-// elect other leaders and commit other commands. A fault of the FSM usually shows again at the
-// first replay; a race may need go test's -count.
+// The seed does not determine the order of goroutines that are ready at the same virtual instant,
+// the IDs of storages and clusters, or the FSM's own randomness, such as the order of a map. So a
+// replay can elect other leaders and commit other commands. A bug in the FSM usually shows again at
+// the first replay; a race may need several runs, with go test -count.
 package rafttest

@@ -22,8 +22,8 @@ type Endpoint struct {
 	locate  func(id uint64) (host uint64, err error)
 }
 
-// Endpoint returns a transport for the node on a host. It ignores the members' addresses, and sends
-// a request for server N to host N.
+// Endpoint returns the transport for the node that runs on the given simulated host. The transport
+// ignores Member.Address, and always sends a request for server N to host N.
 func (n *Network) Endpoint(host uint64) *Endpoint {
 	return &Endpoint{n, host, func(id uint64) (uint64, error) { return id, nil }}
 }
@@ -83,8 +83,8 @@ func (n *Network) connect(p passage, to uint64, request []byte) (attachment, err
 	return receiver, nil
 }
 
-// FetchSnapshot implements raft.Fetcher. A download is slowed by the link, and breaks when a
-// chunk is lost or the other server stops.
+// FetchSnapshot implements raft.Fetcher. The download is subject to the delay and bandwidth of the
+// Link between the two hosts. It fails if a chunk is lost or the other server stops.
 func (e *Endpoint) FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
 	host, err := e.locate(from)
 	if err != nil {
@@ -131,7 +131,7 @@ func (d *download) Read(b []byte) (int, error) {
 
 const addressPrefix = "host-"
 
-// Address returns the address of a host, for a raft.Member.
+// Address returns the address of a simulated host of a Network, for use as raft.Member.Address.
 func Address(host uint64) string { return addressPrefix + strconv.FormatUint(host, 10) }
 
 func parseAddress(address string) (host uint64, err error) {
@@ -142,14 +142,16 @@ func parseAddress(address string) (host uint64, err error) {
 	return host, nil
 }
 
-// AddressedEndpoint is an Endpoint that is also a raft.Addresser.
+// AddressedEndpoint is a transport on a Network that finds servers by their Member.Address, whereas
+// a plain Endpoint finds them by ID. It implements raft.Addresser.
 type AddressedEndpoint struct {
 	*Endpoint
 	addresses sync.Map // by server ID
 }
 
-// AddressedEndpoint returns a transport for the node on a host. As over TCP, a request arrives only
-// if its receiver runs at the Address that the members have for it.
+// AddressedEndpoint returns a transport that routes by address, for the node that runs on the given
+// simulated host. As with TCP, a request arrives only if the destination server runs on the host
+// that its Member.Address names. The function Address returns a host's address.
 func (n *Network) AddressedEndpoint(host uint64) *AddressedEndpoint {
 	e := &AddressedEndpoint{}
 	e.Endpoint = &Endpoint{n, host, func(id uint64) (uint64, error) {

@@ -11,25 +11,29 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Link describes one direction between two hosts. It applies to requests, replies and snapshot
-// files. The zero value delivers everything immediately.
+// Link describes the simulated network conditions from one host to another, in that direction only.
+// It applies to requests, replies and snapshot files. The zero value delivers everything
+// immediately.
 type Link struct {
-	// Down drops every message. The sender of the request learns that immediately.
+	// Down, if true, makes the link drop every message. The server that sent the request gets an
+	// error immediately.
 	Down bool
-	// Loss is the probability that a message is lost. The sender of the request learns that after
-	// a second. Duplication is the probability that a request arrives twice.
+	// Loss is the probability that a message is lost. The server that sent the request then gets an
+	// error after one second. Duplication is the probability that a request arrives twice.
 	Loss, Duplication float64
-	// Each message takes Delay plus a random part of Jitter, so Jitter reorders messages.
+	// Delay is the minimum latency of a message. Each message gets a random extra latency of up to
+	// Jitter, so a Jitter above 0 can reorder messages.
 	Delay, Jitter time.Duration
-	// BytesPerSecond is the bandwidth, for which messages queue. 0 is unlimited.
+	// BytesPerSecond is the link's bandwidth. Messages that exceed it wait in a queue. 0 is
+	// unlimited.
 	BytesPerSecond int
 }
 
 // lossTimeout is how long a sender takes to notice a lost message.
 const lossTimeout = time.Second
 
-// Network connects numbered hosts, each of which runs at most one node. In a Cluster, server N runs
-// on host N. Its methods may be called from any goroutine.
+// Network is a simulated network of numbered hosts, each of which runs at most one node. In a
+// Cluster, server N runs on host N. Its methods may be called from any goroutine.
 type Network struct {
 	seed     uint64
 	inFlight sync.WaitGroup
@@ -57,7 +61,8 @@ type linkState struct {
 	busyUntil time.Time
 }
 
-// NewNetwork returns a network without faults. The seed fixes each link's random choices.
+// NewNetwork returns a simulated network that has no faults yet. The seed determines the random
+// losses, duplicates and delays of the links that are configured later.
 func NewNetwork(seed uint64) *Network {
 	return &Network{
 		seed: seed, nodes: map[uint64]attachment{}, links: map[direction]Link{},
@@ -79,7 +84,8 @@ func (n *Network) SetLink(from, to uint64, link Link) {
 	n.locked(func() { n.links[direction{from, to}] = link })
 }
 
-// SetLinks sets all links, including the ones that SetLink has set.
+// SetLinks applies the conditions in link to every pair of hosts, in both directions. It overrides
+// earlier calls of SetLink.
 func (n *Network) SetLinks(link Link) {
 	n.locked(func() {
 		n.standard = link
@@ -98,9 +104,10 @@ func (n *Network) Partition(hosts ...uint64) {
 	n.locked(func() { n.side = slices.Clone(hosts) })
 }
 
-// Filter drops each request for which allow returns false, as a firewall does: replies still
-// pass. The request is nil for a snapshot download, and raft.Describe decodes Raft's own. allow is
-// called concurrently and may sleep. A nil function allows everything.
+// Filter installs a function that decides which requests are delivered: a request is dropped if
+// allow returns false. Replies are not filtered. allow can decode a Raft request with
+// raft.Describe; for a snapshot download, request is nil. allow is called concurrently and may
+// sleep. A nil function allows everything.
 func (n *Network) Filter(allow func(from, to uint64, request []byte) bool) {
 	n.locked(func() { n.filter = allow })
 }

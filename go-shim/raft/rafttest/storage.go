@@ -16,7 +16,7 @@ var errCrashed = errors.New("rafttest: the server crashed during the write")
 // Storage is a raft.Storage that can be slow, fail and crash. The zero value is empty and has no
 // fault. Its methods may be called from any goroutine.
 type Storage struct {
-	// Backend holds the data. If it is nil, a storage.Memory does.
+	// Backend is the underlying storage that holds the data. If it is nil, a storage.Memory is used.
 	Backend raft.Storage
 
 	memory  storage.Memory
@@ -89,8 +89,8 @@ func (s *Storage) Fail(err error) {
 	s.err = err
 }
 
-// Crash interrupts the Save in progress, whose change is lost unless it is durable already. Stop
-// the node first.
+// Crash simulates a crash of the server: it interrupts the Save in progress, whose change is lost
+// unless it is already durable. It also clears an error set by Fail. Stop the node first.
 func (s *Storage) Crash() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -100,8 +100,9 @@ func (s *Storage) Crash() {
 	s.err, s.crashed = nil, nil
 }
 
-// Copy returns a Storage in memory with what is durable now, and without faults. If Load fails, so
-// does the copy.
+// Copy returns a new in-memory Storage that holds the data that is durable now. The copy does not
+// inherit the delay or the error set by SetDelay and Fail. If the data cannot be loaded from
+// Backend, the copy's Load and Save return that error.
 func (s *Storage) Copy() *Storage {
 	stored, err := s.backend().Load()
 	copied := &Storage{err: err}
