@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"slices"
+	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -81,6 +82,24 @@ func TestAddressesSurviveSnapshots(t *testing.T) {
 			c.Start(id)
 		}
 		c.propose("b")
+	})
+}
+
+func TestMembersHaveAddressesBeforeTheSnapshotIsRestored(t *testing.T) {
+	founded(t, 1, func(c *cluster) {
+		c.propose("a")
+		synctest.Wait()
+		if err := c.Nodes[1].Snapshot(c.Nodes[1].State().AppliedIndex, nil); err != nil {
+			t.Fatal(err)
+		}
+		synctest.Wait()
+		c.Crash(1)
+		before := len(c.logs.String())
+		c.Start(1)
+		synctest.Wait()
+		if text := c.logs.String()[before:]; strings.Count(text, "members changed") != 1 || !strings.Contains(text, "host1") {
+			t.Fatalf("want one membership, with its address:\n%s", text)
+		}
 	})
 }
 

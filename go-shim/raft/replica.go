@@ -110,14 +110,15 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 	if len(stored.WholeState) > 0 {
 		snapshot.Data = stored.WholeSnapshot
 	}
-	if snapshot.Index == 0 || config.NoSnapshotRestoreOnStart {
-		if r.isService && snapshot.Index > 0 {
-			addresses, _, err := unwrap(snapshot.Data)
-			if err != nil {
-				return nil, err
-			}
+	if r.isService && snapshot.Index > 0 {
+		addresses, _, err := unwrap(snapshot.Data)
+		if err == nil {
 			r.addresses.restore(snapshot.Index, addresses, snapshotData(snapshot.Data))
+		} else if config.NoSnapshotRestoreOnStart { // otherwise the applier reports an ErrRestore
+			return nil, err
 		}
+	}
+	if snapshot.Index == 0 || config.NoSnapshotRestoreOnStart {
 		r.applier.applied, snapshot = snapshot.Index, nil
 	}
 	r.addresses.propose(1, stored.Entries)
