@@ -119,7 +119,7 @@ impl Raft {
     }
 
     /// Whether the log has a change that is not applied.
-    fn is_changing(&self) -> bool {
+    pub(super) fn is_changing(&self) -> bool {
         let next = self.log.first_change(self.delivered + 1, self.log.last_index());
         self.changing.is_some() || next.is_some()
     }

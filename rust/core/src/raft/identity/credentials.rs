@@ -122,7 +122,7 @@ impl Identity {
     }
 
     /// Whether the cluster may have members that predate identities and are not on record. The ID
-    /// becomes final only when all of them are (rule 78).
+    /// becomes final only when every member is on record and holds the last change (rule 78).
     pub(super) fn is_upgrading(&self) -> bool {
         self.has_unlabelled_history() && !self.is_final()
     }

@@ -294,8 +294,9 @@ impl Raft {
                 (own.cluster, own.is_blank) = (Some(cluster), false);
             });
         }
-        let own = self.identity_mut().own;
-        if sender.roster.is_some() || other.is_final() && !own.is_final() {
+        // A final ID comes only with its roster, which a rolled-back server may have lost (rule 78).
+        let state = self.identity_mut();
+        if sender.roster.is_some() || other.is_final() && !state.own.is_final() && sender.digest == state.digest {
             self.edit_identity(|own, roster| {
                 if other.is_final() {
                     own.cluster = other.cluster;

@@ -81,17 +81,18 @@ impl Raft {
     /// enough, because it stored the ID with a committed entry. In an upgraded cluster a server
     /// without identity may pass that entry on, so every member has to store the ID. The same holds
     /// for a new cluster that is known to have such a server (rule 78).
+    ///
+    /// "Every member" must then mean the same on every server. So the leader has no unapplied change,
+    /// and every member holds the last one.
     fn finalize_cluster(&mut self) {
         let (RoleState::Leader(leader), Some(state)) = (&self.role, &self.identity) else {
             return;
         };
-        let has_id = |id: NodeId| {
-            self.member_storage(id)
-                .is_some_and(|(_, held)| held >= leader.first_index)
-        };
+        let holds = |id: NodeId, index: Index| self.member_storage(id).is_some_and(|(_, held)| held >= index);
+        let has_id = |id: NodeId| holds(id, leader.first_index);
         let is_mixed = self.peers.iter().any(|id| state.is_unlabelled(*id));
         let is_known = if state.own.has_unlabelled_history() || is_mixed {
-            self.peers.iter().all(|id| has_id(*id))
+            !self.is_changing() && self.peers.iter().all(|id| has_id(*id) && holds(*id, self.changed_at()))
         } else {
             self.is_quorum(|position| has_id(self.peers[position]))
         };

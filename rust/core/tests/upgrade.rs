@@ -1,0 +1,124 @@
+//! A final cluster ID ends an upgrade from a version without identities. From then on an empty server
+//! that is not on record counts, so every earlier member must be on record by then (rule 78).
+
+use pontoon_core::{Change, Config, IdentityStatus, NodeId, Outgoing, Raft, Role, Standing};
+use pontoon_testhost::Group;
+
+/// Three servers whose disks keep no commit index. Index 0 is server 1.
+struct Cluster {
+    group: Group<3>,
+    voters: Vec<NodeId>,
+}
+
+impl Cluster {
+    /// Servers without identities that have elected a leader.
+    fn new(voters: Vec<NodeId>) -> Cluster {
+        let group = Group::new(true);
+        let mut cluster = Cluster { group, voters };
+        (0..3).for_each(|at| cluster.start(at, None));
+        cluster.run(5000, |_| false);
+        cluster
+    }
+
+    /// Servers 1 and 2 are upgraded while server 3 is unreachable. Returns their leader and follower.
+    fn partly_upgraded() -> (Cluster, usize, usize) {
+        let mut cluster = Cluster::new(vec![1, 2, 3]);
+        (0..2).for_each(|at| cluster.upgrade(at));
+        cluster.run(8000, |outgoing| involves(outgoing, 2));
+        let leader = cluster.leader();
+        (cluster, leader, 1 - leader)
+    }
+
+    fn start(&mut self, at: usize, storage_id: Option<u64>) {
+        let seed = 7 + at as u64 + storage_id.unwrap_or(0);
+        let config = Config::service(at as NodeId + 1, self.voters.clone(), seed);
+        let raft = self.group.disks[at].start(config, storage_id, self.group.now_ms);
+        self.group.servers[at] = Some(raft.unwrap());
+    }
+
+    fn upgrade(&mut self, at: usize) {
+        self.start(at, Some(11 + at as u64));
+    }
+
+    fn run(&mut self, duration_ms: u64, is_lost: impl Fn(&Outgoing) -> bool) {
+        for _ in 0..duration_ms / 10 {
+            self.group.tick(10, &is_lost);
+        }
+    }
+
+    fn raft(&mut self, at: usize) -> &mut Raft {
+        self.group.servers[at].as_mut().unwrap()
+    }
+
+    fn identity(&mut self, at: usize) -> IdentityStatus {
+        self.raft(at).take_identity_status().unwrap()
+    }
+
+    fn leader(&mut self) -> usize {
+        (0..3).find(|at| self.raft(*at).status().role == Role::Leader).unwrap()
+    }
+
+    fn change_server_3(&mut self, leader: usize, standing: Standing) {
+        let (now_ms, change) = (self.group.now_ms, Change::new(vec![(3, standing)]));
+        self.raft(leader).propose_change(now_ms, change, false).unwrap();
+    }
+}
+
+fn involves(Outgoing { envelope, .. }: &Outgoing, at: usize) -> bool {
+    [envelope.from, envelope.to].contains(&(at as NodeId + 1))
+}
+
+/// The follower misses the removal of server 3, and so still counts that server after it is wiped.
+#[test]
+fn rule_78_the_id_is_not_final_until_every_member_has_the_last_change() {
+    let (mut cluster, leader, follower) = Cluster::partly_upgraded();
+    let now_ms = cluster.group.now_ms;
+    let write = cluster.raft(leader).propose(now_ms, "write".into()).unwrap();
+    cluster.change_server_3(leader, Standing::Removed);
+    cluster.run(250, |outgoing| involves(outgoing, follower));
+    assert!(cluster.raft(leader).status().commit_index > write.index);
+    cluster.group.servers[2] = None;
+    // The follower gets the leader's label in replies to its PreVotes, but no entries.
+    cluster.run(2000, |Outgoing { envelope, .. }| {
+        envelope.message.is_request() && envelope.to == follower as NodeId + 1
+    });
+    cluster.group.servers[leader] = None;
+    cluster.group.disks[2] = Default::default();
+    cluster.upgrade(2);
+    cluster.run(10_000, |_| false);
+    let commit = cluster.raft(follower).status().commit_index;
+    assert!(commit < write.index, "a committed entry is overwritten");
+}
+
+/// After their restart, servers 1 and 2 do not know that the addition of server 3 is committed.
+#[test]
+fn rule_78_the_id_is_not_final_while_a_change_is_unapplied() {
+    let mut cluster = Cluster::new(vec![1, 2]);
+    let leader = cluster.leader();
+    cluster.change_server_3(leader, Standing::Voter);
+    cluster.run(1000, |_| false);
+    (0..2).for_each(|at| cluster.upgrade(at));
+    cluster.run(5000, |_| false);
+    assert_eq!(cluster.identity(0).cluster, None);
+    cluster.upgrade(2);
+    cluster.run(5000, |_| false);
+    let identity = cluster.identity(2);
+    assert!(identity.cluster.is_some() && identity.recorded == [1, 2, 3]);
+}
+
+/// The leader omits its roster, because the follower had it before its disk was rolled back.
+#[test]
+fn rule_78_a_server_takes_the_final_id_only_with_the_roster() {
+    let (mut cluster, leader, follower) = Cluster::partly_upgraded();
+    let copy = cluster.group.disks[follower].clone();
+    cluster.upgrade(2);
+    cluster.run(5000, |_| false);
+    assert!(cluster.leader() == leader && cluster.identity(follower).cluster.is_some());
+    cluster.group.disks[follower] = copy;
+    cluster.upgrade(follower);
+    cluster.run(500, |outgoing| outgoing.envelope.from == follower as NodeId + 1);
+    let identity = cluster.identity(follower);
+    assert_eq!((identity.cluster, identity.recorded), (None, vec![1, 2]));
+    cluster.run(1000, |_| false);
+    assert!(cluster.identity(follower).cluster.is_some());
+}
