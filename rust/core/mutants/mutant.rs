@@ -117,6 +117,8 @@ mutants! {
     RetriesEveryRoundTrip = "retries-every-round-trip", "rule 83: each reply to a heartbeat triggers another retry of failing entries";
     OneChunkAtATime = "one-chunk-at-a-time", "rule 84: each snapshot chunk waits for the reply to the one before";
     IgnoresDelivery = "ignores-delivery", "rule 85: a timeout decides what is lost, although the transport reveals it";
+    RejectedWithLeader = "rejected-with-leader", "rule 65: outdated conflicts stop a server that has a leader";
+    SnapshotsFirstEntry = "snapshots-first-entry", "rule 77: a snapshot keeps a first entry that may have to be discarded";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

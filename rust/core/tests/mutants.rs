@@ -164,6 +164,8 @@ const NOTICED: &[(&str, &str)] = &[
     ("keeps-own-first-entry", "lost_data::rule_77_a_replaced_storage_may_name_later_members"),
     ("admits-old-version", "lost_data::rule_78_a_late_server_without_identity_is_excluded"),
     ("recovers-only-members", "recovery::rule_79_every_storage_can_be_recovered_during_and_after_a_change"),
+    ("rejected-with-leader", "identity::a_server_that_has_a_leader_is_not_rejected"),
+    ("snapshots-first-entry", "lost_data::rule_77_a_snapshot_does_not_keep_the_first_entry"),
 ];
 
 #[test]
