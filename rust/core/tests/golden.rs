@@ -44,7 +44,7 @@ fn the_guide_quotes_scenarios_as_they_are() {
     let read = |file: std::io::Result<fs::DirEntry>| fs::read_to_string(file.expect("a scenario").path());
     let scenarios: Vec<String> = files.map(|file| read(file).expect("text")).collect();
     let excerpts: Vec<&str> = guide.split("```\n").skip(1).step_by(2).collect();
-    assert!(!excerpts.is_empty(), "the guide has no excerpt");
+    assert!(excerpts.len() >= 5, "the guide has five excerpts");
     for piece in excerpts.iter().flat_map(|excerpt| excerpt.split("…\n")) {
         let stands_in = |scenario: &String| scenario.contains(piece);
         assert!(scenarios.iter().any(stands_in), "no scenario has this:\n{piece}");
