@@ -10,8 +10,8 @@ use std::ops::Range;
 
 use crate::config::{Config, Profile};
 
-/// What a host's transport guarantees. A leader always resends data that is rejected or reported as
-/// lost; this decides what it does about data without a reply.
+/// The guarantees of the host's transport. They determine when a leader resends data for which it has
+/// received neither a reply nor a report of loss.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Delivery {
@@ -19,12 +19,13 @@ pub enum Delivery {
     /// about a second per MiB, or longer on a link that is known to be slower.
     #[default]
     BestEffort,
-    /// Messages from one server to another arrive in order, if at all. Data is sent again when a
-    /// later request has a reply, and never before.
+    /// Requests and replies from one server to another arrive in order, if at all. The leader resends
+    /// unacknowledged data only once it has a reply to a later request. After six copies in a row, or
+    /// once a reply has disproved the order, it also waits a second per MiB or longer.
     Ordered,
     /// Every request gets a reply or a call of [`Raft::undelivered`](crate::Raft::undelivered).
     /// Without either, data is sent again only after the maximum election timeout plus a second for
-    /// each 16 KiB in flight.
+    /// each 16 KiB of the oldest request.
     Reported,
 }
 
@@ -52,6 +53,9 @@ const LONG_REQUEST_BYTES: u64 = 64 << 10;
 /// How many times a full window is sent before the unloaded round trip is measured again.
 const DRAIN_INTERVAL: u64 = 16;
 
+/// How many copies in a row an ordered transport gets without a timeout.
+const PROMPT_COPIES_MAX: u32 = 6;
+
 /// How many requests are remembered, unless the pipeline is longer.
 const SENT_KEPT: usize = 128;
 
@@ -75,6 +79,12 @@ struct Sent {
 pub(crate) struct Flow {
     /// As of the latest request.
     pub(crate) delivery: Delivery,
+    /// How often data was given up for a later reply, since data last had a reply.
+    overtaken: u32,
+    /// The first of those requests.
+    overtaken_seq: Option<u64>,
+    /// Whether such a request has had a reply after all.
+    is_order_disproved: bool,
     /// Oldest first.
     sent: VecDeque<Sent>,
     /// The sum of their bytes.
@@ -113,6 +123,9 @@ impl Flow {
     pub(crate) fn new() -> Flow {
         Flow {
             delivery: Delivery::default(),
+            overtaken: 0,
+            overtaken_seq: None,
+            is_order_disproved: false,
             sent: VecDeque::new(),
             bytes: 0,
             delivered_bytes: 0,
@@ -153,17 +166,21 @@ impl Flow {
     /// How long the data in flight may take beyond a round trip. A transport that reveals every loss
     /// needs no estimate of that (rule 85).
     pub(crate) fn transit_ms(&self, config: &Config) -> u64 {
-        match (self.sent.back(), self.delivery) {
+        match (self.sent.front(), self.delivery) {
             (None, _) => 0,
-            (Some(latest), Delivery::BestEffort) => self.estimated_transit_ms(config, latest),
+            (Some(_), Delivery::BestEffort) => self.estimated_transit_ms(config),
             (Some(_), Delivery::Ordered) => u64::MAX,
-            (Some(_), Delivery::Reported) => config.election_timeout_ms_max + 1000 * self.bytes / BYTES_PER_S_MIN,
+            // Each reply to data restarts the timeout.
+            (Some(oldest), Delivery::Reported) => {
+                config.election_timeout_ms_max + 1000 * oldest.bytes / BYTES_PER_S_MIN
+            }
         }
     }
 
     /// Twice the time that the data in flight needs at the measured rate (rule 81). After a second
     /// copy without a reply the link is probably slow, so further copies wait longer.
-    fn estimated_transit_ms(&self, config: &Config, latest: &Sent) -> u64 {
+    fn estimated_transit_ms(&self, config: &Config) -> u64 {
+        let latest = &self.sent[self.sent.len() - 1];
         // The link may have become much slower, and a needless copy of a long request is costly.
         let longest = self.sent.iter().map(|sent| sent.bytes).max().unwrap_or(0);
         let copies = self.sent.iter().filter(|sent| sent.covers == latest.covers).count() - 1;
@@ -188,7 +205,7 @@ impl Flow {
             0
         };
         if self.sent.len() > kept {
-            self.remove(0);
+            self.remove_oldest();
         }
         if std::mem::take(&mut self.is_draining) || self.sent.is_empty() {
             self.lone_sent_ms = now_ms;
@@ -206,7 +223,8 @@ impl Flow {
 
     /// Records that request `seq` was lost. Returns whether it had data.
     pub(crate) fn lost(&mut self, seq: u64) -> bool {
-        self.position(seq).map(|position| self.remove(position)).is_some()
+        let lost = self.position(seq).and_then(|position| self.sent.remove(position));
+        lost.inspect(|lost| self.bytes -= lost.bytes).is_some()
     }
 
     /// Records the reply to request `seq`, and returns whether the request had data. Earlier data
@@ -214,22 +232,44 @@ impl Flow {
     pub(crate) fn replied(&mut self, config: &Config, now_ms: u64, seq: u64, reaches: Option<u64>) -> bool {
         let is_settled = |position: &usize| reaches.is_none_or(|end| end >= self.sent[*position].covers.end);
         let Some(position) = self.position(seq).filter(is_settled) else {
-            // On an ordered transport, data before a heartbeat has left the link too (rule 85).
-            while self.delivery == Delivery::Ordered && self.sent.front().is_some_and(|oldest| oldest.seq < seq) {
-                self.remove(0);
+            if self.delivery == Delivery::Ordered {
+                self.give_up_before(now_ms, seq);
             }
             return false;
         };
-        let request = self.remove(position);
-        self.delivered_bytes += request.bytes;
-        for earlier in self.sent.drain(..position) {
-            self.bytes -= earlier.bytes;
-            if reaches.is_some() && earlier.covers.end <= request.covers.start {
+        self.overtaken = 0;
+        let start = self.sent[position].covers.start;
+        for _ in 0..position {
+            let earlier = self.remove_oldest();
+            if reaches.is_some() && earlier.covers.end <= start {
                 self.delivered_bytes += earlier.bytes;
             }
         }
+        let request = self.remove_oldest();
+        self.delivered_bytes += request.bytes;
         self.measure(config, now_ms, &request);
         true
+    }
+
+    /// On an ordered transport, the reply to request `seq` shows that earlier data has left the link
+    /// (rule 85). The declaration may be wrong, so copies must not pile up without a limit.
+    fn give_up_before(&mut self, now_ms: u64, seq: u64) {
+        self.is_order_disproved |= self.overtaken_seq == Some(seq);
+        let Some(oldest) = self.sent.front().filter(|oldest| oldest.seq < seq) else {
+            return;
+        };
+        let prompt = if self.is_order_disproved { 0 } else { PROMPT_COPIES_MAX };
+        let wait_ms = |doublings: u32| (self.bytes / 1024) << doublings.min(4);
+        if now_ms < oldest.sent_ms + self.overtaken.checked_sub(prompt).map_or(0, wait_ms) {
+            return;
+        }
+        if self.overtaken == 0 {
+            self.overtaken_seq = Some(oldest.seq);
+        }
+        self.overtaken = self.overtaken.saturating_add(1);
+        while self.sent.front().is_some_and(|oldest| oldest.seq < seq) {
+            self.remove_oldest();
+        }
     }
 
     fn measure(&mut self, config: &Config, now_ms: u64, request: &Sent) {
@@ -282,8 +322,8 @@ impl Flow {
         self.sent.binary_search_by_key(&seq, |sent| sent.seq).ok()
     }
 
-    fn remove(&mut self, position: usize) -> Sent {
-        let sent = self.sent.remove(position).expect("the position is in the queue");
+    fn remove_oldest(&mut self) -> Sent {
+        let sent = self.sent.pop_front().expect("a request is in flight");
         self.bytes -= sent.bytes;
         sent
     }

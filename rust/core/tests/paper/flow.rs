@@ -112,7 +112,9 @@ fn rule_80_lost_heartbeats_are_no_reason_to_resend_entries() {
 fn rule_85_a_missing_report_only_delays_the_retry() {
     let mut server = leader();
     server.raft.set_delivery(Delivery::Reported);
-    server.proposes(&"x".repeat(32 << 10));
+    for _ in 0..3 {
+        server.proposes(&"x".repeat(32 << 10));
+    }
     server.sent();
     let got_ms = ms_until_resent(&mut server);
     assert!((2600..3000).contains(&got_ms), "{got_ms} ms");

@@ -279,6 +279,20 @@ fn rule_85_data_that_is_only_slow_is_sent_once() {
 }
 
 #[test]
+fn rule_85_a_wrong_declaration_of_order_costs_few_copies() {
+    let mut line = Line::idle(2, Delivery::Reported); // heartbeats overtake
+    line.servers[0].0.set_delivery(Delivery::Ordered);
+    line.bytes_per_ms = 1200;
+    for most in [7, 1, 1] {
+        line.entries = 0;
+        line.propose(1, 2 << 20);
+        line.catch_up();
+        line.run(12_000);
+        assert!(line.entries <= most, "the entry was sent {} times", line.entries);
+    }
+}
+
+#[test]
 fn rule_81_a_silent_loss_is_repaired_after_a_second_per_mib() {
     for (mib, losses) in [(1, 1), (1, 2), (8, 1)] {
         let mut line = Line::idle(150, Delivery::BestEffort);

@@ -24,12 +24,12 @@ pub const PONTOON_PROFILE_SERVICE: u32 = 1;
 /// reporting it. The leader resends unacknowledged data after about a second per MiB, or later on a
 /// link that it knows to be slower.
 pub const PONTOON_DELIVERY_BEST_EFFORT: u32 = 0;
-/// An argument of pontoon_set_delivery: messages from one server to another arrive in order, if at
-/// all. The leader resends unacknowledged data once it has a reply to a later request.
+/// An argument of pontoon_set_delivery: requests and replies from one server to another arrive in
+/// order, if at all. The leader resends unacknowledged data once it has a reply to a later request.
 pub const PONTOON_DELIVERY_ORDERED: u32 = 1;
 /// An argument of pontoon_set_delivery: for every request, the transport either delivers a reply or
 /// calls pontoon_undelivered. If neither happens, the leader resends the data after the longest
-/// election timeout plus a second per 16 KiB.
+/// election timeout plus a second per 16 KiB of the oldest request.
 pub const PONTOON_DELIVERY_REPORTED: u32 = 2;
 
 /// A flag in PontoonStep.ready: there is state to store or messages to send. Call pontoon_work.

@@ -193,7 +193,7 @@ impl Scenario {
     /// A lost entry arrives within a few round trips and heartbeats, and is sent only once more. Its
     /// size matters only if the transport guarantees nothing (rules 81 and 85).
     fn lost_entry(&mut self, cluster: &mut Cluster, pair: Pair, delivery: Delivery, rng: &mut SmallRng) {
-        let entry_bytes = pick(rng, &[2000, BURST_BYTES]);
+        let entry_bytes = pick(rng, &[2000, 2_000_000]);
         declare(cluster, pair.leader, delivery);
         if delivery == Delivery::Reported {
             self.network.fails_data = Some(pair.link());
@@ -210,7 +210,7 @@ impl Scenario {
         self.network.mend();
         self.network.traffic[pair.link()].bytes = 0;
         let timeout_ms = if delivery == Delivery::BestEffort {
-            2 * entry_bytes / 1000
+            entry_bytes / 1000 + 500
         } else {
             0
         };
