@@ -40,7 +40,7 @@ func (r *replica) scheduleEarly() {
 // caller sends them without the lock and then calls finishEarly.
 func (r *replica) takeEarly() (requests []core.Message, sender string) {
 	now := milliseconds(r.timer.elapsed)
-	if !r.early.alarm.fire(now) || !r.maySendEarly() {
+	if !r.early.alarm.fire(now) || !r.maySendEarly() || r.writer.batch.isUnsent.Load() {
 		return nil, ""
 	}
 	requests, step, err := r.core.Early(now)

@@ -3,6 +3,7 @@ package raft
 import (
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -28,6 +29,10 @@ type batch struct {
 	change    *Change    // &saved, or nil if there is nothing to save
 	sender    string     // this server's address, for InstallSnapshot
 	replies   []reply    // copied out of work
+
+	// isUnsent is true until the transport has work.Early. No later request may leave before that,
+	// because a follower rejects entries that overtake earlier ones, and all that follow them.
+	isUnsent atomic.Bool
 
 	saved Change // the latest change; its memory is reused
 }
@@ -75,6 +80,7 @@ func (n *Node) sendAndSave(b *batch) error {
 		return nil
 	}
 	n.send(b.work.Early, b.sender)
+	b.isUnsent.Store(false)
 	if b.change != nil {
 		if err := n.storage.Save(b.change); err != nil {
 			return fmt.Errorf("%w: %w", ErrStorage, err)
@@ -143,7 +149,7 @@ func (r *replica) schedule() {
 // passes it to Node.writeBatch.
 func (r *replica) takeBatch() *batch {
 	w := &r.writer
-	if w.isBusy || r.err != nil {
+	if w.isBusy || r.early.isSending || r.err != nil { // finishEarly wakes the writer again
 		return nil
 	}
 	r.appendQueued()
@@ -168,6 +174,7 @@ func (r *replica) takeBatch() *batch {
 	if r.snapshots.files != nil {
 		b.sender = r.addresses.applied[r.state.ID]
 	}
+	b.isUnsent.Store(b.work != nil)
 	w.isBusy, w.busySince = true, r.timer.elapsed
 	r.retain()
 	return b
