@@ -30,7 +30,15 @@ type shapedEndpoint struct {
 // reportingEndpoint declares that it reports every loss, as transport.Group does.
 type reportingEndpoint struct{ raft.Transport }
 
-func (reportingEndpoint) ReportsLosses() bool { return new(transport.Group).ReportsLosses() }
+func (e reportingEndpoint) ReportsLosses(self any) bool { return self == e }
+
+func TestWrapperDoesNotInheritReportsLosses(t *testing.T) {
+	group := new(transport.Group)
+	wrapper := struct{ *transport.Group }{group}
+	if !group.ReportsLosses(group) || wrapper.ReportsLosses(wrapper) {
+		t.Error("only the group itself may promise to report every loss")
+	}
+}
 
 func (e shapedEndpoint) Send(to uint64, request []byte, done func([]byte, error)) {
 	e.links.sent[to].Add(int64(len(request)))

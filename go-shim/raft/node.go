@@ -46,7 +46,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err != nil {
 		return nil, err
 	}
-	if t, ok := transport.(interface{ ReportsLosses() bool }); ok && t.ReportsLosses() {
+	if t, ok := transport.(interface{ ReportsLosses(any) bool }); ok && t.ReportsLosses(transport) {
 		c.Delivery = core.DeliveryReported
 	}
 	stored, err := storage.Load()

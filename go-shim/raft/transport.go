@@ -11,10 +11,10 @@ package raft
 //
 // A leader cannot distinguish a lost request from a slow link, so by default it resends
 // unacknowledged data after about one second per MiB. To avoid those duplicates, a transport that
-// calls Send's done callback for every request can add a method ReportsLosses() bool that returns
-// true. If such a transport still drops a request without calling done, as a wrapper that inherits
-// the method might, the retry is only delayed. It then happens when the follower rejects later
-// entries, or after two election timeouts plus one second per 16 KiB.
+// calls Send's done callback for every request can add a method ReportsLosses(self any) bool. The
+// argument is the transport that New was given. Return true only if it equals the method's receiver,
+// so that a wrapper does not inherit the guarantee. If such a transport still drops a request without
+// calling done, the retry waits two election timeouts plus one second per 16 KiB of that request.
 type Transport interface {
 	// Send sends a request and returns without waiting for the network or for another node. The
 	// transport owns the request from then on. Send must not call any method of the node.

@@ -76,9 +76,10 @@ func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err erro
 	}
 }
 
-// ReportsLosses returns true. It tells the node that Send calls its done callback for every
-// request, including a lost one, so the leader need not resend data just because a reply is slow.
-func (g *Group) ReportsLosses() bool { return true }
+// ReportsLosses reports whether self is g. Send calls its done callback for every request, so the
+// leader need not resend data just because a reply is slow. A wrapper may drop requests, and must
+// declare the guarantee itself; see raft.Transport.
+func (g *Group) ReportsLosses(self any) bool { return self == g }
 
 // hasData reports whether a request belongs on the connection for data. All entries and snapshot
 // chunks share it, because a follower rejects a request that overtakes an earlier one.
