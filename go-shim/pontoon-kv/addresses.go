@@ -25,6 +25,9 @@ func (n *network) SetAddress(id uint64, pair string) {
 	n.Group.SetAddress(id, address.Servers(pair))
 }
 
+// ReportsLosses repeats the promise of the Group, whose Send is used unchanged.
+func (n *network) ReportsLosses(self any) bool { return self == n }
+
 // movedMembers returns the members that -found names with a new address, this server last. It
 // returns none unless this server runs at its new address and half of all have moved. Otherwise
 // -found may be the original one, with addresses that RAFT ADD has replaced since.
