@@ -85,7 +85,7 @@ func hasFile(dir string, snapshot *StoredSnapshot) bool {
 
 // replaceMissingFile writes the snapshot's file again if it is missing and the FSM is at its index.
 // A running node could replace it only after another commit.
-func (d *durableState) replaceMissingFile(fsm FSM, files *files, _ Storage, stored *Stored) error {
+func (d *durableState) replaceMissingFile(fsm FSM, files *files, stored *Stored) error {
 	snapshot := &stored.Snapshot
 	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index || hasFile(files.folder, snapshot) {
 		return nil

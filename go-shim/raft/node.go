@@ -69,7 +69,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err != nil {
 		return nil, err
 	}
-	if err := durable.replaceMissingFile(fsm, files, storage, &stored); err != nil {
+	if err := durable.replaceMissingFile(fsm, files, &stored); err != nil {
 		files.close()
 		return nil, err
 	}

@@ -243,7 +243,7 @@ func (r *replica) stop(cause error) {
 	r.proposals.rejectQueued(cause)
 	r.proposals.calls.Fail(cause, func(*pending.Call) bool { return true })
 	r.forwarding.calls.FailQueued(cause)
-	r.forwarding.calls.FailPlaced(cause) // the forwarder fails the batch in flight
+	r.forwarding.calls.FailPlaced(cause) // each batch in flight fails its own calls
 	r.forwarding.joins.expire(math.MaxInt64)
 	r.events.closeAll()
 	signal(r.writer.wake)
