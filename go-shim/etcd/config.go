@@ -30,19 +30,21 @@ type Config struct {
 	// MaxCommittedSizePerReady limits the bytes of the entries in one Ready.CommittedEntries. A
 	// single entry may exceed it. If it is 0, the value of MaxSizePerMsg is used.
 	MaxCommittedSizePerReady uint64
-	// MaxUncommittedEntriesSize limits the bytes of uncommitted proposals at a leader, which drops
-	// further proposals. 0 is no limit.
+	// MaxUncommittedEntriesSize limits the total bytes of uncommitted proposals at a leader. The
+	// leader drops a proposal that would exceed the limit, unless it has no other uncommitted
+	// proposal. 0 means no limit.
 	MaxUncommittedEntriesSize uint64
 	// MaxInflightMsgs limits the messages with entries that are in flight to one server.
 	MaxInflightMsgs int
-	// MaxInflightBytes limits the bytes of entries that are in flight to one server. The last message
-	// may exceed it. 0 is no limit.
+	// MaxInflightBytes limits the bytes of entries that are in flight to one server. The leader stops
+	// sending once the limit is reached, so it can exceed the limit by up to one message. 0 means no
+	// limit.
 	MaxInflightBytes uint64
-	// CheckQuorum makes a leader step down when it loses contact with a majority. Pontoon always does
-	// that; if the field is false, the node logs a warning at startup.
+	// CheckQuorum cannot be turned off in Pontoon: a leader always steps down when it loses contact
+	// with a majority. If the field is false, the node logs a warning at startup.
 	CheckQuorum bool
-	// PreVote makes a server check that it could win before it starts an election. Pontoon always
-	// does that; if the field is false, the node logs a warning at startup.
+	// PreVote cannot be turned off in Pontoon: a server always checks that it could win before it
+	// starts an election. If the field is false, the node logs a warning at startup.
 	PreVote bool
 	// ReadOnlyOption selects how a leader confirms its leadership before it replies to ReadIndex.
 	ReadOnlyOption ReadOnlyOption
@@ -55,8 +57,8 @@ type Config struct {
 	// proposed while an earlier one is unfinished. If it is true, the leader queues the new change;
 	// if it is false, the leader drops it.
 	DisableConfChangeValidation bool
-	// StepDownOnRemoval makes a leader step down when it is removed from the voters. Pontoon always
-	// does that; if the field is false, the node logs a notice at startup.
+	// StepDownOnRemoval cannot be turned off in Pontoon: a leader always steps down when it is
+	// removed from the voters. If the field is false, the node logs a notice at startup.
 	StepDownOnRemoval bool
 	// TraceLogger is ignored. It exists for compatibility with go.etcd.io/raft/v3, which also ignores
 	// it unless it is built with the tag with_tla.
@@ -69,8 +71,10 @@ type ReadOnlyOption int
 const (
 	// ReadOnlySafe confirms leadership with a majority of the servers.
 	ReadOnlySafe ReadOnlyOption = iota
-	// ReadOnlyLeaseBased uses a leader lease, which relies on the servers' ticks: after a majority
-	// has replied, no other server can be elected for a limited time.
+	// ReadOnlyLeaseBased lets a leader serve a read without a round of messages if a majority has
+	// replied to it recently, because those servers will not yet vote for another leader. This is
+	// safe only if no server calls Tick 10% faster than another, or pauses. It requires
+	// Config.CheckQuorum.
 	ReadOnlyLeaseBased
 )
 
@@ -78,7 +82,8 @@ const (
 // it.
 type Storage interface {
 	InitialState() (HardState, ConfState, error)
-	// Entries returns the entries in [lo, hi), limited to maxSize bytes, but at least one.
+	// Entries returns the log entries with indexes in [lo, hi). It stops early to keep their total
+	// size within maxSize bytes, but always returns the first entry.
 	Entries(lo, hi, maxSize uint64) ([]Entry, error)
 	Term(i uint64) (uint64, error)
 	LastIndex() (uint64, error)

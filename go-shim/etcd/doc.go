@@ -1,10 +1,9 @@
-// Package etcd is the API of go.etcd.io/raft/v3, 3.6 or 3.7, with Pontoon's Raft behind it. etcd
-// and other programs written for that module run on it unmodified.
+// Package etcd implements the API of go.etcd.io/raft/v3 (versions 3.6 and 3.7) with Pontoon's Raft.
+// Programs written for that module, including etcd itself, run on it unmodified.
 //
-// Programs do not import this package. They keep importing go.etcd.io/raft/v3, and a replace
-// directive in their go.mod points that path to a modified copy of the module, which the command
-// pontoon-etcd creates. The copy omits etcd's Raft algorithm, and defines the removed names as
-// aliases for the names in this package (see files/raft.go.txt).
+// Programs do not import this package. Instead, the command pontoon-etcd creates a copy of
+// go.etcd.io/raft/v3 in which aliases for this package replace etcd's Raft algorithm (see
+// files/raft.go.txt). A replace directive in the program's go.mod selects that copy.
 //
 // A program stores the same data as with etcd's Raft, so a cluster can be stopped and restarted on
 // either implementation. The messages differ, so all servers of a cluster must run the same
@@ -12,8 +11,9 @@
 //
 // # Versions
 //
-// Only raft36.go and raft37.go depend on the version of raft/v3, and pontoon-etcd picks one. In the
-// checkout 3.6 is the default. To build or test for 3.7:
+// The code that depends on the version of raft/v3 is in raft36.go and raft37.go, and pontoon-etcd
+// picks the matching file. In Pontoon's own repository, the package builds for 3.6 by default. To
+// test it for 3.7:
 //
 //	go test -modfile=raft37.mod -tags=raft37 .
 //

@@ -47,8 +47,8 @@ const (
 )
 
 // ApplyConfChange puts a committed membership change into effect, and returns the new membership.
-// The application calls it when it applies the change's log entry. To reject the change instead,
-// set its server ID to 0 before the call, or skip the call.
+// The application calls it when it applies the change's log entry. To reject the change, the
+// application can either skip the call, or pass the change with every NodeID field set to 0.
 func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	change := readConfChange(cc)
 	hasServer := func(single singleChange) bool { return single.id != None }

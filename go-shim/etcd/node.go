@@ -18,8 +18,9 @@ type Node interface {
 	// Propose proposes a command for the log; a follower forwards it to the leader. It waits until a
 	// leader is known. The command may be lost even if Propose returns nil.
 	Propose(ctx context.Context, data []byte) error
-	// ProposeConfChange proposes a membership change; a follower forwards it to the leader. The
-	// leader drops it if the previous change is unfinished.
+	// ProposeConfChange proposes a membership change; a follower forwards it to the leader. By
+	// default, the leader drops it if the previous change is unfinished: see
+	// Config.DisableConfChangeValidation.
 	ProposeConfChange(ctx context.Context, cc pb.ConfChangeI) error
 	// Step passes a message that was received from another server to the node.
 	Step(ctx context.Context, msg Message) error
@@ -30,16 +31,18 @@ type Node interface {
 	// so that the node can deliver the next one. The application may still be applying the entries.
 	Advance()
 	// ApplyConfChange puts a committed membership change into effect, and returns the new membership.
-	// The application calls it when it applies the change's log entry. To reject the change instead,
-	// set its server ID to 0 before the call, or skip the call.
+	// The application calls it when it applies the change's log entry. To reject the change, the
+	// application can either skip the call, or pass the change with every NodeID field set to 0.
 	ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState
-	// TransferLeadership transfers leadership from server lead to transferee.
+	// TransferLeadership asks the current leader to transfer leadership to the server whose ID is
+	// transferee. The second argument (the current leader's ID) is ignored.
 	TransferLeadership(ctx context.Context, lead, transferee uint64)
-	// ForgetLeader makes a follower forget its leader, so that it can grant votes without waiting
-	// for the election timeout.
+	// ForgetLeader makes a follower forget its leader, so that it can vote for another server
+	// immediately. Normally a follower rejects vote requests for one election timeout after each
+	// message from its leader. ForgetLeader has no effect with ReadOnlyLeaseBased.
 	ForgetLeader(ctx context.Context) error
 	// ReadIndex requests the index up to which the log must be applied for a linearizable read. The
-	// result arrives in Ready.ReadStates, unless a message is lost.
+	// result arrives in Ready.ReadStates, unless a message is lost or there is no leader.
 	ReadIndex(ctx context.Context, rctx []byte) error
 	// Status returns the server's current Raft state, its membership and, on a leader, each member's
 	// replication progress.
@@ -67,8 +70,8 @@ func StartNode(c *Config, peers []Peer) Node {
 	})
 }
 
-// RestartNode starts a node from the state in Storage. A server that joins a cluster starts with an
-// empty Storage.
+// RestartNode starts a node from the state in c.Storage. Also use it, with an empty Storage, to
+// start a new server that joins an existing cluster.
 func RestartNode(c *Config) Node {
 	return start(c, func(*RawNode) {})
 }

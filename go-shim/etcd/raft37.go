@@ -24,10 +24,12 @@ type (
 // mergesReads is true if pending ReadIndex requests with the same context share one ReadState.
 const mergesReads = false
 
-// Ready is a batch of work that the node gives to the application. The application stores the
-// Snapshot, HardState and Entries fields, sends Messages, applies Snapshot or CommittedEntries, and
-// then calls Advance. A follower must send only after it has stored everything; a leader may send
-// earlier.
+// Ready is a batch of work that the node gives to the application. The application must:
+//
+//   - write the Snapshot, HardState and Entries fields to storage;
+//   - send Messages (a follower must finish the write first, but a leader need not);
+//   - apply Snapshot or CommittedEntries to its state machine (a batch never has both);
+//   - call Advance.
 type Ready struct {
 	*SoftState       // the new leader and role, or nil if both are unchanged
 	*pb.HardState    // the term, vote and commit index to store, or nil if unchanged

@@ -186,7 +186,7 @@ func (rn *RawNode) timeOut() {
 }
 
 // TickQuiesced advances the node's clock by one tick, but does not start an election or send
-// heartbeats. A timer that expires is handled by the next call of Tick.
+// heartbeats. If either becomes due, it happens at the next call of Tick.
 func (rn *RawNode) TickQuiesced() {
 	rn.ticks++
 	rn.now += tickMS
@@ -206,8 +206,9 @@ func (rn *RawNode) Campaign() error {
 	return nil
 }
 
-// ForgetLeader makes a follower forget its leader, so that it can grant votes without waiting for
-// the election timeout.
+// ForgetLeader makes a follower forget its leader, so that it can vote for another server
+// immediately. Normally a follower rejects vote requests for one election timeout after each
+// message from its leader. ForgetLeader has no effect with ReadOnlyLeaseBased.
 func (rn *RawNode) ForgetLeader() error { return rn.took(rn.core.ForgetLeader(rn.now)) }
 
 // TransferLeader asks the leader to transfer leadership to another voter.

@@ -23,7 +23,8 @@ const (
 var (
 	// ErrStopped is returned by a Node's methods after Stop was called.
 	ErrStopped = errors.New("raft: stopped")
-	// ErrProposalDropped: no leader can accept the proposal now.
+	// ErrProposalDropped is returned if a proposal was neither appended to the log nor forwarded to
+	// the leader, for example during a leadership transfer.
 	ErrProposalDropped = errors.New("raft proposal dropped")
 	// ErrStepLocalMsg: Step was given a local message type, which servers never send to each other.
 	ErrStepLocalMsg = errors.New("raft: cannot step raft local message")

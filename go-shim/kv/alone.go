@@ -6,8 +6,9 @@ import (
 	"sync"
 )
 
-// Alone is a standalone key/value server that does not use Raft. It keeps no client sessions, which
-// are needed to detect duplicate writes, so it supports only Client.Get and Client.TryPutIf.
+// Alone is a standalone key/value server that does not use Raft. It supports only Client.Get and
+// Client.TryPutIf. The client's other writes need the server to remember each client's latest
+// request, which Alone does not do.
 type Alone struct {
 	mu    sync.Mutex
 	store *Store
@@ -28,12 +29,12 @@ func (s *Alone) Handle(request []byte) (reply []byte) {
 	return append([]byte{replyDone}, s.store.Apply(r.command)...)
 }
 
-// TryPutIf sets the value of key if the key has this version, like PutIf. Unlike PutIf it uses no
-// session, so the servers keep no state for the client and cannot recognize a retry.
+// TryPutIf is like PutIf, but the servers keep no state for the client, and so cannot recognize a
+// retried request.
 //
-// If the first attempt finds another version, the outcome is WrongVersion. If a retry finds another
-// version, the error is ErrMaybe, because an earlier attempt whose reply was lost may have written
-// that version.
+// As a result, a version mismatch on a retry is ambiguous: the client's own earlier attempt may
+// have succeeded and changed the version. TryPutIf then returns ErrMaybe. It returns WrongVersion
+// only if no earlier attempt can have been executed.
 func (c *Client) TryPutIf(ctx context.Context, key, value string, version uint64) (Outcome, error) {
 	command := encode(opPutIf, key, string(binary.AppendUvarint(nil, version))+value)
 	answer, first, err := c.ask(ctx, request{kind: requestQuery, command: command})

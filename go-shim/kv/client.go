@@ -13,12 +13,13 @@ import (
 // may be called concurrently.
 type Call func(server int, request []byte) (reply []byte, ok bool)
 
-// Errors of a Client's methods, for errors.Is. The methods also return the context's error, after
-// which a write may still take effect.
+// These are the errors of a Client's methods; test for them with errors.Is. A method can also
+// return ctx.Err(). A write that fails with ctx.Err() may still take effect.
 var (
-	// ErrMaybe is returned if the client cannot know whether its write was executed. The write was
-	// executed at most once. This happens if the servers evicted the client's session, which detects
-	// retries, before a reply arrived. It also happens with TryPutIf, which uses no session.
+	// ErrMaybe means that a write was executed either once or not at all, and the client cannot know
+	// which. It can occur if the client resends a write and the servers have no record of its earlier
+	// requests. They may have evicted that record (the client's session), and for TryPutIf they keep
+	// none.
 	ErrMaybe = errors.New("kv: the write may or may not have been executed")
 	// ErrProtocol: a server rejected the request as invalid, or the client could not decode the
 	// reply.
@@ -199,9 +200,9 @@ func (c *Client) Append(ctx context.Context, key, value string) error {
 	return err
 }
 
-// PutIf sets the value of key if the key's current version equals version. Version 0 means that the
-// key must not exist. The Outcome says whether the value was set, and is correct even if requests
-// or replies were lost and the client had to retry.
+// PutIf sets the value of key only if the key currently has the given version. Pass version 0 to
+// require that the key does not exist. The Outcome says whether the value was set, and is correct
+// even if the client had to resend the request.
 func (c *Client) PutIf(ctx context.Context, key, value string, version uint64) (Outcome, error) {
 	return c.write(ctx, encode(opPutIf, key, string(binary.AppendUvarint(nil, version))+value))
 }

@@ -10,12 +10,13 @@
 //
 // # Exactly once
 //
-// A client opens a session with its first write. It retries each write with the same serial number
-// until it gets the result, so the write is executed once and its result is exact. Reads go through
-// the log too, but outside of the session: each attempt is a new read.
+// Each write is executed once, even if the client resends it. The client gives each write a serial
+// number, and the servers remember the client's latest serial number and result in a record called
+// a session. They reply to a duplicate with the remembered result. Reads also go through the log,
+// but need no session, because repeating a read is harmless.
 //
 // # Goroutines
 //
-// The package starts none. A request is served on the goroutine that calls Handle, which waits
-// until the entry is applied.
+// The package starts no goroutines. A request is served on the goroutine that calls Handle, which
+// waits until the request's log entry is applied.
 package kv

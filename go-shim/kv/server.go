@@ -11,8 +11,8 @@ import (
 )
 
 // DefaultTimeout is how long a Server waits by default for a request to be committed and applied.
-// The limit keeps a partitioned leader from blocking a client that could use the other servers. It
-// is longer than a normal commit takes.
+// It then gives up, and the client tries another server. Without a timeout, a leader that has lost
+// its majority could keep the client waiting.
 const DefaultTimeout = 500 * time.Millisecond
 
 // Replica is the replicated state machine to which a Server submits its clients' commands. *rsm.RSM

@@ -19,8 +19,8 @@ const (
 // Outcome is the result code of an operation.
 type Outcome byte
 
-// These are the outcomes of a key/value operation. The first byte of a result of Store.Apply is one
-// of them. For a Get, the key's version and value come after that byte.
+// These are the outcomes of a key/value operation. Store.Apply returns the outcome as the first
+// byte of its result. The result of a successful Get continues with the key's version and value.
 const (
 	OK           Outcome = iota + 1
 	NoKey                // there is no such key

@@ -78,7 +78,8 @@ type Options struct {
 	NewDecoder func(io.Reader) Decoder
 
 	// OneProcess, if true, promises that all servers of the cluster run in this process, and that
-	// their persisters do not outlive it. This allows a shorter encoding of commands in the log.
+	// their persisted state is never read by another process. Log entries are then shorter, because
+	// the descriptions of the commands' Go types can stay in memory instead of in each entry.
 	OneProcess bool
 
 	// SnapshotFirst, if true, makes a restarted server deliver the persister's snapshot on applyCh
@@ -86,15 +87,15 @@ type Options struct {
 	// itself.
 	SnapshotFirst bool
 
-	// IgnoresSnapshots, if not empty, turns on a warning for a service that ignores the snapshots
-	// on applyCh. Its value is the source position where the service receives from applyCh, such as
-	// "server.go:52". When the first snapshot is delivered, a warning with this position is printed
-	// to standard error.
+	// IgnoresSnapshots turns on a warning. Set it if you know that the service ignores the snapshots
+	// that it receives on applyCh. The value is the source position of the service's receive
+	// operation, such as "server.go:52". The first time that a snapshot is delivered, a warning with
+	// this position is printed to standard error.
 	IgnoresSnapshots string
 
-	// KeepSnapshot, if true, makes the server save a second copy of a small snapshot (up to 64
-	// bytes) inside its Raft state. It works around the test harness of early 2021, which loses the
-	// persister's snapshot in a crash. Make uses the copy if the persister has no snapshot. If a
-	// larger snapshot is lost, Make panics with an explanation.
+	// KeepSnapshot works around the lab's test harness of early 2021, which loses the persister's
+	// snapshot when a server crashes. If it is true, the server also saves the snapshot inside its
+	// Raft state, from which Make recovers it. This works only for snapshots of up to 64 bytes; if a
+	// larger one was lost, Make panics with an explanation.
 	KeepSnapshot bool
 }

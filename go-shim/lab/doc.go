@@ -1,6 +1,6 @@
 // Package lab replaces the Raft that students write in MIT's distributed systems labs (6.824, since
-// 2023 6.5840). It has the labs' Raft API, but imports nothing from any lab. Options supplies
-// everything that belongs to a lab or differs between the years.
+// 2023 6.5840). It has the labs' Raft API, but imports nothing from any lab. The caller passes the
+// lab's network, storage and other year-specific parts in [Options].
 //
 // The lab's own package raft shrinks to a few lines like these:
 //
@@ -31,21 +31,23 @@
 //		})
 //	}
 //
-// The labs' RPC package finds the one RPC method, Step, by its signature, and
-// names it "Raft.Step".
+// Servers use a single RPC, "Raft.Step". The labs' RPC package finds its handler, [Raft.Step], by
+// reflection.
 //
 // # What the labs rely on
 //
-// The first command has index 1, indexes have no gaps, and only commands and snapshots are
-// delivered. A command is delivered with its original Go type. The persister's snapshot holds only
-// the service's bytes, and is saved again with every state, as Save requires. State is persisted
-// before any reply that depends on it is sent. After a restart, delivery resumes after the
-// persister's snapshot. The service reads that snapshot itself, or receives it first if
-// Options.SnapshotFirst is set. No lock is held during a delivery. Once Kill has returned, nothing
-// is delivered and no RPC is made.
+//   - Only commands and snapshots are delivered on applyCh. Commands have consecutive indexes from
+//     1, and keep their original Go types.
+//   - State is persisted before any reply that depends on it is sent.
+//   - The persister's snapshot holds only the service's bytes. It is passed to every call of the
+//     persister's Save method, which would otherwise erase it.
+//   - After a restart, delivery resumes with the first command after the persister's snapshot. The
+//     service must read that snapshot itself, unless Options.SnapshotFirst is set.
+//   - No lock is held during a delivery.
+//   - Once Kill has returned, nothing is delivered and no RPC is made.
 //
 // # Goroutines
 //
-// A server runs the goroutines of package raft, whose applier calls Options.Deliver. Each RPC has
-// one more goroutine, until its Call returns.
+// A server runs the goroutines of Pontoon's package raft, one of which calls Options.Deliver. Each
+// outgoing RPC has one more goroutine, until Options.Call returns.
 package lab

@@ -27,8 +27,9 @@ func (h Host) Load() (state, snapshot []byte) {
 // snapshot differs from the one that was saved last.
 func (h Host) Save(state, snapshot []byte, changed bool) { h.host.save(state, snapshot, changed) }
 
-// Start encodes a command and passes the bytes to the callback start. The callback should append
-// them to the Raft's log, and return whether it did. Start panics if the command cannot be encoded.
+// Start helps to implement the lab's Raft.Start method. It encodes a command, and passes the bytes
+// to the given callback. The callback should append them to the Raft's log, and return whether it
+// did. Start panics if the command cannot be encoded.
 func (h Host) Start(command interface{}, start func(encoded []byte) bool) {
 	encoded, err := h.host.codec.encode(command)
 	if err != nil {
@@ -69,8 +70,9 @@ func (h Host) Deliver(m ApplyMsg) {
 // Done returns a channel that is closed when Kill is called.
 func (h Host) Done() <-chan struct{} { return h.host.done }
 
-// Stopped signals that the server will deliver nothing more, which lets Kill return. Call it once,
-// after the last call of Deliver and on the same goroutine.
+// Stopped tells the Host that the Raft will deliver nothing more. It runs the Options.Closed
+// callback, and lets Kill return. Call it once, from the goroutine that calls Deliver, after the
+// last delivery.
 func (h Host) Stopped() { h.host.Stopped() }
 
 // Kill stops the server's RPCs and deliveries. It returns once the Raft has called [Host.Stopped].

@@ -22,9 +22,10 @@ const checkerSleep = time.Millisecond
 
 var checkerSteps, checkerCPU, busyCheckers atomic.Int64
 
-// CheckerStep makes the work of the lab's linearizability checker take virtual time, so that the
-// checker's timeout can expire. The labrun tool inserts a call before each step of the checker's
-// model. Some of the calls sleep for the CPU time that the checker has used.
+// CheckerStep lets the timeout of the lab's linearizability checker expire in a test that runs on a
+// virtual clock. That clock does not advance while code computes, so CheckerStep periodically
+// sleeps for as long as the checker has computed. The labrun tool inserts a call before each
+// operation that the checker tries on its model.
 func CheckerStep() {
 	if seeded {
 		chargeChecker(stepCost)
@@ -34,9 +35,9 @@ func CheckerStep() {
 	}
 }
 
-// CheckerComparison makes the state comparisons of the lab's linearizability checker take virtual
-// time, as [CheckerStep] does for its steps. The labrun tool inserts a call before each comparison
-// with a visited state. After concurrent appends, one step can need thousands of comparisons.
+// CheckerComparison is like [CheckerStep], for the time that the linearizability checker spends
+// comparing a new state with the states that it has already visited. A single step can need
+// thousands of these comparisons. The labrun tool inserts a call before each one.
 func CheckerComparison() {
 	if seeded {
 		chargeChecker(comparisonCost)

@@ -33,13 +33,13 @@ func wait(d time.Duration) {
 	}
 }
 
-// Killed wakes the goroutines that the labrun tool has delayed to vary the schedule (see [Point]),
-// and returns when all other goroutines have blocked. labrun defers a call of it in every method
-// named Kill.
+// Killed ends the artificial delays that [Point] has imposed on goroutines, and lets those
+// goroutines run until they block. The labrun tool inserts "defer Killed()" into every method named
+// Kill, so that no delay lasts beyond the killing of a server.
 //
-// Without this, a delay could fail a correct Raft. A goroutine could check that its server is
-// alive, be delayed until after the server's restart, and then send on applyCh. The harness would
-// attribute that message to the restarted server.
+// Such a delay could make a correct Raft fail. For example, a goroutine sees that its server is
+// alive, and is then delayed while the test kills and restarts the server. When it finally sends on
+// applyCh, the test blames the restarted server for the stale message.
 //
 //go:norace
 func Killed() {

@@ -1,14 +1,16 @@
-// Package clock runs one test of a lab in virtual time: on the fake clock of package
-// testing/synctest, which jumps ahead whenever all goroutines are blocked.
+// Package clock runs a lab's test on a virtual clock, so that sleeps and timeouts take no real
+// time. This is the fake clock of package testing/synctest: it jumps ahead when all goroutines are
+// blocked, and does not advance otherwise.
 //
 // labrun, Pontoon's test runner, compiles the package into the lab's test binary. It adds an entry
 // point that calls [Run], and inserts calls of the other functions into copies of the lab's files.
-// The added code uses no predeclared identifier and no language feature newer than Go 1.0, so it
-// compiles whatever the student declares and whatever go.mod says. If the same binary runs a test
-// directly, in real time, the inserted calls have no effect.
+// The inserted calls have no effect in a test that runs in real time. They must compile in any
+// student's package, so they use only the syntax of Go 1.0, and no built-in name that a student
+// could have redefined.
 //
-// A run can also be given a random seed, which needs labrun's patch of the Go runtime. The same
-// seed repeats the same run, and different seeds give different goroutine schedules: see [Point].
+// labrun can also make the goroutine schedule depend on a random seed, by patching the Go runtime.
+// The same seed then repeats the same run, and different seeds try different schedules: see
+// [Point].
 //
 // The package needs Go 1.25 or later and the linker flag -checklinkname=0.
 package clock

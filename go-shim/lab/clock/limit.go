@@ -12,11 +12,12 @@ import (
 	"pontoon.dev/go-shim/lab/clock/protocol"
 )
 
-// Limit tracks one time limit in a lab's test or harness. The labrun tool adds artificial delays to
-// a test, and uses a Limit to find out whether they caused a timeout. It declares one for each
-// statement that fails the test on a timeout. If that statement runs, the Limit reports how much of
-// the elapsed time came from the delays, and labrun may repeat the test without them. The zero
-// value measures from the start of the test.
+// Limit measures the time that counts toward one timeout in a lab's test. The labrun tool slows
+// tests with artificial delays, which can themselves cause a timeout. So when the test times out,
+// the Limit reports how much of the elapsed time was due to those delays, and labrun may repeat the
+// test without them.
+//
+// The zero value measures from the start of the test.
 type Limit struct{ start, held, paused time.Duration }
 
 // Start marks the beginning of the period that the time limit applies to. The labrun tool inserts a
@@ -27,8 +28,8 @@ func (l *Limit) Start() {
 	}
 }
 
-// Exceed reports to the labrun tool that an operation finished, but took longer than the time
-// limit. labrun inserts a call before the statement that fails the test.
+// Exceed reports to the labrun tool that an operation finished, but took longer than the test
+// allows. labrun inserts a call just before the statement that fails the test for this reason.
 func (l *Limit) Exceed() { l.expire(protocol.Measured) }
 
 // GiveUp reports to the labrun tool that the test has reached the time limit while it was still

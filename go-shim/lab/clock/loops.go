@@ -23,9 +23,10 @@ const (
 	noteAt        = 1000                      // consecutive pauses
 )
 
-// Loop detects a busy loop and makes it sleep. The virtual clock advances only when all goroutines
-// are blocked, so a busy loop would stop it. The labrun tool declares a Loop in each function that
-// has a loop without a fixed number of iterations.
+// Loop detects a busy loop and makes it sleep. The test's virtual clock advances only when all
+// goroutines are blocked, so a loop that never blocks would keep every timer from firing. The
+// labrun tool declares a Loop in each function that has a loop without a fixed number of
+// iterations.
 type Loop struct {
 	turns  int       // since the last look at the clock
 	pauses int       // since the loop last waited by itself
@@ -65,9 +66,9 @@ func (l *Loop) check() {
 	l.turns, l.at = 0, time.Now()
 }
 
-// Step keeps a long computation from stopping the virtual clock. It sleeps for 100 ms of virtual
-// time if the process has computed for a long time without the clock advancing. The labrun tool
-// inserts a call at the start of the body of each counting or range loop.
+// Step lets timers fire during a long computation. The test's virtual clock advances only when all
+// goroutines are blocked, so Step sleeps for 100 ms on that clock if it has not advanced for a long
+// time. The labrun tool inserts a call at the start of the body of each counting or range loop.
 func Step() {
 	if isStalled() {
 		time.Sleep(tickEvery)

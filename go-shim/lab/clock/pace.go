@@ -21,13 +21,15 @@ const rpcTime = 100 * time.Microsecond
 // clientCalls counts the RPCs of clients.
 var clientCalls atomic.Int64
 
-// Call sleeps to simulate the latency of an RPC in a lab that uses Raft. method is the RPC's name,
-// such as "Raft.AppendEntries". raft is the service name (the part before the dot) of the RPCs
-// between Raft servers. All other RPCs count as clients' RPCs.
+// Call sleeps on the test's virtual clock to simulate the latency of an RPC in a lab that uses
+// Raft. The first argument is the RPC's name, such as "Raft.AppendEntries". If the part before the
+// dot is "Raft" or equals the second argument, the RPC is between Raft servers. Otherwise it is
+// from a client.
 //
-// An RPC between servers takes about as long as in real time. A client's RPC takes 20 ms, because
-// faster clients would produce minutes of CPU work in a few virtual seconds. The first 3,000 client
-// RPCs take only 1 ms, so that the lab's speed test can pass.
+// An RPC between servers takes 0.1 ms. The first 3,000 RPCs from clients take 1 ms each, which is
+// fast enough for the lab's speed test. Later ones take 20 ms, so that a test that runs for a fixed
+// time makes fewer requests and needs less CPU time. All RPCs take longer while the test uses much
+// CPU time.
 func Call(method, raft string) {
 	service, _, _ := strings.Cut(method, ".")
 	Point(crc32.ChecksumIEEE([]byte(method)))
@@ -44,9 +46,9 @@ func Call(method, raft string) {
 	}
 }
 
-// CallWithoutRaft sleeps to simulate the latency of an RPC in a lab with a single server. The first
-// 15,000 RPCs take 1 ms each. Later ones take 0.2 ms, because that lab's memory tests must serve
-// 100,000 clients in two minutes.
+// CallWithoutRaft sleeps to simulate the latency of an RPC in the lab that has a single key/value
+// server. Each RPC normally takes 1 ms. After 15,000 RPCs this drops to 0.2 ms, so that the lab's
+// largest tests can serve their 100,000 clients within the two-minute limit.
 func CallWithoutRaft() {
 	if virtual {
 		clientCall(15000, 200*time.Microsecond)

@@ -25,9 +25,10 @@ func increasing(last *atomic.Int64, now int64) int64 {
 	}
 }
 
-// Now adjusts a result of time.Now so that it is at least a nanosecond after the previous one. The
-// virtual clock does not advance while code runs, so IDs and random seeds taken from it would
-// otherwise be equal. A time from the real clock is returned unchanged.
+// Now takes a result of time.Now, and moves it forward if necessary, so that each call returns a
+// later time than the previous call. Students' code often derives unique IDs or random seeds from
+// the time, but the test's virtual clock does not advance while code runs. A time from the real
+// clock is returned unchanged.
 func Now(now time.Time) time.Time {
 	if !virtual || !inBubble(now) {
 		return now
@@ -50,9 +51,11 @@ func inBubble(now time.Time) bool { return now == now.Round(0) }
 // maxJitter is typical of how late a real timer fires, and more than an RPC takes.
 const maxJitter = 250 * time.Microsecond
 
-// Sleep returns d plus a random delay of up to 250 µs, because real timers fire slightly late. The
-// labrun tool passes the argument of each time.Sleep through it. The delay keeps servers with equal
-// timeouts from staying in lockstep, and makes time.Since(start) > d true after sleeping for d.
+// Sleep lengthens the duration of a sleep: it returns d plus a random delay of up to 250 µs, and
+// does not itself sleep. The labrun tool rewrites time.Sleep(d) to time.Sleep(Sleep(d)).
+//
+// The delay imitates real timers, which fire slightly late. Without it, servers with equal timeouts
+// would stay in lockstep on the test's virtual clock.
 func Sleep(d time.Duration) time.Duration {
 	if !virtual || d <= 0 || d > d+maxJitter { // the last is an overflow
 		return d
@@ -67,9 +70,10 @@ var timersOutside atomic.Bool
 // of each new timer through it.
 func Timer(d time.Duration) time.Duration { return Sleep(Ticker(d)) }
 
-// Ticker returns d unchanged, because a real ticker does not drift. The labrun tool passes the
-// period of each new ticker through it, to detect tickers that are created outside the test and so
-// run in real time.
+// Ticker records whether a ticker is being created outside the test, for example during package
+// initialization. Such a ticker runs on the real clock instead of the test's virtual clock, which
+// [Run] must take into account. The labrun tool passes the period of each new ticker through this
+// function, which returns it unchanged.
 func Ticker(d time.Duration) time.Duration {
 	if virtual && !inBubble(time.Now()) {
 		timersOutside.Store(true)

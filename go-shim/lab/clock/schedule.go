@@ -71,10 +71,11 @@ func oneIn(rate, random uint64) bool { return rate != 0 && random&(rate-1) == 0 
 // upTo draws a duration from 1 ns to d.
 func upTo(d time.Duration) time.Duration { return 1 + time.Duration(patch.draw()%uint64(d)) }
 
-// Point may delay the calling goroutine or let others run first, so that different seeds try
-// different schedules. It does so only in a run with a seed. The labrun tool inserts calls into the
-// student's code around locks, channel operations and go statements. place identifies the call
-// site, and does not depend on line numbers.
+// Point varies the goroutine schedule: it may delay the calling goroutine, or let others run first.
+// The choice depends on the random seed in the environment variable [protocol.SeedEnv]; if there is
+// no seed, Point does neither. The labrun tool inserts calls into the student's code around locks,
+// channel operations and go statements. The argument is an ID of the call site that does not depend
+// on line numbers.
 func Point(place uint32) {
 	defer process.Check()
 	if !seeded {

@@ -31,9 +31,9 @@ func enterSlot(slot int) time.Time {
 	return time.Unix(0, start).Add(time.Duration(slot) * slotLength)
 }
 
-// RunInSlot is like [Run], but runs the given test function. Use it to repeat a single test of
-// [RunSeries]: with the same seed and slot, the test runs the same way. slot is the number of the
-// hour of virtual time in which the test starts.
+// RunInSlot repeats one test of a [RunSeries] call on its own, with the failure diagnostics of
+// [Run]. Pass the number (slot) that the test had in the series. With the same random seed, the
+// test then behaves as it did in the series.
 func RunInSlot(t *testing.T, slot int, test func(*testing.T)) {
 	if seeded {
 		seedStart = enterSlot(slot)
@@ -45,10 +45,13 @@ func RunInSlot(t *testing.T, slot int, test func(*testing.T)) {
 	Run(t)
 }
 
-// RunSeries runs several short tests in one process, each in its own numbered hour of virtual time,
-// called a slot. It calls test once for each of slots, which must be in ascending order. The run
-// must have a seed. RunSeries does not diagnose failures, so repeat a test that does not pass with
-// [RunInSlot].
+// RunSeries runs several short tests one after another, to save starting a process for each. The
+// tests are identified by the numbers in slots, which must be ascending, and the callback runs the
+// test with the given number. Test n starts at hour n on the virtual clock, so its timing does not
+// depend on the earlier tests.
+//
+// The environment variable [protocol.SeedEnv] must hold a random seed. RunSeries does not diagnose
+// failures, so repeat a failed test with [RunInSlot].
 func RunSeries(t *testing.T, slots []int, test func(slot int)) {
 	registered[os.Getenv(protocol.TestEnv)] = func(*testing.T) {}
 	s, err := newSession()

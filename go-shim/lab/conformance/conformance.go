@@ -1,11 +1,11 @@
 // Package conformance has the test scenarios that the command labrun check runs. Each scenario
 // tests one rule of Raft, and runs on any Raft with the labs' interface: see package rig.
 //
-// Every correct Raft must pass, including one with PreVote, no-op entries or slow timers. So a
-// scenario checks safety only for entries that were applied. It expects progress only from a
-// majority that is fully connected for many election timeouts. Any other condition that it needs,
-// such as a particular server winning an election, belongs to its set-up. If the set-up is not
-// reached, the Raft has not failed.
+// The scenarios must accept every correct Raft, including one with PreVote, no-op entries or slow
+// timers. So they check safety only for entries that were applied, and expect progress only from a
+// majority that stays connected for many election timeouts. Some scenarios need a situation that
+// Raft does not guarantee, such as a particular server winning an election. If that situation does
+// not arise, the scenario is inconclusive and does not count as a failure.
 //
 // The package is a part of labrun, and its API can change in any release.
 package conformance
@@ -55,9 +55,8 @@ var Scenarios = slices.Concat(
 	in(Snapshots, snapshotScenarios, installScenarios),
 )
 
-// Extends reports whether s is a harder variant of the scenario other. If both scenarios violate an
-// invariant, the labrun tool does not blame the rule that s tests, because the simpler scenario
-// already shows the bug.
+// Extends reports whether s is a harder variant of the given scenario. If the Raft violates the
+// same invariant in both, the labrun tool reports a single bug, under the simpler scenario.
 func (s *Scenario) Extends(other *Scenario) bool {
 	return s.Name == "outdated-snapshot-call" && other.Name == "install-behind-commands"
 }

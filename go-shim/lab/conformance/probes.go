@@ -8,8 +8,9 @@ import (
 )
 
 // Probes are scenarios that detect which parts of the lab the student has implemented, one for each
-// part. A part counts as not implemented if its probe's expectation fails. Any other outcome after
-// the probe's set-up, even a crash, counts as implemented.
+// part. Each looks for any sign of its part, such as a write to the persister. If it finds none,
+// the part counts as not implemented. A crash while the probe exercises the part counts as a sign
+// that the part is implemented.
 var Probes = []*Scenario{
 	{Name: "elections-written", Part: Elections, Servers: 3, Run: probeElections},
 	{Name: "log-written", Part: Log, Servers: 3, Run: probeLog},

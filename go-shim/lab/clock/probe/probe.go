@@ -1,10 +1,13 @@
 // Package probe measures how late timers fire while a lab's test runs in real time. labrun,
 // Pontoon's test runner, imports it into the test binary, where it starts by itself.
 //
-// The package writes three durations, in nanoseconds, to the file named in the environment variable
-// [protocol.ProbeEnv]: the longest delay, the sum of the delays above [protocol.LateFrom], and how
-// long the process's threads waited for a CPU (0 except on Linux). It rewrites them periodically,
-// because the process may exit at any time.
+// The environment variable [protocol.ProbeEnv] names the file for the results. The process may exit
+// at any time, so the package rewrites that file periodically. It holds three durations, in
+// nanoseconds:
+//
+//   - the longest delay of a timer;
+//   - the sum of all delays that were longer than [protocol.LateFrom];
+//   - the total time that the process's threads waited for a CPU (measured only on Linux).
 package probe
 
 import (

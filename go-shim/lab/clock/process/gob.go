@@ -32,9 +32,10 @@ func (s *typeSet) has(t reflect.Type) bool {
 // The types that were registered during initialization, and those that only some processes did.
 var everywhere, somewhere typeSet
 
-// Registered records that the calling simulated process has registered the type of value with gob,
-// and returns value. The labrun tool rewrites gob.Register(v) to gob.Register(Registered(v)), so
-// that [Coded] can check each process's registrations.
+// Registered records that the calling simulated process registers the argument's type with
+// encoding/gob, and returns the argument. [Coded] uses these records to detect a process that uses
+// a type without registering it. The labrun tool rewrites gob.Register(v) to
+// gob.Register(Registered(v)).
 func Registered(value any) any {
 	if value == nil {
 		return nil
@@ -56,10 +57,11 @@ func baseType(t reflect.Type) reflect.Type {
 	return t
 }
 
-// Coded checks a value that labgob has just encoded or decoded. It stops the test if the value
-// contains a type that only other simulated processes have registered with gob. Simulated processes
-// share gob's table of types, so the missing registration would otherwise go unnoticed. value may
-// be a reflect.Value.
+// Coded detects a missing call of gob.Register. All simulated processes share gob's table of types,
+// so one process's registration could hide that another process lacks it.
+//
+// The argument is a value that was just encoded or decoded, or its reflect.Value. If it contains a
+// type that only other processes have registered, Coded stops the test: see [Unsupported].
 func Coded(value any) {
 	p := current().process
 	if p == nil || p.types.size.Load() == somewhere.size.Load() {

@@ -19,9 +19,9 @@ func (p *Process) Kill() error {
 	return err
 }
 
-// Exit replaces os.Exit. If a simulated server calls it with code 0, only that server exits. Any
-// other call exits the real process and so ends the test, because the lab's tester fails every test
-// in which a server has died.
+// Exit replaces os.Exit. If a simulated server calls it with code 0, only that server exits. In all
+// other cases the real process exits, which ends the test. (A server that exits with an error would
+// fail the lab's test anyway.)
 func Exit(code int) {
 	Check()
 	p := server()
@@ -56,8 +56,8 @@ func (p *Process) hold(resource io.Closer) {
 
 // Check blocks forever if the caller's simulated process has been killed. This is how the
 // goroutines of a killed process stop. The labrun tool inserts a call after every blocking
-// operation, so a goroutine does not stop in the middle of non-blocking code that holds a shared
-// lock, such as a logger's.
+// operation. Stopping a goroutine at an arbitrary point would be unsafe, because it might hold a
+// lock that all simulated processes share, such as a logger's.
 func Check() {
 	if p := current().process; p != nil && p.dead.Load() {
 		park()
@@ -85,8 +85,8 @@ func Owned(f func()) func() {
 var owners [1 << 20]uint32
 
 // Identify records which simulated process the calling goroutine belongs to, so that [Stopped] can
-// look it up. goroutine is the caller's goroutine ID. These IDs are available only in a run with a
-// seed, where one goroutine runs at a time.
+// look it up. The argument is the ID that the Go runtime gave to that goroutine. Identify takes no
+// lock, so use it only with labrun's patched Go runtime, while that runs one goroutine at a time.
 func Identify(goroutine uint64) {
 	if p := current().process; p != nil {
 		owners[goroutine%uint64(len(owners))] = uint32(p.Pid)

@@ -33,10 +33,10 @@ func NewEnd(name, end any) {
 	}
 }
 
-// TestersEnd returns the RPC endpoint (a labrpc.ClientEnd) that the tester, the process that runs
-// the test, created under the given name. With it a simulated server sends RPCs directly on the
-// tester's network, instead of through a socket. It returns nil if the caller is not a server, or
-// if the name is unknown.
+// TestersEnd returns the RPC endpoint (a labrpc.ClientEnd) that the test created under the given
+// name. A simulated server uses this endpoint to send RPCs directly on the test's network, instead
+// of through a socket. The result is nil if the name is unknown, or if the caller is not a
+// simulated server.
 func TestersEnd(name any) any {
 	end, ok := ends.Load(name)
 	if !ok || server() == nil {
@@ -46,9 +46,9 @@ func TestersEnd(name any) any {
 	return end
 }
 
-// Connected reports whether an RPC endpoint (a labrpc.ClientEnd) came from [TestersEnd]. Such an
-// endpoint is already on the tester's simulated network, so a server need not forward its RPCs to
-// the tester through a socket.
+// Connected reports whether an RPC endpoint (a labrpc.ClientEnd) was returned by [TestersEnd], and
+// so sends directly on the test's network. If a simulated server passes any other endpoint,
+// Connected stops the test: see [Unsupported].
 func Connected(end any) bool {
 	_, ok := shared.Load(end)
 	if !ok && server() != nil {
@@ -57,10 +57,12 @@ func Connected(end any) bool {
 	return ok
 }
 
-// NewService records an RPC service that labrpc's MakeService has created in a simulated server.
-// receiver is the object whose methods handle the RPCs. library is true if the lab runs on a
-// library's Raft instead of the student's. A library's goroutines do not call [Check], so when the
-// process is killed, that Raft is stopped through its Kill method.
+// NewService records an RPC service that labrpc.MakeService has created in a simulated server. The
+// second argument is the object whose methods handle the RPCs.
+//
+// Set the last argument to true if a Raft library, such as Pontoon, replaces the student's Raft. A
+// library's goroutines never call [Check], so killing the simulated process would not stop them.
+// NewService therefore arranges to call that Raft's Kill method when the process ends.
 func NewService(service, receiver any, library bool) {
 	p := server()
 	if p == nil {
@@ -107,9 +109,10 @@ func AddService(service any, dispatch Dispatch) {
 	}
 }
 
-// Route returns the function that delivers RPCs to the simulated server that the caller has just
-// started. That function calls the handler registered with [AddService] directly, and uses
-// throughSocket if there is none. A request in progress fails if the server exits.
+// Route returns a function that delivers RPCs to the simulated server that the calling goroutine
+// started most recently. If the server has registered the RPC's service with [AddService], the
+// function calls its handler directly, and fails if the server exits during the call. It passes all
+// other RPCs to throughSocket.
 func Route(throughSocket Dispatch) Dispatch {
 	p := current().child
 	system.mu.Lock()

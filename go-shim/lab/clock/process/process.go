@@ -112,10 +112,11 @@ func newProcess(args []string) *Process {
 // failed reports whether the test has failed.
 var failed = func() bool { return false }
 
-// Begin creates the simulated process of the tester, which runs the test, and puts the calling
-// goroutine in it. It has no effect unless [Register] has been called. delay returns the extra
-// latency of each request from the tester to a server. hasFailed reports whether the test has
-// failed.
+// Begin creates the simulated process that runs the test itself, and puts the calling goroutine in
+// it. It has no effect unless [Register] has been called.
+//
+// The first callback returns how much latency to add to a request from the test to a server. The
+// second reports whether the test has already failed.
 func Begin(delay func() time.Duration, hasFailed func() bool) {
 	if len(programs) > 0 {
 		throttle, failed = delay, hasFailed

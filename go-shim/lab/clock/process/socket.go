@@ -82,8 +82,8 @@ func DialTimeout(network, address string, _ time.Duration) (net.Conn, error) {
 	return Dial(network, address)
 }
 
-// Remove replaces os.Remove. It does nothing if the file is a socket. This test's sockets are
-// simulated and have no files, so a real socket of the same name may belong to another test.
+// Remove replaces os.Remove, but never removes a socket file. Simulated sockets have no files, so
+// any socket file that exists belongs to another program, such as a test that runs in parallel.
 func Remove(name string) error {
 	if info, err := os.Lstat(name); err == nil && info.Mode()&os.ModeSocket != 0 {
 		return nil

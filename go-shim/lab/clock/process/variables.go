@@ -11,9 +11,9 @@ import (
 )
 
 // Own gives each simulated process its own copy of a package-level variable. It takes the
-// variable's address, and returns the address of the calling process's copy. The copy is shallow,
-// and is made at the process's first use. The process that runs the test has a copy too, so the
-// original keeps its initial value.
+// variable's address, and returns the address of the calling process's copy. Each process,
+// including the one that runs the test, gets a shallow copy of the variable's initial value on
+// first use.
 func Own[T any](variable *T) *T {
 	p := current().process
 	if p == nil || variable == nil {

@@ -1,6 +1,6 @@
 package protocol
 
-// Killed is the prefix of an output line that lists the IDs of the goroutines that belong to killed
-// servers. A test prints the line when it panics at its virtual time limit, so that the labrun tool
-// can recognize these goroutines in the stack dump.
+// Killed is the prefix of an output line that lists the IDs of the goroutines of killed servers. A
+// test that exceeds its time limit ([LimitEnv]) prints this line with a dump of all stacks. The
+// labrun tool uses the line to tell these goroutines from the live ones in the dump.
 const Killed = "goroutines of killed servers:"

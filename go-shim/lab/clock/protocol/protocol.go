@@ -11,8 +11,9 @@ const (
 	TestEnv = "PONTOON_VIRTUAL_TEST"
 	// LimitEnv names the environment variable that holds how much virtual time the test may take.
 	LimitEnv = "PONTOON_VIRTUAL_LIMIT"
-	// StillEnv names the environment variable that holds how much CPU time the test may use without
-	// the virtual clock advancing. After that the test is aborted.
+	// StillEnv names the environment variable that holds a limit on CPU time, for detecting a stuck
+	// test. The test is aborted if it uses this much CPU time while its virtual clock does not
+	// advance.
 	StillEnv = "PONTOON_VIRTUAL_STILL"
 	// WallEnv names the environment variable that holds how much real time the test may take. The
 	// labrun tool enforces this timeout.
@@ -26,15 +27,16 @@ const (
 	// DebugEnv names the environment variable that is set when the test runs under a debugger. It
 	// turns off the watchdog that aborts a test whose virtual clock has stopped.
 	DebugEnv = "PONTOON_VIRTUAL_DEBUG"
-	// UnpacedEnv names the environment variable that holds a virtual time, measured from the start
-	// of the test. From that time on, the labrun tool stops slowing the test with simulated CPU
-	// time, extra RPC latency and scheduling delays.
+	// UnpacedEnv names the environment variable that turns off the artificial delays that the labrun
+	// tool adds to a test, such as extra RPC latency. Its value is a duration: the delays stop when
+	// that much time has passed on the test's virtual clock.
 	UnpacedEnv = "PONTOON_VIRTUAL_UNPACED"
 )
 
-// StatusSize is the size in bytes of the status file, in which a test process reports to the labrun
-// tool. The file holds a state such as [Pass] and the elapsed virtual time, padded with spaces.
-// labrun allocates it in advance, because the test may fill the disk.
+// StatusSize is the size in bytes of the status file, in which a test process reports its result to
+// the labrun tool. The file holds a state such as [Pass] and the test's duration on the virtual
+// clock, padded with spaces. labrun creates the file at full size in advance, so that the result
+// can be written even if the test fills the disk.
 const StatusSize = 64
 
 // The states of a test, which the test process reports to the labrun tool in the status file.
@@ -43,22 +45,22 @@ const (
 	Skip    = "skip"
 	Fail    = "fail"
 	Running = "running"
-	// Computing and Blocked mean that the test was aborted because its virtual clock stopped
-	// advancing. Computing means that a goroutine kept running without blocking. Blocked means that
-	// a goroutine waited for something that virtual time does not control, such as I/O.
+	// Computing and Blocked are the states of a test that was aborted because its virtual clock could
+	// not advance. In the state Computing, the cause was a goroutine that never blocked. In the state
+	// Blocked, it was a goroutine that waited for something outside the test, such as I/O.
 	Computing = "computing"
 	Blocked   = "blocked"
 )
 
 // The strings by which the labrun tool recognizes special lines in the output of a test process.
 const (
-	// Spins is part of the panic message of a test that was aborted because a goroutine kept
-	// running and so stopped the virtual clock. Several samples of the running goroutines' stacks
-	// come after the message.
+	// Spins is part of the panic message of a test that was aborted because a goroutine never
+	// blocked, which kept the virtual clock from advancing. The message is followed by several
+	// samples of the running goroutines' stacks.
 	Spins = "of CPU time in which the virtual clock could not advance"
 	// Waits is part of the panic message of a test that was aborted because a goroutine waited for
-	// something that virtual time does not control. The stacks of the waiting goroutines come after
-	// the message.
+	// something outside the test, which kept the virtual clock from advancing. The message is
+	// followed by the stacks of the waiting goroutines.
 	Waits = "of waiting for I/O, or for a timer or channel that was created outside the test"
 	// Locked is the heading under which a failed test prints the stacks of the goroutines that had
 	// waited a long time for a lock.
@@ -69,13 +71,14 @@ const (
 	// Expired is the prefix of an output line that reports an exceeded time limit. The rest of the
 	// line is an [Expiry] in JSON.
 	Expired = "\x16expired: "
-	// Stamp is the delimiter before and after the virtual timestamp that is put in front of a
-	// test's output lines in a run with a seed.
+	// Stamp is printed before and after the timestamp at the start of a line of test output. The
+	// timestamp comes from the virtual clock. Lines have one only if the environment variable
+	// [SeedEnv] is set.
 	Stamp = "\x17"
 )
 
-// Expiry reports that a test failed because it exceeded a time limit. It is printed only if that
-// was the test's first failure.
+// Expiry describes a time limit that a test has exceeded. The test process prints it as JSON after
+// the prefix [Expired], unless the test had already failed.
 type Expiry struct {
 	// Start and End are the virtual times at which the period under the time limit began and ended,
 	// measured from the start of the test.

@@ -22,10 +22,11 @@ import (
 	"pontoon.dev/go-shim/trace/hook"
 )
 
-// Run runs the scenarios that the environment variable [rig.ScenariosEnv] lists. It prints a log
-// and records a trace only if the list has exactly one scenario. impl is the name of the Raft
-// implementation in the trace. constructor is the Raft's Make function. For year and condInstall,
-// see the fields of [rig.Lab].
+// Run runs the scenarios that the environment variable [rig.ScenariosEnv] lists. If it lists
+// exactly one, Run also prints that scenario's steps and records a trace.
+//
+// The last three arguments become the Make, Year and CondInstall fields of a [rig.Lab]. The
+// argument impl names the Raft implementation in the trace.
 func Run(t *testing.T, impl string, constructor any, year int, condInstall bool) {
 	lab := rig.Lab{Make: constructor, Year: year, CondInstall: condInstall}
 	if year >= 2026 {
@@ -82,10 +83,11 @@ func logRecord(t *testing.T, r rig.Record) {
 // cluster belongs to the scenario that is running.
 var cluster atomic.Pointer[rig.Cluster]
 
-// Call sends an RPC through the network of the running scenario. The labrun tool inserts a call at
-// the start of labrpc's ClientEnd.Call. The result ours is true if clientEnd belongs to the
-// scenario. In that case ok says whether a reply arrived, and ClientEnd.Call must return it
-// immediately.
+// Call diverts an RPC to the simulated network of the running scenario. The labrun tool inserts a
+// call at the start of labrpc's ClientEnd.Call.
+//
+// The first result reports whether a reply arrived. The second reports whether clientEnd belongs to
+// the scenario. If it does not, nothing is sent, and labrpc must send the RPC itself.
 func Call(clientEnd any, method string, args, reply any) (ok, ours bool) {
 	if c := cluster.Load(); c != nil {
 		return c.Call(clientEnd, method, args, reply)

@@ -36,9 +36,9 @@ type Cluster struct {
 	history
 }
 
-// New returns a cluster of n servers that run the Raft described by lab. The cluster calls journal
-// with each [Record] of the run, and reports network activity to tracer. New returns nil if the
-// Raft does not have the lab's interface.
+// New returns a cluster of n servers that run the given lab's Raft. The cluster passes a [Record]
+// of each step and result to the journal callback, and reports its network activity to the tracer.
+// New returns nil if the Raft lacks the interface that the lab requires.
 func New(lab Lab, n int, tracer Tracer, journal func(Record)) *Cluster {
 	constructor, err := newConstructor(lab.Make)
 	if err != nil {
@@ -114,17 +114,17 @@ func (c *Cluster) Step(format string, args ...any) {
 	c.record(Record{Kind: c.phase, Text: fmt.Sprintf(format, args...)})
 }
 
-// Test marks the end of the scenario's set-up and the start of the actual test, and describes the
-// next step as [Cluster.Step] does. Call it before that step changes anything, so that any
-// resulting failure is attributed to the rule that the scenario tests.
+// Test is like [Cluster.Step], but also marks the end of the scenario's set-up and the start of the
+// actual test. A violation of an invariant is blamed on the scenario's rule only if it happens
+// after this call, so call Test before performing the step that it describes.
 func (c *Cluster) Test(format string, args ...any) {
 	c.phase = Tested
 	c.Step(format, args...)
 }
 
 // Require checks a precondition of the scenario. If ok is false, it ends the scenario as
-// [Unreached], which is not a failure of the Raft. reason should not name a server, so that the
-// report can group equal reasons.
+// [Unreached], which is not a failure of the Raft. Do not name a server in the reason, because the
+// report groups runs whose reasons have the same text.
 func (c *Cluster) Require(ok bool, reason string) {
 	if !ok {
 		c.end(Unreached, reason)
@@ -141,9 +141,9 @@ func (c *Cluster) Expect(ok bool, format string, args ...any) {
 	c.stopIfEnded()
 }
 
-// Eventually calls attempt, which should wait for some progress, and ends the scenario as [Failed]
-// if it returns false. format and args say what did not happen. The elapsed time and the servers'
-// states are appended to that message.
+// Eventually checks that something happens in time. The callback should wait for the event, and
+// report whether it happened. If it did not, the scenario ends as [Failed]. The failure message is
+// built from format and args, followed by the elapsed time and the servers' states.
 func (c *Cluster) Eventually(attempt func() bool, format string, args ...any) {
 	begin := time.Now()
 	c.awaited = fmt.Sprintf(format, args...)

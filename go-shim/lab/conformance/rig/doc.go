@@ -1,19 +1,20 @@
 // Package rig runs a scripted test scenario on any Raft that has the labs' interface.
 //
-// A [Cluster] has servers, a network and a service for each server. The network passes, drops,
-// holds or repeats requests and replies, and never interprets them: it knows only a request's
-// time and size, and what its sender's GetState returned. The rig also checks the [Invariants]
+// A [Cluster] has servers and a simulated network. Each server has a Raft, and a service that reads
+// its applyCh. The network can deliver, drop, delay or duplicate messages. It never interprets
+// their contents, because each Raft has its own message formats. The [Invariants] are checked
 // throughout every scenario.
 //
-// A scenario narrates what it does. [Cluster.Step] describes the set-up, and [Cluster.Test] begins
-// the experiment. If [Cluster.Require] fails, the set-up was not reached, which is no fault of the
-// Raft. If [Cluster.Expect] fails, the Raft has broken the rule under test.
+// A scenario first sets up a situation, and then tests one rule in it. It describes each step with
+// [Cluster.Step], and marks the end of the set-up with [Cluster.Test]. It checks its set-up with
+// [Cluster.Require], whose failure is not the Raft's fault. It checks the rule with
+// [Cluster.Expect].
 //
 // # Goroutines
 //
 // One mutex guards a cluster. The scenario's goroutine holds it except while it waits, so a
-// scenario reads the fields of servers and requests directly. That goroutine never calls into
-// a Raft, which might not return.
+// scenario can read the fields of servers and requests directly. All calls into a Raft run on other
+// goroutines, because a faulty Raft might never return.
 //
 // The package is a part of labrun, and its API can change in any release.
 package rig

@@ -49,8 +49,9 @@ type Tracer interface {
 	// Handle is called just before the handler of an RPC runs. The function that it returns is
 	// called with the reply when the handler has returned.
 	Handle(method string) (replied func(reply any))
-	// Repeat records that the network sends a duplicate of a request. The caller must deliver the
-	// duplicate under the returned method name, and call lost when it drops the duplicate's reply.
+	// Repeat is called when the network duplicates a request. The first result is the method name to
+	// deliver the duplicate under, which identifies it in the trace. The second is a function that
+	// the cluster calls when it drops the reply to the duplicate.
 	Repeat(end any, method string, args any) (name string, lost func())
 	Receive(applyCh, message any)
 }

@@ -15,9 +15,9 @@ const (
 	Pass
 	// Hold keeps the message in flight until the scenario calls Release or Lose.
 	Hold
-	// VotesOnly lets a server win an election but not replicate entries. It drops the requests of a
-	// leader and delivers all others. As an exception, it delivers a leader's request if the
-	// destination has a higher term, and so will reject it.
+	// VotesOnly lets a server win an election but not replicate entries: requests are dropped if
+	// their sender is a leader, and delivered otherwise. A leader's request is still delivered to a
+	// server with a higher term, since that server will only reject it.
 	VotesOnly
 )
 
@@ -73,8 +73,8 @@ func (c *Cluster) attach(in *incarnation) {
 	}
 }
 
-// Link sets how the network treats the RPCs that the server from makes to the server to. The
-// parameter request is the [Action] for their requests, and reply is the Action for their replies.
+// Link sets how the network treats RPCs in one direction, from the first server to the second. The
+// first [Action] applies to the requests, and the second to their replies.
 func (c *Cluster) Link(from, to *Server, request, reply Action) {
 	c.links[way{from, to}] = link{request, reply}
 	if from.current != nil && from != to {

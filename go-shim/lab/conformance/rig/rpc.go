@@ -19,9 +19,9 @@ const (
 	manyFailing = 40
 )
 
-// Call sends an RPC through the cluster's network, in place of labrpc's ClientEnd.Call. ok is true
-// if a reply arrived. ours is false if clientEnd does not belong to this cluster, in which case
-// nothing is sent.
+// Call sends an RPC through the cluster's network, in place of labrpc's ClientEnd.Call. The first
+// result reports whether a reply arrived. The second reports whether clientEnd belongs to this
+// cluster; if it does not, nothing is sent.
 func (c *Cluster) Call(clientEnd any, method string, args, reply any) (ok, ours bool) {
 	c.mu.Lock()
 	e, ours := c.ends[clientEnd]

@@ -27,8 +27,8 @@ type Server struct {
 	// Installed is the last log index of the latest snapshot that the server's service received on
 	// applyCh. It is 0 if there has been none since the server started.
 	Installed int
-	// LastSent is the time at which the server last tried to send a request. Requests from
-	// goroutines that keep running after a crash count too.
+	// LastSent is the time at which the server last tried to send a request. It is updated even after
+	// a crash, if the crashed Raft's goroutines keep trying to send.
 	LastSent time.Time
 
 	// ServiceDelay simulates a slow service: it is how long the server's service sleeps after each
@@ -131,9 +131,9 @@ func (c *Cluster) Crash(servers ...*Server) {
 	}
 }
 
-// Wipe crashes a server and erases its persisted state. The server may then vote twice in a term,
-// so the cluster also forgets the leaders seen so far: a second leader of such a term is not
-// reported as a violation.
+// Wipe crashes a server and erases its persisted state. The server forgets its votes, so even a
+// correct Raft could then elect two leaders in one term. To avoid reporting that as a violation,
+// the cluster discards its record of past leaders.
 func (c *Cluster) Wipe(s *Server) {
 	c.Crash(s)
 	s.persister = c.constructor.newPersister()

@@ -202,8 +202,8 @@ func (in *incarnation) install(m applyMsg) {
 	in.Applied, in.Installed = m.index, m.index
 }
 
-// Snapshot makes the service on each of the given servers pass its Raft a snapshot through index.
-// It waits until these calls have returned.
+// Snapshot makes each of the given servers take a snapshot of the log up to and including the given
+// index, by calling its Raft's Snapshot method. It waits until these calls have returned.
 func (c *Cluster) Snapshot(index int, servers ...*Server) {
 	for _, s := range servers {
 		in, done := s.current, false
@@ -226,8 +226,9 @@ func (in *incarnation) snapshot(index int) {
 // SavedSnapshot returns the index of the snapshot in the server's persister, or 0.
 func (s *Server) SavedSnapshot() int { return snapshotIndex(s.persister.snapshot()) }
 
-// SnapshotSize is the minimum size of a snapshot, in bytes. A request with a few small commands is
-// always smaller, so scenarios can recognize a snapshot by its size.
+// SnapshotSize is the size in bytes to which this package pads the snapshots that it creates. A
+// request with a few small commands is always smaller, so a scenario can tell from a request's size
+// whether it carries a snapshot.
 const SnapshotSize = 1500
 
 const snapshotMark = "snapshot up to "
