@@ -53,7 +53,7 @@ pub enum Event {
         last: Index,
         /// The term of the appended entries.
         log_term: Term,
-        /// A hash of the last appended entry's command, from [`command_digest`].
+        /// A hash of the command in the entry at index `last`, from [`command_digest`].
         digest: u64,
     },
     /// Entries `first..=last` were removed from the end of the log.
@@ -108,8 +108,8 @@ pub enum Event {
         /// Term of the last entry that the snapshot includes.
         log_term: Term,
     },
-    /// A leader's snapshot replaced the log up to `index`. Later entries remain, unless an
-    /// [`Event::Truncate`] precedes this event.
+    /// A leader's snapshot replaced this server's whole log. If the log had entries after `index`, an
+    /// [`Event::Truncate`] just before this event reports their removal.
     Install {
         /// The leader that sent the snapshot.
         peer: NodeId,
@@ -118,21 +118,23 @@ pub enum Event {
         /// Term of the last entry that the snapshot includes.
         log_term: Term,
     },
-    /// A membership takes effect. There is one event for each of its servers. A server whose
-    /// membership can change also records these events when it starts.
+    /// Describes one server of a membership that has just taken effect. A membership of five servers
+    /// thus produces five events. The events are also recorded at startup, except in
+    /// [`Profile::Lab`](crate::Profile::Lab), where the membership is fixed.
     Member {
         /// The member that this event describes.
         peer: NodeId,
         /// The member's roles, such as voter or learner, as a sum of [`seat`](crate::seat) flags.
         seats: u8,
-        /// The entry that changed the membership, or the last entry of the snapshot that contained
-        /// it. It is 0 for the initial membership from the configuration.
+        /// The log index at which the membership took effect. For a membership from a snapshot, this is
+        /// the snapshot's last index. For the initial membership from the configuration, it is 0.
         index: Index,
     },
 }
 
-/// Returns a hash of an entry's command, computed with [`digest`]. Traces use it to distinguish
-/// entries that have the same index and term.
+/// Returns a hash of an entry's command, computed with [`digest`]. Trace events carry this hash in
+/// place of the command, so that a checker can notice if two servers have different commands at the
+/// same index.
 pub fn command_digest(payload: &Payload) -> u64 {
     let bytes: &[u8] = match payload {
         Payload::Command(bytes) => bytes,

@@ -1,22 +1,24 @@
-//! Raft as a pure state machine: inputs in, one batch of work out.
+//! The Raft algorithm without I/O. This crate reads no clock, starts no thread and takes no lock, so
+//! the same inputs and the same random seed always give the same outputs.
 //!
-//! This crate reads no clock, starts no thread, takes no lock and does no I/O. The host calls
-//! [`Raft::tick`], [`Raft::receive`] and [`Raft::propose`] with its own time. It does the [`Work`]
-//! that [`Raft::take_work`] returns *in the order of its fields*, and then calls [`Raft::work_done`].
-//! Its state machine takes committed entries with [`Raft::next_apply`]. The same inputs and the same
-//! seed always give the same outputs.
+//! The application, which comments also call the host, drives a [`Raft`] in a loop:
+//! 1. It passes in the time, messages and commands with [`Raft::tick`], [`Raft::receive`] and
+//!    [`Raft::propose`].
+//! 2. It calls [`Raft::take_work`] to get a [`Work`]: messages to send and state to store. It processes
+//!    the fields of the `Work` *in order*, and then calls [`Raft::work_done`].
+//! 3. It takes committed entries from [`Raft::next_apply`], and applies them to its state machine.
 //!
 //! Read the modules in this order:
 //! 1. `message`, `entry` and `work`: the RPCs, what is stored, and what the host is asked to do;
 //! 2. `log`, `membership` and `quorum`: the log, the members, and what a majority is;
 //! 3. `leadership`: the state that only a leader has;
 //! 4. `raft`: the server, with one file for each job. The commit rule is in `raft/leader/commit.rs`;
-//! 5. `raft/identity`, which detects lost and foreign storage, and `event`, for observers.
+//! 5. `raft/identity`: detection of lost disks and of servers from other clusters;
+//! 6. `event`: trace events for debugging.
 //!
-//! "Rule 22" refers to the list in `docs/rules.md`.
-//!
-//! "Figure" and "§" refer to *In Search of an Understandable Consensus Algorithm (Extended
-//! Version)*; "thesis" is Ongaro's dissertation.
+//! In comments, a rule number such as "rule 22" refers to the list in `docs/rules.md`. "Figure" and "§"
+//! refer to *In Search of an Understandable Consensus Algorithm (Extended Version)*, and "thesis" to
+//! Ongaro's dissertation.
 #![forbid(unsafe_code)]
 
 /// Identifies a server. Never reused for another server of the same cluster.

@@ -27,13 +27,16 @@ pub struct Work {
     /// The changes to the persistent state, if any. They MUST be durable BEFORE any message in
     /// `send` is sent, and BEFORE `work_done` is called.
     pub persist: Option<Persist>,
-    /// Vote requests and all replies. They MUST NOT be sent before `persist` is durable (Figure 2:
-    /// "updated on stable storage before responding to RPCs").
+    /// All other messages, such as vote requests and replies. They MUST NOT be sent before `persist` is
+    /// durable (Figure 2: "updated on stable storage before responding to RPCs").
     pub send: Vec<Outgoing>,
 }
 
-/// The changes to make durable, as one atomic unit. Apply `snapshot` first, then `log`. A storage
-/// that keeps a commit index also writes the one from [`Raft::status`](crate::Raft::status).
+/// The changes to a server's persistent state that must be made durable in one atomic write. Apply the
+/// field `snapshot` before the field `log`.
+///
+/// The commit index is not included. If the storage saves it too, read it from
+/// [`Raft::status`](crate::Raft::status).
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Persist {
     /// The current term and vote.

@@ -1,4 +1,6 @@
-//! `include/pontoon_lab.h` in Rust. The header's rules are the safety contract of this module.
+//! Rust definitions of the C interface in `include/pontoon_lab.h`, through which labrun, the test
+//! runner, calls a Raft implementation. The unsafe code here relies on the rules that the header
+//! states.
 
 use std::ffi::c_void;
 use std::marker::PhantomData;

@@ -8,12 +8,12 @@ use crate::Raft;
 use crate::abi::{Callbacks, Slice};
 use crate::codec::encode;
 
-/// The interface through which a [`Raft`] implementation uses the clock, the network and the disk,
-/// and delivers commands to the service.
+/// The interface through which a [`Raft`] implementation uses the clock, the network and the disk, and
+/// delivers commands to the service.
 ///
-/// Calls on it take effect when the current [`Raft`] method returns: first the most recently
-/// persisted state is saved, and then the other calls run in order. A server never crashes within a
-/// method.
+/// Calls that send, persist or apply are queued, and take effect when the current [`Raft`] method
+/// returns. The last state that the method persisted is saved first, and then the other calls run in
+/// order. Tests crash a server only between methods, never during one.
 pub struct Host<R: Raft> {
     pub(crate) callbacks: &'static Callbacks,
     pub(crate) me: usize,
@@ -40,13 +40,14 @@ impl<R: Raft> Host<R> {
         (0..self.servers).filter(move |&peer| peer != me)
     }
 
-    /// Returns the current time, measured from an arbitrary point decades in the past. It does not
-    /// advance during a call of a [`Raft`] method.
+    /// Returns the current time on the test's clock. The clock does not start at 0, so only differences
+    /// between times are meaningful. It does not advance while a [`Raft`] method runs.
     pub fn now(&self) -> Duration {
         self.now
     }
 
-    /// A random number in `range`, derived from the run's seed.
+    /// Returns a random number in `range`. The numbers derive from the test's random seed, so running
+    /// the test again with the same seed gives the same numbers.
     #[track_caller]
     pub fn random(&mut self, range: Range<u64>) -> u64 {
         assert!(!range.is_empty(), "the range {range:?} is empty");
@@ -70,7 +71,8 @@ impl<R: Raft> Host<R> {
         (self.callbacks.persist)(Slice::new(&encode(state)), None);
     }
 
-    /// Saves the state and a snapshot atomically. `snapshot` must be exactly the service's bytes.
+    /// Saves the persistent state and a snapshot atomically. Pass the snapshot exactly as the service
+    /// created it, with nothing added, because the service reads it back after a restart.
     #[track_caller]
     pub fn persist_with_snapshot(&mut self, state: &R::State, snapshot: &[u8]) {
         (self.callbacks.persist)(Slice::new(&encode(state)), Some(&Slice::new(snapshot)));

@@ -1,11 +1,14 @@
-//! Your own Raft under the Go tests of the 6.824 and 6.5840 labs.
+//! Lets you run the Go tests of MIT's 6.824 and 6.5840 labs against your own Raft, written in Rust.
 //!
-//! Implement [`Raft`], name the type in [`export!`], build a `cdylib`, and run `labrun test`.
+//! Implement the trait [`Raft`], pass your type to [`export!`], build the crate as a `cdylib`, and run
+//! `labrun test`.
 //!
-//! A server is passive: labrun calls one method at a time, and the method acts through [`Host`]
-//! and returns. Threads, sleeps and locks are neither needed nor allowed. For a seed to repeat a
-//! run, take the time from [`Host::now`] and random numbers from [`Host::random`], and do not
-//! iterate over a `HashMap` or a `HashSet`, whose order is random.
+//! labrun, the test runner, calls one method of your server at a time. The method acts through [`Host`]
+//! and returns. Threads, sleeps and locks are neither needed nor allowed.
+//!
+//! labrun can repeat a test exactly from its random seed, provided that your code is deterministic. So
+//! take the time from [`Host::now`] and random numbers from [`Host::random`], and do not iterate over a
+//! `HashMap` or a `HashSet`, whose order is random.
 
 use std::time::Duration;
 
@@ -24,11 +27,12 @@ pub use host::Host;
 
 /// One Raft server. Servers are numbered from 0, and log entries from 1.
 ///
-/// The three types are encoded with bincode, which does not support serde's `flatten`, `tag`,
-/// `untagged` and `skip_serializing_if`.
+/// The associated types `Request`, `Reply` and `State` are encoded with bincode, so they cannot use the
+/// serde attributes `flatten`, `tag`, `untagged` and `skip_serializing_if`.
 pub trait Raft: Sized + Send + 'static {
-    /// An enum with one variant for each RPC. labrun checks the rules of Raft if the variants and
-    /// their fields are named as in Figures 2 and 13 of the paper, or similarly.
+    /// The type of RPC requests: an enum with one variant for each RPC. Name the variants and their
+    /// fields like the RPCs and arguments in Figures 2 and 13 of the Raft paper. labrun, the test
+    /// runner, can then understand the messages, and check that they follow the rules of Raft.
     type Request: Serialize + DeserializeOwned;
     /// An enum with one variant for each RPC's reply, named like the request's.
     type Reply: Serialize + DeserializeOwned;
@@ -36,15 +40,19 @@ pub trait Raft: Sized + Send + 'static {
     /// with [`Host::persist`].
     type State: Serialize + DeserializeOwned;
 
-    /// Creates a server from what it last persisted. For a new server, `saved` is `None` and
-    /// `snapshot` is empty. The service reads the snapshot itself, so do not apply it.
+    /// Creates a server, or restarts one from the state and the snapshot that it last persisted. A new
+    /// server gets `None` and an empty snapshot.
+    ///
+    /// Do not pass this snapshot to [`Host::apply_snapshot`]: after a restart, the service loads the
+    /// saved snapshot by itself.
     fn make(host: &mut Host<Self>, saved: Option<Self::State>, snapshot: Bytes) -> Self;
 
     /// Returns the current term, and whether this server believes that it is the leader.
     fn get_state(&self) -> (u64, bool);
 
-    /// Does what is due, such as an election or heartbeats, and returns the time of the next call,
-    /// on the clock of [`Host::now`]. It is also called after every method that takes `host`.
+    /// Runs the server's timers: for example, it starts an election or sends heartbeats if they are
+    /// due. Returns the time, on the clock of [`Host::now`], at which it should be called next. The
+    /// test runner calls it at that time, and also after every other method that takes a [`Host`].
     fn tick(&mut self, host: &mut Host<Self>) -> Duration;
 
     /// Handles a request from server `from`.
@@ -54,8 +62,8 @@ pub trait Raft: Sized + Send + 'static {
     /// arrive late and in any order.
     fn on_reply(&mut self, host: &mut Host<Self>, from: usize, request: Self::Request, reply: Self::Reply);
 
-    /// Reports that a request to server `to`, or its reply, was lost. This can take seconds, so
-    /// do not wait for it before you send again.
+    /// Called when a request to server `to`, or its reply, was lost. The call can come seconds after
+    /// the request was sent, so resend on a timer instead of waiting for it.
     fn on_failure(&mut self, host: &mut Host<Self>, to: usize, request: Self::Request) {
         let _ = (host, to, request);
     }
@@ -63,12 +71,16 @@ pub trait Raft: Sized + Send + 'static {
     /// Appends a command to the log and returns its index, or `None` if this server is not the leader.
     fn start(&mut self, host: &mut Host<Self>, command: Bytes) -> Option<u64>;
 
-    /// Receives the service's snapshot of all entries through `index`, which the log may now drop.
-    /// The service lags behind Raft, so `index` can be older than a snapshot from the leader.
+    /// Called when the service has taken a snapshot that covers all entries through `index`. The server
+    /// may now discard those entries.
+    ///
+    /// The server may have installed a newer snapshot from the leader in the meantime. In that case,
+    /// ignore the call.
     fn snapshot(&mut self, host: &mut Host<Self>, index: u64, snapshot: Bytes);
 }
 
-/// Exports a type that implements [`Raft`] as the library's Raft. Use it once.
+/// Exports your implementation of [`Raft`] from the shared library, so that labrun, the test runner,
+/// can load it. Invoke it once per library, as in `export!(MyRaft);`.
 #[macro_export]
 macro_rules! export {
     ($raft:ty) => {

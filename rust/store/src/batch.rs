@@ -25,9 +25,9 @@ impl Kind {
     }
 }
 
-/// A set of writes that become durable atomically. It holds at most one change to the persistent
-/// state of each Raft group. The bytes are copied once, directly into the write buffer. A batch can
-/// be reused after [`clear`](Batch::clear).
+/// A set of writes that [`Store::save`](crate::Store::save) makes durable atomically. It may hold
+/// changes to many Raft groups, but at most one change for each group. A batch can be reused after
+/// [`clear`](Batch::clear).
 #[derive(Debug)]
 pub struct Batch {
     /// A record without its head and digests.
@@ -53,8 +53,9 @@ impl Batch {
         self.bytes.shrink_to(KEPT_BYTES_MAX);
     }
 
-    /// Adds `persist`, a server's change to its persistent state, to the batch under the Raft group
-    /// `group`. `commit_index` is stored with it, and may be 0.
+    /// Adds one server's state changes, a [`Persist`], to the batch. The argument `group` identifies
+    /// the server's Raft group. The commit index is stored with the changes; pass 0 if it need not
+    /// survive a restart.
     pub fn persist(&mut self, group: u64, persist: &Persist, commit_index: Index) {
         self.change(group, persist.hard_state, commit_index);
         if let Some(snapshot) = &persist.snapshot {
@@ -73,8 +74,9 @@ impl Batch {
         }
     }
 
-    /// Begins a change to the stored state of the Raft group `group`, with its current term, vote
-    /// and commit index. Later calls of `snapshot`, `log` and `entry` add to this change.
+    /// Begins a change to the stored state of one Raft group, and records the group's current term,
+    /// vote and commit index. To add a snapshot or log entries to the change, call [`Batch::snapshot`],
+    /// [`Batch::log`] and [`Batch::entry`] next, in that order.
     pub fn change(&mut self, group: u64, hard_state: HardState, commit_index: Index) {
         self.add(Part {
             group,
@@ -114,12 +116,12 @@ impl Batch {
         self.parts.last_mut().expect("a change begins with Batch::change")
     }
 
-    /// Adds a new snapshot to the change that [`change`](Batch::change) began. It replaces the old
-    /// snapshot and every entry up to `index`. `members` is the result of [`Membership::to_bytes`],
-    /// or empty.
+    /// Adds a new snapshot to the change that [`Batch::change`] began. It replaces the old snapshot and
+    /// every entry through `index`. For `members`, pass the result of [`Membership::to_bytes`], or an
+    /// empty slice if the snapshot records no membership.
     ///
     /// # Panics
-    /// No change was begun, or `log` or `snapshot` was already called for it.
+    /// No change was begun, or the change already holds snapshot data or an entry.
     pub fn snapshot(&mut self, index: Index, term: Term, members: &[u8], data: &[u8]) {
         let end = self.bytes.len();
         let (part, start) = self.growing();

@@ -27,7 +27,7 @@ pub enum Error {
         known: u64,
     },
     /// The operating system failed to read or write. After a failed write it is unknown what is
-    /// durable: the store accepts no further call, and its servers must stop.
+    /// durable, so every later call fails too, and all Raft servers that use this store must stop.
     Io {
         /// The operation that failed.
         doing: &'static str,
@@ -36,8 +36,8 @@ pub enum Error {
         /// The operating system's error message.
         error: String,
     },
-    /// The changes were rejected, for example because they cannot follow the stored state. Nothing
-    /// was changed.
+    /// The write was rejected, for example because it would lower the stored term or leave a gap in the
+    /// log. Nothing was changed.
     Refused(String),
     /// The batch is too large to be written as one record. Nothing was changed.
     TooLarge {

@@ -2,8 +2,9 @@
 
 use twox_hash::XxHash3_64;
 
-/// A version of Pontoon's on-disk format, which determines the checksum. It applies to the store,
-/// and to the serialized state that the C API returns in `whole_state`.
+/// A version of Pontoon's on-disk format. The versions differ in their checksum algorithm. They apply
+/// both to the store's files and to the C API's encoding of a server's state as one byte string
+/// (`PontoonStored.whole_state`).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[repr(u8)]
 pub enum Format {

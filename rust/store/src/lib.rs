@@ -4,63 +4,77 @@
 //!
 //! # Files
 //!
-//! A store is a directory:
+//! Each save appends one *record* to the log. A record has one *part* for each Raft group that changed.
+//! The log is split into files called *segments*. A store is a directory with these files:
 //!
-//! | file | what |
+//! | file | purpose |
 //! |---|---|
-//! | `lock` | excludes other processes. It is created after the first `manifest.new`, so it is never the only file |
-//! | `manifest` | the segments of the log, in order. It is replaced as a whole |
 //! | `log-N` | a segment: records, one after the other |
+//! | `manifest` | lists the segments in order. It is replaced atomically, by renaming `manifest.new` |
+//! | `lock` | excludes other processes. A new store creates it after `manifest.new`, so it is never the only file |
 //!
 //! # Format, version 2
 //!
-//! Integers are little-endian. The manifest is 8 bytes `PNTNSTOR`; the version; the
-//! store's random id; the last record that was durable when the manifest was written; the
-//! number of segments; for each segment the number of its first record, the N of its file
-//! name, and its length; the checksum of all that; and the format 1 checksum of everything
-//! before it, so that older versions recognize a newer store. Each is 8 bytes long.
+//! Integers are little-endian. The manifest consists of these fields, of 8 bytes each:
+//! - the text `PNTNSTOR`, the format version, and the store's random ID;
+//! - the number of the last record that was durable when the manifest was written;
+//! - the number of segments;
+//! - for each segment: the number of its first record, the N of its file name, and its length;
+//! - a checksum of the fields above;
+//! - a second checksum of everything before it, computed as in version 1, so that an older Pontoon
+//!   reports a newer format instead of corruption.
 //!
-//! A record begins with 40 bytes: `PNTNREC2`; the record's number, which is the previous record's
-//! number plus one; its length and the number of its parts, 4 bytes each; a checksum of its parts'
-//! checksums; and a checksum of these fields. Then come the parts, one for each group that has
-//! changed. A part begins with 88 bytes:
+//! A record has a header of 40 bytes, followed by its parts:
+//!
+//! | bytes | field |
+//! |---|---|
+//! | 8 | the text `PNTNREC2` |
+//! | 8 | the record's number, which is the previous record's number plus one |
+//! | 4, 4 | the record's length, and the number of its parts |
+//! | 8 | checksum of the parts' checksums |
+//! | 8 | checksum of the fields above |
+//!
+//! A part has a header of 88 bytes:
 //!
 //! | bytes | field |
 //! |---|---|
 //! | 8 | checksum of the rest of the part |
 //! | 4 | length, a multiple of 8 |
-//! | 4 | flags: 1 a vote is held, 2 restated (see Space), 4 the group is dropped |
+//! | 4 | flags: 1 = the server has voted, 2 = a copy of older data (see Space), 4 = the group is deleted |
 //! | 8, 8, 8, 8 | group, term, voted for, commit index |
 //! | 8, 8 | snapshot: last index and its term; 0 if the snapshot is unchanged |
 //! | 8 | first index at which the log changes; 0 if the log is unchanged |
 //! | 4, 4 | number of entries, length of the snapshot's membership |
 //! | 8 | length of the snapshot's data |
 //!
-//! The membership, the data and the entries follow: term (8 bytes), length (4), kind (4) and bytes
-//! of each. Checksums are XXH3-64, seeded with the store's id, the segment and the position, so
-//! that a record is valid only where it was written. Bytes after the last record are ignored,
-//! because segments are reused without being erased.
+//! After this header come the snapshot's membership, the snapshot's data, and the entries. Each entry
+//! consists of its term (8 bytes), its length (4), its kind (4) and its data.
 //!
-//! Version 1 has the same layout with `PNTNREC1` and the weaker [`Format::V1`] checksum, which is
-//! also the only checksum of its manifest. [`Store::open`] migrates it.
+//! Checksums are XXH3-64. In a record they are seeded with the store's ID, the segment and the offset,
+//! so that the record is valid only where it was written. Bytes after the last record are ignored,
+//! because segment files are reused without being erased.
+//!
+//! Version 1 has the same layout, but its records begin with `PNTNREC1`, it uses the weaker
+//! [`Format::V1`] checksum, and its manifest has only one checksum. [`Store::open`] migrates it to
+//! version 2.
 //!
 //! # After a crash
 //!
-//! Every record is synced before the next one is written. So only the last one can be incomplete,
-//! and [`Store::open`] discards it. Any other difference is corruption, and the store is rejected:
-//! a bad record that is followed by another one, a segment that is missing or short, or fewer
-//! records than the manifest lists. Corruption of the very last record looks like an incomplete
-//! write, unless the store was closed after it.
+//! Every record is synced before the next one is written. So only the last one can be incomplete, and
+//! [`Store::open`] discards it. Any other fault is corruption, and the store is rejected: a bad record
+//! that is followed by another one, a segment that is missing or short, or fewer records than the
+//! manifest lists. Corruption of the very last record looks like an incomplete write, unless the store
+//! was closed after it.
 //!
-//! This holds on disks that change nothing outside of the sectors being written, and for
-//! which a sector is either old or new after a power cut.
+//! This assumes that a power cut leaves each sector that was being written either old or new, and
+//! changes no other sector.
 //!
 //! # Space
 //!
-//! A segment is released when no group needs it or any earlier segment. Its file is reused, so that
-//! the file system need not allocate new blocks. Groups that rarely change do not pin old segments:
-//! once less than half of the log is in use, the live data of the oldest segment is copied to the
-//! end of the log, in parts with the flag "restated".
+//! A segment is released when no group needs it or any earlier segment. Its file is reused, so that the
+//! file system need not allocate new blocks. A group that rarely changes could keep old segments in use
+//! forever. To prevent that, the store copies the live data of the oldest segment to the end of the
+//! log, once the log is larger than twice its live data plus four segments.
 #![forbid(unsafe_code)]
 
 mod batch;

@@ -43,11 +43,12 @@ pub struct GroupReport {
     pub bytes: u64,
 }
 
-/// Checks every record of the store in a directory, and reports its content. It changes nothing and
-/// needs no write access.
+/// Verifies every record of the store in a directory, and returns a summary of its content. It changes
+/// nothing and needs no write access.
 ///
 /// # Errors
-/// As for [`Store::open`](crate::Store::open).
+/// The same errors as [`Store::open`](crate::Store::open), such as [`Error::Damaged`] for a corrupt
+/// store.
 pub fn check(folder: impl AsRef<Path>) -> Result<Report, Error> {
     let (directory, manifest) = open_to_read(folder.as_ref())?;
     let log = recovery::read(&directory, &manifest)?;

@@ -105,7 +105,9 @@ impl Disk {
             .collect()
     }
 
-    /// Simulates a crash after this many more modifying operations: every later one fails, until
+    /// Schedules a simulated crash. The argument counts the operations that modify the disk from now
+    /// on, such as writes, syncs and renames. With a count of 3, the first two succeed and the crash
+    /// interrupts the third. That operation and all later ones return an error, until
     /// [`cut_power`](Disk::cut_power) restarts the disk.
     pub fn stop_after(&self, operations: u64) {
         self.0.borrow_mut().fault = Some(Fault::Stop { operations });
@@ -121,9 +123,9 @@ impl Disk {
         self.0.borrow_mut().fault = is_full.then_some(Fault::Full);
     }
 
-    /// Simulates slow syncs. From now on a sync returns immediately, but its data becomes durable
-    /// only at the next modifying operation or at [`end_sync`](Disk::end_sync), so a power cut can
-    /// interrupt it.
+    /// Simulates slow syncs, so that a test can cut the power during one. From now on a sync returns
+    /// before its data is durable. The data becomes durable at the next operation that modifies the
+    /// disk, or when [`end_sync`](Disk::end_sync) is called.
     pub fn delay_syncs(&self) {
         self.0.borrow_mut().delays_syncs = true;
     }
@@ -150,9 +152,10 @@ impl Disk {
         medium.files.iter().map(changed).sum()
     }
 
-    /// Simulates a power cut and a restart. `fate` decides whether each unsynced write survives. It
-    /// is called for every unsynced sector, in the order of the writes to each file, and then for
-    /// every unsynced file name.
+    /// Simulates a power cut and a restart. The callback decides what happens to each change that was
+    /// not synced. It is first called once for each unsynced sector, file by file and in the order of
+    /// the writes. It is then called for each file name whose creation, renaming or removal was not
+    /// synced.
     pub fn cut_power(&self, mut fate: impl FnMut() -> Fate) {
         let mut medium = self.0.borrow_mut();
         let medium = &mut *medium;

@@ -113,8 +113,9 @@ impl<F: Folder> Store<F> {
         Ok(restored)
     }
 
-    /// Returns the sequence number of the last record that was written to the store. Every save
-    /// writes one record, and sometimes a second one to reclaim space.
+    /// Returns the sequence number of the last record in the store's log. Saving a non-empty batch
+    /// appends one record. A save sometimes appends a second record, with data that it moves out of an
+    /// old file so that the file can be reused.
     pub fn last_record(&self) -> u64 {
         self.next - 1
     }
@@ -199,9 +200,9 @@ impl<F: Folder> Store<F> {
         self.write_all(&mut batch)
     }
 
-    /// Closes the store. Skipping this call loses no data. After a clean close, however, the next
-    /// open reports a corrupt last record as an error, instead of discarding it as a write that a
-    /// crash interrupted.
+    /// Closes the store, and marks its last record as completely written. Skipping this call loses no
+    /// data, but weakens the detection of corruption: without the mark, the next open takes a corrupt
+    /// last record for a write that a crash interrupted, and discards it instead of returning an error.
     ///
     /// # Errors
     /// [`Error::Io`].

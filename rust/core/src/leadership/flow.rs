@@ -10,22 +10,28 @@ use std::ops::Range;
 
 use crate::config::{Config, Profile};
 
-/// The guarantees of the host's transport. They determine when a leader resends data for which it has
-/// received neither a reply nor a report of loss.
+/// What the application's transport guarantees about the delivery of messages. A leader uses this to
+/// decide when to resend entries or snapshot chunks that a follower has not acknowledged.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum Delivery {
-    /// Messages may be reordered, and lost without a report. Data is sent again after a timeout of
-    /// about a second per MiB, or longer on a link that is known to be slower.
+    /// The transport may reorder messages, and may lose them silently. The leader resends
+    /// unacknowledged data after a timeout of about one second per MiB. The timeout is longer on a link
+    /// that the leader has measured to be slower.
     #[default]
     BestEffort,
-    /// Requests and replies from one server to another arrive in order, if at all. The leader resends
-    /// unacknowledged data only once it has a reply to a later request. After six copies in a row, or
-    /// once a reply has disproved the order, it also waits a second per MiB or longer.
+    /// The transport may lose messages, but never reorders them. The leader therefore needs no timeout:
+    /// it resends unacknowledged data when the follower replies to a later request, which shows that
+    /// the data or its reply was lost.
+    ///
+    /// As a safeguard, the leader also waits at least one second per MiB before a resend if it has seen
+    /// replies out of order, or has already resent the data six times in a row.
     Ordered,
-    /// Every request gets a reply or a call of [`Raft::undelivered`](crate::Raft::undelivered).
-    /// Without either, data is sent again only after the maximum election timeout plus a second for
-    /// each 16 KiB of the oldest request.
+    /// The transport reports every loss: for each request, the application either delivers the reply or
+    /// calls [`Raft::undelivered`](crate::Raft::undelivered).
+    ///
+    /// In case a report is missing, the leader still resends after a long timeout: the maximum election
+    /// timeout, plus one second per 16 KiB of the oldest unacknowledged request.
     Reported,
 }
 

@@ -19,8 +19,9 @@ const TRANSITIONS: [Transition; 3] = [Transition::Auto, Transition::Implicit, Tr
 const CARRIER: u8 = 3;
 
 impl Membership {
-    /// Encodes the membership: one byte for `auto_leave`, then for each server its ID (8 bytes,
-    /// little-endian) and its roles as [`seat`](super::seat) flags (1 byte).
+    /// Encodes the membership as bytes. The first byte is the field
+    /// [`auto_leave`](Membership::auto_leave), as 0 or 1. Each server then takes 9 bytes: 8 for its ID
+    /// (little-endian), and 1 for its roles as [`seat`](super::seat) flags.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = vec![self.auto_leave.into()];
         for (id, seats) in self.seats() {
@@ -40,9 +41,11 @@ impl Membership {
 }
 
 impl Change {
-    /// Encodes the change: the transition (1 byte), the number of steps (4 bytes), for each step
-    /// the server ID (8 bytes) and its new role (1 byte), and the context. Integers are
-    /// little-endian.
+    /// Encodes the change as bytes, with little-endian integers, in this order:
+    /// - [`transition`](Change::transition): 1 byte;
+    /// - the number of [`steps`](Change::steps): 4 bytes;
+    /// - each step: 8 bytes for the server's ID, and 1 for its new role;
+    /// - [`context`](Change::context): all remaining bytes.
     pub fn to_bytes(&self) -> Vec<u8> {
         let mut bytes = vec![if self.is_carrier() {
             CARRIER

@@ -22,8 +22,8 @@ pub struct Membership {
     pub demoted: Vec<NodeId>,
     /// Servers that were removed from the cluster. Their IDs must not be used again.
     pub removed: Vec<NodeId>,
-    /// Whether the leader ends the joint configuration automatically, by proposing the final
-    /// change.
+    /// During joint consensus, whether the leader proposes the move from C_old,new to C_new by itself.
+    /// If false, the application must propose it.
     pub auto_leave: bool,
 }
 
@@ -41,8 +41,8 @@ pub enum Standing {
 /// Whether a membership change uses joint consensus, and how the joint configuration ends.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Transition {
-    /// A change of a single server takes effect directly. A change of several uses a joint
-    /// configuration, which the leader ends automatically.
+    /// Uses joint consensus only if the change affects several servers. The leader then ends the joint
+    /// configuration automatically.
     #[default]
     Auto,
     /// The change always uses a joint configuration, which the leader ends automatically.
@@ -84,8 +84,9 @@ impl Change {
     }
 }
 
-/// Bit flags for a server's roles in a [`Membership`], such as voter or learner. A server can have
-/// two flags during a joint configuration.
+/// Bit flags for a server's roles in a [`Membership`], such as voter or learner. During joint consensus
+/// a server can have two: for example, a voter of both the old and the new configuration has `OUTGOING
+/// | VOTER`.
 pub mod seat {
     /// The server is a voter: it is in [`Membership::voters`](super::Membership::voters).
     pub const VOTER: u8 = 1;

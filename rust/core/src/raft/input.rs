@@ -95,9 +95,10 @@ impl Raft {
         Ok(raft)
     }
 
-    /// Returns the time at which to call [`tick`](Raft::tick) next. Check it again after every
-    /// input and after [`work_done`](Raft::work_done), which can make it earlier or later. An early
-    /// tick is harmless.
+    /// Returns the time at which to call [`tick`](Raft::tick) next. Calling `tick` earlier is harmless.
+    ///
+    /// Any input, such as a message, a proposal or [`work_done`](Raft::work_done), can move the
+    /// deadline in either direction, so read it again after each one.
     pub fn deadline_ms(&self) -> u64 {
         match &self.role {
             RoleState::Leader(leader) => match self.replication_due_ms(leader) {
@@ -130,9 +131,11 @@ impl Raft {
         self.on_election_timeout();
     }
 
-    /// Handles a message from another server. If it is a request, exactly one reply appears in a
-    /// later [`Work::send`](crate::Work::send). `ticket` is a request ID that the caller chooses,
-    /// and that this reply will carry.
+    /// Handles a message from another server. If the message is a request, exactly one reply appears in
+    /// a later [`Work::send`](crate::Work::send).
+    ///
+    /// The caller chooses any number as `ticket`. The reply carries the same number in
+    /// [`Outgoing::ticket`](crate::Outgoing::ticket), so that the caller can match it to the request.
     ///
     /// # Errors
     /// The message is invalid or is not for this server. Nothing changed.

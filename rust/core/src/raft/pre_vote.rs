@@ -51,8 +51,12 @@ impl Raft {
         self.config.profile == Profile::Service && has_leader && ballot != Ballot::TakeOver
     }
 
-    /// Makes a follower forget its leader, so that it grants votes without waiting for the election
-    /// timeout. It has no effect with [`Config::read_lease`](crate::Config::read_lease).
+    /// Makes a follower forget its leader, for example because the application knows that the leader is
+    /// down. A follower normally ignores vote requests for an election timeout after the leader's last
+    /// message. After this call it can vote immediately.
+    ///
+    /// The call has no effect if [`Config::read_lease`](crate::Config::read_lease) is set, because the
+    /// leader's lease relies on that delay.
     pub fn forget_leader(&mut self, now_ms: u64) {
         self.begin_input(now_ms, self.config.id);
         if self.leader().is_some() && !self.is_leader() && !self.config.read_lease {

@@ -4,8 +4,9 @@ use std::fmt;
 
 use crate::{Index, NodeId, Term};
 
-/// The log position of a proposed command. The command is committed if the entry that commits at
-/// this index has this term.
+/// The index and term of the log entry that a proposal created. A later leader may replace the entry.
+/// To find out, compare the term of the entry that is applied at `index` with `term`: the proposal was
+/// committed if they are equal.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Proposal {
     /// Index of the new entry.

@@ -11,14 +11,16 @@ use crate::message::{InstallSnapshot, InstallSnapshotReply, Message};
 use crate::{Index, NodeId, Term};
 
 impl Raft {
-    /// Takes `data`, the service's state after the entry at `index`, as the new snapshot, and
-    /// compacts the log up to there.
+    /// Records a snapshot of the state machine, and discards the log entries through `index`. The
+    /// argument `data` is the serialized state after the entry at `index` was applied.
     ///
     /// # Errors
-    /// The current snapshot already covers `index`, [`next_apply`](Raft::next_apply) has not
-    /// returned `index` yet, or `data` is too long. A newly bootstrapped server from
-    /// [`with_identity`](Raft::with_identity) also rejects snapshots until it has joined its
-    /// cluster.
+    /// - The current snapshot already covers `index`.
+    /// - [`next_apply`](Raft::next_apply) has not returned the entry at `index` yet.
+    /// - The snapshot is longer than [`Config::max_snapshot_bytes`](crate::Config::max_snapshot_bytes).
+    /// - The server was created by [`with_identity`](Raft::with_identity), has not joined its cluster
+    ///   yet, and has only the entry that lists the initial members. A leader may still replace that
+    ///   entry.
     pub fn snapshot(&mut self, now_ms: u64, index: Index, data: Bytes) -> Result<(), SnapshotError> {
         self.begin_input(now_ms, self.config.id);
         // A membership change is part of the state once the host has answered it.
@@ -58,13 +60,13 @@ impl Raft {
         Ok(())
     }
 
-    /// Makes log compaction keep the newest `bytes` of the compacted entries, so that a follower
-    /// that is only slightly behind gets entries instead of the snapshot. An entry counts as its
-    /// [`cost`](crate::Payload::cost). The default is 0, and a change applies from the next
-    /// snapshot.
+    /// Sets how many bytes of entries the log keeps although a snapshot covers them. The newest entries
+    /// are kept, so that a follower that is only slightly behind can get entries instead of the whole
+    /// snapshot. An entry's size is measured by [`Payload::cost`](crate::Payload::cost). The default is
+    /// 0, and a new value applies from the next snapshot.
     ///
-    /// These entries are only in memory. They are lost in a restart, and when a leader's snapshot
-    /// is installed.
+    /// The kept entries are only in memory. They are lost in a restart, and when a leader's snapshot is
+    /// installed.
     pub fn set_log_tail_bytes(&mut self, bytes: usize) {
         self.log_tail_bytes = bytes;
     }
@@ -92,8 +94,11 @@ impl Raft {
         self.log.term(index) == Some(term)
     }
 
-    /// Whether this server would install the snapshot that `message` refers to. An application that
-    /// transfers snapshots out of band must then fetch the state first.
+    /// Whether `message` is an InstallSnapshot request whose snapshot this server would install.
+    ///
+    /// It is for an application that transfers snapshots itself, so that the request holds only a
+    /// reference to the snapshot's data. If the result is true, fetch the data before passing the
+    /// request to [`receive`](Raft::receive).
     pub fn needs_snapshot(&self, message: &Message) -> bool {
         let Message::InstallSnapshot(m) = message else {
             return false;

@@ -21,11 +21,12 @@ use crate::{Index, NodeId, Term};
 /// performs the writes and sends that it returns.
 ///
 /// Invariants, which release builds assert too:
-/// - `delivered <= commit <= log.last_index()`, and only durable entries are delivered;
+/// - the state machine gets only entries that are committed, and durable on this server;
+/// - the commit index never exceeds the last index of the log;
 /// - committed entries are never truncated;
 /// - a term has at most one leader (§5.2).
 ///
-/// It implements `Clone` so that a model checker can explore several continuations of one state.
+/// It implements `Clone` so that a model checker can try different inputs on copies of one server.
 #[derive(Clone, Debug)]
 pub struct Raft {
     pub(super) config: Config,

@@ -57,8 +57,9 @@ pub struct PeerStatus {
     pub mode: PeerMode,
     /// Whether the follower has replied within the last `election_timeout_ms_min` milliseconds.
     pub is_active: bool,
-    /// Whether the follower keeps up with the leader's log. A learner that does is ready to become
-    /// a voter.
+    /// Whether the follower keeps up with the leader's log, which means that it stores new entries
+    /// within about an election timeout (thesis §4.2.1). A learner that keeps up is ready to become a
+    /// voter.
     pub is_caught_up: bool,
 }
 

@@ -21,9 +21,11 @@ pub enum ReceiveError {
         /// The server that the message is addressed to.
         to: NodeId,
     },
-    /// The sender is not acceptable: it is this server itself, it is not a voter (only with
-    /// [`Profile::Lab`](crate::Profile::Lab)), or it omitted the [`Label`](crate::Label) with its
-    /// storage and cluster IDs although this server requires one.
+    /// This server does not accept messages from the sender, for one of these reasons:
+    /// - The sender has this server's own ID.
+    /// - The membership is fixed ([`Profile::Lab`](crate::Profile::Lab)), and the sender is not in it.
+    /// - This server requires the sender's storage and cluster IDs (a [`Label`](crate::Label)), and the
+    ///   message has none.
     UnknownSender {
         /// The sender.
         from: NodeId,

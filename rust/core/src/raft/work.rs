@@ -20,7 +20,8 @@ fn may_send_early(message: &Message) -> bool {
 }
 
 impl Raft {
-    /// Whether [`take_work`](Raft::take_work) would return a batch, as of the latest input.
+    /// Whether [`take_work`](Raft::take_work) would return a batch. It reads no clock, and assumes the
+    /// latest `now_ms` that was passed to this server.
     #[inline]
     pub fn has_work(&self) -> bool {
         !self.pending.is_outstanding
@@ -128,7 +129,8 @@ impl Raft {
         self.identity_on_work_done();
     }
 
-    /// Whether [`take_early`](Raft::take_early) would return messages, as of the latest input.
+    /// Whether [`take_early`](Raft::take_early) would return messages. It reads no clock, and assumes
+    /// the latest `now_ms` that was passed to this server.
     #[inline]
     pub fn has_early(&self) -> bool {
         match &self.role {
@@ -137,17 +139,17 @@ impl Raft {
         }
     }
 
-    /// Lets a leader keep replicating while its own disk write is in progress, that is, between
-    /// [`take_work`](Raft::take_work) and [`work_done`](Raft::work_done). It returns AppendEntries
-    /// and InstallSnapshot requests that may be sent immediately. The result is empty at other
-    /// times, or if this server is not the leader.
+    /// Returns AppendEntries and InstallSnapshot requests that a leader may send while its own disk
+    /// write is still in progress, that is, between [`take_work`](Raft::take_work) and
+    /// [`work_done`](Raft::work_done). The result is empty at other times, or if this server is not the
+    /// leader.
     ///
-    /// Calling this is optional. It is safe because a leader's term was durable before it asked for
-    /// votes. The leader still counts itself only for durable entries, and the next batch writes
-    /// the entries that were sent this way (thesis §10.2.1).
+    /// Calling this is optional, and lets replication overlap with the write (thesis §10.2.1). The
+    /// requests may hold entries that the leader will write only in its next batch. That is safe
+    /// because the leader counts itself toward a majority only for entries that it has made durable.
     ///
-    /// Stop calling it when a write hangs. The heartbeats would keep a leader in place that can
-    /// apply nothing.
+    /// If a disk write hangs, stop calling this method. Otherwise its heartbeats would prevent the
+    /// followers from replacing a leader that cannot make progress.
     pub fn take_early(&mut self, now_ms: u64) -> Vec<Outgoing> {
         self.begin_input(now_ms, self.config.id);
         if !self.has_early() {
@@ -179,10 +181,12 @@ impl Raft {
         self.commit.min(self.log.stable())
     }
 
-    /// Returns the next work for the state machine: committed entries, each once and in order, or a
-    /// leader's snapshot in place of entries. It returns at most `max_bytes` of entries, but at
-    /// least one. The entries also stop after a membership change, and resume after
-    /// [`apply_change`](Raft::apply_change).
+    /// Returns what the state machine must apply next: either committed entries, or a snapshot from the
+    /// leader. Entries are returned once each, in log order. One call returns at most `max_bytes` of
+    /// entries, except that a single larger entry is returned alone.
+    ///
+    /// A membership change is always the last entry of a result. No further entries are returned until
+    /// the application calls [`apply_change`](Raft::apply_change).
     pub fn next_apply(&mut self, max_bytes: usize) -> Option<Apply> {
         if !self.has_apply() {
             return None;
@@ -209,8 +213,9 @@ impl Raft {
         Some(Apply::Entries { first_index, entries })
     }
 
-    /// Returns the trace events since the last call: the number that were lost because the buffer
-    /// was full, and the remaining events, oldest first. Call it after every input to lose none.
+    /// Returns the trace events recorded since the last call, as a pair: the number of events that were
+    /// dropped because the event buffer was full, and the other events, oldest first. To keep the
+    /// buffer from filling up, call it after every input.
     pub fn take_events(&mut self) -> (u64, vec_deque::Drain<'_, Event>) {
         self.events.take()
     }

@@ -25,12 +25,13 @@ impl Store {
         Store::open_in(directory, options)
     }
 
-    /// Opens an existing store of any format for [`load`](Store::load). It changes no file and
-    /// needs no write access, and every write fails with [`Error::Refused`]. Other readers may have
-    /// the store open at the same time, but no writer.
+    /// Opens an existing store for reading only. It changes no file and needs no write access, so a
+    /// store in an older format is read without being migrated. Every write fails with
+    /// [`Error::Refused`]. Several readers may have the store open at once, but not together with a
+    /// writer.
     ///
     /// # Errors
-    /// As for [`Store::open`].
+    /// The same errors as [`Store::open`].
     pub fn open_read_only(folder: impl AsRef<Path>) -> Result<Store, Error> {
         let (directory, manifest) = open_to_read(folder.as_ref())?;
         let log = recovery::read(&directory, &manifest)?;

@@ -7,13 +7,15 @@ use crate::raft::results::{NotLeader, Proposal};
 use crate::raft::state::{Raft, RoleState};
 
 impl Raft {
-    /// Appends a command to the leader's log. It is not durable yet, and it is committed only when
-    /// [`next_apply`](Raft::next_apply) returns it.
+    /// Appends a command to the leader's log, and returns its index and term. Success does not mean
+    /// that the command is durable or committed. If it commits, [`next_apply`](Raft::next_apply)
+    /// returns it later.
     ///
     /// # Errors
-    /// This server is not the leader, is about to step down, or has had no reply from a majority
-    /// for an election timeout. That timeout starts again after its own process was paused. Nothing
-    /// changed.
+    /// The command is not appended if this server:
+    /// - is not the leader, or is about to step down;
+    /// - has had no reply from a majority for an election timeout, and so has probably been replaced.
+    ///   If the leader's own process was paused, the followers get a new timeout in which to reply.
     pub fn propose(&mut self, now_ms: u64, command: Bytes) -> Result<Proposal, NotLeader> {
         self.begin_input(now_ms, self.config.id);
         self.expire_transfer();

@@ -18,10 +18,12 @@ fn read_index(leader: &Leadership, commit: Index) -> Index {
 }
 
 impl Raft {
-    /// Requests the index up to which the log must be applied for a linearizable read.
-    /// [`take_reads`](Raft::take_reads) returns the result, unless a message is lost: retry after
-    /// an election timeout. `read` identifies the request and must never be reused, even after a
-    /// restart, or a late reply could serve the wrong read.
+    /// Starts a linearizable read. The result arrives later through [`take_reads`](Raft::take_reads):
+    /// it is the log index that the state machine must reach before it serves the read. A lost message
+    /// can leave the read without a result, so retry after an election timeout.
+    ///
+    /// The caller chooses an ID for the request, and passes it as the argument `read`. Never reuse an
+    /// ID, even after a restart: a late reply to the old request could be taken for the new one.
     pub fn read(&mut self, now_ms: u64, read: u64) {
         self.begin_input(now_ms, self.config.id);
         match self.leader() {

@@ -88,10 +88,13 @@ impl Raft {
         self.continue_removal(position, seq);
     }
 
-    /// Reports that an out-of-band snapshot transfer to server `to` has ended, successfully or with
-    /// an unknown result. If it failed, call [`undelivered`](Raft::undelivered) instead. Until one
-    /// of these calls, that server gets only heartbeats. It applies only with
-    /// [`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference).
+    /// Tells the leader that the application has finished sending a snapshot to server `to`. It is
+    /// needed only if the application transfers snapshots itself
+    /// ([`Config::snapshots_by_reference`](crate::Config::snapshots_by_reference)).
+    ///
+    /// Call it if the transfer succeeded or its result is unknown. If the transfer failed, call
+    /// [`undelivered`](Raft::undelivered) instead. Until one of the two is called, the leader sends
+    /// that follower only heartbeats.
     pub fn snapshot_sent(&mut self, now_ms: u64, to: NodeId) {
         self.begin_input(now_ms, self.config.id);
         if let (Ok(position), RoleState::Leader(leader)) = (self.peers.binary_search(&to), &mut self.role) {

@@ -11,11 +11,13 @@ use crate::{Index, NodeId};
 const INACTIVE_FOLLOWER_BYTES: usize = 4 << 10;
 
 impl Raft {
-    /// Sets a limit on the bytes of entries and snapshot chunks in flight to each follower. The
-    /// leader pauses once `bytes` is reached, so the last request may exceed the limit. An entry
-    /// counts as its [`cost`](crate::Payload::cost). The default is 16 MiB, and 0 means no limit.
-    /// With [`Profile::Service`](crate::Profile::Service), the leader uses a lower limit on a link
-    /// that it measures to be slow.
+    /// Limits how many bytes of entries and snapshot chunks a leader has in flight to each follower.
+    /// The default is 16 MiB, and 0 means no limit. An entry's size is measured by
+    /// [`Payload::cost`](crate::Payload::cost).
+    ///
+    /// The leader checks the limit before each request, so the last request may exceed it. A leader
+    /// configured with [`Profile::Service`](crate::Profile::Service) also measures each link, and keeps
+    /// less in flight on a slow one.
     pub fn set_max_inflight_bytes(&mut self, bytes: usize) {
         self.max_inflight_bytes = bytes;
     }
