@@ -20,9 +20,11 @@ func (c Commands) Encode(command interface{}) ([]byte, error) { return c.codec.e
 func (c Commands) Decode(b []byte) (interface{}, error) { return c.codec.decode(b) }
 
 // NewSaver returns a function that saves the Raft state and the snapshot to o.Persister, in the
-// same way as a server that [Make] starts. Pass that function true for changed if the snapshot
-// differs from the previous call's. It copies the slices if necessary. NewSaver fails if the
-// persister has no supported method for saving.
+// same way as a server that [Make] starts. NewSaver fails if the persister has no supported method
+// for saving.
+//
+// The function's last argument must be true if the snapshot differs from the one in the previous
+// call. The function copies both slices if the persister does not.
 func NewSaver(o Options) (func(state, snapshot []byte, changed bool), error) {
 	return saveWith(o.Persister)
 }

@@ -75,9 +75,9 @@ func Make(o Options) *Raft {
 	return &Raft{node: node, host: host}
 }
 
-// Step is the only RPC method, "Raft.Step". It handles a request from another server, and returns
-// when the reply may be sent. It leaves the reply empty if the server has stopped, or if args is
-// not a valid request for it.
+// Step is the handler of all RPCs between servers, under the name "Raft.Step". It blocks until
+// everything that the reply promises has been persisted. The reply is empty if the request is
+// invalid or this server has stopped.
 func (rf *Raft) Step(args []byte, reply *[]byte) {
 	if rf == nil {
 		return
@@ -92,10 +92,12 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 // whether this server is the leader. If the server is not the leader or has stopped, the index is
 // -1 and nothing was appended.
 //
-// ApplyMsg delivers the command with its original Go type. Basic types need no registration. Other
-// types must be registered with labgob.Register or gob.Register, and are delivered as gob decodes
-// them. Some commands do not survive gob unchanged, such as a pointer or a struct with a channel.
-// The server on which Start was called delivers the original value of such a command.
+// A committed command is delivered in an ApplyMsg, with its original Go type. Commands are encoded
+// with gob, so register every type other than the basic ones with labgob.Register or gob.Register.
+//
+// Encoding with gob changes some values: for example, it drops channels and creates new pointers.
+// The server on which Start was called still delivers the original value. The other servers deliver
+// the decoded copy.
 //
 // Start panics if the command is longer than 32 MiB. It also panics with gob's error if the command
 // cannot be encoded, as the labs' RPC package does when it sends such a command.
@@ -128,7 +130,8 @@ func (rf *Raft) Start(command interface{}) (int, int, bool) {
 }
 
 // HasEntryOfTerm reports whether this server is the leader and has appended a command in its
-// current term. Until it has, it cannot commit entries of earlier terms (§5.4.2).
+// current term. A leader without such a command cannot commit the entries of earlier terms (Raft
+// paper, §5.4.2).
 func (rf *Raft) HasEntryOfTerm() bool {
 	term, leads := rf.GetState()
 	return leads && rf.started.Load() == int64(term)
@@ -171,9 +174,9 @@ func (rf *Raft) Snapshot(index int, snapshot []byte) {
 	}
 }
 
-// CondInstallSnapshot reports whether the service may install a snapshot that was delivered. It is
-// true for every non-nil Raft, because a snapshot is delivered only if it is ahead of everything
-// delivered before.
+// CondInstallSnapshot reports whether the service may install a snapshot that it received on
+// applyCh. It always returns true, unless rf is nil: a snapshot is delivered only if it is newer
+// than all commands and snapshots delivered before it.
 func (rf *Raft) CondInstallSnapshot(lastIncludedTerm int, lastIncludedIndex int, snapshot []byte) bool {
 	return rf != nil
 }

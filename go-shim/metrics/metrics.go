@@ -58,10 +58,12 @@ var metrics = []metric{
 	{"timeouts_total", "Heartbeats and election timeouts that came due.", counter, func(s *raft.Stats) float64 { return float64(s.Ticks) }},
 }
 
-// CanServe reports whether a node can serve clients, given the error that its Node.Health returned.
-// That is the case if the error is nil or consists only of the warnings ErrCertificate,
-// ErrSnapshotFailed and ErrForeignCluster. The metric pontoon_raft_healthy has the same value. Use
-// it for a load balancer's health check.
+// CanServe reports whether a node can serve clients. Pass it the result of Node.Health. It returns
+// true if that result is nil or contains nothing worse than a warning. The warnings are
+// ErrCertificate, ErrSnapshotFailed and ErrForeignCluster.
+//
+// Use CanServe for a load balancer's health check. The metric pontoon_raft_healthy reports the same
+// value.
 func CanServe(health error) bool {
 	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind, raft.ErrNotCommitting} {
 		if errors.Is(health, fault) {
@@ -87,9 +89,12 @@ type collector struct {
 	expiry, warning         *prometheus.Desc
 }
 
-// New returns a collector for a node's metrics, whose names begin with pontoon_raft_. The labels
-// distinguish the nodes of one process, and may be nil if there is only one. For each other server,
-// a leader also reports how many entries that server lacks, and whether it replies.
+// New returns a Prometheus collector for a node's metrics, whose names begin with pontoon_raft_.
+// While the node is the leader, they include two metrics for each other server: how many entries it
+// lacks, and whether it replies.
+//
+// The given Prometheus labels are added to every metric. Use them to distinguish several nodes in
+// one process, or pass nil if there is only one node.
 func New(node *raft.Node, labels prometheus.Labels) prometheus.Collector {
 	describe := func(name, help string, variable ...string) *prometheus.Desc {
 		return prometheus.NewDesc("pontoon_raft_"+name, help, variable, labels)

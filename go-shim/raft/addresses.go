@@ -12,13 +12,13 @@ import (
 // node calls SetAddress for the other members when it starts and whenever an address changes,
 // before it sends to them. An empty address tells the transport to forget that server.
 //
-// Every Send after SetAddress must go to the new address. The leader relies on that to test an
-// address: it sets the address, sends one request, and sets the previous address again. It also
-// tests its own new address in this way, by sending to its own ID.
+// After SetAddress, every Send to that server must go to the new address. The leader relies on this
+// to test an address before it accepts a membership change: it sets the address, sends one request,
+// and sets the previous address again. To test a new address of its own, the leader sends a request
+// to its own ID.
 //
-// The node holds no lock on its state during SetAddress, and never calls it concurrently with
-// itself or with Send. It sends nothing until SetAddress returns. SetAddress may call State,
-// Stats, Health, Members, Identity, Done and Err, and no other method of the node.
+// A call of SetAddress never overlaps with another one or with a call of Send. SetAddress may call
+// these methods of the node, and no others: State, Stats, Health, Members, Identity, Done and Err.
 type Addresser interface {
 	SetAddress(id uint64, address string)
 }

@@ -11,15 +11,17 @@ import (
 	"time"
 )
 
-// Backup writes a backup of a running cluster's state machine to w, in the format that Restore
+// Backup writes a backup of a running cluster's state machine to w, in the format that [Restore]
 // reads. The backup includes every command that was acknowledged before the call. Call it on any
-// member that can reach the leader. It needs Config.SnapshotDir; a service without one uses
-// WriteBackup.
+// member that can reach the leader, but not from the FSM. It requires Config.SnapshotDir; if that
+// is not set, use [WriteBackup] instead.
 //
-// Backup takes a snapshot and copies the snapshot file, so the node keeps serving and the memory
-// use is constant. It returns ErrCorrupt if that file is corrupt. After any error, w holds an
-// incomplete backup, which Restore rejects. ctx does not interrupt a blocked w.Write. The FSM must
-// not call Backup.
+// Backup takes a snapshot and copies the snapshot file to w. The node keeps serving meanwhile, and
+// memory use does not depend on the size of the state. Canceling ctx does not interrupt a call of
+// w.Write that is blocked.
+//
+// If the snapshot file is corrupt, Backup returns ErrCorrupt. After any error, w holds an
+// incomplete backup, which Restore rejects.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	if n.files == nil {
 		return BackupInfo{}, fmt.Errorf("%w: Backup needs the node's SnapshotDir: without one, use WriteBackup", ErrConfig)

@@ -26,9 +26,9 @@ var ErrBadBackup = errors.New("raft: invalid backup")
 
 // BackupInfo describes a backup.
 type BackupInfo struct {
-	// Index is the index of the last log entry that the backup includes, and Term is at least that
-	// entry's term. A cluster that is restored from the backup continues with higher indexes and
-	// terms.
+	// Index is the index of the last log entry that the backup includes. Term is the server's
+	// current term at the time of the backup, which may be later than that entry's term. A cluster
+	// that is restored from the backup continues with higher indexes and terms.
 	Index, Term uint64
 	// Cluster is the ID of the cluster that the backup came from, or 0 if it had none yet.
 	Cluster uint64

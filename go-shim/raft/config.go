@@ -14,8 +14,9 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// Profile selects a preset of Raft extensions and default timeouts: ProfileService for production
-// services, or ProfileLab for MIT's Raft labs. Both have the same safety guarantees.
+// Profile selects one of two modes of operation. ProfileService is for production services, and has
+// features such as membership changes. ProfileLab is for MIT's Raft labs, and has a fixed
+// membership and a shorter default election timeout. Both have the same safety guarantees.
 type Profile int
 
 const (
@@ -43,15 +44,15 @@ type Config struct {
 	// Join, if true, lets a new server start with an empty storage and no membership. The server then
 	// waits until the leader of an existing cluster adds it, which Node.Join can request.
 	Join bool
-	// Profile selects a preset of Raft extensions and default timeouts. The default is
-	// ProfileService. Use ProfileLab only if the program cannot accept log entries without a command,
-	// such as a new leader's no-op entry.
+	// Profile selects the mode of operation. The default, ProfileService, is for production
+	// services. Use ProfileLab only if every log entry must be a command, as the tests of MIT's
+	// Raft labs require. A new leader then appends no no-op entry.
 	Profile Profile
 	// Seed is the seed of the random election timeouts. 0 picks a random seed.
 	Seed uint64
 
-	// Election timeouts are uniform in [ElectionTimeoutMin, ElectionTimeoutMax). Set both or
-	// neither.
+	// Each election timeout is chosen at random: it is at least ElectionTimeoutMin and less than
+	// ElectionTimeoutMax. Set both fields or neither.
 	ElectionTimeoutMin, ElectionTimeoutMax time.Duration
 	// HeartbeatInterval is the longest time for which a leader sends nothing to a follower.
 	HeartbeatInterval time.Duration
@@ -68,27 +69,35 @@ type Config struct {
 	// SnapshotChunkBytes limits the size of the snapshot chunk in one InstallSnapshot.
 	SnapshotChunkBytes int
 
-	// SnapshotDir is a directory in which snapshots are stored as files, so that they can be larger
-	// than memory. It is created if it does not exist, and no other node may use it. With it, the
-	// FSM must implement Saver, the Transport must implement Fetcher, and Node.Snapshot is not
-	// used. Set it on all servers of a cluster from their first start, or on none.
-	SnapshotDir string
-	// SnapshotBytes is the size of the log at which the node takes a snapshot; 64 MiB if 0.
+	// SnapshotDir, if set, is a directory in which the node stores snapshots as files, so that they
+	// can be larger than memory. The directory is created if it does not exist, and no other node
+	// may use it. Set the field on all servers of a cluster from their first start, or on none.
 	//
-	// If the state machine is a DurableFSM, the node compacts the log at this size without writing a
-	// snapshot. A leader postpones that compaction while a reachable follower still needs the
-	// entries, but only until the log has grown to four times this size.
+	// If it is set, the node takes snapshots by itself, and the service does not call
+	// Node.Snapshot. The FSM must implement Saver, to write the files. The Transport must implement
+	// Fetcher, to download them from the leader.
+	SnapshotDir string
+	// SnapshotBytes is the size of the log at which the node takes a snapshot. It has an effect
+	// only if SnapshotDir is set. The default is 64 MiB.
+	//
+	// A DurableFSM already has its state on disk, so at this size its node discards old log entries
+	// without writing a snapshot. A leader keeps the entries longer if a reachable follower still
+	// needs them, until the log has grown to four times this size.
 	SnapshotBytes uint64
-	// LogTailBytes is how many bytes of the newest compacted entries stay in memory after a snapshot.
-	// A leader can then send entries instead of the snapshot to a follower that is slightly behind.
-	// Each entry counts as its length plus 32 bytes. If the field is 0, no entries are kept, except
-	// that with a DurableFSM the default is a quarter of SnapshotBytes.
+	// LogTailBytes is how many bytes of log entries stay in memory although a snapshot has replaced
+	// them. The newest ones are kept, so that a leader can send them, instead of the whole
+	// snapshot, to a follower that is slightly behind. Each entry counts as its length plus 32
+	// bytes.
+	//
+	// By default no entries are kept. With a DurableFSM, the default is a quarter of SnapshotBytes.
 	LogTailBytes int
 
-	// ReadLease lets a leader serve Read under a lease, which lasts most of an election timeout,
-	// without contacting the other servers. It needs bounded clock drift: no clock may run 10%
-	// faster than another, or pause, as a virtual machine's clock can. Set the same value on all
-	// servers.
+	// ReadLease, if true, makes Node.Read faster on the leader. After a majority has confirmed its
+	// leadership, the leader serves reads for 90% of ElectionTimeoutMin without contacting the
+	// other servers again. Set the same value on all servers. The option needs ProfileService.
+	//
+	// Reads are then linearizable only if no server's clock runs 10% faster than another's, and no
+	// clock pauses. The clock of a virtual machine can pause.
 	ReadLease bool
 
 	// NoSnapshotRestoreOnStart skips FSM.Restore for the snapshot that New loads from storage. It
@@ -102,30 +111,36 @@ type Config struct {
 	WholeState bool
 
 	// Trace, if not nil, records the node's events: timeouts, votes, changes of role and log,
-	// commits, writes to storage, and deliveries to the FSM. The trace numbers the servers from 0,
-	// in ascending order of Voters. The nodes of a process may share a recorder, and the node does
-	// not close it. Tracing adds a few percent to the cost of a commit; nil adds nothing.
+	// commits, writes to storage, and deliveries to the FSM. Tracing adds a few percent to the cost
+	// of a commit. The nodes of a process may share a recorder, and the node does not close it.
+	//
+	// The trace does not show server IDs: it calls the lowest ID in Voters server 0, the next one
+	// server 1, and so on.
 	Trace *trace.Recorder
 	// TraceGroup is a number that is recorded with this node's events in Trace. Give each cluster its
 	// own number if several clusters share one recorder.
 	TraceGroup uint16
 
-	// Logger gets errors and warnings and, with ProfileService, changes of leadership and
-	// membership at level Info. A slow handler does not delay the node, but Close waits for it.
-	// nil is slog.Default().
+	// Logger receives the node's errors and warnings. With ProfileService it also receives changes
+	// of leadership and membership, at level Info. The default is slog.Default(). A slow log
+	// handler does not delay the running node, but Node.Close waits for the handler.
 	Logger *slog.Logger
 
 	// MaxBacklogBytes limits the total size of the commands that this server has accepted as leader
-	// and not yet applied. Each command counts as its length plus 32 bytes. Once the limit is
-	// reached, Propose and Start return ErrOverloaded, so it is exceeded by at most one command. The
-	// default is 256 MiB. With ProfileLab there is no limit, and the field must be 0.
+	// and not yet applied. Each command counts as its length plus 32 bytes. While the total is at
+	// or above the limit, Propose and Start return ErrOverloaded. The last command that is accepted
+	// may take the total above the limit.
+	//
+	// The default is 256 MiB. With ProfileLab there is no limit, and the field must be 0.
 	MaxBacklogBytes uint64
 
-	// ForwardProposals, if true, lets Propose succeed on a follower or learner. That server forwards
-	// the command to the leader, waits until it has applied the command itself, and returns the
-	// result of its own FSM. The leader does not need this option. MaxBacklogBytes also limits the
-	// commands that this server has waiting to be forwarded or applied. The option needs
-	// ProfileService.
+	// ForwardProposals, if true, lets Propose succeed on a server that is not the leader. Propose
+	// forwards the command to the leader, waits until the local FSM has applied it, and returns the
+	// local FSM's result. The total size of the commands that wait in this way is limited by
+	// MaxBacklogBytes.
+	//
+	// The option needs ProfileService. A leader accepts forwarded commands even if its own option
+	// is false.
 	ForwardProposals bool
 
 	// AcceptJoins, if true, lets this server, while it is the leader, add the servers that call
@@ -137,8 +152,9 @@ type Config struct {
 	// one follower and that are not acknowledged yet. The last request may exceed the limit. The
 	// default is 16 MiB.
 	//
-	// With ProfileService the leader lowers the limit by itself on a slow link, to the bytes that the
-	// link can transfer in a few round trips plus a tenth of ElectionTimeoutMin.
+	// With ProfileService, the leader automatically uses a lower limit on a slow link, so that
+	// requests do not queue up there. The lower limit is the amount that the link can transfer in
+	// the following time: a few round trips, plus a tenth of ElectionTimeoutMin.
 	MaxInflightBytes int
 }
 

@@ -8,10 +8,10 @@
 //
 // Submit a command with Propose, which waits for the result, or with Start, which does not. Every
 // server applies the committed commands to its FSM. With Config.ForwardProposals, Propose works on
-// any member. A state machine on disk implements DurableFSM and BatchFSM. The transport passes each
-// incoming request to Handle, and sends the result back as the reply. The service calls Snapshot
-// periodically to keep the log short. The example runs a whole cluster, on the in-memory
-// implementations in packages storage and transport.
+// any member. The transport passes each incoming request to Node.Handle, and sends the result back
+// as the reply. The service calls Node.Snapshot periodically to keep the log short. A state machine
+// that is stored on disk can implement DurableFSM and BatchFSM. The package example runs a whole
+// cluster, on the in-memory implementations in packages storage and transport.
 //
 // # Guarantees
 //
@@ -23,12 +23,14 @@
 //
 // # Identity
 //
-// With ProfileService, the default, each storage has a random ID, and so has the cluster. A server
-// that restarts with an empty storage does not count toward any majority until a leader has brought
-// it up to date. Using the storage of another server or cluster fails with ErrIdentity. An outdated
-// copy of a server's own storage has the same ID and is not detected, so do not start a server from
-// a copy: set the copy aside, and start the server with an empty storage. After a majority of the
-// storages is lost, Recover starts a new cluster from one that remains.
+// By default, each storage has a random ID, and so has the cluster. Starting a server on the
+// storage of another server or cluster therefore fails with ErrIdentity. A server that restarts
+// with an empty storage may have forgotten votes and entries, so it does not count toward any
+// majority until a leader has brought it up to date.
+//
+// Do not start a server from an old copy of its own storage: the copy has the right ID, so the
+// missing data is not detected. Start the server with an empty storage instead. If a majority of
+// the storages is lost, Recover starts a new cluster from one that remains.
 //
 // # Operation
 //
@@ -44,9 +46,13 @@
 //
 // # Design
 //
-// One object, the replica, owns the core and all mutable state of a node. It is a monitor: an
-// input is one step under the node's lock, takes microseconds and never blocks. The replica cannot
-// reach the storage, the transport or the FSM. Two goroutines do that for it, without the lock.
+// The remaining sections describe the implementation, and are not needed to use the package.
+//
+// An internal object, the replica, owns the core and all mutable state of a node. It handles one
+// input at a time under the node's lock, which takes microseconds and never blocks. Calls that can
+// block are made without the lock by two goroutines: the writer calls the storage and the
+// transport, and the applier calls the FSM. The diagram shows the inputs on the left, with the
+// limits on how much may be waiting.
 //
 //	Propose, Start ──────────┐
 //	 (Config.MaxBacklogBytes)│               one batch   ┌────────┐  1. Send early requests
@@ -58,20 +64,23 @@
 //	                            └─────────┘ ◄─────────── └─────────┘
 //	                                          applied
 //
-// A batch is the writes and messages that have accumulated since the previous batch. A leader sends
-// a batch's entries before it saves them, so followers write while it does. During the Save the
-// replica keeps accepting commands, counting replies, advancing the commit index and feeding the
-// applier. Once a Save has lasted 2 ms, a leader with ProfileService also sends new entries and
-// confirms reads without waiting for it. Other messages are sent with the next batch, and one write
-// serves all of them. If a Save lasts half an election timeout, the leader stops sending until the
-// Save returns. If the Save hangs, another server is elected, and this one steps down and redirects
-// its clients.
+// The writer works in batches. A batch holds all writes and messages that have accumulated since
+// the previous one, and needs one call of Storage.Save. A leader sends a batch's entries before it
+// saves them (the "early requests"), so that the followers write in parallel with it. During the
+// Save, the replica keeps accepting commands, counting replies and committing entries. New messages
+// normally wait for the next batch.
 //
-// While the FSM applies a group of commands, the writer delays its next batch by at most 5 ms, so
-// that the next commands of the same clients can share one write.
+// A leader's slow Save is handled in two stages. After 2 ms, a leader with ProfileService sends new
+// entries and confirms reads without waiting for the Save. After half an election timeout, the
+// leader stops sending until the Save returns, so that another server is elected if the disk hangs.
+// The old leader then steps down and redirects its clients.
 //
-// There is one inline fast path: if the writer of a follower is idle, Handle writes the one batch
-// that holds its own reply. No other caller waits for storage.
+// While the FSM applies a group of commands, the writer delays its next batch by at most 5 ms. The
+// clients of those commands are likely to submit new ones, which can then share one write.
+//
+// As an optimization, if a follower's writer is idle, Handle saves the batch for its request
+// itself, instead of waking the writer. No other method calls the storage on the caller's
+// goroutine.
 //
 // # Goroutines
 //

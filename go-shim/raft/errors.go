@@ -7,7 +7,7 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Errors of New and Validate, for errors.Is.
+// These errors are returned by [New] and [Config.Validate]; test for them with errors.Is.
 var (
 	// ErrConfig: the configuration is invalid.
 	ErrConfig = errors.New("raft: bad configuration")
@@ -31,16 +31,21 @@ var (
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.
 	ErrSuperseded = errors.New("raft: another leader's entry took the command's place")
-	// ErrLeadershipLost is returned by Propose if leadership was lost before the command was applied.
-	// The command may still be committed. The cause is that a newer term began, that this server
-	// stepped down, or that it lost contact with the leader to which it had forwarded the command.
+	// ErrLeadershipLost is returned by Propose if the leader that got the command may have lost its
+	// leadership before the command was applied. The command may still be committed.
+	//
+	// Propose returns it if a newer term begins or this server steps down. For a command that was
+	// forwarded to the leader, Propose also returns it if this server loses contact with that
+	// leader.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
 	// ErrOvertaken is returned by Propose if this server installed a snapshot that covers the
 	// command's index, and so cannot know the command's result. The command may or may not have been
 	// committed.
 	//
-	// A forwarded command also gets this error in one rare case: this server applied 65,536 entries
-	// with the same bytes as its forwarded commands before the leader reported their indexes.
+	// A command that was forwarded to the leader can also get this error under extreme load. This
+	// server may apply such a command before the leader has reported its index, and must then keep
+	// the result until that report arrives. If more than 65,536 results are waiting in this way,
+	// the additional ones are lost.
 	ErrOvertaken = errors.New("raft: a snapshot was installed before the command's result was known")
 	// ErrClosed is returned by calls on a node that was stopped or closed. A command whose Propose
 	// was still waiting at that time may still be committed.
@@ -66,8 +71,8 @@ var (
 	ErrRestore = errors.New("raft: restoring a snapshot failed")
 	// ErrApply: a method of a BatchFSM or a DurableFSM failed. The error wraps the cause.
 	ErrApply = errors.New("raft: the state machine failed")
-	// ErrInvariant: an invariant of Raft was violated, by a bug of Pontoon or
-	// because this server's committed log contradicts its leader's.
+	// ErrInvariant reports that an invariant of Raft was violated. Either Pontoon has a bug, or the
+	// committed entries in this server's log differ from the entries in the leader's log.
 	ErrInvariant = errors.New("raft: invariant violated")
 )
 
@@ -76,10 +81,11 @@ var (
 type NotLeaderError struct {
 	// Term is the current term.
 	Term uint64
-	// Leader is the ID of the leader, at which the caller should retry. It is valid only if the Known
-	// field is true.
+	// Leader is the ID of the leader, at which the caller should retry. Ignore it unless the field
+	// named Known is true.
 	Leader uint64
-	Known  bool
+	// Known is true if this server knows the leader.
+	Known bool
 }
 
 // Error returns the error message, which includes the leader's ID if it is known.

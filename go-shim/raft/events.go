@@ -54,9 +54,10 @@ const subscriptionBuffer = 64
 // LeaderChanged and a MembersChanged, report the state at the time of the call. The channel is
 // closed when ctx is done or the node stops.
 //
-// The node never waits for a slow subscriber. If 64 events are unread, it drops the oldest, so the
-// last event is always current. After a restart, the membership changes in the log are reported
-// again.
+// The node never waits for a slow subscriber. If 64 events are unread, it drops the oldest one to
+// make room for a new one. A subscriber can thus miss events, but never the latest.
+//
+// A restarted node replays its log, so it reports the membership changes in the log a second time.
 func (n *Node) Subscribe(ctx context.Context) <-chan Event {
 	channel := make(chan Event, subscriptionBuffer)
 	err := n.locked(func(r *replica) error {

@@ -79,9 +79,9 @@ func syncDir(path string) error {
 // VolatileStorage is a Storage whose content is lost when the process exits, such as
 // storage.Memory.
 //
-// New normally rejects an empty storage if Config.SnapshotDir holds snapshots, because the log
-// seems to be lost. With a VolatileStorage that is expected, so the node starts and deletes the old
-// snapshots.
+// Normally, [New] fails if the storage is empty while Config.SnapshotDir holds snapshots, because
+// this suggests that the log was lost by accident. A VolatileStorage is expected to be empty after
+// a restart, so its node starts anyway and deletes the old snapshots.
 type VolatileStorage interface {
 	Storage
 	// Volatile is a marker method: having it declares the storage volatile. It is never called.

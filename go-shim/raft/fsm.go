@@ -31,9 +31,12 @@ type FSM interface {
 // that can fail. The node calls ApplyBatch instead of Apply.
 type BatchFSM interface {
 	FSM
-	// ApplyBatch applies one or more entries, about 1 MiB at most unless a single one is larger.
-	// Their indexes ascend and may have gaps. Servers divide the log into different batches, so the
-	// outcome must not depend on that. It returns one result for each entry, or none at all.
+	// ApplyBatch applies one or more committed entries, in order of index. It returns one result
+	// for each entry, or nil if the FSM has no results. Servers divide the log into batches
+	// differently, so the state and the results must not depend on where a batch ends.
+	//
+	// A batch is at most about 1 MiB, unless a single entry is larger. Its indexes may have gaps,
+	// because entries without a command, such as a leader's no-op, are left out.
 	//
 	// Returning an error stops the node with ErrApply. Do so only for a local fault, such as a full
 	// disk. Report an invalid command in that command's result instead: every server gets the same
@@ -43,28 +46,36 @@ type BatchFSM interface {
 
 // DurableFSM is an FSM that keeps its state on disk, together with the index of the last entry that
 // it has applied. After a restart the node continues from that index, and does not restore a
-// snapshot or replay earlier entries. The node also compacts its log without writing a snapshot. It
-// calls Save only for a follower that is too far behind, for Backup and for TakeSnapshot. A
-// DurableFSM needs Config.SnapshotDir.
+// snapshot or replay earlier entries. A DurableFSM needs Config.SnapshotDir.
+//
+// Because the state is already on disk, the node discards old log entries without writing a
+// snapshot. It writes a snapshot, with Saver.Save, only if a follower is too far behind or the
+// service calls Node.Backup or Node.TakeSnapshot.
 //
 // The FSM's files are part of the server's data: keep, copy and remove them together with the
-// Storage. New returns ErrCorrupt if the FSM's index is beyond the end of the log. It also does so
-// if the entries after that index were compacted and there is no snapshot to restore. New cannot
-// detect that the files come from another cluster if their index lies within the log.
+// Storage. At startup, [New] checks the FSM's index against the log, and returns ErrCorrupt if:
 //
-// Restore need not be atomic, provided that DurableIndex stays below the snapshot's index until the
-// whole state is durable. After a crash the node then calls Restore again.
+//   - the FSM is ahead of the end of the log, or
+//   - the FSM needs entries that were discarded, and there is no snapshot to restore instead.
+//
+// Only the index is checked, so files from another cluster can go undetected.
+//
+// FSM.Restore need not be atomic, provided that DurableIndex stays below the snapshot's index until
+// the whole state is durable. If a crash interrupts Restore, the node then calls it again.
 type DurableFSM interface {
 	Saver
-	// DurableIndex returns the log index up to which the FSM's state is stored on disk, or 0 for an
-	// empty state. Store each entry's index in the same transaction as the entry's effect. New calls
-	// DurableIndex at startup, and the state must then be exactly the result of the entries up to
-	// that index. A crash may lose the entries that were applied since the last Sync.
+	// DurableIndex returns the index of the last log entry whose effect is stored on disk, or 0 for
+	// an empty state. The node calls it at startup, and the state must then be exactly the result
+	// of the entries up to that index. To ensure this, store each entry's index in the same
+	// transaction as the entry's effect. It is acceptable for a crash to lose the entries that were
+	// applied since the last Sync.
 	DurableIndex() (uint64, error)
-	// Sync makes the current state durable, and stores index as the value for DurableIndex to return.
-	// index may be higher than the index of the last entry passed to Apply, because the FSM does not
-	// get entries without a command. The node calls Sync after Restore and before it drops entries
-	// from the log. An error stops the node with ErrApply.
+	// Sync makes the current state durable, together with the given log index, which DurableIndex
+	// must return after a restart. The node calls Sync before it discards log entries, and after
+	// Restore. An error stops the node with ErrApply.
+	//
+	// The given index may be higher than the index of the last entry that the FSM has applied,
+	// because entries without a command, such as a leader's no-op, are not passed to the FSM.
 	Sync(index uint64) error
 }
 
@@ -88,8 +99,8 @@ type Snapshot struct {
 	// Data is the state that the service passed to Node.Snapshot, on this or another server, or nil
 	// if it was empty. The FSM owns the slice.
 	Data []byte
-	// The State field is set instead of Data if Config.SnapshotDir is set. It is a reader for the
-	// bytes that Saver.Save wrote, and is valid only until FSM.Restore returns. Reading fails if the
-	// node is closed.
+	// State is a reader for the bytes that Saver.Save wrote. It replaces the Data field on nodes
+	// that have a Config.SnapshotDir. The reader is valid only until FSM.Restore returns, and it
+	// fails if the node is closed.
 	State io.Reader
 }

@@ -27,12 +27,14 @@ var (
 	// ErrApplyStalled: the FSM has been busy with one batch of entries, or with one snapshot, for
 	// more than two election timeouts.
 	ErrApplyStalled = errors.New("raft: state machine is stalled")
-	// ErrBehind: this follower needs the leader's snapshot file, or has not applied entries that
-	// were committed more than two election timeouts ago.
+	// ErrBehind reports that this server's state machine is out of date. Either the server is
+	// waiting for a snapshot file from the leader, or it has not yet applied an entry that was
+	// committed more than two election timeouts ago.
 	ErrBehind = errors.New("raft: server is far behind the leader")
 )
 
-// The warnings that Health reports, for errors.Is. The server still serves.
+// These errors are the warnings that Node.Health reports; test for them with errors.Is. A server
+// with a warning needs attention, but can still serve clients.
 var (
 	// ErrSnapshotFailed reports that the latest snapshot file could not be written, or is corrupt.
 	// The log keeps growing while no snapshot can be written. The node retries every 10 seconds. The
@@ -53,10 +55,12 @@ type unreachableLeaderError struct{}
 func (unreachableLeaderError) Error() string { return "raft: the leader is unreachable" }
 func (unreachableLeaderError) Unwrap() error { return ErrNoLeader }
 
-// CertificateChecker is a Transport that authenticates its server with a certificate.
+// CertificateChecker is an optional interface of a Transport that uses a certificate, as TLS does.
+// It lets Node.Health warn before this server's certificate expires.
 type CertificateChecker interface {
-	// CheckCertificate returns when the certificate expires, or the zero time if there is none.
-	// The error is not nil if it expires soon or has expired. The call must not block.
+	// CheckCertificate returns the expiry time of this server's certificate, or the zero time if
+	// there is no certificate. It also returns an error if the certificate expires soon or has
+	// expired. It must not block.
 	CheckCertificate() (expiry time.Time, err error)
 }
 
@@ -67,13 +71,17 @@ func (n *Node) checkCertificate() (time.Time, error) {
 	return time.Time{}, nil
 }
 
-// Health returns nil if the server can serve and needs no attention. Otherwise it returns the
-// reason why the node stopped, or all faults and warnings that apply, each with its cause and remedy.
+// Health returns nil if this server can serve clients and needs no attention. It does not block. If
+// the node has stopped, Health returns the reason. Otherwise its error joins all current faults and
+// warnings, and the message gives the cause and remedy of each.
 //
-// The faults are ErrDiskHangs, ErrApplyStalled, ErrNoLeader, ErrLeaderUnreachable, ErrIdentity,
-// ErrNotAdmitted, ErrBehind and ErrNotCommitting. They appear within four election timeouts, also
-// in an idle cluster, and a lasting one is logged once. With only the warnings ErrSnapshotFailed,
-// ErrCertificate and ErrForeignCluster, the server still serves. Health does not wait.
+// A fault means that the server cannot serve clients. The faults are ErrDiskHangs, ErrApplyStalled,
+// ErrNoLeader, ErrLeaderUnreachable, ErrIdentity, ErrNotAdmitted, ErrBehind and ErrNotCommitting. A
+// fault is detected within four election timeouts, even in an idle cluster. If it persists, it is
+// also logged once.
+//
+// A warning does not keep the server from serving clients. The warnings are ErrSnapshotFailed,
+// ErrCertificate and ErrForeignCluster.
 func (n *Node) Health() error {
 	_, certificateErr := n.checkCertificate()
 	n.mu.Lock()

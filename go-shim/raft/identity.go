@@ -10,12 +10,15 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Errors about a server's identity, for errors.Is.
+// These errors report that a server has the wrong storage or a new one; test for them with
+// errors.Is.
 var (
 	// ErrIdentity reports that a storage belongs to another server or another cluster. The error
-	// message names the two servers or clusters. New returns it if another server wrote the storage.
-	// A running node stops with it if a majority of the voters turns out to belong to another
-	// cluster. Nothing in the storage is lost.
+	// message names the two servers or clusters. The data in the storage is not lost.
+	//
+	// The function [New] returns this error for a storage that another server wrote. A storage from
+	// another cluster is detected later: the running node stops with this error once a majority of
+	// the voters has reported a cluster ID that differs from its own.
 	ErrIdentity = errors.New("raft: identity mismatch")
 	// ErrNotAdmitted is reported by Health for a server that started with an empty storage, for
 	// example after its disk was replaced. Such a server may have forgotten votes and entries, so it

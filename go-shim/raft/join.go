@@ -257,9 +257,13 @@ func (n *Node) admit(ctx context.Context, m Member) error {
 	return n.AddJoiningServer(ctx, m)
 }
 
-// AddJoiningServer is AddServer on that server's own request, for a service whose servers join through a
-// protocol of its own. It changes no role that an operator has chosen: a voter keeps its vote, and a
-// server stays a learner after DemoteServer, even if that is called meanwhile.
+// AddJoiningServer adds server m to the cluster, like AddServer. Use it if new servers ask to join
+// through the service's own protocol instead of Node.Join: call it on the leader for each such
+// request.
+//
+// Unlike AddServer, it lets a member repeat its request, for example at every start, without
+// overriding an operator's decision. A voter stays a voter, even if m.Learner is set. A server that
+// DemoteServer made a learner stays a learner, even if the demotion happens during this call.
 func (n *Node) AddJoiningServer(ctx context.Context, m Member) error {
 	if _, _, err := n.place(ctx, Member{ID: m.ID, Address: m.Address, Data: m.Data}); err != nil {
 		return err

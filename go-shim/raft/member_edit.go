@@ -27,8 +27,8 @@ func (r *replica) memberRecord(id uint64) (record memberRecord, isMember bool) {
 // server that is already a learner stays one. AddServer can promote a demoted server again, but
 // Join does not.
 //
-// The only voter cannot be demoted. As with RemoveServer, the error is ErrNoMajority unless a
-// majority of the remaining voters replies to the leader during the call.
+// A cluster's last voter cannot be demoted. The leader first checks that it can reach a majority of
+// the voters that would remain, and returns ErrNoMajority if it cannot.
 func (n *Node) DemoteServer(ctx context.Context, id uint64) error {
 	return n.editMember(ctx, id, func(m *memberRecord) error {
 		m.Learner, m.wasDemoted = true, true
@@ -36,10 +36,12 @@ func (n *Node) DemoteServer(ctx context.Context, id uint64) error {
 	})
 }
 
-// IsDemoted reports whether server id is a learner because DemoteServer was called for it, as far
-// as this server knows. A learner that was not demoted may be a new server that is waiting to be
-// promoted. An older version of Pontoon without Member.Data does not record demotions in its
-// snapshots, so IsDemoted can wrongly return false after such a snapshot is restored.
+// IsDemoted reports whether the server with the given ID is a learner because of DemoteServer, as
+// far as this server knows. It distinguishes such a learner from a new server that is waiting to be
+// promoted.
+//
+// Older versions of Pontoon do not record demotions in their snapshots. After this server has
+// restored a snapshot from such a version, IsDemoted can wrongly return false.
 func (n *Node) IsDemoted(id uint64) (isDemoted bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node knows no members
 		m, _ := r.memberRecord(id)

@@ -28,8 +28,9 @@ type Member struct {
 
 func byID(a, b Member) int { return cmp.Compare(a.ID, b.ID) }
 
-// Errors of Bootstrap, membership changes and leadership transfers, for errors.Is. The methods can
-// also return the errors of Propose.
+// These errors are returned by Bootstrap, by membership changes such as Node.AddServer, and by
+// leadership transfers; test for them with errors.Is. Membership changes and transfers can also
+// return the errors of Node.Propose.
 var (
 	// ErrNotEmpty: the Storage passed to Bootstrap already holds a server's state.
 	ErrNotEmpty = errors.New("raft: storage is not empty")
@@ -124,12 +125,16 @@ func (r *replica) members() ([]Member, error) {
 // ErrMembers. If m.Data is empty, an existing member keeps its data; otherwise the data is replaced
 // as by SetMemberData.
 //
-// If the Transport is an Addresser, the leader stores a new address only after the right server has
-// replied there, so start that server first. For a new server, AddServer waits for the reply until
-// ctx ends. For an existing member, it returns ErrAddress after two election timeouts. No reply is
-// required from a learner that is not running, or from the cluster's only member. Each attempt to
-// reach a new address suspends other requests to that member, for less than the shortest election
-// timeout.
+// If the Transport is an Addresser, start the server at m.Address first: the leader accepts a new
+// address only after that server has replied there. While no reply arrives:
+//
+//   - For a new server, AddServer keeps waiting until ctx ends.
+//   - For an existing member, it returns ErrAddress after two election timeouts.
+//   - If m.Learner is set and the server is not running, it accepts the address anyway.
+//   - If the server is the cluster's only member, it also accepts the address anyway.
+//
+// Each time that the leader tries a member's new address, it pauses its other requests to that
+// member, for less than Config.ElectionTimeoutMin.
 func (n *Node) AddServer(ctx context.Context, m Member) error {
 	placed, isChanged, err := n.place(ctx, m)
 	if err != nil || m.Learner || isChanged && !placed.Learner {
@@ -208,9 +213,12 @@ func hasAddress(m Member) func(r *replica) error {
 	}
 }
 
-// RemoveServer removes a server from the cluster. If that is this server, another one becomes the
-// leader, and the caller should close this node. The error is an ErrNoMajority unless a majority of
-// the remaining voters replies to the leader during the call.
+// RemoveServer removes a server from the cluster. Call it on the leader. The leader first checks
+// that it can reach a majority of the voters that would remain, and returns ErrNoMajority if it
+// cannot.
+//
+// If the leader removes itself, another server becomes the leader, and the caller should close this
+// node.
 func (n *Node) RemoveServer(ctx context.Context, id uint64) error {
 	return n.changeMembers(ctx, memberChange{Change: removal(id)})
 }
@@ -226,11 +234,14 @@ func removal(id uint64) *core.Change {
 	return &core.Change{Steps: []core.ChangeStep{{ID: id, Standing: core.Removed}}}
 }
 
-// ReplaceServer removes the server with ID old and adds server m in one membership change, so that
-// the number of voters does not drop in between. The new server first catches up as a learner. If
-// old is not a member, or m is already a voter, the error is ErrMembers and nothing has changed. As
-// with AddServer, the new server must be running at its address. As with RemoveServer, a majority
-// of the resulting voters must be reachable.
+// ReplaceServer removes one server and adds another in a single membership change, so that the
+// number of voters does not drop in between. Pass the ID of the server to remove, and the new
+// server m. The new server must already be running at its address, and first catches up as a
+// learner.
+//
+// If the server to remove is not a member, or m is already a voter, ReplaceServer returns
+// ErrMembers and changes nothing. If the leader cannot reach a majority of the resulting voters, it
+// returns ErrNoMajority.
 func (n *Node) ReplaceServer(ctx context.Context, old uint64, m Member) error {
 	change := changeTo(m)
 	change.Steps = append(change.Steps, removal(old).Steps...)

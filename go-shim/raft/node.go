@@ -10,8 +10,8 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Node is one server of a cluster. Its methods may be called from any goroutine; FSM lists
-// the ones that the state machine may call.
+// Node is one server of a cluster. Its methods may be called from any goroutine. The state machine
+// may call only some of them, which are listed in the documentation of [FSM].
 type Node struct {
 	fsm       FSM
 	storage   Storage
@@ -31,13 +31,14 @@ type Node struct {
 	batchFSM BatchFSM // fsm, or nil
 }
 
-// New starts a server from its storage, or a new server if the storage is empty. After an error, no
-// part of the node is running.
+// New creates a node and starts it. The node resumes from the state in the storage, or begins as a
+// new server if the storage is empty. If New fails, it leaves nothing running. Its errors include:
 //
-// New returns ErrConfig for an invalid configuration, as Validate does, and ErrIdentity for a
-// storage that another server has used. It returns ErrCorrupt if the index of a DurableFSM does not
-// match the log. It also returns ErrCorrupt if the log seems to be lost: the storage is empty, but
-// Config.SnapshotDir has a snapshot. A VolatileStorage is exempt from that last check.
+//   - ErrConfig, if the configuration is invalid.
+//   - ErrIdentity, if another server has used the storage.
+//   - ErrCorrupt, if the FSM is a DurableFSM whose index does not match the log.
+//   - ErrCorrupt, if the storage is empty although Config.SnapshotDir has a snapshot, which
+//     suggests that the log was lost. This check is skipped for a VolatileStorage.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)
@@ -201,7 +202,8 @@ func (n *Node) Close() error {
 	return n.Err()
 }
 
-// Done is closed when the node has stopped, by Stop, Close, Shutdown or an error.
+// Done returns a channel that is closed when the node has stopped, whether by Stop, Close, Shutdown
+// or an error.
 func (n *Node) Done() <-chan struct{} { return n.replica.done }
 
 // Err returns the error that stopped the node. It is nil while the node runs, and after Stop,

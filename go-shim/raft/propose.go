@@ -70,13 +70,17 @@ func (n *Node) wait(ctx context.Context, call *pending.Call) (any, error) {
 	return value, err
 }
 
-// Start appends a command to the log, if this server is the leader, and returns immediately with
-// the entry's index and term. The command is committed when the FSM gets an entry with that index
-// and term. If the entry at that index has another term, the command is lost. The command is
-// copied. Unlike Propose, Start never forwards a command to the leader.
+// Start appends a copy of a command to the log, if this server is the leader, and returns the new
+// entry's index and term without waiting. Unlike Propose, Start never forwards a command to the
+// leader.
 //
-// After an error the command was not appended, and term is the current term. The error is a
-// *NotLeaderError, ErrOverloaded, ErrTooLarge, ErrClosed, or the failure that stopped the node.
+// To learn the outcome, watch the entries that the FSM gets. An entry with the returned index and
+// term means that the command was committed. An entry with that index and another term means that
+// it never will be.
+//
+// If Start returns an error, the command was not appended, and the returned term is the server's
+// current term. The error is a *NotLeaderError, ErrOverloaded, ErrTooLarge, ErrClosed, or the
+// failure that stopped the node.
 func (n *Node) Start(command []byte) (index, term uint64, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

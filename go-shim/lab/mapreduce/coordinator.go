@@ -24,9 +24,10 @@ type assignment struct {
 	Out     string   // what it calls that file when it is complete
 }
 
-// NewCoordinator starts listening on a Unix socket, and removes a socket file that an earlier
-// coordinator left there. It does not open the input files: it only passes their names to the
-// workers, which may run in another directory.
+// NewCoordinator starts the coordinator of a job that has one map task for each input file and one
+// reduce task for each partition. It listens for workers on a Unix socket at the given path, after
+// removing any file that an earlier coordinator left there. It does not open the input files: it
+// only passes their names to the workers, which may run in another directory.
 func NewCoordinator(socket string, files []string, partitions int) *Coordinator {
 	c := &Coordinator{files: files, maps: newTable(len(files), Patience), reduces: newTable(partitions, Patience)}
 	if err := os.Remove(socket); !errors.Is(err, fs.ErrNotExist) {

@@ -16,8 +16,9 @@ type KeyValue struct {
 	Value string
 }
 
-// Map calls mapF for one input file, and divides the resulting pairs into partitions so that equal
-// keys share a partition. It writes partition i to the file name(i).
+// Map runs one map task. It calls mapF with the input file's name and contents, and divides the
+// resulting pairs into partitions, so that equal keys are in the same partition. Each partition is
+// written to its own file, whose path is the result of name(partition).
 func Map[KV ~struct{ Key, Value string }](file string, partitions int, name func(partition int) string, mapF func(file, text string) []KV) {
 	text, err := os.ReadFile(file)
 	check(err)
@@ -37,8 +38,9 @@ func partitionOf(key string, partitions int) int {
 	return int(hash.Sum32()&0x7fffffff) % partitions
 }
 
-// Reduce reads files, which hold one partition of every map task's output, and calls reduceF for
-// each key in sorted order. It calls put to write each result to the file out.
+// Reduce runs one reduce task. Its input files hold the same partition of every map task's output.
+// It calls reduceF for each key in sorted order, and writes the results to a file whose path is the
+// first argument. The last argument is the function that formats and writes one result.
 func Reduce(out string, files []string, reduceF func(key string, values []string) string, put func(w io.Writer, pair KeyValue) error) {
 	values := map[string][]string{}
 	for _, name := range files {

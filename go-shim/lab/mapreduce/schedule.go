@@ -1,8 +1,11 @@
 package mapreduce
 
-// Schedule runs the tasks of one phase on the workers that it receives from the channel, and
-// returns when every task is done. A worker gets one task at a time. If call returns false, the
-// worker has failed: its task is reassigned, and it gets no further tasks.
+// Schedule runs a job's map tasks or its reduce tasks, which are numbered from 0, and returns when
+// all are done. The channel delivers each worker's name as that worker becomes available.
+//
+// The last argument is the function that runs one task on one worker. A worker gets one task at a
+// time. If the function returns false, the worker has failed: its task is reassigned, and it gets
+// no further tasks.
 func Schedule(tasks int, workers <-chan string, call func(worker string, task int) bool) {
 	t := newTable(tasks, 0)
 	done := make(chan struct{})

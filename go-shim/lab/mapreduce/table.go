@@ -5,8 +5,9 @@ import (
 	"time"
 )
 
-// Patience is how long a worker may take for a task before the task is also assigned to another
-// worker. In the labs' tests, the slowest task that must not run twice takes 5 s.
+// Patience is the timeout for a task: if a worker takes longer, the task is also assigned to
+// another worker. It must exceed 5 s, because the labs' tests have tasks that take that long and
+// check that they run only once.
 const Patience = 10 * time.Second
 
 // table has the tasks of one phase, by their numbers from 0.

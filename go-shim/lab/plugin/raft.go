@@ -5,9 +5,9 @@
 // The library starts no threads. This package runs the goroutines of a server: one for its timer,
 // one that sends on applyCh, and one for each RPC in flight.
 //
-// A request consists of the sender's ID as a varint, followed by the library's bytes. A reply
-// consists of one marker byte, followed by the library's bytes. The marker distinguishes an empty
-// reply from no reply.
+// The library encodes its own RPC messages, and this package adds a prefix to each. A request is
+// prefixed with the sender's ID as a varint. A reply is prefixed with one byte, so that an empty
+// reply can be distinguished from no reply.
 package plugin
 
 import (
@@ -69,8 +69,8 @@ type Raft struct {
 	queue    []abi.Effect // to deliver
 }
 
-// Make starts a server. library is the path of the shared library that implements Raft. The first
-// call loads it, and all later calls must pass the same path.
+// Make starts a server. Its first argument is the path of the shared library that implements Raft.
+// The first call of Make loads the library, and all later calls must pass the same path.
 func Make(library string, o Options) *Raft {
 	loading.Do(func() {
 		// A seeded run has one running goroutine, and timestamps what it prints.
@@ -245,8 +245,8 @@ func (rf *Raft) Snapshot(index int, snapshot []byte) {
 }
 
 // CondInstallSnapshot reports whether the service may install a snapshot that it received on
-// applyCh. It is true for every non-nil Raft, because snapshots are delivered in order with the
-// commands and so are never stale.
+// applyCh. It always returns true, unless rf is nil: snapshots are delivered in order with the
+// commands, so a snapshot is never older than the service's state.
 func (rf *Raft) CondInstallSnapshot(term, index int, snapshot []byte) bool { return rf != nil }
 
 // PersistBytes returns the size of the persisted state, without the snapshot.

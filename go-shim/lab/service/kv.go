@@ -8,9 +8,9 @@ import (
 	"pontoon.dev/go-shim/rsm"
 )
 
-// KV is one server of the lab's replicated key/value service. The caller must run a goroutine that
-// reads applyCh until Done is closed, and passes each command to [Log.Command] and each snapshot to
-// [Log.Install].
+// KV is one server of the lab's replicated key/value service. It does not read the Raft's applyCh
+// itself. The caller must do that in a goroutine, and pass each command to [Log.Command] and each
+// snapshot to [Log.Install]. The goroutine can exit when the channel from [Log.Done] is closed.
 type KV struct {
 	*Log
 	server *kv.Server
@@ -31,8 +31,9 @@ func NewKV(o Options) *KV {
 // Handle is the handler of all RPCs from clients.
 func (s *KV) Handle(request []byte, reply *[]byte) { *reply = s.server.Handle(request) }
 
-// MaxRaftState returns the value of the flag max-raft-state in the command-line arguments of a
-// lab's server process, or -1 if the flag is absent. The value limits the Raft state, in bytes.
+// MaxRaftState finds the flag --max-raft-state in the command-line arguments of a lab's server
+// process, and returns its value, or -1 if the flag is absent. The value is the size in bytes that
+// the persisted Raft state must stay below.
 func MaxRaftState(args []string) int {
 	limit := -1
 	for i, arg := range args {

@@ -17,9 +17,10 @@ type Lock struct {
 	version uint64 // that of the value
 }
 
-// NewLock returns a Lock that accesses its key through get and put. get returns the value and its
-// version, or "" and 0 before the first put. put replaces the value if the key still has the given
-// version, and returns true only if the write is known to have succeeded.
+// NewLock returns a Lock that accesses its key through two functions. The first reads the key's
+// value and version, which are "" and 0 if the key was never written. The second replaces the value
+// if the key still has the given version, and returns true only if that write is known to have
+// succeeded.
 func NewLock(get func() (string, uint64), put func(string, uint64) bool) *Lock {
 	return &Lock{get: get, put: put}
 }

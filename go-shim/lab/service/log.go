@@ -30,11 +30,12 @@ type Peer interface {
 // Options configures one replica of a service.
 type Options struct {
 	Peer Peer
-	// StateBytes returns the size of the persisted Raft state: pass the persister's RaftStateSize
-	// method. The Snapshot field is the snapshot to start from: pass the result of the persister's
-	// ReadSnapshot, called before the Raft is created.
+	// StateBytes returns the size of the persisted Raft state. Set it to the persister's
+	// RaftStateSize method.
 	StateBytes func() int
-	Snapshot   []byte
+	// Snapshot is the snapshot to start from. Read it with the persister's ReadSnapshot method
+	// before creating the Raft.
+	Snapshot []byte
 	// MaxRaftState is the lab's maxraftstate. The service takes snapshots to keep the persisted
 	// Raft state below this many bytes. -1 means that the test sets no limit.
 	MaxRaftState int
@@ -45,9 +46,11 @@ type Options struct {
 const pollInterval = 20 * time.Millisecond
 
 // Log adapts a Raft with the labs' interface so that package rsm, the replicated state machine, can
-// use it like a raft.Node. The lab's ApplyMsg does not include an entry's term, so Log prefixes
-// each command with the term in which it was proposed. Call the methods Command and Install from a
-// single goroutine. The other methods may be called from any goroutine.
+// use it like a raft.Node. Call the methods Command and Install from a single goroutine. The other
+// methods may be called from any goroutine.
+//
+// Log prefixes each command with the term in which it was proposed. Propose needs the term to
+// recognize its own entry, and the lab's ApplyMsg does not include it.
 type Log struct {
 	options Options
 	fsm     raft.FSM
@@ -62,7 +65,7 @@ type Log struct {
 	polling bool
 }
 
-// NewLog returns the log of one server. Call Begin before any other method.
+// NewLog returns a Log that wraps the Raft server o.Peer. Call [Log.Begin] before any other method.
 func NewLog(o Options) *Log { return &Log{options: o, done: make(chan struct{})} }
 
 // Begin sets the state machine to which commands are applied, and restores it from

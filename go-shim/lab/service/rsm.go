@@ -15,8 +15,9 @@ type Machine interface {
 	// DoOp executes a committed request and returns its result. On the server where the request was
 	// submitted, [RSM.Submit] returns that result. The other servers discard it.
 	DoOp(request any) (answer any)
-	// Snapshot returns the encoded state. Restore replaces the state with a result of Snapshot.
+	// Snapshot returns the machine's state, encoded as bytes.
 	Snapshot() []byte
+	// Restore replaces the machine's state with one that the Snapshot method returned.
 	Restore(snapshot []byte)
 }
 
@@ -37,9 +38,13 @@ func NewRSM(o Options, machine Machine) *RSM {
 }
 
 // Submit replicates a request, waits until this server has executed it, and returns the result of
-// DoOp. It returns false for ok if this server is not the leader, loses leadership or is stopped.
-// The request may then still be executed. Submit blocks while the server is a leader that cannot
-// reach a majority. It panics if the request's type is not registered with labgob.
+// [Machine.DoOp] and true. There is no timeout, so Submit blocks while this server is a leader that
+// cannot reach a majority.
+//
+// The second result is false if this server is not the leader, loses leadership or is stopped. The
+// request may be executed later even then.
+//
+// Submit panics if the request's type is not registered with labgob.
 func (r *RSM) Submit(request any) (answer any, ok bool) {
 	encoded, err := r.requests.Encode(request)
 	if err != nil {

@@ -19,8 +19,8 @@ type Clerk struct {
 	groups     map[int]*Group
 }
 
-// NewClerk returns a client. It asks controller which group owns a shard, and calls shard to map a
-// key to its shard.
+// NewClerk returns a client that asks the given controller which group owns each shard. The second
+// argument sends the client's RPCs, and the third maps a key to the number of its shard.
 func NewClerk(controller *Controller, call Call, shard func(key string) int) *Clerk {
 	return &Clerk{controller: controller, call: call, shard: shard, groups: map[int]*Group{}}
 }

@@ -51,9 +51,10 @@ type Controller struct {
 	transfer Transfer
 }
 
-// Transfer is a function that moves shards from one replica group to another, as part of the change
-// to configuration number num. from and to list the servers of the two groups, and either may be
-// empty. The function may return early once stop is closed.
+// Transfer is a function that moves shards from one replica group to another. The first two
+// arguments list the servers of the old and of the new group. A list is empty if the shards had no
+// owner, or will have none. The new configuration's number is num. The function may return early
+// once the stop channel is closed.
 type Transfer func(from, to []string, num uint64, shards []uint64, stop <-chan struct{})
 
 // NewController returns a controller that stores the configuration in register, and calls transfer
@@ -62,8 +63,8 @@ func NewController(register Register, transfer Transfer) *Controller {
 	return &Controller{register, transfer}
 }
 
-// By returns a [Transfer] function for groups that consist of this package's [Server]. It sends its
-// RPCs through call.
+// By returns a [Transfer] function that moves shards between groups of this package's [Server]
+// type. The Transfer sends its RPCs with the given [Call] function.
 func By(call Call) Transfer {
 	return func(from, to []string, num uint64, shards []uint64, stop <-chan struct{}) {
 		transfer(NewGroup(from, call), NewGroup(to, call), num, shards, stop)
@@ -121,9 +122,12 @@ func (c *Controller) Recover() {
 	}
 }
 
-// ChangeTo moves shards as the new configuration requires, and then makes it the current one.
-// config is JSON. ChangeTo blocks while a group that it needs is down. If another controller starts
-// its change first, ChangeTo has no effect and returns when that change is complete.
+// ChangeTo changes to a new configuration, given as JSON. It moves the shards whose owner changes,
+// and then makes the new configuration the current one. It blocks while a group that gives or
+// receives a shard is down.
+//
+// If another controller has already begun a change to the same configuration number, that change
+// wins: ChangeTo helps to complete it, and discards its own argument.
 func (c *Controller) ChangeTo(config string) {
 	var next Config
 	mustParse(config, &next)

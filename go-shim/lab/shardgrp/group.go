@@ -108,17 +108,21 @@ func (g *Group) Put(shard int, key, value string, version uint64) Outcome {
 	return outcome
 }
 
-// Freeze makes the group stop serving shard id, and returns the shard's state. It is the first step
-// in moving the shard, and num is the number of the new configuration. Freeze blocks while the
-// group is down. ok is false if a later configuration has already moved the shard.
+// Freeze is the first step in moving a shard: it makes the group stop serving the shard with the
+// given ID, and returns the shard's state. Pass the number of the new configuration as num.
+//
+// Freeze blocks while the group is down. It returns false if a later configuration has already
+// moved the shard.
 func (g *Group) Freeze(id, num uint64) (state []byte, ok bool) {
 	return g.insist(opFreeze, binary.AppendUvarint(binary.AppendUvarint(nil, num), id), nil)
 }
 
-// Install makes the group start serving shard id. num is the number of the configuration that
-// assigns the shard to it. state is the result of [Group.Freeze] at the previous owner, or empty if
-// the shard had no owner. Install blocks while the group is down. ok is false if a later
-// configuration has already moved the shard.
+// Install is the second step in moving a shard: it makes the group start serving the shard with the
+// given ID. Pass the number of the new configuration as num. Pass the state that [Group.Freeze]
+// returned at the previous owner, or nil if the shard had no owner.
+//
+// Install blocks while the group is down. It returns false if a later configuration has already
+// moved the shard.
 func (g *Group) Install(id, num uint64, state []byte) (ok bool) {
 	if len(state) == 0 {
 		state = appendShard(nil, id, &shard{})
@@ -127,9 +131,11 @@ func (g *Group) Install(id, num uint64, state []byte) (ok bool) {
 	return ok
 }
 
-// Delete makes the group delete its copy of shard id. num is the number of the configuration that
-// moved the shard to another group. Delete blocks while the group is down. ok is false if a later
-// configuration has already moved the shard.
+// Delete is the last step in moving a shard: it makes the previous owner, g, delete its copy of the
+// shard with the given ID. Pass the number of the new configuration as num.
+//
+// Delete blocks while the group is down. It returns false if a later configuration has already
+// moved the shard.
 func (g *Group) Delete(id, num uint64) (ok bool) {
 	_, ok = g.insist(opDelete, binary.AppendUvarint(binary.AppendUvarint(nil, num), id), nil)
 	return ok

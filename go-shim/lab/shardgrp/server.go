@@ -32,9 +32,9 @@ const stateLimit = 50_000
 // the Raft state can lag behind the last snapshot.
 const minEntries = 3
 
-// Server is one server of a replica group. The caller must run a goroutine that reads applyCh until
-// Done is closed, and passes each command to [service.Log.Command] and each snapshot to
-// [service.Log.Install].
+// Server is one server of a replica group. It does not read the Raft's applyCh itself. The caller
+// must do that in a goroutine, and pass each command to [service.Log.Command] and each snapshot to
+// [service.Log.Install]. The goroutine can exit when the channel from [service.Log.Done] is closed.
 type Server struct {
 	*service.Log
 	options service.Options
@@ -42,8 +42,9 @@ type Server struct {
 	covered uint64 // the index of the last snapshot
 }
 
-// NewServer creates a server whose group initially owns the shards 0 to owned-1. It panics if the
-// snapshot in o was not written by this package.
+// NewServer creates one server of a replica group. The last argument is the number of shards that
+// the group owns initially, starting with shard 0. NewServer panics if o.Snapshot was not written
+// by this package.
 func NewServer(o service.Options, owned int) *Server {
 	if o.MaxRaftState < 0 {
 		o.MaxRaftState = stateLimit

@@ -21,8 +21,9 @@ const (
 // Outcome is the status of a command. It is the first byte of the reply.
 type Outcome byte
 
-// The outcomes of a command. The outcome is the first byte of a reply. After it, the reply to a Get
-// has the version and the value, and the reply to a Freeze has the state of the frozen shards.
+// These constants are the outcomes of a request to a replica group. On the network, the outcome is
+// the first byte of the reply. In the reply to a Get, the key's version and value follow it. In the
+// reply to [Group.Freeze], the shard's state follows it.
 const (
 	OK           Outcome = iota + 1
 	NoKey                // there is no such key

@@ -23,8 +23,8 @@ type Client struct {
 	leader    map[int]int // by gid, which of its servers to ask first
 }
 
-// NewClient returns a client that looks up configurations in directory, and reaches the groups'
-// servers through call.
+// NewClient returns a client of the sharded service. It uses the [Directory] to find the group that
+// owns a key's shard, and the [Call] function to send RPCs to that group's servers.
 func NewClient(directory Directory, call Call) *Client {
 	return &Client{directory: directory, call: call, id: rand.Uint64() >> 8, leader: map[int]int{}}
 }

@@ -196,12 +196,13 @@ func (ck *Clerk) must(err error) {
 	}
 }
 
-// Directory returns the clerk itself as a [Directory]. A type that embeds a Clerk inherits this
-// method, which is how [DirectoryOf] finds the embedded Clerk.
+// Directory returns ck itself, as a [Directory]. The method exists so that [DirectoryOf] can get
+// the Clerk out of any type that embeds one.
 func (ck *Clerk) Directory() Directory { return ck }
 
-// Await waits until the configuration with number num exists, and returns it. It returns false if
-// the timeout expires or ctx is done first. It implements [Directory].
+// Await waits until the configuration with number num exists, and returns it and true. The last
+// argument is a timeout. Await returns false if that expires or ctx is done first. It implements
+// [Directory].
 func (ck *Clerk) Await(ctx context.Context, num int, patience time.Duration) (Config, bool) {
 	command := binary.AppendUvarint([]byte{opAwait}, uint64(num))
 	answer, err := ck.client.Query(ctx, binary.AppendUvarint(command, uint64(patience.Milliseconds())))

@@ -7,8 +7,9 @@
 // # A group's replicated state
 //
 // The state consists of the group's current configuration, the shards that it owns, and its
-// outgoing shard transfers. A shard includes the serial number of each client's latest write, so a
-// write is executed once even if the client retries it at another group.
+// outgoing transfers. A transfer is a set of shards that one group must send to another. Along with
+// its keys, a shard stores the serial number of each client's latest write, so a write is executed
+// once even if the client retries it at the shard's next owner.
 //
 // The log has four kinds of entries:
 //
@@ -26,9 +27,10 @@
 //
 // # The leader's tasks
 //
-// A group's leader asks the controller for the next configuration. The controller's leader delays
-// its reply until that configuration exists, for at most half a second, and appends no log entry
-// for it. A group's leader also sends the outgoing transfers. A new leader first appends an empty
-// entry, because it can commit entries of earlier terms only together with an entry of its own term
-// (§5.4.2).
+// A group's leader sends the outgoing transfers, and asks the controller for the next
+// configuration. That request is a long poll: the controller replies as soon as the configuration
+// exists, or after half a second. The request adds no entry to the controller's log.
+//
+// A group's new leader first appends an empty entry, because it can commit entries of earlier terms
+// only together with an entry of its own term (Raft paper, §5.4.2).
 package shards

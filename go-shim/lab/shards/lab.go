@@ -10,18 +10,19 @@ import (
 type Directory interface {
 	// Query returns the configuration with number num, or the latest one if num is -1 or too large.
 	Query(num int) Config
-	// Await waits until the configuration with number num exists, and returns it and true. It gives
-	// up and returns false when the timeout expires or ctx is done. An implementation may also give
-	// up earlier.
+	// Await waits until the configuration with number num exists, and returns it and true. The last
+	// argument is a timeout. Await returns false if that expires or ctx is done first. An
+	// implementation may also return false before the timeout.
 	Await(ctx context.Context, num int, patience time.Duration) (Config, bool)
 }
 
 // pollInterval is how often a controller that cannot Await is asked.
 const pollInterval = 100 * time.Millisecond
 
-// DirectoryOf returns a Directory that looks up configurations through clerk, a client of the shard
-// controller. If clerk is or embeds this package's [Clerk], DirectoryOf returns that Clerk. For any
-// other client, such as a student's, it returns a Directory that polls by calling query.
+// DirectoryOf adapts a client of the shard controller to the [Directory] interface. Pass the client
+// and its Query method. If the client is or embeds this package's [Clerk], the result is that
+// Clerk. For any other client, such as a student's, the result waits for a new configuration by
+// polling the Query method.
 func DirectoryOf(clerk any, query func(num int) Config) Directory {
 	if c, ok := clerk.(interface{ Directory() Directory }); ok {
 		return c.Directory()
@@ -53,7 +54,8 @@ type End interface {
 	Call(method string, args interface{}, reply interface{}) bool
 }
 
-// Dial returns a [Call] that sends each request as the named RPC method. makeEnd creates the RPC
+// Dial returns a [Call] function that sends requests over the labs' RPC package. Every request goes
+// to the same RPC method, which the first argument names. The function makeEnd creates the RPC
 // endpoint for a server. It is called only once for each server, because the labs never free an
 // endpoint.
 func Dial(method string, makeEnd func(server string) End) Call {

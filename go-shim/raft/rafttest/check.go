@@ -18,28 +18,30 @@ import (
 // Spec tells Check how to create and test a state machine of type F. The Command field is required,
 // and so is exactly one of the New and Open fields.
 type Spec[F raft.FSM] struct {
-	// New creates an empty FSM for node, before the node has made any call to its FSM. If the FSM is
-	// a raft.Saver, Check configures the nodes with a SnapshotDir. To learn the FSM's type, Check
-	// makes one extra call of New at the start, with a node that stays idle.
+	// New is the function that creates an empty FSM. Check calls it each time a server starts, and
+	// passes that server's node. If the FSM is a raft.Saver, Check gives the nodes a SnapshotDir.
+	// To find that out, it calls the function one extra time at the beginning, with a node that
+	// stays idle.
 	New func(node *raft.Node) F
-	// Open opens a raft.DurableFSM that keeps its files in dir. For such an FSM, set the Open and
-	// State fields instead of New. The directory is empty at first, and is kept when the server
-	// crashes. If the FSM is an io.Closer, Check closes it before it calls Open again.
+	// Open is the function that opens a raft.DurableFSM whose files are in the given directory. To
+	// test a DurableFSM, set Spec.Open and Spec.State, and leave Spec.New nil. The directory is
+	// empty at first, and is kept when the server crashes. If the FSM is an io.Closer, Check closes
+	// it before reopening it.
 	//
-	// Check does not simulate a power failure, so files keep everything that was written to them. It
-	// therefore detects a faulty Sync only if the FSM's Close discards the writes that were not
-	// synced.
+	// Check's crashes are only simulated, so it can miss two kinds of bugs. To find them, use a
+	// test that kills a process or a machine:
 	//
-	// Two faults need a test that kills a process or a machine. A crash never interrupts a call, so an
-	// index that is stored in a separate transaction is not found. And files keep all that was written,
-	// so an incomplete Sync shows only if Close discards the writes that were not synced.
+	//   - The FSM stores an entry's effect and its index in separate transactions. A simulated
+	//     crash never interrupts a call, so it cannot fall between the two.
+	//   - The FSM's Sync does not make all writes durable. A simulated crash loses no file
+	//     contents, so Check notices this only if the FSM's Close discards the unsynced writes.
 	Open func(dir string) (F, error)
 	// Command returns a random command. Use few distinct keys, so that commands affect each other.
 	Command func(random *rand.Rand) []byte
 
-	// State returns the part of an FSM that must be equal on all replicas. The default is the whole
-	// FSM, so set it if the FSM has fields of its own, such as a cache, a counter of restores or a
-	// tree whose shape a restore changes. It is called between two calls of the FSM.
+	// State returns the part of an FSM that must be equal on all replicas. If it is nil, Check
+	// compares the whole FSM. Set it if the FSM has fields that may differ between correct
+	// replicas, such as a cache. Check never calls it while a method of the FSM is running.
 	//
 	// States and the results of Apply are compared by content, unexported fields included. The order
 	// of a map or sync.Map does not matter, a nil map or slice equals an empty one, times are
@@ -63,24 +65,29 @@ type Spec[F raft.FSM] struct {
 	// Duration is how long Check submits commands and injects faults, in virtual time. The default
 	// is an hour, which is about 8,000 commands.
 	Duration time.Duration
-	// Config is each node's configuration. Check sets ID, Voters, Seed, Logger and SnapshotDir, and
-	// a small SnapshotBytes if that is 0.
+	// Config is the configuration of every node. Check overwrites the fields ID, Voters, Seed,
+	// Logger and SnapshotDir. If SnapshotBytes is 0, Check uses a few KiB, so that snapshots are
+	// frequent.
 	Config raft.Config
 }
 
-// Check runs random commands on a cluster of FSMs while it crashes servers, partitions them, loses,
-// duplicates and delays messages, and slows and fails storage. At the end it restarts all servers.
-// It fails the test, with the first index and command at which that shows, if:
+// Check tests a state machine by running random commands on a simulated cluster with faults. It
+// crashes and partitions servers, makes their storage slow or failing, and loses, duplicates and
+// delays messages. At the end it restarts all servers. The test fails if:
 //
 //   - two replicas return different results, or have different states, after the same command
-//   - a snapshot restores another state than the one at its index, or cannot be saved or restored
-//   - a reopened DurableFSM is behind its last Sync, or has another state than the one at its DurableIndex
-//   - a node stops without a storage fault, or the cluster does not commit once the faults end
+//   - a snapshot cannot be saved or restored, or restoring it yields a different state
+//   - a reopened DurableFSM has lost synced entries, or its state does not match its DurableIndex
+//   - a node stops although its storage did not fail
+//   - the cluster does not commit commands after the faults have ended
 //
-// Check does not know the correct result of a command, and it makes no membership changes. It
-// compares the replicas' states after every command as long as a state, printed as text, is below 2
-// KiB. It compares larger states only at snapshots and at intervals. If those differ, it repeats
-// the run with the same seed to find the first command that caused the difference.
+// The failure message names the log index and the command at which the problem first appeared.
+// Check only compares replicas: it does not know the correct result of a command. It makes no
+// membership changes.
+//
+// States that are below 2 KiB when printed as text are compared after every command. Larger states
+// are compared only at snapshots and at intervals. If they differ, Check repeats the run to find
+// the first command that caused the difference.
 func Check[F raft.FSM](t *testing.T, spec Spec[F]) {
 	t.Helper()
 	seed := drawSeed(t)

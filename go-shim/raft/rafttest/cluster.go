@@ -23,8 +23,9 @@ import (
 // Cluster is a test cluster: a set of servers on one simulated Network. Only the test's own
 // goroutine may start and crash servers or change the fields.
 type Cluster struct {
-	// T is the *testing.T that testing/synctest created to run the cluster in virtual time. Report
-	// failures to it, and not to the T that was passed to Run.
+	// T is the test in which the cluster runs. Report failures to it, for example with c.Fatal. Do
+	// not use the *testing.T that was passed to Run: the cluster runs under testing/synctest, which
+	// creates its own.
 	*testing.T
 	Network *Network
 	// Voters are the IDs of the initial servers, from 1 up.
@@ -33,21 +34,25 @@ type Cluster struct {
 	Stores map[uint64]*Storage
 	// Nodes holds the running nodes by server ID. Start adds a node, and Crash removes it.
 	Nodes map[uint64]*raft.Node
-	// New creates a server's node. The test sets it, usually to a function that returns
+	// New is the function that creates a server's node. The test must set this field before it
+	// starts a server, usually to a function that returns
 	//
 	//	raft.New(config, fsm, c.Stores[config.ID], c.Network.Endpoint(config.ID))
 	//
-	// Cluster.Start calls it with a config whose ID, Voters, Seed and Logger are filled in. To test
-	// membership changes, call raft.Bootstrap on the storages and clear config.Voters.
+	// Cluster.Start calls the function with a config whose ID, Voters, Seed and Logger are filled
+	// in. With Voters set, the members cannot change. To test membership changes, clear
+	// config.Voters and call raft.Bootstrap on the storages instead.
 	New func(config raft.Config) (*raft.Node, error)
 
 	random *rand.Rand
 	logs   logBuffer
 }
 
-// Run creates a test cluster of size servers and calls f with it, in the virtual time of
-// testing/synctest. No server is running yet when f is called. When f returns, Run crashes the
-// servers that are still running.
+// Run creates a test cluster with the given number of servers, and calls f with it. No server is
+// running yet at that point. When f returns, Run crashes the servers that are still running.
+//
+// The cluster and f run under testing/synctest, whose simulated clock skips ahead whenever all
+// goroutines are blocked. Sleeps and timeouts therefore take no real time.
 func Run(t *testing.T, size int, f func(c *Cluster)) {
 	t.Helper()
 	seed := drawSeed(t)
@@ -143,9 +148,9 @@ func (c *Cluster) Crash(id uint64) {
 	delete(c.Nodes, id)
 }
 
-// Until advances virtual time until condition returns true. If that takes more than a minute of
-// virtual time, it fails the test. The argument named what describes the condition in the failure
-// message.
+// Until waits until the condition function returns true. If that takes more than a minute on the
+// cluster's simulated clock, it fails the test. The first argument describes the condition, for the
+// failure message.
 func (c *Cluster) Until(what string, condition func() bool) {
 	c.Helper()
 	if !await(time.Minute, condition) {
@@ -162,8 +167,9 @@ func await(limit time.Duration, condition func() bool) bool {
 	return false
 }
 
-// Leader waits until a server whose ID is not in except is the leader, and returns its node. If
-// several servers consider themselves leader, it returns the one with the highest term.
+// Leader waits until there is a leader, and returns its node. It ignores the servers whose IDs are
+// passed as arguments. If several servers consider themselves leader, it returns the one with the
+// highest term.
 func (c *Cluster) Leader(except ...uint64) (leader *raft.Node) {
 	c.Helper()
 	c.Until("a leader", func() bool {
@@ -183,8 +189,8 @@ func (c *Cluster) leader(except ...uint64) (leader *raft.Node) {
 	return leader
 }
 
-// Logs returns the log output of all servers: the text written to the Config.Logger that the
-// Cluster passes to its New function.
+// Logs returns the text that all servers have logged so far. It includes only the nodes that use
+// the Config.Logger that the Cluster provided.
 func (c *Cluster) Logs() string {
 	c.logs.mu.Lock()
 	defer c.logs.mu.Unlock()

@@ -1,10 +1,12 @@
-// Package rafttest runs clusters of real raft.Nodes in one process and in virtual time, for tests.
-// It needs Go 1.25. A module whose go.mod names a version before 1.23 also needs the line
-// "//go:debug asynctimerchan=0" in a test file.
+// Package rafttest runs clusters of real raft.Nodes in one process, for tests. The clusters use a
+// simulated clock ("virtual time"), so waiting takes no real time. The package needs Go 1.25. A
+// module whose go.mod names a version before 1.23 also needs the line "//go:debug asynctimerchan=0"
+// in a test file.
 //
-// Check tests an FSM: it runs random commands through an hour of random faults, which takes a few
-// seconds, and fails if replicas diverge or a snapshot restores another state. Run gives a test a
-// Cluster to script. Both are built from Network and Storage, which also work on their own.
+// [Check] tests an FSM: it runs random commands during random faults, and fails if replicas diverge
+// or a snapshot restores the wrong state. It simulates an hour in a few seconds. [Run] creates a
+// [Cluster] that a test controls step by step. Both are built from [Network] and [Storage], which
+// also work on their own.
 //
 // # Virtual time
 //

@@ -70,7 +70,8 @@ func NewNetwork(seed uint64) *Network {
 	}
 }
 
-// Attach makes node receive the requests to a host. With nil, the host rejects them.
+// Attach places a node on a host, so that requests to the host are delivered to that node. Pass a
+// nil node to leave the host empty: requests to it then fail.
 func (n *Network) Attach(host uint64, node *raft.Node) {
 	attached := attachment{node: node}
 	if node != nil {
@@ -98,16 +99,18 @@ func (n *Network) Isolate(host uint64, isolated bool) {
 	n.locked(func() { n.isolated[host] = isolated })
 }
 
-// Partition disconnects these hosts from all others. It replaces the previous partition, so a call
-// without hosts ends it.
+// Partition splits the network in two: the given hosts, and all others. Messages pass only within
+// each side. Each call replaces the previous partition, and a call without hosts removes it.
 func (n *Network) Partition(hosts ...uint64) {
 	n.locked(func() { n.side = slices.Clone(hosts) })
 }
 
-// Filter installs a function that decides which requests are delivered: a request is dropped if
-// allow returns false. Replies are not filtered. allow can decode a Raft request with
-// raft.Describe; for a snapshot download, request is nil. allow is called concurrently and may
-// sleep. A nil function allows everything.
+// Filter installs a function that decides which requests are delivered. The function returns true
+// to deliver a request and false to drop it. It is called concurrently, and may sleep. Replies are
+// not filtered. Pass nil to remove the filter.
+//
+// The function can decode a request with raft.Describe. For the download of a snapshot file, it
+// gets a nil request.
 func (n *Network) Filter(allow func(from, to uint64, request []byte) bool) {
 	n.locked(func() { n.filter = allow })
 }
