@@ -29,11 +29,12 @@ type readGroup struct {
 	isCheck bool          // the health check made the group, and no call waits for it
 }
 
-// Read waits until this server's FSM has applied every command that was acknowledged before the
-// call. Reading the FSM afterwards is linearizable. Read works on any server, not only on the
-// leader. It writes nothing to the log: the leader confirms its leadership once for all waiting
-// reads (ReadIndex, Raft thesis, §6.4). While there is no leader, Read blocks until ctx ends, and
-// Health reports the cause.
+// Read makes a linearizable read possible: it waits until this server's FSM has applied every
+// command that was acknowledged before the call. When it returns nil, read the FSM directly.
+//
+// Read works on any server, not only on the leader, and writes nothing to the log. It uses
+// ReadIndex (Raft thesis, §6.4), and concurrent calls share one round of messages. While there is
+// no leader, Read blocks until ctx ends. Node.Health says why there is no leader.
 func (n *Node) Read(ctx context.Context) error {
 	var group *readGroup
 	err := n.locked(func(r *replica) error {

@@ -8,23 +8,26 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// Recover makes a stopped server the only member of a new cluster, which starts with everything
-// in its storage. It is the last resort after a majority of the storages is lost for good. Start
-// the server with the same config afterwards, and add new servers with new IDs.
+// Recover makes a stopped server the only member of a new cluster, which starts with everything in
+// that server's storage. It is the last resort after a majority of the servers have permanently
+// lost their data. Afterwards, start the server with the same config, and add new servers with new
+// IDs.
 //
-// Recover works on any storage that holds at least one log entry of a cluster. The server need not
-// be a voter: it may be a learner, a removed server, or a new server that is still catching up. If
-// Config.Voters is set, no servers can be added afterwards; use Backup and Restore to get a cluster
-// that can grow.
+// The storage must hold at least one log entry of the old cluster. The server need not be a voter:
+// it may be a learner, a removed server, or a new server that is still catching up.
+//
+// Config.Voters declares a fixed membership, so if it is set, no servers can be added afterwards.
+// In that case, use Backup and Restore to get a cluster that can grow.
 //
 // Commands that were acknowledged without this server are lost, and commands in its log that were
 // never acknowledged take effect. The new cluster has a new ID, so it rejects the old servers. If a
 // majority of them still runs, the old cluster goes on separately.
 //
-// The server keeps the Member.Address and Member.Data that its storage last recorded for it. If the
-// storage is a copy, that address still points to the original server, so use RecoverAt instead.
+// The server keeps its old Member.Address and Member.Data. To recover on another machine from a
+// copy of the storage, use RecoverAt, which sets a new address.
 //
-// The storage changes in one Save. After an ErrConfig, ErrIdentity or ErrMembers it is unchanged.
+// Recover updates the storage atomically, with one Save. If it returns ErrConfig, ErrIdentity or
+// ErrMembers, the storage is unchanged.
 func Recover(config Config, storage Storage) error {
 	return recoverStorage(config, storage, func(stored *Stored) []byte {
 		if m := lastMember(stored, config.ID); m.Address != "" || m.Data != "" {

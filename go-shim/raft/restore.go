@@ -21,12 +21,14 @@ const restoreBytesMax = 3<<29 - 1<<20
 // still use a storage of the old cluster.
 //
 // The storage and config.SnapshotDir must be empty, or Restore returns ErrNotEmpty. If the state
-// machine is a DurableFSM, remove its files too. With a SnapshotDir the memory use is constant;
-// without one, the whole state is read into memory.
+// machine keeps its own files (a DurableFSM), delete them before the call too.
 //
-// Restore verifies the whole backup and then writes the storage in one Save. After ErrStorage or a
-// crash, keep the backup, empty the storage and the SnapshotDir, and call Restore again. Any other
-// error, such as ErrBadBackup, leaves both empty.
+// If config.SnapshotDir is set, Restore streams the backup into a file there. Otherwise it reads
+// the whole backup into memory.
+//
+// Restore verifies the whole backup before it writes to the storage, which it does with one Save.
+// ErrStorage or a crash may leave data behind: empty the storage and the SnapshotDir, and call
+// Restore again. After any other error, such as ErrBadBackup, there is nothing to clean up.
 func Restore(config Config, storage Storage, address string, backup io.Reader) (BackupInfo, error) {
 	if len(config.Voters) > 0 || config.Profile != ProfileService {
 		return BackupInfo{}, fmt.Errorf("%w: Restore sets the members, so it needs ProfileService and empty Config.Voters", ErrConfig)

@@ -16,10 +16,12 @@ import (
 // it can reach, tries the other reachable voters if that fails, and waits until it knows the new
 // leader. The transport must keep running until Shutdown returns.
 //
-// The node is stopped in every case. The error is an ErrNotTransferred if there are other voters
-// and none became leader, and otherwise the error of Close. If ctx is done first, Shutdown stops
-// the node and returns the error of ctx without waiting for the storage or the FSM; Close then
-// waits for them.
+// Shutdown stops the node even if it returns an error. It returns ErrNotTransferred if this server
+// was the leader and none of the other voters took over. Like Close, it also returns any error that
+// had stopped the node.
+//
+// If ctx ends first, Shutdown returns ctx.Err(), and a call of the Storage or the FSM may still be
+// running. Call Close to wait for that call.
 func (n *Node) Shutdown(ctx context.Context) error {
 	err := n.resign(ctx)
 	if n.isStopped() {

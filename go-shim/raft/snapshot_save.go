@@ -41,12 +41,15 @@ type snapshotState struct {
 func (s *snapshotState) isBusy() bool { return s.isWriting || s.stored < s.taken }
 
 // Snapshot gives the node a snapshot of the state machine, so that the node can discard the log up
-// to index. data is the state after the entry at index, and is copied. The index must be applied
-// and later than the last snapshot's, otherwise the error is ErrOutOfRange. With ProfileService,
-// Snapshot may return before the snapshot is durable, which is safe. With ProfileLab it waits for
-// the write, because the tests of MIT's labs check the size of the storage.
+// to index. The node copies data, which must be the state after applying the entry at index.
+// Snapshot returns ErrOutOfRange if that entry is not applied yet, or if an earlier snapshot
+// already covers it.
 //
-// With a Config.SnapshotDir the node calls Saver.Save instead, and Snapshot returns an ErrConfig.
+// By default, Snapshot may return before the snapshot is durable. That is safe, because the storage
+// keeps the old log until then. If Config.Profile is ProfileLab, Snapshot waits for the write,
+// because the tests of MIT's labs check the size of the storage.
+//
+// If Config.SnapshotDir is set, the node takes its own snapshots, and Snapshot returns ErrConfig.
 func (n *Node) Snapshot(index uint64, data []byte) error {
 	if n.files != nil {
 		return fmt.Errorf("%w: SnapshotDir is set, so the node takes snapshots itself by calling Save", ErrConfig)
@@ -78,11 +81,12 @@ func (r *replica) compact(index uint64, data []byte) error {
 	return r.fail(err)
 }
 
-// TakeSnapshot takes a snapshot now, whatever the size of the log, and waits until it is stored. It
-// returns the snapshot's index. The snapshot includes every entry that this server had applied when
-// the call began; if the latest snapshot already does, no new one is taken. If the server has
-// applied nothing, the index is 0. If it has applied only the first entry, which Bootstrap wrote,
-// TakeSnapshot waits for the next entry.
+// TakeSnapshot takes a snapshot now, whatever the size of the log, waits until it is stored, and
+// returns its index. The snapshot includes every entry that this server had applied when the call
+// began. If the latest snapshot already includes them, TakeSnapshot returns its index instead.
+//
+// On a server that has applied nothing, the result is 0. A snapshot never covers only the initial
+// entry that Bootstrap writes, so if just that entry is applied, TakeSnapshot waits for another.
 //
 // It returns ErrConfig if Config.SnapshotDir is not set, and ErrSnapshotFailed if the snapshot
 // cannot be written. If ctx ends first, the snapshot may still be taken. The FSM must not call

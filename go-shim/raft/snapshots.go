@@ -28,12 +28,13 @@ type Saver interface {
 
 // Fetcher is a Transport that downloads snapshot files from other servers.
 type Fetcher interface {
-	// FetchSnapshot opens the snapshot file with this name on server from, starting at offset. On
-	// that server the transport calls Node.OpenSnapshot.
+	// FetchSnapshot downloads the named snapshot file from another server, starting at byte offset.
+	// That server's ID is the second argument. Its transport serves the download by calling
+	// Node.OpenSnapshot.
 	//
-	// A Transport that implements Fetcher must call Send's done callback for lost requests too.
-	// Otherwise the leader does not resend a lost InstallSnapshot, which tells a follower to fetch
-	// the file.
+	// A follower starts a download when it gets an InstallSnapshot request. The leader resends a
+	// lost InstallSnapshot only if it is told of the loss. A Fetcher must therefore report every
+	// lost request to the done callback of Transport.Send.
 	FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error)
 }
 

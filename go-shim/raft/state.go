@@ -48,7 +48,8 @@ type State struct {
 	CommitIndex, AppliedIndex, LastIndex uint64
 	// SnapshotIndex is the last index that the snapshot replaces; 0 without one.
 	SnapshotIndex uint64
-	// StateBytes is the size of the stored log: the length of its commands, plus 32 bytes for each.
+	// StateBytes is the size of the stored log in bytes. Each entry counts as the length of its
+	// command plus 32 bytes of overhead.
 	StateBytes uint64
 }
 

@@ -16,8 +16,8 @@ type Counters struct {
 	// Undelivered counts this server's requests that the transport reported as lost, or that got an
 	// invalid reply.
 	Undelivered uint64
-	// Batches counts the rounds in which the node wrote its pending changes and sent its pending
-	// messages. Saves counts the rounds that needed a call of Storage.Save, and SaveTime is the total
+	// The node writes state changes and sends messages in batches. The Batches field counts all
+	// batches, and the Saves field counts the ones that called Storage.Save. SaveTime is the total
 	// time spent in those calls.
 	Batches, Saves uint64
 	SaveTime       time.Duration

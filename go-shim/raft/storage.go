@@ -14,9 +14,9 @@ type Storage interface {
 	Load() (Stored, error)
 
 	// Save makes a change durable before it returns. After a crash at any moment, Load must return
-	// every change whose Save returned nil. A Save must be atomic, so that a crash keeps the whole
-	// change or none of it. A server that stores a term without its vote can vote twice, and a new
-	// snapshot without its part of the log leaves a gap.
+	// every change whose Save returned nil. A Save must be atomic: a crash keeps the whole change
+	// or none of it. For example, a server that kept a new term but lost its vote could vote twice
+	// in that term.
 	//
 	// Save does, in this order:
 	//   1. Replace the term and the vote.
@@ -41,15 +41,15 @@ type Stored struct {
 	Snapshot StoredSnapshot
 	// Entries are the log after the snapshot. The first has the index Snapshot.Index + 1.
 	Entries []LogEntry
-	// CommitIndex is the value of Change.CommitIndex in the last Save. If it is set, a restarted node
-	// applies the entries up to it immediately, without waiting for a leader. A Storage need not keep
-	// it, and then returns 0. That is safe because the node separately records which membership
-	// changes are committed.
+	// CommitIndex is the value of Change.CommitIndex in the last Save. It lets a restarted node
+	// apply the entries up to that index immediately, without waiting for a leader. Storing it is
+	// optional: a Storage can safely return 0.
 	CommitIndex uint64
 
-	// WholeState and WholeSnapshot are used only with Config.WholeState. They hold the entire
-	// persistent state, as passed to the last Save in Change.WholeState and Change.WholeSnapshot. A
-	// Storage that returns these two fields leaves the other fields zero.
+	// WholeState and WholeSnapshot are for a Storage that cannot append, and so gets the entire
+	// state in every Save (see Config.WholeState). Its Load returns the two byte strings from the
+	// last Change here, and leaves all other fields zero. Any other Storage leaves these two fields
+	// empty.
 	WholeState, WholeSnapshot []byte
 }
 
@@ -67,12 +67,15 @@ type Change struct {
 	// index on, and then appends the Entries field. It is 0 if the log is unchanged.
 	EntriesFrom uint64
 	Entries     []LogEntry
-	// CommitIndex is an index that is known to be committed.
+	// CommitIndex is a log index that is known to be committed. A Storage may keep it and return it
+	// in Stored.CommitIndex, so that a restarted node can apply entries without waiting for a
+	// leader.
 	CommitIndex uint64
 
-	// WholeState and WholeSnapshot are empty unless Config.WholeState is set. In that mode,
-	// WholeState is the entire persistent state except the snapshot's data, as one byte string.
-	// WholeSnapshot is the snapshot's data, and the Entries field is empty.
+	// WholeState and WholeSnapshot are for a Storage that cannot append, and are empty unless the
+	// option Config.WholeState is set. With that option, every Change carries the entire persistent
+	// state in these two fields, and the Entries field is empty. WholeSnapshot is the snapshot's
+	// data, and WholeState encodes everything else.
 	WholeState, WholeSnapshot []byte
 }
 
@@ -87,9 +90,10 @@ type StoredSnapshot struct {
 // LogEntry is an entry of the log.
 type LogEntry struct {
 	Index, Term uint64
-	// Noop is true for a no-op entry, which has no command. The Change field is true if Data holds a
-	// membership change instead of a command. The node also uses such entries to record the IDs of
-	// the cluster and its storages, so a Storage must return every entry exactly as it was saved.
+	// Noop and Change mark entries that hold no command. The Noop field is true for a no-op entry.
+	// The Change field is true if Data holds a membership change or other metadata, such as the
+	// cluster's ID. A Storage must return both flags, like the rest of the entry, exactly as they
+	// were saved.
 	Noop, Change bool
 	Data         []byte
 }

@@ -21,9 +21,9 @@ var types = [...]trace.Type{
 	1: trace.AppendEntries, trace.RequestVote, trace.InstallSnapshot, trace.TimeoutNow, trace.ReadIndex, trace.PreVote,
 }
 
-// Describe decodes a Raft message for inspection, for example in a test or a log. The message is a
-// request that a node passed to its Transport, or a reply that Handle returned. The result reply is
-// true if the message is a reply, and ok is false if the bytes are not a Raft message.
+// Describe decodes a Raft message for inspection, for example in a test or a log. Pass it a request
+// that a node gave to its Transport, or a reply that Node.Handle returned. The second result is
+// true for a reply and false for a request. The third is false if the bytes are not a Raft message.
 func Describe(message []byte) (m trace.Message, reply, ok bool) {
 	_, _, message = introduced(message)
 	info, err := core.Describe(message)

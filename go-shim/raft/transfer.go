@@ -9,10 +9,10 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// TransferLeadership transfers leadership to the voter whose ID is to, and waits until this server
-// is no longer the leader. The node rejects commands in the meantime. If the target does not start
-// a new term within an election timeout, the error is ErrNotTransferred and this server remains the
-// leader.
+// TransferLeadership makes the voter with the given ID the leader, and waits until this server has
+// stepped down. The node rejects commands in the meantime. If that voter does not start a new term
+// within an election timeout, TransferLeadership returns ErrNotTransferred and this server remains
+// the leader.
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 	if err := n.awaitTarget(ctx, to); err != nil {
 		return err

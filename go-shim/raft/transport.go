@@ -9,12 +9,17 @@ package raft
 // sender. Any server may send to any other, and a request can be 33 MiB long. Treat requests as
 // opaque: not all are Raft messages.
 //
-// A leader cannot distinguish a lost request from a slow link, so by default it resends
-// unacknowledged data after about one second per MiB. To avoid those duplicates, a transport that
-// calls Send's done callback for every request can add a method ReportsLosses(self any) bool. The
-// argument is the transport that New was given. Return true only if it equals the method's receiver,
-// so that a wrapper does not inherit the guarantee. If such a transport still drops a request without
-// calling done, the retry waits two election timeouts plus one second per 16 KiB of that request.
+// A leader cannot tell a lost request from a slow one, so by default it resends unacknowledged data
+// after about one second per MiB. On a slow link that sends data twice. A transport can avoid this
+// by promising to call Send's done callback for every request, even a lost one. It makes the
+// promise with this optional method:
+//
+//	func (t *MyTransport) ReportsLosses(self any) bool { return self == t }
+//
+// New calls the method with the Transport that it was given. If that is a wrapper that embeds t,
+// the comparison is false, as it should be: the wrapper might drop requests itself. Even with the
+// promise, the leader eventually resends a request for which done is never called: after two
+// election timeouts, plus one second per 16 KiB of the request.
 type Transport interface {
 	// Send sends a request and returns without waiting for the network or for another node. The
 	// transport owns the request from then on. Send must not call any method of the node.

@@ -17,15 +17,16 @@
 //
 // # Sessions
 //
-// The session table is part of the replicated state and of its snapshots. For each client it holds
-// the serial number and the result of the latest command. A client gives its commands increasing
-// serial numbers, has one outstanding at a time, and retries a command with the same number. Reads
-// need no session: a read that is executed twice is linearizable as long as each result comes from
-// an execution after the call began, which Submit guarantees.
+// A session lets the servers detect a client's retries. The client gives its commands increasing
+// serial numbers, has one outstanding at a time, and retries a command with the same number. For
+// each session, the servers remember the serial number and the result of the latest command. This
+// table is part of the replicated state and of its snapshots.
 //
-// A log entry opens each session, and its index becomes the client ID. IDs are therefore short,
-// never reused, and need no randomness. A command of an unknown client can be rejected with
-// certainty, instead of being executed a second time.
+// Reads need no session, because executing a read twice does no harm. A read through Submit is
+// linearizable.
+//
+// A log entry opens each session, and its index becomes the client ID, so IDs are never reused. A
+// command whose session no longer exists is rejected, because it might have been executed before.
 //
 // Memory is bounded: there are at most Config.MaxSessions sessions, and opening one more evicts the
 // session whose latest command is the oldest in the log. The limit is stored in the entry that

@@ -22,6 +22,6 @@ var (
 	ErrCommand = errors.New("rsm: not a command")
 	// ErrSnapshot: a snapshot is corrupt, or the machine rejected it.
 	ErrSnapshot = errors.New("rsm: bad snapshot")
-	// ErrVersion: a snapshot was written by a later version.
+	// ErrVersion: a snapshot was written by a later version of this package.
 	ErrVersion = errors.New("rsm: snapshot was written by a later version")
 )

@@ -38,9 +38,9 @@ type Config struct {
 	Storage   raft.Storage
 	Transport raft.Transport
 
-	// MaxStateBytes is the size that the stored log should not exceed. The RSM takes a snapshot at
-	// half of it, because more entries arrive before the snapshot takes effect. With 0 or less it
-	// takes no snapshots.
+	// MaxStateBytes is the size that the stored log should not exceed. The RSM takes a snapshot
+	// when the log reaches half this size, which leaves room for entries that arrive in the
+	// meantime. If MaxStateBytes is 0 or less, the RSM takes no snapshots.
 	//
 	// If Raft.SnapshotDir is set, the node takes the snapshots instead, when the log reaches
 	// Raft.SnapshotBytes. A positive MaxStateBytes then only supplies a default: if
@@ -54,8 +54,9 @@ type Config struct {
 // DefaultMaxSessions is the limit on open client sessions if Config.MaxSessions is 0.
 const DefaultMaxSessions = 10000
 
-// RSM is one server's replica of a state machine. It implements raft.FSM for its node. Its other
-// methods may be called from any goroutine.
+// RSM is one server's replica of a state machine. Its methods Apply, Restore and Save implement
+// raft.FSM and raft.Saver, and only its Raft node may call them. All other methods may be called
+// from any goroutine.
 type RSM struct {
 	log     Log
 	ready   chan struct{} // closed when log is set

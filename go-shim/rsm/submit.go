@@ -9,10 +9,10 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// Submit replicates a command, waits until this server has executed it, and returns the Machine's
-// result. The execution always happens during the call. Unlike SubmitOnce, Submit uses no client
-// session, and so does not detect retries. The caller must not modify the result. The command is
-// copied.
+// Submit replicates the command in body, waits until this server has executed it, and returns the
+// Machine's result. The result is never a cached one, so a read through Submit is linearizable.
+// Unlike SubmitOnce, Submit uses no client session, and so does not detect retries. Submit copies
+// body. The caller must not modify the result.
 //
 // The errors are the same as for raft.Node.Propose. After some of them the command may still be
 // executed, so a retry can execute it twice.

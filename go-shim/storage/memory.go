@@ -20,7 +20,8 @@ type Memory struct {
 	err    error
 }
 
-// Volatile implements raft.VolatileStorage.
+// Volatile does nothing. It marks Memory as a raft.VolatileStorage: a storage whose content is lost
+// when the process exits.
 func (*Memory) Volatile() {}
 
 // blocks are entries of the log. Full ones stay where they are: a log that grows is not

@@ -8,15 +8,16 @@ import (
 	"time"
 )
 
-// AddFailure appends a test's Failure event to a finished trace, unless the trace already has one.
-// path is a file or a directory. It is for failures that only another process can see, such as the
-// reason why the recording process exited.
+// AddFailure adds a test's [Failure] event, with the given text and time, to the finished trace at
+// path, which is a file or a directory. It is for a failure that the recording process could not
+// record itself, such as being killed. It does nothing if the trace already has a test failure.
 //
-// The parameter at is the event's time. If it is earlier than the last record, that record's time
-// is used instead, so the zero time is always safe to pass. A partly written last record is
-// discarded. A trace that reached its size limit stays marked as full, and the new event may exceed
-// that limit. If Read would reject the trace before or after the change, AddFailure returns an
-// error and changes nothing.
+// The event goes after the last complete record, and replaces a partly written one. A time that is
+// earlier than that record's, such as the zero time, is moved up to it.
+//
+// AddFailure also works on a trace that has reached its size limit, which stays marked as full. If
+// [Read] would reject the trace, with or without the event, AddFailure returns an error and changes
+// nothing.
 func AddFailure(path, text string, at time.Time) error {
 	return addFailure(path, text, at, maxFile, maxEvents)
 }

@@ -13,11 +13,13 @@ func DescribeMessages(f func(method string, data []byte, reply bool) (Message, b
 	describer.Store(&f)
 }
 
-// Describe decodes the argument or the reply of an RPC that is a []byte, as Pontoon's are. It uses
-// the decoder registered with [DescribeMessages], and returns false if there is none or it does not
-// recognize data. data is the slice itself, not its gob encoding. The result is fully decoded (see
-// Message.Known), except possibly for a PreVote. The caller must fill in its ID, Method and Bytes
-// fields.
+// Describe decodes an RPC's request or reply, for a Raft that sends its messages as byte slices, as
+// Pontoon does. Pass the slice itself as data, not its gob encoding. Describe calls the decoder
+// that was registered with [DescribeMessages]. It returns false if there is no decoder, or if the
+// decoder does not recognize the bytes.
+//
+// The caller must fill in the ID, Method and Bytes fields of the result. The decoder sets the
+// others, but it may describe a PreVote message only as text (see [PreVote]).
 func Describe(method string, data []byte, reply bool) (Message, bool) {
 	f := describer.Load()
 	if f == nil || *f == nil {

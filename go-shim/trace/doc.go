@@ -1,12 +1,14 @@
 // Package trace is a compact record of what a cluster did: timers, votes,
 // entries, commits, crashes, and what the network did to each message.
 //
-// Each component records the Events that it observes. A node of package raft or lab records its
-// internal events, a lab's test harness records its calls and the messages on applyCh, and labrpc
-// records the outcome of each RPC. Every process writes its own file, and reading a directory
-// merges the files. labrun, Pontoon's test runner, explains and draws a trace.
+// Each component records the Events that it observes. A Pontoon node records its internal events.
+// In MIT's Raft labs, the test harness records its calls into Raft and the entries that Raft
+// delivers on applyCh, and the simulated network (labrpc) records the outcome of each RPC. Every
+// process writes its own file, and reading a directory merges the files. labrun, Pontoon's test
+// runner, explains and draws a trace.
 //
-// Times come from the process's clock, so a run in virtual time records virtual times.
+// Times come from time.Now. If a test runs on a simulated clock, as under testing/synctest, the
+// trace has the simulated times.
 //
 // If $PONTOON_TRACE names a directory, Default returns a Recorder for the file PID.trace in it.
 // Otherwise Default returns nil, and recording costs nothing. On Linux and macOS the file is sparse

@@ -7,7 +7,7 @@ import "time"
 type Kind uint8
 
 // The kinds of events that the test and the network observe. The test harness records them, so they
-// exist for any Raft implementation.
+// exist for any Raft implementation. The exceptions are Name and Resume, which servers record.
 const (
 	_ Kind = iota
 	// A Run event begins a trace. Its Text field names the Raft implementation. Index is the number
@@ -21,10 +21,13 @@ const (
 	// test, the Server field is None and Text is the test's message. Otherwise Server is the server
 	// that stopped, and Text is the reason.
 	Failure
-	// A Make event records that a server starts or restarts (Make is the constructor in the labs).
-	// A Raft that records its own events adds a second Make event, with the Flag field set, after
-	// it has read its persistent state. In that event, Term is the persisted term. Index and
-	// LogTerm identify the last log entry. The Last field is the snapshot's last index.
+	// A Make event records that a server starts or restarts. It is named after the labs' Raft
+	// constructor.
+	//
+	// The test harness, the server, or both may record it. The server's own event has the Flag
+	// field set, and also describes the persistent state that it loaded. The Term field is its
+	// term, Index and LogTerm identify its last log entry, and the Last field is its snapshot's
+	// last index.
 	Make
 	// A Kill event records that a server was stopped, either by the test or because the test
 	// restarted it.
@@ -32,10 +35,10 @@ const (
 	// A Link event records that the network link from Server to Peer was connected or disconnected.
 	// The Flag field is true if it was connected.
 	Link
-	// A Propose event records the result of a call of Start, which submits a command. The Text
-	// field is the command. Flag is true if the server appended it, and Index and Term then give
-	// its position in the log. The Last field is the call's sequence number, as in its [Enter]
-	// event.
+	// A Propose event records that a Raft's Start method, which submits a command in the labs, has
+	// returned. The Text field is the command. If the server appended the command, the Flag field
+	// is true, and Index and Term give its position in the log. The Last field identifies the call,
+	// and has the same value in the call's [Enter] event.
 	Propose
 	// A State event records the result of a call of GetState. The Term field is the server's term,
 	// and Flag is true if it is the leader. The Last field is the call's sequence number, as in its
@@ -56,8 +59,9 @@ const (
 	// the first restart, and so on, or 0 if unknown. It is needed because the goroutines of a
 	// killed incarnation may keep sending.
 	//
-	// A client's identical retries that get the same reply are not all recorded. The Index field
-	// counts the retries that were omitted before this request.
+	// If a key/value client keeps repeating a request and getting the same reply, only some of the
+	// repetitions are recorded. The Index field counts the ones omitted since the last recorded
+	// one.
 	Send
 	// A Handle event records that an RPC request from Server has arrived at Peer, just before its
 	// handler runs.
@@ -87,14 +91,18 @@ const (
 	// need not be their IDs: see [Recorder.Number]. The Server field is the number, and Digest is
 	// the ID. If this server is the one that records the file, Text is its host name.
 	Name
-	// A Resume event restates a server's state at the start of a new trace file, after the previous
-	// file became full. It sets the Role field, and the same fields as a [Make] event.
+	// A Resume event restates a server's state at the start of a new trace file (see
+	// [Recorder.Rotate]), so that the file can be read without the earlier ones. The Role and Term
+	// fields are the server's role and term. Index and LogTerm identify its last log entry, and the
+	// Last field is its snapshot's last index.
 	Resume
-	// A Save event records a write to the lab's persister, for a Raft that does not record
-	// [Persist] events itself. The Last field is the size of the Raft state in bytes, or 0 if only
-	// a snapshot is written. Flag is true if the write replaces the snapshot, and LogTerm then
-	// holds the new snapshot's size. Text is [HasSnapshot] if the Raft state contains a copy of the
-	// server's latest snapshot.
+	// A Save event records a write to the persister, the labs' simulated disk, which holds two byte
+	// strings: the Raft state and the snapshot. It is recorded only for a Raft that does not record
+	// [Persist] events itself.
+	//
+	// The Last field is the size of the written Raft state in bytes, or 0 if only the snapshot is
+	// written. If the snapshot is written, the Flag field is true and LogTerm holds its size. The
+	// Text field is [HasSnapshot] if the Raft state needlessly contains a copy of the snapshot.
 	Save
 	// Invoke and Result events mark the start and the end of a key/value client's Get, Put or
 	// Append. Both have the operation's sequence number in the Last field, and Server is None. Use
@@ -138,8 +146,10 @@ const (
 	Persist
 	// A Commit event records that a server's commit index advanced. The Last field is the old
 	// commit index, Index is the new one, and LogTerm is the term of the entry at Index. Role is
-	// the server's role. Directly after a [Make] event, a Commit event with LogTerm 0 gives the
-	// commit index that was read from storage.
+	// the server's role.
+	//
+	// A server that starts with a stored commit index also records a Commit event for it, directly
+	// after its [Make] event. That Commit event has a LogTerm of 0.
 	Commit
 	// An Apply event records that a committed entry was taken from the log to be applied to the
 	// state machine. The Index and LogTerm fields identify the entry, and Digest is the hash of its
@@ -161,8 +171,9 @@ const (
 	Member
 )
 
-// An Alive event shows that an idle server is still running. It sets the Role and Term fields. Only
-// servers that run as separate processes record it.
+// An Alive event is recorded periodically by an idle server, so that a gap in the trace means that
+// its process was stalled or dead. The Role and Term fields are the server's role and term. Servers
+// that run inside a test's process do not record it.
 const Alive Kind = 127
 
 // The membership flags, which describe a server's place in a cluster configuration. A [Member]
@@ -246,8 +257,8 @@ const (
 	RequestVote
 	InstallSnapshot
 	// PreVote asks whether the sender would win an election, without changing any state (§9.6 of
-	// Ongaro's dissertation). If the message's Known field is false, its contents are only in its
-	// Text field.
+	// Ongaro's dissertation). Implementations differ in this RPC, so it may not be decoded: then
+	// Message.Known is false, and Message.Text shows its contents.
 	PreVote
 	// TimeoutNow asks a server to start an election immediately (§3.10 of Ongaro's dissertation).
 	TimeoutNow
@@ -256,9 +267,10 @@ const (
 	ReadIndex
 )
 
-// Message describes the request or the reply of an RPC. In a Reply event it is the reply, and in
-// all other events the request. If the trace lacks the request's Send event, the request's Message
-// has only its ID set.
+// Message describes the request or the reply of an RPC. In a [Reply] event it describes the reply,
+// and in all other events the request. A request's contents are stored only once, with its [Send]
+// event. If that event is missing from the trace, the request's other events have a Message with
+// only the ID set.
 type Message struct {
 	// ID identifies the RPC within the trace. A request and its reply have the same ID.
 	ID   uint64
@@ -296,20 +308,23 @@ type Trace struct {
 	Begin time.Time
 	// Full is true if the recording reached its size limit while the test was still running.
 	Full bool
-	// Seed is the run's random seed, with which labrun test -seed repeats the run. It is 0 if the
-	// run had none.
+	// Seed is the random seed that determined the test's scheduling and network faults. The command
+	// "labrun test -seed N" repeats the test with seed N. Seed is 0 if the test was not started
+	// with a seed (see [SeedEnv]).
 	Seed uint64
 	// Prints is what the program wrote to standard output and standard error. It is recorded only
-	// in a run with a seed. It is kept apart from Events, so that adding print statements to a
-	// program does not change its events.
+	// if the Seed field is not 0. It is kept apart from Events, so that adding print statements to
+	// a program does not change its events.
 	Prints []Print
 	// Lines says which source lines of the code under test changed Raft's state, sent messages or
-	// held locks. It is recorded only in a run with a seed and with [LinesEnv] set.
+	// held locks. It is recorded only if the Seed field is not 0 and the environment variable
+	// [LinesEnv] was set.
 	Lines []Line
 }
 
-// Natural returns the event with every negative term and index replaced by 0. It returns e itself
-// if there is none, and a copy otherwise.
+// Natural returns e with its terms and indexes clamped to natural numbers. A Raft may use negative
+// values such as -1, which look huge in the uint64 fields of an Event, and Natural replaces them by
+// 0. It returns a copy if it replaces anything, and e itself otherwise.
 func (e *Event) Natural() *Event {
 	m := e.Message
 	if int64(e.Term|e.Index|e.LogTerm|e.Last) >= 0 && (m == nil || int64(m.Term|m.Index|m.LogTerm|m.EntriesTerm|m.Commit) >= 0) {

@@ -68,8 +68,9 @@ func (m *Message) SetMissing(missing []Field) {
 	m.Known, m.Text = false, strings.TrimSpace(m.Text+" "+missingMark+strings.Join(names, ", ")+")")
 }
 
-// Missing returns the RPC fields that could not be decoded (see [Message.SetMissing]), and m.Text
-// without the list of their names. It returns no fields if m was decoded fully or not at all.
+// Missing undoes the encoding of [Message.SetMissing], which appends a list of the RPC fields that
+// could not be decoded to m.Text. It returns that list and the rest of m.Text. If SetMissing was
+// not called for m, the list is empty.
 func (m *Message) Missing() (missing []Field, text string) {
 	at := strings.LastIndex(m.Text, missingMark)
 	if m.Known || at < 0 {
@@ -100,15 +101,19 @@ type MappedField struct {
 	// Path is the name of the field in the implementation's RPC struct. A nested field is written
 	// as Outer.Inner.
 	Path string
-	// Value is the value of the struct field that means success or a granted vote, such as "0" for
-	// a status code. If Value is empty, the boolean true has that meaning. It applies only to
-	// FieldSuccess and FieldVoteGranted.
+	// Value is for an implementation that reports FieldSuccess or FieldVoteGranted with something
+	// other than a bool. It is the value that means yes, such as "0" for a status code. If Value is
+	// empty, the struct field is a bool, and true means yes.
 	Value string
 }
 
-// ParseFieldMap parses comma-separated pairs of the form PaperName=YourName, such as
-// "PrevLogIndex=Before,RequestVote=Elect". For Success and VoteGranted, a colon adds the value that
-// means yes, as in "Success=Status:0". The same paper name may appear more than once.
+// ParseFieldMap parses comma-separated pairs of the form PaperName=YourName. Each pair maps an RPC
+// or an RPC field of the Raft paper to its name in an implementation, as in
+// "PrevLogIndex=PrevIdx,RequestVote=AskVote". The same PaperName may appear more than once.
+//
+// If the paper's field Success or VoteGranted is not a bool in the implementation, add the value
+// that means yes after a colon. For example, "Success=Status:0" says that a Status of 0 is a
+// success.
 func ParseFieldMap(text string) (FieldMap, error) {
 	m := FieldMap{Methods: map[string]Type{}}
 	for _, pair := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {

@@ -9,9 +9,10 @@ import (
 // record events themselves, by their persisters.
 var joined sync.Map
 
-// Join notes which Raft group (cluster) a server belongs to, in a test that has several. The server
-// is identified by the persister that it will use. Call Join before the server starts, so that it
-// can look up its group with [Joined] and put it in its events.
+// Join notes which Raft group (cluster) a server belongs to, in a test that has several. Call it
+// before the server starts. The labs' Raft constructor has no group parameter, so the group is
+// noted under one of its arguments: the server's persister (its simulated disk). The constructor
+// can then get the group from [Joined], for use in the events that it records.
 func Join(persister any, group uint16) {
 	if group > 0 && isKey(persister) {
 		joined.Store(persister, group)

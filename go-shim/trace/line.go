@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// LinesEnv names the environment variable that turns on the recording of source lines (see [Line])
-// if it is not empty. It has an effect only in a run with a seed.
+// LinesEnv names the environment variable that turns on the recording of source lines (see [Line]).
+// Any non-empty value does so, provided that the test also has a random seed in [SeedEnv].
 const LinesEnv = "PONTOON_TRACE_LINES"
 
 // The kinds of the records that hold a Line, and a string that later lines refer to by its
@@ -23,8 +23,9 @@ type LineKind uint8
 // Stack and Server.
 const (
 	_ LineKind = iota
-	// LineCall marks the source line that caused an event: it sent an RPC, called a method of the
-	// Raft or the persister, or received from applyCh. The Before field is the index of that event.
+	// LineCall marks a source line that sent an RPC, called a method of the Raft or of its storage,
+	// or received from applyCh. That action is also recorded as an [Event], and Line.Before is that
+	// event's index in Trace.Events.
 	LineCall
 	// LineReturn marks the return statement by which an RPC handler or a method of the Raft
 	// returned. The Before field is the index of the event that records the result.
@@ -37,20 +38,22 @@ const (
 	// its printed form. For nextIndex and matchIndex, Peer is the server whose element changed.
 	// Stack is empty if the source line is not known.
 	LineWrite
-	// LineInitial gives the value that one of Raft's state variables has when it is first seen. It
-	// sets the same fields as [LineWrite], and its Stack field points to the Raft's constructor.
+	// LineInitial gives the initial value of one of Raft's state variables. It sets the same fields
+	// as [LineWrite]. Its source line is in the Raft's constructor.
 	LineInitial
 	// LineAssign marks an assignment in the service that runs on top of Raft. The Name field is the
-	// expression assigned to. Value is the log index that the goroutine last received from applyCh,
-	// or 0.
+	// assignment's left-hand side. If the goroutine was applying a log entry that it had received
+	// from applyCh, the Value field is that entry's index. Otherwise it is 0.
 	LineAssign
-	// LineHold marks the source line that acquired a lock for which another goroutine has waited a
-	// second or more. The Age field is how long the lock has been held. Value is an ID for this
-	// acquisition. Text is what the holder is doing now, such as "chan send" or [HolderEnded], and
-	// Name is the holder's current stack.
+	// LineHold reports a lock that has kept another goroutine waiting for a second or more. It
+	// marks the source line at which the holder acquired the lock.
+	//
+	// The Age field is how long the lock has been held. The Value field is an ID for this
+	// acquisition, which related Lines repeat. The Text field says what the holder is doing now,
+	// such as "chan send" or [HolderEnded]. The Name field holds the holder's current stack.
 	LineHold
-	// LineKept marks a return statement that left its function without releasing a lock. The Value
-	// field identifies the acquisition of the lock, as in its [LineHold].
+	// LineKept marks a return statement at which a function returned while still holding a lock. It
+	// follows the [LineHold] that reports the lock, and has the same Value field.
 	LineKept
 	// LineWait marks a source line at which a goroutine is waiting for a lock. The Age field is how
 	// long it has waited. Value identifies the acquisition that blocks it, as in its [LineHold].
@@ -64,17 +67,20 @@ const (
 	LineMisuse
 	// LineEnd marks the source line at which the process panicked or exited.
 	LineEnd
-	// LinesFull is the kind of the last [Line] in a trace that ran out of room for them. Later ones
-	// were not recorded.
+	// LinesFull means that the space for [Line] records in the trace file is used up. No further
+	// Lines are recorded.
 	LinesFull
 )
 
-// Values of the Text field of a [Line] about a lock. In a LineHold, HolderEnded means that the
-// goroutine that holds the lock has exited, and HolderInRPC that it is waiting for an RPC. In a
-// LineWait, HolderWaits means that the goroutine waits for a lock that it holds itself.
+// Special values of Line.Text, which describe the goroutine that holds a contended lock.
 const (
+	// HolderEnded, in a [LineHold], means that the goroutine that holds the lock has exited.
 	HolderEnded = "ended"
+	// HolderInRPC, in a [LineHold], means that the goroutine that holds the lock is waiting for an
+	// RPC's reply.
 	HolderInRPC = "in an RPC"
+	// HolderWaits, in a [LineWait], means that a goroutine is waiting for a lock that it holds
+	// itself.
 	HolderWaits = "holder"
 )
 
@@ -124,8 +130,9 @@ type Line struct {
 	Stack string
 }
 
-// Line adds l to the trace, with the time at. It does nothing in a run without a seed. Lines may
-// fill up to a quarter of the file's size limit, and later ones are dropped.
+// Line adds l to the trace, with the given time. It does nothing unless r has a random seed (see
+// [SeedEnv]). Line records may fill up to a quarter of the file's size limit, and later ones are
+// dropped.
 func (r *Recorder) Line(at time.Time, l *Line) {
 	if r == nil || r.seed == 0 {
 		return

@@ -7,10 +7,11 @@ import (
 	"time"
 )
 
-// Number returns the small number by which events refer to the server with this ID. A new ID gets
-// the next unused number, and a [Name] event records the pair. The first call must pass the ID of
-// this process's own server. Different processes may number a server differently, but [Read]
-// renumbers the servers consistently when it merges their files.
+// Number converts a server's 64-bit ID to the number (0, 1, 2, ...) that stands for it in the
+// Server and Peer fields of events. A new ID gets the next unused number, and a [Name] event
+// records the pair. The first call must pass the ID of this process's own server, which thus gets
+// number 0. Different processes may number a server differently, but [Read] makes the numbers
+// consistent when it merges their files.
 func (r *Recorder) Number(id uint64) int {
 	if r == nil {
 		return None

@@ -9,9 +9,9 @@ import (
 type Operation struct {
 	Method     string
 	Key, Value string
-	// Versioned is true if the operation is from a lab whose keys have versions (2025 and later).
-	// The Version field is then the version passed to Put, and Err is the error code that the
-	// operation returned.
+	// Versioned is true if the key/value service keeps a version number for each key, as in MIT's
+	// labs since 2025. Only then are the Version and Err fields used. They hold the version that
+	// was passed to Put, and the error code that the operation returned.
 	Versioned bool
 	Version   uint64
 
@@ -62,8 +62,8 @@ func (c *OperationEncoder) Invoke(op *Operation) Event {
 	}
 }
 
-// Result returns the event that marks the end of op. number must be the Last field of the
-// operation's Invoke event.
+// Result returns the event that marks the end of op. The first argument is the operation's sequence
+// number: take it from the Last field of the event that [OperationEncoder.Invoke] returned for op.
 //
 // The event's Text field holds op.Err, a newline, and the output. The prefix that the output shares
 // with the key's previous output is omitted, and the Term field is the length of that prefix.

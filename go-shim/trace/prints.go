@@ -6,8 +6,10 @@ import (
 	"time"
 )
 
-// SeedEnv names the environment variable that holds the run's random seed. The Recorder that
-// [Default] returns stores this seed in the trace.
+// SeedEnv names the environment variable in which labrun, Pontoon's test runner, passes a random
+// seed to a test. The seed determines the test's scheduling and network faults, so that the test
+// can be repeated. The Recorder that [Default] returns stores the seed in the trace. No other
+// Recorder has a seed.
 const SeedEnv = "PONTOON_SEED"
 
 // MaxSeed is the largest random seed that a run can have. It is chosen so that a JavaScript number
@@ -34,8 +36,8 @@ func seedOfProcess() uint64 {
 }
 
 // Print records text that the program wrote to standard output or standard error. It does nothing
-// in a run without a seed. Such text may fill up to a quarter of the file's size limit. After that,
-// one last record says that further output is missing.
+// unless r has a random seed (see [SeedEnv]). Printed text may fill up to a quarter of the file's
+// size limit. After that, one last record says that further output is missing.
 func (r *Recorder) Print(text string) {
 	if r == nil || r.seed == 0 {
 		return

@@ -37,9 +37,8 @@ func Read(paths ...string) (*Trace, error) {
 	return t, err
 }
 
-// ReadFirst is like [Read], but returns only the beginning of the trace. The parameter most limits
-// the number of events read from each file. The result more is true if the trace has further
-// events.
+// ReadFirst is like [Read], but returns only the beginning of the trace: it stops reading each file
+// after the given number of events. The boolean result is true if events were left out.
 func ReadFirst(path string, most int) (t *Trace, more bool, err error) {
 	return read([]string{path}, min(most, maxEvents), errEnough)
 }

@@ -23,9 +23,9 @@ const DefaultLimit = 256 << 20
 // lies further back is of another clock.
 const aMoment = int64(time.Second)
 
-// Recorder writes a trace. Its methods may be called from any goroutine, including one that runs in
-// virtual time under testing/synctest. On a nil Recorder they do nothing. Recorded events survive
-// the process, however it exits.
+// Recorder writes a trace file. Its methods may be called from any goroutine, even inside a
+// testing/synctest bubble. On a nil Recorder they do nothing. Nothing needs to be flushed: a
+// recorded event is in the file even if the process then panics or is killed.
 type Recorder struct {
 	mu     sync.Mutex
 	file   *file
@@ -140,8 +140,8 @@ func (r *Recorder) RecordAll(events []Event) {
 	}
 }
 
-// RecordAt is like [Recorder.RecordAll], but gives the events the time at, which should be in the
-// recent past.
+// RecordAt is like [Recorder.RecordAll], but stamps the events with the given time instead of the
+// current time. The given time should be in the recent past.
 func (r *Recorder) RecordAt(at time.Time, events []Event) {
 	if r == nil || len(events) == 0 {
 		return

@@ -8,8 +8,10 @@ import (
 
 // Rotate turns on file rotation: whenever the trace file is full, the recording continues in a new
 // file. Only the current file and the previous one are kept, so a long-running process keeps its
-// recent events. A server should record a [Resume] event in each new file. It can detect a new file
-// with [Recorder.Turn].
+// recent events.
+//
+// Because old files are deleted, the caller should restate its server's state in each new file,
+// with a [Resume] event. The result of [Recorder.Turn] changes when a new file begins.
 func (r *Recorder) Rotate() {
 	if r != nil {
 		r.mu.Lock()

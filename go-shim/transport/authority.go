@@ -28,8 +28,9 @@ type Authority struct {
 	key         crypto.PrivateKey
 }
 
-// OpenAuthority reads a cluster's authority from the files authority.crt and authority.key in
-// a directory. If neither exists, it creates an authority and writes both. It never overwrites one.
+// OpenAuthority reads a cluster's certificate authority from the files authority.crt and
+// authority.key in a directory. If neither file exists, it creates a new authority for the named
+// cluster and writes both. If only one exists, it returns an error: it never overwrites a file.
 func OpenAuthority(folder, cluster string) (*Authority, error) {
 	certificate, key := filepath.Join(folder, "authority.crt"), filepath.Join(folder, "authority.key")
 	if _, err := os.Stat(certificate); errors.Is(err, os.ErrNotExist) {
@@ -78,10 +79,11 @@ func certificate(name string, years int) *x509.Certificate {
 	}
 }
 
-// WriteServer issues a certificate for server id, valid for two years. It writes the three files
-// that LoadTLS reads to a directory: server.crt, server.key and authority.crt. An existing
-// authority.crt that already contains this authority's certificate is left unchanged. That file can
-// therefore list both the old and the new authority while one replaces the other.
+// WriteServer issues a certificate for the server with the given ID, valid for two years. It writes
+// the three files that LoadTLS reads to a directory: server.crt, server.key and authority.crt.
+//
+// If authority.crt already contains this authority's certificate, WriteServer leaves that file
+// unchanged. So while you replace an authority, you can list both the old and the new one in it.
 func (a *Authority) WriteServer(folder string, id uint64) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {

@@ -7,7 +7,8 @@ import (
 	"pontoon.dev/go-shim/trace/lines"
 )
 
-// Receive records a message that was received from applyCh.
+// Receive records that a command or a snapshot was received from a server's applyCh, the channel on
+// which a lab's Raft delivers what is committed. The second argument is the received ApplyMsg.
 func Receive(applyCh, message any) { global.receive(applyCh, message) }
 
 func (c *cluster) receive(applyCh, message any) {

@@ -36,9 +36,11 @@ type Call struct {
 }
 
 // Send records that an RPC request is sent, and returns the Call that tracks it. The labrun tool
-// inserts a call at the start of labrpc's ClientEnd.Call, which must then use the returned string
-// in place of method. The string is a copy of method at a new address. [Handle] recognizes the
-// request by that address when it arrives.
+// inserts a call of Send at the start of ClientEnd.Call in labrpc, the labs' simulated network.
+//
+// Send also returns a copy of the method name, which labrpc must send in place of the original.
+// labrpc's requests have no ID, so the memory address of this copy serves as one: [Handle] uses it
+// to find the Call when the request arrives.
 func Send(clientEnd any, method string, args any) (*Call, string) {
 	return global.send(clientEnd, method, args)
 }
@@ -126,14 +128,17 @@ func (call *Call) lose(answer bool, why string) {
 	call.c.record(e)
 }
 
-// Handle records that an RPC request has arrived, just before its handler runs, and returns the
-// Call that tracks it. It finds the Call by the address of a string: one of texts must be the
-// method name that [Send] returned, or the part of it after the dot. Otherwise Handle returns nil.
+// Handle records that an RPC request has arrived, and returns the Call that tracks it. Call it just
+// before the request's handler runs, and pass it any strings that may be the request's method name.
+//
+// [Send] gave each request its own copy of that name, so Handle identifies the request by the
+// string's memory address. The part of the name after the dot works too. If no argument matches a
+// request, Handle returns nil.
 func Handle(texts ...string) *Call { return global.handle(texts) }
 
-// Text converts a value of any string type to a string, without copying its bytes. The code that
-// the labrun tool inserts calls Text instead of writing string(value), because the lab's package
-// may have redeclared the identifier string.
+// Text is string(value) for a value of any string type. It does not copy the bytes. It exists for
+// the code that the labrun tool inserts into a lab's package, which cannot use the built-in
+// conversion because the package may declare its own identifier named "string".
 func Text(value any) string { return reflect.ValueOf(value).String() }
 
 // Last returns the last of an RPC handler's arguments, which is the reply. The code that the labrun
@@ -164,7 +169,7 @@ func (c *cluster) handle(texts []string) *Call {
 	return nil
 }
 
-// Reply records the reply when the handler has returned.
+// Reply records the reply that the RPC's handler produced. Call it after the handler has returned.
 func (call *Call) Reply(reply any) {
 	if call == nil {
 		return

@@ -1,18 +1,19 @@
-// Package hook records a lab's test in a trace, for any Raft implementation: what the test does to
-// the servers, and what the network does to messages. labrun, Pontoon's test runner, inserts calls
-// of this package into copies of the lab's files, at places that exist in every year: the exported
-// methods of labrpc, raft.Make, the Raft's methods, the harness's loops over applyCh, and the
-// tests.
+// Package hook records a trace of a test in MIT's Raft labs, for any Raft implementation: what the
+// test does to the servers, and what the network does to messages. labrun, Pontoon's test runner,
+// inserts calls of this package into copies of the lab's files. It uses places that all versions of
+// the labs have: the simulated network (labrpc), the constructor raft.Make, the Raft's methods, the
+// harness's loops over applyCh, and the tests.
 //
-// The functions do nothing unless a trace is being recorded (see trace.Default). Servers are
-// identified by the arguments of raft.Make: the ClientEnds in peers belong to server me. All other
-// ClientEnds belong to clients. Servers with different sets of peers are in different groups, of
-// which the sharded labs have several in one process.
+// The functions do nothing unless a trace is being recorded (see trace.Default).
+//
+// The package learns who sends an RPC from the calls of raft.Make, which get a server's number and
+// its RPC endpoints. An endpoint that was never passed to raft.Make belongs to a client. Servers
+// whose endpoints lead to different sets of peers are in different Raft groups.
 //
 // # Goroutines
 //
-// All functions may be called from any goroutine. One timer runs for each request that is sent over
-// a disconnected link.
+// All functions may be called from any goroutine. A request that is sent over a disconnected link
+// starts a timer, which records the request as lost if it has not arrived by then.
 package hook
 
 import (
@@ -119,9 +120,9 @@ func (c *cluster) begin(servers int) {
 	}
 }
 
-// Apart declares that each server of the lab runs in a separate process, so that the IDs of RPCs in
-// the trace must be unique across processes. It always returns true, so that it can be called in a
-// variable declaration.
+// Apart declares that each server of the lab runs in a separate process. This package then makes
+// the IDs of RPCs unique across processes. The result is always true, and only exists to allow a
+// call at package level: var _ = hook.Apart().
 func Apart() bool {
 	global.mu.Lock()
 	defer global.mu.Unlock()
@@ -150,9 +151,10 @@ func Blind() bool {
 }
 
 // Make records that a server starts, and returns its new incarnation. The labrun tool inserts a
-// call at the start of raft.Make, and passes on that function's arguments. impl is the name of the
-// Raft implementation. tells is true if that implementation records its own events, in which case
-// Make leaves the start event to it.
+// call at the start of the lab's constructor, raft.Make, whose arguments are the last four here.
+//
+// The first argument is the name of the Raft implementation. The second is true if that
+// implementation records its own events. Make then omits the start event, to avoid a duplicate.
 func Make(impl string, tells bool, peers any, me int, persister, applyCh any) *Life {
 	return global.make(impl, tells, peers, me, persister, applyCh)
 }

@@ -47,8 +47,9 @@ func (c *cluster) save(persister any, state, snapshot []byte, replaces bool) {
 	c.record(e)
 }
 
-// SnapshotData remembers the data that the service passes to a Raft's Snapshot method, so that the
-// trace can show whether the Raft later saves that data inside its Raft state.
+// SnapshotData remembers the snapshot that the service passes to a Raft's Snapshot method. It
+// serves to detect a mistake: a Raft that persists the snapshot's bytes together with its term,
+// vote and log, instead of separately (see trace.HasSnapshot).
 func SnapshotData(raft, data any) { global.snapshotData(raft, data) }
 
 func (c *cluster) snapshotData(raft, data any) {

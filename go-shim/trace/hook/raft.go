@@ -48,9 +48,9 @@ func shorten(text string) string {
 	return text[:cut] + "…"
 }
 
-// Propose records the three results of a Raft's Start method. taken is the third: whether the
-// server is the leader and accepted the command. command is the value that this package's [Start]
-// returned.
+// Propose records that a Raft's Start method, which submits a command, has returned. Pass the
+// Command that this package's [Start] returned, followed by the method's three results: the
+// command's log index, its term, and whether the server is the leader and accepted it.
 func Propose(raft any, command Command, index, term int, taken bool) {
 	global.propose(raft, command, index, term, taken)
 }
@@ -70,8 +70,8 @@ func (c *cluster) propose(raft any, command Command, index, term int, taken bool
 	}
 }
 
-// State records what a Raft's GetState method returned. call is the number that [Enter] returned
-// for this call.
+// State records that a Raft's GetState method has returned. Pass the call number that [Enter]
+// returned, followed by the method's two results: the term, and whether the server is the leader.
 func State(raft any, call uint64, term int, leader bool) { global.state(raft, call, term, leader) }
 
 func (c *cluster) state(raft any, call uint64, term int, leader bool) {
@@ -112,8 +112,8 @@ func (c *cluster) enter(raft any, method string, index any) (call uint64) {
 	return life.entered
 }
 
-// Leave records that a method of a Raft has returned. call is the number that [Enter] returned for
-// this call.
+// Leave records that a method of a Raft has returned. Pass the call number that [Enter] returned
+// when the method began.
 func Leave(raft any, method string, call uint64) { global.leave(raft, method, call) }
 
 func (c *cluster) leave(raft any, method string, call uint64) {

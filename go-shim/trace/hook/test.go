@@ -53,7 +53,9 @@ func (c *cluster) fail(text string) {
 	c.record(trace.Event{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: strings.TrimSpace(text)})
 }
 
-// Failed records a failure. It is called at the start of each harness function that fails the test.
+// Failed records that the test has failed, with the message fmt.Sprintf(format, args...). The
+// labrun tool inserts a call at the start of each function of the test harness that reports a
+// failure.
 func Failed(format string, args []any) { global.fail(fmt.Sprintf(format, args...)) }
 
 // failer is a *testing.T, or a testing.TB.
@@ -68,7 +70,8 @@ type failer interface {
 // Judge wraps a testing.T, and records each failure in the trace before it reports it.
 type Judge struct{ t failer }
 
-// T wraps t in a Judge. The labrun tool inserts it wherever a test reports a failure.
+// T returns a wrapper of t that also records failures in the trace. The labrun tool rewrites calls
+// such as t.Fatalf(...) in a lab's tests to hook.T(t).Fatalf(...).
 func T(t failer) Judge { return Judge{t} }
 
 // Error records the failure, and calls testing.T's Error.
@@ -99,7 +102,8 @@ func (j Judge) Fatalf(format string, args ...any) {
 	j.t.Fatalf(format, args...)
 }
 
-// Exit wraps log.Fatal or log.Fatalln, and records the failure before the process exits.
+// Exit wraps log.Fatal or log.Fatalln. The returned function records its message in the trace as
+// the test's failure, and then calls the wrapped function, which exits the process.
 func Exit(fatal func(...any)) func(...any) {
 	return func(args ...any) {
 		global.fail(fmt.Sprintln(args...))
@@ -108,7 +112,8 @@ func Exit(fatal func(...any)) func(...any) {
 	}
 }
 
-// Exitf wraps log.Fatalf, and records the failure before the process exits.
+// Exitf wraps log.Fatalf. The returned function records its message in the trace as the test's
+// failure, and then calls the wrapped function, which exits the process.
 func Exitf(fatal func(string, ...any)) func(string, ...any) {
 	return func(format string, args ...any) {
 		global.fail(fmt.Sprintf(format, args...))

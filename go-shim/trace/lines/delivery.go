@@ -22,9 +22,12 @@ var sends = map[delivery]string{}
 // maxSends bounds sends, for channels from which no recorded receiver takes messages.
 const maxSends = 1 << 14
 
-// Deliver notes which source line is about to send a message on an applyCh, so that [Delivery] can
-// look it up. It returns message. Where the message cannot be evaluated before the send, the caller
-// may pass any other value.
+// Deliver notes that the calling source line is about to send a message on a Raft's applyCh, so
+// that [Delivery] can report this line when the message is received. It returns the message
+// unchanged, so that a call can wrap the expression that is sent.
+//
+// If evaluating that expression a second time could have side effects, pass a placeholder such as 0
+// instead. The line is then noted for any message on the channel.
 func Deliver(channel, message any) any {
 	if current() == nil {
 		return message

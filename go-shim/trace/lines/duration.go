@@ -17,11 +17,13 @@ var (
 	usedDurations sync.Map
 )
 
-// Duration returns d, and prints a warning if d is so short that the student probably forgot a unit
-// such as time.Millisecond. The parameter use is the start of the warning and identifies the call
-// site, such as "raft.go:12 sleeps for". Only the first value at each call site is checked, because
-// later ones may be the remainder of a longer time. Unlike the rest of this package, Duration works
-// in every traced run in virtual time, even if source lines are not recorded.
+// Duration returns d unchanged, and prints a warning if d is so short that the student probably
+// forgot a unit such as time.Millisecond. The first argument identifies the call site and begins
+// the warning, as in "raft.go:12 sleeps for".
+//
+// Only the first duration at each call site is checked, because a loop that sleeps until a deadline
+// may rightly pass a tiny one later. The check is active whenever labrun runs a test on its
+// simulated clock, even if source lines are not being recorded.
 func Duration(use string, d time.Duration) time.Duration {
 	if !inVirtualTime || d <= 1 { // 1 is a way to say "now"
 		return d

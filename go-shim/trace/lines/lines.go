@@ -1,16 +1,17 @@
-// Package lines records the source lines at which the code under test changes Raft's state, sends
-// an RPC, delivers on applyCh, or holds a lock for which others wait. labrun, Pontoon's test
-// runner, inserts calls of this package into copies of the student's files, and its patch of the
-// standard library reports locks, gob's errors and the end of the process.
+// Package lines records the source lines at which a student's Raft changes its state, sends an RPC,
+// delivers on applyCh, or holds a lock for which others wait. labrun, Pontoon's test runner,
+// inserts calls of this package into copies of the student's files. It also builds the test with a
+// patched Go standard library, which notifies this package of lock operations, gob errors and the
+// exit of the process.
 //
-// Lines are recorded only if [trace.LinesEnv] is set and the run is seeded (repeatable from a
-// random seed). Recording never blocks, yields or draws a random number, so it does not change the
-// run.
+// Lines are recorded only if [trace.LinesEnv] is set and labrun runs the test deterministically,
+// from a random seed. Recording never blocks, yields or draws a random number, so it does not
+// change the test's behavior.
 //
 // # Goroutines
 //
-// The package starts no goroutines. In a seeded run one goroutine runs at a time, so the recording
-// needs no lock. The package must not be switched on together with the race detector.
+// The package starts no goroutines. A deterministic test runs one goroutine at a time, so the
+// recording uses no lock. It must therefore not be turned on together with the race detector.
 package lines
 
 import (

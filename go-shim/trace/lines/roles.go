@@ -17,8 +17,10 @@ type constant struct {
 var roleConstants []constant
 
 // Role registers an integer constant of the student's code that is named like a Raft role, such as
-// Leader, so that the trace can show roles by name. typ is the name of the constant's type, or ""
-// for a predeclared type. The result says whether source lines are being recorded.
+// Leader, so that the trace can show roles by name. The arguments are the constant's name, the name
+// of its type ("" for a predeclared type such as int), and its value. Role reports whether source
+// lines are being recorded. It has a result so that it can be called at package level, as in var _
+// = lines.Role(...).
 func Role(name, typ string, value int64) bool {
 	roleConstants = append(roleConstants, constant{name, typ, value})
 	return on
@@ -27,9 +29,9 @@ func Role(name, typ string, value int64) bool {
 // roleFields has the names of the fields that the student's code uses with such a constant.
 var roleFields = map[string]bool{}
 
-// RoleField registers the name of a struct field that probably holds the server's role, because the
-// student's code uses it with a constant that was passed to [Role]. The result says whether source
-// lines are being recorded.
+// RoleField registers the name of a struct field that probably holds the server's role. The labrun
+// tool inserts a call for each field that the student's code uses together with a role constant
+// such as Leader (see [Role]). RoleField reports whether source lines are being recorded.
 func RoleField(name string) bool {
 	roleFields[name] = true
 	return on

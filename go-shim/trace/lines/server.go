@@ -23,9 +23,9 @@ type Server struct {
 // servers are all incarnations, oldest first, and live are those that have not been killed.
 var servers, live []*Server
 
-// Making starts tracking a new Raft server, and is called at the start of its constructor. group is
-// the server's Raft group, id is its index in the group, and peers is the group's size. Making
-// returns nil if source lines are not being recorded.
+// Making starts tracking a new Raft server. Call it at the start of the server's constructor, with
+// the number of the server's Raft group (cluster), the server's index in that group, and the
+// group's size. It returns nil if source lines are not being recorded.
 func Making(group uint16, id, peers int) *Server {
 	g := current()
 	if g == nil {
@@ -60,8 +60,8 @@ func (s *Server) Killed() {
 
 func (s *Server) isKilled() bool { return s != nil && s.killed }
 
-// Runs notes that the calling goroutine is running this server's code, so that the source lines
-// that it records are attributed to this server.
+// Runs notes that the calling goroutine is now running code of server s. Source lines that are
+// recorded on this goroutine from now on are attributed to s.
 func (s *Server) Runs() {
 	if g := current(); g != nil {
 		g.server = s
@@ -102,11 +102,12 @@ func serverAt(address uintptr) *Server {
 	return nil
 }
 
-// Before checks Raft's state for changes that have not been recorded yet, and records them without
-// a source line, so that [After] does not attribute them to the next statement. The labrun tool
-// inserts a call before each statement of the student's Raft that may change the state. root
-// identifies the server: it is the pointer through which the statement assigns, such as rf in
-// rf.term = 1, or nil.
+// Before and [After] find out which statement changes Raft's state. The labrun tool inserts the two
+// calls around each statement of the student's Raft that may do so. Before records any earlier
+// changes, without a source line, so that After sees only the statement's own changes.
+//
+// The argument identifies the server. It is the pointer through which the statement assigns, such
+// as rf in rf.term = 1, or nil if there is none.
 func Before(root any) {
 	if on {
 		inspect(root, false)
@@ -115,15 +116,16 @@ func Before(root any) {
 
 // After records the changes to Raft's state since the call of [Before], and attributes them to the
 // calling source line. The labrun tool inserts a call after each statement that may change the
-// state. root is as for Before.
+// state, with the same argument as for Before.
 func After(root any) {
 	if on {
 		inspect(root, true)
 	}
 }
 
-// Condition is like [After], for code in the condition of an if statement, where no statement can
-// be inserted. It wraps the condition and returns its value.
+// Condition records the changes that the condition of an if statement has made to Raft's state, and
+// returns its argument. [After] does that for ordinary statements, but a condition can only be
+// wrapped, as in: if lines.Condition(d.Decode(&rf.log) != nil).
 func Condition(value bool) bool {
 	After(nil)
 	return value

@@ -26,9 +26,10 @@ var constructor = regexp.MustCompile(`(?i)^(make|new|start\w*server)`)
 // ofClerk matches the full names of a clerk's methods and constructor.
 var ofClerk = regexp.MustCompile(`Clerk\)\.|\.MakeClerk$`)
 
-// Source registers the calling source file as one of the student's, to be shown under the given
-// name. Recorded stacks include only registered files. The result says whether source lines are
-// being recorded.
+// Source registers the source file that calls it as one of the student's. Recorded stacks include
+// only registered files, and show this file under the given name. Source reports whether source
+// lines are being recorded. It has a result so that it can be called at package level, as in var _
+// = lines.Source("raft.go").
 func Source(name string) bool {
 	if on {
 		_, file, _, _ := runtime.Caller(1)
