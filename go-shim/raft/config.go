@@ -114,8 +114,8 @@ type Config struct {
 	// commits, writes to storage, and deliveries to the FSM. Tracing adds a few percent to the cost
 	// of a commit. The nodes of a process may share a recorder, and the node does not close it.
 	//
-	// The trace does not show server IDs: it calls the lowest ID in Voters server 0, the next one
-	// server 1, and so on.
+	// The trace calls the lowest ID in Voters server 0, the next one server 1, and so on. If Voters
+	// is empty, it numbers the servers as they appear, and records their IDs in trace.Name events.
 	Trace *trace.Recorder
 	// TraceGroup is a number that is recorded with this node's events in Trace. Give each cluster its
 	// own number if several clusters share one recorder.

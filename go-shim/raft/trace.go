@@ -9,8 +9,11 @@ import (
 )
 
 // newObserver is nil if the configuration wants no trace. A server's number is its place
-// among the voters.
+// among the voters. Without Config.Voters, the recorder assigns the numbers.
 func newObserver(config *Config) *observer.Node {
+	if len(config.Voters) == 0 {
+		return observer.New(config.Trace, config.TraceGroup, config.ID, config.Trace.Number)
+	}
 	voters := slices.Clone(config.Voters)
 	slices.Sort(voters)
 	return observer.New(config.Trace, config.TraceGroup, config.ID, func(id uint64) int { return slices.Index(voters, id) })

@@ -4,6 +4,7 @@ package raft
 
 import (
 	"fmt"
+	"maps"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -71,5 +72,24 @@ func TestEventsComeBeforeTheirConsequences(t *testing.T) {
 		"Apply -1 follower 0 1 1, apply, Failure -1 follower 0 0 0"
 	if strings.Join(got, ", ") != want {
 		t.Errorf("got  %s\nwant %s", strings.Join(got, ", "), want)
+	}
+}
+
+func TestTraceNumbersServersWithoutVoters(t *testing.T) {
+	recorder, recorded := recorderIn(t)
+	for _, id := range []uint64{30, 10} {
+		newObserver(&Config{ID: id, Trace: recorder}).Made(&core.State{ID: id, Term: id})
+	}
+	ids, terms := map[int]uint64{}, map[int]uint64{}
+	for _, e := range recorded() {
+		switch e.Kind {
+		case trace.Name:
+			ids[e.Server] = e.Digest
+		case trace.Make:
+			terms[e.Server] = e.Term
+		}
+	}
+	if len(ids) != 2 || !maps.Equal(ids, terms) {
+		t.Fatalf("the servers' IDs are %v, and their terms %v", ids, terms)
 	}
 }
