@@ -60,6 +60,15 @@ func (r renumbering) Send(to uint64, request []byte, done func([]byte, error)) {
 	r.server.Send(to, request, done)
 }
 
+// retentive never forgets an address.
+type retentive struct{ *server }
+
+func (r retentive) SetAddress(id uint64, address string) {
+	if address != "" {
+		r.server.SetAddress(id, address)
+	}
+}
+
 // plantedFaults has faulty libraries, the first six in the order of the properties.
 var plantedFaults = []struct {
 	name  string
@@ -146,6 +155,22 @@ func TestSearchFindsPlantedFaults(t *testing.T) {
 			}
 			t.Errorf("no violation of %v", fault.want)
 		})
+	}
+}
+
+func TestAddressKeptAfterJoinIsAViolation(t *testing.T) {
+	faulty := pontoon
+	faulty.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
+		if server, ok := transport.(*server); ok {
+			transport = retentive{server}
+		}
+		return raft.New(config, fsm, s, transport)
+	}
+	p, err := parsePlan(addAfterFailedJoin)
+	must(err)
+	want := violation{separateCopy, "a server that joined a copy names a server of the original"}
+	if o := execute(t, p, faulty); !slices.Contains(o.violations, want) {
+		t.Errorf("no violation of %v:\n%s", want, strings.Join(o.transcript, "\n"))
 	}
 }
 

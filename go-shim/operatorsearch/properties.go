@@ -175,7 +175,7 @@ func (w *world) checkNames(s *server) {
 	}
 	w.count("check 6: the names of a copy")
 	for _, m := range s.names() {
-		if !c.given[m] && !s.mayName[m] {
+		if !c.given[m] && !w.isApplicant(m, c) && !s.mayName[m] && !s.hasOnlyBorrowed(m) {
 			kind := "a copy names a server of the original"
 			if !s.dir.isFounder {
 				kind = "a server that joined a copy names a server of the original"

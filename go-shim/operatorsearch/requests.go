@@ -148,17 +148,16 @@ func (w *world) joinThrough(s step) {
 	if !ok || joiner.server == nil {
 		return
 	}
-	node := joiner.server.node
+	server := joiner.server
 	m.Data = fmt.Sprint("data of ", joiner)
 	w.send(request{
 		text: fmt.Sprintf("let %s Join through %v", describe(m), h), member: m, isRoutine: isRoutine,
-		call: func(ctx context.Context, _ *raft.Node) error { return joinAndWait(ctx, node, m, via) },
+		call: func(ctx context.Context, _ *raft.Node) error { return w.followJoin(ctx, server, m, via) },
 	})
 }
 
-// joinAndWait is Join. After a failure it waits until the leader has given up too.
-func joinAndWait(ctx context.Context, node *raft.Node, self raft.Member, via ...raft.Member) error {
-	err := node.Join(ctx, self, via...)
+// waitIfFailed returns the result of a Join. After a failure it waits until the leader has given up too.
+func waitIfFailed(err error) error {
 	if err != nil {
 		time.Sleep(4 * electionTimeout)
 	}
@@ -172,7 +171,7 @@ func (w *world) demote(s step) {
 	if h := w.pickHost(s.who); s.how >= 4 && h != nil && h.id == id && h.server != nil {
 		node, self, via := h.server.node, raft.Member{ID: id, Address: h.address()}, h.server.members()
 		text, rejoin = text+" and let it Join", func(ctx context.Context) {
-			if joinAndWait(ctx, node, self, via...) == nil {
+			if waitIfFailed(node.Join(ctx, self, via...)) == nil {
 				w.count("check 7: a demoted server joins again")
 			}
 		}

@@ -43,6 +43,10 @@ func TestSearchFindsNoViolation(t *testing.T) {
 	}
 }
 
+// In addAfterFailedJoin, an empty server asks a follower and then the leader, and fails to join. A
+// recovered copy of that cluster then adds it.
+const addAfterFailedJoin = "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 0; add 3 0 0 0"
+
 // regressions are shrunk plans that once violated a property.
 var regressions = map[string]string{
 	"two clusters name one empty server":           "2 disk bytes 55; other-cluster 4 0 9 0; join 5 6 2 0; join 7 0 4 0; restore 6 3 3 0; recover 2 3 8 17; join 3 4 3 1; snapshot 7 1 8 0; wipe 3 2 9 26",
@@ -68,6 +72,11 @@ var regressions = map[string]string{
 	"missing snapshot file on a real disk":         "4 disk durable 27; delete-files 0 3 0 0",
 	"snapshot of an empty server":                  "5 commit-index files 15; remove 1 0 0 0; move 0 0 9 0; wipe 4 7 0 0; snapshot 0 0 0 1",
 	"snapshot of an empty server after a storm":    "4 memory files 27; isolate 0 1 10 0; join 3 7 10 0; wipe 3 7 9 0; crash 0 3 10 3; storm 4 4 7 22; snapshot 2 5 2 10",
+	"restore at the address that Join asks":        "1 commit-index bytes 0; join-through 0 0 0 4; restore 0 3 0 0",
+	"Join is redirected to a restored leader":      "2 commit-index bytes 0; join 0 0 0 1; join-through 0 0 0 4; restore 0 3 0 0",
+	"Join before a restored server leads":          "3 commit-index durable 4; move 2 2 2 0; snapshot 2 4 13 0; restore 1 2 13 150; join-through 3 5 13 1",
+	"copy adds a server after its Join failed":     addAfterFailedJoin,
+	"copy adds a server during its Join":           "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 600; add 3 0 0 0",
 }
 
 // TestReplay runs the plan of the flag -plan, or else the regressions.

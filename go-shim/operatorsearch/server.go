@@ -54,9 +54,18 @@ type server struct {
 	lastHealthy time.Time // when it was last seen serving, or started
 
 	mu       sync.Mutex
-	named    map[raft.Member]bool // every address that it gave to its transport or to a client
+	named    map[raft.Member]use // every address that it gave to its transport or to a client
+	joining  *joinCall           // nil unless followJoin runs
 	warnings []warning
 }
+
+// use is how a server has named an address.
+type use int
+
+const (
+	adopted  use = iota // as the address of a member, or of a server that may become one
+	borrowed            // only as a contact during Join
+)
 
 type warning struct {
 	at   time.Time
@@ -84,7 +93,7 @@ func (w *world) start(h *host) {
 	w.noteStart(h)
 	s := &server{
 		AddressedEndpoint: w.network.AddressedEndpoint(h.number), host: h, dir: dir, id: h.id, fsm: &journal{dir: dir},
-		storage: &rafttest.Storage{Backend: dir}, named: map[raft.Member]bool{}, lastHealthy: time.Now(),
+		storage: &rafttest.Storage{Backend: dir}, named: map[raft.Member]use{}, lastHealthy: time.Now(),
 	}
 	var loaded raft.Stored
 	err := dir.open()
@@ -144,7 +153,9 @@ func (w *world) crash(h *host) {
 
 // SetAddress implements raft.Addresser.
 func (s *server) SetAddress(id uint64, address string) {
-	s.name(raft.Member{ID: id, Address: address})
+	if m := (raft.Member{ID: id, Address: address}); !s.borrow(m) {
+		s.name(m)
+	}
 	s.AddressedEndpoint.SetAddress(id, address)
 }
 
@@ -153,7 +164,7 @@ func (s *server) name(members ...raft.Member) {
 	defer s.mu.Unlock()
 	for _, m := range members {
 		if m.Address != "" {
-			s.named[raft.Member{ID: m.ID, Address: m.Address}] = true
+			s.named[raft.Member{ID: m.ID, Address: m.Address}] = adopted
 		}
 	}
 }

@@ -54,9 +54,10 @@ type world struct {
 	lastID      uint64
 	lastWrite   int
 
-	mu        sync.Mutex
-	outcome   outcome
-	forwarded []forwarded
+	mu         sync.Mutex
+	outcome    outcome
+	forwarded  []forwarded
+	applicants map[applicant]bool
 }
 
 // outcome is the result of a run.
@@ -86,6 +87,7 @@ func execute(t *testing.T, p plan, library library) outcome {
 		w := &world{
 			plan: p, library: library, root: root, random: rand.New(rand.NewPCG(uint64(p.seed), 0)),
 			network: rafttest.NewNetwork(uint64(p.seed)), began: time.Now(), outcome: outcome{counts: map[string]int{}},
+			applicants: map[applicant]bool{},
 		}
 		w.run()
 		for _, h := range w.hosts {

@@ -1,0 +1,107 @@
+package operatorsearch
+
+import (
+	"context"
+
+	"pontoon.dev/go-shim/internal/forward"
+	"pontoon.dev/go-shim/raft"
+)
+
+// joinCall follows an empty server's call of Join, to learn which addresses the call permits
+// (property 6). The plan cannot predict that: Join retries, and meanwhile another cluster may start
+// at an address that it asks, or may add the server.
+type joinCall struct {
+	reaches func(cluster uint64) // reports a cluster that the call may ask to add the server
+
+	// The server's mu guards these.
+	contacts map[raft.Member]bool // the member given to Join, and the leaders that replies have named
+	routes   map[uint64]string    // the contacts that the transport has now
+}
+
+// applicant is a server, as the operator described it to Join, and a cluster that the call reached.
+type applicant struct {
+	member  raft.Member
+	cluster uint64
+}
+
+// followJoin calls Join at an empty server. The server may borrow the addresses of its contacts
+// during the call. If its transport still has one afterwards, it has named that address like any other.
+func (w *world) followJoin(ctx context.Context, s *server, self, via raft.Member) error {
+	call := &joinCall{contacts: map[raft.Member]bool{via: true}, routes: map[uint64]string{}}
+	call.reaches = func(cluster uint64) {
+		w.mu.Lock()
+		defer w.mu.Unlock()
+		w.applicants[applicant{raft.Member{ID: self.ID, Address: self.Address}, cluster}] = true
+	}
+	s.mu.Lock()
+	s.joining = call
+	s.mu.Unlock()
+	err := s.node.Join(ctx, self, via)
+	s.mu.Lock()
+	s.joining = nil
+	s.mu.Unlock()
+	select {
+	case <-s.node.Done(): // a stopped node no longer calls its transport
+	default:
+		for id, address := range call.routes {
+			s.name(raft.Member{ID: id, Address: address})
+		}
+	}
+	return waitIfFailed(err)
+}
+
+// isApplicant reports whether a call of Join has offered this ID and address to the cluster.
+func (w *world) isApplicant(m raft.Member, c *cluster) bool {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	return w.applicants[applicant{m, c.id}]
+}
+
+// Send implements raft.Transport. During Join it reads the reply to each hello, which names the
+// other server's cluster and leader.
+func (s *server) Send(to uint64, request []byte, done func([]byte, error)) {
+	s.mu.Lock()
+	call := s.joining
+	s.mu.Unlock()
+	if call == nil || !forward.MayBeHello(request) {
+		s.AddressedEndpoint.Send(to, request, done)
+		return
+	}
+	s.AddressedEndpoint.Send(to, request, func(reply []byte, err error) {
+		if welcome, ok := forward.Decode(reply); ok {
+			// A server that belongs to one cluster must not go on with another.
+			if own := s.node.Identity().Cluster; own == 0 || own == welcome.Cluster {
+				call.reaches(welcome.Cluster)
+				s.mu.Lock()
+				call.contacts[raft.Member(welcome.Member)] = true
+				s.mu.Unlock()
+			}
+		}
+		done(reply, err)
+	})
+}
+
+// borrow notes a change of the transport's addresses, and reports whether Join accounts for it.
+func (s *server) borrow(m raft.Member) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.joining == nil {
+		return false
+	}
+	delete(s.joining.routes, m.ID)
+	if m.Address == "" || !s.joining.contacts[m] {
+		return false
+	}
+	s.joining.routes[m.ID] = m.Address
+	if _, ok := s.named[m]; !ok {
+		s.named[m] = borrowed
+	}
+	return true
+}
+
+// hasOnlyBorrowed reports whether the server has named a member only as a contact during Join.
+func (s *server) hasOnlyBorrowed(m raft.Member) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.named[m] == borrowed
+}
