@@ -1,62 +1,98 @@
-// Package operatorsearch searches for sequences of operator actions and faults that harm a cluster.
-// It is a test, in a module of its own so that users of package raft do not depend on rapid.
+// Package operatorsearch is a randomized test of package raft. It plays an operator who manages a
+// cluster, makes mistakes and meets faults, and it checks that the cluster keeps the eight
+// properties listed below. It is a separate module so that users of package raft do not depend on
+// rapid, the library that generates and shrinks the test cases.
 //
-// A seed yields a plan: one to five servers, a storage, a form of snapshots (bytes, files, or an FSM
-// on disk), and up to 20 steps. A step adds, joins, demotes, removes, replaces, moves, wipes, rolls back,
-// backs up, restores or recovers a server, with right or wrong arguments, proposes at any server, or
-// breaks a link or a disk. It either lets the cluster settle, or
-// is interrupted by the next step. The plan runs on real nodes in virtual time, on package
-// rafttest's network. A model records what was acknowledged and what the operator has destroyed.
+// # How it works
+//
+// Each seed generates a plan, which is a cluster and up to 20 steps. The cluster has one to five
+// servers, one kind of storage, and one form of snapshots (bytes, files, or an FSM on disk). A step
+// is one of these:
+//
+//   - an operator's action, with right or wrong arguments: add, join, demote, remove, replace, move,
+//     wipe, roll back, back up, restore or recover a server
+//   - a proposal at any server
+//   - a fault, such as a broken link or disk
+//
+// The plan runs on real nodes, in virtual time, on the simulated network of package rafttest. After a
+// step, either the next step interrupts it or the cluster settles: the test waits for the requests in
+// progress, tries a write, and gives the servers time to catch up. A model records which writes were
+// acknowledged and which data the operator has destroyed, so that the checks know what to expect.
+//
+// # Running it
+//
+// The first command searches 20,000 seeds. If a plan violates a property, the test shrinks it to a
+// shorter plan that still does, and prints a transcript. The second command replays one plan.
 //
 //	go test -v -run NoViolation -first 1 -seeds 20000 -timeout 0
 //	go test -v -run Replay -plan '2 disk files 0; remove 0 0 0 5; wipe 1 0 0 0'
 //
-// A failing plan is shrunk and printed as a transcript. As in package rafttest, the order of
-// simultaneous goroutines is not fixed, so a replay may need -count.
+// That plan has two servers, disk storage, snapshot files and the timing seed 0, and then two steps.
+// The type step explains the four numbers of a step. As in package rafttest, goroutines that are ready
+// at the same virtual time run in any order, so a replay may need -count to fail again.
+//
+// # Terms
+//
+//   - A cluster serves if it acknowledges writes.
+//   - A request is an operator's call, such as AddServer. ForceRemoveServer is a forced request.
+//   - A directory is the data that one server stores. An empty server has no data yet.
+//   - A rollback replaces a directory with an older image of itself.
+//   - A copy is a new cluster, made by recovering a directory or restoring a backup of the original.
+//   - A server names an address if it passes it to its transport or reports it in a list of members.
 //
 // # Properties
 //
 // Properties 2, 3, 4, 6 and 8 are checked after each step, and the others whenever the cluster settles.
 //
-//  1. No request makes things worse. A cluster that served still serves after requests without
-//     force, and no voter is isolated. An intact, connected majority serves, also after a restart.
-//  2. Data is never stranded. After each change of its members or snapshot, a copy of each
-//     directory is recovered, and must serve with all that its server had applied.
-//  3. Nothing erases the last copy of an acknowledged write, and no message advises that. A
-//     directory with some of its files missing does not start as an emptier one.
-//  4. No false alarm. ErrInvariant needs a rollback, and must say that the histories differ.
-//     ErrIdentity needs another server's storage, or another cluster at a member's address.
-//  5. Health is true. A server that cannot read reports a fault within four election timeouts (ten
-//     while messages are lost or delayed), says what to do, and logs it once. It points to recovery
-//     if only that helps, and reports a cluster that takes it for a member.
-//  6. A recovered or restored cluster, and a server that joins it, names only the addresses that the
-//     operator has given to it. The search uses RecoverAt: Recover keeps the server's own address.
-//  7. The documented procedures work. A right request succeeds, an accepted one has its effect and a
-//     rejected one has none, and a member with a new disk catches up.
-//  8. Propose is true on every server. It returns its own command's result, no command is applied
-//     twice, and none is applied after an error that says it will not be.
+//  1. No request makes things worse. If a cluster served before some unforced requests, it still
+//     serves after them, and they isolate no voter. A cluster serves if a majority of its voters is
+//     intact and connected, also after a restart.
+//  2. Data can always be recovered. Whenever the members or the snapshot in a directory change, the
+//     test recovers a duplicate of it. The result must serve, with all writes that the server had applied.
+//  3. Acknowledged writes survive. Nothing erases a write from the last directory that has it, and no
+//     message advises the operator to do so. A server with some files missing does not start with less data.
+//  4. There are no false alarms. ErrInvariant occurs only after a rollback, and must say that the
+//     histories differ. ErrIdentity occurs only if a server has another server's storage, or if another
+//     cluster runs at a member's address.
+//  5. Health is accurate. A server that cannot read reports a fault within four election timeouts (ten
+//     while messages are lost or delayed), says what to do, and logs the fault once. Health suggests
+//     recovery if nothing else helps, and reports another cluster that takes this server for its member.
+//  6. A copy stays apart from the original. Its servers, including those that join later, name only
+//     addresses that the operator gave to the copy, or to that server's Bootstrap. A call of Join gives
+//     the joining server's address to the cluster that it reaches. Until the call returns, that server may
+//     also name the member that it was told to ask, and the leader to which it is redirected. The
+//     search recovers with RecoverAt, because Recover keeps the server's own address.
+//  7. The documented procedures work. A correct request succeeds, an accepted request has its effect,
+//     a rejected request has none, and a member with a new disk catches up.
+//  8. Propose is accurate on every server. It returns the result of its own command, no command is
+//     applied twice, and no command is applied after an error that says it will not be.
 //
 // # Exceptions
 //
-// The test prints how often each one applied.
+// These are known limits of package raft, which the checks allow. With -v, the test prints how often
+// each one applied.
 //
 //   - A leader checks only its own links. If it removes itself or transfers leadership while a link
-//     between the other servers is broken, the cluster may stop serving until that is repaired.
-//   - A rolled-back directory has the identity of the original. Until all members have agreed again,
-//     the cluster need not serve and may lose acknowledged writes. It may erase the last copy of a
-//     write only if no directory had stored that the write was committed.
-//   - If one of two voters runs on its replaced disk again and the other has lost its disk, the
-//     cluster serves without the writes that no mounted directory has.
-//   - If one of two voters is empty and its Bootstrap names only itself, it starts a new cluster unless
-//     the other reaches it before its first election. The old cluster then does not serve.
-//   - An only member accepts any address for itself, with a warning if it does not reply there. It
-//     still serves, but other servers may be unable to join until the address is corrected.
+//     between the other servers is broken, the cluster may stop serving until the link is repaired.
+//   - A rolled-back directory has the same identity as the one that it replaces. Until all members
+//     agree again, the cluster need not serve and may lose acknowledged writes. It may erase a write from
+//     the last directory that has it only if no directory had stored that the write was committed.
+//   - In a cluster of two voters, one may return to a disk that had been replaced while the other has
+//     lost its disk. The cluster then serves without the writes that no mounted directory has.
+//   - In a cluster of two voters, one may be empty and have a Bootstrap that lists only itself. It
+//     starts a new cluster unless the other voter reaches it before its first election. The old cluster
+//     then does not serve.
+//   - The only member of a cluster accepts any address for itself, with a warning if it does not reply
+//     there. It still serves, but other servers may be unable to join until the address is corrected.
 //   - A member need not catch up while its leader runs at an address that the operator has not reported.
-//   - An empty server whose Bootstrap names neither the initial members nor the present ones is
-//     rejected with ErrIdentity, as its exit or its Health.
-//   - If two clusters name the same ID at the same address, an empty server there joins the first
-//     that reaches it.
+//   - An empty server is rejected if its Bootstrap lists neither the initial members nor the current
+//     ones. It exits with ErrIdentity, or reports that error in Health.
+//   - If two clusters have a member with the same ID and address, an empty server there joins the
+//     cluster that reaches it first.
 //   - A request that fails with ErrNoMajority may already have added its new server as a learner.
 //
-// The search does not cover Config.Voters, corrupt file contents, mixed builds, or pontoon-kv.
+// # Not covered
+//
+// The search does not cover Config.Voters, corrupt file contents, clusters that mix versions of
+// Pontoon, or pontoon-kv.
 package operatorsearch
