@@ -2,8 +2,9 @@
  * Pontoon: a Raft server as a library.
  *
  * A node is one server of a cluster. It has no threads, clock, files or network. Your
- * program passes it the time, messages and commands, and does the writes and sends that it
- * returns. A store keeps the persistent state of nodes on disk.
+ * program passes it the time, messages and commands. The node returns state to store,
+ * messages to send and entries to apply, and your program does that work. You can use your
+ * own storage, or a store: this library's log on disk.
  *
  * EXAMPLE. A cluster of one server, which stores nothing and prints what is committed:
  *
@@ -68,12 +69,12 @@
  *   pontoon_read, pontoon_reads               linearizable reads without a log entry
  *   pontoon_transfer, pontoon_forget_leader   move leadership to another server
  *   pontoon_make_with_identity, pontoon_get_identity
- *                                             detect lost, swapped and foreign storage
- *   pontoon_recover                           start again from one surviving storage
+ *                                             detect lost storage, and servers of other clusters
+ *   pontoon_recover                           restart a cluster from one surviving server
  *   pontoon_get_peers                         each follower's replication progress
  *   pontoon_snapshot_reference, pontoon_receive_snapshot, pontoon_snapshot_sent
  *                                             transfer snapshots out of band
- *   pontoon_set_log_tail                      keep some entries behind a snapshot
+ *   pontoon_set_log_tail                      keep some of the entries that a snapshot replaces
  *   pontoon_set_max_inflight_bytes            limit the entries in flight to a follower
  *   pontoon_set_delivery                      declare what the transport guarantees
  *   pontoon_set_members                       replace the membership without a log entry
@@ -86,17 +87,18 @@
  * RULES for all of them:
  *
  * STATUS. Functions that can fail return a PontoonStatus; 0 is success. A call that
- * fails changes nothing, unless its status says so. "Errors" below lists the statuses
- * of a function, without PONTOON_ERR_. The common errors are BAD_HANDLE, REENTRY, KILLED,
- * PANIC and STORAGE. They are checked first, in this order. If an invariant of Raft is
- * violated, that node stops with PANIC. Other nodes and the process keep running.
+ * fails changes nothing, unless the comment on its status says otherwise. Each function
+ * lists its statuses under "Errors", without the prefix PONTOON_ERR_. The common errors are
+ * BAD_HANDLE, REENTRY, KILLED, PANIC and STORAGE. They are checked first, in this order. If
+ * a node finds an invariant of Raft violated, it stops with PANIC. Other nodes and the
+ * process keep running.
  *
  * ARGUMENTS. The library copies what it is given. It writes outputs on success only.
- * PontoonStep may always be NULL, other pointers only where that is documented. A pointer
- * to bytes may be NULL if their length is 0.
+ * The argument `step` may always be NULL, and so may a pointer to bytes whose length is 0.
+ * Other pointers may be NULL only where that is documented.
  *
- * STRUCTS with struct_size: set it to sizeof, and all other fields of an input that you
- * do not use to 0. Later versions may add fields at the end.
+ * STRUCTS. If a struct has the field struct_size, set it to the struct's sizeof, so that
+ * later versions can add fields at the end. In an input, set unused fields to 0.
  *
  * MEMORY. Pointers in outputs point into the node's memory. Do not free them. Each
  * function says how long they are valid.
@@ -151,18 +153,23 @@
 // down (CheckQuorum).
 #define PONTOON_PROFILE_SERVICE 1
 
-// An argument of pontoon_set_delivery: the transport may reorder messages, and lose them without
-// reporting it. The leader resends unacknowledged data after about a second per MiB, or later on a
-// link that it knows to be slower.
+// An argument of pontoon_set_delivery: the transport guarantees nothing. It may reorder messages,
+// and lose them without reporting it. The leader therefore resends data that is not acknowledged
+// in time. It allows about one second per MiB, and more on a link that it has measured to be
+// slower.
 #define PONTOON_DELIVERY_BEST_EFFORT 0
 
-// An argument of pontoon_set_delivery: requests and replies from one server to another arrive in
-// order, if at all. The leader resends unacknowledged data once it has a reply to a later request.
+// An argument of pontoon_set_delivery: the transport may lose messages between two servers, but
+// never reorders them. A reply to a later request then proves that an earlier request without a
+// reply was lost. The leader waits for this proof before it resends data.
 #define PONTOON_DELIVERY_ORDERED 1
 
-// An argument of pontoon_set_delivery: for every request, the transport either delivers a reply or
-// calls pontoon_undelivered. If neither happens, the leader resends the data after the longest
-// election timeout plus a second per 16 KiB of the oldest request.
+// An argument of pontoon_set_delivery: the program calls pontoon_undelivered for every request
+// that gets no reply. The leader waits for that call before it resends data.
+//
+// In case the program misses a loss, the leader also resends after a long timeout:
+// PontoonConfig.election_timeout_ms_max, plus one second per 16 KiB of the oldest request in
+// flight.
 #define PONTOON_DELIVERY_REPORTED 2
 
 // A flag in PontoonStep.ready: there is state to store or messages to send. Call pontoon_work.
@@ -178,7 +185,9 @@
 // A flag in PontoonStep.ready: a pontoon_read request has its result. Call pontoon_reads.
 #define PONTOON_READY_READS 8
 
-// A flag in PontoonStep.ready: the result of pontoon_get_identity has changed.
+// A flag in PontoonStep.ready: there is news about the IDs of this node or its cluster, or about a
+// server that has lost its storage or belongs to another cluster. Call pontoon_get_identity and
+// pontoon_take_losses.
 #define PONTOON_READY_IDENTITY 16
 
 // A flag in PontoonStep.ready: the leader has requests that can be sent while its own disk write
@@ -206,13 +215,17 @@
 
 // PontoonEntry.kind: a membership change. Call pontoon_apply_change after applying it.
 //
-// `data` contains the transition mode (1 byte), the number of affected servers (4 bytes), each
-// such server's ID (8 bytes) and new role (1 byte), and then any bytes that the application adds.
-// Integers are little-endian. The role is 0 for removed, 1 for voter and 2 for learner.
+// The entry's `data` contains, in this order and with little-endian integers:
+// - the mode, described below (1 byte);
+// - the number of servers that change (4 bytes);
+// - for each of them, its ID (8 bytes) and new role (1 byte: 0 removed, 1 voter, 2 learner);
+// - any bytes that the application adds.
 //
-// Mode 0 changes a single server directly, and uses joint consensus for several. Mode 1 always
-// uses joint consensus. Mode 2 does too, and the cluster stays in the joint configuration until
-// the application proposes a change that lists no servers.
+// The mode says whether the change uses joint consensus:
+// - 0: only if more than one server changes.
+// - 1: always.
+// - 2: always, and the leader does not end the joint configuration automatically. The application
+//   ends it by proposing a change that lists no servers.
 #define PONTOON_ENTRY_CHANGE 2
 
 // A membership flag in PontoonSnapshot.members: the server is a voter.
@@ -247,8 +260,8 @@
 // PontoonEvent.kind: the election timeout expired. `term` is the term before the election.
 #define PONTOON_EVENT_TIMEOUT 1
 
-// PontoonEvent.kind: the election timer was reset. `peer` is the leader that sent a message, the
-// candidate that got a vote, or this server.
+// PontoonEvent.kind: a message reset the election timer. The field `peer` is its sender: either
+// the leader, or a candidate that this server voted for.
 #define PONTOON_EVENT_TIMER_RESET 2
 
 // PontoonEvent.kind: the server now has `role` in `term`.
@@ -258,22 +271,23 @@
 // describe the candidate's last log entry. A candidate's vote for itself is recorded too.
 #define PONTOON_EVENT_VOTE 4
 
-// PontoonEvent.kind: entries `index` to `last`, all of term `log_term`, were appended to the log.
-// `term` is this server's current term, and `peer` is the leader, which may be this server.
-// `digest` is the hash of the last command.
+// PontoonEvent.kind: entries were appended to the log. The fields `index` and `last` are their
+// first and last index, and all of them have the term `log_term`. `peer` is the leader, which may
+// be this server. `term` is this server's current term. `digest` is the hash of the last command.
 #define PONTOON_EVENT_APPEND 5
 
-// PontoonEvent.kind: entries `index` to `last` were removed from the end of the log, because they
-// conflict with what leader `peer` sent in `term`. `log_term` is the term of the first removed
-// entry.
+// PontoonEvent.kind: entries were removed from the end of the log, because they conflict with the
+// leader's. The fields `index` and `last` are their first and last index, and `log_term` is the
+// term of the first one. `peer` is the leader, and `term` is the leader's term.
 #define PONTOON_EVENT_TRUNCATE 6
 
 // PontoonEvent.kind: a write to stable storage has finished. Storage now holds `term`, the vote
 // for `peer` (if has_peer is set), and the log up to entry `index`, whose term is `log_term`.
 #define PONTOON_EVENT_PERSIST 7
 
-// PontoonEvent.kind: the commit index advanced from `last` to `index`. `log_term` is the term of
-// the entry at `index`, and `role` is this server's role.
+// PontoonEvent.kind: the commit index advanced. The field `index` is its new value, and the field
+// `last` its previous value. `log_term` is the term of the entry at `index`, and `role` is this
+// server's role.
 #define PONTOON_EVENT_COMMIT 8
 
 // PontoonEvent.kind: pontoon_apply returned entry `index`, whose term is `log_term`. `digest` is
@@ -288,10 +302,12 @@
 // describe the last entry that it includes.
 #define PONTOON_EVENT_INSTALL 11
 
-// PontoonEvent.kind: a new membership took effect. There is one event for each server in it:
-// `peer` is the server, and `role` is the sum of its PONTOON_SEAT flags. `index` is the entry that
-// changed the membership, or the last entry of the snapshot that contained it. With
-// PONTOON_PROFILE_SERVICE, a node also records these events when it starts.
+// PontoonEvent.kind: a new membership took effect. The node records one event per server. With
+// PONTOON_PROFILE_SERVICE, it also records its membership this way when it starts.
+//
+// The field `peer` is the server's ID, and the field `role` is the sum of its PONTOON_SEAT flags
+// (voter, learner and so on). `index` is the index of the entry that changed the membership. If
+// the membership came from a snapshot, it is the snapshot's last index.
 #define PONTOON_EVENT_MEMBER 12
 
 // PontoonMessageInfo.kind: AppendEntries, with new entries or as a heartbeat (section 5.3 of the
@@ -304,10 +320,12 @@
 // PontoonMessageInfo.kind: a chunk of a snapshot (section 7).
 #define PONTOON_MESSAGE_INSTALL_SNAPSHOT 3
 
-// PontoonMessageInfo.kind: the leader asks the transfer target to start an election.
+// PontoonMessageInfo.kind: to transfer its leadership, the leader asks the receiver to start an
+// election immediately.
 #define PONTOON_MESSAGE_TIMEOUT_NOW 4
 
-// PontoonMessageInfo.kind: a server asks its leader for a read index, for pontoon_read.
+// PontoonMessageInfo.kind: a follower asks the leader how much of the log it must apply before it
+// serves a linearizable read (see pontoon_read).
 #define PONTOON_MESSAGE_READ_INDEX 5
 
 // PontoonMessageInfo.kind: a server asks whether it would be elected, before it increments its
@@ -344,8 +362,8 @@ enum PontoonStatus
     PONTOON_ERR_TOO_LARGE = 9,
     // This server is not the leader. Nothing changed.
     PONTOON_ERR_NOT_LEADER = 10,
-    // The other server is not in this cluster, or the message is addressed to another server. Nothing
-    // changed.
+    // A server ID is wrong: for example, a message comes from outside the cluster, or is addressed to another server.
+    // Nothing changed.
     PONTOON_ERR_UNKNOWN_PEER = 11,
     // An argument does not fit the current state, such as a snapshot index that is not applied yet, or the number of a
     // batch that is not in progress. Nothing changed.
@@ -363,7 +381,7 @@ enum PontoonStatus
     PONTOON_ERR_STRUCT_SIZE = 16,
     // Not possible yet: another operation must finish first. Nothing changed.
     PONTOON_ERR_BUSY = 17,
-    // The membership does not allow the operation. Nothing changed.
+    // A membership change, leadership transfer or recovery is not valid for this node or cluster. Nothing changed.
     PONTOON_ERR_MEMBERS = 18,
     // The message refers to a snapshot that is transferred out of band: fetch the snapshot, then call
     // pontoon_receive_snapshot. Nothing changed.
@@ -377,16 +395,16 @@ typedef int32_t PontoonStatus;
 #endif // __STDC_VERSION__ >= 202311L
 #endif // __cplusplus
 
-// A server's configuration. In the fields from max_inflight to snapshot_chunk_bytes, 0 selects the
-// profile's default.
+// A server's configuration, for pontoon_make. To get the default of a time or a limit, leave it at 0. The defaults
+// depend on the field `profile`.
 typedef struct PontoonConfig {
     // The caller must set this to sizeof(PontoonConfig).
     size_t struct_size;
     // This server's ID.
     uint64_t id;
-    // The IDs of all servers in the cluster, including this one. With PONTOON_PROFILE_SERVICE these are only the
-    // initial voters: a server that joins later passes the same list as the initial members did. The list is empty if
-    // the first log entry defines the membership instead.
+    // The IDs of the servers that the cluster started with. Every server passes the same list, even one that joins
+    // later. With PONTOON_PROFILE_LAB, the list must include this server. With PONTOON_PROFILE_SERVICE, it may be
+    // empty if the first log entry defines the membership instead.
     const uint64_t *voters;
     // Number of IDs in `voters`, at most PONTOON_VOTERS_MAX.
     size_t voters_len;
@@ -414,17 +432,16 @@ typedef struct PontoonConfig {
     // Number of events that are kept for pontoon_events. If there are more, the
     // oldest are lost. 0 records none.
     size_t trace_events;
-    // If 1, every write also offers the whole persistent state as two byte strings, PontoonStored.whole_state and
-    // whole_snapshot, for storage that cannot apply incremental changes. The node then keeps a second copy of its log
-    // in memory. If 0, both strings are empty.
+    // Set it to 1 if your storage cannot apply incremental changes. Every write then includes the complete persistent
+    // state, in PontoonStored.whole_state and whole_snapshot. This costs a second copy of the log in memory.
     uint32_t whole_state;
-    // If 1, the application transfers snapshots out of band. It passes pontoon_snapshot only a short reference, such
-    // as a file name, and the leader sends that reference. On the follower, the application fetches the snapshot and
-    // then calls pontoon_receive_snapshot. On the leader, it calls pontoon_snapshot_sent afterwards.
+    // Set it to 1 to transfer snapshots yourself, outside of Raft's messages. Give pontoon_snapshot only a short
+    // reference, such as a file name, which the leader sends in InstallSnapshot. After you have copied the snapshot
+    // itself, call pontoon_receive_snapshot on the follower and pontoon_snapshot_sent on the leader.
     uint32_t snapshots_by_reference;
-    // If 1, a leader serves reads under a lease, for most of an election timeout, without contacting other servers.
-    // That needs bounded clock drift: no server's clock may run 10% faster than another's, or pause. Give all servers
-    // the same value.
+    // Set it to 1, on all servers or none, to let a leader serve reads without contacting the others, for most of an
+    // election timeout after a majority has confirmed it. This is safe only if no clock pauses and the servers' clock
+    // rates differ by less than 10%. It requires PONTOON_PROFILE_SERVICE.
     uint32_t read_lease;
     // Reserved for later versions. It must be 0.
     uint32_t reserved;
@@ -447,9 +464,10 @@ typedef struct PontoonSnapshot {
     // The state machine's bytes, exactly as they were given to pontoon_snapshot.
     struct PontoonBytes data;
     // The cluster's membership as of `index`; empty with PONTOON_PROFILE_LAB. Store it with the snapshot, and pass it
-    // back to pontoon_make and pontoon_receive_snapshot. The first byte is 1 if the leader ends a joint configuration
-    // automatically. Then comes each server's ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1
-    // byte).
+    // back to pontoon_make and pontoon_receive_snapshot.
+    //
+    // Format: one byte that is 1 during a joint configuration that will end automatically, and otherwise 0. Then, for
+    // each server, its ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1 byte).
     struct PontoonBytes members;
 } PontoonSnapshot;
 
@@ -467,13 +485,13 @@ typedef struct PontoonEntry {
     struct PontoonBytes data;
 } PontoonEntry;
 
-// A server's persistent state, or an incremental change to it. pontoon_make takes the whole state, and pontoon_work
-// returns the change since the previous write. Storage keeps either the individual fields or, if that is simpler, the
-// two byte strings whole_state and whole_snapshot.
+// A server's persistent state. As an argument of pontoon_make, it is the complete state. As an output of the node, it
+// is an incremental change since the previous write, which storage applies in three steps:
+// - Replace the term and the vote.
+// - If snapshot.index is not 0, replace the snapshot, and remove the entries up to that index.
+// - If entries_from is not 0, remove every entry from that index on, and append `entries`.
 //
-// To apply a change to the individual fields: replace the term and the vote. If there is a new
-// snapshot, replace the old one and remove the entries up to snapshot.index. If entries_from is not 0,
-// remove every entry from that index on, and append `entries`.
+// A simpler storage can set PontoonConfig.whole_state, and keep only the fields whole_state and whole_snapshot.
 typedef struct PontoonStored {
     // The caller must set this to sizeof(PontoonStored).
     size_t struct_size;
@@ -488,23 +506,24 @@ typedef struct PontoonStored {
     uint32_t reserved;
     // The latest snapshot. In an incremental change, its index is 0 if there is no new snapshot.
     struct PontoonSnapshot snapshot;
-    // Log index of `entries[0]`. In an incremental change, stored entries from this index on are replaced, and 0 means
-    // that the log is unchanged. For pontoon_make it must be snapshot.index + 1, or 0 if there are no entries.
+    // The log index of `entries[0]`. In an incremental change, the stored log is replaced from this index on; 0 leaves
+    // it unchanged. When you call pontoon_make, set it to snapshot.index + 1 (or to 0, if there are no entries).
     uint64_t entries_from;
     // Consecutive log entries, starting at index entries_from. An incremental change that only truncates the log has
     // none.
     const struct PontoonEntry *entries;
     // Number of entries.
     size_t entries_len;
-    // The whole persistent state except the snapshot's data, encoded as one byte string. The node fills it only if
-    // PontoonConfig.whole_state is 1. pontoon_make accepts it in place of the individual fields, which must then be 0.
+    // The persistent state, except for the snapshot's data, as one byte string. It is empty unless
+    // PontoonConfig.whole_state is 1. To restart from it, give pontoon_make a PontoonStored in which only struct_size,
+    // whole_state and whole_snapshot are set.
     struct PontoonBytes whole_state;
-    // The data of the latest snapshot, even if it has not changed. It accompanies whole_state: store both atomically,
-    // or use neither.
+    // The data of the latest snapshot, for storage that keeps whole_state. Store the two in one atomic write. Unlike
+    // the field `snapshot`, it is filled in every write, and not only after a new snapshot.
     struct PontoonBytes whole_snapshot;
-    // The commit index. Storage need not keep it: pontoon_make also accepts 0. If it is kept, the committed entries
-    // are applied immediately after a restart. Keep it if the membership can change: a server that restarts after the
-    // last change may otherwise wait for votes from removed servers.
+    // The commit index. Storing it is optional: pontoon_make also accepts 0. With it, a restarted server can apply
+    // committed entries immediately. Store it if the membership can change. Otherwise a restarted server may fall back
+    // to an older membership, and wait for votes from servers that were removed.
     uint64_t commit_index;
 } PontoonStored;
 
@@ -523,8 +542,8 @@ typedef struct PontoonStep {
     uint32_t reserved;
 } PontoonStep;
 
-// The log position of a proposed command. The command is committed when pontoon_apply returns an entry
-// with this index and this term. If the entry with this index has another term, the command is lost.
+// The log position of a proposed command. To learn the outcome, wait until pontoon_apply returns the entry with this
+// index. If that entry also has this term, the command was committed. Otherwise it was lost.
 typedef struct PontoonStarted {
     // The caller must set this to sizeof(PontoonStarted).
     size_t struct_size;
@@ -538,8 +557,8 @@ typedef struct PontoonStarted {
 typedef struct PontoonMessage {
     // The ID of the server to send the message to.
     uint64_t to;
-    // The request ID. If a request is lost, pass its ID to pontoon_undelivered. A reply has the ID that the
-    // application passed to pontoon_receive with the request, so that it can be routed back to the caller.
+    // In a request, an ID that the node chose: pass it to pontoon_undelivered if the request is lost. In a reply, the
+    // ID that you passed to pontoon_receive with the request: use it to route the reply back to the sender.
     uint64_t ticket;
     // Whether this is the reply to a request.
     uint32_t is_reply;
@@ -654,7 +673,7 @@ typedef struct PontoonPeer {
     uint32_t mode;
     // Whether the follower has replied within the last election_timeout_ms_min milliseconds.
     uint32_t is_active;
-    // For a learner: whether it has caught up with the log.
+    // For a learner (a non-voting member): 1 if it lags behind the leader by less than an election timeout.
     uint32_t is_caught_up;
     // Reserved for later versions. It is always 0.
     uint32_t reserved;
@@ -682,20 +701,22 @@ typedef struct PontoonReads {
     size_t reads_len;
 } PontoonReads;
 
-// The IDs with which a node detects that a server has lost its storage or belongs to another
-// cluster, and what it has detected. Only nodes from pontoon_make_with_identity have them.
+// The result of pontoon_get_identity. A node from pontoon_make_with_identity has a storage ID and
+// a cluster ID, with which it detects servers that have lost their storage or belong to another
+// cluster. This struct holds both IDs, and the problems that were detected.
 typedef struct PontoonIdentity {
     // The caller must set this to sizeof(PontoonIdentity).
     size_t struct_size;
     // The random ID that this node's storage got when it was first used.
     uint64_t storage_id;
-    // The random ID that the cluster's first leader chose; 0 until that choice is final.
+    // The cluster's random ID, which its first leader chooses. It is 0 until this node knows that
+    // enough servers have stored the ID for it to be permanent.
     uint64_t cluster_id;
     // 1 if this node started with empty storage in a cluster that already exists, and is waiting
     // for a leader to send it the log.
     uint32_t is_waiting;
-    // 1 if a majority of this node's configured voters turn out to belong to another cluster. The
-    // application should stop the node.
+    // 1 if this node has no leader, and the replies of most voters show that they belong to a
+    // different cluster than this node. The application should stop the node.
     uint32_t is_rejected;
     // The IDs of servers whose storage is new or has lost data, in ascending order. They do not
     // count toward a majority until a leader has brought them up to date. This server may be one
@@ -704,7 +725,7 @@ typedef struct PontoonIdentity {
     // Number of IDs in `untrusted`.
     size_t untrusted_len;
     // UTF-8 text for the operator, with one line for each server of another cluster that this node
-    // recently had contact with. Each line names both servers and their storage.
+    // recently had contact with. A line describes this node's storage and the other server's.
     struct PontoonBytes conflicts;
 } PontoonIdentity;
 
@@ -717,8 +738,8 @@ typedef struct PontoonLosses {
     uint32_t needs_recovery;
     // Reserved for later versions. It is always 0.
     uint32_t reserved;
-    // Followers that have lost entries after acknowledging them to this leader, since the
-    // last pontoon_take_losses.
+    // The IDs of followers that acknowledged entries to this leader and later lost them. It lists
+    // only the losses that were detected since the previous call of pontoon_take_losses.
     const uint64_t *rolled_back;
     // Number of IDs in `rolled_back`.
     size_t rolled_back_len;
@@ -791,10 +812,11 @@ typedef struct PontoonMessageInfo {
     uint32_t is_reply;
     // The sender's term.
     uint64_t term;
-    // The log index in the message. In a request it is prevLogIndex, lastLogIndex or lastIncludedIndex. In a reply to
-    // AppendEntries it is the last matching index or, if `ok` is 0, the index at which the leader should try next.
+    // The log index in the message:
+    // - In a request: prevLogIndex (AppendEntries), lastLogIndex (RequestVote) or lastIncludedIndex (InstallSnapshot).
+    // - In an AppendEntries reply: the last matching index if `ok` is 1, and otherwise a hint where to retry.
     uint64_t index;
-    // The term of the entry at `index`, if the message contains it.
+    // The term that the message gives for the entry at `index`, such as prevLogTerm; 0 if it gives none.
     uint64_t log_term;
     // Number of entries in an AppendEntries request.
     uint64_t entries_len;
@@ -839,10 +861,12 @@ PontoonStatus pontoon_tick(PontoonNode node,
                            uint64_t now_ms,
                            struct PontoonStep *step);
 
-// Passes the node a message from another server: the `len` bytes of a PontoonMessage. If the
-// message is a request, pontoon_work later returns exactly one reply to it. `ticket` is a request
-// ID that the caller chooses, and that this reply will carry. It is ignored if the message is
-// itself a reply.
+// Passes the node a message from another server. `data` and `len` are the sender's
+// PontoonMessage.data.
+//
+// If the message is a request, pontoon_work later returns exactly one reply to it. Pass any ID as
+// `ticket`: the reply will carry the same ID, so that you can match it to the request. If the
+// message is a reply, `ticket` is ignored.
 //
 // Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, VERSION,
 // DECODE, UNKNOWN_PEER, SNAPSHOT. Treat a rejected message as lost.
@@ -854,10 +878,12 @@ PontoonStatus pontoon_receive(PontoonNode node,
                               size_t len,
                               struct PontoonStep *step);
 
-// Like pontoon_receive, for an InstallSnapshot whose snapshot is transferred out of band
-// (PontoonConfig.snapshots_by_reference). Call it after fetching the snapshot. Pass NULL as
-// `snapshot` if you fetched the one that the message refers to. Otherwise `snapshot` describes the
-// one that you fetched, which may be newer.
+// Like pontoon_receive, for an InstallSnapshot message that has only a reference to its snapshot
+// (see PontoonConfig.snapshots_by_reference). Fetch the snapshot first, and then call this
+// function.
+//
+// Normally, pass NULL as `snapshot`. If you fetched a different snapshot than the message refers
+// to, for example because the leader has taken a newer one since, describe it in `*snapshot`.
 //
 // Errors: as for pontoon_receive.
 PONTOON_MUST_USE
@@ -869,9 +895,11 @@ PontoonStatus pontoon_receive_snapshot(PontoonNode node,
                                        const struct PontoonSnapshot *snapshot,
                                        struct PontoonStep *step);
 
-// Proposes a command, which may be empty, on the leader. On success `*started`, unless it is NULL,
-// is the command's position in the log. The command is committed only when pontoon_apply returns
-// it.
+// Proposes a command: the leader appends it to its log and starts to replicate it. The command may
+// be empty. Its log position is written to `*started`, unless that pointer is NULL.
+//
+// Success does not guarantee a commit. Treat the command as committed only after pontoon_apply has
+// returned it.
 //
 // Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, NOT_LEADER.
 PONTOON_MUST_USE
@@ -882,12 +910,12 @@ PontoonStatus pontoon_start(PontoonNode node,
                             struct PontoonStarted *started,
                             struct PontoonStep *step);
 
-// Takes a snapshot and compacts the log up to `index`. `data` is the state machine's state after
-// applying exactly the entries up to `index`.
+// Gives the node a snapshot of the state machine, so that it can discard the log up to `index`.
+// `data` is the serialized state after applying exactly the entries up to `index`.
 //
-// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE (above 1.5
-// GiB, or a reference above PONTOON_COMMAND_BYTES_MAX), OUT_OF_RANGE (the last snapshot already
-// includes `index`, or pontoon_apply has not returned it yet).
+// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE (the limit is
+// 1.5 GiB, or PONTOON_COMMAND_BYTES_MAX with PontoonConfig.snapshots_by_reference), OUT_OF_RANGE
+// (the entry at `index` is in the previous snapshot, or pontoon_apply has not returned it yet).
 PONTOON_MUST_USE
 PontoonStatus pontoon_snapshot(PontoonNode node,
                                uint64_t now_ms,
@@ -943,14 +971,16 @@ PontoonStatus pontoon_work_done(PontoonNode node,
 // Errors: the common errors (see the top of this file).
 PONTOON_MUST_USE PontoonStatus pontoon_enable_early(PontoonNode node);
 
-// Lets a leader keep replicating while its own disk write is in progress, that is, between
-// pontoon_work and pontoon_work_done. It returns requests that may be sent immediately (Raft
-// thesis, section 10.2.1). The leader still counts itself toward a majority only for durable
-// entries. Calling this is optional. Stop calling it when a write hangs, or the heartbeats would
-// keep a leader in place that can apply nothing.
+// Returns requests that a leader may send while its own disk write is in progress, that is,
+// between pontoon_work and pontoon_work_done. It is an optional way to keep replicating during the
+// write (Raft thesis, section 10.2.1). This is safe because the leader counts itself toward a
+// majority only for entries that it has stored.
 //
-// What `*early` points to is valid until the next pontoon_early or pontoon_free. The batch from
-// pontoon_work is not changed, so another thread may be writing it.
+// If a write hangs, stop calling this function. The requests act as heartbeats, so they would keep
+// the followers from replacing a leader whose disk has failed.
+//
+// What `*early` points to is valid until the next pontoon_early or pontoon_free. The call does not
+// touch the batch from pontoon_work, so another thread may be storing that batch meanwhile.
 //
 // Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK (nothing is
 // due, no batch is in progress, or this server is not the leader).
@@ -993,10 +1023,12 @@ PontoonStatus pontoon_kill(PontoonNode node);
 // Errors: BAD_HANDLE, REENTRY.
 PontoonStatus pontoon_free(PontoonNode node);
 
-// Proposes a membership change on the leader: `len` bytes in the format that PONTOON_ENTRY_CHANGE
-// describes. The change takes effect on each server when its program calls pontoon_apply_change.
-// With `only_caught_up`, servers that become voters must be learners that have caught up with the
-// log. It requires PONTOON_PROFILE_SERVICE.
+// Proposes a membership change on the leader. `change` points to `len` bytes in the format that is
+// described at PONTOON_ENTRY_CHANGE. The change takes effect on each server when its program calls
+// pontoon_apply_change. The function requires PONTOON_PROFILE_SERVICE.
+//
+// Set `only_caught_up` to 1 to avoid adding a voter that would delay commits. The call then fails
+// unless each new voter is already a learner (a non-voting member) that keeps up with the log.
 //
 // Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, DECODE,
 // NOT_LEADER, BUSY (retry later), MEMBERS (the change is invalid).
@@ -1009,13 +1041,14 @@ PontoonStatus pontoon_start_change(PontoonNode node,
                                    struct PontoonStarted *started,
                                    struct PontoonStep *step);
 
-// Reports that the service has applied the PONTOON_ENTRY_CHANGE entry that pontoon_apply returned
-// last. The change takes effect unless `accepted` is 0, and all servers must make the same
-// decision. pontoon_apply returns nothing more until this call. pontoon_drain makes the call
-// itself, and accepts every change.
+// Puts a committed membership change into effect. Call it each time that pontoon_apply has
+// returned a PONTOON_ENTRY_CHANGE entry: until you do, pontoon_apply returns nothing more.
 //
-// Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (there is no
-// such entry; perhaps a snapshot took its place).
+// Set `accepted` to 1 to make the change, or to 0 to skip it. All servers must decide alike. If
+// pontoon_drain applies the entries, it makes this call for you, and accepts every change.
+//
+// Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (no change is
+// waiting, for example because a snapshot has replaced it).
 PONTOON_MUST_USE
 PontoonStatus pontoon_apply_change(PontoonNode node,
                                    uint64_t now_ms,
@@ -1055,9 +1088,12 @@ PontoonStatus pontoon_transfer(PontoonNode node,
                                uint64_t to,
                                struct PontoonStep *step);
 
-// Makes a follower forget its leader, so that it can grant votes without waiting for the election
-// timeout. Call it when you know that the leader is down. It has no effect if
-// PontoonConfig.read_lease is set.
+// Tells a follower that its leader is down, to speed up the next election. With
+// PONTOON_PROFILE_SERVICE, a follower grants no votes for an election timeout after each message
+// from its leader. This call ends that wait.
+//
+// It has no effect if PontoonConfig.read_lease is set, because the leader's lease relies on the
+// wait.
 //
 // Errors: the common errors (see the top of this file), STRUCT_SIZE.
 PONTOON_MUST_USE
@@ -1065,11 +1101,15 @@ PontoonStatus pontoon_forget_leader(PontoonNode node,
                                     uint64_t now_ms,
                                     struct PontoonStep *step);
 
-// Starts a linearizable read, on any server. pontoon_reads later returns the index up to which the
-// log must be applied before the read is served. If no result arrives within an election timeout,
-// retry with a new ID. `read` is an ID that this server has never used, even before a restart,
-// such as the time in nanoseconds. With PONTOON_PROFILE_LAB, a read on a new leader may have to
-// wait for the next command, because that leader appends no no-op entry.
+// Starts a linearizable read, on any server. The result comes later, from pontoon_reads: a log
+// index. Apply the log up to that index, and then read your state machine.
+//
+// The argument `read` is an ID for this request. It must be new on this server, even across
+// restarts; the time in nanoseconds will do. If no result arrives within an election timeout,
+// retry with a new ID.
+//
+// With PONTOON_PROFILE_LAB, a read after an election may have to wait until a command is proposed.
+// The new leader must first commit an entry of its own term, and it appends no no-op entry.
 //
 // Errors: the common errors (see the top of this file), STRUCT_SIZE.
 PONTOON_MUST_USE
@@ -1084,9 +1124,10 @@ PontoonStatus pontoon_read(PontoonNode node,
 // Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE.
 PONTOON_MUST_USE PontoonStatus pontoon_reads(PontoonNode node, struct PontoonReads *reads);
 
-// Reports to the leader that the program has transferred a snapshot to server `to`. If the
-// transfer failed, call pontoon_undelivered instead. Until one of these calls, that server gets
-// only heartbeats. Only with PontoonConfig.snapshots_by_reference.
+// Tells the leader that your program has finished copying a snapshot to a follower, whose ID is
+// `to`. It is needed only with PontoonConfig.snapshots_by_reference. If the copy failed, report
+// the InstallSnapshot request to pontoon_undelivered instead. Until you make one of the two calls,
+// the leader sends that follower only heartbeats.
 //
 // Errors: the common errors (see the top of this file), STRUCT_SIZE.
 PONTOON_MUST_USE
@@ -1095,10 +1136,12 @@ PontoonStatus pontoon_snapshot_sent(PontoonNode node,
                                     uint64_t to,
                                     struct PontoonStep *step);
 
-// Makes log compaction keep the newest `bytes` of the compacted entries in memory, counting 32
-// bytes of overhead per entry. A follower that is only slightly behind then gets entries instead
-// of the snapshot. The default is 0, and a change applies from the next snapshot. These entries
-// are lost in a restart, and when a leader's snapshot is installed.
+// Makes the node keep some of the entries that a snapshot replaces. A follower that is only
+// slightly behind can then be sent those entries instead of the whole snapshot.
+//
+// The node keeps the newest entries, up to a total size of `bytes`, counting 32 bytes of overhead
+// per entry. The default is 0, and a new value applies from the next snapshot. The entries are
+// kept only in memory, and are dropped when the node installs a snapshot from a leader.
 //
 // Errors: the common errors (see the top of this file).
 PONTOON_MUST_USE PontoonStatus pontoon_set_log_tail(PontoonNode node, size_t bytes);
@@ -1132,21 +1175,27 @@ PontoonStatus pontoon_set_members(PontoonNode node,
                                   size_t len,
                                   struct PontoonStep *step);
 
-// Like pontoon_make, but the node has an identity: a storage ID and a cluster ID, which it stores
-// and sends with its messages. A server that restarts with empty storage then does not count
-// toward a majority until a leader has brought it up to date, and messages from other clusters are
-// rejected. It requires PONTOON_PROFILE_SERVICE.
+// Like pontoon_make, but the node also detects servers that have lost their storage or belong to
+// another cluster. It requires PONTOON_PROFILE_SERVICE.
 //
-// Pass a new random `storage_id` in every call. It is used only if `stored` has no identity yet.
-// Storage needs no change: it keeps the identity in entries of kind PONTOON_ENTRY_CHANGE whose
-// first byte is 3. Such an entry is stored in place of a new entry, or after the last one, and
-// pontoon_apply never returns it. The node works with nodes of pontoon_make, so a cluster can
-// switch one server at a time. A server cannot switch back, and no node of pontoon_make can join
-// once the cluster has its ID.
+// The node has an identity, which it stores and sends with its messages: a storage ID and a
+// cluster ID. Messages from other clusters are rejected. A server that restarts with empty storage
+// has forgotten its votes and its log, so it does not count toward a majority until a leader has
+// brought it up to date.
 //
-// If a server with a replaced disk is bootstrapped with a first entry that lists other members
-// than the cluster's first entry, it discards its own entry. pontoon_apply then returns index 1 a
-// second time, with the cluster's entry.
+// Pass a new random `storage_id` in every call. It is ignored if `stored` already has an identity.
+//
+// Your storage code needs no change. The identity reaches it in special log entries, of kind
+// PONTOON_ENTRY_CHANGE with a first byte of 3. Store them like any other entry. pontoon_apply
+// never returns them.
+//
+// An existing cluster can switch from pontoon_make to this function one server at a time. A server
+// cannot switch back. Once the cluster has chosen its ID, new servers must use this function too.
+//
+// In one case, pontoon_apply returns index 1 twice. Suppose that you restart a server on an empty
+// disk, and give it a first log entry that lists the initial members. If the leader has a
+// different list, or none, the server discards your entry, and applies the cluster's first entry
+// as well.
 //
 // Errors: as for pontoon_make, and UNKNOWN_PEER (the storage belongs to another server).
 PONTOON_MUST_USE
@@ -1175,12 +1224,15 @@ PontoonStatus pontoon_get_identity(PontoonNode node,
 // Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE.
 PONTOON_MUST_USE PontoonStatus pontoon_take_losses(PontoonNode node, struct PontoonLosses *losses);
 
-// Writes a request to `buffer` that checks whether server `to` is the one listening at an address.
-// Send it to that address, and pass the reply to pontoon_check_probe, not to pontoon_receive. The
-// request changes nothing on its receiver, and every version of Pontoon replies to it with
-// PONTOON_PROFILE_SERVICE. `to` may be this server.
+// Creates a probe: a request with which you can find out whether the expected server is listening
+// at an address. Pass that server's ID as `to`; it may be this node's own ID. Send the probe to
+// the address, and pass the reply to pontoon_check_probe, not to pontoon_receive.
 //
-// At most `len` bytes are written, and `*needed` is the request's length, which is below 64.
+// A probe changes nothing on its receiver. Any node that uses PONTOON_PROFILE_SERVICE replies to
+// it, whatever its version of Pontoon.
+//
+// The probe is written to `buffer`, up to `len` bytes. `*needed` is set to its full length, which
+// is below 64.
 //
 // Errors: the common errors (see the top of this file), NULL.
 PONTOON_MUST_USE
@@ -1190,13 +1242,14 @@ PontoonStatus pontoon_probe(PontoonNode node,
                             size_t len,
                             size_t *needed);
 
-// Checks that the reply to a pontoon_probe request comes from server `to`, and that this server
-// belongs to the cluster or can join it. `*is_new` is set to 1 if that server has new storage, and
-// so does not count toward a majority until a leader has brought it up to date. The node is not
-// changed.
+// Checks the reply to a request from pontoon_probe. It succeeds if the sender has the expected ID,
+// `to`, and belongs to this node's cluster or can join it. The node is not changed.
+//
+// `*is_new` is set to 1 if the sender's storage is new to the cluster. The sender then does not
+// count toward a majority until a leader has brought it up to date.
 //
 // Errors: the common errors (see the top of this file), NULL, DECODE, VERSION, TOO_LARGE,
-// UNKNOWN_PEER (another server replied; pontoon_last_error says which).
+// UNKNOWN_PEER (the check failed; pontoon_last_error says why).
 PONTOON_MUST_USE
 PontoonStatus pontoon_check_probe(PontoonNode node,
                                   uint64_t to,
@@ -1204,10 +1257,14 @@ PontoonStatus pontoon_check_probe(PontoonNode node,
                                   size_t len,
                                   uint32_t *is_new);
 
-// Makes this server the only member of a new cluster, which starts with its whole log. It is the
-// last resort after a majority of the storages is lost: committed entries that this server lacks
-// are lost, and its uncommitted entries take effect. The next batch of work stores the result.
-// Pass a random `cluster_id` other than 0. The old servers are rejected from then on.
+// Starts a new cluster from this server's log, with this server as its only member. It is the last
+// resort after a majority of the servers have lost their storage, and it is not safe in Raft's
+// sense. Committed entries that this server lacks are lost, and its uncommitted entries become
+// committed.
+//
+// Pass a random `cluster_id` other than 0. The other servers still have the old cluster's ID, so
+// their messages are rejected from then on. The recovery is durable once you have stored the next
+// batch from pontoon_work or pontoon_drain.
 //
 // Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node is not from
 // pontoon_make_with_identity, or its storage has no data to recover).
@@ -1217,8 +1274,9 @@ PontoonStatus pontoon_recover(PontoonNode node,
                               uint64_t cluster_id,
                               struct PontoonStep *step);
 
-// Like pontoon_recover, and attaches `context` to the membership change that makes this server the
-// only member. The bytes are the application's own, for instance the server's new address.
+// Like pontoon_recover, but also records `len` bytes of your own in the log, such as the server's
+// new address. Recovery appends membership changes (PONTOON_ENTRY_CHANGE) that make this server
+// the only member. The bytes at `context` are added to the last of these entries.
 //
 // Errors: as for pontoon_recover, and NULL, TOO_LARGE.
 PONTOON_MUST_USE
@@ -1229,11 +1287,15 @@ PontoonStatus pontoon_recover_with_context(PontoonNode node,
                                            size_t len,
                                            struct PontoonStep *step);
 
-// Opens the on-disk log store in the directory `folder`, and creates the directory if it does not
-// exist. A store can be open only once, in one process. A write that a crash interrupted is
-// discarded. With any other corruption, the call fails and changes nothing. A store of format 1 is
-// migrated to format 2. That needs free space for a second copy of the log, and older libraries
-// cannot open the result. Only the owner has access to the files.
+// Opens a store, which keeps the persistent state of any number of nodes on disk. `folder` is the
+// path of its directory, which is created if necessary. Only their owner can access the files.
+// While the store is open, no process can open it a second time.
+//
+// If a crash interrupted the last write, that write is discarded. Any other corruption makes the
+// call fail, and nothing is changed.
+//
+// A store in the older file format (format 1) is converted to the current one (format 2). That
+// needs free space for a second copy of the log, and older libraries cannot open the result.
 //
 // On failure an error message is written to `error`, unless that is NULL: at most `error_len`
 // bytes, including the final NUL. All store functions report errors this way.
@@ -1246,8 +1308,9 @@ PontoonStatus pontoon_store_open(const char *folder,
                                  char *error,
                                  size_t error_len);
 
-// Opens an existing store of any format for pontoon_store_load. No file changes:
-// pontoon_store_save and pontoon_store_drop fail with OUT_OF_RANGE.
+// Like pontoon_store_open, but only for reading an existing store with pontoon_store_load. It
+// never modifies a file, not even to convert a store in an older format. pontoon_store_save and
+// pontoon_store_drop fail with OUT_OF_RANGE.
 //
 // Errors: as for pontoon_store_open.
 PONTOON_MUST_USE
@@ -1269,14 +1332,16 @@ PontoonStatus pontoon_store_load(PontoonStore store,
                                  char *error,
                                  size_t error_len);
 
-// Makes the changes of any number of nodes durable atomically, with one write and one sync. Save
-// the changes of many nodes together, because the sync takes most of the time. No two elements of
-// `saves` may have the same `group`.
+// Writes the changes of any number of nodes to disk, atomically, and returns once they are
+// durable. Each call syncs the disk once, which takes most of its time, so save many nodes in one
+// call. No two elements of `saves` may have the same `group`.
 //
-// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change is
-// inconsistent), OUT_OF_RANGE (it cannot follow the stored state), TOO_LARGE (above 2 GiB). After
-// these, nothing has changed. After STORAGE or PANIC it is unknown what is durable, and every
-// later call fails: free all nodes of the store, close it, and open it again.
+// Errors that change nothing: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (a node uses
+// PontoonConfig.whole_state), DECODE (a change is inconsistent), OUT_OF_RANGE (a change does not
+// fit the stored state, for example it would leave a gap in the log), TOO_LARGE (above 2 GiB).
+//
+// Errors that leave it unknown what is durable: STORAGE, PANIC. Every later call fails too. Free
+// all nodes that use the store, close it, and open it again.
 PONTOON_MUST_USE
 PontoonStatus pontoon_store_save(PontoonStore store,
                                  const struct PontoonSave *saves,
@@ -1346,10 +1411,12 @@ PontoonStatus pontoon_describe(const uint8_t *data,
                                size_t len,
                                struct PontoonMessageInfo *info);
 
-// Extracts the reference to an out-of-band snapshot from an InstallSnapshot message, and writes it
-// to `buffer`. These are the bytes that the leader passed to pontoon_snapshot. At most
-// `buffer_len` bytes are written. `*needed` is set to the reference's length: to query it, pass
-// NULL and 0.
+// Tells a follower's program which snapshot to fetch, if PontoonConfig.snapshots_by_reference is
+// set. `data` is an InstallSnapshot message. The function copies the snapshot's reference from it
+// to `buffer`. The reference is what the leader passed to pontoon_snapshot, such as a file name.
+//
+// At most `buffer_len` bytes are written, and `*needed` is set to the full length. To query only
+// the length, pass NULL and 0.
 //
 // Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message has no snapshot).
 PONTOON_MUST_USE

@@ -11,8 +11,8 @@ import (
 )
 
 const (
-	// DefaultExpiryWarning is how long before a certificate expires the transport starts to warn, if
-	// Options.ExpiryWarning is 0.
+	// DefaultExpiryWarning is the default of Options.ExpiryWarning: the transport starts to warn about
+	// a certificate 14 days before it expires.
 	DefaultExpiryWarning = 14 * 24 * time.Hour
 	// reloadInterval is how often the files of Options.TLSDir are read.
 	reloadInterval = time.Second
@@ -90,10 +90,12 @@ func (o *Options) load() (*credentials, error) {
 	return newCredentials(config, o.ID)
 }
 
-// CheckCertificate implements raft.CertificateChecker. It returns when this server's certificate or
-// its authority's certificate expires, whichever is first. The error is not nil if less than
-// Options.ExpiryWarning remains. The time is zero if TLS is disabled, or if the certificate comes
-// from the callback Options.TLS.GetClientCertificate.
+// CheckCertificate returns the expiry time of this server's certificate, or of its authority's
+// certificate if that is earlier. It also returns an error if that time is less than
+// Options.ExpiryWarning away, or has passed. It implements raft.CertificateChecker.
+//
+// The time is zero if there is no fixed certificate to check: TLS is disabled, or the callback
+// Options.TLS.GetClientCertificate chooses the certificate.
 func (g *Group) CheckCertificate() (expiry time.Time, err error) { return g.tcp.checkCertificate() }
 
 func (t *TCP) checkCertificate() (time.Time, error) {

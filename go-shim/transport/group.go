@@ -18,9 +18,10 @@ type Group struct {
 	peers map[uint64]*remote
 }
 
-// Group returns a new raft.Transport for one node. number identifies the node's cluster, so that
-// several clusters can share the TCP connections. All servers of a cluster must use the same
-// number, and clusters that share a TCP must use different numbers.
+// Group returns a new raft.Transport for one node. The argument is a number that you choose for the
+// node's cluster. It is sent with each request, so that several clusters can share the connections
+// of t. Use the same number on all servers of a cluster, and a different number for each cluster
+// that shares t.
 func (t *TCP) Group(number uint64) *Group {
 	return &Group{tcp: t, number: number, peers: map[uint64]*remote{}}
 }
@@ -63,7 +64,9 @@ func (g *Group) peer(id uint64) *remote {
 	return g.peers[id]
 }
 
-// Send implements raft.Transport.
+// Send sends a request to the server with the given ID, and returns without waiting. It calls the
+// done callback with the reply, or with an error if the request or the reply is lost. It implements
+// raft.Transport.
 func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err error)) {
 	peer := g.peer(to)
 	switch {
@@ -76,9 +79,12 @@ func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err erro
 	}
 }
 
-// ReportsLosses reports whether self is g. Send calls its done callback for every request, so the
-// leader need not resend data just because a reply is slow. A wrapper may drop requests, and must
-// declare the guarantee itself; see raft.Transport.
+// ReportsLosses tells a raft.Node that Send calls its done callback for every request, even a lost
+// one. The leader then need not resend data just because a reply is slow.
+//
+// The node passes the transport that it was given, and the result is true only if that is g itself.
+// A type that embeds a Group might drop requests, so it does not inherit the promise. See
+// raft.Transport.
 func (g *Group) ReportsLosses(self any) bool { return self == g }
 
 // hasData reports whether a request belongs on the connection for data. All entries and snapshot
@@ -91,8 +97,8 @@ func hasData(request []byte) bool {
 	return err == nil && (info.Entries > 0 || core.MessageKind(info.Kind) == core.InstallSnapshot)
 }
 
-// FetchSnapshot opens a snapshot file on another server, starting at offset. TCP.Close aborts the
-// download.
+// FetchSnapshot downloads a snapshot file from the server with the given ID. The reader returns the
+// named file's content, starting at the given byte offset. TCP.Close aborts the download.
 func (g *Group) FetchSnapshot(ctx context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
 	peer := g.peer(from)
 	if peer == nil {

@@ -43,7 +43,7 @@ func (n *Network) Attach(id uint64, handler Handler) {
 	n.handlers[id] = handler
 }
 
-// Isolate disconnects server id from all others, or reconnects it.
+// Isolate(id, true) disconnects a server from all others, and Isolate(id, false) reconnects it.
 func (n *Network) Isolate(id uint64, isolated bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -69,7 +69,9 @@ type Endpoint struct {
 	id      uint64
 }
 
-// Send implements raft.Transport.
+// Send passes a request to the Handler of the server with the given ID, in a new goroutine. It then
+// calls the done callback with the Handler's result, or with ErrUnreachable if that server cannot
+// be reached. It implements raft.Transport.
 func (e *Endpoint) Send(to uint64, request []byte, done func(reply []byte, err error)) {
 	e.network.mu.Lock()
 	e.network.requests++
@@ -80,7 +82,8 @@ func (e *Endpoint) Send(to uint64, request []byte, done func(reply []byte, err e
 	}()
 }
 
-// FetchSnapshot opens a snapshot file on another server, starting at offset.
+// FetchSnapshot reads a snapshot file from the server with the given ID. The reader returns the
+// named file's content, starting at the given byte offset.
 func (e *Endpoint) FetchSnapshot(_ context.Context, from uint64, name string, offset int64) (io.ReadCloser, error) {
 	peer, ok := e.network.route(e.id, from).(Peer)
 	if !ok {

@@ -9,7 +9,8 @@ import (
 	"time"
 )
 
-// ErrNoSnapshot is what FetchSnapshot returns if the server does not have that snapshot.
+// ErrNoSnapshot is returned by Group.FetchSnapshot if the remote server cannot open the requested
+// snapshot file.
 var ErrNoSnapshot = errors.New("transport: the server does not have that snapshot")
 
 // A snapshot's connection carries pieces: a length, and as many bytes. A piece of no

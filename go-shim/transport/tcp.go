@@ -31,23 +31,28 @@ type Options struct {
 	// the TLS field. The files are read again every second, so a renewed certificate or authority
 	// needs no restart. Invalid files are logged and not used. Established connections stay open.
 	TLSDir string
-	// ExpiryWarning is how long before a certificate expires the transport starts to warn, in the log
-	// and through raft.Node.Health. 0 means DefaultExpiryWarning.
+	// ExpiryWarning sets how early the transport warns that its certificate will expire. Once less
+	// than this time remains, a warning appears in the log and in raft.Node.Health. 0 means
+	// DefaultExpiryWarning.
 	ExpiryWarning time.Duration
 	// InsecurePlainText disables TLS. Any host that can reach the port can then read and change all
 	// data.
 	InsecurePlainText bool
-	// Logger gets a record of rejected connections. nil is slog.Default().
+	// Logger receives messages about rejected connections and about certificates. If it is nil,
+	// slog.Default() is used.
 	Logger *slog.Logger
 }
 
 // ServerName returns the DNS name for which the TLS certificate of server id must be valid.
 func ServerName(id uint64) string { return fmt.Sprintf("server-%d.pontoon", id) }
 
-// Peer is the local node to which a Group passes other servers' requests and snapshot downloads. A
-// raft.Node implements it, and processes requests in the order of their arrival. For any other
-// implementation, the Handle calls start in that order but run concurrently. They may then be
-// reordered, and the leader may have to resend more entries.
+// Peer is the receiving side of a server: it handles the requests and snapshot downloads that
+// arrive for a Group. Usually it is a raft.Node, which processes requests in the order of their
+// arrival.
+//
+// With any other implementation, such as a wrapper around a node, the Handle calls start in that
+// order but run concurrently. One request can then overtake another, which may make the leader
+// resend entries.
 type Peer interface {
 	Handler
 	// OpenSnapshot opens one of this server's snapshot files, starting at offset, so that another
@@ -63,12 +68,12 @@ type Peer interface {
 // requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots have
 // connections of their own.
 //
-// A connection is closed when requests wait on it and nothing has arrived for 10 seconds.
+// If replies are outstanding on a connection and nothing arrives for 10 seconds, it is closed.
 //
-// The listener keeps at most 256 connections that are still in their handshake, 4,096 connections
-// for requests, and 256 for snapshots. Together they use at most a quarter of the process's limit
-// of open files. When the handshake limit or the request limit is reached, a new connection
-// replaces the one that has been idle longest.
+// Incoming connections are limited to 256 that are still in their handshake, 4,096 for requests,
+// and 256 for snapshots. These limits are lowered if the connections could otherwise take more than
+// a quarter of the files that the process may open. At the limit, a new snapshot connection is
+// rejected. A new connection of the other two kinds replaces the one that has been idle longest.
 //
 // Goroutines: one that accepts connections, one that watches the certificate, two or three for each
 // connection, and one for each request that is being handled. Close stops them all.
@@ -108,8 +113,8 @@ const longRequest = 512
 // ErrOptions is returned by Listen for invalid options.
 var ErrOptions = errors.New("transport: bad options")
 
-// Listen starts a TCP transport that accepts connections from other servers. Incoming requests for
-// a Raft group are dropped until Group.Serve has registered a node to handle them.
+// Listen starts a TCP transport that accepts connections from other servers. Next, call TCP.Group
+// and Group.Serve for each local node. Until then, incoming requests for that node are dropped.
 func Listen(options Options) (*TCP, error) {
 	switch hasTLS := options.TLS != nil || options.TLSDir != ""; {
 	case !hasTLS && !options.InsecurePlainText:

@@ -22,9 +22,10 @@ pub enum Profile {
 pub struct Config {
     /// This server's ID.
     pub id: NodeId,
-    /// The cluster's initial voters. Every server passes the same list, even one that joins later:
-    /// membership changes in the log and in snapshots override it. With [`Profile::Service`] the
-    /// list may be empty, if the first log entry defines the membership instead.
+    /// The voters that the cluster started with. Every server passes the same list, even one that
+    /// joins later, and learns of membership changes from the log or a snapshot. With
+    /// [`Profile::Service`] the list may be empty, if the first log entry defines the membership
+    /// instead.
     pub voters: Vec<NodeId>,
     /// Selects the extensions of Raft in use, such as PreVote and membership changes.
     pub profile: Profile,
@@ -37,27 +38,30 @@ pub struct Config {
     pub election_timeout_ms_max: u64,
     /// A leader sends a heartbeat to a follower after sending it nothing for this long.
     pub heartbeat_interval_ms: u64,
-    /// While an AppendEntries to a follower is in flight, the leader delays newer entries for at
-    /// most this long, to send them in one message. It also bounds the delay before an idle
-    /// follower is sent a new commit index.
+    /// The longest time that a leader delays an AppendEntries in order to batch. While a request to
+    /// a follower is in flight, newer entries wait up to this long, and are then sent together. A
+    /// new commit index also waits up to this long for a request that can carry it.
     pub coalesce_ms: u64,
     /// The most AppendEntries requests with entries that may be in flight to one follower.
     pub max_inflight: usize,
     /// The most bytes of entries in one AppendEntries; a larger single entry is still sent. With
-    /// [`Profile::Service`], the leader sends shorter requests over a slow link.
+    /// [`Profile::Service`], the leader stays further below this limit on a slow link, so that a
+    /// request arrives before the follower's election timeout.
     pub max_append_bytes: usize,
     /// The most bytes of a snapshot in one InstallSnapshot.
     pub snapshot_chunk_bytes: usize,
     /// Size limit, in bytes, of a snapshot from this server's service or from a leader. Use the
     /// same value on all servers, or some could not receive the others' snapshots.
     pub max_snapshot_bytes: u64,
-    /// Whether the application transfers snapshots out of band.
-    /// [`Snapshot::data`](crate::Snapshot::data) is then a short reference to the state. The leader
-    /// sends it in one message, and waits for [`Raft::snapshot_sent`](crate::Raft::snapshot_sent).
+    /// Whether the application transfers snapshots itself, outside of Raft's messages. If so,
+    /// [`Snapshot::data`](crate::Snapshot::data) is only a short reference, such as a file name,
+    /// which the leader sends in one InstallSnapshot. The application copies the real data to the
+    /// follower, and then calls [`Raft::snapshot_sent`](crate::Raft::snapshot_sent) on the leader.
     pub snapshots_by_reference: bool,
-    /// Whether a leader serves reads immediately, under a lease, after recent replies from a
-    /// majority (thesis §6.4.1). It needs bounded clock drift: no server's clock may run 10% faster
-    /// than another's, or pause. All servers need the same value.
+    /// Whether a leader that a majority has recently confirmed may serve reads without contacting
+    /// the other servers (a lease, thesis §6.4.1). This is safe only if no clock pauses and the
+    /// servers' clock rates differ by less than 10%. It requires [`Profile::Service`], and the same
+    /// value on all servers.
     pub read_lease: bool,
     /// The number of events that are kept for [`Raft::take_events`](crate::Raft::take_events). If
     /// there are more, the oldest are lost. 0 records none, and costs nothing.

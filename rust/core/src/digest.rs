@@ -2,11 +2,11 @@
 
 const MULTIPLIER: u64 = 0x9e37_79b9_7f4a_7c15;
 
-/// Returns a 64-bit hash of `bytes`. Different values of `seed` give different hashes.
+/// Returns a fast 64-bit hash of `bytes`. The result also depends on `seed`.
 ///
-/// It is a weak checksum, and no protection against deliberate changes. It always detects
-/// corruption within one aligned 8-byte word, but changes in two words can cancel out. For example,
-/// flipping bit 7 of byte 7 and bit 2 of byte 11 leaves the digest unchanged.
+/// It is a weak checksum, and no protection against deliberate changes. Corruption that stays
+/// within one aligned 8-byte word always changes the hash. Changes in two words can cancel each
+/// other out, even if only two bits flip.
 pub fn digest(seed: u64, bytes: &[u8]) -> u64 {
     let mut state = mix(seed, bytes.len() as u64);
     let (words, rest) = bytes.as_chunks::<8>();

@@ -23,8 +23,9 @@ pub enum Payload {
 }
 
 impl Payload {
-    /// The size of this payload for message and batch limits, in bytes. It includes 32 bytes for
-    /// the entry's memory overhead, so that the limits also bound the number of empty entries.
+    /// The number of bytes that this payload counts for in the size limits of messages and batches:
+    /// its content, plus 32 bytes of overhead. Because of the overhead, even empty entries use up a
+    /// limit.
     pub fn cost(&self) -> usize {
         match self {
             Payload::Command(bytes) => 32 + bytes.len(),
@@ -66,8 +67,9 @@ pub struct Snapshot {
     pub data: Bytes,
 }
 
-/// The persistent state other than the log: currentTerm and votedFor (Figure 2). Write it
-/// atomically: a server that stores a term without its vote can vote twice.
+/// The persistent state other than the log: currentTerm and votedFor (Figure 2). Store both fields
+/// in one atomic write. If a crash kept the term but lost the vote, the server could vote twice in
+/// that term.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct HardState {
     /// Latest term this server has seen.
@@ -83,11 +85,16 @@ pub struct Restored {
     pub hard_state: HardState,
     /// The latest snapshot, if one was ever taken or installed.
     pub snapshot: Option<Snapshot>,
-    /// The log after the snapshot: the first entry has index `snapshot.index + 1`, or 1.
+    /// The log after the snapshot. Its first entry has index `snapshot.index + 1`, or index 1 if
+    /// there is no snapshot.
     pub entries: Vec<Entry>,
     /// The stored commit index, or 0 if storage does not keep it. Safety does not depend on it.
-    /// Keep it if the membership can change: otherwise a restarted server may not know that the
-    /// last change is committed, and wait for votes from removed servers. A server created by
-    /// [`Raft::with_identity`](crate::Raft::with_identity) does not need it.
+    ///
+    /// Store it if the membership can change. A change takes effect only once it is known to be
+    /// committed. Without this index, a restarted server may therefore fall back to an older
+    /// membership, and wait for votes from servers that were removed.
+    ///
+    /// A server created by [`Raft::with_identity`](crate::Raft::with_identity) does not need it,
+    /// because it records the last committed change in its log.
     pub commit_index: Index,
 }

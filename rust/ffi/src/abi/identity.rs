@@ -2,8 +2,9 @@
 
 use super::PontoonBytes;
 
-/// The IDs with which a node detects that a server has lost its storage or belongs to another
-/// cluster, and what it has detected. Only nodes from pontoon_make_with_identity have them.
+/// The result of pontoon_get_identity. A node from pontoon_make_with_identity has a storage ID and
+/// a cluster ID, with which it detects servers that have lost their storage or belong to another
+/// cluster. This struct holds both IDs, and the problems that were detected.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonIdentity {
@@ -11,13 +12,14 @@ pub struct PontoonIdentity {
     pub struct_size: usize,
     /// The random ID that this node's storage got when it was first used.
     pub storage_id: u64,
-    /// The random ID that the cluster's first leader chose; 0 until that choice is final.
+    /// The cluster's random ID, which its first leader chooses. It is 0 until this node knows that
+    /// enough servers have stored the ID for it to be permanent.
     pub cluster_id: u64,
     /// 1 if this node started with empty storage in a cluster that already exists, and is waiting
     /// for a leader to send it the log.
     pub is_waiting: u32,
-    /// 1 if a majority of this node's configured voters turn out to belong to another cluster. The
-    /// application should stop the node.
+    /// 1 if this node has no leader, and the replies of most voters show that they belong to a
+    /// different cluster than this node. The application should stop the node.
     pub is_rejected: u32,
     /// The IDs of servers whose storage is new or has lost data, in ascending order. They do not
     /// count toward a majority until a leader has brought them up to date. This server may be one
@@ -26,7 +28,7 @@ pub struct PontoonIdentity {
     /// Number of IDs in `untrusted`.
     pub untrusted_len: usize,
     /// UTF-8 text for the operator, with one line for each server of another cluster that this node
-    /// recently had contact with. Each line names both servers and their storage.
+    /// recently had contact with. A line describes this node's storage and the other server's.
     pub conflicts: PontoonBytes,
 }
 
@@ -41,8 +43,8 @@ pub struct PontoonLosses {
     pub needs_recovery: u32,
     /// Reserved for later versions. It is always 0.
     pub reserved: u32,
-    /// Followers that have lost entries after acknowledging them to this leader, since the
-    /// last pontoon_take_losses.
+    /// The IDs of followers that acknowledged entries to this leader and later lost them. It lists
+    /// only the losses that were detected since the previous call of pontoon_take_losses.
     pub rolled_back: *const u64,
     /// Number of IDs in `rolled_back`.
     pub rolled_back_len: usize,

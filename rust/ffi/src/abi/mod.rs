@@ -39,8 +39,8 @@ pub enum PontoonStatus {
     PontoonErrTooLarge = 9,
     /// This server is not the leader. Nothing changed.
     PontoonErrNotLeader = 10,
-    /// The other server is not in this cluster, or the message is addressed to another server. Nothing
-    /// changed.
+    /// A server ID is wrong: for example, a message comes from outside the cluster, or is addressed to another server.
+    /// Nothing changed.
     PontoonErrUnknownPeer = 11,
     /// An argument does not fit the current state, such as a snapshot index that is not applied yet, or the number of a
     /// batch that is not in progress. Nothing changed.
@@ -58,7 +58,7 @@ pub enum PontoonStatus {
     PontoonErrStructSize = 16,
     /// Not possible yet: another operation must finish first. Nothing changed.
     PontoonErrBusy = 17,
-    /// The membership does not allow the operation. Nothing changed.
+    /// A membership change, leadership transfer or recovery is not valid for this node or cluster. Nothing changed.
     PontoonErrMembers = 18,
     /// The message refers to a snapshot that is transferred out of band: fetch the snapshot, then call
     /// pontoon_receive_snapshot. Nothing changed.
@@ -105,19 +105,20 @@ pub struct PontoonSnapshot {
     /// The state machine's bytes, exactly as they were given to pontoon_snapshot.
     pub data: PontoonBytes,
     /// The cluster's membership as of `index`; empty with PONTOON_PROFILE_LAB. Store it with the snapshot, and pass it
-    /// back to pontoon_make and pontoon_receive_snapshot. The first byte is 1 if the leader ends a joint configuration
-    /// automatically. Then comes each server's ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1
-    /// byte).
+    /// back to pontoon_make and pontoon_receive_snapshot.
+    ///
+    /// Format: one byte that is 1 during a joint configuration that will end automatically, and otherwise 0. Then, for
+    /// each server, its ID (8 bytes, little-endian) and the sum of its PONTOON_SEAT flags (1 byte).
     pub members: PontoonBytes,
 }
 
-/// A server's persistent state, or an incremental change to it. pontoon_make takes the whole state, and pontoon_work
-/// returns the change since the previous write. Storage keeps either the individual fields or, if that is simpler, the
-/// two byte strings whole_state and whole_snapshot.
+/// A server's persistent state. As an argument of pontoon_make, it is the complete state. As an output of the node, it
+/// is an incremental change since the previous write, which storage applies in three steps:
+/// - Replace the term and the vote.
+/// - If snapshot.index is not 0, replace the snapshot, and remove the entries up to that index.
+/// - If entries_from is not 0, remove every entry from that index on, and append `entries`.
 ///
-/// To apply a change to the individual fields: replace the term and the vote. If there is a new
-/// snapshot, replace the old one and remove the entries up to snapshot.index. If entries_from is not 0,
-/// remove every entry from that index on, and append `entries`.
+/// A simpler storage can set PontoonConfig.whole_state, and keep only the fields whole_state and whole_snapshot.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStored {
@@ -134,23 +135,24 @@ pub struct PontoonStored {
     pub reserved: u32,
     /// The latest snapshot. In an incremental change, its index is 0 if there is no new snapshot.
     pub snapshot: PontoonSnapshot,
-    /// Log index of `entries[0]`. In an incremental change, stored entries from this index on are replaced, and 0 means
-    /// that the log is unchanged. For pontoon_make it must be snapshot.index + 1, or 0 if there are no entries.
+    /// The log index of `entries[0]`. In an incremental change, the stored log is replaced from this index on; 0 leaves
+    /// it unchanged. When you call pontoon_make, set it to snapshot.index + 1 (or to 0, if there are no entries).
     pub entries_from: u64,
     /// Consecutive log entries, starting at index entries_from. An incremental change that only truncates the log has
     /// none.
     pub entries: *const PontoonEntry,
     /// Number of entries.
     pub entries_len: usize,
-    /// The whole persistent state except the snapshot's data, encoded as one byte string. The node fills it only if
-    /// PontoonConfig.whole_state is 1. pontoon_make accepts it in place of the individual fields, which must then be 0.
+    /// The persistent state, except for the snapshot's data, as one byte string. It is empty unless
+    /// PontoonConfig.whole_state is 1. To restart from it, give pontoon_make a PontoonStored in which only struct_size,
+    /// whole_state and whole_snapshot are set.
     pub whole_state: PontoonBytes,
-    /// The data of the latest snapshot, even if it has not changed. It accompanies whole_state: store both atomically,
-    /// or use neither.
+    /// The data of the latest snapshot, for storage that keeps whole_state. Store the two in one atomic write. Unlike
+    /// the field `snapshot`, it is filled in every write, and not only after a new snapshot.
     pub whole_snapshot: PontoonBytes,
-    /// The commit index. Storage need not keep it: pontoon_make also accepts 0. If it is kept, the committed entries
-    /// are applied immediately after a restart. Keep it if the membership can change: a server that restarts after the
-    /// last change may otherwise wait for votes from removed servers.
+    /// The commit index. Storing it is optional: pontoon_make also accepts 0. With it, a restarted server can apply
+    /// committed entries immediately. Store it if the membership can change. Otherwise a restarted server may fall back
+    /// to an older membership, and wait for votes from servers that were removed.
     pub commit_index: u64,
 }
 
@@ -168,8 +170,8 @@ pub struct PontoonSave {
     pub change: *const PontoonStored,
 }
 
-/// A server's configuration. In the fields from max_inflight to snapshot_chunk_bytes, 0 selects the
-/// profile's default.
+/// A server's configuration, for pontoon_make. To get the default of a time or a limit, leave it at 0. The defaults
+/// depend on the field `profile`.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonConfig {
@@ -177,9 +179,9 @@ pub struct PontoonConfig {
     pub struct_size: usize,
     /// This server's ID.
     pub id: u64,
-    /// The IDs of all servers in the cluster, including this one. With PONTOON_PROFILE_SERVICE these are only the
-    /// initial voters: a server that joins later passes the same list as the initial members did. The list is empty if
-    /// the first log entry defines the membership instead.
+    /// The IDs of the servers that the cluster started with. Every server passes the same list, even one that joins
+    /// later. With PONTOON_PROFILE_LAB, the list must include this server. With PONTOON_PROFILE_SERVICE, it may be
+    /// empty if the first log entry defines the membership instead.
     pub voters: *const u64,
     /// Number of IDs in `voters`, at most PONTOON_VOTERS_MAX.
     pub voters_len: usize,
@@ -207,17 +209,16 @@ pub struct PontoonConfig {
     /// Number of events that are kept for pontoon_events. If there are more, the
     /// oldest are lost. 0 records none.
     pub trace_events: usize,
-    /// If 1, every write also offers the whole persistent state as two byte strings, PontoonStored.whole_state and
-    /// whole_snapshot, for storage that cannot apply incremental changes. The node then keeps a second copy of its log
-    /// in memory. If 0, both strings are empty.
+    /// Set it to 1 if your storage cannot apply incremental changes. Every write then includes the complete persistent
+    /// state, in PontoonStored.whole_state and whole_snapshot. This costs a second copy of the log in memory.
     pub whole_state: u32,
-    /// If 1, the application transfers snapshots out of band. It passes pontoon_snapshot only a short reference, such
-    /// as a file name, and the leader sends that reference. On the follower, the application fetches the snapshot and
-    /// then calls pontoon_receive_snapshot. On the leader, it calls pontoon_snapshot_sent afterwards.
+    /// Set it to 1 to transfer snapshots yourself, outside of Raft's messages. Give pontoon_snapshot only a short
+    /// reference, such as a file name, which the leader sends in InstallSnapshot. After you have copied the snapshot
+    /// itself, call pontoon_receive_snapshot on the follower and pontoon_snapshot_sent on the leader.
     pub snapshots_by_reference: u32,
-    /// If 1, a leader serves reads under a lease, for most of an election timeout, without contacting other servers.
-    /// That needs bounded clock drift: no server's clock may run 10% faster than another's, or pause. Give all servers
-    /// the same value.
+    /// Set it to 1, on all servers or none, to let a leader serve reads without contacting the others, for most of an
+    /// election timeout after a majority has confirmed it. This is safe only if no clock pauses and the servers' clock
+    /// rates differ by less than 10%. It requires PONTOON_PROFILE_SERVICE.
     pub read_lease: u32,
     /// Reserved for later versions. It must be 0.
     pub reserved: u32,
@@ -237,8 +238,8 @@ pub struct PontoonStep {
     pub reserved: u32,
 }
 
-/// The log position of a proposed command. The command is committed when pontoon_apply returns an entry
-/// with this index and this term. If the entry with this index has another term, the command is lost.
+/// The log position of a proposed command. To learn the outcome, wait until pontoon_apply returns the entry with this
+/// index. If that entry also has this term, the command was committed. Otherwise it was lost.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonStarted {
@@ -300,7 +301,7 @@ pub struct PontoonPeer {
     pub mode: u32,
     /// Whether the follower has replied within the last election_timeout_ms_min milliseconds.
     pub is_active: u32,
-    /// For a learner: whether it has caught up with the log.
+    /// For a learner (a non-voting member): 1 if it lags behind the leader by less than an election timeout.
     pub is_caught_up: u32,
     /// Reserved for later versions. It is always 0.
     pub reserved: u32,
@@ -338,8 +339,8 @@ pub struct PontoonReads {
 pub struct PontoonMessage {
     /// The ID of the server to send the message to.
     pub to: u64,
-    /// The request ID. If a request is lost, pass its ID to pontoon_undelivered. A reply has the ID that the
-    /// application passed to pontoon_receive with the request, so that it can be routed back to the caller.
+    /// In a request, an ID that the node chose: pass it to pontoon_undelivered if the request is lost. In a reply, the
+    /// ID that you passed to pontoon_receive with the request: use it to route the reply back to the sender.
     pub ticket: u64,
     /// Whether this is the reply to a request.
     pub is_reply: u32,
@@ -447,10 +448,11 @@ pub struct PontoonMessageInfo {
     pub is_reply: u32,
     /// The sender's term.
     pub term: u64,
-    /// The log index in the message. In a request it is prevLogIndex, lastLogIndex or lastIncludedIndex. In a reply to
-    /// AppendEntries it is the last matching index or, if `ok` is 0, the index at which the leader should try next.
+    /// The log index in the message:
+    /// - In a request: prevLogIndex (AppendEntries), lastLogIndex (RequestVote) or lastIncludedIndex (InstallSnapshot).
+    /// - In an AppendEntries reply: the last matching index if `ok` is 1, and otherwise a hint where to retry.
     pub index: u64,
-    /// The term of the entry at `index`, if the message contains it.
+    /// The term that the message gives for the entry at `index`, such as prevLogTerm; 0 if it gives none.
     pub log_term: u64,
     /// Number of entries in an AppendEntries request.
     pub entries_len: u64,

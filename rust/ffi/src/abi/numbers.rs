@@ -20,16 +20,21 @@ pub const PONTOON_PROFILE_LAB: u32 = 0;
 /// down (CheckQuorum).
 pub const PONTOON_PROFILE_SERVICE: u32 = 1;
 
-/// An argument of pontoon_set_delivery: the transport may reorder messages, and lose them without
-/// reporting it. The leader resends unacknowledged data after about a second per MiB, or later on a
-/// link that it knows to be slower.
+/// An argument of pontoon_set_delivery: the transport guarantees nothing. It may reorder messages,
+/// and lose them without reporting it. The leader therefore resends data that is not acknowledged
+/// in time. It allows about one second per MiB, and more on a link that it has measured to be
+/// slower.
 pub const PONTOON_DELIVERY_BEST_EFFORT: u32 = 0;
-/// An argument of pontoon_set_delivery: requests and replies from one server to another arrive in
-/// order, if at all. The leader resends unacknowledged data once it has a reply to a later request.
+/// An argument of pontoon_set_delivery: the transport may lose messages between two servers, but
+/// never reorders them. A reply to a later request then proves that an earlier request without a
+/// reply was lost. The leader waits for this proof before it resends data.
 pub const PONTOON_DELIVERY_ORDERED: u32 = 1;
-/// An argument of pontoon_set_delivery: for every request, the transport either delivers a reply or
-/// calls pontoon_undelivered. If neither happens, the leader resends the data after the longest
-/// election timeout plus a second per 16 KiB of the oldest request.
+/// An argument of pontoon_set_delivery: the program calls pontoon_undelivered for every request
+/// that gets no reply. The leader waits for that call before it resends data.
+///
+/// In case the program misses a loss, the leader also resends after a long timeout:
+/// PontoonConfig.election_timeout_ms_max, plus one second per 16 KiB of the oldest request in
+/// flight.
 pub const PONTOON_DELIVERY_REPORTED: u32 = 2;
 
 /// A flag in PontoonStep.ready: there is state to store or messages to send. Call pontoon_work.
@@ -41,7 +46,9 @@ pub const PONTOON_READY_APPLY: u32 = 2;
 pub const PONTOON_READY_EVENTS: u32 = 4;
 /// A flag in PontoonStep.ready: a pontoon_read request has its result. Call pontoon_reads.
 pub const PONTOON_READY_READS: u32 = 8;
-/// A flag in PontoonStep.ready: the result of pontoon_get_identity has changed.
+/// A flag in PontoonStep.ready: there is news about the IDs of this node or its cluster, or about a
+/// server that has lost its storage or belongs to another cluster. Call pontoon_get_identity and
+/// pontoon_take_losses.
 pub const PONTOON_READY_IDENTITY: u32 = 16;
 /// A flag in PontoonStep.ready: the leader has requests that can be sent while its own disk write
 /// is in progress. Call pontoon_early. The flag is set only after pontoon_enable_early.
@@ -63,13 +70,17 @@ pub const PONTOON_ENTRY_COMMAND: u32 = 0;
 pub const PONTOON_ENTRY_NOOP: u32 = 1;
 /// PontoonEntry.kind: a membership change. Call pontoon_apply_change after applying it.
 ///
-/// `data` contains the transition mode (1 byte), the number of affected servers (4 bytes), each
-/// such server's ID (8 bytes) and new role (1 byte), and then any bytes that the application adds.
-/// Integers are little-endian. The role is 0 for removed, 1 for voter and 2 for learner.
+/// The entry's `data` contains, in this order and with little-endian integers:
+/// - the mode, described below (1 byte);
+/// - the number of servers that change (4 bytes);
+/// - for each of them, its ID (8 bytes) and new role (1 byte: 0 removed, 1 voter, 2 learner);
+/// - any bytes that the application adds.
 ///
-/// Mode 0 changes a single server directly, and uses joint consensus for several. Mode 1 always
-/// uses joint consensus. Mode 2 does too, and the cluster stays in the joint configuration until
-/// the application proposes a change that lists no servers.
+/// The mode says whether the change uses joint consensus:
+/// - 0: only if more than one server changes.
+/// - 1: always.
+/// - 2: always, and the leader does not end the joint configuration automatically. The application
+///   ends it by proposing a change that lists no servers.
 pub const PONTOON_ENTRY_CHANGE: u32 = 2;
 
 /// A membership flag in PontoonSnapshot.members: the server is a voter.
@@ -97,27 +108,28 @@ pub const PONTOON_PEER_SNAPSHOT: u32 = 2;
 
 /// PontoonEvent.kind: the election timeout expired. `term` is the term before the election.
 pub const PONTOON_EVENT_TIMEOUT: u32 = 1;
-/// PontoonEvent.kind: the election timer was reset. `peer` is the leader that sent a message, the
-/// candidate that got a vote, or this server.
+/// PontoonEvent.kind: a message reset the election timer. The field `peer` is its sender: either
+/// the leader, or a candidate that this server voted for.
 pub const PONTOON_EVENT_TIMER_RESET: u32 = 2;
 /// PontoonEvent.kind: the server now has `role` in `term`.
 pub const PONTOON_EVENT_ROLE_CHANGE: u32 = 3;
 /// PontoonEvent.kind: the server voted for candidate `peer` in `term`. `index` and `log_term`
 /// describe the candidate's last log entry. A candidate's vote for itself is recorded too.
 pub const PONTOON_EVENT_VOTE: u32 = 4;
-/// PontoonEvent.kind: entries `index` to `last`, all of term `log_term`, were appended to the log.
-/// `term` is this server's current term, and `peer` is the leader, which may be this server.
-/// `digest` is the hash of the last command.
+/// PontoonEvent.kind: entries were appended to the log. The fields `index` and `last` are their
+/// first and last index, and all of them have the term `log_term`. `peer` is the leader, which may
+/// be this server. `term` is this server's current term. `digest` is the hash of the last command.
 pub const PONTOON_EVENT_APPEND: u32 = 5;
-/// PontoonEvent.kind: entries `index` to `last` were removed from the end of the log, because they
-/// conflict with what leader `peer` sent in `term`. `log_term` is the term of the first removed
-/// entry.
+/// PontoonEvent.kind: entries were removed from the end of the log, because they conflict with the
+/// leader's. The fields `index` and `last` are their first and last index, and `log_term` is the
+/// term of the first one. `peer` is the leader, and `term` is the leader's term.
 pub const PONTOON_EVENT_TRUNCATE: u32 = 6;
 /// PontoonEvent.kind: a write to stable storage has finished. Storage now holds `term`, the vote
 /// for `peer` (if has_peer is set), and the log up to entry `index`, whose term is `log_term`.
 pub const PONTOON_EVENT_PERSIST: u32 = 7;
-/// PontoonEvent.kind: the commit index advanced from `last` to `index`. `log_term` is the term of
-/// the entry at `index`, and `role` is this server's role.
+/// PontoonEvent.kind: the commit index advanced. The field `index` is its new value, and the field
+/// `last` its previous value. `log_term` is the term of the entry at `index`, and `role` is this
+/// server's role.
 pub const PONTOON_EVENT_COMMIT: u32 = 8;
 /// PontoonEvent.kind: pontoon_apply returned entry `index`, whose term is `log_term`. `digest` is
 /// the hash of its command.
@@ -128,10 +140,12 @@ pub const PONTOON_EVENT_SNAPSHOT: u32 = 10;
 /// PontoonEvent.kind: the server installed a snapshot from leader `peer`. `index` and `log_term`
 /// describe the last entry that it includes.
 pub const PONTOON_EVENT_INSTALL: u32 = 11;
-/// PontoonEvent.kind: a new membership took effect. There is one event for each server in it:
-/// `peer` is the server, and `role` is the sum of its PONTOON_SEAT flags. `index` is the entry that
-/// changed the membership, or the last entry of the snapshot that contained it. With
-/// PONTOON_PROFILE_SERVICE, a node also records these events when it starts.
+/// PontoonEvent.kind: a new membership took effect. The node records one event per server. With
+/// PONTOON_PROFILE_SERVICE, it also records its membership this way when it starts.
+///
+/// The field `peer` is the server's ID, and the field `role` is the sum of its PONTOON_SEAT flags
+/// (voter, learner and so on). `index` is the index of the entry that changed the membership. If
+/// the membership came from a snapshot, it is the snapshot's last index.
 pub const PONTOON_EVENT_MEMBER: u32 = 12;
 
 /// PontoonMessageInfo.kind: AppendEntries, with new entries or as a heartbeat (section 5.3 of the
@@ -141,9 +155,11 @@ pub const PONTOON_MESSAGE_APPEND_ENTRIES: u32 = 1;
 pub const PONTOON_MESSAGE_REQUEST_VOTE: u32 = 2;
 /// PontoonMessageInfo.kind: a chunk of a snapshot (section 7).
 pub const PONTOON_MESSAGE_INSTALL_SNAPSHOT: u32 = 3;
-/// PontoonMessageInfo.kind: the leader asks the transfer target to start an election.
+/// PontoonMessageInfo.kind: to transfer its leadership, the leader asks the receiver to start an
+/// election immediately.
 pub const PONTOON_MESSAGE_TIMEOUT_NOW: u32 = 4;
-/// PontoonMessageInfo.kind: a server asks its leader for a read index, for pontoon_read.
+/// PontoonMessageInfo.kind: a follower asks the leader how much of the log it must apply before it
+/// serves a linearizable read (see pontoon_read).
 pub const PONTOON_MESSAGE_READ_INDEX: u32 = 5;
 /// PontoonMessageInfo.kind: a server asks whether it would be elected, before it increments its
 /// term (PreVote).

@@ -11,21 +11,27 @@ use crate::boundary::with_node;
 use crate::failure::Failure;
 use crate::{codec, raw};
 
-/// Like pontoon_make, but the node has an identity: a storage ID and a cluster ID, which it stores
-/// and sends with its messages. A server that restarts with empty storage then does not count
-/// toward a majority until a leader has brought it up to date, and messages from other clusters are
-/// rejected. It requires PONTOON_PROFILE_SERVICE.
+/// Like pontoon_make, but the node also detects servers that have lost their storage or belong to
+/// another cluster. It requires PONTOON_PROFILE_SERVICE.
 ///
-/// Pass a new random `storage_id` in every call. It is used only if `stored` has no identity yet.
-/// Storage needs no change: it keeps the identity in entries of kind PONTOON_ENTRY_CHANGE whose
-/// first byte is 3. Such an entry is stored in place of a new entry, or after the last one, and
-/// pontoon_apply never returns it. The node works with nodes of pontoon_make, so a cluster can
-/// switch one server at a time. A server cannot switch back, and no node of pontoon_make can join
-/// once the cluster has its ID.
+/// The node has an identity, which it stores and sends with its messages: a storage ID and a
+/// cluster ID. Messages from other clusters are rejected. A server that restarts with empty storage
+/// has forgotten its votes and its log, so it does not count toward a majority until a leader has
+/// brought it up to date.
 ///
-/// If a server with a replaced disk is bootstrapped with a first entry that lists other members
-/// than the cluster's first entry, it discards its own entry. pontoon_apply then returns index 1 a
-/// second time, with the cluster's entry.
+/// Pass a new random `storage_id` in every call. It is ignored if `stored` already has an identity.
+///
+/// Your storage code needs no change. The identity reaches it in special log entries, of kind
+/// PONTOON_ENTRY_CHANGE with a first byte of 3. Store them like any other entry. pontoon_apply
+/// never returns them.
+///
+/// An existing cluster can switch from pontoon_make to this function one server at a time. A server
+/// cannot switch back. Once the cluster has chosen its ID, new servers must use this function too.
+///
+/// In one case, pontoon_apply returns index 1 twice. Suppose that you restart a server on an empty
+/// disk, and give it a first log entry that lists the initial members. If the leader has a
+/// different list, or none, the server discards your entry, and applies the cluster's first entry
+/// as well.
 ///
 /// Errors: as for pontoon_make, and UNKNOWN_PEER (the storage belongs to another server).
 #[unsafe(no_mangle)]
@@ -96,12 +102,15 @@ pub unsafe extern "C" fn pontoon_take_losses(node: PontoonNode, losses: *mut Pon
     })
 }
 
-/// Writes a request to `buffer` that checks whether server `to` is the one listening at an address.
-/// Send it to that address, and pass the reply to pontoon_check_probe, not to pontoon_receive. The
-/// request changes nothing on its receiver, and every version of Pontoon replies to it with
-/// PONTOON_PROFILE_SERVICE. `to` may be this server.
+/// Creates a probe: a request with which you can find out whether the expected server is listening
+/// at an address. Pass that server's ID as `to`; it may be this node's own ID. Send the probe to
+/// the address, and pass the reply to pontoon_check_probe, not to pontoon_receive.
 ///
-/// At most `len` bytes are written, and `*needed` is the request's length, which is below 64.
+/// A probe changes nothing on its receiver. Any node that uses PONTOON_PROFILE_SERVICE replies to
+/// it, whatever its version of Pontoon.
+///
+/// The probe is written to `buffer`, up to `len` bytes. `*needed` is set to its full length, which
+/// is below 64.
 ///
 /// Errors: the common errors (see the top of this file), NULL.
 #[unsafe(no_mangle)]
@@ -121,13 +130,14 @@ pub unsafe extern "C" fn pontoon_probe(
     })
 }
 
-/// Checks that the reply to a pontoon_probe request comes from server `to`, and that this server
-/// belongs to the cluster or can join it. `*is_new` is set to 1 if that server has new storage, and
-/// so does not count toward a majority until a leader has brought it up to date. The node is not
-/// changed.
+/// Checks the reply to a request from pontoon_probe. It succeeds if the sender has the expected ID,
+/// `to`, and belongs to this node's cluster or can join it. The node is not changed.
+///
+/// `*is_new` is set to 1 if the sender's storage is new to the cluster. The sender then does not
+/// count toward a majority until a leader has brought it up to date.
 ///
 /// Errors: the common errors (see the top of this file), NULL, DECODE, VERSION, TOO_LARGE,
-/// UNKNOWN_PEER (another server replied; pontoon_last_error says which).
+/// UNKNOWN_PEER (the check failed; pontoon_last_error says why).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_check_probe(
@@ -154,10 +164,14 @@ pub unsafe extern "C" fn pontoon_check_probe(
     })
 }
 
-/// Makes this server the only member of a new cluster, which starts with its whole log. It is the
-/// last resort after a majority of the storages is lost: committed entries that this server lacks
-/// are lost, and its uncommitted entries take effect. The next batch of work stores the result.
-/// Pass a random `cluster_id` other than 0. The old servers are rejected from then on.
+/// Starts a new cluster from this server's log, with this server as its only member. It is the last
+/// resort after a majority of the servers have lost their storage, and it is not safe in Raft's
+/// sense. Committed entries that this server lacks are lost, and its uncommitted entries become
+/// committed.
+///
+/// Pass a random `cluster_id` other than 0. The other servers still have the old cluster's ID, so
+/// their messages are rejected from then on. The recovery is durable once you have stored the next
+/// batch from pontoon_work or pontoon_drain.
 ///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node is not from
 /// pontoon_make_with_identity, or its storage has no data to recover).
@@ -177,8 +191,9 @@ pub unsafe extern "C" fn pontoon_recover(
     }
 }
 
-/// Like pontoon_recover, and attaches `context` to the membership change that makes this server the
-/// only member. The bytes are the application's own, for instance the server's new address.
+/// Like pontoon_recover, but also records `len` bytes of your own in the log, such as the server's
+/// new address. Recovery appends membership changes (PONTOON_ENTRY_CHANGE) that make this server
+/// the only member. The bytes at `context` are added to the last of these entries.
 ///
 /// Errors: as for pontoon_recover, and NULL, TOO_LARGE.
 #[unsafe(no_mangle)]

@@ -96,10 +96,12 @@ pub unsafe extern "C" fn pontoon_describe(data: *const u8, len: usize, info: *mu
     }))
 }
 
-/// Extracts the reference to an out-of-band snapshot from an InstallSnapshot message, and writes it
-/// to `buffer`. These are the bytes that the leader passed to pontoon_snapshot. At most
-/// `buffer_len` bytes are written. `*needed` is set to the reference's length: to query it, pass
-/// NULL and 0.
+/// Tells a follower's program which snapshot to fetch, if PontoonConfig.snapshots_by_reference is
+/// set. `data` is an InstallSnapshot message. The function copies the snapshot's reference from it
+/// to `buffer`. The reference is what the leader passed to pontoon_snapshot, such as a file name.
+///
+/// At most `buffer_len` bytes are written, and `*needed` is set to the full length. To query only
+/// the length, pass NULL and 0.
 ///
 /// Errors: NULL, TOO_LARGE, VERSION, DECODE (also if the message has no snapshot).
 #[unsafe(no_mangle)]

@@ -26,10 +26,12 @@ pub unsafe extern "C" fn pontoon_tick(node: PontoonNode, now_ms: u64, step: *mut
     }
 }
 
-/// Passes the node a message from another server: the `len` bytes of a PontoonMessage. If the
-/// message is a request, pontoon_work later returns exactly one reply to it. `ticket` is a request
-/// ID that the caller chooses, and that this reply will carry. It is ignored if the message is
-/// itself a reply.
+/// Passes the node a message from another server. `data` and `len` are the sender's
+/// PontoonMessage.data.
+///
+/// If the message is a request, pontoon_work later returns exactly one reply to it. Pass any ID as
+/// `ticket`: the reply will carry the same ID, so that you can match it to the request. If the
+/// message is a reply, `ticket` is ignored.
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, VERSION,
 /// DECODE, UNKNOWN_PEER, SNAPSHOT. Treat a rejected message as lost.
@@ -62,10 +64,12 @@ pub unsafe extern "C" fn pontoon_receive(
     })
 }
 
-/// Like pontoon_receive, for an InstallSnapshot whose snapshot is transferred out of band
-/// (PontoonConfig.snapshots_by_reference). Call it after fetching the snapshot. Pass NULL as
-/// `snapshot` if you fetched the one that the message refers to. Otherwise `snapshot` describes the
-/// one that you fetched, which may be newer.
+/// Like pontoon_receive, for an InstallSnapshot message that has only a reference to its snapshot
+/// (see PontoonConfig.snapshots_by_reference). Fetch the snapshot first, and then call this
+/// function.
+///
+/// Normally, pass NULL as `snapshot`. If you fetched a different snapshot than the message refers
+/// to, for example because the leader has taken a newer one since, describe it in `*snapshot`.
 ///
 /// Errors: as for pontoon_receive.
 #[unsafe(no_mangle)]
@@ -112,9 +116,11 @@ fn refused(error: ReceiveError) -> Failure {
     }
 }
 
-/// Proposes a command, which may be empty, on the leader. On success `*started`, unless it is NULL,
-/// is the command's position in the log. The command is committed only when pontoon_apply returns
-/// it.
+/// Proposes a command: the leader appends it to its log and starts to replicate it. The command may
+/// be empty. Its log position is written to `*started`, unless that pointer is NULL.
+///
+/// Success does not guarantee a commit. Treat the command as committed only after pontoon_apply has
+/// returned it.
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, NOT_LEADER.
 #[unsafe(no_mangle)]
@@ -146,12 +152,12 @@ pub unsafe extern "C" fn pontoon_start(
     })
 }
 
-/// Takes a snapshot and compacts the log up to `index`. `data` is the state machine's state after
-/// applying exactly the entries up to `index`.
+/// Gives the node a snapshot of the state machine, so that it can discard the log up to `index`.
+/// `data` is the serialized state after applying exactly the entries up to `index`.
 ///
-/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE (above 1.5
-/// GiB, or a reference above PONTOON_COMMAND_BYTES_MAX), OUT_OF_RANGE (the last snapshot already
-/// includes `index`, or pontoon_apply has not returned it yet).
+/// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE (the limit is
+/// 1.5 GiB, or PONTOON_COMMAND_BYTES_MAX with PontoonConfig.snapshots_by_reference), OUT_OF_RANGE
+/// (the entry at `index` is in the previous snapshot, or pontoon_apply has not returned it yet).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_snapshot(

@@ -10,10 +10,12 @@ use crate::node::Node;
 use crate::raw;
 use crate::stored::{read_change, read_members};
 
-/// Proposes a membership change on the leader: `len` bytes in the format that PONTOON_ENTRY_CHANGE
-/// describes. The change takes effect on each server when its program calls pontoon_apply_change.
-/// With `only_caught_up`, servers that become voters must be learners that have caught up with the
-/// log. It requires PONTOON_PROFILE_SERVICE.
+/// Proposes a membership change on the leader. `change` points to `len` bytes in the format that is
+/// described at PONTOON_ENTRY_CHANGE. The change takes effect on each server when its program calls
+/// pontoon_apply_change. The function requires PONTOON_PROFILE_SERVICE.
+///
+/// Set `only_caught_up` to 1 to avoid adding a voter that would delay commits. The call then fails
+/// unless each new voter is already a learner (a non-voting member) that keeps up with the log.
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, TOO_LARGE, DECODE,
 /// NOT_LEADER, BUSY (retry later), MEMBERS (the change is invalid).
@@ -61,13 +63,14 @@ pub(super) fn refused(refused: Refused) -> Failure {
     }
 }
 
-/// Reports that the service has applied the PONTOON_ENTRY_CHANGE entry that pontoon_apply returned
-/// last. The change takes effect unless `accepted` is 0, and all servers must make the same
-/// decision. pontoon_apply returns nothing more until this call. pontoon_drain makes the call
-/// itself, and accepts every change.
+/// Puts a committed membership change into effect. Call it each time that pontoon_apply has
+/// returned a PONTOON_ENTRY_CHANGE entry: until you do, pontoon_apply returns nothing more.
 ///
-/// Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (there is no
-/// such entry; perhaps a snapshot took its place).
+/// Set `accepted` to 1 to make the change, or to 0 to skip it. All servers must decide alike. If
+/// pontoon_drain applies the entries, it makes this call for you, and accepts every change.
+///
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (no change is
+/// waiting, for example because a snapshot has replaced it).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_apply_change(
@@ -166,9 +169,12 @@ pub unsafe extern "C" fn pontoon_transfer(
     }
 }
 
-/// Makes a follower forget its leader, so that it can grant votes without waiting for the election
-/// timeout. Call it when you know that the leader is down. It has no effect if
-/// PontoonConfig.read_lease is set.
+/// Tells a follower that its leader is down, to speed up the next election. With
+/// PONTOON_PROFILE_SERVICE, a follower grants no votes for an election timeout after each message
+/// from its leader. This call ends that wait.
+///
+/// It has no effect if PontoonConfig.read_lease is set, because the leader's lease relies on the
+/// wait.
 ///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -187,11 +193,15 @@ pub unsafe extern "C" fn pontoon_forget_leader(
     }
 }
 
-/// Starts a linearizable read, on any server. pontoon_reads later returns the index up to which the
-/// log must be applied before the read is served. If no result arrives within an election timeout,
-/// retry with a new ID. `read` is an ID that this server has never used, even before a restart,
-/// such as the time in nanoseconds. With PONTOON_PROFILE_LAB, a read on a new leader may have to
-/// wait for the next command, because that leader appends no no-op entry.
+/// Starts a linearizable read, on any server. The result comes later, from pontoon_reads: a log
+/// index. Apply the log up to that index, and then read your state machine.
+///
+/// The argument `read` is an ID for this request. It must be new on this server, even across
+/// restarts; the time in nanoseconds will do. If no result arrives within an election timeout,
+/// retry with a new ID.
+///
+/// With PONTOON_PROFILE_LAB, a read after an election may have to wait until a command is proposed.
+/// The new leader must first commit an entry of its own term, and it appends no no-op entry.
 ///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -238,9 +248,10 @@ pub unsafe extern "C" fn pontoon_reads(node: PontoonNode, reads: *mut PontoonRea
     })
 }
 
-/// Reports to the leader that the program has transferred a snapshot to server `to`. If the
-/// transfer failed, call pontoon_undelivered instead. Until one of these calls, that server gets
-/// only heartbeats. Only with PontoonConfig.snapshots_by_reference.
+/// Tells the leader that your program has finished copying a snapshot to a follower, whose ID is
+/// `to`. It is needed only with PontoonConfig.snapshots_by_reference. If the copy failed, report
+/// the InstallSnapshot request to pontoon_undelivered instead. Until you make one of the two calls,
+/// the leader sends that follower only heartbeats.
 ///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE.
 #[unsafe(no_mangle)]
@@ -260,10 +271,12 @@ pub unsafe extern "C" fn pontoon_snapshot_sent(
     }
 }
 
-/// Makes log compaction keep the newest `bytes` of the compacted entries in memory, counting 32
-/// bytes of overhead per entry. A follower that is only slightly behind then gets entries instead
-/// of the snapshot. The default is 0, and a change applies from the next snapshot. These entries
-/// are lost in a restart, and when a leader's snapshot is installed.
+/// Makes the node keep some of the entries that a snapshot replaces. A follower that is only
+/// slightly behind can then be sent those entries instead of the whole snapshot.
+///
+/// The node keeps the newest entries, up to a total size of `bytes`, counting 32 bytes of overhead
+/// per entry. The default is 0, and a new value applies from the next snapshot. The entries are
+/// kept only in memory, and are dropped when the node installs a snapshot from a leader.
 ///
 /// Errors: the common errors (see the top of this file).
 #[unsafe(no_mangle)]

@@ -60,14 +60,16 @@ pub extern "C" fn pontoon_enable_early(node: PontoonNode) -> PontoonStatus {
     })
 }
 
-/// Lets a leader keep replicating while its own disk write is in progress, that is, between
-/// pontoon_work and pontoon_work_done. It returns requests that may be sent immediately (Raft
-/// thesis, section 10.2.1). The leader still counts itself toward a majority only for durable
-/// entries. Calling this is optional. Stop calling it when a write hangs, or the heartbeats would
-/// keep a leader in place that can apply nothing.
+/// Returns requests that a leader may send while its own disk write is in progress, that is,
+/// between pontoon_work and pontoon_work_done. It is an optional way to keep replicating during the
+/// write (Raft thesis, section 10.2.1). This is safe because the leader counts itself toward a
+/// majority only for entries that it has stored.
 ///
-/// What `*early` points to is valid until the next pontoon_early or pontoon_free. The batch from
-/// pontoon_work is not changed, so another thread may be writing it.
+/// If a write hangs, stop calling this function. The requests act as heartbeats, so they would keep
+/// the followers from replacing a leader whose disk has failed.
+///
+/// What `*early` points to is valid until the next pontoon_early or pontoon_free. The call does not
+/// touch the batch from pontoon_work, so another thread may be storing that batch meanwhile.
 ///
 /// Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK (nothing is
 /// due, no batch is in progress, or this server is not the leader).

@@ -14,11 +14,15 @@ use crate::durable::{self, with_store};
 use crate::failure::Failure;
 use crate::raw;
 
-/// Opens the on-disk log store in the directory `folder`, and creates the directory if it does not
-/// exist. A store can be open only once, in one process. A write that a crash interrupted is
-/// discarded. With any other corruption, the call fails and changes nothing. A store of format 1 is
-/// migrated to format 2. That needs free space for a second copy of the log, and older libraries
-/// cannot open the result. Only the owner has access to the files.
+/// Opens a store, which keeps the persistent state of any number of nodes on disk. `folder` is the
+/// path of its directory, which is created if necessary. Only their owner can access the files.
+/// While the store is open, no process can open it a second time.
+///
+/// If a crash interrupted the last write, that write is discarded. Any other corruption makes the
+/// call fail, and nothing is changed.
+///
+/// A store in the older file format (format 1) is converted to the current one (format 2). That
+/// needs free space for a second copy of the log, and older libraries cannot open the result.
 ///
 /// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
 /// bytes, including the final NUL. All store functions report errors this way.
@@ -38,8 +42,9 @@ pub unsafe extern "C" fn pontoon_store_open(
     unsafe { open_with(open, folder, store, error, error_len) }
 }
 
-/// Opens an existing store of any format for pontoon_store_load. No file changes:
-/// pontoon_store_save and pontoon_store_drop fail with OUT_OF_RANGE.
+/// Like pontoon_store_open, but only for reading an existing store with pontoon_store_load. It
+/// never modifies a file, not even to convert a store in an older format. pontoon_store_save and
+/// pontoon_store_drop fail with OUT_OF_RANGE.
 ///
 /// Errors: as for pontoon_store_open.
 #[unsafe(no_mangle)]
@@ -108,14 +113,16 @@ pub unsafe extern "C" fn pontoon_store_load(
     unsafe { told(result, error, error_len) }
 }
 
-/// Makes the changes of any number of nodes durable atomically, with one write and one sync. Save
-/// the changes of many nodes together, because the sync takes most of the time. No two elements of
-/// `saves` may have the same `group`.
+/// Writes the changes of any number of nodes to disk, atomically, and returns once they are
+/// durable. Each call syncs the disk once, which takes most of its time, so save many nodes in one
+/// call. No two elements of `saves` may have the same `group`.
 ///
-/// Errors: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (whole_state is set), DECODE (a change is
-/// inconsistent), OUT_OF_RANGE (it cannot follow the stored state), TOO_LARGE (above 2 GiB). After
-/// these, nothing has changed. After STORAGE or PANIC it is unknown what is durable, and every
-/// later call fails: free all nodes of the store, close it, and open it again.
+/// Errors that change nothing: BAD_HANDLE, NULL, STRUCT_SIZE, CONFIG (a node uses
+/// PontoonConfig.whole_state), DECODE (a change is inconsistent), OUT_OF_RANGE (a change does not
+/// fit the stored state, for example it would leave a gap in the log), TOO_LARGE (above 2 GiB).
+///
+/// Errors that leave it unknown what is durable: STORAGE, PANIC. Every later call fails too. Free
+/// all nodes that use the store, close it, and open it again.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_store_save(
