@@ -85,6 +85,10 @@ type Spec[F raft.FSM] struct {
 // Check only compares replicas: it does not know the correct result of a command. It makes no
 // membership changes.
 //
+// After the faults, Check makes followers restore snapshots over an older state, so that even a
+// short run can expose a Restore that merges. That takes about 200 more commands and needs at least
+// three servers. If the FSM calls Node.Snapshot itself, Check submits up to 2,000 commands for it.
+//
 // States that are below 2 KiB when printed as text are compared after every command. Larger states
 // are compared only at snapshots and at intervals. If they differ, Check repeats the run to find
 // the first command that caused the difference.
@@ -153,7 +157,8 @@ func runOnce[F raft.FSM](t *testing.T, spec Spec[F], seed uint64, h *history) (s
 			h.fail(errors.New("no snapshot was restored, so snapshots are untested: set Spec.Snapshot, implement raft.Saver, " +
 				"or let the FSM call Node.Snapshot more often; if it takes no snapshots, set Spec.NoSnapshots"))
 		}
-		summary = fmt.Sprintf("%d commands, %d faults and %d restored snapshots in %v", h.commandCount(), faults, h.restores.Load(), spec.Duration)
+		summary = fmt.Sprintf("%d commands, %d faults and %d restored snapshots (%d over an older state) in %v",
+			h.commandCount(), faults, h.restores.Load(), h.overwrites.Load(), spec.Duration)
 	})
 	return summary
 }
@@ -222,30 +227,34 @@ func (tr *trial[F]) submit(command []byte) {
 // finish ends the faults, and lets every server apply the whole log, restart and apply it again.
 func (tr *trial[F]) finish() {
 	tr.heal()
-	for round := 0; round < 2 && tr.history.failure() == nil; round++ {
-		before := tr.history.commandCount()
-		isDone := func() bool {
-			if tr.history.commandCount() == before {
+	tr.settle()
+	if tr.overwriteStates(); tr.history.failure() == nil {
+		tr.snapshotOne()
+		tr.StartAll()
+		tr.settle()
+	}
+}
+
+// settle waits until every server has applied a new command.
+func (tr *trial[F]) settle() {
+	before := tr.history.commandCount()
+	isDone := func() bool {
+		if tr.history.commandCount() == before {
+			return false
+		}
+		for _, r := range tr.replicas {
+			if r.applied.Load() < tr.history.lastIndex() {
 				return false
 			}
-			for _, r := range tr.replicas {
-				if r.applied.Load() < tr.history.lastIndex() {
-					return false
-				}
-			}
-			return true
 		}
-		for attempt := 0; tr.history.failure() == nil && !await(time.Second, isDone); attempt++ {
-			if tr.checkNodes(); attempt == 300 {
-				tr.history.fail(fmt.Errorf("five minutes after the last fault, not every server has applied a new command%s", tr.describeNodes()))
-			}
-			if tr.history.commandCount() == before {
-				tr.submit(tr.spec.Command(tr.commands))
-			}
+		return true
+	}
+	for attempt := 0; tr.history.failure() == nil && !await(time.Second, isDone); attempt++ {
+		if tr.checkNodes(); attempt == 300 {
+			tr.history.fail(fmt.Errorf("five minutes after the last fault, not every server has applied a new command%s", tr.describeNodes()))
 		}
-		if round == 0 && tr.history.failure() == nil {
-			tr.snapshotOne()
-			tr.StartAll()
+		if tr.history.commandCount() == before {
+			tr.submit(tr.spec.Command(tr.commands))
 		}
 	}
 }

@@ -53,7 +53,9 @@ func (f *filed) Apply(entry raft.Entry) any {
 }
 
 func (f *filed) Restore(snapshot raft.Snapshot) error {
-	f.uses.restored.Add(1)
+	if f.uses.restored.Add(1); f.fault == "Restore merges" {
+		return f.merge(snapshot)
+	}
 	f.of = map[string]int{"half restored": 1}
 	f.write(0)
 	time.Sleep(time.Second)

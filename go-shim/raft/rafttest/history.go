@@ -22,6 +22,7 @@ const (
 type history struct {
 	exactUntil    uint64 // states are compared after every command up to this index
 	restores      atomic.Int64
+	overwrites    atomic.Int64 // the restores over an older state
 	lastRejection atomic.Pointer[error]
 
 	mu         sync.Mutex

@@ -26,6 +26,8 @@ type replica[F raft.FSM] struct {
 	applied atomic.Uint64
 	calls   atomic.Uint64 // how many calls of Apply, Restore and Sync have returned
 
+	wantsSnapshot atomic.Bool // the next Apply calls Spec.Snapshot
+
 	// The node's applier owns these.
 	origin           origin
 	snapshotInterval int
@@ -69,7 +71,7 @@ func (r *replica[F]) Apply(entry raft.Entry) any {
 	r.calls.Add(1)
 	isDue := r.history.compareResult(entry.Index, command, render(result), r.origin)
 	r.sinceSnapshot++
-	takesSnapshot := r.spec.Snapshot != nil && r.sinceSnapshot >= r.snapshotInterval
+	takesSnapshot := r.spec.Snapshot != nil && (r.wantsSnapshot.Swap(false) || r.sinceSnapshot >= r.snapshotInterval)
 	if isDue || takesSnapshot || r.node.State().SnapshotIndex == entry.Index {
 		r.compareState(entry.Index, whenApplied)
 	}
@@ -108,6 +110,9 @@ func (r *replica[F]) Restore(snapshot raft.Snapshot) error {
 	}
 	r.history.restores.Add(1)
 	r.origin.restoredAt, r.origin.wasInUse = snapshot.Index, r.applied.Load() > 0
+	if r.origin.wasInUse {
+		r.history.overwrites.Add(1)
+	}
 	r.origin.equalAt = r.history.commandAtOrBefore(snapshot.Index)
 	r.compareState(r.origin.equalAt, whenRestored)
 	r.applied.Store(r.origin.equalAt)
