@@ -12,6 +12,7 @@ import (
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
+	"pontoon.dev/go-shim/transport"
 )
 
 func TestRemovedServerWithANewStorageIsToldThatTheOthersMayServe(t *testing.T) {
@@ -61,4 +62,32 @@ func TestCompressedBackupIsRecognized(t *testing.T) {
 	if _, err := raft.CheckBackup(&compressed); !errors.Is(err, raft.ErrBadBackup) || !strings.Contains(err.Error(), "gunzip") {
 		t.Error(err)
 	}
+}
+
+func TestWrapperWithoutSetAddressIsToldOfAddresser(t *testing.T) {
+	tcp, err := transport.Listen(transport.Options{ID: 1, Address: "127.0.0.1:0", InsecurePlainText: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer tcp.Close()
+	wrapper := struct{ raft.Transport }{tcp.Group(1)} // it gets no address, so it opens no connection
+	rafttest.Run(t, 1, func(servers *rafttest.Cluster) {
+		c := &cluster{Cluster: servers}
+		if err := raft.Bootstrap(c.Stores[1], memberAt(1, 1), memberAt(2, 2)); err != nil {
+			c.Fatal(err)
+		}
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			config.Voters = nil
+			return raft.New(config, &journal{}, c.Stores[1], wrapper)
+		}
+		c.Start(1)
+		time.Sleep(detection)
+		c.expectHealth(c.Nodes[1], raft.ErrNoLeader, "no address", "raft.Addresser", "SetAddress")
+		if err := c.Nodes[1].Health(); strings.Contains(err.Error(), "repair the network") {
+			c.Error(err)
+		}
+		if !strings.Contains(c.Logs(), "raft.Addresser") {
+			c.Error(c.Logs())
+		}
+	})
 }

@@ -183,6 +183,9 @@ func (r *replica) leaderlessError(now time.Duration) error {
 		return fmt.Errorf("%w: no leader has added server %d yet: add it to a cluster", ErrNoLeader, id)
 	}
 	if silent := r.describeLinks(func(l link) bool { return l.isSilent || l.failure != nil }); silent != "" {
+		if slices.ContainsFunc(r.links, func(l link) bool { return errors.Is(l.failure, errNoAddresser) }) {
+			return fmt.Errorf("%w%s: give it a method SetAddress; a wrapper gets one by embedding *transport.Group", ErrNoLeader, silent)
+		}
 		return fmt.Errorf("%w%s: start those servers or repair the network, addresses or certificates; only if a majority is lost for good, %s", ErrNoLeader, silent, recoveryAdvice)
 	}
 	if r.state.Role == core.Follower && !slices.Contains(members.Voters, id) {

@@ -24,7 +24,10 @@ type link struct {
 	isSilent   bool          // reported as unreachable
 }
 
-var errNoReply = errors.New("no reply")
+var (
+	errNoReply     = errors.New("no reply")
+	errNoAddresser = errors.New("the Transport does not implement raft.Addresser")
+)
 
 func (ls links) find(id uint64) *link {
 	for i := range ls {
@@ -59,7 +62,7 @@ func (n *Node) onResult(to, id uint64, kind core.MessageKind, reply []byte, err 
 		isReceived = err == nil || fatal(err)
 	}
 	if l := r.links.find(to); l != nil {
-		l.hasReplied, l.failure = l.hasReplied || isReceived, err
+		l.hasReplied, l.failure = l.hasReplied || isReceived, n.explainFailure(to, err)
 	}
 	if !isReceived {
 		r.counters.Undelivered++
@@ -69,6 +72,19 @@ func (n *Node) onResult(to, id uint64, kind core.MessageKind, reply []byte, err 
 		step, err = r.core.Undelivered(now, to, id)
 	}
 	r.advance(step, err)
+}
+
+// explainFailure adds the cause if the transport lacks an address that the node has but cannot pass
+// on. It matches the text, because a transport that finds servers by ID needs no Addresser, and
+// transports share no error value with this package.
+func (n *Node) explainFailure(to uint64, err error) error {
+	if err == nil {
+		return nil
+	}
+	if _, ok := n.transport.(Addresser); ok || n.replica.addresses.current(to) == "" || !strings.Contains(err.Error(), "no address") {
+		return err
+	}
+	return fmt.Errorf("%w, because %w", err, errNoAddresser)
 }
 
 // neededServers returns the other servers to which this one sends requests regularly.
