@@ -56,7 +56,7 @@ func (b *byteCount) Set(text string) error {
 }
 
 func parseOptions(args []string) (*options, error) {
-	o, flags := &options{}, flag.NewFlagSet("pontoon-kv", flag.ExitOnError)
+	o, flags := &options{}, flag.NewFlagSet("pontoon-kv", flag.ContinueOnError)
 	flags.Uint64Var(&o.id, "id", 0, "server ID, never reused for another server")
 	flags.StringVar((*string)(&o.data), "data", "", "directory for the log and the snapshots")
 	flags.StringVar(&o.tls, "tls", "", "directory with this server's certificate, made by pontoon-kv certificates")
@@ -78,11 +78,15 @@ func parseOptions(args []string) (*options, error) {
 	flags.Var(&o.logTailBytes, "log-tail-bytes", "`size` of the log that stays in memory behind a snapshot, for followers that are slightly behind")
 	flags.DurationVar(&o.idleTimeout, "idle-timeout", 0, "close a client connection after this time without progress (default: never)")
 	flags.BoolVar(&o.readLease, "read-lease", false, "serve reads under a leader lease; needs bounded clock drift and must be set on every server")
-	flags.Usage = func() {
+	flags.Usage = func() {} // it would push an error off the screen
+	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
 		fmt.Fprint(flags.Output(), usage)
 		flags.PrintDefaults()
+		os.Exit(0)
+	} else if err != nil { // Parse has printed it
+		fmt.Fprintln(flags.Output(), "pontoon-kv -help lists the flags.")
+		os.Exit(2)
 	}
-	flags.Parse(args)
 	if flags.NArg() == 0 || o.showVersion {
 		return o, nil
 	}

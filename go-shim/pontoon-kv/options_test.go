@@ -209,3 +209,16 @@ func TestIdleClientsAreClosed(t *testing.T) {
 		t.Error("the write has succeeded")
 	}
 }
+
+func TestFlagErrorIsNotFollowedByTheUsage(t *testing.T) {
+	t.Parallel()
+	for args, want := range map[string]string{"-id one": `invalid value "one" for flag -id`, "-nosuch": "not defined: -nosuch"} {
+		output, err := run(os.Args[0], nil, strings.Fields(args)...)
+		if fmt.Sprint(err) != "exit status 2" || strings.Count(output, "\n") != 2 || !strings.Contains(output, want) || !strings.Contains(output, "pontoon-kv -help") {
+			t.Errorf("%s: %v\n%s", args, err, output)
+		}
+	}
+	if output, err := run(os.Args[0], nil, "-h"); err != nil || !strings.Contains(output, "-read-lease") {
+		t.Errorf("-h: %v\n%s", err, output)
+	}
+}
