@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"os"
+	"regexp"
 	"slices"
 
 	"pontoon.dev/labrun/internal/attach"
@@ -44,6 +45,9 @@ var subcommands = []subcommand{
 	{"version", "print labrun's version and platform", cli.VersionCommand},
 }
 
+// partName matches a lab's number or one of its parts, such as 3B.
+var partName = regexp.MustCompile(`^[0-9][A-Za-z]?$`)
+
 func main() {
 	ctx, stop := gotool.WithSignals(context.Background())
 	err := dispatch(ctx, cli.ExpandHome(os.Args[1:]))
@@ -64,6 +68,9 @@ func dispatch(ctx context.Context, args []string) error {
 		if c.name == args[0] {
 			return c.run(ctx, args[1:])
 		}
+	}
+	if partName.MatchString(args[0]) {
+		return fmt.Errorf("unknown command %q: to run the tests of that part, use labrun test %[1]s", args[0])
 	}
 	return fmt.Errorf("unknown command %q: labrun help lists the commands", args[0])
 }

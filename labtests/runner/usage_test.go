@@ -15,6 +15,8 @@ func TestUsage(t *testing.T) {
 		{nil, 2, "usage:"},
 		{[]string{"help"}, 0, "usage:"},
 		{[]string{"tset"}, 2, `unknown command "tset"`},
+		{[]string{"3B", "-count", "5"}, 2, "use labrun test 3B"},
+		{[]string{"4"}, 2, "use labrun test 4"},
 		{[]string{"test", "-h"}, 0, "-virtual"},
 		{[]string{"test", "-what"}, 2, "-what"},
 		{[]string{"test", "-keep", "kvraft"}, 2, "name your checkout with -lab"},

@@ -87,6 +87,19 @@ func TestFindEachYear(t *testing.T) {
 	}
 }
 
+func TestPartNamesOutweighACallThatAStudentAdded(t *testing.T) {
+	dir := writeYear(t, 2024)
+	config, err := os.ReadFile(filepath.Join(dir, "src/raft/config.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	const added = "\nfunc install(rf *Raft) { rf.CondInstallSnapshot(0, 0, nil) }\n"
+	writeFiles(t, dir, map[string]string{"src/raft/config.go": string(config) + added})
+	if tree, err := labtree.Find(dir); err != nil || tree.Edition() != "2024 lab" || !tree.CondInstall {
+		t.Errorf("got %+v, %v", tree, err)
+	}
+}
+
 // What the directories are called says nothing: a tree is known by content.
 func TestFindByContentAlone(t *testing.T) {
 	dir := writeYear(t, 2021)

@@ -86,6 +86,21 @@ func (t *Tree) Named(name string) bool {
 	return t.entry == nil && name == "raft" || t.entry != nil && t.entry.is(name)
 }
 
+// CheckPackage returns an error unless a user calls one of the checkout's packages beside raft so.
+func (t *Tree) CheckPackage(name string) error {
+	var names []string
+	for _, p := range t.known() {
+		if !t.has(p) {
+			continue
+		}
+		if p.is(name) {
+			return nil
+		}
+		names = append(names, filepath.Base(p.Dir))
+	}
+	return fmt.Errorf("this checkout has no such package above Raft: it has %s", cmp.Or(strings.Join(names, ", "), "none"))
+}
+
 // For returns the tree for each package that a part belongs to, one or more: part 5A
 // of 2024 is in two. A package's name is all of its tests, the number of a lab is all of that
 // lab's. A name that fits Raft too is Raft's: 3A is Raft in 2024, and the key/value

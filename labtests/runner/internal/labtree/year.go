@@ -48,6 +48,8 @@ func (t *Tree) yearOf(h *harness) int {
 	switch {
 	case t.OldMessage:
 		return 2017
+	case t.Digit == '3' && t.Layout == Modules && h.functions["ingestSnap"]:
+		return 2024 // even if a student has added a call of CondInstallSnapshot
 	case t.CondInstall && !h.functions["ingestSnap"]:
 		return 2021 // the harness was rewritten in the spring of 2022
 	case t.CondInstall:

@@ -105,4 +105,8 @@ func TestPlanOfKeptPackages(t *testing.T) {
 	if _, err := New(tree, Options{Keep: []string{"shardkv"}}); err == nil || !strings.Contains(err.Error(), "package kvraft, whose tests these are, does not use it") {
 		t.Errorf("got %v", err)
 	}
+	const unknown = "-keep shardvk: this checkout has no such package above Raft: it has "
+	if _, err := New(tree, Options{Keep: []string{"shardvk"}}); err == nil || !strings.HasPrefix(err.Error(), unknown) || !strings.Contains(err.Error(), "shardkv") {
+		t.Errorf("got %v", err)
+	}
 }

@@ -88,6 +88,9 @@ func (o *planner) stack(tree *labtree.Tree, more ...*labtree.Tree) error {
 	}
 	for _, name := range o.keep {
 		if !slices.ContainsFunc(trees, func(t *labtree.Tree) bool { return !t.OfRaft() && t.Named(name) }) {
+			if err := tree.CheckPackage(name); err != nil {
+				return fmt.Errorf("-keep %s: %w", name, err)
+			}
 			return fmt.Errorf("-keep %s: package %s, whose tests these are, does not use it: also keep your package that uses it, or run labrun test %s", name, tree.Package, name)
 		}
 	}
