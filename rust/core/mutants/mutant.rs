@@ -119,6 +119,7 @@ mutants! {
     IgnoresDelivery = "ignores-delivery", "rule 85: a timeout decides what is lost, although the transport reveals it";
     RejectedWithLeader = "rejected-with-leader", "rule 65: outdated conflicts stop a server that has a leader";
     SnapshotsFirstEntry = "snapshots-first-entry", "rule 77: a snapshot keeps a first entry that may have to be discarded";
+    NeedsEmptyVoters = "needs-empty-voters", "rule 78: an upgraded cluster accepts a change whose quorum needs empty servers";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

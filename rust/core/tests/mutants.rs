@@ -166,6 +166,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("recovers-only-members", "recovery::rule_79_every_storage_can_be_recovered_during_and_after_a_change"),
     ("rejected-with-leader", "identity::a_server_that_has_a_leader_is_not_rejected"),
     ("snapshots-first-entry", "lost_data::rule_77_a_snapshot_does_not_keep_the_first_entry"),
+    ("needs-empty-voters", "lost_data::rule_78_an_upgraded_cluster_adds_a_majority_of_new_voters_as_learners_first"),
 ];
 
 #[test]

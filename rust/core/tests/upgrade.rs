@@ -1,5 +1,5 @@
-//! A final cluster ID ends an upgrade from a version without identities. From then on an empty server
-//! that is not on record counts, so every earlier member must be on record by then (rule 78).
+//! The end of an upgrade from a version without identities, while the servers disagree about the
+//! members or the roster (rule 78).
 
 use pontoon_core::{Change, Config, IdentityStatus, NodeId, Outgoing, Raft, Role, Standing};
 use pontoon_testhost::Group;
@@ -68,9 +68,9 @@ fn involves(Outgoing { envelope, .. }: &Outgoing, at: usize) -> bool {
     [envelope.from, envelope.to].contains(&(at as NodeId + 1))
 }
 
-/// The follower misses the removal of server 3, and so still counts that server after it is wiped.
+/// The follower misses the removal of server 3, which is not on record and is then wiped.
 #[test]
-fn rule_78_the_id_is_not_final_until_every_member_has_the_last_change() {
+fn rule_78_a_wiped_old_member_does_not_count_even_if_the_id_is_final() {
     let (mut cluster, leader, follower) = Cluster::partly_upgraded();
     let now_ms = cluster.group.now_ms;
     let write = cluster.raft(leader).propose(now_ms, "write".into()).unwrap();

@@ -71,6 +71,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"rolled-back-counts":          noIdentity,
 	"keeps-own-first-entry":       noIdentity,
 	"admits-old-version":          noIdentity,
+	"needs-empty-voters":          noIdentity,
 	"recovers-only-members":       noIdentity,
 	"any-owner":                   noIdentity,
 	"any-cluster":                 noIdentity,

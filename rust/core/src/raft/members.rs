@@ -67,6 +67,10 @@ impl Raft {
     /// that become voters must be learners that keep up with the log: otherwise the
     /// cluster may have to wait for them.
     ///
+    /// In a cluster that was upgraded to [identities](Raft::with_identity), an empty server does not
+    /// count until the leader has admitted it. If most of the resulting voters are not admitted or
+    /// have never replied, the change fails with [`Refused::Behind`]. Add them as learners first.
+    ///
     /// # Errors
     /// This server is not the leader, the change is invalid, or it must be retried later. With
     /// [`Profile::Lab`](crate::Profile::Lab) every change is invalid, because its snapshots do not
@@ -96,7 +100,7 @@ impl Raft {
         if self.is_changing() || (members.is_joint() && !change.is_end()) {
             return Err(Refused::Busy("the previous membership change is not finished"));
         }
-        members.after(change).map_err(Refused::Invalid)?;
+        let next = members.after(change).map_err(Refused::Invalid)?;
         if change.is_carrier() {
             return Err(Refused::Invalid("this context is reserved for a storage's identity"));
         }
@@ -115,7 +119,10 @@ impl Raft {
                 return Err(Refused::Behind { server: *server });
             }
         }
-        Ok(())
+        match self.identity_missing_voter(&next.voters) {
+            Some(server) => Err(Refused::Behind { server }),
+            None => Ok(()),
+        }
     }
 
     /// Whether the log has a change that is not applied.

@@ -1,6 +1,6 @@
 //! Rolled-back and replaced storage, and servers without identity (rules 74 to 78).
 
-use pontoon_core::{Envelope, Label, NodeId, Standing};
+use pontoon_core::{Change, Envelope, Label, Message, NodeId, Refused, Standing};
 
 use crate::kit::trio::{Trio, config};
 use crate::kit::{append, server};
@@ -197,23 +197,85 @@ fn rule_78_a_late_server_with_a_snapshot_is_rejected_until_its_disk_is_replaced(
     assert_eq!(trio.commit(2), trio.commit(leader));
 }
 
-/// The cluster's ID is final, so every earlier member is on record and the empty servers are new.
+/// Server 1 is the only member, and once ran without an identity.
+fn upgraded_alone() -> Trio {
+    let mut trio = Trio::stopped(0, Vec::new());
+    trio.bootstrap(0, &[1]);
+    trio.start_without_identity(0);
+    trio.run(5000);
+    trio.start(&[0]);
+    trio.run(5000);
+    assert!(trio.identity(0).cluster.is_some());
+    trio
+}
+
+/// Server 1 must reject the change because of `server`, and append nothing.
+fn assert_behind(trio: &mut Trio, steps: &[(NodeId, Standing)], server: NodeId) {
+    let (now_ms, before) = (trio.now_ms, trio.raft(0).status());
+    let result = trio.raft(0).propose_change(now_ms, Change::new(steps.to_vec()), false);
+    assert_eq!(result, Err(Refused::Behind { server }));
+    assert_eq!(trio.raft(0).status(), before);
+}
+
+/// The empty servers would not count until they are admitted, and that needs a commit without them.
 #[test]
-fn an_upgraded_cluster_adds_a_majority_of_new_voters() {
+fn rule_78_an_upgraded_cluster_adds_a_majority_of_new_voters_as_learners_first() {
+    let mut trio = upgraded_alone();
+    let both = [(2, Standing::Voter), (3, Standing::Voter)];
+    assert_behind(&mut trio, &both, 2);
+    assert_behind(&mut trio, &[(3, Standing::Voter), (1, Standing::Removed)], 3);
+    trio.change(&[(1, Standing::Learner), (2, Standing::Learner)]);
+    assert_behind(&mut trio, &both, 2);
+    trio.start(&[1, 2]);
+    trio.run(10_000);
+    trio.change(&[(1, Standing::Voter), (2, Standing::Voter)]);
+    assert_eq!(trio.raft(0).members().voters, [1, 2, 3]);
+    assert!(!trio.raft(0).members().is_joint());
+}
+
+/// The leader has a record of server 2, but the entry that would admit it never arrives.
+#[test]
+fn rule_78_a_learner_that_is_not_admitted_cannot_become_the_only_voter() {
+    let mut trio = upgraded_alone();
+    trio.change(&[(1, Standing::Learner)]);
+    trio.start(&[1]);
+    let last_index = trio.raft(0).status().last_index;
+    for _ in 0..500 {
+        trio.tick(10, |outgoing| match &outgoing.envelope.message {
+            Message::AppendEntries(m) => m.prev_log_index + m.entries.len() as u64 > last_index,
+            _ => false,
+        });
+    }
+    assert_eq!(trio.identity(0).untrusted, [2]);
+    assert_behind(&mut trio, &[(2, Standing::Voter), (1, Standing::Removed)], 2);
+}
+
+/// Half of the voters count, so all of them together are a quorum (rule 66).
+#[test]
+fn rule_78_an_upgraded_cluster_adds_empty_voters_one_at_a_time() {
     for restarts in [false, true] {
-        let mut trio = Trio::stopped(0, Vec::new());
-        trio.bootstrap(0, &[1]);
-        trio.start_without_identity(0);
-        trio.run(5000);
-        trio.start(&[0]);
-        trio.run(5000);
-        trio.change(&[(1, Standing::Voter), (2, Standing::Voter)]);
+        let mut trio = upgraded_alone();
+        trio.change(&[(1, Standing::Voter)]);
+        assert_behind(&mut trio, &[(3, Standing::Voter)], 3);
         trio.start(if restarts { &[0, 1, 2] } else { &[1, 2] });
         trio.run(10_000);
+        trio.change(&[(2, Standing::Voter)]);
+        trio.run(10_000);
         assert_eq!(trio.identity(0).untrusted, []);
-        assert_eq!(trio.raft(0).members().voters, [1, 2, 3]);
-        assert!(!trio.raft(0).members().is_joint());
+        assert_eq!(trio.raft(2).members().voters, [1, 2, 3]);
     }
+}
+
+#[test]
+fn a_cluster_that_always_had_identities_adds_a_majority_of_empty_voters() {
+    let mut trio = Trio::stopped(0, Vec::new());
+    trio.bootstrap(0, &[1]);
+    trio.start(&[0, 1, 2]);
+    trio.run(5000);
+    trio.change(&[(1, Standing::Voter), (2, Standing::Voter)]);
+    trio.run(5000);
+    assert_eq!(trio.raft(0).members().voters, [1, 2, 3]);
+    assert!(!trio.raft(0).members().is_joint());
 }
 
 /// An upgraded cluster, and a reply from server 2 to server 1 that left before the cluster had its ID.

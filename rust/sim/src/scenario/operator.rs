@@ -1,6 +1,6 @@
 //! The operator: wants certain members and leaders, and asks until it is so.
 
-use pontoon_core::{Bytes, Change, Index, NodeId, Standing};
+use pontoon_core::{Bytes, Change, Index, NodeId, Refused, Standing};
 
 use super::{Happening, Scenario};
 use crate::cluster::{Cluster, Event};
@@ -17,8 +17,11 @@ pub(super) struct Operator {
     timed: bool,
     /// The highest index at which it has proposed a change.
     proposed: Index,
-    /// A change from or to fewer than three voters may be in progress.
+    /// A change may be in progress that cannot spare a disk: from or to fewer than three voters, or to
+    /// voters that await their admission.
     is_fragile: bool,
+    /// A leader has rejected the wish because of a server that is behind, so new servers join as learners.
+    adds_learners_first: bool,
 }
 
 /// Whether the voters have no majority while one of them is down.
@@ -49,7 +52,7 @@ fn next_change(members: Seats, wish: Wish) -> Option<Change> {
     })
 }
 
-fn steps(servers: u32, standing: Standing) -> impl Iterator<Item = (NodeId, Standing)> {
+pub(super) fn steps(servers: u32, standing: Standing) -> impl Iterator<Item = (NodeId, Standing)> {
     (1..=32)
         .filter(move |id| servers >> (id - 1) & 1 == 1)
         .map(move |id| (id, standing))
@@ -64,7 +67,7 @@ impl Scenario {
         if wish.voters == 0 {
             return;
         }
-        self.operator.wish = Some(wish);
+        (self.operator.wish, self.operator.adds_learners_first) = (Some(wish), false);
         let timeout_us = 1000 * self.plan.setup.election_ms.1;
         for at in 0..self.plan.setup.servers {
             if (wish.voters | wish.learners) >> at & 1 == 1 && cluster.servers[at].incarnation == 0 {
@@ -97,10 +100,13 @@ impl Scenario {
     }
 
     /// Whether the cluster can admit a new storage of this server. With fewer than three voters
-    /// that takes another voter, and no change of the voters meanwhile.
+    /// that takes another voter, and no change of the voters meanwhile. A new voter that awaits its
+    /// admission is like a wiped one, and only one disk is replaced at a time.
     pub(super) fn may_count_as_down(&self, cluster: &Cluster, at: usize) -> bool {
-        let voters = cluster.oracle.members().voters;
-        voters != 1 << at && (self.is_settled(cluster) || !self.operator.is_fragile && !are_few(voters))
+        let Seats { voters, outgoing, .. } = cluster.oracle.members();
+        voters != 1 << at
+            && !self.has_unadmitted(cluster, (voters | outgoing) & !(1 << at))
+            && (self.is_settled(cluster) || !self.operator.is_fragile && !are_few(voters))
     }
 
     /// What the operator still wants.
@@ -117,10 +123,13 @@ impl Scenario {
             && let Some(at) = self.leading(cluster)
         {
             let members = cluster.members(at);
-            // During an upgrade a new server looks wiped, and has to be admitted before it can vote.
-            let is_upgrading = cluster.is_upgraded && !cluster.servers[at].identity.known.has_cluster_id;
-            let only_caught_up = wish.only_caught_up || is_upgrading && cluster.has_identities();
-            let wish = Wish { only_caught_up, ..wish };
+            // An old build accepts changes whose empty voters an upgraded successor would not count.
+            let is_old_leader = cluster.has_identities() && !cluster.servers[at].identity.is_enabled;
+            let only_caught_up = wish.only_caught_up || is_old_leader;
+            let wish = Wish {
+                only_caught_up: only_caught_up || self.operator.adds_learners_first,
+                ..wish
+            };
             let refused = !self.calm && chance(&mut rng, self.plan.setup.service.refused);
             if let Some(change) = next_change(members, wish) {
                 let context = if refused {
@@ -129,12 +138,24 @@ impl Scenario {
                     Bytes::default()
                 };
                 let is_end = change == Change::default();
-                let is_fragile = are_few(members.voters) || are_few(wish.voters & !members.removed);
+                let voters = wish.voters & !members.removed;
+                let is_fragile = are_few(members.voters)
+                    || are_few(voters)
+                    || self.has_unadmitted(cluster, voters & !members.voters);
                 let must_wait = is_end && members.auto_leave || is_fragile && self.storage.awaits_admission();
                 let change = Change { context, ..change };
-                if !must_wait && let Ok(proposal) = cluster.propose_change(self, at, change, wish.only_caught_up) {
-                    self.operator.proposed = self.operator.proposed.max(proposal.index);
-                    self.operator.is_fragile |= is_fragile;
+                match (!must_wait).then(|| cluster.propose_change(self, at, change, only_caught_up)) {
+                    Some(Ok(proposal)) => {
+                        self.operator.proposed = self.operator.proposed.max(proposal.index);
+                        self.operator.is_fragile |= is_fragile;
+                    }
+                    Some(Err(Refused::Behind { server })) if !only_caught_up => {
+                        cluster
+                            .trace
+                            .storage_effect(server as usize - 1, "must be admitted before a change");
+                        self.operator.adds_learners_first = true;
+                    }
+                    _ => {}
                 }
             }
             // It forgets who was removed, and is told. The first question may have been too much

@@ -120,12 +120,6 @@ impl Identity {
     pub(super) fn has_unlabelled_history(&self) -> bool {
         self.cluster.map_or(!self.is_blank, |cluster| cluster.is_upgraded)
     }
-
-    /// Whether the cluster may have members that predate identities and are not on record. The ID
-    /// becomes final only when every member is on record and holds the last change (rule 78).
-    pub(super) fn is_upgrading(&self) -> bool {
-        self.has_unlabelled_history() && !self.is_final()
-    }
 }
 
 /// The first entry, if it names the initial members.

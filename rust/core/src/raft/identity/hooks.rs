@@ -22,6 +22,11 @@ impl Raft {
         self.unanimous_quorum()
     }
 
+    /// A server that has to be admitted before a change to these voters, which could not commit otherwise.
+    pub(in crate::raft) fn identity_missing_voter(&self, voters: &[NodeId]) -> Option<NodeId> {
+        self.missing_voter(voters)
+    }
+
     /// The election timeout has passed, and a PreVote starts.
     pub(in crate::raft) fn identity_on_pre_vote(&mut self) {
         if let Some(state) = &mut self.identity {

@@ -288,7 +288,7 @@ impl Raft {
             self.edit_identity(|own, roster| {
                 roster.retain(|server| server == id); // the rest describes another attempt at a cluster
                 // This server may have been a member before the cluster recorded storages.
-                if own.is_blank && (other.is_upgrading() || known.get(id) == Some(Record::Unlabelled)) {
+                if own.is_blank && (cluster.is_upgraded || known.get(id) == Some(Record::Unlabelled)) {
                     roster.add(id, 0, Record::Revoked);
                 }
                 (own.cluster, own.is_blank) = (Some(cluster), false);

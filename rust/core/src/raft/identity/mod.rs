@@ -20,12 +20,13 @@
 //! [`take_labelled_work`](crate::Raft::take_labelled_work) adds labels to the result of `take_work`.
 //!
 //! The algorithm calls back only through the methods in `hooks.rs`, whose names start with
-//! `identity_`. For a server without identity they do nothing, or return false or an empty list.
+//! `identity_`. For a server without identity they do nothing, or return false, `None` or an empty list.
 //!
 //! | hook | called | purpose |
 //! |---|---|---|
 //! | `untrusted` | when servers are counted, and before a promotion | the servers that do not count |
 //! | `fallback_quorum` | when servers are counted or asked for votes | the servers that are a quorum if all agree |
+//! | `missing_voter` | before a change is proposed | a server that must be admitted first |
 //! | `on_pre_vote` | when a PreVote starts | counts the attempts |
 //! | `delays_election` | when a PreVote has a quorum | keeps empty servers from starting a second cluster |
 //! | `on_elected` | before a new leader appends its no-op | draws the cluster ID |

@@ -87,8 +87,9 @@ impl IdentityState {
             Some(Record::Storage(storage)) => shown.is_none_or(|shown| shown.storage == storage),
             Some(Record::Revoked) => false,
             Some(Record::Unlabelled) => !is_blank,
-            // A new or late member. During an upgrade it may also be an old one that lost its storage.
-            None => !(is_blank && self.own.is_upgrading()),
+            // A new or late member. In an upgraded cluster it may also be an old one that lost its storage.
+            // A final ID does not rule that out, because this server's membership may be outdated.
+            None => !(is_blank && self.own.has_unlabelled_history()),
         }
     }
 

@@ -49,6 +49,24 @@ impl Raft {
         sets().flatten().copied().collect()
     }
 
+    /// In an upgraded cluster: a server whose admission must precede a change to these voters. An empty
+    /// server counts there only after its admission, and that needs a commit. As in
+    /// [`unanimous_quorum`](Raft::unanimous_quorum), half of the voters must count already (rule 78).
+    pub(super) fn missing_voter(&self, voters: &[NodeId]) -> Option<NodeId> {
+        let state = self.identity.as_ref()?;
+        if !state.own.has_unlabelled_history() || voters == self.members().voters {
+            return None;
+        }
+        // A server that is not on record may be empty.
+        let counts = |id: &NodeId| state.roster.get(*id).is_some() && !state.untrusted.contains(id);
+        let missing = voters.iter().copied().filter(|id| !counts(id));
+        let is_blocked = 2 * missing.clone().count() > voters.len();
+        // The error tells the caller to add the server as a learner, so a new voter is named first.
+        missing
+            .min_by_key(|id| self.members().is_voter(*id))
+            .filter(|_| is_blocked)
+    }
+
     /// A new leader forgets the replies to earlier leaders, and names the cluster if it has no
     /// ID. The no-op of the term is not appended yet.
     pub(super) fn begin_term(&mut self) {
@@ -82,17 +100,18 @@ impl Raft {
     /// without identity may pass that entry on, so every member has to store the ID. The same holds
     /// for a new cluster that is known to have such a server (rule 78).
     ///
-    /// "Every member" must then mean the same on every server. So the leader has no unapplied change,
-    /// and every member holds the last one.
+    /// The leader must then have no unapplied change, or a member that it adds would be excluded.
     fn finalize_cluster(&mut self) {
         let (RoleState::Leader(leader), Some(state)) = (&self.role, &self.identity) else {
             return;
         };
-        let holds = |id: NodeId, index: Index| self.member_storage(id).is_some_and(|(_, held)| held >= index);
-        let has_id = |id: NodeId| holds(id, leader.first_index);
+        let has_id = |id: NodeId| {
+            self.member_storage(id)
+                .is_some_and(|(_, held)| held >= leader.first_index)
+        };
         let is_mixed = self.peers.iter().any(|id| state.is_unlabelled(*id));
         let is_known = if state.own.has_unlabelled_history() || is_mixed {
-            !self.is_changing() && self.peers.iter().all(|id| has_id(*id) && holds(*id, self.changed_at()))
+            !self.is_changing() && self.peers.iter().all(|id| has_id(*id))
         } else {
             self.is_quorum(|position| has_id(self.peers[position]))
         };

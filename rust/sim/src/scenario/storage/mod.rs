@@ -98,6 +98,15 @@ impl Scenario {
         self.members(cluster).all(is_sound)
     }
 
+    /// Whether one of these servers may not count yet, because it joins an upgraded cluster (rule 78).
+    pub(super) fn has_unadmitted(&self, cluster: &Cluster, servers: u32) -> bool {
+        let doubts = |at: usize| {
+            let identity = &cluster.servers[at].identity;
+            servers & (!identity.stored.recorded | identity.stored.untrusted | identity.known.untrusted) != 0
+        };
+        cluster.is_upgraded && self.members(cluster).any(doubts)
+    }
+
     /// Notices that the latest new disk is admitted, and that every member knows it.
     pub(super) fn watch_admission(&mut self, cluster: &Cluster) {
         let (Some(replaced_at), Some(leader)) = (self.storage.replaced_at, self.leading(cluster)) else {

@@ -19,6 +19,7 @@ fn every_storage_fault_occurs_and_is_survived() {
         .collect();
     for fault in [
         "is upgraded",
+        "is empty and proposed as the only voter",
         "starts late without an identity",
         "is rejected and bootstraps again",
         "is wiped and joins",
@@ -47,7 +48,10 @@ fn stored_plans_reach_their_situation() {
     for (name, fault) in [
         ("outdated-conflicts-stop-a-follower", FOREIGN_MAJORITY),
         ("wipe-and-restarts-after-a-promotion", "is wiped and bootstraps"),
-        ("upgraded-cluster-distrusts-new-voter", "is upgraded"),
+        (
+            "upgraded-cluster-distrusts-new-voter",
+            "must be admitted before a change",
+        ),
     ] {
         let path = format!("{}/tests/regressions/{name}.json", env!("CARGO_MANIFEST_DIR"));
         let plan = serde_json::from_str(&std::fs::read_to_string(path).unwrap()).unwrap();

@@ -1,12 +1,13 @@
 //! Builds without identities, and their upgrade (rule 78).
 
-use pontoon_core::Index;
+use pontoon_core::{Change, Index, Standing};
 
 use super::initial_disk;
 use crate::cluster::{Cluster, IDENTITY};
 use crate::invariant::name;
 use crate::plan::Opening;
 use crate::scenario::Scenario;
+use crate::scenario::operator::steps;
 
 impl Scenario {
     /// Gives the servers their builds, before the first fault.
@@ -84,6 +85,27 @@ impl Scenario {
             self.upgrade(cluster, at, 0);
             self.boot(cluster, at);
         }
+        self.recover(cluster);
+        self.run_until(cluster, "all members count", Scenario::has_sound_identities);
+        if cluster.is_upgraded && cluster.violation.is_none() {
+            self.propose_empty_voter(cluster);
+        }
+    }
+
+    /// The operator asks for an empty server as the only voter. The cluster must go on serving, which
+    /// it cannot if the leader accepts that.
+    fn propose_empty_voter(&mut self, cluster: &mut Cluster) {
+        let members = cluster.oracle.members();
+        let empty = (0..cluster.servers.len()).find(|at| (members.members() | members.removed) >> at & 1 == 0);
+        let (Some(empty), Some(leader)) = (empty, self.leading(cluster)) else {
+            return;
+        };
+        cluster
+            .trace
+            .storage_fault(empty, "is empty and proposed as the only voter");
+        self.boot(cluster, empty);
+        let all = steps(1 << empty, Standing::Voter).chain(steps(members.voters, Standing::Learner));
+        let _ = cluster.propose_change(self, leader, Change::new(all.collect()), false);
         self.recover(cluster);
         self.run_until(cluster, "all members count", Scenario::has_sound_identities);
     }
