@@ -19,7 +19,8 @@ use crate::role::Role;
 use crate::{Index, NodeId, Term};
 
 impl Raft {
-    /// The membership in effect on this server.
+    /// Returns the membership in effect on this server. Unlike in the Raft paper, a change takes effect
+    /// when it is applied ([`apply_change`](Raft::apply_change)), not when it is appended to the log.
     pub fn members(&self) -> &Membership {
         &self.memberships.latest().1
     }
@@ -63,18 +64,21 @@ impl Raft {
         }
     }
 
-    /// Appends a membership change to the leader's log. With `only_caught_up`, servers
-    /// that become voters must be learners that keep up with the log: otherwise the
-    /// cluster may have to wait for them.
+    /// Appends a membership change to the leader's log.
     ///
-    /// In a cluster that was upgraded to [identities](Raft::with_identity), an empty server does not
-    /// count until the leader has admitted it. If most of the resulting voters are not admitted or
-    /// have never replied, the change fails with [`Refused::Behind`]. Add them as learners first.
+    /// If `only_caught_up` is true, the change is rejected unless each new voter is already a learner
+    /// that keeps up with the log. This prevents a new voter that is far behind from delaying commits.
+    ///
+    /// One more check applies if the cluster first ran without [storage IDs](Raft::with_identity) and
+    /// was upgraded to them. There, a server that starts empty does not count toward a majority until
+    /// the leader has brought it up to date. If most of the resulting voters do not count yet or have
+    /// never replied, nothing could commit, so the change fails with [`Refused::Behind`]. Add those
+    /// servers as learners first.
     ///
     /// # Errors
-    /// This server is not the leader, the change is invalid, or it must be retried later. With
-    /// [`Profile::Lab`](crate::Profile::Lab) every change is invalid, because its snapshots do not
-    /// hold the membership.
+    /// This server is not the leader, the change is invalid, or it must be retried later. A server
+    /// configured with [`Profile::Lab`](crate::Profile::Lab) has a fixed membership, and rejects every
+    /// change as invalid.
     pub fn propose_change(&mut self, now_ms: u64, change: Change, only_caught_up: bool) -> Result<Proposal, Refused> {
         self.begin_input(now_ms, self.config.id);
         self.check_change(&change, only_caught_up)?;
@@ -131,13 +135,13 @@ impl Raft {
         self.changing.is_some() || next.is_some()
     }
 
-    /// Reports that the application has applied the membership change that
-    /// [`next_apply`](Raft::next_apply) returned last. `next_apply` returns no further entries
-    /// until this call. The change takes effect only if `accepted` is true, and all servers must
-    /// make the same decision. Always accept the change that ends a joint configuration, because
-    /// the leader would propose it again.
+    /// Accepts or rejects the membership change that [`next_apply`](Raft::next_apply) returned last.
+    /// Until this call, `next_apply` returns no further entries. Returns the membership that is now in
+    /// effect, or `None` if no change was waiting.
     ///
-    /// Returns the membership that is now in effect, or `None` if no change is waiting.
+    /// Pass true to make the change take effect, or false to skip it. All servers must make the same
+    /// decision. Never reject the change that ends a joint configuration: the leader would only propose
+    /// it again.
     pub fn apply_change(&mut self, now_ms: u64, accepted: bool) -> Option<&Membership> {
         self.begin_input(now_ms, self.config.id);
         let (index, change) = self.changing.take()?;
@@ -153,13 +157,14 @@ impl Raft {
         Some(self.members())
     }
 
-    /// Replaces the membership in effect, without a log entry. This is for an application that
-    /// stores the membership itself, as users of etcd's Raft library do. Nothing is stored, and the
+    /// Replaces the membership in effect, without a log entry. This is for an application that stores
+    /// the membership itself, as users of etcd's Raft library do. Nothing is stored, and the
     /// application is responsible for safety: all servers must go through the same memberships.
     ///
     /// # Errors
-    /// `members` has no voter, or this server was created by [`with_identity`](Raft::with_identity)
-    /// or with [`Profile::Lab`](crate::Profile::Lab).
+    /// - The new membership has no voter.
+    /// - This server has a fixed membership ([`Profile::Lab`](crate::Profile::Lab)).
+    /// - This server was created by [`with_identity`](Raft::with_identity).
     pub fn set_members(&mut self, now_ms: u64, members: Membership) -> Result<(), Refused> {
         if self.config.profile == Profile::Lab || self.identity.is_some() {
             return Err(Refused::Invalid(

@@ -5,23 +5,23 @@ use super::{Record, Roster, Terms, stored};
 use crate::entry::{Payload, Restored};
 use crate::{Change, Config, Index, NodeId, Standing, digest};
 
-/// Metadata that is sent with each message. It identifies the sender's storage and cluster, so that
-/// the receiver can detect a lost disk or a server of another cluster. Only servers created by
-/// [`Raft::with_identity`](crate::Raft::with_identity) have such an identity.
+/// Metadata that is sent with each message: the ID of the sender's storage and the ID of its cluster.
+/// The receiver uses them to detect a server that has lost its disk or belongs to another cluster. Only
+/// servers created by [`Raft::with_identity`](crate::Raft::with_identity) have these IDs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Label {
-    /// The message carries no storage and cluster IDs, because the sender has none or is replying
-    /// to a server that has none.
+    /// The message carries no storage and cluster IDs. Either the sender does not use these IDs, or the
+    /// message is a reply to a server that does not.
     Absent,
-    /// The sender has storage and cluster IDs, but omits them because it does not know yet whether
-    /// the receiver can decode them. Encode this variant so that a receiver without that support
-    /// reads it as [`Label::Absent`].
+    /// The sender has storage and cluster IDs but leaves them out, because the receiver may be an older
+    /// version that cannot decode them. On the wire, mark this case in a way that an older version
+    /// ignores, so that it sees an ordinary message without IDs.
     Withheld,
     /// The message carries the sender's storage and cluster IDs.
     Present(Credentials),
 }
 
-/// The IDs of a server's storage and cluster, in the form in which it sends them with its messages.
+/// The ID of a server's storage and the ID of its cluster, which the server attaches to its messages.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Credentials {
     pub(super) identity: Identity,

@@ -90,9 +90,9 @@ impl IdentityState {
 }
 
 impl Raft {
-    /// Like [`take_work`](Raft::take_work), and also returns the [`Label`] (the sender's storage
-    /// and cluster IDs) to send with each message: first for the messages in `send_early`, then for
-    /// the messages in `send`. There are no labels unless the server was created by
+    /// Like [`take_work`](Raft::take_work), and also returns one [`Label`] (this server's storage and
+    /// cluster IDs) to send with each message. The list has the labels for [`Work::send_early`] first,
+    /// followed by the labels for [`Work::send`]. It is empty unless the server was created by
     /// [`with_identity`](Raft::with_identity).
     pub fn take_labelled_work(&mut self, now_ms: u64) -> Option<(Work, Vec<Label>)> {
         let work = self.take_work(now_ms)?;
@@ -116,13 +116,14 @@ impl Raft {
         (early, labels)
     }
 
-    /// Like [`receive`](Raft::receive), but first checks `label`, the sender's storage and cluster
-    /// IDs that arrived with the message. A request that fails this check still gets one reply,
-    /// unless its sender could not decode that reply.
+    /// Like [`receive`](Raft::receive), but first checks the sender's storage and cluster IDs, which
+    /// arrived with the message as its [`Label`]. If a request fails the check, this server replies
+    /// with a rejection, and the call still returns `Ok`.
     ///
     /// # Errors
-    /// As for `receive`. [`ReceiveError::UnknownSender`] also means that the message needs a label
-    /// and has none.
+    /// The same errors as `receive`. In addition, the call returns [`ReceiveError::UnknownSender`] if
+    /// this server requires IDs from the sender and the label is [`Label::Absent`]. No reply is sent
+    /// then, because a sender without IDs could not decode the rejection.
     pub fn receive_labelled(
         &mut self,
         now_ms: u64,
@@ -156,8 +157,8 @@ impl Raft {
     }
 
     /// Whether [`receive_labelled`](Raft::receive_labelled) would accept the sender's storage and
-    /// cluster IDs in `label`. An application that transfers snapshots out of band checks this
-    /// before it fetches one.
+    /// cluster IDs in `label`. An application that transfers snapshots itself calls this first, to
+    /// avoid downloading a snapshot from a sender that would then be rejected.
     pub fn accepts_label(&self, envelope: &Envelope, label: &Label) -> bool {
         self.screen(envelope.from, &envelope.message, label) == Verdict::Accept
     }

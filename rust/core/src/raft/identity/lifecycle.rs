@@ -13,23 +13,23 @@ use crate::raft::state::{Raft, RoleState};
 use crate::work::Persist;
 
 impl Raft {
-    /// Like [`new`](Raft::new), but the server has an identity: a storage ID and a cluster ID, with
-    /// which it detects servers that lost their disk or belong to another cluster. The IDs are
-    /// stored in the log, and sent with each message as a [`Label`](crate::Label). The caller must
-    /// therefore use [`take_labelled_work`](Raft::take_labelled_work) and
+    /// Like [`new`](Raft::new), but the server can detect servers that have lost their disk or belong
+    /// to another cluster. For this it keeps a storage ID and a cluster ID in its log, and sends them
+    /// with each message as a [`Label`](crate::Label). The caller must therefore use
+    /// [`take_labelled_work`](Raft::take_labelled_work) and
     /// [`receive_labelled`](Raft::receive_labelled).
     ///
-    /// `storage_id` is used if `restored` has no identity yet. Pass a new random value in every
-    /// call: a storage that was emptied must not get its earlier ID.
+    /// Pass a new random `storage_id` in every call, so that an erased disk never gets its old ID back.
+    /// The value is ignored if the restored state already has an ID.
     ///
-    /// A server with a replaced disk may be bootstrapped with a first entry that lists other
-    /// members than the cluster's first entry. It then discards its own entry, and delivers index 1
-    /// a second time, with the cluster's entry. It also does so if its leader does not know the
-    /// initial members.
+    /// An application that bootstraps a server by writing the initial members as entry 1 must be
+    /// prepared to apply index 1 twice. This happens if the server then joins an existing cluster whose
+    /// leader has different initial members, or does not know them. The server discards its own entry
+    /// 1, and delivers the cluster's entry 1 instead.
     ///
     /// # Errors
-    /// As for `new`. It also fails if the profile is not [`Profile::Service`], or if the storage
-    /// belongs to another server.
+    /// The same errors as `new`. It also fails if [`Config::profile`] is not [`Profile::Service`], or
+    /// if the restored state belongs to another server.
     pub fn with_identity(
         config: Config,
         mut restored: Restored,

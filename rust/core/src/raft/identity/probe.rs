@@ -22,10 +22,12 @@ pub enum Probed {
 }
 
 impl Raft {
-    /// Returns a request that checks whether server `to` is the one listening at an address. Send
-    /// it to that address, and pass the reply to [`check_probe`](Raft::check_probe), not to
-    /// `receive`. The request changes nothing on its receiver, and every version of Pontoon replies
-    /// to it with [`Profile::Service`](crate::Profile::Service). `to` may be this server.
+    /// Returns a request for finding out whether a network address belongs to server `to`, which may be
+    /// this server itself. Send the request to the address, and pass the reply to
+    /// [`check_probe`](Raft::check_probe), not to [`receive`](Raft::receive).
+    ///
+    /// The request changes nothing on its receiver. Any server that is configured with
+    /// [`Profile::Service`](crate::Profile::Service) replies to it, whatever its version of Pontoon.
     pub fn probe(&self, to: NodeId) -> (Envelope, Label) {
         let message = Message::RequestVote(RequestVote {
             term: 1,
@@ -39,8 +41,8 @@ impl Raft {
         (Envelope { from, to, message }, Label::Withheld)
     }
 
-    /// Checks that the reply to a [`probe`](Raft::probe) request comes from server `to`, and that
-    /// this server belongs to the cluster or can join it.
+    /// Checks the reply to a [`probe`](Raft::probe) request. The reply must come from server `to`, and
+    /// that server must either belong to this cluster or be able to join it.
     pub fn check_probe(&self, to: NodeId, Envelope { from, message, .. }: &Envelope, label: &Label) -> Probed {
         if message.is_request() {
             return Probed::Rejected(format!("server {from} returned a request instead of a reply"));

@@ -9,20 +9,23 @@ use crate::raft::results::Refused;
 use crate::raft::state::Raft;
 
 impl Raft {
-    /// Recovers from the loss of a majority: makes this server the only member of a new cluster,
-    /// which starts with this server's whole log. The next [`Work`](crate::Work) stores that
-    /// atomically. Pass a random `cluster_id`: the other servers keep the old ID, so they cannot
-    /// disturb the new cluster.
+    /// Recovers from the permanent loss of a majority: makes this server the only member of a new
+    /// cluster, which starts with this server's whole log. This works even if the server was removed
+    /// from the old cluster, or not added yet. The next [`Work`](crate::Work) stores the result
+    /// atomically.
     ///
-    /// This is not safe in Raft's sense. Committed entries that this server lacks are lost, and its
-    /// uncommitted entries take effect. The application must accept every membership change in the
-    /// log.
+    /// Pass a random `cluster_id` for the new cluster. The other servers keep the old ID, so they
+    /// cannot disturb it.
     ///
-    /// The log need not name this server as a member: it may have been removed, or not added yet.
+    /// Recovery gives up Raft's guarantees: committed entries that this server lacks are lost, and its
+    /// uncommitted entries are committed.
+    ///
+    /// Recovery appends membership changes that assume that all earlier changes in the log take effect.
+    /// The application must therefore accept every one of them in [`apply_change`](Raft::apply_change).
     ///
     /// # Errors
-    /// The server was not created by [`with_identity`](Raft::with_identity), has no data to
-    /// recover, or does not know the initial members. Nothing changed.
+    /// The server was not created by [`with_identity`](Raft::with_identity), has no data to recover, or
+    /// does not know the initial members. Nothing changed.
     pub fn recover(&mut self, now_ms: u64, cluster_id: u64) -> Result<(), Refused> {
         self.recover_with_context(now_ms, cluster_id, Bytes::default())
     }

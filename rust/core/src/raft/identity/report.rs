@@ -14,7 +14,8 @@ use crate::raft::state::Raft;
 pub struct IdentityStatus {
     /// The random ID that this server's storage got when it was first used.
     pub storage: u64,
-    /// The random ID that the cluster's first leader chose, or `None` until that choice is final.
+    /// The cluster's random ID, which its first leader chooses. It is `None` until enough servers have
+    /// stored the ID that no later leader can replace it.
     pub cluster: Option<u64>,
     /// The servers whose storage ID this server knows, in ascending order. It can detect a lost
     /// disk only for these servers.
@@ -28,8 +29,8 @@ pub struct IdentityStatus {
     pub is_waiting: bool,
     /// Servers of other clusters that this one recently had contact with.
     pub conflicts: Vec<Conflict>,
-    /// Whether a majority of this server's configured voters turn out to belong to another cluster.
-    /// The application should then stop this server.
+    /// Whether most of the voters that this server contacts reply as members of another cluster. This
+    /// server is then the one with the wrong data or addresses, and the application should stop it.
     pub is_rejected: bool,
 }
 
@@ -102,10 +103,12 @@ impl Raft {
         })
     }
 
-    /// Returns the followers that were found, since the last call, to have lost entries that they
-    /// had acknowledged to this leader. Only a leader created by
-    /// [`with_identity`](Raft::with_identity) reports them. If the follower was created that way
-    /// too, it does not count toward a majority until the leader has brought it up to date.
+    /// Returns the followers that have lost entries after acknowledging them, as detected by this
+    /// leader since the last call. The result is empty unless this server was created by
+    /// [`with_identity`](Raft::with_identity).
+    ///
+    /// A listed follower that also uses `with_identity` does not count toward a majority until the
+    /// leader has brought it up to date.
     pub fn take_rolled_back(&mut self) -> Vec<NodeId> {
         let state = self.identity.as_mut();
         state.map_or(Vec::new(), |state| std::mem::take(&mut state.rolled_back))
