@@ -41,8 +41,8 @@ const (
 	// and has the same value in the call's [Enter] event.
 	Propose
 	// A State event records the result of a call of GetState. The Term field is the server's term,
-	// and Flag is true if it is the leader. The Last field is the call's sequence number, as in its
-	// [Enter] event.
+	// and Flag is true if it is the leader. The field named Last identifies the call: it has the
+	// same value as in the [Enter] event that recorded the call's start.
 	State
 	// A Receive event records a message that the test received from a server's applyCh.
 	//

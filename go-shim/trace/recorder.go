@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// DirEnv names the environment variable with the directory in which each
-// process writes a file of its own.
+// DirEnv is the name of the environment variable that turns tracing on. Its value is a directory,
+// in which each process writes its own trace file.
 const DirEnv = "PONTOON_TRACE"
 
 // DefaultLimit is the size at which a recording stops, in bytes. A test of the

@@ -725,7 +725,7 @@ typedef struct PontoonIdentity {
     // Number of IDs in `untrusted`.
     size_t untrusted_len;
     // UTF-8 text for the operator, with one line for each server of another cluster that this node
-    // recently had contact with. A line describes this node's storage and the other server's.
+    // recently had contact with. A line gives the storage ID and cluster ID of both servers.
     struct PontoonBytes conflicts;
 } PontoonIdentity;
 

@@ -67,8 +67,10 @@ func (l *Loop) check() {
 }
 
 // Step lets timers fire during a long computation. The test's virtual clock advances only when all
-// goroutines are blocked, so Step sleeps for 100 ms on that clock if it has not advanced for a long
-// time. The labrun tool inserts a call at the start of the body of each counting or range loop.
+// goroutines are blocked, so a computation stops it. After seconds of CPU time without an advance,
+// Step sleeps for 100 virtual milliseconds.
+//
+// The labrun tool inserts a call at the start of the body of each counting or range loop.
 func Step() {
 	if isStalled() {
 		time.Sleep(tickEvery)

@@ -123,9 +123,10 @@ func After(root any) {
 	}
 }
 
-// Condition records the changes that the condition of an if statement has made to Raft's state, and
-// returns its argument. [After] does that for ordinary statements, but a condition can only be
-// wrapped, as in: if lines.Condition(d.Decode(&rf.log) != nil).
+// Condition records any change of Raft's state, as [After] does, and returns its argument. The labrun
+// tool wraps it around an if statement's condition that may have side effects, as in:
+//
+//	if lines.Condition(d.Decode(&rf.log) != nil) {
 func Condition(value bool) bool {
 	After(nil)
 	return value

@@ -37,8 +37,8 @@ func Main(start func(*Options) ([]Group, error)) {
 	})
 }
 
-// Serve listens on address and serves clients' key/value requests from the groups, until the
-// listener fails.
+// Serve accepts key/value clients on address until the listener fails. Each key is a decimal number,
+// and its requests go to the Raft group groups[key % len(groups)].
 func Serve(address string, groups []Group) error { return kv.Serve(address, adapt(groups)) }
 
 func adapt(groups []Group) (adapted []kv.Group) {
