@@ -116,6 +116,7 @@ type Config struct {
 	//
 	// The trace calls the lowest ID in Voters server 0, the next one server 1, and so on. If Voters
 	// is empty, it numbers the servers as they appear, and records their IDs in trace.Name events.
+	// Of the nodes that share a recorder, all must set Voters, or none.
 	Trace *trace.Recorder
 	// TraceGroup is a number that is recorded with this node's events in Trace. Give each cluster its
 	// own number if several clusters share one recorder.

@@ -99,7 +99,7 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *files, stored *Stored)
 		return fmt.Errorf("%w: replacing the missing file of index %d: %w", ErrSnapshotFailed, snapshot.Index, err)
 	}
 	// The same state may have been written as other bytes, and then has another name. A storage takes
-	// only a later snapshot, so it keeps the old name until then, and a restart repeats this repair.
+	// only a later snapshot, so it keeps the old name until then.
 	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
 	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.encode())
 	entries, _ := os.ReadDir(files.folder)

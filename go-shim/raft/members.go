@@ -225,7 +225,8 @@ func (n *Node) RemoveServer(ctx context.Context, id uint64) error {
 
 // ForceRemoveServer removes a server like RemoveServer, but does not check that a majority of the
 // remaining voters is reachable. If no majority is reachable, the cluster has no leader until
-// enough of those voters return.
+// enough of those voters return. In a cluster that was upgraded from release 0.1.0, the call waits
+// while most of the remaining voters are still catching up on new disks.
 func (n *Node) ForceRemoveServer(ctx context.Context, id uint64) error {
 	return n.changeMembers(ctx, memberChange{Change: removal(id), isForced: true})
 }
