@@ -80,7 +80,7 @@ SHARED = $(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)
 # make check runs vet. In go test it would analyse every dependency again, for each set of build flags.
 GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
 
-test: tools ## test each part of the product once, in about eight minutes on two cores
+test: tools ## test each part of the product once, in about six minutes on two cores
 	@echo "Three steps run at a time. A command's output appears when it ends."
 	@$(SHARED) LONG= test-rust test-go test-lab
 

@@ -7,6 +7,7 @@ const (
 	noMembers  = "the lab has no membership changes"
 	noService  = "the lab uses no PreVote, CheckQuorum, ReadIndex, leadership transfer or out-of-band snapshot"
 	noIdentity = "only the service profile has identities"
+	noFlow     = "flow control matters only with long messages or links of limited bandwidth"
 )
 
 // reasons says why a mutant survives a suite, as far as is understood.
@@ -71,6 +72,14 @@ var reasons = map[string]map[string]string{"lab": {
 	"rolled-back-counts":          noIdentity,
 	"keeps-own-first-entry":       noIdentity,
 	"admits-old-version":          noIdentity,
+	"resends-to-silent":           noFlow,
+	"ignores-transit-time":        noFlow,
+	"ignores-link-rate":           noFlow,
+	"retries-every-round-trip":    noFlow,
+	"one-chunk-at-a-time":         noFlow,
+	"ignores-delivery":            noFlow,
+	"rejected-with-leader":        noIdentity,
+	"snapshots-first-entry":       noIdentity,
 	"needs-empty-voters":          noIdentity,
 	"recovers-only-members":       noIdentity,
 	"any-owner":                   noIdentity,
