@@ -31,7 +31,12 @@ func TestServerNoticesThatItsClientAddressLeadsElsewhere(t *testing.T) {
 	if n := strings.Count(c.output(moved), "does not reach itself"); n != 1 {
 		t.Errorf("the log has the warning %d times", n)
 	}
-	c.lead(first)
+	c.until("server 1 leads", func() bool {
+		// If the moved server leads, server 1 would redirect this command to the wrong address.
+		ask(moved.clients, access{}, "RAFT", "LEADER", "1")
+		reply, _ := c.query(first, "SET", "progress", "1")
+		return reply == "OK"
+	})
 	c.expect(first, repair, "+OK")
 	c.until("the warning ends", func() bool { return get(status, "/health") == "ok\n" })
 }
