@@ -15,7 +15,7 @@ var format4Lines = []Line{
 
 func recordLines(t *testing.T, limit int64, record func(r *Recorder, now time.Time)) string {
 	path := filepath.Join(t.TempDir(), "1.trace")
-	r, err := createSeeded(path, limit, 7)
+	r, err := createSeeded(path, limit, 7, time.Now())
 	if err != nil {
 		t.Fatal(err)
 	}

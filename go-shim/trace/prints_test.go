@@ -14,7 +14,7 @@ import (
 func recordSeeded(t *testing.T, limit int64, seed uint64, more func(*Recorder)) string {
 	path := filepath.Join(t.TempDir(), "seeded.trace")
 	synctest.Test(t, func(t *testing.T) {
-		r, err := createSeeded(path, limit, seed)
+		r, err := createSeeded(path, limit, seed, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -112,7 +112,7 @@ func TestDefaultWithoutADirectory(t *testing.T) {
 func TestProcessNumberComesAgain(t *testing.T) {
 	dir := t.TempDir()
 	for _, want := range []string{"", "-2", "-3"} {
-		r, err := createIn(dir, 0)
+		r, err := createIn(dir, 0, time.Now())
 		if err != nil {
 			t.Fatal(err)
 		}

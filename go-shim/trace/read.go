@@ -247,10 +247,7 @@ func scan(r *bufio.Reader, see func(e Event) error) (t tail, err error) {
 			}
 			return t, err
 		}
-		now := t.now
-		if since > 0 && since < maxGap {
-			now += since
-		}
+		now := advance(t.now, since)
 		if now-start > maxSpan {
 			return t, errors.New("the trace is longer than a century")
 		}
@@ -260,6 +257,15 @@ func scan(r *bufio.Reader, see func(e Event) error) (t tail, err error) {
 		}
 		t.at, t.now = t.at+int64(sizeBytes+size), now
 	}
+}
+
+// advance returns a record's time from that of the previous record and the interval between them.
+// A jump of the clock takes no time.
+func advance(previous, since int64) int64 {
+	if since > 0 && since < maxGap {
+		return previous + since
+	}
+	return previous
 }
 
 func isEnd(err error) bool {

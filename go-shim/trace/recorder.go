@@ -32,6 +32,7 @@ type Recorder struct {
 	limit  int
 	at     int   // where the next record goes
 	latest int64 // time of the latest record, Unix ns
+	readAt int64 // the time that a reader gives that record: it leaves out the clock's jumps
 	closed bool
 	err    error
 
@@ -50,9 +51,11 @@ type Recorder struct {
 
 // Create creates a trace file at path, and returns a Recorder that writes at most limit bytes to
 // it. A limit of 0 means DefaultLimit. Create fails if the file exists.
-func Create(path string, limit int64) (*Recorder, error) { return createSeeded(path, limit, 0) }
+func Create(path string, limit int64) (*Recorder, error) {
+	return createSeeded(path, limit, 0, time.Now())
+}
 
-func createSeeded(path string, limit int64, seed uint64) (*Recorder, error) {
+func createSeeded(path string, limit int64, seed uint64, start time.Time) (*Recorder, error) {
 	if limit == 0 {
 		limit = DefaultLimit
 	}
@@ -64,7 +67,7 @@ func createSeeded(path string, limit int64, seed uint64) (*Recorder, error) {
 	if err != nil {
 		return nil, fmt.Errorf("trace: %w", err)
 	}
-	r := &Recorder{file: f, path: path, limit: int(limit), seed: seed, latest: time.Now().UnixNano()}
+	r := &Recorder{file: f, path: path, limit: int(limit), seed: seed, latest: start.UnixNano(), readAt: start.UnixNano()}
 	space, err := f.space(0, headerSize)
 	if err == nil {
 		err = f.wrote(0, appendHeader(space[:0], r.latest, seed))
@@ -91,7 +94,7 @@ func Default() *Recorder {
 		if dir == "" {
 			return
 		}
-		r, err := createIn(dir, 0)
+		r, err := createIn(dir, 0, time.Now())
 		if err != nil {
 			fmt.Fprintf(os.Stderr, "pontoon: tracing is disabled: %v (%s=%s)\n", err, DirEnv, dir)
 			return
@@ -103,7 +106,7 @@ func Default() *Recorder {
 
 // createIn creates PID.trace in the directory, or, if an earlier process of the
 // same number was there, PID-2.trace and so on.
-func createIn(dir string, limit int64) (*Recorder, error) {
+func createIn(dir string, limit int64, start time.Time) (*Recorder, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return nil, fmt.Errorf("trace: %w", err)
 	}
@@ -112,7 +115,7 @@ func createIn(dir string, limit int64) (*Recorder, error) {
 		if n > 1 {
 			name = fmt.Sprintf("%d-%d%s", os.Getpid(), n, Extension)
 		}
-		r, err := createSeeded(filepath.Join(dir, name), limit, seedOfProcess())
+		r, err := createSeeded(filepath.Join(dir, name), limit, seedOfProcess(), start)
 		if err == nil || !errors.Is(err, fs.ErrExist) || n == 1000 {
 			return r, err
 		}
@@ -161,7 +164,7 @@ func (r *Recorder) record(e *Event, now int64) {
 	}
 	if space := r.space(room(e)); space != nil {
 		r.write(appendRecord(space[:sizeBytes], e, now-r.latest))
-		r.latest = now
+		r.latest, r.readAt = now, advance(r.readAt, now-r.latest)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 )
 
 // Rotate turns on file rotation: whenever the trace file is full, the recording continues in a new
@@ -35,7 +36,8 @@ func (r *Recorder) next() bool {
 	if !r.rotates {
 		return false
 	}
-	next, err := createIn(filepath.Dir(r.path), int64(r.limit))
+	// Read merges files by time, so the new file continues the old one's clock, strictly after it.
+	next, err := createIn(filepath.Dir(r.path), int64(r.limit), time.Unix(0, r.readAt+1))
 	if err != nil {
 		r.fail(err)
 		return false
@@ -47,7 +49,7 @@ func (r *Recorder) next() bool {
 		_ = os.Remove(r.older)
 	}
 	r.older, r.path = r.path, next.path
-	r.file, r.at, r.latest = next.file, next.at, next.latest
+	r.file, r.at, r.readAt = next.file, next.at, next.readAt
 	r.turn++
 	ids := make([]uint64, 0, len(r.numbers))
 	for id := range r.numbers {

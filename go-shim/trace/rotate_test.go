@@ -5,6 +5,7 @@ import (
 	"path/filepath"
 	"slices"
 	"testing"
+	"time"
 )
 
 // A recording that rotates has its latest events in two files at most, and each file says
@@ -41,5 +42,37 @@ func TestRotate(t *testing.T) {
 	none.Rotate()
 	if none.Turn() != 0 {
 		t.Error("without a recording there is a file")
+	}
+}
+
+// Events keep their order and their intervals across files, however late they are recorded, and
+// also if they have the same time.
+func TestRotationKeepsTimes(t *testing.T) {
+	r, path := create(t, 1000)
+	r.Rotate()
+	at, times := time.Now().Add(-time.Hour), []time.Time{}
+	for batch := range 200 {
+		at = at.Add(time.Duration(batch%7) * time.Millisecond)
+		events := make([]Event, 1+batch%5)
+		for i := range events {
+			events[i] = Event{Kind: Commit, Peer: None, Index: uint64(len(times))}
+			times = append(times, at)
+		}
+		r.RecordAt(at, events)
+
+		trace, err := Read(filepath.Dir(path))
+		if err != nil {
+			t.Fatal(err)
+		}
+		first := len(times) - len(trace.Events)
+		for i, e := range trace.Events {
+			want := times[first+i].Sub(times[first])
+			if e.Index != uint64(first+i) || e.At.Round(time.Microsecond) != want {
+				t.Fatalf("after %d rotations, got event %d at %v, want event %d at %v", r.Turn(), e.Index, e.At, first+i, want)
+			}
+		}
+	}
+	if r.Turn() < 4 { // by then, a newer file has had the name that sorts first
+		t.Errorf("only %d rotations", r.Turn())
 	}
 }
