@@ -28,11 +28,17 @@ func (r *replica) maySendEarly() bool {
 		r.timer.elapsed-w.busySince < r.electionTimeout/2 && !r.addresses.hasUpdates()
 }
 
-// scheduleEarly sets the alarm. It is at least a millisecond away, so that one request serves all
-// commands that arrive until then.
+// scheduleEarly sets the alarm. Requests leave immediately if the Save has long been slow. While they
+// wait for the writer to send its own, the alarm is a millisecond away, or the timer would spin.
 func (r *replica) scheduleEarly() {
-	if r.early.alarm == 0 && r.maySendEarly() {
-		r.early.alarm = alarmIn(milliseconds(r.timer.elapsed), r.writer.busySince+slowSave-r.timer.elapsed)
+	if r.early.alarm != 0 || !r.maySendEarly() {
+		return
+	}
+	now, wait := milliseconds(r.timer.elapsed), r.writer.busySince+slowSave-r.timer.elapsed
+	if wait <= -time.Millisecond && !r.writer.batch.isUnsent.Load() {
+		r.early.alarm = alarm(now)
+	} else {
+		r.early.alarm = alarmIn(now, max(wait, 0))
 	}
 }
 

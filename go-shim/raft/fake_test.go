@@ -71,6 +71,7 @@ func (f *fake) step() (core.Step, error) {
 	return core.Step{
 		DeadlineMS: f.deadline,
 		Work:       !f.outstanding && dirty,
+		Early:      f.outstanding && len(f.early) > 0,
 		Apply:      f.install != nil || f.delivered < f.stable,
 		Events:     events,
 	}, nil
@@ -174,6 +175,17 @@ func (f *fake) Work(nowMS uint64) (*core.Work, error) {
 	}
 	f.workViews = append(f.workViews, w.Persist.WholeState)
 	return w, nil
+}
+
+func (f *fake) Early(nowMS uint64) ([]core.Message, core.Step, error) {
+	defer f.enter()()
+	requests := f.early
+	if !f.outstanding || len(requests) == 0 {
+		return nil, core.Step{}, core.ErrNoWork
+	}
+	f.early = nil
+	step, err := f.step()
+	return requests, step, err
 }
 
 func (f *fake) WorkDone(nowMS, sequence uint64) (core.Step, error) {
