@@ -63,7 +63,7 @@ func (f *frame) encodeHeader(header *[frameHeader]byte, withChecksum bool) {
 // queued or about to be, because one system call costs as much as many frames. It reports its
 // progress to watch, unless that is nil.
 func writeFrames(conn net.Conn, frames <-chan frame, stop <-chan struct{}, withChecksum bool, watch *watchdog) error {
-	w := bufio.NewWriterSize(conn, 64<<10)
+	w := bufio.NewWriterSize(timedWriter{conn}, 64<<10)
 	var header [frameHeader]byte
 	for {
 		var f frame
@@ -82,14 +82,12 @@ func writeFrames(conn net.Conn, frames <-chan frame, stop <-chan struct{}, withC
 		}
 		f.encodeHeader(&header, withChecksum)
 		isProgress := false
-		conn.SetWriteDeadline(time.Now().Add(silence))
 		if _, err := w.Write(header[:]); err != nil {
 			return err
 		}
 		// The timeout applies to each part, so that a slow link can carry a long frame.
 		for rest := f.body; len(rest) > 0; {
 			part := rest[:min(len(rest), 64<<10)]
-			conn.SetWriteDeadline(time.Now().Add(silence))
 			if _, err := w.Write(part); err != nil {
 				return err
 			}
@@ -99,6 +97,15 @@ func writeFrames(conn net.Conn, frames <-chan frame, stop <-chan struct{}, withC
 			}
 		}
 	}
+}
+
+// timedWriter gives each write its own timeout.
+type timedWriter struct{ conn net.Conn }
+
+// Write implements io.Writer.
+func (w timedWriter) Write(b []byte) (int, error) {
+	w.conn.SetWriteDeadline(time.Now().Add(silence))
+	return w.conn.Write(b)
 }
 
 // errCorrupt is a frame that changed on its way. Its connection is closed.

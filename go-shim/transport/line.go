@@ -7,6 +7,8 @@ import (
 	"net"
 	"sync"
 	"time"
+
+	"pontoon.dev/go-shim/internal/stack"
 )
 
 const (
@@ -141,7 +143,10 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 			go done(nil, errRejected)
 		default:
 			// It may save something, and the disk of one node must not keep the replies from others.
-			go done(reply.body, nil)
+			go func() {
+				stack.Grow()
+				done(reply.body, nil)
+			}()
 		}
 	}
 }
