@@ -54,7 +54,8 @@ type Config struct {
 	// Each election timeout is chosen at random: it is at least ElectionTimeoutMin and less than
 	// ElectionTimeoutMax. Set both fields or neither.
 	ElectionTimeoutMin, ElectionTimeoutMax time.Duration
-	// HeartbeatInterval is the longest time for which a leader sends nothing to a follower.
+	// HeartbeatInterval is the longest time for which a leader sends nothing to a follower. With
+	// ProfileService, a heartbeat may be an eighth of that late, so that many groups send theirs together.
 	HeartbeatInterval time.Duration
 	// CoalesceDelay is how long the leader may hold back new entries while an earlier AppendEntries
 	// is in flight, so that a burst of commands shares messages and writes.

@@ -125,7 +125,7 @@ func (r *replica) checkLinks() {
 			l.hasReplied, l.isSilent, l.repliedAt = false, false, now
 		case isBlocked:
 			l.repliedAt = now
-		case !l.isSilent && milliseconds(now)-milliseconds(l.repliedAt) >= milliseconds(2*r.electionTimeout):
+		case !l.isSilent && now-l.repliedAt > r.electionTimeout*5/4: // the second check without a reply
 			l.isSilent = true
 			r.logLater(slog.LevelWarn, "raft: a server is unreachable", "server", id, "address", r.addresses.current(id), "cause", cmp.Or(l.failure, errNoReply))
 		}

@@ -217,13 +217,13 @@ func TestNoTicksDuringASave(t *testing.T) {
 func TestTimersKeepTheBeat(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		for _, role := range []core.Role{core.Leader, core.Follower} {
-			r := &replica{settings: settings{heartbeat: time.Second}, state: core.State{Role: role}}
+			r := &replica{settings: settings{heartbeat: time.Second, electionTimeoutMin: 4 * time.Second}, state: core.State{Role: role}}
 			for wait := time.Second; wait < 2*time.Second; wait += 7 * time.Millisecond {
 				changed := r.align(wait)
-				if at := time.Now().Add(changed); at.UnixNano()%int64(r.heartbeat/16) != 0 {
+				if at := time.Now().Add(changed); at.UnixNano()%int64(r.heartbeat/8) != 0 {
 					t.Errorf("%v, %v: a timer fires at %v", role, wait, at)
 				}
-				if late := changed - wait; late > r.heartbeat/16 || late < -r.heartbeat/16 || (late > 0) != (role == core.Leader) {
+				if late := changed - wait; late > r.heartbeat/8 || late < -r.heartbeat/8 || (late > 0) != (role == core.Leader) {
 					t.Errorf("%v, %v: a timer is late by %v", role, wait, late)
 				}
 			}

@@ -125,7 +125,25 @@ func (r *replica) progressError(now time.Duration) error {
 	return nil
 }
 
-// checkHealth runs once per election timeout. It renews the evidence and logs what has changed.
+// checkLead returns by how many milliseconds the check may be early, so that it needs no wakeup of
+// its own: a leader's runs with a heartbeat, and any other's on the grid of align.
+func (r *replica) checkLead() uint64 {
+	if r.state.Role == core.Leader {
+		return milliseconds(min(r.heartbeat+r.grid(), r.electionTimeout/4)) + 1
+	}
+	return milliseconds(r.grid()) + 1
+}
+
+// alignCheck follows each request to a follower. It moves a check that is due soon to just before
+// the next heartbeat, so that the round that confirms its read replaces that heartbeat.
+func (r *replica) alignCheck() {
+	next := alarmIn(milliseconds(r.timer.elapsed), r.heartbeat)
+	if h := &r.health; h.check.at() <= next.at()+milliseconds(min(r.heartbeat+2*r.grid(), r.electionTimeout/4)) {
+		h.check = min(h.check, next)
+	}
+}
+
+// checkHealth runs at least once per election timeout. It renews the evidence and logs what has changed.
 func (r *replica) checkHealth() {
 	h := &r.health
 	h.check = alarmIn(milliseconds(r.timer.elapsed), r.electionTimeout)

@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -274,6 +275,39 @@ func TestBackupWithoutALinkToTheLeaderEndsWithItsContext(t *testing.T) {
 		_, err := c.Nodes[id].Backup(c.within(10*time.Second), io.Discard)
 		if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), "the leader is unreachable") {
 			c.Errorf("Backup returns %v", err)
+		}
+	})
+}
+
+// With many groups in a process, wakeups are most of the idle CPU time. So health checks take the
+// place of heartbeats, whenever the servers were started.
+func TestIdleClusterSendsOncePerHeartbeatInterval(t *testing.T) {
+	const heartbeat = 100 * time.Millisecond
+	routed(t, 3, func(c *cluster, leader *raft.Node) {
+		id := c.other(leader)
+		c.Crash(id)
+		time.Sleep(1234 * time.Millisecond)
+		c.Start(id)
+		time.Sleep(detection)
+		var mu sync.Mutex
+		var last time.Time
+		checks := 0
+		c.Network.Filter(func(from, _ uint64, _ []byte) bool {
+			mu.Lock()
+			defer mu.Unlock()
+			if gap := time.Since(last); gap > 0 && gap < heartbeat*3/4 {
+				c.Errorf("server %d sends a request %v after the previous one", from, gap)
+			}
+			if last = time.Now(); from == id {
+				checks++
+			}
+			return true
+		})
+		time.Sleep(5 * detection)
+		mu.Lock()
+		defer mu.Unlock()
+		if checks < 20 || checks > 22 {
+			c.Errorf("a follower sent %d requests in 20 election timeouts", checks)
 		}
 	})
 }

@@ -150,6 +150,7 @@ func (r *replica) receive(req *request, isFetched bool) (*batch, error) {
 	r.record(step)
 	r.refresh()
 	if r.state.Role == core.Follower {
+		r.alignCheck()
 		if b := r.takeBatch(); b != nil {
 			return b, nil
 		}

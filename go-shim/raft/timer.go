@@ -4,6 +4,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/stack"
 )
 
 // timer is a node's clock and its only timer. All times but elapsed are milliseconds since started.
@@ -90,7 +91,7 @@ func (r *replica) arm() {
 // the transport's writes, and the CPUs wake up once. A leader's timer fires slightly late. Any
 // other fires slightly early and is armed again for the rest.
 func (r *replica) align(wait time.Duration) time.Duration {
-	grid := max(r.heartbeat/16, 1)
+	grid := r.grid()
 	past := time.Duration(time.Now().Add(wait).UnixNano()) % grid
 	if r.state.Role == core.Leader {
 		return wait + grid - past
@@ -98,7 +99,13 @@ func (r *replica) align(wait time.Duration) time.Duration {
 	return wait - past
 }
 
+// grid is the interval to which align rounds. It takes little of the followers' margin.
+func (s *settings) grid() time.Duration {
+	return max(min(s.heartbeat, s.electionTimeoutMin-s.heartbeat)/8, 1)
+}
+
 func (n *Node) onTimer() {
+	stack.Grow()
 	n.mu.Lock()
 	requests, sender := n.replica.onTimer()
 	n.mu.Unlock()
@@ -133,7 +140,7 @@ func (r *replica) tick(now uint64) {
 	if r.reads.retry.fire(now) {
 		r.retryRead()
 	}
-	if r.health.check.fire(now) {
+	if r.health.check.fire(now + r.checkLead()) {
 		r.checkHealth()
 	}
 	if r.err != nil || now < r.nextTick() {
