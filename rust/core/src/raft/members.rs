@@ -72,8 +72,8 @@ impl Raft {
     /// One more check applies if the cluster first ran without [storage IDs](Raft::with_identity) and
     /// was upgraded to them. There, a server that starts empty does not count toward a majority until
     /// the leader has brought it up to date. If most of the resulting voters do not count yet or have
-    /// never replied, nothing could commit, so the change fails with [`Refused::Behind`]. Add those
-    /// servers as learners first.
+    /// never replied, nothing could commit, so the change fails with [`Refused::Behind`]. Add the new
+    /// servers as learners, and retry when they and the existing voters have caught up.
     ///
     /// # Errors
     /// This server is not the leader, the change is invalid, or it must be retried later. A server

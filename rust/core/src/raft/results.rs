@@ -42,9 +42,10 @@ pub enum Refused {
     Busy(&'static str),
     /// The operation is invalid. The string says why.
     Invalid(&'static str),
-    /// The change would make a server a voter before it has caught up with the leader's log.
+    /// The change needs a voter that has not caught up with the leader's log. If that server is not a
+    /// member yet, add it as a learner. Retry when it has caught up.
     Behind {
-        /// The server that has not caught up.
+        /// The server that has not caught up. It may be a voter already, and the change need not name it.
         server: NodeId,
     },
 }
@@ -57,7 +58,7 @@ impl fmt::Display for Refused {
             Refused::Invalid(text) => f.write_str(text),
             Refused::Behind { server } => write!(
                 f,
-                "server {server} does not keep up with the log yet: add it as a learner, and make it a voter later"
+                "server {server} does not keep up with the log yet: add it as a learner, or wait if it is already a member"
             ),
         }
     }

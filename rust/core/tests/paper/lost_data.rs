@@ -266,6 +266,21 @@ fn rule_78_an_upgraded_cluster_adds_empty_voters_one_at_a_time() {
     }
 }
 
+/// Server 2 cannot be added as a learner, because it is a voter already.
+#[test]
+fn rule_78_the_rejection_says_to_wait_for_a_voter_that_is_not_admitted() {
+    let mut trio = upgraded_alone();
+    trio.change(&[(1, Standing::Voter)]);
+    let (now_ms, removal) = (trio.now_ms, Change::new(vec![(1, Standing::Removed)]));
+    let error = trio.raft(0).propose_change(now_ms, removal, false).unwrap_err();
+    assert_eq!(error, Refused::Behind { server: 2 });
+    assert!(error.to_string().contains("wait if it is already a member"), "{error}");
+    trio.start(&[1]);
+    trio.run(10_000);
+    trio.change(&[(0, Standing::Removed)]);
+    assert_eq!(trio.raft(1).members().voters, [2]);
+}
+
 #[test]
 fn a_cluster_that_always_had_identities_adds_a_majority_of_empty_voters() {
     let mut trio = Trio::stopped(0, Vec::new());

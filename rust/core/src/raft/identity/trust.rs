@@ -61,7 +61,7 @@ impl Raft {
         let counts = |id: &NodeId| state.roster.get(*id).is_some() && !state.untrusted.contains(id);
         let missing = voters.iter().copied().filter(|id| !counts(id));
         let is_blocked = 2 * missing.clone().count() > voters.len();
-        // The error tells the caller to add the server as a learner, so a new voter is named first.
+        // A new voter is named first, because the caller may have to add it as a learner.
         missing
             .min_by_key(|id| self.members().is_voter(*id))
             .filter(|_| is_blocked)
