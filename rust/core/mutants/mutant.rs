@@ -120,6 +120,17 @@ mutants! {
     RejectedWithLeader = "rejected-with-leader", "rule 65: outdated conflicts stop a server that has a leader";
     SnapshotsFirstEntry = "snapshots-first-entry", "rule 77: a snapshot keeps a first entry that may have to be discarded";
     NeedsEmptyVoters = "needs-empty-voters", "rule 78: an upgraded cluster accepts a change whose quorum needs empty servers";
+    FinalizesDuringChange = "finalizes-during-change", "rule 78: an upgraded cluster gets its ID while a change is unapplied";
+    IdWithoutRoster = "id-without-roster", "rule 78: a server takes the final cluster ID without the roster";
+    NeedsUnknownVoters = "needs-unknown-voters", "rule 78: the check of a change counts servers that are not on record";
+    NeedsUnadmittedVoters = "needs-unadmitted-voters", "rule 78: the check of a change counts servers that await their admission";
+    NoFallbackDuringChange = "no-fallback-during-change", "rule 66: all voters together are not a quorum while the log changes them";
+    SkipsNextVoters = "skips-next-voters", "rule 66: a candidate does not ask the next voters, although it needs them all";
+    BacksOffAtOnce = "backs-off-at-once", "rule 81: the first copy of a long entry waits as long as the fourth";
+    UnlimitedCopies = "unlimited-copies", "rule 85: a transport that is wrongly declared as ordered gets a copy with every heartbeat";
+    IgnoresReordering = "ignores-reordering", "rule 85: a transport that has reordered replies still gets copies without a timeout";
+    WaitsForWholeWindow = "waits-for-whole-window", "rule 85: a missing report delays the retry by the time of all data in flight";
+    DistrustsOrder = "distrusts-order", "rule 85: on an ordered transport, even the first copy waits for a timeout by size";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

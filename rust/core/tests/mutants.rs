@@ -60,6 +60,8 @@ mod snapshots;
 mod transfer;
 #[path = "paper/traps.rs"]
 mod traps;
+#[path = "paper/upgrade.rs"]
+mod upgrade;
 
 /// The bug, and the test that notices it.
 #[rustfmt::skip]
@@ -167,6 +169,17 @@ const NOTICED: &[(&str, &str)] = &[
     ("rejected-with-leader", "identity::a_server_that_has_a_leader_is_not_rejected"),
     ("snapshots-first-entry", "lost_data::rule_77_a_snapshot_does_not_keep_the_first_entry"),
     ("needs-empty-voters", "lost_data::rule_78_an_upgraded_cluster_adds_a_majority_of_new_voters_as_learners_first"),
+    ("finalizes-during-change", "upgrade::rule_78_the_id_is_not_final_while_a_change_is_unapplied"),
+    ("id-without-roster", "upgrade::rule_78_a_server_takes_the_final_id_only_with_the_roster"),
+    ("needs-unknown-voters", "lost_data::rule_78_an_upgraded_cluster_adds_a_majority_of_new_voters_as_learners_first"),
+    ("needs-unadmitted-voters", "lost_data::rule_78_a_learner_that_is_not_admitted_cannot_become_the_only_voter"),
+    ("no-fallback-during-change", "identity::rule_66_two_voters_survive_a_wipe_during_a_promotion"),
+    ("skips-next-voters", "identity::rule_66_two_voters_survive_a_wipe_during_a_promotion"),
+    ("backs-off-at-once", "long_lines::rule_81_a_silent_loss_is_repaired_after_a_second_per_mib"),
+    ("unlimited-copies", "long_lines::rule_85_a_wrong_declaration_of_order_costs_few_copies"),
+    ("ignores-reordering", "long_lines::rule_85_a_wrong_declaration_of_order_costs_few_copies"),
+    ("waits-for-whole-window", "flow::rule_85_a_missing_report_only_delays_the_retry"),
+    ("distrusts-order", "long_lines::rule_85_the_time_to_repair_a_loss_does_not_depend_on_its_size"),
 ];
 
 #[test]

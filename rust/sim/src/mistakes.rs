@@ -28,8 +28,14 @@ pub(crate) fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
     use Opening::*;
     setup.service.tears_batches = false;
     setup.service.founded_by_entry |= rng.random::<bool>();
+    let opening = match pick(rng, &[Together, OldBuildsWithChange, OldBuilds, LateOldBuild]) {
+        OldBuildsWithChange if setup.service.founders == setup.servers => Together,
+        opening => opening,
+    };
+    // With a commit index, a restart would not forget the change.
+    setup.service.keeps_commit &= opening != OldBuildsWithChange;
     setup.service.identities = Some(Identities {
-        opening: pick(rng, &[Together, Together, OldBuilds, LateOldBuild]),
+        opening,
         ending: pick(
             rng,
             &[

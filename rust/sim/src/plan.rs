@@ -168,6 +168,8 @@ pub(crate) enum Opening {
     Together,
     /// No server has an identity until it is upgraded.
     OldBuilds,
+    /// Builds without identities add a voter, and are upgraded before the first fault.
+    OldBuildsWithChange,
     /// One initial member starts late, and without an identity.
     LateOldBuild,
 }
@@ -189,6 +191,18 @@ pub(crate) struct Wish {
     pub(crate) transition: Transition,
     /// New voters are learners first, until they keep up.
     pub(crate) only_caught_up: bool,
+}
+
+impl Wish {
+    /// These members, in one change if the leader accepts that.
+    pub(crate) fn of(voters: u32, learners: u32) -> Wish {
+        Wish {
+            voters,
+            learners,
+            transition: Transition::Auto,
+            only_caught_up: false,
+        }
+    }
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -39,6 +39,15 @@ fn bugs_are_noticed_and_boiled_down() {
     put_back("remembers-leader").expect("there is such a mutant");
     let replayed = pontoon_sim::run_plan(include_str!("regressions/transfer-target-stays-sticky.json"));
     assert!(replayed.unwrap().1.is_some(), "the stored plan misses its bug");
+    // These only delay the repair of a loss, on a best-effort and on an ordered transport.
+    for name in ["backs-off-at-once", "distrusts-order"] {
+        put_back(name).expect("there is such a mutant");
+        let failure = run_seeds(0..2000, 2, u64::MAX).failure.expect(name);
+        assert!(
+            failure.violation.text.contains("still lacks a lost entry"),
+            "{failure:?}"
+        );
+    }
     let lab = Bounds::default();
     let members = Bounds {
         founders: 2,

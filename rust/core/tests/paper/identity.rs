@@ -1,6 +1,6 @@
 //! Lost, swapped and foreign storage (rules 64 to 69), on three servers with a perfect network.
 
-use pontoon_core::{Apply, Change, Entry, NodeId, Payload, Raft, Restored, Role};
+use pontoon_core::{Apply, Change, Entry, NodeId, Payload, Raft, Restored, Role, Standing};
 
 use crate::kit::trio::{Trio, config};
 
@@ -62,6 +62,24 @@ fn rule_66_a_wiped_majority_elects_no_leader() {
     trio.wipe(&[leader, other]);
     trio.start(&[stale]);
     assert!(!trio.elects());
+}
+
+/// The survivor cannot know whether the promotion is committed, so it needs the learner's vote too.
+#[test]
+fn rule_66_two_voters_survive_a_wipe_during_a_promotion() {
+    let (mut trio, [wiped, survivor, learner]) = Trio::bootstrapped(0);
+    trio.change(&[(learner, Standing::Learner)]);
+    let (now_ms, steps) = (trio.now_ms, vec![(learner as NodeId + 1, Standing::Voter)]);
+    let promotion = trio.raft(wiped).propose_change(now_ms, Change::new(steps), false);
+    for _ in 0..20 {
+        trio.tick(10, |outgoing| outgoing.envelope.to == wiped as NodeId + 1);
+    }
+    let (index, status) = (promotion.unwrap().index, trio.raft(survivor).status());
+    assert!(status.last_index == index && status.commit_index < index, "{status:?}");
+    trio.wipe(&[wiped]);
+    trio.run(10_000);
+    assert_eq!(trio.raft(wiped).members().voters, [1, 2, 3]);
+    assert_eq!(trio.identity(survivor).untrusted, []);
 }
 
 #[test]

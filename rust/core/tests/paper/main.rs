@@ -35,3 +35,4 @@ mod snapshots;
 mod state;
 mod transfer;
 mod traps;
+mod upgrade;

@@ -56,7 +56,7 @@ impl Scenario {
         let case = rng.random_range(0..10);
         // The core measures no rate for a host in the style of etcd, so a burst may depose its leader.
         let is_like_etcd = self.plan.setup.service.carry_us.is_some() && self.plan.setup.coalesce_ms == 0;
-        if case >= 7 || is_like_etcd && (3..6).contains(&case) {
+        if case == 9 || is_like_etcd && (3..6).contains(&case) {
             return;
         }
         // Snapshots would replace entries, and reordered requests are sent again.
@@ -86,10 +86,14 @@ impl Scenario {
                 let change = pick(&mut rng, &[RateFalls, RateRises, RoundTripGrows, RoundTripShrinks]);
                 self.burst_on_slow_links(cluster, pair, Some(change), &mut rng);
             }
+            7 => self.wrongly_ordered(cluster, pair),
+            8 => self.missing_report(cluster, pair),
             _ if is_like_etcd => self.lost_entry(cluster, pair, Delivery::Ordered, &mut rng),
             _ => {
-                let delivery = pick(&mut rng, &[Delivery::BestEffort, Delivery::Ordered, Delivery::Reported]);
-                self.lost_entry(cluster, pair, delivery, &mut rng);
+                // Once the network has reported a loss, it goes on doing so.
+                for delivery in [Delivery::BestEffort, Delivery::Ordered, Delivery::Reported] {
+                    self.lost_entry(cluster, pair, delivery, &mut rng);
+                }
             }
         }
         self.network.mend();
@@ -195,6 +199,7 @@ impl Scenario {
     fn lost_entry(&mut self, cluster: &mut Cluster, pair: Pair, delivery: Delivery, rng: &mut SmallRng) {
         let entry_bytes = pick(rng, &[2000, 2_000_000]);
         declare(cluster, pair.leader, delivery);
+        self.network.traffic[pair.link()].bytes = 0;
         if delivery == Delivery::Reported {
             self.network.fails_data = Some(pair.link());
         } else {
@@ -204,7 +209,10 @@ impl Scenario {
             return;
         };
         let sent_by_us = cluster.now_us + self.few_rounds_us();
-        while cluster.now_us < sent_by_us && self.network.traffic[pair.link()].bytes < entry_bytes {
+        while cluster.violation.is_none()
+            && cluster.now_us < sent_by_us
+            && self.network.traffic[pair.link()].bytes < entry_bytes
+        {
             cluster.run(self, cluster.now_us + MS, u64::MAX);
         }
         self.network.mend();
@@ -225,6 +233,59 @@ impl Scenario {
                 format!("{follower} gets {sent} bytes for a lost entry of {entry_bytes}")
             }));
         cluster.check(checked);
+    }
+
+    /// Heartbeats overtake slow entries on a transport that is declared as ordered. The first entry gets six
+    /// copies without a timeout. Its late reply disproves the order, so the others get none (rule 85).
+    fn wrongly_ordered(&mut self, cluster: &mut Cluster, pair: Pair) {
+        // The timeouts are 1, 2, 4, 8 and then 16 ms per KiB, so three of them pass before an entry arrives.
+        const US_PER_KIB: u64 = 12 * MS;
+        let setup = &self.plan.setup;
+        let entry_kib = 2 * (setup.heartbeat_ms + setup.coalesce_ms + self.round_us() / MS);
+        let (link, entry_bytes) = (pair.link(), entry_kib << 10);
+        declare(cluster, pair.leader, Delivery::Ordered);
+        self.network.heartbeats_overtake = true;
+        self.shape_links(cluster, (US_PER_KIB, self.plan.setup.latency_us.1));
+        for sends_max in [1 + 6 + 3, 1 + 3, 1 + 3] {
+            self.network.traffic[link].bytes = 0;
+            self.propose_padded(cluster, entry_bytes as usize);
+            cluster.run(self, cluster.now_us + entry_kib * US_PER_KIB, u64::MAX);
+            let sends = self.network.traffic[link].bytes / entry_bytes;
+            cluster.check(PROPERTY.require(sends <= sends_max, || {
+                format!("{} gets a slow entry {sends} times", name(pair.follower))
+            }));
+            // The copies have to leave the link.
+            while cluster.violation.is_none() && cluster.now_us < self.network.traffic[link].busy_until_us {
+                cluster.run(self, self.network.traffic[link].busy_until_us, u64::MAX);
+            }
+            cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        }
+    }
+
+    /// A transport that is declared to report every loss loses entries silently. The retry waits for the
+    /// time of the oldest request, however much follows it (rule 85).
+    fn missing_report(&mut self, cluster: &mut Cluster, pair: Pair) {
+        const OLDEST_BYTES: u64 = 2000;
+        declare(cluster, pair.leader, Delivery::Reported);
+        let mut oldest = None;
+        self.network.cut(1 << pair.link(), 1);
+        for bytes in [OLDEST_BYTES, BURST_BYTES] {
+            oldest = oldest.or(self.propose_padded(cluster, bytes as usize));
+            let sent_by_us = cluster.now_us + self.round_us() + self.plan.setup.coalesce_ms * MS;
+            cluster.run(self, sent_by_us, u64::MAX);
+        }
+        self.network.mend();
+        let Some(oldest) = oldest else { return };
+        let allowed_us =
+            self.plan.setup.election_ms.1 * MS + OLDEST_BYTES * 1000 * MS / (16 << 10) + self.few_rounds_us();
+        cluster.run(self, cluster.now_us + allowed_us, u64::MAX);
+        let is_repaired = has_entry(cluster, pair.follower, oldest) || !self.still_led(cluster, oldest);
+        cluster.check(PROPERTY.require(is_repaired, || {
+            format!(
+                "{} lacks an entry {allowed_us} us after its unreported loss",
+                name(pair.follower)
+            )
+        }));
     }
 
     /// A follower that replies to nothing gets an entry once (rule 80).

@@ -45,7 +45,7 @@ pub(super) struct Traffic {
     pub(super) overlaps: u64,
     chunk_arrives_us: u64,
     /// When the link has carried everything that waits for it.
-    busy_until_us: u64,
+    pub(super) busy_until_us: u64,
 }
 
 /// How long a link's queue may be, in election timeouts. It drops further messages.

@@ -1,7 +1,7 @@
 //! The last faults of a run with identities. Most of them leave no working cluster, so they
 //! follow the recovery from all others (rules 66 to 69 and 74 to 79).
 
-use pontoon_core::{Apply, Change, NodeId, Standing, Transition};
+use pontoon_core::{Apply, Change, NodeId, Standing};
 use pontoon_testhost::{Group, apply};
 use rand::Rng;
 
@@ -12,6 +12,7 @@ use crate::generate::pick;
 use crate::invariant::{Link, SERVERS_MAX, name};
 use crate::plan::{Ending, Wish};
 use crate::scenario::Scenario;
+use crate::scenario::network::Network;
 
 impl Scenario {
     pub(in crate::scenario) fn finish(&mut self, cluster: &mut Cluster, ending: Ending) {
@@ -31,7 +32,13 @@ impl Scenario {
         // Empty servers know only the initial members.
         let founder = voters.iter().find(|at| **at < self.plan.setup.service.founders);
         match (ending, founder) {
-            (Ending::RestartAlone, _) => self.restart_alone(cluster, any),
+            (Ending::RestartAlone, _) => {
+                let mut others = voters.iter().filter(|at| **at != any);
+                if let (Some(second), Some(third)) = (others.next(), others.next()) {
+                    self.wipe_during_promotion(cluster, 1 << any | 1 << second, 1 << third);
+                }
+                self.restart_alone(cluster, any);
+            }
             (Ending::WipeMajority, Some(survivor)) if voters.len() > 2 => self.wipe_majority(cluster, *survivor),
             (Ending::RollBackMajority | Ending::RollBackAndCompact, _) if voters.len() > 2 => {
                 self.roll_back_majority(cluster, followers[0], ending == Ending::RollBackAndCompact);
@@ -82,15 +89,43 @@ impl Scenario {
         self.run_until(cluster, "all members count", Scenario::has_sound_identities);
     }
 
+    /// The leader of two voters is wiped when the others have stored the promotion of a learner, but do
+    /// not know whether it is committed. All three together must elect a leader (rule 66).
+    fn wipe_during_promotion(&mut self, cluster: &mut Cluster, voters: u32, learner: u32) {
+        self.wishes(cluster, Wish::of(voters, learner));
+        self.recover(cluster);
+        for at in (0..cluster.servers.len()).filter(|at| (voters | learner) >> at & 1 == 0) {
+            self.stop(cluster, at);
+        }
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        let Some((leader, followers)) = self.roles(cluster) else {
+            return;
+        };
+        // An empty server that is the only initial member starts a new cluster.
+        if self.plan.setup.config(leader, 0).voters == [leader as NodeId + 1] {
+            return;
+        }
+        self.network.cut(1 << Network::link(followers[0], leader), 1);
+        self.wishes(cluster, Wish::of(voters | learner, 0));
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        self.stop(cluster, leader);
+        self.run_timeouts(cluster, 1);
+        self.mount(
+            cluster,
+            leader,
+            Contents::default(),
+            false,
+            "is wiped during a promotion",
+        );
+        self.network.mend();
+        self.resume(cluster, leader);
+        self.recover(cluster);
+        self.run_until(cluster, "all members count", Scenario::has_sound_identities);
+    }
+
     /// All servers but one are removed and stop, and that one restarts (rule 75).
     fn restart_alone(&mut self, cluster: &mut Cluster, last: usize) {
-        let wish = Wish {
-            voters: 1 << last,
-            learners: 0,
-            transition: Transition::Auto,
-            only_caught_up: false,
-        };
-        self.wishes(cluster, wish);
+        self.wishes(cluster, Wish::of(1 << last, 0));
         self.recover(cluster);
         cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
         cluster.trace.storage_fault(last, "restarts alone");

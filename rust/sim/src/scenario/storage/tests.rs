@@ -20,6 +20,10 @@ fn every_storage_fault_occurs_and_is_survived() {
     for fault in [
         "is upgraded",
         "is empty and proposed as the only voter",
+        "is proposed before its admission",
+        "is down while the others are upgraded",
+        "is rolled back into the upgrade",
+        "is wiped during a promotion",
         "starts late without an identity",
         "is rejected and bootstraps again",
         "is wiped and joins",
@@ -47,7 +51,6 @@ fn every_storage_fault_occurs_and_is_survived() {
 fn stored_plans_reach_their_situation() {
     for (name, fault) in [
         ("outdated-conflicts-stop-a-follower", FOREIGN_MAJORITY),
-        ("wipe-and-restarts-after-a-promotion", "is wiped and bootstraps"),
         (
             "upgraded-cluster-distrusts-new-voter",
             "must be admitted before a change",

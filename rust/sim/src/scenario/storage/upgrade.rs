@@ -3,19 +3,24 @@
 use pontoon_core::{Change, Index, Standing};
 
 use super::initial_disk;
-use crate::cluster::{Cluster, IDENTITY};
+use crate::cluster::{Cluster, Contents, IDENTITY};
 use crate::invariant::name;
-use crate::plan::Opening;
+use crate::plan::{Opening, Wish};
 use crate::scenario::Scenario;
+use crate::scenario::network::Network;
 use crate::scenario::operator::steps;
 
 impl Scenario {
     /// Gives the servers their builds, before the first fault.
     pub(in crate::scenario) fn open(&mut self, cluster: &mut Cluster, opening: Opening) {
         cluster.oracle.has_identities = true;
-        cluster.is_upgraded = opening == Opening::OldBuilds;
+        cluster.is_upgraded = matches!(opening, Opening::OldBuilds | Opening::OldBuildsWithChange);
         for server in &mut cluster.servers {
-            server.identity.is_enabled = opening != Opening::OldBuilds;
+            server.identity.is_enabled = !cluster.is_upgraded;
+        }
+        // Shrinking a failure may have dropped the server to add.
+        if opening == Opening::OldBuildsWithChange && self.plan.setup.service.founders < cluster.servers.len() {
+            self.upgrade_after_change(cluster, self.plan.setup.service.founders);
         }
         if opening == Opening::LateOldBuild && self.plan.setup.service.founders > 2 {
             self.start_late(cluster, self.plan.setup.service.founders - 1);
@@ -61,6 +66,57 @@ impl Scenario {
         }
     }
 
+    /// The initial members add a voter. While it is down they are upgraded together, and so forget that
+    /// the change is committed. They must not exclude the voter, which is upgraded last.
+    fn upgrade_after_change(&mut self, cluster: &mut Cluster, added: usize) {
+        (0..=added).for_each(|at| self.boot(cluster, at));
+        self.wishes(cluster, Wish::of((1 << (added + 1)) - 1, 0));
+        self.recover(cluster);
+        cluster
+            .trace
+            .storage_fault(added, "is down while the others are upgraded");
+        (0..added).for_each(|at| self.upgrade(cluster, at, 0));
+        self.stop(cluster, added);
+        self.run_timeouts(cluster, 4);
+        let copies: Vec<_> = cluster.servers[..added]
+            .iter()
+            .map(|server| server.disk.copy())
+            .collect();
+        self.resume(cluster, added);
+        self.run_timeouts(cluster, 1);
+        self.upgrade(cluster, added, 0);
+        if !self.run_until(cluster, "all members count", Scenario::has_sound_identities) {
+            return;
+        }
+        let leader = self.leading(cluster);
+        if let Some((at, copy)) = copies.into_iter().enumerate().find(|(at, _)| Some(*at) != leader) {
+            self.roll_back_identity(cluster, at, copy);
+        }
+        self.recover(cluster);
+    }
+
+    /// A follower loses the end of the upgrade, but no vote or entry. Its leader gets no reply, and so
+    /// omits the roster. The follower must not report the cluster's ID without it.
+    fn roll_back_identity(&mut self, cluster: &mut Cluster, at: usize, copy: Contents) {
+        self.stop(cluster, at);
+        let disk = cluster.servers[at].disk.contents();
+        if (copy.0.hard_state, copy.base(), copy.last()) == (disk.0.hard_state, disk.base(), disk.last()) {
+            self.mount(cluster, at, copy, true, "is rolled back into the upgrade");
+        }
+        for other in self.members(cluster) {
+            self.network.cut(1 << Network::link(at, other), 1);
+        }
+        self.resume(cluster, at);
+        self.run_timeouts(cluster, 1);
+        let (known, members) = (cluster.servers[at].identity.known, cluster.oracle.members().members());
+        cluster.check(
+            IDENTITY.require(!known.has_cluster_id || members & !known.recorded == 0, || {
+                format!("{} has the cluster's ID, but not every member on record", name(at))
+            }),
+        );
+        self.network.mend();
+    }
+
     /// Restarts a member with an identity. The upgrade begins when every member has an entry of the
     /// cluster, because an empty server would look wiped. Servers that join later have the new build.
     pub(in crate::scenario) fn upgrade(&mut self, cluster: &mut Cluster, at: usize, down_us: u64) {
@@ -92,8 +148,8 @@ impl Scenario {
         }
     }
 
-    /// The operator asks for an empty server as the only voter. The cluster must go on serving, which
-    /// it cannot if the leader accepts that.
+    /// The operator asks for an empty server as the only voter, and asks again when it is a learner that
+    /// gets no entries. The cluster must go on serving, which it cannot if the leader accepts that.
     fn propose_empty_voter(&mut self, cluster: &mut Cluster) {
         let members = cluster.oracle.members();
         let empty = (0..cluster.servers.len()).find(|at| (members.members() | members.removed) >> at & 1 == 0);
@@ -105,7 +161,18 @@ impl Scenario {
             .storage_fault(empty, "is empty and proposed as the only voter");
         self.boot(cluster, empty);
         let all = steps(1 << empty, Standing::Voter).chain(steps(members.voters, Standing::Learner));
-        let _ = cluster.propose_change(self, leader, Change::new(all.collect()), false);
+        let change = Change::new(all.collect());
+        let _ = cluster.propose_change(self, leader, change.clone(), false);
+        self.network.fails_data = Some(Network::link(leader, empty));
+        self.wishes(cluster, Wish::of(members.voters, members.learners | 1 << empty));
+        cluster.run(self, cluster.now_us + 2 * self.few_rounds_us(), u64::MAX);
+        if cluster.servers[leader].identity.known.untrusted >> empty & 1 == 1 {
+            cluster.trace.storage_fault(empty, "is proposed before its admission");
+            let _ = cluster.propose_change(self, leader, change, false);
+            cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+            self.crash_for(cluster, leader, 0); // its successor has to commit another entry to admit the server
+        }
+        self.network.mend();
         self.recover(cluster);
         self.run_until(cluster, "all members count", Scenario::has_sound_identities);
     }

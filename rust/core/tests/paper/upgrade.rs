@@ -13,6 +13,7 @@ struct Cluster {
 impl Cluster {
     /// Servers without identities that have elected a leader.
     fn new(voters: Vec<NodeId>) -> Cluster {
+        crate::kit::activate_mutant();
         let group = Group::new(true);
         let mut cluster = Cluster { group, voters };
         (0..3).for_each(|at| cluster.start(at, None));
