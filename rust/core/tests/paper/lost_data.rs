@@ -137,6 +137,28 @@ fn rule_77_a_snapshot_does_not_keep_the_first_entry() {
     trio.snapshot(replaced);
 }
 
+/// The host stores the commit index after the log, and crashes in between.
+#[test]
+fn rule_77_a_server_starts_with_the_commit_index_of_its_discarded_entry() {
+    let (mut trio, [leader, replaced, removed]) = Trio::bootstrapped(0);
+    trio.change(&[(removed, Standing::Removed)]);
+    trio.servers[removed] = None;
+    trio.bootstrap(replaced, &[leader as NodeId + 1, replaced as NodeId + 1]);
+    trio.disks[replaced].0.commit_index = 1;
+    trio.start(&[replaced]);
+    for _ in 0..100 {
+        trio.tick(
+            10,
+            |outgoing| matches!(&outgoing.envelope.message, Message::AppendEntries(m) if !m.entries.is_empty()),
+        );
+    }
+    assert_eq!(trio.raft(replaced).status().last_index, 0);
+    trio.start(&[replaced]);
+    assert_eq!(trio.commit(replaced), 0);
+    trio.run(10_000);
+    assert_eq!(trio.commit(replaced), trio.commit(leader));
+}
+
 #[test]
 fn rule_77_a_first_storage_must_name_the_initial_members() {
     let mut trio = Trio::stopped(0, Vec::new());

@@ -61,6 +61,10 @@ impl Raft {
             own.origin = origin(&config, &restored); // the operator may have corrected the voters
         }
         roster.add(config.id, 0, Record::Storage(own.storage));
+        // Discarding the first entry lowers the commit index, which the host may store later (rule 77).
+        if carrier == Some(1) && restored.entries.is_empty() && restored.commit_index == 1 {
+            restored.commit_index = 0;
+        }
         let commit = commit.min(base.saturating_add(restored.entries.len() as Index));
         restored.commit_index = restored.commit_index.max(commit);
         let mut raft = Raft::new(config, restored, now_ms)?;
