@@ -55,8 +55,9 @@ impl Scenario {
         let mut rng = dice(self.plan.seed, Purpose::Bandwidth, 1, 0);
         let case = rng.random_range(0..10);
         // The core measures no rate for a host in the style of etcd, so a burst may depose its leader.
+        // It also remembers only the latest request to each follower, and so not the oldest.
         let is_like_etcd = self.plan.setup.service.carry_us.is_some() && self.plan.setup.coalesce_ms == 0;
-        if case == 9 || is_like_etcd && (3..6).contains(&case) {
+        if case == 9 || is_like_etcd && matches!(case, 3..=5 | 8) {
             return;
         }
         // Snapshots would replace entries, and reordered requests are sent again.
@@ -66,6 +67,10 @@ impl Scenario {
             service.snapshot_due = Index::MAX;
         }
         cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        // Such a host has declared the order all along, and its leader may have seen that disproved.
+        if let Some(leader) = self.leading(cluster).filter(|_| is_like_etcd && case == 6) {
+            self.crash_for(cluster, leader, 0);
+        }
         self.recover(cluster);
         let Some(leader) = self.leading(cluster) else { return };
         let Some(follower) = self.members(cluster).find(|at| *at != leader) else {

@@ -171,7 +171,7 @@ impl Scenario {
         }
     }
 
-    fn crash_for(&mut self, cluster: &mut Cluster, at: usize, down_us: u64) {
+    pub(super) fn crash_for(&mut self, cluster: &mut Cluster, at: usize, down_us: u64) {
         self.troubles.down_us[at] = down_us;
         cluster.crash(self, at);
     }
