@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -73,12 +74,41 @@ func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 
 // hasFile reports whether a snapshot names a file that is in dir and has its length.
 func hasFile(dir string, snapshot *StoredSnapshot) bool {
-	ref := referenceIn(snapshot.Data)
-	if ref == nil {
+	_, state, _ := unwrap(snapshot.Data)
+	ref, err := decodeReference(state)
+	if err != nil {
 		return false
 	}
 	info, err := os.Stat(filepath.Join(dir, ref.name))
 	return err == nil && uint64(info.Size()) == ref.size
+}
+
+// replaceMissingFile writes the snapshot's file again if it is missing and the FSM is at its index.
+// A running node could replace it only after another commit.
+func (d *durableState) replaceMissingFile(fsm FSM, files *files, stored *Stored) error {
+	snapshot := &stored.Snapshot
+	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index || hasFile(files.folder, snapshot) {
+		return nil
+	}
+	write, err := fsm.(Saver).Save()
+	var ref *reference
+	if err == nil {
+		ref, err = files.write(snapshot.Index, write, nil)
+	}
+	if err != nil {
+		return fmt.Errorf("%w: replacing the missing file of index %d: %w", ErrSnapshotFailed, snapshot.Index, err)
+	}
+	// The same state may have been written as other bytes, and then has another name. A storage takes
+	// only a later snapshot, so it keeps the old name until then.
+	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
+	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.encode())
+	entries, _ := os.ReadDir(files.folder)
+	for _, entry := range entries {
+		if name := entry.Name(); name != ref.name && strings.HasPrefix(name, fileIndex(snapshot.Index)) {
+			os.Remove(filepath.Join(files.folder, name))
+		}
+	}
+	return nil
 }
 
 // syncFSM runs on the applier. It makes a DurableFSM durable up to index, and stops the node if that fails.

@@ -7,10 +7,10 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"slices"
 	"strings"
 	"sync"
-	"sync/atomic"
 	"testing"
 	"time"
 
@@ -33,9 +33,6 @@ type ledger struct {
 	failures      map[string]error // by method
 	ignoresSync   bool
 }
-
-// padding makes every snapshot of a ledger differ from all earlier ones.
-var padding atomic.Int64
 
 type ledgerCounts struct{ applied, batches, saves, restores int }
 
@@ -75,7 +72,7 @@ func (l *ledger) Save() (func(io.Writer) error, error) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts.saves++
-	state += strings.Repeat(" ", int(padding.Add(1))) // snapshots need not be canonical
+	state += strings.Repeat(" ", rand.IntN(1000)) // snapshots need not be canonical
 	return func(w io.Writer) error { _, err := io.WriteString(w, state); return err }, l.failures["Save"]
 }
 

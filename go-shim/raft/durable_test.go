@@ -81,8 +81,8 @@ func TestDurableFSMReplacesAMissingFileWithoutACommit(t *testing.T) {
 			c.Start(leader)
 			files, _ := os.ReadDir(c.dirs[leader])
 			after, _ := c.Stores[leader].Load()
-			if len(files) != 2 || !bytes.Equal(before.Snapshot.Data, after.Snapshot.Data) { // a disk rejects a second snapshot at one index
-				c.Errorf("after the repair: files %v, want the new one and its record; snapshot %q, before %q", files, after.Snapshot.Data, before.Snapshot.Data)
+			if len(files) != 1 || !bytes.Equal(before.Snapshot.Data, after.Snapshot.Data) { // a disk rejects a second snapshot at one index
+				c.Errorf("after the repair: files %v, snapshot %q, before %q", files, after.Snapshot.Data, before.Snapshot.Data)
 			}
 		}
 		c.Start(follower)

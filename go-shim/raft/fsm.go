@@ -60,9 +60,6 @@ type BatchFSM interface {
 //
 // Only the index is checked, so files from another cluster can go undetected.
 //
-// At startup the node also verifies its snapshot file, if it has one, and replaces a missing or
-// corrupt file from the FSM. New waits for that only if the FSM is exactly at the snapshot's index.
-//
 // FSM.Restore need not be atomic, provided that DurableIndex stays below the snapshot's index until
 // the whole state is durable. If a crash interrupts Restore, the node then calls it again.
 type DurableFSM interface {

@@ -58,8 +58,6 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err := errors.Join(config.checkMembers(&stored), config.checkForm(&stored.Snapshot)); err != nil {
 		return nil, err
 	}
-	loaded := referenceIn(stored.Snapshot.Data)
-	stored.Snapshot.followReplacement(config.SnapshotDir)
 	durable, err := config.checkDurable(fsm, &stored)
 	if err != nil {
 		return nil, err
@@ -72,7 +70,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err != nil {
 		return nil, err
 	}
-	if err := durable.replaceBadFile(fsm, files, &stored.Snapshot, loaded); err != nil {
+	if err := durable.replaceMissingFile(fsm, files, &stored); err != nil {
 		files.close()
 		return nil, err
 	}
@@ -84,8 +82,6 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	n := newNode(&config, fsm, storage, transport, machine, files)
 	n.mu.Lock()
 	n.replica.durable = durable
-	n.replica.snapshots.setName(stored.Snapshot.Data)
-	name := n.replica.snapshots.name
 	snapshot, err := n.replica.load(&config, &stored)
 	addresses := n.replica.addresses.takeUpdates()
 	n.mu.Unlock()
@@ -96,9 +92,6 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	}
 	n.setAddresses(addresses)
 	n.run(snapshot)
-	if durable.atStart > stored.Snapshot.Index { // neither Restore nor replaceBadFile reads the file
-		n.verifySnapshotSoon(name, false)
-	}
 	return n, nil
 }
 

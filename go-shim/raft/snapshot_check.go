@@ -14,12 +14,14 @@ import (
 // returns the file's path. Pass that server's Storage and Config.SnapshotDir. The path is empty if
 // the server needs no file, because it has no snapshot or because its DurableFSM holds the state.
 // CheckSnapshot returns ErrCorrupt if the file is missing or corrupt. It changes nothing.
+//
+// A server with a DurableFSM starts without the file and replaces it. CheckSnapshot may report the
+// old file as missing until that server's next snapshot.
 func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error) {
 	stored, err := storage.Load()
 	if err != nil {
 		return "", fmt.Errorf("raft: loading from storage: %w", err)
 	}
-	stored.Snapshot.followReplacement(snapshotDir)
 	data := stored.Snapshot.Data
 	if len(stored.WholeState) > 0 {
 		data = stored.WholeSnapshot

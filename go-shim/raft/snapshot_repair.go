@@ -8,20 +8,20 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/internal/core"
 )
 
 // A running node has its state in the FSM, so it can replace a snapshot file that is corrupt or
-// missing. It checks the file whenever another server or a backup reads it, and when a DurableFSM
-// starts without reading it.
+// missing. It checks the file whenever another server or a backup reads it.
 
 // verifySnapshotSoon starts a check of the stored snapshot's file, if it has this name. A resumed
 // download needs none after a good one: if it ends with a wrong checksum, it starts again from 0.
 func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node replaces nothing
 		s, index := &r.snapshots, r.snapshots.stored
-		if name == "" || name != s.name || s.isVerifying || s.isCorrupt || isResumed && s.verified == name {
+		if s.isVerifying || s.isCorrupt || isResumed && s.verified == name || !strings.HasPrefix(name, fileIndex(index)) {
 			return nil
 		}
 		s.isVerifying = true

@@ -23,7 +23,6 @@ const snapshotPause = 10 * time.Second
 type snapshotState struct {
 	files        *files // nil unless snapshots are files
 	stored       uint64 // index of the latest snapshot in storage
-	name         string // the name of its file; empty if it has none
 	taken        uint64 // index of the latest snapshot file that this node wrote
 	requested    uint64 // TakeSnapshot waits for a snapshot that includes this index
 	announced    uint64 // index of the latest snapshot that this node had to fetch
@@ -40,17 +39,6 @@ type snapshotState struct {
 // isBusy reports whether a snapshot is in progress. That lasts until storage has it: until then
 // the core still reports the size of the log from before the snapshot.
 func (s *snapshotState) isBusy() bool { return s.isWriting || s.stored < s.taken }
-
-// setName takes the file's name from the stored snapshot's data.
-func (s *snapshotState) setName(data []byte) {
-	if s.files == nil {
-		return
-	}
-	s.name = ""
-	if ref := referenceIn(data); ref != nil {
-		s.name = ref.name
-	}
-}
 
 // Snapshot gives the node a snapshot of the state machine, so that the node can discard the log up
 // to index. The node copies data, which must be the state after applying the entry at index.
@@ -236,11 +224,10 @@ func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {
 	}
 }
 
-// snapshotStored notes that storage has a new snapshot, and removes older files. It keeps
+// snapshotStored notes that storage has the snapshot at index, and removes older files. It keeps
 // the ones that the applier may still open or that an active follower is fetching.
-func (r *replica) snapshotStored(snapshot *StoredSnapshot) {
-	s, index := &r.snapshots, snapshot.Index
-	s.setName(snapshot.Data)
+func (r *replica) snapshotStored(index uint64) {
+	s := &r.snapshots
 	s.stored, s.failure, s.fetchFailure, s.isCorrupt = index, nil, nil, false
 	if s.files == nil {
 		return

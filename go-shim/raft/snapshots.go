@@ -78,13 +78,6 @@ func decodeReference(b []byte) (*reference, error) {
 	return ref, nil
 }
 
-// referenceIn returns the reference in a service's snapshot, or nil if the snapshot names no file.
-func referenceIn(snapshot []byte) *reference {
-	_, state, _ := unwrap(snapshot)
-	ref, _ := decodeReference(state)
-	return ref
-}
-
 // writer is a snapshot that is being written.
 type writer struct {
 	*bufio.Writer
