@@ -7,7 +7,6 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
-	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -18,10 +17,10 @@ type links []link
 
 type link struct {
 	id         uint64
-	hasReplied bool          // since the latest check
-	repliedAt  time.Duration // the latest check that found a reply, or that began to expect one
-	failure    error         // why a request failed, if none has succeeded since
-	isSilent   bool          // reported as unreachable
+	hasReplied bool  // since the latest check
+	checks     int   // since a reply is expected, including the check that began to expect it
+	failure    error // why a request failed, if none has succeeded since
+	isSilent   bool  // reported as unreachable
 }
 
 var (
@@ -109,23 +108,22 @@ func (r *replica) neededServers() []uint64 {
 
 // checkLinks logs each server that stops replying, once, and when it replies again.
 func (r *replica) checkLinks() {
-	now := r.timer.elapsed
 	isBlocked := r.savingFor() > r.electionTimeout/2 // no request leaves
 	var checked links
 	for _, id := range r.neededServers() {
-		l := link{id: id, repliedAt: now}
+		l := link{id: id}
 		if known := r.links.find(id); known != nil {
 			l = *known
 		}
-		switch {
+		switch l.checks++; {
 		case l.hasReplied && l.isSilent:
 			r.logLater(slog.LevelInfo, "raft: a server replies again", "server", id)
 			fallthrough
 		case l.hasReplied:
-			l.hasReplied, l.isSilent, l.repliedAt = false, false, now
+			l.hasReplied, l.isSilent, l.checks = false, false, 1
 		case isBlocked:
-			l.repliedAt = now
-		case !l.isSilent && now-l.repliedAt > r.electionTimeout*5/4: // the second check without a reply
+			l.checks = 1
+		case !l.isSilent && l.checks > 2:
 			l.isSilent = true
 			r.logLater(slog.LevelWarn, "raft: a server is unreachable", "server", id, "address", r.addresses.current(id), "cause", cmp.Or(l.failure, errNoReply))
 		}
