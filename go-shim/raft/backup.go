@@ -7,7 +7,6 @@ import (
 	"io"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 )
 
@@ -71,11 +70,11 @@ type backupSource struct {
 func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
 	dir := n.files.folder
 	for {
-		index, err := n.TakeSnapshot(ctx)
+		index, name, err := n.takeSnapshot(ctx)
 		if err != nil {
 			return nil, err
 		}
-		file, err := openBackupSource(dir, index)
+		file, err := openBackupSource(dir, name, index)
 		if !errors.Is(err, os.ErrNotExist) {
 			return file, err
 		}
@@ -85,27 +84,17 @@ func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
 	}
 }
 
-func openBackupSource(dir string, index uint64) (*backupSource, error) {
-	entries, err := os.ReadDir(dir)
+func openBackupSource(dir, name string, index uint64) (*backupSource, error) {
+	file, err := os.Open(filepath.Join(dir, name))
 	if err != nil {
 		return nil, err
 	}
-	for _, entry := range entries {
-		name := entry.Name()
-		if !strings.HasPrefix(name, fileIndex(index)) || !strings.HasSuffix(name, ".snapshot") {
-			continue
-		}
-		stat, err := entry.Info()
-		if err != nil {
-			return nil, err
-		}
-		file, err := os.Open(filepath.Join(dir, name))
-		if err != nil {
-			return nil, err
-		}
-		return &backupSource{ReadCloser: file, name: name, index: index, size: stat.Size()}, nil
+	stat, err := file.Stat()
+	if err != nil {
+		file.Close()
+		return nil, err
 	}
-	return nil, os.ErrNotExist
+	return &backupSource{ReadCloser: file, name: name, index: index, size: stat.Size()}, nil
 }
 
 // contextWriter fails once its context has ended.

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -87,6 +88,27 @@ func TestBackupOutlivesItsSnapshotFile(t *testing.T) {
 		}))
 		if err != nil || stateOf(c.T, backup.Bytes()) != "a" || node.State().SnapshotIndex <= info.Index {
 			c.Fatalf("%+v, %v, %q, %+v", info, err, backup.Bytes(), node.State())
+		}
+	})
+}
+
+// The directory may also hold a file of the same index that the log does not name.
+func TestBackupCopiesTheFileThatTheLogNames(t *testing.T) {
+	filed(t, func(c *cluster, dir func(id uint64) string) {
+		c.StartAll()
+		c.propose("a")
+		node := c.Leader()
+		index, err := node.TakeSnapshot(c.Context())
+		if err != nil {
+			c.Fatal(err)
+		}
+		other := filepath.Join(dir(c.id(node)), fmt.Sprintf("%020d-0.snapshot", index))
+		if err := os.WriteFile(other, []byte("b"), 0o600); err != nil {
+			c.Fatal(err)
+		}
+		var backup bytes.Buffer
+		if _, err := node.Backup(c.Context(), &backup); err != nil || stateOf(c.T, backup.Bytes()) != "a" {
+			c.Fatalf("%v, %q", err, backup.Bytes())
 		}
 	})
 }

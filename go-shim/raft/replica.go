@@ -105,11 +105,11 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 	r.refresh()
 	r.observer = newObserver(config)
 	r.observer.Made(&r.state)
-	r.snapshots.stored = r.state.SnapshotIndex
 	snapshot := &core.Snapshot{Index: r.state.SnapshotIndex, Term: r.state.SnapshotTerm, Data: stored.Snapshot.Data}
 	if len(stored.WholeState) > 0 {
 		snapshot.Data = stored.WholeSnapshot
 	}
+	r.snapshots.setStored(snapshot.Index, snapshot.Data)
 	if r.isService && snapshot.Index > 0 {
 		addresses, _, err := unwrap(snapshot.Data)
 		if err == nil {

@@ -23,6 +23,7 @@ const snapshotPause = 10 * time.Second
 type snapshotState struct {
 	files        *files // nil unless snapshots are files
 	stored       uint64 // index of the latest snapshot in storage
+	name         string // of its file; empty if it has none
 	taken        uint64 // index of the latest snapshot file that this node wrote
 	requested    uint64 // TakeSnapshot waits for a snapshot that includes this index
 	announced    uint64 // index of the latest snapshot that this node had to fetch
@@ -39,6 +40,17 @@ type snapshotState struct {
 // isBusy reports whether a snapshot is in progress. That lasts until storage has it: until then
 // the core still reports the size of the log from before the snapshot.
 func (s *snapshotState) isBusy() bool { return s.isWriting || s.stored < s.taken }
+
+// setStored records the snapshot that storage has.
+func (s *snapshotState) setStored(index uint64, data []byte) {
+	if s.stored, s.name = index, ""; s.files == nil {
+		return
+	}
+	_, state, _ := unwrap(data)
+	if ref, err := decodeReference(state); err == nil {
+		s.name = ref.name
+	}
+}
 
 // Snapshot gives the node a snapshot of the state machine, so that the node can discard the log up
 // to index. The node copies data, which must be the state after applying the entry at index.
@@ -92,11 +104,17 @@ func (r *replica) compact(index uint64, data []byte) error {
 // cannot be written. If ctx ends first, the snapshot may still be taken. The FSM must not call
 // TakeSnapshot, because the snapshot waits for the FSM.
 func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
+	index, _, err = n.takeSnapshot(ctx)
+	return index, err
+}
+
+// takeSnapshot also returns the name of the snapshot's file.
+func (n *Node) takeSnapshot(ctx context.Context) (index uint64, name string, err error) {
 	if n.files == nil {
-		return 0, fmt.Errorf("%w: TakeSnapshot needs a SnapshotDir: without one, pass the state to Node.Snapshot", ErrConfig)
+		return 0, "", fmt.Errorf("%w: TakeSnapshot needs a SnapshotDir: without one, pass the state to Node.Snapshot", ErrConfig)
 	}
 	if err := ctx.Err(); err != nil {
-		return 0, err
+		return 0, "", err
 	}
 	n.mu.Lock()
 	// A Propose returns before the rest of its batch is applied, so the target includes that batch.
@@ -107,7 +125,7 @@ func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
 		case s.isCorrupt && r.state.Role != core.Leader && r.state.LastIndex <= s.stored:
 			return false, s.failure
 		case s.stored >= target && !s.isCorrupt && !r.durable.isCheckpoint:
-			index = s.stored
+			index, name = s.stored, s.name
 			return true, nil
 		case s.isBusy():
 		case s.failure != nil && r.counters.SnapshotFailures > failures:
@@ -118,7 +136,7 @@ func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
 		}
 		return false, nil
 	})
-	return index, err
+	return index, name, err
 }
 
 // checkSnapshotSoon makes the applier check whether a snapshot is due.
@@ -226,9 +244,10 @@ func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {
 
 // snapshotStored notes that storage has the snapshot at index, and removes older files. It keeps
 // the ones that the applier may still open or that an active follower is fetching.
-func (r *replica) snapshotStored(index uint64) {
+func (r *replica) snapshotStored(index uint64, data []byte) {
 	s := &r.snapshots
-	s.stored, s.failure, s.fetchFailure, s.isCorrupt = index, nil, nil, false
+	s.setStored(index, data)
+	s.failure, s.fetchFailure, s.isCorrupt = nil, nil, false
 	if s.files == nil {
 		return
 	}

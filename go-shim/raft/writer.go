@@ -230,7 +230,7 @@ func (r *replica) acknowledge(b *batch) {
 		r.counters.Saves++
 		r.counters.SaveTime += r.timer.elapsed - r.writer.busySince
 		if isSnapshotNew {
-			r.snapshotStored(b.change.Snapshot.Index)
+			r.snapshotStored(b.change.Snapshot.Index, b.change.Snapshot.Data)
 			r.durable.isCheckpoint = r.durable.isEnabled && isCheckpoint(b.change.Snapshot.Data)
 		}
 	}
