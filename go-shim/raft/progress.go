@@ -143,7 +143,7 @@ func (r *replica) alignCheck() {
 	}
 }
 
-// checkHealth runs at least once per election timeout. It renews the evidence and logs what has changed.
+// checkHealth runs about once per election timeout. It renews the evidence and logs what has changed.
 func (r *replica) checkHealth() {
 	h := &r.health
 	h.check = alarmIn(milliseconds(r.timer.elapsed), r.electionTimeout)

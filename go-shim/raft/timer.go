@@ -99,9 +99,10 @@ func (r *replica) align(wait time.Duration) time.Duration {
 	return wait - past
 }
 
-// grid is the interval to which align rounds. It takes little of the followers' margin.
+// grid is the interval to which align rounds. It takes little of the followers' margin, of which
+// the core's clock may already take a millisecond.
 func (s *settings) grid() time.Duration {
-	return max(min(s.heartbeat, s.electionTimeoutMin-s.heartbeat)/8, 1)
+	return max(min(s.heartbeat, s.electionTimeoutMin-s.heartbeat-time.Millisecond)/8, 1)
 }
 
 func (n *Node) onTimer() {

@@ -144,7 +144,8 @@ func (r *Recorder) RecordAll(events []Event) {
 }
 
 // RecordAt is like [Recorder.RecordAll], but stamps the events with the given time instead of the
-// current time. The given time should be in the recent past.
+// current time. The given time should be in the recent past. If it is a second or more before the
+// previous event's, that counts as a jump of the clock, and later events appear late by as much.
 func (r *Recorder) RecordAt(at time.Time, events []Event) {
 	if r == nil || len(events) == 0 {
 		return
