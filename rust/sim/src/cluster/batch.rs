@@ -65,6 +65,7 @@ impl Cluster {
         (server.batch, server.batch_commit) = (Some(batch), server.status.commit_index);
         server.identity.taken = server.identity.known;
         server.identity.sender.has_cluster_id = server.identity.known.has_cluster_id;
+        server.identity.sender.recorded = server.identity.known.recorded;
         self.advance(scenario, at);
         true
     }

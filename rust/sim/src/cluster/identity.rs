@@ -31,6 +31,8 @@ pub(crate) struct Sender {
     /// Its storage has another history than the cluster.
     pub(crate) is_foreign: bool,
     pub(crate) has_cluster_id: bool,
+    /// The servers that it has on record.
+    pub(crate) recorded: u32,
     /// It was bootstrapped with other members than the initial ones.
     pub(crate) has_other_members: bool,
     /// Counts the server's disks.
@@ -112,8 +114,11 @@ impl Cluster {
         let differs = own.sender.has_other_members && !has_id || sender.has_other_members && !sender_has_id;
         let predates = self.is_upgraded && !(has_id && sender_has_id);
         let is_unrecorded = is_removed(at) || is_removed(from) || is_replaced;
+        // A delayed message may also be older than its sender's record of the receiver.
+        let is_unknown = own.sender.has_other_members && !has_id && sender.recorded >> at & 1 == 0;
         let is_foreign = sender.is_foreign || own.sender.is_foreign;
-        let may_conflict = is_foreign || (differs || predates) && is_unrecorded || differs && !has_id && !sender_has_id;
+        let may_conflict =
+            is_foreign || is_unknown || (differs || predates) && is_unrecorded || differs && !has_id && !sender_has_id;
         own.cause = may_conflict.then_some(from);
         if may_conflict {
             own.conflict_until_ms[from] =
