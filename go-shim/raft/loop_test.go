@@ -123,6 +123,7 @@ func TestCallersLeaveWritesToTheWriter(t *testing.T) {
 			t.Errorf("Start and a reply waited %v for storage", took)
 		}
 		time.Sleep(time.Second)
+		synctest.Wait() // a tick is due at this instant, and would give the endless work to the writer
 		n.mu.Lock()
 		machine.endless = true
 		n.mu.Unlock()
