@@ -78,6 +78,7 @@ type site struct {
 	every    int    // snapshots after so many commands; 0: none
 	padding  string // of the snapshots
 	logs     [][]interface{}
+	commands map[int]interface{} // the latest that a server has applied, by index
 
 	keepSnapshot, oneProcess bool
 }
@@ -89,6 +90,7 @@ func onSite(t *testing.T, size int, f func(s *site)) {
 			rafts: make([]*Raft, size), disks: make([]*disk, size), channels: make([]chan ApplyMsg, size),
 			services: make([]sync.WaitGroup, size),
 			cut:      make([]bool, size), lives: make([]int, size), logs: make([][]interface{}, size),
+			commands: map[int]interface{}{},
 		}
 		for me := range size {
 			s.disks[me] = &disk{}
@@ -189,13 +191,16 @@ func (s *site) serve(me int) *Raft {
 	return rf
 }
 
-// ingest makes the log what a snapshot says: numbers 1 to its length.
+// ingest makes the log what a snapshot says: the first so many commands.
 func (s *site) ingest(me int, snapshot []byte) int {
 	var count int
 	fmt.Sscanf(string(snapshot), "first %d", &count)
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.logs[me] = make([]interface{}, count)
+	for i := range count {
+		s.logs[me][i] = s.commands[i+1]
+	}
 	return count
 }
 
@@ -214,6 +219,7 @@ func (s *site) apply(me int, rf *Raft, m ApplyMsg) {
 	}
 	s.mu.Lock()
 	s.logs[me] = append(s.logs[me], m.Command)
+	s.commands[m.CommandIndex] = m.Command
 	applied := len(s.logs[me])
 	s.mu.Unlock()
 	if m.CommandIndex != applied {
