@@ -266,13 +266,15 @@ func TestDescribe(t *testing.T) {
 	if !ok || request != want {
 		t.Errorf("got %+v, %v", request, ok)
 	}
-	other := Make(Options{
-		Servers: 2, Me: 1, Persister: &disk{}, Deliver: func(ApplyMsg, <-chan struct{}) bool { return true },
-		Call: func(int, string, []byte, *[]byte) bool { return false },
-	})
-	defer other.Kill()
 	var reply []byte
-	other.Step(requests[0], &reply)
+	synctest.Test(t, func(t *testing.T) {
+		other := Make(Options{
+			Servers: 2, Me: 1, Persister: &disk{}, Deliver: func(ApplyMsg, <-chan struct{}) bool { return true },
+			Call: func(int, string, []byte, *[]byte) bool { return false },
+		})
+		defer other.Kill()
+		other.Step(requests[0], &reply)
+	})
 	if m, ok := trace.Describe(step, reply, true); !ok || m != (trace.Message{Type: trace.RequestVote, Known: true, Term: 1, OK: true}) {
 		t.Errorf("got %+v, %v", m, ok)
 	}
