@@ -31,13 +31,7 @@ func Example() {
 	var network transport.Network
 	nodes := map[uint64]*raft.Node{}
 	for id := uint64(1); id <= 3; id++ {
-		config := raft.Config{
-			ID:                 id,
-			Voters:             []uint64{1, 2, 3},
-			ElectionTimeoutMin: 150 * time.Millisecond,
-			ElectionTimeoutMax: 300 * time.Millisecond,
-			HeartbeatInterval:  30 * time.Millisecond,
-		}
+		config := raft.Config{ID: id, Voters: []uint64{1, 2, 3}}
 		node, err := raft.New(config, &register{}, &storage.Memory{}, network.Endpoint(id))
 		if err != nil {
 			log.Fatal(err)
