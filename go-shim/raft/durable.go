@@ -26,13 +26,14 @@ func isCheckpoint(snapshot []byte) bool {
 
 // durableState tracks the checkpoints of a DurableFSM.
 type durableState struct {
-	isEnabled    bool
-	atStart      uint64            // the FSM had applied the log up to here before the node started; it never changes
-	skipsRestore bool              // that includes the stored snapshot
-	isCheckpoint bool              // the stored snapshot has no file
-	synced       uint64            // the index of the latest Sync for a checkpoint
-	holdUntil    uint64            // until this time a new file is not replaced, so that its readers can find it
-	deferred     map[uint64]uint64 // by follower, the ID of an InstallSnapshot that waits for a file
+	isEnabled       bool
+	atStart         uint64            // the FSM had applied the log up to here before the node started; it never changes
+	skipsRestore    bool              // that includes the stored snapshot
+	hasReplacedFile bool              // at startup
+	isCheckpoint    bool              // the stored snapshot has no file
+	synced          uint64            // the index of the latest Sync for a checkpoint
+	holdUntil       uint64            // until this time a new file is not replaced, so that its readers can find it
+	deferred        map[uint64]uint64 // by follower, the ID of an InstallSnapshot that waits for a file
 }
 
 // checkDurable compares the FSM with the storage. It raises the stored commit index to the FSM's index.
@@ -101,6 +102,7 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *files, stored *Stored)
 	// The same state may have been written as other bytes, and then has another name. A storage takes
 	// only a later snapshot, so it keeps the old name until then.
 	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
+	d.hasReplacedFile = true
 	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.encode())
 	entries, _ := os.ReadDir(files.folder)
 	for _, entry := range entries {

@@ -87,6 +87,9 @@ func TestDurableFSMReplacesAMissingFileWithoutACommit(t *testing.T) {
 		}
 		c.Start(follower)
 		c.agree()
+		if !strings.Contains(c.Logs(), "the snapshot file was missing or truncated") {
+			c.Errorf("the repair is not logged:\n%s", c.Logs())
+		}
 		c.write(leader, 1)
 		c.Start(leader)
 		c.Start(6 - leader - follower)

@@ -65,10 +65,9 @@ type BatchFSM interface {
 type DurableFSM interface {
 	Saver
 	// DurableIndex returns the index of the last log entry whose effect is stored on disk, or 0 for
-	// an empty state. The node calls it at startup, and the state must then be exactly the result
-	// of the entries up to that index. To ensure this, store each entry's index in the same
-	// transaction as the entry's effect. It is acceptable for a crash to lose the entries that were
-	// applied since the last Sync.
+	// an empty state. At startup, the state must be exactly the result of the entries up to that
+	// index. To ensure this, store each entry's index in the same transaction as the entry's effect.
+	// It is acceptable for a crash to lose the entries that were applied since the last Sync.
 	DurableIndex() (uint64, error)
 	// Sync makes the current state durable, together with the given log index, which DurableIndex
 	// must return after a restart. The node calls Sync before it discards log entries, and after

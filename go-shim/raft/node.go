@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"log/slog"
 	"sync"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -83,6 +84,9 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	n.mu.Lock()
 	n.replica.durable = durable
 	snapshot, err := n.replica.load(&config, &stored)
+	if err == nil && durable.hasReplacedFile {
+		n.replica.logLater(slog.LevelWarn, "raft: the snapshot file was missing or truncated, and is replaced", "index", stored.Snapshot.Index)
+	}
 	addresses := n.replica.addresses.takeUpdates()
 	n.mu.Unlock()
 	if err != nil {
