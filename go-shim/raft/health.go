@@ -37,8 +37,8 @@ var (
 // with a warning needs attention, but can still serve clients.
 var (
 	// ErrSnapshotFailed reports that the latest snapshot file could not be written, or is corrupt.
-	// The log keeps growing while no snapshot can be written. The node retries every 10 seconds. The
-	// error wraps the cause.
+	// The log keeps growing while no snapshot can be written. The node retries every 10 seconds, but
+	// a follower can replace a corrupt file only after the next command. The error wraps the cause.
 	ErrSnapshotFailed = errors.New("raft: snapshot failed")
 	// ErrCertificate is a warning from Health that this server's TLS certificate expires soon or has
 	// expired.
@@ -182,7 +182,7 @@ func (r *replica) leaderlessError(now time.Duration) error {
 	case len(members.Voters) == 0:
 		return fmt.Errorf("%w: no leader has added server %d yet: add it to a cluster", ErrNoLeader, id)
 	}
-	if silent := r.describeLinks(func(l link) bool { return l.isSilent || l.failure != nil }); silent != "" {
+	if silent := r.describeLinks(func(l link) bool { return l.isSilent || l.isNew || l.failure != nil }); silent != "" {
 		if slices.ContainsFunc(r.links, func(l link) bool { return errors.Is(l.failure, errNoAddresser) }) {
 			return fmt.Errorf("%w%s: give it a method SetAddress; a wrapper gets one by embedding *transport.Group", ErrNoLeader, silent)
 		}

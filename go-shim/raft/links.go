@@ -12,11 +12,12 @@ import (
 )
 
 // links has the outcome of the requests to each server that this one needs in its present role.
-// The health check adds and removes them, in order of ID.
+// They are in order of ID. The health check removes those that are no longer needed.
 type links []link
 
 type link struct {
 	id         uint64
+	isNew      bool  // no check has found a reply yet
 	hasReplied bool  // since the latest check
 	checks     int   // since a reply is expected, including the check that began to expect it
 	failure    error // why a request failed, if none has succeeded since
@@ -106,12 +107,23 @@ func (r *replica) neededServers() []uint64 {
 	return slices.DeleteFunc(slices.Compact(needed), func(id uint64) bool { return id == r.state.ID })
 }
 
+// addLinks follows a change of role. It begins to expect replies from the servers that the new role
+// needs, and keeps what is known about the others until the next check.
+func (r *replica) addLinks() {
+	for _, id := range r.neededServers() {
+		if r.links.find(id) == nil {
+			r.links = append(r.links, link{id: id, isNew: true})
+		}
+	}
+	slices.SortFunc(r.links, func(a, b link) int { return cmp.Compare(a.id, b.id) })
+}
+
 // checkLinks logs each server that stops replying, once, and when it replies again.
 func (r *replica) checkLinks() {
 	isBlocked := r.savingFor() > r.electionTimeout/2 // no request leaves
 	var checked links
 	for _, id := range r.neededServers() {
-		l := link{id: id}
+		l := link{id: id, isNew: true}
 		if known := r.links.find(id); known != nil {
 			l = *known
 		}
@@ -120,7 +132,7 @@ func (r *replica) checkLinks() {
 			r.logLater(slog.LevelInfo, "raft: a server replies again", "server", id)
 			fallthrough
 		case l.hasReplied:
-			l.hasReplied, l.isSilent, l.checks = false, false, 1
+			l = link{id: id, checks: 1, failure: l.failure}
 		case isBlocked:
 			l.checks = 1
 		case !l.isSilent && l.checks > 2:

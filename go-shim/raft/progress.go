@@ -55,7 +55,10 @@ func (r *replica) noteLeader() {
 			}
 		}
 	}
-	if h.hasLeader = r.state.HasLeader; !h.hasLeader || !r.isService {
+	if h.hasLeader = r.state.HasLeader; !r.isService {
+		return
+	}
+	if r.addLinks(); !h.hasLeader {
 		return
 	}
 	r.sampleCommits(now)

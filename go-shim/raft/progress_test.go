@@ -205,6 +205,27 @@ func TestServerIsHealthyAsSoonAsALongOutageEnds(t *testing.T) {
 	})
 }
 
+// Servers that hang reject no request, so only the lack of replies shows them.
+func TestHealthNamesServersThatHang(t *testing.T) {
+	for offset := time.Duration(0); offset < 2*time.Second; offset += 170 * time.Millisecond {
+		routed(t, 3, func(c *cluster, _ *raft.Node) {
+			time.Sleep(offset)
+			c.Network.Filter(func(_, _ uint64, _ []byte) bool {
+				time.Sleep(30 * time.Second)
+				return false
+			})
+			for waited := time.Duration(0); waited < 2*detection; waited += 100 * time.Millisecond {
+				for _, node := range c.Nodes {
+					if err := node.Health(); waited >= detection || err != nil && err != raft.ErrNoLeader {
+						c.expectHealth(node, raft.ErrNoLeader, "no reply from server")
+					}
+				}
+				time.Sleep(100 * time.Millisecond)
+			}
+		})
+	}
+}
+
 func TestHealthWithoutALeaderSaysWhatToDo(t *testing.T) {
 	routed(t, 4, func(c *cluster, leader *raft.Node) {
 		removed := c.other(leader)
