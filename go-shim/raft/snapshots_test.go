@@ -279,6 +279,7 @@ func TestSnapshotFromALeaderThatItDoesNotName(t *testing.T) {
 			if err := c.Nodes[id-1].TransferLeadership(ctx, id); err != nil {
 				t.Fatal(err)
 			}
+			c.Until("the new server leads", func() bool { return c.Nodes[id].State().Role == raft.Leader })
 		}
 	})
 }
