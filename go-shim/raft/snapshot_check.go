@@ -15,8 +15,8 @@ import (
 // the server needs no file, because it has no snapshot or because its DurableFSM holds the state.
 // CheckSnapshot returns ErrCorrupt if the file is missing or corrupt. It changes nothing.
 //
-// A server with a DurableFSM starts without the file and replaces it. CheckSnapshot may report the
-// old file as missing until that server's next snapshot.
+// A server whose DurableFSM has reached the snapshot's index can run without the file, and writes a
+// new one when needed. CheckSnapshot may report the old file until that server's next snapshot.
 func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error) {
 	stored, err := storage.Load()
 	if err != nil {

@@ -8,7 +8,6 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -21,7 +20,7 @@ import (
 func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node replaces nothing
 		s, index := &r.snapshots, r.snapshots.stored
-		if s.isVerifying || s.isCorrupt || isResumed && s.verified == name || !strings.HasPrefix(name, fileIndex(index)) {
+		if name == "" || name != s.name || s.isVerifying || s.isCorrupt || isResumed && s.verified == name {
 			return nil
 		}
 		s.isVerifying = true

@@ -4,11 +4,13 @@ package raft_test
 
 import (
 	"errors"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+	"time"
 	"testing/synctest"
 
 	"pontoon.dev/go-shim/raft"
@@ -118,5 +120,23 @@ func TestVolatileStorageReusesItsSnapshotDirectory(t *testing.T) {
 			c.Fatal(err)
 		}
 		node.Close()
+	})
+}
+
+func TestRequestForAnotherFileDoesNotMarkTheSnapshotCorrupt(t *testing.T) {
+	filed(t, func(c *cluster, _ func(id uint64) string) {
+		c.StartAll()
+		c.propose("a")
+		c.agree("a")
+		node := c.Nodes[c.other(c.Leader())]
+		index, err := node.TakeSnapshot(c.Context())
+		if err != nil {
+			c.Fatal(err)
+		}
+		if _, err := node.OpenSnapshot(fmt.Sprintf("%020d-0123456789abcdef.snapshot", index), 0); err == nil {
+			c.Error("a missing file is opened")
+		}
+		time.Sleep(detection)
+		c.expectHealth(node, nil)
 	})
 }
