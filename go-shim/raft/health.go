@@ -182,7 +182,10 @@ func (r *replica) leaderlessError(now time.Duration) error {
 	case len(members.Voters) == 0:
 		return fmt.Errorf("%w: no leader has added server %d yet: add it to a cluster", ErrNoLeader, id)
 	}
-	if silent := r.describeLinks(func(l link) bool { return l.isSilent || l.isNew || l.failure != nil }); silent != "" {
+	isDown := func(l link) bool {
+		return l.isSilent || l.failure != nil || l.isNew && now-l.addedAt > r.electionTimeout/4
+	}
+	if silent := r.describeLinks(isDown); silent != "" {
 		if slices.ContainsFunc(r.links, func(l link) bool { return errors.Is(l.failure, errNoAddresser) }) {
 			return fmt.Errorf("%w%s: give it a method SetAddress; a wrapper gets one by embedding *transport.Group", ErrNoLeader, silent)
 		}

@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -17,6 +18,7 @@ type links []link
 
 type link struct {
 	id         uint64
+	addedAt    time.Duration
 	isNew      bool  // no check has found a reply yet
 	hasReplied bool  // since the latest check
 	checks     int   // since a reply is expected, including the check that began to expect it
@@ -107,12 +109,14 @@ func (r *replica) neededServers() []uint64 {
 	return slices.DeleteFunc(slices.Compact(needed), func(id uint64) bool { return id == r.state.ID })
 }
 
+func (r *replica) newLink(id uint64) link { return link{id: id, addedAt: r.timer.elapsed, isNew: true} }
+
 // addLinks follows a change of role. It begins to expect replies from the servers that the new role
 // needs, and keeps what is known about the others until the next check.
 func (r *replica) addLinks() {
 	for _, id := range r.neededServers() {
 		if r.links.find(id) == nil {
-			r.links = append(r.links, link{id: id, isNew: true})
+			r.links = append(r.links, r.newLink(id))
 		}
 	}
 	slices.SortFunc(r.links, func(a, b link) int { return cmp.Compare(a.id, b.id) })
@@ -123,7 +127,7 @@ func (r *replica) checkLinks() {
 	isBlocked := r.savingFor() > r.electionTimeout/2 // no request leaves
 	var checked links
 	for _, id := range r.neededServers() {
-		l := link{id: id, isNew: true}
+		l := r.newLink(id)
 		if known := r.links.find(id); known != nil {
 			l = *known
 		}

@@ -5,6 +5,7 @@ package raft_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"log/slog"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
@@ -224,6 +226,28 @@ func TestHealthNamesServersThatHang(t *testing.T) {
 			}
 		})
 	}
+}
+
+// Elections repeat, because only votes arrive. A request for a vote that is in flight is no silence.
+func TestHealthDoesNotNameServersThatReply(t *testing.T) {
+	routed(t, 3, func(c *cluster, _ *raft.Node) {
+		c.Network.Filter(func(_, _ uint64, request []byte) bool {
+			if info, _ := core.Describe(request); core.MessageKind(info.Kind) == core.AppendEntries {
+				time.Sleep(10 * time.Minute)
+				return false
+			}
+			time.Sleep(40 * time.Millisecond)
+			return true
+		})
+		for range 3000 {
+			time.Sleep(20 * time.Millisecond)
+			for id, node := range c.Nodes {
+				if err := node.Health(); node.State().Role != raft.Follower && strings.Contains(fmt.Sprint(err), "start those") {
+					c.Fatalf("server %d: %v", id, err)
+				}
+			}
+		}
+	})
 }
 
 func TestHealthWithoutALeaderSaysWhatToDo(t *testing.T) {
