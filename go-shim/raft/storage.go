@@ -69,7 +69,7 @@ type Change struct {
 	Entries     []LogEntry
 	// CommitIndex is a log index that is known to be committed. A Storage may keep it and return it
 	// in Stored.CommitIndex, so that a restarted node can apply entries without waiting for a
-	// leader.
+	// leader. It decreases only from 1 to 0, when a server discards the entry that Bootstrap wrote.
 	CommitIndex uint64
 
 	// WholeState and WholeSnapshot are for a Storage that cannot append, and are empty unless the

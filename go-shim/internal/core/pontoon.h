@@ -169,7 +169,7 @@
 //
 // In case the program misses a loss, the leader also resends after a long timeout:
 // PontoonConfig.election_timeout_ms_max, plus one second per 16 KiB of the oldest request in
-// flight.
+// flight. With snapshots by reference and no coalescing delay, it uses the latest request instead.
 #define PONTOON_DELIVERY_REPORTED 2
 
 // A flag in PontoonStep.ready: there is state to store or messages to send. Call pontoon_work.

@@ -31,7 +31,8 @@ pub enum Delivery {
     /// calls [`Raft::undelivered`](crate::Raft::undelivered).
     ///
     /// In case a report is missing, the leader still resends after a long timeout: the maximum election
-    /// timeout, plus one second per 16 KiB of the oldest unacknowledged request.
+    /// timeout, plus one second per 16 KiB of the oldest unacknowledged request. With snapshots by
+    /// reference and no coalescing delay, it uses the latest request instead.
     Reported,
 }
 

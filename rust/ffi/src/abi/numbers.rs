@@ -34,7 +34,7 @@ pub const PONTOON_DELIVERY_ORDERED: u32 = 1;
 ///
 /// In case the program misses a loss, the leader also resends after a long timeout:
 /// PontoonConfig.election_timeout_ms_max, plus one second per 16 KiB of the oldest request in
-/// flight.
+/// flight. With snapshots by reference and no coalescing delay, it uses the latest request instead.
 pub const PONTOON_DELIVERY_REPORTED: u32 = 2;
 
 /// A flag in PontoonStep.ready: there is state to store or messages to send. Call pontoon_work.
