@@ -153,6 +153,10 @@ fn rule_77_a_server_starts_with_the_commit_index_of_its_discarded_entry() {
         );
     }
     assert_eq!(trio.raft(replaced).status().last_index, 0);
+    let mut beyond = trio.disks[replaced].clone();
+    beyond.0.commit_index = 2;
+    let config = pontoon_core::Config::service(replaced as NodeId + 1, Vec::new(), 1);
+    assert!(beyond.start(config, Some(1), 0).is_err(), "a longer log was lost");
     trio.start(&[replaced]);
     assert_eq!(trio.commit(replaced), 0);
     trio.run(10_000);

@@ -98,6 +98,7 @@ impl Cluster {
         let (from, removed) = (envelope.from as usize - 1, self.oracle.members().removed);
         let is_replaced = sender.storage != self.servers[from].identity.sender.storage;
         let is_removed = |at: usize| removed >> at & 1 == 1;
+        let is_recorded_now = self.servers[from].identity.known.recorded >> at & 1 == 1;
         let server = &mut self.servers[at];
         let own = &mut server.identity;
         if !own.is_enabled {
@@ -115,7 +116,7 @@ impl Cluster {
         let predates = self.is_upgraded && !(has_id && sender_has_id);
         let is_unrecorded = is_removed(at) || is_removed(from) || is_replaced;
         // A delayed message may also be older than its sender's record of the receiver.
-        let is_unknown = own.sender.has_other_members && !has_id && sender.recorded >> at & 1 == 0;
+        let is_unknown = own.sender.has_other_members && !has_id && sender.recorded >> at & 1 == 0 && is_recorded_now;
         let is_foreign = sender.is_foreign || own.sender.is_foreign;
         let may_conflict =
             is_foreign || is_unknown || (differs || predates) && is_unrecorded || differs && !has_id && !sender_has_id;

@@ -51,6 +51,7 @@ fn every_storage_fault_occurs_and_is_survived() {
 fn stored_plans_reach_their_situation() {
     for (name, fault) in [
         ("outdated-conflicts-stop-a-follower", FOREIGN_MAJORITY),
+        ("wipe-and-restarts-after-a-promotion", "is wiped and bootstraps"),
         (
             "upgraded-cluster-distrusts-new-voter",
             "must be admitted before a change",
