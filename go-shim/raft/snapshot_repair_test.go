@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 	"testing/synctest"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
