@@ -228,12 +228,13 @@ func (w *world) isMisconfigured(s *server) bool {
 		return ids
 	}
 	own := ids(s.host.bootstrap)
+	hasLearner := slices.ContainsFunc(s.host.bootstrap, func(m raft.Member) bool { return m.Learner }) // the initial members are voters
 	return own != nil && slices.ContainsFunc(w.running(), func(other *server) bool {
 		c := other.dir.cluster
 		if c == nil || !slices.Contains(s.names(), raft.Member{ID: other.id, Address: other.host.address()}) {
 			return false
 		}
-		isInitial := c == w.clusters[0] && slices.Equal(own, ids(w.initial))
+		isInitial := c == w.clusters[0] && slices.Equal(own, ids(w.initial)) && !hasLearner
 		return !isInitial && !(slices.Equal(own, ids(other.members())) && slices.Contains(own, s.id))
 	})
 }

@@ -63,6 +63,8 @@ var regressions = map[string]string{
 	"demotion of the only voter":                   "1 no-commit-index files 23; add 3 7 6 0",
 	"removal soon after an outage":                 "2 memory files 24; crash 0 6 15 0; remove 6 6 9 0",
 	"late replies after requests are dropped":      "2 commit-index bytes 0; break-links 1 2 0 0; break-links 0 5 0 0",
+	"leader moves twice while a follower is down":  "4 commit-index durable 8; move 0 0 0 4; crash 2 0 0 1; remove 0 7 1 0; move 0 0 1 45",
+	"removed server bootstraps with a learner":     "5 commit-index bytes 25; crash 1 0 0 0; repair 0 0 0 1; demote 0 0 0 1; wipe 1 0 0 0; wipe 3 7 0 1; snapshot 0 0 0 1; join 0 0 9 0; demote 5 0 0 0; snapshot 0 0 0 0; restart-all 0 0 0 1; demote 7 0 2 0; remove 6 6 4 0; wipe 4 4 9 0",
 	"late replies after a restart":                 "2 commit-index bytes 0; crash 0 1 0 1; break-links 0 2 0 0; break-links 0 5 0 0",
 	"late replies after a storm":                   "3 commit-index bytes 34; wrong-disk 0 0 0 0; start 0 0 0 0; storm 1 2 0 150; break-links 1 1 15 0",
 	"replaced disk beside an empty one":            "2 commit-index bytes 0; wipe 0 0 0 0; wipe 0 0 0 1; wrong-disk 0 0 0 0",

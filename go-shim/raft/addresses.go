@@ -165,6 +165,7 @@ func (a *addressState) learn(addresses book, sender uint64, senderAddress string
 	}
 	if senderAddress != "" {
 		a.applied[sender] = senderAddress
+		delete(a.proposed, sender) // it is outdated, because the snapshot replaces the whole log
 	}
 	a.changed()
 	return a.version
