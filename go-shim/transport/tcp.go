@@ -11,6 +11,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"time"
+
+	"pontoon.dev/go-shim/internal/dialer"
 )
 
 // Options configure a TCP transport: where it listens, and how connections are authenticated.
@@ -140,6 +142,9 @@ func Listen(options Options) (*TCP, error) {
 		}
 	}
 	t := &TCP{options: options, listener: listener, connect: (&net.Dialer{Timeout: handshakeTimeout}).DialContext, remotes: map[place]*remote{}, served: map[uint64]Peer{}, conns: map[net.Conn]bool{}}
+	if simulated, ok := listener.(dialer.Listener); ok {
+		t.connect = simulated.Dial
+	}
 	t.limits.init(descriptorsMax())
 	t.ctx, t.cancel = context.WithCancel(context.Background())
 	if own != nil {
