@@ -10,11 +10,11 @@ import (
 )
 
 func TestHardOldCandidates3A(t *testing.T) {
-	makeTest(t, 15, false, false).run("Test (3A): old candidates do not hold up the election", rafttest.HardOldCandidates)
+	makeTest(t, 15, true, false).run("Test (3A): old candidates do not hold up the election", rafttest.HardOldCandidates)
 }
 
 func TestHardFigure8Forced3B(t *testing.T) {
-	makeTest(t, 5, false, false).run("Test (3B): an old term's entry is not committed by counting", rafttest.HardFigure8Forced)
+	makeTest(t, 5, true, false).run("Test (3B): an old term's entry is not committed by counting", rafttest.HardFigure8Forced)
 }
 
 // The service of a Raft that was killed ends with applyCh, which its skeleton
