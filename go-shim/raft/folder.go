@@ -7,6 +7,8 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+
+	"pontoon.dev/go-shim/internal/volume"
 )
 
 // files makes the folder for snapshots, if there is to be one, and keeps other nodes away from it.
@@ -73,7 +75,7 @@ func syncDir(path string) error {
 		return err
 	}
 	defer dir.Close()
-	return dir.Sync()
+	return volume.Of(path).Sync(dir)
 }
 
 // VolatileStorage is a Storage whose content is lost when the process exits, such as

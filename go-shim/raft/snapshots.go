@@ -12,6 +12,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"pontoon.dev/go-shim/internal/volume"
 	"pontoon.dev/go-shim/internal/wire"
 )
 
@@ -100,7 +101,7 @@ func (f *files) create(name string) (*writer, error) {
 type fileAndDigest struct{ w *writer }
 
 func (f fileAndDigest) Write(b []byte) (int, error) {
-	n, err := f.w.file.Write(b)
+	n, err := volume.Of(f.w.file.Name()).Write(f.w.file, b)
 	f.w.digest.Write(b[:n])
 	f.w.size += uint64(n)
 	return n, err
@@ -111,7 +112,7 @@ func (w *writer) finish(name string) error {
 	if err := w.file.Truncate(int64(w.size)); err != nil {
 		return err
 	}
-	if err := w.file.Sync(); err != nil {
+	if err := volume.Of(w.file.Name()).Sync(w.file); err != nil {
 		return err
 	}
 	path := filepath.Dir(w.file.Name())
