@@ -17,7 +17,7 @@ import (
 // introduction is the first byte of a request that announces a snapshot file. The sender's
 // address follows, because the receiver may know only earlier members. Other requests begin with
 // their version.
-const introduction = 0xff
+const introduction = wire.Announcement
 
 func introduce(address string, request []byte) []byte {
 	return append(wire.Append([]byte{introduction}, address), request...)

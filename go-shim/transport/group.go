@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/wire"
 )
 
 // Group is one node's raft.Transport, which connects it to the other servers of its cluster. Its
@@ -89,7 +90,13 @@ func (g *Group) ReportsLosses(self any) bool { return self == g }
 
 // hasData reports whether a request belongs on the connection for data. All entries and snapshot
 // chunks share it, because a follower rejects a request that overtakes an earlier one.
+//
+// The announcement of a snapshot file does not belong there, however long it is. It has no reply
+// during the download, so it needs the replies to heartbeats to keep its connection open.
 func hasData(request []byte) bool {
+	if len(request) > 0 && request[0] == wire.Announcement {
+		return false
+	}
 	if len(request) >= longRequest {
 		return true
 	}

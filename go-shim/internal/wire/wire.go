@@ -41,3 +41,7 @@ func (r *Reader) Bytes() []byte {
 	r.B = r.B[n:]
 	return b
 }
+
+// Announcement is the first byte of a request that announces a snapshot file. The reply comes when
+// the receiver has downloaded the file.
+const Announcement = 0xff
