@@ -240,10 +240,3 @@ func decodeState(data []byte) []string {
 	_, state, _ := bytes.Cut(data, []byte(stateMarker))
 	return strings.Fields(string(state))
 }
-
-// must panics on a failure of the search's own files.
-func must(err error) {
-	if err != nil {
-		panic(err)
-	}
-}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -95,14 +96,6 @@ func (w *world) checkComplaint(s *server) {
 
 // checkDeadEnds checks the two states in which every server runs and the operator still has to act.
 func (w *world) checkDeadEnds() {
-	eventually := func(limit time.Duration, condition func() bool) bool {
-		for began := time.Now(); !condition(); time.Sleep(heartbeat) {
-			if time.Since(began) > limit {
-				return false
-			}
-		}
-		return true
-	}
 	for _, c := range w.clusters {
 		if c.isServing || len(c.members) == 0 || len(c.unsettled) > 0 || c.mayBeForked {
 			continue
@@ -117,7 +110,7 @@ func (w *world) checkDeadEnds() {
 			})
 		}
 		hasData := slices.ContainsFunc(w.running(), func(s *server) bool { return s.dir.cluster == c && slices.Contains(voters(c.members), s.id) })
-		if hasData && !eventually(patience, isExplained) {
+		if hasData && !search.Eventually(patience, heartbeat, isExplained) {
 			w.violate(trueHealth, "all members run, none leads, and none points to recovery", "%s", w.describeServers())
 		}
 	}
@@ -128,7 +121,7 @@ func (w *world) checkDeadEnds() {
 				slices.ContainsFunc(other.members(), func(m raft.Member) bool { return m.ID == s.id && m.Address == s.host.address() })
 		}
 		isTrue := func() bool { return !slices.ContainsFunc(w.running(), isClaimed) || w.library.health(s.node) != nil }
-		if w.isCalm() && !eventually(2*aFewTimeouts, isTrue) {
+		if w.isCalm() && !search.Eventually(2*aFewTimeouts, heartbeat, isTrue) {
 			w.violate(trueHealth, "Health is silent about another cluster", "%v", s.host)
 		}
 	}

@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
 	"strings"
 	"sync"
 	"testing"
@@ -143,17 +142,11 @@ func TestSearchFindsPlantedFaults(t *testing.T) {
 		t.Run(fault.name, func(t *testing.T) {
 			faulty := pontoon
 			fault.plant(&faulty)
-			for seed := 1; seed <= 2000; seed++ {
-				p := plans.Example(seed)
-				if fault.want.property == lastCopy && (p.storage != onDisk || !strings.Contains(p.String(), "delete-files")) {
-					continue // it deletes no file of a log
-				}
-				if slices.Contains(execute(t, p, faulty).violations, fault.want) {
-					t.Log("found by seed", seed)
-					return
-				}
+			pattern := ""
+			if fault.want.property == lastCopy {
+				pattern = onDisk + " .*delete-files" // other plans delete no file of a log
 			}
-			t.Errorf("no violation of %v", fault.want)
+			mode(faulty).Find(t, fault.want.String(), pattern)
 		})
 	}
 }
@@ -166,24 +159,23 @@ func TestAddressKeptAfterJoinIsAViolation(t *testing.T) {
 		}
 		return raft.New(config, fsm, s, transport)
 	}
-	p, err := parsePlan(addAfterFailedJoin)
-	must(err)
 	want := violation{separateCopy, "a server that joined a copy names a server of the original"}
-	if o := execute(t, p, faulty); !slices.Contains(o.violations, want) {
-		t.Errorf("no violation of %v:\n%s", want, strings.Join(o.transcript, "\n"))
+	if o := mode(faulty).Run(t, addAfterFailedJoin); !o.Violates(want.String()) {
+		t.Errorf("no violation of %v:\n%s", want, strings.Join(o.Transcript(), "\n"))
 	}
 }
 
 func TestFailingPlanShrinksToOneStep(t *testing.T) {
 	fault, faulty := plantedFaults[separateCopy-1], pontoon
 	fault.plant(&faulty)
+	m, want := mode(faulty), fault.want.String()
 	for seed := 1; seed <= 2000; seed++ {
-		if p := plans.Example(seed); len(p.steps) >= 5 {
-			if o := execute(t, p, faulty); slices.Contains(o.violations, fault.want) {
-				text := shrink(t, seed, faulty, fault.want, o, 200*time.Millisecond)
+		if p := m.Plan(seed); len(p.Steps) >= 5 {
+			if o := m.Execute(t, p); o.Violates(want) {
+				text := m.Shrink(t, seed, want, o, 200*time.Millisecond)
 				_, line, _ := strings.Cut(text, "-plan '")
-				shrunk, err := parsePlan(strings.TrimSuffix(line, "'"))
-				if err != nil || len(shrunk.steps) != 1 || !slices.Contains(execute(t, shrunk, faulty).violations, fault.want) {
+				shrunk, err := m.Parse(strings.TrimSuffix(line, "'"))
+				if err != nil || len(shrunk.Steps) != 1 || !m.Execute(t, shrunk).Violates(want) {
 					t.Errorf("%v: %v shrinks to:\n%s", err, p, text)
 				}
 				return

@@ -1,47 +1,8 @@
 package operatorsearch
 
-import (
-	"flag"
-	"maps"
-	"regexp"
-	"runtime/debug"
-	"slices"
-	"strings"
-	"testing"
-	"time"
-)
+import "testing"
 
-var (
-	firstSeed  = flag.Int("first", 1, "the first seed, from 1 up")
-	seedCount  = flag.Int("seeds", 300, "the number of seeds")
-	examples   = flag.Int("examples", 1, "how many plans to shrink and print for each kind of violation")
-	onlyKinds  = flag.String("only", "", "report only the violations that match this regular expression")
-	planText   = flag.String("plan", "", "the plan for TestReplay")
-	shrinkTime = flag.Duration("shrink", 10*time.Second, "the time for shrinking each kind of violation")
-)
-
-func TestSearchFindsNoViolation(t *testing.T) {
-	defer debug.SetGCPercent(debug.SetGCPercent(1000)) // the live heap is tiny
-	only := regexp.MustCompile(*onlyKinds)
-	counts, found := map[string]int{}, map[violation]int{}
-	for seed := max(*firstSeed, 1); seed < *firstSeed+*seedCount; seed++ {
-		o := execute(t, plans.Example(seed), pontoon)
-		for what, count := range o.counts {
-			counts[what] += count
-		}
-		for _, v := range o.violations {
-			if found[v]++; found[v] <= *examples && only.MatchString(v.String()) {
-				t.Errorf("seed %d violates %v:\n%s", seed, v, shrink(t, seed, pontoon, v, o, *shrinkTime))
-			}
-		}
-	}
-	for _, what := range slices.Sorted(maps.Keys(counts)) {
-		t.Logf("%8d  %s", counts[what], what)
-	}
-	for v, count := range found {
-		t.Logf("%8d  seeds violate %v", count, v)
-	}
-}
+func TestSearchFindsNoViolation(t *testing.T) { mode(pontoon).Search(t, 300) }
 
 // In addAfterFailedJoin, an empty server asks a follower and then the leader, and fails to join. A
 // recovered copy of that cluster then adds it.
@@ -82,21 +43,4 @@ var regressions = map[string]string{
 }
 
 // TestReplay runs the plan of the flag -plan, or else the regressions.
-func TestReplay(t *testing.T) {
-	texts := regressions
-	if *planText != "" {
-		texts = map[string]string{"plan": *planText}
-	}
-	for name, text := range texts {
-		t.Run(name, func(t *testing.T) {
-			p, err := parsePlan(text)
-			if err != nil {
-				t.Fatal(err)
-			}
-			o := execute(t, p, pontoon)
-			if t.Log("\n" + strings.Join(o.transcript, "\n")); len(o.violations) > 0 {
-				t.Errorf("%s violates %v", text, o.violations)
-			}
-		})
-	}
-}
+func TestReplay(t *testing.T) { mode(pontoon).Replay(t, regressions) }

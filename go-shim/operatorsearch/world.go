@@ -4,15 +4,14 @@ import (
 	"context"
 	"fmt"
 	"math/rand/v2"
-	"os"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"testing"
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
@@ -38,7 +37,7 @@ type world struct {
 	root    string // of the directories
 	random  *rand.Rand
 	network *rafttest.Network
-	began   time.Time
+	outcome *search.Outcome
 
 	hosts       []*host
 	initial     []raft.Member
@@ -55,16 +54,8 @@ type world struct {
 	lastWrite   int
 
 	mu         sync.Mutex
-	outcome    outcome
 	forwarded  []forwarded
 	applicants map[applicant]bool
-}
-
-// outcome is the result of a run.
-type outcome struct {
-	transcript []string
-	violations []violation
-	counts     map[string]int // how often each action, check and exception applied
 }
 
 // violation is a broken property. Its kind has no values, so that it identifies the fault while the
@@ -75,19 +66,11 @@ type violation struct {
 }
 
 // execute runs a plan in virtual time.
-func execute(t *testing.T, p plan, library library) outcome {
-	root, err := os.MkdirTemp("/dev/shm", "operatorsearch")
-	if err != nil {
-		root, err = os.MkdirTemp("", "operatorsearch")
-	}
-	must(err)
-	defer os.RemoveAll(root)
-	var result outcome
-	synctest.Test(t, func(*testing.T) {
+func execute(t *testing.T, p plan, library library) *search.Outcome {
+	return search.Simulate(t, func(outcome *search.Outcome, root string) {
 		w := &world{
 			plan: p, library: library, root: root, random: rand.New(rand.NewPCG(uint64(p.seed), 0)),
-			network: rafttest.NewNetwork(uint64(p.seed)), began: time.Now(), outcome: outcome{counts: map[string]int{}},
-			applicants: map[applicant]bool{},
+			network: rafttest.NewNetwork(uint64(p.seed)), outcome: outcome, applicants: map[applicant]bool{},
 		}
 		w.run()
 		for _, h := range w.hosts {
@@ -99,9 +82,7 @@ func execute(t *testing.T, p plan, library library) outcome {
 		for _, dir := range w.opened {
 			dir.close()
 		}
-		result = w.outcome
 	})
-	return result
 }
 
 func (w *world) run() {
@@ -135,9 +116,9 @@ func (w *world) perform(s step) {
 	}
 	synctest.Wait()
 	w.checkDirectories()
-	before := len(w.transcript())
+	before := len(w.outcome.Transcript())
 	a.do(w, s)
-	if len(w.transcript()) == before {
+	if len(w.outcome.Transcript()) == before {
 		return // the action had nothing to act on
 	}
 	w.count("action " + s.action)
@@ -180,45 +161,13 @@ func (w *world) newWrite() string {
 	return fmt.Sprintf("<write%d>", w.lastWrite)
 }
 
-// note adds a line to the transcript.
-func (w *world) note(format string, args ...any) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	line := fmt.Sprintf("%7.3f s  ", time.Since(w.began).Seconds()) + fmt.Sprintf(format, args...)
-	w.outcome.transcript = append(w.outcome.transcript, strings.ReplaceAll(line, "\n", "; "))
-}
+func (w *world) note(format string, args ...any) { w.outcome.Note(format, args...) }
+func (w *world) count(what string)               { w.outcome.Count(what) }
 
-func (w *world) transcript() []string {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	return w.outcome.transcript
-}
-
-func (w *world) count(what string) {
-	w.mu.Lock()
-	defer w.mu.Unlock()
-	w.outcome.counts[what]++
-}
-
-// violate records the first violation of each kind. The run goes on, so that a frequent fault does
-// not hide a rare one.
 func (w *world) violate(property int, kind, format string, args ...any) {
-	v := violation{property, kind}
-	w.mu.Lock()
-	isNew := !slices.Contains(w.outcome.violations, v)
-	if isNew {
-		w.outcome.violations = append(w.outcome.violations, v)
-	}
-	w.mu.Unlock()
-	if isNew {
-		w.note("VIOLATION of %v: %s", v, fmt.Sprintf(format, args...))
-	}
+	w.outcome.Violate(property, kind, format, args...)
 }
 
-func (v violation) String() string { return fmt.Sprintf("property %d (%s)", v.property, v.kind) }
+func (v violation) String() string { return search.Violation(v.property, v.kind) }
 
-func within(d time.Duration, f func(ctx context.Context) error) error {
-	ctx, cancel := context.WithTimeout(context.Background(), d)
-	defer cancel()
-	return f(ctx)
-}
+var within, must = search.Within, search.Must

@@ -1,4 +1,4 @@
-package operatorsearch
+package search
 
 import (
 	"flag"
@@ -24,41 +24,41 @@ func (quiet) Fail()                 {}
 func (quiet) FailNow()              {}
 func (quiet) Failed() bool          { return false }
 
-// shrink returns the report of the shortest plan that rapid finds with the same violation as this seed's.
-func shrink(t *testing.T, seed int, library library, v violation, first outcome, limit time.Duration) string {
+// Shrink returns the report of the shortest plan that rapid finds with the same violation as this seed's.
+func (m Mode) Shrink(t *testing.T, seed int, v string, first *Outcome, limit time.Duration) string {
 	for name, value := range map[string]any{"seed": seed, "checks": 1, "nofailfile": true, "shrinktime": limit} {
-		must(flag.Set("rapid."+name, fmt.Sprint(value)))
+		Must(flag.Set("rapid."+name, fmt.Sprint(value)))
 	}
-	best := plans.Example(seed)
+	best := m.Plan(seed)
 	// A run is not quite deterministic, and rapid needs the same verdict for the same plan.
-	outcomes := map[string]outcome{best.String(): first}
+	outcomes := map[string]*Outcome{best.String(): first}
 	rapid.Check(quiet{t}, func(rt *rapid.T) {
-		p := plans.Draw(rt, "plan")
+		p := m.plans().Draw(rt, "plan")
 		if _, ok := outcomes[p.String()]; !ok {
-			outcomes[p.String()] = execute(t, p, library)
+			outcomes[p.String()] = m.Execute(t, p)
 		}
-		if slices.Contains(outcomes[p.String()].violations, v) {
+		if outcomes[p.String()].Violates(v) {
 			best = p
 			rt.Fatal(v)
 		}
 	})
 	// Rapid may run out of time, or meet a run that differs, before it has tried without each step.
 	result := outcomes[best.String()]
-	for i := len(best.steps) - 1; i >= 0 && limit > 0; i-- {
+	for i := len(best.Steps) - 1; i >= 0 && limit > 0; i-- {
 		shorter := best
-		shorter.steps = slices.Delete(slices.Clone(best.steps), i, i+1)
-		if o := execute(t, shorter, library); slices.Contains(o.violations, v) {
+		shorter.Steps = slices.Delete(slices.Clone(best.Steps), i, i+1)
+		if o := m.Execute(t, shorter); o.Violates(v) {
 			best, result = shorter, o
 		}
 	}
-	return report(best, result, v)
+	return m.report(best, result, v)
 }
 
 // report prints a transcript up to a violation, without the violations of other kinds.
-func report(p plan, o outcome, v violation) string {
+func (m Mode) report(p Plan, o *Outcome, v string) string {
 	var text strings.Builder
 	for _, line := range o.transcript {
-		isViolation := strings.Contains(line, "VIOLATION of "+v.String())
+		isViolation := strings.Contains(line, "VIOLATION of "+v)
 		if isViolation || !strings.Contains(line, "VIOLATION") {
 			fmt.Fprintln(&text, line)
 		}
@@ -66,6 +66,6 @@ func report(p plan, o outcome, v violation) string {
 			break
 		}
 	}
-	fmt.Fprintf(&text, "replay: go -C go-shim/operatorsearch test -v -run Replay -plan '%v'", p)
+	fmt.Fprintf(&text, "replay: go -C %s test -v -run Replay -plan '%v'", m.Dir, p)
 	return text.String()
 }
