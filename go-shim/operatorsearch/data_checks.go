@@ -54,7 +54,7 @@ func (w *world) checkDirectories() {
 		lost := missing(c.kept, all)
 		c.kept = missing(c.kept, lost)
 		w.count("check 3: the last copies")
-		if len(lost) > 0 && c.mayBeForked {
+		if len(lost) > 0 && w.mayBeForked(c) {
 			known := len(common(lost, c.knownCommitted)) > 0
 			if !w.except("after a rollback, no directory knew that a write was committed", !known) {
 				w.violate(lastCopy, "the last copy is erased after a rollback", "%v", lost)
@@ -75,7 +75,7 @@ func (w *world) checkDirectories() {
 func (w *world) checkAcknowledged(c *cluster, leader *server) {
 	_, writes := leader.fsm.state()
 	lost := missing(c.acknowledged, writes)
-	if len(lost) == 0 || w.except("a rollback loses acknowledged writes", c.mayBeForked) {
+	if len(lost) == 0 || w.except("a rollback loses acknowledged writes", w.mayBeForked(c)) {
 		return
 	}
 	isStale := func(s *server) bool { return s.dir.cluster == c && s.dir.isStale }
@@ -89,10 +89,8 @@ func (w *world) checkAcknowledged(c *cluster, leader *server) {
 
 // committedWrites returns the writes that a recovery of the directory must keep.
 func (w *world) committedWrites(dir *directory) []string {
-	dir.mu.Lock()
-	applied := slices.Clone(dir.applied)
-	dir.mu.Unlock()
-	if dir.cluster != nil && dir.cluster.mayBeForked { // checkDirectories checks what may be erased
+	applied := dir.appliedWrites()
+	if dir.cluster != nil && w.mayBeForked(dir.cluster) { // checkDirectories checks what may be erased
 		writes, _, _ := dir.writes()
 		return common(applied, writes)
 	}
@@ -198,7 +196,7 @@ func (w *world) checkExit(s *server, err error) {
 	switch {
 	case errors.Is(err, errDiskFull), s.dir.isDamaged:
 	case errors.Is(err, raft.ErrInvariant):
-		if c == nil || !c.wasRolledBack {
+		if c == nil || !w.mayBeForked(c) && !c.wasRolledBack {
 			w.violate(noFalseAlarm, "ErrInvariant without a rollback", "%v: %v", s.host, err)
 		} else if !strings.Contains(err.Error(), "their histories differ") {
 			w.violate(noFalseAlarm, "ErrInvariant that is not about histories", "%v: %v", s.host, err)
@@ -219,22 +217,19 @@ func (w *world) checkExit(s *server, err error) {
 }
 
 // isMisconfigured reports whether a server's Bootstrap is wrong for a cluster that it names: the IDs
-// are neither the initial ones, nor those of the present members including itself.
+// and roles are neither the initial ones, nor those of the present members including itself.
 func (w *world) isMisconfigured(s *server) bool {
-	ids := func(members []raft.Member) (ids []uint64) {
-		for _, m := range members {
-			ids = append(ids, m.ID)
-		}
-		return ids
+	own := s.host.bootstrap
+	lists := func(members []raft.Member) bool {
+		return slices.EqualFunc(own, members, func(a, b raft.Member) bool { return a.ID == b.ID && a.Learner == b.Learner })
 	}
-	own := ids(s.host.bootstrap)
-	hasLearner := slices.ContainsFunc(s.host.bootstrap, func(m raft.Member) bool { return m.Learner }) // the initial members are voters
+	isListed := slices.ContainsFunc(own, func(m raft.Member) bool { return m.ID == s.id })
 	return own != nil && slices.ContainsFunc(w.running(), func(other *server) bool {
 		c := other.dir.cluster
 		if c == nil || !slices.Contains(s.names(), raft.Member{ID: other.id, Address: other.host.address()}) {
 			return false
 		}
-		isInitial := c == w.clusters[0] && slices.Equal(own, ids(w.initial)) && !hasLearner
-		return !isInitial && !(slices.Equal(own, ids(other.members())) && slices.Contains(own, s.id))
+		isInitial := c == w.clusters[0] && lists(w.initial)
+		return !isInitial && !(lists(other.members()) && isListed)
 	})
 }

@@ -186,6 +186,12 @@ func (d *directory) writes() (writes []string, committed int, hasSnapshot bool) 
 	return writes, committed, hasSnapshot
 }
 
+func (d *directory) appliedWrites() []string {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return slices.Clone(d.applied)
+}
+
 // journal is the FSM. Its state is the list of all writes, each of which is unique.
 type journal struct {
 	dir    *directory

@@ -94,11 +94,8 @@ func (w *world) rollBack(s step) {
 	for _, h := range hosts {
 		if h.image != nil && h.dir != nil {
 			w.note("roll %v back to its image", h)
-			for _, c := range []*cluster{h.image.cluster, h.dir.cluster} {
-				if c != nil {
-					c.wasRolledBack, c.mayBeForked = true, true
-				}
-			}
+			w.crash(h)
+			w.noteRollback(h)
 			w.mount(h, h.image.copy(true))
 			w.start(h)
 		}
@@ -162,7 +159,7 @@ func (w *world) backUp(s step) {
 	})
 	if w.note("back up %v: %v", h, result(err)); err == nil {
 		w.backup = &backup{stream: stream.Bytes()}
-		if !c.mayBeForked {
+		if !w.mayBeForked(c) {
 			w.backup.writes = slices.Clone(c.acknowledged)
 		}
 	}

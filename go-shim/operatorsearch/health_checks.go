@@ -97,7 +97,7 @@ func (w *world) checkComplaint(s *server) {
 // checkDeadEnds checks the two states in which every server runs and the operator still has to act.
 func (w *world) checkDeadEnds() {
 	for _, c := range w.clusters {
-		if c.isServing || len(c.members) == 0 || len(c.unsettled) > 0 || c.mayBeForked {
+		if c.isServing || len(c.members) == 0 || len(c.unsettled) > 0 || w.mayBeForked(c) {
 			continue
 		}
 		isExplained := func() bool {

@@ -12,10 +12,11 @@ import (
 
 // cluster is the model of one cluster: what its clients were told, and what the operator did to it.
 type cluster struct {
-	id            uint64
-	isDerived     bool // it was recovered or restored
-	wasRolledBack bool
-	mayBeForked   bool // its members have not been seen with equal states since a rollback
+	id             uint64
+	isDerived      bool // it was recovered or restored
+	wasRolledBack  bool // and that may have gone undetected
+	isForkPossible bool // see mayBeForked
+	rollbacks      []rollback
 
 	acknowledged   []string
 	rejected       []string             // the writes that Propose said would not be committed
@@ -131,7 +132,7 @@ func (w *world) hasMajority(c *cluster) bool {
 
 // isFaultless reports whether the cluster serves, with all its members, and nothing has happened since.
 func (w *world) isFaultless(c *cluster) bool {
-	return c.isUndisturbed && len(c.unsettled) == 0 && !c.mayBeForked && w.isCalm() &&
+	return c.isUndisturbed && len(c.unsettled) == 0 && !w.mayBeForked(c) && w.isCalm() &&
 		!slices.ContainsFunc(c.members, func(m raft.Member) bool { return w.goodServer(c, m.ID) == nil })
 }
 
@@ -257,29 +258,10 @@ func (w *world) observe(c *cluster, write string) {
 			c.good[s.id], s.dir.isStale = here, false
 		}
 	}
-	if c.mayBeForked {
-		w.endFork(c)
-	}
+	w.endRollbacks(c)
 	for _, id := range voters(c.members) {
-		if wasUndisturbed && w.isCalm() && !c.mayBeForked && slices.Contains(served, id) && !slices.Contains(c.serving, id) {
+		if wasUndisturbed && w.isCalm() && !w.mayBeForked(c) && slices.Contains(served, id) && !slices.Contains(c.serving, id) {
 			w.violate(noWorse, "a request cuts off a voter", "server %d. %s", id, w.describeServers())
 		}
 	}
-}
-
-// endFork makes all checks apply again once the members agree after a rollback.
-func (w *world) endFork(c *cluster) {
-	var agreed []string
-	for i, m := range c.members {
-		s := w.goodServer(c, m.ID)
-		if s == nil || !slices.Contains(c.serving, m.ID) {
-			return
-		}
-		if _, writes := s.fsm.state(); i == 0 {
-			agreed = writes
-		} else if !slices.Equal(writes, agreed) {
-			return
-		}
-	}
-	c.mayBeForked, c.acknowledged, c.kept = false, common(c.acknowledged, agreed), common(c.kept, agreed)
 }

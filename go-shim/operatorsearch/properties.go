@@ -61,7 +61,7 @@ func (w *world) hasJoinedRival(c *cluster) bool {
 
 // dutyToServe returns the violation that it would be if the cluster did not serve now.
 func (w *world) dutyToServe(c *cluster) (violation, bool) {
-	if len(c.members) == 0 || w.except("a rolled-back server has not agreed with the others yet", c.mayBeForked) {
+	if len(c.members) == 0 || w.except("a rolled-back server has not agreed with the others yet", w.mayBeForked(c)) {
 		return violation{}, false
 	}
 	if c.isUndisturbed && len(c.unsettled) > 0 {
@@ -129,7 +129,7 @@ func (w *world) checkResult(r *request, before, members []raft.Member) {
 	case errors.Is(r.err, raft.ErrMembers) && !slices.Equal(before, members) &&
 		!w.except("a rejected promotion leaves a learner", errors.Is(r.err, raft.ErrNoMajority)):
 		w.violate(procedures, "a rejected request has an effect", "%s: %v, and the members are %v", r.text, r.err, members)
-	case r.err == nil && r.member.ID != 0 && !slices.ContainsFunc(members, r.isDone),
+	case r.err == nil && r.member.ID != 0 && !slices.ContainsFunc(members, func(m raft.Member) bool { return r.isDone(m, before) }),
 		r.err == nil && r.demotes && !slices.ContainsFunc(members, func(m raft.Member) bool { return m.ID == r.leaves && m.Learner }):
 		w.violate(procedures, "an accepted request has no effect", "%s, and the members are %v", r.text, members)
 	}
@@ -142,7 +142,7 @@ func (w *world) dutyToCatchUp(s *server, written map[*cluster]string) bool {
 		isMember := func(s *server) bool {
 			return slices.ContainsFunc(c.next, func(m raft.Member) bool { return s.isMember(c, m) })
 		}
-		if c.mayBeForked || !w.isCalm() || !isMember(s) {
+		if w.mayBeForked(c) || !w.isCalm() || !isMember(s) {
 			continue
 		}
 		if w.except("an empty server was bootstrapped with other members",

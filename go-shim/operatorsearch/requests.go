@@ -20,6 +20,7 @@ type request struct {
 	leaves    uint64      // the server that it removes or takes leadership from
 	reached   []reached   // the servers that ran when it was made
 	demotes   bool        // that server stays a learner
+	isJoin    bool        // a voter stays a voter
 	isForced  bool
 	isRoutine bool // its arguments are right, so it must succeed in a cluster without a fault
 	call      func(ctx context.Context, node *raft.Node) error
@@ -27,11 +28,13 @@ type request struct {
 }
 
 // isDone reports whether m is the member that the request names. Without data it keeps the member's.
-func (r *request) isDone(m raft.Member) bool {
+func (r *request) isDone(m raft.Member, before []raft.Member) bool {
+	want := r.member
+	want.Learner = want.Learner && !(r.isJoin && slices.Contains(voters(before), want.ID))
 	if r.member.Data == "" {
 		m.Data = ""
 	}
-	return m == r.member
+	return m == want
 }
 
 // reached is a server that a request may rely on. A recovery in place changes its cluster.
@@ -151,7 +154,7 @@ func (w *world) joinThrough(s step) {
 	server := joiner.server
 	m.Data = fmt.Sprint("data of ", joiner)
 	w.send(request{
-		text: fmt.Sprintf("let %s Join through %v", describe(m), h), member: m, isRoutine: isRoutine,
+		text: fmt.Sprintf("let %s Join through %v", describe(m), h), member: m, isRoutine: isRoutine, isJoin: true,
 		call: func(ctx context.Context, _ *raft.Node) error { return w.followJoin(ctx, server, m, via) },
 	})
 }
