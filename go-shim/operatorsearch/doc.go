@@ -74,9 +74,11 @@
 //
 //   - A leader checks only its own links. If it removes itself or transfers leadership while a link
 //     between the other servers is broken, the cluster may stop serving until the link is repaired.
-//   - A rolled-back directory has the same identity as the one that it replaces. Until all members
-//     agree again, the cluster need not serve and may lose acknowledged writes. It may erase a write from
-//     the last directory that has it only if no directory had stored that the write was committed.
+//   - A rolled-back directory has the same identity as the one that it replaces. Only a leader to which
+//     the server has acknowledged later entries detects that. Unless such a leader keeps leading until the
+//     server has caught up, the cluster need not serve and may lose acknowledged writes, until all its
+//     directories agree again. It may erase a write from the last directory that has it only if no
+//     directory had stored that the write was committed.
 //   - In a cluster of two voters, one may return to a disk that had been replaced while the other has
 //     lost its disk. The cluster then serves without the writes that no mounted directory has.
 //   - In a cluster of two voters, one may be empty and have a Bootstrap that lists only itself. It

@@ -2,7 +2,6 @@ package operatorsearch
 
 import (
 	"context"
-	"errors"
 	"regexp"
 	"slices"
 	"strings"
@@ -125,12 +124,4 @@ func (w *world) checkDeadEnds() {
 			w.violate(trueHealth, "Health is silent about another cluster", "%v", s.host)
 		}
 	}
-}
-
-// canServe reports whether a result of Health has only warnings.
-func canServe(health error) bool {
-	if joined, ok := health.(interface{ Unwrap() []error }); ok && strings.Contains(health.Error(), "\n") {
-		return !slices.ContainsFunc(joined.Unwrap(), func(err error) bool { return !canServe(err) })
-	}
-	return health == nil || errors.Is(health, raft.ErrForeignCluster) || errors.Is(health, raft.ErrSnapshotFailed)
 }

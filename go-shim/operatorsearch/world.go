@@ -170,4 +170,4 @@ func (w *world) violate(property int, kind, format string, args ...any) {
 
 func (v violation) String() string { return search.Violation(v.property, v.kind) }
 
-var within, must = search.Within, search.Must
+var within, must, canServe = search.Within, search.Must, search.CanServe
