@@ -6,7 +6,9 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"log/slog"
 	"net"
+	"syscall"
 	"time"
 
 	"pontoon.dev/go-shim/internal/inorder"
@@ -95,10 +97,21 @@ func (t *TCP) accept() {
 			defer t.drop(conn)
 			defer handshake.release()
 			if err := t.answer(conn, handshake); err != nil && !errors.Is(err, net.ErrClosed) {
-				t.options.Logger.Warn("transport: connection refused", "address", conn.RemoteAddr(), "reason", err)
+				t.options.Logger.Log(t.ctx, t.rejectionLevel(err), "transport: connection refused", "address", conn.RemoteAddr(), "reason", err)
 			}
 		})
 	}
+}
+
+var errOtherServer = errors.New("it looks for server")
+
+// rejectionLevel keeps routine rejections out of the log: a probe that only opens the port, and a
+// request for the server that had this address before.
+func (t *TCP) rejectionLevel(err error) slog.Level {
+	if err == io.EOF || errors.Is(err, syscall.ECONNRESET) || t.options.Host != "" && errors.Is(err, errOtherServer) {
+		return slog.LevelDebug
+	}
+	return slog.LevelWarn
 }
 
 // peer is who answers for a group; nil if nobody does.
@@ -143,9 +156,9 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 	switch {
 	case err != nil:
 		return err
-	case hello.to != t.options.ID:
-		return fmt.Errorf("it looks for server %d, and this is server %d", hello.to, t.options.ID)
-	case secure != nil:
+	case hello.to != t.options.ID && (hello.to != anyServer || t.options.Host == ""):
+		return fmt.Errorf("%w %d, and this is server %d", errOtherServer, hello.to, t.options.ID)
+	case secure != nil && t.options.Host == "":
 		if err := verifyClient(secure, hello.from); err != nil {
 			return err
 		}

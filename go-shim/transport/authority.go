@@ -13,6 +13,7 @@ import (
 	"errors"
 	"fmt"
 	"math/big"
+	"net"
 	"os"
 	"path/filepath"
 	"syscall"
@@ -85,12 +86,23 @@ func certificate(name string, years int) *x509.Certificate {
 // If authority.crt already contains this authority's certificate, WriteServer leaves that file
 // unchanged. So while you replace an authority, you can list both the old and the new one in it.
 func (a *Authority) WriteServer(folder string, id uint64) error {
+	return a.WriteHost(folder, ServerName(id))
+}
+
+// WriteHost is like WriteServer, but the certificate names a host, as Options.Host requires. The host
+// is a DNS name, which may begin with "*.", or an IP address.
+func (a *Authority) WriteHost(folder, host string) error {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
 		return err
 	}
-	template := certificate(ServerName(id), 2)
-	template.DNSNames, template.KeyUsage = []string{ServerName(id)}, x509.KeyUsageDigitalSignature
+	template := certificate(host, 2)
+	if ip := net.ParseIP(host); ip != nil {
+		template.IPAddresses = []net.IP{ip}
+	} else {
+		template.DNSNames = []string{host}
+	}
+	template.KeyUsage = x509.KeyUsageDigitalSignature
 	template.ExtKeyUsage = []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	der, err := x509.CreateCertificate(rand.Reader, template, a.certificate, &key.PublicKey, a.key)
 	if err != nil {

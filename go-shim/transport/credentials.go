@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"crypto/tls"
 	"crypto/x509"
+	"errors"
 	"fmt"
 	"slices"
 	"time"
@@ -30,8 +31,8 @@ type credentials struct {
 	invalid error
 }
 
-// newCredentials checks that config has a certificate of server id.
-func newCredentials(config *tls.Config, id uint64) (*credentials, error) {
+// newCredentials checks that config has a certificate of this server.
+func (o *Options) newCredentials(config *tls.Config) (*credentials, error) {
 	if len(config.Certificates) == 0 || config.RootCAs == nil {
 		return nil, fmt.Errorf("%w: TLS needs this server's certificate in Certificates, and the cluster's authority in RootCAs", ErrOptions)
 	}
@@ -40,10 +41,10 @@ func newCredentials(config *tls.Config, id uint64) (*credentials, error) {
 		return nil, fmt.Errorf("%w: the certificate in TLS is empty", ErrOptions)
 	}
 	if err == nil {
-		err = chain[0].VerifyHostname(ServerName(id))
+		err = o.verifyOwn(chain[0])
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: TLS has no certificate of server %d: %w", ErrOptions, id, err)
+		return nil, fmt.Errorf("%w: TLS has no certificate of %s: %w", ErrOptions, o.name(), err)
 	}
 	c := &credentials{config: config}
 	if config.GetClientCertificate == nil {
@@ -52,14 +53,23 @@ func newCredentials(config *tls.Config, id uint64) (*credentials, error) {
 	return c, nil
 }
 
+func (o *Options) name() string { return cmp.Or(o.Host, fmt.Sprint("server ", o.ID)) }
+
+func (o *Options) verifyOwn(certificate *x509.Certificate) error {
+	if o.Host == "" {
+		return certificate.VerifyHostname(ServerName(o.ID))
+	}
+	allows := func(usage x509.ExtKeyUsage) bool { return slices.Contains(certificate.ExtKeyUsage, usage) }
+	if allows(x509.ExtKeyUsageServerAuth) != allows(x509.ExtKeyUsageClientAuth) && !allows(x509.ExtKeyUsageAny) {
+		return errors.New("its extended key usage must allow both server and client authentication")
+	}
+	return verifyHost(certificate, o.Host)
+}
+
 // chainExpiry returns when a certificate stops being valid, which is no later than its authority,
 // and an error if it is not valid now.
 func chainExpiry(chain []*x509.Certificate, roots *x509.CertPool) (time.Time, error) {
-	leaf := chain[0]
-	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-	for _, intermediate := range chain[1:] {
-		options.Intermediates.AddCert(intermediate)
-	}
+	leaf, options := chain[0], verifyOptions(chain, roots)
 	paths, invalid := leaf.Verify(options)
 	if invalid != nil { // find an authority that has expired since it signed
 		options.CurrentTime = leaf.NotBefore
@@ -79,7 +89,7 @@ func chainExpiry(chain []*x509.Certificate, roots *x509.CertPool) (time.Time, er
 func (o *Options) load() (*credentials, error) {
 	switch {
 	case o.TLS != nil:
-		return newCredentials(o.TLS, o.ID)
+		return o.newCredentials(o.TLS)
 	case o.TLSDir == "":
 		return nil, nil
 	}
@@ -87,7 +97,7 @@ func (o *Options) load() (*credentials, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newCredentials(config, o.ID)
+	return o.newCredentials(config)
 }
 
 // CheckCertificate returns the expiry time of this server's certificate, or of its authority's
@@ -111,7 +121,7 @@ func (t *TCP) checkCertificate() (time.Time, error) {
 	if left < 0 {
 		verb = "expired"
 	}
-	return c.expiry, fmt.Errorf("the certificate of server %d or its authority %s at %s", t.options.ID, verb, c.expiry.UTC().Format(time.RFC3339))
+	return c.expiry, fmt.Errorf("the certificate of %s or its authority %s at %s", t.options.name(), verb, c.expiry.UTC().Format(time.RFC3339))
 }
 
 // watchCredentials reloads Options.TLSDir and logs a certificate near expiry, until Close.
@@ -152,7 +162,7 @@ func (t *TCP) reload() error {
 	if config.RootCAs.Equal(old.RootCAs) && slices.EqualFunc(config.Certificates[0].Certificate, old.Certificates[0].Certificate, bytes.Equal) {
 		return nil
 	}
-	c, err := newCredentials(config, t.options.ID)
+	c, err := t.options.newCredentials(config)
 	if err != nil {
 		return err
 	}

@@ -43,6 +43,14 @@ type Options struct {
 	// Logger receives messages about rejected connections and about certificates. If it is nil,
 	// slog.Default() is used.
 	Logger *slog.Logger
+	// Host, if set, is the host name or IP address at which the other servers reach this one, and
+	// makes the transport identify servers by address. Set it on all servers.
+	//
+	// A certificate must then be valid for its server's host instead of ServerName(ID), and every
+	// holder of a certificate of the authority may connect. A certificate for any server ID counts as
+	// valid for every host, so that existing certificates stay in use. Requests to server 0 go to
+	// whichever server is at the address.
+	Host string
 }
 
 // ServerName returns the DNS name for which the TLS certificate of server id must be valid.
@@ -101,6 +109,16 @@ type place struct {
 	id      uint64
 	address string
 }
+
+func (p place) String() string {
+	if p.id == anyServer {
+		return p.address
+	}
+	return fmt.Sprintf("server %d at %s", p.id, p.address)
+}
+
+// anyServer stands for whichever server is at an address, if that server has Options.Host.
+const anyServer = 0
 
 // remote is the way to a place.
 type remote struct {
@@ -216,14 +234,17 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 	if own := t.credentials.Load(); own != nil {
 		config := own.config.Clone()
 		config.ServerName, config.MinVersion = ServerName(at.id), tls.VersionTLS13
+		if t.options.Host != "" {
+			expectHost(config, at.address)
+		}
 		secure := tls.Client(conn, config)
 		if err := secure.HandshakeContext(ctx); err != nil {
 			conn.Close()
 			var untrusted *tls.CertificateVerificationError
-			if errors.As(err, &untrusted) { // the other one is only told that it was refused
+			if errors.As(err, &untrusted) && at.id != anyServer { // the other one is only told that it was refused
 				t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", err)
 			}
-			return nil, fmt.Errorf("transport: server %d at %s: %w", at.id, at.address, err)
+			return nil, fmt.Errorf("transport: %v: %w", at, err)
 		}
 		conn = secure
 	}

@@ -3,8 +3,12 @@ package transport
 import (
 	"cmp"
 	"crypto/tls"
+	"crypto/x509"
 	"errors"
 	"fmt"
+	"net"
+	"regexp"
+	"slices"
 )
 
 // serverConfig returns the TLS configuration for an accepted connection. It requires TLS 1.3 and
@@ -38,4 +42,41 @@ func verifyClient(conn *tls.Conn, id uint64) error {
 		return fmt.Errorf("it says that it is server %d: %w", id, err)
 	}
 	return nil
+}
+
+var serverNames = regexp.MustCompile(`^server-\d+\.pontoon$`)
+
+// verifyHost checks that a certificate names the host or, as Options.Host describes, a server ID.
+func verifyHost(certificate *x509.Certificate, host string) error {
+	if slices.ContainsFunc(certificate.DNSNames, serverNames.MatchString) {
+		return nil
+	}
+	return certificate.VerifyHostname(host)
+}
+
+// expectHost makes a client verify the chain as usual, and the name with verifyHost.
+func expectHost(config *tls.Config, address string) {
+	host, _, _ := net.SplitHostPort(address)
+	next := config.VerifyConnection
+	config.ServerName, config.InsecureSkipVerify = host, true // crypto/tls cannot skip the name alone
+	config.VerifyConnection = func(state tls.ConnectionState) (err error) {
+		chain := state.PeerCertificates
+		if state.VerifiedChains, err = chain[0].Verify(verifyOptions(chain, config.RootCAs)); err == nil {
+			err = verifyHost(chain[0], host)
+		}
+		if err != nil {
+			return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
+		} else if next != nil {
+			return next(state)
+		}
+		return nil
+	}
+}
+
+func verifyOptions(chain []*x509.Certificate, roots *x509.CertPool) x509.VerifyOptions {
+	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
+	return options
 }
