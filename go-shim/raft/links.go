@@ -19,11 +19,12 @@ type links []link
 type link struct {
 	id         uint64
 	addedAt    time.Duration
-	isNew      bool  // no check has found a reply yet
-	hasReplied bool  // since the latest check
-	checks     int   // since a reply is expected, including the check that began to expect it
-	failure    error // why a request failed, if none has succeeded since
-	isSilent   bool  // reported as unreachable
+	repliedAt  time.Duration // addedAt until the first reply
+	isNew      bool          // no check has found a reply yet
+	hasReplied bool          // since the latest check
+	checks     int           // since a reply is expected, including the check that began to expect it
+	failure    error         // why a request failed, if none has succeeded since
+	isSilent   bool          // reported as unreachable
 }
 
 var (
@@ -65,6 +66,9 @@ func (n *Node) onResult(to, id uint64, kind core.MessageKind, reply []byte, err 
 	}
 	if l := r.links.find(to); l != nil {
 		l.hasReplied, l.failure = l.hasReplied || isReceived, n.explainFailure(to, err)
+		if isReceived {
+			l.repliedAt = r.timer.elapsed
+		}
 	}
 	if !isReceived {
 		r.counters.Undelivered++
@@ -109,7 +113,17 @@ func (r *replica) neededServers() []uint64 {
 	return slices.DeleteFunc(slices.Compact(needed), func(id uint64) bool { return id == r.state.ID })
 }
 
-func (r *replica) newLink(id uint64) link { return link{id: id, addedAt: r.timer.elapsed, isNew: true} }
+func (r *replica) newLink(id uint64) link {
+	return link{id: id, addedAt: r.timer.elapsed, repliedAt: r.timer.elapsed, isNew: true}
+}
+
+// silence returns how long a server has not replied, or 0 if no reply is expected yet.
+func (r *replica) silence(id uint64) time.Duration {
+	if l := r.links.find(id); l != nil {
+		return time.Since(r.timer.started) - l.repliedAt
+	}
+	return 0
+}
 
 // addLinks follows a change of role. It begins to expect replies from the servers that the new role
 // needs, and keeps what is known about the others until the next check.
@@ -136,7 +150,7 @@ func (r *replica) checkLinks() {
 			r.logLater(slog.LevelInfo, "raft: a server replies again", "server", id)
 			fallthrough
 		case l.hasReplied:
-			l = link{id: id, checks: 1, failure: l.failure}
+			l = link{id: id, repliedAt: l.repliedAt, checks: 1, failure: l.failure}
 		case isBlocked:
 			l.checks = 1
 		case !l.isSilent && l.checks > 2:

@@ -66,6 +66,8 @@ type Peer struct {
 	// NeedsSnapshot is true if the server is so far behind that the leader is sending it a
 	// snapshot.
 	NeedsSnapshot bool
+	// Silence is the time since the server's last reply, or since this server began to expect one.
+	Silence time.Duration
 }
 
 // Stats returns the node's metrics.
@@ -87,7 +89,7 @@ func (n *Node) Stats() Stats {
 	if stats.Role == Leader {
 		peers, _ := r.core.Peers()
 		for _, p := range peers {
-			stats.Peers = append(stats.Peers, Peer{ID: p.ID, MatchIndex: p.Match, IsActive: p.Active, NeedsSnapshot: p.Mode == core.Snapshots})
+			stats.Peers = append(stats.Peers, Peer{ID: p.ID, MatchIndex: p.Match, IsActive: p.Active, NeedsSnapshot: p.Mode == core.Snapshots, Silence: r.silence(p.ID)})
 		}
 	}
 	return stats
