@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
-	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 

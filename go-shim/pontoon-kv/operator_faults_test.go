@@ -13,7 +13,7 @@ import (
 	"strings"
 	"sync"
 
-	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -115,7 +115,7 @@ func (f *fire) restore(first *process) {
 	}
 	others := slices.DeleteFunc(f.shuffled(), func(p *process) bool { return p == first })
 	retire(first)
-	_, err := restoreDirectory(&options{id: uint64(first.id), data: datadir.Dir(first.folder), address: first.address()}, bytes.NewReader(backup))
+	_, err := datadir.Dir(first.folder).Restore(uint64(first.id), first.address(), bytes.NewReader(backup))
 	f.must(err)
 	first.join(others[0])
 	f.start(first)

@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
-	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 

@@ -13,8 +13,8 @@ import (
 	"time"
 
 	"github.com/dustin/go-humanize"
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
-	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
 

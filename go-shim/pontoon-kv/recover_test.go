@@ -12,7 +12,7 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/pontoon-kv/internal/datadir"
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
@@ -142,7 +142,7 @@ func TestNoSubsetOfADirectoryIsTakenForEmptyOrComplete(t *testing.T) {
 			}
 			before, _ := filepath.Glob(filepath.Join(dir, "*", "*"))
 			isComplete := kept>>2 == 0b111
-			_, checked := verifyDirectory(datadir.Dir(dir))
+			_, checked := datadir.Dir(dir).Verify()
 			started := tryStart(datadir.Dir(dir))
 			for i, err := range []error{checked, started, tryStart(datadir.Dir(dir)), recoverDirectory(&options{id: 1, data: datadir.Dir(dir)})} {
 				if (err == nil) != isComplete || err != nil && !strings.Contains(strings.ToLower(err.Error()), "keep") {

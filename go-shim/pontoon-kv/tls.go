@@ -14,9 +14,9 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/internal/owner"
 	"pontoon.dev/go-shim/internal/textfile"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
-	"pontoon.dev/go-shim/pontoon-kv/internal/owner"
 	"pontoon.dev/go-shim/transport"
 )
 

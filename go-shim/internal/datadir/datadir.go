@@ -6,14 +6,16 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/internal/textfile"
-	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 )
 
-// Dir is the path of a data directory. A server creates the log, the snapshot directory and the ID
-// file, in this order.
+// Group is the number of a server's Raft group, in the store and in the transport.
+const Group = 1
+
+// Dir is the path of a data directory. A server creates the log before any other file.
 type Dir string
 
 // Log returns the directory of the store.
@@ -94,17 +96,30 @@ func find(entries []os.DirEntry, patterns ...string) string {
 
 // ID returns the server that the directory belongs to, or 0 if the ID file is missing or empty.
 func (d Dir) ID() (uint64, error) {
-	text, _, err := textfile.Read(d.IDFile())
-	if errors.Is(err, os.ErrNotExist) || err == nil && strings.Trim(text, "\x00 \t\r\n") == "" { // a crash can leave zeros
-		return 0, nil
-	} else if err != nil {
+	text, err := readLine(d.IDFile())
+	if text == "" {
 		return 0, err
 	}
-	id, err := address.ID(text)
-	if err != nil {
-		return 0, fmt.Errorf("%s: %w", d.IDFile(), err)
+	id, err := strconv.ParseUint(text, 10, 64)
+	if err != nil || id == 0 {
+		return 0, fmt.Errorf("%s: %q is not a server ID, which is a number above 0", d.IDFile(), text)
 	}
 	return id, nil
+}
+
+// Address returns the content of the address file, or "". That file matters only while the log has no
+// address for the server: before it has caught up, and after its removal.
+func (d Dir) Address() (string, error) { return readLine(d.addressFile()) }
+
+func (d Dir) addressFile() string { return filepath.Join(string(d), "address") }
+
+// readLine returns the trimmed text of a file, which may be missing.
+func readLine(path string) (string, error) {
+	text, _, err := textfile.Read(path)
+	if errors.Is(err, os.ErrNotExist) {
+		return "", nil
+	}
+	return strings.TrimSpace(strings.Trim(text, "\x00")), err // a crash can leave zeros
 }
 
 // CheckID rejects another server's directory. Two servers with one ID and a log each can both be
@@ -118,14 +133,19 @@ func (d Dir) CheckID(id uint64) error {
 }
 
 // SetID writes the ID file durably, unless it names the server already.
-func (d Dir) SetID(id uint64) error {
-	if known, err := d.ID(); known == id || err != nil {
+func (d Dir) SetID(id uint64) error { return d.writeLine(d.IDFile(), fmt.Sprint(id)) }
+
+// SetAddress writes the address file durably, unless it has that address already.
+func (d Dir) SetAddress(address string) error { return d.writeLine(d.addressFile(), address) }
+
+func (d Dir) writeLine(path, text string) error {
+	if known, err := readLine(path); known == text || err != nil {
 		return err
 	}
-	if err := os.WriteFile(d.IDFile(), fmt.Append(nil, id), 0o600); err != nil {
+	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 		return err
 	}
-	return errors.Join(Sync(d.IDFile()), Sync(string(d)))
+	return errors.Join(Sync(path), Sync(string(d)))
 }
 
 // Sync makes a file, or the entries of a directory, durable.

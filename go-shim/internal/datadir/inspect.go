@@ -1,0 +1,107 @@
+package datadir
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+)
+
+// Describe returns what the directory's log says about its server. The ID file stands in for a log
+// that names no server, and the address file for a log that has no address.
+func (d Dir) Describe(log raft.Storage) (hook.StorageInfo, error) {
+	id, err := d.ID()
+	if err != nil {
+		return hook.StorageInfo{}, err
+	}
+	info, err := hook.Inspect(log, id)
+	if err == nil && info.Address == "" && !info.AwaitsAddress {
+		info.Address, err = d.Address()
+	}
+	return info, err
+}
+
+// Verify checks the log and the snapshot in a stopped server's data directory. It needs no
+// write access, and returns a report only if both are intact.
+func (d Dir) Verify() (report string, err error) {
+	if hasLog, err := d.HasLog(); err != nil {
+		return "", err
+	} else if !hasLog {
+		return "", fmt.Errorf("%s is not the data directory of a server: it has no log", d)
+	}
+	if report, err = storage.Check(d.Log()); err != nil {
+		return "", err
+	}
+	disk, err := storage.OpenReadOnly(d.Log())
+	if err != nil {
+		return "", err
+	}
+	defer disk.Close()
+	if snapshot, err := raft.CheckSnapshot(disk.Group(Group), d.Snapshots()); err != nil {
+		return "", err
+	} else if snapshot != "" {
+		report += snapshot + ": in order.\n"
+	}
+	if info, err := d.Describe(disk.Group(Group)); err == nil {
+		report += summary(info)
+	}
+	if id, err := d.ID(); err != nil {
+		return "", err
+	} else if id == 0 {
+		report += d.IDFile() + " is missing or empty. It holds no data: the next start writes it.\n"
+	}
+	return report, nil
+}
+
+// summary has the values by which an operator compares the directories that have survived.
+func summary(info hook.StorageInfo) string {
+	if info.IsEmpty {
+		return "The server has not joined a cluster.\n"
+	}
+	return fmt.Sprintf("Server %d at %s, cluster %016x, last entry %d of term %d.\n",
+		info.ID, cmp.Or(info.Address, "no address"), info.Cluster, info.LastIndex, info.LastTerm)
+}
+
+// Recover makes the stopped server the only member of a new cluster, at address, and returns its ID.
+// The argument id is 0, unless no file names the server.
+func (d Dir) Recover(id uint64, address string) (uint64, error) {
+	if _, err := d.Verify(); err != nil {
+		return 0, err
+	}
+	known, err := d.ID()
+	if err != nil {
+		return 0, err
+	} else if known != 0 && id != 0 && known != id {
+		return 0, fmt.Errorf("%s belongs to server %d, and keeps that ID: leave out -id", d, known)
+	}
+	if id = cmp.Or(id, known); id == 0 {
+		info, err := d.Inspect()
+		if id = info.ID; id == 0 {
+			return 0, cmp.Or(err, fmt.Errorf("%s is missing or empty: give recover the server's -id", d.IDFile()))
+		}
+	}
+	disk, err := storage.Open(d.Log())
+	if err != nil {
+		return 0, err
+	}
+	return id, errors.Join(raft.RecoverAt(raft.Config{ID: id}, disk.Group(Group), address), disk.Close())
+}
+
+// Inspect is Describe for a directory whose log is closed or missing. It changes no file.
+func (d Dir) Inspect() (hook.StorageInfo, error) {
+	if _, err := d.HasLog(); err != nil {
+		return hook.StorageInfo{}, err
+	}
+	if log, err := names(d.Log()); err != nil || find(log, "manifest") == "" {
+		return hook.StorageInfo{IsEmpty: true}, err
+	}
+	disk, err := storage.OpenReadOnly(d.Log())
+	if err != nil {
+		return hook.StorageInfo{}, err
+	}
+	defer disk.Close()
+	return d.Describe(disk.Group(Group))
+}

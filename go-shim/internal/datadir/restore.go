@@ -1,0 +1,78 @@
+package datadir
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+
+	"pontoon.dev/go-shim/internal/owner"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+)
+
+// Restore fills an empty data directory from a backup, for server id at address. If the backup is
+// invalid or cannot be written, the directory is left as it was.
+func (d Dir) Restore(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
+	dir := string(d)
+	if _, err := d.HasLog(); err != nil {
+		return raft.BackupInfo{}, err
+	}
+	entries, err := os.ReadDir(dir)
+	isNew := errors.Is(err, os.ErrNotExist)
+	if isNew {
+		err = owner.MkdirAll(dir)
+	}
+	if err != nil {
+		return raft.BackupInfo{}, err
+	}
+	for _, entry := range entries {
+		if entry.Name() != "lost+found" {
+			return raft.BackupInfo{}, fmt.Errorf("%s is not empty, it has %q: restore into a new directory", d, entry.Name())
+		}
+	}
+	staged := d.Staging()
+	if err := os.Mkdir(string(staged), 0o700); err != nil {
+		return raft.BackupInfo{}, err
+	}
+	info, err := staged.stage(id, address, backup)
+	if err != nil {
+		err = errors.Join(err, os.RemoveAll(string(staged)))
+		if isNew {
+			os.Remove(dir)
+		}
+		return raft.BackupInfo{}, err
+	}
+	return info, publish(string(staged), dir)
+}
+
+// stage writes a complete data directory.
+func (d Dir) stage(id uint64, address string, backup io.Reader) (raft.BackupInfo, error) {
+	disk, err := storage.Open(d.Log())
+	if err != nil {
+		return raft.BackupInfo{}, err
+	}
+	info, err := raft.Restore(raft.Config{ID: id, SnapshotDir: d.Snapshots()}, disk.Group(Group), address, backup)
+	if err = errors.Join(err, disk.Close()); err != nil {
+		return raft.BackupInfo{}, err
+	}
+	return info, errors.Join(d.SetID(id), owner.Inherit(string(d)))
+}
+
+// publish moves the staged files into the data directory. The staging directory is durable before the
+// first move and is removed after the last, so a crash in between cannot go unnoticed.
+func publish(staged, dir string) error {
+	if err := errors.Join(Sync(dir), Sync(filepath.Join(dir, ".."))); err != nil {
+		return err
+	}
+	for _, name := range []string{"log", "snapshots", "id"} {
+		if err := os.Rename(filepath.Join(staged, name), filepath.Join(dir, name)); err != nil {
+			return err
+		}
+	}
+	if err := Sync(dir); err != nil {
+		return err
+	}
+	return errors.Join(os.Remove(staged), Sync(dir))
+}

@@ -1,0 +1,37 @@
+// Package hook gives package cluster the parts of package raft that are not public API. Package raft
+// imports it and sets the functions, so its own types appear here as any.
+package hook
+
+import (
+	"context"
+	"errors"
+)
+
+// ErrRemovedID is part of the error with which a leader rejects the ID of a removed server.
+var ErrRemovedID = errors.New("was removed, and its ID cannot be used again")
+
+// StorageInfo describes the storage of a stopped server.
+type StorageInfo struct {
+	// IsEmpty is true if the server was not bootstrapped and no leader has contacted it.
+	IsEmpty bool
+	// ID and Cluster are 0, and Address is "", if they are unknown.
+	ID, Cluster uint64
+	Address     string
+	// AwaitsAddress is true if the latest membership change is a recovery without an address.
+	AwaitsAddress       bool
+	LastIndex, LastTerm uint64
+}
+
+var (
+	// Inspect describes a raft.Storage. It takes the server's ID from the storage, or else from id.
+	Inspect func(storage any, id uint64) (StorageInfo, error)
+
+	// Bootstrap makes a running *raft.Node with an empty storage the only member of a new cluster,
+	// with one write. It gets the raft.Config of the node. The error is a raft.ErrNotEmpty if a leader
+	// has contacted the node.
+	Bootstrap func(ctx context.Context, node, config any, address string) error
+
+	// WrapStorage lets a test inject disk faults. Package cluster calls it with a server's directory and
+	// raft.Storage, and gives the result to the node.
+	WrapStorage = func(dir string, storage any) any { return storage }
+)

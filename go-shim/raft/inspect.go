@@ -1,0 +1,68 @@
+package raft
+
+import (
+	"encoding/binary"
+	"fmt"
+	"slices"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/hook"
+)
+
+func init() {
+	hook.Inspect = func(storage any, id uint64) (hook.StorageInfo, error) { return inspect(storage.(Storage), id) }
+}
+
+// inspect implements hook.Inspect.
+func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
+	stored, err := storage.Load()
+	if err != nil {
+		return hook.StorageInfo{}, fmt.Errorf("raft: loading from storage: %w", err)
+	}
+	info := hook.StorageInfo{IsEmpty: stored.Term == 0 && stored.Snapshot.Index == 0, ID: stored.owner(id)}
+	config, err := Config{ID: info.ID}.core()
+	if err != nil {
+		return info, err
+	}
+	machine, err := core.Make(config, stored.core(), 0)
+	if err != nil {
+		return info, makeError(err)
+	}
+	defer machine.Free()
+	state, err := machine.State()
+	if err != nil {
+		return info, err
+	}
+	info.LastIndex, info.LastTerm = state.LastIndex, stored.Snapshot.Term
+	if count := state.LastIndex - stored.Snapshot.Index; count > 0 { // a stored identity may follow the last entry
+		info.LastTerm = stored.Entries[count-1].Term
+	}
+	info.Address = lastMember(&stored, info.ID).Address
+	if end, _ := stored.latestRecovery(); end > 0 && info.Address == "" {
+		info.AwaitsAddress = !slices.ContainsFunc(stored.Entries[end:], func(entry LogEntry) bool {
+			_, isChange := membershipChange(&entry)
+			return isChange
+		})
+	}
+	identity, err := machine.Identity()
+	info.Cluster = identity.Cluster
+	return info, err
+}
+
+// ownerOffset is the position of the server's ID in a stored identity, whose format is in
+// rust/core/src/raft/identity/stored.rs.
+const ownerOffset = 14
+
+// owner returns the ID of the server that wrote the storage, or fallback if it has no identity.
+func (s *Stored) owner(fallback uint64) uint64 {
+	for i := len(s.Entries) - 1; i >= 0; i-- {
+		if !s.Entries[i].Change {
+			continue
+		}
+		change, err := core.DecodeChange(s.Entries[i].Data)
+		if err == nil && change.Transition == core.Carrier && len(change.Context) >= ownerOffset+8 {
+			return binary.LittleEndian.Uint64(change.Context[ownerOffset:])
+		}
+	}
+	return fallback
+}
