@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/hook"
 )
 
 // ErrAddress is returned by a membership change, such as AddServer, that gives a server a new
@@ -36,7 +37,7 @@ func (r *replica) addressRisk(m Member) (addressRisk, error) {
 		return addressRisk{}, r.fail(err)
 	}
 	if slices.Contains(members.Removed, m.ID) {
-		return addressRisk{}, fmt.Errorf("%w: server %d was removed, and its ID cannot be used again", ErrMembers, m.ID)
+		return addressRisk{}, fmt.Errorf("%w: server %d %w", ErrMembers, m.ID, hook.ErrRemovedID)
 	}
 	isSelf := m.ID == r.state.ID
 	risk := addressRisk{isInUse: isSelf, isVoter: slices.Contains(members.Voters, m.ID), isAlone: isSelf && len(peers) == 0}

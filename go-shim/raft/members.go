@@ -72,8 +72,12 @@ func Bootstrap(storage Storage, members ...Member) error {
 	if !slices.ContainsFunc(members, func(m Member) bool { return !m.Learner }) {
 		return fmt.Errorf("%w: no member has a vote", ErrConfig)
 	}
-	change := changeTo(members...)
-	return storage.Save(&Change{Term: 1, EntriesFrom: 1, Entries: []LogEntry{{Index: 1, Term: 1, Change: true, Data: change.Encode()}}})
+	return storage.Save(firstChange(members...))
+}
+
+// firstChange stores the entry that names the initial members.
+func firstChange(members ...Member) *Change {
+	return &Change{Term: 1, EntriesFrom: 1, Entries: []LogEntry{{Index: 1, Term: 1, Change: true, Data: changeTo(members...).Encode()}}}
 }
 
 // changeTo makes the members what they say.

@@ -48,9 +48,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err != nil {
 		return nil, err
 	}
-	if t, ok := transport.(interface{ ReportsLosses(any) bool }); ok && t.ReportsLosses(transport) {
-		c.Delivery = core.DeliveryReported
-	}
+	c.Delivery = deliveryOf(transport)
 	stored, err := storage.Load()
 	if err != nil {
 		return nil, fmt.Errorf("raft: loading from storage: %w", err)

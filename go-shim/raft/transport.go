@@ -1,5 +1,7 @@
 package raft
 
+import "pontoon.dev/go-shim/internal/core"
+
 // Transport sends requests to other servers and returns their replies. It is best effort: requests
 // and replies may be lost, delayed, duplicated and reordered, but not altered. Package transport
 // has implementations for TCP and in memory.
@@ -30,4 +32,12 @@ type Transport interface {
 	// even from within Send, and does not wait for storage or the network. Calling it more than
 	// once is harmless, and never calling it is allowed.
 	Send(to uint64, request []byte, done func(reply []byte, err error))
+}
+
+// deliveryOf returns what a transport promises about lost requests.
+func deliveryOf(transport Transport) (delivery core.Delivery) {
+	if t, ok := transport.(interface{ ReportsLosses(any) bool }); ok && t.ReportsLosses(transport) {
+		return core.DeliveryReported
+	}
+	return delivery
 }

@@ -1,0 +1,67 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/hook"
+)
+
+func init() {
+	hook.Bootstrap = func(ctx context.Context, node, config any, address string) error {
+		return node.(*Node).bootstrap(ctx, config.(Config), address)
+	}
+}
+
+// bootstrap implements hook.Bootstrap. It takes the writer's turn to store the first entry, and then
+// replaces the core, as a restart would. The old core has made no promise, because its term is 0.
+func (n *Node) bootstrap(ctx context.Context, config Config, address string) error {
+	first := firstChange(Member{ID: config.ID, Address: address})
+	c, err := config.core()
+	if err != nil {
+		return err
+	}
+	c.Delivery = deliveryOf(n.transport)
+	err = n.await(ctx, func(r *replica) (bool, error) {
+		if r.refresh(); r.state.Term > 0 {
+			return false, ErrNotEmpty
+		} else if r.writer.isBusy {
+			return false, nil
+		}
+		r.writer.isBusy, r.writer.batch.work, r.writer.batch.change = true, nil, nil
+		r.retain()
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	if err = n.storage.Save(first); err != nil {
+		err = fmt.Errorf("%w: %w", ErrStorage, err)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r := n.replica
+	if err == nil && r.err == nil {
+		err = r.replaceCore(c, &Stored{Term: first.Term, Entries: first.Entries})
+	}
+	r.finishBatch(err)
+	return r.err
+}
+
+func (r *replica) replaceCore(config core.Config, stored *Stored) error {
+	machine, err := core.Make(config, stored.core(), r.now())
+	if err != nil {
+		return makeError(err)
+	}
+	r.core.Free()
+	r.core = machine
+	for id := range r.requests.waiting {
+		r.requests.complete(id, nil, errBusy)
+	}
+	r.addresses.propose(1, stored.Entries)
+	if r.updateIdentity(); r.err == nil {
+		r.advance(r.core.Tick(r.now()))
+	}
+	return nil
+}
