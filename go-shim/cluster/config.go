@@ -1,0 +1,99 @@
+package cluster
+
+import (
+	"cmp"
+	"fmt"
+	"log/slog"
+	"net"
+	"strconv"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/transport"
+)
+
+// Config configures a server. It can stay the same for the server's whole life.
+type Config struct {
+	// Dir is the directory for the log and the snapshots. It is created if it does not exist.
+	Dir string
+	// Address is the HOST:PORT at which the other servers reach this one. It identifies the server, so
+	// use a DNS name if its IP address can change, and always spell it the same way.
+	Address string
+	// Listen is the address to listen on, such as ":7001" for all interfaces. The default is Address.
+	Listen string
+	// Peers are the addresses of the servers, including this one. Each must lead to a single server.
+	// An empty server needs one of them to be a running member.
+	Peers []string
+	// ClientAddress optionally tells the other servers where this server's clients connect. It follows
+	// Address and a comma in this server's raft.Member.Address. It may change between starts.
+	ClientAddress string
+
+	// TLSDir is a directory with the files that transport.LoadTLS reads. The certificate must name the
+	// host of Address. Every holder of a certificate of the same authority can join the cluster.
+	TLSDir string
+	// InsecurePlainText disables TLS. Any host that reaches the port can then read and change all data.
+	InsecurePlainText bool
+
+	// Configure, if not nil, can change other settings, such as timeouts and loggers, before Open uses
+	// them. It must not change the IDs, Voters, Join, Profile, SnapshotDir or Host.
+	Configure func(*raft.Config, *transport.Options)
+}
+
+// settings checks the configuration, and returns the settings of the node and the transport without IDs.
+func (c *Config) settings() (node raft.Config, network transport.Options, err error) {
+	if c.Dir == "" {
+		return node, network, fmt.Errorf("%w: Dir is empty", raft.ErrConfig)
+	}
+	for _, address := range append([]string{c.Address}, c.Peers...) {
+		if err := checkAddress(address); err != nil {
+			return node, network, err
+		}
+	}
+	host, _, _ := net.SplitHostPort(c.Address)
+	node = raft.Config{Join: true, ForwardProposals: true, SnapshotDir: datadir.Dir(c.Dir).Snapshots()}
+	network = transport.Options{Host: host, Address: cmp.Or(c.Listen, c.Address), TLSDir: c.TLSDir, InsecurePlainText: c.InsecurePlainText}
+	if c.Configure != nil {
+		c.Configure(&node, &network)
+	}
+	node.Logger = cmp.Or(node.Logger, slog.Default())
+	network.Logger = cmp.Or(network.Logger, node.Logger)
+	return node, network, node.Validate()
+}
+
+// checkAddress rejects an address to which other servers cannot connect.
+func checkAddress(address string) error {
+	host, service, err := net.SplitHostPort(address)
+	if port, _ := strconv.ParseUint(service, 10, 64); err != nil || port == 0 || port > 65535 || strings.ContainsAny(host, ",/=\"' \t\r\n") {
+		return fmt.Errorf("%w: the address %q is not HOST:PORT", raft.ErrConfig, address)
+	}
+	if host == "" || net.ParseIP(host).IsUnspecified() {
+		return fmt.Errorf("%w: other servers cannot connect to %q: name the host, and use a wildcard only for listening", raft.ErrConfig, address)
+	}
+	return nil
+}
+
+// memberAddress returns this server's raft.Member.Address.
+func (c *Config) memberAddress() string {
+	return strings.TrimSuffix(c.Address+","+c.ClientAddress, ",")
+}
+
+// raftAddress returns the part of a raft.Member.Address to which servers connect.
+func raftAddress(memberAddress string) string {
+	address, _, _ := strings.Cut(memberAddress, ",")
+	return address
+}
+
+// timeouts are derived from the election timeouts.
+type timeouts struct {
+	round   time.Duration // between two rounds of the membership goroutine
+	silence time.Duration // after which a member counts as not running
+	reply   time.Duration // for a status request
+	change  time.Duration // for the leader's work on one request; below the transport's limit of 10 s
+}
+
+func newTimeouts(config *raft.Config) timeouts {
+	least, most := cmp.Or(config.ElectionTimeoutMin, time.Second), cmp.Or(config.ElectionTimeoutMax, 2*time.Second)
+	return timeouts{round: least / 2, silence: least, reply: most, change: min(3*most, 8*time.Second)}
+}

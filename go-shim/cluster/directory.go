@@ -1,0 +1,80 @@
+package cluster
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"math/rand/v2"
+
+	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+)
+
+// Recover makes the directory of a stopped server the only member of a new cluster, at the given
+// address. Use it after a majority of the directories is lost, or on a copy, to move or copy a cluster.
+// Then open the directory at that address, and the other servers with empty directories.
+//
+// Commands that were acknowledged without this server are lost, and commands in its log that were
+// never acknowledged take effect. Servers of the old cluster that still run go on separately.
+func Recover(dir, address string) error {
+	if err := checkAddress(address); err != nil {
+		return err
+	}
+	_, err := datadir.Dir(dir).Recover(0, address)
+	return err
+}
+
+// Restore fills an empty or missing directory from a backup, as the only member of a new cluster at
+// the given address. Then open the directory at that address, and the other servers with empty
+// directories. Node.Backup writes a backup of a cluster, and raft.WriteBackup one of any other state.
+//
+// An invalid backup leaves the directory as it was. Delete the files of a raft.DurableFSM first.
+func Restore(dir, address string, backup io.Reader) (raft.BackupInfo, error) {
+	if err := checkAddress(address); err != nil {
+		return raft.BackupInfo{}, err
+	}
+	return datadir.Dir(dir).Restore(newID(), address, backup)
+}
+
+// newID returns nine random digits. The leader rejects an ID that is taken, and a restart draws another.
+func newID() uint64 { return 1e8 + rand.Uint64N(9e8) }
+
+// inspect describes the directory, and rejects one that belongs to another address. It changes no file.
+func (c *Config) inspect() (hook.StorageInfo, error) {
+	info, err := datadir.Dir(c.Dir).Inspect()
+	switch {
+	case err != nil:
+	case info.IsEmpty:
+		info.ID = newID()
+	case info.ID == 0:
+		err = fmt.Errorf("%w: %s is missing: write the server's ID into it", raft.ErrCorrupt, datadir.Dir(c.Dir).IDFile())
+	case info.AwaitsAddress:
+	case info.Address == "":
+		err = fmt.Errorf("%w: %s has data but no address, so its server was removed or had not finished joining: "+
+			"keep it until the cluster serves, and start with an empty directory", ErrWrongAddress, c.Dir)
+	case raftAddress(info.Address) != c.Address:
+		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: start it at its own address, or add this server with an empty directory. "+
+			"To make a separate cluster from a copy, recover it first", ErrWrongAddress, c.Dir, raftAddress(info.Address), c.Address)
+	}
+	return info, err
+}
+
+// claim makes the directory that inspect has described belong to this server.
+func (c *Config) claim(disk *storage.Disk, info hook.StorageInfo) (err error) {
+	dir, log := datadir.Dir(c.Dir), disk.Group(datadir.Group)
+	switch {
+	case info.IsEmpty: // the log may hold the ID of an earlier start
+		if now, err := dir.Describe(log); err != nil || !now.IsEmpty {
+			return errors.Join(err, fmt.Errorf("cluster: %s changed while the server started", dir))
+		}
+		err = disk.Drop(datadir.Group)
+	case info.AwaitsAddress: // a new cluster ID keeps copies of this directory apart
+		err = raft.RecoverAt(raft.Config{ID: info.ID}, log, c.memberAddress())
+	}
+	if err != nil {
+		return err
+	}
+	return errors.Join(dir.SetAddress(c.Address), dir.SetID(info.ID))
+}

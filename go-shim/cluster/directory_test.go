@@ -1,0 +1,110 @@
+//go:build go1.25
+
+package cluster_test
+
+import (
+	"bytes"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/raft"
+)
+
+// expectSilence fails the test if one of the hosts has sent anything to one of the others.
+func (s *site) expectSilence(from, to string) {
+	s.Helper()
+	for _, sender := range hosts(from) {
+		for _, receiver := range hosts(to) {
+			if sent := s.network.Sent(sender, receiver); sent > 0 {
+				s.Errorf("%s has sent %d bytes to %s", sender, sent, receiver)
+			}
+		}
+	}
+}
+
+func TestCopyStartsOnlyAfterRecoveryAndStaysApart(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("b")
+		s.copyDir("b", "x")
+		s.start("b")
+		s.peers = "xyz"
+		s.is(s.open("x"), cluster.ErrWrongAddress, "belongs to b:7001")
+		for _, name := range []string{"id", "address"} { // the log has both
+			s.must(os.Remove(filepath.Join(s.dir("x"), name)))
+		}
+		s.is(s.open("x"), cluster.ErrWrongAddress, "belongs to b:7001")
+		s.must(cluster.Recover(s.dir("x"), address("x")))
+		s.start("xyz")
+		s.settle("xyz")
+		s.settle("abc")
+		s.expectSilence("xyz", "abc")
+	})
+}
+
+func TestDirectoryThatNeverJoinedMayChangeItsAddress(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.start("x")
+		s.crash("x")
+		s.copyDir("x", "a")
+		s.copyDir("x", "b")
+		s.create("ab")
+	})
+}
+
+// A machine is cloned with its configuration, which listens on all interfaces.
+func TestCloneWithTheSameAddressTakesNoPart(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("c")
+		s.copyDir("c", "x")
+		s.start("c")
+		s.edit = func(c *cluster.Config) { c.Address, c.Listen, c.ClientAddress = address("c"), ":7001", "x:6379" }
+		s.is(s.open("x"), cluster.ErrWrongAddress, "another process already replies")
+		s.crash("ac")
+		s.start("x")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["x"].Health(), raft.ErrNoLeader, "leads to this machine")
+		if state := s.servers["b"].State(); state.HasLeader {
+			s.Errorf("the clone has helped to elect server %d", state.Leader)
+		}
+		s.edit = func(c *cluster.Config) { c.Listen = ":7001" }
+		s.start("ac")
+		s.settle("abc")
+	})
+}
+
+func TestRestoredBackupBecomesACluster(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		var backup bytes.Buffer
+		_, err := s.servers["b"].Backup(s.ctx(), &backup)
+		s.must(err)
+		_, err = cluster.Restore(s.dir("x"), address("x"), &backup)
+		s.must(err)
+		s.copyDir("x", "y")
+		s.peers = "xyz"
+		s.is(s.open("y"), cluster.ErrWrongAddress, "belongs to x:7001")
+		s.wipe("y")
+		s.start("xyz")
+		s.settle("xyz")
+		s.expectSilence("xyz", "abc")
+	})
+}
+
+func TestExistingDatabaseReachesEveryServer(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		const state = `["old", "data"]`
+		var backup bytes.Buffer
+		s.must(raft.WriteBackup(&backup, raft.BackupInfo{Index: 1, Term: 1, StateBytes: int64(len(state))}, strings.NewReader(state)))
+		_, err := cluster.Restore(s.dir("a"), address("a"), &backup)
+		s.must(err)
+		s.written = []string{"old", "data"}
+		s.start("abc")
+		s.settle("abc")
+	})
+}

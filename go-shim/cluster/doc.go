@@ -1,0 +1,29 @@
+// Package cluster runs one server of a replicated service: a raft.Node with its durable log, its
+// snapshots and its TCP transport.
+//
+//	server, err := cluster.Open(cluster.Config{Dir: dir, Address: "a:7001", Peers: peers, TLSDir: certificates}, fsm)
+//	...
+//	err = server.Init(ctx) // once, on one server
+//	...
+//	result, err := server.Propose(ctx, command) // on any server
+//
+// # The model
+//
+//   - A server has a directory, an address and a list of peers. Every server has the same list, at
+//     every start. The list need not be complete or current.
+//   - Only [Server.Init] creates a cluster, once.
+//   - An empty server only waits and joins. At a member's address it replaces that member, and at
+//     another address it is added. Joining needs a leader, so the other voters must have a majority.
+//   - A directory belongs to its address, and [Open] fails anywhere else. To move a server, add one and
+//     remove the other. To move or copy a cluster, [Recover] or [Restore] one directory, and let the
+//     others join.
+//
+// # Design
+//
+// A server ID belongs to a directory: an empty one draws a random ID. To Raft, a replaced disk is
+// therefore a new server, and no server ever forgets a vote or an entry.
+//
+// Servers that do not know each other's IDs exchange the requests in protocol.go. One goroutine per
+// server (membership.go) asks the leader for a place until the server has one. It also invites the
+// silent members, so that an empty server at a member's address finds its cluster whatever its list says.
+package cluster

@@ -1,0 +1,174 @@
+package cluster
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"regexp"
+	"slices"
+	"time"
+
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/raft"
+)
+
+// logInterval is the least time between two log records about the same search for a place.
+const logInterval = 10 * time.Second
+
+// localPort matches the part of a network error that differs with each connection.
+var localPort = regexp.MustCompile(`\S+->`)
+
+// Health is like raft.Node.Health, and also covers the server's membership. It reports
+// raft.ErrNotAdmitted, with the reason, until a server that started empty has joined and votes. It
+// reports ErrRemoved once a removed server has learned of its removal from the leader.
+func (s *Server) Health() error {
+	s.mu.Lock()
+	finding := s.finding
+	s.mu.Unlock()
+	health := s.Node.Health()
+	members, err := s.Members()
+	own, isMember := find(members, s.nodeConfig.ID)
+	switch {
+	case err != nil: // the node has stopped
+		return health
+	case errors.Is(finding, ErrRemoved):
+		return finding
+	case !isMember || s.awaitsVote(own) || own.Address == s.config.Address && s.config.ClientAddress != "":
+		waiting := fmt.Errorf("%w: %w", raft.ErrNotAdmitted, cmp.Or(finding, errJoining))
+		if s.State().Term == 0 { // the node knows no more than that
+			return waiting
+		}
+		return errors.Join(waiting, health)
+	case finding != nil && errors.Is(health, raft.ErrNoLeader):
+		return errors.Join(finding, health)
+	}
+	return health
+}
+
+var errJoining = errors.New("it is joining or catching up: wait")
+
+func (s *Server) awaitsVote(own raft.Member) bool { return own.Learner && !s.IsDemoted(own.ID) }
+
+// keepMembership is the membership goroutine. It runs until the server stops or learns of its removal.
+func (s *Server) keepMembership() {
+	var logged string
+	var loggedAt time.Time
+	for isRunning := true; isRunning; isRunning = s.pause(s.ctx, s.timeouts.round) == nil {
+		finding := s.round()
+		if s.ctx.Err() != nil {
+			return
+		}
+		s.mu.Lock()
+		isLasting := s.finding != nil && finding != nil // an election can fail a single round
+		s.finding = finding
+		s.mu.Unlock()
+		isRemoved := errors.Is(finding, ErrRemoved)
+		if !isLasting && !isRemoved {
+			continue
+		}
+		if text := localPort.ReplaceAllString(finding.Error(), ""); isRemoved || text != logged && time.Since(loggedAt) >= logInterval {
+			logged, loggedAt = text, time.Now()
+			s.nodeConfig.Logger.Warn("cluster: this server has no place in a serving cluster", "reason", finding)
+		}
+		if isRemoved {
+			return
+		}
+	}
+}
+
+// round does what the server's state requires, and returns what keeps it from its place.
+//
+//	state                                   action
+//	leader                                  invites the silent members
+//	no leader                               invites all members, and asks them and the peers for the leader
+//	no leader, or not recorded as it runs   asks the leader for a place; a removed server learns so
+func (s *Server) round() error {
+	if !s.network.isOpen.Load() && s.Stats().Received == 0 {
+		s.call(s.ctx, s.config.Address, request{})
+	} else {
+		s.network.isOpen.Store(true)
+	}
+	if s.WaitApplied(s.ctx, s.storedCommit) != nil { // until then the members are outdated
+		return nil
+	}
+	own := s.status("")
+	invited := s.callAll(s.ctx, s.silentMembers(), request{Inviter: s.config.Address})
+	members, _ := s.Members()
+	here := s.membersAt(s.config.Address)
+	isRecorded := len(here) == 1 && here[0].ID == own.ID && here[0].Address == s.config.memberAddress() && !s.awaitsVote(here[0])
+	switch {
+	case isRecorded && (own.Leader != "" || len(members) == 1):
+		return nil
+	case !s.network.isOpen.Load() && len(members) > 1:
+		return fmt.Errorf("%w: check that %s leads to this machine", errUnreached, s.config.Address)
+	case len(members) == 1 && len(here) == 1 && own.Leader == "": // it is about to elect itself
+		return nil
+	}
+	leader := own
+	if _, isMember := find(members, own.ID); own.Leader == "" || !isMember {
+		var err error
+		if leader, err = s.findLeader(own, invited); leader.Leader == "" {
+			return err
+		}
+	}
+	err := s.callLeader(s.ctx, leader.Leader, request{Join: own.ID, MemberAddress: s.config.memberAddress(), Cluster: leader.Cluster})
+	if errors.Is(err, hook.ErrRemovedID) {
+		return fmt.Errorf("%w, or replaced by another directory: stop it. To add %s again, move %s aside and start it empty", ErrRemoved, s.config.Address, s.config.Dir)
+	} else if err != nil {
+		return fmt.Errorf("joining through the leader at %s: %v", leader.Leader, err)
+	}
+	return nil
+}
+
+// silentMembers returns the addresses of the members that this server is responsible for inviting.
+func (s *Server) silentMembers() (addresses []string) {
+	stats := s.Stats()
+	members, _ := s.Members()
+	for _, m := range members {
+		isSilent := func(p raft.Peer) bool { return p.ID == m.ID && p.Silence >= s.timeouts.round }
+		if !stats.HasLeader || slices.ContainsFunc(stats.Peers, isSilent) {
+			addresses = append(addresses, raftAddress(m.Address))
+		}
+	}
+	return s.others(addresses)
+}
+
+// findLeader returns the status of a server that knows the leader of this server's cluster, or of the
+// one cluster that an empty server can join. Otherwise the error, if any, says what is wrong.
+func (s *Server) findLeader(own status, invited []status) (leader status, err error) {
+	var asked []string
+	for _, st := range invited {
+		asked = append(asked, st.at)
+	}
+	found := append(s.callAll(s.ctx, s.others(append(own.Peers, own.Leader), asked...), request{}), invited...)
+	found = slices.DeleteFunc(found, func(st status) bool { return st.ID == own.ID })
+	inCluster := slices.DeleteFunc(slices.Clone(found), func(st status) bool {
+		return st.err != nil || st.IsEmpty || own.Cluster != 0 && st.Cluster != own.Cluster
+	})
+	// An inviter counts only if no listed peer belongs to another cluster.
+	listed := slices.DeleteFunc(slices.Clone(inCluster), func(st status) bool { return !slices.Contains(s.config.Peers, st.at) })
+	for _, st := range inCluster {
+		switch {
+		case st.Leader == "":
+		case len(listed) > 0 && !slices.ContainsFunc(listed, func(peer status) bool { return peer.Cluster == st.Cluster }):
+		case leader.Cluster != 0 && st.Cluster != 0 && leader.Cluster != st.Cluster:
+			return status{}, fmt.Errorf("%v, but %v: stop the cluster that must not be used, or correct the peers", leader, st)
+		case leader.Cluster == 0:
+			leader = st
+		}
+	}
+	switch {
+	case leader.Leader != "":
+		return leader, nil
+	case !own.IsEmpty:
+		if empty := slices.DeleteFunc(invited, func(st status) bool { return !st.IsEmpty }); len(empty) > 0 {
+			return leader, fmt.Errorf("%s: an empty server can join only after the other members have elected a leader", describe(empty))
+		}
+		return leader, nil
+	case len(inCluster) > 0:
+		return leader, fmt.Errorf("no peer knows a leader: %s: start the other members. If a majority has lost its directories for good, "+
+			"recover from the one with the most recent log", describe(found))
+	}
+	return leader, fmt.Errorf("no cluster was found: %s: for a new cluster, run init once. Otherwise start its members, and check this server's directory and peers",
+		cmp.Or(describe(found), "it has no other peers"))
+}

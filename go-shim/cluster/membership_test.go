@@ -1,0 +1,191 @@
+//go:build go1.25
+
+package cluster_test
+
+import (
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/raft"
+)
+
+func TestEveryDirectoryCanBeLostWhileAllRestart(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		for _, host := range hosts("abc") {
+			s.crash("abc")
+			s.wipe(host)
+			s.start("abc")
+			s.settle("abc")
+			s.write(host)
+		}
+	})
+}
+
+func TestNextDiskMayBeReplacedAsSoonAsHealthIsNil(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		for _, host := range hosts("abcab") {
+			s.crash(host)
+			s.wipe(host)
+			s.start(host)
+			for deadline := time.Now().Add(20 * time.Second); s.servers[host].Health() != nil; time.Sleep(time.Millisecond) {
+				if time.Now().After(deadline) {
+					s.Fatal(s.servers[host].Health())
+				}
+			}
+		}
+		s.settle("abc")
+	})
+}
+
+func TestLostMajorityWaitsAndNamesTheRemedy(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("ab")
+		s.wipe("ab")
+		s.start("ab")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["a"].Health(), raft.ErrNotAdmitted, "recover")
+		s.is(s.servers["c"].Health(), raft.ErrNoLeader, "a:7001 has an empty directory")
+		s.is(s.servers["a"].ForceInit(s.ctx()), cluster.ErrInitialized, "c:7001 belongs to cluster")
+		s.crash("c")
+		s.must(cluster.Recover(s.dir("c"), address("c")))
+		s.start("c")
+		s.settle("abc")
+	})
+}
+
+func TestRemovedAddressReturnsOnlyWithAnEmptyDirectory(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.start("de")
+		s.settle("abcde")
+		s.is(s.servers["b"].Remove(s.ctx(), "z:7001"), raft.ErrMembers, "no member has the address")
+		s.must(s.servers["b"].Remove(s.ctx(), address("a"))) // the leader
+		s.crash("e")
+		s.must(s.servers["d"].Remove(s.ctx(), address("e")))
+		s.crash("a")
+		s.start("ae")
+		time.Sleep(5 * time.Second)
+		s.settle("bcd")
+		for _, host := range hosts("ae") {
+			s.is(s.servers[host].Health(), cluster.ErrRemoved, "start it empty")
+		}
+		s.crash("ae")
+		s.wipe("ae")
+		s.start("ae")
+		s.settle("abcde")
+	})
+}
+
+func TestRemoveKeepsAMajority(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("c")
+		s.is(s.servers["b"].Remove(s.ctx(), address("b")), raft.ErrNoMajority, "did not reply")
+	})
+}
+
+func TestReplacedDirectoryNeverDisplacesItsSuccessor(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("c")
+		s.copyDir("c", "old")
+		s.wipe("c")
+		s.start("c")
+		s.settle("abc")
+		s.write("c")
+		s.crash("c")
+		s.copyDir("c", "new")
+		s.copyDir("old", "c")
+		s.start("c")
+		time.Sleep(10 * time.Second)
+		s.is(s.servers["c"].Health(), cluster.ErrRemoved, "replaced")
+		s.crash("c")
+		s.copyDir("new", "c")
+		s.start("c")
+		s.settle("abc")
+	})
+}
+
+func TestDirectoryThatReturnsEarlyStaysTheMember(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		id := s.servers["c"].State().ID
+		s.crash("c")
+		s.copyDir("c", "old")
+		s.wipe("c")
+		s.start("c")
+		time.Sleep(400 * time.Millisecond)
+		if got := s.voters("a"); got != "Cabc" {
+			s.Fatalf("the members are %q, want a learner beside the voter", got)
+		}
+		s.crash("c")
+		s.copyDir("old", "c")
+		s.start("c")
+		s.settle("abc")
+		if now := s.servers["c"].State().ID; now != id {
+			s.Errorf("the ID has changed from %d to %d", id, now)
+		}
+	})
+}
+
+func TestReplacementOfADemotedServerStaysALearner(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.must(s.servers["a"].DemoteServer(s.ctx(), s.servers["c"].State().ID))
+		s.crash("c")
+		s.wipe("c")
+		s.start("c")
+		s.settle("Cab")
+	})
+}
+
+func TestClientAddressFollowsTheConfig(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.create("ab")
+		s.crash("ab")
+		s.edit = func(c *cluster.Config) { c.ClientAddress = c.Address[:1] + ":6379" }
+		s.start("ab")
+		s.settle("ab")
+		members, _ := s.servers["a"].Members()
+		for _, m := range members {
+			if host := m.Address[:1]; m.Address != host+":7001,"+host+":6379" {
+				s.Errorf("a member has the address %q", m.Address)
+			}
+		}
+	})
+}
+
+func TestEmptyServerJoinsNeitherOfTwoClusters(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		for _, host := range hosts("ab") {
+			s.down.Store(host, true)
+			s.start(host)
+			s.must(s.servers[host].ForceInit(s.ctx()))
+		}
+		s.down.Clear()
+		s.start("c")
+		time.Sleep(5 * time.Second)
+		s.is(s.servers["c"].Health(), raft.ErrNotAdmitted, "stop the cluster that must not be used")
+		s.crash("b")
+		s.settle("ac")
+	})
+}
+
+func TestCloseTransfersLeadership(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		began := time.Now()
+		s.must(s.servers["a"].Close())
+		s.write("b")
+		if took := time.Since(began); took > 500*time.Millisecond {
+			s.Errorf("the next write came after %v", took)
+		}
+		s.must(s.servers["a"].Close())
+		s.start("a") // the directory and the port are free
+		s.settle("abc")
+	})
+}

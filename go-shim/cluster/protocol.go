@@ -1,0 +1,209 @@
+package cluster
+
+import (
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"slices"
+	"strings"
+	"sync"
+
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/raft"
+)
+
+const (
+	// controlGroup is the transport's group for the requests in this file.
+	controlGroup = 0
+	// anyServer is the transport's ID for whichever server is at an address.
+	anyServer = 0
+	// invitersMax bounds the inviters that an empty server remembers.
+	invitersMax = 64
+)
+
+// request is sent as JSON. Every request asks for the receiver's status, and has at most one other purpose.
+type request struct {
+	To string // the address that the sender has dialed
+	// Inviter is the address of a sender that belongs to a cluster or is creating one.
+	Inviter string `json:",omitempty"`
+	// Join asks the leader of Cluster to give a place to the server with this ID and MemberAddress.
+	Join          uint64 `json:",omitempty"`
+	MemberAddress string `json:",omitempty"`
+	// Remove asks the leader of Cluster to remove the server with this ID.
+	Remove  uint64 `json:",omitempty"`
+	Cluster uint64 `json:",omitempty"`
+}
+
+// status is the reply to a request.
+type status struct {
+	ID, Cluster    uint64 // Cluster is 0 until it is known
+	Address        string
+	IsEmpty        bool
+	IsInitializing bool
+	Leader         string   // its address, if one is known
+	Peers          []string // the listed peers and the inviters
+	// Failure is why a join or a removal has failed. It matches the errors in causes at these positions.
+	Failure string `json:",omitempty"`
+	Causes  []int  `json:",omitempty"`
+
+	at  string // the address that was dialed
+	err error  // why there is no reply
+}
+
+// causes are the errors that keep their identity in a status. The order is part of the protocol.
+var causes = []error{raft.ErrNotLeader, raft.ErrMembers, raft.ErrNoMajority, hook.ErrRemovedID}
+
+// leaderError is a status with a Failure.
+type leaderError status
+
+func (e *leaderError) Error() string { return e.Failure }
+
+func (e *leaderError) Is(target error) bool {
+	return slices.Contains(e.Causes, slices.Index(causes, target))
+}
+
+// failure returns the error of a join or a removal.
+func (st status) failure() error {
+	switch {
+	case st.err != nil:
+		return fmt.Errorf("%s: %w", st.at, st.err)
+	case st.Failure != "":
+		return (*leaderError)(&st)
+	}
+	return nil
+}
+
+func (st status) String() string {
+	switch {
+	case st.err != nil:
+		return fmt.Sprintf("%s does not reply (%v)", st.at, st.err)
+	case st.IsEmpty:
+		return st.at + " has an empty directory"
+	case st.Cluster == 0:
+		return st.at + " belongs to a cluster"
+	}
+	return fmt.Sprintf("%s belongs to cluster %016x", st.at, st.Cluster)
+}
+
+func describe(statuses []status) string {
+	var parts []string
+	for _, st := range statuses {
+		parts = append(parts, st.String())
+	}
+	return strings.Join(parts, ", ")
+}
+
+// call sends a request on a connection of its own, so an earlier failure does not delay it.
+func (s *Server) call(ctx context.Context, address string, req request) status {
+	limit := s.timeouts.reply
+	if req.Join != 0 || req.Remove != 0 {
+		limit += s.timeouts.change
+	}
+	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("timeout"))
+	defer cancel()
+	group, replies := s.tcp.Group(controlGroup), make(chan status, 1)
+	group.SetAddress(anyServer, address)
+	defer group.SetAddress(anyServer, "")
+	req.To = address
+	encoded, _ := json.Marshal(req) // it has only strings and numbers
+	group.Send(anyServer, encoded, func(reply []byte, err error) {
+		st := status{at: address, err: err}
+		if err == nil {
+			st.err = json.Unmarshal(reply, &st)
+		}
+		replies <- st
+	})
+	select {
+	case st := <-replies:
+		return st
+	case <-ctx.Done():
+		return status{at: address, err: context.Cause(ctx)}
+	}
+}
+
+// callAll calls servers in parallel, and returns their statuses in the same order.
+func (s *Server) callAll(ctx context.Context, addresses []string, req request) []status {
+	statuses := make([]status, len(addresses))
+	var calls sync.WaitGroup
+	for i, address := range addresses {
+		calls.Add(1)
+		go func() {
+			defer calls.Done()
+			statuses[i] = s.call(ctx, address, req)
+		}()
+	}
+	calls.Wait()
+	return statuses
+}
+
+// callLeader asks the leader at an address for a join or a removal.
+func (s *Server) callLeader(ctx context.Context, address string, req request) error {
+	if address == s.config.Address {
+		return s.change(ctx, req)
+	}
+	return s.call(ctx, address, req).failure()
+}
+
+// handler is the transport.Peer of controlGroup.
+type handler struct{ s *Server }
+
+func (handler) OpenSnapshot(string, int64) (io.ReadCloser, error) { return nil, os.ErrNotExist }
+
+func (h handler) Handle(encoded []byte) ([]byte, error) {
+	var req request
+	if err := json.Unmarshal(encoded, &req); err != nil {
+		return nil, err
+	}
+	s := h.s
+	if req.To == s.config.Address {
+		s.network.isOpen.Store(true)
+	}
+	st := s.status(req.Inviter)
+	if req.Join != 0 || req.Remove != 0 {
+		ctx, cancel := context.WithTimeout(s.ctx, s.timeouts.change)
+		defer cancel()
+		if err := s.change(ctx, req); err != nil {
+			st.Failure = err.Error()
+			for i, cause := range causes {
+				if errors.Is(err, cause) {
+					st.Causes = append(st.Causes, i)
+				}
+			}
+		}
+	}
+	return json.Marshal(st)
+}
+
+// status notes an inviter and returns this server's status, in one step. Of two servers that invite
+// this one, the later therefore learns of the earlier.
+func (s *Server) status(inviter string) status {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	state := s.State()
+	st := status{ID: state.ID, Cluster: s.Identity().Cluster, Address: s.config.Address, IsEmpty: state.Term == 0, IsInitializing: s.isInitializing}
+	if st.IsEmpty && checkAddress(inviter) == nil && !slices.Contains(s.inviters, inviter) && len(s.inviters) < invitersMax {
+		s.inviters = append(s.inviters, inviter)
+	}
+	st.Peers = slices.Concat(s.config.Peers, s.inviters)
+	if members, _ := s.Members(); state.HasLeader {
+		leader, _ := find(members, state.Leader)
+		st.Leader = raftAddress(leader.Address)
+	}
+	return st
+}
+
+func find(members []raft.Member, id uint64) (m raft.Member, ok bool) {
+	if at := slices.IndexFunc(members, func(m raft.Member) bool { return m.ID == id }); at >= 0 {
+		return members[at], true
+	}
+	return m, false
+}
+
+// membersAt returns the members that have an address. There are two while one replaces the other.
+func (s *Server) membersAt(address string) []raft.Member {
+	members, _ := s.Members()
+	return slices.DeleteFunc(members, func(m raft.Member) bool { return raftAddress(m.Address) != address })
+}

@@ -1,0 +1,171 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/transport"
+)
+
+// These are the errors of this package; test for them with errors.Is.
+var (
+	// ErrWrongAddress is returned by Open if the directory belongs to another address, or if another
+	// process replies at Config.Address. The directory is unchanged.
+	ErrWrongAddress = errors.New("cluster: wrong address")
+	// ErrInitialized is returned by Init if a cluster exists, or if another Init is creating one.
+	ErrInitialized = errors.New("cluster: already initialized")
+	// ErrSilentPeer is returned by Init if a peer does not reply. That peer may belong to a cluster.
+	ErrSilentPeer = errors.New("cluster: a peer does not reply")
+	// ErrRemoved is reported by Health on a server that was removed, or replaced by another directory.
+	ErrRemoved = errors.New("cluster: this server was removed")
+)
+
+// Server is a running server. It has all methods of its raft.Node, such as Propose, Read and Backup,
+// and they may be called from any goroutine.
+type Server struct {
+	*raft.Node
+
+	config       Config
+	nodeConfig   raft.Config
+	timeouts     timeouts
+	started      time.Time
+	storedCommit uint64 // the commit index at the start
+	disk         *storage.Disk
+	tcp          *transport.TCP
+	network      network
+
+	ctx       context.Context // ends with Shutdown
+	cancel    context.CancelFunc
+	running   sync.WaitGroup // the membership goroutine
+	closeOnce sync.Once
+	closed    chan struct{} // closed after closeErr is set
+	closeErr  error
+
+	mu             sync.Mutex
+	isInitializing bool
+	inviters       []string // servers that have invited this one while it was empty
+	finding        error    // what the latest round of the membership goroutine has found wrong
+}
+
+// Open starts a server, and returns without waiting for a cluster. The server takes snapshots by
+// itself, and forwards proposals to the leader. If its directory is empty, it waits until it can join a
+// cluster, or until Init creates one.
+//
+// The errors include ErrWrongAddress, transport.ErrOptions, and the errors of storage.Open and raft.New.
+func Open(config Config, fsm raft.Saver) (*Server, error) {
+	nodeConfig, options, err := config.settings()
+	if err != nil {
+		return nil, err
+	}
+	info, err := config.inspect()
+	if err != nil {
+		return nil, err
+	}
+	config.Peers, nodeConfig.ID, options.ID = slices.Clone(config.Peers), info.ID, info.ID
+	s := &Server{config: config, nodeConfig: nodeConfig, timeouts: newTimeouts(&nodeConfig), closed: make(chan struct{})}
+	if s.tcp, err = transport.Listen(options); err != nil {
+		return nil, err
+	}
+	s.ctx, s.cancel = context.WithCancel(context.Background())
+	if err := s.start(info, fsm, options.Address == config.Address); err != nil {
+		s.cancel()
+		s.tcp.Close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// start starts the node. A server that listens on its own address is certain to be the one that replies there.
+func (s *Server) start(info hook.StorageInfo, fsm raft.FSM, hasBoundAddress bool) (err error) {
+	if !hasBoundAddress {
+		if other := s.call(s.ctx, s.config.Address, request{}); other.err == nil && other.Address == s.config.Address {
+			return fmt.Errorf("%w: another process already replies at %s: stop it, or give this server an address of its own", ErrWrongAddress, other.Address)
+		}
+	}
+	s.network.Group = s.tcp.Group(datadir.Group)
+	s.network.isOpen.Store(hasBoundAddress || info.IsEmpty)
+	if s.disk, err = storage.Open(datadir.Dir(s.config.Dir).Log()); err != nil {
+		return err
+	}
+	if err = s.config.claim(s.disk, info); err == nil {
+		log := hook.WrapStorage(s.config.Dir, s.disk.Group(datadir.Group)).(raft.Storage)
+		s.Node, err = raft.New(s.nodeConfig, fsm, log, &s.network)
+	}
+	if err != nil {
+		return errors.Join(err, s.disk.Close())
+	}
+	s.started, s.storedCommit = time.Now(), s.State().CommitIndex
+	s.network.Serve(s.Node)
+	s.tcp.Group(controlGroup).Serve(handler{s})
+	s.running.Add(1)
+	go func() {
+		defer s.running.Done()
+		s.keepMembership()
+	}()
+	return nil
+}
+
+// Shutdown transfers leadership like raft.Node.Shutdown, and then closes the node, the transport and
+// the log. If ctx ends first, the server still stops, and Close waits for that.
+func (s *Server) Shutdown(ctx context.Context) error {
+	s.cancel()
+	err := s.Node.Shutdown(ctx)
+	s.closeOnce.Do(func() {
+		go func() {
+			defer close(s.closed)
+			s.running.Wait()
+			s.Node.Close()
+			s.tcp.Close()
+			s.closeErr = s.disk.Close()
+		}()
+	})
+	select {
+	case <-s.closed:
+		return errors.Join(err, s.closeErr)
+	case <-ctx.Done():
+		return errors.Join(err, ctx.Err())
+	}
+}
+
+// Close is Shutdown without a deadline. It is not an error if no other server can take over the
+// leadership. Close may be called more than once.
+func (s *Server) Close() error {
+	if err := s.Shutdown(context.Background()); !errors.Is(err, raft.ErrNotTransferred) {
+		return err
+	}
+	return errors.Join(s.Err(), s.closeErr)
+}
+
+// network is the node's transport.
+type network struct {
+	*transport.Group
+	// isOpen is true once the server knows that its address leads to it. Until then it sends no Raft
+	// request, because it may run on a copy of a machine and would vote as a second instance of a member.
+	isOpen atomic.Bool
+}
+
+var errUnreached = errors.New("no request to this server's own address has reached it")
+
+// SetAddress implements raft.Addresser.
+func (n *network) SetAddress(id uint64, address string) { n.Group.SetAddress(id, raftAddress(address)) }
+
+// Send implements raft.Transport.
+func (n *network) Send(to uint64, request []byte, done func([]byte, error)) {
+	if n.isOpen.Load() {
+		n.Group.Send(to, request, done)
+	} else {
+		go done(nil, errUnreached)
+	}
+}
+
+// ReportsLosses repeats the promise of the Group.
+func (n *network) ReportsLosses(self any) bool { return self == n }
