@@ -161,9 +161,8 @@ func (w *world) checkFiles(h *host, loaded *raft.Stored, hasStarted bool) {
 
 // noteForeigners notes whether another cluster's server runs where this server looks for a member.
 func (w *world) noteForeigners(s *server) {
-	names := s.names()
 	for _, other := range w.running() {
-		if other.dir.cluster != s.dir.cluster && slices.Contains(names, raft.Member{ID: other.id, Address: other.host.address()}) {
+		if other.dir.cluster != s.dir.cluster && s.hasNamed(other) {
 			s.metForeign = s.metForeign || other.dir.cluster != nil && s.dir.cluster != nil
 		}
 	}
@@ -216,8 +215,9 @@ func (w *world) checkExit(s *server, err error) {
 	}
 }
 
-// isMisconfigured reports whether a server's Bootstrap is wrong for a cluster that it names: the IDs
-// and roles are neither the initial ones, nor those of the present members including itself.
+// isMisconfigured reports whether a server's Bootstrap is wrong for a cluster that it names, or that
+// names it: the IDs and roles are neither that cluster's initial ones, nor those of its present
+// members including the server.
 func (w *world) isMisconfigured(s *server) bool {
 	own := s.host.bootstrap
 	lists := func(members []raft.Member) bool {
@@ -226,10 +226,6 @@ func (w *world) isMisconfigured(s *server) bool {
 	isListed := slices.ContainsFunc(own, func(m raft.Member) bool { return m.ID == s.id })
 	return own != nil && slices.ContainsFunc(w.running(), func(other *server) bool {
 		c := other.dir.cluster
-		if c == nil || !slices.Contains(s.names(), raft.Member{ID: other.id, Address: other.host.address()}) {
-			return false
-		}
-		isInitial := c == w.clusters[0] && lists(w.initial)
-		return !isInitial && !(lists(other.members()) && isListed)
+		return c != nil && (s.hasNamed(other) || other.hasNamed(s)) && !lists(c.initial) && !(lists(other.members()) && isListed)
 	})
 }

@@ -13,9 +13,10 @@ import (
 // cluster is the model of one cluster: what its clients were told, and what the operator did to it.
 type cluster struct {
 	id             uint64
-	isDerived      bool // it was recovered or restored
-	wasRolledBack  bool // and that may have gone undetected
-	isForkPossible bool // see mayBeForked
+	initial        []raft.Member // the Bootstrap that created it, or nil
+	isDerived      bool          // it was recovered or restored
+	wasRolledBack  bool          // and that may have gone undetected
+	isForkPossible bool          // see mayBeForked
 	rollbacks      []rollback
 
 	acknowledged   []string
@@ -61,6 +62,7 @@ func (w *world) identify(s *server) *cluster {
 		s.dir.cluster = w.clusters[at]
 	} else {
 		s.dir.cluster = w.newCluster(id)
+		s.dir.cluster.initial = s.host.bootstrap
 	}
 	return s.dir.cluster
 }

@@ -183,6 +183,11 @@ func (s *server) names() (names []raft.Member) {
 	return names
 }
 
+// hasNamed reports whether the server has named another one, at the address where that runs now.
+func (s *server) hasNamed(other *server) bool {
+	return slices.Contains(s.names(), raft.Member{ID: other.id, Address: other.host.address()})
+}
+
 func (s *server) members() []raft.Member {
 	members, _ := s.node.Members() // a stopped server has none
 	return members
