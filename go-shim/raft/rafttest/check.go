@@ -85,13 +85,18 @@ type Spec[F raft.FSM] struct {
 // Check only compares replicas: it does not know the correct result of a command. It makes no
 // membership changes.
 //
+// A raft.BatchFSM gets batches of random size, which differ between the replicas. The function that
+// a raft.Saver's Save returns is delayed by up to a minute while the FSM applies more commands, and
+// one more call of the FSM runs during its first write. Its writes fail if the node needs to restore
+// a snapshot or to stop meanwhile.
+//
 // After the faults, Check makes followers restore snapshots over an older state, so that even a
 // short run can expose a Restore that merges. That takes about 200 more commands and needs at least
 // three servers. If the FSM calls Node.Snapshot itself, Check submits up to 2,000 commands for it.
 //
-// States that are below 2 KiB when printed as text are compared after every command. Larger states
-// are compared only at snapshots and at intervals. If they differ, Check repeats the run to find
-// the first command that caused the difference.
+// States that are below 2 KiB when printed as text are compared after every command or batch. Larger
+// states are compared only at snapshots and at intervals. If they differ, Check repeats the run with
+// batches of one command, to find the first command that caused the difference.
 func Check[F raft.FSM](t *testing.T, spec Spec[F]) {
 	t.Helper()
 	seed := drawSeed(t)
@@ -132,7 +137,9 @@ type trial[F raft.FSM] struct {
 	*Cluster
 	spec      Spec[F]
 	history   *history
-	dir       string // of the snapshot files; empty unless the FSM is a Saver
+	isBatch   bool          // Spec.New returns a BatchFSM
+	calm      chan struct{} // closed when the faults have ended
+	dir       string        // of the snapshot files; empty unless the FSM is a Saver
 	replicas  map[uint64]*replica[F]
 	stateDirs map[uint64]*stateDir
 	faults    *rand.Rand
@@ -143,11 +150,14 @@ func runOnce[F raft.FSM](t *testing.T, spec Spec[F], seed uint64, h *history) (s
 	run(t, spec.Servers, seed, func(c *Cluster) {
 		tr := &trial[F]{
 			Cluster: c, spec: spec, history: h, replicas: map[uint64]*replica[F]{}, stateDirs: map[uint64]*stateDir{},
-			faults: rand.New(rand.NewPCG(seed, 1)), commands: rand.New(rand.NewPCG(seed, 2)),
+			faults: rand.New(rand.NewPCG(seed, 1)), commands: rand.New(rand.NewPCG(seed, 2)), calm: make(chan struct{}),
 		}
 		c.New = tr.newNode
 		defer tr.closeAll()
-		if spec.Open != nil || tr.isSaver() && spec.Snapshot == nil && spec.Config.Profile == raft.ProfileService {
+		sample := tr.sample()
+		_, isSaver := sample.(raft.Saver)
+		_, tr.isBatch = sample.(raft.BatchFSM)
+		if spec.Open != nil || isSaver && spec.Snapshot == nil && spec.Config.Profile == raft.ProfileService {
 			tr.dir = c.TempDir()
 		}
 		c.StartAll()
@@ -163,14 +173,16 @@ func runOnce[F raft.FSM](t *testing.T, spec Spec[F], seed uint64, h *history) (s
 	return summary
 }
 
-// isSaver asks an FSM, because F may be an interface.
-func (tr *trial[F]) isSaver() bool {
+// sample returns an FSM of Spec.New, or nil. F may be an interface, so only a value shows its methods.
+func (tr *trial[F]) sample() raft.FSM {
+	if tr.spec.New == nil {
+		return nil
+	}
 	r := &replica[F]{spec: &tr.spec, ready: make(chan struct{})}
 	node := tr.idleNode(r)
 	defer node.Close()
 	r.attach(node)
-	_, ok := any(r.fsm).(raft.Saver)
-	return ok
+	return r.fsm
 }
 
 // idleNode returns a node that belongs to no cluster, and so applies nothing.
@@ -189,13 +201,20 @@ func (tr *trial[F]) newNode(given raft.Config) (*raft.Node, error) {
 		config.SnapshotDir = filepath.Join(tr.dir, fmt.Sprint(config.ID))
 		config.SnapshotBytes = cmp.Or(config.SnapshotBytes, 2048+config.Seed%8192)
 	}
-	r := &replica[F]{spec: &tr.spec, history: tr.history, id: config.ID, ready: make(chan struct{}), snapshotInterval: 30 + int(config.Seed%100)}
+	r := &replica[F]{
+		spec: &tr.spec, history: tr.history, id: config.ID, ready: make(chan struct{}), calls: calls{began: make(chan struct{}, 1)}, calm: tr.calm,
+		snapshotInterval: 30 + int(config.Seed%100), random: rand.New(rand.NewPCG(config.Seed, 3)),
+	}
 	r.origin.server, tr.replicas[config.ID] = config.ID, r
 	if tr.spec.Open != nil {
 		r.attach(tr.openNode(config, r))
 		return r.node, nil
 	}
-	node, err := raft.New(config, r, tr.Stores[config.ID], tr.Network.Endpoint(config.ID))
+	var fsm raft.FSM = r
+	if tr.isBatch {
+		fsm = batchReplica[F]{r}
+	}
+	node, err := raft.New(config, fsm, tr.Stores[config.ID], tr.Network.Endpoint(config.ID))
 	if err == nil {
 		r.attach(node)
 	}
@@ -226,6 +245,7 @@ func (tr *trial[F]) submit(command []byte) {
 
 // finish ends the faults, and lets every server apply the whole log, restart and apply it again.
 func (tr *trial[F]) finish() {
+	close(tr.calm)
 	tr.heal()
 	tr.settle()
 	if tr.overwriteStates(); tr.history.failure() == nil {

@@ -13,7 +13,6 @@ import (
 	"io"
 	"maps"
 	"math/rand/v2"
-	"regexp"
 	"strings"
 	"sync"
 	"testing"
@@ -263,12 +262,7 @@ func TestCheckFindsPlantedFaults(t *testing.T) {
 		},
 		"incomplete Spec": {Spec[raft.FSM]{Command: command}, `set Spec.New`},
 	} {
-		t.Run(name, func(t *testing.T) {
-			seed := drawSeed(t)
-			if err := check(t, test.spec, seed); err == nil || !regexp.MustCompile(test.want).MatchString(err.Error()) {
-				t.Errorf("seed %d: %v, want %s", seed, err, test.want)
-			}
-		})
+		t.Run(name, func(t *testing.T) { expectFailure(t, test.spec, test.want) })
 	}
 }
 

@@ -78,15 +78,19 @@ func (tr *trial[F]) tryOpenNode(config raft.Config, r *replica[F]) (node *raft.N
 	if !dir.isRestoring {
 		r.compareState(command, whenReopened)
 	}
-	return raft.New(config, durableReplica[F]{r, durable, dir}, tr.Stores[r.id], tr.Network.Endpoint(r.id))
+	var fsm raft.FSM = durableReplica[F]{r, durable, dir}
+	if _, ok := durable.(raft.BatchFSM); ok {
+		fsm = durableBatchReplica[F]{durableReplica[F]{r, durable, dir}}
+	}
+	return raft.New(config, fsm, tr.Stores[r.id], tr.Network.Endpoint(r.id))
 }
 
 func (d durableReplica[F]) DurableIndex() (uint64, error) { return d.durable.DurableIndex() }
 
 func (d durableReplica[F]) Sync(index uint64) error {
-	d.enter()
+	defer d.enter()()
 	err := d.durable.Sync(index)
-	if d.calls.Add(1); err == nil {
+	if err == nil {
 		d.dir.synced, d.dir.isRestoring = index, false
 	}
 	return err

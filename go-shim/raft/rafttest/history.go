@@ -56,6 +56,20 @@ type origin struct {
 	reopenedAt uint64 // the index of a DurableFSM when it was opened
 	wasInUse   bool   // the FSM was not empty then
 	equalAt    uint64 // the last index at which its state was compared
+
+	batchFrom, batchTo uint64 // the indexes of its latest batch of several commands, or 0
+}
+
+// describeBatches returns a hint if one of two replicas that differ has applied a batch.
+func describeBatches(a, b origin) string {
+	if a.batchTo > b.batchTo {
+		b = a
+	}
+	if b.batchTo == 0 {
+		return ""
+	}
+	return fmt.Sprintf("\nServer %d applied the indexes %d to %d in one call of ApplyBatch. Results and states must not depend on where a batch ends.",
+		b.server, b.batchFrom, b.batchTo)
 }
 
 func (o origin) String() string {
@@ -138,9 +152,9 @@ func (h *history) compareResult(index uint64, command, result []byte, from origi
 		h.records[index], h.last = r, index
 	case !bytes.Equal(result, r.result):
 		first, second := excerpts(r.result, result)
-		h.err = fmt.Errorf("replicas return different results for the command %s at index %d:\n\t%v: %s\n\t%v: %s",
-			quote(command), index, r.resultOrigin, first, from, second)
-		if from.equalAt != r.previous {
+		h.err = fmt.Errorf("replicas return different results for the command %s at index %d:\n\t%v: %s\n\t%v: %s%s",
+			quote(command), index, r.resultOrigin, first, from, second, describeBatches(r.resultOrigin, from))
+		if from.equalAt != r.previous || max(from.batchTo, r.resultOrigin.batchTo) > 0 {
 			h.vagueUntil = 2 * index // the states may have differed before
 		}
 	}
@@ -162,24 +176,27 @@ func (h *history) compareState(index uint64, state []byte, from origin, when occ
 		return true
 	}
 	var what string
+	batches := describeBatches(r.stateOrigin, from)
 	switch {
 	case when == whenReopened:
 		what = fmt.Sprintf("after a restart, the state is not the result of the entries up to its DurableIndex, %d", from.reopenedAt)
 	case when == whenRestored:
 		what = fmt.Sprintf("the snapshot at index %d does not restore the state that it was taken from", from.restoredAt)
+	case batches != "": // the replicas may have compared their states at different indexes
+		what = fmt.Sprintf("replicas have different states at index %d", index)
 	case from.equalAt == r.previous:
 		what = fmt.Sprintf("replicas have different states after the command %s at index %d", quote(r.command), index)
 	default:
 		what = fmt.Sprintf("replicas have different states after a command between the indexes %d and %d", from.equalAt+1, index)
 	}
-	if when == whenApplied && from.equalAt != r.previous {
+	if when == whenApplied && from.equalAt != r.previous || batches != "" {
 		h.vagueUntil = 2 * index // a second run may commit other commands
 	}
 	first, second := excerpts(r.state, state)
 	if r.state == nil {
 		first = "(not kept)"
 	}
-	what += fmt.Sprintf(":\n\t%v: %s\n\t%v: %s", r.stateOrigin, first, from, second)
+	what += fmt.Sprintf(":\n\t%v: %s\n\t%v: %s%s", r.stateOrigin, first, from, second, batches)
 	if isWholeFSM {
 		what += "\nIf that part of the FSM is not replicated state, set Spec.State."
 	}

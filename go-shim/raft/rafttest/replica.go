@@ -5,10 +5,8 @@ package rafttest
 import (
 	"bytes"
 	"fmt"
-	"io"
-	"runtime"
+	"math/rand/v2"
 	"sync/atomic"
-	"time"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -24,7 +22,8 @@ type replica[F raft.FSM] struct {
 	fsm     F
 
 	applied atomic.Uint64
-	calls   atomic.Uint64 // how many calls of Apply, Restore and Sync have returned
+	calls   calls
+	calm    <-chan struct{} // closed when the faults have ended
 
 	wantsSnapshot atomic.Bool // the next Apply calls Spec.Snapshot
 
@@ -32,7 +31,7 @@ type replica[F raft.FSM] struct {
 	origin           origin
 	snapshotInterval int
 	sinceSnapshot    int
-	nextCall         chan struct{} // closed when the next call begins; nil unless a snapshot waits for it
+	random           *rand.Rand
 }
 
 func (r *replica[F]) attach(node *raft.Node) {
@@ -42,13 +41,10 @@ func (r *replica[F]) attach(node *raft.Node) {
 	}
 }
 
-// enter begins a call of the FSM.
-func (r *replica[F]) enter() {
+// enter begins a call of the FSM, and returns the function that ends it.
+func (r *replica[F]) enter() (leave func()) {
 	<-r.ready
-	if r.nextCall != nil {
-		close(r.nextCall)
-		r.nextCall = nil
-	}
+	return r.calls.enter()
 }
 
 func (r *replica[F]) state() []byte {
@@ -65,44 +61,35 @@ func (r *replica[F]) compareState(index uint64, when occasion) {
 }
 
 func (r *replica[F]) Apply(entry raft.Entry) any {
-	r.enter()
+	defer r.enter()()
 	command := bytes.Clone(entry.Command) // the FSM may change it
-	result := r.apply(entry)
-	r.calls.Add(1)
-	isDue := r.history.compareResult(entry.Index, command, render(result), r.origin)
-	r.sinceSnapshot++
-	takesSnapshot := r.spec.Snapshot != nil && (r.wantsSnapshot.Swap(false) || r.sinceSnapshot >= r.snapshotInterval)
-	if isDue || takesSnapshot || r.node.State().SnapshotIndex == entry.Index {
-		r.compareState(entry.Index, whenApplied)
-	}
-	if takesSnapshot {
-		r.sinceSnapshot = 0
-		r.node.Snapshot(entry.Index, r.spec.Snapshot(r.fsm)) // it fails if the node has stopped, or has the leader's snapshot
-	}
-	r.applied.Store(entry.Index)
+	result := r.fsm.Apply(entry)
+	r.finishApply(entry.Index, r.compareResult(entry.Index, command, result))
 	return result
 }
 
-// apply gives a BatchFSM batches of one entry, so that the states can be compared after each.
-func (r *replica[F]) apply(entry raft.Entry) any {
-	fsm, ok := any(r.fsm).(raft.BatchFSM)
-	if !ok {
-		return r.fsm.Apply(entry)
+// compareResult reports whether the state after this command must be compared too.
+func (r *replica[F]) compareResult(index uint64, command []byte, result any) bool {
+	r.sinceSnapshot++
+	return r.history.compareResult(index, command, render(result), r.origin)
+}
+
+// finishApply follows a call that has applied the commands up to index.
+func (r *replica[F]) finishApply(index uint64, isDue bool) {
+	takesSnapshot := r.spec.Snapshot != nil && (r.wantsSnapshot.Swap(false) || r.sinceSnapshot >= r.snapshotInterval)
+	if isDue || takesSnapshot || r.node.State().SnapshotIndex == index {
+		r.compareState(index, whenApplied)
 	}
-	results, err := fsm.ApplyBatch([]raft.Entry{entry})
-	if err != nil {
-		r.failUnlessStopped(fmt.Errorf("server %d cannot apply index %d: %w", r.id, entry.Index, err))
+	if takesSnapshot {
+		r.sinceSnapshot = 0
+		r.node.Snapshot(index, r.spec.Snapshot(r.fsm)) // it fails if the node has stopped, or has the leader's snapshot
 	}
-	if len(results) == 0 {
-		return nil
-	}
-	return results[0]
+	r.applied.Store(index)
 }
 
 func (r *replica[F]) Restore(snapshot raft.Snapshot) error {
-	r.enter()
+	defer r.enter()()
 	err := r.fsm.Restore(snapshot)
-	r.calls.Add(1)
 	if err != nil {
 		r.failUnlessStopped(fmt.Errorf("server %d cannot restore the snapshot at index %d: %w", r.id, snapshot.Index, err))
 		r.applied.Store(0) // the state is undefined
@@ -129,42 +116,8 @@ func (r *replica[F]) failUnlessStopped(err error) {
 	}
 }
 
-// Save delays the writing until the FSM has had its next call, which exposes a function that reads
-// the live state.
-func (r *replica[F]) Save() (func(w io.Writer) error, error) {
-	r.enter()
-	index := r.applied.Load()
-	r.compareState(index, whenApplied)
-	failed := func(err error) error {
-		if err != nil {
-			r.failUnlessStopped(fmt.Errorf("server %d cannot save a snapshot after index %d: %w", r.id, index, err))
-		}
-		return err
-	}
-	write, err := any(r.fsm).(raft.Saver).Save()
-	if err != nil {
-		return nil, failed(err)
-	}
-	nextCall, calls := make(chan struct{}), r.calls.Load()
-	r.nextCall = nextCall
-	return func(w io.Writer) error {
-		select {
-		case <-nextCall:
-			// This cannot block or sleep: the call may wait for a lock that write releases.
-			for range 1000 {
-				if r.calls.Load() == calls {
-					runtime.Gosched()
-				}
-			}
-		case <-time.After(2 * time.Second):
-		case <-r.node.Done():
-		}
-		return failed(write(w))
-	}, nil
-}
-
 func (r *replica[F]) Stopped() {
-	r.enter()
+	defer r.enter()()
 	if index := r.applied.Load(); index > r.origin.equalAt {
 		r.compareState(index, whenApplied)
 	}
