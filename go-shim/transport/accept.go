@@ -151,6 +151,7 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 			return err
 		}
 		conn = secure
+		own.previous.Store(nil)
 	}
 	hello, err := readGreeting(conn)
 	switch {

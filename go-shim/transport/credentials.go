@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"sync/atomic"
 	"time"
 )
 
@@ -29,7 +30,13 @@ type credentials struct {
 	expiry time.Time
 	// invalid is why the configuration's own authorities rejected the certificate when it was loaded.
 	invalid error
+	// previous has the authorities that were trusted before a reload and that reject the new certificate.
+	// The other servers probably still use those. The first handshake with these credentials clears it.
+	previous atomic.Pointer[x509.CertPool]
 }
+
+var errNewAuthority = errors.New("the reloaded certificate comes from a new authority, and no server has connected with it yet: " +
+	"put the previous files back, unless all servers have the new authority. Then restart one server to test it")
 
 // newCredentials checks that config has a certificate of this server.
 func (o *Options) newCredentials(config *tls.Config) (*credentials, error) {
@@ -102,7 +109,8 @@ func (o *Options) load() (*credentials, error) {
 
 // CheckCertificate returns the expiry time of this server's certificate, or of its authority's
 // certificate if that is earlier. It also returns an error if that time is less than
-// Options.ExpiryWarning away, or has passed. It implements raft.CertificateChecker.
+// Options.ExpiryWarning away, or has passed, or if a reloaded certificate comes from an authority that
+// was not trusted before and has not been used yet. It implements raft.CertificateChecker.
 //
 // The time is zero if there is no fixed certificate to check: TLS is disabled, or the callback
 // Options.TLS.GetClientCertificate chooses the certificate.
@@ -112,6 +120,9 @@ func (t *TCP) checkCertificate() (time.Time, error) {
 	c := t.credentials.Load()
 	if c == nil || c.expiry.IsZero() {
 		return time.Time{}, nil
+	}
+	if c.previous.Load() != nil {
+		return c.expiry, errNewAuthority
 	}
 	left := time.Until(c.expiry)
 	if left > cmp.Or(t.options.ExpiryWarning, DefaultExpiryWarning) {
@@ -168,6 +179,12 @@ func (t *TCP) reload() error {
 	}
 	if c.invalid != nil {
 		return fmt.Errorf("server.crt is not valid with authority.crt: %w", c.invalid)
+	}
+	trusted := cmp.Or(t.credentials.Load().previous.Load(), old.RootCAs)
+	if chain, err := x509.ParseCertificates(bytes.Join(config.Certificates[0].Certificate, nil)); err == nil {
+		if _, err := chainExpiry(chain, trusted); errors.As(err, new(x509.UnknownAuthorityError)) {
+			c.previous.Store(trusted)
+		}
 	}
 	t.credentials.Store(c)
 	t.options.Logger.Info("transport: certificate reloaded", "directory", t.options.TLSDir, "expiry", c.expiry)

@@ -219,3 +219,25 @@ func TestAuthorityFilesAreNeverOverwritten(t *testing.T) {
 		t.Error("the key was overwritten")
 	}
 }
+
+func TestCertificateOfANewAuthorityIsAWarningUntilItIsUsed(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		right, dir := authorityOfAge(t, 0)
+		wrong, l := must(NewAuthority("wrong")), &link{}
+		server := listenOn(t, l, Options{ID: 2, TLSDir: dir})
+		server.Group(1).Serve(handlerFunc(echo))
+		for i, a := range []*Authority{right, wrong, wrong, right, wrong} {
+			issue(a, dir, 2)
+			time.Sleep(2 * reloadInterval)
+			if _, err := server.checkCertificate(); (err == errNewAuthority) != (a == wrong) {
+				t.Errorf("after renewal %d: %v", i, err)
+			}
+		}
+		if !reaches(listenOn(t, &link{}, Options{ID: 1, TLSDir: issue(wrong, t.TempDir(), 1)}), l) {
+			t.Error("a server of the new authority is rejected")
+		}
+		if _, err := server.checkCertificate(); err != nil {
+			t.Errorf("after a handshake: %v", err)
+		}
+	})
+}

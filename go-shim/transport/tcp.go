@@ -247,6 +247,7 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 			return nil, fmt.Errorf("transport: %v: %w", at, err)
 		}
 		conn = secure
+		own.previous.Store(nil)
 	}
 	hello.from, hello.to = t.options.ID, at.id
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
