@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -30,8 +31,8 @@ var joinCauses = [...]error{ErrMembers, ErrAddress, ErrNoMajority, ErrUnsupporte
 //   - ErrIdentity, if this server already belongs to another cluster
 //   - ErrUnsupported, if the leader or every server in via runs a version of Pontoon without Join
 //
-// A service may call Join at every start. If this server already knows the leader, Join asks the
-// leader first. For a server that is already a member:
+// A service may call Join at every start. If this server already knows a leader, and a server
+// in via is or was a member, Join asks that leader first. For a server that is already a member:
 //
 //   - A voter stays a voter.
 //   - A learner is promoted, unless self.Learner is set or DemoteServer made it a learner.
@@ -58,8 +59,8 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	}
 	var cause error
 	isLogged := false
-	for {
-		if state := n.State(); state.HasLeader {
+	for hasAsked := false; ; hasAsked = true {
+		if state := n.State(); state.HasLeader && n.trustsOwnLeader(others, hasAsked) {
 			if isFinal, err := n.joinThrough(ctx, self, Member{ID: state.Leader}, false); isFinal {
 				return err
 			}
@@ -87,6 +88,24 @@ func (n *Node) Join(ctx context.Context, self Member, via ...Member) error {
 	}
 }
 
+// trustsOwnLeader reports whether Join may ask this server's own leader. If that cluster has never had
+// a server of via, it may be the wrong one, so via is asked first. An only member asks only via.
+func (n *Node) trustsOwnLeader(via []Member, hasAskedVia bool) (isKnown bool) {
+	_ = n.locked(func(r *replica) error { // a stopped node has no leader
+		members, err := r.core.Members()
+		known := slices.Concat(members.Voters, members.Learners, members.Removed)
+		isKnown = slices.ContainsFunc(via, func(m Member) bool { return slices.Contains(known, m.ID) })
+		return err
+	})
+	return isKnown || hasAskedVia && !n.isAlone()
+}
+
+// isAlone reports whether this server is the only member of a cluster.
+func (n *Node) isAlone() bool {
+	members, _ := n.Members()
+	return len(members) == 1 && members[0].ID == n.State().ID && !members[0].Learner
+}
+
 // joinThrough makes one attempt at a member, or with mayRedirect at the leader that it names.
 func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect bool) (isFinal bool, err error) {
 	if member.ID == self.ID {
@@ -101,6 +120,9 @@ func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect
 	own := n.Identity().Cluster
 	if own != 0 && welcome.Cluster != 0 && welcome.Cluster != own {
 		return true, fmt.Errorf("%w: server %d belongs to cluster %016x, and this server to %016x", ErrIdentity, member.ID, welcome.Cluster, own)
+	}
+	if own == 0 && n.isAlone() { // it then gets a cluster ID to compare
+		return false, errors.New("this server is about to lead a cluster of its own")
 	}
 	if leader := Member(welcome.Member); leader.ID != member.ID && mayRedirect {
 		if leader.ID == self.ID && leader.Address != self.Address && leader.Address != "" {
