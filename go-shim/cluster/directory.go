@@ -4,7 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"math/rand/v2"
 
 	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/internal/hook"
@@ -35,11 +34,8 @@ func Restore(dir, address string, backup io.Reader) (raft.BackupInfo, error) {
 	if err := checkAddress(address); err != nil {
 		return raft.BackupInfo{}, err
 	}
-	return datadir.Dir(dir).Restore(newID(), address, backup)
+	return datadir.Dir(dir).Restore(datadir.NewID(), address, backup)
 }
-
-// newID returns nine random digits. The leader rejects an ID that is taken, and a restart draws another.
-func newID() uint64 { return 1e8 + rand.Uint64N(9e8) }
 
 // inspect describes the directory, and rejects one that belongs to another address. It changes no file.
 func (c *Config) inspect() (hook.StorageInfo, error) {
@@ -47,7 +43,7 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 	switch {
 	case err != nil:
 	case info.IsEmpty:
-		info.ID = newID()
+		info.ID = datadir.NewID()
 	case info.ID == 0:
 		err = fmt.Errorf("%w: %s is missing: write the server's ID into it", raft.ErrCorrupt, datadir.Dir(c.Dir).IDFile())
 	case info.AwaitsAddress:

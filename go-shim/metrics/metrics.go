@@ -60,7 +60,7 @@ var metrics = []metric{
 
 // CanServe reports whether a node can serve clients. Pass it the result of Node.Health. It returns
 // true if that result is nil or contains nothing worse than a warning. The warnings are
-// ErrCertificate, ErrSnapshotFailed and ErrForeignCluster.
+// ErrCertificate, ErrSnapshotFailed, ErrForeignCluster and ErrMembersDiffer.
 //
 // Use CanServe for a load balancer's health check. The metric pontoon_raft_healthy reports the same
 // value.
@@ -79,7 +79,7 @@ func CanServe(health error) bool {
 }
 
 // warnings are the results of Node.Health with which a server still serves, by their label.
-var warnings = map[string]error{"certificate": raft.ErrCertificate, "snapshot": raft.ErrSnapshotFailed, "foreign_cluster": raft.ErrForeignCluster}
+var warnings = map[string]error{"certificate": raft.ErrCertificate, "snapshot": raft.ErrSnapshotFailed, "foreign_cluster": raft.ErrForeignCluster, "members": raft.ErrMembersDiffer}
 
 // collector is a node for Prometheus.
 type collector struct {

@@ -124,7 +124,7 @@ func (n *Node) handleExchange(encoded []byte) ([]byte, error) {
 			return fmt.Errorf("%w: it needs ProfileService", ErrBadRequest)
 		case !forward.IsMessage(encoded):
 			reply = r.redirect()
-			reply.Session = r.forwarding.sessions.Open()
+			reply.Session, reply.Indexes = r.forwarding.sessions.Open(), r.membersVersion()
 		case request.Cluster != 0 && r.identity.Cluster != 0 && request.Cluster != r.identity.Cluster:
 			return fmt.Errorf("%w: it comes from cluster %016x", ErrBadRequest, request.Cluster)
 		case ok && request.Kind == forward.Commands:

@@ -34,7 +34,7 @@ func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *St
 		f.own.Close()
 		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each node its own directory, even within one process", ErrConfig, f.folder)
 	}
-	if err := checkLogExists(f.folder, storage, stored); err != nil {
+	if err := c.checkLogExists(f.folder, storage, stored); err != nil {
 		f.close()
 		return nil, err
 	}
@@ -81,9 +81,9 @@ func syncDir(path string) error {
 // VolatileStorage is a Storage whose content is lost when the process exits, such as
 // storage.Memory.
 //
-// Normally, [New] fails if the storage is empty while Config.SnapshotDir holds snapshots, because
-// this suggests that the log was lost by accident. A VolatileStorage is expected to be empty after
-// a restart, so its node starts anyway and deletes the old snapshots.
+// An empty storage beside a snapshot in Config.SnapshotDir suggests that the log was lost by accident.
+// [New] then fails for a storage.Disk. For a custom storage it logs a warning, and keeps the snapshot
+// as the file "orphaned". A VolatileStorage is expected to be empty, so its old snapshots are deleted.
 type VolatileStorage interface {
 	Storage
 	// Volatile is a marker method: having it declares the storage volatile. It is never called.
@@ -92,7 +92,7 @@ type VolatileStorage interface {
 
 // checkLogExists rejects a storage on which no node has run if dir has a snapshot. The log was then
 // lost or is elsewhere, and a node would start empty and delete what may be the last copy.
-func checkLogExists(dir string, storage Storage, stored *Stored) error {
+func (c *Config) checkLogExists(dir string, storage Storage, stored *Stored) error {
 	if _, ok := storage.(VolatileStorage); ok {
 		return nil
 	}
@@ -106,8 +106,9 @@ func checkLogExists(dir string, storage Storage, stored *Stored) error {
 	}
 	for _, entry := range entries {
 		if strings.HasSuffix(entry.Name(), ".snapshot") {
-			return fmt.Errorf("%w: the storage is empty, but %s has the snapshot %s: put the server's log back; %s",
-				ErrCorrupt, dir, entry.Name(), remedy)
+			if err := c.keepOrphan(storage, entry.Name()); err != nil {
+				return err
+			}
 		}
 	}
 	return nil

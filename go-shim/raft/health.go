@@ -81,7 +81,7 @@ func (n *Node) checkCertificate() (time.Time, error) {
 // also logged once.
 //
 // A warning does not keep the server from serving clients. The warnings are ErrSnapshotFailed,
-// ErrCertificate and ErrForeignCluster.
+// ErrCertificate, ErrForeignCluster and ErrMembersDiffer.
 func (n *Node) Health() error {
 	_, certificateErr := n.checkCertificate()
 	n.mu.Lock()
@@ -104,7 +104,7 @@ func (n *Node) Health() error {
 		problems = append(problems, fmt.Errorf("%w: %s: stop the cluster that clients must not use, or correct its members",
 			ErrForeignCluster, strings.ReplaceAll(r.identity.Conflicts, "\n", "; ")))
 	}
-	if len(problems) == 1 {
+	if problems = r.appendConfigWarnings(problems); len(problems) == 1 {
 		return problems[0] // callers may compare with ==
 	}
 	return errors.Join(problems...)

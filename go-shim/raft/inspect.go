@@ -44,9 +44,30 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 			return isChange
 		})
 	}
+	info.Addresses = lastAddresses(&stored)
 	identity, err := machine.Identity()
 	info.Cluster = identity.Cluster
 	return info, err
+}
+
+// lastAddresses returns the addresses of the members after the last entry.
+func lastAddresses(stored *Stored) book {
+	stored.dropOldAddresses()
+	addresses := book{}
+	if known, _, err := unwrap(stored.Snapshot.Data); err == nil {
+		addresses = known
+	}
+	for i := range stored.Entries {
+		if change, ok := membershipChange(&stored.Entries[i]); ok {
+			addresses.add(change.Context)
+			for _, step := range change.Steps {
+				if step.Standing == core.Removed {
+					delete(addresses, step.ID)
+				}
+			}
+		}
+	}
+	return addresses
 }
 
 // ownerOffset is the position of the server's ID in a stored identity, whose format is in

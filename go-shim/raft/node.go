@@ -38,8 +38,8 @@ type Node struct {
 //   - ErrConfig, if the configuration is invalid.
 //   - ErrIdentity, if another server has used the storage.
 //   - ErrCorrupt, if the FSM is a DurableFSM whose index does not match the log.
-//   - ErrCorrupt, if the storage is empty although Config.SnapshotDir has a snapshot, which
-//     suggests that the log was lost. This check is skipped for a VolatileStorage.
+//   - ErrCorrupt, if a storage.Disk is empty although Config.SnapshotDir has a snapshot, which
+//     suggests that the log was lost. See VolatileStorage for other storages.
 func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, error) {
 	if fsm == nil || storage == nil || transport == nil {
 		return nil, fmt.Errorf("%w: FSM, Storage or Transport is nil", ErrConfig)
@@ -81,6 +81,8 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	n := newNode(&config, fsm, storage, transport, machine, files)
 	n.mu.Lock()
 	n.replica.durable = durable
+	_, isSaver := fsm.(Saver)
+	n.replica.warnings.lacksSnapshotDir = isSaver && files == nil && n.replica.isService
 	snapshot, err := n.replica.load(&config, &stored)
 	if err == nil && durable.hasReplacedFile {
 		n.replica.logLater(slog.LevelWarn, "raft: the snapshot file was missing or truncated, and is replaced", "index", stored.Snapshot.Index)
@@ -93,6 +95,11 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 		return nil, err
 	}
 	n.setAddresses(addresses)
+	if others := config.otherInitialMembers(&stored); len(others) > 0 {
+		n.mu.Lock()
+		n.spawn(func() { n.compareMembers(others) })
+		n.mu.Unlock()
+	}
 	n.run(snapshot)
 	return n, nil
 }

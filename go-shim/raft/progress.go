@@ -157,6 +157,7 @@ func (r *replica) checkHealth() {
 		return
 	}
 	r.checkLinks()
+	r.logGrowth()
 	r.extendLogForSnapshot()
 	r.failStrandedCommands()
 	r.forwarding.joins.expire(r.timer.elapsed - 2*r.electionTimeout)

@@ -67,6 +67,7 @@ type replica struct {
 	health    healthState
 	links     links
 	durable   durableState
+	warnings  configWarnings
 
 	forwarding forwarding
 }

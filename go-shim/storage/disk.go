@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -154,10 +155,13 @@ func (d *Disk) hasWorked() bool {
 // Group is the raft.Storage of one node, inside a Disk that several nodes may share. Disk.Group
 // returns it.
 type Group struct {
+	durable
 	disk   *Disk
 	group  uint64
 	change core.Stored // used again by the next Save
 }
+
+type durable = hook.Durable
 
 // Load implements raft.Storage.
 func (g *Group) Load() (raft.Stored, error) {

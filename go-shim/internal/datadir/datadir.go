@@ -4,6 +4,7 @@ package datadir
 import (
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +12,10 @@ import (
 
 	"pontoon.dev/go-shim/internal/textfile"
 )
+
+// NewID returns nine random digits as the ID of an empty directory. A leader rejects an ID that is taken,
+// and a restart draws another.
+func NewID() uint64 { return 1e8 + rand.Uint64N(9e8) }
 
 // Group is the number of a server's Raft group, in the store and in the transport.
 const Group = 1

@@ -62,7 +62,7 @@ type Message struct {
 	Member        Member
 
 	Status  Status
-	Indexes []uint64 // of the appended commands, or of the finished join
+	Indexes []uint64 // of the appended commands or the finished join; in the reply to a hello, the members' version
 	Causes  uint64   // one bit for each of the errors that package raft lists
 	Text    string
 }

@@ -10,6 +10,14 @@ import (
 // ErrRemovedID is part of the error with which a leader rejects the ID of a removed server.
 var ErrRemovedID = errors.New("was removed, and its ID cannot be used again")
 
+// DurableStorage is a storage of this module that survives a restart, or simulates that.
+type DurableStorage interface{ isDurable() }
+
+// Durable is embedded to implement DurableStorage without an exported method.
+type Durable struct{}
+
+func (Durable) isDurable() {}
+
 // StorageInfo describes the storage of a stopped server.
 type StorageInfo struct {
 	// IsEmpty is true if the server was not bootstrapped and no leader has contacted it.
@@ -20,6 +28,8 @@ type StorageInfo struct {
 	// AwaitsAddress is true if the latest membership change is a recovery without an address.
 	AwaitsAddress       bool
 	LastIndex, LastTerm uint64
+	// Addresses has the members' addresses after the last entry, which may be uncommitted.
+	Addresses map[uint64]string
 }
 
 var (

@@ -7,11 +7,14 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
 )
 
 var errCrashed = errors.New("rafttest: the server crashed during the write")
+
+type durable = hook.Durable
 
 // Storage is a raft.Storage that can be slow, fail and crash. The zero value is empty and has no
 // fault. Its methods may be called from any goroutine.
@@ -19,6 +22,7 @@ type Storage struct {
 	// Backend is the underlying storage that holds the data. If it is nil, a storage.Memory is used.
 	Backend raft.Storage
 
+	durable
 	memory  storage.Memory
 	mu      sync.Mutex
 	err     error
