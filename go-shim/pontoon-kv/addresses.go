@@ -2,79 +2,149 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
+	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
 )
 
-// network is the transport. It uses only the servers' part of a member's address.
+// network is the transport of a server without -peers. It uses only the servers' part of a member's address.
 type network struct {
 	*transport.Group
-	moved sync.Map // from a raft.Member with an outdated address to its new address
+	moved sync.Map // from a raft.Member with an outdated address to its new address, or to ""
+	// only, if set, has the members that this server may contact and show. It is set from a start at a
+	// new address until there is a leader, because the directory may be a copy of a running member's.
+	only atomic.Pointer[[]raft.Member]
+}
+
+// current returns the address at which to contact and show a member, or "".
+func (n *network) current(id uint64, pair string) string {
+	if moved, ok := n.moved.Load(raft.Member{ID: id, Address: pair}); ok {
+		return moved.(string)
+	}
+	if only := n.only.Load(); only != nil && !slices.Contains(*only, raft.Member{ID: id, Address: pair}) {
+		return ""
+	}
+	return pair
 }
 
 func (n *network) SetAddress(id uint64, pair string) {
-	if moved, ok := n.moved.Load(raft.Member{ID: id, Address: pair}); ok {
-		pair = moved.(string)
-	}
-	n.Group.SetAddress(id, address.Servers(pair))
+	n.Group.SetAddress(id, address.Servers(n.current(id, pair)))
 }
 
 // ReportsLosses repeats the promise of the Group, whose Send is used unchanged.
 func (n *network) ReportsLosses(self any) bool { return self == n }
 
-// movedMembers returns the members that -found names with a new address, this server last. It
-// returns none unless this server runs at its new address and half of all have moved. Otherwise
-// -found may be the original one, with addresses that RAFT ADD has replaced since.
-func movedMembers(o *options, found, stored []raft.Member) []raft.Member {
-	var moved []raft.Member
-	for _, m := range found {
-		if slices.ContainsFunc(stored, func(s raft.Member) bool { return s.ID == m.ID && s.Address != m.Address }) {
-			moved = append(moved, m)
-		}
-	}
-	own := slices.Index(moved, raft.Member{ID: o.id, Address: o.address})
-	if own < 0 || 2*len(moved) < len(stored) {
+// movedMembers returns the members that -bootstrap names with a new address. It returns none unless this
+// server runs at its new address and half of all have moved. Otherwise -bootstrap may be the original
+// one, with addresses that RAFT ADD has replaced since.
+func movedMembers(o *options, listed, stored []raft.Member) []raft.Member {
+	moved := differing(listed, stored)
+	if !slices.Contains(moved, raft.Member{ID: o.id, Address: o.address}) || 2*len(moved) < len(stored) {
 		return nil
 	}
-	return slices.Concat(moved[:own], moved[own+1:], moved[own:own+1])
+	return moved
 }
 
-// followMove lets a cluster meet again at the addresses of -bootstrap, and stores them when this
-// server leads. The committed part of the log must be applied.
-func (s *server) followMove(o *options, link *network) {
-	for s.member(o.id).Address == "" {
-		time.Sleep(redirectPause)
+// differing returns the members that others has with another address.
+func differing(members, others []raft.Member) []raft.Member {
+	return slices.DeleteFunc(slices.Clone(members), func(m raft.Member) bool {
+		other, ok := findMember(others, m.ID)
+		return !ok || other.Address == m.Address
+	})
+}
+
+// moveFile lists the outdated addresses until the log has the new ones, so that a restart does not use them.
+func (o *options) moveFile() string { return filepath.Join(string(o.data), "moved") }
+
+// planMove lets a cluster meet again at the addresses of -bootstrap. It runs before the node, which
+// would contact the stored addresses, and returns the members whose addresses are outdated.
+func (o *options) planMove(log raft.Storage, link *network) (outdated []raft.Member, err error) {
+	before, _ := os.ReadFile(o.moveFile()) // it is usually missing
+	if len(o.members) == 0 && len(before) == 0 {
+		return nil, nil
 	}
-	stored, _ := s.node.Members()
-	moved, outdated := movedMembers(o, o.members, stored), map[uint64]raft.Member{}
-	for _, m := range stored {
-		outdated[m.ID] = raft.Member{ID: m.ID, Address: m.Address}
+	info, err := o.data.Describe(log)
+	if err != nil {
+		return nil, nil // raft.New reports it
 	}
-	for _, m := range moved {
-		fmt.Printf("server %d has moved to %s\n", m.ID, m.Address)
-		if m.ID != o.id {
-			link.moved.Store(outdated[m.ID], m.Address)
-			link.SetAddress(m.ID, m.Address)
+	var stored []raft.Member
+	for id, pair := range info.Addresses {
+		stored = append(stored, raft.Member{ID: id, Address: pair})
+	}
+	changed := differing(o.members, stored)
+	if slices.Contains(changed, raft.Member{ID: o.id, Address: o.address}) {
+		link.only.Store(&o.members)
+	}
+	lines, isMove := strings.Fields(string(before)), len(movedMembers(o, o.members, stored)) > 0
+	for _, old := range stored {
+		listed, isListed := findMember(o.members, old.ID)
+		line := fmt.Sprintf("%d=%s", old.ID, old.Address)
+		if listed.Address == old.Address || !isMove && !slices.Contains(lines, line) {
+			continue
+		} else if isListed {
+			fmt.Printf("server %d has moved to %s\n", old.ID, listed.Address)
+		} else { // if this cluster is a copy, that member belongs to the original
+			slog.Warn("pontoon-kv: the cluster has moved, and does not contact a member that -bootstrap lacks: add it to the list, or remove it", "server", old.ID)
+		}
+		link.moved.Store(old, listed.Address)
+		outdated, lines = append(outdated, old), append(lines, line)
+	}
+	if len(outdated) == 0 && len(changed) > 0 {
+		slog.Warn("pontoon-kv: ignoring the addresses in -bootstrap that differ from the stored ones. To move a cluster, at least half of "+
+			"the members must have new addresses, and this server's entry must equal its -address", "ignored", changed, "address", o.address)
+	}
+	if !isMove {
+		return outdated, nil
+	}
+	slices.Sort(lines)
+	err = os.WriteFile(o.moveFile(), []byte(strings.Join(slices.Compact(lines), "\n")+"\n"), 0o600)
+	return outdated, errors.Join(err, datadir.Sync(o.moveFile()), datadir.Sync(string(o.data)))
+}
+
+// followMove stores the new addresses when this server leads, its own last.
+func (s *server) followMove(o *options, outdated []raft.Member) {
+	for !s.node.State().HasLeader {
+		time.Sleep(pollInterval)
+	}
+	if s.link.only.Swap(nil) != nil {
+		members, _ := s.node.Members()
+		for _, m := range members {
+			s.link.SetAddress(m.ID, m.Address)
 		}
 	}
+	if own, ok := findMember(outdated, o.id); ok {
+		outdated = append(slices.DeleteFunc(outdated, func(m raft.Member) bool { return m == own }), own)
+	}
 	// A member that is down cannot move yet, and must not hold up the others.
-	for ; len(moved) > 0; time.Sleep(redirectPause) {
-		moved = slices.DeleteFunc(moved, func(m raft.Member) bool {
-			now := s.member(m.ID)
-			if now.Address != outdated[m.ID].Address {
-				link.moved.Delete(outdated[m.ID])
+	for ; len(outdated) > 0; time.Sleep(4 * redirectPause) {
+		if s.node.Read(context.Background()) != nil { // the members are then current
+			continue
+		}
+		outdated = slices.DeleteFunc(outdated, func(old raft.Member) bool {
+			now := s.member(old.ID)
+			if now.Address != old.Address {
+				s.link.moved.Delete(old)
 				return true
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), timeout)
 			defer cancel()
-			s.node.AddServer(ctx, raft.Member{ID: m.ID, Address: m.Address, Learner: now.Learner}) // it fails unless this server leads
+			if next := s.link.current(old.ID, old.Address); next != "" {
+				s.node.AddServer(ctx, raft.Member{ID: old.ID, Address: next, Learner: now.Learner}) // it fails unless this server leads
+			}
 			return false
 		})
 	}
+	os.Remove(o.moveFile())
 }

@@ -81,7 +81,7 @@ func TestMistakesWithANewServerAreNamed(t *testing.T) {
 	c, status := newCluster(t, 2), free(t)
 	c.settleAll(c.all)
 	first, fresh := c.all[0], c.add(os.Args[0])
-	c.start(fresh, "-bootstrap", c.found+"3="+fresh.address())
+	c.start(fresh, "-bootstrap", fmt.Sprintf("1=%s,%s 2=%s,%s 3=%s", first.proxy.address, free(t), c.all[1].proxy.address, free(t), fresh.address()))
 	c.until("the server exits", fresh.hasExited)
 	if output := c.output(fresh); !strings.Contains(output, "on an empty directory with -join") {
 		t.Error(output)

@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"io"
 	"os"
@@ -18,7 +19,7 @@ import (
 
 // backupCommand is "pontoon-kv backup".
 func backupCommand(args []string) error {
-	a, args, err := parseRemote("backup", "HOST:PORT FILE", 2, 2, args)
+	a, args, err := parseRemote(flag.NewFlagSet("backup", flag.ExitOnError), "HOST:PORT FILE", 2, 2, args)
 	if err != nil {
 		return err
 	}

@@ -3,7 +3,10 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"log/slog"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -105,6 +108,7 @@ func (s *server) surveyClocks() (survey logclock.Survey) {
 	}
 	own, cluster := s.node.State().ID, s.node.Identity().Cluster
 	var mu sync.Mutex
+	var problems []string
 	var probes sync.WaitGroup
 	for _, m := range members {
 		if m.ID == own {
@@ -119,11 +123,16 @@ func (s *server) surveyClocks() (survey logclock.Survey) {
 			} else {
 				survey.Missing++
 			}
+			if isCertificateError(err) {
+				problems = append(problems, fmt.Sprintf("the clock of %s cannot be compared, because its -clients-cert is not valid for that address or for -clients-ca", address.Clients(m.Address)))
+			}
 		})
 	}
 	// The log's lead is read before the members' clocks, and is too small if anything.
 	lead := time.Duration(s.db.clock.Now()-s.db.clock.Wall()) * time.Millisecond
 	probes.Wait()
+	slices.Sort(problems)
+	s.unsurveyed.warn(strings.Join(problems, "; "))
 	survey.Log = max(0, lead)
 	return survey
 }

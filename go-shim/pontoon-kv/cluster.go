@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -43,13 +42,13 @@ func (c *connection) cluster(args [][]byte) reply {
 		return failure("CLUSTERDOWN %v", errStarting)
 	}
 	node := c.server.node
-	members, state := c.server.shownMembers(), node.State()
+	members, state := c.server.shownMembers(), node.Stats()
 	name, problem := subcommand(args, map[string]int{"slots": 2, "nodes": 2, "info": 2, "myid": 2, "keyslot": 3})
 	switch name {
 	case "slots":
-		return clusterSlots(state, members)
+		return clusterSlots(&state, members)
 	case "nodes":
-		return clusterNodes(state, members)
+		return clusterNodes(&state, members)
 	case "myid":
 		return text(nodeName(state.ID))
 	case "keyslot":
@@ -67,7 +66,7 @@ func (c *connection) cluster(args [][]byte) reply {
 	return problem
 }
 
-func clusterSlots(state raft.State, members []raft.Member) reply {
+func clusterSlots(state *raft.Stats, members []raft.Member) reply {
 	if len(members) == 0 {
 		return array()
 	}
@@ -79,6 +78,9 @@ func clusterSlots(state raft.State, members []raft.Member) reply {
 	}
 	row := []reply{integer(0), integer(slots - 1)}
 	for _, m := range members {
+		if isDown(state, m.ID) {
+			continue
+		}
 		host, port := address.Split(address.Clients(m.Address))
 		at := len(row)
 		if m.ID == first {
@@ -89,7 +91,7 @@ func clusterSlots(state raft.State, members []raft.Member) reply {
 	return array(array(row...))
 }
 
-func clusterNodes(state raft.State, members []raft.Member) reply {
+func clusterNodes(state *raft.Stats, members []raft.Member) reply {
 	var lines strings.Builder
 	for _, m := range members {
 		role, served := "slave "+nodeName(state.Leader), ""
@@ -102,12 +104,17 @@ func clusterNodes(state raft.State, members []raft.Member) reply {
 		if m.ID == state.ID {
 			role = "myself," + role
 		}
-		fmt.Fprintf(&lines, "%s %s@0 %s 0 0 %d connected%s\n", nodeName(m.ID), address.Redis(address.Clients(m.Address)), role, state.Term, served)
+		link := "connected"
+		if isDown(state, m.ID) {
+			role, link = strings.Replace(role, " ", ",fail ", 1), "disconnected"
+		}
+		fmt.Fprintf(&lines, "%s %s@0 %s 0 0 %d %s%s\n", nodeName(m.ID), address.Redis(address.Clients(m.Address)), role, state.Term, link, served)
 	}
 	return verbatim(lines.String())
 }
 
-var errRaft = fmt.Errorf("%w: use RAFT ADD id address clients-address, RAFT REMOVE id, RAFT DEMOTE id, RAFT LEADER id or RAFT CLOCK", errSyntax)
+var errRaft = fmt.Errorf("%w: use RAFT MEMBERS, RAFT REMOVE address, RAFT DEMOTE address, RAFT LEADER address, "+
+	"RAFT ADD id address clients-address or RAFT CLOCK", errSyntax)
 
 // raft executes the operator's commands.
 func (c *connection) raft(args [][]byte) reply {
@@ -116,43 +123,49 @@ func (c *connection) raft(args [][]byte) reply {
 		return c.server.takeSnapshot()
 	case isRaft(args, "BACKUP"):
 		return c.server.streamBackup(c)
+	case isRaft(args, "MEMBERS"):
+		return c.server.listMembers()
 	}
-	if err := c.server.change(args[1:]); err != nil {
+	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
+	defer cancel()
+	if isForced := len(args) == 3 && isRaft(args[:2], "INIT") && lower(args[2]) == "force"; isForced || isRaft(args, "INIT") {
+		return c.server.initialize(ctx, isForced)
+	}
+	if err := c.server.change(ctx, args[1:]); err != nil {
 		return c.server.rejection(nil, err)
 	}
 	return replyOK
 }
 
 // change changes the members, the leader or the log's clock.
-func (s *server) change(args [][]byte) error {
-	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
-	defer cancel()
+func (s *server) change(ctx context.Context, args [][]byte) error {
 	if len(args) == 1 && lower(args[0]) == "clock" {
 		return s.resetClock(ctx)
 	} else if len(args) < 2 {
 		return errRaft
 	}
-	id, err := strconv.ParseUint(string(args[1]), 10, 64) // earlier releases could add a server 0
-	if err != nil {
-		return errNumber
-	}
-	switch what := lower(args[0]); {
-	case what == "add" && len(args) == 4:
-		return s.add(ctx, id, string(args[2]), string(args[3]), addOptions{})
-	case what == "add" && len(args) == 5 && lower(args[4]) == "force":
-		return s.add(ctx, id, string(args[2]), string(args[3]), addOptions{isForced: true})
-	case what == "join" && len(args) == 4:
-		return s.add(ctx, id, string(args[2]), string(args[3]), addOptions{isJoin: true})
-	case what == "remove" && len(args) == 3 && lower(args[2]) == "force":
-		return s.node.ForceRemoveServer(ctx, id)
+	var apply func(context.Context, uint64) error
+	switch what, isForced := lower(args[0]), lower(args[len(args)-1]) == "force"; {
+	case (what == "add" || what == "join") && len(args) == 4, what == "add" && len(args) == 5 && isForced:
+		apply = func(ctx context.Context, id uint64) error {
+			return s.add(ctx, id, string(args[2]), string(args[3]), addOptions{isForced: isForced, isJoin: what == "join"})
+		}
+	case what == "remove" && len(args) == 3 && isForced:
+		apply = s.node.ForceRemoveServer
 	case what == "remove" && len(args) == 2:
-		return s.node.RemoveServer(ctx, id)
+		apply = s.node.RemoveServer
 	case what == "demote" && len(args) == 2:
-		return s.node.DemoteServer(ctx, id)
+		apply = s.node.DemoteServer
 	case what == "leader" && len(args) == 2:
-		return s.node.TransferLeadership(ctx, id)
+		apply = s.node.TransferLeadership
+	default:
+		return errRaft
 	}
-	return errRaft
+	ids, err := s.resolve(ctx, string(args[1]))
+	for i := 0; i < len(ids) && err == nil; i++ {
+		err = apply(ctx, ids[i])
+	}
+	return err
 }
 
 type addOptions struct {
@@ -181,7 +194,11 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, how
 		return err
 	}
 	if known := s.member(id); address.Clients(known.Address) != clients && !how.isForced {
-		if err := s.checkClientAddress(ctx, id, clients, known.ID != id); err != nil {
+		err := s.checkClientAddress(ctx, id, clients, known.ID != id)
+		if shown, ok := findMember(s.shownMembers(), id); ok && err == nil {
+			err = s.checkNotRunning(shown, clients)
+		}
+		if err != nil {
 			return fmt.Errorf("%w: server %d %v", raft.ErrMembers, id, err)
 		}
 	}

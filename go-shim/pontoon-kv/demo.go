@@ -7,6 +7,7 @@ import (
 	"os/exec"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"sync"
 	"syscall"
 	"time"
@@ -18,21 +19,24 @@ func demo(folder string) error {
 	if err != nil {
 		return err
 	}
-	if _, err := os.Stat(filepath.Join(folder, "tls")); err != nil {
-		if err := certificates(filepath.Join(folder, "tls"), "1", "2", "3"); err != nil {
-			return err
-		}
+	const host, peers = "127.0.0.1", "127.0.0.1:7001,127.0.0.1:7002,127.0.0.1:7003"
+	if err := certificates(filepath.Join(folder, "tls"), host); err != nil {
+		return err
 	}
-	const found = "1=127.0.0.1:7001,127.0.0.1:6379 2=127.0.0.1:7002,127.0.0.1:6380 3=127.0.0.1:7003,127.0.0.1:6381"
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
 	var servers sync.WaitGroup
 	for id := 1; id <= 3; id++ {
 		name := fmt.Sprint(id)
-		args := []string{"-id", name, "-data", filepath.Join(folder, name), "-tls", filepath.Join(folder, "tls", name),
+		args := []string{"-data", filepath.Join(folder, name), "-tls", filepath.Join(folder, "tls", host),
 			"-listen", fmt.Sprint("127.0.0.1:", 7000+id), "-clients", fmt.Sprint("127.0.0.1:", 6378+id),
-			"-status", fmt.Sprint("127.0.0.1:", 8000+id), "-bootstrap", found}
+			"-status", fmt.Sprint("127.0.0.1:", 8000+id), "-peers", peers}
 		servers.Go(func() { keep(ctx, own, name, args) })
+	}
+	if err := initCommand([]string{host + ":6379"}); err != nil && !strings.Contains(err.Error(), "already initialized") {
+		stop()
+		servers.Wait()
+		return err
 	}
 	fmt.Print("\nTry:  redis-cli -c set greeting hello\n      redis-cli -c -p 6381 get greeting\n      kill -9 one of the processes: the others keep serving, and it is restarted\n\nCtrl-C stops them. They keep their data for the next start.\n\n")
 	servers.Wait()
@@ -46,7 +50,7 @@ func keep(ctx context.Context, program, name string, args []string) {
 		server.Stdout, server.Stderr = os.Stdout, os.Stderr
 		err := server.Start()
 		if err == nil {
-			fmt.Printf("server %s runs: process %d, clients at %s, metrics at http://%s/metrics\n", name, server.Process.Pid, args[9], args[11])
+			fmt.Printf("server %s runs: process %d, clients at %s, metrics at http://%s/metrics\n", name, server.Process.Pid, args[7], args[9])
 			err = server.Wait()
 		}
 		select {

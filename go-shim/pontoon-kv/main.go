@@ -1,5 +1,5 @@
 // Pontoon-kv is a replicated, durable key/value server that speaks Redis' protocol. It is
-// also an example of how to use the packages raft, storage and transport. Its -help says how to run it.
+// also an example of how to use the packages cluster and raft. Its -help says how to run it.
 //
 // DIR/authority.key signs the certificates, also later ones for new servers. Whoever has it can
 // add servers: keep it away from them.
@@ -12,26 +12,27 @@ import (
 	"strings"
 )
 
-const usage = `pontoon-kv certificates DIR 1 2 3   writes a directory with certificates for each server
-pontoon-kv send HOST:PORT COMMAND…  sends a command to the cluster, and prints the reply
+const usage = `pontoon-kv -data DIR -listen a:7001 -clients a:6379 -peers a:7001,b:7001,c:7001 -tls DIR
+                                    runs a server; use the same command line at every start
+pontoon-kv init HOST:PORT           creates the cluster, once, when all peers run
+pontoon-kv certificates DIR a b c   writes a directory with certificates for each host
+pontoon-kv send HOST:PORT COMMAND…  sends a command, such as RAFT MEMBERS, and prints the reply
 pontoon-kv snapshot HOST:PORT       makes a running server take a snapshot
 pontoon-kv backup HOST:PORT FILE    writes a backup of a running cluster
-pontoon-kv restore -id 1 -address LISTEN,CLIENTS FILE DIR
-                                    starts a new cluster from a backup
+pontoon-kv restore FILE DIR         starts a new cluster from a backup
 pontoon-kv check DIR|FILE           verifies the directory of a stopped server, or a backup
-pontoon-kv recover [-address LISTEN,CLIENTS] DIR
-                                    makes a stopped server the only member of a new cluster
+pontoon-kv recover DIR              makes a stopped server the only member of a new cluster
 pontoon-kv demo DIR                 three servers on this machine
-pontoon-kv -id 1 -data DIR -tls DIR/1 -listen HOST:7001 -clients HOST:6379 -bootstrap "1=…"
 
-HOST:PORT is a server's -clients address. send, snapshot and backup take -password-file and
--clients-ca before it.
+HOST:PORT is a server's -clients address. init, send, snapshot and backup take -password-file
+and -clients-ca before it.
 FILE may be - for standard input or output.
 
 `
 
 var programCommands = map[string]func(args []string) error{
 	"certificates": certificatesCommand,
+	"init":         initCommand,
 	"send":         sendCommand,
 	"snapshot":     snapshotCommand,
 	"backup":       backupCommand,

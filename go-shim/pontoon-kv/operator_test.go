@@ -108,7 +108,7 @@ func TestOnlyAMovedMajorityOverridesStoredAddresses(t *testing.T) {
 		own          string
 		stored, want []raft.Member
 	}{
-		"all moved":             {"a", members("x", "y", "z"), []raft.Member{found[1], found[2], found[0]}},
+		"all moved":             {"a", members("x", "y", "z"), found},
 		"none moved":            {"a", found, nil},
 		"only this one moved":   {"a", members("x", "b", "c"), nil},
 		"-found is outdated":    {"x", members("x", "y", "z"), nil},

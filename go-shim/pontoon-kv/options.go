@@ -24,6 +24,7 @@ type options struct {
 	tls                                string
 	listen, clients                    string
 	status                             string
+	peers                              []string
 	found, join, address               string
 	password                           string
 	clientsCert, clientsKey, clientsCA string
@@ -35,6 +36,7 @@ type options struct {
 
 	// check sets the rest.
 	members      []raft.Member // of -bootstrap
+	otherCluster string        // why -bootstrap is ignored
 	givesAddress bool          // address comes from -address, and not from -listen and -clients
 }
 
@@ -57,23 +59,28 @@ func (b *byteCount) Set(text string) error {
 
 func parseOptions(args []string) (*options, error) {
 	o, flags := &options{}, flag.NewFlagSet("pontoon-kv", flag.ContinueOnError)
-	flags.Uint64Var(&o.id, "id", 0, "server ID, never reused for another server")
+	flags.Uint64Var(&o.id, "id", 0, "older flag: server ID, never reused for another server")
 	flags.StringVar((*string)(&o.data), "data", "", "directory for the log and the snapshots")
 	flags.StringVar(&o.tls, "tls", "", "directory with this server's certificate, made by pontoon-kv certificates")
 	flags.BoolVar(&o.insecure, "insecure", false, "no TLS between the servers: any host that reaches -listen can change the data")
 	flags.StringVar(&o.listen, "listen", "", "address for the other servers: HOST:PORT")
+	flags.Func("peers", "the servers' `addresses`, the same list on each: HOST:PORT,HOST:PORT,…", func(list string) error {
+		peers, err := address.List(list)
+		o.peers = append(o.peers, peers...)
+		return err
+	})
 	flags.StringVar(&o.clients, "clients", "127.0.0.1:6379", "address for Redis clients; a key or value has at most 16 MiB")
-	flags.StringVar(&o.status, "status", "", "address for /metrics (Prometheus), /health and /leader")
+	flags.StringVar(&o.status, "status", "", "address for /metrics (Prometheus), /live, /health and /leader")
 	flags.StringVar(&o.password, "password-file", "", "file with the password that clients need")
 	flags.BoolVar(&o.anyoneMayIn, "no-password", false, "accept clients from other machines without a password")
-	flags.StringVar(&o.found, "bootstrap", "", `initial members of a new cluster: "ID=LISTEN,CLIENTS …", the same on each server`)
+	flags.StringVar(&o.found, "bootstrap", "", `older flag: initial members of a new cluster: "ID=LISTEN,CLIENTS …", the same on each server`)
 	flags.StringVar(&o.found, "found", "", "older name of -bootstrap")
 	flags.StringVar(&o.clientsCert, "clients-cert", "", "PEM certificate chain that enables TLS on -clients")
 	flags.StringVar(&o.clientsKey, "clients-key", "", "PEM private key of -clients-cert")
 	flags.StringVar(&o.clientsCA, "clients-ca", "", "PEM authorities of the other servers' -clients-cert (default: the system's)")
 	flags.BoolVar(&o.showVersion, "version", false, "print the version and exit")
 	flags.StringVar(&o.address, "address", "", "where others reach this server, if not at -listen and -clients: LISTEN,CLIENTS")
-	flags.StringVar(&o.join, "join", "", "join a cluster through the server that has this -clients address")
+	flags.StringVar(&o.join, "join", "", "older flag: join a cluster through the server that has this -clients address")
 	flags.Var(&o.snapshotBytes, "snapshot-bytes", "`size` of the log at which a snapshot is taken (64MiB)")
 	flags.Var(&o.logTailBytes, "log-tail-bytes", "`size` of the log that stays in memory behind a snapshot, for followers that are slightly behind")
 	flags.DurationVar(&o.idleTimeout, "idle-timeout", 0, "close a client connection after this time without progress (default: never)")
@@ -94,14 +101,16 @@ func parseOptions(args []string) (*options, error) {
 	if _, err := strconv.ParseBool(flags.Arg(0)); err == nil {
 		return nil, fmt.Errorf(stray+"a switch takes its value after an equals sign, as in -insecure=true", flags.Arg(0))
 	}
-	return nil, fmt.Errorf(stray+"put quotes around a value with spaces, such as the value of -bootstrap, and put a command before its flags", flags.Arg(0))
+	return nil, fmt.Errorf(stray+"put quotes around a value with spaces, such as a list, and put a command before its flags", flags.Arg(0))
 }
 
 // check parses the addresses and rejects mistakes. It creates no file.
 func (o *options) check() error {
 	switch {
-	case o.id == 0 || o.data == "" || o.listen == "":
-		return errors.New("-id (above 0), -data and -listen are needed: see pontoon-kv -help")
+	case o.id == 0 && len(o.peers) == 0 && o.found+o.join != "":
+		return errors.New("-bootstrap and -join need -id (above 0): see pontoon-kv -help")
+	case o.id == 0 && len(o.peers) == 0 || o.data == "" || o.listen == "":
+		return errors.New("-data, -listen and -peers are needed: see pontoon-kv -help")
 	case o.tls == "" && !o.insecure:
 		return errors.New("-tls is needed: pontoon-kv certificates makes the directory")
 	case o.idleTimeout < 0:
@@ -112,6 +121,8 @@ func (o *options) check() error {
 	}
 	if err := o.parseAddresses(); err != nil {
 		return err
+	} else if len(o.peers) > 0 {
+		return o.checkPeers()
 	}
 	hasLog, err := o.data.HasLog()
 	if err != nil {
@@ -159,7 +170,7 @@ func (o *options) parseAddresses() (err error) {
 	if !o.givesAddress {
 		o.address = address.Join(o.listen, o.clients)
 	}
-	if _, err := address.Reachable(o.address); err != nil && o.join != "" {
+	if _, err := address.Reachable(o.address); err != nil && o.join != "" && len(o.peers) == 0 {
 		return fmt.Errorf("-join needs -address HOST:PORT,HOST:PORT, for servers and for clients: %w", err)
 	}
 	return nil

@@ -27,6 +27,7 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 	own := listen + "," + clients
 	bare := fmt.Sprintf("-id 1 -data %s -listen %s -clients %s", data, listen, clients)
 	server := bare + " -insecure -bootstrap 1=" + own
+	peers := strings.TrimPrefix(bare, "-id 1 ") + " -insecure -peers " + listen
 	for args, want := range map[string]string{
 		"":                                "see pontoon-kv -help",
 		"-help":                           "pontoon-kv demo DIR",
@@ -35,7 +36,7 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		"chek":                            `"chek" is not a command`,
 		"check":                           "usage: pontoon-kv check DIR|FILE",
 		"demo -help":                      "usage: pontoon-kv demo DIR",
-		"certificates " + data:            "usage: pontoon-kv certificates DIR ID",
+		"certificates " + data:            "usage: pontoon-kv certificates DIR HOST",
 		"certificates " + data + " 1 2,3": `"2,3" is not a server ID`,
 		"send " + clients + " -password-file p GET k":  "put -password-file before",
 		"backup " + clients + " - -clients-ca ca":      "put -clients-ca before",
@@ -48,6 +49,13 @@ func TestCommandLineMistakesAreNamed(t *testing.T) {
 		bare + " -insecure":                            "give -bootstrap or -join",
 		bare + " -insecure true":                       "equals sign",
 		bare + " -insecure -join " + own:               "-join: ",
+		server + " -peers " + listen:                   "leave them out",
+		peers + " -listen :1":                          "give -address",
+		peers + "," + clients:                          "the address for clients",
+		peers + ",b":                                   "port is missing",
+		peers + " -clients " + busy.Addr().String():    "in use",
+		peers + " -listen " + busy.Addr().String():     "in use",
+		"certificates " + data + " a:7001":             "without a port",
 		server + " 2=:1,:2":                            "put quotes around",
 		server + ",2=127.0.0.1:1,127.0.0.1:2":          "separate the members by spaces",
 		server + " -id 2":                              "does not name server 2",

@@ -17,7 +17,7 @@ func (s *server) watchOwnAddress(o *options) {
 	var checked, doubted string
 	var last time.Time
 	for ; s.node.Err() == nil; time.Sleep(tickInterval) {
-		stored := s.member(o.id).Address
+		stored := s.link.current(o.id, s.member(o.id).Address)
 		if stored == checked && time.Since(last) < surveyInterval || !metrics.CanServe(s.node.Health()) {
 			continue
 		}

@@ -6,6 +6,8 @@ import (
 	"fmt"
 	"log/slog"
 	"regexp"
+	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -19,7 +21,7 @@ const pollInterval = 20 * time.Millisecond
 var errStarting = errors.New("this server is replaying its log or storing its address")
 
 // takePlace makes the cluster know this server at its address: after a recovery, a move or with -join.
-func (s *server) takePlace(o *options, link *network) error {
+func (s *server) takePlace(o *options) error {
 	// A recovered log names the old cluster's servers until its end is applied.
 	if s.node.WaitApplied(context.Background(), s.node.State().CommitIndex) != nil {
 		return nil // the node has stopped, and the server exits with its error
@@ -37,9 +39,6 @@ func (s *server) takePlace(o *options, link *network) error {
 	}
 	close(s.located)
 	go s.watchOwnAddress(o)
-	if len(o.members) > 0 {
-		go s.followMove(o, link)
-	}
 	if o.join != "" && isAlone {
 		slog.Info("pontoon-kv: ignoring -join, because this server is the only member of its own cluster")
 		s.watchIgnoredJoin(o)
@@ -70,7 +69,12 @@ func (s *server) shownMembers() []raft.Member {
 	if !s.wasMember.Load() || !s.isLocated(0) {
 		return nil
 	}
-	return members
+	for i, m := range members {
+		if s.link != nil {
+			members[i].Address = s.link.current(m.ID, m.Address)
+		}
+	}
+	return slices.DeleteFunc(members, func(m raft.Member) bool { return address.Clients(m.Address) == "" })
 }
 
 func (s *server) onlyMember() (own raft.Member, ok bool) {
@@ -139,7 +143,7 @@ func (s *server) join(o *options) {
 			fmt.Println("server", o.id, "has joined")
 			return
 		}
-		isNew := s.joinFailure.set(localPort.ReplaceAllString(err.Error(), ""))
+		isNew := s.joinFailure.set("-join has failed: " + localPort.ReplaceAllString(err.Error(), ""))
 		if errors.Is(err, errOtherCluster) {
 			slog.Warn("pontoon-kv: ignoring -join", "reason", err)
 			return
@@ -184,12 +188,7 @@ func (s *server) askToJoin(o *options) error {
 
 // clusterAt returns the cluster ID of the server at a client address, or 0 if it has none.
 func clusterAt(at string, a access, limit time.Duration) (cluster uint64, err error) {
-	conn, err := dialWithin(limit, at, a)
-	if err != nil {
-		return 0, err
-	}
-	defer conn.Close()
-	info, err := conn.call(limit, "INFO")
+	info, err := callOnce(at, a, limit, "INFO")
 	_, field, _ := strings.Cut(info, "cluster_id:")
 	fmt.Sscanf(field, "%x", &cluster)
 	return cluster, err
@@ -207,6 +206,21 @@ func (o *options) preferJoin(log raft.Storage, a access) {
 	}
 }
 
+// compareSizes returns a clause that compares the database at a client address with this one, or "".
+func (s *server) compareSizes(at string) string {
+	reply, _ := callOnce(at, s.access, probeTimeout, "DBSIZE")
+	theirs, err := strconv.Atoi(reply)
+	s.db.mu.RLock()
+	defer s.db.mu.RUnlock()
+	switch {
+	case err != nil || theirs == s.db.keys.count:
+		return ""
+	case theirs < s.db.keys.count:
+		return ", which has fewer keys"
+	}
+	return ", which has more keys"
+}
+
 // watchIgnoredJoin warns while this server is alone and another cluster runs at the address of -join.
 func (s *server) watchIgnoredJoin(o *options) {
 	defer s.ignoredJoin.set("")
@@ -217,8 +231,9 @@ func (s *server) watchIgnoredJoin(o *options) {
 		problem := ""
 		theirs, _ := clusterAt(o.join, s.access, probeTimeout)
 		if own := s.node.Identity().Cluster; own != 0 && theirs != 0 && theirs != own {
-			problem = fmt.Sprintf("server %d is a cluster of its own and has not joined the other cluster at %s: to join, stop it, "+
-				"move %s aside and start it with -join and without -bootstrap; to keep it separate, remove -join", o.id, o.join, o.data)
+			problem = fmt.Sprintf("server %d is a cluster of its own and has not joined the other cluster at %s%s. %s may be the only copy of its data, "+
+				"so back up both clusters. To keep this one, remove -join. To give it up, stop it, move the directory aside, and start it without -bootstrap",
+				o.id, o.join, s.compareSizes(o.join), o.data)
 		}
 		s.ignoredJoin.warn(problem)
 	}

@@ -5,7 +5,9 @@ import (
 	"crypto/tls"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"net"
+	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -91,6 +93,9 @@ func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, i
 	defer cancel()
 	for secure := s.access.tls; ; time.Sleep(redirectPause) {
 		found, err := s.probe(at, secure)
+		if isCertificateError(err) { // the server uses TLS, so plain text would only hide the cause
+			return fmt.Errorf("has an invalid -clients-cert at %s: %v", at, err)
+		}
 		if err == nil && found.isFirstRelease && isNew {
 			return errors.New("runs an older build: upgrade it first")
 		} else if err == nil {
@@ -109,6 +114,30 @@ func (s *server) checkClientAddress(ctx context.Context, id uint64, at string, i
 			secure = nil
 		}
 	}
+}
+
+func isCertificateError(err error) bool {
+	return errors.As(err, new(*tls.CertificateVerificationError))
+}
+
+// runID tells this process from one that runs on a copy of its directory.
+var runID = fmt.Sprintf("%016x%016x%08x", rand.Uint64(), rand.Uint64(), rand.Uint32())
+
+var processFields = regexp.MustCompile(`(?m)^(process|run)_id:\w+`)
+
+// checkNotRunning rejects a new address for a member that still runs, as another process, at its present one.
+func (s *server) checkNotRunning(known raft.Member, clients string) error {
+	present := address.Clients(known.Address)
+	if found, err := s.probe(present, s.access.tls); err != nil || found.is(known.ID, s.node.Identity().Cluster) != nil {
+		return nil
+	}
+	old, oldErr := callOnce(present, s.access, probeTimeout, "INFO")
+	next, nextErr := callOnce(clients, s.access, probeTimeout, "INFO")
+	if oldErr != nil || !strings.Contains(old, fmt.Sprintf("pontoon_id:%d\r", known.ID)) ||
+		nextErr == nil && slices.Equal(processFields.FindAllString(old, -1), processFields.FindAllString(next, -1)) {
+		return nil
+	}
+	return fmt.Errorf("still runs at %s, so the server at %s is a copy: stop one of them, and recover a copy before you start it", present, clients)
 }
 
 // isDialError reports whether nothing has accepted a connection.

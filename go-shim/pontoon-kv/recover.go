@@ -8,6 +8,8 @@ import (
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 )
 
+const nextSteps = "Start it, and start the others with empty directories."
+
 // recoverCommand is "pontoon-kv recover".
 func recoverCommand(args []string) error {
 	o, flags := &options{}, flag.NewFlagSet("recover", flag.ExitOnError)
@@ -32,6 +34,6 @@ func recoverDirectory(o *options) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("Server %d is now the only member of a new cluster. Start it as usual, then add servers with new IDs and -join.\n", id)
+	fmt.Printf("Server %d is now the only member of a new cluster. %s\n", id, nextSteps)
 	return nil
 }

@@ -42,6 +42,16 @@ func (r *remote) call(limit time.Duration, args ...string) (string, error) {
 	return format(result), r.explain(err)
 }
 
+// callOnce sends one command to one server.
+func callOnce(at string, a access, limit time.Duration, args ...string) (string, error) {
+	conn, err := dialWithin(limit, at, a)
+	if err != nil {
+		return "", err
+	}
+	defer conn.Close()
+	return conn.call(limit, args...)
+}
+
 // explain adds the likely cause to an error that is not a reply.
 func (r *remote) explain(err error) error {
 	if _, isReply := err.(redis.Error); err == nil || isReply {
@@ -107,8 +117,7 @@ func isRaft[T string | []byte](args []T, subcommand string) bool {
 
 // parseRemote parses the flags of a command that connects to a server. The command takes between
 // least and most other arguments, which form describes.
-func parseRemote(name, form string, least, most int, args []string) (a access, rest []string, err error) {
-	flags := flag.NewFlagSet(name, flag.ExitOnError)
+func parseRemote(flags *flag.FlagSet, form string, least, most int, args []string) (a access, rest []string, err error) {
 	o := &options{}
 	flags.StringVar(&o.password, "password-file", "", "file with the password that clients need")
 	flags.StringVar(&o.clientsCA, "clients-ca", "", "use TLS, and trust the authorities in this PEM file")
@@ -124,7 +133,7 @@ func parseRemote(name, form string, least, most int, args []string) (a access, r
 
 // sendCommand is "pontoon-kv send".
 func sendCommand(args []string) error {
-	a, args, err := parseRemote("send", "HOST:PORT COMMAND…", 2, argumentsMax, args)
+	a, args, err := parseRemote(flag.NewFlagSet("send", flag.ExitOnError), "HOST:PORT COMMAND…", 2, argumentsMax, args)
 	if err != nil {
 		return err
 	}
@@ -141,7 +150,7 @@ func sendCommand(args []string) error {
 
 // snapshotCommand is "pontoon-kv snapshot".
 func snapshotCommand(args []string) error {
-	a, args, err := parseRemote("snapshot", "HOST:PORT", 1, 1, args)
+	a, args, err := parseRemote(flag.NewFlagSet("snapshot", flag.ExitOnError), "HOST:PORT", 1, 1, args)
 	if err != nil {
 		return err
 	}

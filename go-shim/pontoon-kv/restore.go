@@ -1,7 +1,7 @@
 package main
 
 import (
-	"errors"
+	"cmp"
 	"flag"
 	"fmt"
 
@@ -13,17 +13,16 @@ import (
 func restoreCommand(args []string) error {
 	o := &options{}
 	flags := flag.NewFlagSet("restore", flag.ExitOnError)
-	flags.Uint64Var(&o.id, "id", 0, "ID of the new cluster's first server")
-	flags.StringVar(&o.address, "address", "", "where other servers and clients reach it: LISTEN,CLIENTS")
-	const form = "-id ID -address LISTEN,CLIENTS FILE DIR"
-	args, err := parseCommand(flags, form, 2, 2, args)
+	flags.Uint64Var(&o.id, "id", 0, "older flag: ID of the new cluster's first server")
+	flags.StringVar(&o.address, "address", "", "where other servers and clients reach it: LISTEN,CLIENTS (default: where it starts next)")
+	args, err := parseCommand(flags, "[-id ID] [-address LISTEN,CLIENTS] FILE DIR", 2, 2, args)
 	if err != nil {
 		return err
-	} else if o.id == 0 || o.address == "" {
-		return errors.New("-id (above 0) and -address are needed\nusage: pontoon-kv restore " + form)
 	}
-	if o.address, err = address.Reachable(o.address); err != nil {
-		return fmt.Errorf("-address: %w", err)
+	if o.id = cmp.Or(o.id, datadir.NewID()); o.address != "" {
+		if o.address, err = address.Reachable(o.address); err != nil {
+			return fmt.Errorf("-address: %w", err)
+		}
 	}
 	backup, err := openInput(args[0])
 	if err != nil {
@@ -35,6 +34,6 @@ func restoreCommand(args []string) error {
 	if err != nil {
 		return fmt.Errorf("restore of %s failed: %w", args[0], err)
 	}
-	fmt.Printf("Restored %s.\nServer %d is the only member of a new cluster. Start it, then add servers with empty directories and -join.\n", describeBackup(info), o.id)
+	fmt.Printf("Restored %s.\nServer %d is the only member of a new cluster. %s\n", describeBackup(info), o.id, nextSteps)
 	return nil
 }

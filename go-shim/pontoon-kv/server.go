@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	raftcluster "pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/metrics"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
@@ -31,13 +32,21 @@ type server struct {
 	db     *database
 	access access // what clients need, and what this server presents to other members
 
+	// A server with -peers has withPeers, and any other has link.
+	withPeers *raftcluster.Server
+	link      *network
+	health    func() error
+	shutdown  func(context.Context) error
+	failed    chan error // ends the process
+
 	idleTimeout time.Duration // of a client connection; 0: none
 	located     chan struct{} // closed when the members' addresses may be shown
 	wasMember   atomic.Bool
 
 	wrongAddress notice // the stored client address does not lead to this server
 	ignoredJoin  notice // this server is alone, and -join names another cluster
-	joinFailure  notice // why -join has not succeeded
+	joinFailure  notice // why this server has not joined
+	unsurveyed   notice // a member's clock cannot be read
 
 	leading     sync.Mutex    // held while the clock begins a term
 	stampedTerm atomic.Uint64 // the latest such term
@@ -52,7 +61,7 @@ type server struct {
 
 // newServer returns a server that shows no address until located is closed.
 func newServer(node *raft.Node, db *database, a access) *server {
-	s := &server{node: node, db: db, access: a, located: make(chan struct{})}
+	s := &server{node: node, db: db, access: a, health: node.Health, failed: make(chan error, 3), located: make(chan struct{})}
 	s.writes.do = s.write
 	s.reads.do = func(ctx context.Context, _ [][][]byte) ([]reply, error) { return nil, node.Read(ctx) }
 	go s.tick()
@@ -174,13 +183,13 @@ func (s *server) rejection(args [][]byte, err error) reply {
 	case errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrSuperseded):
 		return failure("TRYAGAIN %v: the command was not executed", err)
 	case errors.Is(err, raft.ErrNoMajority):
-		return failure("ERR %v with RAFT REMOVE id FORCE", err)
+		return failure("ERR %v with FORCE at the end of RAFT REMOVE", err)
 	case errors.Is(err, errSyntax), errors.Is(err, errNumber), errors.Is(err, raft.ErrMembers), errors.Is(err, errUpgrading):
 		return failure("ERR %v", err)
 	case !errors.As(err, &notLeader):
 		return failure("ERR %v: the command may have been executed", err)
 	case !notLeader.Known || s.clientAddress(notLeader.Leader) == "":
-		if health := s.node.Health(); !metrics.CanServe(health) {
+		if health := s.health(); !metrics.CanServe(health) {
 			return failure("CLUSTERDOWN no leader is known to serve this command: %v", health)
 		}
 		return failure("CLUSTERDOWN no leader is known: an election is in progress, or a majority is down")

@@ -277,8 +277,8 @@ func (c *connection) info(args [][]byte) reply {
 	}
 	var sections []string
 	for _, s := range [][2]string{
-		{"Server", fmt.Sprintf("redis_version:%s\r\nredis_mode:cluster\r\nprocess_id:%d\r\npontoon_version:%s\r\npontoon_id:%d\r\n",
-			redisVersion, os.Getpid(), version(), state.ID)},
+		{"Server", fmt.Sprintf("redis_version:%s\r\nredis_mode:cluster\r\nprocess_id:%d\r\nrun_id:%s\r\npontoon_version:%s\r\npontoon_id:%d\r\n",
+			redisVersion, os.Getpid(), runID, version(), state.ID)},
 		{"Persistence", fmt.Sprintf("loading:%d\r\n", boolean(!c.server.isLocated(0)).number)},
 		{"Cluster", "cluster_enabled:1\r\n"},
 		{"Replication", replication},

@@ -21,7 +21,7 @@ const (
 	statusIdleTimeout    = time.Minute
 )
 
-// serveStatus serves /metrics, /health and /leader. The port has no authentication, so it gets only a
+// serveStatus serves /metrics, /live, /health and /leader. The port has no authentication, so it gets only a
 // small part of the file descriptors.
 func (s *server) serveStatus(listener net.Listener) error {
 	web := &http.Server{Handler: s.statusHandler(), ReadTimeout: timeout, WriteTimeout: timeout, IdleTimeout: statusIdleTimeout, MaxHeaderBytes: 64 << 10}
@@ -38,20 +38,25 @@ func (s *server) statusHandler() http.Handler {
 		skew, _ := s.skew()
 		return skew.Seconds()
 	}))
+	for reason, problem := range map[string]*notice{"client_address": &s.wrongAddress, "other_cluster": &s.ignoredJoin, "client_certificate": &s.unsurveyed} {
+		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
+			Name: "pontoon_kv_warning", Help: "1 if the server needs attention for this reason.", ConstLabels: prometheus.Labels{"reason": reason},
+		}, func() float64 { return float64(min(len(problem.String()), 1)) }))
+	}
 	registry.MustRegister(metrics.New(node, nil), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	check := func(to http.ResponseWriter, request *http.Request) {
 		_, skew := s.skew()
-		err := node.Health()
-		warnings := []string{"", skew, s.wrongAddress.String(), s.ignoredJoin.String()}
+		err := s.health()
+		warnings := []string{"", skew, s.wrongAddress.String(), s.ignoredJoin.String(), s.unsurveyed.String()}
 		if err != nil {
 			warnings[0] = err.Error()
 		}
 		warnings = slices.DeleteFunc(warnings, func(text string) bool { return text == "" })
 		switch joinFailure := s.joinFailure.String(); {
 		case !metrics.CanServe(err) && joinFailure != "":
-			http.Error(to, fmt.Sprintf("-join has failed: %s\n%v", joinFailure, err), http.StatusServiceUnavailable)
+			http.Error(to, fmt.Sprintf("%s\n%v", joinFailure, err), http.StatusServiceUnavailable)
 		case !metrics.CanServe(err):
 			http.Error(to, err.Error(), http.StatusServiceUnavailable)
 		case !s.isLocated(0):
@@ -64,7 +69,11 @@ func (s *server) statusHandler() http.Handler {
 			fmt.Fprintln(to, "ok")
 		}
 	}
-	mux.HandleFunc("GET /health", check)
-	mux.HandleFunc("GET /leader", check)
+	for _, method := range []string{"GET", "OPTIONS"} { // HAProxy checks with OPTIONS
+		mux.HandleFunc(method+" /health", check)
+		mux.HandleFunc(method+" /leader", check)
+		// It never depends on other servers, so that no supervisor restarts one during an outage.
+		mux.HandleFunc(method+" /live", func(to http.ResponseWriter, _ *http.Request) { fmt.Fprintln(to, "ok") })
+	}
 	return mux
 }

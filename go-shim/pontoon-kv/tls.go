@@ -99,15 +99,18 @@ func (o *options) clientPortTLS() (*tls.Config, error) {
 
 // certificatesCommand is "pontoon-kv certificates".
 func certificatesCommand(args []string) error {
-	args, err := parseCommand(flag.NewFlagSet("certificates", flag.ExitOnError), "DIR ID…", 2, math.MaxInt, args)
+	args, err := parseCommand(flag.NewFlagSet("certificates", flag.ExitOnError), "DIR HOST…", 2, math.MaxInt, args)
 	if err != nil {
 		return err
 	}
 	if isFirstID(args[0], args[1]) {
 		return fmt.Errorf("the directory is missing, as in: pontoon-kv certificates DIR %s. For a directory named %s, write ./%[2]s", strings.Join(args, " "), args[0])
 	}
+	_, missing := os.Stat(filepath.Join(args[0], "authority.crt"))
 	if err := certificates(args[0], args[1:]...); err != nil {
 		return err
+	} else if missing != nil {
+		fmt.Printf("Created a new authority in %s. An existing cluster rejects its certificates: to renew those, give the directory with that cluster's authority.\n", args[0])
 	}
 	fmt.Println("Give each server its own directory. Keep authority.key away from the servers, but keep it: new certificates need it.")
 	return nil
@@ -121,14 +124,16 @@ func isFirstID(dir, next string) bool {
 	return notID == nil && first < second && missing != nil
 }
 
-// certificates writes a directory for each server below the authority's directory.
+// certificates writes a directory for each host or server ID below the authority's directory.
 func certificates(dir string, servers ...string) error {
-	ids := make([]uint64, len(servers))
 	paths := []string{filepath.Join(dir, "authority.crt"), filepath.Join(dir, "authority.key")}
+	hosts := make([]string, len(servers))
 	for i, name := range servers {
-		var err error
-		if ids[i], err = address.ID(name); err != nil {
-			return fmt.Errorf("%w, as in: pontoon-kv certificates DIR 1 2 3", err)
+		hosts[i] = strings.TrimSpace(name)
+		if id, err := address.ID(name); err == nil {
+			hosts[i] = transport.ServerName(id)
+		} else if !address.IsHost(hosts[i]) {
+			return fmt.Errorf("%q is not a server ID or a host without a port, as in: pontoon-kv certificates DIR a.example b.example 10.0.0.3", name)
 		}
 		for _, file := range []string{"", "authority.crt", "server.crt", "server.key"} {
 			paths = append(paths, filepath.Join(dir, strings.TrimSpace(name), file))
@@ -136,8 +141,8 @@ func certificates(dir string, servers ...string) error {
 	}
 	return owner.Keep(paths, func() error {
 		authority, err := transport.OpenAuthority(dir, "pontoon-kv")
-		for i := 0; i < len(ids) && err == nil; i++ {
-			err = authority.WriteServer(filepath.Join(dir, strings.TrimSpace(servers[i])), ids[i])
+		for i := 0; i < len(hosts) && err == nil; i++ {
+			err = authority.WriteHost(filepath.Join(dir, strings.TrimSpace(servers[i])), hosts[i])
 		}
 		return err
 	})

@@ -79,6 +79,27 @@ func check(endpoint string) (port int, err error) {
 	return port, nil
 }
 
+// List parses addresses to connect to, with commas or white space between them.
+func List(text string) ([]string, error) {
+	list := strings.FieldsFunc(text, func(r rune) bool { return r == ',' || isBlank(r) })
+	if len(list) == 0 {
+		return nil, errors.New("the list is empty")
+	}
+	for i := range list {
+		var err error
+		if list[i], err = Dial(list[i]); err != nil {
+			return nil, err
+		}
+	}
+	return list, nil
+}
+
+// IsHost reports whether a certificate can name text: an IP address, or a DNS name that may begin with "*.".
+func IsHost(text string) bool {
+	name := strings.TrimPrefix(text, "*.")
+	return net.ParseIP(text) != nil || strings.Trim(name, "0123456789.-") != "" && hostName.MatchString(name)
+}
+
 // Pair parses a member's address.
 func Pair(text string) (string, error) {
 	parts := strings.Split(text, ",")

@@ -1,0 +1,102 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync"
+
+	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/transport"
+)
+
+// openWithID starts a server that has the older flags: -id, and -bootstrap or -join.
+func (o *options) openWithID(a access) (*server, error) {
+	tcp, err := transport.Listen(transport.Options{ID: o.id, Address: o.listen, TLSDir: o.tls, InsecurePlainText: o.insecure})
+	if err != nil {
+		return nil, err
+	}
+	disk, err := storage.Open(o.data.Log())
+	if err != nil {
+		return nil, err
+	}
+	db, log, link := newDatabase(), disk.Group(datadir.Group), &network{Group: tcp.Group(datadir.Group)}
+	o.preferJoin(log, a)
+	outdated, err := o.planMove(log, link)
+	if err != nil {
+		return nil, err
+	}
+	node, err := o.startNode(db, log, link)
+	if err != nil {
+		return nil, err
+	}
+	link.Serve(node)
+	s := newServer(node, db, a)
+	s.link, s.shutdown = link, func(ctx context.Context) error { return errors.Join(node.Shutdown(ctx), disk.Close()) }
+	if o.join == "" {
+		s.joinFailure.set(o.otherCluster)
+	}
+	go s.followMove(o, outdated)
+	go func() {
+		if err := s.takePlace(o); err != nil {
+			s.failed <- err
+		}
+	}()
+	return s, nil
+}
+
+// avoidSecondCluster drops the -bootstrap of an empty server if a listed server already belongs to a
+// cluster that does not have this one. Otherwise new servers could form an empty cluster beside it.
+func (o *options) avoidSecondCluster(a access) {
+	if hasLog, _ := o.data.HasLog(); hasLog {
+		return
+	}
+	var first sync.Once
+	var probes sync.WaitGroup
+	for _, m := range o.members {
+		if at := address.Clients(m.Address); m.ID != o.id {
+			probes.Go(func() {
+				if nodes, err := callOnce(at, a, probeTimeout, "CLUSTER", "NODES"); err == nil && nodes != "" && !strings.Contains(nodes, nodeName(o.id)) {
+					first.Do(func() {
+						o.otherCluster = fmt.Sprintf("the server at %s already belongs to a cluster without server %d, so this one waits to be added: "+
+							"give -join %[1]s. For a separate cluster, correct -bootstrap and empty %[3]s", at, o.id, o.data)
+					})
+				}
+			})
+		}
+	}
+	if probes.Wait(); o.otherCluster != "" {
+		slog.Warn("pontoon-kv: ignoring -bootstrap, because " + o.otherCluster)
+		o.members = nil
+	}
+}
+
+func isEmpty(log raft.Storage) bool {
+	stored, err := log.Load()
+	return err == nil && len(stored.Entries) == 0 && stored.Snapshot.Index == 0
+}
+
+// startNode bootstraps the cluster unless this server has a log, and starts the node.
+func (o *options) startNode(db *database, log raft.Storage, link *network) (*raft.Node, error) {
+	if len(o.members) > 0 {
+		if err := raft.Bootstrap(log, o.members...); err != nil && !errors.Is(err, raft.ErrNotEmpty) {
+			return nil, err
+		}
+	}
+	// A server that has once ignored its -bootstrap cannot use it any more, and keeps waiting.
+	config := raft.Config{ID: o.id, Join: o.join != "" || o.otherCluster != "" || len(o.members) > 0, SnapshotDir: o.data.Snapshots()}
+	o.tune(&config)
+	node, err := raft.New(config, db, log, link)
+	if errors.Is(err, raft.ErrConfig) && len(o.members) == 0 && o.join == "" && isEmpty(log) {
+		return nil, o.errNoLog()
+	}
+	if err != nil {
+		return nil, err
+	}
+	return node, o.data.SetID(o.id)
+}

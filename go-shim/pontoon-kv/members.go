@@ -1,0 +1,97 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"text/tabwriter"
+	"time"
+
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/raft"
+)
+
+// downAfter is the silence after which the leader shows a member as down.
+const downAfter = 3 * time.Second
+
+func findPeer(stats *raft.Stats, id uint64) (raft.Peer, bool) {
+	if at := slices.IndexFunc(stats.Peers, func(p raft.Peer) bool { return p.ID == id }); at >= 0 {
+		return stats.Peers[at], true
+	}
+	return raft.Peer{}, false
+}
+
+// isDown reports whether this server leads and a member has stopped replying to it.
+func isDown(stats *raft.Stats, id uint64) bool {
+	peer, _ := findPeer(stats, id)
+	return peer.Silence >= downAfter
+}
+
+// listMembers is RAFT MEMBERS. Only the leader knows contact and lag, so a follower redirects to it.
+// Without a leader, a server lists the members that it knows.
+func (s *server) listMembers() reply {
+	s.isLocated(timeout)
+	stats, members := s.node.Stats(), s.shownMembers()
+	if err := s.checkLeader(); err != nil && stats.HasLeader || len(members) == 0 {
+		return s.rejection(nil, &raft.NotLeaderError{Leader: stats.Leader, Known: stats.HasLeader})
+	}
+	slices.SortStableFunc(members, func(a, b raft.Member) int { return strings.Compare(a.Address, b.Address) })
+	var text strings.Builder
+	table := tabwriter.NewWriter(&text, 0, 0, 2, ' ', 0)
+	fmt.Fprint(table, "ADDRESS\tCLIENTS\tROLE\tCONTACT\tLAG\tID")
+	for _, m := range members {
+		role, contact, lag := "voter", "unknown", "unknown"
+		if m.Learner {
+			role = "learner"
+		}
+		if peer, ok := findPeer(&stats, m.ID); ok {
+			contact, lag = fmt.Sprintf("%.1fs", peer.Silence.Seconds()), fmt.Sprint(stats.LastIndex-peer.MatchIndex)
+		} else if m.ID == stats.ID && stats.Role == raft.Leader {
+			role, contact, lag = "leader", "0.0s", "0"
+		}
+		fmt.Fprintf(table, "\n%s\t%s\t%s\t%s\t%s\t%d", address.Servers(m.Address), address.Clients(m.Address), role, contact, lag, m.ID)
+	}
+	table.Flush()
+	return verbatim(text.String())
+}
+
+// parseID parses a server ID, which may have the form that CLUSTER NODES shows.
+func parseID(text string) (uint64, error) {
+	base := 10
+	if len(text) == len(nodeName(0)) {
+		base = 16
+	}
+	id, err := strconv.ParseUint(text, base, 64) // earlier releases could add a server 0
+	if err != nil {
+		return 0, errNumber
+	}
+	return id, nil
+}
+
+// resolve returns the servers that an ID or an address for servers names. An address has two members
+// while one replaces the other.
+func (s *server) resolve(ctx context.Context, name string) (ids []uint64, err error) {
+	if !strings.ContainsAny(name, ":.") {
+		id, err := parseID(name)
+		return []uint64{id}, err
+	}
+	if name, err = address.Dial(name); err != nil {
+		return nil, fmt.Errorf("%w: %v", errSyntax, err)
+	} else if err := s.checkLeader(); err != nil {
+		return nil, err
+	} else if s.node.Read(ctx) != nil { // the members are then current
+		return nil, &raft.NotLeaderError{}
+	}
+	var known []string
+	for _, m := range s.shownMembers() {
+		if known = append(known, address.Servers(m.Address)); address.Servers(m.Address) == name {
+			ids = append(ids, m.ID)
+		}
+	}
+	if slices.Sort(known); len(ids) == 0 {
+		return nil, fmt.Errorf("%w: no member has the address %s: the members are %s", raft.ErrMembers, name, strings.Join(known, ", "))
+	}
+	return ids, nil
+}
