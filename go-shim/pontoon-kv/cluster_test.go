@@ -44,7 +44,7 @@ type process struct {
 	proxy   *proxy
 	clients string
 	program string   // the build of pontoon-kv
-	flags   []string // -found or -join, for every start
+	flags   []string // -found, -join or -peers, for every start
 	env     []string // additional variables, which TestMain reads
 	command *exec.Cmd
 	exited  chan struct{} // closed when command has exited
@@ -131,6 +131,9 @@ func (c *cluster) start(p *process, more ...string) {
 	defer log.Close()
 	args := slices.Concat([]string{"-id", fmt.Sprint(p.id), "-data", p.folder, "-tls", c.path("tls", p.id),
 		"-listen", p.listen, "-clients", p.clients, "-snapshot-bytes", "100000"}, p.flags, more)
+	if slices.Contains(args, "-peers") {
+		args = args[2:] // without -id
+	}
 	p.command = exec.Command(p.program, args...)
 	p.command.Env = append(os.Environ(), "PONTOON_KV_SERVER=1", "LD_PRELOAD="+c.path("disk.so", 0), "PONTOON_DISK="+p.fault)
 	p.command.Env = append(p.command.Env, p.env...)

@@ -99,7 +99,7 @@ func TestReleasedDataDirectoriesOpenCompletely(t *testing.T) {
 // backup. The identities of the second end with extra records. Never rewrite them.
 func TestReleasedClusterKeepsItsDataAndIdentity(t *testing.T) {
 	t.Parallel()
-	for _, name := range []string{"9c687ee", "identity-extras"} {
+	for _, name := range []string{"9c687ee", "identity-extras", "d70c5664"} {
 		t.Run(name, func(t *testing.T) { checkClusterFixture(t, name) })
 	}
 }

@@ -28,6 +28,8 @@ func TestNewFeaturesBesideARelease(t *testing.T) {
 	release := os.Getenv("PONTOON_RELEASE")
 	if release == "" {
 		t.Skip("set PONTOON_RELEASE, as .ci/test-upgrade does")
+	} else if release == "d70c5664" {
+		t.Skip("this release has all of these features")
 	}
 	c := newClusterOf(t, 3, buildRelease(t, release))
 	ctx, cancel := context.WithTimeout(t.Context(), 90*time.Second)

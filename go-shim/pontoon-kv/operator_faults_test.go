@@ -179,6 +179,25 @@ func (f *fire) upgrade(release string) {
 	f.start(last)
 }
 
+// changeToPeers restarts one server at a time with -peers, beside the older flags and any old build that
+// still runs. It then replaces a disk as that model does.
+func (f *fire) changeToPeers() {
+	var peers []string
+	for _, p := range f.members {
+		peers = append(peers, p.proxy.address)
+	}
+	for _, p := range f.shuffled() {
+		f.terminate(p)
+		p.program, p.flags = os.Args[0], []string{"-peers", strings.Join(peers, ","), "-address", p.address()}
+		f.start(p)
+		f.settle()
+		f.inject(machineFaults[f.rng.IntN(len(machineFaults))])
+	}
+	f.wipe(f.members[0])
+	f.settle()
+	f.counts["changed to -peers"]++
+}
+
 // mixClocks lets a new build with a slow clock and an old one lead in turn. All servers must agree on
 // when the keys expire.
 func (f *fire) mixClocks(upgraded, old *process) {

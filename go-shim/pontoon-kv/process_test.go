@@ -70,7 +70,7 @@ var operatorFaults = []fault{
 // linearizable database. These variables change it:
 //
 //	PONTOON_SOAK=1h        the length; the run then begins with a rolling upgrade
-//	PONTOON_RELEASE=commit the release that the upgrade starts from: f46fc80 (default) or 9c687ee
+//	PONTOON_RELEASE=commit the release that the upgrade starts from: f46fc80 (default), 9c687ee or d70c5664
 //	PONTOON_SEED=n         repeats the choices of a run
 //	PONTOON_FAULTS=regexp  selects faults by name; "upgraded" selects the rolling upgrade
 func TestServersUnderFire(t *testing.T) {
@@ -103,6 +103,9 @@ func TestServersUnderFire(t *testing.T) {
 	f.rest(1000, 1500)
 	if upgrades {
 		f.upgrade(release)
+	}
+	if upgrades && len(faults) == 0 { // the operator's faults use the older flags
+		f.changeToPeers()
 	}
 	for i := 0; len(faults) > 0 && time.Now().Before(end); i = (i + 1) % len(faults) {
 		if i == 0 { // every fault occurs once before any occurs again

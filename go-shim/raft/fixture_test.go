@@ -20,7 +20,12 @@ type checkpointFixture struct {
 }
 
 func TestCheckpointAndMemberDataOfVersion1AreRead(t *testing.T) {
-	content, err := os.ReadFile("testdata/checkpoint-v1.json")
+	t.Run("v1", func(t *testing.T) { checkCheckpointFixture(t, "v1", false) })
+	t.Run("d70c5664", func(t *testing.T) { checkCheckpointFixture(t, "d70c5664", true) })
+}
+
+func checkCheckpointFixture(t *testing.T, name string, isDemoted bool) {
+	content, err := os.ReadFile("testdata/checkpoint-" + name + ".json")
 	var fixture checkpointFixture
 	if err != nil || json.Unmarshal(content, &fixture) != nil {
 		t.Fatal("the fixture is not readable: ", err)
@@ -36,5 +41,8 @@ func TestCheckpointAndMemberDataOfVersion1AreRead(t *testing.T) {
 		c.write(1, 1)
 		c.everyServerHas(raft.Member{ID: 1, Address: "host-1", Data: "in the checkpoint"})
 		c.everyServerHas(raft.Member{ID: 2, Address: "host-2", Learner: true, Data: "in the log"})
+		if c.Nodes[1].IsDemoted(2) != isDemoted {
+			t.Errorf("IsDemoted returns %v", !isDemoted)
+		}
 	})
 }
