@@ -90,6 +90,7 @@ test-long: tools ## the slow tests: -race, pointer checks, deliberate bugs, ever
 	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
 
 test-waiting: test-lab
+	PONTOON_LONG=1 $(GO) -C go-shim/pontoon-kv $(GOTEST) -run StatefulSet .
 	@$(MAKE) --no-print-directory test-fixtures
 test-beside: test-rust
 	@$(MAKE) --no-print-directory test-shim
@@ -167,7 +168,7 @@ test-redis: tools ## pontoon-kv against redis-server and five real clients, and 
 test-compat: ## check that the Go, C and Rust APIs, the make targets and the flags of both releases still hold
 	@.ci/compat
 
-test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES="f46fc80 9c687ee")
+test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES="f46fc80 9c687ee d70c5664")
 	@.ci/test-upgrade $(RELEASES)
 
 test-install: build ## install from a git URL and from make dist, then run part 2A outside the checkout; also LIB=shared

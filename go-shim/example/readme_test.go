@@ -6,12 +6,16 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
+	"io"
 	"math/rand/v2"
+	"net"
+	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
+	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
@@ -23,6 +27,9 @@ type echo struct{}
 
 func (echo) Apply(entry raft.Entry) any  { return string(entry.Command) }
 func (echo) Restore(raft.Snapshot) error { return nil }
+func (echo) Save() (func(io.Writer) error, error) {
+	return func(io.Writer) error { return nil }, nil
+}
 
 func checker(t *testing.T) func(error) {
 	return func(err error) {
@@ -33,46 +40,67 @@ func checker(t *testing.T) func(error) {
 	}
 }
 
+// freeAddress returns a port below the ephemeral ones, which no outgoing connection can take.
+func freeAddress(t *testing.T) string {
+	for i := range 1000 {
+		if listener, err := net.Listen("tcp", fmt.Sprint("127.0.0.1:", 26000+(os.Getpid()+i)%1000)); err == nil {
+			listener.Close()
+			return listener.Addr().String()
+		}
+	}
+	t.Fatal("no port is free")
+	return ""
+}
+
 // TestDocumentedCodeCommits runs the Go code of README.md on a one-server cluster, at its first and
 // second start. TestDocumentsShowTestedCode in labtests/runner checks that the pages show these lines.
 func TestDocumentedCodeCommits(t *testing.T) {
-	check, temp := checker(t), t.TempDir()
-	dir, certificates := filepath.Join(temp, "log"), filepath.Join(temp, "tls")
+	t.Parallel()
+	check, dir, certificates, address := checker(t), t.TempDir(), t.TempDir(), freeAddress(t)
 	authority, err := transport.NewAuthority("readme")
 	check(err)
-	check(authority.WriteServer(certificates, 1))
-	for range 2 {
-		runDocumentedServer(t, dir, certificates)
+	check(authority.WriteHost(certificates, "127.0.0.1"))
+	runDocumentedServer(t, dir, certificates, address, true)
+	runDocumentedServer(t, dir, certificates, address, false)
+}
+
+// docs/service.md shows the lines that import a database.
+func TestDocumentedImportIsAccepted(t *testing.T) {
+	check, dir, address, state, size := checker(t), t.TempDir(), "a:7001", strings.NewReader("rows"), int64(4)
+
+	backup, writer := io.Pipe()
+	defer backup.Close()
+	go func() {
+		writer.CloseWithError(raft.WriteBackup(writer, raft.BackupInfo{Index: 1, Term: 1, StateBytes: size}, state))
+	}()
+	_, err := cluster.Restore(dir, address, backup)
+
+	check(err)
+	if files, _ := filepath.Glob(filepath.Join(dir, "snapshots", "*.snapshot")); len(files) != 1 {
+		t.Fatalf("the snapshots are %q", files)
+	} else if content, err := os.ReadFile(files[0]); string(content) != "rows" {
+		t.Errorf("the snapshot has %q: %v", content, err)
 	}
 }
 
-func runDocumentedServer(t *testing.T, dir, certificates string) {
-	const id, address = 1, "127.0.0.1:0"
-	check, fsm := checker(t), echo{}
-	members := []raft.Member{{ID: id, Address: address}}
+func runDocumentedServer(t *testing.T, dir, certificates, address string, isInitCommand bool) {
+	check, fsm, peers := checker(t), echo{}, []string{address}
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 
-	disk, err := storage.Open(dir)
+	server, err := cluster.Open(cluster.Config{Dir: dir, Address: address, Peers: peers, TLSDir: certificates}, fsm)
 	check(err)
-	tcp, err := transport.Listen(transport.Options{ID: id, Address: address, TLSDir: certificates})
-	check(err)
-	log, network := disk.Group(1), tcp.Group(1)
-	if err := raft.Bootstrap(log, members...); !errors.Is(err, raft.ErrNotEmpty) { // only the first start writes
-		check(err)
+	defer server.Close()
+	if isInitCommand { // once, on one server; the others join by themselves
+		check(server.Init(ctx))
 	}
-	node, err := raft.New(raft.Config{ID: id, ForwardProposals: true}, fsm, log, network)
-	check(err)
-	network.Serve(node)
-	result, err := node.Propose(ctx, []byte("x = 1")) // waits for a leader; returns fsm.Apply's result
+	result, err := server.Propose(ctx, []byte("x = 1")) // on any server; returns fsm.Apply's result
 
-	defer disk.Close()
-	defer tcp.Close()
-	defer node.Close()
 	check(err)
 	if result.Value != "x = 1" {
 		t.Errorf("Propose returned %q, want the command", result.Value)
 	}
+	node := server.Node
 
 	// docs/service.md shows this loop.
 	setActive := func(isLeader bool) {

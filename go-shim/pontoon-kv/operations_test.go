@@ -19,7 +19,9 @@ type step struct{ command, output string }
 // stepsOf parses the code blocks of a document. "$ " begins a command and "> " continues it.
 func stepsOf(t *testing.T, document string) (steps []step) {
 	for _, block := range regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```").FindAllStringSubmatch(document, -1) {
-		if block[1] != "console" || !strings.HasPrefix(block[2], "$ ") {
+		if block[1] == "sh" || block[1] == "ini" || block[1] == "yaml" { // for other machines; deployment_test.go checks the files
+			continue
+		} else if block[1] != "console" || !strings.HasPrefix(block[2], "$ ") {
 			t.Fatalf("this block would not be run:\n%s", block[0])
 		}
 		for line := range strings.Lines(block[2]) {

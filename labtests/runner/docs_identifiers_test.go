@@ -26,8 +26,10 @@ const metricPrefix = "pontoon_raft_"
 
 // foreignNames are identifiers of other projects that the pages mention and the sources do not use.
 var foreignNames = []string{
-	"io_ordering.md", // openraft's documentation
-	"TestPontoon",    // the prefix that labrun reserves
+	"io_ordering.md",    // openraft's documentation
+	"RequiresMountsFor", // systemd
+	"getpwuid_r",        // the C library
+	"TestPontoon",       // the prefix that labrun reserves
 }
 
 // sourceFiles returns every file below root by its slash-separated path, with its contents if it is source code.

@@ -1,24 +1,23 @@
 // Counter is a replicated service: POST /NAME increments a counter, and GET /NAME reads it.
 //
-//	counter ID HTTP-ADDRESS RAFT-ADDRESS-1 RAFT-ADDRESS-2 ...
+//	counter DIR HTTP-ADDRESS ADDRESS PEER...
 package main
 
 import (
 	"encoding/gob"
-	"errors"
 	"fmt"
 	"io"
 	"log"
 	"maps"
 	"net/http"
 	"os"
-	"strconv"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
+	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
-	"pontoon.dev/go-shim/transport"
 )
 
 // counters is the FSM. The node changes it from one goroutine, while the HTTP handlers read it.
@@ -47,46 +46,37 @@ func (c *counters) Restore(snapshot raft.Snapshot) error {
 }
 
 func main() {
-	if len(os.Args) < 4 {
-		log.Fatal("usage: counter ID HTTP-ADDRESS RAFT-ADDRESS-1 RAFT-ADDRESS-2 ...")
+	if len(os.Args) < 5 {
+		log.Fatal("usage: counter DIR HTTP-ADDRESS ADDRESS PEER...")
 	}
-	var members []raft.Member
-	for i, address := range os.Args[3:] {
-		members = append(members, raft.Member{ID: uint64(i + 1), Address: address})
-	}
-	id, err := strconv.ParseUint(os.Args[1], 10, 64)
-	if err != nil || id < 1 || id > uint64(len(members)) {
-		log.Fatalf("the ID must be a number from 1 to %d", len(members))
-	}
-	dir, fsm := fmt.Sprint("counter-", id), &counters{values: map[string]int{}}
+	fsm := &counters{values: map[string]int{}}
+	server, err := cluster.Open(cluster.Config{Dir: os.Args[1], Address: os.Args[3], Peers: os.Args[4:], InsecurePlainText: true}, fsm)
+	check(err)
 
-	disk, err := storage.Open(dir + "/log")
-	check(err)
-	tcp, err := transport.Listen(transport.Options{ID: id, Address: members[id-1].Address, InsecurePlainText: true})
-	check(err)
-	store, network := disk.Group(1), tcp.Group(1)
-	if err := raft.Bootstrap(store, members...); !errors.Is(err, raft.ErrNotEmpty) { // only the first start writes
-		check(err)
-	}
-	node, err := raft.New(raft.Config{ID: id, SnapshotDir: dir + "/snapshots", ForwardProposals: true}, fsm, store, network)
-	check(err)
-	network.Serve(node)
-
+	http.HandleFunc("POST /cluster/init", func(w http.ResponseWriter, r *http.Request) {
+		reply(w, "initialized", server.Init(r.Context()))
+	})
 	http.HandleFunc("POST /{name}", func(w http.ResponseWriter, r *http.Request) {
-		result, err := node.Propose(r.Context(), []byte(r.PathValue("name")))
+		result, err := server.Propose(r.Context(), []byte(r.PathValue("name")))
 		reply(w, result.Value, err)
 	})
 	http.HandleFunc("GET /{name}", func(w http.ResponseWriter, r *http.Request) {
-		err := node.Read(r.Context())
+		err := server.Read(r.Context())
 		fsm.mu.Lock()
 		value := fsm.values[r.PathValue("name")]
 		fsm.mu.Unlock()
 		reply(w, value, err)
 	})
-	handler := http.TimeoutHandler(http.DefaultServeMux, 10*time.Second, "no majority\n") // Read waits for one
+	handler := http.TimeoutHandler(http.DefaultServeMux, 15*time.Second, "no majority\n") // Read waits for one
 	go func() { check(http.ListenAndServe(os.Args[2], handler)) }()
-	<-node.Done()
-	log.Fatal(node.Err())
+
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	select {
+	case <-signals:
+	case <-server.Done():
+	}
+	check(server.Close())
 }
 
 func reply(w http.ResponseWriter, value any, err error) {

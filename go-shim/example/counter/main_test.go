@@ -20,6 +20,7 @@ import (
 func TestMain(m *testing.M) {
 	if os.Getenv("COUNTER_SERVER") != "" {
 		main()
+		return
 	}
 	os.Exit(m.Run())
 }
@@ -57,7 +58,7 @@ func TestEveryServerAcceptsWritesAndReads(t *testing.T) {
 		t.Fatal(err)
 	}
 	for i, address := range addresses[:3] {
-		server, log := exec.Command(program, append([]string{fmt.Sprint(i + 1), address}, addresses[3:]...)...), &bytes.Buffer{}
+		server, log := exec.Command(program, append([]string{fmt.Sprint(i + 1), address, addresses[3+i]}, addresses[3:]...)...), &bytes.Buffer{}
 		server.Dir, server.Env, server.Stderr = dir, append(os.Environ(), "COUNTER_SERVER=1"), log
 		if err := server.Start(); err != nil {
 			t.Fatal(err)
@@ -86,6 +87,17 @@ func TestEveryServerAcceptsWritesAndReads(t *testing.T) {
 		}
 		t.Fatalf("%s at %s does not succeed", method, address)
 		return
+	}
+	for deadline := time.Now().Add(time.Minute); ; time.Sleep(20 * time.Millisecond) { // until all servers listen
+		if response, err := http.Post("http://"+addresses[0]+"/cluster/init", "", nil); err == nil {
+			body, _ := io.ReadAll(response.Body)
+			if response.Body.Close(); strings.Contains(string(body), "initialized") {
+				break
+			}
+		}
+		if time.Now().After(deadline) {
+			t.Fatal("the cluster is not initialized")
+		}
 	}
 	last := 0
 	for i, address := range addresses[:3] {
