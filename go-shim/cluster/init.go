@@ -17,9 +17,9 @@ import (
 // its peers have joined, but waits for the peers only a few seconds.
 //
 // Init first asks the peers, and the peers that they list. It changes nothing and returns
-// ErrInitialized if one of them belongs to a cluster, or ErrSilentPeer if one does not reply. Of several
-// concurrent calls at most one succeeds. If ctx ends or the server crashes, call Init again: the
-// cluster either exists or does not.
+// ErrInitialized if one of them belongs to a cluster, or ErrSilentPeer if one does not reply within an
+// election timeout. Of several concurrent calls at most one succeeds. If ctx ends or the server crashes,
+// call Init again: the cluster either exists or does not.
 //
 // A server that has just started waits one and a half election timeouts first, so that a cluster that
 // has a member at this address can reach it. Init cannot know of a cluster if every listed server has
@@ -63,14 +63,17 @@ func (s *Server) create(ctx context.Context, isForced bool) (peers []status, err
 		return nil, fmt.Errorf("%w: another init is in progress at %s", ErrInitialized, s.config.Address)
 	}
 	defer s.markInitializing(false)
-	for isContended := true; isContended; {
+	for began := time.Now(); ; {
 		peers = s.askAllPeers(ctx)
-		if isContended, err = s.checkPeers(peers, isForced); ctx.Err() != nil || err != nil {
+		isContended, err := s.checkPeers(peers, isForced)
+		mayBeStarting := errors.Is(err, ErrSilentPeer) && time.Since(began) < s.timeouts.reply
+		if ctx.Err() != nil || err != nil && !mayBeStarting {
 			return nil, cmp.Or(ctx.Err(), err)
-		} else if isContended {
-			if err := s.pause(ctx, s.timeouts.round/10); err != nil {
-				return nil, err
-			}
+		} else if err == nil && !isContended {
+			break
+		}
+		if err := s.pause(ctx, s.timeouts.round/10); err != nil {
+			return nil, err
 		}
 	}
 	err = hook.Bootstrap(ctx, s.Node, s.nodeConfig, s.config.memberAddress())

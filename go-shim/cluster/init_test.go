@@ -42,6 +42,19 @@ func TestInitNeedsEveryPeerUnlessForced(t *testing.T) {
 	})
 }
 
+func TestInitWaitsBrieflyForAPeerThatIsStarting(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.start("a")
+		time.Sleep(10 * time.Second)
+		result, server, ctx := make(chan error), s.servers["a"], s.ctx()
+		go func() { result <- server.Init(ctx) }()
+		time.Sleep(time.Second)
+		s.start("b")
+		s.must(<-result)
+		s.settle("ab")
+	})
+}
+
 func TestExactlyOneConcurrentInitSucceeds(t *testing.T) {
 	for name, lists := range map[string][3]string{"same lists": {"abc", "abc", "abc"}, "one shared peer": {"ab", "b", "bc"}} {
 		for _, offset := range []time.Duration{0, time.Millisecond, 3 * time.Millisecond, -time.Millisecond} {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/internal/hook"
@@ -51,19 +52,21 @@ func (s *Server) awaitsVote(own raft.Member) bool { return own.Learner && !s.IsD
 
 // keepMembership is the membership goroutine. It runs until the server stops or learns of its removal.
 func (s *Server) keepMembership() {
-	var logged string
-	var loggedAt time.Time
+	var kind, logged string
+	var since, loggedAt time.Time
 	for isRunning := true; isRunning; isRunning = s.pause(s.ctx, s.timeouts.round) == nil {
 		finding := s.round()
 		if s.ctx.Err() != nil {
 			return
 		}
 		s.mu.Lock()
-		isLasting := s.finding != nil && finding != nil // an election can fail a single round
 		s.finding = finding
 		s.mu.Unlock()
+		if now, _, _ := strings.Cut(fmt.Sprint(finding), ":"); now != kind {
+			kind, since = now, time.Now()
+		}
 		isRemoved := errors.Is(finding, ErrRemoved)
-		if !isLasting && !isRemoved {
+		if finding == nil || !isRemoved && time.Since(since) <= s.timeouts.reply { // an election is no reason for a warning
 			continue
 		}
 		if text := localPort.ReplaceAllString(finding.Error(), ""); isRemoved || text != logged && time.Since(loggedAt) >= logInterval {
