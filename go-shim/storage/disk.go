@@ -33,6 +33,10 @@ type Disk struct {
 	worked  time.Time  // when the latest save began that the disk has finished
 	writing sync.Mutex // held by the first caller of a batch while that is written
 	loading sync.Mutex
+
+	checking sync.Mutex
+	checked  time.Time // when missing was set
+	missing  error     // the result of the latest check of the files
 }
 
 // batch is what becomes durable with one sync.
@@ -180,6 +184,23 @@ func (g *Group) Load() (raft.Stored, error) {
 		stored.Entries = append(stored.Entries, raft.LogEntry(from.Entries[i]))
 	}
 	return stored, nil
+}
+
+// checkPause is how long the result of CheckFiles is reused, because every group asks for it.
+const checkPause = 100 * time.Millisecond
+
+// CheckFiles returns an error if a file of the log was deleted or moved while the Disk is open.
+// Save may still succeed then, but nothing survives a restart. A raft.Node calls it regularly. It
+// may be called from any goroutine.
+func (g *Group) CheckFiles() error {
+	d := g.disk
+	d.checking.Lock()
+	defer d.checking.Unlock()
+	if time.Since(d.checked) >= checkPause {
+		d.missing = d.store.CheckFiles()
+		d.checked = time.Now()
+	}
+	return d.missing
 }
 
 // isNews tells whether a change says anything that the last one did not.

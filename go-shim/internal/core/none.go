@@ -38,6 +38,9 @@ func Describe([]byte) (MessageInfo, error) { return MessageInfo{}, errNone }
 // SnapshotReference fails.
 func SnapshotReference([]byte) ([]byte, error) { return nil, errNone }
 
+// SnapshotMembers fails.
+func SnapshotMembers([]byte) ([]byte, error) { return nil, errNone }
+
 // OpenStore fails.
 func OpenStore(string) (*Store, error) { return nil, errNone }
 
@@ -51,6 +54,7 @@ type storeMethods interface {
 	Load(group uint64) (Stored, error)
 	Save(saves []Save) error
 	Drop(group uint64) error
+	CheckFiles() error
 	Close() error
 }
 
@@ -78,6 +82,7 @@ type methods interface {
 	Read(nowMS, read uint64) (Step, error)
 	Reads() ([]Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *Snapshot) (Step, error)
+	SetLogTail(bytes uint64) error
 	Identity() (Identity, error)
 	Probe(to uint64) ([]byte, error)
 	CheckProbe(to uint64, reply []byte) (Probed, error)

@@ -72,8 +72,8 @@
  *                                             detect lost storage, and servers of other clusters
  *   pontoon_recover                           restart a cluster from one surviving server
  *   pontoon_get_peers                         each follower's replication progress
- *   pontoon_snapshot_reference, pontoon_receive_snapshot, pontoon_snapshot_sent
- *                                             transfer snapshots out of band
+ *   pontoon_snapshot_reference, pontoon_snapshot_members, pontoon_receive_snapshot,
+ *   pontoon_snapshot_sent                     transfer snapshots out of band
  *   pontoon_set_log_tail                      keep some of the entries that a snapshot replaces
  *   pontoon_set_max_inflight_bytes            limit the entries in flight to a follower
  *   pontoon_set_delivery                      declare what the transport guarantees
@@ -81,6 +81,7 @@
  *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
  *   pontoon_store_check                       verify a store and summarize its content
+ *   pontoon_store_check_files                 notice that an open store's files were deleted
  *   pontoon_store_open_read_only              read a store without changing or migrating it
  *   pontoon_abi_version                       compare it with PONTOON_ABI_VERSION
  *
@@ -1361,6 +1362,15 @@ PontoonStatus pontoon_store_drop(PontoonStore store,
                                  char *error,
                                  size_t error_len);
 
+// Checks that the store's directory still has its files. The store keeps them open, so
+// pontoon_store_save succeeds even after they were deleted, although nothing survives a restart.
+//
+// Errors: BAD_HANDLE, STORAGE (a file is missing; the store stays usable), PANIC.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_check_files(PontoonStore store,
+                                        char *error,
+                                        size_t error_len);
+
 // Closes a store, after its calls in other threads have returned. No data is lost if a program
 // exits without this call. The store is closed even if the call fails.
 //
@@ -1428,6 +1438,18 @@ PontoonStatus pontoon_snapshot_reference(const uint8_t *data,
                                          uint8_t *buffer,
                                          size_t buffer_len,
                                          size_t *needed);
+
+// Like pontoon_snapshot_reference, but copies the snapshot's encoded membership, which is empty in
+// the lab profile. A program needs it for PontoonSnapshot.members, if it finishes a download after
+// the leader has changed and passes that snapshot with the new leader's message.
+//
+// Errors: as for pontoon_snapshot_reference.
+PONTOON_MUST_USE
+PontoonStatus pontoon_snapshot_members(const uint8_t *data,
+                                       size_t len,
+                                       uint8_t *buffer,
+                                       size_t buffer_len,
+                                       size_t *needed);
 
 // Returns a short description of a status, as a static string. It accepts any number.
 const char *pontoon_status_text(int32_t status);

@@ -30,6 +30,7 @@ package core
 import "C"
 
 import (
+	"math"
 	"runtime"
 	"slices"
 	"unsafe"
@@ -144,10 +145,24 @@ func (n *Node) ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *S
 
 // SnapshotReference is the reference in a message that brings a snapshot.
 func SnapshotReference(message []byte) ([]byte, error) {
-	buffer := make([]byte, 1024)
-	for {
-		var needed C.size_t
-		status := C.pontoon_snapshot_reference((*C.uint8_t)(pointer(message)), C.size_t(len(message)), (*C.uint8_t)(pointer(buffer)), C.size_t(len(buffer)), &needed)
+	return copied(func(buffer []byte) (needed C.size_t, status C.PontoonStatus) {
+		status = C.pontoon_snapshot_reference((*C.uint8_t)(pointer(message)), C.size_t(len(message)), (*C.uint8_t)(pointer(buffer)), C.size_t(len(buffer)), &needed)
+		return needed, status
+	})
+}
+
+// SnapshotMembers returns the encoded membership of the snapshot in an InstallSnapshot request.
+func SnapshotMembers(message []byte) ([]byte, error) {
+	return copied(func(buffer []byte) (needed C.size_t, status C.PontoonStatus) {
+		status = C.pontoon_snapshot_members((*C.uint8_t)(pointer(message)), C.size_t(len(message)), (*C.uint8_t)(pointer(buffer)), C.size_t(len(buffer)), &needed)
+		return needed, status
+	})
+}
+
+// copied calls fill until its buffer is large enough, and returns the content.
+func copied(fill func(buffer []byte) (needed C.size_t, status C.PontoonStatus)) ([]byte, error) {
+	for buffer := make([]byte, 1024); ; {
+		needed, status := fill(buffer)
 		if status != C.PONTOON_OK {
 			return nil, Status(status)
 		}
@@ -156,6 +171,14 @@ func SnapshotReference(message []byte) ([]byte, error) {
 		}
 		buffer = make([]byte, needed)
 	}
+}
+
+// SetLogTail changes Config.LogTailBytes from the next snapshot on.
+func (n *Node) SetLogTail(bytes uint64) error {
+	if status := C.pontoon_set_log_tail(n.handle, C.size_t(min(bytes, math.MaxInt))); status != C.PONTOON_OK {
+		return n.failure(status)
+	}
+	return nil
 }
 
 // quietly is result for a call that does not fetch events: the next batch of work

@@ -98,6 +98,13 @@ func (s *Store) Drop(group uint64) error {
 	})
 }
 
+// CheckFiles returns an error if one of the open store's files was deleted.
+func (s *Store) CheckFiles() error {
+	return said(func(text *C.char, size C.size_t) C.PontoonStatus {
+		return C.pontoon_store_check_files(s.handle, text, size)
+	})
+}
+
 // Close closes the store, also if it fails.
 func (s *Store) Close() error {
 	return said(func(text *C.char, size C.size_t) C.PontoonStatus {

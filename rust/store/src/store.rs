@@ -3,6 +3,7 @@
 mod open;
 
 use std::collections::BTreeMap;
+use std::io::ErrorKind;
 
 use pontoon_core::{Bytes, Change, Entry, Index, Membership, Payload, Restored, Snapshot, Term};
 
@@ -11,7 +12,7 @@ use crate::error::Error;
 use crate::files::{Directory, File, Folder};
 use crate::format::Format;
 use crate::group::{Extent, Group, Place};
-use crate::manifest::{Manifest, SegmentAt, path};
+use crate::manifest::{self, Manifest, SegmentAt, path};
 use crate::record::{HEAD_BYTES, Home, Part, RECORD_BYTES_MAX, seal};
 use crate::{recovery, rules};
 pub(crate) use open::open_to_read;
@@ -198,6 +199,25 @@ impl<F: Folder> Store<F> {
         let mut batch = Batch::default();
         batch.drop_group(group);
         self.write_all(&mut batch)
+    }
+
+    /// Checks that the directory still has the files from which the store would be opened again. The
+    /// store keeps them open, so its writes succeed even after they were deleted.
+    ///
+    /// # Errors
+    /// [`Error::Io`] if the directory or one of those files does not exist. The store stays usable.
+    pub fn check_files(&self) -> Result<(), Error> {
+        let names = match self.folder.files() {
+            Ok(names) => names,
+            Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
+            Err(_) => return Ok(()), // a lack of file descriptors, for instance, says nothing about the files
+        };
+        let segments = self.segments.iter().map(|segment| segment.at.file_name());
+        let mut needed = [manifest::NAME.to_string()].into_iter().chain(segments);
+        match needed.find(|name| !names.contains(name)) {
+            Some(name) => Err(Error::io("find", path(&self.folder, &name))(ErrorKind::NotFound.into())),
+            None => Ok(()),
+        }
     }
 
     /// Closes the store, and marks its last record as completely written. Skipping this call loses no

@@ -124,6 +124,32 @@ pub unsafe extern "C" fn pontoon_snapshot_reference(
     }))
 }
 
+/// Like pontoon_snapshot_reference, but copies the snapshot's encoded membership, which is empty in
+/// the lab profile. A program needs it for PontoonSnapshot.members, if it finishes a download after
+/// the leader has changed and passes that snapshot with the new leader's message.
+///
+/// Errors: as for pontoon_snapshot_reference.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_snapshot_members(
+    data: *const u8,
+    len: usize,
+    buffer: *mut u8,
+    buffer_len: usize,
+    needed: *mut usize,
+) -> PontoonStatus {
+    boundary::status(boundary::caught(|| {
+        // SAFETY: the caller's pointers are valid during this call.
+        let data = unsafe { raw::slice(data, len, "data")? };
+        let Message::InstallSnapshot(m) = codec::decode_message(data)?.message else {
+            return Err(Failure::Decode("the message has no snapshot".into()));
+        };
+        let members = m.members.map_or_else(Vec::new, |members| members.to_bytes());
+        // SAFETY: as above.
+        unsafe { raw::write_array(&members, buffer, buffer_len, needed) }
+    }))
+}
+
 /// Returns a short description of a status, as a static string. It accepts any number.
 #[unsafe(no_mangle)]
 pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {

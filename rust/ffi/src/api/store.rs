@@ -157,6 +157,22 @@ pub unsafe extern "C" fn pontoon_store_drop(
     unsafe { told(result, error, error_len) }
 }
 
+/// Checks that the store's directory still has its files. The store keeps them open, so
+/// pontoon_store_save succeeds even after they were deleted, although nothing survives a restart.
+///
+/// Errors: BAD_HANDLE, STORAGE (a file is missing; the store stays usable), PANIC.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_store_check_files(
+    store: PontoonStore,
+    error: *mut c_char,
+    error_len: usize,
+) -> PontoonStatus {
+    let result = caught(|| with_store(store, |durable| Ok(durable.store.check_files()?)));
+    // SAFETY: `error` is NULL or `error_len` bytes there are writable.
+    unsafe { told(result, error, error_len) }
+}
+
 /// Closes a store, after its calls in other threads have returned. No data is lost if a program
 /// exits without this call. The store is closed even if the call fails.
 ///
