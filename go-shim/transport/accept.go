@@ -78,7 +78,7 @@ func readGreeting(r io.Reader) (greeting, error) {
 func (t *TCP) accept() {
 	for {
 		conn, err := t.listener.Accept()
-		if errors.Is(err, net.ErrClosed) {
+		if errors.Is(err, net.ErrClosed) || err != nil && t.ctx.Err() != nil { // a custom Listener has its own error
 			return
 		}
 		if err != nil { // out of file descriptors, for instance

@@ -63,7 +63,10 @@ func (f *frame) encodeHeader(header *[frameHeader]byte, withChecksum bool) {
 // queued or about to be, because one system call costs as much as many frames. It reports its
 // progress to watch, unless that is nil.
 func writeFrames(conn net.Conn, frames <-chan frame, stop <-chan struct{}, withChecksum bool, watch *watchdog) error {
-	w := bufio.NewWriterSize(timedWriter{conn}, 64<<10)
+	w := bufio.NewWriterSize(conn, 64<<10)
+	if watch == nil { // a watchdog knows better, because the receiver confirms a request that arrives slowly
+		w.Reset(timedWriter{conn})
+	}
 	var header [frameHeader]byte
 	for {
 		var f frame
@@ -85,7 +88,7 @@ func writeFrames(conn net.Conn, frames <-chan frame, stop <-chan struct{}, withC
 		if _, err := w.Write(header[:]); err != nil {
 			return err
 		}
-		// The timeout applies to each part, so that a slow link can carry a long frame.
+		// Each part counts as progress, so that a slow link can carry a long frame.
 		for rest := f.body; len(rest) > 0; {
 			part := rest[:min(len(rest), 64<<10)]
 			if _, err := w.Write(part); err != nil {

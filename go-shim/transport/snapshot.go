@@ -17,6 +17,10 @@ var ErrNoSnapshot = errors.New("transport: the server does not have that snapsho
 // bytes is the end, so that a connection that breaks is no end.
 const pieceMax = 256 << 10
 
+// uploadTimeout is the time for writing one chunk. It is long, because the kernel wakes a writer only
+// when much of its buffer is free, and because the receiver closes a connection that is silent.
+const uploadTimeout = 5 * time.Minute
+
 // noSnapshot stands in place of the first piece's length.
 const noSnapshot = ^uint32(0)
 
@@ -24,7 +28,7 @@ const noSnapshot = ^uint32(0)
 func upload(conn net.Conn, peer Peer, hello greeting) {
 	piece := make([]byte, 4+pieceMax)
 	write := func(b []byte) error {
-		conn.SetWriteDeadline(time.Now().Add(silence))
+		conn.SetWriteDeadline(time.Now().Add(uploadTimeout))
 		_, err := conn.Write(b)
 		return err
 	}
