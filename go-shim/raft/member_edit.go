@@ -84,9 +84,8 @@ func (n *Node) editMember(ctx context.Context, id uint64, edit func(*memberRecor
 			return err
 		}
 		change := changeTo(Member{ID: id, Address: after.Address, Learner: after.Learner})
-		if after.Data != before.Data || after.wasDemoted != before.wasDemoted {
-			change.Context = appendData(nil, Member{ID: id, Address: after.Address, Data: storedData(after.Data, after.wasDemoted)})
-		}
+		// The entry has the data even if that is unchanged here, because another server may lack it.
+		change.Context = appendData(nil, Member{ID: id, Address: after.Address, Data: storedData(after.Data, after.wasDemoted)})
 		if err := n.changeMembers(ctx, memberChange{Change: change, precondition: isCurrent}); err != errOutdated {
 			return err
 		}

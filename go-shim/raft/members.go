@@ -141,6 +141,9 @@ func (r *replica) members() ([]Member, error) {
 // member, for less than Config.ElectionTimeoutMin.
 func (n *Node) AddServer(ctx context.Context, m Member) error {
 	placed, isChanged, err := n.place(ctx, m)
+	if err == nil && !isChanged && m.Data != "" { // another server may lack it
+		err = n.SetMemberData(ctx, m.ID, m.Data)
+	}
 	if err != nil || m.Learner || isChanged && !placed.Learner {
 		return err
 	}
