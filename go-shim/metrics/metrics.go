@@ -65,7 +65,7 @@ var metrics = []metric{
 // Use CanServe for a load balancer's health check. The metric pontoon_raft_healthy reports the same
 // value.
 func CanServe(health error) bool {
-	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind, raft.ErrNotCommitting} {
+	for _, fault := range []error{raft.ErrDiskHangs, raft.ErrApplyStalled, raft.ErrNoLeader, raft.ErrIdentity, raft.ErrNotAdmitted, raft.ErrBehind, raft.ErrNotCommitting, raft.ErrOverloaded, raft.ErrStorage} {
 		if errors.Is(health, fault) {
 			return false
 		}

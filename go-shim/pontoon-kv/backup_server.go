@@ -64,7 +64,8 @@ func (s *server) sendBackup(conn *connection) error {
 			case hasBegun:
 			case time.Since(began) > snapshotTimeout:
 				return fmt.Errorf("the snapshot took over %v", snapshotTimeout)
-			case metrics.CanServe(health), errors.Is(health, raft.ErrBehind), errors.Is(health, raft.ErrApplyStalled):
+			case metrics.CanServe(health), errors.Is(health, raft.ErrBehind), errors.Is(health, raft.ErrApplyStalled),
+				errors.Is(health, raft.ErrStorage), errors.Is(health, raft.ErrOverloaded):
 				healthy = time.Now()
 			case time.Since(healthy) > timeout:
 				return fmt.Errorf("for %v this server could not confirm that it has every acknowledged write: %w", timeout, health)

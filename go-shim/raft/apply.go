@@ -19,6 +19,7 @@ type applierState struct {
 	wake       chan struct{}
 	batchBytes int
 	applied    uint64        // the FSM has applied the log up to here
+	restoring  uint64        // the index of the snapshot that the applier has, or 0
 	isBusy     bool          // the applier has a task
 	busySince  time.Duration // when it took the task
 	hasGroup   bool          // the task is a batch of several entries
@@ -50,6 +51,7 @@ func (n *Node) apply(initial *core.Snapshot) {
 		n.mu.Unlock()
 		switch {
 		case isStopped:
+			n.abortSnapshot()
 			if stopper, ok := n.fsm.(Stopper); ok {
 				stopper.Stopped()
 			}
@@ -138,7 +140,7 @@ func fsmCause(err error) error {
 
 // restore gives a snapshot to the FSM, and the addresses in it to the replica.
 func (n *Node) restore(stored *core.Snapshot) error {
-	if n.isStopped() {
+	if n.abortSnapshot(); n.isStopped() {
 		return nil
 	}
 	snapshot := Snapshot{Index: stored.Index, Term: stored.Term}
@@ -163,12 +165,11 @@ func (n *Node) restore(stored *core.Snapshot) error {
 		snapshot.Data = clone(data)
 		return n.fsm.Restore(snapshot)
 	}
-	file, err := openChecked(n.files.folder, data)
+	file, err := openChecked(n.files.Path, data)
 	if err != nil {
 		return err
 	}
-	_, cancel := n.whileOpen(file.file)
-	defer cancel()
+	defer context.AfterFunc(n.replica.ctx, func() { file.file.Close() })()
 	if n.replica.durable.isEnabled { // it would keep a corrupt state across the restart
 		if err := file.verify(); err != nil {
 			file.file.Close()
@@ -205,7 +206,7 @@ func (r *replica) nextApplierTask(previous applierTask) applierTask {
 		a.busySince = r.timer.elapsed
 	}
 	if task.batch != nil {
-		a.hasGroup = len(task.batch.Entries) > 1
+		a.hasGroup, a.restoring = len(task.batch.Entries) > 1, task.batch.Snapshot.Index
 		r.trace(task.batch.Events)
 	}
 	return task
@@ -222,7 +223,10 @@ func (r *replica) takeCommitted() *core.Apply {
 
 // finishApply does what follows from a batch that the FSM has applied.
 func (r *replica) finishApply(batch *core.Apply) {
-	r.applier.applied = batch.Snapshot.Index
+	r.applier.applied, r.applier.restoring = batch.Snapshot.Index, 0
+	if batch.Snapshot.Index > 0 && r.isService {
+		r.restartCatchUp()
+	}
 	if last := len(batch.Entries) - 1; last >= 0 {
 		entry := &batch.Entries[last]
 		r.applier.applied = entry.Index
@@ -233,6 +237,7 @@ func (r *replica) finishApply(batch *core.Apply) {
 	}
 	r.proposals.backlog.release(r.applier.applied)
 	r.reads.complete(r.applier.applied)
+	r.checkCatchUp()
 	r.snapshots.needsCheck = true
 	r.notify()
 }

@@ -7,6 +7,7 @@ const entryOverhead = 32
 // applied yet. That covers uncommitted and unapplied entries.
 type backlog struct {
 	bytes uint64
+	total uint64 // including the applied ones
 	spans []span // in log order
 }
 
@@ -16,6 +17,7 @@ type span struct{ lastIndex, bytes uint64 }
 func (b *backlog) add(lastIndex uint64, entries, commandBytes int) {
 	bytes := uint64(commandBytes) + uint64(entries)*entryOverhead
 	b.bytes += bytes
+	b.total += bytes
 	b.spans = append(b.spans, span{lastIndex, bytes})
 }
 

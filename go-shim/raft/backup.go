@@ -8,6 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"time"
+
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
 // Backup writes a backup of a running cluster's state machine to w, in the format that [Restore]
@@ -39,8 +41,8 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	defer file.Close()
 	info.Index, info.Term, info.Cluster, info.StateBytes = file.index, n.State().Term, n.Identity().Cluster, file.size
 	err = writeBackup(contextWriter{ctx, w}, info, file, func(digest []byte) error {
-		if fmt.Sprintf(snapshotName, file.index, digest[:8]) != file.name {
-			return n.corruptSource(file.index, fmt.Errorf("snapshot %s in %s does not match its checksum", file.name, n.files.folder))
+		if snapdir.Name(file.index, digest) != file.name {
+			return n.corruptSource(file.index, fmt.Errorf("snapshot %s in %s does not match its checksum", file.name, n.files.Path))
 		}
 		return nil
 	})
@@ -68,9 +70,9 @@ type backupSource struct {
 
 // openFreshSnapshot opens a snapshot that includes everything that the node has applied.
 func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
-	dir := n.files.folder
+	dir := n.files.Path
 	for {
-		index, name, err := n.takeSnapshot(ctx)
+		index, name, err := n.takeSnapshot(ctx, true)
 		if err != nil {
 			return nil, err
 		}
@@ -78,10 +80,23 @@ func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
 		if !errors.Is(err, os.ErrNotExist) {
 			return file, err
 		}
-		if n.State().SnapshotIndex <= index {
+		if n.isUnexpectedlyMissing(index, name) {
 			return nil, n.corruptSource(index, fmt.Errorf("%s does not have this node's snapshot at index %d: %w", dir, index, err))
 		}
 	}
+}
+
+// isUnexpectedlyMissing is false if the node has replaced or dropped a file since it named it.
+func (n *Node) isUnexpectedlyMissing(index uint64, name string) bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r := n.replica
+	r.refresh()
+	if r.disk.lost != nil {
+		r.snapshots.rescue = snapdir.File{}
+		return false
+	}
+	return r.state.SnapshotIndex <= index && name != r.durable.dropped
 }
 
 func openBackupSource(dir, name string, index uint64) (*backupSource, error) {

@@ -189,6 +189,7 @@ type settings struct {
 	isFixed            bool // the members never change
 	forwards           bool // Config.ForwardProposals
 	acceptsJoins       bool
+	reportsLosses      bool   // the Transport promises that
 	probesStorage      bool   // an idle leader checks that storage still writes
 	snapshotBytes      uint64 // the log size that triggers a snapshot
 	backlogBytesMax    uint64

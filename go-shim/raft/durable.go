@@ -2,13 +2,15 @@ package raft
 
 import (
 	"bytes"
+	"context"
+	"errors"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
-	"strings"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
 // With a DurableFSM the log is compacted into a checkpoint: a snapshot that names no file, because the
@@ -31,6 +33,7 @@ type durableState struct {
 	skipsRestore    bool              // that includes the stored snapshot
 	hasReplacedFile bool              // at startup
 	isCheckpoint    bool              // the stored snapshot has no file
+	dropped         string            // or its file had this name, and was removed to make room
 	synced          uint64            // the index of the latest Sync for a checkpoint
 	holdUntil       uint64            // until this time a new file is not replaced, so that its readers can find it
 	deferred        map[uint64]uint64 // by follower, the ID of an InstallSnapshot that waits for a file
@@ -58,43 +61,73 @@ func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 	first := stored.Snapshot.Index
 	switch last := first + uint64(len(stored.Entries)); {
 	case index > last:
-		return d, fmt.Errorf("%w: the state machine has applied index %d, but the log ends at %d: put the server's log back; %s", ErrCorrupt, index, last, remedy)
+		return d, c.aheadError(stored, index, last)
 	case d.isCheckpoint && index <= first:
 		return d, fmt.Errorf("%w: the state machine has applied index %d, but the log was compacted when it had reached %d: put its files back; %s",
 			ErrCorrupt, index, first+1, remedy)
 	}
 	// Only the entries of a recovery follow the snapshot that Restore wrote. An FSM at its index or at
 	// one of theirs may be left over from the cluster before.
-	if end, _ := stored.latestRecovery(); end == recoveryEntries && index <= first+recoveryEntries && hasFile(c.SnapshotDir, &stored.Snapshot) {
+	if c.isRestored(stored) && index <= first+recoveryEntries {
 		index = 0
+	}
+	if file := fileOf(stored.Snapshot.Data); file != nil && index > first && !hasFile(c.SnapshotDir, &stored.Snapshot) {
+		d.isCheckpoint, d.dropped = true, file.Name
 	}
 	stored.CommitIndex = max(stored.CommitIndex, index)
 	d.isEnabled, d.atStart, d.skipsRestore, d.deferred = true, index, index >= first, map[uint64]uint64{}
 	return d, nil
 }
 
+// isRestored reports whether a storage begins with the snapshot that Restore wrote.
+func (c *Config) isRestored(stored *Stored) bool {
+	end, _ := stored.latestRecovery()
+	return end == recoveryEntries && hasFile(c.SnapshotDir, &stored.Snapshot)
+}
+
+// aheadError describes a DurableFSM that has applied entries beyond the log's last index.
+func (c *Config) aheadError(stored *Stored, index, last uint64) error {
+	advice := "put the server's log back; " + remedy
+	if c.isRestored(stored) {
+		advice = "the log begins with a restored backup, so move the state machine's files from before that aside"
+	}
+	return fmt.Errorf("%w: the state machine has applied index %d, but the log ends at %d: %s", ErrCorrupt, index, last, advice)
+}
+
+// explainRejection returns the error for a storage that the core has rejected. The last stored entry
+// may hold only the server's identity, so an FSM at its index is ahead of the log, too.
+func (c *Config) explainRejection(d *durableState, stored *Stored, err error) error {
+	count := len(stored.Entries)
+	if count > 0 && d.atStart == stored.Snapshot.Index+uint64(count) && stored.Entries[count-1].Change {
+		if _, isChange := membershipChange(&stored.Entries[count-1]); !isChange && errors.Is(err, ErrCorrupt) {
+			return c.aheadError(stored, d.atStart, d.atStart-1)
+		}
+	}
+	return err
+}
+
 // hasFile reports whether a snapshot names a file that is in dir and has its length.
 func hasFile(dir string, snapshot *StoredSnapshot) bool {
-	_, state, _ := unwrap(snapshot.Data)
-	ref, err := decodeReference(state)
-	if err != nil {
+	ref := fileOf(snapshot.Data)
+	if ref == nil {
 		return false
 	}
-	info, err := os.Stat(filepath.Join(dir, ref.name))
-	return err == nil && uint64(info.Size()) == ref.size
+	info, err := os.Stat(filepath.Join(dir, ref.Name))
+	return err == nil && uint64(info.Size()) == ref.Size
 }
 
 // replaceMissingFile writes the snapshot's file again if it is missing and the FSM is at its index.
 // A running node could replace it only after another commit.
-func (d *durableState) replaceMissingFile(fsm FSM, files *files, stored *Stored) error {
+func (d *durableState) replaceMissingFile(fsm FSM, files *snapdir.Dir, stored *Stored) error {
 	snapshot := &stored.Snapshot
-	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index || hasFile(files.folder, snapshot) {
+	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index || hasFile(files.Path, snapshot) {
 		return nil
 	}
+	files.Sweep(func([]snapdir.File) []snapdir.File { return nil }) // the FSM has the state, and the file needs the room
 	write, err := fsm.(Saver).Save()
-	var ref *reference
+	var ref *snapdir.Reference
 	if err == nil {
-		ref, err = files.write(snapshot.Index, write, nil)
+		ref, err = files.Write(context.Background(), snapshot.Index, write)
 	}
 	if err != nil {
 		return fmt.Errorf("%w: replacing the missing file of index %d: %w", ErrSnapshotFailed, snapshot.Index, err)
@@ -103,14 +136,18 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *files, stored *Stored)
 	// only a later snapshot, so it keeps the old name until then.
 	_, state, _ := unwrap(snapshot.Data) // checkForm has read it
 	d.hasReplacedFile = true
-	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.encode())
-	entries, _ := os.ReadDir(files.folder)
-	for _, entry := range entries {
-		if name := entry.Name(); name != ref.name && strings.HasPrefix(name, fileIndex(snapshot.Index)) {
-			os.Remove(filepath.Join(files.folder, name))
-		}
-	}
+	snapshot.Data = slices.Concat(snapshot.Data[:len(snapshot.Data)-len(state)], ref.Encode())
 	return nil
+}
+
+// dropRedundantFile lets the sweep remove the stored file if the FSM has its state. The snapshot
+// then counts as a checkpoint. It is replaced by a later file when a follower needs one, so there must
+// be a later index, unless this server is itself too far behind to become the leader.
+func (r *replica) dropRedundantFile() {
+	s, d, applied := &r.snapshots, &r.durable, r.applier.applied
+	if d.isEnabled && s.name != "" && s.transferOf(s.name) == nil && (applied > s.stored || applied == s.stored && s.download != nil) {
+		d.isCheckpoint, d.dropped, s.name = true, s.name, ""
+	}
 }
 
 // syncFSM runs on the applier. It makes a DurableFSM durable up to index, and stops the node if that fails.
@@ -156,25 +193,21 @@ func (r *replica) takeSyncTask() uint64 {
 	return 0
 }
 
-// withholds reports whether an InstallSnapshot announces a checkpoint, and must not be sent. The
-// node then writes a file, and has the core announce that instead.
-func (n *Node) withholds(to, id uint64, request []byte) bool {
-	if !n.replica.durable.isEnabled {
-		return false
+// deferUntilFile follows a rejected offer of a checkpoint. The node writes a file, and has the core
+// announce that instead.
+func (r *replica) deferUntilFile(to, id uint64) {
+	if r.durable.deferred[to] = id; !r.durable.isCheckpoint {
+		r.releaseDeferred(func(uint64) bool { return true })
 	}
-	if announced, err := core.SnapshotReference(request); err != nil || !isCheckpoint(announced) {
-		return false
-	}
-	info, _ := core.Describe(request)
-	_ = n.locked(func(r *replica) error { // a stopped node sends nothing
-		r.durable.deferred[to] = id
-		if !r.durable.isCheckpoint && r.snapshots.stored > info.Index {
-			r.releaseDeferred()
-		}
-		r.checkSnapshotSoon()
-		return nil
+	r.checkSnapshotSoon()
+}
+
+// checkDeferred stops waiting for a file on behalf of followers that no longer reply.
+func (r *replica) checkDeferred() {
+	r.releaseDeferred(func(to uint64) bool {
+		peer, _ := r.peer(to)
+		return !peer.Active
 	})
-	return true
 }
 
 // noteStoredSnapshot follows each snapshot that storage has saved.
@@ -185,15 +218,19 @@ func (r *replica) noteStoredSnapshot() {
 	}
 	if !d.isCheckpoint {
 		d.holdUntil = r.now() + milliseconds(2*r.electionTimeout)
-		r.releaseDeferred()
+		r.releaseDeferred(func(uint64) bool { return true })
 	}
 	r.checkSnapshotSoon()
 }
 
-// releaseDeferred reports the withheld requests as lost, so the core announces its latest snapshot.
-func (r *replica) releaseDeferred() {
+// releaseDeferred reports some followers' offers as lost, so the core announces its latest snapshot.
+func (r *replica) releaseDeferred(isSelected func(to uint64) bool) {
 	for to, id := range r.durable.deferred {
-		if delete(r.durable.deferred, to); r.err == nil {
+		if r.err != nil || !isSelected(to) {
+			continue
+		}
+		delete(r.durable.deferred, to)
+		if _, isMember := r.peer(to); isMember {
 			r.advanceNow(r.core.Undelivered(r.now(), to, id))
 		}
 	}

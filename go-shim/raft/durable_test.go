@@ -186,6 +186,26 @@ func TestRestoreReplacesAStateAtTheIndexOfTheBackup(t *testing.T) {
 	})
 }
 
+func TestNewBlamesTheStateMachineFromBeforeARestore(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		c.write(1, 3)
+		var backup bytes.Buffer
+		info, err := c.Nodes[1].Backup(context.Background(), &backup)
+		c.must(err)
+		c.Crash(1)
+		c.Stores[1], c.dirs[1] = &rafttest.Storage{}, c.TempDir()
+		_, err = raft.Restore(c.config(1), c.Stores[1], rafttest.Address(1), &backup)
+		c.must(err)
+		for ahead := uint64(5); ahead < 8; ahead++ { // the restored log has four entries and an identity
+			old := &ledger{durable: ledgerState{index: info.Index + ahead}}
+			_, err := raft.New(c.config(1), old, c.Stores[1], c.Network.Endpoint(1))
+			if !errors.Is(err, raft.ErrCorrupt) || !strings.Contains(err.Error(), "move the state machine's files") {
+				c.Errorf("%d entries ahead: %v", ahead, err)
+			}
+		}
+	})
+}
+
 type halfDurable struct{ *journal }
 
 func (halfDurable) DurableIndex() (uint64, error) { return 0, nil }

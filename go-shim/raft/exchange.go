@@ -16,48 +16,97 @@ import (
 // server runs an older version of Pontoon. The error message names the server. Nothing changed.
 var ErrUnsupported = errors.New("raft: another server runs a version without this feature")
 
-// slowLinkBytes is the rate, per second, at which a request is given time to arrive before it is repeated.
-const slowLinkBytes = 1 << 20
+const (
+	// shortRequest is the size below which repeating a request costs no more than a probe.
+	shortRequest = 512
+	// A request counts as still arriving while a link of this many bytes per second would need longer
+	// for it. The first is the rate that replication assumes, and the second is for a transport that
+	// reports every loss.
+	slowLinkBytes, reportedLinkBytes = 16 << 10, 1 << 10
+)
 
-// exchange sends a request to a server until accept returns true for a reply. It returns the latest
-// failure after limit, to which it adds the time for a large request, or when isObsolete returns true.
-func (n *Node) exchange(ctx context.Context, to uint64, request []byte, limit time.Duration, isObsolete func() bool, accept func(reply []byte) bool) error {
-	type result struct {
-		reply []byte
-		err   error
-	}
-	results := make(chan result, 4)
-	done := func(reply []byte, err error) {
-		select {
-		case results <- result{clone(reply), err}:
-		default: // the request is repeated
+// outgoing is a request that is repeated until it has an acceptable reply.
+type outgoing struct {
+	to      uint64
+	request []byte
+	limit   time.Duration // for replying, once the request has arrived
+
+	bytesAhead int           // of the data in flight to that server, including this request
+	roundTrip  time.Duration // of an earlier request like this one, if it is known
+
+	isObsolete func() bool
+	accept     func(reply []byte) bool
+}
+
+// outcome is a transport's result for a copy of a request, or for a probe that followed it.
+type outcome struct {
+	reply   []byte
+	err     error
+	isProbe bool
+}
+
+// exchange sends a request until a reply is accepted. It returns the latest failure when the time is
+// over or the request is obsolete.
+//
+// As with replication, a long request is repeated only on evidence of its loss, so a slow link
+// carries it once. The evidence is the transport's report. If the transport does not promise those,
+// it is also a reply to a probe that was sent when the request's own reply was overdue.
+func (n *Node) exchange(ctx context.Context, o *outgoing) error {
+	outcomes := make(chan outcome, 4)
+	report := func(isProbe bool) func([]byte, error) {
+		return func(reply []byte, err error) {
+			select {
+			case outcomes <- outcome{clone(reply), err, isProbe}:
+			default: // more copies than that are in flight only if they are repeated without evidence
+			}
 		}
 	}
-	s, failure := &n.replica.settings, errNoReply
-	transfer := time.Duration(len(request)) * time.Second / slowLinkBytes
-	deadline, timeout, backoff := time.Now().Add(limit+transfer), s.electionTimeout/4+transfer, time.Millisecond
-	var sendAt time.Time
+	s, began := &n.replica.settings, time.Now()
+	transit := time.Duration(o.bytesAhead) * time.Second / slowLinkBytes
+	if s.reportsLosses {
+		transit = time.Duration(o.bytesAhead) * time.Second / reportedLinkBytes
+	}
+	deadline, timeout, backoff := began.Add(o.limit+transit), s.electionTimeout/4+2*o.roundTrip, time.Millisecond
+	failure, failures, isLost, dueAt := errNoReply, 0, true, began
 	timer := time.NewTimer(s.heartbeat)
 	defer timer.Stop()
 	for {
-		if now := time.Now(); !now.Before(sendAt) {
-			n.sendRequest(to, clone(request), done)
-			sendAt = now.Add(timeout)
+		if now := time.Now(); !now.Before(dueAt) {
+			if isLost || len(o.request) < shortRequest {
+				n.sendRequest(o.to, clone(o.request), report(false))
+			} else if !s.reportsLosses {
+				n.sendProbeAfter(o.to, report(true))
+			}
+			isLost, dueAt = false, now.Add(timeout)
 		}
-		timer.Reset(max(min(time.Until(sendAt), s.heartbeat), time.Nanosecond))
+		timer.Reset(max(min(time.Until(dueAt), s.heartbeat), time.Nanosecond))
 		select {
-		case result := <-results:
-			if result.err == nil && accept(result.reply) {
+		case result := <-outcomes:
+			now := time.Now()
+			switch {
+			case result.isProbe && result.err == nil && !isLost:
+				// The probe may have overtaken the request, so each further copy gets more time.
+				isLost, dueAt, timeout = true, now.Add(s.heartbeat), 2*timeout
+				continue
+			case result.isProbe:
+				continue
+			case result.err == nil && o.accept(result.reply):
 				return nil
-			} else if result.err != nil {
+			case result.err != nil:
 				failure = result.err
 			}
-			if soon := time.Now().Add(backoff); soon.Before(sendAt) {
-				sendAt, backoff = soon, min(4*backoff, timeout)
+			if failures++; failures > 1 && now.Sub(began) >= o.limit {
+				return o.failed(failure)
+			}
+			if now.Add(transit).After(deadline) {
+				deadline = now.Add(transit)
+			}
+			if isLost = true; now.Add(backoff).Before(dueAt) {
+				dueAt, backoff = now.Add(backoff), min(4*backoff, timeout)
 			}
 		case <-timer.C:
-			if !time.Now().Before(deadline) || isObsolete() {
-				return fmt.Errorf("server %d: %v", to, failure) // not wrapped: it may be any error of the receiver
+			if !time.Now().Before(deadline) || o.isObsolete() {
+				return o.failed(failure)
 			}
 		case <-ctx.Done():
 			return ctx.Err()
@@ -65,6 +114,24 @@ func (n *Node) exchange(ctx context.Context, to uint64, request []byte, limit ti
 			return n.locked(nil) // the reason why it has stopped
 		}
 	}
+}
+
+// failed does not wrap the cause, which may be any error of the receiver.
+func (o *outgoing) failed(cause error) error { return fmt.Errorf("server %d: %v", o.to, cause) }
+
+// sendProbeAfter sends a probe, whose reply shows that the link has carried what was sent before it.
+func (n *Node) sendProbeAfter(to uint64, done func(reply []byte, err error)) {
+	if probe, err := n.newProbe(to); err == nil {
+		n.sendRequest(to, probe, done)
+	}
+}
+
+func (n *Node) newProbe(to uint64) (probe []byte, err error) {
+	err = n.locked(func(r *replica) (err error) {
+		probe, err = r.core.Probe(to)
+		return err
+	})
+	return probe, err
 }
 
 func (n *Node) sendRequest(to uint64, request []byte, done func(reply []byte, err error)) {
@@ -77,26 +144,23 @@ func (n *Node) sendRequest(to uint64, request []byte, done func(reply []byte, er
 	}
 }
 
-// hello opens a session at a server. The reply names its cluster and its leader. The error is an
-// ErrUnsupported if the server runs an earlier version.
+// hello opens a session at a server. The reply names its cluster and its leader, and has its applied
+// index and its obstacle to leading. The error is an ErrUnsupported if the server runs an earlier version.
 func (n *Node) hello(ctx context.Context, to uint64, isObsolete func() bool) (welcome forward.Message, err error) {
-	var probe []byte
-	err = n.locked(func(r *replica) (err error) {
-		probe, err = r.core.Probe(to)
-		return err
-	})
+	probe, err := n.newProbe(to)
 	if err != nil {
 		return welcome, err
 	}
 	isOld := false
-	err = n.exchange(ctx, to, forward.Hello(probe), n.replica.electionTimeout, isObsolete, func(reply []byte) (ok bool) {
+	accept := func(reply []byte) (ok bool) {
 		if welcome, ok = forward.Decode(reply); ok {
 			return welcome.From == to
 		}
 		info, err := core.Describe(reply)
 		isOld = err == nil && info.IsReply && info.From == to
 		return isOld
-	})
+	}
+	err = n.exchange(ctx, &outgoing{to: to, request: forward.Hello(probe), limit: n.replica.electionTimeout, isObsolete: isObsolete, accept: accept})
 	if isOld {
 		return welcome, fmt.Errorf("%w: upgrade server %d", ErrUnsupported, to)
 	}
@@ -125,6 +189,7 @@ func (n *Node) handleExchange(encoded []byte) ([]byte, error) {
 		case !forward.IsMessage(encoded):
 			reply = r.redirect()
 			reply.Session, reply.Indexes = r.forwarding.sessions.Open(), r.membersVersion()
+			reply.Applied, reply.HasApplied, reply.Text = r.applier.applied, true, r.obstacle()
 		case request.Cluster != 0 && r.identity.Cluster != 0 && request.Cluster != r.identity.Cluster:
 			return fmt.Errorf("%w: it comes from cluster %016x", ErrBadRequest, request.Cluster)
 		case ok && request.Kind == forward.Commands:

@@ -1,18 +1,15 @@
 package raft
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"os"
-	"path/filepath"
 	"strings"
 
-	"pontoon.dev/go-shim/internal/volume"
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
 // files makes the folder for snapshots, if there is to be one, and keeps other nodes away from it.
-func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *Stored) (*files, error) {
+func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *Stored) (*snapdir.Dir, error) {
 	if c.SnapshotDir == "" {
 		return nil, nil
 	}
@@ -22,60 +19,18 @@ func (c *Config) files(fsm FSM, transport Transport, storage Storage, stored *St
 	if _, ok := transport.(Fetcher); !ok {
 		return nil, fmt.Errorf("%w: SnapshotDir is set, and the Transport does not implement Fetcher", ErrConfig)
 	}
-	err := makeDir(c.SnapshotDir)
-	if err != nil {
+	snapshotBytes := c.settings().snapshotBytes
+	dir, err := snapdir.Open(c.SnapshotDir, max(sum(snapshotBytes, snapshotBytes), defaultSnapshotBytes))
+	if err == snapdir.ErrLocked {
+		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each node its own directory, even within one process", ErrConfig, c.SnapshotDir)
+	} else if err != nil {
 		return nil, fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
-	f := &files{folder: c.SnapshotDir}
-	if f.own, err = os.Open(f.folder); err != nil {
-		return nil, fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
-	}
-	if !lock(f.own) {
-		f.own.Close()
-		return nil, fmt.Errorf("%w: SnapshotDir: another node uses %s: give each node its own directory, even within one process", ErrConfig, f.folder)
-	}
-	if err := c.checkLogExists(f.folder, storage, stored); err != nil {
-		f.close()
+	if err := c.checkLogExists(dir.Path, storage, stored); err != nil {
+		dir.Close()
 		return nil, err
 	}
-	if err := tidy(f.folder); err != nil {
-		f.close()
-		return nil, fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
-	}
-	return f, nil
-}
-
-// makeDir creates a directory and its parents, and makes their names durable. Otherwise a crash
-// could lose a snapshot whose log entries are already deleted.
-func makeDir(path string) error {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return err
-	}
-	parent := filepath.Dir(path)
-	if _, err := os.Stat(parent); errors.Is(err, os.ErrNotExist) && parent != path {
-		if err := makeDir(parent); err != nil {
-			return err
-		}
-	}
-	if err := os.MkdirAll(path, 0o700); err != nil {
-		return err
-	}
-	// An existing directory may come from a process that crashed before this sync.
-	if err := syncDir(parent); err != nil && !errors.Is(err, os.ErrPermission) {
-		return err
-	}
-	return nil
-}
-
-// syncDir makes the entries of a directory durable.
-func syncDir(path string) error {
-	dir, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer dir.Close()
-	return volume.Of(path).Sync(dir)
+	return dir, nil
 }
 
 // VolatileStorage is a Storage whose content is lost when the process exits, such as
@@ -114,14 +69,6 @@ func (c *Config) checkLogExists(dir string, storage Storage, stored *Stored) err
 	return nil
 }
 
-// close lets other nodes have the folder.
-func (f *files) close() {
-	if f != nil {
-		unlock(f.own)
-		f.own.Close()
-	}
-}
-
 // checkForm refuses to take a file's name for the state, or the state for a file's name.
 func (c *Config) checkForm(stored *StoredSnapshot) error {
 	if stored.Index == 0 || c.Profile == ProfileLab || isCheckpoint(stored.Data) {
@@ -131,39 +78,8 @@ func (c *Config) checkForm(stored *StoredSnapshot) error {
 	if err != nil {
 		return err
 	}
-	if _, err := decodeReference(state); (err == nil) != (c.SnapshotDir != "") {
+	if (snapdir.Decode(state) != nil) != (c.SnapshotDir != "") {
 		return errForm
 	}
 	return nil
-}
-
-// tidy removes the snapshots that a crash has left unfinished. To make one shows that the folder can be written to.
-func tidy(folder string) error {
-	probe, err := os.OpenFile(filepath.Join(folder, unfinished), os.O_CREATE|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	probe.Close()
-	files, err := os.ReadDir(folder)
-	for _, file := range files {
-		if strings.HasSuffix(file.Name(), unfinished) {
-			err = errors.Join(err, os.Remove(filepath.Join(folder, file.Name())))
-		}
-	}
-	return err
-}
-
-// whileOpen closes a file when the node ends, so that whoever reads or writes it stops. The
-// context ends then, too; the function that is returned ends both.
-func (n *Node) whileOpen(file *os.File) (context.Context, func()) {
-	ctx, cancel := context.WithCancel(context.Background())
-	go func() {
-		select {
-		case <-n.replica.done:
-			file.Close()
-			cancel()
-		case <-ctx.Done():
-		}
-	}()
-	return ctx, cancel
 }

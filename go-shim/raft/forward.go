@@ -49,16 +49,30 @@ func (n *Node) forward(ctx context.Context, command []byte, err error) (Result, 
 			}
 		}
 		var call *forward.Call
-		if ended := n.locked(func(r *replica) (err error) { call, err = n.enqueue(command); return err }); ended != nil {
+		var term uint64
+		ended := n.locked(func(r *replica) (err error) {
+			call, err = n.enqueue(command)
+			term = r.state.Term
+			return err
+		})
+		if ended != nil {
 			return Result{}, ended
-		}
-		if call != nil {
-			result, err = n.awaitForwarded(ctx, call)
-		} else {
+		} else if call == nil {
 			result, err = n.propose(ctx, command, false)
+			continue
+		}
+		// Waiting for a slow link is not waiting for a leader.
+		if result, err = n.awaitForwarded(ctx, call); err != nil && !time.Now().Before(deadline) && n.hasLostLeaderOf(term) {
+			deadline = time.Now().Add(forwardTimeouts * r.electionTimeout)
 		}
 	}
 	return result, err
+}
+
+// hasLostLeaderOf reports whether this server no longer follows the leader of a term.
+func (n *Node) hasLostLeaderOf(term uint64) bool {
+	state := n.State()
+	return state.Term != term || !state.HasLeader
 }
 
 // enqueue gives a command to the forwarder. It returns nil if no other server is the leader. The
@@ -167,26 +181,34 @@ func (n *Node) startBatch(header forward.Message, state *core.State) {
 		return
 	}
 	f.sentAt = time.Now()
-	n.spawn(func() { n.forwardBatch(batch, request, header.Session, state) })
+	roundTrip := f.roundTrip
+	n.spawn(func() { n.forwardBatch(batch, request, header.Session, state, roundTrip) })
 }
 
 // forwardBatch sends one batch and waits for its receipt.
-func (n *Node) forwardBatch(batch *forward.Batch, request []byte, session uint64, state *core.State) {
+func (n *Node) forwardBatch(batch *forward.Batch, request []byte, session uint64, state *core.State, roundTrip time.Duration) {
 	r := n.replica
 	f, began := &r.forwarding, time.Now()
 	var receipt forward.Message
-	err := n.exchange(context.Background(), state.Leader, request, forwardTimeouts*r.electionTimeout,
-		func() bool { return f.calls.IsObsolete(batch) },
-		func(reply []byte) (ok bool) {
+	err := n.exchange(context.Background(), &outgoing{
+		to: state.Leader, request: request, limit: forwardTimeouts * r.electionTimeout, bytesAhead: batch.BytesAhead, roundTrip: roundTrip,
+		isObsolete: func() bool {
+			n.mu.Lock()
+			defer n.mu.Unlock()
+			return r.isStranded() || f.calls.IsObsolete(batch)
+		},
+		accept: func(reply []byte) (ok bool) {
 			receipt, ok = forward.Decode(reply)
 			return ok && receipt.Status != forward.Unknown
-		})
+		},
+	})
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	defer signal(f.ended)
 	r.notify() // Shutdown waits for these calls
 	if err == nil {
 		f.roundTrip = time.Since(began)
+		f.calls.Adapt(batch, f.roundTrip, r.electionTimeout/2)
 	} else if f.header.Session == session {
 		f.header.Term = 0 // the next batch gets a new session
 	}
@@ -222,10 +244,14 @@ func (r *replica) appendForwarded(request *forward.Message) (receipt forward.Mes
 	return receipt
 }
 
-// failStrandedCommands fails the forwarded commands that wait for their entries on a server that
-// has lost its leader for longer than an election takes.
+// isStranded reports whether this server has lost its leader for longer than an election takes.
+func (r *replica) isStranded() bool {
+	return !r.state.HasLeader && time.Since(r.timer.started)-r.health.leaderLostAt >= 2*r.electionTimeout
+}
+
+// failStrandedCommands fails the forwarded commands that wait for their entries on a stranded server.
 func (r *replica) failStrandedCommands() {
-	if !r.state.HasLeader && r.timer.elapsed-r.health.leaderLostAt >= 2*r.electionTimeout {
+	if r.isStranded() {
 		r.forwarding.calls.FailPlaced(ErrLeadershipLost)
 	}
 }

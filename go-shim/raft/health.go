@@ -27,9 +27,9 @@ var (
 	// ErrApplyStalled: the FSM has been busy with one batch of entries, or with one snapshot, for
 	// more than two election timeouts.
 	ErrApplyStalled = errors.New("raft: state machine is stalled")
-	// ErrBehind reports that this server's state machine is out of date. Either the server is
-	// waiting for a snapshot file from the leader, or it has not yet applied an entry that was
-	// committed more than two election timeouts ago.
+	// ErrBehind reports that this server's state machine is out of date. The server has not caught
+	// up since it started, is waiting for a snapshot from the leader, or has not yet applied an entry
+	// that was committed more than two election timeouts ago.
 	ErrBehind = errors.New("raft: server is far behind the leader")
 )
 
@@ -37,8 +37,9 @@ var (
 // with a warning needs attention, but can still serve clients.
 var (
 	// ErrSnapshotFailed reports that the latest snapshot file could not be written, or is corrupt.
-	// The log keeps growing while no snapshot can be written. The node retries every 10 seconds, but
-	// a follower can replace a corrupt file only after the next command. The error wraps the cause.
+	// The log keeps growing while no snapshot can be written. While it needs one, the node retries
+	// after 10 seconds, or after as long as the attempt took. A follower can replace a corrupt file
+	// only after the next command. The error wraps the cause.
 	ErrSnapshotFailed = errors.New("raft: snapshot failed")
 	// ErrCertificate is a warning from Health that this server's TLS certificate expires soon or has
 	// expired.
@@ -76,9 +77,13 @@ func (n *Node) checkCertificate() (time.Time, error) {
 // warnings, and the message gives the cause and remedy of each.
 //
 // A fault means that the server cannot serve clients. The faults are ErrDiskHangs, ErrApplyStalled,
-// ErrNoLeader, ErrLeaderUnreachable, ErrIdentity, ErrNotAdmitted, ErrBehind and ErrNotCommitting. A
+// ErrNoLeader, ErrLeaderUnreachable, ErrIdentity, ErrNotAdmitted, ErrBehind and ErrNotCommitting, and
+// also ErrOverloaded if the log has reached its limit, and ErrStorage if its files have vanished. A
 // fault is detected within four election timeouts, even in an idle cluster. If it persists, it is
 // also logged once.
+//
+// After a start, a server reports ErrBehind until it has restored its state and applied what the
+// leader had committed. In a rolling restart, wait for that before you stop the next server.
 //
 // A warning does not keep the server from serving clients. The warnings are ErrSnapshotFailed,
 // ErrCertificate, ErrForeignCluster and ErrMembersDiffer.
@@ -119,6 +124,9 @@ func (r *replica) faults() []error {
 	now := time.Since(r.timer.started)
 	r.sampleCommits(now)
 	var faults []error
+	if err := r.logError(); err != nil {
+		faults = append(faults, err)
+	}
 	if saving := r.savingFor(); saving > r.electionTimeout {
 		faults = append(faults, fmt.Errorf("%w: it began %v ago: check the disk", ErrDiskHangs, rounded(saving)))
 	}

@@ -133,10 +133,11 @@ func (n *Node) joinThrough(ctx context.Context, self, member Member, mayRedirect
 	request := (&forward.Message{Kind: forward.Join, From: self.ID, Cluster: own, Session: welcome.Session, Member: forward.Member(self)}).Encode()
 	for wait := changePause; ; wait = min(2*wait, n.replica.heartbeat) {
 		var reply forward.Message
-		err := n.exchange(ctx, member.ID, request, n.replica.electionTimeout, never, func(encoded []byte) (ok bool) {
+		accept := func(encoded []byte) (ok bool) {
 			reply, ok = forward.Decode(encoded)
 			return ok
-		})
+		}
+		err := n.exchange(ctx, &outgoing{to: member.ID, request: request, limit: n.replica.electionTimeout, isObsolete: never, accept: accept})
 		switch {
 		case err != nil && err == ctx.Err():
 			return true, pendingError(err, member.ID, self)

@@ -53,13 +53,17 @@ func (ls links) cause(id uint64) string {
 func (n *Node) onResult(to, id uint64, kind core.MessageKind, reply []byte, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	n.takeResult(to, id, kind, reply, err)
+}
+
+// takeResult reports whether the core has accepted a reply. The caller holds mu.
+func (n *Node) takeResult(to, id uint64, kind core.MessageKind, reply []byte, err error) (isReceived bool) {
 	r := n.replica
 	if r.err != nil {
-		return
+		return false
 	}
 	now := r.now()
 	var step core.Step
-	isReceived := false
 	if err == nil {
 		step, err = r.core.Receive(now, 0, reply)
 		isReceived = err == nil || fatal(err)
@@ -78,6 +82,7 @@ func (n *Node) onResult(to, id uint64, kind core.MessageKind, reply []byte, err 
 		step, err = r.core.Undelivered(now, to, id)
 	}
 	r.advance(step, err)
+	return isReceived
 }
 
 // explainFailure adds the cause if the transport lacks an address that the node has but cannot pass

@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
 // Node is one server of a cluster. Its methods may be called from any goroutine. The state machine
@@ -17,7 +18,7 @@ type Node struct {
 	fsm       FSM
 	storage   Storage
 	transport Transport
-	files     *files // nil unless snapshots are files
+	files     *snapdir.Dir // nil unless snapshots are files
 
 	// mu guards replica. Only methods of Node take it, and none of them holds it while it
 	// waits or calls the FSM, the storage, the transport or the logger.
@@ -30,6 +31,8 @@ type Node struct {
 	routes *routes
 
 	batchFSM BatchFSM // fsm, or nil
+
+	snapshotWriter *snapshotWriter // the latest one; only the applier uses the field
 }
 
 // New creates a node and starts it. The node resumes from the state in the storage, or begins as a
@@ -70,17 +73,17 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 		return nil, err
 	}
 	if err := durable.replaceMissingFile(fsm, files, &stored); err != nil {
-		files.close()
+		files.Close()
 		return nil, err
 	}
 	machine, err := core.Make(c, stored.core(), 0)
 	if err != nil {
-		files.close()
-		return nil, makeError(err)
+		files.Close()
+		return nil, config.explainRejection(&durable, &stored, makeError(err))
 	}
 	n := newNode(&config, fsm, storage, transport, machine, files)
 	n.mu.Lock()
-	n.replica.durable = durable
+	n.replica.durable, n.replica.snapshots.tailBytes = durable, uint64(c.LogTailBytes)
 	_, isSaver := fsm.(Saver)
 	n.replica.warnings.lacksSnapshotDir = isSaver && files == nil && n.replica.isService
 	snapshot, err := n.replica.load(&config, &stored)
@@ -91,7 +94,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	n.mu.Unlock()
 	if err != nil {
 		machine.Free()
-		files.close()
+		files.Close()
 		return nil, err
 	}
 	n.setAddresses(addresses)
@@ -104,7 +107,7 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	return n, nil
 }
 
-func newNode(config *Config, fsm FSM, storage Storage, transport Transport, machine machine, files *files) *Node {
+func newNode(config *Config, fsm FSM, storage Storage, transport Transport, machine machine, files *snapdir.Dir) *Node {
 	n := &Node{fsm: fsm, storage: storage, transport: transport, files: files}
 	n.routes = &routes{addresses: book{}, onTrial: map[uint64]bool{}}
 	n.replica = newReplica(config, machine, files)
@@ -112,7 +115,14 @@ func newNode(config *Config, fsm FSM, storage Storage, transport Transport, mach
 		n.replica.applier.batchBytes = batchBytes
 	}
 	n.replica.timer.callback = n.onTimer
-	n.replica.spawn = n.spawn
+	n.replica.spawn, n.replica.stepDown = n.spawn, n.stepDown
+	n.replica.reportsLosses = deliveryOf(transport) == core.DeliveryReported
+	if _, ok := storage.(fileChecker); ok || files != nil {
+		n.replica.disk.check = n.checkDisk
+	}
+	if files != nil {
+		files.Reclaim = n.reclaim
+	}
 	return n
 }
 

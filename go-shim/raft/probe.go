@@ -59,11 +59,7 @@ func (n *Node) probe(ctx context.Context, ids []uint64, isTrial bool, limit time
 }
 
 func (n *Node) sendProbe(id uint64, isTrial bool, results chan<- probeResult) error {
-	var request []byte
-	err := n.locked(func(r *replica) (err error) {
-		request, err = r.core.Probe(id)
-		return err
-	})
+	request, err := n.newProbe(id)
 	if err != nil {
 		return err
 	}

@@ -20,6 +20,8 @@ const evidenceTimeouts = 3
 // healthState is the evidence of serving. Its times are durations since the node started.
 type healthState struct {
 	check        alarm
+	followUp     alarm
+	catchUp      catchUp
 	hasLeader    bool
 	leaderLostAt time.Duration
 	graceAt      time.Duration // when a new leader last got time to give evidence
@@ -61,6 +63,13 @@ func (r *replica) noteLeader() {
 	if r.addLinks(); !h.hasLeader {
 		return
 	}
+	if r.state.Role == core.Leader {
+		r.takeover.firstIndex, h.catchUp.target = r.state.LastIndex, applyTarget{}
+		r.noteCommitted(r.state.LastIndex)
+		h.followUp = alarmIn(milliseconds(now), r.electionTimeoutMin/2)
+	} else if !h.catchUp.isDone {
+		h.catchUp.target, h.followUp = applyTarget{}, alarmIn(milliseconds(now), 0)
+	}
 	r.sampleCommits(now)
 	r.reads.pause = 0
 	r.repeatReadSoon()
@@ -86,6 +95,7 @@ func (r *replica) noteReadIndex(id, index uint64) {
 		h.confirmedAt = max(h.confirmedAt, h.requestedAt[at])
 		h.requestedAt = slices.Delete(h.requestedAt, 0, at+1)
 	}
+	r.noteCommitted(index)
 	if last := len(h.targets) - 1; index > r.applier.applied && (last < 0 || now-h.targets[last].at >= r.electionTimeout/2) {
 		h.targets = append(h.targets, applyTarget{index, now})
 	}
@@ -124,6 +134,8 @@ func (r *replica) progressError(now time.Duration) error {
 	case now-h.committedAt > limit:
 		return fmt.Errorf("%w: index %d has waited for %v%s: check the voters' disks, and that the network from server %d carries long messages",
 			ErrNotCommitting, s.CommitIndex+1, rounded(now-h.committedAt), r.describeSilent(), s.Leader)
+	case !h.catchUp.isDone:
+		return r.catchUpError()
 	}
 	return nil
 }
@@ -161,7 +173,15 @@ func (r *replica) checkHealth() {
 	r.extendLogForSnapshot()
 	r.failStrandedCommands()
 	r.forwarding.joins.expire(r.timer.elapsed - 2*r.electionTimeout)
+	r.checkTransfers()
+	for _, t := range r.snapshots.transfers {
+		t.goal = r.state.LastIndex
+	}
+	r.checkDownload()
+	r.startDiskCheck()
+	r.checkTakeover()
 	if r.durable.isEnabled {
+		r.checkDeferred()
 		r.checkSnapshotSoon() // a checkpoint may have waited for time to pass, or for a follower
 	}
 	faults := r.faults()
@@ -169,7 +189,7 @@ func (r *replica) checkHealth() {
 		return
 	}
 	r.logFaults(faults)
-	if r.timer.elapsed-h.confirmedAt >= r.electionTimeout/2 {
+	if r.timer.elapsed-h.confirmedAt >= r.electionTimeout/2 || !h.catchUp.isDone {
 		r.startCheckRead()
 	}
 }

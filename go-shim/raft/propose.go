@@ -153,8 +153,14 @@ func (r *replica) admit() error {
 		r.counters.Overloaded++
 		return fmt.Errorf("%w: %d bytes of commands are not applied yet and Config.MaxBacklogBytes is %d: retry later",
 			ErrOverloaded, p.bytes(), r.backlogBytesMax)
+	case r.state.Role != core.Leader:
+		return nil
 	}
-	return nil
+	err := r.logError()
+	if errors.Is(err, ErrOverloaded) {
+		r.counters.Overloaded++
+	}
+	return err
 }
 
 func (r *replica) propose(command []byte, call *pending.Call) error {

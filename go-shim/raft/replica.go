@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"fmt"
 	"log/slog"
 	"math"
@@ -9,6 +10,7 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/observer"
 	"pontoon.dev/go-shim/internal/pending"
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
 // machine is a Raft core. It is not safe for concurrent use.
@@ -33,6 +35,7 @@ type machine interface {
 	Read(nowMS, read uint64) (core.Step, error)
 	Reads() ([]core.Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *core.Snapshot) (core.Step, error)
+	SetLogTail(bytes uint64) error
 	Identity() (core.Identity, error)
 	Probe(to uint64) ([]byte, error)
 	CheckProbe(to uint64, reply []byte) (core.Probed, error)
@@ -49,6 +52,7 @@ type replica struct {
 	observer *observer.Node
 	log      *logQueue
 	spawn    func(task func()) // Node.spawn
+	stepDown func()            // Node.stepDown
 
 	state    core.State    // as of the latest refresh
 	identity core.Identity // as of its latest change
@@ -68,21 +72,25 @@ type replica struct {
 	links     links
 	durable   durableState
 	warnings  configWarnings
+	disk      diskState
+	takeover  takeover
 
 	forwarding forwarding
 }
 
 // lifetime tracks whether a node runs and which goroutines still use its core.
 type lifetime struct {
-	err        error         // why the node stopped; nil while it runs
-	done       chan struct{} // closed when err is set
+	err        error           // why the node stopped; nil while it runs
+	done       chan struct{}   // closed when err is set
+	ctx        context.Context // ends then, too
+	cancel     context.CancelCauseFunc
 	references int           // the last release frees the core
 	released   chan struct{} // closed by the last release
 	changed    chan struct{} // closed by notify; nil if no call of Node.await waits
 }
 
 // newReplica returns a replica with two references: one that stop releases, and one for the caller.
-func newReplica(config *Config, machine machine, files *files) *replica {
+func newReplica(config *Config, machine machine, files *snapdir.Dir) *replica {
 	r := &replica{
 		settings: config.settings(),
 		lifetime: lifetime{done: make(chan struct{}), references: 2, released: make(chan struct{})},
@@ -94,7 +102,8 @@ func newReplica(config *Config, machine machine, files *files) *replica {
 	r.applier.wake, r.applier.batchBytes = make(chan struct{}, 1), applyBytes
 	r.requests.waiting = map[uint64]*request{}
 	r.reads.id = uint64(time.Now().UnixNano()) // IDs from before a restart are not reused
-	r.snapshots.files = files
+	r.ctx, r.cancel = context.WithCancelCause(context.Background())
+	r.snapshots = snapshotState{files: files, transfers: map[uint64]*transfer{}, uploads: map[*upload]bool{}}
 	r.addresses = addressState{self: config.ID, applied: book{}, data: book{}, proposed: map[uint64]proposedAddress{}}
 	return r
 }
@@ -110,7 +119,9 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 	if len(stored.WholeState) > 0 {
 		snapshot.Data = stored.WholeSnapshot
 	}
-	r.snapshots.setStored(snapshot.Index, snapshot.Data)
+	if r.snapshots.setStored(snapshot.Index, snapshot.Data); r.durable.dropped != "" {
+		r.snapshots.name = ""
+	}
 	if r.isService && snapshot.Index > 0 {
 		addresses, _, err := unwrap(snapshot.Data)
 		if err == nil {
@@ -121,6 +132,8 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 	}
 	if snapshot.Index == 0 || config.NoSnapshotRestoreOnStart {
 		r.applier.applied, snapshot = snapshot.Index, nil
+	} else {
+		r.applier.restoring = snapshot.Index
 	}
 	r.addresses.propose(1, stored.Entries)
 	r.updateMembers()
@@ -179,6 +192,8 @@ func (r *replica) refresh() {
 	isChanged := state.Term != old.Term || state.Role != old.Role || state.HasLeader != old.HasLeader || state.Leader != old.Leader
 	r.state = state
 	if isChanged {
+		clear(r.snapshots.transfers)
+		clear(r.durable.deferred)
 		r.failOrphanedProposals()
 		r.updateLeader()
 		r.noteLeader()
@@ -233,6 +248,7 @@ func (r *replica) stop(cause error) {
 	}
 	r.err = cause
 	close(r.done) // first, so that a caller that gets the error finds it closed
+	r.cancel(cause)
 	if cause != ErrClosed {
 		r.observer.Died(cause)
 		r.logLater(slog.LevelError, "raft: node died", "error", cause)
@@ -258,7 +274,7 @@ func (r *replica) retain() { r.references++ }
 func (r *replica) release() {
 	if r.references--; r.references == 0 {
 		r.core.Free()
-		r.snapshots.files.close()
+		r.snapshots.files.Close()
 		close(r.released)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"path/filepath"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/snapdir"
 	"pontoon.dev/go-shim/internal/wire"
 )
 
@@ -96,7 +97,7 @@ func restoreBytes(state *BackupReader) ([]byte, error) {
 
 // restoreFile makes the state a durable snapshot file. It returns the encoded reference and the path.
 func restoreFile(state *BackupReader, dir string) (encoded []byte, path string, err error) {
-	if err := makeDir(dir); err != nil {
+	if err := snapdir.MakeDir(dir); err != nil {
 		return nil, "", fmt.Errorf("%w: SnapshotDir: %w", ErrConfig, err)
 	}
 	entries, err := os.ReadDir(dir)
@@ -117,12 +118,12 @@ func restoreFile(state *BackupReader, dir string) (encoded []byte, path string, 
 	if _, err := io.Copy(file, state); err != nil {
 		return nil, "", err
 	}
-	ref := &reference{size: uint64(state.Info.StateBytes), digest: state.digest.Sum(nil)}
-	ref.name = fmt.Sprintf(snapshotName, state.Info.Index, ref.digest[:8])
-	path = filepath.Join(dir, ref.name)
-	if err := errors.Join(file.Sync(), os.Rename(file.Name(), path), syncDir(dir)); err != nil {
+	ref := &snapdir.Reference{Size: uint64(state.Info.StateBytes), Digest: state.digest.Sum(nil)}
+	ref.Name = snapdir.Name(state.Info.Index, ref.Digest)
+	path = filepath.Join(dir, ref.Name)
+	if err := errors.Join(file.Sync(), os.Rename(file.Name(), path), snapdir.SyncDir(dir)); err != nil {
 		os.Remove(path)
 		return nil, "", fmt.Errorf("raft: restoring the snapshot file: %w", err)
 	}
-	return ref.encode(), path, nil
+	return ref.Encode(), path, nil
 }

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"context"
 	"errors"
 	"fmt"
 
@@ -50,8 +51,8 @@ func (rs *requests) complete(id uint64, reply []byte, err error) {
 // reply to send back. It returns only when the state changes that the reply acknowledges are
 // durable. After an error there is no reply. ErrBadRequest means that the bytes are not a valid
 // request. Other errors mean that the node has stopped, that 256 requests are already waiting for
-// storage, or that a snapshot could not be fetched. Handle does not retain the request, and the
-// caller owns the reply.
+// storage, that the log is full or has lost its files, or that a snapshot could not be fetched.
+// Handle does not retain the request, and the caller owns the reply.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
 	return n.handleInOrder(request, func() {})
 }
@@ -73,33 +74,46 @@ func (n *Node) handleInOrder(request []byte, admitted func()) (reply []byte, err
 		admitted()
 		return n.handleExchange(request)
 	}
-	address, isFile, request := introduced(request)
-	if isFile && n.files == nil {
+	envelope, request := openEnvelope(request)
+	if envelope.isFile && n.files == nil {
 		admitted()
 		n.delayAfterFailedFetch(errForm)
 		return nil, errForm
 	}
-	reply, err = n.handle(request, false, admitted)
-	if err != core.ErrSnapshot {
+	switch reply, err = n.handle(request, nil, admitted); {
+	case errors.Is(err, ErrOverloaded): // the leader would repeat the entries immediately
+		if err := n.awaitBriefly(context.Background(), func(r *replica) bool { return !r.isLogFull() }); err != nil {
+			return nil, err
+		}
+		return n.handle(request, nil, admitted)
+	case err != core.ErrSnapshot:
 		return reply, err
 	}
-	if err := n.fetch(request, address); err != nil {
+	announced, err := decodeAnnouncement(envelope, request)
+	if err == nil && n.files == nil {
+		err = errForm
+	}
+	if err != nil {
 		n.delayAfterFailedFetch(err)
 		return nil, err
 	}
-	return n.handle(request, true, admitted)
+	fetched, err := n.fetch(announced)
+	if err != nil {
+		return nil, err
+	}
+	return n.handle(request, fetched, admitted)
 }
 
-// handle passes a request to the core and waits for the reply. isFetched is true if the request
-// announces a snapshot whose file has arrived.
+// handle passes a request to the core and waits for the reply. If the request announces a
+// snapshot, fetched is the download that has completed for it, or nil.
 //
 // This is the one inline fast path. If the writer of a follower is idle, the caller writes the one
 // batch that holds its reply. It would wait for that write anyway, and it saves two goroutine
 // switches: without it, BenchmarkPropose1 takes about a sixth more CPU time.
-func (n *Node) handle(message []byte, isFetched bool, admitted func()) ([]byte, error) {
+func (n *Node) handle(message []byte, fetched *download, admitted func()) ([]byte, error) {
 	req := &request{message: message}
 	n.mu.Lock()
-	b, err := n.replica.receive(req, isFetched)
+	b, err := n.replica.receive(req, fetched)
 	n.mu.Unlock()
 	admitted()
 	if err != nil {
@@ -120,7 +134,7 @@ func (n *Node) handle(message []byte, isFetched bool, admitted func()) ([]byte, 
 }
 
 // receive passes a request to the core. It returns the batch that the caller must write, or nil.
-func (r *replica) receive(req *request, isFetched bool) (*batch, error) {
+func (r *replica) receive(req *request, fetched *download) (*batch, error) {
 	if r.err != nil {
 		return nil, r.err
 	}
@@ -128,11 +142,17 @@ func (r *replica) receive(req *request, isFetched bool) (*batch, error) {
 	if len(rs.waiting) >= requestsMax {
 		return nil, errBusy
 	}
+	if err := r.checkEntries(req.message); err != nil {
+		return nil, err
+	}
+	if fetched != nil && fetched != r.snapshots.download { // its file may be gone
+		return nil, errDownloadEnded
+	}
 	rs.lastID++
 	var step core.Step
 	var err error
-	if isFetched {
-		step, err = r.core.ReceiveSnapshot(r.now(), rs.lastID, req.message, nil)
+	if fetched != nil {
+		step, err = r.core.ReceiveSnapshot(r.now(), rs.lastID, req.message, &fetched.snapshot)
 	} else {
 		step, err = r.core.Receive(r.now(), rs.lastID, req.message)
 	}

@@ -12,9 +12,9 @@ import (
 
 // Shutdown closes the node gracefully, so that the cluster does not wait for an election timeout.
 // It rejects new commands with ErrNotLeader and waits, for at most an election timeout, until the
-// accepted ones are applied. A leader then transfers leadership to the most up-to-date voter that
-// it can reach, tries the other reachable voters if that fails, and waits until it knows the new
-// leader. The transport must keep running until Shutdown returns.
+// accepted ones are applied. A leader then transfers leadership to the first voter that is ready
+// to serve (see TransferLeadership), tries the others if that fails, and waits until it knows the
+// new leader. The transport must keep running until Shutdown returns.
 //
 // Shutdown stops the node even if it returns an error. It returns ErrNotTransferred if this server
 // was the leader and none of the other voters took over. Like Close, it also returns any error that
@@ -49,17 +49,24 @@ func (n *Node) resign(ctx context.Context) error {
 		return err
 	}
 	var targets []uint64
+	var applied uint64
 	err = n.locked(func(r *replica) (err error) {
 		targets, err = r.transferTargets()
+		applied = r.applier.applied
 		return err
 	})
 	if len(targets) == 0 {
 		return err
 	}
-	for _, target := range targets {
-		if err = n.TransferLeadership(ctx, target); err == nil || errors.Is(err, ErrNotLeader) {
+	for len(targets) > 0 {
+		var target uint64
+		if target, err = n.awaitReady(ctx, targets, applied); err != nil {
 			break
 		}
+		if err = n.transferTo(ctx, target); err == nil || errors.Is(err, ErrNotLeader) {
+			break
+		}
+		targets = slices.DeleteFunc(targets, func(id uint64) bool { return id == target })
 	}
 	if err != nil && !errors.Is(err, ErrNotLeader) {
 		return err

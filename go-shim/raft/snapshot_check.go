@@ -8,6 +8,8 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
 // CheckSnapshot verifies the snapshot file that a stopped server would load at its next start, and
@@ -45,11 +47,11 @@ const remedy = "keep this server's files, which may be the last copy: if the oth
 
 // openChecked opens the snapshot file that an encoded reference names.
 func openChecked(dir string, encoded []byte) (*checked, error) {
-	ref, err := decodeReference(encoded)
-	if err != nil {
-		return nil, err
+	ref := snapdir.Decode(encoded)
+	if ref == nil {
+		return nil, errForm
 	}
-	file, err := os.Open(filepath.Join(dir, ref.name))
+	file, err := os.Open(filepath.Join(dir, ref.Name))
 	if err != nil {
 		return nil, fmt.Errorf("%w: the log refers to a snapshot that is not there: %w: restore the file; %s", ErrCorrupt, err, remedy)
 	}
@@ -61,7 +63,7 @@ type checked struct {
 	file   *os.File
 	digest hash.Hash
 	size   uint64
-	ref    *reference
+	ref    *snapdir.Reference
 }
 
 // Read implements io.Reader.
@@ -76,7 +78,7 @@ func (c *checked) Read(b []byte) (int, error) {
 }
 
 func (c *checked) isWhole() bool {
-	return c.size == c.ref.size && bytes.Equal(c.digest.Sum(nil), c.ref.digest)
+	return c.size == c.ref.Size && bytes.Equal(c.digest.Sum(nil), c.ref.Digest)
 }
 
 func (c *checked) damaged() error {

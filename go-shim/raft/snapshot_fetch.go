@@ -1,114 +1,154 @@
 package raft
 
 import (
-	"bytes"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"log/slog"
-	"os"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
-	"pontoon.dev/go-shim/internal/wire"
+	"pontoon.dev/go-shim/internal/snapdir"
 )
 
-// introduction is the first byte of a request that announces a snapshot file. The sender's
-// address follows, because the receiver may know only earlier members. Other requests begin with
-// their version.
-const introduction = wire.Announcement
+// A follower has at most one download. It belongs to the replica, not to the request that began it,
+// so it outlasts a broken connection. It also outlasts its leader, because every snapshot holds
+// committed state: a later leader's announcement is satisfied by any snapshot that is not older.
 
-func introduce(address string, request []byte) []byte {
-	return append(wire.Append([]byte{introduction}, address), request...)
+// stallTimeouts is the number of election timeouts without progress after which a download from an
+// earlier leader is canceled, so that the current one can send its snapshot.
+const stallTimeouts = 15
+
+var (
+	errNoDownload      = errors.New("raft: no download is recent enough for the offered checkpoint")
+	errDownloadEnded   = errors.New("raft: the download is no longer needed")
+	errAnnouncedAgain  = errors.New("raft: a later request waits for the download")
+	errDownloadStalled = errors.New("the download from an earlier leader has stalled")
+)
+
+// download is one attempt to get a snapshot file.
+type download struct {
+	file     *snapdir.Download // shared by the attempts
+	snapshot core.Snapshot
+	cluster  uint64
+	from     uint64
+
+	cancel   context.CancelCauseFunc
+	done     chan struct{} // closed when the attempt has ended
+	hasEnded bool
+	err      error
+	waiter   chan struct{} // closed when a later announcement waits instead
+
+	received   uint64 // at the latest check
+	progressAt time.Duration
 }
 
-// introduced splits a request into the sender's address, if it has one, and the core's message.
-func introduced(request []byte) (address string, isFile bool, message []byte) {
-	if len(request) == 0 || request[0] != introduction {
-		return "", false, request
-	}
-	r := wire.Reader{B: request[1:]}
-	return string(r.Bytes()), true, r.B
-}
-
-// fetch downloads the snapshot that a leader's request announces. It resumes an earlier attempt.
-func (n *Node) fetch(request []byte, address string) error {
-	encoded, err := core.SnapshotReference(request)
-	if err != nil {
+// fetch waits until this server has a snapshot file that satisfies an announcement.
+func (n *Node) fetch(a *announcement) (*download, error) {
+	var d *download
+	waiter := make(chan struct{})
+	err := n.locked(func(r *replica) (err error) {
+		r.snapshots.announced = a.snapshot.Index
+		if d, err = n.claimDownload(a); err == nil {
+			close(d.waiter)
+			d.waiter = waiter
+		}
 		return err
-	}
-	info, err := core.Describe(request)
-	if err != nil {
-		return err
-	}
-	addresses, state, err := unwrap(encoded)
-	if err != nil {
-		return err
-	}
-	ref, err := decodeReference(state)
-	if err != nil {
-		return err
-	}
-	var version uint64
-	err = n.locked(func(r *replica) error {
-		r.retain() // Close waits for the download
-		r.snapshots.announced = info.Index
-		version = r.addresses.learn(addresses, info.From, address)
-		r.schedule()
-		return nil
 	})
 	if err != nil {
-		return err
+		return nil, err
 	}
-	defer n.release()
-	// The transport needs the sender's address, and gets it from the writer.
-	err = n.await(context.Background(), func(r *replica) (bool, error) { return r.addresses.published >= version, nil })
-	if err != nil {
-		return err
+	select {
+	case <-d.done:
+	case <-waiter:
+		return nil, errAnnouncedAgain
 	}
-	return n.fetchFile(info.From, info.Index, ref)
+	if d.err != nil && !errors.Is(d.err, errDownloadEnded) {
+		n.delayAfterFailedFetch(d.err)
+	}
+	return d, d.err
 }
 
-// fetchFile downloads a snapshot file, unless an intact copy exists.
-func (n *Node) fetchFile(from, index uint64, ref *reference) error {
-	if n.verifyFile(index, ref.name) == nil {
-		return nil
+// claimDownload returns the download for an announcement, and starts one if the current one does
+// not serve. The caller holds mu.
+func (n *Node) claimDownload(a *announcement) (*download, error) {
+	r := n.replica
+	d, cluster := r.snapshots.download, r.identity.Cluster
+	isSame := d != nil && a.file != nil && d.file.Ref.Name == a.file.Name
+	isRecent := d != nil && d.err == nil && d.snapshot.Index >= a.snapshot.Index && d.cluster == cluster && cluster != 0
+	next := &download{snapshot: a.snapshot, cluster: cluster, from: a.from}
+	switch {
+	case (isSame || isRecent) && !d.hasEnded:
+		return d, nil
+	case isSame:
+		next.file = d.file
+	case isRecent: // it is complete, and is verified again
+		next.file, next.snapshot, next.from = d.file, d.snapshot, d.from
+	case a.file == nil:
+		return nil, errNoDownload
+	default:
+		next.file = n.files.Download(a.file)
 	}
-	to, err := n.files.create(ref.name + partial)
-	if err != nil {
-		return err
-	}
-	defer to.file.Close()
-	ctx, stop := n.whileOpen(to.file)
-	defer stop()
-	had, err := io.Copy(to.digest, io.LimitReader(to.file, int64(ref.size)))
-	if err != nil {
-		return err
-	}
-	to.size = uint64(had)
-	if err := n.download(ctx, from, ref, to); err != nil {
-		return err
-	}
-	if to.size != ref.size || !bytes.Equal(to.digest.Sum(nil), ref.digest) {
-		os.Remove(to.file.Name())
-		return fmt.Errorf("raft: snapshot %s from server %d is corrupt", ref.name, from)
-	}
-	return to.finish(ref.name)
+	version := r.addresses.learn(a.addresses, a.from, a.address)
+	r.schedule()
+	n.startDownload(next, version)
+	return next, nil
 }
 
-func (n *Node) download(ctx context.Context, from uint64, ref *reference, to *writer) error {
-	if to.size == ref.size {
-		return nil
+// startDownload replaces the download. The transport must first get this version of the addresses.
+func (n *Node) startDownload(d *download, version uint64) {
+	r := n.replica
+	r.cancelDownload()
+	ctx, cancel := context.WithCancelCause(r.ctx)
+	d.cancel, d.done, d.waiter, d.progressAt = cancel, make(chan struct{}), make(chan struct{}), r.timer.elapsed
+	previous := r.snapshots.downloadDone
+	r.snapshots.download, r.snapshots.downloadDone = d, d.done
+	n.spawn(func() {
+		defer cancel(nil)
+		if previous != nil {
+			<-previous
+		}
+		n.sweep()
+		err := n.await(ctx, func(r *replica) (bool, error) { return r.addresses.published >= version, nil })
+		if err == nil {
+			err = d.file.Run(ctx, func(offset int64) (io.ReadCloser, error) {
+				return n.transport.(Fetcher).FetchSnapshot(ctx, d.from, d.file.Ref.Name, offset)
+			})
+		}
+		if err != nil && ctx.Err() != nil {
+			err = context.Cause(ctx)
+		} else if err != nil {
+			err = fmt.Errorf("from server %d: %w", d.from, err)
+		}
+		n.mu.Lock()
+		defer n.mu.Unlock()
+		d.hasEnded, d.err = true, err
+		close(d.done)
+		r.checkDiskSoon()
+	})
+}
+
+// cancelDownload gives up the download. The next sweep removes its file, unless the core has it.
+func (r *replica) cancelDownload() {
+	if s := &r.snapshots; s.download != nil {
+		s.download.cancel(errDownloadEnded)
+		s.download = nil
 	}
-	source, err := n.transport.(Fetcher).FetchSnapshot(ctx, from, ref.name, int64(to.size))
-	if err != nil {
-		return err
+}
+
+// checkDownload cancels a download that is no longer needed or has stalled.
+func (r *replica) checkDownload() {
+	d, now := r.snapshots.download, r.timer.elapsed
+	switch {
+	case d == nil:
+	case d.snapshot.Index <= r.state.CommitIndex:
+		r.cancelDownload()
+	case d.file.Received() != d.received:
+		d.received, d.progressAt = d.file.Received(), now
+	case r.state.HasLeader && r.state.Leader != d.from && now-d.progressAt > stallTimeouts*r.electionTimeout:
+		d.cancel(errDownloadStalled)
 	}
-	defer source.Close()
-	defer context.AfterFunc(ctx, func() { source.Close() })()
-	_, err = io.Copy(to, io.LimitReader(source, int64(ref.size-to.size)))
-	return errors.Join(err, to.Flush())
 }
 
 // delayAfterFailedFetch logs why a snapshot did not arrive, once, and waits for an election
@@ -121,10 +161,5 @@ func (n *Node) delayAfterFailedFetch(err error) {
 		r.snapshots.fetchFailure = err
 		return nil
 	})
-	timer := time.NewTimer(n.replica.electionTimeout)
-	defer timer.Stop()
-	select {
-	case <-timer.C:
-	case <-n.replica.done:
-	}
+	_ = pause(n.replica.ctx, n.replica.electionTimeout) // the caller returns its own error
 }

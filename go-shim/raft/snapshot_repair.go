@@ -1,12 +1,9 @@
 package raft
 
 import (
-	"crypto/sha256"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
+	"maps"
 	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -15,45 +12,35 @@ import (
 // A running node has its state in the FSM, so it can replace a snapshot file that is corrupt or
 // missing. It checks the file whenever another server or a backup reads it.
 
-// verifySnapshotSoon starts a check of the stored snapshot's file, if it has this name. A resumed
-// download needs none after a good one: if it ends with a wrong checksum, it starts again from 0.
+// verifySnapshotSoon starts a check of a file that is stored or in transfer. A resumed download needs
+// none after a good one: if it ends with a wrong checksum, it starts again from 0.
 func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node replaces nothing
-		s, index := &r.snapshots, r.snapshots.stored
-		if name == "" || name != s.name || s.isVerifying || s.isCorrupt || isResumed && s.verified == name {
+		s := &r.snapshots
+		if name != s.name && s.transferOf(name) == nil || name == s.name && s.isCorrupt || s.isVerifying || isResumed && s.verified == name {
 			return nil
 		}
 		s.isVerifying = true
 		n.spawn(func() {
-			err := n.verifyFile(index, name)
+			err := n.files.Verify(r.ctx, name)
 			n.mu.Lock()
 			defer n.mu.Unlock()
-			if s.isVerifying, s.verified = false, name; err != nil {
-				s.verified = ""
-				r.noteCorruptSnapshot(index, err)
+			if s.isVerifying, s.verified = false, name; err == nil {
+				return
+			}
+			if s.verified = ""; name == s.name {
+				r.noteCorruptSnapshot(s.stored, err)
+			} else {
+				s.forgetTransfers(name)
 			}
 		})
 		return nil
 	})
 }
 
-// verifyFile compares a snapshot file with the checksum in its name.
-func (n *Node) verifyFile(index uint64, name string) error {
-	file, err := os.Open(filepath.Join(n.files.folder, name))
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	_, cancel := n.whileOpen(file)
-	defer cancel()
-	digest := sha256.New()
-	if _, err := io.Copy(digest, file); err != nil {
-		return err
-	}
-	if fmt.Sprintf(snapshotName, index, digest.Sum(nil)[:8]) != name {
-		return fmt.Errorf("%s does not match its checksum", file.Name())
-	}
-	return nil
+// forgetTransfers keeps a corrupt file from being announced again. Its downloads fail by themselves.
+func (s *snapshotState) forgetTransfers(name string) {
+	maps.DeleteFunc(s.transfers, func(_ uint64, t *transfer) bool { return t.name == name })
 }
 
 // noteCorruptSnapshot reports that the file of the snapshot at index is unusable, and replaces it.

@@ -4,51 +4,65 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/snapdir"
 	"pontoon.dev/go-shim/internal/wire"
 )
 
-// snapshotPause is the time between a failed snapshot and the next attempt.
+// snapshotPause is the least time between a failed snapshot and the next attempt.
 const snapshotPause = 10 * time.Second
+
+var errSnapshotAborted = errors.New("raft: the snapshot is no longer needed")
 
 // snapshotState tracks a node's snapshots. All fields but stored are for snapshot files only.
 type snapshotState struct {
-	files        *files // nil unless snapshots are files
-	stored       uint64 // index of the latest snapshot in storage
-	name         string // of its file; empty if it has none
-	taken        uint64 // index of the latest snapshot file that this node wrote
-	requested    uint64 // TakeSnapshot waits for a snapshot that includes this index
-	announced    uint64 // index of the latest snapshot that this node had to fetch
-	needsCheck   bool   // a snapshot may have become due
-	isWriting    bool   // a snapshot file is being written
-	isVerifying  bool   // the stored snapshot's file is being checked
-	verified     string // the name of the file that passed the latest check
-	isCorrupt    bool   // that file is corrupt or missing
-	failure      error  // why the latest snapshot failed; nil after a success
-	fetchFailure error  // why the latest download failed, if no snapshot was stored since
-	retry        alarm  // the end of the pause after a failure
+	files       *snapdir.Dir // nil unless snapshots are files
+	stored      uint64       // index of the latest snapshot in storage
+	name        string       // of its file; empty if it has none
+	taken       uint64       // index of the latest snapshot file that this node wrote
+	requested   uint64       // TakeSnapshot waits for a snapshot that includes this index
+	needsCheck  bool         // a snapshot may have become due
+	writing     uint64       // index of the snapshot file that is being written, or 0
+	rescue      snapdir.File // a file for Backup that is not stored, because the log has vanished
+	isVerifying bool         // a file is being checked
+	verified    string       // the name of the file that passed the latest check
+	isCorrupt   bool         // the stored file is corrupt or missing
+	failure     error        // why the latest snapshot failed, while one is needed
+	retry       alarm        // the end of the pause after a failure
+
+	// As a follower:
+	announced    uint64        // index of the latest snapshot that this node had to fetch
+	download     *download     // nil if there is none
+	downloadDone chan struct{} // of the latest download, even a canceled one
+	fetchFailure error         // why the latest download failed, if no snapshot was stored since
+
+	// As a leader:
+	transfers map[uint64]*transfer // by follower
+	uploads   map[*upload]bool
+	tailBytes uint64 // Config.LogTailBytes, or its default
+}
+
+// snapshotWriter is the goroutine that runs the function that Saver.Save returned.
+type snapshotWriter struct {
+	cancel context.CancelCauseFunc
+	done   chan struct{}
 }
 
 // isBusy reports whether a snapshot is in progress. That lasts until storage has it: until then
 // the core still reports the size of the log from before the snapshot.
-func (s *snapshotState) isBusy() bool { return s.isWriting || s.stored < s.taken }
+func (s *snapshotState) isBusy() bool { return s.writing > 0 || s.stored < s.taken }
 
 // setStored records the snapshot that storage has.
 func (s *snapshotState) setStored(index uint64, data []byte) {
 	if s.stored, s.name = index, ""; s.files == nil {
 		return
 	}
-	_, state, _ := unwrap(data)
-	if ref, err := decodeReference(state); err == nil {
-		s.name = ref.name
+	if ref := fileOf(data); ref != nil {
+		s.name = ref.Name
+		s.files.NoteSize(ref.Size)
 	}
 }
 
@@ -79,6 +93,11 @@ func (r *replica) compact(index uint64, data []byte) error {
 	if r.isService {
 		data = append(wire.Append(nil, r.addresses.encode()), data...)
 	}
+	if r.snapshots.files != nil {
+		if err := r.keepEntriesForTransfers(); err != nil || r.err != nil {
+			return r.fail(err)
+		}
+	}
 	step, err := r.core.Snapshot(r.now(), index, data)
 	switch {
 	case err == nil:
@@ -104,12 +123,12 @@ func (r *replica) compact(index uint64, data []byte) error {
 // cannot be written. If ctx ends first, the snapshot may still be taken. The FSM must not call
 // TakeSnapshot, because the snapshot waits for the FSM.
 func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
-	index, _, err = n.takeSnapshot(ctx)
+	index, _, err = n.takeSnapshot(ctx, false)
 	return index, err
 }
 
-// takeSnapshot also returns the name of the snapshot's file.
-func (n *Node) takeSnapshot(ctx context.Context) (index uint64, name string, err error) {
+// takeSnapshot also returns the name of the snapshot's file. For a backup, that file need not be stored.
+func (n *Node) takeSnapshot(ctx context.Context, isForBackup bool) (index uint64, name string, err error) {
 	if n.files == nil {
 		return 0, "", fmt.Errorf("%w: TakeSnapshot needs a SnapshotDir: without one, pass the state to Node.Snapshot", ErrConfig)
 	}
@@ -121,10 +140,15 @@ func (n *Node) takeSnapshot(ctx context.Context) (index uint64, name string, err
 	target, failures := n.replica.publicState().AppliedIndex, n.replica.counters.SnapshotFailures
 	n.mu.Unlock()
 	err = n.await(ctx, func(r *replica) (bool, error) {
-		switch s := &r.snapshots; {
-		case s.isCorrupt && r.state.Role != core.Leader && r.state.LastIndex <= s.stored:
+		switch s, isLost := &r.snapshots, r.disk.lost != nil; {
+		case isLost && !isForBackup:
+			return false, r.disk.lost
+		case isLost && s.rescue.Index >= target:
+			index, name = s.rescue.Index, s.rescue.Name
+			return true, nil
+		case !isLost && s.isCorrupt && r.state.Role != core.Leader && r.state.LastIndex <= s.stored:
 			return false, s.failure
-		case s.stored >= target && !s.isCorrupt && !r.durable.isCheckpoint:
+		case !isLost && s.stored >= target && !s.isCorrupt && !r.durable.isCheckpoint:
 			index, name = s.stored, s.name
 			return true, nil
 		case s.isBusy():
@@ -155,19 +179,21 @@ func (r *replica) takeSnapshotTask() applierTask {
 	s.needsCheck = false
 	r.refresh()
 	isRequested := s.requested > r.state.SnapshotIndex
-	if r.state.Role != core.Leader {
-		clear(d.deferred)
+	isNeeded := s.isCorrupt || len(d.deferred) > 0 || !d.isEnabled && r.state.LogBytes >= r.snapshotBytes
+	if !isNeeded && s.retry == 0 {
+		s.failure = nil
 	}
-	isDue := s.retry == 0 && (s.failure != nil || len(d.deferred) > 0 || !d.isEnabled && r.state.LogBytes >= r.snapshotBytes)
 	// The entry that Bootstrap wrote may still be replaced by the cluster's, so it is not compacted alone.
 	isBootstrapOnly := !r.isFixed && r.applier.applied == 1
-	if r.applier.applied <= r.state.SnapshotIndex || isBootstrapOnly {
+	switch {
+	case r.disk.lost != nil && isRequested:
+	case r.disk.lost != nil || r.applier.applied <= r.state.SnapshotIndex || isBootstrapOnly:
 		return applierTask{}
-	} else if !isRequested && !isDue {
+	case !isRequested && (!isNeeded || s.retry != 0):
 		return applierTask{syncIndex: r.takeSyncTask()}
 	}
-	s.isWriting, s.requested = true, 0
-	return applierTask{saveIndex: r.applier.applied}
+	s.writing, s.requested = r.applier.applied, 0
+	return applierTask{saveIndex: s.writing}
 }
 
 // beginSnapshot runs on the applier. It captures the FSM's state and starts a goroutine that
@@ -176,56 +202,56 @@ func (n *Node) beginSnapshot(index uint64) {
 	if !n.syncFSM(index) {
 		return
 	}
+	began := time.Now()
 	write, err := n.fsm.(Saver).Save()
+	ctx, cancel := context.WithCancelCause(n.replica.ctx)
+	done := make(chan struct{})
+	n.snapshotWriter = &snapshotWriter{cancel, done}
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	n.spawn(func() {
-		var ref *reference
+		defer close(done)
+		defer cancel(nil)
+		var ref *snapdir.Reference
 		if err == nil {
-			ref, err = n.files.write(index, write, n.whileOpen)
+			n.sweep()
+			ref, err = n.files.Write(ctx, index, write)
+		}
+		if err != nil && ctx.Err() != nil {
+			err = errSnapshotAborted
 		}
 		n.mu.Lock()
 		defer n.mu.Unlock()
-		n.replica.finishSnapshot(index, ref, err)
+		n.replica.finishSnapshot(index, ref, err, time.Since(began))
 	})
 }
 
-// write writes a snapshot file and makes it durable. whileOpen is Node.whileOpen, or nil.
-func (f *files) write(index uint64, write func(w io.Writer) error, whileOpen func(*os.File) (context.Context, func())) (*reference, error) {
-	to, err := f.create(fileIndex(index) + unfinished)
-	if err != nil {
-		_ = write(failedWriter{err}) // it may have to release a transaction
-		return nil, err
+// abortSnapshot runs on the applier. After it, no snapshot writer reads the FSM's state.
+func (n *Node) abortSnapshot() {
+	if w := n.snapshotWriter; w != nil {
+		w.cancel(errSnapshotAborted)
+		<-w.done
 	}
-	defer os.Remove(to.file.Name()) // it has another name once it is finished
-	defer to.file.Close()
-	if whileOpen != nil {
-		_, cancel := whileOpen(to.file)
-		defer cancel()
-	}
-	if err := errors.Join(write(to), to.Flush()); err != nil {
-		return nil, err
-	}
-	ref := &reference{size: to.size, digest: to.digest.Sum(nil)}
-	ref.name = fmt.Sprintf(snapshotName, index, ref.digest[:8])
-	return ref, to.finish(ref.name)
 }
 
-type failedWriter struct{ err error }
-
-func (f failedWriter) Write([]byte) (int, error) { return 0, f.err }
-
-// finishSnapshot takes the result of writing a snapshot file.
-func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {
+// finishSnapshot takes the result of writing a snapshot file. The pause after a failure is at least as
+// long as the attempt took, so that failing attempts leave the disk idle half of the time.
+func (r *replica) finishSnapshot(index uint64, ref *snapdir.Reference, err error, took time.Duration) {
 	s := &r.snapshots
-	s.isWriting = false
+	s.writing = 0
 	if r.err != nil {
 		return
 	}
 	r.notify()
-	if err == nil {
+	r.checkDiskSoon()
+	if err == errSnapshotAborted {
+		return
+	} else if err == nil && r.disk.lost != nil {
+		s.rescue = snapdir.File{Index: index, Name: ref.Name}
+		return
+	} else if err == nil {
 		r.counters.Snapshots++
-		err = r.compact(index, ref.encode())
+		err = r.compact(index, ref.Encode())
 	}
 	if err == nil || errors.Is(err, ErrOutOfRange) { // the latter: the leader's snapshot is newer
 		s.taken = index
@@ -233,46 +259,24 @@ func (r *replica) finishSnapshot(index uint64, ref *reference, err error) {
 	}
 	r.logLater(slog.LevelError, "raft: taking a snapshot failed", "index", index, "error", err)
 	r.counters.SnapshotFailures++
-	if r.refresh(); r.state.SnapshotIndex < index { // otherwise the leader's snapshot has replaced this one
+	if r.refresh(); r.state.SnapshotIndex < index || r.disk.lost != nil { // otherwise the leader's snapshot has replaced this one
 		s.failure = fmt.Errorf("%w: index %d: %w", ErrSnapshotFailed, index, err)
 	}
 	if s.retry == 0 {
-		s.retry = alarmIn(r.now(), snapshotPause)
+		s.retry = alarmIn(r.now(), max(snapshotPause, took))
 		r.arm()
 	}
 }
 
-// snapshotStored notes that storage has the snapshot at index, and removes older files. It keeps
-// the ones that the applier may still open or that an active follower is fetching.
+// snapshotStored notes that storage has the snapshot at index.
 func (r *replica) snapshotStored(index uint64, data []byte) {
 	s := &r.snapshots
+	if s.isCorrupt {
+		s.forgetTransfers(s.name)
+	}
 	s.setStored(index, data)
 	s.failure, s.fetchFailure, s.isCorrupt = nil, nil, false
-	if s.files == nil {
-		return
-	}
-	peers, err := r.core.Peers()
-	if err != nil {
-		return // the next input reports the failure
-	}
-	var inUse []uint64
-	for _, peer := range peers {
-		if peer.Mode == core.Snapshots && peer.Active {
-			inUse = append(inUse, peer.Next-1)
-		}
-	}
-	files, before := s.files, min(index, r.applier.applied+1)
-	r.spawn(func() { files.prune(before, inUse) }) // removing a large file takes a while
-}
-
-// prune removes the snapshots before an index, except those at the indexes in keep.
-func (f *files) prune(before uint64, keep []uint64) {
-	entries, _ := os.ReadDir(f.folder)
-	for _, entry := range entries {
-		name := entry.Name()
-		isKept := slices.ContainsFunc(keep, func(index uint64) bool { return strings.HasPrefix(name, fileIndex(index)) })
-		if strings.Contains(name, ".snapshot") && name < fileIndex(before) && !isKept {
-			os.Remove(filepath.Join(f.folder, name))
-		}
+	if s.files != nil {
+		r.checkDiskSoon()
 	}
 }

@@ -59,9 +59,7 @@ func TestHealthWithoutALeader(t *testing.T) {
 	run(t, 3, func(c *cluster) {
 		leader := c.Leader()
 		alone := c.other(leader)
-		if err := c.Nodes[alone].Health(); err != nil {
-			t.Errorf("a follower: %v", err)
-		}
+		c.Until("a follower is healthy", func() bool { return c.Nodes[alone].Health() == nil })
 		c.Network.Isolate(alone, true)
 		c.Until("it notices", func() bool { return errors.Is(c.Nodes[alone].Health(), raft.ErrNoLeader) })
 	})

@@ -69,7 +69,7 @@ func (r *replica) nextTick() uint64 {
 // deadline, and then cost no timer operation.
 func (r *replica) arm() {
 	t := &r.timer
-	next := min(r.nextTick(), r.proposals.window.at(), r.early.alarm.at(), r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at())
+	next := min(r.nextTick(), r.proposals.window.at(), r.early.alarm.at(), r.reads.retry.at(), r.snapshots.retry.at(), r.health.check.at(), r.health.followUp.at())
 	if next >= t.armed || r.err != nil {
 		return
 	}
@@ -140,6 +140,9 @@ func (r *replica) tick(now uint64) {
 	}
 	if r.reads.retry.fire(now) {
 		r.retryRead()
+	}
+	if r.health.followUp.fire(now) {
+		r.followUp()
 	}
 	if r.health.check.fire(now + r.checkLead()) {
 		r.checkHealth()

@@ -28,7 +28,7 @@ var types = [...]trace.Type{
 // that a node gave to its Transport, or a reply that Node.Handle returned. The second result is
 // true for a reply and false for a request. The third is false if the bytes are not a Raft message.
 func Describe(message []byte) (m trace.Message, reply, ok bool) {
-	_, _, message = introduced(message)
+	_, message = openEnvelope(message)
 	info, err := core.Describe(message)
 	if err != nil || int(info.Kind) >= len(types) {
 		return trace.Message{}, false, false

@@ -10,13 +10,35 @@ import (
 )
 
 // TransferLeadership makes the voter with the given ID the leader, and waits until this server has
-// stepped down. The node rejects commands in the meantime. If that voter does not start a new term
-// within an election timeout, TransferLeadership returns ErrNotTransferred and this server remains
+// stepped down.
+//
+// It first waits, for at most an election timeout, until that voter can serve: it must have applied
+// what this server has applied, and must not be restoring a snapshot. The node then rejects commands
+// until the voter starts a new term. If the voter is not ready, or does not start a term within
+// another election timeout, TransferLeadership returns ErrNotTransferred and this server remains
 // the leader.
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
 	if err := n.awaitTarget(ctx, to); err != nil {
 		return err
 	}
+	var voters []uint64
+	var applied uint64
+	err := n.locked(func(r *replica) error {
+		voters, _ = r.transferTargets() // transferTo reports why there are none
+		applied = r.applier.applied
+		return nil
+	})
+	if err == nil && slices.Contains(voters, to) {
+		_, err = n.awaitReady(ctx, []uint64{to}, applied)
+	}
+	if err != nil {
+		return err
+	}
+	return n.transferTo(ctx, to)
+}
+
+// transferTo transfers leadership to a voter, whether it is ready or not.
+func (n *Node) transferTo(ctx context.Context, to uint64) error {
 	var term uint64
 	err := n.locked(func(r *replica) error {
 		term = r.publicState().Term

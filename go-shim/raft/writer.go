@@ -116,10 +116,8 @@ func (n *Node) send(messages []core.Message, sender string) {
 			continue
 		}
 		if kind == core.InstallSnapshot && n.files != nil {
-			if n.withholds(to, id, request) {
-				continue
-			}
-			request = introduce(sender, request)
+			n.announce(to, id, request, sender)
+			continue
 		}
 		n.transport.Send(to, request, func(reply []byte, err error) { n.onResult(to, id, kind, reply, err) })
 	}

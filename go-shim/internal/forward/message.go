@@ -64,7 +64,11 @@ type Message struct {
 	Status  Status
 	Indexes []uint64 // of the appended commands or the finished join; in the reply to a hello, the members' version
 	Causes  uint64   // one bit for each of the errors that package raft lists
-	Text    string
+	Text    string   // after a hello, why the receiver could not serve as leader
+
+	// Applied is the receiver's applied index, in the reply to a hello. Versions before 0.1.3 omit it.
+	Applied    uint64
+	HasApplied bool
 }
 
 // IsMessage reports whether b claims to be a Message.
@@ -92,6 +96,9 @@ func (m *Message) Encode() []byte {
 	for _, command := range m.Commands {
 		b = wire.Append(b, command)
 	}
+	if m.HasApplied {
+		b = binary.AppendUvarint(b, m.Applied)
+	}
 	return b
 }
 
@@ -111,6 +118,9 @@ func Decode(b []byte) (m Message, ok bool) {
 	commands := r.Uvarint()
 	for range min(commands, batchCommands) {
 		m.Commands = append(m.Commands, r.Bytes())
+	}
+	if m.HasApplied = len(r.B) > 0; m.HasApplied {
+		m.Applied = r.Uvarint()
 	}
 	return m, !r.Bad && max(indexes, commands) <= batchCommands
 }

@@ -9,14 +9,16 @@ import (
 	"slices"
 	"sync"
 	"sync/atomic"
+	"time"
 )
 
 const (
 	// A batch ends at these limits, but has at least one command.
 	batchCommands, batchBytes = 4096, 4 << 20
-	// No further batch is sent while this many bytes are in flight. On a slow link it would wait
-	// behind them, and be taken for lost.
+	// No further batch is sent while this many bytes are in flight. On a slow link it would only wait
+	// behind them. It is also the first limit of a batch, which Adapt then changes.
 	inFlightBytes = 256 << 10
+	batchBytesMin = 16 << 10
 	// earlyMax bounds the results that are kept until a receipt arrives.
 	earlyMax = 1 << 16
 	// callOverhead is what a waiting call counts beyond its command.
@@ -47,6 +49,8 @@ type Call struct {
 // Batch is the commands in flight on one lane. Their entries may be applied before the receipt names them, so it
 // keeps the results of the entries that could be one of them.
 type Batch struct {
+	BytesAhead int // in flight when the batch was taken, including its own
+
 	term    uint64
 	lane    int
 	bytes   int
@@ -67,6 +71,7 @@ type Tracker struct {
 	bytes   uint64
 	queue   list.List
 	batches [Lanes]*Batch
+	limit   int       // of a batch's bytes; 0 at first
 	taken   uint64    // the number of batches so far
 	placed  list.List // calls whose index is known, in order of term and index
 }
@@ -137,13 +142,31 @@ func (t *Tracker) HasQueued() bool {
 func (t *Tracker) InFlight() (isAny, isFull bool) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	count, bytes := 0, 0
+	count, bytes := t.inFlight()
+	return count > 0, count == Lanes || bytes >= min(inFlightBytes, t.batchLimit())
+}
+
+func (t *Tracker) inFlight() (count, bytes int) {
 	for _, b := range t.batches {
 		if b != nil {
 			count, bytes = count+1, bytes+b.bytes
 		}
 	}
-	return count > 0, count == Lanes || bytes >= inFlightBytes
+	return count, bytes
+}
+
+func (t *Tracker) batchLimit() int { return cmp.Or(t.limit, inFlightBytes) }
+
+// Adapt takes the time until a batch had its receipt. It sizes later batches so that they need less
+// than budget, because replies to heartbeats may wait behind them on the same link.
+func (t *Tracker) Adapt(b *Batch, took, budget time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if limit := t.batchLimit(); took > budget {
+		t.limit = max(limit/2, batchBytesMin)
+	} else if took < budget/2 && b.BytesAhead >= limit/2 {
+		t.limit = min(2*limit, batchBytes)
+	}
 }
 
 // Take moves queued calls into a batch on a free lane, and returns header with its number and commands,
@@ -153,7 +176,7 @@ func (t *Tracker) Take(header Message) (*Batch, []byte) {
 	defer t.mu.Unlock()
 	b := &Batch{term: header.Term, lane: slices.Index(t.batches[:], nil), matched: map[uint64]bool{}, early: map[uint64]any{}}
 	for c := front(&t.queue); c != nil && len(b.calls) < batchCommands; c = front(&t.queue) {
-		if b.bytes+len(c.command) > batchBytes && len(b.calls) > 0 {
+		if b.bytes+len(c.command) > t.batchLimit() && len(b.calls) > 0 {
 			break
 		}
 		b.bytes += len(c.command)
@@ -165,6 +188,8 @@ func (t *Tracker) Take(header Message) (*Batch, []byte) {
 	if len(b.calls) == 0 {
 		return nil, nil
 	}
+	_, ahead := t.inFlight()
+	b.BytesAhead = ahead + b.bytes
 	t.taken++
 	t.batches[b.lane], header.Sequence = b, t.taken*Lanes+uint64(b.lane)
 	return b, header.Encode()

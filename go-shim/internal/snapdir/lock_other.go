@@ -1,6 +1,6 @@
 //go:build !linux && !darwin
 
-package raft
+package snapdir
 
 import "os"
 

@@ -1,0 +1,161 @@
+// Package snapdir manages the directory that holds a node's snapshot files. It writes, downloads,
+// verifies and removes them, and keeps them from using the disk space that the log needs. Package
+// raft decides which files are needed.
+//
+// A file gets its final name only when it is complete and durable. After a failed write or sync it
+// is removed, because a later sync that succeeds would not prove that its pages were written.
+package snapdir
+
+import (
+	"context"
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"slices"
+	"sync"
+	"sync/atomic"
+
+	"pontoon.dev/go-shim/internal/volume"
+)
+
+// ErrLocked is returned by Open if another node uses the directory.
+var ErrLocked = errors.New("the directory is locked")
+
+// Dir is an open snapshot directory. Its methods may be called from any goroutine.
+type Dir struct {
+	Path string
+	// Reclaim is called when the disk is short of space. It removes the files that can be spared.
+	Reclaim func()
+
+	locked     *os.File
+	reserveMax uint64
+	largest    atomic.Uint64
+	sweeping   sync.Mutex
+}
+
+// Open creates a directory if it does not exist, locks it and checks that it is writable. Snapshot
+// files will leave a tenth of its volume free, but at most reserveMax bytes.
+func Open(path string, reserveMax uint64) (*Dir, error) {
+	if err := MakeDir(path); err != nil {
+		return nil, err
+	}
+	locked, err := os.Open(path)
+	if err != nil {
+		return nil, err
+	}
+	if !lock(locked) {
+		locked.Close()
+		return nil, ErrLocked
+	}
+	d := &Dir{Path: path, Reclaim: func() {}, locked: locked, reserveMax: reserveMax}
+	probe := d.Join(prefix(0) + writing)
+	if err = os.WriteFile(probe, nil, 0o600); err == nil {
+		err = os.Remove(probe)
+	}
+	if err != nil {
+		d.Close()
+		return nil, err
+	}
+	return d, nil
+}
+
+// Close unlocks the directory. It does nothing if d is nil.
+func (d *Dir) Close() {
+	if d != nil {
+		unlock(d.locked)
+		d.locked.Close()
+	}
+}
+
+// Join returns the path of a file.
+func (d *Dir) Join(name string) string { return filepath.Join(d.Path, name) }
+
+// Largest returns the size of the largest file that was written or noted, complete or not.
+func (d *Dir) Largest() uint64 { return d.largest.Load() }
+
+// NoteSize includes a file's size in Largest.
+func (d *Dir) NoteSize(size uint64) {
+	for old := d.largest.Load(); size > old && !d.largest.CompareAndSwap(old, size); {
+		old = d.largest.Load()
+	}
+}
+
+// Files lists the snapshot files in order of index.
+func (d *Dir) Files() (files []File) {
+	entries, _ := os.ReadDir(d.Path) // a directory that cannot be read has nothing to remove
+	for _, entry := range entries {
+		if file, ok := parse(entry.Name()); ok {
+			files = append(files, file)
+		}
+	}
+	return files
+}
+
+// Sweep removes the files that keep does not return, and returns the others. Sweeps run one at a
+// time. So after a caller has made keep return a file, its own Sweep outlasts any that would remove it.
+func (d *Dir) Sweep(keep func([]File) []File) (kept []File) {
+	d.sweeping.Lock()
+	defer d.sweeping.Unlock()
+	files := d.Files()
+	kept = keep(slices.Clone(files))
+	for _, file := range files {
+		if !slices.Contains(kept, file) && os.Remove(d.Join(file.entry)) != nil {
+			kept = append(kept, file)
+		}
+	}
+	return kept
+}
+
+// Verify compares a complete file with the digest in its name.
+func (d *Dir) Verify(ctx context.Context, name string) error {
+	file, err := os.Open(d.Join(name))
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	defer context.AfterFunc(ctx, func() { file.Close() })()
+	digest := sha256.New()
+	if _, err := io.Copy(digest, file); err != nil {
+		return err
+	}
+	if parsed, _ := parse(name); Name(parsed.Index, digest.Sum(nil)) != name {
+		return fmt.Errorf("%s does not match its checksum", file.Name())
+	}
+	return nil
+}
+
+// MakeDir creates a directory and its parents, and makes their names durable. Otherwise a crash
+// could lose a snapshot whose log entries are already deleted.
+func MakeDir(path string) error {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return err
+	}
+	parent := filepath.Dir(path)
+	if _, err := os.Stat(parent); errors.Is(err, os.ErrNotExist) && parent != path {
+		if err := MakeDir(parent); err != nil {
+			return err
+		}
+	}
+	if err := os.MkdirAll(path, 0o700); err != nil {
+		return err
+	}
+	// An existing directory may come from a process that crashed before this sync.
+	if err := SyncDir(parent); err != nil && !errors.Is(err, os.ErrPermission) {
+		return err
+	}
+	return nil
+}
+
+// SyncDir makes the entries of a directory durable.
+func SyncDir(path string) error {
+	dir, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer dir.Close()
+	return volume.Of(path).Sync(dir)
+}

@@ -1,0 +1,150 @@
+package raft
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"slices"
+
+	"pontoon.dev/go-shim/internal/snapdir"
+)
+
+// The disk checker is the only code that removes snapshot files once they exist. It keeps the files
+// that the replica needs now, so it cleans up after any interruption, also that of an earlier process.
+// It also notices files that have vanished. It runs after each change of the snapshots, and once per
+// election timeout.
+
+// diskState is the replica's side of the disk checker.
+type diskState struct {
+	check      func() // Node.checkDisk; nil if there is nothing to check
+	isChecking bool
+	isDue      bool
+	isTidy     bool   // the latest sweep left at most the stored file, and no other can have appeared
+	missing    string // the stored file, if the latest check did not find it
+	lost       error  // why the log's files count as lost
+}
+
+// fileChecker is the optional method of a Storage.
+type fileChecker interface{ CheckFiles() error }
+
+// checkDiskSoon follows a change that may have made a file unnecessary.
+func (r *replica) checkDiskSoon() {
+	r.disk.isTidy = false
+	r.startDiskCheck()
+}
+
+func (r *replica) startDiskCheck() {
+	d := &r.disk
+	if d.isDue = d.check != nil; d.isDue && !d.isChecking && r.err == nil {
+		d.isChecking = true
+		r.spawn(d.check)
+	}
+}
+
+// checkDisk is the disk checker's goroutine.
+func (n *Node) checkDisk() {
+	r := n.replica
+	for {
+		n.mu.Lock()
+		d := &r.disk
+		isDue, isTidy, stored := d.isDue && r.err == nil, d.isTidy, r.snapshots.name
+		d.isChecking, d.isDue = isDue, false
+		n.mu.Unlock()
+		if !isDue {
+			return
+		}
+		if checker, ok := n.storage.(fileChecker); ok {
+			if err := checker.CheckFiles(); err != nil {
+				_ = n.locked(func(r *replica) error { r.noteLostLog(err); return nil }) // a stopped node claims nothing
+			}
+		}
+		if n.files == nil || isTidy && stored == "" {
+			continue
+		}
+		if n.files.IsShort() {
+			_ = n.locked(func(r *replica) error { r.releaseOldFiles(); return nil }) // likewise
+			n.reclaim()
+		} else if !isTidy {
+			n.sweep()
+		}
+		if _, err := os.Stat(n.files.Join(stored)); stored != "" && errors.Is(err, os.ErrNotExist) {
+			_ = n.locked(func(r *replica) error { r.noteMissingFile(stored, err); return nil }) // likewise
+		}
+	}
+}
+
+// noteLostLog makes a server without its log reject all that it would have to store.
+func (r *replica) noteLostLog(cause error) {
+	if r.disk.lost != nil {
+		return
+	}
+	r.disk.lost = fmt.Errorf("%w: the log's files have vanished (%v), and only memory holds this server's data: "+
+		"unless the other servers serve, take a backup from it now; then restart it with an empty directory", ErrStorage, cause)
+	r.logLater(slog.LevelError, "raft: the log's files have vanished", "error", cause)
+	r.checkTakeover()
+	r.notify()
+}
+
+// noteMissingFile replaces the stored file when two checks have missed it. If the whole data
+// directory is being deleted, the second check finds that, and the directory is not created again.
+func (r *replica) noteMissingFile(name string, cause error) {
+	if name == r.snapshots.name && name == r.disk.missing && r.disk.lost == nil {
+		r.noteCorruptSnapshot(r.snapshots.stored, cause)
+	}
+	r.disk.missing = name
+}
+
+// sweep removes the snapshot files that the node does not need.
+func (n *Node) sweep() {
+	n.files.Sweep(func(files []snapdir.File) []snapdir.File {
+		_ = n.locked(func(r *replica) error { // a stopped node keeps every file
+			files = r.neededFiles(files)
+			return nil
+		})
+		return files
+	})
+}
+
+func (r *replica) neededFiles(files []snapdir.File) []snapdir.File {
+	r.refresh()
+	r.checkDownload()
+	s := &r.snapshots
+	var leftover snapdir.File // of an earlier process, from which a download may resume
+	for _, file := range files {
+		if s.download == nil && file.Name != "" && file.Index > r.state.CommitIndex {
+			leftover = file
+		}
+	}
+	files = slices.DeleteFunc(files, func(f snapdir.File) bool {
+		switch {
+		case s.writing > 0 && f.Index == s.writing:
+			return false
+		case f.Name == "":
+			return true
+		}
+		isPending := s.stored < f.Index && f.Index <= r.state.SnapshotIndex // storage will have it next
+		return !(f.Name == s.name || isPending || f.Index == r.applier.restoring || f == leftover || f.Name == s.rescue.Name ||
+			s.download != nil && f.Name == s.download.file.Ref.Name || s.transferOf(f.Name) != nil)
+	})
+	r.disk.isTidy = s.writing == 0 && s.download == nil && len(s.transfers) == 0 &&
+		!slices.ContainsFunc(files, func(f snapdir.File) bool { return f.Name != s.name })
+	return files
+}
+
+// reclaim frees the space of the files that no follower waits for.
+func (n *Node) reclaim() {
+	_ = n.locked(func(r *replica) error { r.dropRedundantFile(); return nil }) // a stopped node keeps every file
+	n.sweep()
+}
+
+// releaseOldFiles runs when the log is short of space. The log matters more than a follower's transfer.
+func (r *replica) releaseOldFiles() {
+	s := &r.snapshots
+	for to, t := range s.transfers {
+		if t.name != "" && t.name != s.name {
+			r.abandonTransfer(to, t, "the disk is nearly full")
+		}
+	}
+	s.closeUploads(func(name string) bool { return name != s.name })
+}
