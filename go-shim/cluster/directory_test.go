@@ -78,6 +78,25 @@ func TestCloneWithTheSameAddressTakesNoPart(t *testing.T) {
 	})
 }
 
+func TestCloneOfAnOnlyMemberDoesNotStart(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.edit = func(c *cluster.Config) { c.Address, c.Listen = address("a"), ":7001" }
+		s.start("y")
+		s.is(s.servers["y"].Init(s.ctx()), cluster.ErrWrongAddress, "leads to this machine")
+		s.crash("y")
+		s.create("a")
+		s.crash("a")
+		for _, isRecovered := range []bool{false, true} {
+			if s.copyDir("a", "x"); isRecovered {
+				s.must(cluster.Recover(s.dir("x"), address("a")))
+			}
+			s.is(s.open("x"), cluster.ErrWrongAddress, "leads to this machine")
+		}
+		s.start("a")
+		s.settle("a")
+	})
+}
+
 func TestRestoredBackupBecomesACluster(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.create("abc")

@@ -37,11 +37,28 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	if err := s.pause(ctx, time.Until(s.started.Add(s.timeouts.silence+s.timeouts.reply))); err != nil {
 		return err
 	}
-	peers, err := s.create(ctx, isForced)
-	if err != nil {
-		return err
+	if !s.network.isOpen.Load() {
+		if own := s.call(ctx, s.config.Address, request{}); !s.network.isOpen.Load() {
+			return fmt.Errorf("%w: %w: %v: check that the address leads to this machine", ErrWrongAddress, errUnreached, own)
+		}
 	}
-	s.nodeConfig.Logger.Info("cluster: initialized a new cluster", "address", s.config.Address, "forced", isForced)
+	var peers []status
+	created := make(chan error, 1)
+	go func() { // it keeps the server marked for as long as its disk takes
+		var err error
+		if peers, err = s.create(ctx, isForced); err == nil {
+			s.nodeConfig.Logger.Info("cluster: initialized a new cluster", "address", s.config.Address, "forced", isForced)
+		}
+		created <- err
+	}()
+	select {
+	case err := <-created:
+		if err != nil {
+			return err
+		}
+	case <-ctx.Done():
+		return ctx.Err()
+	}
 	if err := s.Read(ctx); err != nil {
 		return fmt.Errorf("cluster: the cluster was created, but does not serve yet: %w", err)
 	}

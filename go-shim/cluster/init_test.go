@@ -3,12 +3,14 @@
 package cluster_test
 
 import (
+	"context"
 	"errors"
 	"sync"
 	"testing"
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -51,6 +53,30 @@ func TestInitWaitsBrieflyForAPeerThatIsStarting(t *testing.T) {
 		time.Sleep(time.Second)
 		s.start("b")
 		s.must(<-result)
+		s.settle("ab")
+	})
+}
+
+// slowStorage takes a minute to store the first entry.
+type slowStorage struct{ raft.Storage }
+
+func (s slowStorage) Save(change *raft.Change) error {
+	if change.Term == 1 && change.EntriesFrom == 1 {
+		time.Sleep(time.Minute)
+	}
+	return s.Storage.Save(change)
+}
+
+func TestInitOnAStalledDiskReturnsAndBlocksOtherInits(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.start("b")
+		wrap := hook.WrapStorage
+		hook.WrapStorage = func(_ string, storage any) any { return slowStorage{storage.(raft.Storage)} }
+		s.start("a")
+		hook.WrapStorage = wrap
+		s.is(s.servers["a"].Init(s.ctx()), context.DeadlineExceeded, "")
+		s.is(s.servers["b"].Init(s.ctx()), cluster.ErrInitialized, "in progress")
+		time.Sleep(time.Minute)
 		s.settle("ab")
 	})
 }

@@ -148,7 +148,10 @@ func (s *Server) callLeader(ctx context.Context, address string, req request) er
 }
 
 // handler is the transport.Peer of controlGroup.
-type handler struct{ s *Server }
+type handler struct {
+	s          *Server
+	isStarting bool // the node does not exist yet
+}
 
 func (handler) OpenSnapshot(string, int64) (io.ReadCloser, error) { return nil, os.ErrNotExist }
 
@@ -160,6 +163,9 @@ func (h handler) Handle(encoded []byte) ([]byte, error) {
 	s := h.s
 	if req.To == s.config.Address {
 		s.network.isOpen.Store(true)
+	}
+	if h.isStarting {
+		return nil, errors.New("the server is starting")
 	}
 	st := s.status(req.Inviter)
 	if req.Join != 0 || req.Remove != 0 {

@@ -18,8 +18,8 @@ import (
 
 // These are the errors of this package; test for them with errors.Is.
 var (
-	// ErrWrongAddress is returned by Open if the directory belongs to another address, or if another
-	// process replies at Config.Address. The directory is unchanged.
+	// ErrWrongAddress is returned by Open if the directory belongs to another address, if another
+	// process replies at Config.Address, or if an only voter is not reached there. The directory is unchanged.
 	ErrWrongAddress = errors.New("cluster: wrong address")
 	// ErrInitialized is returned by Init if a cluster exists, or if another Init is creating one.
 	ErrInitialized = errors.New("cluster: already initialized")
@@ -84,15 +84,32 @@ func Open(config Config, fsm raft.Saver) (*Server, error) {
 	return s, nil
 }
 
-// start starts the node. A server that listens on its own address is certain to be the one that replies there.
-func (s *Server) start(info hook.StorageInfo, fsm raft.FSM, hasBoundAddress bool) (err error) {
-	if !hasBoundAddress {
-		if other := s.call(s.ctx, s.config.Address, request{}); other.err == nil && other.Address == s.config.Address {
+// checkOwnAddress tests an address that the server has not bound. An only voter must be reached there,
+// because it sends no request before it serves, and so a copy of its machine would be a second cluster.
+func (s *Server) checkOwnAddress(isOnlyVoter bool) error {
+	s.tcp.Group(controlGroup).Serve(handler{s: s, isStarting: true})
+	for began := time.Now(); ; time.Sleep(s.timeouts.round) {
+		other := s.call(s.ctx, s.config.Address, request{})
+		switch {
+		case other.err == nil && other.Address == s.config.Address:
 			return fmt.Errorf("%w: another process already replies at %s: stop it, or give this server an address of its own", ErrWrongAddress, other.Address)
+		case !isOnlyVoter || s.network.isOpen.Load():
+			return nil
+		case time.Since(began) >= s.timeouts.change:
+			return fmt.Errorf("%w: %w: %v: check that the address leads to this machine. To use a copy at another address, recover it first", ErrWrongAddress, errUnreached, other)
 		}
 	}
+}
+
+// start starts the node. A server that listens on its own address is certain to be the one that replies there.
+func (s *Server) start(info hook.StorageInfo, fsm raft.FSM, hasBoundAddress bool) (err error) {
 	s.network.Group = s.tcp.Group(datadir.Group)
-	s.network.isOpen.Store(hasBoundAddress || info.IsEmpty)
+	s.network.isOpen.Store(hasBoundAddress)
+	if !hasBoundAddress {
+		if err := s.checkOwnAddress(info.IsOnlyVoter); err != nil {
+			return err
+		}
+	}
 	if s.disk, err = storage.Open(datadir.Dir(s.config.Dir).Log()); err != nil {
 		return err
 	}
@@ -105,7 +122,7 @@ func (s *Server) start(info hook.StorageInfo, fsm raft.FSM, hasBoundAddress bool
 	}
 	s.started, s.storedCommit = time.Now(), s.State().CommitIndex
 	s.network.Serve(s.Node)
-	s.tcp.Group(controlGroup).Serve(handler{s})
+	s.tcp.Group(controlGroup).Serve(handler{s: s})
 	s.running.Add(1)
 	go func() {
 		defer s.running.Done()

@@ -44,14 +44,20 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 			return isChange
 		})
 	}
-	info.Addresses = lastAddresses(&stored)
+	members, err := machine.Members()
+	if err != nil {
+		return info, err
+	}
+	var voters []uint64
+	info.Addresses, voters = lastMembers(&stored, members.Voters)
+	info.IsOnlyVoter = slices.Equal(voters, []uint64{info.ID})
 	identity, err := machine.Identity()
 	info.Cluster = identity.Cluster
 	return info, err
 }
 
-// lastAddresses returns the addresses of the members after the last entry.
-func lastAddresses(stored *Stored) book {
+// lastMembers returns the members' addresses and the voters after the last entry, given the snapshot's voters.
+func lastMembers(stored *Stored, voters []uint64) (book, []uint64) {
 	stored.dropOldAddresses()
 	addresses := book{}
 	if known, _, err := unwrap(stored.Snapshot.Data); err == nil {
@@ -60,6 +66,7 @@ func lastAddresses(stored *Stored) book {
 	for i := range stored.Entries {
 		if change, ok := membershipChange(&stored.Entries[i]); ok {
 			addresses.add(change.Context)
+			voters, _ = votersAfter(voters, &change)
 			for _, step := range change.Steps {
 				if step.Standing == core.Removed {
 					delete(addresses, step.ID)
@@ -67,7 +74,7 @@ func lastAddresses(stored *Stored) book {
 			}
 		}
 	}
-	return addresses
+	return addresses, voters
 }
 
 // ownerOffset is the position of the server's ID in a stored identity, whose format is in

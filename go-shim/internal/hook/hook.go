@@ -30,6 +30,8 @@ type StorageInfo struct {
 	LastIndex, LastTerm uint64
 	// Addresses has the members' addresses after the last entry, which may be uncommitted.
 	Addresses map[uint64]string
+	// IsOnlyVoter is true if the server needs no other after that entry.
+	IsOnlyVoter bool
 }
 
 var (
