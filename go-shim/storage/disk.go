@@ -159,12 +159,13 @@ func (d *Disk) hasWorked() bool {
 // Group is the raft.Storage of one node, inside a Disk that several nodes may share. Disk.Group
 // returns it.
 type Group struct {
-	durable
-	disk   *Disk
-	group  uint64
-	change core.Stored // used again by the next Save
+	durable //lint:ignore U1000 see the type
+	disk    *Disk
+	group   uint64
+	change  core.Stored // used again by the next Save
 }
 
+//lint:ignore U1000 raft.New finds its method by type assertion
 type durable = hook.Durable
 
 // Load implements raft.Storage.

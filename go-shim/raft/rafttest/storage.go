@@ -14,6 +14,7 @@ import (
 
 var errCrashed = errors.New("rafttest: the server crashed during the write")
 
+//lint:ignore U1000 raft.New finds its method by type assertion
 type durable = hook.Durable
 
 // Storage is a raft.Storage that can be slow, fail and crash. The zero value is empty and has no
@@ -22,7 +23,7 @@ type Storage struct {
 	// Backend is the underlying storage that holds the data. If it is nil, a storage.Memory is used.
 	Backend raft.Storage
 
-	durable
+	durable //lint:ignore U1000 see the type
 	memory  storage.Memory
 	mu      sync.Mutex
 	err     error
