@@ -219,3 +219,16 @@ func TestGroupOfAProcess(t *testing.T) {
 		t.Errorf("%+v, %v", tr, err)
 	}
 }
+
+func TestTesterRecordsTheKillOfAProcess(t *testing.T) {
+	r, net := record(t), new(int)
+	r.apart = true
+	r.change(net, func(n *network) { n.servers["server-2-1"], n.servers["tester"] = 1, 1 })
+	for _, name := range []string{"server-2-1", "server-2-1", "server-2-0", "tester"} {
+		r.deleteServer(net, name)
+	}
+	got, err := trace.Read(r.path)
+	if err != nil || len(got.Events) != 1 || got.Events[0].Kind != trace.Kill || got.Events[0].Group != 2 || got.Events[0].Server != 1 {
+		t.Errorf("%+v, %v", got, err)
+	}
+}

@@ -1,6 +1,10 @@
 package hook
 
-import "pontoon.dev/go-shim/trace"
+import (
+	"fmt"
+
+	"pontoon.dev/go-shim/trace"
+)
 
 // network mirrors what the test has told a labrpc.Network.
 type network struct {
@@ -108,11 +112,19 @@ func AddServer(net, name, server any) {
 
 // DeleteServer notes that the named server is removed from the simulated network. The labrun tool
 // inserts a call at the start of labrpc's Network.DeleteServer.
-func DeleteServer(net, name any) {
-	global.change(net, func(n *network) {
+func DeleteServer(net, name any) { global.deleteServer(net, name) }
+
+func (c *cluster) deleteServer(net, name any) {
+	c.change(net, func(n *network) {
+		running := n.servers[name] != nil
 		n.servers[name] = nil
-		if m, ok := n.members[name]; ok && global.withoutKill && global.servers[m] != nil {
-			global.kill(m)
+		if m, ok := n.members[name]; ok && c.withoutKill && c.servers[m] != nil {
+			c.kill(m)
+		} else if c.apart && running {
+			// The tester is about to kill the server's process, which cannot record that itself.
+			if _, err := fmt.Sscanf(fmt.Sprint(name), "server-%d-%d", &m.group, &m.server); err == nil {
+				c.record(trace.Event{Kind: trace.Kill, Server: m.server, Peer: trace.None, Group: m.group})
+			}
 		}
 	})
 }
