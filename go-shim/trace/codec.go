@@ -20,12 +20,12 @@ import (
 // be of kind endOfSpace, which is no Event. A record's size is written after
 // its rest, so that a process that is killed leaves whole records.
 //
-// The seed is zero if the run had none. Version 3 has no records of kind Invoke, Result,
-// LateReceive, lineRecord or lineString, and leaves out no retries. Version 2 also has none of kind Save.
+// The seed is zero if the run had none. Version 4 has no lines of the kinds after LinesFull.
+// Version 3 also has no records of kind Invoke, Result, LateReceive, lineRecord or lineString, and leaves out no retries. Version 2 also has none of kind Save.
 // Version 1 also has no seed and no records of kind printed.
 const (
 	magic      = "PONTRACE"
-	version    = 4
+	version    = 5
 	headerSize = 24
 
 	// maxText bounds each text of a record, and with it the record's size.

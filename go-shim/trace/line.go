@@ -25,7 +25,8 @@ const (
 	_ LineKind = iota
 	// LineCall marks a source line that sent an RPC, called a method of the Raft or of its storage,
 	// or received from applyCh. That action is also recorded as an [Event], and Line.Before is that
-	// event's index in Trace.Events.
+	// event's index in Trace.Events. If a clerk sent the RPC, Value is the number of its operation (see
+	// [Invoke]), or 0 if that is unknown.
 	LineCall
 	// LineReturn marks the return statement by which an RPC handler or a method of the Raft
 	// returned. The Before field is the index of the event that records the result.
@@ -70,6 +71,33 @@ const (
 	// LinesFull means that the space for [Line] records in the trace file is used up. No further
 	// Lines are recorded.
 	LinesFull
+	// LinePending marks the source line at which a goroutine was waiting when the test failed. Text is its
+	// state, such as "chan receive", and Age is how long ago its work began, or 0 if that is unknown.
+	//
+	// If the test or labrpc had called the student's code, Name is the called function, and Value is the
+	// log index that Start last returned to the goroutine, or 0. Otherwise Name is empty, and the goroutine
+	// was applying the entry with the index Value.
+	LinePending
+	// LineGuard marks the condition of an if statement. Name is its source, and Text is its result and its
+	// operands. In a service, it belongs to the log index Value or else to the RPC Call. In Raft, only the
+	// last evaluation before the test failed is recorded, and Age is how long ago that was.
+	LineGuard
+	// LineRange marks a loop over the map Name, which a service ran for the entry with the index Value.
+	LineRange
+	// LineDiffer reports that the service's state after the log index Value was not the same on Server and
+	// on Peer. Peer may be an earlier incarnation of Server. Name is the first element that differs, and
+	// Text has its two values, each on a line. It is recorded when the test fails.
+	LineDiffer
+	// LineStored reports that the entry with the index Value changed the element Name of the service's
+	// state to Text. The element is stored under a key that a clerk has used. A LineStored without a Name
+	// gives the index up to which all such changes in its Group were recorded.
+	LineStored
+	// LineConfig marks a call of the shard controller's Query whose result contradicts its argument or an
+	// earlier result. Text says how.
+	LineConfig
+	// LineDelay marks a scheduling point at which labrun has delayed a goroutine, or let others run first.
+	// Value is the point's ID.
+	LineDelay
 )
 
 // Special values of Line.Text, which describe the goroutine that holds a contended lock.
@@ -149,7 +177,7 @@ func (r *Recorder) Line(at time.Time, l *Line) {
 	// The record has the time of the one before it, because an event may still be recorded for an earlier time.
 	r.record(&Event{
 		Kind: lineRecord, Server: l.Server, Peer: l.Peer, Group: l.Group, Text: l.Text,
-		Term: uint64(l.Kind) | uint64(l.Field)<<4, Index: uint64(l.Value), LogTerm: r.intern(l.Name), Last: r.intern(l.Stack),
+		Term: uint64(l.Kind&15) | uint64(l.Field)<<4 | uint64(l.Kind>>4)<<12, Index: uint64(l.Value), LogTerm: r.intern(l.Name), Last: r.intern(l.Stack),
 		Message: &Message{ID: l.Call, Term: uint64(r.after(at) - r.latest), Index: uint64(l.Age)},
 	}, r.latest)
 	r.lineBytes += r.at - begin
@@ -166,6 +194,9 @@ func (r *Recorder) intern(text string) uint64 {
 	}
 	return r.strings[text]
 }
+
+// lineKind returns the kind of the line in a record. Its bits are on both sides of the field's.
+func lineKind(e *Event) LineKind { return LineKind(e.Term&15 | e.Term>>12<<4) }
 
 // keepLine is the inverse of Recorder.Line and Recorder.intern.
 func (p *part) keepLine(e *Event) error {
@@ -187,7 +218,7 @@ func (p *part) keepLine(e *Event) error {
 		ahead = 0
 	}
 	p.lines = append(p.lines, Line{
-		At: e.At + time.Duration(ahead), Before: len(p.events), Kind: LineKind(e.Term & 15), Field: StateField(e.Term >> 4),
+		At: e.At + time.Duration(ahead), Before: len(p.events), Kind: lineKind(e), Field: StateField(e.Term >> 4),
 		Group: e.Group, Server: e.Server, Peer: e.Peer, Call: e.Message.ID, Value: int64(e.Index), Age: time.Duration(e.Message.Index),
 		Name: p.names[e.LogTerm], Text: p.text(e.Text), Stack: p.names[e.Last],
 	})

@@ -33,19 +33,50 @@ const (
 // written when a process exited is omitted. Any other invalid data is an error that gives its
 // position.
 func Read(paths ...string) (*Trace, error) {
-	t, _, err := read(paths, maxEvents, errTooMany)
+	t, _, err := read(paths, maxEvents, errTooMany, 0)
 	return t, err
 }
 
 // ReadFirst is like [Read], but returns only the beginning of the trace: it stops reading each file
 // after the given number of events. The boolean result is true if events were left out.
 func ReadFirst(path string, most int) (t *Trace, more bool, err error) {
-	return read([]string{path}, min(most, maxEvents), errEnough)
+	return read([]string{path}, min(most, maxEvents), errEnough, 0)
+}
+
+// ReadLast is like [Read], but keeps the details only of the given number of records at the end of each
+// file. Of the earlier part it keeps an outline: the starts and stops of tests and servers, links, accepted
+// and applied commands, the clients' operations, and the lines that belong to no other event.
+func ReadLast(path string, detailed int) (*Trace, error) {
+	t, _, err := read([]string{path}, maxEvents, errTooMany, max(detailed, 1))
+	return t, err
+}
+
+// outline passes the events of a file to see. Of the first so many, it passes only those of an outline.
+func outline(first int, see func(e Event) error) func(e Event) error {
+	return func(e Event) error {
+		if first--; first < 0 {
+			return see(e)
+		}
+		switch e.Kind {
+		case Run, TestStart, TestEnd, Failure, Make, Kill, Link, Group, Name, Receive, Invoke, Result, lineString:
+		case Propose:
+			if !e.Flag {
+				return nil
+			}
+		case lineRecord:
+			if lineKind(&e) <= LineDelivery || e.Message != nil && e.Message.ID != 0 && lineKind(&e) != LineWrite && lineKind(&e) != LineConfig {
+				return nil
+			}
+		default:
+			return nil
+		}
+		return see(e)
+	}
 }
 
 // read reads at most so many events. If there are more they are left out where
-// beyond is errEnough, and otherwise that is the error.
-func read(paths []string, most int, beyond error) (*Trace, bool, error) {
+// beyond is errEnough, and otherwise that is the error. If detailed is not 0, see ReadLast.
+func read(paths []string, most int, beyond error, detailed int) (*Trace, bool, error) {
 	var files []string
 	for _, path := range paths {
 		found, err := filesOf(path)
@@ -59,8 +90,12 @@ func read(paths []string, most int, beyond error) (*Trace, bool, error) {
 	until, end := time.Duration(math.MaxInt64), time.Duration(math.MaxInt64)
 	full, left, seed := false, most, uint64(0)
 	for _, path := range files {
-		p := newPart(countFile(path, left))
-		last, err := scanFile(path, p.keep(left, beyond))
+		records, outlined := countFile(path, left), 0
+		if detailed > 0 {
+			outlined = max(0, records-detailed)
+		}
+		p := newPart(records - outlined)
+		last, err := scanFile(path, outline(outlined, p.keep(left, beyond)))
 		switch {
 		case errors.Is(err, errEnough) && len(p.events) == 0:
 			until = min(until, time.Duration(last.now))

@@ -129,7 +129,7 @@ func TestHostileFiles(t *testing.T) {
 	}{
 		"text":             {[]byte("hello, this is no trace at all"), 0, "not a Pontoon trace"},
 		"short":            {[]byte("PONTRACE"), 0, "not a Pontoon trace"},
-		"version":          {with(set(8, version+1)), 0, "format 5"},
+		"version":          {with(set(8, version+1)), 0, "format 6"},
 		"time":             {with(set(headerSize-1, 0xff)), 0, "invalid start time"},
 		"kind":             {with(set(headerSize+2, 200)), headerSize, "unknown event kind 200"},
 		"zero kind":        {with(set(headerSize+2, 0)), headerSize, "unknown event kind 0"},

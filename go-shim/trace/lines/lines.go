@@ -1,5 +1,6 @@
 // Package lines records the source lines at which a student's Raft changes its state, sends an RPC,
-// delivers on applyCh, or holds a lock for which others wait. labrun, Pontoon's test runner,
+// delivers on applyCh, or holds a lock for which others wait. For the service on top of Raft, it records
+// the calls that have not returned, and compares the state of the replicas. labrun, Pontoon's test runner,
 // inserts calls of this package into copies of the student's files. It also builds the test with a
 // patched Go standard library, which notifies this package of lock operations, gob errors and the
 // exit of the process.
@@ -19,6 +20,7 @@ import (
 	"io"
 	"os"
 	"slices"
+	"strconv"
 	"time"
 	_ "unsafe" // for go:linkname
 
@@ -59,7 +61,21 @@ type goroutine struct {
 	applied  int64    // the index that it last received from applyCh
 	assigned []string // the expressions that it has assigned to since either changed
 	returned string   // the stack of its latest return statement
+	guards   []trace.Line
+
+	since     time.Time    // when its request, operation, entry or command began
+	handling  bool         // it is in the handler of an RPC to a service
+	operation uint64       // the clerk's operation that it is in, or 0
+	receiver  *frame       // where it receives from applyCh in a service, or nil
+	received  *trace.Event // from there, until Applier has seen it
+	proposer  *Server      // whose Start last accepted its command
+	proposed  int64        // the index of that command
 }
+
+// busy keeps the evicted goroutines that may still be in a call when the test fails.
+var busy = map[uint64]goroutine{}
+
+const maxBusy = 1 << 16
 
 // current returns the calling goroutine, or nil if its lines are not recorded.
 func current() *goroutine {
@@ -70,9 +86,18 @@ func current() *goroutine {
 	if id == 0 {
 		return nil
 	}
+	return lookUp(id)
+}
+
+func lookUp(id uint64) *goroutine {
 	g := &goroutines[id%uint64(len(goroutines))]
 	if g.id != id {
-		*g = goroutine{id: id}
+		if !g.since.IsZero() && len(busy) < maxBusy {
+			busy[g.id] = *g
+		}
+		*g = busy[id]
+		g.id = id
+		delete(busy, id)
 	}
 	return g
 }
@@ -87,7 +112,8 @@ func (g *goroutine) line(kind trace.LineKind, stack string) trace.Line {
 func record(l trace.Line) { trace.Default().Line(time.Now(), &l) }
 
 // Event returns the source line in the student's code at which the calling goroutine causes the
-// event e. The result has one element, or is nil if the line is unknown.
+// event e. The result is nil if the line is unknown. For a service's reply, the conditions that its
+// handler evaluated last come first.
 func Event(e *trace.Event) []trace.Line {
 	g := current()
 	if g == nil {
@@ -96,34 +122,80 @@ func Event(e *trace.Event) []trace.Line {
 	if e.Kind == trace.Failure || e.Kind == trace.TestEnd {
 		compareAll(g, false)
 	}
-	reportLocks(e.Kind == trace.Failure && e.Server == trace.None)
+	failed := e.Kind == trace.Failure && e.Server == trace.None
+	if reportLocks(failed); failed || e.Kind == trace.TestEnd && !e.Flag { // a helper package may have reported the failure
+		finish()
+	}
+	var guards []trace.Line
 	l := trace.Line{}
-	switch e.Kind {
+	switch g.follow(e); e.Kind {
 	case trace.Handle, trace.Return:
 		g.call, g.applied, g.assigned, g.returned = e.Message.ID, 0, nil, ""
 	case trace.Receive:
-		g.call, g.applied, g.assigned = 0, int64(e.Index), nil
+		g.call, g.applied, g.assigned, g.guards = 0, int64(e.Index), nil, nil
 		l = g.line(trace.LineCall, callers().text)
 	case trace.Send:
 		g.call = e.Message.ID
 		l = g.line(trace.LineCall, callers().text)
+		l.Value = int64(g.operation)
 	case trace.Enter:
 		g.returned = ""
-		if frames := callers().frames; len(frames) > 1 { // the first is the method itself
-			l = g.line(trace.LineCall, (&stack{frames: frames[1:]}).join())
+		frames := callers().frames
+		if len(frames) > 0 && !frames[0].ofService() { // the method itself
+			frames = frames[1:]
 		}
+		l = g.line(trace.LineCall, (&stack{frames: frames}).join())
 	case trace.Save:
 		l = g.line(trace.LineCall, callers().text)
 	case trace.Reply, trace.Propose, trace.State, trace.Leave:
 		l, g.returned = g.line(trace.LineReturn, g.returned), ""
-		if len(callers().frames) <= 1 || e.Kind == trace.Leave && e.Text == "Kill" { // the goroutine is the harness's, and may call any server next
+		if e.Kind == trace.Reply {
+			guards, g.guards = g.guards, nil
+		}
+		frames := callers().frames
+		if len(frames) == 0 || len(frames) == 1 && !frames[0].ofService() || e.Kind == trace.Leave && e.Text == "Kill" { // the goroutine is the harness's, and may call any server next
 			g.server = nil
 		}
 	}
 	if l.Stack == "" {
-		return nil
+		return guards
 	}
-	return []trace.Line{l}
+	return append(guards, l)
+}
+
+// follow notes what an event says about the work that g is doing.
+func (g *goroutine) follow(e *trace.Event) {
+	switch e.Kind {
+	case trace.Handle:
+		g.handling, g.since = e.Server == trace.None, time.Now()
+	case trace.Reply:
+		if g.handling || g.operation == 0 {
+			g.handling, g.since = false, time.Time{}
+		}
+	case trace.Invoke:
+		g.operation, g.since = e.Last, time.Now()
+		if op, ok := e.Operation(); ok && len(clerkKeys) < maxBusy {
+			clerkKeys["["+strconv.Quote(op.Key)+"]"] = true
+		}
+	case trace.Result:
+		g.operation, g.since = 0, time.Time{}
+	case trace.Propose:
+		if g.proposer = nil; e.Flag && g.receiver == nil {
+			g.proposer, g.proposed, g.since = g.server, int64(e.Index), time.Now()
+		}
+	case trace.Receive:
+		if frames := callers().frames; len(frames) > 0 && frames[0].ofService() {
+			received := *e
+			g.receiver, g.received, g.since = &frames[0], &received, time.Now()
+		}
+	case trace.Enter:
+		if s := g.server; s != nil && e.Text == "Snapshot" {
+			if g.receiver != nil && s.applied == int64(e.Index) {
+				s.sample(s.applied, true)
+			}
+			s.noteSnapshot(int64(e.Index))
+		}
+	}
 }
 
 // Return notes the source line of a return statement, so that the trace can show where a function
@@ -144,7 +216,7 @@ func returning() {
 }
 
 // maxAssigned limits the assignments that are recorded for one request or entry.
-const maxAssigned = 12
+const maxAssigned = 16
 
 // Assign records the source line of an assignment in the service that runs on top of Raft. The
 // labrun tool inserts a call before the assignment. expression is the text of its left-hand side.
@@ -198,4 +270,5 @@ func watchEnd() {
 	compareAll(current(), false)
 	record(current().line(trace.LineEnd, callers().text))
 	reportLocks(true)
+	finish()
 }

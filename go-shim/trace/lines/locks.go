@@ -131,6 +131,9 @@ func reportLocks(end bool) {
 	slices.SortFunc(stuck, func(a, b *lock) int { return cmp.Compare(a.holders[0].number, b.holders[0].number) })
 	dumps++
 	all := allStacks()
+	if end {
+		lastDump = all
+	}
 	for _, l := range stuck {
 		l.report(all)
 	}

@@ -18,6 +18,11 @@ type Server struct {
 	raft     reflect.Value // a pointer; invalid until it is known
 	from, to uintptr       // the addresses of its struct
 	fields   []*field
+	guards   map[string]guard // by line
+
+	service          reflect.Value // a pointer to the struct of the service on top of it, if that is known
+	applied, highest int64         // the command that the service received last, and the highest one
+	restored         bool          // the service's state comes from a snapshot
 }
 
 // servers are all incarnations, oldest first, and live are those that have not been killed.
@@ -53,7 +58,7 @@ func (s *Server) Made(raft any) {
 func (s *Server) Killed() {
 	if s != nil {
 		s.compare(nil, false)
-		s.killed, s.fields = true, nil
+		s.killed, s.fields, s.service = true, nil, reflect.Value{}
 		live = slices.DeleteFunc(live, func(other *Server) bool { return other == s })
 	}
 }

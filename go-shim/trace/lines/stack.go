@@ -6,6 +6,7 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
@@ -43,12 +44,21 @@ type frame struct{ place, function string }
 
 func (f frame) String() string { return f.place + " " + f.function }
 
+// ofService reports whether f is in a service, whose files are named with their directory.
+func (f frame) ofService() bool { return strings.Contains(f.place, "/") }
+
+// constructs reports whether f is in a function that starts a server.
+func (f frame) constructs() bool {
+	return constructor.MatchString(f.function) && !strings.Contains(f.function, ".")
+}
+
 // stack is the student's part of a goroutine's stack, innermost frame first.
 type stack struct {
 	frames []frame
 	text   string
 	locks  bool // the student's code itself is calling a method of a lock or a condition
 	clerk  bool // the outermost frame is a clerk's
+	called bool // in a dump: other code has called the outermost frame
 }
 
 // counters identifies a stack. The first is the go statement that started the goroutine.
@@ -133,22 +143,35 @@ type dump struct {
 }
 
 func allStacks() *dump {
-	for size := 1 << 20; ; size *= 8 {
+	for size := 1<<20 + runtime.NumGoroutine()<<11; ; size *= 8 {
 		room := make([]byte, size)
 		if n := runtime.Stack(room, true); n < size || size >= 64<<20 {
-			return &dump{"\n" + string(room[:n]), n < size}
+			return &dump{string(room[:n]), n < size}
+		}
+	}
+}
+
+// each visits the ID of each goroutine, and its text from its state on.
+func (d *dump) each(visit func(id uint64, text string)) {
+	for _, text := range strings.Split(d.text, "\n\n") {
+		head, rest, _ := strings.Cut(text, " [")
+		if id, err := strconv.ParseUint(strings.TrimPrefix(head, "goroutine "), 10, 64); err == nil {
+			visit(id, rest)
 		}
 	}
 }
 
 // find returns a goroutine's state, such as "chan send", and its stack. The state is "" if the dump lacks it.
 func (d *dump) find(id uint64) (state string, s *stack) {
-	s = &stack{}
-	_, text, found := strings.Cut(d.text, fmt.Sprintf("\ngoroutine %d [", id))
-	if !found {
-		return "", s
+	if _, text, found := strings.Cut("\n"+d.text, fmt.Sprintf("\ngoroutine %d [", id)); found {
+		text, _, _ = strings.Cut(text, "\n\n")
+		return parseGoroutine(text)
 	}
-	text, _, _ = strings.Cut(text, "\n\n")
+	return "", &stack{}
+}
+
+func parseGoroutine(text string) (state string, s *stack) {
+	s = &stack{}
 	text, _, _ = strings.Cut(text, "\ncreated by ")
 	rows := strings.Split(text, "\n")
 	state = strings.TrimSpace(rows[0][:max(0, strings.IndexAny(rows[0], "(,]"))])
@@ -165,6 +188,7 @@ func (d *dump) find(id uint64) (state string, s *stack) {
 		}
 		_, _ = fmt.Sscan(place[colon+1:], &line) // the runtime prints a number
 		s.add(rows[i-1][:arguments], place[1:colon], line)
+		s.called = len(s.frames) > 0 && sources[place[1:colon]] == "" && !strings.HasPrefix(rows[i-1], "pontoon.dev/")
 	}
 	s.text = s.join()
 	return state, s

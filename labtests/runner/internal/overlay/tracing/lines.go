@@ -53,6 +53,7 @@ type lineEditor struct {
 	raft     bool            // the file is of package raft
 	timers   map[string]bool // see timerNames
 	receiver string          // of the method that is being edited
+	function *ast.FuncDecl   // that is being edited
 }
 
 func (e *lineEditor) put(at token.Pos, format string, args ...any) {
@@ -87,7 +88,10 @@ func (e *lineEditor) editFile() {
 			if decl.Recv != nil && len(decl.Recv.List[0].Names) == 1 {
 				e.receiver = decl.Recv.List[0].Names[0].Name
 			}
+			e.function = decl
 			declarations += e.roleFields(decl.Body)
+			e.wrapQuery(decl)
+			e.wrapGuards(decl.Body)
 			e.wrapDurations(decl.Body)
 			e.editBody(decl.Type, decl.Body, isEntry(decl))
 		}
@@ -173,6 +177,7 @@ func (e *lineEditor) editBody(signature *ast.FuncType, body *ast.BlockStmt, retu
 		case *ast.CaseClause:
 			e.editStatements(n.Body)
 		case *ast.CommClause:
+			e.markApplier(n.Comm, n.Colon+1, " %s;")
 			e.editStatements(n.Body)
 		}
 		return true
@@ -205,10 +210,16 @@ func (e *lineEditor) editStatements(list []ast.Stmt) {
 			}
 		case *ast.AssignStmt:
 			e.editWrite(s, s.Lhs)
+			e.markApplier(s, s.End(), "; %s")
+		case *ast.RangeStmt:
+			e.markApplier(s, s.Body.Lbrace+1, " %s;")
+			e.markRange(start, s)
 		case *ast.IncDecStmt:
 			e.editWrite(s, []ast.Expr{s.X})
 		case *ast.ExprStmt:
-			if c, ok := s.X.(*ast.CallExpr); ok && rewrite.CalledName(c) != "panic" {
+			if c, ok := s.X.(*ast.CallExpr); ok && rewrite.CalledName(c) == "delete" && len(c.Args) == 2 && !e.raft {
+				e.editWrite(s, []ast.Expr{&ast.IndexExpr{X: c.Args[0], Index: c.Args[1]}})
+			} else if ok && rewrite.CalledName(c) != "panic" {
 				e.editWrite(s, nil)
 			}
 		case *ast.IfStmt:
@@ -263,6 +274,7 @@ func (e *lineEditor) editWrite(s ast.Stmt, targets []ast.Expr) {
 		return
 	}
 	for _, x := range targets {
+		e.markWrite(s, x)
 		_, indexed := x.(*ast.IndexExpr)
 		if root := rootOf(x); e.Source(x) != "" && (indexed || root != nil && root.Name == e.receiver) {
 			e.put(s.Pos(), "%s; ", linesCall("Assign", strconv.Quote(e.Source(x))))
