@@ -65,6 +65,9 @@ var unpacedWork struct{ before, uncounted atomic.Int64 }
 // unpaced reports whether labrun adds no time at this point of the run. work is the caller's CPU
 // time since its last call, if the estimate for seeded runs does not cover it.
 func unpaced(work time.Duration) bool {
+	if inTrial() {
+		return true
+	}
 	if !hasUnpacedPart {
 		return false
 	}
@@ -89,9 +92,15 @@ func usedCPU() time.Duration {
 	return cpuTime()
 }
 
+// spinWork is about the CPU time between two pauses of a loop.
+const spinWork = 50 * time.Microsecond
+
 // pauseLoop lets the clock advance by d during a loop that does not wait. In the unpaced part it
 // advances by about the CPU time of a few iterations.
 func pauseLoop(d time.Duration) {
+	ignoreSync()
+	calls.spun.Add(int64(spinWork))
+	observeSync()
 	if unpaced(pauseStep) {
 		time.Sleep(time.Microsecond)
 	} else {

@@ -12,5 +12,7 @@
 // The same seed then repeats the same run, and different seeds try different schedules: see
 // [Point].
 //
+// A test in which no call into the code under test returns any more is stopped early: see [Enter].
+//
 // The package needs Go 1.25 or later and the linker flag -checklinkname=0.
 package clock

@@ -4,7 +4,6 @@ package clock
 
 import (
 	"fmt"
-	"runtime"
 
 	"pontoon.dev/go-shim/lab/clock/process"
 	"pontoon.dev/go-shim/lab/clock/protocol"
@@ -14,10 +13,9 @@ import (
 const maxDump = 32 << 20
 
 // killedGoroutines returns a line break and the [protocol.Killed] line, or "" if there are none.
-func killedGoroutines() string {
+func killedGoroutines(dump []byte) string {
 	var ids []byte
-	dump := make([]byte, maxDump)
-	for _, g := range parseStacks(dump[:runtime.Stack(dump, true)]) {
+	for _, g := range parseStacks(dump) {
 		if process.Stopped(g.id) {
 			ids = fmt.Append(append(ids, ' '), g.id)
 		}

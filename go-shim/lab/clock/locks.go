@@ -29,7 +29,7 @@ func (l *lockWatch) sample() {
 	if dump := lockRoom[:runtime.Stack(lockRoom[:], true)]; bytes.Contains(dump, []byte("[sync.Mutex")) || bytes.Contains(dump, []byte("[sync.RWMutex")) {
 		all = parseStacks(dump)
 	}
-	since, now, long := map[string]time.Time{}, time.Now(), false
+	since, now, longest := map[string]time.Time{}, time.Now(), time.Duration(0)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, g := range all {
@@ -41,12 +41,13 @@ func (l *lockWatch) sample() {
 			begin = now
 		}
 		since[g.place()] = begin
-		long = long || now.Sub(begin) > time.Second
+		longest = max(longest, now.Sub(begin))
 	}
 	l.since, l.waiting = since, ""
 	pause := 3 * time.Second // a sample costs as much CPU time as a second of Raft
 	switch {
-	case long:
+	case longest > time.Second:
+		pause = max(pause, 2*longest) // goroutines pile up behind such a lock, so each sample costs more
 		l.waiting = stacksOf(all, func(g goroutine) bool { return !g.stopsClock() && !process.Stopped(g.id) })
 	case len(since) > 0:
 		pause = 370 * time.Millisecond // not a divisor of a typical Raft's sleep

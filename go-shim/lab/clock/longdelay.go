@@ -63,7 +63,7 @@ func longDelay(place uint32, now time.Time) time.Duration {
 	// other one, and for any part of the time left or for most of it.
 	placeRate := [...]uint64{2, 2, 4, 8}[window.key%4]
 	choice := mix(window.key ^ uint64(place))
-	if !oneIn(placeRate, choice) || oneIn(2, choice>>8) && oneIn(2, patch.draw()) {
+	if chosenPoints == nil && !oneIn(placeRate, choice) || oneIn(2, choice>>8) && oneIn(2, patch.draw()) {
 		return 0
 	}
 	left := window.end.Sub(now)

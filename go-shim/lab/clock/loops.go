@@ -23,6 +23,17 @@ const (
 	noteAt        = 1000                      // consecutive pauses
 )
 
+// The tests of a series have no long computations and no limits on speed, so their loops are slowed
+// down sooner and more.
+const (
+	seriesWeight   = 25 // how many pauses each one counts as; it divides spinningFrom and noteAt
+	seriesSlowdown = 10 // of each pause
+	seriesEvery    = 4  // replaces spinningEvery
+)
+
+// ofSeries is true if the test belongs to a series. It is set before the test starts.
+var ofSeries bool
+
 // Loop detects a busy loop and makes it sleep. The test's virtual clock advances only when all
 // goroutines are blocked, so a loop that never blocks would keep every timer from firing. The
 // labrun tool declares a Loop in each function that has a loop without a fixed number of
@@ -38,7 +49,7 @@ type Loop struct {
 // end, and before each goto.
 func (l *Loop) Turn() {
 	l.turns++
-	if l.turns%spinningEvery == 0 && virtual {
+	if (l.turns%spinningEvery == 0 || l.pauses >= spinningFrom && ofSeries && l.turns == seriesEvery) && virtual {
 		l.check()
 	}
 }
@@ -49,7 +60,11 @@ func (l *Loop) check() {
 		return
 	}
 	if time.Now().Equal(l.at) {
-		l.pauses++
+		weight, slowdown := 1, time.Duration(1)
+		if ofSeries {
+			weight, slowdown = seriesWeight, seriesSlowdown
+		}
+		l.pauses += weight
 		if isStalled() { // the iterations are slow
 			l.pauses = max(l.pauses, spinningFrom)
 		}
@@ -58,7 +73,7 @@ func (l *Loop) check() {
 			note("the loop at %s:%d runs without waiting, and would keep a CPU busy in real time: add a time.Sleep, or check its exit condition",
 				path.Join(path.Base(path.Dir(file)), path.Base(file)), line)
 		}
-		pauseLoop(min(time.Duration(l.pauses)*pauseStep, maxPause))
+		pauseLoop(min(time.Duration(l.pauses)*pauseStep, maxPause) * slowdown)
 		process.Check()
 	} else {
 		l.pauses = 0

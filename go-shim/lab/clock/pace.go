@@ -31,11 +31,10 @@ var clientCalls atomic.Int64
 // time makes fewer requests and needs less CPU time. All RPCs take longer while the test uses much
 // CPU time.
 func Call(method, raft string) {
-	service, _, _ := strings.Cut(method, ".")
 	Point(crc32.ChecksumIEEE([]byte(method)))
 	switch {
 	case !virtual:
-	case service == "Raft" || service == raft:
+	case isRaftCall(method, raft):
 		cpus := &cluster
 		if !isTimed && usedCPU() > throttleRaftFrom {
 			cpus = &workload
@@ -44,6 +43,11 @@ func Call(method, raft string) {
 	default:
 		clientCall(3000, 20*time.Millisecond)
 	}
+}
+
+func isRaftCall(method, raft string) bool {
+	service, _, _ := strings.Cut(method, ".")
+	return service == "Raft" || service == raft
 }
 
 // CallWithoutRaft sleeps to simulate the latency of an RPC in the lab that has a single key/value

@@ -57,6 +57,13 @@ const maxJitter = 250 * time.Microsecond
 // The delay imitates real timers, which fire slightly late. Without it, servers with equal timeouts
 // would stay in lockstep on the test's virtual clock.
 func Sleep(d time.Duration) time.Duration {
+	if virtual && stormFrom/6 <= d && d < time.Hour {
+		raise(&calls.sleepEnd, time.Now().Add(d).UnixNano())
+	}
+	return jitter(d)
+}
+
+func jitter(d time.Duration) time.Duration {
 	if !virtual || d <= 0 || d > d+maxJitter { // the last is an overflow
 		return d
 	}
@@ -68,7 +75,7 @@ var timersOutside atomic.Bool
 
 // Timer returns d plus a small random delay, as [Sleep] does. The labrun tool passes the duration
 // of each new timer through it.
-func Timer(d time.Duration) time.Duration { return Sleep(Ticker(d)) }
+func Timer(d time.Duration) time.Duration { return jitter(Ticker(d)) }
 
 // Ticker records whether a ticker is being created outside the test, for example during package
 // initialization. Such a ticker runs on the real clock instead of the test's virtual clock, which
@@ -77,6 +84,9 @@ func Timer(d time.Duration) time.Duration { return Sleep(Ticker(d)) }
 func Ticker(d time.Duration) time.Duration {
 	if virtual && !inBubble(time.Now()) {
 		timersOutside.Store(true)
+	}
+	if virtual && stormFrom/4 < d && d < hopeless {
+		raise(&calls.longestTimer, int64(d))
 	}
 	return d
 }

@@ -8,7 +8,6 @@ import (
 	"os"
 	"os/signal"
 	"runtime"
-	"runtime/debug"
 	"sync/atomic"
 	"syscall"
 	"testing"
@@ -119,15 +118,13 @@ func (s *session) runTest() result {
 	delayed.resume = make(chan struct{})
 	var locks lockWatch
 	time.AfterFunc(0, locks.sample)
-	time.AfterFunc(s.limit, func() {
-		debug.SetTraceback("all")
-		panic(fmt.Sprintf("the test has not ended after %v of virtual time%s", s.limit, killedGoroutines()))
-	})
+	time.AfterFunc(s.limit, func() { stop(s.limit, "") })
 	// The T that synctest provides rejects Run, Parallel and Deadline. RunTests creates an
 	// ordinary one, with the test's own name.
 	all := func(_, _ string) (bool, error) { return true, nil }
 	ok := testing.RunTests(all, []testing.InternalTest{{Name: s.name, F: func(t *testing.T) {
 		s.test.Store(t)
+		watchStalls()
 		process.Begin(testerDelay, t.Failed)
 		registered[s.name](t)
 	}}})

@@ -5,10 +5,14 @@ package clock
 import (
 	"os"
 	"regexp"
+	"slices"
+	"strconv"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/lab/clock/process"
 	"pontoon.dev/go-shim/lab/clock/protocol"
+	"pontoon.dev/go-shim/trace/lines"
 )
 
 // A goroutine of a real program can lose its CPU anywhere. In a seeded run that happens at
@@ -41,6 +45,20 @@ var (
 	stallEnd, restEnd time.Time // only the goroutine that has the turn uses them
 )
 
+// chosenPoints are the only places with delays and yields, and all of them are slow. It is nil if the seed chooses.
+var chosenPoints = func() (points []uint32) {
+	list, set := os.LookupEnv(protocol.DelaysEnv)
+	if !set {
+		return nil
+	}
+	points = []uint32{}
+	for _, word := range strings.Fields(list) {
+		n, _ := strconv.ParseUint(word, 10, 32) // labrun writes the list
+		points = append(points, uint32(n))
+	}
+	return points
+}()
+
 func newStrategy(key uint64, test string) strategy {
 	pick := func(choices ...uint64) uint64 {
 		key = mix(key)
@@ -51,6 +69,9 @@ func newStrategy(key uint64, test string) strategy {
 		slowRate:  pick(0, 2, 4, 4, 4, 8, 8, 8),
 		stallRate: pick(1, 1, 2, 8),
 		longest:   maxStall / time.Duration(pick(1, 1, 1, 8)),
+	}
+	if chosenPoints != nil {
+		s.yieldRate, s.slowRate, s.stallRate, s.longest = 1, 1, 1, maxStall
 	}
 	if timedTests.MatchString(test) {
 		s.slowRate = 0
@@ -86,6 +107,9 @@ func Point(place uint32) {
 		return
 	}
 	process.Identify(patch.turn())
+	if chosenPoints != nil && !slices.Contains(chosenPoints, place) {
+		return
+	}
 	if mayDelay(now) && !unpaced(0) {
 		d := longDelay(place, now)
 		if d > 0 {
@@ -94,11 +118,13 @@ func Point(place uint32) {
 			d = delay(now)
 		}
 		if d > 0 {
+			lines.Delayed(place)
 			wait(held.add(d))
 			return
 		}
 	}
 	if oneIn(plan.yieldRate, patch.draw()) {
+		lines.Delayed(place)
 		patch.yield()
 	}
 }

@@ -35,7 +35,7 @@ func enterSlot(slot int) time.Time {
 // [Run]. Pass the number (slot) that the test had in the series. With the same random seed, the
 // test then behaves as it did in the series.
 func RunInSlot(t *testing.T, slot int, test func(*testing.T)) {
-	if seeded {
+	if ofSeries = true; seeded {
 		seedStart = enterSlot(slot)
 	}
 	registered[os.Getenv(protocol.TestEnv)] = func(t *testing.T) {
@@ -63,6 +63,7 @@ func RunSeries(t *testing.T, slots []int, test func(slot int)) {
 		t.Fatal(err)
 	}
 	advanceDuringWaits(!timersOutside.Load() && !goroutinesOutside())
+	ofSeries = true
 	debug.SetGCPercent(400) // each collection scans the goroutines of all earlier bubbles
 	for _, slot := range slots {
 		s.begin = enterSlot(slot).Add(time.Millisecond)

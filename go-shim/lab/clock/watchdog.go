@@ -53,7 +53,8 @@ func (s *session) watch() result {
 	lastChance := time.Now().Add(s.wall * 3 / 4)
 	var seen time.Duration // the virtual time of the last tick
 	used := cpuTime()
-	usedAtTick, idlePolls := used, 0
+	usedAtStart, usedAtTick, idlePolls := used, used, 0
+	budget, _ := time.ParseDuration(os.Getenv(protocol.CPUEnv)) // 0 if it is not set
 	for polls := 1; ; polls++ {
 		select {
 		case r := <-s.done:
@@ -66,6 +67,9 @@ func (s *session) watch() result {
 			_ = s.report(protocol.Running, elapsed) // only for the message after a timeout
 		}
 		if elapsed != seen {
+			if budget > 0 && used-usedAtStart > budget {
+				s.abort(protocol.Running, budget, protocol.Costly, 0)
+			}
 			seen, usedAtTick, idlePolls = elapsed, used, 0
 			continue
 		}

@@ -18,6 +18,9 @@ const (
 	// WallEnv names the environment variable that holds how much real time the test may take. The
 	// labrun tool enforces this timeout.
 	WallEnv = "PONTOON_VIRTUAL_WALL"
+	// CPUEnv names the environment variable that holds how much CPU time the test may use. If it is
+	// not set, there is no such limit.
+	CPUEnv = "PONTOON_VIRTUAL_CPU"
 	// StatusEnv names the environment variable that holds the path of the status file, to which the
 	// test process writes its result.
 	StatusEnv = "PONTOON_VIRTUAL_VERDICT"
@@ -31,6 +34,9 @@ const (
 	// tool adds to a test, such as extra RPC latency. Its value is a duration: the delays stop when
 	// that much time has passed on the test's virtual clock.
 	UnpacedEnv = "PONTOON_VIRTUAL_UNPACED"
+	// DelaysEnv names the environment variable that lists the IDs of the only scheduling points at which
+	// a seeded test delays goroutines, separated by spaces. If it is set but empty, there are no such delays.
+	DelaysEnv = "PONTOON_VIRTUAL_DELAYS"
 )
 
 // StatusSize is the size in bytes of the status file, in which a test process reports its result to
@@ -62,6 +68,8 @@ const (
 	// something outside the test, which kept the virtual clock from advancing. The message is
 	// followed by the stacks of the waiting goroutines.
 	Waits = "of waiting for I/O, or for a timer or channel that was created outside the test"
+	// Costly is part of the panic message of a test that was aborted because it exceeded [CPUEnv].
+	Costly = "of CPU time: look for a loop or a retry that does not wait"
 	// Locked is the heading under which a failed test prints the stacks of the goroutines that had
 	// waited a long time for a lock.
 	Locked = "Before the test failed, a goroutine had waited for a lock for more than a second:"

@@ -29,6 +29,7 @@ func adaptToClock(plan *rewrite.Plan) {
 		for _, name := range p.Names() {
 			if !slices.Contains(f.Added, name) {
 				p.adaptFile(name)
+				p.markCalls(name, f == plan.Tested)
 			}
 		}
 		p.ImportWhereUsed(clockName, virtual.ClockPackage)

@@ -31,14 +31,14 @@ func Apply(plan *rewrite.Plan) error {
 		if err != nil {
 			return err
 		}
-		clause, body, method, err := callBody(filepath.Join(f.Dir, name), text)
+		clause, body, end, method, err := callBody(filepath.Join(f.Dir, name), text)
 		if err != nil {
 			return err
 		}
 		if method == "" {
 			continue
 		}
-		call := fmt.Sprintf("%s.Call(%s, %q)", clockName, method, raftType(plan))
+		call := fmt.Sprintf("%s.CallFrom(%s, %s, %q)", clockName, end, method, raftType(plan))
 		if strings.HasPrefix(plan.Tree.Name(), "kvsrv") {
 			call = clockName + ".CallWithoutRaft()"
 		}
@@ -71,21 +71,21 @@ func raftType(plan *rewrite.Plan) string {
 }
 
 // callBody returns the offsets of the end of the package clause and of the brace that opens
-// ClientEnd.Call, and the name of its first parameter. The name is "" if Call is in another file.
-func callBody(name string, text []byte) (clause, body int, method string, err error) {
+// ClientEnd.Call, and the names of its receiver and first parameter. They are "" if Call is in another file.
+func callBody(name string, text []byte) (clause, body int, end, method string, err error) {
 	set := token.NewFileSet()
 	file, err := parser.ParseFile(set, name, text, parser.SkipObjectResolution)
 	if err != nil {
-		return 0, 0, "", fmt.Errorf("package labrpc does not compile: %w", err)
+		return 0, 0, "", "", fmt.Errorf("package labrpc does not compile: %w", err)
 	}
 	for _, decl := range file.Decls {
 		fn, ok := decl.(*ast.FuncDecl)
 		if !ok || rewrite.ReceiverOf(fn) != "ClientEnd" || fn.Name.Name != "Call" || fn.Body == nil {
 			continue
 		}
-		if params := fn.Type.Params.List; len(params) > 0 && len(params[0].Names) > 0 {
-			return set.Position(file.Name.End()).Offset, set.Position(fn.Body.Lbrace).Offset, params[0].Names[0].Name, nil
+		if params := fn.Type.Params.List; len(params) > 0 && len(params[0].Names) > 0 && len(fn.Recv.List[0].Names) > 0 {
+			return set.Position(file.Name.End()).Offset, set.Position(fn.Body.Lbrace).Offset, fn.Recv.List[0].Names[0].Name, params[0].Names[0].Name, nil
 		}
 	}
-	return 0, 0, "", nil
+	return 0, 0, "", "", nil
 }
