@@ -133,9 +133,25 @@ func (r *kvRun) retries(n int, m member, args, reply string) *kvRun {
 	return r
 }
 
+// heartbeats shows after one more step that each group's Raft is working.
+func (r *kvRun) heartbeats() {
+	for _, start := range slices.Clone(r.events) {
+		if start.Kind != trace.Make || start.Server != 1 {
+			continue
+		}
+		r.calls++
+		for _, kind := range []trace.Kind{trace.Send, trace.Handle, trace.Reply} {
+			r.add(trace.Event{Kind: kind, Server: 0, Peer: 1, Group: start.Group, Message: &trace.Message{ID: r.calls, Method: "Raft.Step"}}).wait(0)
+		}
+	}
+}
+
 // explain ends the test, and returns the report on one line.
 func (r *kvRun) explain(failure string) string {
 	none := member{0, trace.None}
+	if strings.Contains(failure, "not ended") {
+		r.heartbeats()
+	}
 	r.then(none, trace.Event{Kind: trace.Failure, Text: failure})
 	if !strings.HasPrefix(failure, "panic") {
 		r.then(none, trace.Event{Kind: trace.TestEnd})
@@ -153,7 +169,8 @@ func TestServiceFailuresAreExplained(t *testing.T) {
 	written := func(r *kvRun) *kvRun { return r.write("Append", x, ok(a0, 1)) }
 	timeout := func(index uint64) attempt { return attempt{a0, index, 0, "Err:ErrTimeout"} }
 	pending := trace.Operation{Method: "Append", Value: x, Returned: -1}
-	reported := map[string]bool{}
+	// These need recorded lines, so TestServiceBugsAreNamed of the main package plants them in real code.
+	reported := map[string]bool{"value-changed": true, "replicas-differ": true, "call-pending": true, "applier-stuck": true, "config-wrong": true}
 	for name, test := range map[string]struct {
 		run           *kvRun
 		failure, rule string
@@ -183,7 +200,7 @@ func TestServiceFailuresAreExplained(t *testing.T) {
 			[]string{"without a successful reply", "the 2 operations below", `!Append("k", "x 0 0 y"), from`}},
 		"a false duplicate":               {written(one()).write("Append", y, ok(a0, 0)).get(x, ok(a0, 2)), wrong, "write-lost", []string{"found no applied entry"}},
 		"a shard moves without the write": {written(two()).get("", ok(b0, 1)), wrong, "write-lost", []string{"shard moved", "server 0 of group 101"}},
-		"a snapshot lacks the write":      {written(one()).restart(a0).get("", ok(a0, 2)), wrong, "write-lost", []string{"server 0 restarted"}},
+		"a snapshot lacks the write":      {written(one()).restart(a0).get("", ok(a0, 2)), wrong, "write-lost", nil},
 		"a Get skips the log":             {written(one()).get("", ok(a1, 0)), wrong, "stale-read", []string{"applied only up to index 0"}},
 		"a repeated Get has no value and its reply no status": {written(one()).get("", timeout(2), attempt{a0, 3, 0, `Value:""`}), wrong, "stale-read",
 			[]string{"is in the log 2 times", "Log index 3,"}},
@@ -196,9 +213,9 @@ func TestServiceFailuresAreExplained(t *testing.T) {
 		"the clerk returns any error":        {one().putVersion(x, 0, "ErrWrongLeader", ok(a0, 0)), wrong, "service-fault", []string{`the error "ErrWrongLeader"`}},
 		"a write in progress may be visible": {one().do(pending, attempt{a0, 1, 0, ""}).get(x).get(x), wrong, "service-fault", nil},
 		"Raft skips an entry":                {written(one()).write("Append", y, ok(a0, 2)).apply(a1, 1, "").get(x, ok(a1, 3)), wrong, "apply-order", []string{"Cause: Entries", "(stale-read)"}},
-		"the test fails for another reason":  {written(one()).get("", ok(a1, 0)).wait(time.Second), "wanted 2 groups", "stale-read", []string{"does not tie", "!Cause"}},
+		"the test fails for another reason":  {written(one()).get("", ok(a1, 0)).wait(time.Second), "wanted 2 groups", "stale-read", []string{"not tied to this failure", "!Cause"}},
 		"a handler is not woken":             {one().do(pending, attempt{a0, 1, 0, ""}).wait(time.Minute), hangs, "handler-stuck", []string{"Observation: ", "Start returned index 1"}},
-		"a killed handler is not stuck":      {one().do(pending, attempt{a0, 1, 0, ""}).restart(a0).wait(time.Minute), hangs, "", []string{"labrun check"}},
+		"a killed handler is not stuck":      {one().do(pending, attempt{a0, 1, 0, ""}).restart(a0).wait(time.Minute), hangs, "", []string{"No explanation found"}},
 		"a transfer is rejected for ever":    {two().wait(time.Second/4).retries(7, b0, "Shard:4", "Err:ErrNotReady"), hangs, "request-repeated", []string{"{Shard:4}, sent 7 times", "of group 101"}},
 		"a transfer succeeds in the end":     {two().wait(time.Second/4).retries(7, b0, "Shard:4", "Err:ErrNotReady").retries(1, b0, "Shard:4", "Err:OK"), hangs, "", nil},
 		"a panic after a snapshot": {two().then(b0, trace.Event{Kind: trace.Enter, Text: "Start"}).then(a1, trace.Event{Kind: trace.Receive, Flag: true, Index: 4}).apply(a1, 5, "Key:k").wait(0),

@@ -21,7 +21,17 @@ import (
 func Of(t *trace.Trace) []Finding { return WithOutput(t, "") }
 
 // WithOutput is Of for a test whose output is known. A panic or a goroutine dump in it is used as evidence.
-func WithOutput(t *trace.Trace, printed string) []Finding {
+func WithOutput(t *trace.Trace, printed string) []Finding { return With(t, Options{Output: printed}) }
+
+// Options are what is known about a test besides its trace.
+type Options struct {
+	Output      string // what it printed
+	Outlined    bool   // the trace is from trace.ReadLast
+	RaftCleared bool   // the test fails in the same way on a correct Raft
+}
+
+// With is Of with options.
+func With(t *trace.Trace, o Options) []Finding {
 	if t == nil {
 		return nil
 	}
@@ -32,35 +42,41 @@ func WithOutput(t *trace.Trace, printed string) []Finding {
 		last-- // the servers' processes went on after the test
 	}
 	for i, run := range tests {
-		if i >= last && run.Failed() {
-			run.Output = decode.ParseOutput(printed)
+		if run.Outlined = o.Outlined; i >= last && run.Failed() {
+			run.Output = decode.ParseOutput(o.Output)
 		}
-		found := checkGroups(run)
-		raftAtFault := len(found) > 0 && (report.IsCause(found[0]) || found[0].Rule.ID == hints.CallStuck.Rule.ID)
-		all = append(all, withLocks(&run, service.Explain(&run, found, raftAtFault))...)
+		path := service.Follow(&run)
+		found := checkGroups(run, path)
+		if o.RaftCleared {
+			found = slices.DeleteFunc(found, func(f Finding) bool { return !f.Fatal && !hints.IsOfService(f) })
+		}
+		all = append(all, withLocks(&run, path.Explain(found), path.Waited)...)
 	}
 	source.Attach(t, all)
+	adaptAdvice(t, all)
 	return all
 }
 
-// withLocks adds what is known about the locks that were held when a test failed. That comes first if
-// the test waited in vain and no cause is known.
-func withLocks(r *model.Run, found []Finding) []Finding {
+// withLocks adds what is known about the locks that were held when a test failed. If the test waited in vain,
+// such a lock still blocked it at the end, so it comes first unless it is held only during an RPC.
+func withLocks(r *model.Run, found []Finding, waited bool) []Finding {
 	if !r.Failed() {
 		return found
 	}
 	f, stuck := source.Locks(r.Trace)
+	if f == nil {
+		return found
+	}
 	symptom := model.SymptomOf(r.Failure())
-	waited := symptom == model.NoProgress || symptom == model.OtherSymptom || symptom == model.WallTimeout
-	switch {
-	case f == nil:
-		return found
-	case len(found) > 0 && found[0].Rule.ID == hints.CallStuck.Rule.ID:
-		found[0].Lines, found[0].Because = f.Lines, found[0].Because+" "+f.Because
-		return found
-	case waited && (len(found) == 0 || found[0].Harmless || stuck && !report.IsCause(found[0])):
+	waited = waited || !r.Service && (symptom == model.NoProgress || symptom == model.OtherSymptom)
+	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Rule.ID == hints.CallStuck.Rule.ID }); i >= 0 && waited {
+		f.Because += " " + found[i].Because
+		found = slices.Delete(found, i, i+1)
+	}
+	if waited && (len(found) == 0 || !found[0].Fatal && (stuck || !report.IsCause(found[0]))) {
 		return slices.Insert(found, 0, *f)
 	}
+	f.Blocks, f.Harmless = false, !waited
 	if at := slices.IndexFunc(found, func(f Finding) bool { return f.Harmless }); at > 0 {
 		return slices.Insert(found, at, *f)
 	}
@@ -68,10 +84,12 @@ func withLocks(r *model.Run, found []Finding) []Finding {
 }
 
 // checkGroup is Of for one test and the servers of one group.
-func checkGroup(r model.Run) []Finding {
+func checkGroup(r model.Run, path *service.Path) []Finding {
 	c, violations := model.NewCluster(r), violations{}
 	remaining := rules.All
-	if events, partial := r.Decoded.TermsOnly(); partial || r.Indexes.Misfit != "" {
+	if r.Outlined {
+		remaining = nil
+	} else if events, partial := r.Decoded.TermsOnly(); partial || r.Indexes.Misfit != "" {
 		terms := r
 		terms.Indexes = decode.Indexes{}
 		terms.Events = terms.Indexes.Normalize(events)
@@ -90,7 +108,7 @@ func checkGroup(r model.Run) []Finding {
 	inOrder(found)
 	switch {
 	case r.Failed():
-		found = rank(c, found, violations)
+		found = rank(c, found, violations, path)
 	case c.Dynamic:
 		found = hints.Run(c, hints.ForServices, found)
 	}
@@ -135,10 +153,10 @@ func Rules() (violations, observations []Rule) {
 
 // checkGroups checks each group of one test separately. The group with the strongest first finding comes
 // first, and each rule is reported once.
-func checkGroups(r model.Run) []Finding {
+func checkGroups(r model.Run, path *service.Path) []Finding {
 	groups := model.Groups(&trace.Trace{Events: r.Trace.Events[r.Begin:r.End], Lines: r.Trace.Lines})
 	if len(groups) == 1 {
-		return checkGroup(r)
+		return checkGroup(r, path)
 	}
 	var byGroup [][]Finding
 	last, ended := model.Action{}, r.Failed() && (r.Ending() == model.Crashed || r.Ending() == model.Exited)
@@ -148,8 +166,9 @@ func checkGroups(r model.Run) []Finding {
 	for _, g := range groups {
 		own := model.NewRun(g.Trace, 0, len(g.Trace.Events))
 		own.Output, own.EndedElsewhere = r.Output, ended && last.Group != g.Number
+		own.Service, own.Outlined = r.Service, r.Outlined
 		var found []Finding
-		for _, f := range checkGroup(own) {
+		for _, f := range checkGroup(own, path) {
 			f = f.Moved(func(at int) int { return r.Begin + g.Places[at] })
 			f.Group, f.Because = g.Number, "In group "+g.Name+": "+f.Because
 			found = append(found, f)
@@ -181,6 +200,11 @@ func weakness(f Finding) int {
 	return 0
 }
 
+// OfService reports whether a finding is about the service on top of Raft, or about one of its locks.
+func OfService(f Finding) bool {
+	return f.Rule.Read == finding.PageServices || f.Rule.ID == source.LockHeld.ID && source.InService(f)
+}
+
 // The types that callers need.
 type (
 	Rule    = finding.Rule
@@ -200,6 +224,9 @@ var (
 	Headline  = report.Headline
 	Write     = report.Write
 	WriteView = report.WriteView
+	Brief     = report.Brief
+
+	Waited = service.Waited
 
 	LinesBefore = source.Before
 )

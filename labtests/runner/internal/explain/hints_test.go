@@ -104,7 +104,7 @@ func TestSlowBackupHasItsPlace(t *testing.T) {
 		split + back(0, 2) + done + failed:                       "split-votes",
 		split + back(0) + failed:                                 "slow-backup split-votes",
 		split + backEvery(200, 0) + failed:                       "slow-backup left-behind", // a test may wait for all servers
-		split + back(0, 2) + "\n9000 1 state t9 leader" + failed: "split-votes no-leader",
+		split + back(0, 2) + "\n9000 1 state t9 leader" + failed: "no-leader split-votes",
 		seen + back(0) + failed:                                  "slow-backup",
 	} {
 		var got []string

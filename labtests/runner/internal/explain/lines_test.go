@@ -62,7 +62,7 @@ var linePlantings = []struct{ name, old, buggy, test, want string }{
 		mu.RLock()
 		mu.Lock()
 	}
-`, "TestBasicAgree2B", `call-stuck.*takes a lock, at raft.go:\d+ Start it returns without unlocking, at raft.go:\d+ Start.*waits for it, at election.go:\d+ ticker`},
+`, "TestBasicAgree2B", `Cause: .*lock-held.*takes a lock, at raft.go:\d+ Start it returns without unlocking, at raft.go:\d+ Start.*waits for it, at election.go:\d+ ticker`},
 	{"lock-in-return", "func (rf *Raft) killed() bool {\n", `func (rf *Raft) peek() bool {
 	rf.mu.Lock()
 	defer rf.mu.Unlock()
@@ -176,7 +176,7 @@ func TestLinesAreShownAndChangeNothing(t *testing.T) {
 	t.Run("correct", func(t *testing.T) {
 		o := run(t, "TestSnapshotAllCrash2D", "")
 		for _, l := range o.trace.Lines {
-			if l.Kind > trace.LineAssign || l.Stack == "" {
+			if l.Kind > trace.LineAssign && l.Kind != trace.LineDelay || l.Stack == "" {
 				t.Fatalf("a correct Raft has the line %+v", l)
 			}
 		}

@@ -11,6 +11,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/hints"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/rules"
+	"pontoon.dev/labrun/internal/explain/service"
 )
 
 // violation is one occurrence of a finding.
@@ -40,9 +41,14 @@ func (b *violations) add(e model.Step, f Finding) {
 }
 
 // rank orders the first violation of each rule by its relation to the failure, and adds the hints.
-func rank(c *model.Cluster, first []Finding, violations violations) []Finding {
+func rank(c *model.Cluster, first []Finding, violations violations, path *service.Path) []Finding {
 	c.Symptom, c.WorkedAt = model.SymptomOf(c.Failure()), c.LastWorked()
-	c.Diverged = len(violations.all[rules.StateMachineSafety.Rule.ID]) > 0
+	c.Diverged = slices.ContainsFunc(violations.all[rules.StateMachineSafety.Rule.ID], func(b violation) bool { return path.Precedes(b.Step) })
+	// A service sees Raft only through Start and applyCh. If those worked, only what it received can matter.
+	raftWorks := c.Service && !c.Diverged && (c.Ending() != model.Crashed && c.Ending() != model.Exited || c.PanicInService())
+	if raftWorks && path.Waited && c.Stalled() {
+		c.Symptom, raftWorks = model.NoProgress, false
+	}
 	var observed, causes, later, untied []Finding
 	if c.Symptom != model.WrongResult && c.Symptom != model.StateTooLarge && c.Symptom != model.WallTimeout && !c.Output.Survived {
 		observed = hints.Run(c, hints.Fatal, nil)
@@ -50,7 +56,12 @@ func rank(c *model.Cluster, first []Finding, violations violations) []Finding {
 	mayCause := possibleCauses(c, violations)
 	for _, f := range first {
 		all := violations.all[f.Rule.ID]
-		tied := slices.IndexFunc(all, func(b violation) bool { return fitsSymptom(c, b) && mayCause(b) })
+		tied := slices.IndexFunc(all, func(b violation) bool {
+			if raftWorks {
+				return reachedService(c, b, path)
+			}
+			return fitsSymptom(c, b) && mayCause(b)
+		})
 		switch {
 		case len(observed) > 0 && f.At >= observed[0].At:
 			later = append(later, f)
@@ -66,7 +77,31 @@ func rank(c *model.Cluster, first []Finding, violations violations) []Finding {
 	if len(causes) > 0 {
 		return slices.Concat(causes, hints.Run(c, hints.Supporting, nil), untied)
 	}
-	return slices.Concat(hints.Run(c, hints.ForSymptom(c), observed), later, untied)
+	var present, past []Finding
+	for _, f := range hints.Run(c, hints.ForSymptom(c, raftWorks), observed) {
+		if f.Harmless = hints.IsOver(c, f); f.Harmless {
+			past = append(past, f)
+		} else {
+			present = append(present, f)
+		}
+	}
+	return slices.Concat(present, later, past, untied)
+}
+
+// reachedService reports whether a violation gave a service something wrong on the path to the failure.
+func reachedService(c *model.Cluster, b violation, path *service.Path) bool {
+	switch c.Symptom {
+	case model.StateTooLarge, model.TooSlow, model.TooManyRPCs, model.WallTimeout:
+		return false
+	}
+	if !is(b, rules.ApplyOrder, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied) || is(b, rules.ApplyOrder) && b.Index == 0 {
+		return false
+	}
+	repeated := repeatsEntry(c, b.Step)
+	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; is(b, rules.ApplyOrder) && !repeated && before.Event == nil && c.HasSkipped(b.Index-1) {
+		return false // the gap is an entry of Raft's own, which no server delivers
+	}
+	return path.Contains(b.Step, decode.Owner(b.Event), b.highest, is(b, rules.ApplyOrder), repeated)
 }
 
 // possibleCauses returns a function that reports whether a violation can have had an effect on the test.
@@ -247,8 +282,8 @@ func fitsSymptom(c *model.Cluster, b violation) bool {
 		return false
 	case model.OutOfOrder:
 		return is(b, rules.ApplyOrder, rules.StartIndex, rules.NoNoop, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied, rules.SelfCheck)
-	case model.WrongResult: // a service sees Raft only through Start and applyCh
-		return c.Diverged || is(b, rules.ApplyOrder) && b.Index > 0
+	case model.WrongResult:
+		return c.Diverged
 	case model.NoProgress:
 		if is(b, rules.CommitCurrentTerm) || is(b, rules.ApplyOrder) && repeatsEntry(c, b.Step) {
 			return false

@@ -65,7 +65,7 @@ Cause: A stale AppendEntries truncated the log (keep-matching), at 0.0220 s.
 Rule: A follower deletes entries only if one of them conflicts with a new entry.
 See §5.3, Figure 2 (AppendEntries 3) of the paper, and run: labrun guide outdated-append
 
-Other violations, possibly consequences:
+Also found:
   2.3000 s An uncommitted entry was applied (apply-committed): Server 1 applied index 1, but its commitIndex
   is 0.
 The recording reached its size limit at 2.3000 s, before the test ended. Later events are missing.
@@ -86,7 +86,7 @@ The recording reached its size limit at 2.3000 s, before the test ended. Later e
 func TestWriteHarmless(t *testing.T) {
 	const twice = "servers 3\n15 1>2 ask t2 : yes t2\n15 0>2 ask t2 : yes t2\n16 1>2 append t2 : yes t2\n"
 	for script, want := range map[string][]string{
-		twice + "- failure I give up": {"Cause: The code panicked or exited", "\n\nViolations that the trace does not tie to this failure, but that can fail another run:\n  0.0150 s A server voted twice"},
+		twice + "- failure I give up": {"Cause: The code panicked or exited", "\n\nAlso found, but not tied to this failure:\n  0.0150 s A server voted twice"},
 		twice + "- end fail":          {"No explanation found.", "0.0150 s A server voted twice"},
 	} {
 		var b strings.Builder

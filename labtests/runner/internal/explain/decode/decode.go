@@ -17,6 +17,7 @@ func Messages(events []trace.Event) *Decoded {
 	d.pair()
 	d.dropSecondVoteRPC()
 	d.inferRequests()
+	d.dropPlaceholders()
 	d.inferReplies()
 	d.fillReplyTerms()
 	return d
@@ -99,4 +100,15 @@ func (d *Decoded) TermsOnly() (events []trace.Event, changed bool) {
 		}
 	}
 	return view.Events, view.copied
+}
+
+// dropPlaceholders takes a request whose only entry has a term below 1 for a heartbeat. No leader creates
+// such an entry, so it says nothing about any log.
+func (d *Decoded) dropPlaceholders() {
+	for _, k := range d.rpcs {
+		if m := d.Message(k.sent); m.Known && m.Type == trace.AppendEntries && m.Entries == 1 && int64(m.EntriesTerm) < 1 && int64(m.Term) > 0 {
+			m = d.edit(k.sent)
+			m.Entries, m.EntriesTerm = 0, 0
+		}
+	}
 }

@@ -87,18 +87,3 @@ func (o Output) Panicking() (goroutine, bool) {
 	}
 	return o.goroutines[0], true
 }
-
-// BlockedHandler returns where the handlers of an RPC method wait, if they all wait at one line.
-func (o Output) BlockedHandler(method string) (at Frame, state string, found bool) {
-	name := ")." + method[strings.LastIndexByte(method, '.')+1:]
-	for _, g := range o.goroutines {
-		if !g.HandlesRPC() || !slices.ContainsFunc(g.Frames, func(f Frame) bool { return f.OfService() && strings.HasSuffix(f.Function, name) }) {
-			continue
-		}
-		if found && g.Frames[0] != at {
-			return Frame{}, "", false
-		}
-		at, state, found = g.Frames[0], g.State, true
-	}
-	return at, state, found
-}

@@ -24,10 +24,12 @@ type Finding struct {
 	Evidence []int     // those of them that Because rests on
 	Sections []Section // further evidence, printed after Because
 	Lines    Section   // the lines of the code under test that did it, printed last
+	Brief    []string  // the rows of lines that a short report shows, the most important first
 
 	Suspicion bool // it is an observation, and not a proven violation
 	Fatal     bool // it reports the panic or the exit that ended the process
-	Harmless  bool // it is a violation that the trace does not tie to the failure
+	Blocks    bool // it is an observation, but proves that the test could not go on
+	Harmless  bool // the trace does not tie it to the failure
 }
 
 // Section is a titled list of facts. Leading spaces indent a line.

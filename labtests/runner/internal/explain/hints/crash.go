@@ -107,9 +107,7 @@ func findExit(c *model.Cluster, report model.Report) {
 		return
 	}
 	report(last.Step, activeServers(last), last.Evidence(), "%s", describeEnd(c, last), finding.Adjustment(func(r *finding.Rule) {
-		if c.PanicInService() && (last.Installed.Event != nil || last.Restarted.Event != nil && last.Snapshot.Event != nil) {
-			r.Check += " Does the service restore all of its state from a snapshot (Figure 13, step 8)? An empty map is decoded as nil."
-		} else if model.IsNil.MatchString(c.Failure()) {
+		if model.IsNil.MatchString(c.Failure()) {
 			r.Check += " Look for a field that is set after the goroutines start, a map that was never made, or the reply of a failed call."
 		}
 	}))

@@ -1,7 +1,6 @@
 package hints
 
 import (
-	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -56,20 +55,13 @@ func pendingCalls(c *model.Cluster) map[int]model.Step {
 // blocksReceiver reports whether services make a call in the goroutine that receives from applyCh.
 func blocksReceiver(call model.Step) bool { return strings.HasSuffix(call.Text, "Snapshot") }
 
-// findStuckCalls prefers a server with entries to deliver, because the others may be waiting for it.
 func findStuckCalls(c *model.Cluster, report model.Report) {
-	stuck, behind := pendingCalls(c), backlogs(c)
-	for _, undelivered := range []bool{true, false} {
+	stuck := pendingCalls(c)
+	for _, receiver := range []bool{true, false} { // the other servers may be waiting for such a one
 		for id := range c.Size {
-			call, p, text := stuck[id], behind[id], ""
-			if call.Event == nil || (p.commit > p.received) != undelivered {
-				continue
+			if call := stuck[id]; call.Event != nil && blocksReceiver(call) == receiver {
+				report(call, []int{id}, nil, "On server %d, %s was called at %s and had not returned when the test failed.", id, phrase.MethodCall(call.Event), c.When(call.Pos))
 			}
-			if undelivered {
-				text = fmt.Sprintf(" Committed but not yet delivered on applyCh: %s. If the sender holds the lock that %s needs, and the service does not receive until %[2]s returns, they deadlock.",
-					phrase.Span(p.received+1, p.commit), call.Text)
-			}
-			report(call, []int{id}, []int{p.since.Pos}, "On server %d, %s was called at %s and had not returned when the test failed.%s", id, phrase.MethodCall(call.Event), c.When(call.Pos), text)
 		}
 	}
 }

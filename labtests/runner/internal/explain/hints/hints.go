@@ -23,14 +23,16 @@ var (
 	// Fatal explain the end of a test by themselves. Earlier violations are listed after them.
 	Fatal = []Hint{CallStuck, emptySnapshot, killedDelivers, fatalEntries, compactedIndex}
 	// Supporting are listed even if a violation is the cause.
-	Supporting = []Hint{extraEntries}
+	Supporting = []Hint{extraEntries, requestStorm}
+	// ofProcess are those that apply to a service whose Raft was working.
+	ofProcess = []Hint{CallStuck, Panic, ProcessEnds}
 	// ForServices apply to a cluster that runs outside any test.
 	ForServices = []Hint{LeaderLost}
 	// general apply if no violation is tied to the failure. The more specific ones come first.
 	general = []Hint{
-		CallStuck, extraEntries, Panic, ProcessEnds, rejectedAgain, requestStorm, lastLogWrong, voteRefused, votesUnused,
+		CallStuck, extraEntries, Panic, ProcessEnds, rejectedAgain, lastLogWrong, voteRefused, votesUnused,
 		leaderCampaigns, startsBehind, sameTimeouts, slowBackup, timerHeld, timerEarly, splitVotes, noHeartbeats, noLeader,
-		manyRPCs, commitStalled, leftBehind, applyStalled,
+		manyRPCs, commitStalled, leftBehind, applyStalled, requestStorm,
 	}
 )
 
@@ -44,8 +46,9 @@ func Rules() (all []finding.Rule) {
 	return all
 }
 
-// ForSymptom returns the hints that fit the failure that the test reported.
-func ForSymptom(c *model.Cluster) []Hint {
+// ForSymptom returns the hints that fit the failure that the test reported. RaftWorks is true if the test is
+// of a service, and nothing shows that Raft kept it waiting or misled it.
+func ForSymptom(c *model.Cluster, raftWorks bool) []Hint {
 	switch {
 	case c.Output.Survived:
 		return []Hint{ProcessEnds}
@@ -59,6 +62,10 @@ func ForSymptom(c *model.Cluster) []Hint {
 		return []Hint{CallStuck} // a longer timeout would not help
 	case c.Symptom == model.WrongResult:
 		return nil
+	case raftWorks:
+		return ofProcess
+	case c.Symptom == model.TooManyRPCs:
+		return append([]Hint{requestStorm}, general...)
 	}
 	return general
 }
@@ -73,6 +80,16 @@ func Run(c *model.Cluster, hints []Hint, found []finding.Finding) []finding.Find
 		}))
 	}
 	return found
+}
+
+// IsOfService reports whether an observation can be about a service whose Raft is correct.
+func IsOfService(f finding.Finding) bool { return f.Rule.ID == logNotCompacted.Rule.ID }
+
+// IsOver reports whether a finding is about a failed election, after which a leader was elected.
+func IsOver(c *model.Cluster, f finding.Finding) bool {
+	r := latestLeader(c)
+	return r != nil && r.Pos > slices.Max(append(f.Context, f.At)) && c.BeforeFailure(r.Pos) > model.Overdue &&
+		slices.ContainsFunc([]Hint{lastLogWrong, voteRefused, sameTimeouts, splitVotes}, func(h Hint) bool { return h.Rule.ID == f.Rule.ID })
 }
 
 // latestLeader returns the leader of the highest term before the failure, or nil.

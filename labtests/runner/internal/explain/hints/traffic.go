@@ -31,7 +31,7 @@ const (
 func findStorm(c *model.Cluster, report model.Report) {
 	first, count := map[[2]int]model.Step{}, map[[2]int]int{} // by link
 	for e := range c.History {
-		if e.Kind != trace.Send || !decode.Readable(e.Message) {
+		if e.Kind != trace.Send || !decode.Readable(e.Message) || c.BeforeFailure(e.Pos) > model.TestWait {
 			continue
 		}
 		link := [2]int{e.Server, e.Peer}

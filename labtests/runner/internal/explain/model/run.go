@@ -3,6 +3,7 @@ package model
 import (
 	"iter"
 	"regexp"
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -43,6 +44,10 @@ type Run struct {
 	PreVotes  bool
 	// Clients is true if the test runs a service above Raft.
 	Clients bool
+	// Service is also true if the test calls the service directly, as those of rsm do.
+	Service bool
+	// Outlined is true if only the end of the trace has messages, so that no rule can be checked.
+	Outlined bool
 	// NoSnapshots is true if no server takes a snapshot in this test.
 	NoSnapshots bool
 	// HiddenSnapshots is true if a service may get snapshots that the trace does not show.
@@ -156,6 +161,7 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 			r.ChecksHeartbeats, r.AcceptsHeartbeats = r.ChecksHeartbeats || !m.OK, r.AcceptsHeartbeats || m.OK
 		}
 	}
+	r.Service = slices.ContainsFunc(events, showsService)
 	r.NoSnapshots = named && received && !r.Clients && !delivered && !snapshots
 	if r.HiddenSnapshots = r.Clients && !delivered && len(r.SelfReports) == 0; r.HiddenSnapshots {
 		r.Events = decode.UnmaskSnapshots(r.Events)

@@ -229,7 +229,7 @@ func RequestFields(m *trace.Message) string {
 	case trace.AppendEntries:
 		entries := ""
 		if m.Entries > 0 {
-			entries = fmt.Sprintf(", %s (last term %d)", Span(m.Index+1, decode.LastCovered(m)), m.EntriesTerm)
+			entries = fmt.Sprintf(", %s (last term %d)", Span(m.Index+1, decode.LastCovered(m)), int64(m.EntriesTerm))
 		}
 		return fmt.Sprintf("%s, term %d, prevLogIndex %d, prevLogTerm %d%s, leaderCommit %d", name, m.Term, int64(m.Index), int64(m.LogTerm), entries, int64(m.Commit))
 	}

@@ -52,15 +52,19 @@ type View struct {
 	Embedded bool
 	// Sections are facts about the whole run. They follow the findings, also if there are none.
 	Sections []finding.Section
+	// Facts are the results of experiments.
+	Facts []string
+	// RaftCleared leaves out what concerns Raft, because the test fails in the same way on a correct one.
+	RaftCleared bool
 }
 
 // Write writes the findings of t: the first one with its events, and the others briefly.
 func Write(w io.Writer, t *trace.Trace, f []finding.Finding) { WriteView(w, t, f, View{}) }
 
 // IsCause reports whether f may be called the cause of a failure: a proven violation that is tied to
-// it, or the panic or exit that ended the test.
+// it, a lock that can never be released, or the panic or exit that ended the test.
 func IsCause(f finding.Finding) bool {
-	return !f.Suspicion && !f.Harmless || f.Rule.ID == hints.Panic.Rule.ID || f.Rule.ID == hints.ProcessEnds.Rule.ID
+	return (!f.Suspicion || f.Blocks) && !f.Harmless || f.Rule.ID == hints.Panic.Rule.ID || f.Rule.ID == hints.ProcessEnds.Rule.ID
 }
 
 // Headline returns the line that names a finding as the result of t, without its time.
@@ -90,8 +94,8 @@ func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
 		out.line("")
 	}
 	if len(f) == 0 || f[0].Harmless {
-		out.nothing(len(f) > 0)
-		out.sections("", source.LastState(t))
+		out.nothing(len(f) > 0, v.RaftCleared)
+		out.sections("", source.LastState(t, model.HasService(t)))
 		out.others(f)
 	} else {
 		out.finding(f[0], v, !slices.ContainsFunc(f, func(f finding.Finding) bool { return !f.Suspicion && f.Rule.Read != finding.PageServices }))
@@ -100,6 +104,10 @@ func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
 	out.sections("", []finding.Section{source.Misuses(t)})
 	if len(f) == 0 || !IsCause(f[0]) {
 		out.sections("", []finding.Section{source.LongestHold(t)})
+	}
+	for _, fact := range v.Facts {
+		out.line("")
+		out.wrap("", fact)
 	}
 	out.sections("", v.Sections)
 	if !v.Embedded {
@@ -152,7 +160,7 @@ func Failure(t *trace.Trace) string {
 }
 
 // nothing reports that there is no cause to name. Violations is true if harmless ones follow.
-func (w *writer) nothing(violations bool) {
+func (w *writer) nothing(violations, raftCleared bool) {
 	if len(w.t.Events) == 0 {
 		w.line("The trace is empty: nothing was recorded.")
 		return
@@ -168,6 +176,9 @@ func (w *writer) nothing(violations bool) {
 	case !slices.ContainsFunc(w.t.Events, showsRaft):
 		w.line("No Raft server ran in this test.")
 		return
+	case raftCleared:
+		w.line("No explanation found.")
+		return
 	case failure != "":
 		text = "No explanation found. "
 	}
@@ -177,8 +188,7 @@ func (w *writer) nothing(violations bool) {
 	w.wrap("", text)
 	if failure != "" && w.raftWorks() {
 		w.wrap("", "Raft applied the last command that it accepted, so look at the service and its clerk first.")
-	}
-	if failure != "" && !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }) {
+	} else if failure != "" && !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }) {
 		w.wrap("", "A trace shows only a Raft's messages, method calls and applyCh.")
 		w.line("To test its rules one at a time, run: labrun check")
 	}
@@ -192,21 +202,19 @@ func showsRaft(e trace.Event) bool {
 	return decode.IsStart(e.Kind) || decode.IsInternal(e.Kind) || e.Kind == trace.State || e.Kind == trace.Propose || e.Kind == trace.Send && e.Message != nil && decode.IsRaft(e.Message)
 }
 
-// raftWorks reports whether the test has clerks, and Raft applied the last command that Start accepted.
+// raftWorks reports whether the test is of a service, and Raft applied the last command that Start accepted.
 func (w *writer) raftWorks() bool {
-	clerks, applied := false, false
+	applied := false
 	var last *trace.Event
 	for i := range w.t.Events {
 		switch e := &w.t.Events[i]; {
-		case e.Kind == trace.Send && e.Message != nil && !decode.IsRaft(e.Message):
-			clerks = true
 		case e.Kind == trace.Propose && e.Flag:
 			last, applied = e, false
 		case e.Kind == trace.Receive && last != nil && e.Group == last.Group && e.Index == last.Index:
 			applied = true
 		}
 	}
-	return clerks && applied
+	return model.HasService(w.t) && applied
 }
 
 // unread says which rules were not checked, and why.
@@ -257,13 +265,11 @@ func (w *writer) finding(f finding.Finding, v View, sound bool) {
 func (w *writer) others(rest []finding.Finding) {
 	before := ""
 	for _, f := range rest {
-		heading := "Other violations, possibly consequences:"
-		if f.Suspicion && IsCause(f) {
+		heading := "Also found:"
+		if f.Fatal {
 			heading = "How the test ended:"
-		} else if f.Suspicion {
-			heading = "Other observations:"
 		} else if f.Harmless {
-			heading = "Violations that the trace does not tie to this failure, but that can fail another run:"
+			heading = "Also found, but not tied to this failure:"
 		}
 		if heading != before {
 			w.line("")
@@ -286,7 +292,9 @@ func (w *writer) sections(indent string, all []finding.Section) {
 }
 
 func (w *writer) section(indent string, section finding.Section) {
-	w.wrap(indent, section.Title)
+	if section.Title != "" {
+		w.wrap(indent, section.Title)
+	}
 	w.rows(indent+"  ", section.Lines)
 }
 

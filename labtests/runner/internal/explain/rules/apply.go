@@ -66,7 +66,7 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 	now := map[int]*delivery{}
 	most := map[int]uint64{}
 	sent := map[int]*model.Call{} // by server: the latest snapshot that this incarnation was sent and has not delivered
-	snapshots := decode.SnapshotsSent{}
+	snapshots, mislabelled := decode.SnapshotsSent{}, wrongIndexes(c)
 	return func(e model.Step) {
 		s := c.Server(e.Server)
 		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil {
@@ -93,6 +93,9 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 		}
 		defer func() { most[s.ID] = max(most[s.ID], e.Index) }()
 		switch {
+		case mislabelled[e.Pos] > 0:
+			report(e, []int{s.ID}, []int{d.at}, "Server %d delivered %s with index %d. That is the next command in order, and Start returned index %d for it, so the message's index is wrong.",
+				s.ID, phrase.Command(e.Event), e.Index, mislabelled[e.Pos], finding.Advice("Is CommandIndex the index of the entry that is being sent, and not commitIndex or a variable that changes before the send?"))
 		case e.Flag && e.Index == 0 && c.Clients:
 			d.unplaced = true
 			delete(sent, s.ID)
@@ -125,6 +128,26 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 		d.last, d.at, d.since, d.any = e.Index, e.Pos, 0, true
 		snapshots.Of(s.ID).Recent = false
 	}
+}
+
+// wrongIndexes returns, by position, the right index of each delivery that has the next command of its server's
+// log, but not the next index. The indexes on applyCh then say nothing about any log.
+func wrongIndexes(c *model.Cluster) map[int]uint64 {
+	started, wrong := startedAt(c), map[int]uint64{}
+	next, last := map[int]uint64{}, map[int]uint64{} // by server: the right index of its next command, and the last one sent
+	for e := range c.Steps {
+		switch id := e.Server; {
+		case e.Kind == trace.Make:
+			next[id], last[id] = 1, 0
+		case e.Kind != trace.Receive:
+		case !e.Flag && e.Text != "" && e.Index != last[id]+1 && !started[placed{e.Index, e.Text}] && started[placed{next[id], e.Text}]:
+			wrong[e.Pos] = next[id]
+			next[id], last[id] = next[id]+1, e.Index
+		default:
+			next[id], last[id] = e.Index+1, e.Index
+		}
+	}
+	return wrong
 }
 
 // testExpected reports whether the test failed because it got e instead of index.

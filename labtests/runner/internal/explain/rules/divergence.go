@@ -23,6 +23,9 @@ var entriesMisplaced = Check{
 // watchMisplaced finds a follower that applies a command of the latest request that it has
 // accepted at an index that Start never returned for it.
 func watchMisplaced(c *model.Cluster, report model.Report) Watcher {
+	if len(wrongIndexes(c)) > 0 {
+		return func(model.Step) {}
+	}
 	started, twice := startedAt(c), duplicates(c)
 	latest, starts := map[int]*model.Call{}, map[string]model.Step{}
 	return func(e model.Step) {

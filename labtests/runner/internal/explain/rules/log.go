@@ -224,6 +224,9 @@ func mismatch(c *model.Cluster, k *model.Call) bool {
 	if k.Tail.Index == 0 || m.Index > k.Tail.Index || m.LogTerm <= k.Tail.Term && (m.Index < k.Tail.Index || !decode.Differ(m.LogTerm, k.Tail.Term)) {
 		return false
 	}
+	if end, known := c.RecordedEnd(c.Trace.Events[k.Sent].Group, k.To, max(k.Handled, k.Sent)); known && end < k.Tail.Index {
+		return false // the log is shorter than the messages imply
+	}
 	return !c.HasNoOps() // otherwise Start's indexes are not the log's
 }
 

@@ -79,6 +79,9 @@ func startedAt(c *model.Cluster) map[placed]bool {
 
 // watchKept finds a server that was sent the entry which others apply, and applies another one instead.
 func watchKept(c *model.Cluster, report model.Report) Watcher {
+	if len(wrongIndexes(c)) > 0 {
+		return func(model.Step) {}
+	}
 	taken := map[decode.Position]model.Step{} // the accepted calls of Start
 	latest := map[int]*model.Call{}           // by server: the latest entries that it was sent
 	twice, started := duplicates(c), startedAt(c)

@@ -89,10 +89,14 @@ func watchStartTerm(c *model.Cluster, report model.Report) Watcher {
 		}
 		const because = "On server %d, Start returned term %d and true. The server's messages or GetState show it in term %d (%s)"
 		began, entered := s.Entered[e.Last]
+		term := int64(e.Term)
+		if raw := int64(c.Trace.Events[e.Pos].Term); raw < 0 {
+			term = raw
+		}
 		if entered && e.Term < began.SeenTerm && c.CallBegan(e, 0)-c.EventAt(began.SeenTermAt).At > model.Instant {
-			report(e, []int{s.ID}, []int{began.SeenTermAt}, because+", before that call.", s.ID, e.Term, began.SeenTerm, c.When(began.SeenTermAt))
+			report(e, []int{s.ID}, []int{began.SeenTermAt}, because+", before that call.", s.ID, term, began.SeenTerm, c.When(began.SeenTermAt))
 		} else if c.NeverCampaigned(s.ID, e.Term) {
-			report(e, []int{s.ID}, []int{s.SeenTermAt}, because+", and it never asked for votes in term %[2]d.", s.ID, e.Term, s.SeenTerm, c.When(s.SeenTermAt))
+			report(e, []int{s.ID}, []int{s.SeenTermAt}, because+", and it never asked for votes in term %[2]d.", s.ID, term, s.SeenTerm, c.When(s.SeenTermAt))
 		}
 	}
 }

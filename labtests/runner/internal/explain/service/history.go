@@ -24,13 +24,12 @@ type contradiction struct {
 
 // checkHistory returns the earliest contradiction among the clerks' operations, or nil. GaveUp is true
 // if some operations could not be checked.
-func (t *test) checkHistory() (f *finding.Finding, gaveUp bool) {
+func (t *test) checkHistory() (first *contradiction, gaveUp bool) {
 	byKey := map[string][]*trace.Operation{}
 	for i, op := range t.operations {
 		byKey[op.Key] = append(byKey[op.Key], &t.operations[i])
 	}
 	var x search
-	var first *contradiction
 	for _, key := range slices.Sorted(maps.Keys(byKey)) {
 		if slices.ContainsFunc(byKey[key], func(op *trace.Operation) bool { return op.Truncated }) {
 			x.gaveUp = true
@@ -45,7 +44,7 @@ func (t *test) checkHistory() (f *finding.Finding, gaveUp bool) {
 		return nil, x.gaveUp
 	}
 	first.explain()
-	return &first.Finding, x.gaveUp
+	return first, x.gaveUp
 }
 
 func (c *contradiction) explain() {
@@ -100,6 +99,9 @@ func (c *contradiction) classify() *trace.Operation {
 			return nil
 		}
 	}
+	if w := c.unstored(); w != nil {
+		return w
+	}
 	output := c.last.Output
 	if !c.last.HasOutput || len(output) < c.last.OutputLen {
 		return nil
@@ -147,6 +149,30 @@ func (c *contradiction) classify() *trace.Operation {
 	return nil
 }
 
+// unstored returns an acknowledged Put with a version that the service's state shows to be lost, and explains it.
+func (c *contradiction) unstored() *trace.Operation {
+	for _, w := range slices.Backward(c.history) {
+		if !w.Versioned || w.Method != "Put" || w.Err != errOK || w.Returned < 0 || w.Returned > c.last.Invoked {
+			continue
+		}
+		seen := c.last.OutputVersion
+		if c.last.Method == "Put" {
+			seen = c.last.Version
+			if c.last.Err != errOK {
+				seen = w.Version // it may have been rejected because of that
+			}
+		}
+		because := c.Because
+		if c.add("%s was acknowledged.", phrase.Operation(w)); seen <= w.Version && c.followStored(c.execution(w, c.At)) {
+			c.Rule = writeLost
+			return w
+		}
+		c.Because = because
+		break
+	}
+	return nil
+}
+
 // mustShow reports whether w was acknowledged before the last operation began, and no Put that fits the result can have replaced it.
 func (c *contradiction) mustShow(w *trace.Operation) bool {
 	return w.Returned >= 0 && w.Returned < c.last.Invoked && cmp.Or(w.Err, errOK) == errOK && !slices.ContainsFunc(c.history, func(put *trace.Operation) bool {
@@ -171,15 +197,12 @@ func (c *contradiction) explainTwice(w execution) {
 	switch {
 	case len(w.entries) == 1:
 		c.Rule.Check = "Does a snapshot or a shard contain this write while its entry is applied again? Check the index passed to Snapshot, and copy maps before sharing them."
-		c.restoredAfter(first.Pos)
 	case w.requests[0].text != w.last.text:
 		c.add("The clerk sent it as {%s}, and later as {%s}.", w.requests[0].text, w.last.text)
 		c.Rule.Check = "Does the clerk keep the same sequence number when it retries a request?"
 	case first.Group != last.Group:
 		c.add("Two groups have it in their logs.")
 		c.Rule.Check = "Does the duplicate table move with the shard? When tables are merged, does the higher sequence number win? Does a group reject a write for a shard that it has given away?"
-	case c.restoredAfter(first.Pos):
-		c.Rule.Check = "Is the duplicate table saved in the snapshot and restored from it? " + c.Rule.Check
 	}
 }
 
@@ -187,6 +210,10 @@ func (c *contradiction) explainTwice(w execution) {
 func (c *contradiction) explainMissing(w execution, skipped bool) {
 	c.Rule = writeLost
 	read := c.last.last
+	if !w.abandoned() && c.followStored(w) {
+		c.Rule.Check = "Why does that entry skip or replace the write? Can a new request be taken for a duplicate? Is a shard copied after its last write, and installed only once?"
+		return
+	}
 	switch {
 	case w.abandoned():
 		c.add("The clerk returned from that write without a successful reply.")
@@ -204,8 +231,8 @@ func (c *contradiction) explainMissing(w execution, skipped bool) {
 		c.Rule = staleRead
 		c.add("A Get with these arguments is in the log %s.", phrase.Times(len(c.last.entries)))
 		c.Rule.Check = "Does a duplicate Get return a value too? Read the value again, or keep the first result in the duplicate table."
-	case c.restoredAfter(w.entries[0].Pos):
-		c.Rule.Check = "Does the snapshot hold all state at its index, in exported fields? Does the service restore it when it starts and when applyCh delivers it, and ignore an older one?"
+	case slices.ContainsFunc(c.replica(c.At), func(e model.Step) bool { return e.Pos > w.entries[0].Pos && (e.Flag || e.Kind == trace.Make) }):
+		// It was restored, and the comparison of the replicas shows what it lost.
 	case !skipped && (len(c.last.entries) == 0 || c.appliedBefore(read.sent) < w.entries[0].Index):
 		c.Rule = staleRead
 	}
@@ -231,19 +258,4 @@ func (c *contradiction) appliedBefore(until int) uint64 {
 		return steps[n-1].Index
 	}
 	return 0
-}
-
-// restoredAfter reports whether the replica restarted or got a snapshot after a position, and adds that fact.
-func (c *contradiction) restoredAfter(from int) bool {
-	for _, e := range slices.Backward(c.replica(c.At)) {
-		if what := "restarted"; e.Pos > from && (e.Flag || e.Kind == trace.Make) {
-			if e.Kind == trace.Receive {
-				what = "received a snapshot on applyCh"
-			}
-			c.add("After the write was first applied, %s %s (%s).", c.name(c.last.last.member), what, c.When(e.Pos))
-			c.Context = append(c.Context, e.Pos)
-			return true
-		}
-	}
-	return false
 }

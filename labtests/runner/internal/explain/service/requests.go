@@ -16,7 +16,8 @@ import (
 type test struct {
 	*model.Run
 	operations []trace.Operation
-	requests   []*request        // in the order in which they were sent
+	requests   []*request // in the order in which they were sent
+	byID       map[uint64]*request
 	groups     map[uint16]string // names; empty if there is only one group
 }
 
@@ -44,6 +45,7 @@ func newTest(r *model.Run) *test {
 		}
 	}
 	byID := map[uint64]*request{}
+	t.byID = byID
 	for e := range t.between(r.Begin, r.FailedAt) {
 		switch m, k := e.Message, byID[model.MessageID(e)]; {
 		case e.Kind == trace.Group:

@@ -1,14 +1,13 @@
-// Package service checks the key/value services on top of Raft from the history of their clerks.
+// Package service checks the key/value services on top of Raft from the history of their clerks, the
+// calls that had not returned, and the state of their replicas.
 package service
 
 import (
 	"fmt"
-	"regexp"
 	"slices"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/finding"
-	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
@@ -38,6 +37,21 @@ var (
 	handlerStuck = rule("handler-stuck", "An RPC handler never replied",
 		"A handler replies when the index that Start returned is applied, whatever command is there.",
 		"Can the entry be applied before the handler starts to wait for it? Does every path of the applier wake the handler, also for a duplicate or another command?")
+	callPending = rule("call-pending", "A call into the service never returned",
+		"A call that waits for a log entry also returns if the server loses its leadership or is killed.",
+		"What wakes this call if its entry is applied before it waits, if another command takes the index, if the term changes, or if applyCh is closed?")
+	applierStuck = rule("applier-stuck", "The service stopped receiving from applyCh",
+		"The goroutine that applies entries never waits for a handler, because that may have given up.",
+		"Can the receiver of this send be gone, or the holder of this lock be waiting for the applier? Give the channel a buffer, or use select with a default.")
+	replicasDiffer = rule("replicas-differ", "The replicas of the service have different states",
+		"The state of a service depends only on the commands that it has applied.",
+		"Does this entry use the order of a map, the time, a random number, or the server's role? Does it change a map or slice that the log or an earlier configuration shares?")
+	valueChanged = rule("value-changed", "A value of an operation changed between two steps",
+		"An operation's arguments reach the log unchanged, and its result reaches the caller unchanged.",
+		"Is every field copied at this step? Is each reply decoded into a new struct?")
+	configWrong = rule("config-wrong", "The shard controller returned a wrong configuration",
+		"Query returns the requested configuration, or the latest one, and a configuration never changes.",
+		"Is the configuration looked up by the requested number, also for a duplicate? Does Query go through the log? Does a new configuration copy the maps of the old one?")
 	requestRepeated = rule("request-repeated", "The same request was retried until the test ended",
 		"A request to a connected majority succeeds after a few retries.",
 		"Which condition produces this reply, and what should end it? In the sharded labs: does every group reach the latest configuration, and accept a transfer that it has already completed?")
@@ -48,47 +62,9 @@ var (
 
 // Violations are proven by the clerks' history. Observations are not violations.
 var (
-	Violations   = []finding.Rule{notLinearizable, appliedTwice, writeLost, putNotReplacing, staleRead, getAbandoned}
-	Observations = []finding.Rule{handlerStuck, requestRepeated, serviceFault}
+	Violations   = []finding.Rule{notLinearizable, appliedTwice, writeLost, putNotReplacing, staleRead, getAbandoned, valueChanged, replicasDiffer}
+	Observations = []finding.Rule{handlerStuck, callPending, applierStuck, configWrong, requestRepeated, serviceFault}
 )
-
-// stalled matches the failure of a test that waited for an operation.
-var stalled = regexp.MustCompile(`not end|took longer than|test timed out|(not|n't) complete`)
-
-// Explain adds the findings about a test's service to those about its Raft. RaftAtFault is true if the
-// first of those explains the failure. The service's finding then comes after them.
-func Explain(r *model.Run, found []finding.Finding, raftAtFault bool) []finding.Finding {
-	if !r.Failed() || !r.Clients {
-		return found
-	}
-	t, wrongResult := newTest(r), model.SymptomOf(r.Failure()) == model.WrongResult
-	f, gaveUp := t.checkHistory()
-	if f != nil {
-		f.Harmless = !wrongResult && (r.Ending() != model.Reported || t.BeforeFailure(f.At) > model.Instant)
-	}
-	if f != nil && f.Harmless {
-		found, f = append(found, finish(*f)), nil
-	}
-	switch {
-	case f != nil || raftAtFault:
-	case wrongResult:
-		f = t.unexplained(gaveUp)
-	case stalled.MatchString(r.Failure()):
-		if f = t.stuckHandler(); f == nil {
-			f = t.repeatedRequests(len(found) == 0)
-		}
-	}
-	switch {
-	case f == nil:
-		return found
-	case raftAtFault:
-		return append(found, finish(*f))
-	}
-	for i := range found {
-		found[i].Harmless = !found[i].Suspicion
-	}
-	return append([]finding.Finding{finish(*f)}, found...)
-}
 
 // finish puts the events of f in order.
 func finish(f finding.Finding) finding.Finding {

@@ -114,8 +114,10 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 	place, _, _ := strings.Cut(first.Stack, " < ")
 	f = &finding.Finding{Rule: LockHeld, At: end, Group: first.Group, Suspicion: true, Lines: section}
 	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.", phrase.Clock(first.taken()), subject(t, first.Line), place)
+	f.Blocks = first.again != nil || first.Text == trace.HolderEnded
 	if first.kept != nil {
-		f.Because += " It returned without unlocking."
+		place, _, _ := strings.Cut(first.kept.Stack, " < ")
+		f.Because += " It returned without unlocking, at " + place + "."
 	}
 	if first.again != nil {
 		f.Because += " The same goroutine locked it a second time."
@@ -127,4 +129,10 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 	}
 	f.Context = []int{f.At}
 	return f, stuck
+}
+
+// InService reports whether the first lock of a finding of Locks was taken by a service.
+func InService(f finding.Finding) bool {
+	_, stack, _ := strings.Cut(strings.Join(f.Lines.Lines, "\n"), ", at ")
+	return ofService(&trace.Line{Stack: stack})
 }

@@ -13,7 +13,7 @@ import (
 
 // rows describes the chosen lines in order of time. Adjacent writes of one function share a row.
 func (s *selection) rows() (rows []string) {
-	order := slices.Sorted(maps.Values(s.chosen))
+	order := s.positions()
 	for len(order) > 0 {
 		l := &s.Lines[order[0]]
 		file, number, rest := split(l.Stack)
@@ -32,6 +32,8 @@ func (s *selection) rows() (rows []string) {
 	return rows
 }
 
+func (s *selection) positions() []int { return slices.Compact(slices.Sorted(maps.Values(s.chosen))) }
+
 // split takes the first place of a stack apart.
 func split(stack string) (file, number, rest string) {
 	file, rest, _ = strings.Cut(stack, ":")
@@ -39,7 +41,7 @@ func split(stack string) (file, number, rest string) {
 	return file, number, rest
 }
 
-var verbs = map[trace.LineKind]string{trace.LineWrite: "sets ", trace.LineInitial: "starts with ", trace.LineAssign: "assigns to ", trace.LineEnd: "ends the process"}
+var verbs = map[trace.LineKind]string{trace.LineWrite: "sets ", trace.LineInitial: "starts with ", trace.LineAssign: "assigns to ", trace.LineEnd: "ends the process", trace.LineRange: "iterates in random order over the map "}
 
 // subject names the server of a line.
 func subject(t *trace.Trace, l *trace.Line) string {
@@ -58,8 +60,10 @@ func subject(t *trace.Trace, l *trace.Line) string {
 func (s *selection) object(i int) string {
 	l := &s.Lines[i]
 	switch {
-	case l.Kind == trace.LineAssign:
+	case l.Kind == trace.LineAssign, l.Kind == trace.LineRange:
 		return l.Name
+	case l.Kind == trace.LineGuard:
+		return describeGuard(l)
 	case l.Kind == trace.LineWrite || l.Kind == trace.LineInitial:
 		text := l.Name + " = " + l.Text
 		if before := previous(s.Trace, i); before != nil {

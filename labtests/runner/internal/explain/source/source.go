@@ -26,6 +26,9 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 	for i := range found {
 		f, s := &found[i], newSelection(t)
 		if !covers(t, f.At) || f.Lines.Title != "" {
+			if len(f.Brief) == 0 {
+				f.Brief = f.Lines.Lines
+			}
 			continue
 		}
 		s.service = f.Rule.Read == finding.PageServices
@@ -47,7 +50,9 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 			s.addEnd()
 			at = len(t.Events)
 		}
-		if !s.service && s.addState(f, at) {
+		if f.Rule.Read == finding.PageVotes && !f.Suspicion && s.addWrites(f) {
+			title += ", and the writes of the term and the vote between them"
+		} else if !s.service && s.addState(f, at) {
 			title += ", and the last writes before them"
 		} else if len(s.chosen) == 0 {
 			title = "The last lines that ran"
@@ -57,6 +62,13 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 			title += ", and the service's last lines about snapshots"
 		}
 		f.Lines = finding.Section{Title: title + ` ("<" means "called from"):`, Lines: s.rows()}
+		if f.Rule.ID == "commit-stalled" {
+			f.Brief = commitGuards(t, f)
+			f.Lines.Lines = append(f.Lines.Lines, f.Brief...)
+		}
+		if len(f.Brief) == 0 {
+			f.Brief = s.brief(f)
+		}
 	}
 }
 
@@ -191,6 +203,8 @@ func (s *selection) addEvent(at int) {
 			wanted = l.Before == at && kind != trace.State || l.Before == begin || id != 0 && l.Call == id && (kind == trace.Send || kind == trace.Reply)
 		case l.Kind == trace.LineWrite: // an event loop may do a handler's work
 			wanted = id != 0 && l.Call == id && soon || own && l.Call == 0 && begin < l.Before && l.Before <= end && s.Events[end].At-s.Events[begin].At <= model.Instant
+		case l.Kind == trace.LineGuard:
+			wanted = id != 0 && l.Call == id && ofService(l)
 		case l.Kind == trace.LineAssign:
 			wanted = soon && (id != 0 && l.Call == id || e.Kind == trace.Receive && own && l.Before > at && l.Value == int64(e.Index))
 		}
@@ -241,7 +255,7 @@ func (s *selection) addRecent(at int) {
 func (s *selection) addState(f *finding.Finding, at int) (any bool) {
 	states, owner := statesAt(s.Trace, at), decode.Owner(&s.Events[f.At])
 	servers := slices.Clone(f.Servers)
-	slices.SortStableFunc(servers, func(a, b int) int { return cmp.Compare(rank(a != owner), rank(b != owner)) })
+	slices.SortStableFunc(servers, func(a, b int) int { return cmp.Compare(Rank(a != owner), Rank(b != owner)) })
 	electoral := f.Rule.Read == finding.PageVotes || f.Rule.Read == finding.PageTimers || f.Rule.Read == finding.PageIsolated
 	for n, id := range servers {
 		state := states[member{f.Group, id}]
@@ -263,12 +277,13 @@ func (s *selection) addState(f *finding.Finding, at int) (any bool) {
 func (s *selection) restarted(l *trace.Line) bool {
 	starts := 0
 	for _, e := range s.Events[:min(l.Before, len(s.Events))] {
-		starts += rank(e.Kind == trace.Make && e.Server == l.Server && e.Group == l.Group)
+		starts += Rank(e.Kind == trace.Make && e.Server == l.Server && e.Group == l.Group)
 	}
 	return starts > 1
 }
 
-func rank(b bool) int {
+// Rank orders false before true.
+func Rank(b bool) int {
 	if b {
 		return 1
 	}

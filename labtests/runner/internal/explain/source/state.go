@@ -25,7 +25,7 @@ type slot struct {
 }
 
 func compareSlots(a, b slot) int {
-	return cmp.Or(cmp.Compare(a.field, b.field), a.peer-b.peer, rank(a.truncated)-rank(b.truncated))
+	return cmp.Or(cmp.Compare(a.field, b.field), a.peer-b.peer, Rank(a.truncated)-Rank(b.truncated))
 }
 
 // state has the position in Lines of each slot's last write.
@@ -79,11 +79,16 @@ func failedAt(t *trace.Trace) int {
 // maxDetailed is the number of servers up to which their last state has its lines.
 const maxDetailed = 7
 
-// LastState describes each server at the failure, and the last lines that ran.
-func LastState(t *trace.Trace) []finding.Section {
+// LastState describes each server at the failure, and the last lines that ran. Of a service it has only those lines.
+func LastState(t *trace.Trace, service bool) []finding.Section {
 	at := failedAt(t)
 	if at == len(t.Events) || !covers(t, at) {
 		return nil
+	}
+	if s := newSelection(t); service {
+		s.service = true
+		s.addRecent(at)
+		return []finding.Section{{Title: `The last lines that ran ("<" means "called from"):`, Lines: s.rows()}}
 	}
 	killed, states := map[member]bool{}, statesAt(t, at)
 	for _, e := range t.Events[:at] {

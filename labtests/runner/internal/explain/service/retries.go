@@ -13,52 +13,10 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-// stuckHandler finds a caller that waits for a handler although the handler's index was applied long ago.
-func (t *test) stuckHandler() *finding.Finding {
-	last := map[string]*request{} // a caller that has sent its request again is not waiting for this handler
-	for _, k := range t.requests {
-		last[k.text] = k
-	}
-	for _, k := range t.requests {
-		if k.handled == 0 || k.replied > 0 || k.returned > 0 || last[k.text] != k {
-			continue
-		}
-		var start, applied, earlier model.Step
-		for e := range t.between(t.Begin, t.FailedAt) {
-			switch {
-			case (member{e.Group, e.Server}) != k.member:
-			case e.Kind == trace.Kill && e.Pos > k.handled && t.BeforeFailure(e.Pos) > 0:
-				applied, start = model.Step{}, e // no index matches a Kill
-			case e.Kind == trace.Propose && e.Flag && e.Pos > k.handled && start.Event == nil && carries(e.Text, k.text):
-				start = e
-			case e.Kind != trace.Receive || e.Flag:
-			case start.Event != nil && e.Index == start.Index:
-				applied = e
-			case applied.Event == nil && carries(e.Text, k.text):
-				earlier = e
-			}
-		}
-		if applied.Event == nil || t.BeforeFailure(applied.Pos) < model.TestWait {
-			continue
-		}
-		f := &finding.Finding{Rule: handlerStuck, At: applied.Pos, Servers: []int{k.server}, Group: k.group, Context: []int{k.sent, start.Pos}, Suspicion: true}
-		f.Because = fmt.Sprintf("On %s, %s began, and Start returned index %d for a matching command. That index was applied at %s, but the handler had not replied %v later.",
-			t.name(k.member), k.method, start.Index, t.When(applied.Pos), t.BeforeFailure(applied.Pos).Round(time.Second))
-		if applied.Text != start.Text {
-			f.Because += " Another command took that index."
-		} else if earlier.Event != nil {
-			f.Because += fmt.Sprintf(" A matching command was already applied at index %d.", earlier.Index)
-		}
-		if at, state, found := t.Output.BlockedHandler(k.method); found {
-			f.Because += fmt.Sprintf(" The handler waits at %s (%s).", at.Place, state)
-		}
-		return f
-	}
-	return nil
-}
-
 var (
 	rejection = regexp.MustCompile(`:Err|(?i:(success|ok):false|WrongLeader:true)`)
+	// finalError matches the replies that a clerk returns to its caller.
+	finalError = regexp.MustCompile(`:Err(Version|NoKey|Maybe)`)
 	// leaderless matches the replies of a group without a leader, which findings about Raft explain better.
 	leaderless = regexp.MustCompile(`(?i)(WrongLeader|Not_?Leader|Time_?Out)\w*($|[ }]|:true)`)
 )
@@ -74,11 +32,16 @@ type retries struct {
 // only those count that a leader rejected.
 func (t *test) repeatedRequests(all bool) *finding.Finding {
 	pending := slices.DeleteFunc(slices.Clone(t.operations), func(op trace.Operation) bool { return op.Returned >= 0 })
+	keys := map[string]bool{}
+	for _, op := range t.operations {
+		keys[op.Key] = true
+	}
+	ofOperation := func(k *request) bool { return keyField.MatchString(k.text) && keys[fields(k.text)["key"]] }
 	byText := map[string]*retries{}
 	for _, k := range t.requests {
 		key := k.method + k.text
 		waiting := slices.ContainsFunc(pending, func(op trace.Operation) bool { return k.sent > op.Invoked && hasArguments(k.text, &op) })
-		if k.arrived && !waiting && !rejection.MatchString(k.reply) {
+		if !waiting && (k.arrived && !rejection.MatchString(k.reply) || finalError.MatchString(k.reply) || ofOperation(k)) {
 			delete(byText, key)
 		} else if k.arrived || waiting {
 			r := cmp.Or(byText[key], &retries{first: k, shown: k})
@@ -104,7 +67,7 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 	}
 	return &finding.Finding{
 		Rule: requestRepeated, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group, Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
-		Because: fmt.Sprintf("%s was retried for %v, and got %s.", k.method, t.BeforeFailure(stuck[0].first.sent).Round(time.Second), k.outcome()),
+		Because: fmt.Sprintf("%s was retried for %v, and got %s.", k.method, (t.BeforeFailure(stuck[0].first.sent) - t.BeforeFailure(k.sent)).Round(time.Second), k.outcome()),
 	}
 }
 
