@@ -13,6 +13,12 @@
 #include <time.h>
 #include <unistd.h>
 
+#if __has_include(<execinfo.h>)
+#include <execinfo.h>
+#else
+#define backtrace(frames, room) 0
+#endif
+
 #include "glue.h"
 
 static const char *library;
@@ -28,6 +34,7 @@ static atomic_bool capturing;
 void guard_enter(const char *name, int me) { call = name, server = me, caller = pthread_self(), edges++; }
 void guard_leave(void) { edges++; }
 static bool inside(void) { return edges % 2 == 1 && pthread_equal(caller, pthread_self()); }
+static bool loading(void) { return edges == 1; } /* dlopen is running, and holds the loader's lock */
 
 /* Output. The lab's own prints share these descriptors, so they are redirected only during calls. */
 
@@ -62,14 +69,16 @@ static void append(const char *text, size_t size) {
 
 static void add(const char *text) { append(text, strlen(text)); }
 
+static void add_number(uintptr_t rest, unsigned base) {
+  char digits[24], *first = digits + sizeof digits;
+  do *--first = "0123456789abcdef"[rest % base];
+  while (rest /= base);
+  append(first, (size_t)(digits + sizeof digits - first));
+}
+
 static void begin_failure(const char *what) {
   add("panic: "), add(library), add(" "), add(what), add(" in "), add(call);
-  if (server < 0) return;
-  char digits[12], *first = digits + sizeof digits;
-  int rest = server;
-  do *--first = (char)('0' + rest % 10);
-  while (rest /= 10);
-  add(" of server "), append(first, (size_t)(digits + sizeof digits - first));
+  if (server >= 0) add(" of server "), add_number((uintptr_t)server, 10);
 }
 
 const char *guard_failure(void) { return failure[0] ? failure : NULL; }
@@ -85,6 +94,20 @@ static void put(const char *text, size_t size) {
   if (write(capture < 0 ? STDERR_FILENO : saved_stderr, text, size) < 0) _exit(2);
 }
 
+/* Lists the calling thread's innermost frames in the library, as offsets. labrun turns them into lines. */
+static void add_frames(void) {
+  static void *frames[48];
+  bool first = true;
+  for (int i = 0, count = backtrace(frames, 48); i < count; i++) {
+    Dl_info in;
+    if (!dladdr(frames[i], &in) || !in.dli_fname || !strstr(in.dli_fname, library)) continue;
+    if (first) add("\n    frames in "), add(in.dli_fname), add(":");
+    /* A return address is that of the instruction after the call, which may be on another line. */
+    add(" 0x"), add_number((uintptr_t)frames[i] - (uintptr_t)in.dli_fbase - !first, 16);
+    first = false;
+  }
+}
+
 /* An earlier failure takes precedence: with panic = "abort", a Rust panic ends in SIGABRT. */
 void guard_die(const char *what, const char *advice) {
   static atomic_flag dying = ATOMIC_FLAG_INIT;
@@ -92,6 +115,7 @@ void guard_die(const char *what, const char *advice) {
   if (!failure[0]) {
     begin_failure(what);
     if (advice) add(": "), add(advice);
+    if (inside() && !loading()) add_frames();
   }
   static char tail[1 << 16];
   off_t printed = capturing ? lseek(capture, 0, SEEK_CUR) : 0;
@@ -121,7 +145,11 @@ static const struct {
 #define CRASHES (sizeof crashes / sizeof crashes[0])
 static struct sigaction go_handlers[CRASHES];
 
+static atomic_bool stuck; /* the watchdog has sent SIGABRT to the caller */
+static void die_stuck(void) { guard_die("is stuck", "look for an endless loop, a sleep or a deadlock"); }
+
 static void on_signal(int number, siginfo_t *info, void *context) {
+  if (stuck) die_stuck();
   for (size_t i = 0; i < CRASHES; i++) {
     if (crashes[i].number != number) continue;
     if (inside()) guard_die(crashes[i].what, NULL);
@@ -202,14 +230,22 @@ static void *watchdog(void *unused) {
     }
     double used = cpu_seconds(caller);
     if (polls == 1) first = used;
-    bool loading = seen == 1; /* dlopen may wait for the disk, or for macOS to check the file */
-    bool stuck = used - first > 2 || (polls >= 30 && used - first < 0.001 && !loading) || polls >= 300;
-    if (stuck && edges == seen) guard_die("is stuck", "look for an endless loop, a sleep or a deadlock");
+    /* dlopen may wait for the disk, or for macOS to check the file. */
+    bool overdue = used - first > 2 || (polls >= 30 && used - first < 0.001 && !loading()) || polls >= 300;
+    if (!overdue || edges != seen) continue;
+    /* Only the caller's own thread can list its frames. */
+    stuck = true;
+    pthread_kill(caller, SIGABRT);
+    sleep(3);
+    die_stuck();
   }
   return unused;
 }
 
 void guard_watch(void) {
+  void *frame;
+  (void)backtrace(&frame, 1); /* the first call loads the unwinder, which a signal handler must not do */
+  if (getenv("PONTOON_VIRTUAL_DEBUG")) return; /* a call may stay at a breakpoint for any time */
   sigset_t all, before;
   pthread_t thread;
   sigfillset(&all);

@@ -47,6 +47,9 @@ func (p *Plugin) build(ctx context.Context) (string, error) {
 	if term.IsTerminal(int(os.Stderr.Fd())) && os.Getenv("NO_COLOR") == "" {
 		args = append(args, "--color=always")
 	}
+	if p.Debug && !p.Release {
+		args = slices.Concat([]string{"rustc"}, args[1:], []string{"--", "-C", "opt-level=0"})
+	}
 	var messages, diagnostics bytes.Buffer
 	cmd := gotool.Command(ctx, p.Project, gotool.Environ(), cargo, args...)
 	cmd.Stdout, cmd.Stderr = &messages, &diagnostics

@@ -27,6 +27,7 @@ type Plugin struct {
 	Label   string // names it in a sentence
 	Project string // "" if the user has named the library itself
 	Library string // absolute; a project's is set by Prepare
+	Debug   bool   // build the project's own crate without optimization, for a debugger
 	Release bool   // build with cargo's release profile
 
 	cargoFlags []string

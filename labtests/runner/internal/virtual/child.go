@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -62,6 +63,9 @@ func (p *Program) Once(ctx context.Context, test string, settings ...string) Out
 	if slices.Contains(settings, oneThread) {
 		cmd.Args = append(cmd.Args, seededParallel)
 	}
+	if p.Profiles != "" {
+		cmd.Args = append(cmd.Args, "-test.cpuprofile="+filepath.Join(p.Profiles, filepath.Base(said.Name())))
+	}
 	var output limited
 	cmd.Stdout, cmd.Stderr = &output, &output
 	end := cmd.Cancel
@@ -101,7 +105,7 @@ const panicked = 2
 
 // read completes the outcome from the process's output, status file and exit status.
 func (o *Outcome) read(output *limited, status string, err error, p *Program) {
-	all := output.bytes()
+	all := symbolize(output.bytes())
 	o.Output, o.Timed = splitStamps(filter(all))
 	o.Dropped = output.dropped
 	if p.Real {

@@ -27,13 +27,18 @@ func (p *Program) rehearse(ctx context.Context, test string, settings []string) 
 	return first, first.Overrun != nil
 }
 
-// debug runs the test under Delve, on labrun's terminal and without time limits.
+// debug runs the test under Delve or gdb, on labrun's terminal and without time limits.
 func (p *Program) debug(test string, env []string, status string) Outcome {
-	args := slices.Concat([]string{"exec", p.binary, "--wd", p.Dir}, p.Debugger[1:], []string{"--", "-test.run=^" + entryTest + "$", "-test.v", seededParallel})
-	cmd := exec.Command(p.Debugger[0], args...)
+	name, testFlags := "Delve", []string{"-test.run=^" + entryTest + "$", "-test.v", seededParallel}
+	cmd := exec.Command(p.Debugger[0], slices.Concat([]string{"exec", p.binary, "--wd", p.Dir}, p.Debugger[1:], []string{"--"}, testFlags)...)
+	if strings.HasSuffix(p.Debugger[0], "gdb") {
+		// The library is loaded only when the test runs, and Go preempts goroutines with SIGURG.
+		own := []string{"-quiet", "-iex", "set breakpoint pending on", "-iex", "set print thread-events off", "-iex", "handle SIGURG nostop noprint", "-ex", "set cwd " + p.Dir}
+		name, cmd = "gdb", exec.Command(p.Debugger[0], slices.Concat(own, p.Debugger[1:], []string{"--args", p.binary}, testFlags)...)
+	}
 	cmd.Env = append(env, protocol.DebugEnv+"=1")
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = os.Stdin, os.Stdout, os.Stderr
-	// In Delve, Ctrl-C pauses the test. It must not end labrun, however often it comes.
+	// In a debugger, Ctrl-C pauses the test. It must not end labrun, however often it comes.
 	interrupts := make(chan os.Signal, 1)
 	signal.Notify(interrupts, os.Interrupt)
 	defer signal.Stop(interrupts)
@@ -45,10 +50,10 @@ func (p *Program) debug(test string, env []string, status string) Outcome {
 		o.Verdict, o.Ended = string(state), true
 		o.Clock, _ = time.ParseDuration(string(clock))
 		if o.Verdict == Fail {
-			o.Reason = "the test failed under Delve; its output is above"
+			o.Reason = "the test failed under " + name + "; its output is above"
 		}
 	} else if err != nil {
-		o.Verdict, o.Reason = Fail, "Delve ended with "+err.Error()
+		o.Verdict, o.Reason = Fail, name+" ended with "+err.Error()
 	}
 	return o
 }

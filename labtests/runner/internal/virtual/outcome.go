@@ -27,6 +27,9 @@ const (
 // lines below it name places in the test's files.
 const Fatal = "Fatal: "
 
+// Exited begins the Reason of a run whose process ended with an error before the test had a verdict.
+const Exited = "the process exited before the test finished: "
+
 // Outcome is what one run of one test came to.
 type Outcome struct {
 	Test    string
@@ -119,7 +122,7 @@ func (o *Outcome) judge(verdict string, err error, wall time.Duration) {
 	case err != nil && !errors.As(err, &exit):
 		o.Verdict, o.Reason = Fail, err.Error()
 	case err != nil && verdict == "":
-		o.Verdict, o.Reason = Fail, fmt.Sprintf("the process exited before the test finished: %v", err)
+		o.Verdict, o.Reason = Fail, Exited+err.Error()
 	case err != nil && verdict != Fail:
 		o.Verdict = Fail
 		o.Reason = fmt.Sprintf("the test passed, but its process ended with %v: its output says why, such as a data race", err)

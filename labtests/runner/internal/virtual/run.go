@@ -28,7 +28,8 @@ type Job struct {
 	Limit time.Duration // limit of one test in virtual time
 	Still time.Duration // limit of computing while virtual time stands still; 0 is 10 s
 
-	Debugger []string // dlv and more flags for it, if the test runs under Delve
+	Profiles string   // if not empty, the directory in which each run writes a CPU profile
+	Debugger []string // dlv or gdb and more flags for it, if the test runs under a debugger
 
 	Out io.Writer // what go says
 	Err io.Writer // what the compiler says
