@@ -62,9 +62,18 @@ func TestPluginInC(t *testing.T) {
 	const faulty = "go-shim/lab/plugin/testdata/faulty.c"
 	w.compile(faulty, "-DVERSION=2")
 	w.expect(2, `^labrun: /.*/libraft.so has version 2 of .*\n$`, "test", "-impl", "libraft.so")
-	w.compile(faulty)
+	w.compile(faulty, "-g")
 	w.env = append(w.env, "FAULT=loop")
-	w.expect(1, `\npanic: libraft.so is stuck in tick of server 0`, "test", "-impl", "libraft.so", "-run", "InitialElection")
+	w.expect(1, `\npanic: libraft.so is stuck in tick of server 0.*\n +at \S*faulty.c:\d+, called from \S*faulty.c:\d+\n`, "test", "-impl", "libraft.so", "-run", "InitialElection")
+	w.env = append(w.env, "FAULT=overflow")
+	w.expect(1, `a stack overflow\) in tick of server 0\n +at \S*faulty.c:\d+`, "test", "-impl", "libraft.so", "-run", "InitialElection")
+
+	// A script replaces gdb, which may not be installed.
+	if err := os.WriteFile(filepath.Join(w.dir, "gdb"), []byte("#!/bin/sh\necho \"$@\"\nexit 3\n"), 0o777); err != nil {
+		t.Fatal(err)
+	}
+	w.env = append(w.env, "FAULT=", "PATH="+w.dir+":"+os.Getenv("PATH"))
+	w.expect(1, `set breakpoint pending on .* --args \S+ -test.run=(?s:.*)gdb ended with exit status 3`, "test", "-impl", "libraft.so", "-run", "InitialElection", "-gdb")
 }
 
 func TestNewRejectsBadInput(t *testing.T) {
@@ -92,6 +101,7 @@ func TestPluginFromTheSkeleton(t *testing.T) {
 	w.expect(2, `cargo could not build the Rust Raft in .*my raft(?s:.*)--> src/lib.rs:\d+`, "test", "3A")
 
 	w.edit("lib.rs", "broken", "")
+	w.expect(1, `What to check: Does tick start an election`, "test", "3A", "-run", "InitialElection")
 	// The assertion checks that the run has its own copy of cargo's library.
 	w.edit("lib.rs", "host.now() + Duration", `static FIRST: std::sync::OnceLock<Duration> = std::sync::OnceLock::new();
 	assert!(!std::env::var("PONTOON_LAB_LIBRARY").unwrap().contains("skeleton"));

@@ -1,13 +1,10 @@
 package diagnose
 
 import (
-	"bytes"
 	"context"
 	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -33,6 +30,10 @@ type Tracer struct {
 	replays   sync.Map // functions that repeat a failed run into a directory, by the run's directory
 	pages     atomic.Int32
 	known     sync.Map // rules that broke in tests that passed, by ID
+
+	experiments *Experiments // nil if there are none
+	subjects    sync.Map     // of the failed runs that may be shown, by passes.Run.Base
+	examined    int          // by the goroutine that shows them
 
 	mu      sync.Mutex
 	soonest map[string]time.Duration // by passes.Run.Kind
@@ -61,6 +62,8 @@ type Options struct {
 	Title  string         // name of the Raft under test
 	Fields string         // the Raft's own names for RPCs and fields, as trace.ParseFieldMap accepts them
 	Lines  Lines
+	// Experiments is nil if failed runs are not to be repeated in other ways.
+	Experiments *Experiments
 }
 
 // Lines says when the lines of the code under test are recorded.
@@ -74,7 +77,7 @@ const (
 
 // NewTracer creates the recording directory. The caller must call Close.
 func NewTracer(ctx context.Context, o Options) (*Tracer, error) {
-	t := &Tracer{ctx: ctx, keeper: o.Keeper, all: o.All, real: o.Real, title: o.Title, fields: o.Fields, lines: o.Lines, most: mostExplained}
+	t := &Tracer{ctx: ctx, keeper: o.Keeper, all: o.All, real: o.Real, title: o.Title, fields: o.Fields, lines: o.Lines, most: mostExplained, experiments: o.Experiments}
 	if o.Passed {
 		t.passed = mostPassed
 	}
@@ -144,7 +147,8 @@ func (t *Tracer) End(run *passes.Run) {
 		t.explain(run)
 	}
 	if earlier != "" && earlierTrace != "" && (run.Cause == "" || run.Finding != earlier) {
-		run.Explained = append(run.Explained, "The abandoned attempt broke a rule: "+earlier, "for more: labrun explain "+earlierTrace)
+		abandoned := []string{"The abandoned attempt broke a rule: " + earlier, "for more: labrun explain " + earlierTrace}
+		run.Explained, run.Report = append(run.Explained, abandoned...), append(run.Report, abandoned...)
 	}
 	if err != nil {
 		run.Explained = append(run.Explained, fmt.Sprintf("the failure could not be added to its trace: %v", err))
@@ -192,93 +196,3 @@ func (t *Tracer) end(run *passes.Run) time.Time {
 	}
 	return run.Started().Add(run.Wall)
 }
-
-// size is that of a trace, in bytes.
-func size(path string) int64 {
-	var sum int64
-	_ = filepath.WalkDir(path, func(_ string, entry fs.DirEntry, err error) error {
-		if err != nil {
-			return err
-		}
-		if info, err := entry.Info(); err == nil && info.Mode().IsRegular() {
-			sum += info.Size()
-		}
-		return nil
-	})
-	return sum
-}
-
-// explain looks for what went wrong in a failed run's trace.
-func (t *Tracer) explain(run *passes.Run) {
-	recorded, more, err := trace.ReadFirst(run.Trace, t.most)
-	if err != nil {
-		run.Explained = []string{fmt.Sprintf("its trace could not be read: %v", err)}
-		return
-	}
-	if n := len(recorded.Events); n > 0 {
-		run.Reached = recorded.Events[n-1].At
-	}
-	soonest := t.isSoonest(run)
-	if soonest {
-		recorded = t.replay(run, recorded)
-	}
-	run.Unread = explain.Unread(recorded)
-	found := Findings(recorded, run.Output)
-	title := fmt.Sprintf("%s, pass %d, %s", run.Test, run.Pass, t.title)
-	if more {
-		title += ", the beginning"
-	}
-	if len(found) > 0 && !found[0].Harmless {
-		run.Finding, run.Cause = sentence(found[0]), explain.Headline(recorded, found[0])
-		if explain.IsCause(found[0]) {
-			run.Blame = "" // load breaks no rule, and causes no panic
-		}
-	}
-	var text bytes.Buffer
-	if !more || len(found) > 0 {
-		_ = explain.WriteView(&text, recorded, found, explain.View{Embedded: true}) // a buffer does not fail
-	}
-	if more {
-		text.WriteString(beginning(recorded, found, run.Trace))
-	}
-	run.Explained = strings.Split(strings.TrimRight(text.String(), "\n"), "\n")
-	t.noteDeadlock(run, found)
-	if t.pages.Add(1) > mostPages && !soonest {
-		return
-	}
-	page := strings.TrimSuffix(run.Trace, filepath.Ext(run.Trace)) + ".html"
-	if err := WritePage(page, recorded, found, title); err == nil {
-		run.Page = page
-	}
-}
-
-// isSoonest reports whether no earlier run failed sooner in the same way. The report shows that run.
-func (t *Tracer) isSoonest(run *passes.Run) bool {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if before, known := t.soonest[run.Kind()]; known && before <= run.FailedAfter() {
-		return false
-	}
-	if t.soonest == nil {
-		t.soonest = map[string]time.Duration{}
-	}
-	t.soonest[run.Kind()] = run.FailedAfter()
-	return true
-}
-
-// beginning says that no more than a trace's beginning was looked at.
-func beginning(t *trace.Trace, found []explain.Finding, path string) string {
-	events, size := len(t.Events), size(path)>>20
-	until := 0.0
-	if events > 0 {
-		until = t.Events[events-1].At.Seconds()
-	}
-	if len(found) > 0 {
-		return fmt.Sprintf("Only the first %d events were checked, up to %.4f s. The whole trace has %d MB.\n", events, until, size)
-	}
-	return fmt.Sprintf("No explanation found in the first %d events, up to %.4f s. Checking all %d MB takes about %d s and %d MB of memory:\n    labrun explain %s\n",
-		events, until, size, max(1, size*perMB.time/1000), size*perMB.memory, path)
-}
-
-// perMB is what labrun explain takes for each MB of a trace: ms, and MB.
-var perMB = struct{ time, memory int64 }{200, 10}

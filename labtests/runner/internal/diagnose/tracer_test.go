@@ -44,15 +44,15 @@ func ended(t *testing.T, most int) *passes.Run {
 	return run
 }
 
-// Of a long trace the beginning is looked at, and it is said what that was.
+// Of a long trace the end is explained, and Raft's rules are checked at the beginning.
 func TestLongTraces(t *testing.T) {
 	for most, want := range map[int][]string{
-		5: {"No explanation found in the first 5 events, up to 0.0000 s. Checking all 0 MB takes about 1 s", "labrun explain ", "TestTwoLeaders2A-001.trace"},
-		6: {"Violation: Two servers were leader in the same term", "Only the first 6 events were checked, up to 0.0000 s. The whole trace has 0 MB."},
+		5: {"Cause: The code panicked or exited", "Raft's rules were checked only up to 0.0000 s", "labrun explain ", "TestTwoLeaders2A-001.trace"},
+		6: {"Cause: The code panicked or exited", "Also found at the beginning: Two servers were leader in the same term"},
 		7: {"Cause: Two servers were leader in the same term"},
 	} {
 		run := ended(t, most)
-		said := strings.Join(run.Explained, "\n")
+		said := strings.Join(strings.Fields(strings.Join(run.Explained, " ")), " ")
 		for _, want := range want {
 			if !strings.Contains(said, want) {
 				t.Errorf("%d events: no %q in\n%s", most, want, said)
@@ -62,11 +62,11 @@ func TestLongTraces(t *testing.T) {
 		if (run.Blame == "") != (run.Finding != "") {
 			t.Errorf("%d events: finding %q, and to blame is %q", most, run.Finding, run.Blame)
 		}
-		if whole := most == 7; strings.Contains(said, "the first") == whole || (run.Finding == "") != (most == 5) {
+		if whole := most == 7; strings.Contains(said, "is long") == whole || run.Finding == "" {
 			t.Errorf("%d events: finding %q, and\n%s", most, run.Finding, said)
 		}
 		page, err := os.ReadFile(run.Page)
-		if err != nil || strings.Contains(string(page), "X, the beginning") != (most < 7) {
+		if err != nil || strings.Contains(string(page), "X, the end") != (most < 7) {
 			t.Errorf("%d events: the page's title is wrong (%v)", most, err)
 		}
 		// What labrun explain reads later is all of it.

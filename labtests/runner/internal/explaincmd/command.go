@@ -17,6 +17,7 @@ import (
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/diagnose"
 	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/passes"
 )
 
 // options is what labrun explain was asked for.
@@ -93,7 +94,7 @@ func readLog(tracePath string) []byte {
 		return nil
 	}
 	text, _ := os.ReadFile(path) // the trace can be explained without it
-	return text
+	return passes.TestOutput(text)
 }
 
 // readTrace reads a trace of one test, or of one cluster, of which each process has

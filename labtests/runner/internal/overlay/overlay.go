@@ -135,3 +135,14 @@ func (o *Overlay) clockImports() []string {
 	}
 	return nil
 }
+
+// OwnServices lists the student's packages above Raft that are compiled, as -keep names them.
+func (o *Overlay) OwnServices() string {
+	var names []string
+	for _, f := range o.plan.TestedAndBelow() {
+		if f.Own && f != o.plan.RaftFiles {
+			names = append(names, filepath.Base(f.Dir))
+		}
+	}
+	return strings.Join(names, ",")
+}

@@ -92,6 +92,8 @@ type RunRecord struct {
 	Fallback string   `json:"fallback,omitempty"` // why this run was in real time although the clock is "virtual"
 	Unpaced  string   `json:"unpaced,omitempty"`  // why this run was repeated without labrun's charges, pacing and delays
 	Notes    []string `json:"notes,omitempty"`    // warnings about virtual time
+	// Experiments are the facts that further runs have shown about a failure.
+	Experiments []string `json:"experiments,omitempty"`
 
 	Seed     uint64 `json:"seed,omitempty"`
 	Repeat   string `json:"repeat,omitempty"`   // the command that repeats a run that failed or has a finding
@@ -144,7 +146,7 @@ func (r *Run) record() RunRecord {
 		Test: r.Test, Pass: r.Pass, Verdict: r.Verdict, How: r.how, Wall: r.Wall.Seconds(), CPU: r.CPU.Seconds(),
 		Late: max(r.Load.Runner.Worst, r.Probe.Worst).Seconds(), Reason: r.Failure.Text, Blame: r.Blame,
 		Log: absolute(r.Log), Trace: absolute(r.Trace), Page: absolute(r.Page), Finding: r.Finding,
-		Fallback: r.Fallback, Unpaced: r.Unpaced, Notes: r.Notes, Seed: r.Seed, Diverged: r.Diverged,
+		Fallback: r.Fallback, Unpaced: r.Unpaced, Notes: r.Notes, Experiments: r.Experiments, Seed: r.Seed, Diverged: r.Diverged,
 	}
 	if r.Failed() || r.Finding != "" {
 		rec.Repeat = r.Repeat

@@ -58,7 +58,10 @@ func Do(ctx context.Context, job *Job) *Report {
 	begin := time.Now()
 	tick := time.NewTicker(refresh)
 	defer tick.Stop()
-	stopped, late := ctx.Done(), (<-chan time.Time)(nil)
+	interrupt := ctx
+	ctx, failFast := context.WithCancel(ctx)
+	defer failFast()
+	stopped, late := interrupt.Done(), (<-chan time.Time)(nil)
 	for {
 		for ctx.Err() == nil && len(e.running) < e.Jobs && e.begin(ctx) {
 		}
@@ -67,6 +70,9 @@ func Do(ctx context.Context, job *Job) *Report {
 		}
 		select {
 		case run := <-e.ended:
+			if e.FailFast && (run.Failed() || e.Strict && run.Finding != "") {
+				failFast()
+			}
 			e.end(run)
 		case f := <-e.fallbacks:
 			e.noteFallback(f)
@@ -80,6 +86,9 @@ func Do(ctx context.Context, job *Job) *Report {
 	}
 	e.report.Wall = time.Since(begin)
 	e.report.Abandoned = e.total() - len(e.report.Runs)
+	if interrupt.Err() == nil && ctx.Err() != nil {
+		e.report.Skipped, e.report.Abandoned = e.report.Abandoned, 0
+	}
 	e.report.Machine = e.probe.between(begin, time.Now())
 	e.view.close(e.report)
 	return e.report

@@ -305,3 +305,27 @@ func TestKeeperThatCannot(t *testing.T) {
 		t.Errorf("warned %q and said\n%s", warnings, &s.out)
 	}
 }
+
+func TestFailFastLeavesOutTheRest(t *testing.T) {
+	s := newScript(t, func(_ context.Context, test string, _ int) virtual.Outcome {
+		if test == "TestB" {
+			return failed("    a_test.go:1: wrong\n")
+		}
+		return passed("")
+	}, "TestA", "TestB", "TestC")
+	s.FailFast, s.Count = true, 2
+	report := Do(t.Context(), s.Job)
+	if !slices.Equal(s.order, []string{"TestA", "TestB"}) || report.Skipped != 4 || report.Abandoned != 0 || !report.Unsuccessful() {
+		t.Errorf("ran %v, and the report is %+v", s.order, report)
+	}
+	s.want(t, s.out.String(), `-failfast: 4 runs left out\n`)
+}
+
+func TestDivergenceOfALibraryNamesHashMaps(t *testing.T) {
+	var text strings.Builder
+	run := &Run{Outcome: virtual.Outcome{Diverged: "the traces differ"}, Seed: 1}
+	(&Report{Job: &Job{Verify: true, Library: true}, Runs: []*Run{run}}).divergences(&text)
+	if !strings.Contains(text.String(), "HashMap") || strings.Contains(text.String(), "goroutine") {
+		t.Error(text.String())
+	}
+}

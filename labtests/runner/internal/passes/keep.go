@@ -1,10 +1,12 @@
 package passes
 
 import (
+	"bytes"
 	"fmt"
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 )
@@ -79,7 +81,7 @@ func (k *Keeper) log(r *Run) string {
 	if r.Repeat != "" {
 		text = fmt.Appendf(text, "labrun: repeat it with: %s\n", r.Repeat)
 	}
-	if err := os.WriteFile(path, text, 0o666); err != nil {
+	if err := os.WriteFile(path, appendReport(text, r), 0o666); err != nil {
 		k.mu.Lock()
 		defer k.mu.Unlock()
 		if !k.broken {
@@ -88,4 +90,27 @@ func (k *Keeper) log(r *Run) string {
 		return ""
 	}
 	return path
+}
+
+// reportHeading begins the part of a log that explains the failure.
+const reportHeading = "\nlabrun: the full report follows\n"
+
+func appendReport(log []byte, r *Run) []byte {
+	if r.Report == nil {
+		return log
+	}
+	return fmt.Appendf(log, "%s\n%s\n\nlabrun: for other views of the trace: labrun explain %s\n", reportHeading, strings.Join(r.Report, "\n"), r.Trace)
+}
+
+// TestOutput returns a log without the explanation at its end.
+func TestOutput(log []byte) []byte {
+	output, _, _ := bytes.Cut(log, []byte(reportHeading))
+	return output
+}
+
+// addReport replaces the explanation in a run's log, after experiments have added to it.
+func (k *Keeper) addReport(r *Run) {
+	if log, err := os.ReadFile(r.Log); err == nil && r.Experiments != nil {
+		_ = os.WriteFile(r.Log, appendReport(TestOutput(log), r), 0o666) // the screen has the results too
+	}
 }

@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"pontoon.dev/labrun/internal/virtual"
 )
 
 // tell prints one run as go test would, with the clock in use.
@@ -102,42 +104,73 @@ func ofTheLab(output string) string {
 // explain prints what matters of a failure. Whole is true if all of its output has been printed.
 // A cause that was explained before is only named.
 func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
-	if !whole {
-		for _, line := range run.Failure.Lines {
-			fmt.Fprintln(text, line)
-		}
+	if v.job.Examine != nil && v.explained[run.Cause] == "" {
+		v.job.Screen.Draw("running experiments on " + run.Test)
+		v.job.Examine(run)
+		v.job.Keeper.addReport(run)
 	}
+	var rest strings.Builder
 	for _, reason := range []string{run.Reason, run.Blame} {
-		if reason != "" {
-			fmt.Fprintf(text, "    labrun: %s: %s\n", run.Test, reason)
+		if reason != "" && !(run.Hung() && strings.HasPrefix(reason, virtual.Exited)) {
+			fmt.Fprintf(&rest, "    labrun: %s: %s\n", run.Test, reason)
 		}
 	}
-	if test := v.explained[run.Cause]; test != "" {
-		fmt.Fprintf(text, "    %s, as explained for %s above.\n", run.Cause, test)
-		if !v.job.Verbose {
-			return // the summary has the log and the command
-		}
-	} else {
-		for _, line := range run.Explained {
-			fmt.Fprintln(text, strings.TrimRight("    "+line, " "))
-		}
-		if run.Cause != "" {
-			v.explained[run.Cause] = run.Test
-		}
+	explained, test := run.Explained, v.explained[run.Cause]
+	if test != "" {
+		explained = []string{fmt.Sprintf("%s, as explained for %s above.", run.Cause, test)}
+	} else if v.job.Verbose && run.Report != nil {
+		explained = run.Report
 	}
-	run.files(text, whole)
+	for _, line := range explained {
+		fmt.Fprintln(&rest, strings.TrimRight("    "+line, " "))
+	}
+	if test == "" && run.Cause != "" {
+		v.explained[run.Cause] = run.Test
+	}
+	var shown []string
+	if !whole {
+		shown = run.shortOutput(screenLines - 1 - fileLines - strings.Count(rest.String(), "\n"))
+	}
+	for _, line := range shown {
+		fmt.Fprintln(text, line)
+	}
+	if text.WriteString(rest.String()); test == "" || v.job.Verbose { // otherwise the summary has the log and the command
+		run.files(text, whole, len(run.Failure.Lines)-len(shown))
+	}
 }
 
-// files prints where a failed run's trace, page and log are, and the command that repeats it.
-func (r *Run) files(text *strings.Builder, whole bool) {
-	if r.Trace != "" {
+const (
+	// screenLines is the room for one failure. The first line and the last three of labrun test make it 25.
+	screenLines = 21
+	fileLines   = 3
+	// leastOutput is how many lines of the test's output are shown in any case, and maxWidth limits each.
+	leastOutput = 3
+	maxWidth    = 220
+)
+
+// shortOutput returns the first lines of the summary of a failed run's output.
+func (r *Run) shortOutput(room int) (lines []string) {
+	for _, line := range r.Failure.Lines[:min(len(r.Failure.Lines), max(room, leastOutput))] {
+		// The explanation says which of the goroutines matter.
+		if r.Cause != "" && r.Seed != 0 && (line == virtual.Locked || r.Hung() && len(lines) > 0 && strings.HasPrefix(lines[len(lines)-1], "panic: ")) {
+			break
+		}
+		lines = append(lines, cut(line, maxWidth))
+	}
+	return lines
+}
+
+// files prints where a failed run's page and log are, and the command that repeats it. Omitted is how many lines
+// of the output's summary were not shown.
+func (r *Run) files(text *strings.Builder, whole bool, omitted int) {
+	if r.Trace != "" && (whole || r.Page == "") {
 		fmt.Fprintf(text, "    labrun: trace %s\n", r.Trace)
 	}
 	if r.Page != "" {
 		fmt.Fprintf(text, "    labrun: timeline %s\n", r.Page)
 	}
-	if r.Log != "" && r.Failure.Folded > 0 && !whole {
-		fmt.Fprintf(text, "    labrun: and %s (-v prints them) in %s\n", plural(r.Failure.Folded, "more line"), r.Log)
+	if r.Log != "" && r.Failure.Folded+omitted > 0 && !whole {
+		fmt.Fprintf(text, "    labrun: and %s (-v prints them) in %s\n", plural(r.Failure.Folded+omitted, "more line"), r.Log)
 	} else if r.Log != "" {
 		fmt.Fprintf(text, "    labrun: full log in %s\n", r.Log)
 	}

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"strings"
 	"time"
 
 	"pontoon.dev/labrun/internal/passes/failure"
@@ -22,6 +23,9 @@ type Job struct {
 	InOrder bool // every pass has the tests' order
 	Verbose bool // whole logs, and a line for each run
 	Strict  bool // a rule that was broken in a run that passed fails the job
+	// FailFast stops the job after the first failure.
+	FailFast bool
+	Library  bool // the Raft is a shared library, in Rust or C
 
 	Pkg    string // the package's import path, for the last line
 	GoRoot string // frames below it are not worth showing
@@ -42,6 +46,8 @@ type Job struct {
 	Keeper *Keeper
 	// Tracer records runs; nil if they are not recorded.
 	Tracer Tracer
+	// Examine may add to the explanation of a failed run before it is shown. It may be nil.
+	Examine func(run *Run)
 
 	Out    io.Writer // for results
 	Err    io.Writer // for progress
@@ -78,8 +84,10 @@ type Run struct {
 	Finding string          // what the trace shows, in one sentence
 	// Cause is the headline of Explained. Failures with the same Cause are explained once.
 	Cause string
-	// Explained is what to print of it.
-	Explained []string
+	// Explained is the short explanation for the screen, and Report the full one for -v and the log.
+	Explained, Report []string
+	// Experiments are the facts that further runs of the test have shown.
+	Experiments []string
 	// Reached is the time of the last event in its trace; 0 if that is not known.
 	Reached time.Duration
 	// Unread is a sentence for each kind of Raft's messages that the trace does not
@@ -98,6 +106,9 @@ func (r *Run) Started() time.Time {
 // Failed tells whether the test did.
 func (r *Run) Failed() bool { return r.Verdict == virtual.Fail }
 
+// Hung reports whether the test was stopped because it did not end.
+func (r *Run) Hung() bool { return strings.Contains(r.Failure.Text, "the test has not ended after") }
+
 // FailedAfter returns how far a failed run got, on the clock in use if that is known.
 func (r *Run) FailedAfter() time.Duration {
 	if r.Ended {
@@ -110,6 +121,7 @@ func (r *Run) FailedAfter() time.Duration {
 type Report struct {
 	Job       *Job
 	Runs      []*Run // that ended, in the order in which they did
+	Skipped   int    // runs that were left out because of FailFast
 	Abandoned int    // runs that were not begun, or not ended
 	Wall      time.Duration
 	Machine   Lateness // over the whole of it

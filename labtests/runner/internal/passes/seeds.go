@@ -74,7 +74,9 @@ func (r *Report) divergences(text *strings.Builder) {
 	for _, run := range first(diverged, mostFindings) {
 		fmt.Fprintf(text, "  %s, seed %d: %s\n", run.Test, run.Seed, strings.ReplaceAll(run.Diverged, "\n", "\n    "))
 	}
-	if len(diverged) > 0 {
+	if len(diverged) > 0 && r.Job.Library {
+		text.WriteString("  A seed does not control the order of a HashMap or a HashSet: use BTreeMap and BTreeSet. Nor does it control addresses, Instant, SystemTime or rand::rng().\n")
+	} else if len(diverged) > 0 {
 		text.WriteString("  A seed does not control addresses (%p, maps with pointers as keys), files, finalizers, or goroutines started by init.\n")
 	}
 }

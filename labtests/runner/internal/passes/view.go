@@ -16,8 +16,8 @@ const mostAnnounced = 10
 // view says what happens, as it happens.
 type view struct {
 	job   *Job
-	next  int             // of a single pass: index of the test to be told of
-	early map[string]*Run // of a single pass: ended before one that stands before it
+	next  int               // of a single pass: index of the test to be told of
+	early map[string]func() // of a single pass: ended before one that stands before it
 	// explained has, for each Cause that was printed in full, the test whose failure it explained.
 	explained map[string]string
 	failed    map[string]int
@@ -40,7 +40,7 @@ type running struct {
 }
 
 func newView(job *Job) *view {
-	return &view{job: job, early: map[string]*Run{}, explained: map[string]string{}, failed: map[string]int{}, warned: map[string]bool{}}
+	return &view{job: job, early: map[string]func(){}, explained: map[string]string{}, failed: map[string]int{}, warned: map[string]bool{}}
 }
 
 // write prints results, above what is drawn.
@@ -78,10 +78,14 @@ func (v *view) add(run *Run) {
 		}
 		return
 	}
-	told := *run // its output goes with it
-	v.early[run.Test] = &told
+	output, timed := run.Output, run.Timed // the engine drops them
+	v.early[run.Test] = func() {
+		run.Output, run.Timed = output, timed
+		v.tell(run)
+		run.Output, run.Timed = nil, nil
+	}
 	for v.next < len(v.job.Tests) && v.early[v.job.Tests[v.next]] != nil {
-		v.tell(v.early[v.job.Tests[v.next]])
+		v.early[v.job.Tests[v.next]]()
 		delete(v.early, v.job.Tests[v.next])
 		v.next++
 	}
@@ -90,8 +94,8 @@ func (v *view) add(run *Run) {
 // flush tells of what waits for a test that has not ended, and will not.
 func (v *view) flush() {
 	for _, test := range v.job.Tests {
-		if run := v.early[test]; run != nil {
-			v.tell(run)
+		if tell := v.early[test]; tell != nil {
+			tell()
 		}
 	}
 }
@@ -154,7 +158,7 @@ func (v *view) close(r *Report) {
 	if v.job.Count > 1 || r.Abandoned > 0 {
 		r.table(&text)
 	}
-	if v.job.total() > 1 {
+	if v.job.total() > 1 && (r.Skipped == 0 || r.Failed() > 1) {
 		r.failures(&text, v.explained)
 	}
 	r.unnoticed(&text)
@@ -165,6 +169,9 @@ func (v *view) close(r *Report) {
 	}
 	if r.Abandoned > 0 {
 		fmt.Fprintf(&text, "interrupted: %s abandoned, of %d\n", plural(r.Abandoned, "run"), len(r.Runs)+r.Abandoned)
+	}
+	if r.Skipped > 0 {
+		fmt.Fprintf(&text, "-failfast: %s left out\n", plural(r.Skipped, "run"))
 	}
 	seconds := r.Wall.Seconds()
 	switch {

@@ -84,6 +84,13 @@ func Build(ctx context.Context, root string, o Options) (Library, error) {
 	return library(path)
 }
 
+// Ready reports whether Build can probably return without compiling the whole library.
+func Ready(root string) bool {
+	_, bundled := os.Stat(filepath.Join(root, BundledDir))
+	_, built := os.Stat(filepath.Join(root, "target", "release", "libpontoon.a"))
+	return bundled == nil || built == nil
+}
+
 // find returns the library that is bundled with labrun.
 func find(root string, o Options) (Library, error) {
 	if o.Feature != "" {

@@ -71,6 +71,7 @@ func (s *session) findRaft(ctx context.Context, root string, tree *labtree.Tree)
 	case tree.Layout != labtree.Modules || tree.Year < 2021:
 		return replace.Raft{}, fmt.Errorf("%s needs a lab of 2021 or later, and this checkout is from %d: name another with -lab", s.plugin.Label, tree.Year)
 	}
+	s.plugin.Debug = s.gdb
 	err := s.plugin.Prepare(ctx, root, tree.Dir)
 	return replace.RaftOfPlugin(s.plugin.Label, s.plugin.Library), err
 }
@@ -151,7 +152,7 @@ func (s *session) load(ctx context.Context) error {
 	if s.goRoot != "" {
 		settings = append(settings, "GOROOT="+s.goRoot)
 	}
-	if s.debug {
+	if s.debug && !s.gdb {
 		s.flags = append(s.flags, s.unoptimized())
 	}
 	s.env = gotool.Environ(slices.Concat(settings, []string{"GOTOOLCHAIN=local"})...)

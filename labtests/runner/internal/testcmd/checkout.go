@@ -52,7 +52,7 @@ func (o *options) open(root string) (*labtree.Tree, error) {
 		return nil, fmt.Errorf("Pontoon is attached to %s: run labrun detach before you choose a Raft with -impl, -keep, -lib or -cargo-feature", tree.Src)
 	case tree.Attached:
 		o.impl, o.attached = replace.Pontoon, true
-	case !chosen && o.stands != "" && labtree.HasRaft(o.stands) && !tree.Uses(o.stands):
+	case !chosen && o.stands != "" && labtree.HasRaft(o.stands) && !tree.Uses(o.stands) && !labtree.Within(o.stands, tree.Raft):
 		return nil, fmt.Errorf("the Raft in %s has no tests, and the tests in %s use another Raft: run them on this one with -impl .", o.stands, tree.Raft)
 	}
 	return tree, tree.Supported()
@@ -114,6 +114,8 @@ func (o *options) packages(tree *labtree.Tree) ([]*labtree.Tree, error) {
 	switch {
 	case err != nil:
 		return nil, err
+	case len(trees) > 1 && o.cpuProfile != "":
+		return nil, fmt.Errorf("-cpuprofile: part %s is in packages %s and %s: name the package", o.part, trees[0].Package, trees[1].Package)
 	case len(trees) > 1 && o.json != "":
 		return nil, fmt.Errorf("-json: part %s is in packages %s and %s, but the document describes one package: name the package", o.part, trees[0].Package, trees[1].Package)
 	}

@@ -72,7 +72,9 @@ func Command(ctx context.Context, args []string) error {
 		if ctx.Err() != nil || err != nil && !errors.Is(err, cli.ErrFailed) && !errors.As(err, &exit) {
 			return err
 		}
-		failed = cmp.Or(failed, err)
+		if failed = cmp.Or(failed, err); failed != nil && o.failFast {
+			break
+		}
 	}
 	return failed
 }
@@ -95,6 +97,7 @@ func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tre
 	}
 	defer os.RemoveAll(work)
 	s := &session{options: o, work: work}
+	s.pontoon = root
 	switch {
 	case tree.MapReduce():
 		return s.mapReduce(ctx, root, tree)
@@ -145,6 +148,9 @@ func (s *session) runPlain(ctx context.Context) error {
 	args = append(args, "-vet=off", "-count=1", fmt.Sprint("-timeout=", timeout))
 	if s.sel.Pattern != "" {
 		args = append(args, "-run="+s.sel.Pattern)
+	}
+	if s.failFast {
+		args = append(args, "-failfast")
 	}
 	if s.verbose {
 		args = append(args, "-v")

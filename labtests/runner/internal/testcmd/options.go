@@ -37,6 +37,8 @@ type options struct {
 	args         []string
 	verbose      bool
 	strict       bool
+	failFast     bool
+	cpuProfile   string
 	timeout      time.Duration
 	lib          string
 	cargoFeature string
@@ -81,6 +83,8 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.cargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
 	flags.BoolVar(&o.verbose, "v", false, "print which files are replaced, the go commands, and all test output")
 	flags.BoolVar(&o.strict, "strict", false, "exit with 1 if a rule of Raft was broken, also when every test passed")
+	flags.BoolVar(&o.failFast, "failfast", false, "stop after the first failure")
+	flags.StringVar(&o.cpuProfile, "cpuprofile", "", "write a CPU profile of all runs to this file, for go tool pprof; tracing is then off unless -trace is given")
 	o.defineFields(flags)
 	o.defineSeeds(flags)
 	parts, err := cli.ParseMixed(flags, help, args)
@@ -93,6 +97,7 @@ func parseOptions(args []string) (*options, error) {
 
 // check says what is wrong with the command line. Parts are those named without -part.
 func (o *options) check(parts []string) error {
+	o.debug = o.debug || o.gdb
 	if len(parts) == 1 && !o.given["part"] {
 		o.part = parts[0]
 	}
@@ -115,6 +120,10 @@ func (o *options) check(parts []string) error {
 		return errors.New("-trace needs auto, off or a directory")
 	case o.strict && o.trace == traceOff:
 		return errors.New("-strict checks traces: leave out -trace off")
+	case o.given["cpuprofile"] && o.cpuProfile == "":
+		return errors.New("-cpuprofile needs a file to write to")
+	case o.cpuProfile != "" && o.debug:
+		return errors.New("-cpuprofile and -debug: choose one")
 	case o.timeout < 0:
 		return fmt.Errorf("-timeout %v: must not be negative", o.timeout)
 	case o.impl != "" && o.impl != replace.Pontoon && (o.cargoFeature != "" || o.lib != "static"):
@@ -132,7 +141,7 @@ func (o *options) kept() []string {
 
 // plain tells that what is wanted is one pass of the lab's own go test.
 func (o *options) plain() bool {
-	return o.real && o.count == 1 && !o.given["jobs"] && !o.given["json"] && !o.given["out"] && !o.given["trace"] && !o.strict
+	return o.real && o.count == 1 && !o.given["jobs"] && !o.given["json"] && !o.given["out"] && !o.given["trace"] && !o.strict && o.cpuProfile == ""
 }
 
 // prepare makes sure, before anything takes time, that results can be written:
@@ -145,6 +154,13 @@ func (o *options) prepare(tree *labtree.Tree) error {
 		}
 		if err := file.Close(); err != nil {
 			return fmt.Errorf("-json: %w", err)
+		}
+	}
+	if o.cpuProfile != "" && tree.MapReduce() {
+		return errors.New("-cpuprofile: MapReduce runs in processes of its own, which labrun does not profile")
+	} else if o.cpuProfile != "" {
+		if err := os.WriteFile(o.cpuProfile, nil, 0o666); err != nil {
+			return fmt.Errorf("-cpuprofile: %w", err)
 		}
 	}
 	if err := o.checkTrace(tree); err != nil || o.out == "" {

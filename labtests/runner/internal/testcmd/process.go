@@ -39,7 +39,7 @@ func (s *session) runServers(ctx context.Context, root string, tree *labtree.Tre
 	options := *s.options
 	var misfit oneprocess.Misfit
 	if !s.real {
-		s.oneProcess, s.pontoon = true, root
+		s.oneProcess = true
 		err := s.runTests(ctx, root, tree)
 		if !errors.As(err, &misfit) {
 			return err

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"os"
+	"path/filepath"
 	"runtime"
 	"strings"
 	"time"
@@ -47,13 +48,20 @@ func (s *session) addFiles(seeded bool) error {
 }
 
 // runPasses runs every test of every pass in a process of its own.
-func (s *session) runPasses(ctx context.Context) error {
+func (s *session) runPasses(ctx context.Context) (err error) {
 	if err := s.planSeeds(); err != nil {
 		return err
 	}
 	program, err := s.compileInstrumented(ctx)
 	if err != nil {
 		return err
+	}
+	if s.cpuProfile != "" {
+		program.Profiles = filepath.Join(s.work, "profiles")
+		if err := os.Mkdir(program.Profiles, 0o777); err != nil {
+			return fmt.Errorf("-cpuprofile: %w", err)
+		}
+		defer func() { err = cmp.Or(s.mergeProfiles(program.Profiles), err) }()
 	}
 	if s.real {
 		s.obstacle = "" // set by an attempt to compile for virtual time
@@ -68,8 +76,12 @@ func (s *session) runPasses(ctx context.Context) error {
 	case s.verify:
 		return s.runJob(ctx, seeds.Twice(program.Once, s.work))
 	case s.debug:
-		fmt.Fprintf(os.Stderr, "labrun: starting Delve. Set breakpoints, as in: break raft.(*Raft).Start, and then continue.\n")
-		ctx = context.WithoutCancel(ctx) // Ctrl-C belongs to Delve
+		if s.gdb {
+			fmt.Fprintln(os.Stderr, "labrun: starting gdb. Set breakpoints, as in: break src/lib.rs:80, and then type: run")
+		} else {
+			fmt.Fprintln(os.Stderr, "labrun: starting Delve. Set breakpoints, as in: break raft.(*Raft).Start, and then continue.")
+		}
+		ctx = context.WithoutCancel(ctx) // Ctrl-C belongs to the debugger
 	}
 	return s.runJob(ctx, program.Once)
 }
@@ -80,7 +92,7 @@ type once = func(ctx context.Context, test string, settings ...string) virtual.O
 // runJob runs all passes, and tells what came of them.
 func (s *session) runJob(ctx context.Context, once once) error {
 	job := &passes.Job{
-		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.MapReduce() || s.overlay.Tree.Processes() && !s.given["real"], InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose, Strict: s.strict,
+		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.MapReduce() || s.overlay.Tree.Processes() && !s.given["real"], InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose, Strict: s.strict, FailFast: s.failFast, Library: s.plugin != nil,
 		Pkg: s.pkg, GoRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath)), Seeds: s.seeds, Verify: s.verify, Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
 		Keeper: &passes.Keeper{Dir: s.out, Warn: func(reason string) { fmt.Fprintf(os.Stderr, "labrun: %s\n", reason) }},
 		Out:    os.Stdout, Err: os.Stderr, Screen: passes.NewScreen(os.Stderr),
@@ -92,12 +104,12 @@ func (s *session) runJob(ctx context.Context, once once) error {
 		job.Out = os.Stderr
 	}
 	if s.overlay.Trace {
-		tracer, err := s.newTracer(ctx, job.Keeper)
+		tracer, err := s.newTracer(ctx, job.Keeper, once)
 		if err != nil {
 			return fmt.Errorf("-trace: %w", err)
 		}
 		defer tracer.Close()
-		job.Tracer, job.Once = tracer, tracer.Replaying(once)
+		job.Tracer, job.Once, job.Examine = tracer, tracer.Replaying(once), tracer.Examine
 	}
 	started := time.Now().UTC()
 	report := passes.Do(ctx, job)

@@ -7,6 +7,7 @@ import (
 	"math/rand/v2"
 	"os"
 	"os/exec"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strconv"
@@ -15,6 +16,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/seeds"
@@ -27,6 +29,7 @@ type seedOptions struct {
 	failed     bool
 	verify     bool
 	debug      bool
+	gdb        bool // it is the debugger, and not Delve
 	debugFlags string
 	repeated   []string // the flags that a command needs to repeat a run
 }
@@ -44,7 +47,8 @@ func (o *options) defineSeeds(flags *flag.FlagSet) {
 	flags.BoolVar(&o.failed, "failed", false, "repeat the runs that failed or broke a Raft rule last time, each with its seed")
 	flags.BoolVar(&o.verify, "verify", false, "run every seed twice, and show the first difference between the traces")
 	flags.BoolVar(&o.debug, "debug", false, "run one test in the Delve debugger; breakpoints do not change the run")
-	flags.StringVar(&o.debugFlags, "debug-flags", "", "more flags for dlv exec, such as '--headless --listen=127.0.0.1:2345'")
+	flags.BoolVar(&o.gdb, "gdb", false, "like -debug, but in gdb, for a Raft in Rust or C")
+	flags.StringVar(&o.debugFlags, "debug-flags", "", "more flags for gdb or for dlv exec, such as '--headless --listen=127.0.0.1:2345'")
 }
 
 // noteFlag records a flag of the command line.
@@ -66,6 +70,8 @@ func (o *options) noteFlag(f *flag.Flag) {
 // needsSeeds returns a flag that only works with seeds, or "".
 func (o *options) needsSeeds() string {
 	switch {
+	case o.gdb:
+		return "-gdb"
 	case o.debug:
 		return "-debug"
 	case o.failed:
@@ -91,7 +97,7 @@ func (o *options) checkSeeds() error {
 	case o.verify && o.trace == traceOff:
 		return errors.New("-verify compares traces: leave out -trace off")
 	case o.debug && (o.verify || o.count > 1):
-		return errors.New("-debug runs a test once: leave out -verify and -count")
+		return errors.New(needs + " runs a test once: leave out -verify and -count")
 	case o.debugFlags != "" && !o.debug:
 		return errors.New("-debug-flags has no effect without -debug")
 	}
@@ -124,13 +130,31 @@ func (s *session) planSeeds() error {
 		return nil
 	}
 	if len(s.sel.Names) > 1 || s.count > 1 {
-		return errors.New("-debug needs exactly one run: choose it with -run 'NAME$' and -seed")
+		return errors.New(s.needsSeeds() + " needs exactly one run: choose it with -run 'NAME$' and -seed")
+	}
+	if s.gdb {
+		return s.findGDB()
 	}
 	path, err := exec.LookPath("dlv")
 	if err != nil {
 		return errors.New("-debug: dlv is not on PATH: go install github.com/go-delve/delve/cmd/dlv@latest")
 	}
 	s.debugger = append([]string{path}, strings.Fields(s.debugFlags)...)
+	return nil
+}
+
+// findGDB prefers rustup's wrapper, which prints Rust's values better.
+func (s *session) findGDB() error {
+	path, err := exec.LookPath("gdb")
+	if err != nil {
+		return errors.New("-gdb: gdb is not on PATH: install it with your system's package manager")
+	}
+	if wrapper, err := exec.LookPath("rust-gdb"); err == nil && s.plugin != nil && s.plugin.Project != "" {
+		path = wrapper
+	}
+	// Otherwise gdb prints ten lines about the script that comes with Go.
+	safe := "add-auto-load-safe-path " + filepath.Join(gotool.Root(s.goPath), "src", "runtime")
+	s.debugger = append([]string{path, "-iex", safe}, strings.Fields(s.debugFlags)...)
 	return nil
 }
 

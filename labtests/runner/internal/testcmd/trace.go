@@ -31,11 +31,11 @@ func (o *options) defineFields(flags *flag.FlagSet) {
 // the Raft does not. The same goes for Delve, which would stop in the wrappers
 // that tracing puts around Raft's methods.
 func (o *options) traced() bool {
-	return !o.plain() && o.trace != traceOff && (!o.race && !o.debug || o.given["trace"] || o.verify || o.strict)
+	return !o.plain() && o.trace != traceOff && (!o.race && !o.debug && o.cpuProfile == "" || o.given["trace"] || o.verify || o.strict)
 }
 
 // newTracer returns a tracer that records next to where the traces are kept, so that it can rename them.
-func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagnose.Tracer, error) {
+func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper, once once) (*diagnose.Tracer, error) {
 	if err := s.checkFieldNames(); err != nil {
 		return nil, err
 	}
@@ -49,6 +49,9 @@ func (s *session) newTracer(ctx context.Context, keeper *passes.Keeper) (*diagno
 		o.Lines = diagnose.Always
 	default:
 		o.Lines = diagnose.InReplay
+	}
+	if o.Lines != diagnose.Never && !s.verify && s.cpuProfile == "" {
+		o.Experiments = &diagnose.Experiments{Once: once, Reference: s.reference(ctx), GoRoot: s.goRoot}
 	}
 	switch {
 	case s.trace != traceAuto:
