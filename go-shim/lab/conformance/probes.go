@@ -55,5 +55,6 @@ func probeSnapshots(c *rig.Cluster) {
 	if c.Within(time.Second, func() bool { return leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size }) {
 		return
 	}
-	c.Expect(!agree(c, c.Servers...) || behind.Installed > 0, "Snapshot saves nothing, and no server installs a snapshot")
+	agree(c, c.Servers...) // a Raft can fail at that for any reason, so it is no sign
+	c.Expect(behind.Installed > 0 || leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size, "Snapshot saves nothing, and no server installs a snapshot")
 }

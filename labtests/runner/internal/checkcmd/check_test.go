@@ -7,6 +7,7 @@ import (
 	"slices"
 	"strings"
 	"testing"
+	"time"
 
 	"pontoon.dev/go-shim/lab/conformance"
 	"pontoon.dev/go-shim/lab/conformance/rig"
@@ -99,6 +100,8 @@ func TestReports(t *testing.T) {
 		{"no-log", "-run first-election|figure-8", 0, true, `^2B \(log\) is not written yet: [^.]*\. ok 2A: `},
 		{"no-persistence", "-run first-election|restart", 0, true, `^2C \(persistence\) is not written yet: [^.]*\. 2D \(snapshots\) is not written yet: [^.]*\. ok 2A: `},
 		{"no-snapshots", "all -run first-election|install", 0, false, `^2D \(snapshots\) is not written yet: [^.]*\. FAIL`},
+		// A loop that does not wait slows the check down, but changes no result.
+		{"spins", "-run first-election|start-on", 0, true, `0 findings`},
 		{"never-votes", "-run first-election|figure-8", 1, false, `2B \(log\) was not checked, .*: no leader was elected`},
 	} {
 		t.Run(c.bug, func(t *testing.T) {
@@ -199,5 +202,34 @@ func TestGuidePagesExist(t *testing.T) {
 		if _, err := os.Stat(filepath.Join(root, "docs", "guide", rule.Guide+".md")); rule.Guide != "" && err != nil {
 			t.Errorf("%s: %v", rule.ID, err)
 		}
+	}
+}
+
+func TestCostlyScenariosEndTheCheck(t *testing.T) {
+	r := buggyRaft(t).with("BUG=spins", 3)
+	r.cpu, r.jobs = time.Nanosecond, 1
+	results := r.run(t.Context(), conformance.Scenarios)
+	if len(r.costly) != maxCostly || len(results) >= 3*len(conformance.Scenarios) {
+		t.Fatalf("%d results, and these scenarios exceeded the limit: %v", len(results), r.costly)
+	}
+	report := &Report{}
+	report.add(&labtree.Tree{}, conformance.Scenarios, results)
+	if report.finish(false); report.Passed || len(report.Findings) > 0 || len(report.Unfinished) != maxCostly || !strings.Contains(printed(report), "of CPU time: look for a loop") {
+		t.Error(printed(report))
+	}
+}
+
+func TestInterruptedCheckKeepsItsResults(t *testing.T) {
+	report := &Report{Interrupted: true, Parts: []PartRecord{{Part: "2A", Status: checked}}}
+	report.add(&labtree.Tree{}, conformance.Scenarios[:2], []*result{{scenario: conformance.Scenarios[0], passed: true}})
+	if report.finish(false); report.Passed || !regexp.MustCompile(notRun+`.* interrupted 2A: .* 1 of 2 scenarios passed`).MatchString(printed(report)) {
+		t.Error(printed(report))
+	}
+}
+
+func TestFailureToAgreeIsNoSignOfSnapshots(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=never-catches-up", "-run", "first-election|install")
+	if err != nil || !strings.Contains(printed(report), "2D (snapshots) is not written yet") {
+		t.Error(printed(report), err)
 	}
 }

@@ -3,11 +3,13 @@
 package checkcmd
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"os"
 	"slices"
+	"time"
 
 	"pontoon.dev/go-shim/lab/conformance"
 
@@ -36,15 +38,12 @@ func Command(ctx context.Context, args []string) error {
 	}
 	defer binary.Close()
 
-	r := &runner{binary: binary, jobs: o.jobs, seed: o.seed, count: o.count, screen: passes.NewScreen(os.Stderr)}
+	r := &runner{binary: binary, jobs: o.jobs, seed: o.seed, count: o.count, screen: passes.NewScreen(os.Stderr), cpu: o.cpu, shown: time.Now()}
 	report, err := check(ctx, r, o, subject, selected)
-	if ctx.Err() != nil {
-		return context.Cause(ctx) // a partial report would look like a better one
-	}
 	if err != nil {
-		return err
+		return cmp.Or(context.Cause(ctx), err)
 	}
-	if err := o.write(report); err != nil {
+	if err := cmp.Or(o.write(report), context.Cause(ctx)); err != nil {
 		return err
 	}
 	if !report.Passed {
@@ -57,12 +56,13 @@ func Command(ctx context.Context, args []string) error {
 func check(ctx context.Context, r *runner, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
 	report := newReport(o, subject, r.binary)
 	var err error
-	if report.Parts, err = probeParts(ctx, r, subject.Tree, selected, o.part != ""); err != nil {
-		return nil, err
+	if report.Parts, err = probeParts(ctx, r, subject.Tree, selected, o.part != ""); err != nil || ctx.Err() != nil {
+		return nil, cmp.Or(err, ctx.Err())
 	}
 	selected = slices.DeleteFunc(selected, func(s *conformance.Scenario) bool {
 		return !slices.ContainsFunc(report.Parts, func(p PartRecord) bool { return p.part == s.Part && p.Status == checked })
 	})
+	r.costly = nil // the scenarios get their own chance after the probes
 	results := r.run(ctx, selected)
 	report.add(subject.Tree, selected, results)
 	all := slices.Concat(report.Findings, report.Advice)
@@ -73,6 +73,7 @@ func check(ctx context.Context, r *runner, o *options, subject *testcmd.Subject,
 	}
 	keeper := &passes.Keeper{Dir: subject.Out, Warn: func(reason string) { fmt.Fprintln(os.Stderr, "labrun:", reason) }}
 	r.record(ctx, all, keeper)
+	report.Interrupted = ctx.Err() != nil
 	report.finish(o.part != "")
 	return report, nil
 }

@@ -28,11 +28,15 @@ type options struct {
 	pattern     *regexp.Regexp
 	seed        uint64
 	count, jobs int
-	repeated    []string // the flags that a replay needs
+	cpu         time.Duration // limit of each run
+	repeated    []string      // the flags that a replay needs
 }
 
 // defaultCount is enough seeds for every scenario to reach its set-up in one of them.
 const defaultCount = 3
+
+// defaultCPU is about 300 times what a run needs for the textbook Raft.
+const defaultCPU = 3 * time.Second
 
 const help = `usage: labrun check [PART] [flags]
 
@@ -42,7 +46,7 @@ The default is the parts that the Raft has written. A PART that is not written f
 `
 
 func parseOptions(args []string) (*options, error) {
-	o := &options{args: args}
+	o := &options{args: args, cpu: defaultCPU}
 	flags := flag.NewFlagSet("labrun check", flag.ContinueOnError)
 	flags.StringVar(&o.Lab, "lab", "", "lab checkout, as in labrun test")
 	flags.StringVar(&o.Impl, "impl", "", "the Raft to check, as in labrun test (default own; pontoon in the bundled lab)")
@@ -52,7 +56,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.Uint64Var(&o.seed, "seed", 1, "the first seed; further runs use the next ones")
 	flags.IntVar(&o.count, "count", defaultCount, "run each scenario with this many seeds")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of processes to run in parallel")
-	flags.DurationVar(&o.Timeout, "timeout", time.Minute, "wall-clock timeout of each run")
+	flags.DurationVar(&o.Timeout, "timeout", time.Minute, "wall-clock timeout of each run; if given, it also replaces the limit of 3s of CPU time")
 	flags.StringVar(&o.JSON, "json", "", "write the report to this file as JSON; - is standard output")
 	flags.StringVar(&o.Out, "out", "", "directory for the findings' timeline pages, traces and logs (default a new one in $TMPDIR)")
 	flags.BoolVar(&o.Verbose, "v", false, "list every scenario with its result, and print the go commands")
@@ -62,6 +66,9 @@ func parseOptions(args []string) (*options, error) {
 	}
 	emptyJSON := false
 	flags.Visit(func(f *flag.Flag) {
+		if f.Name == "timeout" {
+			o.cpu = o.Timeout
+		}
 		emptyJSON = emptyJSON || f.Name == "json" && o.JSON == ""
 		if slices.Contains([]string{"lab", "impl", "root", "cargo-feature", "timeout"}, f.Name) {
 			o.repeated = append(o.repeated, "-"+f.Name, f.Value.String())

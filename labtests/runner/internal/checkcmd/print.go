@@ -48,6 +48,8 @@ func (report *Report) print(w io.Writer, verbose bool) {
 	verdict := "FAIL"
 	if report.Passed {
 		verdict = "ok"
+	} else if report.Interrupted {
+		verdict = "interrupted"
 	}
 	if parts == nil {
 		fmt.Fprintf(w, "%s\tnothing was checked\n", verdict)

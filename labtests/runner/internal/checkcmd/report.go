@@ -35,6 +35,8 @@ type Report struct {
 	Scenarios []ScenarioRecord `json:"scenarios"`
 	// Unfinished are the runs that labrun could not finish. They may hide a finding.
 	Unfinished []UnfinishedRun `json:"unfinished"`
+	// Interrupted is true if a signal stopped labrun. The report then has the runs that had ended.
+	Interrupted bool `json:"interrupted"`
 }
 
 // UnfinishedRun is a run without a result.
@@ -51,6 +53,9 @@ const (
 	advised   = "advice"
 	unreached = "not-reached"
 )
+
+// notRun is the reason for a scenario that has no run.
+const notRun = "labrun stopped before they ran"
 
 // ScenarioRecord sums up all runs of a scenario.
 type ScenarioRecord struct {
@@ -113,7 +118,9 @@ func summarize(results []*result) ScenarioRecord {
 			}
 		}
 	}
-	if record.Result == unreached && len(results) > 0 {
+	if len(results) == 0 {
+		record.Reason = notRun
+	} else if record.Result == unreached {
 		record.Reason = results[0].whyUnreached()
 	}
 	return record
@@ -133,7 +140,7 @@ func (report *Report) count(result string) int {
 // ran, and if the user has named the parts, all of them must be written.
 func (report *Report) finish(named bool) {
 	report.Wall = time.Since(report.Started).Seconds()
-	report.Passed = len(report.Findings) == 0 && len(report.Unfinished) == 0 && len(report.Scenarios) > 0
+	report.Passed = len(report.Findings) == 0 && len(report.Unfinished) == 0 && len(report.Scenarios) > 0 && !report.Interrupted
 	for _, p := range report.Parts {
 		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.Result != unreached })
 		if !ran && (named || p.Status == checked) {

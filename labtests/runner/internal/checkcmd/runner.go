@@ -10,7 +10,9 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
+	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/go-shim/lab/conformance"
 	"pontoon.dev/go-shim/lab/conformance/rig"
 	"pontoon.dev/go-shim/trace"
@@ -25,11 +27,28 @@ type runner struct {
 	binary      *testcmd.Binary
 	jobs, count int
 	seed        uint64
+	cpu         time.Duration // limit of each run; 0 is none
 	screen      *passes.Screen
 
 	mu          sync.Mutex // guards the rest, and the results of a batch or a series
 	warned      []string
-	done, total int // runs
+	done, total int       // runs
+	shown       time.Time // when the progress was last printed without a screen
+	costly      []string  // the scenarios that exceeded the limit of CPU time; they do not run again
+}
+
+const (
+	// maxCostly is how many scenarios may exceed the limit of CPU time before no further run starts.
+	maxCostly = 4
+	// progressEvery is the period of progress lines if the output is not a terminal.
+	progressEvery = 10 * time.Second
+)
+
+// givenUp reports whether another run of a scenario would probably exceed the limit of CPU time too.
+func (r *runner) givenUp(scenario string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return len(r.costly) >= maxCostly || slices.Contains(r.costly, scenario)
 }
 
 // run runs each scenario with each seed. The results are in the order of scenarios, then of seeds.
@@ -41,14 +60,21 @@ func (r *runner) run(ctx context.Context, scenarios []*conformance.Scenario) []*
 // not pass there is repeated in its own process, and only that result counts.
 func (r *runner) runSeeds(ctx context.Context, scenarios []*conformance.Scenario, first uint64, count int) []*result {
 	r.done, r.total = 0, len(scenarios)*count
-	var results []*result
-	if r.binary.Seeded {
-		results = r.runInSeries(ctx, scenarios, first, 1)
-		var passing []*conformance.Scenario // the others would probably run twice with each seed
-		for _, passed := range results {
-			passing = append(passing, passed.scenario)
-		}
-		results = append(results, r.runInSeries(ctx, passing, first+1, count-1)...)
+	// The first seed is finished first, so that an interrupted check has its findings.
+	passing, results := r.runRange(ctx, scenarios, scenarios, first, 1)
+	_, more := r.runRange(ctx, scenarios, passing, first+1, count-1) // the others would probably run twice with each seed
+	results = append(results, more...)
+	slices.SortStableFunc(results, func(x, y *result) int {
+		return cmp.Or(slices.Index(scenarios, x.scenario)-slices.Index(scenarios, y.scenario), cmp.Compare(x.seed, y.seed))
+	})
+	return results
+}
+
+// runRange runs scenarios with consecutive seeds, and those of inSeries first in series. It also returns
+// the scenario of each run that passed there.
+func (r *runner) runRange(ctx context.Context, scenarios, inSeries []*conformance.Scenario, first uint64, count int) (passing []*conformance.Scenario, results []*result) {
+	if r.binary.Seeded && !r.givenUp("") {
+		results = r.runInSeries(ctx, inSeries, first, count)
 	}
 	rest := map[string][]uint64{}
 	for _, s := range scenarios {
@@ -59,12 +85,9 @@ func (r *runner) runSeeds(ctx context.Context, scenarios []*conformance.Scenario
 	for _, passed := range results {
 		name := passed.scenario.Name
 		rest[name] = slices.DeleteFunc(rest[name], func(seed uint64) bool { return seed == passed.seed })
+		passing = append(passing, passed.scenario)
 	}
-	results = append(results, (&batch{runner: r, scenarios: scenarios}).do(ctx, rest)...)
-	slices.SortStableFunc(results, func(x, y *result) int {
-		return cmp.Or(slices.Index(scenarios, x.scenario)-slices.Index(scenarios, y.scenario), cmp.Compare(x.seed, y.seed))
-	})
-	return results
+	return passing, append(results, (&batch{runner: r, scenarios: scenarios}).do(ctx, rest)...)
 }
 
 // start runs scenarios in one process, in a working directory.
@@ -72,7 +95,7 @@ func (r *runner) start(ctx context.Context, dir, scenarios string, settings ...s
 	program := *r.binary.Program
 	program.Dir = dir
 	// The test's name is a part of the seed, so it must not depend on the series.
-	return program.Once(ctx, "check", append(settings, rig.ScenariosEnv+"="+scenarios)...)
+	return program.Once(ctx, "check", append(settings, rig.ScenariosEnv+"="+scenarios, protocol.CPUEnv+"="+r.cpu.String())...)
 }
 
 // progress shows finished runs, and each of their warnings once. The caller holds r.mu.
@@ -85,7 +108,11 @@ func (r *runner) progress(runs int, notes []string) {
 		}
 	}
 	r.done += runs
-	r.screen.Draw(fmt.Sprintf("%d of %d runs done", r.done, r.total))
+	text := fmt.Sprintf("%d of %d runs done", r.done, r.total)
+	if r.screen.Draw(text); r.screen == nil && time.Since(r.shown) >= progressEvery {
+		r.shown = time.Now()
+		fmt.Fprintln(os.Stderr, "labrun:", text)
+	}
 }
 
 // batch runs each scenario in its own process. As the Tracer of passes.Do it gives each run a
@@ -137,6 +164,9 @@ func (b *batch) Begin(test string, pass int) []string {
 }
 
 func (b *batch) once(ctx context.Context, test string, settings ...string) virtual.Outcome {
+	if b.keeper == nil && b.givenUp(test) {
+		return virtual.Outcome{Test: test, Verdict: virtual.Stopped}
+	}
 	outcome := b.start(ctx, strings.TrimPrefix(settings[0], dirSetting), test, settings...)
 	outcome.Test = test
 	return outcome
@@ -154,5 +184,8 @@ func (b *batch) End(run *passes.Run) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.results = append(b.results, r)
+	if strings.Contains(r.unfinished, protocol.Costly) && !slices.Contains(b.costly, run.Test) {
+		b.costly = append(b.costly, run.Test)
+	}
 	b.progress(1, run.Notes)
 }
