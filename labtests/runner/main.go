@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"slices"
 
+	"pontoon.dev/labrun/internal/allcmd"
 	"pontoon.dev/labrun/internal/attach"
 	"pontoon.dev/labrun/internal/bench"
 	"pontoon.dev/labrun/internal/checkcmd"
@@ -33,7 +34,8 @@ type subcommand struct {
 var subcommands = []subcommand{
 	{"test", "run the tests of the current checkout, or one part: labrun test 2B", testcmd.Command},
 	{"check", "check a Raft against the rules of the paper, one small scenario at a time", checkcmd.Command},
-	{"explain", "name the first Raft rule that a recorded test violates", explaincmd.Command},
+	{"all", "test every lab that you have written with -race, and then run check", allcmd.Command},
+	{"explain", "report what went wrong in a recorded test", explaincmd.Command},
 	{"guide", "print a page of the guide to common Raft bugs", guide.Command},
 	{"new", "start a Raft of your own in Rust: labrun new rust DIR", newcmd.Command},
 	{"attach", "put Pontoon into the current checkout, so that plain go test uses it", attach.Attach},

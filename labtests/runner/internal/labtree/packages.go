@@ -83,7 +83,7 @@ func (t *Tree) has(p *Package) bool {
 
 // Named reports whether the package to test is what a user calls so.
 func (t *Tree) Named(name string) bool {
-	return t.entry == nil && name == "raft" || t.entry != nil && t.entry.is(name)
+	return t.entry == nil && (name == "raft" || name == "raft1") || t.entry != nil && t.entry.is(name)
 }
 
 // CheckPackage returns an error unless a user calls one of the checkout's packages beside raft so.

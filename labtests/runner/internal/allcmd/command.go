@@ -1,0 +1,117 @@
+// Package allcmd is the command labrun all. It tests every lab that a checkout has written with the race
+// detector, and then checks its Raft.
+package allcmd
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"pontoon.dev/labrun/internal/checkcmd"
+	"pontoon.dev/labrun/internal/cli"
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/testcmd"
+)
+
+const help = `usage: labrun all [flags]
+
+Runs labrun test -race for every lab of the checkout that is no longer the skeleton, and then labrun check.
+
+`
+
+// step is one command of labrun.
+type step struct {
+	name    string
+	run     func(context.Context, []string) error // nil if the lab is not written
+	args    []string
+	verdict string
+}
+
+// Command runs labrun all.
+func Command(ctx context.Context, args []string) error {
+	flags := flag.NewFlagSet("labrun all", flag.ContinueOnError)
+	lab := flags.String("lab", "", "lab checkout, as in labrun test")
+	root := flags.String("root", "", "Pontoon checkout, as in labrun test")
+	count := flags.Int("count", 1, "run each test this many times")
+	failFast := flags.Bool("failfast", false, "stop after the first failure")
+	if err := cli.Parse(flags, help, args); err != nil {
+		return err
+	}
+	if flags.NArg() > 0 {
+		return fmt.Errorf("unexpected argument %q: labrun all runs every lab, and labrun test runs one", flags.Arg(0))
+	}
+	subject, err := testcmd.Open(testcmd.Choice{Lab: *lab, Root: *root})
+	if err != nil {
+		return err
+	}
+	if subject.Impl == "pontoon" && !subject.Tree.Attached {
+		return errors.New("there is no lab checkout here: name yours with -lab")
+	}
+	var common []string
+	flags.Visit(func(f *flag.Flag) {
+		if f.Name == "lab" || f.Name == "root" {
+			common = append(common, "-"+f.Name, f.Value.String())
+		}
+	})
+	steps := plan(subject, common, []string{"-race", fmt.Sprint("-count=", *count), fmt.Sprint("-failfast=", *failFast)})
+	var failed error
+	for _, s := range steps {
+		if s.run == nil || ctx.Err() != nil || failed != nil && *failFast {
+			continue
+		}
+		fmt.Printf("=== %s\n", s.name)
+		switch err := s.run(ctx, s.args); {
+		case err == nil:
+			s.verdict = "ok"
+		case ctx.Err() != nil:
+			s.verdict = "interrupted"
+		default:
+			s.verdict, failed = "FAIL", cli.ErrFailed
+			cli.Report(err)
+		}
+		fmt.Println()
+	}
+	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
+	for _, s := range steps {
+		fmt.Fprintf(table, "%s\t%s\n", s.name, s.verdict)
+	}
+	if !slices.ContainsFunc(steps, func(s *step) bool { return s.run != nil }) {
+		failed = errors.New("no lab of this checkout is written yet")
+	}
+	return cmp.Or(context.Cause(ctx), table.Flush(), failed)
+}
+
+// plan lists the labs in the order of the course, and then the check.
+func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) {
+	add := func(name string, written bool, run func(context.Context, []string) error, args []string) {
+		s := &step{name, run, slices.Concat(args, common), "not run"}
+		if !written {
+			s.run, s.verdict = nil, "not written"
+		}
+		steps = append(steps, s)
+	}
+	own := subject.Impl == "own" || subject.Tree.Attached
+	labs := []*labtree.Tree{subject.Tree}
+	for _, name := range subject.Tree.Packages() {
+		if found, err := subject.Tree.For(name); err == nil && own {
+			labs = append(labs, found[0])
+		}
+	}
+	slices.SortStableFunc(labs, func(a, b *labtree.Tree) int { return a.Order() - b.Order() })
+	for _, lab := range labs {
+		name := strings.TrimSuffix(filepath.Base(lab.Dir), "1")
+		if lab.OfRaft() {
+			name = "raft"
+		}
+		add("test "+name, !own || lab.Written(), testcmd.Command, append([]string{name}, testFlags...))
+	}
+	add("check", !own || subject.Tree.Written(), checkcmd.Command, nil)
+	return steps
+}
