@@ -1,0 +1,138 @@
+package main
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+	"testing"
+
+	"pontoon.dev/labrun/internal/fixture"
+)
+
+// servicesLab is a checkout of 2023 or 2025 with the textbook Raft and plain services.
+func servicesLab(t *testing.T, year int) *workspace {
+	t.Helper()
+	builds(t)
+	w := newWorkspace(t)
+	src := filepath.Join(w.dir, "src")
+	put := func(name, from string) error {
+		return os.WriteFile(filepath.Join(src, name), []byte(read(t, filepath.Join("testdata", "services", from))), 0o666)
+	}
+	var err error
+	if year == 2023 {
+		err = errors.Join(fixture.WriteStudentKV(root(t), w.dir), put("shardctrler/server.go", "shardctrler.go.txt"), os.Remove(filepath.Join(src, "shardctrler", "client.go")))
+		textbookRaft(t, year, filepath.Join(src, "raft"))
+	} else {
+		err = errors.Join(fixture.WriteWhole2025(root(t), w.dir), fixture.AddStudentServices(root(t), w.dir), put("kvraft1/rsm/rsm.go", "rsm.go.txt"))
+		textbookRaft(t, year, filepath.Join(src, "raft1"))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	w.dir = src
+	return w
+}
+
+// reportCase is a bug, and what labrun must print about it.
+type reportCase struct {
+	name  string
+	year  int
+	edits []string // a file, a text in it and its replacement, and so on
+	args  string
+	// want has patterns for the output on one line. One that starts with ! must not match.
+	want []string
+	// reference is true if the case needs a C compiler, for the experiment on Pontoon's Raft.
+	reference bool
+}
+
+func (c reportCase) run(t *testing.T) {
+	t.Parallel()
+	w := servicesLab(t, c.year)
+	for i := 0; i < len(c.edits); i += 3 {
+		w.edit(c.edits[i], c.edits[i+1], c.edits[i+2])
+	}
+	if !c.reference {
+		w.env = append(w.env, noTools(t)...)
+	}
+	cmd := command(t, w.env, append([]string{"test", "-seed", "1"}, strings.Fields(c.args)...)...)
+	cmd.Dir = w.dir
+	code, out, words := result(t, cmd)
+	if lines := strings.Count(out, "\n") + 1; code > 1 || code == 1 && lines > 25 {
+		t.Errorf("exit code %d, and %d lines", code, lines)
+	}
+	for _, want := range c.want {
+		if pattern, absent := strings.CutPrefix(want, "!"); regexp.MustCompile(pattern).MatchString(strings.Join(strings.Fields(out), " ")) == absent {
+			t.Errorf("want %s", want)
+		}
+	}
+	t.Log(words + out)
+}
+
+func TestServiceBugsAreNamed(t *testing.T) {
+	t.Parallel()
+	const rsm, ctrler, batch = "kvraft1/rsm/rsm.go", "shardctrler/server.go", "CommandIndex: rf.lastApplied})"
+	for _, c := range []reportCase{
+		{"a write is lost on a Raft that repeats an entry", 2025, []string{
+			"raft1/raft.go", batch, batch + "\nif rf.lastApplied == 3 && rf.role != leader { batch = append(batch, batch[len(batch)-1]) }",
+			"kvraft1/server.go", "	kv.data[put.Key] = ", "if put.Version == 7 {\nreturn rpc.PutReply{Err: rpc.OK}\n}\nkv.data[put.Key] = "},
+			"kvraft -run Basic4B", []string{`Cause: .*\(write-lost\)`, `put.Version = 7, at kvraft1/server.go`, `same way on Pontoon's Raft`, `!apply-order`}, true},
+		{"Submit outlives its term", 2025, []string{rsm, "100 * time.Millisecond", "time.Hour"},
+			"rsm -run LeaderPartition4A", []string{`\(call-pending\)`, `entry was truncated`, `at rsm/rsm.go:\d+ Submit \(select\)`}, false},
+		{"the applier blocks on a Raft with no-ops", 2025, []string{
+			"raft1/election.go", "	rf.role = leader\n", "rf.role = leader\nrf.log = append(rf.log, Entry{Term: rf.currentTerm})\n",
+			rsm, "caller <- result", "caller <- result\ncaller <- result\ncaller <- result"},
+			"rsm -run Basic4A", []string{`Observation: [^.]*\(applier-stuck\)`, `at rsm/rsm.go:\d+ apply \(chan send\)`, `!Cause`, `!after 10m`}, false},
+		{"the clerk drops the value", 2025, []string{"kvraft1/client.go", "Value: value, ", ""},
+			"kvraft -run Basic4B", []string{`\(value-changed\)`, `its request has no such value`, `kvraft1/client.go:\d+ Put`}, false},
+		{"the rebalancing uses the order of a map", 2023, []string{ctrler, "sort.Ints(gids)", "_ = sort.Ints"},
+			"shardctrler -run Multi", []string{`Cause: .*\(replicas-differ\)`, `in configs\[\d+\].Shards`, `over the map c.Groups, at shardctrler/server.go`}, false},
+		{"a snapshot lacks the data", 2023, []string{"kvraft/server.go", "{kv.applied, kv.data, kv.sessions}", "{kv.applied, map[string]string{}, kv.sessions}"},
+			"kvraft -run SnapshotRPC3B", []string{`Cause: .*\(replicas-differ\)`, `in data\["`, `Does the snapshot hold this field`}, false},
+		{"Query returns another configuration", 2023, []string{ctrler, "num := op.Num", "num := op.Num\nif num == 1 { num = 2 }"},
+			"shardctrler -run Basic", []string{`\(config-wrong\)`, `Query\(1\) returned configuration 2`}, false},
+	} {
+		t.Run(c.name, c.run)
+	}
+}
+
+func TestRaftBugsAreTracedBackwards(t *testing.T) {
+	t.Parallel()
+	const raft, appends, start = "raft/raft.go", "raft/append.go", "	return rf.lastIndex(), rf.currentTerm, true"
+	for _, c := range []reportCase{
+		{"the leader does not count itself", 2023, []string{appends, "match[rf.me] = rf.lastIndex()", ""},
+			"-run TestFailAgree", []string{`\(commit-stalled\)`, "last finds `index <= rf.commitIndex.* with index = 1", `matchIndex\[\d\] = 0`}, false},
+		{"ApplyMsg has commitIndex", 2023, []string{raft, "CommandIndex: rf.lastApplied", "CommandIndex: rf.commitIndex"},
+			"-run TestFailAgree", []string{`so the message's index is wrong`, `!misplaced|stored an entry`}, false},
+		{"heartbeats have a placeholder", 2023, []string{
+			appends, "	go func() {", "if len(args.Entries) == 0 { args.Entries = []Entry{{Term: -1}} }\ngo func() {",
+			appends, "	if prev < rf.base { //", "if len(entries) == 1 && entries[0].Term < 0 { entries = nil }\nif prev < rf.base { //",
+			appends, "	if reply.Success {", "if len(args.Entries) == 1 && args.Entries[0].Term < 0 { args.Entries = nil }\nif reply.Success {"},
+			"2B -strict", []string{`PASS ok \S+ [\d.]+s$`}, false},
+		{"Start returns the skeleton's term", 2023, []string{raft, start, "return rf.lastIndex(), -1, true"},
+			"-run ConcurrentStarts", []string{`Start returned term -1`}, false},
+		{"a handler keeps the lock", 2023, []string{appends, "	defer rf.mu.Unlock()\n	if !rf.heardLeader", "if args.Term > 1 {\nreturn\n}\ndefer rf.mu.Unlock()\nif !rf.heardLeader"},
+			"-run ReElection", []string{`not ended after 2m`, `Cause: .*\(lock-held\)`, `returned without unlocking, at append.go:\d+ AppendEntries`}, false},
+		{"a rejected request is resent immediately", 2023, []string{appends, "		rf.persist()\n		return", "return"},
+			"-run Persist12C", []string{`Cause: .*\(durable-log\)`, `Also found: .*many-rpcs`}, false},
+		{"Start reads its index after unlocking", 2023, []string{raft, start, relock + start},
+			"-run ConcurrentStarts -failfast", []string{`this is a race. With labrun's delays only at raft.go:14[01] Start`}, false},
+	} {
+		t.Run(c.name, c.run)
+	}
+}
+
+func TestAllRunsTheWrittenLabs(t *testing.T) {
+	t.Parallel()
+	l := textbookLab(t, 2023, "", "")
+	w := newWorkspace(t)
+	w.dir = l.dir
+	w.expect(0, `=== test raft\n(?s:.*)=== check\n(?s:.*)\ntest raft +ok\ntest kvraft +not written\n(?s:.*)check +ok\n$`, "all")
+	w.expect(2, `labrun all runs every lab`, "all", "2A")
+
+	w.expect(0, `go tool pprof -top -cum cpu.prof\n`, "test", "-count", "2", "-cpuprofile", "cpu.prof")
+	if profile := read(t, filepath.Join(w.dir, "cpu.prof")); !strings.HasPrefix(profile, "\x1f\x8b") {
+		t.Errorf("the profile is not compressed with gzip: %q", profile)
+	}
+}
