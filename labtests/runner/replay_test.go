@@ -14,6 +14,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/seeds"
 )
 
@@ -179,7 +180,7 @@ func TestFailureIsRepeatedFromItsSeed(t *testing.T) {
 	for _, r := range decode(t, []byte(out)).Runs {
 		if r.Verdict == "fail" && r.Test == "TestChance" {
 			text, _ := os.ReadFile(r.Log)
-			logs[r.Seed], repeat = string(text), r.Repeat
+			logs[r.Seed], repeat = string(passes.TestOutput(text)), r.Repeat // the report names this run's files
 			if recorded := readTrace(t, r.Trace); recorded.Seed != r.Seed || !regexp.MustCompile(`^  2\.000\d{3} drew `).Match(text) {
 				t.Errorf("seed %d, in the trace %d; log:\n%s", r.Seed, recorded.Seed, text)
 			}
@@ -194,7 +195,7 @@ func TestFailureIsRepeatedFromItsSeed(t *testing.T) {
 	_, out, words = run("-failed", "-json", "-")
 	again := decode(t, []byte(out)).Runs
 	for _, r := range again {
-		if text, _ := os.ReadFile(r.Log); string(text) != logs[r.Seed] || len(again) != len(logs) {
+		if text, _ := os.ReadFile(r.Log); string(passes.TestOutput(text)) != logs[r.Seed] || len(again) != len(logs) {
 			t.Errorf("seed %d, one of %d runs:\n%s\nwant\n%s%s", r.Seed, len(again), text, logs[r.Seed], words)
 		}
 	}

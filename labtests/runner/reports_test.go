@@ -89,7 +89,7 @@ func TestServiceBugsAreNamed(t *testing.T) {
 		{"the rebalancing uses the order of a map", 2023, []string{ctrler, "sort.Ints(gids)", "_ = sort.Ints"},
 			"shardctrler -run Multi", []string{`Cause: .*\(replicas-differ\)`, `in configs\[\d+\].Shards`, `over the map c.Groups, at shardctrler/server.go`}, false},
 		{"a snapshot lacks the data", 2023, []string{"kvraft/server.go", "{kv.applied, kv.data, kv.sessions}", "{kv.applied, map[string]string{}, kv.sessions}"},
-			"kvraft -run SnapshotRPC3B", []string{`Cause: .*\(replicas-differ\)`, `in data\["`, `Does the snapshot hold this field`}, false},
+			"kvraft -run SnapshotRecover3B", []string{`Cause: .*\(replicas-differ\)`, `in data\["`, `Does the snapshot hold this field`}, false},
 		{"Query returns another configuration", 2023, []string{ctrler, "num := op.Num", "num := op.Num\nif num == 1 { num = 2 }"},
 			"shardctrler -run Basic", []string{`\(config-wrong\)`, `Query\(1\) returned configuration 2`}, false},
 	} {

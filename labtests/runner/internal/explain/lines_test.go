@@ -131,6 +131,11 @@ func (rf *Raft) killed() bool {
 	}
 `, "TestInitialElection2A", `calls Raft.Vote on server \d, at election.go:\d+ askForVote`},
 	{"used-reply", "", "", "TestInitialElection2A", `labgob warning[^"]*", at election.go:\d+ askForVote < go at election.go:\d+ campaign`},
+	{"forgets-vote", "	rf.votedFor = args.Candidate\n", `	rf.votedFor = args.Candidate
+	if planted("forgets-vote") {
+		defer func() { rf.votedFor = -1 }()
+	}
+`, "TestManyElections2A", `one-vote.*the writes of the term and the vote between them.* votedFor from \d to -1, at election.go:\d+ RequestVote.func`},
 	{"holder-ends", "", "", "TestBasicAgree2B", `takes a lock, at election.go:\d+ ticker.func1 .*that goroutine has ended`},
 	{"no-unit", "		time.Sleep(wait)\n", `		if planted("holder-ends") && rf.me == 0 {
 			go func() { rf.mu.Lock() }()
