@@ -4,20 +4,14 @@ import (
 	"context"
 	"errors"
 	"os"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
 
+	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
-
-func missing(want, have []string) []string {
-	return slices.DeleteFunc(slices.Clone(want), func(write string) bool { return slices.Contains(have, write) })
-}
-
-func common(a, b []string) []string { return missing(a, missing(a, b)) }
 
 // held returns the writes in a cluster's intact directories, except one, and the writes that one of
 // them knows to be committed.
@@ -168,15 +162,9 @@ func (w *world) noteForeigners(s *server) {
 	}
 }
 
-var (
-	advisesErasing = regexp.MustCompile(`(?i)(with|on) an empty (storage|folder|directory)|` +
-		`start (it|the server|this server) empty|take the server out|\b(erase|wipe)\b`)
-	advisesKeeping = regexp.MustCompile(`(?i)\bkeep (this|the|its|a copy)|\baside\b`)
-)
-
 // checkAdvice checks that a message does not tell the operator to erase the last copy of a write.
 func (w *world) checkAdvice(s *server, text string) {
-	if c := s.dir.cluster; c != nil && advisesErasing.MatchString(text) && !advisesKeeping.MatchString(text) {
+	if c := s.dir.cluster; c != nil && search.AdvisesErasing(text) {
 		others, _ := w.held(c, s.dir)
 		if only := missing(s.dir.applied, others); len(only) > 0 {
 			w.violate(lastCopy, "a message says to erase the last copy", "only %v has %v, and it says: %s", s.host, only, text)

@@ -2,7 +2,6 @@ package operatorsearch
 
 import (
 	"context"
-	"regexp"
 	"slices"
 	"strings"
 	"sync"
@@ -11,10 +10,6 @@ import (
 	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 )
-
-// advises matches the verbs with which a message tells the operator what to do.
-var advises = regexp.MustCompile(`(?i)[:;,.] (then |or |and |so )?` +
-	`(start|restart|stop|close|check|wait|recover|call|add|remove|correct|give|run|keep|replace|allow|use|see)\b`)
 
 // checkHealth compares each server's Health with whether it can read. It gives Health a few election
 // timeouts to become true.
@@ -70,7 +65,7 @@ func (w *world) checkComplaint(s *server) {
 		if canServe(health) || s.node.Err() != nil {
 			return
 		}
-		isLogged, isAdvised := len(s.warningsSince(s.lastHealthy)) > 0, advises.MatchString(health.Error())
+		isLogged, isAdvised := len(s.warningsSince(s.lastHealthy)) > 0, search.Advises(health.Error())
 		if isLogged && isAdvised {
 			break
 		}

@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/operatorsearch/internal/search"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 )
@@ -37,7 +38,7 @@ func (h *host) address() string { return rafttest.Address(h.number) }
 
 func (h *host) String() string { return fmt.Sprintf("server %d on %s", h.id, h.address()) }
 
-// server is one run of a node. It is also the node's transport and log handler.
+// server is one run of a node. It is also the node's transport.
 type server struct {
 	*rafttest.AddressedEndpoint
 	host    *host
@@ -113,7 +114,7 @@ func (w *world) start(h *host) {
 	if err == nil {
 		w.checkFiles(h, &loaded, false)
 		config := w.config(h.id, dir)
-		config.Join, config.Logger = h.bootstrap == nil, slog.New(s)
+		config.Join, config.Logger = h.bootstrap == nil, search.Logger(s.noteWarning)
 		s.storage.SetDelay(saveDelay)
 		dir.user = h.id
 		s.node, err = w.library.start(config, w.machine(s.fsm), s.storage, s)
@@ -198,19 +199,10 @@ func (s *server) has(write string) bool {
 	return slices.Contains(writes, write)
 }
 
-func (s *server) Enabled(_ context.Context, level slog.Level) bool { return level >= slog.LevelWarn }
-func (s *server) WithAttrs([]slog.Attr) slog.Handler               { return s }
-func (s *server) WithGroup(string) slog.Handler                    { return s }
-
-func (s *server) Handle(_ context.Context, record slog.Record) error {
-	text := record.Message
-	for attr := range record.Attrs {
-		text += " " + attr.String()
-	}
+func (s *server) noteWarning(text string) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.warnings = append(s.warnings, warning{time.Now(), text})
-	return nil
 }
 
 // warningsSince returns what the server has logged at level Warn or above.

@@ -170,4 +170,7 @@ func (w *world) violate(property int, kind, format string, args ...any) {
 
 func (v violation) String() string { return search.Violation(v.property, v.kind) }
 
-var within, must, canServe = search.Within, search.Must, search.CanServe
+var (
+	within, must, canServe = search.Within, search.Must, search.CanServe
+	missing, common        = search.Missing, search.Common
+)
