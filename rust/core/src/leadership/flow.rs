@@ -32,7 +32,8 @@ pub enum Delivery {
     ///
     /// In case a report is missing, the leader still resends after a long timeout: the maximum election
     /// timeout, plus one second per 16 KiB of the oldest unacknowledged request. With snapshots by
-    /// reference and no coalescing delay, it uses the latest request instead.
+    /// reference and no coalescing delay, it uses the latest request instead. Once 4 KiB or more
+    /// have had their reply after that timeout, the leader allows a second per KiB.
     Reported,
 }
 
@@ -48,8 +49,11 @@ const REQUEST_BYTES_MIN: u64 = 4 << 10;
 /// The rate that is assumed until a slower or faster one is measured.
 const BYTES_PER_S_INITIAL: u64 = 512 << 10;
 
-/// The lowest rate that timeouts assume.
+/// The lowest rate that timeouts assume without proof.
 const BYTES_PER_S_MIN: u64 = 16 << 10;
+
+/// The rate that they assume for a transport that reports losses, once a link has proved slower.
+const BYTES_PER_S_SLOW: u64 = 1 << 10;
 
 /// The most that a timeout grants to data beyond the measured amount, unless a request is long.
 const UNSAMPLED_MS_MAX: u64 = 500;
@@ -92,6 +96,8 @@ pub(crate) struct Flow {
     overtaken_seq: Option<u64>,
     /// Whether such a request has had a reply after all.
     is_order_disproved: bool,
+    /// Whether a request has had its reply after the timeout for a missing report.
+    is_slow: bool,
     /// Oldest first.
     sent: VecDeque<Sent>,
     /// The sum of their bytes.
@@ -133,6 +139,7 @@ impl Flow {
             overtaken: 0,
             overtaken_seq: None,
             is_order_disproved: false,
+            is_slow: false,
             sent: VecDeque::new(),
             bytes: 0,
             delivered_bytes: 0,
@@ -178,10 +185,19 @@ impl Flow {
             (Some(_), Delivery::BestEffort) => self.estimated_transit_ms(config),
             (Some(_), Delivery::Ordered) => u64::MAX,
             // Each reply to data restarts the timeout.
-            (Some(oldest), Delivery::Reported) => {
-                config.election_timeout_ms_max + 1000 * oldest.bytes / BYTES_PER_S_MIN
-            }
+            (Some(oldest), Delivery::Reported) => self.missing_report_ms(config, oldest),
         }
+    }
+
+    /// How long a request may stay without a reply or a report. If every request timed out, the copies
+    /// would fill a slow link, and no new entry would arrive (rule 85).
+    fn missing_report_ms(&self, config: &Config, request: &Sent) -> u64 {
+        let bytes_per_s = if self.is_slow {
+            BYTES_PER_S_SLOW
+        } else {
+            BYTES_PER_S_MIN
+        };
+        config.election_timeout_ms_max + 1000 * request.bytes / bytes_per_s
     }
 
     /// Twice the time that the data in flight needs at the measured rate (rule 81). After a second
@@ -254,6 +270,9 @@ impl Flow {
         }
         let request = self.remove_oldest();
         self.delivered_bytes += request.bytes;
+        self.is_slow |= self.delivery == Delivery::Reported
+            && request.bytes >= REQUEST_BYTES_MIN
+            && now_ms > request.sent_ms + self.missing_report_ms(config, &request);
         self.measure(config, now_ms, &request);
         true
     }

@@ -293,6 +293,19 @@ fn rule_85_a_wrong_declaration_of_order_costs_few_copies() {
 }
 
 #[test]
+fn rule_85_a_late_reply_ends_the_copies_on_a_very_slow_link() {
+    let mut line = Line::idle(2, Delivery::Reported);
+    line.bytes_per_ms = 3;
+    line.propose(1, 32 << 10);
+    line.run(60_000);
+    line.entries = 0;
+    line.propose(3, 32 << 10);
+    line.run(40_000);
+    assert_eq!(line.status(2).last_index, line.status(1).last_index);
+    assert_eq!(line.entries, 3);
+}
+
+#[test]
 fn rule_81_a_silent_loss_is_repaired_after_a_second_per_mib() {
     for (mib, losses) in [(1, 1), (1, 2), (8, 1)] {
         let mut line = Line::idle(150, Delivery::BestEffort);
