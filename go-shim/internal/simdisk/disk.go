@@ -35,7 +35,11 @@ type file struct {
 }
 
 // New returns a disk for a directory, which need not exist yet.
-func New(dir string, capacity int64) *Disk { return &Disk{dir: dir, capacity: capacity} }
+func New(dir string, capacity int64) *Disk {
+	d := &Disk{dir: dir, capacity: capacity}
+	d.measure()
+	return d
+}
 
 // SetCapacity changes the size of the disk. What is stored stays.
 func (d *Disk) SetCapacity(capacity int64) {
@@ -105,7 +109,10 @@ func (d *Disk) Write(f *os.File, b []byte) (int, error) {
 	if err != nil {
 		return 0, err
 	}
-	room := max(d.capacity-d.charged-d.measure(), 0) + max(info.Size()-offset, 0)
+	if d.charged+d.fileBytes+int64(len(b)) > d.capacity {
+		d.measure()
+	}
+	room := max(d.capacity-d.charged-d.fileBytes, 0) + max(info.Size()-offset, 0)
 	count, err := f.Write(b[:min(int64(len(b)), room)])
 	d.fileBytes += int64(count)
 	if state.synced = min(state.synced, offset); offset <= state.intact {
