@@ -212,15 +212,10 @@ func (r *replica) checkDeferred() {
 
 // noteStoredSnapshot follows each snapshot that storage has saved.
 func (r *replica) noteStoredSnapshot() {
-	d := &r.durable
-	if !d.isEnabled {
-		return
-	}
-	if !d.isCheckpoint {
+	if d := &r.durable; d.isEnabled && !d.isCheckpoint {
 		d.holdUntil = r.now() + milliseconds(2*r.electionTimeout)
 		r.releaseDeferred(func(uint64) bool { return true })
 	}
-	r.checkSnapshotSoon()
 }
 
 // releaseDeferred reports some followers' offers as lost, so the core announces its latest snapshot.

@@ -278,5 +278,6 @@ func (r *replica) snapshotStored(index uint64, data []byte) {
 	s.failure, s.fetchFailure, s.isCorrupt = nil, nil, false
 	if s.files != nil {
 		r.checkDiskSoon()
+		r.checkSnapshotSoon() // if the log has filled up meanwhile, no entry will prompt the next snapshot
 	}
 }
