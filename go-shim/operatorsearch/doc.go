@@ -3,6 +3,9 @@
 // properties listed below. It is a separate module so that users of package raft do not depend on
 // rapid, the library that generates and shrinks the test cases.
 //
+// Two other modes share its plans and commands. Package peers uses only package cluster, and package
+// finite has slow links, full disks and slow state machines.
+//
 // # How it works
 //
 // Each seed generates a plan, which is a cluster and up to 20 steps. The cluster has one to five
