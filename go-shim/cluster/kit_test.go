@@ -54,7 +54,7 @@ type site struct {
 	*testing.T
 	root    string
 	network *simnet.Network
-	down    sync.Map // of isolated hosts
+	down    sync.Map // of isolated hosts, and of links such as "ab"
 	peers   string
 	edit    func(*cluster.Config)
 	servers map[string]*cluster.Server
@@ -69,7 +69,8 @@ func run(t *testing.T, peers string, test func(s *site)) {
 		s.network = simnet.New(func(from, to string) simnet.Link {
 			_, isFromDown := s.down.Load(from)
 			_, isToDown := s.down.Load(to)
-			return simnet.Link{Delay: time.Millisecond, Down: from != to && (isFromDown || isToDown)}
+			_, isLinkDown := s.down.Load(from + to)
+			return simnet.Link{Delay: time.Millisecond, Down: from != to && (isFromDown || isToDown || isLinkDown)}
 		})
 		defer func() {
 			s.down.Clear()

@@ -118,7 +118,7 @@ func (s *Server) round() error {
 	if errors.Is(err, hook.ErrRemovedID) {
 		return fmt.Errorf("%w, or replaced by another directory: stop it. To add %s again, move %s aside and start it empty", ErrRemoved, s.config.Address, s.config.Dir)
 	} else if err != nil {
-		return fmt.Errorf("joining through the leader at %s: %v", leader.Leader, err)
+		return fmt.Errorf("joining through the leader: %v", err)
 	}
 	return nil
 }

@@ -175,6 +175,18 @@ func TestEmptyServerJoinsNeitherOfTwoClusters(t *testing.T) {
 	})
 }
 
+func TestEmptyServerThatDoesNotReachTheLeaderSaysSo(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.down.Store("da", true)
+		s.down.Store("ad", true)
+		s.start("d")
+		time.Sleep(20 * time.Second)
+		s.is(s.servers["d"].Health(), raft.ErrNotAdmitted, "a:7001 does not reply")
+		s.is(s.servers["d"].Health(), raft.ErrNotAdmitted, "check that it runs, and the network")
+	})
+}
+
 func TestCloseTransfersLeadership(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.create("abc")

@@ -69,7 +69,7 @@ func (e *leaderError) Is(target error) bool {
 func (st status) failure() error {
 	switch {
 	case st.err != nil:
-		return fmt.Errorf("%s: %w", st.at, st.err)
+		return fmt.Errorf("%s does not reply (%w): check that it runs, and the network between the two servers", st.at, st.err)
 	case st.Failure != "":
 		return (*leaderError)(&st)
 	}
