@@ -267,7 +267,7 @@ func (w *world) forward(s search.Step) {
 		return
 	}
 	count := 1 << (s.Which % 7)
-	size, before, changes := min(192<<10/count, commandBytes), server.forwardedBytes.Load(), s.How/6
+	size, before, changes := min(burstBytes/count, commandBytes), server.forwardedBytes.Load(), s.How/6
 	w.Note("let %v propose %d commands of %d KiB", server, count, size>>10)
 	w.Count("check 1: forwarded commands")
 	w.locked(func() { w.owedBytes += int64(count * size) })

@@ -43,7 +43,7 @@ type disk struct {
 // These are the bounds that package raft states.
 func (w *world) filesMax() int { return 4 + hostCount - 1 }
 func (w *world) logBytesMax() int64 {
-	return 4*snapshotBytes + backlogBytes + w.stateBytes + appendBytes + commandBytes
+	return 4*snapshotBytes + backlogBytes + w.stateBytes + appendBytes + burstBytes
 }
 
 // capacity is the size of a disk that has just enough room for the bounds.

@@ -23,6 +23,7 @@ const (
 	backlogBytes  = 256 << 10
 	appendBytes   = 32 << 10
 	commandBytes  = 128 << 10 // of the largest command
+	burstBytes    = 192 << 10 // of the commands that are proposed together, and may share one write to the log
 	loadPerSecond = 150       // bytes of the steady writes
 	linkDelay     = 5 * time.Millisecond
 	hostCount     = 5

@@ -37,14 +37,17 @@ func (w *world) identifyAll() {
 // identify notes the cluster that a server says it belongs to, and checks that it fits there.
 func (w *world) identify(s *server) {
 	id, dir := s.Identity().Cluster, s.dir
+	for _, first := range w.running() { // a recovered or restored server says which cluster is its own
+		if c := first.dir.cluster; c != nil && c.id == 0 {
+			c.id = first.Identity().Cluster
+		}
+	}
 	at := slices.IndexFunc(w.clusters, func(c *model) bool { return c.id == id })
 	switch {
 	case id == 0 || !dir.hasData.Load():
 		return
-	case dir.cluster != nil && dir.cluster.id == 0 && at < 0:
-		dir.cluster.id = id
-	case dir.cluster != nil && dir.cluster.id != id:
-		w.Violate(separateCopy, "a directory changes its cluster", "%v", s.host)
+	case dir.cluster != nil && (dir.cluster.id != id || dir.cluster != w.clusters[at]):
+		w.Violate(separateCopy, "a directory has the ID of another cluster", "%v", s.host)
 		return
 	case at >= 0:
 		dir.cluster = w.clusters[at]
