@@ -90,6 +90,7 @@
 //   - The only member of a cluster accepts any address for itself, with a warning if it does not reply
 //     there. It still serves, but other servers may be unable to join until the address is corrected.
 //   - A member need not catch up while its leader runs at an address that the operator has not reported.
+//     It cannot download a snapshot from there, and the cluster does not serve if its majority needs that member.
 //   - An empty server is rejected if its Bootstrap lists neither the initial members nor the current
 //     ones. It exits with ErrIdentity, or reports that error in Health.
 //   - If two clusters have a member with the same ID and address, an empty server there joins the

@@ -193,6 +193,7 @@ func (w *world) settle() {
 		write, ok := written[c]
 		if duty, isDue := duties[c]; isDue && !ok &&
 			!w.except("one of two voters bootstraps alone before the other reaches it", duty == newDiskOfTwo && w.hasBootstrappedAlone(c)) &&
+			!w.except("voters need a snapshot from a leader that is not at its address", w.awaitsMovedLeader(c)) &&
 			!w.except("an empty server joins another cluster that names it too", duty == newDiskOfTwo && w.hasJoinedRival(c)) {
 			w.violate(duty.property, duty.kind, "%s", w.describeServers())
 		}

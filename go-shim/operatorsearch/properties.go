@@ -59,6 +59,17 @@ func (w *world) hasJoinedRival(c *cluster) bool {
 	})
 }
 
+// awaitsMovedLeader reports whether a voter needs a snapshot from a leader that it cannot call, because
+// the operator has not reported where that runs.
+func (w *world) awaitsMovedLeader(c *cluster) bool {
+	return slices.ContainsFunc(w.running(), func(s *server) bool {
+		members := s.members()
+		isWaiting := func(p raft.Peer) bool { return p.NeedsSnapshot && p.IsActive && slices.Contains(voters(members), p.ID) }
+		return s.dir.cluster == c && slices.ContainsFunc(s.node.Stats().Peers, isWaiting) &&
+			!slices.ContainsFunc(members, func(m raft.Member) bool { return s.isMember(c, m) })
+	})
+}
+
 // dutyToServe returns the violation that it would be if the cluster did not serve now.
 func (w *world) dutyToServe(c *cluster) (violation, bool) {
 	if len(c.members) == 0 || w.except("a rolled-back server has not agreed with the others yet", w.mayBeForked(c)) {

@@ -42,6 +42,7 @@ var regressions = map[string]string{
 	"later member has the other history":           "2 memory bytes 55; wipe 2 0 7 0; image 2 2 8 10; replace 3 2 0 0; add 3 4 2 13; snapshot 3 1 1 10; wrong-disk 0 0 5 0; roll-back 6 3 9 2; restart-all 1 0 0 0",
 	"Bootstrap lists differ in a role":             "2 commit-index files 59; demote 3 2 1 17; roll-back 0 1 1 0; wipe 0 7 9 10; wipe 5 0 9 0",
 	"Bootstrap lists differ after a move":          "2 commit-index bytes 8; move 2 2 8 0; demote 3 2 1 17; roll-back 0 1 1 0; wipe 0 7 9 10; wipe 5 0 9 0",
+	"voters need a snapshot from a moved leader":   "5 commit-index durable 8; break-disk 0 4 14 6; isolate 4 2 1 0; forward 6 4 8 0; crash 0 3 8 0; move 0 7 10 10; demote 6 1 8 0; remove 4 1 10 0; roll-back 6 1 12 0",
 	"copy adds a server after its Join failed":     addAfterFailedJoin,
 	"copy adds a server during its Join":           "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 600; add 3 0 0 0",
 }
