@@ -114,6 +114,10 @@ func TestRaftBugsAreTracedBackwards(t *testing.T) {
 			"-run ConcurrentStarts", []string{`Start returned term -1`}, false},
 		{"a handler keeps the lock", 2023, []string{appends, "	defer rf.mu.Unlock()\n	if !rf.heardLeader", "if args.Term > 1 {\nreturn\n}\ndefer rf.mu.Unlock()\nif !rf.heardLeader"},
 			"-run ReElection", []string{`not ended after 2m`, `Cause: .*\(lock-held\)`, `returned without unlocking, at append.go:\d+ AppendEntries`}, false},
+		{"a deadlock beside a loop that calls GetState", 2023, []string{
+			raft, "	go rf.ticker()\n", "go rf.ticker()\ngo func() {\nfor !rf.killed() {\nrf.GetState()\n}\n}()\n",
+			raft, start, "rf.GetState()\n" + start},
+			"-run BasicAgree -trace off -timeout 20m", []string{`not ended after \d+s of virtual time, and its call into your code has not returned`}, false},
 		{"a rejected request is resent immediately", 2023, []string{appends, "		rf.persist()\n		return", "return"},
 			"-run Persist12C", []string{`Cause: .*\(durable-log\)`, `Also found: .*many-rpcs`}, false},
 		{"Start reads its index after unlocking", 2023, []string{raft, start, relock + start},

@@ -124,6 +124,11 @@ func (w *stallWatch) check(now time.Time) string {
 	work := usedCPU() + time.Duration(calls.spun.Load())
 	silent := w.anyCall.update(now, calls.pending.Load()+calls.rejected.Load()/futile, calls.returned.Load())
 	blocked := w.testsCall.update(now, calls.testerPending.Load(), calls.testerReturned.Load())
+	// A Raft may call its own GetState, so without clerks only the calls of the test function show progress.
+	stuck := blocked >= hopeless
+	if clientCalls.Load() == 0 && blocked > silent {
+		silent, stuck = blocked, true
+	}
 	if silent == 0 {
 		w.work = work
 	}
@@ -140,7 +145,7 @@ func (w *stallWatch) check(now time.Time) string {
 		w.trial = now
 		raise(&trialEnd, int64(work+trialWork))
 	case now.Sub(w.trial) < trialLength:
-	case blocked >= hopeless:
+	case stuck:
 		return fmt.Sprintf("its call into your code has not returned for %v", blocked.Round(time.Second))
 	case calls.rejected.Load() >= futile:
 		return fmt.Sprintf("every Put in the last %v has returned ErrVersion", silent.Round(time.Second))

@@ -130,15 +130,17 @@ func keyLabel(key string) string { return "[" + strconv.Quote(key) + "]" }
 
 // wrongConfig reports a result of the shard controller's Query that contradicts its argument or an earlier result.
 func (t *test) wrongConfig() *finding.Finding {
-	for _, l := range t.linesOf(trace.LineConfig) {
-		f := &finding.Finding{Rule: configWrong, At: min(max(l.Before-1, t.Begin), t.FailedAt), Suspicion: true, Because: l.Text}
-		if k := t.byID[l.Call]; k != nil && k.replied > 0 {
-			f.At, f.Servers, f.Group, f.Context = k.replied, []int{k.server}, k.group, []int{k.sent}
-			f.Because += fmt.Sprintf(" The request was {%s}, to %s.", k.text, t.name(k.member))
-		}
-		return f
+	all := t.linesOf(trace.LineConfig)
+	if len(all) == 0 {
+		return nil
 	}
-	return nil
+	l := all[0]
+	f := &finding.Finding{Rule: configWrong, At: min(max(l.Before-1, t.Begin), t.FailedAt), Suspicion: true, Because: l.Text}
+	if k := t.byID[l.Call]; k != nil && k.replied > 0 {
+		f.At, f.Servers, f.Group, f.Context = k.replied, []int{k.server}, k.group, []int{k.sent}
+		f.Because += fmt.Sprintf(" The request was {%s}, to %s.", k.text, t.name(k.member))
+	}
+	return f
 }
 
 // unusualLines returns the conditions that the service evaluated for an entry, without those that had the same
