@@ -85,6 +85,9 @@ func (l *ledger) DurableIndex() (uint64, error) {
 func (l *ledger) Sync(index uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	if index < l.live.index {
+		panic(fmt.Sprintf("Sync(%d) follows index %d", index, l.live.index))
+	}
 	if !l.ignoresSync && l.failures["Sync"] == nil {
 		l.live.index = index
 		l.durable = l.live

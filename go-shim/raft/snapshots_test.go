@@ -294,8 +294,8 @@ func TestDamagedSnapshotFileEndsTheServer(t *testing.T) {
 		c.Crash(id)
 		damage(t, folder(id))
 		c.Start(id)
-		<-c.Nodes[id].Done()
-		if err := c.Nodes[id].Err(); err == nil || !strings.Contains(err.Error(), "corrupt") {
+		c.Until("the node stops", func() bool { return c.Nodes[id].Err() != nil })
+		if err := c.Nodes[id].Err(); !strings.Contains(err.Error(), "corrupt") {
 			t.Errorf("it ended with %v", err)
 		}
 	})

@@ -1,0 +1,206 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"bytes"
+	"context"
+	"errors"
+	"io"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+	"pontoon.dev/go-shim/storage"
+)
+
+func TestSnapshotLeavesTheReserveForTheLog(t *testing.T) {
+	runBulk(t, bulkOptions{stateBytes: 950 << 10}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.write(leader, 1, 1)
+		c.disks[leader].SetCapacity(1000 << 10) // the file fits, but a tenth is reserved
+		if _, err := c.Nodes[leader].Backup(context.Background(), io.Discard); !errors.Is(err, syscall.ENOSPC) || len(c.files(leader)) > 0 {
+			c.Errorf("Backup: %v, with the files %q", err, c.files(leader))
+		}
+		c.disks[leader].SetCapacity(1 << 40)
+		c.disks[follower].SetCapacity(1000 << 10)
+		c.strand(leader, follower)
+		c.Start(follower)
+		time.Sleep(time.Minute)
+		if err := c.Nodes[follower].Health(); c.fetched.Load() > 0 || err == nil || !strings.Contains(err.Error(), "enlarge the volume") {
+			c.Errorf("%d bytes were downloaded, and the follower reports %v", c.fetched.Load(), err)
+		}
+		c.disks[follower].SetCapacity(1100 << 10)
+		c.catchesUp(follower, leader)
+	})
+}
+
+func TestSmallSnapshotShortensTheLogOnATightDisk(t *testing.T) {
+	runBulk(t, bulkOptions{stateBytes: 1000}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		c.write(leader, 1, 1)
+		c.disks[leader].SetCapacity(1000 << 10)
+		c.must(c.disks[leader].Charge(990 << 10))
+		_, err := c.Nodes[leader].TakeSnapshot(context.Background())
+		c.must(err)
+	})
+}
+
+func TestDurableFSMNeedsRoomForOneFileOnly(t *testing.T) {
+	runBulk(t, bulkOptions{isDurable: true, stateBytes: 600 << 10}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		for _, disk := range c.disks {
+			disk.SetCapacity(1000 << 10)
+		}
+		for range 2 {
+			c.write(leader, 1, 1)
+			_, err := c.Nodes[leader].Backup(context.Background(), io.Discard)
+			c.must(err)
+		}
+		for range 2 {
+			c.strand(leader, follower)
+			c.Start(follower)
+			c.catchesUp(follower, leader)
+		}
+		if restores := c.fsms[follower].restores.Load(); restores != 2 {
+			c.Errorf("%d snapshots were restored", restores)
+		}
+	})
+}
+
+func TestSnapshotThatNothingNeedsIsNotRetried(t *testing.T) {
+	bothKinds(t, bulkOptions{}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		c.write(leader, 1, 1)
+		c.fsms[leader].saveErr.Store(&io.ErrShortWrite)
+		if _, err := c.Nodes[leader].Backup(context.Background(), io.Discard); !errors.Is(err, io.ErrShortWrite) {
+			c.Fatal(err)
+		}
+		time.Sleep(time.Minute)
+		if saves, err := c.fsms[leader].saves.Load(), c.Nodes[leader].Health(); saves != 1 || err != nil {
+			c.Errorf("%d attempts, and Health reports %v", saves, err)
+		}
+	})
+}
+
+// logLimit is that of withSmallLog, for a state of a few bytes, plus one command of 1 KiB.
+const logLimit = 4*4<<10 + 8<<10 + 2<<10
+
+func withSmallLog(config *raft.Config) { config.MaxBacklogBytes, config.MaxAppendBytes = 8<<10, 1<<10 }
+
+func TestLogHasALimitWhileSnapshotsFail(t *testing.T) {
+	runBulk(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		for _, fsm := range c.fsms {
+			fsm.saveErr.Store(&io.ErrShortWrite)
+		}
+		stop := c.keepWriting(leader, 1<<10)
+		time.Sleep(2 * time.Minute)
+		stop()
+		node := c.Nodes[leader]
+		_, err := node.Propose(context.Background(), nil)
+		if size := node.State().StateBytes; size > logLimit || !errors.Is(err, raft.ErrOverloaded) || !errors.Is(node.Health(), raft.ErrOverloaded) {
+			c.Errorf("the log has %d bytes, Propose returns %v, and Health %v", size, err, node.Health())
+		}
+		c.Crash(leader)
+		c.must(c.Leader().Read(context.Background())) // full logs take the new leader's first entry
+		for _, fsm := range c.fsms {
+			fsm.saveErr.Store(nil)
+		}
+		time.Sleep(15 * time.Second)
+		c.write(c.Leader().State().ID, 1, 1)
+	})
+}
+
+func TestSlowFollowerDoesNotHoardEntries(t *testing.T) {
+	bothKinds(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.fsms[follower].applyTime.Store(int64(10 * time.Second))
+		for range 100 {
+			c.write(leader, 1, 1<<10)
+			if size := c.Nodes[follower].State().StateBytes; size > logLimit {
+				c.Fatalf("the follower's log has %d bytes", size)
+			}
+		}
+		c.fsms[follower].applyTime.Store(0)
+		c.catchesUp(follower, leader)
+	})
+}
+
+func TestDeletedSnapshotDirectoryIsWrittenAgain(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.write(leader, 1, 1)
+		time.Sleep(time.Second)
+		_, err := c.Nodes[follower].TakeSnapshot(context.Background())
+		c.must(errors.Join(err, os.RemoveAll(c.dirs[follower])))
+		c.Until("a warning", func() bool { return errors.Is(c.Nodes[follower].Health(), raft.ErrSnapshotFailed) })
+		c.write(leader, 1, 1)
+		c.catchesUp(follower, leader)
+		c.Start(follower)
+		c.catchesUp(follower, leader)
+	})
+}
+
+// onDisks starts servers whose logs are real files. It returns each server's directory.
+func onDisks(c *rafttest.Cluster) func(id uint64) string {
+	base := c.TempDir()
+	dir := func(id uint64) string { return filepath.Join(base, rafttest.Address(id)) }
+	c.New = func(config raft.Config) (*raft.Node, error) {
+		disk, err := storage.Open(filepath.Join(dir(config.ID), "log"))
+		if err != nil {
+			return nil, err
+		}
+		c.Cleanup(func() { _ = disk.Close() }) // it fails without its directory
+		config.SnapshotDir = filepath.Join(dir(config.ID), "snapshots")
+		return raft.New(config, &bulkState{}, disk.Group(1), c.Network.Endpoint(config.ID))
+	}
+	c.StartAll()
+	return dir
+}
+
+func TestServerWithoutItsLogRejectsCommandsAndGivesABackup(t *testing.T) {
+	for _, pattern := range []string{"", "log/manifest", "log/log-*"} {
+		rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+			dir, ctx := onDisks(c), context.Background()
+			node := c.Leader()
+			result, err := node.Propose(ctx, nil)
+			paths, _ := filepath.Glob(filepath.Join(dir(1), pattern))
+			for _, path := range paths {
+				err = errors.Join(err, os.RemoveAll(path))
+			}
+			if err != nil {
+				c.Fatal(err)
+			}
+			c.Until("a fault", func() bool { return errors.Is(node.Health(), raft.ErrStorage) })
+			if _, err := node.Propose(ctx, nil); !errors.Is(err, raft.ErrStorage) {
+				c.Errorf("%q: Propose: %v", pattern, err)
+			}
+			var backup bytes.Buffer
+			_, err = node.Backup(ctx, &backup)
+			if info, checkErr := raft.CheckBackup(&backup); err != nil || checkErr != nil || info.Index < result.Index {
+				c.Errorf("%q: Backup: %v, %+v, %v", pattern, err, info, checkErr)
+			}
+		})
+	}
+}
+
+func TestLeaderWithoutItsLogStepsDownAndAcknowledgesNothing(t *testing.T) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		dir, old := onDisks(c), c.Leader().State().ID
+		if err := os.RemoveAll(dir(old)); err != nil {
+			c.Fatal(err)
+		}
+		leader := c.Leader(old)
+		result, err := leader.Propose(context.Background(), nil)
+		time.Sleep(10 * time.Second)
+		if state := c.Nodes[old].State(); err != nil || state.LastIndex >= result.Index || state.Leader != leader.State().ID {
+			c.Errorf("Propose returns %v at index %d, and the old leader has %+v", err, result.Index, state)
+		}
+	})
+}

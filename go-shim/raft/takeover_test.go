@@ -1,0 +1,95 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"context"
+	"errors"
+	"strings"
+	"testing"
+	"time"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// restartRestoring restarts a follower whose log is complete, and whose Restore takes a minute.
+func (c *bulk) restartRestoring(leader, follower uint64) {
+	c.write(leader, 5, 1<<10)
+	time.Sleep(time.Second)
+	c.fsms[follower].restoreTime.Store(int64(time.Minute))
+	c.Start(follower)
+}
+
+// checkHealthyOnlyWhenCaughtUp polls a server that lacks commands until it is healthy.
+func (c *bulk) checkHealthyOnlyWhenCaughtUp(follower, leader uint64) {
+	c.Helper()
+	for end := time.Now().Add(5 * time.Minute); c.Nodes[follower].Health() != nil; time.Sleep(50 * time.Millisecond) {
+		if err := c.Nodes[follower].Health(); time.Now().After(end) || errors.Is(err, raft.ErrLeaderUnreachable) {
+			c.Fatal(err)
+		}
+	}
+	if has, want := c.fsms[follower].count.Load(), c.fsms[leader].count.Load(); has != want {
+		c.Errorf("the server is healthy with %d of %d commands", has, want)
+	}
+}
+
+func TestRestartedServerIsHealthyOnlyWhenItHasCaughtUp(t *testing.T) {
+	t.Run("restoring", func(t *testing.T) {
+		runBulk(t, bulkOptions{}, func(c *bulk) {
+			leader, follower, _ := c.roles()
+			c.restartRestoring(leader, follower)
+			c.checkHealthyOnlyWhenCaughtUp(follower, leader)
+		})
+	})
+	t.Run("receiving entries", func(t *testing.T) {
+		runBulk(t, bulkOptions{configure: func(config *raft.Config) { config.SnapshotBytes = 0 }}, func(c *bulk) {
+			leader, follower, _ := c.roles()
+			c.Crash(follower)
+			c.write(leader, 100, 20<<10)
+			c.slowDown(follower, 100<<10)
+			c.Start(follower)
+			c.checkHealthyOnlyWhenCaughtUp(follower, leader)
+		})
+	})
+	t.Run("downloading", func(t *testing.T) {
+		runBulk(t, bulkOptions{stateBytes: bulkBytes}, func(c *bulk) {
+			leader, follower, _ := c.roles()
+			c.strand(leader, follower)
+			c.slowDown(follower, slowLink)
+			c.Start(follower)
+			c.checkHealthyOnlyWhenCaughtUp(follower, leader)
+		})
+	})
+}
+
+func TestLeadershipIsNotTransferredToARestoringServer(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, restoring, ready := c.roles()
+		c.restartRestoring(leader, restoring)
+		time.Sleep(time.Second)
+		err := c.Nodes[leader].TransferLeadership(context.Background(), restoring)
+		if !errors.Is(err, raft.ErrNotTransferred) || !strings.Contains(err.Error(), "restoring") {
+			c.Errorf("TransferLeadership: %v", err)
+		}
+		began := time.Now()
+		c.must(c.Nodes[leader].Shutdown(context.Background()))
+		if c.write(ready, 1, 1); time.Since(began) > 100*time.Millisecond {
+			c.Errorf("writes paused for %v", time.Since(began))
+		}
+	})
+}
+
+func TestElectedServerThatIsRestoringStepsDown(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, restoring, ready := c.roles()
+		c.restartRestoring(leader, restoring)
+		time.Sleep(time.Second)
+		c.Network.Isolate(ready, true)
+		c.write(leader, 1, 1) // only the restoring server can win now
+		c.Crash(leader)
+		c.Network.Isolate(ready, false)
+		c.Until("the restoring server is elected", func() bool { return c.Nodes[restoring].State().Role == raft.Leader })
+		time.Sleep(time.Second)
+		c.write(ready, 1, 1)
+	})
+}
