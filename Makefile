@@ -22,7 +22,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
 .PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv test-pages test-fixtures test-2026 \
-        test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
+        test-large test-mutants-go test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check check-rust check-go fix header pictures compare bench mutants sim fuzz sanitize search soak clean
 
 COMMON = test-2A test-2B test-2C test-2D test-all install serve compare bench check test clean
@@ -163,6 +163,12 @@ test-2026: tools labrun ## the 2026 lab with real processes, then with seeds in 
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part kv)
 	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -virtual -verify -part all $(if $(RUN),-run '$(value RUN)')
 
+test-large: shimlib ## the bbolt example with STATE_MIB=2048 on slow links and tight volumes, under writes: ten minutes, and twelve times that on disk
+	$(GO) -C go-shim/example/bolt $(GOTEST) -count=1 -timeout=0 -v -run LargeState . -state-mib $(or $(STATE_MIB),2048) $(if $(VOLUMES),-volumes "$(abspath $(call home,$(VOLUMES)))")
+
+test-mutants-go: shimlib ## remove each safety guard of package raft in turn, and check that its test notices
+	$(GO) -C go-shim/internal/mutants $(GOTEST) -count=1 -v . -mutants
+
 test-redis: tools ## pontoon-kv against redis-server and five real clients, and with -race (needs pip and npm)
 	@.ci/test-redis
 
@@ -223,7 +229,7 @@ fuzz: tools ## fuzz the C ABI and every decoder, by coverage: about a minute, or
 sanitize: tools ## ThreadSanitizer over the C programs with threads, and AddressSanitizer over the fuzzer's corpus
 	@CARGO="$(CARGO)" rust/fuzz/sanitize.sh
 
-mutants: tools labrun ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes
+mutants: tools labrun test-mutants-go ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes
 	@"$(LABRUN)" mutants -root "$(CURDIR)" -ranges $(or $(REPEATS),1) -passes $(or $(REPEATS),1)
 
 check: tools ## run the linters and check the formatting

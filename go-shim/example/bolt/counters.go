@@ -34,7 +34,8 @@ var _ interface {
 
 func (c *counters) open() (err error) {
 	// A transaction that outgrows the mapping waits for all readers, and a snapshot is a slow one.
-	c.db, err = bbolt.Open(c.path, 0o600, &bbolt.Options{InitialMmapSize: 1 << 30, Timeout: time.Second})
+	// The mapping takes only address space, so it is far larger than the database.
+	c.db, err = bbolt.Open(c.path, 0o600, &bbolt.Options{InitialMmapSize: 1 << 36, Timeout: time.Second})
 	if err != nil {
 		return err
 	}
@@ -112,26 +113,55 @@ func (c *counters) Save() (func(io.Writer) error, error) {
 	}, nil
 }
 
-// Restore replaces the database file with one rename.
+// Restore replaces the database file. It removes the old one first, so that the disk need not hold
+// both. After a crash the state is then empty, and the node calls Restore again.
 func (c *counters) Restore(snapshot raft.Snapshot) error {
-	file, err := os.OpenFile(c.path+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(file, snapshot.State)
-	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
-		return err
-	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if err := errors.Join(c.db.Close(), os.Rename(file.Name(), c.path)); err != nil {
-		return err
-	}
 	old := c.db
-	if err = c.open(); err != nil {
+	err := errors.Join(old.Close(), os.Remove(c.path))
+	if err == nil {
+		err = writeFile(c.path, snapshot.State)
+	}
+	if err == nil {
+		err = c.open()
+	}
+	if err != nil {
 		c.db = old // it is closed, so readers get an error
 	}
 	return err
+}
+
+// writeFile creates a file atomically. It syncs as it goes, because one sync of a large file would
+// delay the log's syncs on the same disk.
+func writeFile(path string, content io.Reader) error {
+	file, err := os.OpenFile(path+".part", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer file.Close()
+	for {
+		_, copyErr := io.CopyN(file, content, 16<<20)
+		switch err := file.Sync(); {
+		case err != nil:
+			return err
+		case copyErr == io.EOF:
+			return os.Rename(file.Name(), path)
+		case copyErr != nil:
+			return copyErr
+		}
+	}
+}
+
+// get returns one counter.
+func (c *counters) get(name string) (value uint64, err error) {
+	c.mu.RLock()
+	defer c.mu.RUnlock()
+	err = c.db.View(func(tx *bbolt.Tx) error {
+		value = number(tx.Bucket(valuesBucket), []byte(name))
+		return nil
+	})
+	return value, err
 }
 
 // all returns every counter.

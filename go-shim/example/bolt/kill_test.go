@@ -41,9 +41,16 @@ func TestMain(m *testing.M) {
 	s.dir, s.self = os.Args[1], raft.Member{Address: s.peers.Addr().String(), Data: s.clients.Addr().String()}
 	s.self.ID, _ = strconv.ParseUint(os.Args[2], 10, 64)
 	if s.self.ID > 1 {
-		s.via = []raft.Member{{ID: s.self.ID - 1, Address: os.Args[3]}}
+		s.via = make([]raft.Member, 1)
+		_, err = fmt.Sscanf(os.Args[3], "%d=%s", &s.via[0].ID, &s.via[0].Address)
+		check(err)
 	}
-	s.run(func(c *counters) raft.FSM { return mortal{c} })
+	wrap := func(c *counters) raft.FSM { return mortal{c} }
+	if state, _ := strconv.ParseInt(os.Getenv("BOLT_SERVER"), 10, 64); state > 0 {
+		s.limit(state)
+		wrap = func(c *counters) raft.FSM { return c }
+	}
+	s.run(wrap)
 }
 
 // killPoints are the places at which a server kills itself, if the file "kill" in its directory names one.
@@ -87,24 +94,29 @@ func (m mortal) Restore(snapshot raft.Snapshot) error {
 	return m.counters.Restore(snapshot)
 }
 
-// process is a server that is started again whenever it is killed, unless it is held.
+// process is a server that is started again whenever it is killed or stopped, unless it is held.
 type process struct {
 	dir, peers, clients string
+	listeners           []*os.File
 	held                sync.Mutex
 	running             atomic.Pointer[os.Process]
 }
 
-func startProcess(t *testing.T, id int, via string) *process {
-	p := &process{dir: t.TempDir()}
-	var files []*os.File
+func newProcess(dir string) *process {
+	p := &process{dir: dir}
 	for _, address := range []*string{&p.peers, &p.clients} {
 		listener, err := net.ListenTCP("tcp", &net.TCPAddr{IP: net.IPv4(127, 0, 0, 1)})
 		check(err)
 		file, err := listener.File()
 		check(err)
-		*address, files = listener.Addr().String(), append(files, file)
+		*address, p.listeners = listener.Addr().String(), append(p.listeners, file)
 		listener.Close()
 	}
+	return p
+}
+
+// start starts the server. If stateBytes is not 0, its link and volume are limited for such a state.
+func (p *process) start(t *testing.T, id int, via string, stateBytes int64) *process {
 	var output strings.Builder
 	var isOver atomic.Bool
 	var supervisor sync.WaitGroup
@@ -115,7 +127,7 @@ func startProcess(t *testing.T, id int, via string) *process {
 			return nil
 		}
 		command := exec.Command(os.Args[0], p.dir, fmt.Sprint(id), via)
-		command.Env, command.ExtraFiles, command.Stderr = append(os.Environ(), "BOLT_SERVER=1"), files, &output
+		command.Env, command.ExtraFiles, command.Stderr = append(os.Environ(), fmt.Sprint("BOLT_SERVER=", stateBytes)), p.listeners, &output
 		check(command.Start())
 		p.running.Store(command.Process)
 		return command
@@ -123,7 +135,7 @@ func startProcess(t *testing.T, id int, via string) *process {
 	command := start()
 	supervisor.Go(func() {
 		for ; command != nil; command = start() {
-			if command.Wait(); command.ProcessState.Exited() {
+			if command.Wait(); command.ProcessState.ExitCode() > 0 {
 				t.Errorf("server %d has exited by itself", id)
 				return
 			}
@@ -159,7 +171,7 @@ func (p *process) call(method, path string, result any) error {
 
 func until(t *testing.T, what string, condition func() bool) {
 	t.Helper()
-	for deadline := time.Now().Add(2 * time.Minute); !condition(); time.Sleep(10 * time.Millisecond) {
+	for deadline := time.Now().Add(2*time.Minute + time.Duration(*stateMiB)*time.Second/4); !condition(); time.Sleep(10 * time.Millisecond) {
 		if t.Failed() || time.Now().After(deadline) {
 			t.Fatal("gave up waiting for ", what)
 		}
@@ -168,9 +180,9 @@ func until(t *testing.T, what string, condition func() bool) {
 
 // Each counter is incremented once, so a value of 2 is an entry that was applied twice.
 func TestKilledServersApplyEachCommandOnce(t *testing.T) {
-	servers := []*process{startProcess(t, 1, "")}
+	servers := []*process{newProcess(t.TempDir()).start(t, 1, "", 0)}
 	for id := 2; id <= 3; id++ {
-		servers = append(servers, startProcess(t, id, servers[id-2].peers))
+		servers = append(servers, newProcess(t.TempDir()).start(t, id, fmt.Sprint(id-1, "=", servers[id-2].peers), 0))
 	}
 	until(t, "three voters with their HTTP addresses", func() bool {
 		var members []raft.Member

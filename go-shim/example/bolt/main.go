@@ -1,5 +1,6 @@
 // Bolt is a replicated service whose state is on disk, in bbolt. POST /NAME increments a counter,
-// GET / lists the counters, and GET /members lists the servers with their HTTP addresses.
+// GET /NAME reads it, and GET / lists all counters. GET /members lists the servers with their HTTP
+// addresses, GET /health reports readiness, and GET /backup streams a backup.
 //
 // The first server starts the cluster, and each further one joins through any member:
 //
@@ -18,6 +19,9 @@ import (
 	"log"
 	"net"
 	"net/http"
+	"os"
+	"os/signal"
+	"syscall"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -54,7 +58,7 @@ func main() {
 	s.run(func(c *counters) raft.FSM { return c })
 }
 
-// run serves until the node fails. The test uses wrap to kill the process inside the FSM.
+// run serves until the node fails or a signal arrives. The test uses wrap to kill the process inside the FSM.
 func (s *server) run(wrap func(*counters) raft.FSM) {
 	disk, err := storage.Open(s.dir + "/log")
 	check(err)
@@ -93,13 +97,36 @@ func (s *server) run(wrap func(*counters) raft.FSM) {
 		}
 		reply(w, values, err)
 	})
+	http.HandleFunc("GET /{name}", func(w http.ResponseWriter, r *http.Request) {
+		var value uint64
+		err := node.Read(r.Context())
+		if err == nil {
+			value, err = state.get(r.PathValue("name"))
+		}
+		reply(w, value, err)
+	})
+	http.HandleFunc("GET /health", func(w http.ResponseWriter, _ *http.Request) {
+		reply(w, node.State().Role.String(), node.Health())
+	})
+	http.HandleFunc("GET /backup", func(w http.ResponseWriter, r *http.Request) {
+		if _, err := node.Backup(r.Context(), w); err != nil {
+			reply(w, nil, err) // if the backup has begun, Restore rejects it
+		}
+	})
 	http.HandleFunc("GET /members", func(w http.ResponseWriter, _ *http.Request) {
 		members, err := node.Members()
 		reply(w, members, err)
 	})
 	go func() { check(http.Serve(s.clients, nil)) }()
-	<-node.Done()
-	log.Fatal(node.Err())
+	signals := make(chan os.Signal, 1)
+	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
+	select {
+	case <-signals:
+	case <-node.Done():
+	}
+	if err := node.Shutdown(context.Background()); !errors.Is(err, raft.ErrNotTransferred) {
+		check(err)
+	}
 }
 
 func reply(w http.ResponseWriter, value any, err error) {
