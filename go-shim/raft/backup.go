@@ -28,6 +28,12 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 		return BackupInfo{}, fmt.Errorf("%w: Backup needs the node's SnapshotDir: without one, use WriteBackup", ErrConfig)
 	}
 	info := BackupInfo{Time: time.Now().UTC().Truncate(time.Millisecond)}
+	n.mu.Lock()
+	lost, isLeader := n.replica.disk.lost, n.replica.publicState().Role == Leader
+	n.mu.Unlock()
+	if lost != nil && !isLeader { // it takes no entries, so it would never be up to date
+		return BackupInfo{}, fmt.Errorf("raft: back up the leader instead: %w", lost)
+	}
 	if err := n.Read(ctx); err != nil {
 		if health := n.Health(); health != nil && health != err {
 			err = fmt.Errorf("%w: %v", err, health)

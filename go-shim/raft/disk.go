@@ -64,8 +64,9 @@ func (n *Node) checkDisk() {
 		}
 		if n.files.IsShort() {
 			_ = n.locked(func(r *replica) error { r.releaseOldFiles(); return nil }) // likewise
-			n.reclaim()
-		} else if !isTidy {
+			isTidy = false
+		}
+		if !isTidy {
 			n.sweep()
 		}
 		if _, err := os.Stat(n.files.Join(stored)); stored != "" && errors.Is(err, os.ErrNotExist) {
@@ -132,7 +133,7 @@ func (r *replica) neededFiles(files []snapdir.File) []snapdir.File {
 	return files
 }
 
-// reclaim frees the space of the files that no follower waits for.
+// reclaim makes room for a new file.
 func (n *Node) reclaim() {
 	_ = n.locked(func(r *replica) error { r.dropRedundantFile(); return nil }) // a stopped node keeps every file
 	n.sweep()
@@ -145,6 +146,9 @@ func (r *replica) releaseOldFiles() {
 		if t.name != "" && t.name != s.name {
 			r.abandonTransfer(to, t, "the disk is nearly full")
 		}
+	}
+	if r.now() >= r.durable.holdUntil { // a new file may be what a follower or a backup waits for
+		r.dropRedundantFile()
 	}
 	s.closeUploads(func(name string) bool { return name != s.name })
 }

@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
@@ -17,6 +18,7 @@ import (
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
 	"pontoon.dev/go-shim/storage"
+	"pontoon.dev/go-shim/trace"
 )
 
 func TestSnapshotLeavesTheReserveForTheLog(t *testing.T) {
@@ -202,5 +204,64 @@ func TestLeaderWithoutItsLogStepsDownAndAcknowledgesNothing(t *testing.T) {
 		if state := c.Nodes[old].State(); err != nil || state.LastIndex >= result.Index || state.Leader != leader.State().ID {
 			c.Errorf("Propose returns %v at index %d, and the old leader has %+v", err, result.Index, state)
 		}
+		if _, err := c.Nodes[old].Backup(context.Background(), io.Discard); !errors.Is(err, raft.ErrStorage) {
+			c.Errorf("Backup of the old leader: %v", err)
+		}
+	})
+}
+
+// The core keeps every entry since an announcement that has no result.
+func TestLeaderRepeatsAnOfferAfterEachCheckpoint(t *testing.T) {
+	runBulk(t, bulkOptions{isDurable: true}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.strand(leader, follower)
+		c.fsms[leader].saveErr.Store(&io.ErrShortWrite)
+		var offered atomic.Uint64
+		c.Network.Filter(func(_, _ uint64, request []byte) bool {
+			if m, _, ok := raft.Describe(request); ok && m.Type == trace.InstallSnapshot {
+				offered.Store(m.Index)
+			}
+			return true
+		})
+		c.Start(follower)
+		stop := c.keepWriting(leader, 4<<10)
+		time.Sleep(time.Minute)
+		stop()
+		time.Sleep(time.Second)
+		if index := c.Nodes[leader].State().SnapshotIndex; offered.Load() != index {
+			c.Errorf("the checkpoint is at index %d, and the offer at %d", index, offered.Load())
+		}
+	})
+}
+
+func TestDurableLeaderOnATightDiskWritesOneFileForAFollower(t *testing.T) {
+	runBulk(t, bulkOptions{isDurable: true, stateBytes: 1000}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.disks[leader].SetCapacity(1000 << 10)
+		c.must(c.disks[leader].Charge(990 << 10))
+		c.strand(leader, follower)
+		c.Start(follower)
+		c.write(leader, 500, 1)
+		if c.catchesUp(follower, leader); c.fsms[leader].saves.Load() != 1 {
+			c.Errorf("the leader wrote %d files", c.fsms[leader].saves.Load())
+		}
+	})
+}
+
+func TestDownloadResumesOnAServerThatDroppedItsFileForIt(t *testing.T) {
+	runBulk(t, bulkOptions{isDurable: true, stateBytes: bulkBytes}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.disks[follower].SetCapacity(bulkBytes * 3 / 2)
+		c.strand(leader, follower)
+		c.Start(follower)
+		c.catchesUp(follower, leader)
+		c.strand(leader, follower)
+		c.fetched.Store(0)
+		c.slowDown(follower, slowLink)
+		c.Start(follower)
+		time.Sleep(50 * time.Second)
+		c.Start(follower)
+		c.catchesUp(follower, leader)
+		c.checkSentOnce()
 	})
 }

@@ -123,7 +123,14 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *snapdir.Dir, stored *S
 	if !d.isEnabled || d.atStart == 0 || d.atStart != snapshot.Index || hasFile(files.Path, snapshot) {
 		return nil
 	}
-	files.Sweep(func([]snapdir.File) []snapdir.File { return nil }) // the FSM has the state, and the file needs the room
+	// The FSM has the state of the older files, and the new one needs their room.
+	newer := files.Sweep(func(all []snapdir.File) []snapdir.File {
+		return slices.DeleteFunc(all, func(f snapdir.File) bool { return f.Index <= snapshot.Index || f.Name == "" })
+	})
+	if file := fileOf(snapshot.Data); len(newer) > 0 && file != nil { // it was dropped for this download
+		d.isCheckpoint, d.dropped = true, file.Name
+		return nil
+	}
 	write, err := fsm.(Saver).Save()
 	var ref *snapdir.Reference
 	if err == nil {
@@ -141,11 +148,12 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *snapdir.Dir, stored *S
 }
 
 // dropRedundantFile lets the sweep remove the stored file if the FSM has its state. The snapshot
-// then counts as a checkpoint. It is replaced by a later file when a follower needs one, so there must
-// be a later index, unless this server is itself too far behind to become the leader.
+// then counts as a checkpoint. It is replaced by a later file when a follower needs one, so the FSM must
+// be durable at a later index, unless this server is itself too far behind to become the leader.
 func (r *replica) dropRedundantFile() {
-	s, d, applied := &r.snapshots, &r.durable, r.applier.applied
-	if d.isEnabled && s.name != "" && s.transferOf(s.name) == nil && (applied > s.stored || applied == s.stored && s.download != nil) {
+	s, d := &r.snapshots, &r.durable
+	isAhead := max(d.atStart, d.synced, s.writing) > s.stored
+	if d.isEnabled && s.name != "" && s.transferOf(s.name) == nil && (isAhead || s.download != nil && r.applier.applied >= s.stored) {
 		d.isCheckpoint, d.dropped, s.name = true, s.name, ""
 	}
 }
@@ -214,8 +222,9 @@ func (r *replica) checkDeferred() {
 func (r *replica) noteStoredSnapshot() {
 	if d := &r.durable; d.isEnabled && !d.isCheckpoint {
 		d.holdUntil = r.now() + milliseconds(2*r.electionTimeout)
-		r.releaseDeferred(func(uint64) bool { return true })
 	}
+	// Even after a checkpoint, because the core keeps every entry since a request that waits.
+	r.releaseDeferred(func(uint64) bool { return true })
 }
 
 // releaseDeferred reports some followers' offers as lost, so the core announces its latest snapshot.

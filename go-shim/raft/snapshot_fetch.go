@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -40,7 +41,8 @@ type download struct {
 	err      error
 	waiter   chan struct{} // closed when a later announcement waits instead
 
-	received   uint64 // at the latest check
+	isOpen     atomic.Bool // the local file has been checked, and the sender asked
+	received   uint64      // at the latest check
 	progressAt time.Duration
 }
 
@@ -113,6 +115,7 @@ func (n *Node) startDownload(d *download, version uint64) {
 		err := n.await(ctx, func(r *replica) (bool, error) { return r.addresses.published >= version, nil })
 		if err == nil {
 			err = d.file.Run(ctx, func(offset int64) (io.ReadCloser, error) {
+				d.isOpen.Store(true)
 				return n.transport.(Fetcher).FetchSnapshot(ctx, d.from, d.file.Ref.Name, offset)
 			})
 		}
@@ -144,7 +147,7 @@ func (r *replica) checkDownload() {
 	case d == nil:
 	case d.snapshot.Index <= r.state.CommitIndex:
 		r.cancelDownload()
-	case d.file.Received() != d.received:
+	case d.file.Received() != d.received || !d.isOpen.Load():
 		d.received, d.progressAt = d.file.Received(), now
 	case r.state.HasLeader && r.state.Leader != d.from && now-d.progressAt > stallTimeouts*r.electionTimeout:
 		d.cancel(errDownloadStalled)

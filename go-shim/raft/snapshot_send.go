@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"log/slog"
 	"math"
 	"slices"
@@ -40,9 +41,10 @@ type transfer struct {
 	goal        uint64 // the last index at the latest check
 }
 
-// allowance returns how many bytes the log may grow during a transfer.
+// allowance returns how many bytes the log may grow during a transfer. A follower that has read nothing
+// here may be downloading from an earlier leader, whose progress this one does not know.
 func (r *replica) allowance(t *transfer) uint64 {
-	return sum(max(r.logBytesKept(), allowanceMin), t.sent.Load())
+	return sum(max(r.logBytesKept(), allowanceMin), cmp.Or(t.sent.Load(), r.snapshots.files.Largest()))
 }
 
 // announce sends the core's InstallSnapshot, or repeats an earlier one in its place. The caller holds sendMu.

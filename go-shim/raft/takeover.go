@@ -77,19 +77,24 @@ func (n *Node) awaitReady(ctx context.Context, voters []uint64, index uint64) (u
 }
 
 // pollReady returns nil when a server is ready, or the latest reason why it was not. A version
-// before 0.1.3 does not report its state, and counts as ready.
+// before 0.1.3 does not report its state, so only its log counts.
 func (n *Node) pollReady(ctx context.Context, id, index uint64) error {
 	reason := "it does not reply"
 	for wait := time.Millisecond; ; wait = min(2*wait, n.replica.heartbeat) {
 		welcome, err := n.hello(ctx, id, never)
+		if errors.Is(err, ErrUnsupported) || err == nil && !welcome.HasApplied {
+			err = n.locked(func(r *replica) error {
+				peer, _ := r.peer(id)
+				welcome.Applied = peer.Match
+				return nil
+			})
+		}
 		switch {
-		case errors.Is(err, ErrUnsupported), err == nil && !welcome.HasApplied:
-			return nil
 		case err != nil:
 		case welcome.Text != "":
 			reason = welcome.Text
 		case welcome.Applied < index:
-			reason = fmt.Sprintf("it has applied only index %d of %d", welcome.Applied, index)
+			reason = fmt.Sprintf("it has reached only index %d of %d", welcome.Applied, index)
 		default:
 			return nil
 		}
