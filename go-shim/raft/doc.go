@@ -89,15 +89,16 @@
 //	applier          until the node stops         the FSM and the entries being applied
 //	timer callback   for one step of the replica  the requests that it sends during a slow Save
 //	snapshot writer  for one snapshot file        that file
-//	pruner           after a snapshot is stored   the old snapshot files
+//	downloader       for one attempt              the snapshot file that a follower downloads
+//	disk checker     regularly and after changes  the removal of snapshot files; CheckFiles
 //	verifier         while a snapshot is fetched  the check of that file's checksum
-//	file watcher     while a snapshot is open     nothing; it closes the file if the node stops
+//	step-down        while a leader cannot serve  the search for a ready voter
 //	forwarder        while commands are queued    the session at the leader
 //	batch sender     for one forwarded batch      that request, until its receipt arrives
 //	joiner           for another server's Join    the leader's call of AddServer
 //	logger           while records are queued     the calls of Config.Logger
 //
-// A follower downloads a snapshot file inside the Handle call for the leader's InstallSnapshot.
+// The Handle call for a leader's InstallSnapshot waits until the download is complete.
 //
 // The package runs nothing outside the lifetime of a node, and waits only on Go's channels, timers
 // and locks. So a cluster can be tested in the virtual time of testing/synctest, as this package's

@@ -25,8 +25,8 @@ var (
 	// *NotLeaderError.
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrOverloaded is returned for a command if the commands that are accepted but not yet applied
-	// have reached Config.MaxBacklogBytes. The command was not appended. Retry at the same server
-	// after a pause.
+	// have reached Config.MaxBacklogBytes, or if the log has reached its limit (see
+	// Config.SnapshotBytes). The command was not appended. Retry at the same server after a pause.
 	ErrOverloaded = errors.New("raft: too many commands are pending")
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.
@@ -65,7 +65,8 @@ var (
 // methods then return the error. A command whose Propose was waiting may still be committed.
 var (
 	// ErrStorage: Storage.Save failed. The node does not retry, because it cannot know what is
-	// durable. Create a new node with New.
+	// durable. Create a new node with New. A node whose log files were deleted reports ErrStorage too,
+	// but keeps running, so that Backup can save its state.
 	ErrStorage = errors.New("raft: writing to storage failed")
 	// ErrRestore: FSM.Restore failed.
 	ErrRestore = errors.New("raft: restoring a snapshot failed")

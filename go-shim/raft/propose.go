@@ -79,8 +79,8 @@ func (n *Node) wait(ctx context.Context, call *pending.Call) (any, error) {
 // it never will be.
 //
 // If Start returns an error, the command was not appended, and the returned term is the server's
-// current term. The error is a *NotLeaderError, ErrOverloaded, ErrTooLarge, ErrClosed, or the
-// failure that stopped the node.
+// current term. The error is a *NotLeaderError, ErrOverloaded, ErrTooLarge, ErrClosed,
+// ErrStorage, or the failure that stopped the node.
 func (n *Node) Start(command []byte) (index, term uint64, err error) {
 	n.mu.Lock()
 	defer n.mu.Unlock()

@@ -8,6 +8,11 @@ import "pontoon.dev/go-shim/internal/core"
 // A method must not modify or retain its argument after it has returned. The node makes one call at
 // a time, and holds no lock during it. The node does not recover from a panic in either method:
 // Save runs on the node's goroutines, so a panic there terminates the process.
+//
+// A Storage on disk may also have the method below, as storage.Group does. The node calls it once per
+// election timeout, even during Save. After an error it rejects commands and entries for good.
+//
+//	func (s *MyStorage) CheckFiles() error // fails if the files were deleted
 type Storage interface {
 	// Load returns the state that all calls of Save so far have produced, including the calls before
 	// a restart. It returns the zero Stored if nothing was ever saved. raft.New calls it once.
