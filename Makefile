@@ -163,7 +163,7 @@ test-2026: tools labrun ## the 2026 lab with real processes, then with seeds in 
 	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part kv)
 	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -virtual -verify -part all $(if $(RUN),-run '$(value RUN)')
 
-test-large: shimlib ## the bbolt example with STATE_MIB=2048 on slow links and tight volumes, under writes: ten minutes, and twelve times that on disk
+test-large: shimlib ## the bbolt example with STATE_MIB=2048 on slow links and tight volumes, under writes: 20 minutes, and ten times the state on disk
 	$(GO) -C go-shim/example/bolt $(GOTEST) -count=1 -timeout=0 -v -run LargeState . -state-mib $(or $(STATE_MIB),2048) $(if $(VOLUMES),-volumes "$(abspath $(call home,$(VOLUMES)))")
 
 test-mutants-go: shimlib ## remove each safety guard of package raft in turn, and check that its test notices
