@@ -79,6 +79,7 @@ type methods interface {
 	Members() (Membership, error)
 	Peers() ([]Peer, error)
 	Transfer(nowMS, to uint64) (Step, error)
+	ServerDown(nowMS, id uint64) (Step, error)
 	Read(nowMS, read uint64) (Step, error)
 	Reads() ([]Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *Snapshot) (Step, error)

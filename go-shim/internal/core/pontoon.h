@@ -68,6 +68,7 @@
  *                                             add, remove and promote servers
  *   pontoon_read, pontoon_reads               linearizable reads without a log entry
  *   pontoon_transfer, pontoon_forget_leader   move leadership to another server
+ *   pontoon_server_down                       elect without a timeout when the leader has died
  *   pontoon_make_with_identity, pontoon_get_identity
  *                                             detect lost storage, and servers of other clusters
  *   pontoon_recover                           restart a cluster from one surviving server
@@ -1104,6 +1105,23 @@ PONTOON_MUST_USE
 PontoonStatus pontoon_forget_leader(PontoonNode node,
                                     uint64_t now_ms,
                                     struct PontoonStep *step);
+
+// Reports that the process of server `id` has stopped. If that is this server's leader, the
+// election starts now instead of after the election timeout. It succeeds once a majority has had
+// such a report, and the server with the longest log wins.
+//
+// Report only what you have evidence for, such as a refused connection. A closed connection alone
+// is not evidence. A wrong report is safe, but wrong reports to a majority depose a healthy leader.
+//
+// If PontoonConfig.read_lease is set, the election starts when the leader's lease has expired. The
+// call has no effect in PONTOON_PROFILE_LAB.
+//
+// Errors: the common errors (see the top of this file), STRUCT_SIZE.
+PONTOON_MUST_USE
+PontoonStatus pontoon_server_down(PontoonNode node,
+                                  uint64_t now_ms,
+                                  uint64_t id,
+                                  struct PontoonStep *step);
 
 // Starts a linearizable read, on any server. The result comes later, from pontoon_reads: a log
 // index. Apply the log up to that index, and then read your state machine.

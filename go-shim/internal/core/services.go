@@ -11,6 +11,8 @@ package core
 #cgo nocallback pontoon_transfer
 #cgo noescape pontoon_forget_leader
 #cgo nocallback pontoon_forget_leader
+#cgo noescape pontoon_server_down
+#cgo nocallback pontoon_server_down
 #cgo noescape pontoon_read
 #cgo nocallback pontoon_read
 #cgo noescape pontoon_snapshot_sent
@@ -104,6 +106,11 @@ func (n *Node) Transfer(nowMS, to uint64) (Step, error) {
 // leader.
 func (n *Node) ForgetLeader(nowMS uint64) (Step, error) {
 	return n.quietly(C.pontoon_forget_leader(n.handle, C.uint64_t(nowMS), &n.told.step))
+}
+
+// ServerDown reports that a server's process has stopped. If it is the leader, an election starts.
+func (n *Node) ServerDown(nowMS, id uint64) (Step, error) {
+	return n.quietly(C.pontoon_server_down(n.handle, C.uint64_t(nowMS), C.uint64_t(id), &n.told.step))
 }
 
 // Read asks up to where the log must be applied for a linearizable read. The answer

@@ -131,6 +131,11 @@ mutants! {
     IgnoresReordering = "ignores-reordering", "rule 85: a transport that has reordered replies still gets copies without a timeout";
     WaitsForWholeWindow = "waits-for-whole-window", "rule 85: a missing report delays the retry by the time of all data in flight";
     DistrustsOrder = "distrusts-order", "rule 85: on an ordered transport, even the first copy waits for a timeout by size";
+    IgnoresDownLeader = "ignores-down-leader", "rule 86: a follower waits for its timeout although its leader is down";
+    AnyServerDown = "any-server-down", "rule 86: a report about any server starts an election";
+    DownEndsLease = "down-ends-lease", "rule 86: a report about the leader ends its lease";
+    GrantsLaterRival = "grants-later-rival", "rule 87: a failover has no order, so votes split";
+    NeverWithdraws = "never-withdraws", "rule 87: a server keeps campaigning against a longer log";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

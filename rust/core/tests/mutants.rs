@@ -18,6 +18,8 @@ mod by_reference;
 mod early;
 #[path = "paper/elections.rs"]
 mod elections;
+#[path = "paper/failover.rs"]
+mod failover;
 #[path = "paper/flow.rs"]
 mod flow;
 #[path = "paper/identity.rs"]
@@ -180,6 +182,11 @@ const NOTICED: &[(&str, &str)] = &[
     ("ignores-reordering", "long_lines::rule_85_a_wrong_declaration_of_order_costs_few_copies"),
     ("waits-for-whole-window", "flow::rule_85_a_missing_report_only_delays_the_retry"),
     ("distrusts-order", "long_lines::rule_85_the_time_to_repair_a_loss_does_not_depend_on_its_size"),
+    ("ignores-down-leader", "failover::rule_86_a_report_about_the_leader_starts_a_pre_vote"),
+    ("any-server-down", "failover::rule_86_other_reports_change_nothing"),
+    ("down-ends-lease", "failover::rule_86_a_follower_waits_out_the_lease"),
+    ("grants-later-rival", "failover::rule_87_a_later_server_is_rejected_and_asked_again"),
+    ("never-withdraws", "failover::rule_87_a_server_withdraws_for_a_longer_log"),
 ];
 
 #[test]

@@ -53,6 +53,8 @@ pub(crate) enum Purpose {
     InflightBytes,
     /// Slow links.
     Bandwidth,
+    /// Reports that a server is down.
+    Reports,
 }
 
 /// The generator for decision number `nth` of its kind.

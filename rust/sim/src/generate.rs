@@ -62,6 +62,9 @@ impl Plan {
             faults.extend(changes::troubles(&mut service_rng, &setup, length_us, every_us));
         }
         faults.extend(slow_links(&mut dice(seed, Purpose::Bandwidth, 0, 0), &setup, length_us));
+        if setup.profile == Profile::Service && !has_identities {
+            faults.extend(down_reports(&mut dice(seed, Purpose::Reports, 0, 0), &setup, length_us));
+        }
         if has_identities {
             let rng = &mut dice(seed, Purpose::Storage, 0, 0);
             mistakes::set_up(rng, &mut setup);
@@ -211,6 +214,29 @@ fn slow_links(rng: &mut SmallRng, setup: &Setup, length_us: u64) -> Option<Fault
     let (at_us, for_us) = (between(rng, (0, length_us - 1)), between(rng, (SECOND, length_us / 2)));
     let trouble = Trouble::Weather { weather, for_us };
     chance(rng, 200).then_some(Fault { at_us, trouble })
+}
+
+/// In some runs, hosts report that the leader is down. Half of the time it has crashed.
+fn down_reports(rng: &mut SmallRng, setup: &Setup, length_us: u64) -> Vec<Fault> {
+    let mut faults = Vec::new();
+    for _ in 0..pick(rng, &[0, 0, 0, 8]) {
+        let (at_us, skew_us) = (
+            between(rng, (0, length_us - 1)),
+            pick(rng, &[0, 4 * setup.latency_us.1]),
+        );
+        if chance(rng, 500) {
+            let (who, point, down_us) = (Who::LeaderOr(0), CrashPoint::Anywhere, between(rng, (0, 2 * SECOND)));
+            let trouble = Trouble::Crash { who, point, down_us };
+            faults.push(Fault { at_us, trouble });
+        }
+        for to in 0..setup.servers {
+            let about = chance(rng, 200).then(|| rng.random_range(0..setup.servers));
+            let (at_us, trouble) = (at_us + between(rng, (0, skew_us)), Trouble::ReportDown { to, about });
+            faults.push(Fault { at_us, trouble });
+        }
+    }
+    faults.retain(|fault| fault.at_us < length_us);
+    faults
 }
 
 fn who(rng: &mut SmallRng, servers: usize) -> Who {

@@ -125,6 +125,11 @@ pub(crate) enum Trouble {
     Transfer {
         to: usize,
     },
+    /// The host of server `to` reports, rightly or not, that `about` is down, or else that server's leader.
+    ReportDown {
+        to: usize,
+        about: Option<usize>,
+    },
     /// The operator makes a mistake with a member's storage or address.
     Storage {
         who: Who,

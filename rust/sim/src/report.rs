@@ -243,6 +243,13 @@ fn describe_trouble(trouble: &Trouble) -> String {
         Trouble::Storage { who, mistake, for_us } => format!("{}: {mistake:?} for {}", describe_who(who), ms(for_us)),
         Trouble::Upgrade { who, down_us } => format!("{} is upgraded, and down for {}", describe_who(who), ms(down_us)),
         Trouble::Members(wish) => describe_wish(wish),
+        Trouble::ReportDown { to, about } => {
+            format!(
+                "{} is told that {} is down",
+                name(to),
+                about.map_or("its leader".into(), name)
+            )
+        }
         Trouble::Transfer { to } => format!("{} is to lead", name(to)),
     }
 }

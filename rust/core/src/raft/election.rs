@@ -26,10 +26,12 @@ impl Raft {
             return self.become_follower(term, None);
         }
         self.events.record(|_| Event::Timeout { term });
+        let failover_until_ms = self.failover_until_ms;
         match self.config.profile {
             Profile::Lab => self.campaign(Ballot::Vote),
             Profile::Service => self.start_pre_vote(),
         }
+        self.continue_failover(failover_until_ms);
     }
 
     /// Only a voter campaigns, and not with a committed membership change that it has not applied,
@@ -75,7 +77,7 @@ impl Raft {
         }
     }
 
-    fn request_vote(&mut self, position: usize) {
+    pub(super) fn request_vote(&mut self, position: usize) {
         let seq = self.next_seq();
         let RoleState::Candidate { votes, ballot } = &mut self.role else {
             return;
@@ -159,7 +161,8 @@ impl Raft {
         };
         // Step 2 and §5.4.1: logs are compared by last term, then by length (rule 11).
         let is_up_to_date = (m.last_log_term, m.last_log_index) >= (self.log.last_term(), self.log.last_index());
-        let granted = can_vote && is_up_to_date && !is_sticky;
+        let outranks = self.outranks(from, &m);
+        let granted = can_vote && is_up_to_date && !is_sticky && !outranks;
         let mut timer = ElectionTimer::Keep;
         if granted && !is_pre_vote {
             if self.role() == Role::PreCandidate {

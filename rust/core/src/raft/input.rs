@@ -81,6 +81,7 @@ impl Raft {
             delivery: Delivery::default(),
             election_deadline_ms: 0,
             is_deadline_extended: false,
+            failover_until_ms: 0,
             last_seq: 0,
             incoming: None,
             outbox: Vec::new(),

@@ -17,6 +17,7 @@
 
 mod append;
 mod election;
+mod failover;
 mod identity;
 mod input;
 mod leader;

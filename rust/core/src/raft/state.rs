@@ -59,6 +59,8 @@ pub struct Raft {
     pub(super) election_deadline_ms: u64,
     /// Whether a late tick has extended that deadline since the timer was last reset.
     pub(super) is_deadline_extended: bool,
+    /// Until when this server acts on a report that its leader is down; 0 if it has had none.
+    pub(super) failover_until_ms: u64,
     /// When the last request from the leader arrived, for leader stickiness.
     pub(super) leader_contact_ms: Option<u64>,
     /// Sequence number of the latest request.
@@ -186,6 +188,7 @@ impl Raft {
         let (min, max) = (self.config.election_timeout_ms_min, self.config.election_timeout_ms_max);
         self.election_deadline_ms = self.now_ms + self.rng.random_range(min..max);
         self.is_deadline_extended = false;
+        self.failover_until_ms = 0;
     }
 
     /// Whether the log has an entry of the current term at `index`.

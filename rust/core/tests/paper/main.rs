@@ -10,6 +10,7 @@ mod append_entries;
 mod by_reference;
 mod early;
 mod elections;
+mod failover;
 mod flow;
 mod identity;
 mod install_snapshot;

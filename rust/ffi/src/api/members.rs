@@ -196,6 +196,34 @@ pub unsafe extern "C" fn pontoon_forget_leader(
     }
 }
 
+/// Reports that the process of server `id` has stopped. If that is this server's leader, the
+/// election starts now instead of after the election timeout. It succeeds once a majority has had
+/// such a report, and the server with the longest log wins.
+///
+/// Report only what you have evidence for, such as a refused connection. A closed connection alone
+/// is not evidence. A wrong report is safe, but wrong reports to a majority depose a healthy leader.
+///
+/// If PontoonConfig.read_lease is set, the election starts when the leader's lease has expired. The
+/// call has no effect in PONTOON_PROFILE_LAB.
+///
+/// Errors: the common errors (see the top of this file), STRUCT_SIZE.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_server_down(
+    node: PontoonNode,
+    now_ms: u64,
+    id: u64,
+    step: *mut PontoonStep,
+) -> PontoonStatus {
+    // SAFETY: the caller's pointer is valid during this call.
+    unsafe {
+        input(node, now_ms, step, |node, now_ms| {
+            node.raft.server_down(now_ms, id);
+            Ok(())
+        })
+    }
+}
+
 /// Starts a linearizable read, on any server. The result comes later, from pontoon_reads: a log
 /// index. Apply the log up to that index, and then read your state machine.
 ///

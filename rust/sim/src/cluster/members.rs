@@ -3,6 +3,7 @@
 use pontoon_core::{Change, Index, NodeId, Proposal, Refused, Role, Standing};
 
 use super::Cluster;
+use crate::invariant::failover;
 use crate::invariant::seats::Seats;
 use crate::invariant::{name, reads};
 use crate::scenario::Scenario;
@@ -71,6 +72,29 @@ impl Cluster {
         }
         self.loop_round(scenario, at);
         result
+    }
+
+    /// The host of `at` reports that `about` is down, or else the leader of `at`.
+    pub(crate) fn report_down(&mut self, scenario: &mut Scenario, at: usize, about: Option<usize>) {
+        let before = self.servers[at].status.clone();
+        let down = about.map(|about| about as NodeId + 1).or(before.leader);
+        let Some(down) = down.filter(|_| self.responds(at)) else {
+            return;
+        };
+        let (deadline_ms, is_voter) = self.input(at, |raft, now_ms| {
+            let seen = (raft.deadline_ms(), raft.members().is_voter(at as NodeId + 1));
+            raft.server_down(now_ms, down);
+            seen
+        });
+        let server = &mut self.servers[at];
+        let is_current = before.delivered_index == before.commit_index && server.applying.is_none();
+        let statuses = (&before, &server.status);
+        let checked = failover::check_reported(at, down, statuses, is_voter && is_current, server.watch.has_lease());
+        if before.role == Role::Follower && before.leader == Some(down) {
+            server.watch.failover_until_ms = deadline_ms;
+        }
+        self.check(checked);
+        self.loop_round(scenario, at);
     }
 
     /// The membership in effect on a server; nobody while it is down.

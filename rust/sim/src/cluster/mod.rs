@@ -395,6 +395,7 @@ impl Cluster {
         let server = &mut self.servers[at];
         let ticket = server.next_ticket();
         let (before, status) = (server.timer_before(), server.status.clone());
+        let deadline_ms = server.raft.as_ref().map(Raft::deadline_ms);
         let asked = match &envelope.message {
             Message::RequestVote(m) if is_accepted => Some(m.clone()),
             _ => None,
@@ -419,7 +420,9 @@ impl Cluster {
         self.check(IDENTITY.require(is_unchanged, || format!("a rejected request changes {}", name(at))));
         let server = &mut self.servers[at];
         let expected = asked.map_or(Ok(Expected::default()), |m| {
-            server.watch.asked(at, &m, &status, &server.status)
+            server
+                .watch
+                .asked((at, from), &m, (&status, &server.status), deadline_ms)
         });
         server.watch.heard(from, kind, status.term);
         let moved_timer = server.timer_after(at, self.now_us, before, kind);

@@ -7,7 +7,7 @@ use pontoon_core::{Ballot, Config, NodeId, PeerMode, Profile, Raft, ReadState, R
 use crate::invariant::election_timer::Kind;
 use crate::invariant::seats::Seats;
 use crate::invariant::votes::{self, Expected};
-use crate::invariant::{Checked, SERVERS_MAX, Violation, liveness, name, reads, transfer};
+use crate::invariant::{Checked, SERVERS_MAX, Violation, failover, liveness, name, reads, transfer};
 
 /// How many requests are remembered. Answers can take seconds, in which thousands leave.
 const REQUESTS_MAX: usize = 1 << 15;
@@ -37,6 +37,8 @@ pub(super) struct Watch {
     reads: Vec<(u64, u64)>,
     /// When it last heard a leader.
     leader_ms: u64,
+    /// Its election deadline when it was last told that its leader is down.
+    pub(super) failover_until_ms: u64,
     /// When its host last called, and when that last was after a pause.
     pub(super) called_ms: u64,
     awake_ms: u64,
@@ -65,6 +67,7 @@ impl Watch {
             answered: [(0, 0); SERVERS_MAX],
             reads: Vec::new(),
             leader_ms: 0,
+            failover_until_ms: 0,
             called_ms: now_ms,
             awake_ms: 0,
             transfer_ms: 0,
@@ -127,20 +130,34 @@ impl Watch {
     /// A vote request came in: what the candidate can expect.
     pub(super) fn asked(
         &self,
-        at: usize,
+        (at, from): (usize, usize),
         m: &RequestVote,
-        before: &Status,
-        after: &Status,
+        (before, after): (&Status, &Status),
+        deadline_ms: Option<u64>,
     ) -> Result<Expected, Violation> {
         let hears_leader = before.role == Role::Follower
             && before.leader.is_some()
             && self.called_ms < self.leader_ms + self.timeout_ms;
         let expected = votes::check_asked(at, self.profile, m, (before, after), hears_leader)?;
         let is_bound = self.read_lease && m.ballot != Ballot::TakeOver;
+        let is_failing_over = deadline_ms == Some(self.failover_until_ms) && self.called_ms < self.failover_until_ms;
+        let is_rival = is_failing_over
+            && (before.role, m.ballot) == (Role::PreCandidate, Ballot::PreVote)
+            && m.term == before.term + 1;
+        let outranks = is_rival && failover::comes_first(at, before, from, m);
+        if is_rival && !outranks {
+            failover::check_withdrawn(at, after)?;
+        }
         Ok(Expected {
-            vote: expected.vote && !is_bound,
+            vote: expected.vote && !is_bound && !outranks,
+            outranks,
             ..expected
         })
+    }
+
+    /// Whether its leader may hold a lease that it has granted.
+    pub(super) fn has_lease(&self) -> bool {
+        self.read_lease && self.called_ms < self.leader_ms + self.timeout_ms
     }
 
     /// The leader's host has asked for a read. A lease has to hold now: the host may take the

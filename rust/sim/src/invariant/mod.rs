@@ -6,6 +6,7 @@ mod durability;
 pub(crate) mod election_safety;
 pub(crate) mod election_timer;
 mod events;
+pub(crate) mod failover;
 mod leader_append_only;
 mod leader_completeness;
 mod linearizability;

@@ -4,7 +4,7 @@
 
 use pontoon_core::{Ballot, HardState, NodeId, Profile, RequestVote, RequestVoteReply, Status, Term};
 
-use super::{Checked, Property, Violation, name};
+use super::{Checked, Property, Violation, failover, name};
 
 const PROPERTY: Property = Property {
     name: "votes",
@@ -18,6 +18,8 @@ pub(crate) struct Expected {
     pub(crate) term: Term,
     /// There is no reason to refuse, unless it voted for somebody else.
     pub(crate) vote: bool,
+    /// It is itself campaigning after a report that the leader is down, and comes first.
+    pub(crate) outranks: bool,
 }
 
 /// A vote request came in. `hears_leader`: its leader sent something within the shortest
@@ -55,6 +57,7 @@ pub(crate) fn check_asked(
     Ok(Expected {
         term: after.term,
         vote: is_better && is_free && in_term,
+        outranks: false,
     })
 }
 
@@ -73,6 +76,9 @@ pub(crate) fn check_answered(
             m.term
         )
     })?;
+    if expected.outranks {
+        failover::check_rejected(server, m.granted)?;
+    }
     let is_given = match m.ballot {
         Ballot::PreVote => false,
         _ => disk.term > m.request_term || disk.voted_for.is_some_and(|voted| voted != to),
@@ -131,7 +137,7 @@ mod tests {
             "the leader wants it"
         );
         let expected = ask(request(3, Ballot::Vote), 3, false).expect("all is well");
-        assert_eq!(expected, Expected { term: 3, vote: true });
+        assert_eq!((expected.term, expected.vote), (3, true));
         let reply = |term, granted| RequestVoteReply {
             term,
             request_term: 3,

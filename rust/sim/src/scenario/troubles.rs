@@ -148,6 +148,7 @@ impl Scenario {
                     let _ = cluster.transfer(self, leader, to);
                 }
             }
+            Trouble::ReportDown { to, about } => cluster.report_down(self, to % self.plan.setup.servers, about),
             Trouble::Snapshot { who } => {
                 let at = self.target(cluster, who);
                 if cluster.servers[at].raft.is_some() {
