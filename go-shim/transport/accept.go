@@ -36,7 +36,7 @@ type greeting struct {
 	purpose  purpose
 	from, to uint64
 	group    uint64 // whose snapshot
-	name     string // of the snapshot; for requests, checksumOffer or empty
+	name     string // of the snapshot; for requests, checksumOffer, probeName or empty
 	offset   int64
 }
 
@@ -168,6 +168,12 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 	handshake.release()
 	switch hello.purpose {
 	case forRequests:
+		if hello.name == probeName {
+			conn.SetDeadline(time.Now().Add(handshakeTimeout))
+			conn.Write([]byte{0})
+			return nil
+		}
+		defer t.noteIncoming(hello.from)()
 		slot := t.limits.requests.add(raw)
 		defer slot.release()
 		t.answerRequests(conn, slot, hello.name == checksumOffer)
@@ -225,11 +231,16 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	})
 	room := make(chan struct{}, answeringMax)
 	if withChecksum {
-		replies <- frame{} // makes the peer require a checksum of the first real reply
+		replies <- frame{body: encodePort(conn.RemoteAddr())} // also makes the peer require a checksum of the first real reply
 	}
 	source := &requestReader{conn: conn, slot: slot, replies: replies}
 	r := newFrameReader(source, withChecksum)
 	turns := map[uint64]chan struct{}{} // of each group's latest request
+	defer func() {                      // a dead leader's last request must not follow the report that it is down
+		for _, turn := range turns {
+			<-turn
+		}
+	}()
 	for {
 		request, err := r.next()
 		if err != nil {

@@ -52,10 +52,10 @@ func (g *Group) SetAddress(id uint64, address string) {
 	if address == "" {
 		delete(g.peers, id)
 	} else {
-		g.peers[id] = g.tcp.find(place{id, address})
+		g.peers[id] = g.tcp.find(place{id, address}, g.number)
 	}
 	if old != nil {
-		g.tcp.leave(old)
+		g.tcp.leave(old, g.number)
 	}
 }
 

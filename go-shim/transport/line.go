@@ -33,7 +33,7 @@ var (
 // to send, and made again when it breaks.
 type line struct {
 	transport *TCP
-	at        place
+	to        *remote
 	stop      chan struct{} // closed when the line is given up
 	watch     watchdog
 
@@ -47,8 +47,8 @@ type line struct {
 	waiting   map[uint32]func(reply []byte, err error)
 }
 
-func newLine(t *TCP, at place) *line {
-	return &line{transport: t, at: at, stop: make(chan struct{}), watch: watchdog{origin: time.Now()}, waiting: map[uint32]func([]byte, error){}}
+func newLine(t *TCP, to *remote) *line {
+	return &line{transport: t, to: to, stop: make(chan struct{}), watch: watchdog{origin: time.Now()}, waiting: map[uint32]func([]byte, error){}}
 }
 
 // send sends a request, or fails at once if the server is not reached.
@@ -88,7 +88,7 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 
 // run makes the connection and uses it until it breaks.
 func (l *line) run(frames <-chan frame) {
-	conn, err := l.transport.dial(l.transport.ctx, l.at, greeting{purpose: forRequests, name: checksumOffer})
+	conn, err := l.transport.dial(l.transport.ctx, l.to.place, greeting{purpose: forRequests, name: checksumOffer})
 	if err == nil {
 		err = l.use(conn, frames)
 	}
@@ -125,11 +125,19 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 	})
 	defer close(stop)
 	r := newFrameReader(replyReader{conn, l}, false)
-	for {
+	for isFirst := true; ; isFirst = false {
 		reply, err := r.next()
 		if err != nil {
 			l.transport.logCorrupt(conn, err)
+			if !isFirst {
+				l.transport.noteDisconnected(l.to)
+			}
 			return err
+		}
+		if isFirst && reply.number == 0 {
+			l.transport.noteConnected(l.to, conn, reply.body)
+		} else if isFirst { // from a version before 0.1.1
+			l.transport.noteConnected(l.to, conn, nil)
 		}
 		number := uint32(reply.number) // an older server returns the request's checksum above it
 		l.mu.Lock()
@@ -149,6 +157,13 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 			}()
 		}
 	}
+}
+
+// endPause lets the next request make a connection immediately.
+func (l *line) endPause() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.notBefore = time.Time{}
 }
 
 func (l *line) isIdle() bool {

@@ -80,6 +80,10 @@ type Peer interface {
 //
 // If replies are outstanding on a connection and nothing arrives for 10 seconds, it is closed.
 //
+// If every connection with a server has ended and its address refuses a new one, the transport calls
+// raft.Node.ReportDown, so that a dead leader is replaced without an election timeout. Through a proxy,
+// the evidence is instead that the proxy closes three new connections in a row without a reply.
+//
 // Incoming connections are limited to 256 that are still in their handshake, 4,096 for requests,
 // and 256 for snapshots. These limits are lowered if the connections could otherwise take more than
 // a quarter of the files that the process may open. At the limit, a new snapshot connection is
@@ -98,10 +102,11 @@ type TCP struct {
 	// credentials are nil for plain text.
 	credentials atomic.Pointer[credentials]
 
-	mu      sync.Mutex
-	remotes map[place]*remote
-	served  map[uint64]Peer   // by group
-	conns   map[net.Conn]bool // accepted ones, and those for snapshots
+	mu       sync.Mutex
+	remotes  map[place]*remote
+	served   map[uint64]Peer   // by group
+	conns    map[net.Conn]bool // accepted ones, and those for snapshots and probes
+	incoming map[uint64]int    // the accepted connections for requests, by sender
 }
 
 // place is where a server is.
@@ -123,8 +128,13 @@ const anyServer = 0
 // remote is the way to a place.
 type remote struct {
 	place
-	users       int // groups that have the address
 	short, long *line
+
+	// TCP.mu guards these.
+	groups                 map[uint64]int // how many Groups of each number have the address
+	connections            int            // of the lines, once the server has sent something
+	path                   path
+	isChecking, needsCheck bool // whether the server is down
 }
 
 // longRequest is the length from which a request counts as data without being decoded.
@@ -159,7 +169,7 @@ func Listen(options Options) (*TCP, error) {
 			return nil, fmt.Errorf("transport: %w", err)
 		}
 	}
-	t := &TCP{options: options, listener: listener, connect: (&net.Dialer{Timeout: handshakeTimeout}).DialContext, remotes: map[place]*remote{}, served: map[uint64]Peer{}, conns: map[net.Conn]bool{}}
+	t := &TCP{options: options, listener: listener, connect: (&net.Dialer{Timeout: handshakeTimeout}).DialContext, remotes: map[place]*remote{}, served: map[uint64]Peer{}, conns: map[net.Conn]bool{}, incoming: map[uint64]int{}}
 	if simulated, ok := listener.(dialer.Listener); ok {
 		t.connect = simulated.Dial
 	}
@@ -177,19 +187,23 @@ func Listen(options Options) (*TCP, error) {
 func (t *TCP) Address() string { return t.listener.Addr().String() }
 
 // find returns the way to a place, for one more group. mu is held.
-func (t *TCP) find(at place) *remote {
+func (t *TCP) find(at place, group uint64) *remote {
 	r := t.remotes[at]
 	if r == nil {
-		r = &remote{place: at, short: newLine(t, at), long: newLine(t, at)}
+		r = &remote{place: at, groups: map[uint64]int{}}
+		r.short, r.long = newLine(t, r), newLine(t, r)
 		t.remotes[at] = r
 	}
-	r.users++
+	r.groups[group]++
 	return r
 }
 
 // leave tells that one group less has the address. mu is held.
-func (t *TCP) leave(r *remote) {
-	if r.users--; r.users == 0 {
+func (t *TCP) leave(r *remote, group uint64) {
+	if r.groups[group]--; r.groups[group] == 0 {
+		delete(r.groups, group)
+	}
+	if len(r.groups) == 0 {
 		delete(t.remotes, r.place)
 		r.short.close()
 		r.long.close()
