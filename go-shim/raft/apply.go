@@ -230,6 +230,10 @@ func (r *replica) finishApply(batch *core.Apply) {
 	if last := len(batch.Entries) - 1; last >= 0 {
 		entry := &batch.Entries[last]
 		r.applier.applied = entry.Index
+		if entry.Term != r.forwarding.appliedTerm {
+			r.forwarding.appliedTerm = entry.Term
+			r.forwarding.noteTurnover()
+		}
 		if entry.Change {
 			r.applyChange(entry)
 			r.forwarding.calls.Applied(entry.Index, entry.Term, false, nil, nil)

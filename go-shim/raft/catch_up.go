@@ -48,12 +48,12 @@ func (r *replica) restartCatchUp() {
 	}
 }
 
-// followUp runs soon after a change of the leader, and whenever catching up needs a new target.
+// followUp runs soon after a change of the leader, and whenever catching up needs a new target. A
+// follower's read also connects its transport to the new leader, whose death it can then notice.
 func (r *replica) followUp() {
 	if r.state.Role == core.Leader {
 		r.checkTakeover()
-	}
-	if !r.health.catchUp.isDone {
+	} else {
 		r.startCheckRead()
 	}
 }

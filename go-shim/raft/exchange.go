@@ -70,7 +70,7 @@ func (n *Node) exchange(ctx context.Context, o *outgoing) error {
 	failure, failures, isLost, dueAt := errNoReply, 0, true, began
 	timer := time.NewTimer(s.heartbeat)
 	defer timer.Stop()
-	for {
+	for turnover := n.nextTurnover(); ; {
 		if now := time.Now(); !now.Before(dueAt) {
 			if isLost || len(o.request) < shortRequest {
 				n.sendRequest(o.to, clone(o.request), report(false))
@@ -103,6 +103,10 @@ func (n *Node) exchange(ctx context.Context, o *outgoing) error {
 			}
 			if isLost = true; now.Add(backoff).Before(dueAt) {
 				dueAt, backoff = now.Add(backoff), min(4*backoff, timeout)
+			}
+		case <-turnover:
+			if turnover = n.nextTurnover(); o.isObsolete() {
+				return o.failed(failure)
 			}
 		case <-timer.C:
 			if !time.Now().Before(deadline) || o.isObsolete() {

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -32,41 +33,109 @@ type forwarding struct {
 	ended     chan struct{}   // wakes the forwarder when a batch has ended
 	sessions  forward.Sessions
 	joins     joins
+
+	turnover    chan struct{} // closed by noteTurnover; nil if nothing waits
+	appliedTerm uint64        // of the latest applied entry
 }
 
-// forward continues a Propose that has failed here with err. It repeats the command, here or at the
-// leader, only after an error that proves that no earlier attempt will be committed.
-func (n *Node) forward(ctx context.Context, command []byte, err error) (Result, error) {
-	r, result := n.replica, Result{}
-	deadline := time.Now().Add(forwardTimeouts * r.electionTimeout)
-	isRetryable := func() bool {
-		return (errors.Is(err, ErrNotLeader) || err == ErrSuperseded) && !errors.Is(err, ErrUnsupported) && time.Now().Before(deadline)
+// nextTurnover returns a channel that is closed when the leader changes, or when the first entry of a
+// term is applied. Those are the events that end the wait for an earlier leader.
+func (n *Node) nextTurnover() <-chan struct{} {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	f := &n.replica.forwarding
+	if f.turnover == nil {
+		f.turnover = make(chan struct{})
 	}
-	for backoff := time.Duration(0); isRetryable(); backoff = min(2*backoff+time.Millisecond, r.heartbeat/2) {
-		if backoff > 0 {
-			if ended := pause(ctx, backoff); ended != nil {
-				return Result{}, ended
+	return f.turnover
+}
+
+func (f *forwarding) noteTurnover() {
+	if f.turnover != nil {
+		close(f.turnover)
+		f.turnover = nil
+	}
+}
+
+// forward continues the commands that have failed here with errs, and updates results and errs. It
+// repeats a command, here or at the leader, only after an error that proves that no earlier attempt
+// will be committed. It returns errs, or nil if every command has succeeded.
+func (n *Node) forward(ctx context.Context, commands [][]byte, results []Result, errs []error) []error {
+	r := n.replica
+	deadline := time.Now().Add(forwardTimeouts * r.electionTimeout)
+	var turnover <-chan struct{}
+	for backoff := time.Duration(0); time.Now().Before(deadline); backoff = min(2*backoff+time.Millisecond, r.heartbeat/2) {
+		var repeated []int
+		for i, err := range errs {
+			if (errors.Is(err, ErrNotLeader) || err == ErrSuperseded) && !errors.Is(err, ErrUnsupported) {
+				repeated = append(repeated, i)
 			}
 		}
-		var call *forward.Call
-		var term uint64
-		ended := n.locked(func(r *replica) (err error) {
-			call, err = n.enqueue(command)
-			term = r.state.Term
-			return err
-		})
-		if ended != nil {
-			return Result{}, ended
-		} else if call == nil {
-			result, err = n.propose(ctx, command, false)
-			continue
+		if len(repeated) == 0 {
+			break
+		}
+		if backoff > 0 {
+			timer := time.NewTimer(backoff)
+			select {
+			case <-timer.C:
+			case <-turnover:
+			case <-ctx.Done():
+			}
+			timer.Stop()
+		}
+		turnover = n.nextTurnover()
+		term := n.repeat(ctx, repeated, commands, results, errs)
+		if term > 0 && n.isDraining() { // the errors name the leader
+			break
 		}
 		// Waiting for a slow link is not waiting for a leader.
-		if result, err = n.awaitForwarded(ctx, call); err != nil && !time.Now().Before(deadline) && n.hasLostLeaderOf(term) {
+		if term > 0 && !time.Now().Before(deadline) && n.hasLostLeaderOf(term) {
 			deadline = time.Now().Add(forwardTimeouts * r.electionTimeout)
 		}
 	}
-	return result, err
+	if cmp.Or(errs...) == nil {
+		return nil
+	}
+	return errs
+}
+
+// repeat makes one attempt for the commands at some positions. It returns the term in which it
+// forwarded them, or 0 if it proposed them here.
+func (n *Node) repeat(ctx context.Context, positions []int, commands [][]byte, results []Result, errs []error) (term uint64) {
+	r, calls := n.replica, make([]*forward.Call, len(positions))
+	n.mu.Lock()
+	if r.refresh(); r.isFollowing() && r.err == nil && ctx.Err() == nil {
+		term = r.state.Term
+		for at, i := range positions {
+			calls[at], errs[i] = n.enqueue(commands[i])
+		}
+	}
+	n.mu.Unlock()
+	if term > 0 {
+		for at, i := range positions {
+			if calls[at] != nil {
+				results[i], errs[i] = n.awaitForwarded(ctx, calls[at])
+			}
+		}
+		return term
+	}
+	own, ownResults := make([][]byte, len(positions)), make([]Result, len(positions))
+	for at, i := range positions {
+		own[at] = commands[i]
+	}
+	ownErrs := n.proposeAll(ctx, own, ownResults)
+	for at, i := range positions {
+		if results[i], errs[i] = ownResults[at], nil; ownErrs != nil {
+			errs[i] = ownErrs[at]
+		}
+	}
+	return 0
+}
+
+func (n *Node) isDraining() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.replica.proposals.isDraining
 }
 
 // hasLostLeaderOf reports whether this server no longer follows the leader of a term.
@@ -75,18 +144,15 @@ func (n *Node) hasLostLeaderOf(term uint64) bool {
 	return state.Term != term || !state.HasLeader
 }
 
-// enqueue gives a command to the forwarder. It returns nil if no other server is the leader. The
-// caller holds mu.
+// enqueue gives a command to the forwarder. The caller holds mu, and this server follows another.
 func (n *Node) enqueue(command []byte) (*forward.Call, error) {
 	r := n.replica
 	f := &r.forwarding
-	switch r.refresh(); {
+	switch {
 	case r.proposals.isDraining:
 		return nil, r.notLeader()
 	case len(command) > commandBytesMax:
 		return nil, fmt.Errorf("%w: the command has %d bytes, and the limit is %d", ErrTooLarge, len(command), commandBytesMax)
-	case !r.isFollowing():
-		return nil, nil
 	case f.calls.Bytes() >= r.backlogBytesMax:
 		r.counters.Overloaded++
 		return nil, fmt.Errorf("%w: forwarded commands have reached Config.MaxBacklogBytes, %d: retry later", ErrOverloaded, r.backlogBytesMax)

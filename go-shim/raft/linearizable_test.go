@@ -57,12 +57,15 @@ func checkLedgerHistory(t *testing.T, history []ledgerOperation, final []string)
 }
 
 // Clients use any server, while messages are lost, duplicated and reordered, and servers crash.
+// Servers are reported as down, whether they are or not.
 func TestForwardingToDurableFSMsIsLinearizable(t *testing.T) {
+	var hasLeases bool
 	configure := func(config *raft.Config) {
 		config.ElectionTimeoutMin, config.ElectionTimeoutMax, config.HeartbeatInterval = 200*time.Millisecond, 400*time.Millisecond, 50*time.Millisecond
-		config.MaxBacklogBytes = 200
+		config.MaxBacklogBytes, config.ReadLease = 200, hasLeases
 	}
-	for _, size := range []int{3, 5} {
+	for run, size := range []int{3, 5, 3} {
+		hasLeases = run == 2
 		runLedgers(t, size, configure, func(c *ledgers) {
 			var mu sync.Mutex // guards history
 			var history []ledgerOperation
@@ -115,6 +118,9 @@ func TestForwardingToDurableFSMsIsLinearizable(t *testing.T) {
 					c.Leader().TransferLeadership(context.Background(), victim)
 				default:
 					c.Network.Partition()
+				}
+				for _, node := range c.Nodes {
+					node.ReportDown(victim)
 				}
 				time.Sleep(time.Duration(rand.IntN(1000)) * time.Millisecond)
 			}

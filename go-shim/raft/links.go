@@ -85,6 +85,20 @@ func (n *Node) takeResult(to, id uint64, kind core.MessageKind, reply []byte, er
 	return isReceived
 }
 
+// ReportDown tells the node that the process of server id has stopped. If that is this server's
+// leader, an election starts immediately instead of after an election timeout, or with
+// Config.ReadLease when the leader's lease has expired. It succeeds once a majority has had the report.
+//
+// The TCP transport calls it, and a custom Transport may. Report only what you have evidence for,
+// such as a refused connection; a closed connection alone is not evidence. A wrong report is safe,
+// but wrong reports to a majority depose a healthy leader. ReportDown does not block.
+func (n *Node) ReportDown(id uint64) {
+	_ = n.locked(func(r *replica) error { // a stopped node has no leader
+		r.advanceNow(r.core.ServerDown(r.now(), id))
+		return nil
+	})
+}
+
 // explainFailure adds the cause if the transport lacks an address that the node has but cannot pass
 // on. It matches the text, because a transport that finds servers by ID needs no Addresser, and
 // transports share no error value with this package.

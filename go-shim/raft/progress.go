@@ -67,7 +67,7 @@ func (r *replica) noteLeader() {
 		r.takeover.firstIndex, h.catchUp.target = r.state.LastIndex, applyTarget{}
 		r.noteCommitted(r.state.LastIndex)
 		h.followUp = alarmIn(milliseconds(now), r.electionTimeoutMin/2)
-	} else if !h.catchUp.isDone {
+	} else {
 		h.catchUp.target, h.followUp = applyTarget{}, alarmIn(milliseconds(now), 0)
 	}
 	r.sampleCommits(now)

@@ -31,11 +31,6 @@ type Result struct {
 // command, and then returns ErrNotLeader. If the leader runs an older version of Pontoon without
 // forwarding, the error matches both ErrUnsupported and *NotLeaderError.
 func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
-	return n.propose(ctx, command, true)
-}
-
-// propose proposes a command on this server. With mayForward, a failure continues in forward.
-func (n *Node) propose(ctx context.Context, command []byte, mayForward bool) (Result, error) {
 	if err := ctx.Err(); err != nil {
 		return Result{}, err
 	}
@@ -48,8 +43,12 @@ func (n *Node) propose(ctx context.Context, command []byte, mayForward bool) (Re
 	if err == nil {
 		value, err = n.wait(ctx, call)
 	}
-	if err != nil && mayForward && n.replica.forwards {
-		return n.forward(ctx, command, err)
+	if err != nil && n.replica.forwards {
+		results := make([]Result, 1)
+		if errs := n.forward(ctx, [][]byte{command}, results, []error{err}); errs != nil {
+			return Result{}, errs[0]
+		}
+		return results[0], nil
 	} else if err != nil {
 		return Result{}, err
 	}
@@ -114,6 +113,12 @@ type proposalQueue struct {
 // queueBytesKept is the largest buffer that an empty queue keeps.
 const queueBytesKept = 1 << 20
 
+func (q *proposalQueue) add(command []byte, call *pending.Call) {
+	q.commands = append(q.commands, command...)
+	q.ends = append(q.ends, uint(len(q.commands)))
+	q.calls = append(q.calls, call)
+}
+
 func (q *proposalQueue) reset() {
 	clear(q.calls)
 	q.commands, q.ends, q.calls = q.commands[:0], q.ends[:0], q.calls[:0]
@@ -167,10 +172,7 @@ func (r *replica) propose(command []byte, call *pending.Call) error {
 	if err := r.admit(); err != nil {
 		return err
 	}
-	q := &r.proposals.queue
-	q.commands = append(q.commands, command...)
-	q.ends = append(q.ends, uint(len(q.commands)))
-	q.calls = append(q.calls, call)
+	r.proposals.queue.add(command, call)
 	r.schedule()
 	return nil
 }

@@ -32,6 +32,7 @@ type machine interface {
 	Members() (core.Membership, error)
 	Peers() ([]core.Peer, error)
 	Transfer(nowMS, to uint64) (core.Step, error)
+	ServerDown(nowMS, id uint64) (core.Step, error)
 	Read(nowMS, read uint64) (core.Step, error)
 	Reads() ([]core.Read, error)
 	ReceiveSnapshot(nowMS, ticket uint64, message []byte, snapshot *core.Snapshot) (core.Step, error)
@@ -197,6 +198,7 @@ func (r *replica) refresh() {
 		r.failOrphanedProposals()
 		r.updateLeader()
 		r.noteLeader()
+		r.forwarding.noteTurnover()
 		r.notify()
 	}
 }

@@ -22,6 +22,9 @@ import "pontoon.dev/go-shim/internal/core"
 // the comparison is false, as it should be: the wrapper might drop requests itself. Even with the
 // promise, the leader eventually resends a request for which done is never called: after two
 // election timeouts, plus one second per 16 KiB of the request.
+//
+// A transport that can tell when another server's process has died shortens the failover by calling
+// Node.ReportDown.
 type Transport interface {
 	// Send sends a request and returns without waiting for the network or for another node. The
 	// transport owns the request from then on. Send must not call any method of the node.

@@ -103,7 +103,7 @@ func (cs *Calls) Refuse(c *Call, err error) {
 
 // Wait returns what the call was settled with, or the error of ctx. It may be called once.
 func (cs *Calls) Wait(ctx context.Context, c *Call) (value any, err error) {
-	if ctx.Done() == nil {
+	if len(c.done) > 0 || ctx.Done() == nil {
 		<-c.done // a select takes twice as long
 	} else {
 		select {

@@ -1,0 +1,201 @@
+//go:build go1.25
+
+package raft_test
+
+import (
+	"context"
+	"flag"
+	"fmt"
+	"math/rand/v2"
+	"net"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/raft"
+)
+
+var resets = flag.Int("resets", 40, "faults in each run of TestHealthyLeaderIsNeverDeposed")
+
+const failoverRoundTrip = 20 * time.Millisecond
+
+func onSimulatedTCP(t *testing.T, size uint64, config raft.Config, f func(c *tcpCluster)) {
+	synctest.Test(t, func(t *testing.T) {
+		network := simnet.New(func(_, _ string) simnet.Link { return simnet.Link{Delay: failoverRoundTrip / 2} })
+		addresses := map[uint64]string{}
+		for id := uint64(1); id <= size; id++ {
+			addresses[id] = fmt.Sprintf("host%d:7001", id)
+		}
+		c := newTCPCluster(t, config, addresses, func(id uint64) net.Listener {
+			listener, err := network.Listen(addresses[id])
+			if err != nil {
+				t.Fatal(err)
+			}
+			return listener
+		})
+		defer time.Sleep(time.Minute) // for what the network still carries
+		defer c.killAll()
+		for id := range addresses {
+			c.start(id)
+		}
+		f(c)
+	})
+}
+
+// longestPause kills the leader, and returns how long a Propose and a Read on the others then take.
+func (c *tcpCluster) longestPause() time.Duration {
+	leader := c.settle()
+	time.Sleep(time.Second + rand.N(time.Second))
+	term, began := c.nodes[leader].State().Term, time.Now()
+	c.kill(leader)
+	var clients sync.WaitGroup
+	for _, node := range c.nodes {
+		clients.Go(func() {
+			if _, err := node.Propose(context.Background(), fmt.Append(nil, rand.Uint64())); err != nil {
+				c.Error(err)
+			}
+		})
+		clients.Go(func() {
+			if err := node.Read(context.Background()); err != nil || node.State().Term != term+1 {
+				c.Errorf("Read returns %v, and the term went from %d to %d", err, term, node.State().Term)
+			}
+		})
+	}
+	clients.Wait()
+	defer c.start(leader)
+	return time.Since(began)
+}
+
+// Each new connection costs a round trip here, and so do the hello and the forwarding.
+func TestClientsContinueWithinRoundTripsOfALeadersDeath(t *testing.T) {
+	for _, size := range []uint64{3, 5} {
+		onSimulatedTCP(t, size, raft.Config{}, func(c *tcpCluster) {
+			for range 10 {
+				if pause := c.longestPause(); pause > 12*failoverRoundTrip {
+					c.Errorf("%d servers: the clients waited for %v", size, pause)
+				}
+			}
+		})
+	}
+}
+
+func TestFailoverWaitsOutTheLease(t *testing.T) {
+	onSimulatedTCP(t, 3, raft.Config{ReadLease: true}, func(c *tcpCluster) {
+		for range 5 {
+			if pause := c.longestPause(); pause < 900*time.Millisecond || pause > time.Second+12*failoverRoundTrip {
+				c.Errorf("the clients waited for %v", pause)
+			}
+		}
+	})
+}
+
+// realCluster has three servers on the loopback interface. Their election timeouts are so long that
+// only a report that the leader is down can cause an election.
+type realCluster struct {
+	*tcpCluster
+	listeners map[uint64]*resettable
+	proxies   map[uint64]*proxy // empty if the servers connect directly
+}
+
+func onRealTCP(t *testing.T, f func(c *realCluster)) {
+	for _, path := range []string{"direct", "proxied"} {
+		t.Run(path, func(t *testing.T) {
+			c := &realCluster{listeners: map[uint64]*resettable{}, proxies: map[uint64]*proxy{}}
+			addresses, isUsed := map[uint64]string{}, map[uint64]bool{}
+			for id := uint64(1); id <= 3; id++ {
+				c.listeners[id] = listenAt(t, "127.0.0.1:0")
+				if addresses[id] = c.listeners[id].Addr().String(); path == "proxied" {
+					c.proxies[id] = startProxy(t, "127.0.0.1:0", addresses[id])
+					addresses[id] = c.proxies[id].Addr().String()
+					defer func() { c.proxies[id].stop() }()
+				}
+			}
+			patient := raft.Config{HeartbeatInterval: 20 * time.Millisecond, ElectionTimeoutMin: time.Hour, ElectionTimeoutMax: 2 * time.Hour}
+			c.tcpCluster = newTCPCluster(t, patient, addresses, func(id uint64) net.Listener {
+				if isUsed[id] {
+					c.listeners[id] = listenAt(t, c.listeners[id].Addr().String())
+				}
+				isUsed[id] = true
+				return c.listeners[id]
+			})
+			defer c.killAll()
+			c.start(2)
+			c.start(3)
+			patient = c.config
+			c.config.ElectionTimeoutMin, c.config.ElectionTimeoutMax = 500*time.Millisecond, time.Second
+			c.start(1) // the first leader
+			c.config = patient
+			f(c)
+		})
+	}
+}
+
+func TestDeadLeaderIsReplacedOverRealTCP(t *testing.T) {
+	onRealTCP(t, func(c *realCluster) {
+		for range 5 {
+			old := c.settle()
+			c.kill(old)
+			if c.settle() == old {
+				c.Fatalf("server %d still counts as the leader", old)
+			}
+			c.start(old)
+		}
+	})
+}
+
+func TestHealthyLeaderIsNeverDeposed(t *testing.T) {
+	onRealTCP(t, func(c *realCluster) {
+		first := c.settle()
+		c.kill(first)
+		c.settle()
+		c.start(first)
+		leader := c.nodes[c.settle()]
+		before := leader.State()
+		ctx, cancel := context.WithCancel(context.Background())
+		var writer sync.WaitGroup
+		defer writer.Wait()
+		defer cancel()
+		writer.Go(func() {
+			for tick := time.Tick(2 * time.Millisecond); ctx.Err() == nil; <-tick {
+				_, _, _ = leader.Start(nil) // the term shows whether it stayed the leader
+			}
+		})
+		for round := range *resets {
+			c.disturb(before.ID)
+			if c.settle(); leader.State().Term != before.Term {
+				c.Fatalf("an election followed fault %d", round)
+			}
+		}
+	})
+}
+
+// disturb resets connections, restarts a follower, or restarts proxies. The leader keeps running.
+func (c *realCluster) disturb(leader uint64) {
+	switch kind := rand.IntN(3 + 2*min(len(c.proxies), 1)); kind {
+	case 0, 1:
+		for _, listener := range c.listeners {
+			listener.reset(rand.IntN(2) == 0, func() bool { return kind == 0 || rand.IntN(2) == 0 })
+		}
+	case 2:
+		follower := (leader+rand.Uint64N(2))%3 + 1
+		c.kill(follower)
+		c.start(follower)
+	default:
+		ids := []uint64{leader}
+		if kind == 3 {
+			ids = []uint64{1, 2, 3}
+		}
+		for _, id := range ids {
+			c.proxies[id].stop()
+		}
+		for _, listener := range c.listeners { // as if the proxy also carried the leader's own requests
+			listener.reset(false, always)
+		}
+		time.Sleep(rand.N(30 * time.Millisecond)) // the length of the outage
+		for _, id := range ids {
+			c.proxies[id] = startProxy(c.T, c.addresses[id], c.listeners[id].Addr().String())
+		}
+	}
+}
