@@ -17,7 +17,7 @@ const (
 	loopback = "127.0.0.1"
 	// waitTimeout limits the wait for elections or a restart.
 	waitTimeout = 2 * time.Minute
-	// pollInterval is also the resolution of failover and restart times.
+	// pollInterval is also the resolution of restart times.
 	pollInterval = 10 * time.Millisecond
 )
 

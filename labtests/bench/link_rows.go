@@ -33,7 +33,7 @@ var (
 	writersRate = benchreport.Figure{Key: "writers_percent", Name: "writers' rate", Unit: "% of before", More: true}
 
 	realLinks = benchreport.Section{ID: "links", Title: "Links and pipelined clients", Figures: []benchreport.Figure{
-		benchreport.Throughput, benchreport.MedianLatency, benchreport.CPU, linkUse, timesSent, writersRate,
+		benchreport.Throughput, benchreport.MedianLatency, benchreport.CPU, linkUse, timesSent, writersRate, failoverTime,
 	}}
 )
 
@@ -52,6 +52,10 @@ func linkScenarios(o *options) []scenario {
 		}}}},
 		{linked, realLinks, []row{{fmt.Sprintf("links/%dmbit/catchup%d", o.catchUpMegabits, o.behindMB), func(ctx context.Context, c *cluster) (metrics, error) {
 			return c.catchUp(ctx, conditions{roundTrip, o.catchUpMegabits}, int64(o.behindMB)*1e6, o.duration)
+		}}}},
+		{linked, realLinks, []row{{"links/rtt20/failover", func(ctx context.Context, c *cluster) (metrics, error) {
+			c.setLinks(conditions{roundTrip: roundTrip})
+			return c.failover(ctx, o.kills, roundTrip)
 		}}}},
 		{defaultShape(3, 1), realLinks, []row{{"pipelined32x64", func(ctx context.Context, c *cluster) (metrics, error) {
 			const depth = 64

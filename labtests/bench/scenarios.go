@@ -47,7 +47,7 @@ var (
 		benchreport.PeakMemory, failoverTime,
 	}
 	oneGroup   = benchreport.Section{ID: "service", Title: "One group", Figures: clusterFigures}
-	manyGroups = benchreport.Section{ID: "groups", Title: "Many groups", Figures: append(clusterFigures[:4:4], idleCPU)}
+	manyGroups = benchreport.Section{ID: "groups", Title: "Many groups", Figures: append(clusterFigures[:4:4], idleCPU, failoverTime)}
 	etcdServer = benchreport.Section{ID: "etcd", Title: "etcd on both Rafts", Figures: clusterFigures}
 	manyKeys   = benchreport.Section{
 		ID: "keys", Title: "One server with many keys",
@@ -65,6 +65,7 @@ func allScenarios(o *options) []scenario {
 		{shape{servers: 3, groups: 1000, heartbeat: time.Second, election: 4 * time.Second}, manyGroups, []row{
 			{"groups1000/idle", func(ctx context.Context, c *cluster) (metrics, error) { return c.idle(ctx, o.duration) }},
 			loadRow(o, "groups1000/write", 256, write),
+			failoverRow(o, "groups1000/failover"),
 		}},
 	}
 	all = append(all, linkScenarios(o)...)
@@ -88,9 +89,13 @@ func singleGroup(o *options, section benchreport.Section, prefix string, servers
 		}},
 	}
 	if servers >= 3 {
-		rows = append(rows, row{prefix + "failover", func(ctx context.Context, c *cluster) (metrics, error) { return c.failover(ctx, o.kills) }})
+		rows = append(rows, failoverRow(o, prefix+"failover"))
 	}
 	return scenario{defaultShape(servers, 1), section, rows}
+}
+
+func failoverRow(o *options, name string) row {
+	return row{name, func(ctx context.Context, c *cluster) (metrics, error) { return c.failover(ctx, o.kills, 0) }}
 }
 
 func loadRow(o *options, name string, clients int, op operation) row {

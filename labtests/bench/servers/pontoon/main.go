@@ -1,4 +1,4 @@
-// Command pontoon is the benchmark's key/value server on Pontoon. It uses only the API of the first
+// Command pontoon is the benchmark's key/value server on Pontoon. It needs only the API of the first
 // release, so that it also builds against older checkouts.
 package main
 
@@ -70,9 +70,25 @@ func (g *group) Propose(command []byte) error {
 	return err
 }
 
-// ProposeAll waits only for the last command. If that has the term of the first, the log that it
-// commits has all of them.
+// batcher is a node of release 0.1.3 or later.
+type batcher interface {
+	ProposeAll(context.Context, [][]byte) ([]raft.Result, []error)
+}
+
 func (g *group) ProposeAll(commands [][]byte) error {
+	node, ok := any(g.node).(batcher)
+	if !ok {
+		return g.startAll(commands)
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), kv.Timeout)
+	defer cancel()
+	_, errs := node.ProposeAll(ctx, commands)
+	return cmp.Or(errs...)
+}
+
+// startAll is for older checkouts. It waits only for the last command: if that has the term of the
+// first, the log that it commits has all of them.
+func (g *group) startAll(commands [][]byte) error {
 	last, firstTerm := len(commands)-1, uint64(0)
 	for _, command := range commands[:last] {
 		_, term, err := g.node.Start(command)
