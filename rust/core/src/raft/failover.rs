@@ -1,16 +1,17 @@
 //! Fast failover (rules 86 and 87): when the host reports that the leader is down, its followers
 //! start a PreVote without waiting for the election timeout.
 //!
-//! They all do so at about the same time, so they need an order that prevents a split vote. The
-//! longest log comes first, and then the lowest ID. A server rejects the PreVote of a later server
-//! and withdraws in favor of an earlier one, so no server has to wait for its turn.
+//! They all do so at about the same time, so they need an order that avoids a split vote. The
+//! longest log comes first, and the IDs break a tie. A server rejects the PreVote of a later server
+//! and withdraws in favor of an earlier one, so no server has to wait for its turn. With four or more
+//! survivors, votes can still split if two rivals hear from all others before they hear from each other.
 //!
-//! The election timer keeps its deadline. If the attempt fails, the ordinary election follows as if
-//! there had been no report.
+//! The election timer keeps its deadline. If the attempt fails, the ordinary election follows at its
+//! usual time.
 
 use std::cmp::Reverse;
 
-use super::state::Raft;
+use super::state::{Raft, RoleState};
 use crate::NodeId;
 use crate::config::Profile;
 use crate::message::{Ballot, RequestVote};
@@ -59,15 +60,33 @@ impl Raft {
         if !is_failing_over || m.ballot != Ballot::PreVote || m.term != self.hard_state.term + 1 {
             return false;
         }
-        let own_rank = (self.log.last_term(), self.log.last_index(), Reverse(self.config.id));
-        if own_rank < (m.last_log_term, m.last_log_index, Reverse(rival)) {
+        // The cluster's ID varies the order, so that one server does not win all groups that share a process.
+        let cluster = self.identity_cluster_id();
+        let own_rank = (
+            self.log.last_term(),
+            self.log.last_index(),
+            Reverse(self.config.id ^ cluster),
+        );
+        if own_rank < (m.last_log_term, m.last_log_index, Reverse(rival ^ cluster)) {
             self.become_follower(self.hard_state.term, None);
             return false;
         }
-        // The rival may have rejected this server before it had its own report.
-        if let Ok(position) = self.peers.binary_search(&rival) {
-            self.request_vote(position);
-        }
+        self.repeat_pre_vote();
         true
+    }
+
+    /// Asks the voters again that have not granted the PreVote. They may have been waiting for the
+    /// leader then, which a rival's request shows to be over. Each rival causes one round.
+    fn repeat_pre_vote(&mut self) {
+        let rounds_max = 2 * self.peers.len() as u32;
+        for position in self.voting_peers() {
+            if let RoleState::Candidate { votes, .. } = &mut self.role
+                && votes[position].granted != Some(true)
+                && votes[position].repeats < rounds_max
+            {
+                votes[position].repeats += 1;
+                self.request_vote(position);
+            }
+        }
     }
 }

@@ -99,6 +99,8 @@ pub(super) struct Vote {
     /// Sequence number of the latest request.
     pub(super) seq: u64,
     pub(super) retries: u32,
+    /// How often a rival has caused the request to be repeated (rule 87).
+    pub(super) repeats: u32,
 }
 
 /// What a request does to its receiver's election timer. Only a request from the current leader

@@ -82,6 +82,18 @@ fn rule_87_a_later_server_is_rejected_and_asked_again() {
     assert!(sent.iter().any(|m| matches!(m, Message::RequestVote(_))));
 }
 
+/// Servers without a report reject the first request, and then time out as usual.
+#[test]
+fn rule_87_a_rival_makes_the_first_server_ask_every_voter_again() {
+    let mut server = server().service().of(5).log("4:a").start();
+    server.hears(append(4).prev(1, 4));
+    report(&mut server, 2);
+    server.hears(granted(5).before().by(5)).sent();
+    let sent = server.hears(pre_vote(3, 1)).sent();
+    let requests = sent.iter().filter(|out| out.envelope.message.is_request());
+    assert_eq!(Vec::from_iter(requests.map(|out| out.envelope.to)), [2, 3, 4]);
+}
+
 #[test]
 fn rule_87_a_server_withdraws_for_a_longer_log() {
     let mut server = follower(|_| {});

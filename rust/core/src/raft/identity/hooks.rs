@@ -44,6 +44,12 @@ impl Raft {
         state.knows_cluster || state.pre_votes <= 1 && self.peers.iter().zip(votes).any(is_open)
     }
 
+    /// The ID of this server's cluster, or 0 if it has none.
+    pub(in crate::raft) fn identity_cluster_id(&self) -> u64 {
+        let state = self.identity.as_ref();
+        state.and_then(|state| state.own.cluster_id()).unwrap_or(0)
+    }
+
     /// This server has become the leader, and has not appended its no-op yet.
     pub(in crate::raft) fn identity_on_elected(&mut self) {
         self.begin_term();
