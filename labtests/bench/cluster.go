@@ -105,6 +105,9 @@ func freeAddresses(n int) ([]string, error) {
 
 // start starts or restarts a member. It gets a process group of its own, because Redis forks.
 func (c *cluster) start(m *member) error {
+	if err := m.link.resume(); err != nil {
+		return err
+	}
 	output, err := os.Create(m.outputFile())
 	if err != nil {
 		return err
@@ -126,6 +129,7 @@ func (c *cluster) start(m *member) error {
 
 // kill sends SIGKILL and waits for the process to exit.
 func (m *member) kill() {
+	m.link.refuse()
 	if m.client != nil {
 		m.client.close()
 	}
@@ -156,9 +160,6 @@ func (c *cluster) stop() {
 func (c *cluster) kill() {
 	for _, m := range c.members {
 		m.kill()
-		if m.link != nil {
-			_ = m.link.listener.Close()
-		}
 	}
 }
 

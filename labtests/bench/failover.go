@@ -13,10 +13,11 @@ import (
 const (
 	// attemptTimeout is short, because another member may have become the leader in the meantime.
 	attemptTimeout = 50 * time.Millisecond
-	// attemptPause follows a failed write. It is the resolution of failover times.
+	// attemptPause follows a failed write. It is the resolution of failover times, if a member rejects a
+	// write that it cannot serve. If it holds the write, each client notices only after attemptTimeout.
 	attemptPause = time.Millisecond
 	// writersMax is how many clients of each member try the groups that have lost their leader.
-	writersMax = 16
+	writersMax = 64
 	// rejoinTime lets a restarted member catch up before the next kill.
 	rejoinTime = 3 * time.Second
 )

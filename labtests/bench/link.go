@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -24,9 +25,13 @@ const (
 
 // link is a TCP proxy in front of a server. All connections to the server share its bandwidth,
 // which is why it is not Toxiproxy: that limits each connection, and so favors a system with many.
+//
+// It stands for a network, so it hides that it is a proxy: it keeps each connection's source port, and
+// refuses connections while its server is down.
 type link struct {
 	listener net.Listener
 	target   string
+	isDown   bool
 
 	mu sync.Mutex
 	conditions
@@ -36,11 +41,16 @@ type link struct {
 
 // newLink listens on address. Its connections end with those of the servers.
 func newLink(address, target string) (*link, error) {
+	l := &link{target: target}
+	return l, l.listen(address)
+}
+
+func (l *link) listen(address string) error {
 	listener, err := net.Listen("tcp", address)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	l := &link{listener: listener, target: target}
+	l.listener, l.isDown = listener, false
 	go func() {
 		for {
 			conn, err := listener.Accept()
@@ -50,7 +60,41 @@ func newLink(address, target string) (*link, error) {
 			go l.serve(conn)
 		}
 	}()
-	return l, nil
+	return nil
+}
+
+// refuse and resume follow the death and the restart of the link's server. A nil link does nothing.
+func (l *link) refuse() {
+	if l != nil {
+		l.isDown = true
+		_ = l.listener.Close()
+	}
+}
+
+func (l *link) resume() error {
+	if l == nil || !l.isDown {
+		return nil
+	}
+	return l.listen(l.listener.Addr().String())
+}
+
+func (l *link) delay() time.Duration {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.roundTrip
+}
+
+// dial connects to the server from another loopback address with the client's port. Where that is not
+// possible, as on macOS, the server can tell that there is a proxy.
+func (l *link) dial(client net.Addr) (net.Conn, error) {
+	dialer := net.Dialer{LocalAddr: &net.TCPAddr{IP: net.IPv4(127, 0, 0, 2), Port: client.(*net.TCPAddr).Port}}
+	dialer.Control = func(_, _ string, raw syscall.RawConn) error {
+		return raw.Control(func(fd uintptr) { _ = syscall.SetsockoptInt(int(fd), syscall.SOL_SOCKET, syscall.SO_REUSEADDR, 1) })
+	}
+	if conn, err := dialer.Dial("tcp", l.target); err == nil {
+		return conn, nil
+	}
+	return net.Dial("tcp", l.target)
 }
 
 func (l *link) set(c conditions) {
@@ -66,7 +110,8 @@ func (l *link) bytes() int64 {
 }
 
 func (l *link) serve(from net.Conn) {
-	to, err := net.Dial("tcp", l.target)
+	time.Sleep(l.delay()) // TCP's handshake
+	to, err := l.dial(from.RemoteAddr())
 	if err != nil {
 		_ = from.Close()
 		return
@@ -90,6 +135,8 @@ func (l *link) forward(from, to net.Conn, isInbound bool) {
 	for size := 4 << 10; ; {
 		n, err := from.Read(buffer[:min(size, len(buffer))])
 		if err != nil {
+			// The end takes half a round trip. A refusal cannot be delayed, so its round trip is added here.
+			packets <- packet{due: time.Now().Add(l.delay() * 3 / 2)}
 			return
 		}
 		sent, c := l.reserve(n, isInbound)
