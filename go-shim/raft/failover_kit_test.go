@@ -129,7 +129,7 @@ func listenAt(t *testing.T, address string) *resettable {
 	return &resettable{Listener: listener}
 }
 
-// proxy forwards its connections to a target, and closes those for which the target is down.
+// proxy forwards its connections to a target, and closes those for which the target is down or empty.
 type proxy struct {
 	*resettable
 	accepting chan struct{}
@@ -145,7 +145,9 @@ func startProxy(t *testing.T, address, target string) *proxy {
 	go func() {
 		defer close(p.accepting)
 		for client, err := p.Accept(); err == nil; client, err = p.Accept() {
-			if server, err := net.Dial("tcp", target); err != nil {
+			if target == "" {
+				client.Close()
+			} else if server, err := net.Dial("tcp", target); err != nil {
 				client.Close()
 			} else {
 				go relay(client, server)

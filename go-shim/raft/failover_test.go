@@ -68,12 +68,12 @@ func (c *tcpCluster) longestPause() time.Duration {
 	return time.Since(began)
 }
 
-// Each new connection costs a round trip here, and so do the hello and the forwarding.
+// Besides the election, the slowest client needs a hello, the forwarding, and the news of the commit.
 func TestClientsContinueWithinRoundTripsOfALeadersDeath(t *testing.T) {
 	for _, size := range []uint64{3, 5} {
 		onSimulatedTCP(t, size, raft.Config{}, func(c *tcpCluster) {
 			for range 10 {
-				if pause := c.longestPause(); pause > 12*failoverRoundTrip {
+				if pause := c.longestPause(); pause > 9*failoverRoundTrip {
 					c.Errorf("%d servers: the clients waited for %v", size, pause)
 				}
 			}
@@ -99,41 +99,42 @@ type realCluster struct {
 	proxies   map[uint64]*proxy // empty if the servers connect directly
 }
 
-func onRealTCP(t *testing.T, f func(c *realCluster)) {
-	for _, path := range []string{"direct", "proxied"} {
-		t.Run(path, func(t *testing.T) {
-			c := &realCluster{listeners: map[uint64]*resettable{}, proxies: map[uint64]*proxy{}}
-			addresses, isUsed := map[uint64]string{}, map[uint64]bool{}
-			for id := uint64(1); id <= 3; id++ {
-				c.listeners[id] = listenAt(t, "127.0.0.1:0")
-				if addresses[id] = c.listeners[id].Addr().String(); path == "proxied" {
-					c.proxies[id] = startProxy(t, "127.0.0.1:0", addresses[id])
-					addresses[id] = c.proxies[id].Addr().String()
-					defer func() { c.proxies[id].stop() }()
-				}
-			}
-			patient := raft.Config{HeartbeatInterval: 20 * time.Millisecond, ElectionTimeoutMin: time.Hour, ElectionTimeoutMax: 2 * time.Hour}
-			c.tcpCluster = newTCPCluster(t, patient, addresses, func(id uint64) net.Listener {
-				if isUsed[id] {
-					c.listeners[id] = listenAt(t, c.listeners[id].Addr().String())
-				}
-				isUsed[id] = true
-				return c.listeners[id]
-			})
-			defer c.killAll()
-			c.start(2)
-			c.start(3)
-			patient = c.config
-			c.config.ElectionTimeoutMin, c.config.ElectionTimeoutMax = 500*time.Millisecond, time.Second
-			c.start(1) // the first leader
-			c.config = patient
-			f(c)
-		})
+func onRealTCP(t *testing.T, hasProxies bool, f func(c *realCluster)) {
+	c := &realCluster{listeners: map[uint64]*resettable{}, proxies: map[uint64]*proxy{}}
+	addresses, isUsed := map[uint64]string{}, map[uint64]bool{}
+	for id := uint64(1); id <= 3; id++ {
+		c.listeners[id] = listenAt(t, "127.0.0.1:0")
+		if addresses[id] = c.listeners[id].Addr().String(); hasProxies {
+			c.proxies[id] = startProxy(t, "127.0.0.1:0", addresses[id])
+			addresses[id] = c.proxies[id].Addr().String()
+			defer func() { c.proxies[id].stop() }()
+		}
 	}
+	config := raft.Config{HeartbeatInterval: 20 * time.Millisecond, ElectionTimeoutMin: time.Hour, ElectionTimeoutMax: 2 * time.Hour}
+	c.tcpCluster = newTCPCluster(t, config, addresses, func(id uint64) net.Listener {
+		if isUsed[id] {
+			c.listeners[id] = listenAt(t, c.listeners[id].Addr().String())
+		}
+		isUsed[id] = true
+		return c.listeners[id]
+	})
+	defer c.killAll()
+	c.start(2)
+	c.start(3)
+	patient := c.config
+	c.config.ElectionTimeoutMin, c.config.ElectionTimeoutMax = 0, 0
+	c.start(1) // only to elect the first leader
+	c.config = patient
+	c.settle()
+	c.must(c.nodes[1].TransferLeadership(context.Background(), 2))
+	c.settle()
+	c.kill(1)
+	c.start(1)
+	f(c)
 }
 
 func TestDeadLeaderIsReplacedOverRealTCP(t *testing.T) {
-	onRealTCP(t, func(c *realCluster) {
+	onRealTCP(t, false, func(c *realCluster) {
 		for range 5 {
 			old := c.settle()
 			c.kill(old)
@@ -146,11 +147,12 @@ func TestDeadLeaderIsReplacedOverRealTCP(t *testing.T) {
 }
 
 func TestHealthyLeaderIsNeverDeposed(t *testing.T) {
-	onRealTCP(t, func(c *realCluster) {
-		first := c.settle()
-		c.kill(first)
-		c.settle()
-		c.start(first)
+	t.Run("direct", func(t *testing.T) { checkNeverDeposed(t, false) })
+	t.Run("through proxies", func(t *testing.T) { checkNeverDeposed(t, true) })
+}
+
+func checkNeverDeposed(t *testing.T, hasProxies bool) {
+	onRealTCP(t, hasProxies, func(c *realCluster) {
 		leader := c.nodes[c.settle()]
 		before := leader.State()
 		ctx, cancel := context.WithCancel(context.Background())
@@ -187,14 +189,20 @@ func (c *realCluster) disturb(leader uint64) {
 		if kind == 3 {
 			ids = []uint64{1, 2, 3}
 		}
+		hasSecondHop := rand.IntN(2) == 0
 		for _, id := range ids {
-			c.proxies[id].stop()
+			if c.proxies[id].stop(); hasSecondHop { // the first of two proxies accepts, and closes
+				c.proxies[id] = startProxy(c.T, c.addresses[id], "")
+			}
 		}
 		for _, listener := range c.listeners { // as if the proxy also carried the leader's own requests
 			listener.reset(false, always)
 		}
 		time.Sleep(rand.N(30 * time.Millisecond)) // the length of the outage
 		for _, id := range ids {
+			if hasSecondHop {
+				c.proxies[id].stop()
+			}
 			c.proxies[id] = startProxy(c.T, c.addresses[id], c.listeners[id].Addr().String())
 		}
 	}

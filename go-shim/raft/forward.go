@@ -67,11 +67,15 @@ func (n *Node) forward(ctx context.Context, commands [][]byte, results []Result,
 	for backoff := time.Duration(0); time.Now().Before(deadline); backoff = min(2*backoff+time.Millisecond, r.heartbeat/2) {
 		var repeated []int
 		for i, err := range errs {
-			if (errors.Is(err, ErrNotLeader) || err == ErrSuperseded) && !errors.Is(err, ErrUnsupported) {
+			switch {
+			case !errors.Is(err, ErrNotLeader) && err != ErrSuperseded || errors.Is(err, ErrUnsupported):
+			case len(commands[i]) > commandBytesMax:
+				errs[i] = fmt.Errorf("%w: the command has %d bytes, and the limit is %d", ErrTooLarge, len(commands[i]), commandBytesMax)
+			default:
 				repeated = append(repeated, i)
 			}
 		}
-		if len(repeated) == 0 {
+		if len(repeated) == 0 || n.isDraining() {
 			break
 		}
 		if backoff > 0 {
@@ -85,9 +89,6 @@ func (n *Node) forward(ctx context.Context, commands [][]byte, results []Result,
 		}
 		turnover = n.nextTurnover()
 		term := n.repeat(ctx, repeated, commands, results, errs)
-		if term > 0 && n.isDraining() { // the errors name the leader
-			break
-		}
 		// Waiting for a slow link is not waiting for a leader.
 		if term > 0 && !time.Now().Before(deadline) && n.hasLostLeaderOf(term) {
 			deadline = time.Now().Add(forwardTimeouts * r.electionTimeout)
@@ -151,8 +152,6 @@ func (n *Node) enqueue(command []byte) (*forward.Call, error) {
 	switch {
 	case r.proposals.isDraining:
 		return nil, r.notLeader()
-	case len(command) > commandBytesMax:
-		return nil, fmt.Errorf("%w: the command has %d bytes, and the limit is %d", ErrTooLarge, len(command), commandBytesMax)
 	case f.calls.Bytes() >= r.backlogBytesMax:
 		r.counters.Overloaded++
 		return nil, fmt.Errorf("%w: forwarded commands have reached Config.MaxBacklogBytes, %d: retry later", ErrOverloaded, r.backlogBytesMax)

@@ -45,8 +45,7 @@ func (n *Node) proposeAll(ctx context.Context, commands [][]byte, results []Resu
 	for i := len(calls); i < len(commands); i++ {
 		fail(i, rejection)
 	}
-	for i := len(calls) - 1; i >= 0; i-- { // when the last is applied, the others need no wait
-		call := calls[i]
+	for i, call := range calls {
 		if value, err := n.wait(ctx, call); err != nil {
 			fail(i, err)
 		} else {

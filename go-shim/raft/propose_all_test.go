@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"testing"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -65,6 +66,20 @@ func TestProposeAllOutlastsALeader(t *testing.T) {
 		c.Crash(leader)
 		if _, errs := c.Nodes[follower].ProposeAll(context.Background(), c.nextCommands(20)); errs != nil || len(c.fsms[follower].commands()) != 21 {
 			c.Errorf("%v, with the commands %q", errs, c.fsms[follower].commands())
+		}
+	})
+}
+
+func TestProposeDuringShutdownFailsWithoutWaiting(t *testing.T) {
+	runLedgers(t, 3, nil, func(c *ledgers) {
+		leader, _ := c.roles()
+		node := c.Nodes[leader]
+		c.Network.Isolate(leader, true)
+		go node.Shutdown(context.Background())
+		time.Sleep(time.Millisecond)
+		began := time.Now()
+		if _, err := node.Propose(context.Background(), nil); !errors.Is(err, raft.ErrNotLeader) || time.Since(began) > 0 {
+			c.Errorf("%v after %v", err, time.Since(began))
 		}
 	})
 }

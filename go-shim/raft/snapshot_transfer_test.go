@@ -91,6 +91,7 @@ func TestTransferThatCannotCatchUpIsAbandoned(t *testing.T) {
 		c.strand(leader, follower)
 		c.slowDown(follower, slowLink)
 		c.Start(follower)
+		c.Until("the download begins", func() bool { return c.fetched.Load() > 0 })
 		stop := c.keepWriting(leader, 64<<10)
 		time.Sleep(30 * time.Second) // the log has grown by 2 MiB
 		stop()

@@ -99,7 +99,7 @@ func (n *Node) pollReady(ctx context.Context, id, index uint64) error {
 			return nil
 		}
 		if err != nil || pause(ctx, wait) != nil {
-			return fmt.Errorf("server %d cannot take over, because %s", id, reason)
+			return fmt.Errorf("server %d is not ready to lead, because %s", id, reason)
 		}
 	}
 }

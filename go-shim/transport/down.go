@@ -1,7 +1,7 @@
 package transport
 
 import (
-	"crypto/tls"
+	"bytes"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -13,28 +13,18 @@ import (
 
 // When a process dies, its kernel closes its connections and its listener. A closed connection alone
 // proves nothing, so the transport reports a server as down only if every connection with it has
-// ended, in both directions, and new ones fail in a way that the server itself must have caused.
+// ended, in both directions, and its kernel refuses a new one.
 //
-// That way depends on the path. On a direct one, the server's kernel refuses the connection. Through a
-// proxy, a refusal only shows that the proxy is restarting. There the evidence is a proxy that accepts
-// connections and closes them without a byte, as it does when it cannot reach the server.
+// That needs a direct path. Whatever a proxy does with a connection, it may be the proxy or another
+// one behind it that has stopped, while the server runs.
 
 // downReporter is the optional method of a Peer.
 type downReporter interface{ ReportDown(id uint64) }
 
-// path is what lies between this server and another, as of their latest connection.
-type path int
-
-const (
-	unknownPath path = iota // no connection yet, or a version before 0.1.3
-	directPath
-	proxiedPath
-)
-
 const (
 	// probeName is the name in the handshake of a connection that only asks for one byte.
 	probeName = "probe"
-	// probesMax is how many connections in a row must be closed before that counts as evidence.
+	// probesMax is how often a dying process may still accept a connection.
 	probesMax = 3
 )
 
@@ -54,14 +44,7 @@ func (t *TCP) noteConnected(r *remote, conn net.Conn, seen []byte) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r.connections++
-	switch own := encodePort(conn.LocalAddr()); {
-	case len(seen) == 0 || own == nil:
-		r.path = unknownPath
-	case string(seen) == string(own):
-		r.path = directPath
-	default:
-		r.path = proxiedPath
-	}
+	r.isDirect = len(seen) > 0 && bytes.Equal(seen, encodePort(conn.LocalAddr()))
 }
 
 func (t *TCP) noteDisconnected(r *remote) {
@@ -95,7 +78,7 @@ func (t *TCP) noteIncoming(id uint64) (ended func()) {
 
 // isSuspect reports whether every connection with a server has ended. mu is held.
 func (t *TCP) isSuspect(r *remote) bool {
-	return r.connections == 0 && t.incoming[r.id] == 0 && r.path != unknownPath && r.id != anyServer && len(r.groups) > 0 && t.ctx.Err() == nil
+	return r.connections == 0 && t.incoming[r.id] == 0 && r.isDirect && r.id != anyServer && len(r.groups) > 0 && t.ctx.Err() == nil
 }
 
 // checkSoon finds out whether a suspect server is down. mu is held.
@@ -104,32 +87,43 @@ func (t *TCP) checkSoon(r *remote) {
 		return
 	}
 	r.isChecking = true
+	t.connectToOthers(r)
 	t.start(func() {
 		for {
 			t.mu.Lock()
-			isDue, via := r.needsCheck, r.path
+			isDue := r.needsCheck
 			r.isChecking, r.needsCheck = isDue, false
 			t.mu.Unlock()
 			if !isDue {
 				return
-			} else if t.isDown(r.place, via) {
+			} else if t.isDown(r.place) {
 				t.reportDown(r)
 			}
 		}
 	})
 }
 
-// isDown probes a server. A dying process may still accept a connection, so a closed one is repeated.
-func (t *TCP) isDown(at place, via path) bool {
-	for range probesMax {
-		switch err := t.probe(at); {
-		case errors.Is(err, syscall.ECONNREFUSED):
-			return via == directPath
-		case !isClosedByPeer(err):
-			return false
+// connectToOthers prepares for an election. Followers send each other nothing until then, so they
+// would spend most of it on handshakes. mu is held.
+func (t *TCP) connectToOthers(suspect *remote) {
+	for _, r := range t.remotes {
+		for group := range r.groups {
+			if r != suspect && r.id != anyServer && suspect.groups[group] > 0 {
+				r.short.connect()
+				r.long.connect()
+				break
+			}
 		}
 	}
-	return via == proxiedPath
+}
+
+// isDown reports whether a server's address refuses connections.
+func (t *TCP) isDown(at place) bool {
+	err := t.probe(at)
+	for count := 1; count < probesMax && isClosedByPeer(err); count++ {
+		err = t.probe(at)
+	}
+	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
 func (t *TCP) probe(at place) error {
@@ -143,9 +137,6 @@ func (t *TCP) probe(at place) error {
 	}
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
 	_, err = conn.Read(make([]byte, 1))
-	if _, isSecure := conn.(*tls.Conn); isSecure {
-		return nil // the server has completed a handshake
-	}
 	return err
 }
 

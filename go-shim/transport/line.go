@@ -61,16 +61,8 @@ func (l *line) send(group uint64, request []byte, done func(reply []byte, err er
 func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	if l.closed {
-		return ErrUnreachable
-	}
-	if l.frames == nil && time.Now().Before(l.notBefore) {
-		return l.failure
-	}
-	if l.frames == nil {
-		frames := make(chan frame, queueLength)
-		l.frames = frames
-		l.transport.start(func() { l.run(frames) })
+	if err := l.open(); err != nil {
+		return err
 	}
 	if len(l.waiting) == 0 {
 		l.watch.reset()
@@ -84,6 +76,29 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 	}
 	l.waiting[l.number] = done
 	return nil
+}
+
+// open starts a connection unless there is one. mu is held.
+func (l *line) open() error {
+	if l.closed {
+		return ErrUnreachable
+	}
+	if l.frames == nil && time.Now().Before(l.notBefore) {
+		return l.failure
+	}
+	if l.frames == nil {
+		frames := make(chan frame, queueLength)
+		l.frames = frames
+		l.transport.start(func() { l.run(frames) })
+	}
+	return nil
+}
+
+// connect makes the connection before a request needs it.
+func (l *line) connect() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	_ = l.open() // that request will report the failure
 }
 
 // run makes the connection and uses it until it breaks.

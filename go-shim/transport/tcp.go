@@ -81,8 +81,8 @@ type Peer interface {
 // If replies are outstanding on a connection and nothing arrives for 10 seconds, it is closed.
 //
 // If every connection with a server has ended and its address refuses a new one, the transport calls
-// raft.Node.ReportDown, so that a dead leader is replaced without an election timeout. Through a proxy,
-// the evidence is instead that the proxy closes three new connections in a row without a reply.
+// raft.Node.ReportDown, so that a dead leader is replaced without an election timeout. It never does so for
+// a server that it reaches through a proxy.
 //
 // Incoming connections are limited to 256 that are still in their handshake, 4,096 for requests,
 // and 256 for snapshots. These limits are lowered if the connections could otherwise take more than
@@ -133,8 +133,8 @@ type remote struct {
 	// TCP.mu guards these.
 	groups                 map[uint64]int // how many Groups of each number have the address
 	connections            int            // of the lines, once the server has sent something
-	path                   path
-	isChecking, needsCheck bool // whether the server is down
+	isDirect               bool           // the latest connection had no proxy; false with a version before 0.1.3
+	isChecking, needsCheck bool           // whether the server is down
 }
 
 // longRequest is the length from which a request counts as data without being decoded.
