@@ -1110,7 +1110,7 @@ PontoonStatus pontoon_forget_leader(PontoonNode node,
 // election starts now instead of after the election timeout. It succeeds once a majority has had
 // such a report, and the server with the longest log wins.
 //
-// Report only what you have evidence for, such as a refused connection. A closed connection alone
+// Report only what you have evidence for, such as a rejected connection. A closed connection alone
 // is not evidence. A wrong report is safe, but wrong reports to a majority depose a healthy leader.
 //
 // If PontoonConfig.read_lease is set, the election starts when the leader's lease has expired. The

@@ -90,7 +90,7 @@ func (n *Node) takeResult(to, id uint64, kind core.MessageKind, reply []byte, er
 // Config.ReadLease when the leader's lease has expired. It succeeds once a majority has had the report.
 //
 // The TCP transport calls it, and a custom Transport may. Report only what you have evidence for,
-// such as a refused connection; a closed connection alone is not evidence. A wrong report is safe,
+// such as a rejected connection; a closed connection alone is not evidence. A wrong report is safe,
 // but wrong reports to a majority depose a healthy leader. ReportDown does not block.
 func (n *Node) ReportDown(id uint64) {
 	_ = n.locked(func(r *replica) error { // a stopped node has no leader

@@ -14,7 +14,7 @@ import (
 // succeeded.
 //
 // On the leader, the commands that are appended have the given order. Commands that are forwarded
-// (see Config.ForwardProposals) have no order, like those of concurrent calls.
+// (see Config.ForwardProposals) have no order, as with concurrent calls.
 func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (results []Result, errs []error) {
 	results = make([]Result, len(commands))
 	if errs = n.proposeAll(ctx, commands, results); errs != nil && n.replica.forwards {

@@ -80,7 +80,7 @@ type Peer interface {
 //
 // If replies are outstanding on a connection and nothing arrives for 10 seconds, it is closed.
 //
-// If every connection with a server has ended and its address refuses a new one, the transport calls
+// If every connection with a server has ended and its address rejects a new one, the transport calls
 // raft.Node.ReportDown, so that a dead leader is replaced without an election timeout. It never does so for
 // a server that it reaches through a proxy.
 //

@@ -22,7 +22,7 @@ impl Raft {
     /// election starts now instead of after the election timeout. It succeeds once a majority has had
     /// such a report, because the other servers reject it while they have recent contact with the leader.
     ///
-    /// Report only what you have evidence for, such as a refused connection. A wrong report is safe, but
+    /// Report only what you have evidence for, such as a rejected connection. A wrong report is safe, but
     /// wrong reports to a majority depose a healthy leader.
     ///
     /// With [`Config::read_lease`](crate::Config::read_lease), the election starts when the leader's
