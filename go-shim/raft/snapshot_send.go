@@ -30,7 +30,7 @@ const (
 type transfer struct {
 	index   uint64
 	name    string // of the file; empty in an offer, and once the follower has it
-	request []byte // the announcement
+	message []byte // the core's InstallSnapshot
 	id      uint64 // of the core's request that waits for the follower, or 0
 
 	isInstalled bool
@@ -52,7 +52,7 @@ func (n *Node) announce(to, id uint64, message []byte, sender string) {
 	var t *transfer
 	var isOffer bool
 	_ = n.locked(func(r *replica) error { // a stopped node sends nothing
-		if t = r.beginTransfer(to, id, message, sender); t != nil {
+		if t = r.beginTransfer(to, id, message); t != nil {
 			isOffer = t.name == ""
 		}
 		return nil
@@ -60,7 +60,8 @@ func (n *Node) announce(to, id uint64, message []byte, sender string) {
 	if t == nil {
 		return
 	}
-	n.transport.Send(to, clone(t.request), func(reply []byte, err error) {
+	// The sender's address may have changed since the transfer began.
+	n.transport.Send(to, envelope{true, isOffer, sender}.wrap(t.message), func(reply []byte, err error) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		r := n.replica
@@ -77,7 +78,7 @@ func (n *Node) announce(to, id uint64, message []byte, sender string) {
 }
 
 // beginTransfer returns the transfer whose request is to be sent, or nil if the term has ended.
-func (r *replica) beginTransfer(to, id uint64, message []byte, sender string) *transfer {
+func (r *replica) beginTransfer(to, id uint64, message []byte) *transfer {
 	s := &r.snapshots
 	info, _ := core.Describe(message) // the core wrote it
 	if r.refresh(); r.state.Role != core.Leader || r.state.Term != info.Term {
@@ -92,7 +93,7 @@ func (r *replica) beginTransfer(to, id uint64, message []byte, sender string) *t
 	if t == nil || t.name == "" || t.name == name || t.sent.Load() == 0 && name != "" {
 		previous := t
 		t = &transfer{
-			index: info.Index, name: name, request: envelope{true, name == "", sender}.wrap(message), sent: new(atomic.Uint64),
+			index: info.Index, name: name, message: message, sent: new(atomic.Uint64),
 			logBytes: r.state.LogBytes, appended: r.proposals.backlog.total, goal: math.MaxUint64,
 		}
 		if other := s.transferOf(name); other != nil {
