@@ -32,7 +32,18 @@ func (s *Server) Remove(ctx context.Context, address string) error {
 }
 
 // change is the leader's side of a join or a removal.
-func (s *Server) change(ctx context.Context, req request) error {
+func (s *Server) change(ctx context.Context, req request) (err error) {
+	if req.Join != 0 {
+		// The caller may be this server's own membership goroutine, and a leader that is removed never ends a Read.
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(ctx, s.timeouts.change)
+		defer cancel()
+		defer func() {
+			if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, context.DeadlineExceeded) {
+				err = fmt.Errorf("%w. If that lasts, check the members' health and the network between them", err)
+			}
+		}()
+	}
 	if s.State().Role != raft.Leader {
 		return fmt.Errorf("%w: %s", raft.ErrNotLeader, s.config.Address)
 	}
