@@ -31,6 +31,7 @@ type directory struct {
 	cluster   *cluster // nil until it belongs to one
 	isFounder bool     // it was recovered or restored
 	isDamaged bool     // the operator has deleted some of its files
+	isImage   bool     // it was rolled back, and has not caught up since
 	isStale   bool     // it was replaced and is mounted again, and has not caught up since
 
 	mu          sync.Mutex

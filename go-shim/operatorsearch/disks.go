@@ -97,6 +97,7 @@ func (w *world) rollBack(s step) {
 			w.crash(h)
 			w.noteRollback(h)
 			w.mount(h, h.image.copy(true))
+			h.dir.isImage = true
 			w.start(h)
 		}
 	}

@@ -258,7 +258,7 @@ func (w *world) observe(c *cluster, write string) {
 		c.serving = append(c.serving, s.id)
 		here := placement{s.host.number, s.dir}
 		if (c.members[at].Address == s.host.address() || before[s.id] == here) && !slices.Contains(s.node.Identity().Untrusted, s.id) {
-			c.good[s.id], s.dir.isStale = here, false
+			c.good[s.id], s.dir.isStale, s.dir.isImage = here, false, false
 		}
 	}
 	w.endRollbacks(c)

@@ -71,9 +71,9 @@ func (w *world) endRollbacks(c *cluster) {
 			return
 		}
 	}
-	// A server that is not a member in this history can be one in the other.
+	// A server that is not a member in this history can be one in the other, or in its image.
 	for _, h := range w.hosts {
-		if h.dir != nil && h.dir.cluster == c && len(missing(h.dir.appliedWrites(), agreed)) > 0 {
+		if h.dir != nil && h.dir.cluster == c && (h.dir.isImage || len(missing(h.dir.appliedWrites(), agreed)) > 0) {
 			return
 		}
 	}

@@ -43,6 +43,8 @@ var regressions = map[string]string{
 	"Bootstrap lists differ in a role":             "2 commit-index files 59; demote 3 2 1 17; roll-back 0 1 1 0; wipe 0 7 9 10; wipe 5 0 9 0",
 	"Bootstrap lists differ after a move":          "2 commit-index bytes 8; move 2 2 8 0; demote 3 2 1 17; roll-back 0 1 1 0; wipe 0 7 9 10; wipe 5 0 9 0",
 	"voters need a snapshot from a moved leader":   "5 commit-index durable 8; break-disk 0 4 14 6; isolate 4 2 1 0; forward 6 4 8 0; crash 0 3 8 0; move 0 7 10 10; demote 6 1 8 0; remove 4 1 10 0; roll-back 6 1 12 0",
+	"leader moves during a transfer":               "4 commit-index durable 62; write 2 0 6 8; join 3 1 7 0; forward 3 0 1 10; join 7 7 15 1; wipe 0 1 4 10; move 2 0 4 0",
+	"removed server is rolled back":                "2 commit-index bytes 61; image 7 4 6 0; snapshot 2 2 1 45; wipe 7 1 6 0; remove 4 7 11 0; forward 1 6 0 17; isolate 2 7 13 0; roll-back 6 6 8 0; remove 4 1 12 0; wipe 0 3 11 0; remove 4 0 5 0; isolate 7 1 13 0; repair 6 6 9 0; join 1 4 2 0; snapshot 0 3 10 3",
 	"copy adds a server after its Join failed":     addAfterFailedJoin,
 	"copy adds a server during its Join":           "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 600; add 3 0 0 0",
 }
