@@ -38,7 +38,7 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 		info.LastTerm = stored.Entries[count-1].Term
 	}
 	info.Address = lastMember(&stored, info.ID).Address
-	if end, _ := stored.latestRecovery(); end > 0 && info.Address == "" {
+	if end, recovered := stored.latestRecovery(); end > 0 && info.Address == "" && recovered == info.ID && !stored.hasFollowed(end, info.ID) {
 		info.AwaitsAddress = !slices.ContainsFunc(stored.Entries[end:], func(entry LogEntry) bool {
 			_, isChange := membershipChange(&entry)
 			return isChange
@@ -54,6 +54,12 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 	identity, err := machine.Identity()
 	info.Cluster = identity.Cluster
 	return info, err
+}
+
+// hasFollowed reports whether server id is in another leader's term, after the recovery that ends the
+// first count entries. It has then received them, as an empty server that reuses the recovered server's ID.
+func (s *Stored) hasFollowed(count int, id uint64) bool {
+	return s.Term > s.Entries[count-1].Term && !(s.HasVote && s.VotedFor == id)
 }
 
 // lastMembers returns the members' addresses and the voters after the last entry, given the snapshot's voters.

@@ -25,7 +25,7 @@ type StorageInfo struct {
 	// ID and Cluster are 0, and Address is "", if they are unknown.
 	ID, Cluster uint64
 	Address     string
-	// AwaitsAddress is true if the latest membership change is a recovery without an address.
+	// AwaitsAddress is true if the latest membership change is this server's own recovery, without an address.
 	AwaitsAddress       bool
 	LastIndex, LastTerm uint64
 	// Addresses has the members' addresses after the last entry, which may be uncommitted.
