@@ -4,6 +4,8 @@ package cluster_test
 
 import (
 	"bytes"
+	"context"
+	"net"
 	"os"
 	"path/filepath"
 	"strings"
@@ -11,7 +13,9 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/dialer"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/transport"
 )
 
 // expectSilence fails the test if one of the hosts has sent anything to one of the others.
@@ -75,6 +79,52 @@ func TestCloneWithTheSameAddressTakesNoPart(t *testing.T) {
 		s.edit = func(c *cluster.Config) { c.Listen = ":7001" }
 		s.start("ac")
 		s.settle("abc")
+	})
+}
+
+// A line in /etc/hosts, or a container runtime, can resolve a machine's own name to the machine itself.
+func TestCloneThatResolvesItsNameToItselfTakesNoPart(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		s.crash("abc")
+		s.copyDir("c", "x")
+		s.edit = func(c *cluster.Config) {
+			configure := c.Configure
+			c.Address, c.Listen = address("c"), ":7001"
+			c.Configure = func(node *raft.Config, options *transport.Options) {
+				configure(node, options)
+				listener := options.Listener.(dialer.Listener)
+				options.Listener = dialer.Listener{Listener: listener, Dial: func(ctx context.Context, network, to string) (net.Conn, error) {
+					return listener.Dial(ctx, network, strings.Replace(to, address("c"), address("x"), 1))
+				}}
+			}
+		}
+		s.start("x")
+		s.edit = func(c *cluster.Config) { c.Listen = ":7001" }
+		s.start("b")
+		for range 100 {
+			if time.Sleep(100 * time.Millisecond); s.servers["b"].State().HasLeader {
+				s.Fatal("the clone has taken part in an election")
+			}
+		}
+		s.is(s.servers["x"].Health(), raft.ErrNoLeader, "leads to this machine")
+		s.crash("b")
+		s.start("abc")
+		s.settle("abc")
+	})
+}
+
+// No member contacts a removed server by itself.
+func TestRemovedServerOnAllInterfacesLearnsOfItsRemoval(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.edit = func(c *cluster.Config) { c.Listen = ":7001" }
+		s.create("abc")
+		s.crash("c")
+		s.must(s.servers["a"].Remove(s.ctx(), address("c")))
+		time.Sleep(5 * time.Second)
+		s.start("c")
+		time.Sleep(5 * time.Second)
+		s.is(s.servers["c"].Health(), cluster.ErrRemoved, "start it empty")
 	})
 }
 

@@ -21,7 +21,8 @@ var localPort = regexp.MustCompile(`\S+->`)
 
 // Health is like raft.Node.Health, and also covers the server's membership. It reports
 // raft.ErrNotAdmitted, with the reason, until a server that started empty has joined and votes. It
-// reports ErrRemoved once a removed server has learned of its removal from the leader.
+// reports ErrRemoved once a removed server has learned of its removal from the leader. An only member
+// warns with raft.ErrForeignCluster while a listed peer belongs to another cluster.
 func (s *Server) Health() error {
 	s.mu.Lock()
 	finding := s.finding
@@ -40,7 +41,7 @@ func (s *Server) Health() error {
 			return waiting
 		}
 		return errors.Join(waiting, health)
-	case finding != nil && errors.Is(health, raft.ErrNoLeader):
+	case errors.Is(finding, raft.ErrForeignCluster), finding != nil && errors.Is(health, raft.ErrNoLeader):
 		return errors.Join(finding, health)
 	}
 	return health
@@ -71,7 +72,11 @@ func (s *Server) keepMembership() {
 		}
 		if text := localPort.ReplaceAllString(finding.Error(), ""); isRemoved || text != logged && time.Since(loggedAt) >= logInterval {
 			logged, loggedAt = text, time.Now()
-			s.nodeConfig.Logger.Warn("cluster: this server has no place in a serving cluster", "reason", finding)
+			message := "cluster: this server has no place in a serving cluster"
+			if errors.Is(finding, raft.ErrForeignCluster) {
+				message = "cluster: the peers form more than one cluster"
+			}
+			s.nodeConfig.Logger.Warn(message, "reason", finding)
 		}
 		if isRemoved {
 			return
@@ -83,11 +88,12 @@ func (s *Server) keepMembership() {
 //
 //	state                                   action
 //	leader                                  invites the silent members
+//	only member                             asks the peers whether they belong to another cluster
 //	no leader                               invites all members, and asks them and the peers for the leader
 //	no leader, or not recorded as it runs   asks the leader for a place; a removed server learns so
 func (s *Server) round() error {
 	if !s.network.isOpen.Load() && s.Stats().Received == 0 {
-		s.call(s.ctx, s.config.Address, request{})
+		s.proveAddress()
 	} else {
 		s.network.isOpen.Store(true)
 	}
@@ -100,11 +106,13 @@ func (s *Server) round() error {
 	here := s.membersAt(s.config.Address)
 	isRecorded := len(here) == 1 && here[0].ID == own.ID && here[0].Address == s.config.memberAddress() && !s.awaitsVote(here[0])
 	switch {
-	case isRecorded && (own.Leader != "" || len(members) == 1):
+	case isRecorded && len(members) == 1:
+		return s.findOtherClusters(own.Cluster)
+	case isRecorded && own.Leader != "":
 		return nil
 	case !s.network.isOpen.Load() && len(members) > 1:
-		return fmt.Errorf("%w: check that %s leads to this machine", errUnreached, s.config.Address)
-	case len(members) == 1 && len(here) == 1 && own.Leader == "": // it is about to elect itself
+		return fmt.Errorf("%w: start the other members, or check that %s leads to this machine", errUnreached, s.config.Address)
+	case len(members) == 1 && len(here) == 1 && here[0].ID == own.ID && own.Leader == "": // it is about to elect itself
 		return nil
 	}
 	leader := own
@@ -121,6 +129,33 @@ func (s *Server) round() error {
 		return fmt.Errorf("joining through the leader: %v", err)
 	}
 	return nil
+}
+
+// proveAddress asks for a request to this server's address, which opens its network.
+func (s *Server) proveAddress() {
+	if s.trustsOwnRequest {
+		s.call(s.ctx, s.config.Address, request{})
+		return
+	}
+	members, _ := s.Members()
+	addresses := slices.Clone(s.config.Peers)
+	for _, m := range members {
+		addresses = append(addresses, raftAddress(m.Address))
+	}
+	s.callAll(s.ctx, s.others(addresses), request{CallBack: true, Cluster: s.Identity().Cluster})
+}
+
+// findOtherClusters returns a warning if listed peers belong to other clusters. That happens if every
+// server is restored or recovered, and no Raft message would reveal it.
+func (s *Server) findOtherClusters(own uint64) error {
+	foreign := slices.DeleteFunc(s.callAll(s.ctx, s.others(s.config.Peers), request{}), func(st status) bool {
+		return st.err != nil || st.IsEmpty || st.Cluster == 0 || st.Cluster == own
+	})
+	if own == 0 || len(foreign) == 0 {
+		return nil
+	}
+	return fmt.Errorf("%w: this server is the only member of cluster %016x, but %s: choose the one cluster that clients must use, "+
+		"move the other servers' directories aside and start them empty. For separate clusters, correct the peers", raft.ErrForeignCluster, own, describe(foreign))
 }
 
 // silentMembers returns the addresses of the members that this server is responsible for inviting.

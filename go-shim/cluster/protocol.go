@@ -26,7 +26,9 @@ const (
 
 // request is sent as JSON. Every request asks for the receiver's status, and has at most one other purpose.
 type request struct {
-	To string // the address that the sender has dialed
+	From, To string // the sender's address, and the one that it has dialed
+	// CallBack asks a server of Cluster to send a request to From.
+	CallBack bool `json:",omitempty"`
 	// Inviter is the address of a sender that belongs to a cluster or is creating one.
 	Inviter string `json:",omitempty"`
 	// Join asks the leader of Cluster to give a place to the server with this ID and MemberAddress.
@@ -107,7 +109,7 @@ func (s *Server) call(ctx context.Context, address string, req request) status {
 	group, replies := s.tcp.Group(controlGroup), make(chan status, 1)
 	group.SetAddress(anyServer, address)
 	defer group.SetAddress(anyServer, "")
-	req.To = address
+	req.From, req.To = s.config.Address, address
 	encoded, _ := json.Marshal(req) // it has only strings and numbers
 	group.Send(anyServer, encoded, func(reply []byte, err error) {
 		st := status{at: address, err: err}
@@ -161,13 +163,16 @@ func (h handler) Handle(encoded []byte) ([]byte, error) {
 		return nil, err
 	}
 	s := h.s
-	if req.To == s.config.Address {
+	if req.To == s.config.Address && (req.From != req.To || s.trustsOwnRequest) {
 		s.network.isOpen.Store(true)
 	}
 	if h.isStarting {
 		return nil, errors.New("the server is starting")
 	}
 	st := s.status(req.Inviter)
+	if req.CallBack && req.Cluster != 0 && req.Cluster == st.Cluster && checkAddress(req.From) == nil {
+		s.call(s.ctx, req.From, request{})
+	}
 	if req.Join != 0 || req.Remove != 0 {
 		ctx, cancel := context.WithTimeout(s.ctx, s.timeouts.change)
 		defer cancel()

@@ -3,7 +3,9 @@
 package cluster_test
 
 import (
+	"bytes"
 	"testing"
+	"time"
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/internal/core"
@@ -64,4 +66,28 @@ func TestJoinerOfARecoveredClusterStartsNoClusterOfItsOwn(t *testing.T) {
 			s.settle("a")
 		})
 	}
+}
+
+func TestServersThatWereEachRestoredWarn(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		var backup bytes.Buffer
+		_, err := s.servers["a"].Backup(s.ctx(), &backup)
+		s.must(err)
+		s.crash("abc")
+		s.wipe("abc")
+		for _, host := range hosts("abc") {
+			_, err := cluster.Restore(s.dir(host), address(host), bytes.NewReader(backup.Bytes()))
+			s.must(err)
+		}
+		s.start("abc")
+		time.Sleep(5 * time.Second)
+		for host, other := range map[string]string{"a": "b", "b": "c", "c": "a"} {
+			s.is(s.servers[host].Health(), raft.ErrForeignCluster, address(other)+" belongs to cluster")
+		}
+		s.crash("bc")
+		s.wipe("bc")
+		s.start("bc")
+		s.settle("abc")
+	})
 }

@@ -42,6 +42,9 @@ type Server struct {
 	disk         *storage.Disk
 	tcp          *transport.TCP
 	network      network
+	// trustsOwnRequest is true if the server may have no other that could prove its address. Its own
+	// request proves less, because a copy of a machine may resolve the original's name to itself.
+	trustsOwnRequest bool
 
 	ctx       context.Context // ends with Shutdown
 	cancel    context.CancelFunc
@@ -72,6 +75,7 @@ func Open(config Config, fsm raft.Saver) (*Server, error) {
 	}
 	config.Peers, nodeConfig.ID, options.ID = slices.Clone(config.Peers), info.ID, info.ID
 	s := &Server{config: config, nodeConfig: nodeConfig, timeouts: newTimeouts(&nodeConfig), closed: make(chan struct{})}
+	s.trustsOwnRequest = info.IsEmpty || info.IsOnlyVoter
 	if s.tcp, err = transport.Listen(options); err != nil {
 		return nil, err
 	}
