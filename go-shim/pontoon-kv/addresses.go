@@ -22,7 +22,7 @@ import (
 // network is the transport of a server without -peers. It uses only the servers' part of a member's address.
 type network struct {
 	*transport.Group
-	moved sync.Map // from a raft.Member with an outdated address to its new address, or to ""
+	moved sync.Map // from a stored raft.Member to the address to use for it, or to ""
 	// only, if set, has the members that this server may contact and show. It is set from a start at a
 	// new address until there is a leader, because the directory may be a copy of a running member's.
 	only atomic.Pointer[[]raft.Member]
@@ -68,16 +68,23 @@ func differing(members, others []raft.Member) []raft.Member {
 // moveFile lists the outdated addresses until the log has the new ones, so that a restart does not use them.
 func (o *options) moveFile() string { return filepath.Join(string(o.data), "moved") }
 
+// move is what a server that starts at a new address has to follow up.
+type move struct {
+	outdated []raft.Member // the stored members whose addresses are not used
+	blocked  []raft.Member // the other members that are not contacted, because this directory may be a copy
+	vacated  []raft.Member // the moved members at their old addresses, where an original would run
+}
+
 // planMove lets a cluster meet again at the addresses of -bootstrap. It runs before the node, which
-// would contact the stored addresses, and returns the members whose addresses are outdated.
-func (o *options) planMove(log raft.Storage, link *network) (outdated []raft.Member, err error) {
+// would contact the stored addresses.
+func (o *options) planMove(log raft.Storage, link *network) (plan move, err error) {
 	before, _ := os.ReadFile(o.moveFile()) // it is usually missing
 	if len(o.members) == 0 && len(before) == 0 {
-		return nil, nil
+		return plan, nil
 	}
 	info, err := o.data.Describe(log)
 	if err != nil {
-		return nil, nil // raft.New reports it
+		return plan, nil // raft.New reports it
 	}
 	var stored []raft.Member
 	for id, pair := range info.Addresses {
@@ -95,22 +102,44 @@ func (o *options) planMove(log raft.Storage, link *network) (outdated []raft.Mem
 			continue
 		} else if isListed {
 			fmt.Printf("server %d has moved to %s\n", old.ID, listed.Address)
-		} else { // if this cluster is a copy, that member belongs to the original
-			slog.Warn("pontoon-kv: the cluster has moved, and does not contact a member that -bootstrap lacks: add it to the list, or remove it", "server", old.ID)
 		}
 		link.moved.Store(old, listed.Address)
-		outdated, lines = append(outdated, old), append(lines, line)
+		plan.outdated, lines = append(plan.outdated, old), append(lines, line)
 	}
-	if len(outdated) == 0 && len(changed) > 0 {
+	plan.vacated = o.vacated(stored, lines)
+	if slices.Contains(lines, copyMark) {
+		slog.Warn(copyWarning, "file", o.moveFile())
+	} else {
+		plan.blocked = slices.DeleteFunc(stored, func(m raft.Member) bool { return m.ID == o.id || link.current(m.ID, m.Address) != "" })
+	}
+	if len(plan.outdated) == 0 && len(changed) > 0 {
 		slog.Warn("pontoon-kv: ignoring the addresses in -bootstrap that differ from the stored ones. To move a cluster, at least half of "+
 			"the members must have new addresses, and this server's entry must equal its -address", "ignored", changed, "address", o.address)
 	}
 	if !isMove {
-		return outdated, nil
+		return plan, nil
 	}
+	return plan, o.writeMoveFile(lines)
+}
+
+func (o *options) writeMoveFile(lines []string) error {
 	slices.Sort(lines)
-	err = os.WriteFile(o.moveFile(), []byte(strings.Join(slices.Compact(lines), "\n")+"\n"), 0o600)
-	return outdated, errors.Join(err, datadir.Sync(o.moveFile()), datadir.Sync(string(o.data)))
+	err := os.WriteFile(o.moveFile(), []byte(strings.Join(slices.Compact(lines), "\n")+"\n"), 0o600)
+	return errors.Join(err, datadir.Sync(o.moveFile()), datadir.Sync(string(o.data)))
+}
+
+// vacated returns this server and the listed members of a move at their old addresses. Only the lines
+// of the move file have those once the log has the new ones.
+func (o *options) vacated(stored []raft.Member, lines []string) []raft.Member {
+	own, _ := findMember(stored, o.id)
+	known := []raft.Member{own}
+	for _, line := range lines {
+		var m raft.Member
+		if _, err := fmt.Sscanf(line, "%d=%s", &m.ID, &m.Address); err == nil && !slices.Contains(known, m) {
+			known = append(known, m)
+		}
+	}
+	return differing(known, append([]raft.Member{{ID: o.id, Address: o.address}}, o.members...))
 }
 
 // followMove stores the new addresses when this server leads, its own last.
@@ -124,6 +153,7 @@ func (s *server) followMove(o *options, outdated []raft.Member) {
 			s.link.SetAddress(m.ID, m.Address)
 		}
 	}
+	outdated = slices.Clone(outdated)
 	if own, ok := findMember(outdated, o.id); ok {
 		outdated = append(slices.DeleteFunc(outdated, func(m raft.Member) bool { return m == own }), own)
 	}
@@ -134,13 +164,14 @@ func (s *server) followMove(o *options, outdated []raft.Member) {
 		}
 		outdated = slices.DeleteFunc(outdated, func(old raft.Member) bool {
 			now := s.member(old.ID)
-			if now.Address != old.Address {
+			next := s.link.current(old.ID, old.Address)
+			if now.Address != old.Address || next == old.Address {
 				s.link.moved.Delete(old)
 				return true
 			}
 			ctx, cancel := context.WithTimeout(context.Background(), timeout)
 			defer cancel()
-			if next := s.link.current(old.ID, old.Address); next != "" {
+			if next != "" {
 				s.node.AddServer(ctx, raft.Member{ID: old.ID, Address: next, Learner: now.Learner}) // it fails unless this server leads
 			}
 			return false

@@ -27,7 +27,7 @@ func (o *options) openWithID(a access) (*server, error) {
 	}
 	db, log, link := newDatabase(), disk.Group(datadir.Group), &network{Group: tcp.Group(datadir.Group)}
 	o.preferJoin(log, a)
-	outdated, err := o.planMove(log, link)
+	plan, err := o.planMove(log, link)
 	if err != nil {
 		return nil, err
 	}
@@ -41,7 +41,8 @@ func (o *options) openWithID(a access) (*server, error) {
 	if o.join == "" {
 		s.joinFailure.set(o.otherCluster)
 	}
-	go s.followMove(o, outdated)
+	go s.followMove(o, plan.outdated)
+	go s.unblockMembers(o, plan)
 	go func() {
 		if err := s.takePlace(o); err != nil {
 			s.failed <- err

@@ -22,8 +22,8 @@ func (c *cluster) copyOf(original *process) *process {
 	return p
 }
 
-// Two of three directories are copied. The original's third server then runs alone, and a request from
-// the copy would make it a follower of the copy's leader.
+// Two of three directories are copied, and start beside their originals. The original's third server
+// then runs alone, and a request from the copy would make it a follower of the copy's leader.
 func TestMovedCopyNeitherNamesNorContactsItsOriginal(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)
@@ -32,9 +32,15 @@ func TestMovedCopyNeitherNamesNorContactsItsOriginal(t *testing.T) {
 	c.settleAll(originals)
 	killAll(originals)
 	copies := []*process{c.copyOf(c.all[0]), c.copyOf(c.all[1])}
+	list := fmt.Sprintf("1=%s 2=%s", copies[0].address(), copies[1].address())
+	for i, p := range copies {
+		c.start(originals[i])
+		c.start(p, "-bootstrap", list)
+		c.until("the copy has noticed its original", func() bool { return strings.Contains(c.output(p), "this directory is a copy") })
+		killAll([]*process{p, originals[i]})
+	}
 	logged := len(c.output(third))
 	c.start(third)
-	list := fmt.Sprintf("1=%s 2=%s", copies[0].address(), copies[1].address())
 	for _, list := range []string{list, list + " 3=" + address.Join(free(t), free(t))} {
 		for _, p := range copies {
 			c.start(p, "-bootstrap", list)
@@ -54,8 +60,49 @@ func TestMovedCopyNeitherNamesNorContactsItsOriginal(t *testing.T) {
 		})
 		killAll(copies)
 	}
+	if output := c.output(copies[0]); strings.Count(output, "this directory is a copy") != 3 {
+		t.Errorf("the copy has not remembered its original at every start:\n%s", output)
+	}
 	if output := c.output(third)[logged:]; strings.Contains(output, "following a new leader") {
 		t.Errorf("the original has followed the copy:\n%s", output)
+	}
+}
+
+// The listed servers move, and -bootstrap lacks the one that has joined. One listed server needs its
+// vote, and two do not.
+func TestMovedClusterKeepsAMemberThatHasJoined(t *testing.T) {
+	t.Parallel()
+	for _, size := range []int{1, 2} {
+		t.Run(fmt.Sprint(size), func(t *testing.T) {
+			t.Parallel()
+			c := newCluster(t, size)
+			listed, joined := c.all[:size], c.add(os.Args[0])
+			joined.join(listed[0])
+			c.start(joined)
+			c.expect(listed[0], "SET paid yes", "+OK")
+			c.settleAll(c.all)
+			killAll(listed)
+			var list []string
+			for _, p := range listed {
+				p.proxy.listener.Close()
+				p.listen, p.clients = free(t), free(t)
+				p.proxy = newProxy(t, p.listen)
+				list = append(list, fmt.Sprintf("%d=%s", p.id, p.address()))
+			}
+			for _, p := range listed {
+				p.flags = []string{"-bootstrap", strings.Join(list, " "), "-address", p.address()}
+				c.start(p)
+			}
+			for _, p := range listed {
+				c.expect(joined, "CLUSTER NODES", p.clients+"@")
+				c.expect(p, "CLUSTER NODES", joined.clients+"@")
+				c.until("the move is complete", func() bool {
+					_, err := os.Stat(filepath.Join(p.folder, "moved"))
+					return os.IsNotExist(err)
+				})
+			}
+			c.settled(joined)
+		})
 	}
 }
 

@@ -1,0 +1,92 @@
+package main
+
+import (
+	"errors"
+	"fmt"
+	"log/slog"
+	"net"
+	"os"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/raft"
+)
+
+const (
+	// copyMark is the line of the move file that says that the original has been seen running.
+	copyMark    = "copy"
+	copyWarning = "pontoon-kv: this directory is a copy, so the server contacts only the members in -bootstrap: list the others, or recover the copy"
+	// unblockInterval is the time between two checks for an original. A blocked member must run for that
+	// long, so that an original whose servers are starting together is not taken for a moved cluster.
+	unblockInterval = 2 * time.Second
+)
+
+// unblockMembers tells a moved cluster from a copy. After a move, the members that -bootstrap lacks
+// still run and the moved servers have left their old addresses, so this server contacts those members.
+// In a copy they belong to the original.
+func (s *server) unblockMembers(o *options, plan move) {
+	var running []raft.Member
+	for blocked := plan.blocked; len(blocked) > 0 && s.node.Err() == nil; time.Sleep(unblockInterval) {
+		mayBeCopy := false
+		for _, old := range plan.vacated {
+			stillRuns, runsTwice := s.findOriginal(o, old)
+			if runsTwice {
+				o.markCopy()
+				slog.Warn(copyWarning, "original", old.Address)
+				return
+			}
+			mayBeCopy = mayBeCopy || stillRuns
+		}
+		blocked = slices.DeleteFunc(blocked, func(m raft.Member) bool {
+			if s.link.current(m.ID, m.Address) != "" { // a leader has contacted this server, or the member has changed
+				return true
+			} else if mayBeCopy || !slices.Contains(running, m) {
+				return false
+			}
+			slog.Info("pontoon-kv: contacting a member at its stored address, because no original of this cluster runs", "server", m.ID)
+			s.link.moved.Store(m, m.Address)
+			s.link.SetAddress(m.ID, m.Address)
+			return true
+		})
+		running = slices.DeleteFunc(slices.Clone(blocked), func(m raft.Member) bool { return mayBeCopy || !isListening(address.Servers(m.Address)) })
+	}
+}
+
+// findOriginal reports whether a member still runs at its old address, and whether another process
+// runs at its new one too.
+func (s *server) findOriginal(o *options, old raft.Member) (stillRuns, runsTwice bool) {
+	if listed, _ := findMember(o.members, old.ID); old.ID != o.id {
+		stillRuns = s.checkNotRunning(old, address.Clients(listed.Address)) != nil
+		return stillRuns, stillRuns && isListening(address.Clients(listed.Address))
+	}
+	at := address.Clients(old.Address)
+	if found, err := s.probe(at, s.access.tls); err != nil || found.is(old.ID, s.node.Identity().Cluster) != nil {
+		return false, false
+	}
+	info, err := callOnce(at, s.access, probeTimeout, "INFO")
+	hasOtherPassword := errors.As(err, new(redis.Error))
+	stillRuns = hasOtherPassword || strings.Contains(info, fmt.Sprintf("pontoon_id:%d\r", old.ID)) && !strings.Contains(info, runID)
+	return stillRuns, stillRuns
+}
+
+func isListening(at string) bool {
+	conn, err := net.DialTimeout("tcp", at, probeTimeout)
+	if err == nil {
+		conn.Close()
+	}
+	return err == nil
+}
+
+// markCopy keeps the members blocked after a restart, when the original may be down.
+func (o *options) markCopy() {
+	lines, err := os.ReadFile(o.moveFile())
+	if err == nil {
+		err = o.writeMoveFile(append(strings.Fields(string(lines)), copyMark))
+	}
+	if err != nil && !errors.Is(err, os.ErrNotExist) { // a server that moves alone has no such file
+		slog.Warn("pontoon-kv: cannot record that this directory is a copy", "reason", err)
+	}
+}
