@@ -159,8 +159,8 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 		return err
 	case hello.to != t.options.ID && (hello.to != anyServer || t.options.Host == ""):
 		return fmt.Errorf("%w %d, and this is server %d", errOtherServer, hello.to, t.options.ID)
-	case secure != nil && t.options.Host == "":
-		if err := verifyClient(secure, hello.from); err != nil {
+	case secure != nil:
+		if err := t.verifyClient(secure, hello.from); err != nil {
 			return err
 		}
 	}

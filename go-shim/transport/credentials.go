@@ -25,13 +25,16 @@ const (
 // credentials are a server's TLS configuration. They are replaced as a whole.
 type credentials struct {
 	config *tls.Config
+	// namesID is true if the certificate is for a server ID.
+	namesID bool
 	// expiry is when the certificate or its authority expires. It is zero if a hook of the
 	// configuration chooses the certificate.
 	expiry time.Time
 	// invalid is why the configuration's own authorities rejected the certificate when it was loaded.
 	invalid error
 	// previous has the authorities that were trusted before a reload and that reject the new certificate.
-	// The other servers probably still use those. The first handshake with these credentials clears it.
+	// The other servers probably still use those. The first accepted handshake clears it. A dialed one
+	// proves nothing, because in TLS 1.3 it ends before the server has checked the client's certificate.
 	previous atomic.Pointer[x509.CertPool]
 }
 
@@ -53,7 +56,7 @@ func (o *Options) newCredentials(config *tls.Config) (*credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: TLS has no certificate of %s: %w", ErrOptions, o.name(), err)
 	}
-	c := &credentials{config: config}
+	c := &credentials{config: config, namesID: namesID(chain[0])}
 	if config.GetClientCertificate == nil {
 		c.expiry, c.invalid = chainExpiry(chain, config.RootCAs)
 	}

@@ -241,3 +241,24 @@ func TestCertificateOfANewAuthorityIsAWarningUntilItIsUsed(t *testing.T) {
 		}
 	})
 }
+
+// In TLS 1.3 a client's handshake ends before the server has checked the client's certificate.
+func TestNewAuthorityStaysAWarningWhileAPeerRejectsIt(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		old, l := must(NewAuthority("old")), &link{}
+		listenOn(t, l, Options{ID: 2, TLSDir: issue(old, t.TempDir(), 2)}).Group(1).Serve(handlerFunc(echo))
+		dir := issue(old, t.TempDir(), 1)
+		one, trusted := listenOn(t, &link{}, Options{ID: 1, TLSDir: dir}), filepath.Join(dir, "authority.crt")
+		synctest.Wait()
+		before := must(os.ReadFile(trusted))
+		issue(must(NewAuthority("next")), dir, 1)
+		os.WriteFile(trusted, append(before, must(os.ReadFile(trusted))...), 0o600)
+		time.Sleep(2 * reloadInterval)
+		if reaches(one, l) {
+			t.Fatal("the peer accepts an authority that it does not have")
+		}
+		if _, err := one.checkCertificate(); err != errNewAuthority {
+			t.Errorf("after a rejected handshake: %v", err)
+		}
+	})
+}

@@ -34,7 +34,9 @@ func TestCertificateMustNameTheDialedHost(t *testing.T) {
 				t.Cleanup(func() { tcp.Close(); time.Sleep(time.Minute) })
 				return tcp
 			}
-			start(2, authorities[c.authority], c.name, c.dialed).Group(1).Serve(handlerFunc(echo))
+			server := start(2, authorities[c.authority], c.name, c.dialed).Group(1)
+			server.Serve(handlerFunc(echo))
+			server.SetAddress(1, "a:1")
 			group := start(1, authorities["ours"], "a", "a").Group(1)
 			for _, id := range []uint64{2, anyServer} {
 				failed := make(chan error, 1)
@@ -43,6 +45,37 @@ func TestCertificateMustNameTheDialedHost(t *testing.T) {
 				if err := <-failed; (err == nil) != (c.wantedInReason == "") || err != nil && !strings.Contains(err.Error(), c.wantedInReason) {
 					t.Errorf("server %d with a certificate for %s at %s: got %v, want %q", id, c.name, c.dialed, err, c.wantedInReason)
 				}
+			}
+		})
+	}
+}
+
+// Server b has an address for host a, and none for any other host.
+func TestServerWithAnIDCertificateAcceptsOnlyServers(t *testing.T) {
+	for _, c := range []struct {
+		own, client string
+		isAccepted  bool
+	}{
+		{ServerName(2), ServerName(7), true},
+		{ServerName(2), "a", true},
+		{ServerName(2), "laptop", false},
+		{"b", ServerName(7), true},
+		{"b", "laptop", true},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			a, network := must(NewAuthority("test")), simnet.New(func(_, _ string) simnet.Link { return simnet.Link{} })
+			start := func(id uint64, name, at string) *Group {
+				dir := t.TempDir()
+				tcp := must(Listen(Options{ID: id, Host: name, TLSDir: must(dir, a.WriteHost(dir, name)), Listener: must(network.Listen(at))}))
+				t.Cleanup(func() { tcp.Close(); time.Sleep(time.Minute) })
+				return tcp.Group(1)
+			}
+			server, client := start(2, c.own, "b:1"), start(1, c.client, "a:1")
+			server.Serve(handlerFunc(echo))
+			server.SetAddress(1, "a:1")
+			client.SetAddress(2, "b:1")
+			if err := (<-sendTo2(client, []byte("x"))).err; (err == nil) != c.isAccepted {
+				t.Errorf("%+v: got %v", c, err)
 			}
 		})
 	}

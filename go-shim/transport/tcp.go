@@ -48,8 +48,9 @@ type Options struct {
 	//
 	// A certificate must then be valid for its server's host instead of ServerName(ID), and every
 	// holder of a certificate of the authority may connect. A certificate for any server ID counts as
-	// valid for every host, so that existing certificates stay in use. Requests to server 0 go to
-	// whichever server is at the address.
+	// valid for every host, so that existing certificates stay in use. While this server's own is such
+	// a certificate, a client needs one too, or one for a host that was given to Group.SetAddress.
+	// Requests to server 0 go to whichever server is at the address.
 	Host string
 }
 
@@ -261,7 +262,6 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 			return nil, fmt.Errorf("transport: %v: %w", at, err)
 		}
 		conn = secure
-		own.previous.Store(nil)
 	}
 	hello.from, hello.to = t.options.ID, at.id
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))

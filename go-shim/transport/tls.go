@@ -32,11 +32,15 @@ func serverConfig(base *tls.Config) *tls.Config {
 	return config
 }
 
-// verifyClient checks that an accepted connection has the certificate of server id.
-func verifyClient(conn *tls.Conn, id uint64) error {
+// verifyClient checks that an accepted connection has the certificate of server id, or one that
+// Options.Host admits.
+func (t *TCP) verifyClient(conn *tls.Conn, id uint64) error {
 	chains := conn.ConnectionState().VerifiedChains
 	if len(chains) == 0 {
 		return errors.New("it has no verified certificate")
+	}
+	if t.options.Host != "" {
+		return t.verifyClientHost(chains[0][0])
 	}
 	if err := chains[0][0].VerifyHostname(ServerName(id)); err != nil {
 		return fmt.Errorf("it says that it is server %d: %w", id, err)
@@ -44,11 +48,32 @@ func verifyClient(conn *tls.Conn, id uint64) error {
 	return nil
 }
 
+// verifyClientHost keeps out the other clients of an authority that was chosen when certificates had
+// to name a server ID. It admits the known servers' hosts, so that they can switch one at a time.
+func (t *TCP) verifyClientHost(certificate *x509.Certificate) error {
+	if !t.credentials.Load().namesID || namesID(certificate) {
+		return nil
+	}
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for at := range t.remotes {
+		if host, _, _ := net.SplitHostPort(at.address); certificate.VerifyHostname(host) == nil {
+			return nil
+		}
+	}
+	return fmt.Errorf("its certificate (%v) names neither a server ID nor a member's host: if it is a new server, "+
+		"first give this server a certificate for its host", certificate.Subject)
+}
+
 var serverNames = regexp.MustCompile(`^server-\d+\.pontoon$`)
+
+func namesID(certificate *x509.Certificate) bool {
+	return slices.ContainsFunc(certificate.DNSNames, serverNames.MatchString)
+}
 
 // verifyHost checks that a certificate names the host or, as Options.Host describes, a server ID.
 func verifyHost(certificate *x509.Certificate, host string) error {
-	if slices.ContainsFunc(certificate.DNSNames, serverNames.MatchString) {
+	if namesID(certificate) {
 		return nil
 	}
 	return certificate.VerifyHostname(host)
