@@ -84,6 +84,7 @@ var warnings = map[string]error{"certificate": raft.ErrCertificate, "snapshot": 
 // collector is a node for Prometheus.
 type collector struct {
 	node                    *raft.Node
+	health                  func() error
 	descriptions            []*prometheus.Desc
 	healthy, behind, active *prometheus.Desc
 	expiry, warning         *prometheus.Desc
@@ -96,11 +97,18 @@ type collector struct {
 // The given Prometheus labels are added to every metric. Use them to distinguish several nodes in
 // one process, or pass nil if there is only one node.
 func New(node *raft.Node, labels prometheus.Labels) prometheus.Collector {
+	return NewWithHealth(node, node.Health, labels)
+}
+
+// NewWithHealth is like New, but calls health instead of Node.Health. For a cluster.Server, pass its
+// Node and its method Health, which also covers the server's membership.
+func NewWithHealth(node *raft.Node, health func() error, labels prometheus.Labels) prometheus.Collector {
 	describe := func(name, help string, variable ...string) *prometheus.Desc {
 		return prometheus.NewDesc("pontoon_raft_"+name, help, variable, labels)
 	}
 	c := &collector{
 		node:    node,
+		health:  health,
 		healthy: describe("healthy", "1 if the server takes part in its cluster."),
 		warning: describe("warning", "1 if the server needs attention for this reason, which does not stop it from serving.", "reason"),
 		expiry:  describe("certificate_expiry_timestamp_seconds", "When this server's certificate expires, in Unix time."),
@@ -126,7 +134,7 @@ func (c *collector) Collect(to chan<- prometheus.Metric) {
 	for i, m := range metrics {
 		to <- prometheus.MustNewConstMetric(c.descriptions[i], m.kind, m.of(&stats))
 	}
-	health := c.node.Health()
+	health := c.health()
 	to <- prometheus.MustNewConstMetric(c.healthy, gauge, truth(CanServe(health)))
 	for reason, warning := range warnings {
 		to <- prometheus.MustNewConstMetric(c.warning, gauge, truth(errors.Is(health, warning)), reason)

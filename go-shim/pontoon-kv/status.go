@@ -28,6 +28,15 @@ func (s *server) serveStatus(listener net.Listener) error {
 	return fmt.Errorf("-status: %w", web.Serve(listen.Newest(listener, listen.Share(16, statusConnectionsMax))))
 }
 
+// readiness is the health that /health and the metrics report.
+func (s *server) readiness() error {
+	health := s.health()
+	if metrics.CanServe(health) && !s.isLocated(0) {
+		return errStarting
+	}
+	return health
+}
+
 // statusHandler returns 503 at /health only if the server cannot serve. A warning, such as a
 // certificate near expiry, often affects all servers, and a load balancer must keep them.
 func (s *server) statusHandler() http.Handler {
@@ -43,12 +52,12 @@ func (s *server) statusHandler() http.Handler {
 			Name: "pontoon_kv_warning", Help: "1 if the server needs attention for this reason.", ConstLabels: prometheus.Labels{"reason": reason},
 		}, func() float64 { return float64(min(len(problem.String()), 1)) }))
 	}
-	registry.MustRegister(metrics.New(node, nil), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
+	registry.MustRegister(metrics.NewWithHealth(node, s.readiness, nil), collectors.NewGoCollector(), collectors.NewProcessCollector(collectors.ProcessCollectorOpts{}))
 	mux := http.NewServeMux()
 	mux.Handle("GET /metrics", promhttp.HandlerFor(registry, promhttp.HandlerOpts{}))
 	check := func(to http.ResponseWriter, request *http.Request) {
 		_, skew := s.skew()
-		err := s.health()
+		err := s.readiness()
 		warnings := []string{"", skew, s.wrongAddress.String(), s.ignoredJoin.String(), s.unsurveyed.String()}
 		if err != nil {
 			warnings[0] = err.Error()
@@ -59,8 +68,6 @@ func (s *server) statusHandler() http.Handler {
 			http.Error(to, fmt.Sprintf("%s\n%v", joinFailure, err), http.StatusServiceUnavailable)
 		case !metrics.CanServe(err):
 			http.Error(to, err.Error(), http.StatusServiceUnavailable)
-		case !s.isLocated(0):
-			http.Error(to, errStarting.Error(), http.StatusServiceUnavailable)
 		case request.URL.Path == "/leader" && node.State().Role != raft.Leader:
 			http.Error(to, "not the leader", http.StatusServiceUnavailable)
 		case len(warnings) > 0:
