@@ -91,8 +91,8 @@ func (e *lineEditor) editFile() {
 			e.function = decl
 			declarations += e.roleFields(decl.Body)
 			e.wrapQuery(decl)
+			e.wrapDurations(decl.Body) // first, because a duration may end where its condition does
 			e.wrapGuards(decl.Body)
-			e.wrapDurations(decl.Body)
 			e.editBody(decl.Type, decl.Body, isEntry(decl))
 		}
 	}

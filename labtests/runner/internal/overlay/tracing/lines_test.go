@@ -15,6 +15,8 @@ import (
 // everyStatement has the statements around which it is hard to insert a call.
 const everyStatement = `package raft
 
+import "time"
+
 const Follower = iota
 
 type flag bool
@@ -28,6 +30,13 @@ type Raft struct {
 
 func (b *box[T]) Set(v T) { b.v = v }
 func decode(*int) flag    { return true }
+
+func expired(start time.Time, timeout time.Duration) bool {
+	if time.Since(start) > timeout {
+		return true
+	}
+	return false
+}
 
 func (rf *Raft) apply(done chan bool) int {
 outer:
