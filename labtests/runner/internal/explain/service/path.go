@@ -97,7 +97,7 @@ func (p *Path) Explain(raft []finding.Finding) []finding.Finding {
 	if f, op := t.valueChanged(); f != nil {
 		// A test that repeats an operation until it succeeds waits for ever.
 		sameKey := c != nil && c.last.Key == op.Key && op.Invoked < c.At
-		f.Suspicion = !sameKey
+		f.Suspicion = f.Suspicion || !sameKey
 		add(f, !measured && (sameKey || c == nil || !checked) && t.Ending() != model.Crashed)
 	}
 	differs := t.stateDiffers(c)

@@ -106,8 +106,10 @@ func (t *test) follow(op *trace.Operation, requests []*request, starts map[*requ
 			continue
 		}
 		command := t.Trace.Events[starts[k]].Text
-		if what := changedInEntry(command, k.text, op); what != "" {
-			return found(k, starts[k], "was sent as {%s}, but the command that its handler passed to Start has %s: %s.", k.text, what, command)
+		if what, guess := changedInEntry(command, k.text, op); what != "" {
+			f := found(k, starts[k], "was sent as {%s}, but the command that its handler passed to Start has %s: %s.", k.text, what, command)
+			f.Suspicion = guess
+			return f
 		}
 	}
 	if last == nil || op.Returned < 0 || !changedInResult(last.reply, op) {
@@ -116,24 +118,26 @@ func (t *test) follow(op *trace.Operation, requests []*request, starts map[*requ
 	return found(last, last.replied, "got the reply {%s}, but the clerk returned%s.", last.reply, phrase.Result(op))
 }
 
-// changedInEntry names a value of a request that its command lacks, or returns "".
-func changedInEntry(command, request string, op *trace.Operation) string {
-	if strings.ContainsAny(command, "…(") || !strings.HasPrefix(command, "{") {
-		return ""
+// changedInEntry names a value of a request that its command lacks, or returns "". Guess is true if the value
+// is not an argument of the operation, so that the command may not need it.
+func changedInEntry(command, request string, op *trace.Operation) (what string, guess bool) {
+	// A Get can be repeated without harm, so its command needs no client ID, and not even the key.
+	if op.Method == "Get" || strings.ContainsAny(command, "…(") || !strings.HasPrefix(command, "{") {
+		return "", false
 	}
-	if op.Key != "" && !strings.Contains(command, op.Key) && op.Method != "Get" {
-		return "no such key in an exported field"
+	if op.Key != "" && !strings.Contains(command, op.Key) {
+		return "no such key in an exported field", false
 	}
 	if what := lacks(command, op); what != "" && hasKey(command, op) && lacks(request, op) == "" {
-		return what
+		return what, false
 	}
 	commanded, requested := fields(command), fields(request)
 	for _, name := range slices.Sorted(maps.Keys(requested)) {
 		if n, err := strconv.ParseInt(requested[name], 10, 64); err == nil && n > 1 && commanded[name] == "0" && !strings.Contains(command, ":"+requested[name]) {
-			return "0 in " + name
+			return "0 in " + name, true
 		}
 	}
-	return ""
+	return "", false
 }
 
 // changedInResult reports whether the result of an operation is not what its last reply said.
