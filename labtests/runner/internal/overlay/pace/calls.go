@@ -4,6 +4,7 @@ import (
 	"go/ast"
 	"go/types"
 	"regexp"
+	"slices"
 	"strings"
 
 	"pontoon.dev/labrun/internal/overlay/rewrite"
@@ -32,18 +33,28 @@ func (p *parsed) markCalls(name string, tested bool) {
 	}
 }
 
-// markResults passes the results of a clerk's Put to package clock.
+// markResults passes the results of a clerk's Put to package clock. If it cannot mark every return statement
+// it marks none, because the clock would see only some of the results.
 func (p *parsed) markResults(name string, fn *ast.FuncDecl) {
 	result := p.Source(fn.Type.Results.List[0].Type)
+	var returns []*ast.ReturnStmt
 	ast.Inspect(fn.Body, func(n ast.Node) bool {
-		// Only the space after the keyword is free of other edits. A variable may hide the type's package.
-		if s, ok := n.(*ast.ReturnStmt); ok && len(s.Results) == 1 && s.Results[0].Pos() > s.Pos()+6 && strings.HasSuffix(result, ".Err") && !p.hides(s, result) {
-			p.Insert(name, p.Offset(s.Pos())+len("return"), " "+clockName+".PutResult("+result+"(")
-			p.Insert(name, p.Offset(s.End()), ")).("+result+")")
+		if s, ok := n.(*ast.ReturnStmt); ok {
+			returns = append(returns, s)
 		}
 		_, literal := n.(*ast.FuncLit)
 		return !literal
 	})
+	// Only the space after the keyword is free of other edits. A variable may hide the type's package.
+	if !strings.HasSuffix(result, ".Err") || slices.ContainsFunc(returns, func(s *ast.ReturnStmt) bool {
+		return len(s.Results) != 1 || s.Results[0].Pos() == s.Pos()+6 || p.hides(s, result)
+	}) {
+		return
+	}
+	for _, s := range returns {
+		p.Insert(name, p.Offset(s.Pos())+len("return"), " "+clockName+".PutResult("+result+"(")
+		p.Insert(name, p.Offset(s.End()), ")).("+result+")")
+	}
 }
 
 // hides reports whether a variable at a statement has the name of a type's package.
