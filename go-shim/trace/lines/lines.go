@@ -66,7 +66,7 @@ type goroutine struct {
 	since     time.Time    // when its request, operation, entry or command began
 	handling  bool         // it is in the handler of an RPC to a service
 	operation uint64       // the clerk's operation that it is in, or 0
-	receiver  *frame       // where it receives from applyCh in a service, or nil
+	receivers []frame      // where it has received from applyCh in a service
 	received  *trace.Event // from there, until Applier has seen it
 	proposer  *Server      // whose Start last accepted its command
 	proposed  int64        // the index of that command
@@ -180,17 +180,20 @@ func (g *goroutine) follow(e *trace.Event) {
 	case trace.Result:
 		g.operation, g.since = 0, time.Time{}
 	case trace.Propose:
-		if g.proposer = nil; e.Flag && g.receiver == nil {
+		if g.proposer = nil; e.Flag && g.receivers == nil {
 			g.proposer, g.proposed, g.since = g.server, int64(e.Index), time.Now()
 		}
 	case trace.Receive:
 		if frames := callers().frames; len(frames) > 0 && frames[0].ofService() {
 			received := *e
-			g.receiver, g.received, g.since = &frames[0], &received, time.Now()
+			g.received, g.since = &received, time.Now()
+			if !slices.Contains(g.receivers, frames[0]) {
+				g.receivers = append(g.receivers, frames[0])
+			}
 		}
 	case trace.Enter:
 		if s := g.server; s != nil && e.Text == "Snapshot" {
-			if g.receiver != nil && s.applied == int64(e.Index) {
+			if g.receivers != nil && s.applied == int64(e.Index) {
 				s.sample(s.applied, true)
 			}
 			s.noteSnapshot(int64(e.Index))

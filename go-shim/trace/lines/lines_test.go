@@ -1,6 +1,7 @@
 package lines
 
 import (
+	"reflect"
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
@@ -38,5 +39,12 @@ func TestAClerksLinesHaveNoServer(t *testing.T) {
 	go new(Clerk).Get(server)
 	if got := <-server; got != trace.None {
 		t.Errorf("a clerk belongs to server %d", got)
+	}
+}
+
+func TestANilServiceHasNoState(t *testing.T) {
+	st := &state{parts: map[string]part{}}
+	if st.collect(&walker{}, "", reflect.ValueOf((*struct{ data map[string]string })(nil))); len(st.parts) > 0 {
+		t.Errorf("got %v", st.parts)
 	}
 }

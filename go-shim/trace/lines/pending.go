@@ -51,7 +51,7 @@ func pendingCall(g *goroutine, text string) (l trace.Line, waits bool) {
 	if l.Text = state; !g.since.IsZero() {
 		l.Age = time.Since(g.since)
 	}
-	if g.receiver != nil {
+	if g.receivers != nil {
 		if g.isIdle(state, at) {
 			g.server.sampleIdle()
 			return l, false
@@ -72,6 +72,8 @@ func (g *goroutine) isIdle(state string, at *stack) bool {
 			return false
 		}
 	}
-	here, receiver := at.frames[0], g.receiver
-	return state == "chan receive" && here == *receiver || (state == "select" || state == "sleep") && here.function == receiver.function
+	here := at.frames[0]
+	return slices.ContainsFunc(g.receivers, func(receiver frame) bool {
+		return state == "chan receive" && here == receiver || (state == "select" || state == "sleep") && here.function == receiver.function
+	})
 }

@@ -70,7 +70,7 @@ func Write(field string) {
 	if !on || unreplicated[field] {
 		return
 	}
-	if g := current(); g != nil && g.receiver == nil && !slices.ContainsFunc(callers().frames, frame.constructs) {
+	if g := current(); g != nil && g.receivers == nil && !slices.ContainsFunc(callers().frames, frame.constructs) {
 		unreplicated[field] = true
 	}
 }
@@ -137,7 +137,7 @@ func (s *Server) sample(index int64, provisional bool) {
 // collect copies the fields of the struct that v points to, and of the structs that those refer to.
 func (st *state) collect(w *walker, prefix string, v reflect.Value) {
 	if v.Kind() == reflect.Pointer {
-		if slices.Contains(w.owners, v.Pointer()) {
+		if v.IsNil() || slices.Contains(w.owners, v.Pointer()) {
 			return
 		}
 		w.owners, v = append(w.owners, v.Pointer()), v.Elem()
