@@ -233,3 +233,11 @@ func TestFailureToAgreeIsNoSignOfSnapshots(t *testing.T) {
 		t.Error(printed(report), err)
 	}
 }
+
+func TestSlowMachineFailsNoCorrectRaft(t *testing.T) {
+	raft := buggyRaft(t)
+	report, err := raft.checkWithin(t, time.Nanosecond, "BUG=spins", "-run", "first-election", "-count", "1")
+	if err != nil || !report.Passed {
+		t.Error(printed(report), err)
+	}
+}

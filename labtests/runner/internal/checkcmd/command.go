@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/go-shim/lab/conformance"
 
 	"pontoon.dev/labrun/internal/cli"
@@ -52,8 +53,25 @@ func Command(ctx context.Context, args []string) error {
 	return nil
 }
 
-// check runs the selected scenarios of the parts that the Raft has.
+// check runs the selected scenarios. CPU time depends on the machine, so its limit must not decide the verdict:
+// if a run has exceeded it and nothing was found, the check is repeated without it.
 func check(ctx context.Context, r *runner, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
+	report, err := checkOnce(ctx, r, o, subject, slices.Clone(selected))
+	if err != nil || !r.exceeded || r.cpu == o.Timeout || len(report.Findings) > 0 || report.Interrupted {
+		return report, err
+	}
+	fmt.Fprintf(os.Stderr, "labrun: a run has used %v %s. Repeating the check without that limit.\n", r.cpu, protocol.Costly)
+	r.cpu, r.costly = 0, nil
+	second, err := checkOnce(ctx, r, o, subject, selected)
+	if err != nil && ctx.Err() != nil {
+		report.Interrupted, report.Passed = true, false
+		return report, nil
+	}
+	return second, err
+}
+
+// checkOnce runs the selected scenarios of the parts that the Raft has.
+func checkOnce(ctx context.Context, r *runner, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
 	report := newReport(o, subject, r.binary)
 	var err error
 	if report.Parts, err = probeParts(ctx, r, subject.Tree, selected, o.part != ""); err != nil || ctx.Err() != nil {
@@ -62,7 +80,8 @@ func check(ctx context.Context, r *runner, o *options, subject *testcmd.Subject,
 	selected = slices.DeleteFunc(selected, func(s *conformance.Scenario) bool {
 		return !slices.ContainsFunc(report.Parts, func(p PartRecord) bool { return p.part == s.Part && p.Status == checked })
 	})
-	r.costly = nil // the scenarios get their own chance after the probes
+	r.costly, r.lost = nil, false // the scenarios get their own chance after the probes
+	r.failFast = r.exceeded && r.cpu == 0
 	results := r.run(ctx, selected)
 	report.add(subject.Tree, selected, results)
 	all := slices.Concat(report.Findings, report.Advice)

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"pontoon.dev/go-shim/lab/conformance"
 
@@ -42,6 +43,12 @@ func (c compiled) with(setting string, count int) *runner {
 // check is labrun check after the compilation.
 func (c compiled) check(t *testing.T, setting string, args ...string) (*Report, error) {
 	t.Helper()
+	return c.checkWithin(t, 0, setting, args...)
+}
+
+// checkWithin is check with a limit of CPU time for each run.
+func (c compiled) checkWithin(t *testing.T, cpu time.Duration, setting string, args ...string) (*Report, error) {
+	t.Helper()
 	o, err := parseOptions(append([]string{"-count", "1"}, args...))
 	if err != nil {
 		t.Fatal(err)
@@ -53,7 +60,7 @@ func (c compiled) check(t *testing.T, setting string, args ...string) (*Report, 
 		t.Fatal(err)
 	}
 	r := c.with(setting, o.count)
-	r.seed = o.seed
+	r.seed, r.cpu = o.seed, cpu
 	return check(t.Context(), r, o, &subject, selected)
 }
 

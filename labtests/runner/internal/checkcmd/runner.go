@@ -29,12 +29,15 @@ type runner struct {
 	seed        uint64
 	cpu         time.Duration // limit of each run; 0 is none
 	screen      *passes.Screen
+	failFast    bool // no run starts after an unfinished one
 
 	mu          sync.Mutex // guards the rest, and the results of a batch or a series
 	warned      []string
 	done, total int       // runs
 	shown       time.Time // when the progress was last printed without a screen
 	costly      []string  // the scenarios that exceeded the limit of CPU time; they do not run again
+	exceeded    bool      // some run has, including the probes
+	lost        bool      // some run is unfinished
 }
 
 const (
@@ -48,7 +51,7 @@ const (
 func (r *runner) givenUp(scenario string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return len(r.costly) >= maxCostly || slices.Contains(r.costly, scenario)
+	return r.failFast && r.lost || len(r.costly) >= maxCostly || slices.Contains(r.costly, scenario)
 }
 
 // run runs each scenario with each seed. The results are in the order of scenarios, then of seeds.
@@ -185,7 +188,8 @@ func (b *batch) End(run *passes.Run) {
 	defer b.mu.Unlock()
 	b.results = append(b.results, r)
 	if strings.Contains(r.unfinished, protocol.Costly) && !slices.Contains(b.costly, run.Test) {
-		b.costly = append(b.costly, run.Test)
+		b.costly, b.exceeded = append(b.costly, run.Test), true
 	}
+	b.lost = b.lost || r.unfinished != ""
 	b.progress(1, run.Notes)
 }
