@@ -25,9 +25,9 @@ var solutionCalls = map[string]*regexp.Regexp{
 
 // Written reports whether the package to test is more than the course's skeleton.
 func (t *Tree) Written() bool {
-	calls, least := regexp.MustCompile(`^(Call|sendRequestVote)$`), 2 // Raft's skeleton has one
+	calls, written := regexp.MustCompile(`^(Call|sendRequestVote)$`), false
 	if t.entry != nil {
-		calls, least = solutionCalls[t.entry.Name], 1
+		calls = solutionCalls[t.entry.Name]
 	}
 	_ = filepath.WalkDir(t.Dir, func(dir string, entry fs.DirEntry, err error) error {
 		if err != nil || !entry.IsDir() || calls == nil {
@@ -42,14 +42,15 @@ func (t *Tree) Written() bool {
 			}
 			ast.Inspect(file.File, func(n ast.Node) bool {
 				if call, ok := n.(*ast.CallExpr); ok && calls.MatchString(calledName(call.Fun)) {
-					least--
+					written = true
 				}
-				return true
+				fn, ok := n.(*ast.FuncDecl)
+				return !ok || fn.Name.Name != "sendRequestVote" // Raft's skeleton has it, but does not call it
 			})
 		}
 		return nil
 	})
-	return least <= 0
+	return written
 }
 
 func calledName(fun ast.Expr) string {
