@@ -33,7 +33,11 @@ func dialWithin(limit time.Duration, at string, a access) (*remote, error) {
 	if rejected, ok := err.(redis.Error); ok && a.undecoded != "" && strings.HasPrefix(string(rejected), "WRONGPASS") {
 		return dialWithin(limit, at, access{password: a.undecoded, tls: a.tls})
 	}
-	return &remote{conn, at}, err
+	r := &remote{conn, at}
+	if isDialError(err) || isCertificateError(err) {
+		return r, err
+	}
+	return r, r.explain(err)
 }
 
 // call sends a command and returns its reply as text.
@@ -52,9 +56,11 @@ func callOnce(at string, a access, limit time.Duration, args ...string) (string,
 	return conn.call(limit, args...)
 }
 
-// explain adds the likely cause to an error that is not a reply.
+// explain adds the likely cause to an error that does not name it.
 func (r *remote) explain(err error) error {
-	if _, isReply := err.(redis.Error); err == nil || isReply {
+	if rejected, isReply := err.(redis.Error); strings.HasPrefix(string(rejected), "NOAUTH") {
+		return fmt.Errorf("%w Give -password-file before the address", err)
+	} else if err == nil || isReply {
 		return err
 	}
 	return fmt.Errorf("no reply from %s, which must be a server's -clients address (with TLS, give -clients-ca): %w", r.at, err)
