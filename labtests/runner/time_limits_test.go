@@ -1,7 +1,7 @@
 package main
 
 import (
-	"os"
+	"errors"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -9,13 +9,12 @@ import (
 
 func limitsLab(t *testing.T) *lab {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join("testdata", "limits_test.go.txt"))
-	if err != nil {
-		t.Fatal(err)
-	}
 	return newLab(t, 2023, func(dir string) error {
 		textbookRaft(t, 2023, filepath.Join(dir, "src", "raft"))
-		return put("limits_test.go", string(text))(dir)
+		return errors.Join(
+			put("limits_test.go", read(t, filepath.Join("testdata", "limits_test.go.txt")))(dir),
+			put("stalls_test.go", read(t, filepath.Join("testdata", "stalls_test.go.txt")))(dir),
+			put("clerk.go", "package raft\n\ntype Clerk struct{}\n\nfunc (*Clerk) Get(body func()) { body() }\n")(dir))
 	})
 }
 
@@ -45,6 +44,20 @@ func TestUnpacedAttemptInOtherModes(t *testing.T) {
 		code, out, words := l.run(ownCache(t), append(flags, "-impl", "own", "-virtual", "-run", "TestPacedTimer", "-json", "-")...)
 		if code != 0 || runsByName(t, out)["TestPacedTimer"].Unpaced == "" {
 			t.Errorf("%v: exit code %d\n%s", flags, code, words)
+		}
+	}
+}
+
+func TestEarlyStopDecidesNoVerdict(t *testing.T) {
+	t.Parallel()
+	_, out, words := limitsLab(t).run(ownCache(t), "-impl", "own", "-virtual", "-trace", "off", "-run", "TestRecovers|TestHangs", "-seed", "1", "-json", "-")
+	runs := runsByName(t, out)
+	if len(runs) != 4 || !strings.Contains(words, "has not returned for 2m0s") {
+		t.Errorf("%d runs\n%s", len(runs), words)
+	}
+	for name, run := range runs {
+		if (run.Verdict == "fail") != strings.HasPrefix(name, "TestHangs") {
+			t.Errorf("got %+v", run)
 		}
 	}
 }

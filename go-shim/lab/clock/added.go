@@ -64,10 +64,10 @@ var unpacedWork struct{ before, uncounted atomic.Int64 }
 
 // unpaced reports whether labrun adds no time at this point of the run. work is the caller's CPU
 // time since its last call, if the estimate for seeded runs does not cover it.
-func unpaced(work time.Duration) bool {
-	if inTrial() {
-		return true
-	}
+func unpaced(work time.Duration) bool { return inTrial() || inUnpacedPart(work) }
+
+// inUnpacedPart is unpaced without the trials of a stall.
+func inUnpacedPart(work time.Duration) bool {
 	if !hasUnpacedPart {
 		return false
 	}
@@ -92,18 +92,29 @@ func usedCPU() time.Duration {
 	return cpuTime()
 }
 
-// spinWork is about the CPU time between two pauses of a loop.
-const spinWork = 50 * time.Microsecond
+const (
+	// pollWork is about the CPU time between two pauses of a loop that passes scheduling points.
+	pollWork = 50 * time.Microsecond
+	// stormSlowdown lengthens the pauses of such a loop during a storm.
+	stormSlowdown = 10
+)
 
 // pauseLoop lets the clock advance by d during a loop that does not wait. In the unpaced part it
-// advances by about the CPU time of a few iterations.
-func pauseLoop(d time.Duration) {
+// advances by about the CPU time of a few iterations. A loop polls if it takes locks or uses channels.
+func pauseLoop(d time.Duration, polls bool) {
+	work := pauseStep
+	if polls {
+		work = pollWork
+	}
 	ignoreSync()
-	calls.spun.Add(int64(spinWork))
+	calls.spun.Add(int64(work))
 	observeSync()
-	if unpaced(pauseStep) {
+	switch {
+	case inLoopTrial() || inUnpacedPart(pauseStep):
 		time.Sleep(time.Microsecond)
-	} else {
+	case polls && inStorm():
+		time.Sleep(paused.add(d * stormSlowdown))
+	default:
 		time.Sleep(paused.add(d))
 	}
 }

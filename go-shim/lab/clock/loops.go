@@ -42,6 +42,7 @@ type Loop struct {
 	turns  int       // since the last look at the clock
 	pauses int       // since the loop last waited by itself
 	at     time.Time // after the last look
+	passed passage   // at that time
 }
 
 // Turn counts one iteration of a loop, and sleeps briefly if the loop has run many times without
@@ -59,7 +60,8 @@ func (l *Loop) check() {
 		Step()
 		return
 	}
-	if time.Now().Equal(l.at) {
+	// A delay at a scheduling point is labrun's, so the loop has not waited by itself.
+	if passed := pass(0, 0); time.Now().Equal(l.at.Add(passed.delayed - l.passed.delayed)) {
 		weight, slowdown := 1, time.Duration(1)
 		if ofSeries {
 			weight, slowdown = seriesWeight, seriesSlowdown
@@ -73,12 +75,12 @@ func (l *Loop) check() {
 			note("the loop at %s:%d runs without waiting, and would keep a CPU busy in real time: add a time.Sleep, or check its exit condition",
 				path.Join(path.Base(path.Dir(file)), path.Base(file)), line)
 		}
-		pauseLoop(min(time.Duration(l.pauses)*pauseStep, maxPause) * slowdown)
+		pauseLoop(min(time.Duration(l.pauses)*pauseStep, maxPause)*slowdown, passed.points != l.passed.points)
 		process.Check()
 	} else {
 		l.pauses = 0
 	}
-	l.turns, l.at = 0, time.Now()
+	l.turns, l.at, l.passed = 0, time.Now(), pass(0, 0)
 }
 
 // Step lets timers fire during a long computation. The test's virtual clock advances only when all

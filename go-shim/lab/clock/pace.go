@@ -59,6 +59,9 @@ func CallWithoutRaft() {
 	}
 }
 
+// maxClientLag limits how much longer a client's RPC takes while the test uses much CPU time.
+const maxClientLag = 100 * time.Millisecond
+
 // clientCall delays the first RPCs by a millisecond each, and the others by later.
 func clientCall(first int64, later time.Duration) {
 	delay := time.Millisecond
@@ -71,7 +74,11 @@ func clientCall(first int64, later time.Duration) {
 	if isTimed {
 		cpus = &cluster
 	}
-	paceCall(delay - rpcTime + cpus.lag(time.Second, 100*time.Millisecond))
+	lag := cpus.lag(time.Second, maxClientLag)
+	if inStorm() {
+		lag = maxClientLag
+	}
+	paceCall(delay - rpcTime + lag)
 }
 
 // testerDelay throttles the tester's calls to a simulated process. The clients of the Churn tests

@@ -57,7 +57,7 @@ const maxJitter = 250 * time.Microsecond
 // The delay imitates real timers, which fire slightly late. Without it, servers with equal timeouts
 // would stay in lockstep on the test's virtual clock.
 func Sleep(d time.Duration) time.Duration {
-	if virtual && stormFrom/6 <= d && d < time.Hour {
+	if virtual && longSleep <= d && d < time.Hour {
 		raise(&calls.sleepEnd, time.Now().Add(d).UnixNano())
 	}
 	return jitter(d)
@@ -84,9 +84,6 @@ func Timer(d time.Duration) time.Duration { return jitter(Ticker(d)) }
 func Ticker(d time.Duration) time.Duration {
 	if virtual && !inBubble(time.Now()) {
 		timersOutside.Store(true)
-	}
-	if virtual && stormFrom/4 < d && d < hopeless {
-		raise(&calls.longestTimer, int64(d))
 	}
 	return d
 }

@@ -31,9 +31,9 @@ var (
 // CallFrom is [Call] for an RPC on the given labrpc.ClientEnd. It also limits how fast a Raft server
 // can resend requests on that link without waiting.
 func CallFrom(end any, method, raft string) {
-	if seeded && isRaftCall(method, raft) {
+	if seeded && isRaftCall(method, raft) && !unpaced(0) {
 		if d := resendDelay(end, time.Now()); d > 0 {
-			time.Sleep(d)
+			time.Sleep(held.add(d))
 		}
 		defer noteArrival()
 	}

@@ -107,6 +107,7 @@ func Point(place uint32) {
 		return
 	}
 	process.Identify(patch.turn())
+	pass(1, 0)
 	if chosenPoints != nil && !slices.Contains(chosenPoints, place) {
 		return
 	}
@@ -120,6 +121,7 @@ func Point(place uint32) {
 		if d > 0 {
 			lines.Delayed(place)
 			wait(held.add(d))
+			pass(0, time.Since(now))
 			return
 		}
 	}
@@ -127,6 +129,27 @@ func Point(place uint32) {
 		lines.Delayed(place)
 		patch.yield()
 	}
+}
+
+// passage counts the scheduling points that a goroutine has passed, and its delays there.
+type passage struct {
+	points  uint64
+	delayed time.Duration
+}
+
+// passages has a slot for each goroutine of a seeded run; few share one. Only the goroutine that has the turn uses it.
+var passages [1024]passage
+
+// pass adds to the calling goroutine's passage, and returns it.
+//
+//go:norace
+func pass(points uint64, delayed time.Duration) passage {
+	if !seeded {
+		return passage{}
+	}
+	p := &passages[patch.turn()%uint64(len(passages))]
+	p.points, p.delayed = p.points+points, p.delayed+delayed
+	return *p
 }
 
 // delay returns how long a goroutine waits at a slow place. It waits for a random part of the

@@ -13,18 +13,16 @@ import (
 )
 
 // A test that waits for a call which never returns would run until its limit of virtual time. It is
-// stopped earlier in two cases, once the delays that labrun adds have been ruled out as the reason.
+// stopped once it has exceeded the labs' own limit, and so has failed whatever happens next.
+//
+// Two things happen during that wait. Regular trials run the test without labrun's delays, so that these
+// cannot be the reason for the stall. Between the trials, a storm of retries or a polling loop is slowed down.
 const (
-	// hopeless is the labs' limit for a whole test. A test that has waited this long has failed.
-	hopeless = 2 * time.Minute
-	// A storm is a wait that uses CPU time, in retries or in a loop. It must last for stormFrom, or half
-	// as long if it uses heavyWork, and twice as long as any timer of the code.
-	stormFrom = 30 * time.Second
-	stormWork = time.Second
-	heavyWork = 4 * time.Second
-	// Before it is stopped, the test runs without labrun's delays for this time, or this CPU time.
-	trialLength = time.Second
-	trialWork   = 300 * time.Millisecond
+	hopeless   = 2 * time.Minute // the labs' limit for a whole test
+	trialEvery = 15 * time.Second
+	trialWork  = 300 * time.Millisecond // the CPU time of one trial, for RPCs and again for loops
+	stormWork  = time.Second            // the CPU time from which a stall is a storm
+	longSleep  = 5 * time.Second        // a test that sleeps so long is not stalled
 )
 
 // calls counts the test's calls into the code under test.
@@ -33,10 +31,9 @@ var calls struct {
 	// The same for the goroutine of the test function, which is known only with a seed.
 	tester, testerPending, testerReturned atomic.Int64
 
-	rejected     atomic.Int64 // the latest calls of a clerk's Put that all returned ErrVersion
-	longestTimer atomic.Int64 // below hopeless
-	sleepEnd     atomic.Int64 // of the long sleeps, in Unix nanoseconds
-	spun         atomic.Int64 // an estimate of the CPU time of loops that do not wait
+	rejected atomic.Int64 // the latest calls of a clerk's Put that all returned ErrVersion
+	sleepEnd atomic.Int64 // of the long sleeps, in Unix nanoseconds
+	spun     atomic.Int64 // an estimate of the CPU time of loops that do not wait
 }
 
 // Enter notes the start of a call from the test into the code under test, such as a clerk's Get. The
@@ -100,8 +97,8 @@ func raise(value *atomic.Int64, n int64) {
 // stallWatch is used by one goroutine.
 type stallWatch struct {
 	anyCall, testsCall silence
-	work               time.Duration // at the start of anyCall
-	trial              time.Time     // when it began; zero if there is none
+	work               time.Duration // at the start of the stall
+	trials             int           // since then
 }
 
 // silence is a period in which a call was pending and none returned.
@@ -124,45 +121,57 @@ func (w *stallWatch) check(now time.Time) string {
 	work := usedCPU() + time.Duration(calls.spun.Load())
 	silent := w.anyCall.update(now, calls.pending.Load()+calls.rejected.Load()/futile, calls.returned.Load())
 	blocked := w.testsCall.update(now, calls.testerPending.Load(), calls.testerReturned.Load())
-	// A Raft may call its own GetState, so without clerks only the calls of the test function show progress.
-	stuck := blocked >= hopeless
-	if clientCalls.Load() == 0 && blocked > silent {
-		silent, stuck = blocked, true
+	stalled := blocked
+	if now.UnixNano() > calls.sleepEnd.Load() {
+		stalled = max(stalled, silent)
 	}
-	if silent == 0 {
+	switch due := int(stalled / trialEvery); {
+	case blocked >= hopeless:
+		return fmt.Sprintf("its call into your code has not returned for %v", blocked.Round(time.Second))
+	case stalled >= hopeless && calls.rejected.Load() >= futile:
+		return fmt.Sprintf("every Put in the last %v has returned ErrVersion", silent.Round(time.Second))
+	case stalled >= hopeless:
+		return fmt.Sprintf("none of its calls into your code has returned for %v", silent.Round(time.Second))
+	case due > w.trials:
+		w.trials = due
+		raise(&stall.trialEnd, int64(usedCPU()+trialWork))
+		raise(&stall.loopTrialEnd, int64(work+trialWork))
+	case due < w.trials: // the delays may have been the reason, so they stay off
+		w.trials = due
+		raise(&stall.trialEnd, int64(usedCPU()+unpacedBudget))
+	}
+	if stalled == 0 {
 		w.work = work
 	}
-	storm := silent >= 2*time.Duration(calls.longestTimer.Load()) &&
-		(silent >= stormFrom && work-w.work >= stormWork || silent >= stormFrom/2 && work-w.work >= heavyWork)
-	awake := now.UnixNano() > calls.sleepEnd.Load()
-	switch {
-	case blocked < hopeless && !(awake && (storm || silent >= hopeless)):
-		if !w.trial.IsZero() { // the delays may have been the reason, so they stay off
-			raise(&trialEnd, int64(usedCPU()+unpacedBudget))
-		}
-		w.trial = time.Time{}
-	case w.trial.IsZero():
-		w.trial = now
-		raise(&trialEnd, int64(work+trialWork))
-	case now.Sub(w.trial) < trialLength:
-	case stuck:
-		return fmt.Sprintf("its call into your code has not returned for %v", blocked.Round(time.Second))
-	case calls.rejected.Load() >= futile:
-		return fmt.Sprintf("every Put in the last %v has returned ErrVersion", silent.Round(time.Second))
-	default:
-		return fmt.Sprintf("none of its calls into your code has returned for %v", silent.Round(time.Second))
-	}
+	stall.storm.Store(w.trials > 0 && work-w.work >= stormWork)
 	return ""
 }
 
-// trialEnd is the CPU time until which labrun adds no delays because of a stall.
-var trialEnd atomic.Int64
+// stall is what the stallWatch has decided.
+var stall struct {
+	// The CPU time until which labrun adds no delays, and the same with calls.spun for the pauses of loops.
+	trialEnd, loopTrialEnd atomic.Int64
+	storm                  atomic.Bool
+}
 
 func inTrial() bool {
 	ignoreSync()
 	defer observeSync()
-	end := trialEnd.Load()
+	end := stall.trialEnd.Load()
+	return end != 0 && int64(usedCPU()) < end
+}
+
+func inLoopTrial() bool {
+	ignoreSync()
+	defer observeSync()
+	end := stall.loopTrialEnd.Load()
 	return end != 0 && int64(usedCPU())+calls.spun.Load() < end
+}
+
+func inStorm() bool {
+	ignoreSync()
+	defer observeSync()
+	return stall.storm.Load()
 }
 
 // watchStalls runs in the bubble, on the goroutine of the test function.

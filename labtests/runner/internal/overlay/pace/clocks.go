@@ -27,8 +27,11 @@ func adaptToClock(plan *rewrite.Plan) {
 	for _, f := range plan.TestedAndBelow() {
 		p := parse(f)
 		for _, name := range p.Names() {
-			if !slices.Contains(f.Added, name) {
-				p.adaptFile(name)
+			if slices.Contains(f.Added, name) {
+				continue
+			}
+			p.adaptFile(name)
+			if plan.Tree.Year >= 2018 { // earlier labs have no limit of two minutes, so no stall is hopeless
 				p.markCalls(name, f == plan.Tested)
 			}
 		}
