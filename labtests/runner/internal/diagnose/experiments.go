@@ -11,6 +11,7 @@ import (
 	"pontoon.dev/go-shim/lab/clock/protocol"
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/explain/rules"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/seeds"
@@ -24,6 +25,8 @@ const (
 	experimentCPU = 5 * time.Second
 	// experimentWall ends a run of an experiment, which then proves nothing.
 	experimentWall = 20 * time.Second
+	// maxReferenceCPU is the CPU time of a failed run above which it is not tried on the correct Raft.
+	maxReferenceCPU = 3 * experimentCPU
 	// referenceSeeds is how many seeds are tried on the correct Raft.
 	referenceSeeds = 3
 	// leastRaceRuns is how many runs must fit into experimentCPU for a search for a race to be worth starting.
@@ -75,6 +78,9 @@ func (t *Tracer) Examine(run *passes.Run) {
 	log, _ := os.ReadFile(run.Log) // the trace can be explained without it
 	if r, err := t.read(run.Trace, nil, explain.Options{Output: string(passes.TestOutput(log)), RaftCleared: cleared}); err == nil {
 		t.describe(run, r, cleared)
+		if cleared && run.Page != "" {
+			t.writePage(run, r)
+		}
 	}
 }
 
@@ -109,7 +115,9 @@ func failsAlike(run, other *passes.Run) bool {
 // onReference runs a service's test on Pontoon's Raft. A pass or another failure proves nothing, because that
 // Raft has another timing.
 func (t *Tracer) onReference(run *passes.Run, s subject) string {
-	if t.experiments.Reference == nil || strings.Contains(run.Failure.Text, " at raft") {
+	// Two wrong results can have the same message and different causes, so a divergence keeps Raft in the report.
+	diverged := slices.ContainsFunc(s.found, func(f explain.Finding) bool { return f.Rule.ID == rules.StateMachineSafety.Rule.ID && !f.Harmless })
+	if t.experiments.Reference == nil || diverged || run.CPU > maxReferenceCPU || strings.Contains(run.Failure.Text, " at raft") {
 		return ""
 	}
 	once, used := t.experiments.Reference(), time.Duration(0)

@@ -76,9 +76,13 @@ func (t *Tracer) explain(run *passes.Run) {
 	if soonest {
 		t.subjects.Store(run.Base(), newSubject(r.trace, r.found))
 	}
-	if t.pages.Add(1) > mostPages && !soonest {
-		return
+	if t.pages.Add(1) <= mostPages || soonest {
+		t.writePage(run, r)
 	}
+}
+
+// writePage writes the timeline of a run next to its trace.
+func (t *Tracer) writePage(run *passes.Run, r *reading) {
 	title := strings.TrimSuffix(fmt.Sprintf("%s, pass %d, %s, %s", run.Test, run.Pass, t.title, r.part), ", ")
 	page := strings.TrimSuffix(run.Trace, filepath.Ext(run.Trace)) + ".html"
 	if err := WritePage(page, r.trace, r.found, title); err == nil {

@@ -16,6 +16,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 
 	"pontoon.dev/labrun/internal/gotool"
@@ -84,11 +85,22 @@ func Build(ctx context.Context, root string, o Options) (Library, error) {
 	return library(path)
 }
 
-// Ready reports whether Build can probably return without compiling the whole library.
+// Ready reports whether Build can probably return without compiling the library.
 func Ready(root string) bool {
-	_, bundled := os.Stat(filepath.Join(root, BundledDir))
-	_, built := os.Stat(filepath.Join(root, "target", "release", "libpontoon.a"))
-	return bundled == nil || built == nil
+	if _, err := os.Stat(filepath.Join(root, BundledDir)); err == nil {
+		return true
+	}
+	release := filepath.Join(root, "target", "release")
+	built, err := os.Stat(filepath.Join(release, "libpontoon.a"))
+	if err != nil {
+		return false
+	}
+	// Cargo lists the library's sources as a rule for make. A path with a space is not found, and counts as unchanged.
+	rule, _ := os.ReadFile(filepath.Join(release, "libpontoon.d"))
+	return !slices.ContainsFunc(strings.Fields(string(rule)), func(path string) bool {
+		source, err := os.Stat(path)
+		return err == nil && strings.HasSuffix(path, ".rs") && source.ModTime().After(built.ModTime())
+	})
 }
 
 // find returns the library that is bundled with labrun.

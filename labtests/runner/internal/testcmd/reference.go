@@ -5,10 +5,14 @@ import (
 	"os"
 	"path/filepath"
 	"sync"
+	"time"
 
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/rustlib"
 )
+
+// referenceTimeout limits the compilation for an experiment, which the user has not asked for.
+const referenceTimeout = 2 * time.Minute
 
 // reference returns a function that compiles the student's services on Pontoon's Raft, or nil if the session
 // tests no such service on another Raft. The function returns nil if they do not compile there.
@@ -18,6 +22,8 @@ func (s *session) reference(ctx context.Context) func() once {
 		return nil
 	}
 	return sync.OnceValue(func() once {
+		ctx, cancel := context.WithTimeout(ctx, referenceTimeout)
+		defer cancel()
 		o := *s.options
 		o.impl, o.plugin, o.keep, o.verbose, o.race, o.cpuProfile = replace.Pontoon, nil, kept, false, false, ""
 		other := &session{options: &o, work: filepath.Join(s.work, "reference")}

@@ -1,0 +1,30 @@
+package diagnose
+
+import (
+	"testing"
+	"time"
+
+	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/explain/rules"
+	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/seeds"
+	"pontoon.dev/labrun/internal/virtual"
+)
+
+func TestWhichFailuresAreTriedOnTheReference(t *testing.T) {
+	for name, c := range map[string]struct {
+		cpu             time.Duration
+		harmless, tried bool
+	}{
+		"Raft's divergence is not tied to the failure": {time.Second, true, true},
+		"it is tied":           {time.Second, false, false},
+		"the run is expensive": {time.Minute, true, false},
+	} {
+		tr, tried := newTestTracer(t, 10), false
+		tr.experiments = &Experiments{Reference: func() seeds.Once { tried = true; return nil }}
+		found := []explain.Finding{{Rule: rules.StateMachineSafety.Rule, Harmless: c.harmless}}
+		if tr.onReference(&passes.Run{Outcome: virtual.Outcome{CPU: c.cpu}}, subject{found: found}); tried != c.tried {
+			t.Errorf("%s: tried is %v", name, tried)
+		}
+	}
+}
