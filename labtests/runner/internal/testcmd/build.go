@@ -33,8 +33,10 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 	if mutant != "" && (patched == nil || s.attached) && s.impl == replace.Pontoon && s.cargoFeature == "" {
 		return fmt.Errorf("PONTOON_MUTANT=%s has no effect without -cargo-feature mutants", mutant)
 	}
+	// The tags select the lab's files. One process may run several commands, with and without -race.
+	build.Default.BuildTags = slices.DeleteFunc(build.Default.BuildTags, func(tag string) bool { return tag == "race" })
 	if s.race {
-		build.Default.BuildTags = append(build.Default.BuildTags, "race") // selects the lab's files
+		build.Default.BuildTags = append(build.Default.BuildTags, "race")
 	}
 	s.tree, s.base = tree, overlay.Options{Shim: shim, Work: s.work, Raft: raft, Keep: s.kept(), Patched: patched, OneProcess: s.oneProcess}
 	if s.overlay, err = overlay.New(tree, s.base); err != nil {

@@ -159,7 +159,11 @@ func (o *options) prepare(tree *labtree.Tree) error {
 	if o.cpuProfile != "" && tree.MapReduce() {
 		return errors.New("-cpuprofile: MapReduce runs in processes of its own, which labrun does not profile")
 	} else if o.cpuProfile != "" {
-		if err := os.WriteFile(o.cpuProfile, nil, 0o666); err != nil {
+		file, err := os.OpenFile(o.cpuProfile, os.O_CREATE|os.O_WRONLY, 0o666) // an earlier profile stays until there is a new one
+		if err == nil {
+			err = file.Close()
+		}
+		if err != nil {
 			return fmt.Errorf("-cpuprofile: %w", err)
 		}
 	}
