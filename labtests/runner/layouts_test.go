@@ -136,6 +136,16 @@ func TestSecondRaftIsTheOneTested(t *testing.T) {
 	}
 }
 
+func TestSpareRaftFileInTheRootIsIgnored(t *testing.T) {
+	t.Parallel()
+	l := studentLab(t, 2023, func(src string) error {
+		return writeAll(filepath.Dir(src), "old_raft.go", "package raft\n\ntype Raft struct{}\n")
+	})
+	if _, out, words := l.in(".", nil, "test", "-run", "NoSuchTest"); strings.Contains(words, "use another Raft") || !strings.Contains(words, "NoSuchTest") {
+		t.Error(out, words)
+	}
+}
+
 func TestBundledLabNeverReplacesTheUsersCheckout(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {

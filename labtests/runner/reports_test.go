@@ -84,6 +84,11 @@ func TestServiceBugsAreNamed(t *testing.T) {
 			"raft1/election.go", "	rf.role = leader\n", "rf.role = leader\nrf.log = append(rf.log, Entry{Term: rf.currentTerm})\n",
 			rsm, "caller <- result", "caller <- result\ncaller <- result\ncaller <- result"},
 			"rsm -run Basic4A", []string{`Observation: [^.]*\(applier-stuck\)`, `at rsm/rsm.go:\d+ apply \(chan send\)`, `!Cause`, `!after 10m`}, false},
+		{"a batching applier waits for its next message", 2025, []string{
+			rsm, "	for m := range applyCh {", "for m, batch := (raftapi.ApplyMsg{}), false; ; batch = !batch {\nif batch { m = next(applyCh) } else {\nm = <-applyCh\n}",
+			rsm, "func (r *RSM) Submit", "func next(applyCh chan raftapi.ApplyMsg) raftapi.ApplyMsg {\nm := <-applyCh\nreturn m\n}\n\nfunc (r *RSM) Submit",
+			rsm, "if caller != nil {", "if caller != nil && m.CommandIndex != 5 {"},
+			"rsm -run Basic4A", []string{`\(call-pending\)`, `!applier-stuck`}, false},
 		{"the clerk drops the value", 2025, []string{"kvraft1/client.go", "Value: value, ", ""},
 			"kvraft -run Basic4B", []string{`\(value-changed\)`, `its request has no such value`, `kvraft1/client.go:\d+ Put`}, false},
 		{"the rebalancing uses the order of a map", 2023, []string{ctrler, "sort.Ints(gids)", "_ = sort.Ints"},
@@ -114,10 +119,14 @@ func TestRaftBugsAreTracedBackwards(t *testing.T) {
 			"-run ConcurrentStarts", []string{`Start returned term -1`}, false},
 		{"a handler keeps the lock", 2023, []string{appends, "	defer rf.mu.Unlock()\n	if !rf.heardLeader", "if args.Term > 1 {\nreturn\n}\ndefer rf.mu.Unlock()\nif !rf.heardLeader"},
 			"-run ReElection", []string{`not ended after 2m`, `Cause: .*\(lock-held\)`, `returned without unlocking, at append.go:\d+ AppendEntries`}, false},
+		{"a lock is still held at an unrelated failure", 2023, []string{
+			raft, "	go rf.ticker()\n", "go rf.ticker()\nmu := new(sync.Mutex)\ngo func() { mu.Lock() }()\ngo func() { mu.Lock() }()\ntime.Sleep(time.Second)\n",
+			raft, start, "return rf.lastIndex(), -1, true"},
+			"-run ConcurrentStarts", []string{`Start returned term -1`, `lock-held`, `!Cause: [^.]*\(lock-held\)`}, false},
 		{"a deadlock beside a loop that calls GetState", 2023, []string{
 			raft, "	go rf.ticker()\n", "go rf.ticker()\ngo func() {\nfor !rf.killed() {\nrf.GetState()\n}\n}()\n",
 			raft, start, "rf.GetState()\n" + start},
-			"-run BasicAgree -trace off -timeout 20m", []string{`not ended after \d+s of virtual time, and its call into your code has not returned`}, false},
+			"-run BasicAgree -trace off", []string{`not ended after 2m\d+s of virtual time, and its call into your code has not returned`}, false},
 		{"a rejected request is resent immediately", 2023, []string{appends, "		rf.persist()\n		return", "return"},
 			"-run Persist12C", []string{`Cause: .*\(durable-log\)`, `Also found: .*many-rpcs`}, false},
 		{"Start reads its index after unlocking", 2023, []string{raft, start, relock + start},
@@ -136,6 +145,7 @@ func TestAllRunsTheWrittenLabs(t *testing.T) {
 	w.expect(2, `labrun all runs every lab`, "all", "2A")
 
 	w.expect(0, `go tool pprof -top -cum cpu.prof\n`, "test", "-count", "2", "-cpuprofile", "cpu.prof")
+	w.expect(2, `NoSuchTest`, "test", "-run", "NoSuchTest", "-cpuprofile", "cpu.prof") // keeps the profile
 	if profile := read(t, filepath.Join(w.dir, "cpu.prof")); !strings.HasPrefix(profile, "\x1f\x8b") {
 		t.Errorf("the profile is not compressed with gzip: %q", profile)
 	}

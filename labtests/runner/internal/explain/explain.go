@@ -68,7 +68,10 @@ func withLocks(r *model.Run, found []Finding, waited bool) []Finding {
 		return found
 	}
 	symptom := model.SymptomOf(r.Failure())
-	waited = waited || !r.Service && (symptom == model.NoProgress || symptom == model.OtherSymptom)
+	// Only a test that waited in vain was blocked by the lock. Another goroutine may have been about to release it.
+	blocked := waited || !r.Service && symptom == model.NoProgress
+	waited = blocked || !r.Service && symptom == model.OtherSymptom
+	f.Blocks, stuck = f.Blocks && blocked, stuck && blocked
 	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Rule.ID == hints.CallStuck.Rule.ID }); i >= 0 && waited {
 		f.Because += " " + found[i].Because
 		found = slices.Delete(found, i, i+1)
