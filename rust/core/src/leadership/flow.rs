@@ -1,9 +1,68 @@
 //! Flow control: how much data a leader keeps in flight to a follower, and how long it may take.
 //!
-//! Every reply to data is a measurement: the bytes that the follower acknowledged while the request
-//! was in flight, divided by that time, are a lower bound of the rate of its link and disk. The
-//! window is what that rate carries in three unloaded round trips plus a short queue. So it grows
-//! quickly with each round trip until the link is full, and a queue on the link stays short.
+//! The leader wants to keep the link busy without building a long queue on it, because other messages
+//! wait in that queue, and the follower's election timer runs while a request arrives.
+//!
+//! # The model
+//!
+//! Every reply to data is a *sample*: the time that the request took, and the bytes that the follower
+//! acknowledged in that time. Their quotient is a lower bound of the rate of the follower's link and
+//! disk. `measure` compares the sample's time with three durations:
+//!
+//! - The *unloaded round trip* is the time of a request that waits for no other. A sample bounds it:
+//!   it is at most the sample's time, and at least that time divided among the request and those
+//!   ahead of it. The estimate moves only as far as these bounds require.
+//! - The *queue time* is how long data may wait on the link: a tenth of the minimum election timeout.
+//! - The *target* is three unloaded round trips plus the queue time. A request may wait for one write
+//!   of the follower and take a second one, and the third round trip lets the window grow.
+//!
+//! It then updates three estimates. Each is what the sample's rate carries in a certain time:
+//!
+//! | estimate | limits | is the data of | may fall if the sample took longer than |
+//! |---|---|---|---|
+//! | `window_bytes` | the bytes in flight | the target | the target |
+//! | `request_bytes` | the size of one request | half the queue time | the target, or the queue time (1) |
+//! | `bytes_per_s` | how soon data is resent | one second | a heartbeat interval (1) |
+//!
+//! (1) Only a sample of at least 4 KiB counts here, because a smaller one measures delay and not rate.
+//!
+//! Any sample can raise an estimate. Only a slow one can lower it, because a quick reply with few
+//! bytes may only mean that there was little to send. `measure` implements both with one `max` for each
+//! estimate: it first sets the estimates that may fall to zero, so that the sample replaces them.
+//!
+//! The window starts at 64 KiB, or at up to 256 KiB on a link with a long round trip. It admits at least
+//! two requests. A request may always carry 4 KiB or one entry. It may also be longer than the table
+//! says if the link would otherwise be idle because of `max_inflight` or `coalesce_ms`.
+//!
+//! # An example
+//!
+//! With the service profile's defaults, the queue time and the heartbeat interval are both 100 ms.
+//!
+//! | sample | requests ahead | unloaded | target | window | request | rate |
+//! |---|---|---|---|---|---|---|
+//! | (before) | | 20 ms | 160 ms | 64 KiB | 4 KiB | 512 KiB/s |
+//! | 64 KiB in 40 ms | 15 | 20 ms | 160 ms | 256 KiB | 80 KiB | 1,600 KiB/s |
+//! | 8 KiB in 20 ms | 0 | 20 ms | 160 ms | 256 KiB | 80 KiB | 1,600 KiB/s |
+//! | 240 KiB in 800 ms | 3 | 200 ms | 700 ms | 210 KiB | 15 KiB | 300 KiB/s |
+//!
+//! The first sample took a quarter of the target, so the window grows to four times its bytes. The
+//! second has a lower rate, but it was quick, so nothing changes. Before the third, the link has become
+//! slow. Four requests took 800 ms, so one takes at least 200 ms. The sample exceeds even the new
+//! target, and replaces all three estimates.
+//!
+//! # Draining
+//!
+//! While the window is full, every request waits for others, so the samples say little about the
+//! unloaded round trip. The leader therefore lets the link run empty once in 16 targets, and the next
+//! request measures that time directly. It does so sooner if the estimate came from a request more than
+//! four times as long as the present ones, as it will after the third sample above.
+//!
+//! # Resending
+//!
+//! A copy of data that is merely slow delays everything behind it, so the leader resends late. How late
+//! depends on the transport's [`Delivery`]. With best effort, it adds twice the time that the data needs
+//! at the measured rate to the timeout. For a request above 64 KiB, or one that was already resent, it
+//! adds at least a second per MiB, and up to 16 times as much after further copies.
 
 use std::collections::VecDeque;
 use std::ops::Range;
