@@ -1,5 +1,5 @@
-// Package core is Pontoon's Raft core behind its C ABI: the only package of
-// this module that imports "C".
+// Package core is the cgo binding of Pontoon's Raft core. It is the only package
+// that calls libpontoon.
 //
 // A Node is a passive state machine. It has no clock, no thread and no lock
 // that is held between calls, it never blocks and never calls back into Go.
