@@ -79,8 +79,8 @@ func (n *Node) checkCertificate() (time.Time, error) {
 // A fault means that the server cannot serve clients. The faults are ErrDiskHangs, ErrApplyStalled,
 // ErrNoLeader, ErrLeaderUnreachable, ErrIdentity, ErrNotAdmitted, ErrBehind and ErrNotCommitting, and
 // also ErrOverloaded if the log has reached its limit, and ErrStorage if its files have vanished. A
-// fault is detected within four election timeouts, even in an idle cluster. If it persists, it is
-// also logged once.
+// fault is detected within four election timeouts, even in an idle cluster, or within ten while
+// messages are lost or delayed. If it persists, it is also logged once.
 //
 // After a start, a server reports ErrBehind until it has restored its state and applied what the
 // leader had committed. In a rolling restart, wait for that before you stop the next server.
