@@ -49,7 +49,7 @@ serve: shimlib ## run three durable servers that speak the Redis protocol, until
 	@$(GO) -C go-shim/pontoon-kv build -o "$(TARGET)/pontoon-kv" . && exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
 
 dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
-	@.ci/dist "$(TARGET)/dist" "$(or $(VERSION),v0.1.2-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
+	@.ci/dist "$(TARGET)/dist" "$(or $(VERSION),v0.1.3-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
 
 shimlib: tools
 	@.ci/shimlib
