@@ -141,7 +141,10 @@ func (r *replica) faults() []error {
 	}
 	if r.applier.applied < r.snapshots.announced {
 		advice := "wait for the transfer"
-		if err := r.snapshots.fetchFailure; err != nil {
+		if d := r.snapshots.download; d != nil {
+			advice = fmt.Sprintf("%d of %d bytes have arrived: %s", d.file.Received(), d.file.Ref.Size, advice)
+		}
+		if d, err := r.snapshots.download, r.snapshots.fetchFailure; err != nil && (d == nil || d.hasEnded || !d.isOpen.Load()) {
 			advice = fmt.Sprintf("the last transfer failed (%v): check this server's disk, the leader's address and the network", err)
 		}
 		faults = append(faults, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d: %s", ErrBehind, r.applier.applied, r.snapshots.announced, advice))

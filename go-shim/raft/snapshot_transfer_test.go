@@ -5,6 +5,7 @@ package raft_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"os"
 	"slices"
 	"strings"
@@ -58,6 +59,9 @@ func TestDownloadContinuesUnderANewLeader(t *testing.T) {
 		c.slowDown(follower, slowLink)
 		c.Start(follower)
 		time.Sleep(50 * time.Second)
+		if health := fmt.Sprint(c.Nodes[follower].Health()); !strings.Contains(health, "of 409616 bytes have arrived") {
+			c.Errorf("during the download, Health reports %s", health)
+		}
 		saves := c.fsms[other].saves.Load()
 		c.must(c.Nodes[leader].TransferLeadership(context.Background(), other))
 		c.write(c.Leader().State().ID, 1, 1)

@@ -36,6 +36,7 @@
 //   - Init cannot know of a cluster if no listed server has a directory of it, and no member reaches
 //     the server. That is the same situation as a first start.
 //   - An empty server need not join while the servers of two clusters run on the hosts of its list.
+//   - A cluster need not serve once its servers have stopped for a recovered rival (property 4).
 //
 // No disk is rolled back in place here. Package operatorsearch covers that.
 package peers
