@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -11,13 +12,13 @@ import (
 )
 
 const (
-	// attemptTimeout is short, because another member may have become the leader in the meantime.
+	// attemptTimeout is short, because another member may have become the leader in the meantime. For
+	// a member that holds a write which it cannot serve, it is the resolution of failover times.
 	attemptTimeout = 50 * time.Millisecond
-	// attemptPause follows a failed write. It is the resolution of failover times, if a member rejects a
-	// write that it cannot serve. If it holds the write, each client notices only after attemptTimeout.
+	// attemptPause follows a failed write. It is the resolution for the other members.
 	attemptPause = time.Millisecond
-	// writersMax is how many clients of each member try the groups that have lost their leader.
-	writersMax = 64
+	// writersMax is how many clients of each member write to the groups that it has won.
+	writersMax = 32
 	// rejoinTime lets a restarted member catch up before the next kill.
 	rejoinTime = 3 * time.Second
 )
@@ -55,35 +56,49 @@ func (c *cluster) failover(ctx context.Context, kills int, roundTrip time.Durati
 	}
 }
 
-// writeToAll writes through every running member until each of some groups has acknowledged a write,
-// and returns when the last one did.
+// writeToAll writes through the running members until each of some groups has acknowledged a write,
+// and returns when the last one did. With many groups, a member gets writes only for those that it
+// leads, or the attempts would take the CPU time that the elections need.
 func (c *cluster) writeToAll(ctx context.Context, groups []int, timeout time.Duration) (ended time.Time, err error) {
 	ctx, cancel := context.WithTimeoutCause(ctx, waitTimeout, fmt.Errorf("no write was acknowledged within %v of the leader's death", waitTimeout))
-	var writers sync.WaitGroup
-	defer writers.Wait()
+	var clients sync.WaitGroup
+	defer clients.Wait()
 	defer cancel()
 	var served atomic.Int64
-	hasServed, last := make([]atomic.Bool, len(groups)), make(chan time.Time, 1)
-	run := func(conn client, first int) {
-		defer conn.close()
-		for at := first; ctx.Err() == nil; at = (at + 1) % len(groups) {
-			if hasServed[at].Load() {
-				continue
-			} else if write(conn, time.Now().Add(timeout), keyName(groups[at])) != nil {
-				time.Sleep(attemptPause)
-			} else if !hasServed[at].Swap(true) && int(served.Add(1)) == len(groups) {
-				last <- time.Now()
-			}
+	hasServed, last := make([]atomic.Bool, c.groups), make(chan time.Time, 1)
+	if c.groups > 1 {
+		timeout = time.Second
+	}
+	attempt := func(conn client, group int) {
+		if write(conn, time.Now().Add(timeout), keyName(group)) != nil {
+			time.Sleep(attemptPause)
+		} else if !hasServed[group].Swap(true) && int(served.Add(1)) == len(groups) {
+			last <- time.Now()
 		}
 	}
-	count := min(writersMax, len(groups))
 	for _, m := range c.members {
-		for i := 0; i < count && m.process != nil; i++ {
-			conn, err := c.dial(m.address)
-			if err != nil {
-				return ended, err
+		if m.process == nil {
+			continue
+		}
+		due := make(chan int)
+		clients.Go(func() {
+			defer close(due)
+			for ctx.Err() == nil {
+				for _, group := range c.groupsToTry(m, groups) {
+					if !hasServed[group].Load() && ctx.Err() == nil {
+						due <- group
+					}
+				}
 			}
-			writers.Go(func() { run(conn, i*len(groups)/count) })
+		})
+		for range min(writersMax, len(groups)) {
+			conn, _ := c.dial(m.address) // it has worked for this address before, and connects later
+			clients.Go(func() {
+				defer conn.close()
+				for group := range due {
+					attempt(conn, group)
+				}
+			})
 		}
 	}
 	select {
@@ -92,4 +107,17 @@ func (c *cluster) writeToAll(ctx context.Context, groups []int, timeout time.Dur
 	case <-ctx.Done():
 		return ended, context.Cause(ctx)
 	}
+}
+
+// groupsToTry returns the groups that a member leads among some, or the cluster's only group.
+func (c *cluster) groupsToTry(m *member, groups []int) []int {
+	if c.groups == 1 {
+		return groups
+	}
+	time.Sleep(pollInterval)
+	led, _ := m.client.ledGroups(time.Now().Add(time.Second)) // the caller asks again
+	return slices.DeleteFunc(led, func(group int) bool {
+		_, isWanted := slices.BinarySearch(groups, group)
+		return !isWanted
+	})
 }
