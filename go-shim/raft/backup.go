@@ -21,6 +21,9 @@ import (
 // memory use does not depend on the size of the state. Canceling ctx does not interrupt a call of
 // w.Write that is blocked.
 //
+// If this server's log files have vanished and no leader serves, the backup has what this server has
+// applied, which may lack the latest commands. Back up each server, and keep the highest index.
+//
 // If the snapshot file is corrupt, Backup returns ErrCorrupt. After any error, w holds an
 // incomplete backup, which Restore rejects.
 func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
@@ -28,17 +31,8 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 		return BackupInfo{}, fmt.Errorf("%w: Backup needs the node's SnapshotDir: without one, use WriteBackup", ErrConfig)
 	}
 	info := BackupInfo{Time: time.Now().UTC().Truncate(time.Millisecond)}
-	n.mu.Lock()
-	lost, isLeader := n.replica.disk.lost, n.replica.publicState().Role == Leader
-	n.mu.Unlock()
-	if lost != nil && !isLeader { // it takes no entries, so it would never be up to date
-		return BackupInfo{}, fmt.Errorf("raft: back up the leader instead: %w", lost)
-	}
-	if err := n.Read(ctx); err != nil {
-		if health := n.Health(); health != nil && health != err {
-			err = fmt.Errorf("%w: %v", err, health)
-		}
-		return BackupInfo{}, fmt.Errorf("raft: no leader confirmed that this server is up to date: %w", err)
+	if err := n.awaitBackupState(ctx); err != nil {
+		return BackupInfo{}, err
 	}
 	file, err := n.openFreshSnapshot(ctx)
 	if err != nil {
@@ -56,6 +50,34 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 		return BackupInfo{}, err
 	}
 	return info, nil
+}
+
+// awaitBackupState waits until the FSM has every acknowledged command. A server whose log has vanished
+// takes no entries, so it may never get there. If no leader serves either, its memory is all there is.
+func (n *Node) awaitBackupState(ctx context.Context) error {
+	r := n.replica
+	for {
+		began := time.Since(r.timer.started)
+		limited, cancel := context.WithTimeout(ctx, 2*r.electionTimeout)
+		err := n.Read(limited)
+		cancel()
+		if err == nil {
+			return nil
+		} else if ctx.Err() != nil || n.isStopped() {
+			if health := n.Health(); health != nil && health != err {
+				err = fmt.Errorf("%w: %v", err, health)
+			}
+			return fmt.Errorf("raft: no leader confirmed that this server is up to date: %w", err)
+		}
+		n.mu.Lock()
+		lost, hasServingLeader := r.disk.lost, r.isFollowing() && r.health.confirmedAt >= began
+		n.mu.Unlock()
+		if lost != nil && hasServingLeader {
+			return fmt.Errorf("%w: this server's log files have vanished: back up the leader instead", ErrStorage)
+		} else if lost != nil {
+			return nil
+		}
+	}
 }
 
 // corruptSource makes the node replace its snapshot, and returns the error of the backup.

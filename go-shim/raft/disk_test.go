@@ -159,7 +159,14 @@ func onDisks(c *rafttest.Cluster) func(id uint64) string {
 			return nil, err
 		}
 		c.Cleanup(func() { _ = disk.Close() }) // it fails without its directory
-		config.SnapshotDir = filepath.Join(dir(config.ID), "snapshots")
+		var members []raft.Member
+		for _, id := range config.Voters {
+			members = append(members, voter(id))
+		}
+		if err := raft.Bootstrap(disk.Group(1), members...); err != nil {
+			return nil, err
+		}
+		config.Voters, config.SnapshotDir = nil, filepath.Join(dir(config.ID), "snapshots")
 		return raft.New(config, &bulkState{}, disk.Group(1), c.Network.Endpoint(config.ID))
 	}
 	c.StartAll()
@@ -263,5 +270,43 @@ func TestDownloadResumesOnAServerThatDroppedItsFileForIt(t *testing.T) {
 		c.Start(follower)
 		c.catchesUp(follower, leader)
 		c.checkSentOnce()
+	})
+}
+
+func TestServerWithoutItsLogDoesNotCountForARemoval(t *testing.T) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		dir := onDisks(c)
+		leader := c.Leader()
+		lost := leader.State().ID%3 + 1
+		if err := os.RemoveAll(dir(lost)); err != nil {
+			c.Fatal(err)
+		}
+		c.Until("a fault", func() bool { return errors.Is(c.Nodes[lost].Health(), raft.ErrStorage) })
+		if err := leader.RemoveServer(context.Background(), lost%3+1); !errors.Is(err, raft.ErrNoMajority) {
+			c.Errorf("RemoveServer: %v", err)
+		}
+	})
+}
+
+// No leader confirms a read here, as after a change of leader among servers that store nothing.
+func TestClusterWithoutAnyLogGivesBackups(t *testing.T) {
+	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
+		dir := onDisks(c)
+		result, err := c.Leader().Propose(context.Background(), nil)
+		for _, id := range c.Voters {
+			err = errors.Join(err, os.RemoveAll(dir(id)))
+		}
+		if err != nil {
+			c.Fatal(err)
+		}
+		time.Sleep(5 * time.Second)
+		c.Network.SetLinks(rafttest.Link{Down: true})
+		for id, node := range c.Nodes {
+			ctx, cancel := context.WithTimeout(context.Background(), 10*time.Second)
+			defer cancel()
+			if info, err := node.Backup(ctx, io.Discard); err != nil || info.Index < result.Index {
+				c.Errorf("server %d: %+v, %v", id, info, err)
+			}
+		}
 	})
 }

@@ -55,8 +55,8 @@ func (r *replica) checkEntries(message []byte) error {
 	switch {
 	case err != nil || info.IsReply:
 		return nil
-	case r.disk.lost != nil && core.MessageKind(info.Kind) == core.InstallSnapshot:
-		return reason
+	case r.disk.lost != nil && (core.MessageKind(info.Kind) == core.InstallSnapshot || core.MessageKind(info.Kind) == core.PreVote):
+		return reason // a probe is a PreVote too, so no membership change counts on this server
 	case info.Entries == 0 || r.disk.lost == nil && info.EntriesTerm > r.state.LastTerm:
 		return nil
 	}
