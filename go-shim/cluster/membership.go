@@ -207,6 +207,6 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		return leader, fmt.Errorf("no peer knows a leader: %s: start the other members. If a majority has lost its directories for good, "+
 			"recover from the one with the most recent log", describe(found))
 	}
-	return leader, fmt.Errorf("no cluster was found: %s: for a new cluster, run init once. Otherwise start its members, and check this server's directory and peers",
+	return leader, fmt.Errorf("no cluster was found: %s: for a new cluster, run init once. Otherwise start its members, and check this server's directory, peers and certificates",
 		cmp.Or(describe(found), "it has no other peers"))
 }
