@@ -66,14 +66,8 @@ func (r *replica) membersVersion() []uint64 {
 // their first entries, because those have the same index and term.
 func (n *Node) compareMembers(others []uint64) {
 	r := n.replica
-	ticker := time.NewTicker(r.electionTimeout)
-	defer ticker.Stop()
-	for differing := []uint64{}; len(others) > 0; {
-		select {
-		case <-ticker.C:
-		case <-r.done:
-			return
-		}
+	// Not a ticker: in a synctest bubble, a select on one that is already due can crash Go's race detector.
+	for differing := []uint64{}; len(others) > 0 && pause(r.ctx, r.electionTimeout) == nil; {
 		others = slices.DeleteFunc(others, func(id uint64) (isSettled bool) {
 			if !n.State().HasLeader {
 				return false

@@ -49,7 +49,8 @@ func (n *Network) newStream(from, to address) *stream {
 
 // after calls f with the network locked.
 func (s *stream) after(delay time.Duration, f func()) *time.Timer {
-	return time.AfterFunc(delay, func() {
+	// In a synctest bubble, a timer that is already due can crash Go's race detector.
+	return time.AfterFunc(max(delay, time.Nanosecond), func() {
 		s.network.mu.Lock()
 		defer s.network.mu.Unlock()
 		f()
