@@ -197,3 +197,25 @@ func TestSettingTheSameDataReachesAServerThatLacksIt(t *testing.T) {
 		})
 	}
 }
+
+// Servers 2 and 3 are a cluster of their own.
+func TestMemberOfAnotherClusterSendsNoJoinRequest(t *testing.T) {
+	runLedgers(t, 1, nil, func(c *ledgers) {
+		for _, id := range []uint64{2, 3} {
+			c.Stores[id] = &rafttest.Storage{}
+			c.must(raft.Bootstrap(c.Stores[id], voter(2), voter(3)))
+			c.Start(id)
+		}
+		c.Until("the other cluster's ID", func() bool { return c.Nodes[2].Identity().Cluster != 0 && c.Nodes[2].Health() == nil })
+		var requests atomic.Int32
+		c.onForward(forward.Join, func(_ []byte, done replyFunc, send func(replyFunc)) {
+			requests.Add(1)
+			send(done)
+		})
+		ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
+		defer cancel()
+		if err := c.Nodes[2].Join(ctx, voter(2), voter(1)); !errors.Is(err, raft.ErrIdentity) || requests.Load() > 0 {
+			c.Errorf("Join returns %v after %d requests", err, requests.Load())
+		}
+	})
+}
