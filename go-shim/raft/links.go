@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/transporterr"
 )
 
 // links has the outcome of the requests to each server that this one needs in its present role.
@@ -100,13 +101,9 @@ func (n *Node) ReportDown(id uint64) {
 }
 
 // explainFailure adds the cause if the transport lacks an address that the node has but cannot pass
-// on. It matches the text, because a transport that finds servers by ID needs no Addresser, and
-// transports share no error value with this package.
+// on.
 func (n *Node) explainFailure(to uint64, err error) error {
-	if err == nil {
-		return nil
-	}
-	if _, ok := n.transport.(Addresser); ok || n.replica.addresses.current(to) == "" || !strings.Contains(err.Error(), "no address") {
+	if _, ok := n.transport.(Addresser); ok || !errors.Is(err, transporterr.ErrNoAddress) || n.replica.addresses.current(to) == "" {
 		return err
 	}
 	return fmt.Errorf("%w, because %w", err, errNoAddresser)

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/stack"
+	"pontoon.dev/go-shim/internal/transporterr"
 )
 
 const (
@@ -26,7 +27,7 @@ var (
 	errRejected  = fmt.Errorf("%w: it has rejected the request, or its node does not run", ErrUnreachable)
 	errQueueFull = fmt.Errorf("%w: too many requests wait for the connection", ErrUnreachable)
 	errHungUp    = fmt.Errorf("%w: it has closed the connection, and its log may say why", ErrUnreachable)
-	errNoAddress = fmt.Errorf("%w: it has no address", ErrUnreachable)
+	errNoAddress = fmt.Errorf("%w: %w", ErrUnreachable, transporterr.ErrNoAddress)
 )
 
 // line is a way to another server: a connection that is made when there is something
