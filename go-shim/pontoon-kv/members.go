@@ -29,6 +29,19 @@ func isDown(stats *raft.Stats, id uint64) bool {
 	return peer.Silence >= downAfter
 }
 
+// describeInactive gives the address of each member that has stopped replying to this leader, for an
+// error that names only their IDs.
+func (s *server) describeInactive() string {
+	var text strings.Builder
+	stats := s.node.Stats()
+	for _, m := range s.shownMembers() {
+		if peer, ok := findPeer(&stats, m.ID); ok && !peer.IsActive {
+			fmt.Fprintf(&text, "; server %d is %s", m.ID, address.Servers(m.Address))
+		}
+	}
+	return text.String()
+}
+
 // listMembers is RAFT MEMBERS. Only the leader knows contact and lag, so a follower redirects to it.
 // Without a leader, a server lists the members that it knows.
 func (s *server) listMembers() reply {
