@@ -163,6 +163,7 @@ func (c *Config) core(voters []uint64) core.Config {
 		ElectionTimeoutMSMax: 2 * election,
 		HeartbeatIntervalMS:  uint64(c.HeartbeatTick) * tickMS,
 		CoalesceMS:           core.AtOnce,
+		TickDriven:           true,
 		MaxAppendBytes:       uint(min(max(c.MaxSizePerMsg, 1), maxEntryBytes)),
 		SnapshotsByReference: true,
 		Delivery:             core.DeliveryOrdered, // raft/v3 also takes a reordered MsgApp for a loss

@@ -173,6 +173,9 @@ func Make(config Config, stored *Stored, nowMS uint64) (*Node, error) {
 	if status == C.PONTOON_OK {
 		status = C.pontoon_set_delivery(n.handle, C.uint32_t(config.Delivery))
 	}
+	if status == C.PONTOON_OK {
+		status = C.pontoon_set_tick_driven(n.handle, flag(config.TickDriven))
+	}
 	if status != C.PONTOON_OK {
 		n.Free()
 		return nil, Status(status)

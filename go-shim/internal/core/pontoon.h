@@ -78,6 +78,7 @@
  *   pontoon_set_log_tail                      keep some of the entries that a snapshot replaces
  *   pontoon_set_max_inflight_bytes            limit the entries in flight to a follower
  *   pontoon_set_delivery                      declare what the transport guarantees
+ *   pontoon_set_tick_driven                   declare that the clock advances only in ticks
  *   pontoon_set_members                       replace the membership without a log entry
  *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
@@ -1182,6 +1183,16 @@ PONTOON_MUST_USE PontoonStatus pontoon_set_max_inflight_bytes(PontoonNode node, 
 // Errors: the common errors (see the top of this file), CONFIG (`delivery` is not a
 // PONTOON_DELIVERY constant).
 PONTOON_MUST_USE PontoonStatus pontoon_set_delivery(PontoonNode node, uint32_t delivery);
+
+// Pass 1 if the program drives the node in the way of etcd's Raft: its clock advances only in ticks,
+// and it may apply entries for any length of time between two batches of work. A leader then does not
+// measure its links, so only the configured limits bound the data in flight. It also announces a commit
+// to followers that have not acknowledged the entries yet. The default is 0. It never affects safety.
+//
+// Errors: the common errors (see the top of this file), CONFIG (`tick_driven` is not 0 or 1).
+PONTOON_MUST_USE
+PontoonStatus pontoon_set_tick_driven(PontoonNode node,
+                                      uint32_t tick_driven);
 
 // Replaces the membership in effect, without a log entry: `len` bytes in the form of
 // PontoonSnapshot.members. This is for a program that keeps the membership itself, as programs

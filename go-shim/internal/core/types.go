@@ -25,6 +25,7 @@ type Config struct {
 	LogTailBytes         uint // of entries that stay in memory behind a snapshot
 	MaxInflightBytes     uint // of unacknowledged entries per follower; 0 is the default
 	Delivery             Delivery
+	TickDriven           bool // the host's clock advances only in ticks, as with etcd's Raft
 	// StorageID, unless it is 0, gives the node an identity. It is drawn at random for every
 	// Make, and used if the storage has no identity yet.
 	StorageID uint64

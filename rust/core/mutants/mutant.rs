@@ -130,6 +130,7 @@ mutants! {
     UnlimitedCopies = "unlimited-copies", "rule 85: a transport that is wrongly declared as ordered gets a copy with every heartbeat";
     IgnoresReordering = "ignores-reordering", "rule 85: a transport that has reordered replies still gets copies without a timeout";
     WaitsForWholeWindow = "waits-for-whole-window", "rule 85: a missing report delays the retry by the time of all data in flight";
+    IgnoresLateReply = "ignores-late-reply", "rule 85: on a very slow link that reports losses, every long entry is sent again";
     DistrustsOrder = "distrusts-order", "rule 85: on an ordered transport, even the first copy waits for a timeout by size";
     IgnoresDownLeader = "ignores-down-leader", "rule 86: a follower waits for its timeout although its leader is down";
     AnyServerDown = "any-server-down", "rule 86: a report about any server starts an election";

@@ -181,6 +181,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("unlimited-copies", "long_lines::rule_85_a_wrong_declaration_of_order_costs_few_copies"),
     ("ignores-reordering", "long_lines::rule_85_a_wrong_declaration_of_order_costs_few_copies"),
     ("waits-for-whole-window", "flow::rule_85_a_missing_report_only_delays_the_retry"),
+    ("ignores-late-reply", "long_lines::rule_85_a_late_reply_ends_the_copies_on_a_very_slow_link"),
     ("distrusts-order", "long_lines::rule_85_the_time_to_repair_a_loss_does_not_depend_on_its_size"),
     ("ignores-down-leader", "failover::rule_86_a_report_about_the_leader_starts_a_pre_vote"),
     ("any-server-down", "failover::rule_86_other_reports_change_nothing"),

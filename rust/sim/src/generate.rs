@@ -141,6 +141,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
             read_lease: false,
             log_tail_bytes: 0,
             carry_us: None,
+            is_tick_driven: false,
             tears_batches: false,
             keeps_commit: false,
             identities: None,

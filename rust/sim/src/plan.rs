@@ -298,6 +298,9 @@ pub(crate) struct Service {
     pub(crate) log_tail_bytes: usize,
     /// Hosts carry snapshots, which takes so long.
     pub(crate) carry_us: Option<(u64, u64)>,
+    /// Hosts behave like those of etcd's Raft: they are tick-driven, and declare ordered delivery.
+    #[serde(default)]
+    pub(crate) is_tick_driven: bool,
     /// See the simulated disk.
     pub(crate) tears_batches: bool,
     pub(crate) keeps_commit: bool,

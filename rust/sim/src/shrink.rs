@@ -129,7 +129,7 @@ impl Shrinker {
 
     /// Plainer setups, each kept if it still fails.
     fn setup(&mut self, best: &mut Plan) {
-        let plainer: [fn(&mut Setup); 25] = [
+        let plainer: [fn(&mut Setup); 26] = [
             |setup| setup.clients = 0,
             |setup| setup.clients = 1,
             |setup| {
@@ -155,6 +155,7 @@ impl Shrinker {
             |setup| setup.service.read_lease = false,
             |setup| setup.service.log_tail_bytes = 0,
             |setup| setup.service.carry_us = None,
+            |setup| setup.service.is_tick_driven = false,
             |setup| setup.service.tears_batches = false,
             |setup| setup.service.keeps_commit = false,
             |setup| setup.service.identities = None,

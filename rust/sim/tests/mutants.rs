@@ -48,6 +48,9 @@ fn bugs_are_noticed_and_boiled_down() {
             "{failure:?}"
         );
     }
+    put_back("ignores-late-reply").expect("there is such a mutant");
+    let failure = run_seeds(0..2000, 2, u64::MAX).failure.expect("ignores-late-reply");
+    assert!(failure.violation.text.contains("on a very slow link"), "{failure:?}");
     let lab = Bounds::default();
     let members = Bounds {
         founders: 2,

@@ -91,6 +91,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"unlimited-copies":            noFlow,
 	"ignores-reordering":          noFlow,
 	"waits-for-whole-window":      noFlow,
+	"ignores-late-reply":          noFlow,
 	"distrusts-order":             noFlow,
 	"recovers-only-members":       noIdentity,
 	"any-owner":                   noIdentity,

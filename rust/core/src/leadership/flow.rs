@@ -90,9 +90,9 @@ pub enum Delivery {
     /// calls [`Raft::undelivered`](crate::Raft::undelivered).
     ///
     /// In case a report is missing, the leader still resends after a long timeout: the maximum election
-    /// timeout, plus one second per 16 KiB of the oldest unacknowledged request. With snapshots by
-    /// reference and no coalescing delay, it uses the latest request instead. Once 4 KiB or more
-    /// have had their reply after that timeout, the leader allows a second per KiB.
+    /// timeout, plus one second per 16 KiB of the oldest unacknowledged request. A
+    /// [tick-driven](crate::Raft::set_tick_driven) leader uses the latest request instead. Once 4 KiB or
+    /// more have had their reply after that timeout, the leader allows a second per KiB.
     Reported,
 }
 
@@ -149,6 +149,8 @@ struct Sent {
 pub(crate) struct Flow {
     /// As of the latest request.
     pub(crate) delivery: Delivery,
+    /// The value of [`Raft::set_tick_driven`](crate::Raft::set_tick_driven), as of the latest request.
+    pub(crate) is_tick_driven: bool,
     /// How often data was given up for a later reply, since data last had a reply.
     overtaken: u32,
     /// The first of those requests.
@@ -184,17 +186,11 @@ fn queue_ms(config: &Config) -> u64 {
     config.election_timeout_ms_min.div_ceil(10)
 }
 
-/// The labs' network delays messages at random whatever their size, so it has no rate to follow. A host
-/// in the style of etcd sets its own limits, and its clock stands still between two ticks.
-pub(super) fn is_measured(config: &Config) -> bool {
-    let is_like_etcd = config.snapshots_by_reference && config.coalesce_ms == 0;
-    config.profile == Profile::Service && !is_like_etcd
-}
-
 impl Flow {
     pub(crate) fn new() -> Flow {
         Flow {
             delivery: Delivery::default(),
+            is_tick_driven: false,
             overtaken: 0,
             overtaken_seq: None,
             is_order_disproved: false,
@@ -213,6 +209,12 @@ impl Flow {
         }
     }
 
+    /// Whether the link's rate is measured. The labs' network delays messages at random whatever their
+    /// size, so it has no rate to follow. The clock of a tick-driven host is too coarse.
+    pub(super) fn is_measured(&self, config: &Config) -> bool {
+        config.profile == Profile::Service && !self.is_tick_driven
+    }
+
     /// Whether the window allows another request (rule 82). The oldest one does not count, so that
     /// the link stays busy with entries that are larger than the window.
     #[inline]
@@ -224,7 +226,7 @@ impl Flow {
     /// How much data the next request may have, at most `limit`. A follower's election timer runs
     /// while a request arrives, so a slow link gets short ones (rule 82).
     pub(crate) fn request_bytes(&self, config: &Config, limit: usize) -> usize {
-        if is_measured(config) {
+        if self.is_measured(config) {
             self.request_bytes.min(limit as u64) as usize
         } else {
             limit
@@ -233,7 +235,7 @@ impl Flow {
 
     /// Whether data is in flight that is given up only on evidence or after its transit time.
     pub(crate) fn expects_reply(&self, config: &Config) -> bool {
-        !self.sent.is_empty() && (is_measured(config) || self.delivery != Delivery::BestEffort)
+        !self.sent.is_empty() && (self.is_measured(config) || self.delivery != Delivery::BestEffort)
     }
 
     /// How long the data in flight may take beyond a round trip. A transport that reveals every loss
@@ -269,7 +271,7 @@ impl Flow {
         let is_costly = longest > LONG_REQUEST_BYTES || copies > 0;
         let backoff = 1 << (2 * copies.saturating_sub(1).min(2));
         let least_ms = if is_costly { backoff * (longest / 1024) } else { 0 };
-        if !is_measured(config) {
+        if !self.is_measured(config) {
             return least_ms;
         }
         // A low rate may only reflect the delay of a short request, so it says nothing about long ones.
@@ -281,7 +283,7 @@ impl Flow {
     /// Records a request with data.
     pub(crate) fn sent(&mut self, config: &Config, now_ms: u64, seq: u64, covers: Range<u64>, bytes: usize) {
         // Requests that are lost without a report stay until later data has a reply.
-        let kept = if is_measured(config) {
+        let kept = if self.is_measured(config) {
             config.max_inflight.max(SENT_KEPT)
         } else {
             0

@@ -1,6 +1,6 @@
 //! When a leader sends to a follower.
 
-use super::flow::{Flow, is_measured};
+use super::flow::Flow;
 use super::progress::Progress;
 use crate::Index;
 use crate::config::Config;
@@ -94,7 +94,7 @@ impl Pace {
         let Some(sent_ms) = self.data_sent_ms else {
             return true;
         };
-        let is_overtaken = self.data_seq == 0 || !is_measured(config);
+        let is_overtaken = self.data_seq == 0 || !flow.is_measured(config);
         let reply_ms = (heartbeats * config.heartbeat_interval_ms).max(2 * self.round_trip_ms.unwrap_or(0));
         let reply_due_ms = sent_ms.max(self.data_replied_ms) + reply_ms;
         is_overtaken && now_ms >= reply_due_ms && now_ms - reply_due_ms >= flow.transit_ms(config)
@@ -121,7 +121,7 @@ impl Pace {
     }
 
     /// Records the reply to request `seq`. One to data restarts the timeout of the data behind it.
-    pub(crate) fn replied(&mut self, config: &Config, now_ms: u64, seq: u64, had_data: bool) {
+    pub(crate) fn replied(&mut self, config: &Config, flow: &Flow, now_ms: u64, seq: u64, had_data: bool) {
         if had_data {
             self.data_losses = 0;
             self.data_replied_ms = now_ms;
@@ -129,7 +129,7 @@ impl Pace {
         if seq >= self.data_seq && self.data_seq > 0 {
             // A follower that is back gets its data now. Otherwise the retry waits for the next
             // heartbeat, because the reply to the data may be just behind this one.
-            self.is_urgent |= !had_data && is_measured(config) && !self.is_active(config, now_ms);
+            self.is_urgent |= !had_data && flow.is_measured(config) && !self.is_active(config, now_ms);
             self.data_seq = 0;
         }
         self.replied_ms = now_ms;

@@ -89,12 +89,11 @@ impl Progress {
 
     /// The highest commit index that a heartbeat can announce to this follower.
     ///
-    /// A host that transfers snapshots itself may apply entries between two batches, which can
+    /// A tick-driven host may apply entries between two batches, which can
     /// take any time. Its followers therefore learn of a commit before they have acknowledged the
     /// entries, because there may be no later chance (rule 63).
     pub(crate) fn announceable_index(&self, config: &Config) -> Index {
-        let announces_early = config.snapshots_by_reference && config.coalesce_ms == 0;
-        match announces_early && self.is_replicating() && self.has_room(config) {
+        match self.flow.is_tick_driven && self.is_replicating() && self.has_room(config) {
             true => self.next_index - 1,
             false => self.match_index,
         }

@@ -79,6 +79,7 @@ impl Raft {
             log_tail_bytes: 0,
             max_inflight_bytes: INFLIGHT_BYTES_DEFAULT,
             delivery: Delivery::default(),
+            is_tick_driven: false,
             election_deadline_ms: 0,
             is_deadline_extended: false,
             failover_until_ms: 0,

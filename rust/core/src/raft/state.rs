@@ -46,6 +46,7 @@ pub struct Raft {
     /// Limit of the entries in flight to one follower; 0 if there is none.
     pub(super) max_inflight_bytes: usize,
     pub(super) delivery: Delivery,
+    pub(super) is_tick_driven: bool,
     pub(super) commit: Index,
     /// Highest index that the state machine was given.
     pub(super) delivered: Index,

@@ -162,6 +162,11 @@ impl Cluster {
         result
     }
 
+    /// Calls `Raft::set_tick_driven` on a running server.
+    pub fn set_tick_driven(&mut self, id: NodeId) {
+        self.input(id, |raft, _| raft.set_tick_driven(true));
+    }
+
     pub fn propose(&mut self, id: NodeId, command: &str) {
         let result = self.input(id, |raft, now_ms| raft.propose(now_ms, command.into()));
         match result.expect("the server is up") {

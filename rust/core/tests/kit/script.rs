@@ -50,6 +50,7 @@ fn execute(cluster: &mut Cluster, words: &[&str]) -> Result<(), String> {
     match words {
         ["cluster", count, options @ ..] => *cluster = Cluster::new(configs(number(count)?, options)?),
         ["disk", id, rest @ ..] => cluster.set_disk(number(id)?, disk(rest)?),
+        ["tick-driven", id] => cluster.set_tick_driven(number(id)?),
         ["advance", ms] => cluster.advance(number(ms)?),
         ["run", ms] => cluster.run(number(ms)?),
         ["starve", ms] => cluster.starve(number(ms)?),

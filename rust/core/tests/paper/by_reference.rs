@@ -150,8 +150,8 @@ fn rule_37_a_snapshot_that_cannot_be_carried_waits_for_an_answer() {
 /// it was given with the command tells also those of the commit who have not answered yet.
 #[test]
 fn rule_63_who_has_not_answered_learns_of_the_commit() {
-    let by_reference = |config: &mut Config| (config.snapshots_by_reference, config.coalesce_ms) = (true, 0);
-    let mut server = server().service().tune(by_reference).lead();
+    let mut server = server().service().tune(|config| config.coalesce_ms = 0).lead();
+    server.raft.set_tick_driven(true);
     server.is_acked_by(2).is_acked_by(3).sent();
     let index = server.proposes("a").index;
     assert_eq!(server.append_to(3).leader_commit, index - 1);

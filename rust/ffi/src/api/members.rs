@@ -356,6 +356,24 @@ pub extern "C" fn pontoon_set_delivery(node: PontoonNode, delivery: u32) -> Pont
     })
 }
 
+/// Pass 1 if the program drives the node in the way of etcd's Raft: its clock advances only in ticks,
+/// and it may apply entries for any length of time between two batches of work. A leader then does not
+/// measure its links, so only the configured limits bound the data in flight. It also announces a commit
+/// to followers that have not acknowledged the entries yet. The default is 0. It never affects safety.
+///
+/// Errors: the common errors (see the top of this file), CONFIG (`tick_driven` is not 0 or 1).
+#[unsafe(no_mangle)]
+#[must_use]
+pub extern "C" fn pontoon_set_tick_driven(node: PontoonNode, tick_driven: u32) -> PontoonStatus {
+    with_node(node, |node| {
+        if tick_driven > 1 {
+            return Err(Failure::Config(format!("tick_driven is {tick_driven}: use 0 or 1")));
+        }
+        node.raft.set_tick_driven(tick_driven == 1);
+        Ok(())
+    })
+}
+
 /// Replaces the membership in effect, without a log entry: `len` bytes in the form of
 /// PontoonSnapshot.members. This is for a program that keeps the membership itself, as programs
 /// written for etcd's Raft do. Nothing is stored, and the program is responsible for safety: all

@@ -101,7 +101,7 @@ impl Scenario {
         let (setup, round_us) = (&self.plan.setup, self.round_us());
         let is_repeated = round_us > 1000 * setup.heartbeat_ms; // the entry, before it is committed
         let may_be_full = setup.max_inflight < 10 || setup.inflight_bytes > 0;
-        if setup.service.carry_us.is_none() || setup.coalesce_ms > 0 || may_be_full || is_repeated {
+        if !setup.service.is_tick_driven || may_be_full || is_repeated {
             return; // it is told later
         }
         let others = 0..setup.servers;

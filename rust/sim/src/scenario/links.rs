@@ -54,10 +54,10 @@ impl Scenario {
     pub(super) fn strain_links(&mut self, cluster: &mut Cluster) {
         let mut rng = dice(self.plan.seed, Purpose::Bandwidth, 1, 0);
         let case = rng.random_range(0..10);
-        // The core measures no rate for a host in the style of etcd, so a burst may depose its leader.
+        // The core measures no rate for a tick-driven host, so a burst may depose its leader.
         // It also remembers only the latest request to each follower, and so not the oldest.
-        let is_like_etcd = self.plan.setup.service.carry_us.is_some() && self.plan.setup.coalesce_ms == 0;
-        if case == 9 || is_like_etcd && matches!(case, 3..=5 | 8) {
+        let is_tick_driven = self.plan.setup.service.is_tick_driven;
+        if case == 9 || is_tick_driven && matches!(case, 3..=5 | 8) {
             return;
         }
         // Snapshots would replace entries, and reordered requests are sent again.
@@ -68,7 +68,7 @@ impl Scenario {
         }
         cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
         // Such a host has declared the order all along, and its leader may have seen that disproved.
-        if let Some(leader) = self.leading(cluster).filter(|_| is_like_etcd && case == 6) {
+        if let Some(leader) = self.leading(cluster).filter(|_| is_tick_driven && case == 6) {
             self.crash_for(cluster, leader, 0);
         }
         self.recover(cluster);
@@ -78,7 +78,7 @@ impl Scenario {
         };
         let pair = Pair { leader, follower };
         self.network.traffic.fill(Traffic::default());
-        if is_like_etcd {
+        if is_tick_driven {
             declare(cluster, leader, Delivery::Ordered); // as the adapter does
         }
         match case {
@@ -92,8 +92,9 @@ impl Scenario {
                 self.burst_on_slow_links(cluster, pair, Some(change), &mut rng);
             }
             7 => self.wrongly_ordered(cluster, pair),
-            8 => self.missing_report(cluster, pair),
-            _ if is_like_etcd => self.lost_entry(cluster, pair, Delivery::Ordered, &mut rng),
+            8 if rng.random() => self.missing_report(cluster, pair),
+            8 => self.very_slow_link(cluster, pair),
+            _ if is_tick_driven => self.lost_entry(cluster, pair, Delivery::Ordered, &mut rng),
             _ => {
                 // Once the network has reported a loss, it goes on doing so.
                 for delivery in [Delivery::BestEffort, Delivery::Ordered, Delivery::Reported] {
@@ -259,11 +260,7 @@ impl Scenario {
             cluster.check(PROPERTY.require(sends <= sends_max, || {
                 format!("{} gets a slow entry {sends} times", name(pair.follower))
             }));
-            // The copies have to leave the link.
-            while cluster.violation.is_none() && cluster.now_us < self.network.traffic[link].busy_until_us {
-                cluster.run(self, self.network.traffic[link].busy_until_us, u64::MAX);
-            }
-            cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+            self.drain_link(cluster, link);
         }
     }
 
@@ -291,6 +288,40 @@ impl Scenario {
                 name(pair.follower)
             )
         }));
+    }
+
+    /// A link is so slow that entries arrive after the timeout for a missing report. Once the first late
+    /// reply has shown that, an entry is sent only once (rule 85).
+    fn very_slow_link(&mut self, cluster: &mut Cluster, pair: Pair) {
+        // The timeout allows 62.5 ms per KiB at first, and then a second.
+        const US_PER_KIB: u64 = 250 * MS;
+        let entry_kib = 4 + (self.plan.setup.election_ms.1 * MS + self.few_rounds_us()) / (US_PER_KIB / 2);
+        let (link, entry_bytes) = (pair.link(), entry_kib << 10);
+        declare(cluster, pair.leader, Delivery::Reported);
+        self.network.heartbeats_overtake = true;
+        self.shape_links(cluster, (US_PER_KIB, self.plan.setup.latency_us.1));
+        for _ in 0..2 {
+            self.drain_link(cluster, link);
+            self.network.traffic[link].bytes = 0;
+            self.propose_padded(cluster, entry_bytes as usize);
+            cluster.run(self, cluster.now_us + entry_kib * US_PER_KIB, u64::MAX);
+        }
+        let sends = self.network.traffic[link].bytes / entry_bytes;
+        cluster.check(PROPERTY.require(sends <= 1, || {
+            format!(
+                "{} gets an entry {sends} times on a very slow link",
+                name(pair.follower)
+            )
+        }));
+        self.shape_links(cluster, (0, self.plan.setup.latency_us.1));
+    }
+
+    /// Runs until the data on a link has arrived, and its replies too.
+    fn drain_link(&mut self, cluster: &mut Cluster, link: usize) {
+        while cluster.violation.is_none() && cluster.now_us < self.network.traffic[link].busy_until_us {
+            cluster.run(self, self.network.traffic[link].busy_until_us, u64::MAX);
+        }
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
     }
 
     /// A follower that replies to nothing gets an entry once (rule 80).

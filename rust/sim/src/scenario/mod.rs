@@ -149,9 +149,10 @@ impl Scenario {
         let ppm = between(rng, (0, 2 * drift.unsigned_abs())) as i64 - drift;
         let limits = (self.plan.setup.service.log_tail_bytes, self.plan.setup.inflight_bytes);
         cluster.start(self, at, config, limits, clock_us);
-        // A host in the style of etcd declares ordered delivery, whatever the network then does.
-        let is_like_etcd = self.plan.setup.service.carry_us.is_some() && self.plan.setup.coalesce_ms == 0;
-        if let Some(raft) = cluster.servers[at].raft.as_mut().filter(|_| is_like_etcd) {
+        // A tick-driven host declares ordered delivery, whatever the network then does.
+        let is_tick_driven = self.plan.setup.service.is_tick_driven;
+        if let Some(raft) = cluster.servers[at].raft.as_mut().filter(|_| is_tick_driven) {
+            raft.set_tick_driven(true);
             raft.set_delivery(Delivery::Ordered);
         }
         self.set_rate(cluster, at, ppm);

@@ -67,7 +67,7 @@ impl Raft {
         if counts {
             let Follower { progress, pace, .. } = self.role.follower(position);
             let had_data = progress.flow.replied(&self.config, self.now_ms, seq, reaches);
-            pace.replied(&self.config, self.now_ms, seq, had_data);
+            pace.replied(&self.config, &progress.flow, self.now_ms, seq, had_data);
         }
         counts
     }

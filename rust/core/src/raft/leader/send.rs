@@ -28,6 +28,16 @@ impl Raft {
         self.delivery = delivery;
     }
 
+    /// Declares that the application drives the server in the way of etcd's Raft: its clock advances
+    /// only in ticks, and it may apply entries for any length of time between two batches of work.
+    ///
+    /// A leader then does not measure its links, so only the configured limits bound the data in flight.
+    /// It also announces a commit to followers that have not acknowledged the entries yet, because it may
+    /// have no chance to do so later. The default is `false`. The setting never affects safety.
+    pub fn set_tick_driven(&mut self, is_tick_driven: bool) {
+        self.is_tick_driven = is_tick_driven;
+    }
+
     /// When the next request to any follower is due.
     pub(crate) fn replication_due_ms(&self, leader: &Leadership) -> u64 {
         let due_ms = |follower: &Follower| self.request_due_ms(follower);
@@ -55,6 +65,9 @@ impl Raft {
         let seq = self.next_seq();
         let (config, now_ms) = (&self.config, self.now_ms);
         let follower = self.role.follower(position);
+        let progress = &mut follower.progress;
+        progress.max_bytes = self.max_inflight_bytes;
+        (progress.flow.delivery, progress.flow.is_tick_driven) = (self.delivery, self.is_tick_driven);
         follower.detect_lost_entries(config, now_ms);
         follower.plan_snapshot(config, now_ms, self.log.base_index(), &self.snapshot);
         let message = match follower.next_request(config, now_ms, self.log.last_index(), self.commit) {
@@ -81,7 +94,6 @@ impl Raft {
             (entries, bytes) = self.log.slice(prev + 1, self.log.last_index(), limit);
         }
         let last = prev + entries.len() as Index;
-        (progress.max_bytes, progress.flow.delivery) = (self.max_inflight_bytes, self.delivery);
         progress.sent(seq, prev, last, bytes);
         pace.sent(self.now_ms, seq, bytes > 0);
         if bytes > 0 {
@@ -127,7 +139,6 @@ impl Raft {
             data: Bytes::from(&snapshot.data[start..end]),
             done: end == snapshot.data.len(),
         });
-        (progress.max_bytes, progress.flow.delivery) = (self.max_inflight_bytes, self.delivery);
         progress.sent_chunk(seq, start..end, is_out_of_band);
         pace.sent(self.now_ms, seq, true);
         if !is_out_of_band {
