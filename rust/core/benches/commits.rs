@@ -22,7 +22,7 @@ fn main() {
 }
 
 fn commits_per_second(outstanding: usize) -> f64 {
-    let server = |id| Raft::new(Config::service(id, vec![0, 1, 2], id), Restored::default(), 0);
+    let server = |id| Raft::restore(Config::service(id, vec![0, 1, 2], id), Restored::default(), 0);
     let mut servers = [0, 1, 2].map(|id| server(id).expect("the defaults are valid"));
     let now_ms = servers[0].deadline_ms();
     servers[0].tick(now_ms);

@@ -83,7 +83,8 @@ pub struct HardState {
 pub struct Restored {
     /// The stored term and vote.
     pub hard_state: HardState,
-    /// The latest snapshot, if one was ever taken or installed.
+    /// The latest snapshot, if one was ever taken or installed. After
+    /// [`Raft::restore`](crate::Raft::restore), it is the first thing that the state machine is given.
     pub snapshot: Option<Snapshot>,
     /// The log after the snapshot. Its first entry has index `snapshot.index + 1`, or index 1 if
     /// there is no snapshot.
@@ -94,7 +95,7 @@ pub struct Restored {
     /// committed. Without this index, a restarted server may therefore fall back to an older
     /// membership, and wait for votes from servers that were removed.
     ///
-    /// A server created by [`Raft::with_identity`](crate::Raft::with_identity) does not need it,
+    /// A server created by [`Raft::restore_with_identity`](crate::Raft::restore_with_identity) does not need it,
     /// because it records the last committed change in its log.
     pub commit_index: Index,
 }

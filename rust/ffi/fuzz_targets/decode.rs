@@ -140,7 +140,7 @@ fn read_state(bytes: &[u8], snapshot: &[u8]) {
     let mut blob = Blob::new(ID, &restored);
     assert_eq!(decoded(&blob), restored);
     // A server that accepts it can go on from there.
-    let Ok(mut raft) = Raft::new(Config::lab(ID, vec![ID, 2, 3], 1), restored, 0) else {
+    let Ok(mut raft) = Raft::restore(Config::lab(ID, vec![ID, 2, 3], 1), restored, 0) else {
         return;
     };
     for _ in 0..3 {
@@ -148,7 +148,7 @@ fn read_state(bytes: &[u8], snapshot: &[u8]) {
         while let Some(work) = raft.take_work(0) {
             if let Some(persist) = &work.persist {
                 blob.apply(persist);
-                Raft::new(Config::lab(ID, vec![ID, 2, 3], 1), decoded(&blob), 0).expect("its own state");
+                Raft::restore(Config::lab(ID, vec![ID, 2, 3], 1), decoded(&blob), 0).expect("its own state");
             }
             raft.work_done(0);
         }

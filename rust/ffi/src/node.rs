@@ -242,7 +242,7 @@ mod tests {
         let whole = whole.then(|| Blob::new(1, &Restored::default()));
         let mut config = Config::lab(1, vec![1], 1);
         config.max_snapshot_bytes = 10;
-        let raft = Raft::new(config, Restored::default(), 0).unwrap();
+        let raft = Raft::restore(config, Restored::default(), 0).unwrap();
         let mut node = Node::new(raft, whole, Size::new(&Restored::default()), None, 0);
         let deadline_ms = node.raft.deadline_ms();
         node.raft.tick(deadline_ms);

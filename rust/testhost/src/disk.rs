@@ -1,7 +1,7 @@
 //! A disk that holds exactly what a server had written when it crashed.
 
 use pontoon_core::{
-    Change, Config, ConfigError, Entry, Index, NodeId, Payload, Persist, Raft, Restored, Standing, Term,
+    Apply, Change, Config, ConfigError, Entry, Index, NodeId, Payload, Persist, Raft, Restored, Standing, Term,
 };
 
 /// What a restart finds.
@@ -19,15 +19,24 @@ impl Disk {
         disk
     }
 
-    /// Starts a server on this disk. It has an identity if there is a `storage_id`.
+    /// Starts a server on this disk. It has an identity if there is a `storage_id`. The caller loads
+    /// the disk's snapshot itself, so the server's copy is only checked.
     ///
     /// # Errors
     /// The core rejects the configuration or the disk.
     pub fn start(&self, config: Config, storage_id: Option<u64>, now_ms: u64) -> Result<Raft, ConfigError> {
-        match storage_id {
-            Some(storage_id) => Raft::with_identity(config, self.0.clone(), storage_id, now_ms),
-            None => Raft::new(config, self.0.clone(), now_ms),
+        let mut raft = match storage_id {
+            Some(storage_id) => Raft::restore_with_identity(config, self.0.clone(), storage_id, now_ms),
+            None => Raft::restore(config, self.0.clone(), now_ms),
+        }?;
+        if let Some(snapshot) = self.0.snapshot.clone().filter(|snapshot| snapshot.index > 0) {
+            assert_eq!(
+                raft.next_apply(0),
+                Some(Apply::Snapshot(snapshot)),
+                "the stored snapshot comes first"
+            );
         }
+        Ok(raft)
     }
 
     /// Writes one batch, in the order that [`Persist`] prescribes.

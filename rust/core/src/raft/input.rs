@@ -37,6 +37,41 @@ impl Raft {
     /// Starts a server as a follower, from what its storage holds. `Restored::default()` is a
     /// server that never ran.
     ///
+    /// Start with an empty state machine. [`next_apply`](Raft::next_apply) rebuilds it: it returns the
+    /// stored snapshot first, if there is one, and then the committed entries after it. A state machine
+    /// that is itself durable skips the snapshot and the entries that it already contains.
+    ///
+    /// ```
+    /// use pontoon_core::{Apply, Config, Membership, Raft, Restored, Snapshot};
+    ///
+    /// let members = Some(Membership::of(vec![1, 2, 3]).into());
+    /// let snapshot = Snapshot { index: 7, term: 1, members, data: "state".into() };
+    /// let stored = Restored { snapshot: Some(snapshot.clone()), ..Restored::default() };
+    ///
+    /// let mut raft = Raft::restore(Config::service(1, vec![1, 2, 3], 42), stored, 0)?;
+    /// assert_eq!(raft.next_apply(usize::MAX), Some(Apply::Snapshot(snapshot)));
+    /// # Ok::<(), pontoon_core::ConfigError>(())
+    /// ```
+    ///
+    /// # Errors
+    /// The configuration or the restored state is inconsistent.
+    pub fn restore(config: Config, restored: Restored, now_ms: u64) -> Result<Raft, ConfigError> {
+        Raft::new(config, restored, now_ms).map(Raft::deliver_stored_snapshot)
+    }
+
+    /// Queues the snapshot that the server started from for the state machine, like one from a leader.
+    pub(super) fn deliver_stored_snapshot(mut self) -> Raft {
+        if self.snapshot.index > 0 {
+            self.pending.install = Some(self.snapshot.clone());
+            self.delivered = 0;
+        }
+        self
+    }
+
+    /// Like [`restore`](Raft::restore), but [`next_apply`](Raft::next_apply) **does not return the stored
+    /// snapshot**. The caller must load [`Restored::snapshot`] into its state machine itself, or it
+    /// loses every command in that snapshot. Use `restore` in new code.
+    ///
     /// # Errors
     /// The configuration or the restored state is inconsistent.
     pub fn new(config: Config, restored: Restored, now_ms: u64) -> Result<Raft, ConfigError> {
@@ -101,6 +136,7 @@ impl Raft {
     ///
     /// Any input, such as a message, a proposal or [`work_done`](Raft::work_done), can move the
     /// deadline in either direction, so read it again after each one.
+    #[must_use]
     pub fn deadline_ms(&self) -> u64 {
         match &self.role {
             RoleState::Leader(leader) => match self.replication_due_ms(leader) {

@@ -21,6 +21,7 @@ use crate::{Index, NodeId, Term};
 impl Raft {
     /// Returns the membership in effect on this server. Unlike in the Raft paper, a change takes effect
     /// when it is applied ([`apply_change`](Raft::apply_change)), not when it is appended to the log.
+    #[must_use]
     pub fn members(&self) -> &Membership {
         &self.memberships.latest().1
     }
@@ -69,7 +70,7 @@ impl Raft {
     /// If `only_caught_up` is true, the change is rejected unless each new voter is already a learner
     /// that keeps up with the log. This prevents a new voter that is far behind from delaying commits.
     ///
-    /// One more check applies if the cluster first ran without [storage IDs](Raft::with_identity) and
+    /// One more check applies if the cluster first ran without [storage IDs](Raft::restore_with_identity) and
     /// was upgraded to them. There, a server that starts empty does not count toward a majority until
     /// the leader has brought it up to date. If most of the resulting voters do not count yet or have
     /// never replied, nothing could commit, so the change fails with [`Refused::Behind`]. Add the new
@@ -164,7 +165,7 @@ impl Raft {
     /// # Errors
     /// - The new membership has no voter.
     /// - This server has a fixed membership ([`Profile::Lab`](crate::Profile::Lab)).
-    /// - This server was created by [`with_identity`](Raft::with_identity).
+    /// - This server was created by [`restore_with_identity`](Raft::restore_with_identity).
     pub fn set_members(&mut self, now_ms: u64, members: Membership) -> Result<(), Refused> {
         if self.config.profile == Profile::Lab || self.identity.is_some() {
             return Err(Refused::Invalid(

@@ -14,11 +14,28 @@ impl Raft {
     /// Records a snapshot of the state machine, and discards the log entries through `index`. The
     /// argument `data` is the serialized state after the entry at `index` was applied.
     ///
+    /// ```
+    /// # use pontoon_core::{Config, Raft, Restored};
+    /// # let mut raft = Raft::restore(Config::service(1, vec![1], 42), Restored::default(), 0)?;
+    /// # let now_ms = raft.deadline_ms();
+    /// # raft.tick(now_ms);
+    /// # let store_and_send = |raft: &mut Raft| while raft.take_work(now_ms).is_some() { raft.work_done(now_ms) };
+    /// # store_and_send(&mut raft);
+    /// # while raft.next_apply(usize::MAX).is_some() {}
+    /// let applied_index = raft.status().delivered_index;
+    /// raft.snapshot(now_ms, applied_index, "the state".into())?;
+    ///
+    /// // The snapshot reaches storage with the next batch.
+    /// let change = raft.take_work(now_ms).and_then(|work| work.persist);
+    /// assert_eq!(change.and_then(|change| change.snapshot).map(|s| s.index), Some(applied_index));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// - The current snapshot already covers `index`.
     /// - [`next_apply`](Raft::next_apply) has not returned the entry at `index` yet.
     /// - The snapshot is longer than [`Config::max_snapshot_bytes`](crate::Config::max_snapshot_bytes).
-    /// - The server was created by [`with_identity`](Raft::with_identity), has not joined its cluster
+    /// - The server was created by [`restore_with_identity`](Raft::restore_with_identity), has not joined its cluster
     ///   yet, and has only the entry that lists the initial members. A leader may still replace that
     ///   entry.
     pub fn snapshot(&mut self, now_ms: u64, index: Index, data: Bytes) -> Result<(), SnapshotError> {
@@ -99,6 +116,7 @@ impl Raft {
     /// It is for an application that transfers snapshots itself, so that the request holds only a
     /// reference to the snapshot's data. If the result is true, fetch the data before passing the
     /// request to [`receive`](Raft::receive).
+    #[must_use]
     pub fn needs_snapshot(&self, message: &Message) -> bool {
         let Message::InstallSnapshot(m) = message else {
             return false;

@@ -53,7 +53,7 @@ pub struct Raft {
     pub(super) memberships: Memberships,
     /// The membership change that was delivered last, until the host has applied it.
     pub(super) changing: Option<(Index, Change)>,
-    /// Only for a server that was made by [`with_identity`](Raft::with_identity).
+    /// Only for a server that was made by [`restore_with_identity`](Raft::restore_with_identity).
     pub(super) identity: Option<Box<IdentityState>>,
 
     /// When a follower or candidate starts an election.
@@ -133,7 +133,7 @@ pub(super) struct Pending {
     pub(super) is_log_sent: bool,
     /// Whether the host is working on a batch.
     pub(super) is_outstanding: bool,
-    /// A leader's snapshot that the state machine has not been given yet.
+    /// A leader's or the stored snapshot, if the state machine has not been given it yet.
     pub(super) install: Option<Snapshot>,
     /// Last index that storage was given. It is tracked only while events are recorded.
     pub(super) given_index: Index,

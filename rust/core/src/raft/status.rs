@@ -65,6 +65,7 @@ pub struct PeerStatus {
 
 impl Raft {
     /// Returns the server's current status.
+    #[must_use]
     pub fn status(&self) -> Status {
         Status {
             id: self.config.id,
@@ -83,6 +84,7 @@ impl Raft {
 
     /// Returns the leader's view of every other server, in order of ID. It is empty if this server
     /// is not the leader.
+    #[must_use]
     pub fn peers(&self) -> Vec<PeerStatus> {
         let RoleState::Leader(Leadership { followers, .. }) = &self.role else {
             return Vec::new();

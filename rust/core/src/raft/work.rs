@@ -23,6 +23,7 @@ impl Raft {
     /// Whether [`take_work`](Raft::take_work) would return a batch. It reads no clock, and assumes the
     /// latest `now_ms` that was passed to this server.
     #[inline]
+    #[must_use]
     pub fn has_work(&self) -> bool {
         !self.pending.is_outstanding
             && (!self.outbox.is_empty()
@@ -48,6 +49,26 @@ impl Raft {
     /// Returns the next batch of messages to send and state to store. The result is `None` if there
     /// is nothing to do, or if [`work_done`](Raft::work_done) has not been called for the previous
     /// batch. The server accepts further inputs while the caller processes a batch.
+    ///
+    /// ```
+    /// # use pontoon_core::{Config, Raft, Restored};
+    /// # let mut raft = Raft::restore(Config::service(1, vec![1], 42), Restored::default(), 0)?;
+    /// # let now_ms = raft.deadline_ms();
+    /// # raft.tick(now_ms);
+    /// # let store_and_send = |raft: &mut Raft| while raft.take_work(now_ms).is_some() { raft.work_done(now_ms) };
+    /// # store_and_send(&mut raft);
+    /// # let (mut network, mut disk) = (Vec::new(), Vec::new());
+    /// raft.propose(now_ms, "hello".into())?;
+    /// while let Some(work) = raft.take_work(now_ms) {
+    ///     network.extend(work.send_early);
+    ///     disk.extend(work.persist); // a real program writes and syncs here
+    ///     network.extend(work.send);
+    ///     raft.work_done(now_ms);
+    /// }
+    /// assert_eq!(disk.len(), 1);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    #[must_use = "the server makes no progress until this batch is stored, sent and reported with `work_done`"]
     pub fn take_work(&mut self, now_ms: u64) -> Option<Work> {
         self.begin_input(now_ms, self.config.id);
         if !self.has_work() {
@@ -132,6 +153,7 @@ impl Raft {
     /// Whether [`take_early`](Raft::take_early) would return messages. It reads no clock, and assumes
     /// the latest `now_ms` that was passed to this server.
     #[inline]
+    #[must_use]
     pub fn has_early(&self) -> bool {
         match &self.role {
             RoleState::Leader(leader) => self.pending.is_outstanding && self.replication_due_ms(leader) <= self.now_ms,
@@ -150,6 +172,7 @@ impl Raft {
     ///
     /// If a disk write hangs, stop calling this method. Otherwise its heartbeats would prevent the
     /// followers from replacing a leader that cannot make progress.
+    #[must_use = "the server regards these messages as sent"]
     pub fn take_early(&mut self, now_ms: u64) -> Vec<Outgoing> {
         self.begin_input(now_ms, self.config.id);
         if !self.has_early() {
@@ -168,6 +191,7 @@ impl Raft {
 
     /// Whether [`next_apply`](Raft::next_apply) would return something.
     #[inline]
+    #[must_use]
     pub fn has_apply(&self) -> bool {
         match &self.pending.install {
             Some(snapshot) => snapshot.index <= self.deliverable(),
@@ -181,12 +205,14 @@ impl Raft {
         self.commit.min(self.log.stable())
     }
 
-    /// Returns what the state machine must apply next: either committed entries, or a snapshot from the
-    /// leader. Entries are returned once each, in log order. One call returns at most `max_bytes` of
-    /// entries, except that a single larger entry is returned alone.
+    /// Returns what the state machine must apply next: either committed entries, or a snapshot that
+    /// replaces its state. A snapshot comes from the leader, or from this server's storage after
+    /// [`restore`](Raft::restore). Entries are returned once each, in log order. One call returns at most
+    /// `max_bytes` of entries, except that a single larger entry is returned alone.
     ///
     /// A membership change is always the last entry of a result. No further entries are returned until
     /// the application calls [`apply_change`](Raft::apply_change).
+    #[must_use = "each entry and each snapshot is returned only once"]
     pub fn next_apply(&mut self, max_bytes: usize) -> Option<Apply> {
         if !self.has_apply() {
             return None;
@@ -221,6 +247,7 @@ impl Raft {
     }
 
     /// Whether [`take_events`](Raft::take_events) would return an event.
+    #[must_use]
     pub fn has_events(&self) -> bool {
         !self.events.is_empty()
     }

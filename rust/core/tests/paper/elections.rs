@@ -60,7 +60,7 @@ fn election_timeouts_are_random_in_the_interval() {
 #[test]
 fn servers_draw_different_timeouts() {
     let deadline = |id| {
-        let raft = Raft::new(Config::lab(id, vec![1, 2, 3], 7), Restored::default(), 0);
+        let raft = Raft::restore(Config::lab(id, vec![1, 2, 3], 7), Restored::default(), 0);
         raft.expect("a valid configuration").deadline_ms()
     };
     assert!(deadline(1) != deadline(2) && deadline(2) != deadline(3));

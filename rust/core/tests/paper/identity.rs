@@ -7,9 +7,9 @@ use crate::kit::trio::{Trio, config};
 #[test]
 fn rule_64_a_storage_belongs_to_one_server() {
     let (trio, _) = Trio::new(0);
-    let error = Raft::with_identity(config(1, 0), trio.disks[0].0.clone(), 9, 0).unwrap_err();
+    let error = Raft::restore_with_identity(config(1, 0), trio.disks[0].0.clone(), 9, 0).unwrap_err();
     assert!(error.to_string().contains("server 1, and this is server 2"), "{error}");
-    let error = Raft::new(config(0, 0), trio.disks[0].0.clone(), 0).unwrap_err();
+    let error = Raft::restore(config(0, 0), trio.disks[0].0.clone(), 0).unwrap_err();
     assert!(error.to_string().contains("has an identity"), "{error}");
 }
 
@@ -169,7 +169,7 @@ fn a_stored_identity_stays_readable() {
         commit_index: 1,
         ..Restored::default()
     };
-    let mut raft = Raft::with_identity(config(0, 0), restored, 9, 0).unwrap();
+    let mut raft = Raft::restore_with_identity(config(0, 0), restored, 9, 0).unwrap();
     let identity = raft.take_identity_status().unwrap();
     assert_eq!((identity.storage, identity.cluster), (0x51, Some(0xc1)));
     let (first_index, entries) = (1, entry(Payload::Command("command".into())));

@@ -34,6 +34,7 @@ mod restored;
 mod servers;
 mod snapshots;
 mod state;
+mod stored_snapshot;
 mod transfer;
 mod traps;
 mod upgrade;

@@ -152,7 +152,7 @@ fn an_offset_beyond_the_snapshot_is_refused() {
 fn config_error(change: impl FnOnce(&mut Config)) -> String {
     let mut config = Config::lab(1, vec![1, 2, 3], 7);
     change(&mut config);
-    Raft::new(config, Restored::default(), 0)
+    Raft::restore(config, Restored::default(), 0)
         .err()
         .map_or(String::new(), |error| error.to_string())
 }
@@ -186,7 +186,7 @@ fn restore_error(term: Term, voted_for: Option<NodeId>, snapshot: Option<(Index,
         }),
         entries: entries(log),
     };
-    let raft = Raft::new(Config::lab(1, vec![1, 2, 3], 7), restored, 0);
+    let raft = Raft::restore(Config::lab(1, vec![1, 2, 3], 7), restored, 0);
     raft.err().map_or(String::new(), |error| error.to_string())
 }
 

@@ -292,7 +292,7 @@ fn rule_10_a_snapshot_has_the_members() {
         }),
         ..Restored::default()
     };
-    Raft::new(Config::service(1, vec![1, 2, 3], 7), restored, 0).expect_err("storage has lost them");
+    Raft::restore(Config::service(1, vec![1, 2, 3], 7), restored, 0).expect_err("storage has lost them");
 }
 
 /// Rule 44: a server votes although it is no voter as far as it knows: the candidate may

@@ -24,7 +24,7 @@ fn a_commit_index_beyond_the_log_is_refused() {
         },
         ..Restored::default()
     };
-    let refused = Raft::new(Config::lab(1, vec![1, 2, 3], 7), restored, 0).expect_err("an entry is missing");
+    let refused = Raft::restore(Config::lab(1, vec![1, 2, 3], 7), restored, 0).expect_err("an entry is missing");
     assert_eq!(
         refused.to_string(),
         "the restored state is corrupt: its commit index is beyond its log"

@@ -7,7 +7,7 @@ use crate::{Change, Config, Index, NodeId, Standing, digest};
 
 /// Metadata that is sent with each message: the ID of the sender's storage and the ID of its cluster.
 /// The receiver uses them to detect a server that has lost its disk or belongs to another cluster. Only
-/// servers created by [`Raft::with_identity`](crate::Raft::with_identity) have these IDs.
+/// servers created by [`Raft::restore_with_identity`](crate::Raft::restore_with_identity) have these IDs.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Label {
     /// The message carries no storage and cluster IDs. Either the sender does not use these IDs, or the
@@ -146,7 +146,7 @@ pub(super) fn origin(config: &Config, restored: &Restored) -> u64 {
 
 impl Restored {
     /// Returns the ID of the server that wrote this state. Only a server created by
-    /// [`Raft::with_identity`](crate::Raft::with_identity) records it, so the result is `None` for
+    /// [`Raft::restore_with_identity`](crate::Raft::restore_with_identity) records it, so the result is `None` for
     /// others.
     pub fn owner(&self) -> Option<NodeId> {
         stored::latest(&self.entries).map(|stamp| stamp.server)

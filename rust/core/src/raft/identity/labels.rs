@@ -93,7 +93,8 @@ impl Raft {
     /// Like [`take_work`](Raft::take_work), and also returns one [`Label`] (this server's storage and
     /// cluster IDs) to send with each message. The list has the labels for [`Work::send_early`] first,
     /// followed by the labels for [`Work::send`]. It is empty unless the server was created by
-    /// [`with_identity`](Raft::with_identity).
+    /// [`restore_with_identity`](Raft::restore_with_identity).
+    #[must_use = "the server makes no progress until this batch is stored, sent and reported with `work_done`"]
     pub fn take_labelled_work(&mut self, now_ms: u64) -> Option<(Work, Vec<Label>)> {
         let work = self.take_work(now_ms)?;
         let Some(state) = &self.identity else {
@@ -106,7 +107,8 @@ impl Raft {
 
     /// Like [`take_early`](Raft::take_early), and also returns the [`Label`] (the sender's storage
     /// and cluster IDs) to send with each message. There are no labels unless the server was
-    /// created by [`with_identity`](Raft::with_identity).
+    /// created by [`restore_with_identity`](Raft::restore_with_identity).
+    #[must_use = "the server regards these messages as sent"]
     pub fn take_labelled_early(&mut self, now_ms: u64) -> (Vec<Outgoing>, Vec<Label>) {
         let early = self.take_early(now_ms);
         let labels = match &self.identity {

@@ -13,9 +13,9 @@ use crate::raft::state::{Raft, RoleState};
 use crate::work::Persist;
 
 impl Raft {
-    /// Like [`new`](Raft::new), but the server can detect servers that have lost their disk or belong
-    /// to another cluster. For this it keeps a storage ID and a cluster ID in its log, and sends them
-    /// with each message as a [`Label`](crate::Label). The caller must therefore use
+    /// Like [`restore`](Raft::restore), but the server can detect servers that have lost their disk or
+    /// belong to another cluster. For this it keeps a storage ID and a cluster ID in its log, and sends
+    /// them with each message as a [`Label`](crate::Label). The caller must therefore use
     /// [`take_labelled_work`](Raft::take_labelled_work) and
     /// [`receive_labelled`](Raft::receive_labelled).
     ///
@@ -28,8 +28,23 @@ impl Raft {
     /// 1, and delivers the cluster's entry 1 instead.
     ///
     /// # Errors
-    /// The same errors as `new`. It also fails if [`Config::profile`] is not [`Profile::Service`], or
+    /// The same errors as `restore`. It also fails if [`Config::profile`] is not [`Profile::Service`], or
     /// if the restored state belongs to another server.
+    pub fn restore_with_identity(
+        config: Config,
+        restored: Restored,
+        storage_id: u64,
+        now_ms: u64,
+    ) -> Result<Raft, ConfigError> {
+        Raft::with_identity(config, restored, storage_id, now_ms).map(Raft::deliver_stored_snapshot)
+    }
+
+    /// Like [`restore_with_identity`](Raft::restore_with_identity), but [`next_apply`](Raft::next_apply)
+    /// **does not return the stored snapshot**. The caller must load [`Restored::snapshot`] into its state
+    /// machine itself, or it loses every command in that snapshot. Use `restore_with_identity` in new code.
+    ///
+    /// # Errors
+    /// The same errors as `restore_with_identity`.
     pub fn with_identity(
         config: Config,
         mut restored: Restored,

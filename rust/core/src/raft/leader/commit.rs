@@ -11,6 +11,24 @@ impl Raft {
     /// that the command is durable or committed. If it commits, [`next_apply`](Raft::next_apply)
     /// returns it later.
     ///
+    /// ```
+    /// # use pontoon_core::{Apply, Config, Raft, Restored};
+    /// # let mut raft = Raft::restore(Config::service(1, vec![1], 42), Restored::default(), 0)?;
+    /// # let now_ms = raft.deadline_ms();
+    /// # raft.tick(now_ms);
+    /// # let store_and_send = |raft: &mut Raft| while raft.take_work(now_ms).is_some() { raft.work_done(now_ms) };
+    /// # store_and_send(&mut raft);
+    /// # while raft.next_apply(usize::MAX).is_some() {}
+    /// let proposal = raft.propose(now_ms, "hello".into())?;
+    /// assert_eq!(raft.next_apply(usize::MAX), None); // it is not durable yet
+    ///
+    /// store_and_send(&mut raft);
+    /// let Some(Apply::Entries { first_index, entries }) = raft.next_apply(usize::MAX) else { panic!() };
+    /// // The command is committed, because its index has its term.
+    /// assert_eq!((first_index, entries[0].term), (proposal.index, proposal.term));
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// The command is not appended if this server:
     /// - is not the leader, or is about to step down;

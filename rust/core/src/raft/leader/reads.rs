@@ -24,6 +24,23 @@ impl Raft {
     ///
     /// The caller chooses an ID for the request, and passes it as the argument `read`. Never reuse an
     /// ID, even after a restart: a late reply to the old request could be taken for the new one.
+    ///
+    /// ```
+    /// # use pontoon_core::{Config, Raft, ReadState, Restored};
+    /// # let mut raft = Raft::restore(Config::service(1, vec![1], 42), Restored::default(), 0)?;
+    /// # let now_ms = raft.deadline_ms();
+    /// # raft.tick(now_ms);
+    /// # let store_and_send = |raft: &mut Raft| while raft.take_work(now_ms).is_some() { raft.work_done(now_ms) };
+    /// # store_and_send(&mut raft);
+    /// let write = raft.propose(now_ms, "hello".into())?;
+    /// store_and_send(&mut raft);
+    ///
+    /// raft.read(now_ms, 77);
+    /// store_and_send(&mut raft);
+    /// // Serve read 77 when the state machine has applied the write.
+    /// assert_eq!(raft.take_reads(), [ReadState { read: 77, index: Some(write.index) }]);
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
     pub fn read(&mut self, now_ms: u64, read: u64) {
         self.begin_input(now_ms, self.config.id);
         match self.leader() {
@@ -37,11 +54,13 @@ impl Raft {
     }
 
     /// The results of [`read`](Raft::read) since the last call.
+    #[must_use = "each result is returned only once"]
     pub fn take_reads(&mut self) -> Vec<ReadState> {
         std::mem::take(&mut self.read_states)
     }
 
     /// Whether [`take_reads`](Raft::take_reads) would return a result.
+    #[must_use]
     pub fn has_reads(&self) -> bool {
         !self.read_states.is_empty()
     }
