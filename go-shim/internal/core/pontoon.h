@@ -96,6 +96,9 @@
  * a node finds an invariant of Raft violated, it stops with PANIC. Other nodes and the
  * process keep running.
  *
+ * RESTARTS. After a restart, your program must load the stored snapshot into its state
+ * machine itself. The node returns only the entries after that snapshot (see pontoon_make).
+ *
  * ARGUMENTS. The library copies what it is given. It writes outputs on success only.
  * The argument `step` may always be NULL, and so may a pointer to bytes whose length is 0.
  * Other pointers may be NULL only where that is documented.
@@ -842,6 +845,11 @@ extern "C" {
 // whole persistent state, and is copied. On success `*node` is the new node. Free it with
 // pontoon_free.
 //
+// If `stored` has a snapshot, LOAD IT INTO YOUR STATE MACHINE YOURSELF, before you apply any entry.
+// The node never returns that snapshot: pontoon_apply and pontoon_drain start with the entry after
+// it. Its data is stored->snapshot.data if stored->snapshot.index is not 0, or
+// stored->whole_snapshot if you keep the whole state.
+//
 // On failure an error message is written to `error`, unless that is NULL: at most `error_len`
 // bytes, including the final NUL.
 //
@@ -996,8 +1004,8 @@ PontoonStatus pontoon_early(PontoonNode node,
 // Returns what the state machine must apply next: a snapshot, or at least one committed entry.
 // Further entries are included up to a total of `max_bytes`, counting 32 bytes of overhead per
 // entry. A node returns every committed entry once, in order, starting after the snapshot that was
-// passed to pontoon_make. What `*apply` points to is valid until the next pontoon_apply,
-// pontoon_drain with an apply callback, or pontoon_free.
+// passed to pontoon_make. That snapshot is not returned: load it yourself. What `*apply` points to
+// is valid until the next pontoon_apply, pontoon_drain with an apply callback, or pontoon_free.
 //
 // Errors: the common errors (see the top of this file), NULL, STRUCT_SIZE, NO_WORK,
 // WORK_OUTSTANDING (another thread is draining the node, with an apply callback).
@@ -1356,6 +1364,9 @@ PontoonStatus pontoon_store_open_read_only(const char *folder,
 // pontoon_make. An unused key yields the state of a server that has never run. What `*stored`
 // points to is valid until the next pontoon_store_load or pontoon_store_close. If `stored` is
 // NULL, the call only frees that memory.
+//
+// If stored->snapshot.index is not 0, load stored->snapshot.data into your state machine while it
+// is valid. The node does not return that snapshot (see pontoon_make).
 //
 // Errors: BAD_HANDLE, STRUCT_SIZE, DECODE, STORAGE, PANIC.
 PONTOON_MUST_USE

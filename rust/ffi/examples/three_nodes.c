@@ -1,6 +1,7 @@
 /*
  * Three Raft servers in one thread, with their logs on disk. The clock and the network are
- * simulated. Each run restarts the cluster from DIRECTORY and commits one more word.
+ * simulated. Each run restarts the cluster from DIRECTORY, commits one more word, and takes
+ * a snapshot.
  *
  * Usage: three_nodes DIRECTORY WORD
  */
@@ -16,6 +17,7 @@ typedef struct {
     uint64_t id;
     PontoonNode node;
     char state[256]; /* the state machine: the words applied so far, as many as fit */
+    uint64_t applied_index;
 } Server;
 
 static Server servers[SERVERS];
@@ -42,12 +44,22 @@ static void on_send(void *context, const PontoonMessage *message) {
     check(pontoon_receive(to, now_ms, message->ticket, message->data.data, message->data.len, NULL), "pontoon_receive");
 }
 
-/* Applies committed entries. No server calls pontoon_snapshot, so apply->snapshot is never set. */
+/* Replaces the state by a snapshot, if there is one. */
+static void load_snapshot(Server *server, const PontoonSnapshot *snapshot) {
+    PontoonBytes data = snapshot->data;
+    if (snapshot->index == 0) return;
+    snprintf(server->state, sizeof server->state, "%.*s", (int)data.len, data.len ? (const char *)data.data : "");
+    server->applied_index = snapshot->index;
+}
+
+/* Applies a leader's snapshot, or committed entries. */
 static void on_apply(void *context, const PontoonApply *apply) {
     Server *server = (Server *)context;
+    load_snapshot(server, &apply->snapshot);
     for (size_t i = 0; i < apply->entries_len; i++) {
         PontoonBytes word = apply->entries[i].data;
         size_t used = strlen(server->state);
+        server->applied_index = apply->entries[i].index;
         if (apply->entries[i].kind != PONTOON_ENTRY_COMMAND || word.len == 0) continue;
         snprintf(server->state + used, sizeof server->state - used, " %.*s", (int)word.len, (const char *)word.data);
     }
@@ -65,6 +77,7 @@ static void start(Server *server, uint64_t id) {
     config.profile = PONTOON_PROFILE_SERVICE;
     stored.struct_size = sizeof stored;
     check(pontoon_store_load(store, id, &stored, error, sizeof error), "pontoon_store_load");
+    load_snapshot(server, &stored.snapshot); /* the node returns only the entries after it */
     check(pontoon_make(&config, &stored, now_ms, &server->node, error, sizeof error), "pontoon_make");
 }
 
@@ -94,6 +107,13 @@ int main(int argc, char **argv) {
     }
     check(status, "pontoon_start");
     run(); /* commits the word */
+
+    for (Server *server = servers; server < servers + SERVERS; server++) {
+        const uint8_t *state = (const uint8_t *)server->state;
+        status = pontoon_snapshot(server->node, now_ms, server->applied_index, state, strlen(server->state), NULL);
+        check(status, "pontoon_snapshot");
+    }
+    run(); /* stores the snapshots, which replace the logs */
 
     for (int i = 0; i < SERVERS; i++) {
         printf("server %d applied:%s\n", i + 1, servers[i].state);

@@ -197,7 +197,7 @@ fn the_example_in_the_header_runs() {
     }
 }
 
-/// The example of docs/c.md keeps its log between runs, and prints what the page shows.
+/// The example of docs/c.md keeps its state between runs, in a snapshot, and prints what the page shows.
 #[test]
 fn the_three_node_example_restarts_from_disk() {
     let crate_dir = Path::new(env!("CARGO_MANIFEST_DIR"));

@@ -16,6 +16,11 @@ use crate::stored::{self, Size};
 /// whole persistent state, and is copied. On success `*node` is the new node. Free it with
 /// pontoon_free.
 ///
+/// If `stored` has a snapshot, LOAD IT INTO YOUR STATE MACHINE YOURSELF, before you apply any entry.
+/// The node never returns that snapshot: pontoon_apply and pontoon_drain start with the entry after
+/// it. Its data is stored->snapshot.data if stored->snapshot.index is not 0, or
+/// stored->whole_snapshot if you keep the whole state.
+///
 /// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
 /// bytes, including the final NUL.
 ///
