@@ -28,7 +28,27 @@ impl Kind {
 /// A set of writes that [`Store::save`](crate::Store::save) makes durable atomically. It may hold
 /// changes to many Raft groups, but at most one change for each group. A batch can be reused after
 /// [`clear`](Batch::clear).
+///
+/// This batch saves the votes of two groups with one sync:
+///
+/// ```
+/// use pontoon_core::{HardState, Persist};
+/// use pontoon_store::{Batch, Options, Store};
+///
+/// # let directory = tempfile::tempdir()?;
+/// let mut store = Store::open(&directory, Options::default())?;
+/// let hard_state = HardState { term: 3, voted_for: Some(2) };
+/// let change = Persist { hard_state, snapshot: None, log: None }; // normally from `Raft::take_work`
+///
+/// let mut batch = Batch::default();
+/// batch.persist(1, &change, 0);
+/// batch.persist(2, &change, 0);
+/// store.save(&mut batch)?;
+/// assert_eq!(store.load(2)?.hard_state, hard_state);
+/// # Ok::<(), Box<dyn std::error::Error>>(())
+/// ```
 #[derive(Debug)]
+#[must_use = "a batch changes nothing until it is passed to `Store::save`"]
 pub struct Batch {
     /// A record without its head and digests.
     bytes: Vec<u8>,

@@ -2,6 +2,51 @@
 //! durable with one write and one sync, and [`Store::load`] returns a group's persistent state. The
 //! crate starts no thread and has no Raft logic.
 //!
+//! # Example
+//!
+//! A server saves each change that Raft asks for. After a restart, Raft returns the stored snapshot, from
+//! which the state machine continues. The example `kv` is a complete service over TCP.
+//!
+//! ```
+//! use pontoon_core::{Apply, Config, Raft};
+//! use pontoon_store::{Batch, Error, Options, Store};
+//!
+//! const GROUP: u64 = 1;
+//!
+//! fn save_all(raft: &mut Raft, store: &mut Store, now_ms: u64) -> Result<(), Error> {
+//!     while let Some(work) = raft.take_work(now_ms) {
+//!         if let Some(change) = work.persist {
+//!             let mut batch = Batch::default();
+//!             batch.persist(GROUP, &change, raft.status().commit_index);
+//!             store.save(&mut batch)?;
+//!         }
+//!         raft.work_done(now_ms); // a cluster of one server has no messages to send
+//!     }
+//!     Ok(())
+//! }
+//!
+//! # let temporary = tempfile::tempdir()?;
+//! # let directory = temporary.path();
+//! let config = Config::service(1, vec![1], 42);
+//! let mut store = Store::open(directory, Options::default())?;
+//! let mut raft = Raft::restore(config.clone(), store.load(GROUP)?, 0)?;
+//! let now_ms = raft.deadline_ms();
+//! raft.tick(now_ms);
+//! save_all(&mut raft, &mut store, now_ms)?;
+//! let write = raft.propose(now_ms, "add 5".into())?;
+//! save_all(&mut raft, &mut store, now_ms)?;
+//! assert!(matches!(raft.next_apply(usize::MAX), Some(Apply::Entries { .. })));
+//! raft.snapshot(now_ms, write.index, "sum 5".into())?;
+//! save_all(&mut raft, &mut store, now_ms)?;
+//! drop((raft, store)); // a crash
+//!
+//! let store = Store::open(directory, Options::default())?;
+//! let mut raft = Raft::restore(config, store.load(GROUP)?, 0)?;
+//! let Some(Apply::Snapshot(snapshot)) = raft.next_apply(usize::MAX) else { panic!() };
+//! assert_eq!(&*snapshot.data, b"sum 5");
+//! # Ok::<(), Box<dyn std::error::Error>>(())
+//! ```
+//!
 //! # Files
 //!
 //! Each save appends one *record* to the log. A record has one *part* for each Raft group that changed.

@@ -72,7 +72,8 @@ pub struct Store<F: Folder = Directory> {
 
 impl<F: Folder> Store<F> {
     /// Returns a group's persistent state, which is the result of all its saved changes. A group
-    /// without changes has the default state.
+    /// without changes has the default state. Pass the result to
+    /// [`Raft::restore`](pontoon_core::Raft::restore).
     ///
     /// # Errors
     /// [`Error::Damaged`], [`Error::Io`].
@@ -117,6 +118,7 @@ impl<F: Folder> Store<F> {
     /// Returns the sequence number of the last record in the store's log. Saving a non-empty batch
     /// appends one record. A save sometimes appends a second record, with data that it moves out of an
     /// old file so that the file can be reused.
+    #[must_use]
     pub fn last_record(&self) -> u64 {
         self.next - 1
     }

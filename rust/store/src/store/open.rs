@@ -16,6 +16,19 @@ impl Store {
     /// Opens the store in a directory, and creates both if they do not exist. A store of an older
     /// format is migrated, which needs free space for a second copy of the log.
     ///
+    /// ```
+    /// use pontoon_store::{Error, Options, Store};
+    ///
+    /// # let directory = tempfile::tempdir()?;
+    /// let store = Store::open(&directory, Options::default())?;
+    /// assert_eq!(store.load(1)?, pontoon_core::Restored::default());
+    ///
+    /// // The directory is locked until the store is closed or dropped.
+    /// assert!(matches!(Store::open(&directory, Options::default()), Err(Error::Locked { .. })));
+    /// store.close()?;
+    /// # Ok::<(), Box<dyn std::error::Error>>(())
+    /// ```
+    ///
     /// # Errors
     /// [`Error::Locked`], [`Error::Damaged`], [`Error::Version`], [`Error::Io`].
     pub fn open(folder: impl AsRef<Path>, options: Options) -> Result<Store, Error> {
