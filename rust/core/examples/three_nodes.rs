@@ -1,5 +1,6 @@
 //! Three Raft servers in one thread: they commit a command, lose their leader, commit another,
-//! and restart the old leader from its storage. The clock, the network and the disks are simulated.
+//! and restart the old leader from its storage. They take a snapshot after every command. The clock,
+//! the network and the disks are simulated.
 //!
 //! Run it with `cargo run -p pontoon-core --example three_nodes`.
 
@@ -16,16 +17,16 @@ struct Server {
     raft: Option<Raft>,
     /// Everything that survives a crash.
     disk: Restored,
-    /// The state machine: the commands applied since the last start.
-    applied: Vec<String>,
+    /// The state machine: the commands so far, each after a space.
+    applied: Vec<u8>,
 }
 
 impl Server {
     fn start(&mut self, now_ms: u64) -> Result<(), Box<dyn Error>> {
         // The last argument seeds the election timeouts. It must differ between servers.
         let config = Config::service(self.id, IDS.to_vec(), self.id);
-        self.raft = Some(Raft::new(config, self.disk.clone(), now_ms)?);
-        self.applied.clear();
+        self.raft = Some(Raft::restore(config, self.disk.clone(), now_ms)?);
+        self.applied.clear(); // `next_apply` rebuilds it
         Ok(())
     }
 
@@ -44,23 +45,35 @@ impl Server {
             raft.work_done(now_ms);
         }
         while let Some(apply) = raft.next_apply(usize::MAX) {
-            let Apply::Entries { entries, .. } = apply else {
-                unreachable!("no server calls Raft::snapshot");
-            };
-            for entry in entries {
-                if let Payload::Command(command) = entry.payload {
-                    self.applied.push(String::from_utf8_lossy(&command).into_owned());
+            match apply {
+                Apply::Snapshot(snapshot) => self.applied = snapshot.data.to_vec(),
+                Apply::Entries { first_index, entries } => {
+                    for (index, entry) in (first_index..).zip(entries) {
+                        if let Payload::Command(command) = entry.payload {
+                            self.applied.push(b' ');
+                            self.applied.extend_from_slice(&command);
+                            let state = self.applied.clone().into();
+                            raft.snapshot(now_ms, index, state).expect("the entry was applied");
+                        }
+                    }
                 }
             }
         }
     }
 }
 
-/// Stores a change. Without snapshots, the entry with index 1 is `entries[0]`.
+/// Stores a change. `disk.entries` begins after the snapshot.
 fn save(disk: &mut Restored, change: Persist) {
     disk.hard_state = change.hard_state;
+    let mut base = disk.snapshot.as_ref().map_or(0, |snapshot| snapshot.index);
+    if let Some(snapshot) = change.snapshot {
+        let covered = disk.entries.len().min((snapshot.index - base) as usize);
+        disk.entries.drain(..covered);
+        base = snapshot.index;
+        disk.snapshot = Some(snapshot);
+    }
     if let Some(log) = change.log {
-        disk.entries.truncate(log.from as usize - 1);
+        disk.entries.truncate((log.from - base - 1) as usize);
         disk.entries.extend(log.entries);
     }
 }
@@ -122,7 +135,7 @@ pub fn scenario(out: &mut impl Write) -> Result<(), Box<dyn Error>> {
     cluster.run()?;
 
     for server in &cluster.servers {
-        writeln!(out, "server {} applied: {}", server.id, server.applied.join(" "))?;
+        writeln!(out, "server {} applied:{}", server.id, server.applied.escape_ascii())?;
     }
     Ok(())
 }

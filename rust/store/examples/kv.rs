@@ -1,0 +1,309 @@
+//! A replicated key-value store: one process for each server, TCP between them, and a durable log.
+//! It takes snapshots, serves linearizable reads, and survives being killed at any moment.
+//! `docs/rust.md` shows how to run it, and explains each part.
+
+use std::collections::BTreeMap;
+use std::error::Error;
+use std::hash::{BuildHasher, RandomState};
+use std::io::{BufReader, Write};
+use std::net::{SocketAddr, TcpListener, TcpStream};
+use std::sync::mpsc::{self, Receiver, Sender, SyncSender};
+use std::thread;
+use std::time::{Duration, Instant};
+
+use bincode::config::standard;
+use bincode::serde::{decode_from_slice, decode_from_std_read, encode_to_vec};
+use pontoon_core::{Apply, Config, Envelope, Index, NodeId, Outgoing, Payload, Raft, Term};
+use pontoon_store::{Batch, Options, Store};
+use serde::{Deserialize, Serialize, de::DeserializeOwned};
+
+type Result<T> = std::result::Result<T, Box<dyn Error>>;
+
+const USAGE: &str = "usage: kv ADDRESS,ADDRESS,... (serve ID DIRECTORY | set KEY VALUE | get KEY)";
+const GROUP: u64 = 1;
+/// Small, so that snapshots are easy to observe.
+const SNAPSHOT_ENTRIES: Index = 100;
+const COMMAND_BYTES_MAX: usize = 1 << 20;
+/// Above the largest command, `Config::max_append_bytes` and `Config::snapshot_chunk_bytes`.
+const FRAME_BYTES_MAX: usize = 4 << 20;
+const TIMEOUT: Duration = Duration::from_secs(2);
+const RETRY_DELAY: Duration = Duration::from_millis(20);
+
+#[derive(Serialize, Deserialize)]
+enum Request {
+    Raft(Envelope),
+    Set(String, String),
+    Get(String),
+}
+
+/// Sends a client its result. Dropping it closes the connection, and the client tries another server.
+type Reply = Sender<String>;
+
+struct Read {
+    key: String,
+    reply: Reply,
+    started: Instant,
+    /// The index that the state must reach, once Raft has reported it.
+    index: Option<Index>,
+}
+
+struct Server {
+    raft: Raft,
+    store: Store,
+    peers: BTreeMap<NodeId, SyncSender<Envelope>>,
+    started: Instant,
+    /// The state machine, and the index of the last entry that it includes.
+    map: BTreeMap<String, String>,
+    applied: Index,
+    writes: BTreeMap<Index, (Term, Reply)>,
+    reads: BTreeMap<u64, Read>,
+    last_read_id: u64,
+}
+
+impl Server {
+    fn open(id: NodeId, directory: &str, addresses: &[SocketAddr]) -> Result<Server> {
+        let random = RandomState::new().hash_one(id);
+        let mut config = Config::service(id, (1..=addresses.len() as NodeId).collect(), random);
+        (config.election_timeout_ms_min, config.election_timeout_ms_max) = (400, 800);
+        let store = Store::open(directory, Options::default())?;
+        let raft = Raft::restore(config, store.load(GROUP)?, 0)?;
+        let others = (1..).zip(addresses).filter(|(peer, _)| *peer != id);
+        Ok(Server {
+            raft,
+            store,
+            peers: others.map(|(peer, address)| (peer, spawn_sender(*address))).collect(),
+            started: Instant::now(),
+            map: BTreeMap::new(), // `next_apply` rebuilds it, beginning with the stored snapshot
+            applied: 0,
+            writes: BTreeMap::new(),
+            reads: BTreeMap::new(),
+            last_read_id: random / 2, // read IDs must not repeat, even after a restart
+        })
+    }
+
+    fn now_ms(&self) -> u64 {
+        self.started.elapsed().as_millis() as u64
+    }
+
+    fn run(&mut self, inbox: &Receiver<(Request, Reply)>) -> Result<()> {
+        loop {
+            self.raft.tick(self.now_ms());
+            while self.raft.has_work() || self.raft.has_apply() {
+                self.store_and_send()?;
+                self.apply()?;
+            }
+            self.serve_reads();
+            // Sleep until a request or the deadline. Requests that are already queued share one sync.
+            let wait = Duration::from_millis(self.raft.deadline_ms().saturating_sub(self.now_ms()));
+            for (request, reply) in inbox.recv_timeout(wait).into_iter().chain(inbox.try_iter().take(256)) {
+                self.handle(request, reply)?;
+            }
+        }
+    }
+
+    fn handle(&mut self, request: Request, reply: Reply) -> Result<()> {
+        let now_ms = self.now_ms();
+        match request {
+            Request::Raft(envelope) => {
+                if let Err(error) = self.raft.receive(now_ms, 0, envelope) {
+                    eprintln!("rejected a message: {error}");
+                }
+            }
+            Request::Set(key, value) => {
+                let command = encode_to_vec((key, value), standard())?;
+                if command.len() > COMMAND_BYTES_MAX {
+                    let _ = reply.send("error: the key and the value exceed 1 MiB".into());
+                } else if let Ok(proposal) = self.raft.propose(now_ms, command.into()) {
+                    self.writes.insert(proposal.index, (proposal.term, reply));
+                }
+            }
+            Request::Get(key) => {
+                self.last_read_id += 1;
+                self.raft.read(now_ms, self.last_read_id);
+                let (started, index) = (Instant::now(), None);
+                self.reads.insert(
+                    self.last_read_id,
+                    Read {
+                        key,
+                        reply,
+                        started,
+                        index,
+                    },
+                );
+            }
+        }
+        Ok(())
+    }
+
+    fn store_and_send(&mut self) -> Result<()> {
+        while let Some(work) = self.raft.take_work(self.now_ms()) {
+            self.send(work.send_early);
+            if let Some(change) = work.persist {
+                let mut batch = Batch::default();
+                batch.persist(GROUP, &change, self.raft.status().commit_index);
+                self.store.save(&mut batch)?; // returns after the sync; an error stops the server
+            }
+            self.send(work.send);
+            self.raft.work_done(self.now_ms());
+        }
+        Ok(())
+    }
+
+    /// Never blocks. A message is dropped if its queue is full, and Raft retries.
+    fn send(&self, messages: Vec<Outgoing>) {
+        for Outgoing { envelope, .. } in messages {
+            if let Some(queue) = self.peers.get(&envelope.to) {
+                let _ = queue.try_send(envelope);
+            }
+        }
+    }
+
+    fn apply(&mut self) -> Result<()> {
+        match self.raft.next_apply(1 << 20) {
+            None => {}
+            Some(Apply::Snapshot(snapshot)) => {
+                self.map = decode_from_slice(&snapshot.data, standard())?.0;
+                self.applied = snapshot.index;
+                self.writes.retain(|index, _| *index > snapshot.index); // the others' outcome is unknown
+            }
+            Some(Apply::Entries { first_index, entries }) => {
+                for (index, entry) in (first_index..).zip(entries) {
+                    if let Payload::Command(command) = entry.payload {
+                        let (key, value) = decode_from_slice(&command, standard())?.0;
+                        self.map.insert(key, value);
+                    }
+                    self.applied = index;
+                    // With another term, a later leader has replaced the client's command.
+                    if let Some((_, reply)) = self.writes.remove(&index).filter(|(term, _)| *term == entry.term) {
+                        let _ = reply.send("OK".into());
+                    }
+                }
+            }
+        }
+        if self.applied >= self.raft.status().snapshot_index + SNAPSHOT_ENTRIES {
+            let state = encode_to_vec(&self.map, standard())?;
+            self.raft.snapshot(self.now_ms(), self.applied, state.into())?;
+        }
+        Ok(())
+    }
+
+    fn serve_reads(&mut self) {
+        for result in self.raft.take_reads() {
+            if result.index.is_none() {
+                self.reads.remove(&result.read); // there is no leader
+            } else if let Some(read) = self.reads.get_mut(&result.read) {
+                read.index = result.index;
+            }
+        }
+        self.reads.retain(|_, read| {
+            let is_ready = read.index.is_some_and(|index| index <= self.applied);
+            if is_ready {
+                let _ = read
+                    .reply
+                    .send(self.map.get(&read.key).map_or("(none)", |value| value).into());
+            }
+            !is_ready && read.started.elapsed() < TIMEOUT
+        });
+    }
+}
+
+fn connect(address: SocketAddr) -> Result<TcpStream> {
+    let stream = TcpStream::connect_timeout(&address, TIMEOUT)?;
+    stream.set_nodelay(true)?;
+    stream.set_read_timeout(Some(TIMEOUT))?;
+    stream.set_write_timeout(Some(TIMEOUT))?;
+    Ok(stream)
+}
+
+fn write_frame(mut stream: &TcpStream, value: &impl Serialize) -> Result<()> {
+    Ok(stream.write_all(&encode_to_vec(value, standard())?)?)
+}
+
+fn read_frame<T: DeserializeOwned>(reader: &mut BufReader<&TcpStream>) -> Result<T> {
+    Ok(decode_from_std_read(
+        reader,
+        standard().with_limit::<FRAME_BYTES_MAX>(),
+    )?)
+}
+
+/// Starts the thread that writes to one peer. After an error, the next message opens a new connection.
+fn spawn_sender(address: SocketAddr) -> SyncSender<Envelope> {
+    let (queue, messages) = mpsc::sync_channel(256);
+    thread::spawn(move || {
+        let mut connection = None;
+        for envelope in messages {
+            let stream = connection.or_else(|| connect(address).ok());
+            connection = stream.filter(|stream| write_frame(stream, &Request::Raft(envelope)).is_ok());
+        }
+    });
+    queue
+}
+
+/// Passes the requests of one connection, from a peer or a client, to the server's thread.
+fn serve_connection(stream: &TcpStream, inbox: &SyncSender<(Request, Reply)>) -> Result<()> {
+    let mut reader = BufReader::new(stream);
+    loop {
+        let (request, (reply, result)) = (read_frame(&mut reader)?, mpsc::channel());
+        let is_client = !matches!(request, Request::Raft(_));
+        inbox.send((request, reply))?;
+        if is_client {
+            write_frame(stream, &result.recv_timeout(TIMEOUT)?)?;
+        }
+    }
+}
+
+fn serve(id: usize, directory: &str, addresses: &[SocketAddr]) -> Result<()> {
+    let address = addresses
+        .get(id.wrapping_sub(1))
+        .ok_or("ID must be a position in the addresses, from 1")?;
+    let listener = TcpListener::bind(address).map_err(|error| format!("cannot listen on {address}: {error}"))?;
+    let (sender, inbox) = mpsc::sync_channel(1024);
+    thread::spawn(move || {
+        for stream in listener.incoming() {
+            let sender = sender.clone();
+            match stream {
+                Ok(stream) => drop(thread::Builder::new().spawn(move || serve_connection(&stream, &sender).is_ok())),
+                Err(_) => thread::sleep(RETRY_DELAY), // probably out of file descriptors
+            }
+        }
+    });
+    Server::open(id as NodeId, directory, addresses)?.run(&inbox)
+}
+
+/// The client: tries the servers in turn until one replies. A retried `Set` may be applied twice.
+fn call(addresses: &[SocketAddr], request: &Request) -> Result<String> {
+    let started = Instant::now();
+    while started.elapsed() < 5 * TIMEOUT {
+        for stream in addresses.iter().flat_map(|address| connect(*address)) {
+            if let Ok(result) = write_frame(&stream, request).and_then(|()| read_frame(&mut BufReader::new(&stream))) {
+                return Ok(result);
+            }
+        }
+        thread::sleep(RETRY_DELAY);
+    }
+    Err("no server replied: check that a majority is running. A write may still take effect".into())
+}
+
+/// Runs a command line, and returns what it prints.
+pub fn run(arguments: &[&str]) -> Result<String> {
+    let (addresses, command) = arguments.split_first().ok_or(USAGE)?;
+    let parse = |text: &str| {
+        text.parse()
+            .map_err(|_| format!("{text} is not IP:PORT; {USAGE}").into())
+    };
+    let addresses: Vec<SocketAddr> = addresses.split(',').map(parse).collect::<Result<_>>()?;
+    match *command {
+        ["serve", id, directory] => {
+            serve(id.parse().map_err(|_| USAGE)?, directory, &addresses).map(|()| String::new())
+        }
+        ["set", key, value] => call(&addresses, &Request::Set(key.into(), value.into())),
+        ["get", key] => call(&addresses, &Request::Get(key.into())),
+        _ => Err(USAGE.into()),
+    }
+}
+
+fn main() -> Result<()> {
+    let arguments: Vec<String> = std::env::args().skip(1).collect();
+    println!("{}", run(&arguments.iter().map(String::as_str).collect::<Vec<_>>())?);
+    Ok(())
+}
