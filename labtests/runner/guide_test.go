@@ -1,6 +1,9 @@
 package main
 
 import (
+	"os/exec"
+	"path/filepath"
+	"regexp"
 	"strings"
 	"testing"
 
@@ -19,5 +22,34 @@ func TestGuidePrintsItsPages(t *testing.T) {
 	}
 	if code, _, words := result(t, command(t, nil, "guide", "../labrun")); code != cli.ExitUsage || !strings.Contains(words, "unknown page") || !strings.Contains(words, "timers, votes") {
 		t.Errorf("exit code %d\n%s", code, words)
+	}
+}
+
+func TestInstalledGuideHasWorkingLinks(t *testing.T) {
+	t.Parallel()
+	env, links := installedEnv(t), 0
+	footnote := regexp.MustCompile(`(?m)^\[\d+\] (.*?)(?: \(section "(.*)"\))?$`)
+	pages, _ := filepath.Glob(filepath.Join(root(t), "docs", "guide", "*.md")) // the pattern is valid
+	for _, page := range pages {
+		cmd := exec.Command(filepath.Join(sharedDir, "bin", "labrun"), "guide", filepath.Base(page))
+		cmd.Dir, cmd.Env = sharedDir, env
+		code, out, words := result(t, cmd)
+		if code != 0 || docLink.MatchString(out) {
+			t.Errorf("%s: exit code %d, link %q\n%s", page, code, docLink.FindString(out), words)
+		}
+		for _, m := range footnote.FindAllStringSubmatch(out, -1) {
+			target := m[1]
+			if name, isCommand := strings.CutPrefix(target, "labrun guide "); isCommand {
+				target = filepath.Join(filepath.Dir(page), name+".md")
+			} else if strings.HasPrefix(target, root(t)) {
+				t.Errorf("%s: %s is in the clone", page, target)
+			}
+			if links++; !strings.Contains(target, "://") && !leads(target, strings.ReplaceAll(m[2], " ", "-")) {
+				t.Errorf("%s: %s leads nowhere", page, m[0])
+			}
+		}
+	}
+	if links < len(pages) || links == 0 {
+		t.Errorf("%d pages have %d links", len(pages), links)
 	}
 }

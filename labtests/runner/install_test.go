@@ -5,29 +5,46 @@ import (
 	"os/exec"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
+	"sync"
 	"testing"
 
 	"pontoon.dev/labrun/internal/cli"
 )
 
+// installedEnv returns the environment of a user who has run make install. The tests share the program and
+// the home directory, in which it unpacks its files.
+func installedEnv(t *testing.T) []string {
+	t.Helper()
+	builds(t)
+	bin := filepath.Join(sharedDir, "bin")
+	installation.Do(func() {
+		install := exec.Command("make", "-C", root(t), "install", "PREFIX="+bin)
+		install.Env = append(os.Environ(), "MAKEFLAGS=")
+		installation.output, installation.err = install.CombinedOutput()
+	})
+	if installation.err != nil {
+		t.Fatalf("%v\n%s", installation.err, installation.output)
+	}
+	return slices.Concat(os.Environ(), ownCache(t),
+		[]string{"HOME=" + filepath.Join(sharedDir, "home"), "XDG_CACHE_HOME=", "PONTOON_ROOT=", "PATH=" + bin + ":" + os.Getenv("PATH")})
+}
+
+var installation struct {
+	sync.Once
+	output []byte
+	err    error
+}
+
 // What make install installs works where nothing is but Go and a student's checkout. It
 // tests the Raft of that checkout, and the tests of the package where the student stands.
 func TestInstalledProgram(t *testing.T) {
-	bin, home := t.TempDir(), t.TempDir()
+	env, home := installedEnv(t), t.TempDir()
 	l := newLab(t, 2023, func(dir string) error {
 		textbookRaft(t, 2023, filepath.Join(dir, "src", "raft"))
 		return nil
 	})
-	install := exec.Command("make", "-C", root(t), "install", "PREFIX="+bin)
-	install.Env = append(os.Environ(), "MAKEFLAGS=")
-	if words, err := install.CombinedOutput(); err != nil {
-		t.Fatalf("%v\n%s", err, words)
-	}
-	cache, err := exec.Command("go", "env", "GOCACHE").Output()
-	if err != nil {
-		t.Fatal(err)
-	}
 	none := t.TempDir()
 	if err := os.WriteFile(filepath.Join(none, "cargo"), []byte("#!/bin/sh\necho there is no cargo; exit 1\n"), 0o777); err != nil {
 		t.Fatal(err)
@@ -50,9 +67,9 @@ func TestInstalledProgram(t *testing.T) {
 		{home, "test -cargo-feature mutants", noCargo, cli.ExitUsage, 0, "name one with -root"},
 		{l.dir, "test 5A", onlyGo, cli.ExitUsage, 0, "has no part 5A: it has 2A, 2C, 2D (package raft); 1 (package mr); 3A, 3B (package kvraft)"},
 	} {
-		cmd := exec.Command(filepath.Join(bin, "labrun"), strings.Fields(c.args)...)
+		cmd := exec.Command(filepath.Join(sharedDir, "bin", "labrun"), strings.Fields(c.args)...)
 		cmd.Dir = c.dir
-		cmd.Env = append(append(os.Environ(), "HOME="+home, "XDG_CACHE_HOME=", "PONTOON_ROOT=", "TMPDIR="+l.tmp, "GOCACHE="+strings.TrimSpace(string(cache))), c.env...)
+		cmd.Env = slices.Concat(env, []string{"TMPDIR=" + l.tmp}, c.env)
 		code, out, words := result(t, cmd)
 		if code != c.code || strings.Count(out, "... Passed --") != c.passed || !strings.Contains(words, c.said) {
 			t.Errorf("labrun %s in %s: exit code %d\n%s%s", c.args, c.dir, code, out, words)

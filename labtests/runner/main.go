@@ -37,7 +37,7 @@ var subcommands = []subcommand{
 	{"all", "test every lab that you have written with -race, and then run check", allcmd.Command},
 	{"explain", "report what went wrong in a recorded test", explaincmd.Command},
 	{"guide", "print a page of the guide to common Raft bugs", guide.Command},
-	{"new", "start a Raft of your own in Rust: labrun new rust DIR", newcmd.Command},
+	{"new", "start a Raft in Rust (labrun new rust DIR), or copy the one for the guide's exercises", newcmd.Command},
 	{"attach", "put Pontoon into the current checkout, so that plain go test uses it", attach.Attach},
 	{"detach", "undo attach", attach.Detach},
 	{"years", "test Pontoon in every checkout in a directory", years.Command},

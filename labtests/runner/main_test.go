@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -24,8 +25,16 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asLabrun) != "" {
 		main()
 	}
-	os.Exit(m.Run())
+	var err error
+	if sharedDir, err = os.MkdirTemp("", "labrun-tests-"); err != nil {
+		log.Fatal(err)
+	}
+	defer os.RemoveAll(sharedDir)
+	m.Run()
 }
+
+// sharedDir holds what several tests use, so that it is built once.
+var sharedDir string
 
 // lab is a checkout, and where labrun puts its own files.
 type lab struct {

@@ -19,8 +19,11 @@ import (
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
-// bundled is what labrun needs of the repository outside a Pontoon checkout.
-var bundled = []string{"LICENSE", "docs", "go-shim", "include/pontoon_lab.h", "labtests/fixtures/kvraft", "labtests/peers", "labtests/src", "rust/lab"}
+// bundled is what labrun needs of the repository outside a Pontoon checkout. The guide links to the
+// golden transcripts.
+var bundled = []string{
+	"LICENSE", "docs", "go-shim", "include/pontoon_lab.h", "labtests/fixtures/kvraft", "labtests/peers", "labtests/src", "rust/core/tests/golden", "rust/lab",
+}
 
 // buildLabrun compiles labrun with the archive in it. The archive reaches the
 // compiler through an overlay, so the checkout is not written to.

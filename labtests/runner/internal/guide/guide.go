@@ -2,12 +2,14 @@
 package guide
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
 	"os"
 	"path/filepath"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -45,8 +47,51 @@ func Command(_ context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Printf("%s\nThe guide's pages and pictures are in %s\n", text, dir)
+	_, err = fmt.Print(withFootnotes(string(text), dir, name))
 	return err
+}
+
+var link = regexp.MustCompile(`!?\[([^\]]+)\]\(([^)\s]+)\)`)
+
+// withFootnotes replaces the relative links of a page in dir by numbers, because a terminal cannot follow
+// them. A list at the end has the command or the file for each number.
+func withFootnotes(text, dir, page string) string {
+	var targets []string
+	parts := strings.Split(text, "```")
+	for i := 0; i < len(parts); i += 2 { // the odd parts are code
+		parts[i] = link.ReplaceAllStringFunc(parts[i], func(found string) string {
+			m := link.FindStringSubmatch(found)
+			label, target := m[1], destination(m[2], dir, page)
+			if found[0] == '!' {
+				label = "Picture: " + label
+			}
+			if !slices.Contains(targets, target) {
+				targets = append(targets, target)
+			}
+			return fmt.Sprintf("%s [%d]", label, slices.Index(targets, target)+1)
+		})
+	}
+	text = strings.Join(parts, "```") + "\n"
+	for i, target := range targets {
+		text += fmt.Sprintf("[%d] %s\n", i+1, target)
+	}
+	return text
+}
+
+// destination returns the command that prints the target of a link, or else the target's absolute path.
+func destination(target, dir, page string) string {
+	if strings.Contains(target, "://") {
+		return target
+	}
+	file, anchor, _ := strings.Cut(target, "#")
+	where := filepath.Join(dir, cmp.Or(file, page+".md"))
+	if name, isPage := strings.CutSuffix(filepath.Base(where), ".md"); isPage && filepath.Dir(where) == dir {
+		where = "labrun guide " + name
+	}
+	if anchor != "" {
+		where += fmt.Sprintf(" (section %q)", strings.ReplaceAll(anchor, "-", " "))
+	}
+	return where
 }
 
 func pagesIn(dir string) ([]string, error) {

@@ -1,4 +1,4 @@
-// Package newcmd is the command labrun new, which writes the skeleton of a Raft.
+// Package newcmd is the command labrun new, which writes the skeleton of a Raft, or the textbook Raft.
 package newcmd
 
 import (
@@ -18,6 +18,7 @@ import (
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/testcmd"
+	"pontoon.dev/labrun/internal/textbook"
 )
 
 //go:embed rust
@@ -28,9 +29,11 @@ var skeleton embed.FS
 var destinations = map[string]string{"manifest.toml": "Cargo.toml", "gitignore": ".gitignore", "lib.rs": "src/lib.rs", "README.md": "README.md"}
 
 const help = `usage: labrun new rust DIR
+       labrun new textbook DIR
 
-Writes a Cargo project with the skeleton of a Raft, which labrun test runs under the lab's
-Go tests. DIR is created, or must not contain any of the project's files.
+The first form writes a Cargo project with the skeleton of a Raft, which labrun test runs
+under the lab's Go tests. The second writes a complete Raft in Go, for the exercises of
+labrun guide. DIR is created, or must not contain any of the new files.
 
 `
 
@@ -44,13 +47,15 @@ func Command(_ context.Context, args []string) error {
 		return err
 	case len(words) != 2 || words[1] == "":
 		return errors.New("labrun new needs a language and one directory, as in: labrun new rust my-raft")
+	case words[0] == "textbook":
+		return writeTextbook(words[1])
 	}
 	root, err := checkout.Files(*given)
 	if err != nil {
 		return err
 	}
 	if words[0] != "rust" {
-		return fmt.Errorf("there is no skeleton for %q, only for rust; for other languages, see %s", words[0], filepath.Join(root, "include", "pontoon_lab.h"))
+		return fmt.Errorf("there is no skeleton for %q, only for rust; labrun new textbook writes a complete Raft in Go; for other languages, see %s", words[0], filepath.Join(root, "include", "pontoon_lab.h"))
 	}
 	files, err := projectFiles(root)
 	if err != nil {
@@ -65,6 +70,19 @@ func Command(_ context.Context, args []string) error {
 	if _, err := exec.LookPath("cargo"); err != nil {
 		fmt.Fprintln(os.Stderr, "\nlabrun: the tests need cargo, which is not on PATH: install Rust from https://rustup.rs")
 	}
+	return nil
+}
+
+func writeTextbook(dir string) error {
+	files := map[string][]byte{}
+	for name, text := range textbook.Classic() {
+		files[name] = []byte(text)
+	}
+	if err := write(dir, files); err != nil {
+		return err
+	}
+	fmt.Printf("Created the textbook Raft in %s. To run the bundled tests on it:\n\n", dir)
+	fmt.Printf("    %s\n", testcmd.CommandLine([]string{"labrun", "test", "-impl", dir}))
 	return nil
 }
 

@@ -14,6 +14,18 @@ import (
 //go:embed _raft/*.go
 var sources embed.FS
 
+// Classic returns the texts of the Raft for the labs of 2023 and 2024, by file name.
+func Classic() map[string]string {
+	texts := map[string]string{}
+	names, _ := fs.Glob(Files(), "*.go") // the pattern is valid
+	for _, name := range names {
+		text, _ := fs.ReadFile(Files(), name) // it is embedded
+		texts[name] = string(text)
+	}
+	delete(texts, "api_tester1.go")
+	return texts
+}
+
 // Files returns the directory with the Raft's Go files.
 func Files() fs.FS {
 	files, err := fs.Sub(sources, "_raft")
