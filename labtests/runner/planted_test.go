@@ -15,33 +15,23 @@ import (
 	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/fixture"
+	"pontoon.dev/labrun/internal/textbook/planted"
 )
 
 var plantedRuns = flag.Int("planted", 0, "compare the schedulers on the planted bugs, with this many runs each")
 
-const relock = "rf.mu.Unlock()\nrf.mu.Lock()\n"
-
-// plantedBug is an edit of the textbook Raft that only some schedules expose.
-type plantedBug struct{ name, test, file, old, new string }
-
-var plantedBugs = []plantedBug{
-	{"apply-in-goroutines", "TestUnreliableAgree2C", "raft.go", "\t\tfor _, m := range batch {\n",
-		"go func(batch []ApplyMsg) {\nfor _, m := range batch {\nrf.applyCh <- m\n}\n}(batch)\nfor _, m := range batch[:0] {\n"},
-	{"start-index-after-unlock", "TestConcurrentStarts2B", "raft.go", "\treturn rf.lastIndex(), rf.currentTerm, true\n",
-		relock + "return rf.lastIndex(), rf.currentTerm, true\n"},
-	{"vote-after-unlock", "TestManyElections2A", "election.go", "\trf.votedFor = args.Candidate\n", relock + "rf.votedFor = args.Candidate\n"},
-	{"lead-after-unlock", "TestManyElections2A", "election.go", "\tif *votes > len(rf.peers)/2 {\n", "if *votes == len(rf.peers)/2+1 {\n" + relock},
-	{"heartbeat-after-unlock", "TestManyElections2A", "append.go", "\t\tfor peer := range rf.peers {\n\t\t\tif peer != rf.me {\n\t\t\t\trf.send(",
-		relock + "for peer := range rf.peers {\nif peer != rf.me {\nrf.send("},
-	{"append-term-read-late", "TestManyElections2A", "append.go", "\t\tvar reply AppendEntriesReply\n",
-		"rf.mu.Lock()\nargs.Term = rf.currentTerm\nrf.mu.Unlock()\nvar reply AppendEntriesReply\n"},
-	{"vote-term-read-late", "TestManyElections2A", "election.go", "\tvar reply RequestVoteReply\n",
-		"rf.mu.Lock()\nargs.Term = rf.currentTerm\nrf.mu.Unlock()\nvar reply RequestVoteReply\n"},
-	{"vote-of-old-term-counts", "TestManyElections2A", "election.go", "rf.role != candidate || rf.currentTerm != args.Term ||", "rf.role != candidate ||"},
-	{"step-down-after-unlock", "TestManyElections2A", "election.go", "\tif args.Term > rf.currentTerm {\n\t\trf.becomeFollower(args.Term)\n",
-		"if args.Term > rf.currentTerm {\n" + relock + "rf.role, rf.currentTerm, rf.votedFor = follower, args.Term, -1\nrf.persist()\n"},
-	{"append-index-read-early", "TestConcurrentStarts2B", "raft.go", "\trf.log = append(rf.log, Entry{Term: rf.currentTerm, Command: command})\n",
-		"end := len(rf.log)\n" + relock + "rf.log = append(rf.log[:end], Entry{Term: rf.currentTerm, Command: command})\n"},
+// races are the planted bugs that only some schedules expose, each with the test that shows it.
+var races = []struct{ bug, test string }{
+	{"applies-in-goroutines", "TestUnreliableAgree2C"},
+	{"start-index-after-unlock", "TestConcurrentStarts2B"},
+	{"append-index-read-early", "TestConcurrentStarts2B"},
+	{"vote-after-unlock", "TestManyElections2A"},
+	{"lead-after-unlock", "TestManyElections2A"},
+	{"heartbeat-after-unlock", "TestManyElections2A"},
+	{"step-down-after-unlock", "TestManyElections2A"},
+	{"append-term-read-late", "TestManyElections2A"},
+	{"vote-term-read-late", "TestManyElections2A"},
+	{"counts-late-votes", "TestManyElections2A"},
 }
 
 // editRaft replaces text in a file of the checkout's package raft.
@@ -60,39 +50,43 @@ func (l *lab) editRaft(file, old, new string) {
 	}
 }
 
-// caught returns how many runs failed or had a finding.
-func (b plantedBug) caught(t *testing.T, seed string, runs int) (n int) {
-	l := wholeTree(t)
-	l.editRaft(b.file, b.old, b.new)
-	code, out, words := l.run(ownCache(t), "-impl", "own", "-run", b.test, "-seed", seed, "-count", fmt.Sprint(runs), "-json", "-")
-	if code > 1 {
-		t.Fatal(words)
-	}
-	for _, run := range decode(t, []byte(out)).Runs {
-		if run.Verdict == "fail" || run.Finding != "" {
-			n++
-		}
-	}
-	return n
-}
-
 // TestPlantedBugs checks one bug that needs a yield and one that needs a long delay. With
 // -planted it measures all.
 func TestPlantedBugs(t *testing.T) {
 	t.Parallel()
-	for _, b := range plantedBugs {
-		t.Run(b.name, func(t *testing.T) {
-			switch {
-			case *plantedRuns > 0:
-				t.Logf("caught in %d runs: %d with Go's scheduler, %d with seeds", *plantedRuns, b.caught(t, "off", *plantedRuns), b.caught(t, "1", *plantedRuns))
-			case b.name == "start-index-after-unlock" || b.name == "step-down-after-unlock":
-				if n := b.caught(t, "1", 30); n < 6 {
-					t.Errorf("%d of 30 seeds expose the bug", n)
-				}
-			default:
-				wholeTree(t).editRaft(b.file, b.old, b.new) // it still applies
+	l := wholeTree(t)
+	files, err := planted.Files()
+	raft := t.TempDir()
+	for name, text := range files {
+		err = errors.Join(err, os.WriteFile(filepath.Join(raft, name), []byte(text), 0o666))
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, race := range races {
+		// caught returns how many runs failed or had a finding.
+		caught := func(seed string, runs int) (n int) {
+			code, out, words := l.run(append(ownCache(t), "BUG="+race.bug), "-impl", raft, "-run", race.test, "-seed", seed, "-count", fmt.Sprint(runs), "-json", "-")
+			if code > 1 {
+				t.Fatal(words)
 			}
-		})
+			for _, run := range decode(t, []byte(out)).Runs {
+				if run.Verdict == "fail" || run.Finding != "" {
+					n++
+				}
+			}
+			return n
+		}
+		switch {
+		case !planted.Has(race.bug):
+			t.Errorf("the bug %s does not exist", race.bug)
+		case *plantedRuns > 0:
+			t.Logf("%s is caught in %d runs: %d with Go's scheduler, %d with seeds", race.bug, *plantedRuns, caught("off", *plantedRuns), caught("1", *plantedRuns))
+		case race.bug == "start-index-after-unlock" || race.bug == "step-down-after-unlock":
+			if n := caught("1", 30); n < 6 {
+				t.Errorf("%d of 30 seeds expose %s", n, race.bug)
+			}
+		}
 	}
 }
 

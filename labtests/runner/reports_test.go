@@ -129,7 +129,7 @@ func TestRaftBugsAreTracedBackwards(t *testing.T) {
 			"-run BasicAgree -trace off", []string{`not ended after 2m\d+s of virtual time, and its call into your code has not returned`}, false},
 		{"a rejected request is resent immediately", 2023, []string{appends, "		rf.persist()\n		return", "return"},
 			"-run Persist12C", []string{`Cause: .*\(durable-log\)`, `Also found: .*many-rpcs`}, false},
-		{"Start reads its index after unlocking", 2023, []string{raft, start, relock + start},
+		{"Start reads its index after unlocking", 2023, []string{raft, start, "rf.mu.Unlock()\nrf.mu.Lock()\n" + start},
 			"-run ConcurrentStarts -failfast", []string{`this is a race. With labrun's delays only at raft.go:14[01] Start`}, false},
 	} {
 		t.Run(c.name, c.run)

@@ -35,7 +35,7 @@ func TestTextbookRaftPassesEveryScenario(t *testing.T) {
 }
 
 func TestRaftWithPreVoteReachesMostScenarios(t *testing.T) {
-	report, err := buggyRaft(t).check(t, "BUG=pre-vote+", "-count", "2")
+	report, err := buggyRaft(t).check(t, "BUG=pre-vote", "-count", "2")
 	if err != nil {
 		t.Fatal(err)
 	}

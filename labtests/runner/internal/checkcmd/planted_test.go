@@ -2,11 +2,8 @@ package checkcmd
 
 import (
 	"context"
-	"fmt"
-	"io/fs"
 	"os"
 	"path/filepath"
-	"regexp"
 	"runtime"
 	"slices"
 	"strings"
@@ -17,7 +14,7 @@ import (
 	"pontoon.dev/go-shim/lab/conformance"
 
 	"pontoon.dev/labrun/internal/testcmd"
-	"pontoon.dev/labrun/internal/textbook"
+	"pontoon.dev/labrun/internal/textbook/planted"
 )
 
 // compiled is a Raft in the bundled lab.
@@ -73,7 +70,7 @@ func TestMain(m *testing.M) {
 	}
 }
 
-// buggyRaft returns the textbook Raft with the edits of testdata. All tests share one build.
+// buggyRaft returns the textbook Raft with the planted bugs. All tests share one build.
 func buggyRaft(t *testing.T) compiled {
 	t.Helper()
 	if testing.Short() {
@@ -92,7 +89,7 @@ var buildBuggyRaft = sync.OnceValues(func() (compiled, error) {
 		return compiled{}, err
 	}
 	cleanups = append(cleanups, func() { os.RemoveAll(dir) })
-	files, err := buggyFiles()
+	files, err := planted.Files()
 	if err != nil {
 		return compiled{}, err
 	}
@@ -107,34 +104,6 @@ var buildBuggyRaft = sync.OnceValues(func() (compiled, error) {
 	}
 	return c, err
 })
-
-func buggyFiles() (map[string]string, error) {
-	files := map[string]string{}
-	for _, name := range []string{"api_classic.go", "append.go", "election.go", "raft.go", "snapshot.go"} {
-		text, err := fs.ReadFile(textbook.Files(), name)
-		if err != nil {
-			return nil, err
-		}
-		files[name] = string(text)
-	}
-	edits, err := os.ReadFile("testdata/edits.txt")
-	if err != nil {
-		return nil, err
-	}
-	for _, edit := range regexp.MustCompile(`(?m)^- (.*)\n\+ (.*)$`).FindAllStringSubmatch(string(edits), -1) {
-		old, matches := strings.ReplaceAll(edit[1], "¶", "\n"), 0
-		for name, text := range files {
-			matches += strings.Count(text, old)
-			files[name] = strings.ReplaceAll(text, old, strings.NewReplacer("¶", "\n", "$", old).Replace(edit[2]))
-		}
-		if matches != 1 {
-			return nil, fmt.Errorf("the textbook Raft has %q %d times", old, matches)
-		}
-	}
-	bugs, err := os.ReadFile("testdata/bugs.go")
-	files["bugs.go"] = string(bugs)
-	return files, err
-}
 
 // detects lists, for each planted bug, scenarios whose experiment must expose it.
 var detects = map[string]string{
@@ -232,14 +201,13 @@ func named(names ...string) []*conformance.Scenario {
 }
 
 func TestEveryScenarioHasAPlantedBug(t *testing.T) {
-	files, err := buggyFiles()
-	if err != nil {
+	if _, err := planted.Files(); err != nil {
 		t.Fatal(err)
 	}
 	var covered []string
 	for bug, scenarios := range detects {
 		covered = append(covered, strings.Fields(scenarios)...)
-		if !strings.Contains(fmt.Sprint(files), `"`+strings.TrimPrefix(bug, "pre-vote+")+`"`) || len(named(strings.Fields(scenarios)...)) != len(strings.Fields(scenarios)) {
+		if !planted.Has(bug) || len(named(strings.Fields(scenarios)...)) != len(strings.Fields(scenarios)) {
 			t.Errorf("the bug %s or one of %q does not exist", bug, scenarios)
 		}
 	}

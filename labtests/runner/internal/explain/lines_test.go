@@ -147,6 +147,15 @@ func (rf *Raft) killed() bool {
 `, "TestInitialElection2A", `note: election.go:\d+ sleeps for less than 10µs`},
 }
 
+// The patterns above name the textbook's functions and their callers, so these bugs cannot share a build
+// with those of package planted, which moves code into other functions.
+const plantedFile = `package raft
+
+import "os"
+
+func planted(name string) bool { return os.Getenv("PLANTED") == name }
+`
+
 func TestLinesAreShownAndChangeNothing(t *testing.T) {
 	var edits []string
 	for _, p := range linePlantings {

@@ -2,6 +2,7 @@ package explain_test
 
 import (
 	"testing"
+	"time"
 
 	"pontoon.dev/labrun/internal/overlay/replace"
 )
@@ -41,8 +42,10 @@ var bugs = []struct{ mutant, test, rule string }{
 // often in a test that passes.
 func TestMutantsAreNamed(t *testing.T) {
 	c := compile(t, replace.Raft{}, "mutants")
-	c.program.Wall = enough
+	c.program.Wall = 5 * time.Second // some runs never end, and their traces up to then are enough
 	for _, bug := range bugs {
-		t.Run(bug.mutant, func(t *testing.T) { c.named(t, []string{bug.test}, bug.rule, "PONTOON_MUTANT="+bug.mutant) })
+		t.Run(bug.mutant, func(t *testing.T) {
+			expectHeadline(t, bug.rule, func() outcome { return c.in(t).once(bug.test, "PONTOON_MUTANT="+bug.mutant) }, hasFinding)
+		})
 	}
 }

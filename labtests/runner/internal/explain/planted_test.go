@@ -7,184 +7,56 @@ import (
 	"time"
 
 	"pontoon.dev/labrun/internal/overlay/replace"
+	"pontoon.dev/labrun/internal/textbook/planted"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
-// planting is a bug in the textbook Raft, as a student would make it, behind a
-// switch: what is there, and what to put in its place.
-type planting struct {
-	name, old, buggy string
-	tests            []string // in which it shows, the likeliest first
-	rule             string   // that has to be named
+// headlines lists planted bugs, with a test and the rule that the first seed with a finding must name.
+var headlines = []struct{ bug, test, rule string }{
+	{"no-log", "TestBasicAgree2B", "start-index"},
+	{"votes-twice", "TestManyElections2A", "one-vote"},
+	{"votes-for-any-log", "TestRejoin2B", "up-to-date-log"},
+	{"vote-not-read", "TestHardVoteTwice2C", "one-vote"},
+	{"always-truncates", "TestUnreliableAgree2C", "keep-matching"},
+	{"commits-old-term", "TestHardFigure8Forced2B", "commit-current-term"},
+	{"small-commit-quorum", "TestBasicAgree2B", "commit-majority"},
+	{"append-not-saved", "TestPersist12C", "durable-log"},
+	{"accepts-old-term", "TestFailNoAgree2B", "older-term"},
+	// With fast vote requests, the first of the servers with equal timeouts usually wins.
+	{"fixed-timeout+slow-vote-requests", "TestInitialElection2A", "same-timeouts"},
+	{"denied-vote-resets-timer", "TestHardOldCandidates2A", "timer-held"},
+	{"backs-up-by-one", "TestFigure8Unreliable2C", "slow-backup"},
+	{"applies-with-lock", "TestSnapshotBasic2D", "call-stuck"},
+	{"appends-again", "TestUnreliableAgree2C", "append-once"},
+	{"hints-leaders-term", "TestRejoin2B", "refused-again"},
+	{"sends-no-snapshot", "TestSnapshotInstall2D", "starts-behind"},
+	{"prev-within-snapshot", "TestSnapshotInstallUnreliable2D", "panic"},
+	{"exits-in-snapshot", "TestSnapshotInstall2D", "process-ends"},
 }
 
-var plantings = []planting{
-	{"unwritten", "func (rf *Raft) Start(command interface{}) (int, int, bool) {\n", `func (rf *Raft) Start(command interface{}) (int, int, bool) {
-	if planted("unwritten") {
-		return -1, -1, true // as the course's skeleton
-	}
-`,
-		[]string{"TestBasicAgree2B"}, "start-index"},
-	{"vote-twice", "(rf.votedFor != -1 && rf.votedFor != args.Candidate)", `(rf.votedFor != -1 && rf.votedFor != args.Candidate && !planted("vote-twice"))`,
-		[]string{"TestManyElections2A", "TestHardOldCandidates2A"}, "one-vote"},
-	{"any-log", "if args.LastLogTerm < lastTerm ||", `if !planted("any-log") && args.LastLogTerm < lastTerm || !planted("any-log") &&`,
-		[]string{"TestRejoin2B", "TestBackup2B"}, "up-to-date-log"},
-	{"forget-vote", "rf.log, rf.snapshot = entries, snapshot\n", `rf.log, rf.snapshot = entries, snapshot
-	if planted("forget-vote") {
-		rf.votedFor = -1
-	}
-`,
-		[]string{"TestHardVoteTwice2C"}, "one-vote"},
-	{"cut-always", "	for i, entry := range entries {\n		index := prev + 1 + i\n", `	if planted("cut-always") {
-		rf.log = append(rf.log[:prev+1-rf.base], entries...)
-		rf.persist()
-		return
-	}
-	for i, entry := range entries {
-		index := prev + 1 + i
-`,
-		[]string{"TestUnreliableAgree2C", "TestFigure8Unreliable2C"}, "keep-matching"},
-	{"commit-old-term", "|| rf.termAt(index) != rf.currentTerm {", `|| rf.termAt(index) != rf.currentTerm && !planted("commit-old-term") {`,
-		[]string{"TestHardFigure8Forced2B", "TestPersist12C"}, "commit-current-term"},
-	{"minority", "index := match[(len(match)-1)/2]", `index := match[(len(match)-1)/2]
-	if planted("minority") {
-		index = match[len(match)-1]
-	}`,
-		[]string{"TestBasicAgree2B", "TestFailNoAgree2B"}, "commit-majority"},
-	{"log-in-memory", "rf.log = append(rf.log[:index-rf.base], entries[i:]...)\n		rf.persist()\n", `rf.log = append(rf.log[:index-rf.base], entries[i:]...)
-		if !planted("log-in-memory") {
-			rf.persist()
-		}
-`,
-		[]string{"TestPersist12C", "TestPersist32C"}, "durable-log"},
-	{"stale-leader", "	if term < rf.currentTerm {\n		return false\n	}\n", `	if term < rf.currentTerm && !planted("stale-leader") {
-		return false
-	}
-`,
-		[]string{"TestFailNoAgree2B", "TestRejoin2B"}, "older-term"},
-	{"one-timeout", "electionTimeoutMin + time.Duration(rand.Int63n(spread))", `electionTimeoutMin + time.Duration(rand.Int63n(spread)*odds())`,
-		[]string{"TestInitialElection2A", "TestManyElections2A"}, "same-timeouts"},
-	{"timers", "	reply.Term = rf.currentTerm\n", `	reply.Term = rf.currentTerm
-	if planted("timers") {
-		rf.resetDeadline()
-	}
-`,
-		[]string{"TestHardOldCandidates2A"}, "timer-held"},
-	{"entry-by-entry", "	rf.nextIndex[peer] = next\n", `	rf.nextIndex[peer] = next
-	if planted("entry-by-entry") {
-		rf.nextIndex[peer] = args.PrevLogIndex
-	}
-`,
-		[]string{"TestFigure8Unreliable2C"}, "slow-backup"},
-	{"lock-held", "		rf.mu.Unlock()\n\n		for _, m := range batch {\n", `		if planted("lock-held") {
-			func() {
-				defer rf.mu.Unlock()
-				for _, m := range batch {
-					rf.applyCh <- m
-				}
-			}()
-			continue
-		}
-		rf.mu.Unlock()
-
-		for _, m := range batch {
-			if planted("slow") {
-				time.Sleep(900 * time.Millisecond)
-			}
-`,
-		[]string{"TestSnapshotBasic2D"}, "call-stuck"},
-	{"append-again", "func (rf *Raft) merge(prev int, entries []Entry) {\n", `func (rf *Raft) merge(prev int, entries []Entry) {
-	if planted("append-again") && len(entries) > 0 {
-		for i, entry := range entries {
-			if index := prev + 1 + i; index <= rf.lastIndex() && rf.termAt(index) != entry.Term {
-				rf.log = rf.log[:index-rf.base]
-			}
-		}
-		rf.log = append(rf.log, entries...)
-		rf.persist()
-		return
-	}
-`,
-		[]string{"TestUnreliableAgree2C"}, "append-once"},
-	{"leaders-term", "		reply.ConflictTerm, reply.ConflictIndex = term, prev\n", `		if planted("leaders-term") {
-			term = args.PrevLogTerm
-		}
-		reply.ConflictTerm, reply.ConflictIndex = term, prev
-`,
-		[]string{"TestRejoin2B"}, "refused-again"},
-	{"no-snapshot", "Data: rf.snapshot,", `Data: saved(rf.snapshot),`,
-		[]string{"TestSnapshotInstall2D"}, "starts-behind"},
-	{"below-base", "	if prev < rf.base { // that part", `	if prev < rf.base && !planted("below-base") { // that part`,
-		[]string{"TestSnapshotInstallUnreliable2D"}, "panic"},
-	{"exits", "	rf.dropUpTo(index, rf.termAt(index), snapshot)\n", `	if planted("exits") && index > 20 {
-		quit(index)
-	}
-	rf.dropUpTo(index, rf.termAt(index), snapshot)
-`,
-		[]string{"TestSnapshotInstall2D"}, "process-ends"},
-}
-
-const plantedFile = `package raft
-
-import (
-	"log"
-	"os"
-	"strings"
-	"time"
-)
-
-// planted tells whether a bug is among those that are asked for.
-func planted(name string) bool {
-	return strings.Contains(","+os.Getenv("PLANTED")+",", ","+name+",")
-}
-
-func quit(index int) { log.Fatalf("%d is too much for me", index) }
-
-func saved(snapshot []byte) []byte {
-	if planted("no-snapshot") {
-		return nil
-	}
-	return snapshot
-}
-
-// travel makes a vote request slower than the jitter of timers. Otherwise the first of the
-// servers with equal timeouts usually wins, and the test passes.
-func travel() {
-	if planted("one-timeout") {
-		time.Sleep(3 * time.Millisecond)
-	}
-}
-
-func odds() int64 {
-	if planted("one-timeout") {
-		return 0
-	}
-	return 1
-}
-`
-
-// Of a Raft that tells nothing of itself the right rule is named, from what
-// labrpc and the harness saw.
+// A student's Raft records no events of its own, so the rule must follow from what labrpc and the harness saw.
 func TestPlantedBugs(t *testing.T) {
-	const handler = "func (rf *Raft) RequestVote(args *RequestVoteArgs, reply *RequestVoteReply) {\n"
-	edits := []string{handler, handler + "\ttravel()\n"}
-	for _, p := range plantings {
-		edits = append(edits, p.old, p.buggy)
+	files, err := planted.Files()
+	if err != nil {
+		t.Fatal(err)
 	}
-	c := compile(t, textbook(t, map[string]string{"planted.go": plantedFile}, edits...), "")
-	for _, p := range plantings {
-		if c.program.Wall = enough; p.rule == "slow-backup" {
-			c.program.Wall = time.Minute // it ends, and what is seen at its end counts
-		}
-		t.Run(p.name, func(t *testing.T) { c.named(t, p.tests, p.rule, "PLANTED="+p.name) })
+	c := compile(t, replace.RaftOfFiles("the textbook", files), "")
+	c.program.Limit = time.Minute // of virtual time, for the tests that hang
+	for _, h := range headlines {
+		t.Run(h.bug, func(t *testing.T) { expectHeadline(t, h.rule, c.withBug(t, h.bug, h.test), hasFinding) })
 	}
-	// What ended the test comes before an older fault that did no harm.
-	for _, p := range []struct{ bug, rule string }{{"below-base", "panic"}, {"exits", "process-ends"}} {
-		t.Run("vote-twice,"+p.bug, func(t *testing.T) { c.hides(t, "one-vote", p.rule, "PLANTED=vote-twice,"+p.bug) })
+	// The fault that ended the test comes before an older one that did no harm.
+	for bug, rule := range map[string]string{"votes-twice+prev-within-snapshot": "panic", "votes-twice+exits-in-snapshot": "process-ends"} {
+		t.Run(bug, func(t *testing.T) {
+			expectHeadline(t, rule, c.withBug(t, bug, "TestSnapshotInstallUnreliable2D"), func(o outcome) bool {
+				last := len(o.found) - 1
+				return last > 0 && o.found[last].Rule.ID == "one-vote" && o.found[last].Harmless
+			})
+		})
 	}
-	// A test fails because of it, and everybody gets on.
-	t.Run("slow", func(t *testing.T) {
-		o := c.once("TestSnapshotBasic2D", "PLANTED=slow")
+	// The test fails, but no rule is broken and no server is stuck.
+	t.Run("applies-slowly", func(t *testing.T) {
+		o := c.withBug(t, "applies-slowly", "TestSnapshotBasic2D")()
 		if o.Verdict != virtual.Fail {
 			t.Errorf("it passes, and shows nothing: %s", text(o))
 		}
@@ -196,54 +68,33 @@ func TestPlantedBugs(t *testing.T) {
 	})
 }
 
-// tries is how often a bug that needs luck may be missed.
+// tries is how many runs may miss a bug that needs luck.
 const tries = 50
 
-// enough is what tests of buggy Rafts get of wall time: some never end, and what
-// they recorded until then says enough.
-const enough = 5 * time.Second
+func hasFinding(o outcome) bool { return len(o.found) > 0 }
 
-// named runs tests until a rule is found broken, which has to be this one.
-func (c *traced) named(t *testing.T, tests []string, rule, setting string) {
+// withBug returns a function that runs a test with a planted bug, each time with the next seed.
+func (c *traced) withBug(t *testing.T, bug, test string) func() outcome {
+	var seed uint64
+	return func() outcome {
+		seed++
+		return c.in(t).once(test, append(virtual.Seed(seed), "BUG="+bug)...)
+	}
+}
+
+// expectHeadline repeats a run until it shows the bug, and checks that its first finding is one of the rules.
+func expectHeadline(t *testing.T, rules string, run func() outcome, shows func(outcome) bool) {
 	for range passes() {
-		c.namedOnce(t, tests, rule, setting)
-	}
-}
-
-func (c *traced) namedOnce(t *testing.T, tests []string, rule, setting string) {
-	for range tries {
-		for _, test := range tests {
-			o := c.once(test, setting)
-			if len(o.found) == 0 {
-				t.Logf("%s (%s, %s): nothing", test, o.How(), o.Why())
-				continue
+		o, runs := run(), 1
+		for ; !shows(o); o, runs = run(), runs+1 {
+			if runs == tries {
+				t.Fatalf("%d runs do not show the bug", tries)
 			}
-			if f := o.found[0]; !slices.Contains(strings.Split(rule, " or "), f.Rule.ID) {
-				t.Errorf("not %s, but:\n%s", rule, text(o))
-			} else {
-				t.Logf("%s: %s", test, f.Because)
-			}
-			return
+		}
+		if t.Logf("run %d: %s", runs, o.found[0].Because); !slices.Contains(strings.Split(rules, " or "), o.found[0].Rule.ID) {
+			t.Errorf("not %s, but:\n%s", rules, text(o))
 		}
 	}
-	t.Errorf("%s is not found", rule)
-}
-
-// hides runs a test until it ends of one bug after another one has shown without doing
-// harm: that one has to come last.
-func (c *traced) hides(t *testing.T, older, rule, setting string) {
-	for range tries {
-		o := c.once("TestSnapshotInstallUnreliable2D", setting)
-		last := len(o.found) - 1
-		if last < 1 || o.found[last].Rule.ID != older || !o.found[last].Harmless {
-			continue
-		}
-		if o.found[0].Rule.ID != rule {
-			t.Errorf("not %s, but:\n%s", rule, text(o))
-		}
-		return
-	}
-	t.Errorf("%s never comes last", older)
 }
 
 // The textbook Raft is right: nothing is to be found.

@@ -71,7 +71,7 @@ func TestOtherNamesAreClean(t *testing.T) {
 		"secret": {"PrevLogIndex", "A", "PrevLogTerm", "B", "LeaderCommit", "C", "LastLogIndex", "D", "LastLogTerm", "E"},
 	} {
 		t.Run(style, func(t *testing.T) {
-			compile(t, renamed(t, strings.NewReplacer(names...)), "", some()...).clean()
+			compile(t, renamed(strings.NewReplacer(names...)), "", some()...).clean()
 		})
 	}
 }

@@ -22,6 +22,7 @@ import (
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/rustlib"
+	textbookraft "pontoon.dev/labrun/internal/textbook"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -191,7 +192,7 @@ func (c *traced) keep(dir string, o outcome) {
 // is there once, and what to put in its place.
 func textbook(t *testing.T, more map[string]string, edits ...string) replace.Raft {
 	t.Helper()
-	texts := textbookFiles(t)
+	texts := textbookraft.Classic()
 	maps.Copy(texts, more)
 	for i := 0; i < len(edits); i += 2 {
 		times := 0
@@ -207,29 +208,10 @@ func textbook(t *testing.T, more map[string]string, edits ...string) replace.Raf
 }
 
 // renamed is the textbook Raft with other names in it.
-func renamed(t *testing.T, names *strings.Replacer) replace.Raft {
-	texts := textbookFiles(t)
+func renamed(names *strings.Replacer) replace.Raft {
+	texts := textbookraft.Classic()
 	for name, text := range texts {
 		texts[name] = names.Replace(text)
 	}
 	return replace.RaftOfFiles("the textbook", texts)
-}
-
-func textbookFiles(t *testing.T) map[string]string {
-	t.Helper()
-	paths, err := filepath.Glob("../textbook/_raft/*.go")
-	if err != nil || len(paths) == 0 {
-		t.Fatal(paths, err)
-	}
-	texts := map[string]string{}
-	for _, path := range paths {
-		text, err := os.ReadFile(path)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if name := filepath.Base(path); name != "api_tester1.go" {
-			texts[name] = string(text)
-		}
-	}
-	return texts
 }

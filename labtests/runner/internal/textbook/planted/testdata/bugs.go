@@ -3,6 +3,7 @@ package raft
 // The tests add this file to the textbook Raft, whose edits call it.
 
 import (
+	"log"
 	"os"
 	"slices"
 	"strings"
@@ -10,15 +11,15 @@ import (
 	"time"
 )
 
-// planted may begin with "pre-vote+", which adds PreVote to the Raft.
-var planted, preVote = strings.CutPrefix(os.Getenv("BUG"), "pre-vote+")
+// planted are the bugs that are switched on. The name "pre-vote" is not a bug: it adds PreVote to the Raft.
+var planted = strings.Split(os.Getenv("BUG"), "+")
 
 // servers counts the calls of Make in this process.
 var servers int
 
 // bug reports whether one of the named bugs is switched on.
 func bug(names ...string) bool {
-	return slices.Contains(names, planted)
+	return slices.ContainsFunc(names, func(name string) bool { return slices.Contains(planted, name) })
 }
 
 // choose returns wrong if the bug is switched on.
@@ -32,7 +33,7 @@ func choose(name string, wrong, right int) int {
 // extra is the state that the bugs need.
 type extra struct {
 	calls  sync.Mutex
-	silent [5]bool // the last call to the peer failed
+	silent [15]bool // the last call to the peer failed
 	hasLed bool
 }
 
@@ -66,20 +67,20 @@ func (rf *Raft) shape(peer int, args *AppendEntriesArgs) {
 // rejectsLog replaces the election restriction.
 func (rf *Raft) rejectsLog(args *RequestVoteArgs, right bool) bool {
 	index, term := rf.lastIndex(), rf.termAt(rf.lastIndex())
-	switch planted {
-	case "never-votes":
+	switch {
+	case bug("never-votes"):
 		return true
-	case "votes-for-any-log":
+	case bug("votes-for-any-log"):
 		return false
-	case "votes-by-length":
+	case bug("votes-by-length"):
 		return args.LastLogIndex < index
-	case "wants-longer-log":
+	case bug("wants-longer-log"):
 		return index > 0 && args.LastLogIndex <= index
-	case "wants-equal-log":
+	case bug("wants-equal-log"):
 		return args.LastLogIndex != index
-	case "term-or-index-lower":
+	case bug("term-or-index-lower"):
 		return args.LastLogTerm < term || args.LastLogIndex < index
-	case "voter-forgets-base":
+	case bug("voter-forgets-base"):
 		return args.LastLogIndex < index-rf.base
 	}
 	return right
@@ -87,7 +88,7 @@ func (rf *Raft) rejectsLog(args *RequestVoteArgs, right bool) bool {
 
 // timeOut starts an election, after a PreVote if the Raft has it.
 func (rf *Raft) timeOut() {
-	if !preVote {
+	if !bug("pre-vote") {
 		rf.campaign()
 		return
 	}
@@ -137,3 +138,30 @@ func (rf *Raft) deliver(batch []ApplyMsg) {
 		rf.applyCh <- m
 	}
 }
+
+// appendAll deletes conflicting entries, and then appends also those that the log already has.
+func (rf *Raft) appendAll(prev int, entries []Entry) {
+	for i, entry := range entries {
+		if index := prev + 1 + i; index <= rf.lastIndex() && rf.termAt(index) != entry.Term {
+			rf.log = rf.log[:index-rf.base]
+		}
+	}
+	rf.log = append(rf.log, entries...)
+	rf.persist()
+}
+
+func (rf *Raft) snapshotToSend() []byte {
+	if bug("sends-no-snapshot") {
+		return nil
+	}
+	return rf.snapshot
+}
+
+// lateTerm replaces the term of a request by the term at the time of sending.
+func (rf *Raft) lateTerm(term *int) {
+	rf.mu.Lock()
+	*term = rf.currentTerm
+	rf.mu.Unlock()
+}
+
+func quit(index int) { log.Fatalf("cannot take a snapshot at index %d", index) }
