@@ -1,3 +1,4 @@
+// Package labtest has the checks that the tests of the Rafts in this module share.
 package labtest
 
 import (

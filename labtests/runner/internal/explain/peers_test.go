@@ -1,6 +1,7 @@
 package explain_test
 
 import (
+	"slices"
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
@@ -8,12 +9,18 @@ import (
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/replace"
+	"pontoon.dev/labrun/internal/virtual"
 )
 
-// The well-known Rafts break no rule, although they differ from Figure 2: they
-// have entries of their own, pipeline, answer for a part of what was sent, or ask
-// before they stand for election. Whether they pass is not looked at: their
-// elections take seconds.
+// mustPass are the lab tests that check the peers' adapters: indexes that hide the Raft's own entries, bursts of
+// commands, restarts, snapshots and lost messages. Other tests can fail because the peers' elections take seconds.
+var mustPass = []string{
+	"TestBasicAgree2B", "TestConcurrentStarts2B", "TestRejoin2B", "TestBackup2B", "TestPersist12C", "TestUnreliableAgree2C",
+	"TestUnreliableChurn2C", "TestSnapshotInstallCrash2D", "TestSnapshotAllCrash2D",
+}
+
+// The well-known Rafts break no rule, although they differ from Figure 2: they have entries of their own,
+// pipeline, acknowledge a part of a request, or use PreVote.
 func TestPeersAreClean(t *testing.T) {
 	root, err := checkout.Find("")
 	if err != nil {
@@ -23,7 +30,9 @@ func TestPeersAreClean(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	tests := append(some(), "TestBasicAgree2B", "TestUnreliableChurn2C", "TestSnapshotInstallUnreliable2D")
+	tests := slices.Concat(some(), mustPass, []string{"TestSnapshotInstallUnreliable2D"})
+	slices.Sort(tests)
+	tests = slices.Compact(tests)
 	if passes() > 1 {
 		tests = nil
 	}
@@ -35,10 +44,10 @@ func TestPeersAreClean(t *testing.T) {
 			}
 			c := compile(t, raft, "", tests...)
 			sent, read := 0, 0
-			for range passes() {
+			for pass := range uint64(passes()) {
 				for _, test := range c.program.Tests {
-					o := c.once(test)
-					if len(o.found) > 0 && !o.found[0].Suspicion {
+					o := c.in(t).once(test, virtual.Seed(pass+1)...)
+					if len(o.found) > 0 && !o.found[0].Suspicion || pass == 0 && o.How() != virtual.Pass && slices.Contains(mustPass, test) {
 						t.Error(text(o))
 					}
 					told, all := understood(o.trace)
