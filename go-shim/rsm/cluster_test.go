@@ -9,7 +9,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"testing"
 	"time"
@@ -41,28 +40,6 @@ func (c *counter) Restore(snapshot []byte) error {
 	return nil
 }
 
-// lossy is a transport that loses, delays and doubles.
-type lossy struct {
-	raft.Transport
-	mu     sync.Mutex
-	random *rand.Rand
-}
-
-func (l *lossy) draw(n int) int {
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	return l.random.IntN(n)
-}
-
-func (l *lossy) Send(to uint64, request []byte, done func([]byte, error)) {
-	for copies := 1 + l.draw(10)/9; copies > 0; copies-- {
-		if l.draw(10) == 0 {
-			continue
-		}
-		time.AfterFunc(time.Duration(l.draw(30))*time.Millisecond, func() { l.Transport.Send(to, request, done) })
-	}
-}
-
 // cluster is three servers that count.
 type cluster struct {
 	*rafttest.Cluster
@@ -74,14 +51,13 @@ const limit = 1000 // bytes of state
 func run(t *testing.T, isLossy bool, f func(c *cluster)) {
 	rafttest.Run(t, 3, func(servers *rafttest.Cluster) {
 		c := &cluster{servers, map[uint64]*rsm.RSM{}}
+		if isLossy {
+			c.Network.SetLinks(rafttest.Link{Loss: 0.1, Duplication: 0.1, Jitter: 30 * time.Millisecond})
+		}
 		c.New = func(config raft.Config) (*raft.Node, error) {
 			id := config.ID
-			var carrier raft.Transport = c.Network.Endpoint(id)
-			if isLossy {
-				carrier = &lossy{Transport: carrier, random: rand.New(rand.NewPCG(id, 7))}
-			}
 			r, node, err := rsm.Start(rsm.Config{
-				Raft: config, Machine: &counter{}, Storage: c.Stores[id], Transport: carrier, MaxStateBytes: limit,
+				Raft: config, Machine: &counter{}, Storage: c.Stores[id], Transport: c.Network.Endpoint(id), MaxStateBytes: limit,
 			})
 			c.replicas[id] = r
 			return node, err
