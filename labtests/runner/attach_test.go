@@ -80,6 +80,10 @@ func TestAttachThenPlainGoTestThenDetach(t *testing.T) {
 			})
 			before := contents(t, l.dir)
 			out, words := l.must("attach")
+			_, sample, _ := strings.Cut(read(t, filepath.Join(root(t), "docs", "labs.md")), "\n$ labrun attach\n")
+			if sample, _, _ = strings.Cut(sample, "$ "); !matchesSample(sample, out) {
+				t.Errorf("attach printed:\n%sdocs/labs.md shows:\n%s", out, sample)
+			}
 			if words != "" {
 				t.Errorf("attach warned: %s", words)
 			}

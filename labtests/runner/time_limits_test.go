@@ -14,9 +14,27 @@ func limitsLab(t *testing.T) *lab {
 		return errors.Join(
 			put("limits_test.go", read(t, filepath.Join("testdata", "limits_test.go.txt")))(dir),
 			put("stalls_test.go", read(t, filepath.Join("testdata", "stalls_test.go.txt")))(dir),
-			put("clerk.go", "package raft\n\ntype Clerk struct{}\n\nfunc (*Clerk) Get(body func()) { body() }\n")(dir))
+			put("clerk.go", limitsClerk)(dir))
 	})
 }
+
+// limitsClerk is not a test file, so it gets scheduling points like a student's code.
+const limitsClerk = `package raft
+
+import "sync"
+
+type Clerk struct{}
+
+func (*Clerk) Get(body func()) { body() }
+
+func lockOften(mu *sync.Mutex, times int) {
+	for times > 0 {
+		mu.Lock()
+		times--
+		mu.Unlock()
+	}
+}
+`
 
 func TestAddedTimeDecidesNoVerdict(t *testing.T) {
 	t.Parallel()
@@ -52,7 +70,7 @@ func TestEarlyStopDecidesNoVerdict(t *testing.T) {
 	t.Parallel()
 	_, out, words := limitsLab(t).run(ownCache(t), "-impl", "own", "-virtual", "-trace", "off", "-run", "TestRecovers|TestHangs", "-seed", "1", "-json", "-")
 	runs := runsByName(t, out)
-	if len(runs) != 4 || !strings.Contains(words, "has not returned for 2m0s") {
+	if len(runs) != 5 || !strings.Contains(words, "has not returned for 2m0s") {
 		t.Errorf("%d runs\n%s", len(runs), words)
 	}
 	for name, run := range runs {
