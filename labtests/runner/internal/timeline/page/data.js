@@ -44,7 +44,6 @@ class Run {
       if (a !== undefined) this.told.add(a).add(this.arrows.other[a] - 1);
     }
     this.makes = this.servers.map((s) => this.marks[s].filter((i) => doc.events.kind[i] === KIND.Make));
-    this.heights();
     this.end = this.size - 1; // the last event before the test stops everything
     while (this.end > 0 && [KIND.Kill, KIND.Enter, KIND.Leave, KIND.TestEnd, KIND.Link, KIND.Return, KIND.Lost, KIND.Save].includes(doc.events.kind[this.end])) this.end--;
   }
@@ -103,16 +102,6 @@ class Run {
       if (e.server[i] >= 0 && e.server[i] < marks.length && !message && e.kind[i] !== KIND.Link) marks[e.server[i]].push(i);
     }
     return marks;
-  }
-
-  heights() { // the longest log after a snapshot, for the scale of all lanes
-    this.highest = 1;
-    for (const lane of this.doc.lanes) {
-      (lane.log.at || []).forEach((i, k) => {
-        const b = d3.bisectRight(lane.base.at || [], i) - 1;
-        this.highest = Math.max(this.highest, lane.log.value[k] - (b < 0 ? 0 : lane.base.value[b]));
-      });
-    }
   }
 }
 

@@ -47,6 +47,7 @@ class Chart {
     this.axis(c);
     for (const s of this.view.lanes) if (s >= 0) this.ground(c, s);
     this.arrows(c);
+    this.highest = this.longestLog();
     for (const s of this.view.lanes) this.lane(c, s);
     drawMarks(this, c);
     this.flags(c);
@@ -162,9 +163,20 @@ class Chart {
     }
   }
 
+  // longestLog is the scale of all strips: the most entries after a snapshot in the visible range.
+  longestLog() {
+    let longest = 1;
+    for (const lane of this.view.run.doc.lanes) {
+      for (const [x1, x2, value, at] of this.stretches(lane.log)) {
+        for (const [, , base] of this.bases(lane, at, x1, x2)) longest = Math.max(longest, value - base);
+      }
+    }
+    return longest;
+  }
+
   // strip is the log: its length after the snapshot, and how much of it is committed.
   strip(c, lane, y) {
-    const height = (v, base) => (STRIP - 2) * Math.min(1, Math.max(0, v - base) / this.view.run.highest);
+    const height = (v, base) => (STRIP - 2) * Math.min(1, Math.max(0, v - base) / this.highest);
     for (const [of, fill] of [[lane.log, colours.log], [lane.commit, colours.committed]]) {
       c.fillStyle = fill;
       for (const [x1, x2, value, at] of this.stretches(of)) {
