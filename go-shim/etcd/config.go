@@ -82,8 +82,8 @@ const (
 // it.
 type Storage interface {
 	InitialState() (HardState, ConfState, error)
-	// Entries returns the log entries with indexes in [lo, hi). It stops early to keep their total
-	// size within maxSize bytes, but always returns the first entry.
+	// Entries returns consecutive log entries with indexes in [lo, hi), starting at lo. It may stop
+	// early, and does so to keep their total size within maxSize bytes, but returns at least one entry.
 	Entries(lo, hi, maxSize uint64) ([]Entry, error)
 	Term(i uint64) (uint64, error)
 	LastIndex() (uint64, error)
@@ -150,9 +150,12 @@ func (c *Config) logOverrides() {
 // theirs is.
 const tickMS = 100
 
+// electionMS is the shortest election timeout on the core's clock.
+func (c *Config) electionMS() uint64 { return uint64(c.ElectionTick) * tickMS }
+
 // core is the configuration for the core, whose clock stands still between two ticks.
 func (c *Config) core(voters []uint64) core.Config {
-	election := uint64(c.ElectionTick) * tickMS
+	election := c.electionMS()
 	return core.Config{
 		ID:                   c.ID,
 		Voters:               voters,

@@ -169,15 +169,9 @@ func TestRemovedIDCanBeAddedAgain(t *testing.T) {
 // raft/v3 3.6 merges pending reads with the same context, and 3.7 does not.
 func TestRepeatedReadMatchesOwnRaft(t *testing.T) {
 	var answers []int
-	for _, newRaft := range []func(*Config) (anyRaft, error){newOwn, newPontoon} {
-		w := &world{T: t, newRaft: newRaft, config: *config(0, nil), programs: map[uint64]*program{}}
-		for id := range uint64(2) {
-			w.must(w.start(id+1, false).Bootstrap([]Peer{{ID: 1}, {ID: 2}}))
-		}
-		w.settle()
+	for _, newRaft := range []library{newOwn, newPontoon} {
+		w := newWorld(t, newRaft, *config(0, nil), host{}, 2)
 		leader := w.programs[1]
-		w.must(leader.Campaign())
-		w.settle()
 		leader.ReadIndex([]byte("same"))
 		leader.ReadIndex([]byte("same"))
 		w.settle()
@@ -185,5 +179,103 @@ func TestRepeatedReadMatchesOwnRaft(t *testing.T) {
 	}
 	if answers[0] != answers[1] {
 		t.Errorf("raft/v3 returns %d ReadStates, Pontoon %d", answers[0], answers[1])
+	}
+}
+
+func TestEndedContextIsRejected(t *testing.T) {
+	c := newCluster(t, 1, 2)
+	leader := c.leader()
+	ctx, cancel := context.WithCancel(context.Background())
+	cancel()
+	leader.TransferLeadership(ctx, leader.id, 3-leader.id)
+	for method, err := range map[string]error{
+		"Propose":           leader.Propose(ctx, []byte("x")),
+		"ProposeConfChange": leader.ProposeConfChange(ctx, learner(3)),
+		"ReadIndex":         leader.ReadIndex(ctx, []byte("x")),
+		"Step":              leader.Step(ctx, message{typ: pb.MsgReadIndex, entries: proposal([]byte("y"))}.wire()),
+		"Campaign":          leader.Campaign(ctx),
+		"ForgetLeader":      leader.ForgetLeader(ctx),
+	} {
+		if !errors.Is(err, context.Canceled) {
+			t.Errorf("%s returned %v", method, err)
+		}
+	}
+	if len(leader.Ready()) > 0 {
+		t.Errorf("a rejected call had an effect: %+v", <-leader.Ready())
+	}
+}
+
+// A server that restarts may have granted a lease before. Only a new one may vote immediately.
+func TestLeaseDelaysVotesOnlyAfterARestart(t *testing.T) {
+	c := config(0, nil)
+	c.ReadOnlyOption = ReadOnlyLeaseBased
+	w := newWorld(t, newPontoon, *c, host{}, 3)
+	if w.programs[1].soft.RaftState != StateLeader {
+		t.Fatal("Campaign did not elect a leader in a new cluster")
+	}
+	w.isolated = 1
+	w.start(2, false)
+	w.must(w.start(3, false).Campaign())
+	if w.settle(); w.programs[3].soft.RaftState == StateLeader {
+		t.Error("a restarted server voted while its leader may hold a lease")
+	}
+}
+
+func TestTimeoutNowIsEncodedAsTheCoreReadsIt(t *testing.T) {
+	for _, n := range []uint64{1, 250, 251, 1<<16 - 1, 1 << 16, 1<<32 - 1, 1 << 32, 1<<64 - 1} {
+		info, err := core.Describe(encodeTimeoutNow(n, n))
+		if want := (core.MessageInfo{To: n, Term: n, Kind: uint32(core.TimeoutNow)}); err != nil || info != want {
+			t.Errorf("%d: decoded as %+v, %v", n, info, err)
+		}
+	}
+}
+
+// A program that transfers snapshots on its own connection may build the MsgSnap at the receiver.
+func TestProgramsOwnMsgSnapIsInstalled(t *testing.T) {
+	for _, newRaft := range []library{newOwn, newPontoon} {
+		w := newWorld(t, newRaft, *config(0, nil), host{}, 3)
+		w.isolated = 3
+		for _, knowsTerm := range []bool{true, false} {
+			written := w.write(1, "x")
+			snapshot, err := w.programs[1].storage.Snapshot()
+			w.must(err)
+			m := message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(snapshot)}
+			if knowsTerm {
+				m.term = w.programs[1].hard.term
+			}
+			w.must(w.programs[3].Step(m.wire()))
+			if w.settle(); w.programs[3].applied != written {
+				t.Errorf("server 3 applied %d of %d entries", w.programs[3].applied, written)
+			}
+			m.from, m.to = 3, 1
+			_ = w.programs[1].Step(m.wire())
+			if w.settle(); w.programs[1].soft.RaftState != StateLeader {
+				t.Error("a MsgSnap from a follower deposed the leader")
+			}
+		}
+	}
+}
+
+func TestNewLeaderDoesNotCountADeadServerAsActive(t *testing.T) {
+	for _, newRaft := range []library{newOwn, newPontoon} {
+		w := newWorld(t, newRaft, *config(0, nil), host{}, 3)
+		w.replaceLeader()
+		if progress := w.programs[2].Status().Progress; progress[1].RecentActive || !progress[3].RecentActive {
+			t.Errorf("progress %v", progress)
+		}
+	}
+}
+
+// Test suites resume replication in this way, so that they need not tick the leader.
+func TestProgramsHeartbeatReplyResumesReplication(t *testing.T) {
+	for _, newRaft := range []library{newOwn, newPontoon} {
+		w := newWorld(t, newRaft, *config(0, nil), host{}, 3)
+		w.isolated = 3
+		written := w.write(1, "x")
+		w.isolated = None
+		w.must(w.programs[1].Step(message{typ: pb.MsgHeartbeatResp, from: 3, to: 1}.wire()))
+		if w.settle(); w.programs[3].applied != written || len(w.programs[1].reads) > 0 {
+			t.Errorf("server 3 applied %d of %d entries, and the leader has the reads %v", w.programs[3].applied, written, w.programs[1].reads)
+		}
 	}
 }

@@ -17,6 +17,7 @@ import (
 // anyRaft is a RawNode of this package or of raft/v3.
 type anyRaft interface {
 	Tick()
+	TickQuiesced()
 	Campaign() error
 	ForgetLeader() error
 	Propose([]byte) error
@@ -97,11 +98,53 @@ type program struct {
 // different election timeouts.
 type world struct {
 	*testing.T
-	newRaft    func(*Config) (anyRaft, error)
-	config     Config
-	programs   map[uint64]*program
-	isolated   uint64
-	transcript []string
+	newRaft        library
+	config         Config
+	programs       map[uint64]*program
+	host           host
+	isolated       uint64
+	loses          func(Message) bool // picks messages that are lost without a report
+	keepsSnapshots bool               // the programs take no further snapshots
+	sent           map[string]bool    // the messages since the last observe, in the form of noteMessage
+	transcript     []string
+}
+
+// library is one of the two Rafts.
+type library = func(*Config) (anyRaft, error)
+
+// newWorld bootstraps a cluster, and elects server 1.
+func newWorld(t *testing.T, newRaft library, c Config, h host, size uint64) *world {
+	w := &world{T: t, newRaft: newRaft, config: c, host: h, programs: map[uint64]*program{}, sent: map[string]bool{}}
+	var peers []Peer
+	for id := range size {
+		peers = append(peers, Peer{ID: id + 1})
+	}
+	for _, peer := range peers {
+		w.must(w.start(peer.ID, false).Bootstrap(peers))
+	}
+	w.settle()
+	w.observe()
+	w.must(w.programs[1].Campaign())
+	w.tick(1, 2)
+	return w
+}
+
+// tick passes time on one server.
+func (w *world) tick(id uint64, ticks int) {
+	w.settle()
+	for range ticks {
+		w.programs[id].Tick()
+		w.settle()
+	}
+}
+
+// write proposes a command on server id, and returns its index.
+func (w *world) write(id uint64, command string) uint64 {
+	w.Helper()
+	w.must(w.programs[id].Propose([]byte(command)))
+	w.settle()
+	last, _ := w.programs[id].storage.LastIndex()
+	return last
 }
 
 func (w *world) note(format string, args ...any) {
@@ -125,7 +168,7 @@ func (w *world) start(id uint64, replay bool) *program {
 		w.programs[id] = p
 	}
 	config := w.config
-	config.ID, config.Storage = id, p.storage
+	config.ID, config.Storage = id, pagedStorage{p.storage, w.host.pageSize}
 	if !replay {
 		config.Applied = p.applied
 	}
@@ -133,35 +176,67 @@ func (w *world) start(id uint64, replay bool) *program {
 	p.anyRaft, err = w.newRaft(&config)
 	p.soft = SoftState{}
 	w.must(err)
+	if !replay {
+		w.note("server %d starts with a Ready: %v", id, p.HasReady())
+	}
 	return p
 }
 
 // settle processes Readys and delivers messages until there are none.
 func (w *world) settle() {
-	for busy := true; busy; {
-		busy = false
-		var queue []Message
-		for _, id := range w.ids() {
-			if p := w.programs[id]; p.HasReady() {
-				busy = true
-				queue = append(queue, w.work(p)...)
-			}
+	for rounds := 0; w.round(); rounds++ {
+		if rounds > 10_000 {
+			w.Fatal("the messages do not stop, although no time passes")
 		}
-		for _, wire := range queue {
-			m := fields(wire)
-			to, status := w.programs[m.to], SnapshotFinish
-			if to == nil || m.to == w.isolated || m.from == w.isolated {
-				status = SnapshotFailure
-				w.programs[m.from].ReportUnreachable(m.to)
-			} else {
-				received, err := overNetwork(wire)
-				w.must(err)
-				_ = to.Step(received) // a forwarded proposal may be dropped
-			}
-			if m.typ == pb.MsgSnap {
-				w.programs[m.from].ReportSnapshot(m.to, status)
-			}
+	}
+}
+
+// round processes at most one Ready of each server, and reports whether there was any.
+func (w *world) round() (busy bool) {
+	var queue []Message
+	for _, id := range w.ids() {
+		if p := w.programs[id]; p.HasReady() {
+			busy = true
+			queue = append(queue, w.host.send(w.work(p))...)
 		}
+	}
+	for _, wire := range queue {
+		w.noteMessage(fields(wire))
+		if w.loses == nil || !w.loses(wire) {
+			w.deliver(wire)
+		}
+	}
+	return busy
+}
+
+func (w *world) deliver(wire Message) {
+	m := fields(wire)
+	to, status := w.programs[m.to], SnapshotFinish
+	if to == nil || m.to == w.isolated || m.from == w.isolated {
+		status = SnapshotFailure
+		w.programs[m.from].ReportUnreachable(m.to)
+	} else {
+		received, err := overNetwork(wire)
+		w.must(err)
+		_ = to.Step(received) // a forwarded proposal may be dropped
+		if m.typ == pb.MsgHeartbeat && w.host.bundlesHeartbeats {
+			w.deliver(message{typ: pb.MsgHeartbeatResp, from: m.to, to: m.from, context: m.context}.wire())
+		}
+	}
+	if m.typ == pb.MsgSnap {
+		w.programs[m.from].ReportSnapshot(m.to, status)
+	}
+}
+
+// noteMessage records the fields on which both Rafts must agree. They pace replication and reads
+// differently, and repeat messages differently often.
+func (w *world) noteMessage(m message) {
+	switch m.typ {
+	case pb.MsgApp, pb.MsgAppResp, pb.MsgHeartbeat, pb.MsgHeartbeatResp, pb.MsgSnap:
+	case pb.MsgReadIndex, pb.MsgReadIndexResp, pb.MsgPreVoteResp:
+		w.sent[fmt.Sprintf("%v %d>%d reject %v", m.typ, m.from, m.to, m.reject)] = true
+	default:
+		w.sent[fmt.Sprintf("%v %d>%d term %d log %d/%d reject %v entries %d", m.typ, m.from, m.to, m.term, m.logTerm, m.index, m.reject, len(m.entries))] = true
 	}
 }
 
@@ -196,7 +271,7 @@ func (w *world) work(p *program) []Message {
 			w.apply(p, e)
 		}
 	}
-	if p.applied > applied {
+	if p.applied > applied && !w.keepsSnapshots {
 		_, err := p.storage.CreateSnapshot(p.applied, newConfState(p.members), encode(p.log))
 		w.must(err)
 	}
@@ -223,8 +298,10 @@ func (w *world) apply(p *program, e entry) {
 	}
 }
 
-// observe notes everything that the programs can see, except for messages.
+// observe notes what the programs can see.
 func (w *world) observe() {
+	w.note("messages %q", slices.Sorted(maps.Keys(w.sent)))
+	clear(w.sent)
 	for _, id := range w.ids() {
 		p := w.programs[id]
 		s := p.Status()
@@ -233,7 +310,7 @@ func (w *world) observe() {
 			pr := s.Progress[id]
 			fmt.Fprintf(&progress, " %d:%d,%v", id, pr.Match, pr.IsLearner)
 			if id != w.isolated {
-				fmt.Fprintf(&progress, ",%d,%v", pr.Next, pr.State)
+				fmt.Fprintf(&progress, ",%d,%v,%v", pr.Next, pr.State, pr.IsPaused())
 			}
 		}
 		config := tracker.Config{Voters: s.Config.Voters, Learners: s.Config.Learners, LearnersNext: s.Config.LearnersNext}

@@ -49,28 +49,20 @@ var steps = []struct {
 	{"change members", (*script).changeMembers}, {"change members", (*script).changeMembers}, {"joint change", (*script).jointChange},
 	{"isolate", (*script).isolate}, {"heal", (*script).heal}, {"compact", (*script).compact},
 	{"restart", (*script).restart}, {"fail over", (*script).failOver}, {"transfer", (*script).transfer},
-	{"odd messages", (*script).oddMessages},
+	{"odd messages", (*script).oddMessages}, {"replace", (*script).replace}, {"take over", (*script).takeOver},
+	{"cancel a transfer", (*script).cancelTransfer},
 }
 
-func play(t *testing.T, seed uint64, newRaft func(*Config) (anyRaft, error)) []string {
+func play(t *testing.T, seed uint64, newRaft library) []string {
 	s := &script{Rand: rand.New(rand.NewPCG(seed, 0)), leader: 1}
 	c := *config(0, nil)
 	c.StepDownOnRemoval, c.DisableProposalForwarding = true, s.IntN(4) == 0
 	c.MaxSizePerMsg, c.MaxCommittedSizePerReady = pick[uint64](s, 1, 100, 1<<20), pick[uint64](s, 0, 1, 200)
 	c.MaxInflightMsgs, c.MaxInflightBytes = pick(s, 1, 4, 256), c.MaxSizePerMsg*pick[uint64](s, 0, 1, 3)
 	c.MaxUncommittedEntriesSize = pick[uint64](s, 0, 40)
-	s.world = &world{T: t, newRaft: newRaft, config: c, programs: map[uint64]*program{}}
-	var peers []Peer
-	for s.nextID = 1; s.nextID <= 1+seed%4; s.nextID++ {
-		peers = append(peers, Peer{ID: s.nextID})
-	}
-	for _, peer := range peers {
-		s.must(s.start(peer.ID, false).Bootstrap(peers))
-	}
-	s.settle()
-	s.observe()
-	s.must(s.programs[1].Campaign())
-	s.pass(2)
+	// Each combination of cluster size and transport comes up once in 16 seeds.
+	h := host{pageSize: pick[uint64](s, 0, 1, 3), bundlesHeartbeats: seed&4 > 0, sendsLastAppResp: seed&8 > 0}
+	s.world, s.nextID = newWorld(t, newRaft, c, h, 1+seed%4), 2+seed%4
 	for i := range 60 {
 		step := pick(s, steps...)
 		s.note("step %d: %s", i, step.name)
@@ -84,13 +76,7 @@ func play(t *testing.T, seed uint64, newRaft func(*Config) (anyRaft, error)) []s
 func pick[T any](s *script, choices ...T) T { return choices[s.IntN(len(choices))] }
 
 // pass ticks the leader.
-func (s *script) pass(ticks int) {
-	s.settle()
-	for range ticks {
-		s.programs[s.leader].Tick()
-		s.settle()
-	}
-}
+func (s *script) pass(ticks int) { s.tick(s.leader, ticks) }
 
 func (s *script) connected() *program {
 	return s.programs[pick(s, slices.DeleteFunc(s.ids(), func(id uint64) bool { return id == s.isolated })...)]
@@ -235,13 +221,73 @@ func (s *script) transfer() {
 	}
 	s.observe()
 	s.note("Propose during a transfer: %v", s.programs[s.leader].Propose([]byte("lost")))
-	s.pass(2 * s.config.ElectionTick)
+	s.pass(s.config.ElectionTick - 1)
+	s.note("transferee before the timeout: %d", s.programs[s.leader].Status().LeadTransferee)
+	s.pass(1)
+	s.note("Propose after the timeout: %v", s.programs[s.leader].Propose([]byte("after")))
+}
+
+// cancelTransfer starts a transfer to the isolated server, and ends it early in one of three ways.
+func (s *script) cancelTransfer() {
+	if s.isolate(); s.isolated == None {
+		return
+	}
+	s.settle()
+	leader := s.programs[s.leader]
+	typ := pick(s, pb.ConfChangeRemoveNode, pb.ConfChangeAddLearnerNode, pb.ConfChangeUpdateNode)
+	s.note("ProposeConfChange: %v", leader.ProposeConfChange(singleChange{typ, s.isolated}.wire(nil)))
+	leader.TransferLeader(s.isolated)
+	s.settle()
+	if typ == pb.ConfChangeUpdateNode {
+		s.note("transferee: %d", leader.Status().LeadTransferee)
+		leader.TransferLeader(s.leader)
+	}
+	s.note("Propose: %v", leader.Propose([]byte("after")))
+	s.stopNonMembers()
+}
+
+// takeOver elects a follower with a MsgTimeoutNow of the program's own making, as test suites do.
+func (s *script) takeOver() {
+	s.settle()
+	to := s.follower()
+	if to == None || to == s.isolated {
+		return
+	}
+	p := s.programs[to]
+	m := message{typ: pb.MsgTimeoutNow, from: pick(s, None, s.leader), to: to, term: pick(s, 0, p.hard.term, p.hard.term+300)}
+	s.note("stale MsgTimeoutNow: %v %v", p.Step(message{typ: m.typ, term: 1}.wire()), p.Status().SoftState)
+	s.note("MsgTimeoutNow: %v", p.Step(m.wire()))
+	s.note("MsgTimeoutNow to a candidate: %v", p.Step(m.wire()))
+	s.settle()
+	s.leader = to
+	for _, id := range s.ids() {
+		s.note("server %d is active: %v", id, p.Status().Progress[id].RecentActive)
+	}
+}
+
+// replace gives a follower a new RawNode while entries are in flight. The old one may have returned
+// a Ready that the program never stores.
+func (s *script) replace() {
+	id, rounds, dropsReady := pick(s, s.ids()...), s.IntN(5), s.IntN(2) == 0
+	if id == s.leader {
+		return
+	}
+	s.note("Propose: %v", s.programs[s.leader].Propose([]byte("in flight")))
+	for range rounds {
+		s.round()
+	}
+	if p := s.programs[id]; dropsReady && p.HasReady() {
+		p.Ready()
+	}
+	s.start(id, true)
 }
 
 func (s *script) oddMessages() {
 	p := s.connected()
 	s.note("local message: %v", p.Step(message{typ: pb.MsgHup}.wire()))
 	s.note("reply from a non-member: %v", p.Step(message{typ: pb.MsgHeartbeatResp, from: 99}.wire()))
+	s.note("MsgHeartbeatResp: %v", s.programs[s.leader].Step(message{typ: pb.MsgHeartbeatResp, from: pick(s, s.ids()...)}.wire()))
+	s.programs[s.leader].ReportSnapshot(s.follower(), SnapshotFailure) // of no snapshot
 	s.note("MsgReadIndex: %v", p.Step(message{typ: pb.MsgReadIndex, entries: proposal([]byte("stepped"))}.wire()))
 	s.note("Campaign of the leader: %v", s.programs[s.leader].Campaign())
 	for _, id := range s.programs[s.leader].members.Learners {

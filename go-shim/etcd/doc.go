@@ -19,6 +19,6 @@
 //
 // # Goroutines
 //
-// The package starts no goroutines. A Node holds a mutex while it works, and calls Storage in the
+// A Node has no goroutine of its own. It holds a mutex while it works, and calls Storage in the
 // caller's goroutine.
 package etcd

@@ -9,7 +9,7 @@ import (
 
 // What one Raft has stored, the other goes on with, again and again.
 func TestStorageIsInterchangeable(t *testing.T) {
-	w := &world{T: t, config: *config(0, nil), programs: map[uint64]*program{}}
+	w := &world{T: t, config: *config(0, nil), programs: map[uint64]*program{}, sent: map[string]bool{}}
 	var want []string
 	for i := range 6 {
 		w.newRaft = newPontoon

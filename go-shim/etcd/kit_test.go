@@ -129,6 +129,14 @@ func fields(wire Message) message {
 	return m
 }
 
+func overNetwork(m Message) (Message, error) {
+	data, err := encodeMessage(m)
+	if err != nil {
+		return m, err
+	}
+	return decodeMessage(data)
+}
+
 func (c *cluster) deliver(wire Message) {
 	m := fields(wire)
 	to := c.servers[m.to]
@@ -271,7 +279,7 @@ func (c *cluster) send(s *server, messages []Message) {
 		}
 		c.sent[m.typ]++
 		// etcd's server would lose the one's Context, and complain about the other.
-		if m.typ == pb.MsgApp && logTerm(wire) == m.term || m.typ == pb.MsgHeartbeat {
+		if m.typ == pb.MsgApp && m.logTerm == m.term || m.typ == pb.MsgHeartbeat {
 			c.Errorf("server %d sends %+v", s.id, m)
 		}
 		if m.typ == pb.MsgSnap && !c.asStored {

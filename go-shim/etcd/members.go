@@ -117,8 +117,23 @@ func membersAfter(members core.Membership, cc pb.ConfChangeI) (core.Membership, 
 
 func (rn *RawNode) setMembers(members core.Membership) error {
 	err := rn.took(rn.core.SetMembers(rn.now, &members))
-	rn.members = rn.readMembers()
+	rn.updateMembers()
 	return err
+}
+
+// updateMembers takes note of the membership in effect.
+func (rn *RawNode) updateMembers() {
+	before := rn.members
+	rn.members = rn.readMembers()
+	known := slices.Concat(before.Voters, before.Outgoing, before.Learners)
+	for _, id := range slices.Concat(rn.members.Voters, rn.members.Learners) {
+		if !slices.Contains(known, id) {
+			rn.activeUntil[id] = rn.in(1) // as in raft/v3, a new member starts as active
+		}
+	}
+	if !rn.isVoter(rn.transfer.to) {
+		rn.cancelTransfer()
+	}
 }
 
 // readMembers returns a copy of the membership in effect.
@@ -147,7 +162,7 @@ func (rn *RawNode) decide(count int, accepted bool) {
 		}
 		rn.changes.changing = 0
 		_ = rn.took(rn.core.ApplyChange(rn.now, accepted))
-		if rn.members = rn.readMembers(); accepted && len(rn.members.Voters) == 0 {
+		if rn.updateMembers(); accepted && len(rn.members.Voters) == 0 {
 			rn.config.Logger.Warningf("%x: the membership change in entry %d has no effect until a snapshot names the initial members", rn.config.ID, open[i].index)
 		}
 		rn.follow()
@@ -205,7 +220,7 @@ func (rn *RawNode) follow() {
 			// The initial members are known from the start. Changes that were applied before a
 			// restart are in Storage's ConfState.
 			_ = rn.took(rn.core.ApplyChange(rn.now, change <= rn.changes.settled))
-			rn.members = rn.readMembers()
+			rn.updateMembers()
 		}
 	}
 }

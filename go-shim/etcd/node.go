@@ -2,14 +2,17 @@ package etcd
 
 import (
 	"context"
+	"fmt"
 	"runtime"
+	"runtime/debug"
 	"sync"
 
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // Node is one server of a Raft cluster, with the API of raft.Node in go.etcd.io/raft/v3. It is safe
-// for concurrent use.
+// for concurrent use. A method that gets an ended context does nothing. A panic inside the node, for
+// example after an error from Storage, ends the process even if the caller recovers.
 type Node interface {
 	// Tick advances the node's clock by one tick.
 	Tick()
@@ -84,7 +87,7 @@ func start(c *Config, begin func(*RawNode)) Node {
 	}
 	begin(raw)
 	n := &node{raw: raw, ready: make(chan Ready, 1), changed: make(chan struct{}), done: make(chan struct{})}
-	n.offer()
+	_ = n.do(func(*RawNode) error { return nil }) // offers the first Ready
 	return n
 }
 
@@ -108,16 +111,34 @@ type situation struct {
 // do changes the node by an input, and offers the program what it causes.
 func (n *node) do(input func(*RawNode) error) error { return n.take(input, n.offer) }
 
+// doWith is do for a method with a context. It rejects the input if the context has ended.
+func (n *node) doWith(ctx context.Context, input func(*RawNode) error) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
+	return n.do(input)
+}
+
 // take calls both functions with the lock.
 func (n *node) take(input func(*RawNode) error, offer func()) error {
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	defer crashOnPanic()
 	if n.isStopped() {
 		return ErrStopped
 	}
 	err := input(n.raw)
 	offer()
 	return err
+}
+
+// crashOnPanic makes a panic end the process, as one in raft/v3's own goroutine does. The caller may
+// be a request handler that recovers, which would leave a node that looks alive and does nothing.
+func crashOnPanic() {
+	if cause := recover(); cause != nil {
+		go panic(fmt.Sprintf("%v\n\n%s", cause, debug.Stack()))
+		select {}
+	}
 }
 
 func (n *node) isStopped() bool {
@@ -189,6 +210,9 @@ func (n *node) Advance() {
 
 // propose waits until the proposal is possible.
 func (n *node) propose(ctx context.Context, entries []Entry) error {
+	if err := ctx.Err(); err != nil {
+		return err
+	}
 	for {
 		var changed chan struct{}
 		err := n.take(func(rn *RawNode) error {
@@ -230,7 +254,7 @@ func (n *node) Step(ctx context.Context, wire Message) error {
 	if m.typ == pb.MsgProp && len(m.entries) > 0 && readEntry(m.entries[0]).typ == pb.EntryNormal {
 		err = n.propose(ctx, m.entries)
 	} else {
-		err = n.do(func(rn *RawNode) error { return rn.stepMessage(&m) })
+		err = n.doWith(ctx, func(rn *RawNode) error { return rn.stepMessage(&m) })
 	}
 	if err == ErrStopped || err == ctx.Err() {
 		return err
@@ -242,16 +266,16 @@ func (n *node) Tick() {
 	_ = n.do(func(rn *RawNode) error { rn.Tick(); return nil })
 }
 
-func (n *node) Campaign(context.Context) error { return n.do((*RawNode).Campaign) }
+func (n *node) Campaign(ctx context.Context) error { return n.doWith(ctx, (*RawNode).Campaign) }
 
-func (n *node) ForgetLeader(context.Context) error { return n.do((*RawNode).ForgetLeader) }
+func (n *node) ForgetLeader(ctx context.Context) error { return n.doWith(ctx, (*RawNode).ForgetLeader) }
 
-func (n *node) ReadIndex(_ context.Context, rctx []byte) error {
-	return n.do(func(rn *RawNode) error { rn.ReadIndex(rctx); return nil })
+func (n *node) ReadIndex(ctx context.Context, rctx []byte) error {
+	return n.doWith(ctx, func(rn *RawNode) error { rn.ReadIndex(rctx); return nil })
 }
 
-func (n *node) TransferLeadership(_ context.Context, _, transferee uint64) {
-	_ = n.do(func(rn *RawNode) error { rn.TransferLeader(transferee); return nil })
+func (n *node) TransferLeadership(ctx context.Context, _, transferee uint64) {
+	_ = n.doWith(ctx, func(rn *RawNode) error { rn.TransferLeader(transferee); return nil })
 }
 
 func (n *node) ReportUnreachable(id uint64) {

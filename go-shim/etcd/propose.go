@@ -57,7 +57,7 @@ func (rn *RawNode) propose(entries []Entry) error {
 	case rn.state.Role != core.Leader && !rn.config.DisableProposalForwarding:
 		rn.forward(entries)
 		return nil
-	case rn.state.Role != core.Leader, !rn.isVoter(rn.config.ID), rn.transferee() != None,
+	case rn.state.Role != core.Leader, !rn.isVoter(rn.config.ID), rn.transfer.to != None,
 		limit > 0 && size > 0 && rn.uncommitted > 0 && rn.uncommitted+size > limit:
 		return ErrProposalDropped
 	}

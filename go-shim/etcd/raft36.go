@@ -52,11 +52,14 @@ func readEntry(e Entry) entry { return entry{e.Index, e.Term, e.Type, e.Data} }
 func (e entry) wire() Entry { return Entry{Index: e.index, Term: e.term, Type: e.typ, Data: e.data} }
 
 func readMessage(m Message) (message, error) {
-	return message{m.Type, m.From, m.To, m.Term, m.Commit, m.Context, m.Entries, m.Snapshot}, nil
+	return message{m.Type, m.From, m.To, m.Term, m.Commit, m.Index, m.LogTerm, m.Reject, m.Context, m.Entries, m.Responses, m.Snapshot}, nil
 }
 
 func (m message) wire() Message {
-	return Message{Type: m.typ, From: m.from, To: m.to, Term: m.term, Commit: m.commit, Context: m.context, Entries: m.entries, Snapshot: m.snapshot}
+	return Message{
+		Type: m.typ, From: m.from, To: m.to, Term: m.term, Commit: m.commit, Index: m.index, LogTerm: m.logTerm, Reject: m.reject,
+		Context: m.context, Entries: m.entries, Responses: m.responses, Snapshot: m.snapshot,
+	}
 }
 
 func readHardState(h HardState) hardState { return hardState{h.Term, h.Vote, h.Commit} }

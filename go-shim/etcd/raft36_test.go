@@ -8,15 +8,12 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-func overNetwork(m Message) (received Message, err error) {
-	data, err := m.Marshal()
-	if err == nil {
-		err = received.Unmarshal(data)
-	}
-	return received, err
-}
+func encodeMessage(m Message) ([]byte, error) { return m.Marshal() }
 
-func logTerm(m Message) uint64 { return m.LogTerm }
+func decodeMessage(data []byte) (m Message, err error) {
+	err = m.Unmarshal(data)
+	return m, err
+}
 
 func membersOf(s *pb.ConfState) core.Membership { return readConfState(*s) }
 

@@ -61,11 +61,14 @@ func readMessage(m Message) (message, error) {
 	if m == nil {
 		return message{}, errors.New("raft: Step was called with a nil message")
 	}
-	return message{m.GetType(), m.GetFrom(), m.GetTo(), m.GetTerm(), m.GetCommit(), m.Context, m.Entries, m.Snapshot}, nil
+	return message{m.GetType(), m.GetFrom(), m.GetTo(), m.GetTerm(), m.GetCommit(), m.GetIndex(), m.GetLogTerm(), m.GetReject(), m.Context, m.Entries, m.Responses, m.Snapshot}, nil
 }
 
 func (m message) wire() Message {
-	return &pb.Message{Type: &m.typ, From: &m.from, To: &m.to, Term: &m.term, Commit: &m.commit, Context: m.context, Entries: m.entries, Snapshot: m.snapshot}
+	return &pb.Message{
+		Type: &m.typ, From: &m.from, To: &m.to, Term: &m.term, Commit: &m.commit, Index: &m.index, LogTerm: &m.logTerm, Reject: &m.reject,
+		Context: m.context, Entries: m.entries, Responses: m.responses, Snapshot: m.snapshot,
+	}
 }
 
 func readHardState(h HardState) hardState { return hardState{h.GetTerm(), h.GetVote(), h.GetCommit()} }

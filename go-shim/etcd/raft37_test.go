@@ -9,16 +9,12 @@ import (
 	"pontoon.dev/go-shim/internal/core"
 )
 
-func overNetwork(m Message) (Message, error) {
-	received := &pb.Message{}
-	data, err := proto.Marshal(m)
-	if err == nil {
-		err = proto.Unmarshal(data, received)
-	}
-	return received, err
-}
+func encodeMessage(m Message) ([]byte, error) { return proto.Marshal(m) }
 
-func logTerm(m Message) uint64 { return m.GetLogTerm() }
+func decodeMessage(data []byte) (Message, error) {
+	m := &pb.Message{}
+	return m, proto.Unmarshal(data, m)
+}
 
 func membersOf(s *pb.ConfState) core.Membership { return readConfState(s) }
 

@@ -18,7 +18,7 @@ type RawNode struct {
 	core     *core.Node
 	observer *observer.Node
 	ticks    uint64     // that have passed
-	now      uint64     // the core's time in ms: the ticks, and the time skipped to start elections
+	now      uint64     // the core's time in ms: the ticks, and the time skipped to reach its deadlines
 	step     core.Step  // what the core waits for
 	state    core.State // as of the latest input
 
@@ -37,6 +37,8 @@ type RawNode struct {
 	received    *pb.Snapshot       // from the leader, for the next Ready
 	requests    map[uint64]uint64  // the latest request to each server but for MsgSnap
 	snapshots   map[uint64]carried // MsgSnaps that are being sent
+	activeUntil map[uint64]uint64  // the tick until which each follower counts as RecentActive
+	isNew       bool               // the server started without a term, and has had no leader since
 	isOut       bool               // the program works on a Ready
 	batch       uint64             // the core's batch in that Ready; 0 if it has none
 	uncommitted uint64             // bytes of proposals
@@ -47,18 +49,12 @@ type RawNode struct {
 	catchUp     catchUp
 }
 
-// transfer is the latest leadership transfer of this term.
-type transfer struct {
-	to       uint64
-	deadline uint64 // on the core's clock
-}
-
 // NewRawNode creates a node from the state in Config.Storage.
 func NewRawNode(config *Config) (*RawNode, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
 	}
-	rn := &RawNode{config: *config, requests: map[uint64]uint64{}, snapshots: map[uint64]carried{}, reads: newReads()}
+	rn := &RawNode{config: *config, requests: map[uint64]uint64{}, snapshots: map[uint64]carried{}, activeUntil: map[uint64]uint64{}, reads: newReads()}
 	if rn.config.MaxCommittedSizePerReady == 0 {
 		rn.config.MaxCommittedSizePerReady = rn.config.MaxSizePerMsg
 	}
@@ -71,6 +67,7 @@ func NewRawNode(config *Config) (*RawNode, error) {
 		config.Logger.Panicf("applied(%d) is out of range [prevApplied(%d), committed(%d)]", config.Applied, base, commit)
 	}
 	config.logOverrides()
+	rn.isNew = stored.Term == 0
 	rn.observer = observer.Process(config.ID)
 	if err := rn.start(stored, members); err != nil {
 		return nil, err
@@ -89,6 +86,9 @@ func (rn *RawNode) start(stored *core.Stored, members core.Membership) (err erro
 	if rn.state, err = rn.core.State(); err != nil {
 		return err
 	}
+	// Go's collector does not see the core's copy of the log. An allocation of the same size makes it
+	// run, and free the RawNodes that the program has dropped, as often as if it did.
+	runtime.KeepAlive(make([]byte, rn.state.LogBytes))
 	rn.observer.Made(&rn.state)
 	if err = rn.core.SetMaxInflightBytes(uint(rn.config.MaxInflightBytes)); err != nil {
 		return err
@@ -99,14 +99,24 @@ func (rn *RawNode) start(stored *core.Stored, members core.Membership) (err erro
 			return fmt.Errorf("Config.Storage has an invalid ConfState: %w", err)
 		}
 	}
-	rn.members = rn.readMembers()
+	rn.updateMembers()
 	rn.term, rn.vote = stored.Term, stored.VotedFor
 	rn.applied = max(stored.Snapshot.Index, rn.config.Applied)
 	rn.delivered = rn.applied
-	rn.hard = hardState{stored.Term, stored.VotedFor, max(stored.CommitIndex, stored.Snapshot.Index)}
 	rn.tick()
 	rn.follow()
-	return nil
+	err = rn.skipStartupWork()
+	rn.hard = hardState{rn.term, rn.vote, max(stored.CommitIndex, stored.Snapshot.Index)}
+	return err
+}
+
+// skipStartupWork completes the core's first batch without a Ready, because raft/v3 has none at the
+// start. The batch holds only what the core derived from Storage and would derive again, such as a
+// term that the log has and HardState lacks. The next HardState includes it.
+func (rn *RawNode) skipStartupWork() error {
+	var discarded Ready
+	rn.takeWork(&discarded)
+	return rn.finishWork()
 }
 
 // Bootstrap makes this server an initial member of a new cluster. Storage must be empty. Every
@@ -143,6 +153,7 @@ func (rn *RawNode) took(step core.Step, err error) error {
 		role, term := rn.state.Role, rn.state.Term
 		if rn.state, err = rn.core.State(); rn.state.Role != role || rn.state.Term != term {
 			rn.uncommitted, rn.transfer, rn.changes.proposed = 0, transfer{}, 0
+			clear(rn.activeUntil)
 		}
 		rn.releaseDelayed()
 	}
@@ -166,6 +177,9 @@ func (rn *RawNode) Tick() {
 		rn.timeOut()
 	} else {
 		rn.tick()
+	}
+	if rn.ticks >= rn.transfer.due {
+		rn.cancelTransfer()
 	}
 	if len(rn.changes.waiting) > 0 {
 		rn.rejectSkipped(1)
@@ -210,29 +224,3 @@ func (rn *RawNode) Campaign() error {
 // immediately. Normally a follower rejects vote requests for one election timeout after each
 // message from its leader. ForgetLeader has no effect with ReadOnlyLeaseBased.
 func (rn *RawNode) ForgetLeader() error { return rn.took(rn.core.ForgetLeader(rn.now)) }
-
-// TransferLeader asks the leader to transfer leadership to another voter.
-func (rn *RawNode) TransferLeader(transferee uint64) {
-	if rn.state.Role != core.Leader {
-		if rn.state.HasLeader {
-			rn.messages = append(rn.messages, message{typ: pb.MsgTransferLeader, from: transferee, to: rn.state.Leader}.wire())
-		}
-		return
-	}
-	if transferee == rn.transferee() {
-		return // a repeated request does not extend the deadline
-	}
-	if err := rn.took(rn.core.Transfer(rn.now, transferee)); err != nil {
-		rn.config.Logger.Warningf("%x: leadership is not transferred to %x: %v", rn.config.ID, transferee, err)
-		return
-	}
-	rn.transfer = transfer{transferee, rn.now + 2*uint64(rn.config.ElectionTick)*tickMS}
-}
-
-// transferee is the target of the leadership transfer in progress, or None.
-func (rn *RawNode) transferee() uint64 {
-	if rn.now >= rn.transfer.deadline {
-		return None
-	}
-	return rn.transfer.to
-}

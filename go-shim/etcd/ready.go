@@ -18,7 +18,6 @@ func (rn *RawNode) Ready() Ready {
 	if rn.isOut {
 		rn.config.Logger.Panicf("%x: Ready was called twice without Advance", rn.config.ID)
 	}
-	rn.isOut = true
 	var rd Ready
 	hard := rn.hardState()
 	if rn.founding != nil {
@@ -26,13 +25,16 @@ func (rn *RawNode) Ready() Ready {
 		rd.Entries, rn.founding = rn.founding, nil
 		hard.commit = rn.changes.settled // a leader may have told of more, which is not here
 	} else {
+		// These two panic if Storage fails. They come first, so that a caller that recovers loses nothing.
 		rn.compact()
+		rd.CommittedEntries = rn.readCommitted()
 		rd.Messages, rn.messages = rn.messages, nil
 		rn.takeWork(&rd)
 		rn.deliver(&rd)
 		rd.ReadStates, rn.reads.answers = rn.reads.answers, nil
 		hard = rn.hardState()
 	}
+	rn.isOut = true
 	if soft := rn.softState(); soft != rn.soft {
 		rn.soft, rd.SoftState = soft, &soft
 	}
@@ -58,10 +60,7 @@ func (rn *RawNode) advance() {
 	rn.isOut, rn.applied = false, rn.delivered
 	rn.uncommitted -= min(rn.uncommitted, rn.applying)
 	rn.applying = 0
-	if rn.batch > 0 {
-		_ = rn.took(rn.core.WorkDone(rn.now, rn.batch))
-		rn.batch = 0
-	}
+	_ = rn.finishWork()
 	rn.messages = append(rn.messages, rn.held...)
 	rn.held = nil
 	for i := range rn.changes.open {
@@ -130,6 +129,16 @@ func (rn *RawNode) takeWork(rd *Ready) {
 	}
 }
 
+// finishWork reports the core's outstanding batch as done, if there is one.
+func (rn *RawNode) finishWork() error {
+	batch := rn.batch
+	if batch == 0 {
+		return nil
+	}
+	rn.batch = 0
+	return rn.took(rn.core.WorkDone(rn.now, batch))
+}
+
 // persist adds what is to be stored.
 func (rn *RawNode) persist(rd *Ready, change *core.Stored) {
 	rn.term, rn.vote = change.Term, change.VotedFor
@@ -145,24 +154,28 @@ func (rn *RawNode) persist(rd *Ready, change *core.Stored) {
 	}
 }
 
-// deliver adds what is to be applied.
+// readCommitted returns the next entries to apply. There are none while a snapshot replaces them.
+func (rn *RawNode) readCommitted() []Entry {
+	last := rn.deliverable()
+	if last <= rn.delivered || rn.received != nil {
+		return nil
+	}
+	entries, err := readPage(rn.config.Storage, rn.delivered+1, last+1, rn.config.MaxCommittedSizePerReady)
+	if err != nil {
+		rn.config.Logger.Panicf("%x: Storage lacks committed entries: %v", rn.config.ID, err)
+	}
+	return entries
+}
+
+// deliver takes note of the snapshot or entries that rd gives the program to apply.
 func (rn *RawNode) deliver(rd *Ready) {
 	if !IsEmptySnap(rd.Snapshot) {
 		rn.delivered, _ = snapshotPosition(rd.Snapshot)
-		rn.follow()
+	} else if len(rd.CommittedEntries) == 0 {
 		return
 	}
-	last := rn.deliverable()
-	if last <= rn.delivered {
-		return
-	}
-	entries, err := rn.config.Storage.Entries(rn.delivered+1, last+1, rn.config.MaxCommittedSizePerReady)
-	if err != nil || len(entries) == 0 {
-		rn.config.Logger.Panicf("%x: Storage lacks committed entry %d: %v", rn.config.ID, rn.delivered+1, err)
-	}
-	rd.CommittedEntries = entries
-	for i := range entries {
-		e := readEntry(entries[i])
+	for i := range rd.CommittedEntries {
+		e := readEntry(rd.CommittedEntries[i])
 		rn.delivered = e.index
 		rn.applying += uint64(len(e.data))
 		rn.opened(e)

@@ -1,6 +1,7 @@
 package etcd
 
 import (
+	"fmt"
 	"math"
 	"math/rand/v2"
 
@@ -39,15 +40,36 @@ func restored(storage Storage) (stored *core.Stored, members core.Membership, er
 	// Entries alone are from a crash during the very first write: nothing was promised yet,
 	// and if they are the founding ones, some may be missing.
 	isTorn := hard == hardState{} && first == 1 && len(members.Voters) == 0
-	if last < first || isTorn {
-		return stored, members, nil
+	for next := first; next <= last && !isTorn; next = first + uint64(len(stored.Entries)) {
+		page, err := readPage(storage, next, last+1, math.MaxUint64)
+		if err != nil {
+			return nil, members, err
+		}
+		entries, err := toCore(page)
+		if err != nil {
+			return nil, members, err
+		}
+		stored.Entries = append(stored.Entries, entries...)
 	}
-	entries, err := storage.Entries(first, last+1, math.MaxUint64)
+	return stored, members, nil
+}
+
+// readPage returns one or more consecutive entries from the start of [lo, hi). Storage decides how many.
+func readPage(storage Storage, lo, hi, maxSize uint64) ([]Entry, error) {
+	entries, err := storage.Entries(lo, hi, maxSize)
 	if err != nil {
-		return nil, members, err
+		return nil, fmt.Errorf("Entries(%d, %d) failed: %w", lo, hi, err)
 	}
-	stored.Entries, err = toCore(entries)
-	return stored, members, err
+	if len(entries) == 0 {
+		return nil, fmt.Errorf("Entries(%d, %d) returned no entry", lo, hi)
+	}
+	entries = entries[:min(uint64(len(entries)), hi-lo)]
+	for i := range entries {
+		if got, want := readEntry(entries[i]).index, lo+uint64(i); got != want {
+			return nil, fmt.Errorf("Entries(%d, %d) returned entry %d in place of entry %d", lo, hi, got, want)
+		}
+	}
+	return entries, nil
 }
 
 // snapshotAt is a program's snapshot for the core. One that founds a cluster may have term 0,

@@ -19,7 +19,7 @@ func (rn *RawNode) BasicStatus() BasicStatus {
 			hard.vote = rn.config.ID
 		}
 	}
-	return BasicStatus{ID: rn.config.ID, HardState: hard.wire(), SoftState: rn.softState(), Applied: rn.applied, LeadTransferee: rn.transferee()}
+	return BasicStatus{ID: rn.config.ID, HardState: hard.wire(), SoftState: rn.softState(), Applied: rn.applied, LeadTransferee: rn.transfer.to}
 }
 
 // Status returns the node's current Raft state, its membership and, on a leader, each member's
@@ -76,7 +76,7 @@ func (rn *RawNode) progress(learners map[uint64]struct{}) map[uint64]tracker.Pro
 	if err != nil {
 		return nil
 	}
-	own := core.Peer{ID: rn.config.ID, Match: rn.state.StableIndex, Next: rn.state.LastIndex + 1, Mode: core.Replicate, Active: true}
+	own := core.Peer{ID: rn.config.ID, Match: rn.state.StableIndex, Next: rn.state.LastIndex + 1, Mode: core.Replicate}
 	progress := make(map[uint64]tracker.Progress, len(peers)+1)
 	if rn.isMember(own.ID) {
 		peers = append(peers, own)
@@ -88,13 +88,14 @@ func (rn *RawNode) progress(learners map[uint64]struct{}) map[uint64]tracker.Pro
 		}
 		_, isLearner := learners[peer.ID]
 		progress[peer.ID] = tracker.Progress{
-			Match:           peer.Match,
-			Next:            peer.Next,
-			State:           modes[peer.Mode],
-			PendingSnapshot: pending,
-			RecentActive:    peer.Active,
-			IsLearner:       isLearner,
-			Inflights:       tracker.NewInflights(rn.config.MaxInflightMsgs, rn.config.MaxInflightBytes),
+			Match:            peer.Match,
+			Next:             peer.Next,
+			State:            modes[peer.Mode],
+			PendingSnapshot:  pending,
+			RecentActive:     peer.ID == own.ID || rn.ticks < rn.activeUntil[peer.ID],
+			MsgAppFlowPaused: peer.Mode == core.Probe,
+			IsLearner:        isLearner,
+			Inflights:        tracker.NewInflights(rn.config.MaxInflightMsgs, rn.config.MaxInflightBytes),
 		}
 	}
 	return progress

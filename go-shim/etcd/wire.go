@@ -17,8 +17,11 @@ type entry struct {
 type message struct {
 	typ                    pb.MessageType
 	from, to, term, commit uint64
+	index, logTerm         uint64
+	reject                 bool
 	context                []byte
 	entries                []Entry
+	responses              []Message
 	snapshot               *pb.Snapshot
 }
 

@@ -22,7 +22,7 @@ const (
 
 // kept is what the copy has of raft/v3: its types, storage and tools. The
 // algorithm's files are not among them.
-var kept = []string{"LICENSE", "go.mod", "go.sum", "doc.go", "logger.go", "storage.go", "types.go", "util.go", "raftpb", "tracker", "quorum", "confchange"}
+var kept = []string{"LICENSE", "go.mod", "go.sum", "doc.go", "logger.go", "storage.go", "types.go", "util.go", "raftpb", "tracker", "quorum", "confchange", "rafttest"}
 
 // versionFiles names the adapter's file for each supported version of raft/v3.
 var versionFiles = map[string]string{"3.6": "raft36.go", "3.7": "raft37.go"}

@@ -71,6 +71,9 @@ func buildOnBothRafts(t *testing.T, files string) {
 			t.Fatal(said, err)
 		}
 	}
+	if _, err := os.Stat(filepath.Join(dir, folder, "raft", "rafttest", "network.go")); err != nil {
+		t.Errorf("the copy lacks the package rafttest: %v", err)
+	}
 	for _, flags := range [][]string{{"-modfile=.pontoon/go.mod"}, nil} {
 		build := exec.Command("go", append(append([]string{"build", "-o", "program"}, flags...), ".")...)
 		build.Dir = dir

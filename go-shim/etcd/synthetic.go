@@ -1,0 +1,80 @@
+package etcd
+
+import (
+	"encoding/binary"
+	"math"
+	"slices"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// A program may pass Step a message of its own making, which has no message of the core in its Context.
+
+// resume makes a leader contact a follower again without waiting for a tick, if replication to it is
+// paused. It starts a read whose result is discarded, because that sends a round of heartbeats.
+func (rn *RawNode) resume(id uint64) {
+	peers, _ := rn.core.Peers()
+	if slices.ContainsFunc(peers, func(p core.Peer) bool { return p.ID == id && p.Mode == core.Probe }) {
+		_ = rn.took(rn.core.Read(rn.now, 0))
+	}
+}
+
+// takeOver handles a MsgTimeoutNow that the program made itself: a follower campaigns without PreVote.
+// A term of 0 stands for the current term.
+func (rn *RawNode) takeOver(term uint64) error {
+	if term == 0 {
+		term = rn.state.Term
+	}
+	switch {
+	case term <= rn.state.Term && rn.state.Role != core.Follower:
+		return nil
+	case term == 0: // the core accepts no message of term 0, and there is no leader to depose
+		return rn.Campaign()
+	}
+	return rn.took(rn.core.Receive(rn.now, 0, encodeTimeoutNow(rn.config.ID, term)))
+}
+
+// snapshotRequest returns the core's request for a MsgSnap that the program made itself, or nil if
+// its sender cannot be the leader. A term of 0 stands for the lowest possible term.
+func (rn *RawNode) snapshotRequest(m *message, snapshotTerm uint64) []byte {
+	term := m.term
+	if term == 0 {
+		term = max(rn.state.Term, snapshotTerm)
+	}
+	if m.from == None || term == rn.state.Term && rn.state.HasLeader && rn.state.Leader != m.from {
+		return nil
+	}
+	return encodeInstallSnapshot(m.from, rn.config.ID, term)
+}
+
+// encodeTimeoutNow returns a TimeoutNow request from server None.
+func encodeTimeoutNow(to, term uint64) []byte { return encodeRequest(None, to, 6, term) }
+
+// encodeInstallSnapshot returns an InstallSnapshot request in which every field is 0 or empty, except
+// for the term and the flag of the last chunk. ReceiveSnapshot fills in the snapshot.
+func encodeInstallSnapshot(from, to, term uint64) []byte {
+	return append(encodeRequest(from, to, 4, term), 0, 0, 0, 0, 0, 0, 1)
+}
+
+// encodeRequest returns a message of the core up to its first field, the term. It uses version 2 of the
+// encoding (rust/ffi/src/codec.rs), which every later core must read.
+func encodeRequest(from, to, variant, term uint64) []byte {
+	b := []byte{2}
+	for _, n := range []uint64{from, to, variant, term} {
+		b = appendInteger(b, n)
+	}
+	return b
+}
+
+// appendInteger appends n in bincode's variable-length encoding.
+func appendInteger(b []byte, n uint64) []byte {
+	switch {
+	case n <= 250:
+		return append(b, byte(n))
+	case n <= math.MaxUint16:
+		return binary.LittleEndian.AppendUint16(append(b, 251), uint16(n))
+	case n <= math.MaxUint32:
+		return binary.LittleEndian.AppendUint32(append(b, 252), uint32(n))
+	}
+	return binary.LittleEndian.AppendUint64(append(b, 253), n)
+}
