@@ -135,6 +135,7 @@ impl pontoon_lab::Raft for Server {
             (0..host.servers() as u64).collect(),
             host.random(0..u64::MAX),
         );
+        #[allow(deprecated, reason = "the lab's service loads the stored snapshot itself")]
         let core = Raft::new(config, restored, now_ms(host)).expect("the saved state is consistent");
         Server {
             core,

@@ -55,6 +55,7 @@ impl Raft {
     ///
     /// # Errors
     /// The configuration or the restored state is inconsistent.
+    #[allow(deprecated)]
     pub fn restore(config: Config, restored: Restored, now_ms: u64) -> Result<Raft, ConfigError> {
         Raft::new(config, restored, now_ms).map(Raft::deliver_stored_snapshot)
     }
@@ -74,6 +75,10 @@ impl Raft {
     ///
     /// # Errors
     /// The configuration or the restored state is inconsistent.
+    #[deprecated(
+        since = "0.1.3",
+        note = "`next_apply` omits the stored snapshot, so the caller must load it; use `Raft::restore`, which returns it"
+    )]
     pub fn new(config: Config, restored: Restored, now_ms: u64) -> Result<Raft, ConfigError> {
         config.validate()?;
         check_restored(&config, &restored)?;

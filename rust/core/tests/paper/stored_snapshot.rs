@@ -95,6 +95,7 @@ fn a_leaders_snapshot_replaces_a_stored_one_that_was_not_taken() {
 /// A caller of these constructors may have a state machine on disk that is newer than the snapshot.
 /// It makes the same calls as one that overlooked the snapshot, and the snapshot would roll it back.
 #[test]
+#[allow(deprecated)]
 fn new_and_with_identity_start_after_the_stored_snapshot() {
     let plain = Raft::new(config(), stored(), 0);
     let with_identity = Raft::with_identity(config(), stored(), 9, 0);

@@ -99,6 +99,7 @@ unsafe fn make(
         (_, Some(owner)) if owner != config.id => Failure::UnknownPeer,
         _ => Failure::Decode,
     };
+    #[allow(deprecated, reason = "the caller of pontoon_make loads the stored snapshot")]
     let raft = match storage_id {
         Some(storage_id) => Raft::with_identity(config, restored, storage_id, now_ms),
         None => Raft::new(config, restored, now_ms),

@@ -86,7 +86,7 @@ fn config(at: usize, bounds: &Bounds) -> Config {
 impl World {
     pub(super) fn new(bounds: &Bounds) -> World {
         let node = |at| {
-            let raft = Raft::new(config(at, bounds), Default::default(), 0).expect("it is in order");
+            let raft = Raft::restore(config(at, bounds), Default::default(), 0).expect("it is in order");
             Rc::new(Node {
                 status: raft.status(),
                 members: Seats::of(raft.members()),

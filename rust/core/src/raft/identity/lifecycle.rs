@@ -30,6 +30,7 @@ impl Raft {
     /// # Errors
     /// The same errors as `restore`. It also fails if [`Config::profile`] is not [`Profile::Service`], or
     /// if the restored state belongs to another server.
+    #[allow(deprecated)]
     pub fn restore_with_identity(
         config: Config,
         restored: Restored,
@@ -45,6 +46,11 @@ impl Raft {
     ///
     /// # Errors
     /// The same errors as `restore_with_identity`.
+    #[deprecated(
+        since = "0.1.3",
+        note = "`next_apply` omits the stored snapshot, so the caller must load it; use `Raft::restore_with_identity`"
+    )]
+    #[allow(deprecated)]
     pub fn with_identity(
         config: Config,
         mut restored: Restored,
