@@ -63,8 +63,7 @@ struct Server {
 impl Server {
     fn open(id: NodeId, directory: &str, addresses: &[SocketAddr]) -> Result<Server> {
         let random = RandomState::new().hash_one(id);
-        let mut config = Config::service(id, (1..=addresses.len() as NodeId).collect(), random);
-        (config.election_timeout_ms_min, config.election_timeout_ms_max) = (400, 800);
+        let config = Config::service(id, (1..=addresses.len() as NodeId).collect(), random);
         let store = Store::open(directory, Options::default())?;
         let raft = Raft::restore(config, store.load(GROUP)?, 0)?;
         let others = (1..).zip(addresses).filter(|(peer, _)| *peer != id);

@@ -77,7 +77,7 @@ impl Raft {
     /// The configuration or the restored state is inconsistent.
     #[deprecated(
         since = "0.1.3",
-        note = "`next_apply` omits the stored snapshot, so the caller must load it; use `Raft::restore`, which returns it"
+        note = "loses the stored snapshot's commands unless the caller loads it; use `Raft::restore`, which returns it"
     )]
     pub fn new(config: Config, restored: Restored, now_ms: u64) -> Result<Raft, ConfigError> {
         config.validate()?;
@@ -181,9 +181,15 @@ impl Raft {
     /// [`Outgoing::ticket`](crate::Outgoing::ticket), so that the caller can match it to the request.
     ///
     /// # Errors
-    /// The message is invalid or is not for this server. Nothing changed.
+    /// The message is invalid or is not for this server, or the server was created by
+    /// [`restore_with_identity`](Raft::restore_with_identity). Nothing changed.
     pub fn receive(&mut self, now_ms: u64, ticket: u64, envelope: Envelope) -> Result<(), ReceiveError> {
-        if self.identity.is_some() {
+        if let Some(identity) = &self.identity {
+            if identity.rejects_plain_receive {
+                return Err(ReceiveError::Malformed(
+                    "it has no label, but this server has an identity: use take_labelled_work and receive_labelled",
+                ));
+            }
             return self.receive_labelled(now_ms, ticket, envelope, &Label::Absent);
         }
         self.validate(&envelope)?;

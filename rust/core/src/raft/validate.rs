@@ -209,7 +209,9 @@ pub(super) fn check_restored(config: &Config, restored: &Restored) -> Result<(),
     }
     if restored.entries.iter().any(Entry::is_carrier) {
         return Err(ConfigError(
-            "the storage has an identity: start the server with identities, in the service profile".into(),
+            "the storage has an identity: start the server with it, in the service profile \
+             (Raft::restore_with_identity, or pontoon_make_with_identity in C)"
+                .into(),
         ));
     }
     let is_service = config.profile == Profile::Service;

@@ -53,6 +53,22 @@ fn restore_returns_the_stored_snapshot_once_and_first() {
     }
 }
 
+/// Without labels, a server with an identity would run and detect nothing.
+#[test]
+#[allow(deprecated)]
+fn plain_receive_is_rejected_only_after_the_new_constructor() {
+    let envelope = Envelope {
+        from: 2,
+        to: 1,
+        message: append(1).message.into_message(),
+    };
+    let mut new = Raft::restore_with_identity(config(), stored(), 9, 0).unwrap();
+    let error = new.receive(0, 0, envelope.clone()).unwrap_err();
+    assert!(error.to_string().contains("receive_labelled"), "{error}");
+    let mut old = Raft::with_identity(config(), stored(), 9, 0).unwrap();
+    assert_eq!(old.receive(0, 0, envelope), Ok(()));
+}
+
 #[test]
 fn restore_needs_no_leader_no_commit_index_and_no_write() {
     let restored = Restored {

@@ -1,6 +1,6 @@
 //! What no contract allows, and a server should survive, or not go on after.
 
-use pontoon_core::{AppendEntries, Envelope, Message, NodeId, Role};
+use pontoon_core::{AppendEntries, Envelope, Label, Message, NodeId, Role};
 
 use super::Cluster;
 use crate::invariant::{election_safety, name};
@@ -45,7 +45,7 @@ impl Cluster {
         let now_ms = server.clock.read_ms(self.now_us);
         let envelope = Envelope { from, to: me, message };
         let mut refused = false;
-        let stopped = guarded(|| refused = raft.receive(now_ms, 0, envelope).is_err());
+        let stopped = guarded(|| refused = raft.receive_labelled(now_ms, 0, envelope, &Label::Absent).is_err());
         let term = server.status.term;
         self.check(election_safety::check_impostor(at, term, refused || stopped.is_err()));
         self.crash(scenario, at);

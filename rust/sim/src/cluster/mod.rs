@@ -403,7 +403,7 @@ impl Cluster {
         let takes_round = is_accepted && matches!(envelope.message, Message::ReadIndex(_));
         if !is_accepted && label == Label::Absent {
             let raft = server.raft.as_mut().expect("the caller saw it running");
-            let is_error = raft.receive(0, ticket, envelope).is_err(); // the sender could read no rejection
+            let is_error = raft.receive_labelled(0, ticket, envelope, &label).is_err(); // the sender could read no rejection
             return self.check(IDENTITY.require(is_error, || format!("{} takes a message without a label", name(at))));
         }
         let result = self.input(at, |raft, now_ms| {

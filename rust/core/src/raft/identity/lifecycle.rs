@@ -17,7 +17,8 @@ impl Raft {
     /// belong to another cluster. For this it keeps a storage ID and a cluster ID in its log, and sends
     /// them with each message as a [`Label`](crate::Label). The caller must therefore use
     /// [`take_labelled_work`](Raft::take_labelled_work) and
-    /// [`receive_labelled`](Raft::receive_labelled).
+    /// [`receive_labelled`](Raft::receive_labelled). [`receive`](Raft::receive) returns an error, because
+    /// it would skip these checks.
     ///
     /// Pass a new random `storage_id` in every call, so that an erased disk never gets its old ID back.
     /// The value is ignored if the restored state already has an ID.
@@ -37,7 +38,9 @@ impl Raft {
         storage_id: u64,
         now_ms: u64,
     ) -> Result<Raft, ConfigError> {
-        Raft::with_identity(config, restored, storage_id, now_ms).map(Raft::deliver_stored_snapshot)
+        let mut raft = Raft::with_identity(config, restored, storage_id, now_ms)?;
+        raft.identity_mut().rejects_plain_receive = true;
+        Ok(raft.deliver_stored_snapshot())
     }
 
     /// Like [`restore_with_identity`](Raft::restore_with_identity), but [`next_apply`](Raft::next_apply)
@@ -48,7 +51,7 @@ impl Raft {
     /// The same errors as `restore_with_identity`.
     #[deprecated(
         since = "0.1.3",
-        note = "`next_apply` omits the stored snapshot, so the caller must load it; use `Raft::restore_with_identity`"
+        note = "loses the stored snapshot's commands unless the caller loads it; use `Raft::restore_with_identity`"
     )]
     #[allow(deprecated)]
     pub fn with_identity(
@@ -100,6 +103,7 @@ impl Raft {
             contacts: BTreeMap::new(),
             untrusted: Vec::new(),
             rolled_back: Vec::new(),
+            rejects_plain_receive: false,
             knows_cluster: false,
             pre_votes: 0,
             conflicts: Vec::new(),
