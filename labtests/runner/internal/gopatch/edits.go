@@ -78,6 +78,7 @@ var seedEdits = []edit{
 	after("encoding/gob/encoder.go", "func (enc *Encoder) Encode(e any) error {", watched("defer pontoonruntime.PontoonGob(&enc.err)")),
 	importRuntime("encoding/gob/decoder.go", "gob"),
 	after("encoding/gob/decoder.go", "func (dec *Decoder) Decode(e any) error {", watched("defer pontoonruntime.PontoonGob(&dec.err)")),
+	after("runtime/extern.go", "func Callers(skip int, pc []uintptr) int {", "if n, ok := replayCallers(skip, pc); ok { return n }"),
 	after("runtime/panic.go", "func preprintpanics(p *_panic) {", "PontoonEnd()"),
 	after("os/proc.go", "func Exit(code int) {", "runtime.PontoonEnd()"),
 }

@@ -126,7 +126,7 @@ func joinScripts() (string, error) {
 // pack makes data of v that the page can read: unpadded base64url of gzip of JSON.
 func pack(v any) (string, error) {
 	var b bytes.Buffer
-	z, err := gzip.NewWriterLevel(&b, gzip.BestCompression)
+	z, err := gzip.NewWriterLevel(&b, gzip.BestSpeed) // the higher levels take seconds for a long run
 	if err != nil {
 		return "", err
 	}
