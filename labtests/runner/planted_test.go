@@ -31,7 +31,7 @@ var races = []struct{ bug, test string }{
 	{"step-down-after-unlock", "TestManyElections2A"},
 	{"append-term-read-late", "TestManyElections2A"},
 	{"vote-term-read-late", "TestManyElections2A"},
-	{"counts-late-votes", "TestManyElections2A"},
+	{"vote-of-old-term-counts", "TestManyElections2A"},
 }
 
 // editRaft replaces text in a file of the checkout's package raft.
