@@ -228,7 +228,8 @@ func read(t *testing.T, file string) string {
 // pages returns the paths of the READMEs of the source tree and of all pages in docs, relative to root.
 func pages(t *testing.T, root string) []string {
 	t.Helper()
-	all := []string{"README.md", "rust/README.md", "go-shim/README.md", "go-shim/lab/clock/README.md", "labtests/README.md"}
+	all := []string{"README.md", "rust/README.md", "go-shim/README.md", "go-shim/lab/clock/README.md", "labtests/README.md",
+		"go-shim/pontoon-kv/README.md", "rust/core/src/leadership/README.md", "rust/core/src/raft/identity/README.md"}
 	for _, pattern := range []string{"docs/*.md", "docs/guide/*.md"} {
 		files, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(files) == 0 {

@@ -32,7 +32,7 @@ func TestHardClosedApplyCh3C(t *testing.T) {
 		select {
 		case <-rs.drained:
 		default:
-			ts.Fatalf("server %d was killed, and its applyCh is still open", i)
+			ts.Fatalf("server %d was killed, and its applyCh is still open: close it after Kill, because lab 4's rsm waits for that", i)
 		}
 	}
 
