@@ -1092,10 +1092,10 @@ PontoonStatus pontoon_get_peers(PontoonNode node,
 
 // Transfers leadership to server `to`, another voter, as soon as it has the whole log. Until then,
 // and for at most one election timeout, the leader accepts no commands. It requires
-// PONTOON_PROFILE_SERVICE.
+// PONTOON_PROFILE_SERVICE. During a transfer, pass the leader's own ID to end it as if it had timed out.
 //
 // Errors: the common errors (see the top of this file), STRUCT_SIZE, NOT_LEADER, MEMBERS (`to` is
-// not another voter).
+// not another voter, and no transfer was ended).
 PONTOON_MUST_USE
 PontoonStatus pontoon_transfer(PontoonNode node,
                                uint64_t now_ms,

@@ -42,6 +42,9 @@ func (n *Node) transferTo(ctx context.Context, to uint64) error {
 	var term uint64
 	err := n.locked(func(r *replica) error {
 		term = r.publicState().Term
+		if to == r.state.ID && r.state.Role == core.Leader { // the core would cancel another caller's transfer
+			return fmt.Errorf("%w: server %d is already the leader", ErrMembers, to)
+		}
 		step, err := r.core.Transfer(r.now(), to)
 		switch {
 		case err == nil:
@@ -71,8 +74,6 @@ func (n *Node) transferTo(ctx context.Context, to uint64) error {
 func (r *replica) describeTarget(to uint64) string {
 	at := slices.IndexFunc(r.events.members, func(m Member) bool { return m.ID == to })
 	switch {
-	case to == r.state.ID:
-		return fmt.Sprintf("server %d is already the leader: ", to)
 	case at < 0:
 		return fmt.Sprintf("server %d is not a member: ", to)
 	case r.events.members[at].Learner:

@@ -26,7 +26,10 @@ impl Disk {
     /// The core rejects the configuration or the disk.
     pub fn start(&self, config: Config, storage_id: Option<u64>, now_ms: u64) -> Result<Raft, ConfigError> {
         if let Some(storage_id) = storage_id {
-            #[allow(deprecated, reason = "callers may use `receive`, which the newer constructor rejects")]
+            #[allow(
+                deprecated,
+                reason = "callers may use `receive`, which the newer constructor rejects"
+            )]
             return Raft::with_identity(config, self.0.clone(), storage_id, now_ms);
         }
         let mut raft = Raft::restore(config, self.0.clone(), now_ms)?;

@@ -76,6 +76,23 @@ fn rule_47_a_failed_transfer_lets_commands_in_again() {
     server.proposes("a");
 }
 
+#[test]
+fn rule_47_a_transfer_to_the_leader_ends_the_one_in_progress() {
+    let mut server = leader();
+    server.raft.transfer(server.now_ms, 2).expect("it leads");
+    server
+        .raft
+        .transfer(server.now_ms, 1)
+        .expect("a transfer is in progress");
+    server.work();
+    assert!(!is_asked(&mut server, 2));
+    server.proposes("a");
+    assert!(matches!(
+        server.raft.transfer(server.now_ms, 1),
+        Err(Refused::Invalid(_))
+    ));
+}
+
 /// Rule 48: a request to take over that waited for a slow disk is dropped with the transfer: by
 /// the time it left, its receiver could lack new entries.
 #[test]

@@ -11,8 +11,11 @@ impl Raft {
     /// most an election timeout, this server accepts no proposals. [`status`](Raft::status) shows
     /// whether the transfer succeeded.
     ///
+    /// If `to` is this server, the transfer in progress ends as if it had timed out. Its target may
+    /// still win, if it has already been told to start an election.
+    ///
     /// # Errors
-    /// This server is not the leader, or `to` is not another voter.
+    /// This server is not the leader, or `to` is not another voter and no transfer was ended.
     pub fn transfer(&mut self, now_ms: u64, to: NodeId) -> Result<(), Refused> {
         self.begin_input(now_ms, self.config.id);
         let position = self.peers.binary_search(&to);
@@ -20,6 +23,11 @@ impl Raft {
         let RoleState::Leader(leader) = &mut self.role else {
             return Err(self.not_leader().into());
         };
+        if let Some(transfer) = leader.transfer.as_mut().filter(|_| to == self.config.id) {
+            transfer.deadline_ms = self.now_ms;
+            self.expire_transfer();
+            return Ok(());
+        }
         let Some(position) = position.ok().filter(|_| is_voter) else {
             return Err(Refused::Invalid("the transfer target must be another voter"));
         };
