@@ -256,6 +256,37 @@ func TestProgramsOwnMsgSnapIsInstalled(t *testing.T) {
 	}
 }
 
+// A snapshot can arrive after its sender was deposed. Without a term, it must not name the next term's leader.
+func TestLateOwnMsgSnapNamesNoLeader(t *testing.T) {
+	for _, newRaft := range []library{newOwn, newPontoon} {
+		w := newWorld(t, newRaft, *config(0, nil), host{}, 3)
+		w.write(1, "x")
+		snapshot, err := w.programs[1].storage.Snapshot()
+		w.must(err)
+		w.replaceLeader()
+		w.must(w.programs[3].Step(message{typ: pb.MsgForgetLeader}.wire()))
+		_ = w.programs[3].Step(message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(snapshot)}.wire())
+		if written := w.write(2, "y"); w.programs[3].applied != written {
+			t.Errorf("server 3 applied %d of %d entries", w.programs[3].applied, written)
+		}
+	}
+}
+
+func TestCancelledTransfersLeaveTheLeaderInPlace(t *testing.T) {
+	for _, newRaft := range []library{newOwn, newPontoon} {
+		w := newWorld(t, newRaft, *config(0, nil), host{}, 3)
+		w.isolated = 3
+		w.write(1, "x")
+		for range 3 {
+			w.programs[1].TransferLeader(3)
+			w.programs[1].TransferLeader(1)
+		}
+		if status := w.programs[1].Status(); status.RaftState != StateLeader || status.LeadTransferee != None {
+			t.Errorf("%v, with the transferee %d", status.RaftState, status.LeadTransferee)
+		}
+	}
+}
+
 func TestNewLeaderDoesNotCountADeadServerAsActive(t *testing.T) {
 	for _, newRaft := range []library{newOwn, newPontoon} {
 		w := newWorld(t, newRaft, *config(0, nil), host{}, 3)

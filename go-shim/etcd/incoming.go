@@ -92,7 +92,10 @@ func (rn *RawNode) receive(m *message) error {
 	index, term := snapshotPosition(wireSnapshot(m.snapshot))
 	snapshot := snapshotAt(index, term, snapshotMembers(wireSnapshot(m.snapshot)))
 	if len(m.context) == 0 { // the program made it
-		m.context = rn.snapshotRequest(m, snapshot.Term)
+		var err error
+		if m.context, err = rn.snapshotRequest(m); err != nil {
+			return err
+		}
 	}
 	before := rn.state.SnapshotIndex
 	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, m.context, &snapshot))

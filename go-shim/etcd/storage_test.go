@@ -7,6 +7,7 @@ import (
 	"os"
 	"os/exec"
 	"runtime"
+	"runtime/debug"
 	"strings"
 	"testing"
 
@@ -131,6 +132,7 @@ func TestNoReadyAtTheStart(t *testing.T) {
 
 // Only a garbage collection frees the core of a dropped RawNode.
 func TestReplacingRawNodesTriggersTheCollector(t *testing.T) {
+	defer debug.SetGCPercent(debug.SetGCPercent(100))
 	var before, after runtime.MemStats
 	storage := raft.NewMemoryStorage()
 	const logBytes = 4 << 20

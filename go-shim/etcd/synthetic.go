@@ -1,7 +1,9 @@
 package etcd
 
 import (
+	"cmp"
 	"encoding/binary"
+	"errors"
 	"math"
 	"slices"
 
@@ -11,10 +13,11 @@ import (
 // A program may pass Step a message of its own making, which has no message of the core in its Context.
 
 // resume makes a leader contact a follower again without waiting for a tick, if replication to it is
-// paused. It starts a read whose result is discarded, because that sends a round of heartbeats.
+// paused or incomplete. It starts a read whose result is discarded, because that sends a round of heartbeats.
 func (rn *RawNode) resume(id uint64) {
 	peers, _ := rn.core.Peers()
-	if slices.ContainsFunc(peers, func(p core.Peer) bool { return p.ID == id && p.Mode == core.Probe }) {
+	isBehind := func(p core.Peer) bool { return p.ID == id && (p.Mode == core.Probe || p.Match < rn.state.LastIndex) }
+	if slices.ContainsFunc(peers, isBehind) {
 		_ = rn.took(rn.core.Read(rn.now, 0))
 	}
 }
@@ -34,17 +37,17 @@ func (rn *RawNode) takeOver(term uint64) error {
 	return rn.took(rn.core.Receive(rn.now, 0, encodeTimeoutNow(rn.config.ID, term)))
 }
 
-// snapshotRequest returns the core's request for a MsgSnap that the program made itself, or nil if
-// its sender cannot be the leader. A term of 0 stands for the lowest possible term.
-func (rn *RawNode) snapshotRequest(m *message, snapshotTerm uint64) []byte {
-	term := m.term
-	if term == 0 {
-		term = max(rn.state.Term, snapshotTerm)
+var errSnapshotSender = errors.New("its sender is not known to be the leader: set the message's Term")
+
+// snapshotRequest returns the core's request for a MsgSnap that the program made itself. The core takes
+// the sender for the leader of the request's term, so a term of 0 is accepted only from the known leader.
+func (rn *RawNode) snapshotRequest(m *message) ([]byte, error) {
+	term := cmp.Or(m.term, rn.state.Term)
+	isLeader := rn.state.HasLeader && rn.state.Leader == m.from
+	if m.from == None || !isLeader && (m.term == 0 || term == rn.state.Term && rn.state.HasLeader) {
+		return nil, errSnapshotSender
 	}
-	if m.from == None || term == rn.state.Term && rn.state.HasLeader && rn.state.Leader != m.from {
-		return nil
-	}
-	return encodeInstallSnapshot(m.from, rn.config.ID, term)
+	return encodeInstallSnapshot(m.from, rn.config.ID, term), nil
 }
 
 // encodeTimeoutNow returns a TimeoutNow request from server None.

@@ -8,9 +8,8 @@ import (
 
 // transfer is the leadership transfer in progress.
 type transfer struct {
-	to       uint64 // None if there is no transfer
-	due      uint64 // the tick at which it times out
-	deadline uint64 // the core's own, later timeout, on its clock
+	to  uint64 // None if there is no transfer
+	due uint64 // the tick at which it times out
 }
 
 // TransferLeader asks the leader to transfer leadership to another voter. If transferee is the leader
@@ -30,15 +29,14 @@ func (rn *RawNode) TransferLeader(transferee uint64) {
 			rn.config.Logger.Warningf("%x: leadership is not transferred to %x: %v", rn.config.ID, transferee, err)
 			return
 		}
-		rn.transfer = transfer{transferee, rn.in(1), rn.now + 2*rn.config.electionMS()}
+		rn.transfer = transfer{transferee, rn.in(1)}
 	}
 }
 
-// cancelTransfer ends the transfer in progress by moving the core's clock to its deadline. The core
-// takes the jump for a pause of its host, and gives the followers a new election timeout to reply.
+// cancelTransfer ends the transfer in progress, if there is one.
 func (rn *RawNode) cancelTransfer() {
 	if rn.transfer.to != None {
-		rn.now, rn.transfer = max(rn.now, rn.transfer.deadline), transfer{}
-		rn.tick()
+		rn.transfer = transfer{}
+		_ = rn.took(rn.core.Transfer(rn.now, rn.config.ID)) // it fails if the core has already ended the transfer
 	}
 }
