@@ -41,6 +41,8 @@ func (s *Server) change(ctx context.Context, req request) (err error) {
 		defer func() {
 			if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, context.DeadlineExceeded) {
 				err = fmt.Errorf("%w. If that lasts, check the members' health and the network between them", err)
+			} else if errors.Is(err, raft.ErrAddress) { // admit has just reached the server, so its Raft node is what is silent
+				err = fmt.Errorf("%w. If that lasts, check this server's disk and its network connection to the leader", err)
 			}
 		}()
 	}
