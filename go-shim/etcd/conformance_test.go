@@ -265,7 +265,7 @@ func TestLateOwnMsgSnapNamesNoLeader(t *testing.T) {
 		w.must(err)
 		w.replaceLeader()
 		w.must(w.programs[3].Step(message{typ: pb.MsgForgetLeader}.wire()))
-		_ = w.programs[3].Step(message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(snapshot)}.wire())
+		w.must(w.programs[3].Step(message{typ: pb.MsgSnap, from: 1, to: 3, snapshot: snapshotPointer(snapshot)}.wire()))
 		if written := w.write(2, "y"); w.programs[3].applied != written {
 			t.Errorf("server 3 applied %d of %d entries", w.programs[3].applied, written)
 		}

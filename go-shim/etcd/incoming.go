@@ -91,14 +91,13 @@ func (rn *RawNode) receive(m *message) error {
 	}
 	index, term := snapshotPosition(wireSnapshot(m.snapshot))
 	snapshot := snapshotAt(index, term, snapshotMembers(wireSnapshot(m.snapshot)))
-	if len(m.context) == 0 { // the program made it
-		var err error
-		if m.context, err = rn.snapshotRequest(m); err != nil {
-			return err
-		}
-	}
 	before := rn.state.SnapshotIndex
-	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, m.context, &snapshot))
+	var err error
+	if len(m.context) == 0 { // the program made it
+		err = rn.receiveOwnSnapshot(m, &snapshot)
+	} else {
+		err = rn.took(rn.core.ReceiveSnapshot(rn.now, 0, m.context, &snapshot))
+	}
 	if err == nil && rn.state.SnapshotIndex == index && index > before {
 		rn.received = m.snapshot
 		rn.updateMembers()

@@ -39,15 +39,23 @@ func (rn *RawNode) takeOver(term uint64) error {
 
 var errSnapshotSender = errors.New("its sender is not known to be the leader: set the message's Term")
 
-// snapshotRequest returns the core's request for a MsgSnap that the program made itself. The core takes
-// the sender for the leader of the request's term, so a term of 0 is accepted only from the known leader.
-func (rn *RawNode) snapshotRequest(m *message) ([]byte, error) {
-	term := cmp.Or(m.term, rn.state.Term)
-	isLeader := rn.state.HasLeader && rn.state.Leader == m.from
-	if m.from == None || !isLeader && (m.term == 0 || term == rn.state.Term && rn.state.HasLeader) {
-		return nil, errSnapshotSender
+// receiveOwnSnapshot installs the snapshot of a MsgSnap that the program made itself. A term of 0 stands
+// for the lowest possible term.
+//
+// The core takes the sender for the leader of that term, and stops if another server leads it too. So
+// it must forget a leader that was only guessed, which it does not do while it may have granted a lease.
+func (rn *RawNode) receiveOwnSnapshot(m *message, snapshot *core.Snapshot) error {
+	term := cmp.Or(m.term, max(rn.state.Term, snapshot.Term))
+	knowsLeader := term == rn.state.Term && rn.state.HasLeader
+	isGuess := m.term == 0 && !knowsLeader
+	if m.from == None || knowsLeader && rn.state.Leader != m.from || isGuess && rn.config.ReadOnlyOption == ReadOnlyLeaseBased {
+		return errSnapshotSender
 	}
-	return encodeInstallSnapshot(m.from, rn.config.ID, term), nil
+	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, encodeInstallSnapshot(m.from, rn.config.ID, term), snapshot))
+	if err == nil && isGuess {
+		err = rn.ForgetLeader()
+	}
+	return err
 }
 
 // encodeTimeoutNow returns a TimeoutNow request from server None.
