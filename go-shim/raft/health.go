@@ -131,8 +131,11 @@ func (r *replica) faults() []error {
 		faults = append(faults, fmt.Errorf("%w: it began %v ago: check the disk", ErrDiskHangs, rounded(saving)))
 	}
 	if applying := r.applyingFor(); applying > 2*r.electionTimeout {
-		faults = append(faults, fmt.Errorf("%w: busy for %v after index %d: restart the server, unless it is restoring a large snapshot",
-			ErrApplyStalled, rounded(applying), r.applier.applied))
+		advice := "restart the server"
+		if r.applier.restoring > 0 {
+			advice = "it is restoring a snapshot: wait, and restart the server only if that takes much longer than usual"
+		}
+		faults = append(faults, fmt.Errorf("%w: busy for %v after index %d: %s", ErrApplyStalled, rounded(applying), r.applier.applied, advice))
 	}
 	if !r.state.HasLeader {
 		faults = append(faults, r.leaderlessError(now))
