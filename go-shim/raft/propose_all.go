@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"errors"
 
 	"pontoon.dev/go-shim/internal/pending"
 )
@@ -15,12 +16,41 @@ import (
 //
 // On the leader, the commands that are appended have the given order. Commands that are forwarded
 // (see Config.ForwardProposals) have no order, as with concurrent calls.
+//
+// A large batch is proposed in parts of about 4 MiB, one after the other. If a part ends with
+// ErrNotLeader, the remaining commands are not proposed, and get that error too.
 func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (results []Result, errs []error) {
 	results = make([]Result, len(commands))
-	if errs = n.proposeAll(ctx, commands, results); errs != nil && n.replica.forwards {
-		errs = n.forward(ctx, commands, results, errs)
+	for start, end := 0, 0; start < len(commands); start = end {
+		end = start + partLength(commands[start:])
+		failures := n.proposeAll(ctx, commands[start:end], results[start:end])
+		if failures != nil && n.replica.forwards {
+			failures = n.forward(ctx, commands[start:end], results[start:end], failures)
+		}
+		if failures == nil {
+			continue
+		} else if errs == nil {
+			errs = make([]error, len(commands))
+		}
+		copy(errs[start:], failures)
+		for last := errs[end-1]; end < len(commands) && errors.Is(last, ErrNotLeader); end++ {
+			errs[end] = last
+		}
 	}
 	return results, errs
+}
+
+// partBytes limits a part of a batch. The node is locked while it copies a part into its log, and
+// sends no heartbeats meanwhile.
+const partBytes = 4 << 20
+
+// partLength returns how many of the commands form the next part. A part has at least one.
+func partLength(commands [][]byte) int {
+	length := 0
+	for bytes := 0; length < len(commands) && bytes < partBytes; length++ {
+		bytes += len(commands[length]) + entryOverhead
+	}
+	return length
 }
 
 // proposeAll proposes commands on this server, and fills results.
