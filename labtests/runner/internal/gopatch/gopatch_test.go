@@ -1,9 +1,13 @@
 package gopatch
 
 import (
+	"encoding/json"
+	"errors"
+	"fmt"
 	"go/parser"
 	"go/token"
 	"os"
+	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -25,6 +29,36 @@ func TestPatchesFitTheGoInUse(t *testing.T) {
 				t.Errorf("the patch moves lines of %s", path)
 			}
 		}
+	}
+}
+
+// The build has the same patch and compiler flags as labrun's, so they share the compiled standard library.
+func TestCachedCallersMatchUnwinding(t *testing.T) {
+	work := t.TempDir()
+	root, err := Root(gotool.Root("go"), work)
+	if err != nil {
+		t.Fatal(err)
+	}
+	files, err := Seeds(root)
+	replace := map[string]string{}
+	for path, text := range files {
+		replace[path] = filepath.Join(work, fmt.Sprint(len(replace), ".go"))
+		err = errors.Join(err, os.WriteFile(replace[path], []byte(text), 0o666))
+	}
+	overlay := filepath.Join(work, "overlay.json")
+	text, _ := json.Marshal(map[string]any{"Replace": replace}) // strings always encode
+	if err = errors.Join(err, os.WriteFile(overlay, text, 0o666)); err != nil {
+		t.Fatal(err)
+	}
+	const program = "testdata/callers_test.go"
+	if _, err := os.Stat(program); err != nil { // this also makes go test's cache depend on the file
+		t.Fatal(err)
+	}
+	cmd := exec.Command("go", "test", "-vet=off", "-overlay", overlay, "-ldflags=-checklinkname=0",
+		"-exec", "env PONTOON_SEED=1 GOMAXPROCS=1", "-v", program)
+	cmd.Env = gotool.Environ("GOTOOLCHAIN=local", "GOROOT="+root)
+	if output, err := cmd.CombinedOutput(); err != nil || !strings.Contains(string(output), "--- PASS: TestCallers") {
+		t.Errorf("%v\n%s", err, output)
 	}
 }
 
