@@ -6,9 +6,11 @@ import (
 	"encoding/json"
 	"fmt"
 	"go/token"
+	"hash/crc32"
 	"reflect"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"unicode"
 
 	abi "pontoon.dev/go-shim/internal/pluginabi"
@@ -16,13 +18,42 @@ import (
 	"pontoon.dev/go-shim/trace/hook"
 )
 
+// described caches recent descriptions by the checksum of the message. A Raft that retries in a loop
+// sends the same few messages again and again, and decoding each would dominate the run's CPU time.
+var described [256]atomic.Pointer[description]
+
+// maxCachedBytes is the size of the largest message that is cached. It limits the cache to 16 MiB.
+const maxCachedBytes = 64 << 10
+
+type description struct {
+	data    string
+	reply   bool
+	message trace.Message
+	ok      bool
+}
+
 // describe returns what a message says, for the trace.
 func describe(method string, data []byte, reply bool) (trace.Message, bool) {
 	_, prefix := binary.Uvarint(data)
 	if method != "Raft.Step" || prefix <= 0 {
 		return trace.Message{}, false
 	}
-	c := abi.Call{Op: abi.Describe, Kind: abi.Request, Data: data[prefix:]}
+	if data = data[prefix:]; len(data) > maxCachedBytes {
+		return decode(data, reply)
+	}
+	slot := &described[crc32.ChecksumIEEE(data)%uint32(len(described))]
+	d := slot.Load()
+	if d == nil || d.reply != reply || d.data != string(data) {
+		d = &description{data: string(data), reply: reply}
+		d.message, d.ok = decode(data, reply)
+		slot.Store(d)
+	}
+	return d.message, d.ok
+}
+
+// decode has the library translate a message to JSON, and converts that.
+func decode(data []byte, reply bool) (trace.Message, bool) {
+	c := abi.Call{Op: abi.Describe, Kind: abi.Request, Data: data}
 	if reply {
 		c.Kind = abi.Reply
 	}

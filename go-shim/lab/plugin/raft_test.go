@@ -48,7 +48,7 @@ func TestMain(m *testing.M) {
 	fmt.Println((*persister)(nil).RaftStateSize())
 }
 
-func compile(t *testing.T, flags ...string) string {
+func compile(t testing.TB, flags ...string) string {
 	t.Helper()
 	library := filepath.Join(t.TempDir(), "libfaulty.so")
 	args := append([]string{"-shared", "-fPIC", "-pthread", "-I../../internal/pluginabi", "-o", library, "testdata/faulty.c"}, flags...)

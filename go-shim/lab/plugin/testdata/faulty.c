@@ -80,4 +80,7 @@ static void step(void *server, uint64_t now, uint32_t kind, uint32_t peer, Ponto
 }
 static void destroy(void *server) { killed = true; }
 
-const PontoonLab pontoon_lab = {VERSION, make, start, get_state, snapshot, step, TICK, destroy, NULL};
+/* The messages of this library are JSON already. */
+static void describe(bool is_reply, PontoonLabBytes message) { host->reply(message); }
+
+const PontoonLab pontoon_lab = {VERSION, make, start, get_state, snapshot, step, TICK, destroy, describe};
