@@ -16,27 +16,44 @@ type sampleStep struct{ command, output, diff string }
 
 var sampleBlock = regexp.MustCompile("(?ms)^```(console|diff)\n(.*?)^```")
 
+// producer names the test or make target that produces console blocks which TestConsoleSamples does not run.
+// It covers the blocks of the page that contain the text.
+type producer struct{ page, text, file, name string }
+
+var producers = []producer{
+	{"README.md", "$ make test-2A", "Makefile", "test-2A"}, // no test compares its output with the page
+	{"docs/c.md", "$ target/three_nodes", "rust/ffi/tests/c_programs.rs", "the_three_node_example_restarts_from_disk"},
+	{"docs/labs.md", "$ labrun attach", "labtests/runner/attach_test.go", "TestAttachThenPlainGoTestThenDetach"},
+	{"docs/operations.md", "$ ", "go-shim/pontoon-kv/operations_test.go", "TestOperationsGuide"},
+	{"docs/rust.md", "$ CLUSTER=", "rust/store/tests/kv.rs", "the_session_in_the_guide_is_real"},
+	{"docs/rust.md", "--example three_nodes", "rust/core/tests/example.rs", "three_nodes_prints_what_the_page_shows"},
+}
+
 // samplesOf returns the diffs of a page, and the commands of its console blocks that are samples of labrun.
 // Such a block has no other command, and it shows output or uses the textbook Raft.
-func samplesOf(page string) (steps []sampleStep) {
+// The second result has the other console blocks that show output.
+func samplesOf(page string) (steps []sampleStep, others []string) {
 	for _, m := range sampleBlock.FindAllStringSubmatch(page, -1) {
 		if m[1] == "diff" {
 			steps = append(steps, sampleStep{diff: m[2]})
 			continue
 		}
 		var block []sampleStep
-		onlyLabrun, shows := true, strings.Contains(m[2], "my-raft")
+		onlyLabrun := strings.HasPrefix(m[2], "$ ")
+		shows := !onlyLabrun // output before any command
 		for _, text := range strings.Split("\n"+strings.TrimSuffix(m[2], "\n"), "\n$ ")[1:] {
 			command, output, _ := strings.Cut(text, "\n")
 			block = append(block, sampleStep{command: command, output: output})
 			onlyLabrun = onlyLabrun && strings.HasPrefix(command, "labrun ")
 			shows = shows || output != ""
 		}
-		if onlyLabrun && shows {
+		if onlyLabrun && (shows || strings.Contains(m[2], "my-raft")) {
 			steps = append(steps, block...)
+		} else if shows {
+			others = append(others, m[2])
 		}
 	}
-	return steps
+	return steps, others
 }
 
 // matchesSample reports whether output is what a sample shows. A line "…" stands for any number of lines, and
@@ -59,10 +76,11 @@ func matchesSample(sample, output string) bool {
 
 func TestSamplesAreReadAndCompared(t *testing.T) {
 	page := "```console\n$ labrun explain TRACE\n```\n```console\n$ make serve\nok\n```\n```diff\n-a\n```\n" +
-		"```console\n$ labrun test -impl my-raft\n$ labrun check\nok\n…\n```\n"
+		"```console\n$ labrun test -impl my-raft\n$ labrun check\nok\n…\n```\n```console\n$ make\n```\n```console\nno command\n```\n"
 	want := []sampleStep{{diff: "-a\n"}, {command: "labrun test -impl my-raft"}, {command: "labrun check", output: "ok\n…"}}
-	if got := samplesOf(page); !slices.Equal(got, want) {
-		t.Errorf("got %q, want %q", got, want)
+	wantOthers := []string{"$ make serve\nok\n", "no command\n"}
+	if got, others := samplesOf(page); !slices.Equal(got, want) || !slices.Equal(others, wantOthers) {
+		t.Errorf("got %q and %q, want %q and %q", got, others, want, wantOthers)
 	}
 	for sample, want := range map[string]bool{
 		"…\nCause: at 0.5 s.\n…": true, "first\nCause: at … s.\nlast": true, "…\nfirst\n…": true,
@@ -75,24 +93,40 @@ func TestSamplesAreReadAndCompared(t *testing.T) {
 }
 
 // TestConsoleSamples follows each page like a reader who has the installed labrun and no clone of Pontoon.
-// It applies the page's diffs to a fresh textbook Raft in my-raft.
+// It applies the page's diffs to a fresh textbook Raft in my-raft. Any other output on a page needs a producer.
 func TestConsoleSamples(t *testing.T) {
 	t.Parallel()
-	if runtime.GOARCH != "amd64" || !strings.HasPrefix(runtime.Version(), "go1.26") {
-		t.Skip("the samples show seeded runs of Go 1.26 on amd64")
-	}
+	used := map[producer]bool{}
 	for _, page := range pages(t, root(t)) {
-		steps := samplesOf(read(t, filepath.Join(root(t), page)))
+		steps, others := samplesOf(read(t, filepath.Join(root(t), page)))
+		for _, block := range others {
+			if i := slices.IndexFunc(producers, func(p producer) bool { return p.page == page && strings.Contains(block, p.text) }); i >= 0 {
+				used[producers[i]] = true
+			} else {
+				t.Errorf("%s shows output that no test produces. Test it, and add the test to producers:\n%s", page, block)
+			}
+		}
 		if len(steps) == 0 {
 			continue
 		}
 		t.Run(page, func(t *testing.T) {
+			if runtime.GOARCH != "amd64" || !strings.HasPrefix(runtime.Version(), "go1.26") {
+				t.Skip("the samples show seeded runs of Go 1.26 on amd64")
+			}
 			t.Parallel()
 			r := reader{t: t, env: installedEnv(t), dir: t.TempDir()}
 			for _, step := range steps {
 				r.follow(step)
 			}
 		})
+	}
+	for _, p := range producers {
+		if !used[p] {
+			t.Errorf("producers: %s has no block with output and %q", p.page, p.text)
+		}
+		if !regexp.MustCompile(`(?m)^(func |fn )?` + p.name + `[(:]`).MatchString(read(t, filepath.Join(root(t), p.file))) {
+			t.Errorf("producers: %s does not define %s", p.file, p.name)
+		}
 	}
 }
 
