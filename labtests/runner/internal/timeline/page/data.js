@@ -46,6 +46,11 @@ class Run {
     this.makes = this.servers.map((s) => this.marks[s].filter((i) => doc.events.kind[i] === KIND.Make));
     this.end = this.size - 1; // the last event before the test stops everything
     while (this.end > 0 && [KIND.Kill, KIND.Enter, KIND.Leave, KIND.TestEnd, KIND.Link, KIND.Return, KIND.Lost, KIND.Save].includes(doc.events.kind[this.end])) this.end--;
+    // A server that is still up may act while the test kills the others, which takes nanoseconds of virtual time.
+    const lastKill = doc.events.kind.lastIndexOf(KIND.Kill);
+    for (let i = this.end; i > 0 && i < lastKill && this.time[lastKill] - this.time[i] < 0.01; i--) {
+      if (doc.events.kind[i] === KIND.Kill) this.end = i - 1;
+    }
   }
 
   // life is which one of a server's lives event i is in, from 1.
