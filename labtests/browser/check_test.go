@@ -5,8 +5,6 @@ import (
 	"regexp"
 	"strings"
 	"testing"
-
-	"pontoon.dev/labrun/internal/timeline/sample"
 )
 
 // check is something that a page does. It fails on the page in which breaks[0]
@@ -15,7 +13,7 @@ type check struct {
 	name   string
 	run    func(*tab) error
 	view   view
-	sample sample.Options // of a timeline
+	of     *recorded // the timeline, if it is not the default one
 	breaks [2]string
 }
 

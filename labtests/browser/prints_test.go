@@ -7,11 +7,11 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/timeline"
-	"pontoon.dev/labrun/internal/timeline/sample"
+	"pontoon.dev/labrun/internal/timeline/recording"
 )
 
 func TestTimelineShowsSeedAndPrintsInView(t *testing.T) {
-	run, _ := sample.Run(sample.Options{})
+	run, _ := recording.Load(t, recording.Planted)
 	run.Seed = 4711
 	run.Prints = []trace.Print{{At: 10 * time.Millisecond, Text: "<b>early"}, {At: 10 * time.Millisecond, Text: "</b>\n"}, {At: time.Second, Text: "late\nlater\n"}}
 	var page strings.Builder

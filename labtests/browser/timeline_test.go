@@ -11,92 +11,70 @@ import (
 	"github.com/chromedp/chromedp/kb"
 
 	"pontoon.dev/go-shim/trace"
-	"pontoon.dev/labrun/internal/timeline"
-	"pontoon.dev/labrun/internal/timeline/sample"
+	"pontoon.dev/labrun/internal/timeline/recording"
 )
 
 // evil is a command that tries to become markup.
 const evil = `</script></template><img src=x onerror=document.body.remove()>`
 
-// timelinePage is the page of a sample run.
-func timelinePage(t *testing.T, o sample.Options) string {
-	t.Helper()
-	run, findings := sample.Run(o)
-	var b strings.Builder
-	if err := timeline.Write(&b, run, findings, "A run of "+o.Command); err != nil {
-		t.Fatal(err)
-	}
-	return b.String()
-}
-
-var timelineChecks = []check{
-	{name: "a lane per server", run: lanesAreThere, breaks: [2]string{`view.lanes, (s) => s)`, `view.lanes.slice(1), (s) => s)`}},
-	{name: "lanes are painted", run: lanesArePainted, breaks: [2]string{`for (const s of this.view.lanes) this.lane(c, s);`, ``}},
-	{name: "arrows are painted", run: arrowsArePainted, breaks: [2]string{`some, alpha, this`, `[], alpha, this`}},
-	{name: "buttons and keys zoom", run: buttonsZoom, breaks: [2]string{`view.scale(1.6)`, `view.scale(1)`}},
-	{name: "zooming out stops at the run's ends", run: wholeRun, breaks: [2]string{`whole() {`, `whole() { return;`}},
-	{name: "the wheel zooms where the mouse is", run: wheelZooms, breaks: [2]string{`.call(this.zoom)`, ``}},
-	{name: "the wheel moves sideways", run: wheelMoves, breaks: [2]string{`"wheel.pan"`, `"wheel.nothing", null).on("nothing"`}},
-	{name: "dragging moves", run: dragMoves, view: view{hash: "#t=1300&span=400"}, breaks: [2]string{`.call(this.zoom)`, ``}},
-	{name: "a message's card has its fields", run: cardHasFields, view: view{hash: "#t=300&span=60"}, breaks: [2]string{`rows.push(["leaderCommit", m.commit]);`, ``}},
-	{name: "a click keeps the card", run: clickPins, view: view{hash: "#t=300&span=60"}, breaks: [2]string{`cards.pin(view.focus); })`, `{} })`}},
-	{name: "a server can be hidden", run: serverHides, breaks: [2]string{`view.hidden.add(s)`, `0`}},
-	{name: "a kind can be hidden", run: kindHides, breaks: [2]string{`view.shown.delete(name)`, `0`}},
-	{name: "labels tell of the end of the run", run: labelsTellOfTheEnd, breaks: [2]string{`KIND.Enter, KIND.Leave, KIND.TestEnd`, `KIND.TestEnd`}},
-	{name: "clients have a lane", run: clientsAreThere, sample: sample.Options{Clients: true}, breaks: [2]string{`doc.clients ? [...this.servers, CLIENTS]`, `false ? []`}},
-	{name: "clients' calls are arrows", run: clientsCall, view: view{hash: "#t=1300&span=1000"}, sample: sample.Options{Clients: true}, breaks: [2]string{`this.doc.clients && (from >= 0 || to >= 0)`, `false`}},
-	{name: "clients can be hidden", run: clientsHide, view: view{hash: "#t=1300&span=1000"}, sample: sample.Options{Clients: true}, breaks: [2]string{`view.hidden.add(s)`, `s < 0 || view.hidden.add(s)`}},
-	{name: "keys go from call to call", run: clientsStep, sample: sample.Options{Clients: true}, breaks: [2]string{`&& this.lane !== CLIENTS`, ``}},
-	{name: "jump to the failure", run: jumpsToFailure, view: view{hash: "#t=300&span=100"}, breaks: [2]string{`failure: () => {`, `failure: () => { return;`}},
-	{name: "findings in turn", run: findingsInTurn, view: view{hash: "#t=300&span=100"}, breaks: [2]string{`finding + by + n`, `finding + n`}},
-	{name: "an answer is with who gives it", run: answersHaveTheirLane, breaks: [2]string{`there ? e.peer[i] : e.server[i]`, `e.server[i]`}},
-	{name: "a link to a time", run: linkOpens, view: view{hash: "#t=1234&span=50"}, breaks: [2]string{`if (!openLink(view))`, ``}},
-	{name: "search by index", run: searchByIndex, breaks: [2]string{`index && isAbout`, `false && isAbout`}},
-	{name: "search by term", run: searchByTerm, breaks: [2]string{`const term = /^t`, `const term = /^u`}},
-	{name: "keys go from event to event", run: keysStep, breaks: [2]string{`d3.select("#spoken").text(describe(run, item));`, ``}},
-	{name: "by order of events", run: byOrder, breaks: [2]string{`view.space(e.target.value);`, ``}},
-	{name: "dark", run: isDark, view: view{dark: true}, breaks: [2]string{`@media (prefers-color-scheme: dark)`, `@media (prefers-color-scheme: none)`}},
-	{name: "the button changes light and dark", run: themeChanges, breaks: [2]string{`root.dataset.theme = dark`, `root.dataset.nothing = dark`}},
-	{name: "fits 1000 px", run: fits, view: view{width: 1000, height: 700}, breaks: [2]string{`minmax(0, 1fr)`, `1200px`}},
-	{name: "follows the window's width", run: followsWidth, breaks: [2]string{`new ResizeObserver(() => draw("layout"))`, `new ResizeObserver(() => {})`}},
-	{name: "text of the trace is only text", run: textIsText, sample: sample.Options{Command: evil}, breaks: [2]string{`list.append("dd").text(value)`, `list.append("dd").html(value)`}},
-	{name: "a Raft that does not tell", run: rolesAreInferred, sample: sample.Options{Foreign: true}, breaks: [2]string{`if (doc.inferred)`, `if (false)`}},
-	{name: "many events", run: manyEvents, sample: sample.Options{Rounds: 150}, breaks: [2]string{`present.get("beat") <= 400`, `true`}},
-	{name: "nothing is loaded", run: nothingIsSaid, breaks: [2]string{`readColours();`, `readColours(); fetch("https://example.org/").catch(() => 0);`}},
-	{name: "no error in the console", run: nothingIsSaid, breaks: [2]string{`readColours();`, `readColours(); console.error("broken");`}},
-}
-
 func TestTimeline(t *testing.T) {
-	for _, c := range timelineChecks {
-		c.test(t, timelinePage(t, c.sample))
+	failed, clients := load(t, recording.Planted), load(t, recording.Clients)
+	entries := around(clients.last(func(e trace.Event) bool { return e.Kind == trace.Append && e.Index == 1 }), 2)
+	calls := around(clients.last(func(e trace.Event) bool { return e.Kind == trace.Send && e.Server == trace.None }), 1000)
+	for _, c := range []check{
+		{name: "a lane per server", run: lanesAreThere, breaks: [2]string{`view.lanes, (s) => s)`, `view.lanes.slice(1), (s) => s)`}},
+		{name: "lanes are painted", run: lanesArePainted, breaks: [2]string{`for (const s of this.view.lanes) this.lane(c, s);`, ``}},
+		{name: "arrows are painted", run: arrowsArePainted, breaks: [2]string{`some, alpha, this`, `[], alpha, this`}},
+		{name: "buttons and keys zoom", run: buttonsZoom, breaks: [2]string{`view.scale(1.6)`, `view.scale(1)`}},
+		{name: "zooming out stops at the run's ends", run: failed.wholeRun, breaks: [2]string{`whole() {`, `whole() { return;`}},
+		{name: "the wheel zooms where the mouse is", run: wheelZooms, breaks: [2]string{`.call(this.zoom)`, ``}},
+		{name: "the wheel moves sideways", run: wheelMoves, breaks: [2]string{`"wheel.pan"`, `"wheel.nothing", null).on("nothing"`}},
+		{name: "dragging moves", run: dragMoves, view: view{hash: "#t=1300&span=400"}, breaks: [2]string{`.call(this.zoom)`, ``}},
+		{name: "a message's card has its fields", run: cardHasFields, view: entries, of: clients, breaks: [2]string{`rows.push(["leaderCommit", m.commit]);`, ``}},
+		{name: "a click keeps the card", run: clickPins, view: entries, of: clients, breaks: [2]string{`cards.pin(view.focus); })`, `{} })`}},
+		{name: "a server can be hidden", run: failed.serverHides, breaks: [2]string{`view.hidden.add(s)`, `0`}},
+		{name: "a kind can be hidden", run: kindHides, breaks: [2]string{`view.shown.delete(name)`, `0`}},
+		{name: "labels tell of the end of the run", run: labelsTellOfTheEnd, breaks: [2]string{`KIND.Enter, KIND.Leave, KIND.TestEnd`, `KIND.TestEnd`}},
+		{name: "labels ignore a server that acts between the last kills", run: labelsTellOfTheEnd, breaks: [2]string{`this.end = i - 1`, `continue`}},
+		{name: "clients have a lane", run: clientsAreThere, of: clients, breaks: [2]string{`doc.clients ? [...this.servers, CLIENTS]`, `false ? []`}},
+		{name: "clients' calls are arrows", run: clientsCall, view: calls, of: clients, breaks: [2]string{`this.doc.clients && (from >= 0 || to >= 0)`, `false`}},
+		{name: "clients can be hidden", run: clientsHide, view: calls, of: clients, breaks: [2]string{`view.hidden.add(s)`, `s < 0 || view.hidden.add(s)`}},
+		{name: "keys go from call to call", run: clientsStep, view: calls, of: clients.failing(), breaks: [2]string{`&& this.lane !== CLIENTS`, ``}},
+		{name: "jump to the failure", run: failed.jumpsToFailure, view: view{hash: "#t=300&span=100"}, breaks: [2]string{`failure: () => {`, `failure: () => { return;`}},
+		{name: "findings in turn", run: findingsInTurn, view: view{hash: "#t=300&span=100"}, breaks: [2]string{`finding + by + n`, `finding + n`}},
+		{name: "an answer is with who gives it", run: answersHaveTheirLane, breaks: [2]string{`there ? e.peer[i] : e.server[i]`, `e.server[i]`}},
+		{name: "a link to a time", run: linkOpens, view: view{hash: "#t=1234&span=50"}, breaks: [2]string{`if (!openLink(view))`, ``}},
+		{name: "search by index", run: failed.searchByIndex, breaks: [2]string{`index && isAbout`, `false && isAbout`}},
+		{name: "search by term", run: searchByTerm, breaks: [2]string{`const term = /^t`, `const term = /^u`}},
+		{name: "keys go from event to event", run: keysStep, breaks: [2]string{`d3.select("#spoken").text(describe(run, item));`, ``}},
+		{name: "by order of events", run: byOrder, breaks: [2]string{`view.space(e.target.value);`, ``}},
+		{name: "dark", run: isDark, view: view{dark: true}, breaks: [2]string{`@media (prefers-color-scheme: dark)`, `@media (prefers-color-scheme: none)`}},
+		{name: "the button changes light and dark", run: themeChanges, breaks: [2]string{`root.dataset.theme = dark`, `root.dataset.nothing = dark`}},
+		{name: "fits 1000 px", run: fits, view: view{width: 1000, height: 700}, breaks: [2]string{`minmax(0, 1fr)`, `1200px`}},
+		{name: "follows the window's width", run: followsWidth, breaks: [2]string{`new ResizeObserver(() => draw("layout"))`, `new ResizeObserver(() => {})`}},
+		{name: "text of the trace is only text", run: textIsText, of: failed.withCommands(evil), breaks: [2]string{`list.append("dd").text(value)`, `list.append("dd").html(value)`}},
+		{name: "a Raft that does not tell", run: failed.rolesAreInferred, of: failed.withoutLines(), breaks: [2]string{`if (doc.inferred)`, `if (false)`}},
+		{name: "many events", run: manyEvents, of: load(t, recording.Snapshots).repeated(25), breaks: [2]string{`present.get("beat") <= 400`, `true`}},
+		{name: "nothing is loaded", run: nothingIsSaid, breaks: [2]string{`readColours();`, `readColours(); fetch("https://example.org/").catch(() => 0);`}},
+		{name: "no error in the console", run: nothingIsSaid, breaks: [2]string{`readColours();`, `readColours(); console.error("broken");`}},
+	} {
+		c.test(t, cmp.Or(c.of, failed).page(t))
 	}
 }
 
-// Labs have three to seven servers.
+// Labs have three to seven servers. No lab test has four or six, so those are parts of a run of seven.
 func TestTimelineOfAnySize(t *testing.T) {
-	for _, n := range []int{3, 4, 6, 7} {
-		b := open(t, timelinePage(t, sample.Options{Servers: n}), view{})
-		if err := all(b.holds(fmt.Sprintf(`document.querySelectorAll(".lane").length === %d`, n)), arrowsArePainted(b), nothingIsSaid(b)); err != nil {
+	seven := load(t, recording.Elections)
+	for n, r := range map[int]*recorded{3: load(t, recording.Snapshots).withoutClients(), 4: seven.firstServers(4), 6: seven.firstServers(6), 7: seven} {
+		b := open(t, r.page(t), view{})
+		if err := all(b.lanes(n), arrowsArePainted(b), b.click("#whole"), nothingIsSaid(b)); err != nil {
 			t.Errorf("%d servers: %v", n, err)
 		}
 	}
 }
 
 func TestTimelineOfAPassedTest(t *testing.T) {
-	run, _ := sample.Run(sample.Options{})
-	for i := range run.Events {
-		switch e := &run.Events[i]; e.Kind {
-		case trace.Failure:
-			e.Kind = trace.State
-		case trace.TestEnd:
-			e.Flag = true
-		}
-	}
-	var page strings.Builder
-	if err := timeline.Write(&page, run, nil, "Passed"); err != nil {
-		t.Fatal(err)
-	}
-	b := open(t, page.String(), view{})
+	b := open(t, load(t, recording.Elections).page(t), view{})
 	if err := all(b.holds(`document.getElementById("verdict").textContent.includes("passed")`), b.holds(`document.getElementById("failure").disabled`),
 		lanesArePainted(b), nothingIsSaid(b)); err != nil {
 		t.Error(err)
@@ -106,8 +84,7 @@ func TestTimelineOfAPassedTest(t *testing.T) {
 // Of several groups the page shows the one that the first finding is about, and any other
 // one when it is chosen.
 func TestTimelineOfGroups(t *testing.T) {
-	run, _ := sample.Run(sample.Options{})
-	other, _ := sample.Run(sample.Options{Servers: 3})
+	run, other := load(t, recording.Planted), load(t, recording.Snapshots).withoutClients()
 	all := []trace.Event{{Kind: trace.Group, Server: trace.None, Peer: trace.None, Text: "ctrler", Index: 5}, {Kind: trace.Group, Server: trace.None, Peer: trace.None, Group: 1, Text: "101", Index: 3}}
 	all = append(all, run.Events...)
 	for _, e := range other.Events {
@@ -115,15 +92,12 @@ func TestTimelineOfGroups(t *testing.T) {
 		all = append(all, e)
 	}
 	slices.SortStableFunc(all, func(a, b trace.Event) int { return cmp.Compare(a.At, b.At) })
-	var page strings.Builder
-	if err := timeline.Write(&page, &trace.Trace{Events: all}, nil, "Groups"); err != nil {
-		t.Fatal(err)
-	}
+	page := recorded{Trace: trace.Trace{Events: all}}.page(t)
 	for _, c := range []check{
 		{name: "a group at a time", run: groupsInTurn, breaks: [2]string{`location.reload()`, `0`}},
 		{name: "a link to a group", run: func(b *tab) error { return b.lanes(3) }, view: view{hash: "#group=data-1"}, breaks: [2]string{`.get("group")`, `.get("crowd")`}},
 	} {
-		c.test(t, page.String())
+		c.test(t, page)
 	}
 }
 
@@ -139,7 +113,7 @@ func groupsInTurn(b *tab) error {
 
 // A page whose data is damaged says so.
 func TestTimelineThatIsTorn(t *testing.T) {
-	html := timelinePage(t, sample.Options{})
+	html := load(t, recording.Planted).page(t)
 	at := strings.Index(html, `<template id="data">`) + 2000
 	b := open(t, html[:at]+html[at+400:], view{})
 	if err := b.holds(`document.getElementById("notice").textContent.includes("could not be drawn")`); err != nil {
@@ -180,6 +154,11 @@ func arrowsArePainted(b *tab) error {
 
 func (b *tab) domain() ([2]float64, error) { return eval[[2]float64](b, `window.timeline.domain()`) }
 
+// shows is an error unless a time in milliseconds is in view.
+func (b *tab) shows(at float64) error {
+	return b.holds(fmt.Sprintf(`window.timeline.domain()[0] <= %v && %[1]v <= window.timeline.domain()[1]`, at))
+}
+
 // moves is an error unless act makes good of the domain before and after.
 func (b *tab) moves(act func() error, good func(was, is [2]float64) bool) error {
 	was, err := b.domain()
@@ -208,8 +187,9 @@ func buttonsZoom(b *tab) error {
 		b.moves(func() error { return b.press("-") }, func(was, is [2]float64) bool { return narrower(is, was) }))
 }
 
-func wholeRun(b *tab) error {
-	return all(b.click("#in"), b.click("#whole"), b.holds(`window.timeline.domain()[0] <= 0 && window.timeline.domain()[1] >= 2650`),
+func (r recorded) wholeRun(b *tab) error {
+	end := milliseconds(r.Events[len(r.Events)-1])
+	return all(b.click("#in"), b.click("#whole"), b.shows(0), b.shows(end),
 		b.moves(func() error { return b.click("#out") }, func(was, is [2]float64) bool { return was == is }))
 }
 
@@ -264,10 +244,13 @@ func clickPins(b *tab) error {
 		b.holds(`document.querySelectorAll(".card.pinned").length === 1`), b.press(kb.Escape), b.holds(`!document.querySelector(".card.pinned")`))
 }
 
-func serverHides(b *tab) error {
-	return all(b.click(`#servers input[value="S3"]`), b.holds(`!document.querySelector('.lane[data-server="3"]')`),
-		b.holds(`document.getElementById("plot").dataset.lanes === "0,1,2,4"`),
-		b.holds(`window.timeline.drawn().length > 0 && window.timeline.drawn().every((p) => p.from !== 3 && p.to !== 3)`))
+// serverHides hides a follower, so that the leader's other messages remain.
+func (r recorded) serverHides(b *tab) error {
+	s := r.last(func(e trace.Event) bool { return e.Kind == trace.Reply }).Peer
+	others := strings.Join(slices.Delete([]string{"0", "1", "2", "3", "4"}, s, s+1), ",")
+	return all(b.click(fmt.Sprintf(`#servers input[value="S%d"]`, s)), b.holds(fmt.Sprintf(`!document.querySelector('.lane[data-server="%d"]')`, s)),
+		b.holds(fmt.Sprintf(`document.getElementById("plot").dataset.lanes === %q`, others)),
+		b.holds(fmt.Sprintf(`window.timeline.drawn().length > 0 && window.timeline.drawn().every((p) => p.from !== %d && p.to !== %[1]d)`, s)))
 }
 
 // labelsTellOfTheEnd: what is known before the test kills everybody.
@@ -283,7 +266,7 @@ const ofClients = `window.timeline.drawn().filter((p) => p.from < 0 || p.to < 0)
 
 func clientsCall(b *tab) error {
 	return all(b.holds(ofClients+`.length > 5`), b.holds(ofClients+`.every((p) => p.kind === "other" && p.from !== p.to && p.y1 > 0 && p.y2 > 0)`),
-		b.holds(ofClients+`.some((p) => p.answer && p.fate === 1)`), b.search("KVServer.Get"),
+		b.holds(ofClients+`.some((p) => p.answer && p.fate === 1)`), b.search("KVServer.Do"),
 		b.holds(`/a client → S\d/.test(document.querySelector(".card header").textContent)`))
 }
 
@@ -295,7 +278,7 @@ func clientsHide(b *tab) error {
 // clientsStep goes to the last of the clients' calls, and not on to what the
 // test does.
 func clientsStep(b *tab) error {
-	if err := all(b.do(`document.getElementById("plot").focus()`), b.click("#whole")); err != nil {
+	if err := b.do(`document.getElementById("plot").focus()`); err != nil {
 		return err
 	}
 	for range 7 {
@@ -316,9 +299,10 @@ func kindHides(b *tab) error {
 		b.holds(`!window.timeline.drawn().some((p) => p.kind === "append")`))
 }
 
-func jumpsToFailure(b *tab) error {
-	return all(b.holds(`window.timeline.domain()[1] < 2000`), b.click("#failure"),
-		b.holds(`window.timeline.domain()[0] < 2610 && window.timeline.domain()[1] > 2610`), b.holds(`document.querySelector(".card").textContent.includes("commit index=")`))
+func (r recorded) jumpsToFailure(b *tab) error {
+	failure := r.last(func(e trace.Event) bool { return e.Kind == trace.Failure })
+	return all(b.holds(fmt.Sprint(`window.timeline.domain()[1] < `, milliseconds(failure))), b.click("#failure"),
+		b.shows(milliseconds(failure)), b.holds(fmt.Sprintf(`document.querySelector(".card").textContent.includes(%q)`, failure.Text)))
 }
 
 func findingsInTurn(b *tab) error {
@@ -355,8 +339,9 @@ func (b *tab) search(text string) error {
 	return all(b.press("/"), b.holds(`document.activeElement.id === "query"`), b.do(`document.activeElement.select()`), b.press(text), b.press(kb.Enter))
 }
 
-func searchByIndex(b *tab) error {
-	return all(b.search("9"), b.holds(`/^\d+ of \d+$/.test(document.getElementById("matches").textContent)`),
+func (r recorded) searchByIndex(b *tab) error {
+	applied := r.last(func(e trace.Event) bool { return e.Kind == trace.Receive })
+	return all(b.search(fmt.Sprint(applied.Index)), b.holds(`/^\d+ of \d+$/.test(document.getElementById("matches").textContent)`),
 		b.holds(`document.querySelector(".card") !== null`))
 }
 
@@ -409,9 +394,10 @@ func textIsText(b *tab) error {
 		b.holds(`document.title.includes("onerror")`))
 }
 
-func rolesAreInferred(b *tab) error {
+func (r recorded) rolesAreInferred(b *tab) error {
+	leader := r.last(func(e trace.Event) bool { return e.Kind == trace.State && e.Flag })
 	return all(b.holds(`document.getElementById("notice").textContent.includes("record no internal events")`), b.click("#whole"),
-		b.holds(`document.querySelector('.lane[data-server="4"] .role').textContent === "leader · term 2"`))
+		b.holds(fmt.Sprintf(`document.querySelector('.lane[data-server="%d"] .role').textContent === "leader · term %d"`, leader.Server, leader.Term)))
 }
 
 // manyEvents are thinned out, and heartbeats are off.

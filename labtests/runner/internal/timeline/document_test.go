@@ -8,7 +8,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain"
-	"pontoon.dev/labrun/internal/timeline/sample"
+	"pontoon.dev/labrun/internal/timeline/recording"
 )
 
 const none = trace.None
@@ -145,7 +145,13 @@ func TestWaysThatAreCut(t *testing.T) {
 }
 
 func TestWhatIsLeftOut(t *testing.T) {
-	run, findings := sample.Run(sample.Options{Rounds: 40})
+	for _, name := range []string{recording.Planted, recording.Snapshots} {
+		t.Run(name, func(t *testing.T) { checkLimits(t, name) })
+	}
+}
+
+func checkLimits(t *testing.T, name string) {
+	run, findings := recording.Load(t, name)
 	total := len(run.Events)
 	for _, limit := range []int{total, total * 3 / 4, total / 2, total / 5} {
 		d, err := newDocument(run, findings, "", limit)
@@ -156,7 +162,7 @@ func TestWhatIsLeftOut(t *testing.T) {
 		for _, l := range d.Left {
 			gone += l.Count
 		}
-		if got := len(d.Events.At); got+gone != total || got > limit+400 {
+		if got := len(d.Events.At); got+gone != total || got > limit {
 			t.Errorf("limit %d: %d shown and %d said to be left out, of %d", limit, got, gone, total)
 		}
 		for i, f := range d.Findings {
@@ -208,7 +214,7 @@ func TestTimesAddUp(t *testing.T) {
 }
 
 func TestSourceLinesStayOutOfTheBanner(t *testing.T) {
-	run, findings := sample.Run(sample.Options{})
+	run, findings := recording.Load(t, recording.Planted)
 	findings[0].Lines.Title, findings[0].Lines.Lines = "Your lines:", []string{"raft.go:1", "raft.go:2"}
 	d, err := newDocument(run, findings, "", len(run.Events))
 	if err != nil {

@@ -11,7 +11,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain"
-	"pontoon.dev/labrun/internal/timeline/sample"
+	"pontoon.dev/labrun/internal/timeline/recording"
 )
 
 // unpacked is the document that a page carries.
@@ -37,7 +37,7 @@ func unpacked(t *testing.T, page string) map[string]any {
 }
 
 func TestPageHoldsTheRunAndReachesForNothing(t *testing.T) {
-	run, findings := sample.Run(sample.Options{})
+	run, findings := recording.Load(t, recording.Planted)
 	var b strings.Builder
 	if err := Write(&b, run, findings, "Title & <b>more</b>"); err != nil {
 		t.Fatal(err)
@@ -56,11 +56,11 @@ func TestPageHoldsTheRunAndReachesForNothing(t *testing.T) {
 
 func TestNothingInATraceIsMarkup(t *testing.T) {
 	const evil = `</script></template><img src=x onerror=alert(1)><!--`
-	run, findings := sample.Run(sample.Options{Command: evil})
+	run, findings := recording.Load(t, recording.Planted)
 	findings[0].Because, findings[0].Rule.Title = evil, evil
 	for i := range run.Events {
-		if run.Events[i].Kind == trace.Failure {
-			run.Events[i].Text = evil
+		if e := &run.Events[i]; e.Kind == trace.Failure || e.Kind == trace.Propose || e.Kind == trace.Receive {
+			e.Text = evil
 		}
 	}
 	var b strings.Builder
