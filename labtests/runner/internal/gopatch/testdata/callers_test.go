@@ -33,13 +33,18 @@ func inlined(skip, room int) []uintptr { return stack(skip, room) }
 //go:noinline
 func direct(skip, room int) []uintptr { return inlined(skip, room) }
 
-// nested calls direct from depth more frames. The deepest ones do not fit the cache's key.
-func nested(depth int) func(skip, room int) []uintptr {
+// nested calls direct from depth more frames.
+func nested(depth, skip, room int) []uintptr {
 	if depth == 0 {
-		return direct
+		return direct(skip, room)
 	}
-	inner := nested(depth - 1)
-	return func(skip, room int) []uintptr { return inner(skip, room) }
+	return nested(depth-1, skip, room)
+}
+
+// The two paths have the same length, and differ only in their outer frame.
+var paths = []func(depth, skip, room int) []uintptr{
+	func(depth, skip, room int) []uintptr { return nested(depth, skip, room) },
+	func(depth, skip, room int) []uintptr { return nested(depth, skip, room) },
 }
 
 func TestCallers(t *testing.T) {
@@ -52,13 +57,15 @@ func TestCallers(t *testing.T) {
 		}
 		for skip := 1; skip < 6; skip++ { // frame 0 is in Callers itself, at either of its two calls
 			for _, room := range []int{1, 3, 24} {
-				for _, depth := range []int{0, 1, 2, 0, 1, 2, 40} { // a repetition is a cache hit
-					var stacks [2][]uintptr
-					for i, room := range []int{room, long} { // one call site, so both have the same stack
-						stacks[i] = nested(depth)(skip, room)
-					}
-					if want := stacks[1][:min(room, len(stacks[1]))]; len(want) == 0 || !slices.Equal(stacks[0], want) {
-						t.Errorf("skip %d, room %d, depth %d: got %x, want %x", skip, room, depth, stacks[0], want)
+				for _, depth := range []int{0, 0, 10, 40} { // the second is a cache hit, and the last is too deep for the key
+					for p, path := range paths {
+						var stacks [2][]uintptr
+						for i, room := range []int{room, long} { // one call site, so both have the same stack
+							stacks[i] = path(depth, skip, room)
+						}
+						if want := stacks[1][:min(room, len(stacks[1]))]; len(want) == 0 || !slices.Equal(stacks[0], want) {
+							t.Errorf("skip %d, room %d, depth %d, path %d: got %x, want %x", skip, room, depth, p, stacks[0], want)
+						}
 					}
 				}
 			}
