@@ -2,6 +2,7 @@ package explain
 
 import (
 	"slices"
+	"strings"
 	"testing"
 )
 
@@ -51,6 +52,41 @@ func TestLives(t *testing.T) {
 			if c.rule == "" && slices.Contains(f.Servers, 0) {
 				t.Errorf("%s: %s", c.what, f.Because)
 			}
+		}
+	}
+}
+
+func TestObservationsDoNotJoinIncarnations(t *testing.T) {
+	const (
+		restart  = "\n30 1 kill\n31 1 make\n"
+		ignored  = "snapshot-not-delivered"
+		negative = "\n- failure panic: runtime error: index out of range [-1] at raft/raft.go:64"
+		lagging  = seen + `
+			20 0>1 append t1 e10/1 : yes t1
+			20 0>2 append t1 e1/1 : yes t1
+			21 0 enter Snapshot i9 l1
+			21 0 leave Snapshot l1
+		`
+		asks = "40 0 receive snap i9\n41 0 receive i10\n42 0>1 ask t2 i10/1 : no t2"
+	)
+	expected := func(index string) string {
+		return failsWith("server 1 apply out of order, expected index " + index + ", got 10")
+	}
+	for name, test := range map[string]struct{ script, want, absent string }{
+		"an earlier incarnation got the snapshot": {installed + restart + "40 1 receive i10" + expected("1"), "", ignored},
+		"a restart follows the snapshot":          {replace(installed, "23 1 receive i10", restart+"40 1 receive i10") + expected("1"), "", ignored},
+		"the entry is delivered again":            {installed + "\n24 1 receive i11\n25 1 receive i10" + expected("12"), "", ignored},
+		"both incarnations got the snapshot": {installed + restart + "40 1 receive snap i9\n41 1 receive i10" + expected("1"),
+			"(snapshot-not-delivered), at 0.0400 s", "at 0.0220 s"},
+		"the leader still leads":          {lagging + "42 0>1 append t1 i10/1 : yes t1" + negative, "Server 0, the leader, had a snapshot", "Before its restart"},
+		"the leader has restarted":        {lagging + "30 0 kill\n31 0 make\n" + asks + negative, "(panic)", "the leader, had"},
+		"a snapshot precedes the restart": {lagging + "30 0 kill\n31 0 make\n" + asks + negative, "Before its restart it had a snapshot up to index 9", "It has a snapshot"},
+	} {
+		var b strings.Builder
+		recorded := parse(t, test.script)
+		Write(&b, recorded, Of(recorded))
+		if text := strings.Join(strings.Fields(b.String()), " "); !strings.Contains(text, test.want) || strings.Contains(text, test.absent) {
+			t.Errorf("%s: want %q without %q in: %s", name, test.want, test.absent, text)
 		}
 	}
 }

@@ -79,6 +79,8 @@ func laggingFollower(c *model.Cluster) string {
 	for e, k := range c.History {
 		switch {
 		case r == nil || e.Server != r.Leader:
+		case e.Kind == trace.Make && e.Pos > r.Pos:
+			return "" // it has restarted as a follower
 		case e.Kind == trace.Enter && e.Text == "Snapshot":
 			snapshot = e.Index
 		case e.Kind == trace.Return && e.Flag && k != nil && k.Request.Term == r.Term && k.Acknowledged() > 0:
@@ -150,7 +152,11 @@ func describeEnd(c *model.Cluster, last model.Action) string {
 		text += fmt.Sprintf(" It had been sent a snapshot at %s.", c.When(last.Installed.Pos))
 	}
 	if last.Snapshot.Event != nil && last.Snapshot.Pos != last.Pos && last.Snapshot.Index > 0 {
-		text += fmt.Sprintf(" It has a snapshot up to index %d (%s).", last.Snapshot.Index, c.When(last.Snapshot.Pos))
+		has := "It has"
+		if last.Restarted.Event != nil && last.Restarted.Pos > last.Snapshot.Pos { // the restart may have lost it
+			has = "Before its restart it had"
+		}
+		text += fmt.Sprintf(" %s a snapshot up to index %d (%s).", has, last.Snapshot.Index, c.When(last.Snapshot.Pos))
 	}
 	if last.Idle.Event != nil && last.Idle.Pos != last.Pos {
 		text += fmt.Sprintf(" It had applied nothing since its restart at %s.", c.When(last.Idle.Pos))

@@ -63,12 +63,27 @@ var snapshotNotDelivered = Hint{
 
 var expectedIndex = regexp.MustCompile(`server (\d+) apply out of order, expected index (\d+), got (\d+)`)
 
+// findIgnoredSnapshot finds a snapshot directly before the delivery that failed the test. Both must be
+// in the server's last incarnation, because a restart resets the index that the test expects.
 func findIgnoredSnapshot(c *model.Cluster, report model.Report) {
 	m := expectedIndex.FindStringSubmatch(c.Failure())
+	if m == nil {
+		return
+	}
+	var latest, before model.Step // the server's latest delivery, and the one before its latest of the rejected index
 	for e := range c.History {
-		if m != nil && e.Kind == trace.Receive && e.Flag && fmt.Sprint(e.Server) == m[1] && fmt.Sprint(e.Index+1) == m[3] {
-			report(e, []int{e.Server}, nil, "Server %d delivered a snapshot up to index %d, and then index %s. The test expected index %s instead.", e.Server, e.Index, m[3], m[2])
+		switch {
+		case e.Kind != trace.Make && e.Kind != trace.Receive || fmt.Sprint(e.Server) != m[1]:
+		case e.Kind == trace.Make:
+			latest, before = model.Step{}, model.Step{}
+		case !e.Flag && fmt.Sprint(e.Index) == m[3]:
+			latest, before = e, latest
+		default:
+			latest = e
 		}
+	}
+	if e := before; e.Event != nil && e.Flag && fmt.Sprint(e.Index+1) == m[3] {
+		report(e, []int{e.Server}, nil, "Server %d delivered a snapshot up to index %d, and then index %s. The test expected index %s instead.", e.Server, e.Index, m[3], m[2])
 	}
 }
 
