@@ -241,3 +241,22 @@ func TestServiceFailuresAreExplained(t *testing.T) {
 		}
 	}
 }
+
+func TestRetriesAreReportedWithTheirReplies(t *testing.T) {
+	rejected, unanswered := attempt{a1, 0, 0, "Err:ErrWrongLeader"}, attempt{a0, 0, 0, ""}
+	for name, test := range map[string]struct {
+		attempts     []attempt
+		want, absent string
+	}{
+		"only the last is pending": {append(slices.Repeat([]attempt{rejected}, 7), unanswered),
+			`retried for \d+s\. At \S+ s, it got the reply \{Err:ErrWrongLeader\}\..* sent 8 times .* server 1 sent the reply \{Err:ErrWrongLeader\}\. The last attempt, to server 0 at \S+ s, had no reply`,
+			"got no reply"},
+		"all are rejected": {slices.Repeat([]attempt{rejected}, 8), `it got the reply \{Err:ErrWrongLeader\}`, "no reply"},
+		"none has a reply": {slices.Repeat([]attempt{unanswered}, 16), `retried for \d+s, and got no reply\.`, "the reply {"},
+	} {
+		run := newKVRun().wait(time.Second/4).do(trace.Operation{Method: "Put", Value: "x", Returned: -1}, test.attempts...)
+		if text := run.explain("the test has not ended after 2m"); !regexp.MustCompile(test.want).MatchString(text) || strings.Contains(text, test.absent) {
+			t.Errorf("%s: want %q without %q in: %s", name, test.want, test.absent, text)
+		}
+	}
+}

@@ -23,9 +23,26 @@ var (
 
 // retries are the copies of one request since it last succeeded.
 type retries struct {
-	first *request
-	shown *request // the latest with a reply from a leader, or else the latest
-	count int
+	first, last *request
+	answered    *request // the latest with a reply from a leader, or else the latest with any reply; nil if there is none
+	count       int
+}
+
+func (r *retries) add(k *request) {
+	r.last, r.count = k, r.count+k.count
+	if k.fromLeader() || k.arrived && !r.reachedLeader() {
+		r.answered = k
+	}
+}
+
+func (r *retries) reachedLeader() bool { return r.answered != nil && r.answered.fromLeader() }
+
+// shown returns the copy that the finding points to.
+func (r *retries) shown() *request {
+	if r.reachedLeader() {
+		return r.answered
+	}
+	return r.last
 }
 
 // repeatedRequests finds the requests that failed for a long time, until the failure. Without all,
@@ -44,15 +61,13 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 		if !waiting && (k.arrived && !rejection.MatchString(k.reply) || finalError.MatchString(k.reply) || ofOperation(k)) {
 			delete(byText, key)
 		} else if k.arrived || waiting {
-			r := cmp.Or(byText[key], &retries{first: k, shown: k})
-			if byText[key], r.count = r, r.count+k.count; k.fromLeader() || !r.shown.fromLeader() {
-				r.shown = k
-			}
+			byText[key] = cmp.Or(byText[key], &retries{first: k})
+			byText[key].add(k)
 		}
 	}
 	var stuck []*retries
 	for _, r := range byText {
-		if r.count >= model.MaxRejections && t.BeforeFailure(r.first.sent) >= model.TestWait/2 && t.BeforeFailure(r.shown.sent) <= model.TestWait/2 && (all || r.shown.fromLeader()) {
+		if r.count >= model.MaxRejections && t.BeforeFailure(r.first.sent) >= model.TestWait/2 && t.BeforeFailure(r.shown().sent) <= model.TestWait/2 && (all || r.reachedLeader()) {
 			stuck = append(stuck, r)
 		}
 	}
@@ -60,15 +75,29 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 		return nil
 	}
 	slices.SortFunc(stuck, func(a, b *retries) int { return a.first.sent - b.first.sent })
-	k, section := stuck[0].shown, finding.Section{Title: "Requests that were still being retried, oldest first:"}
+	k, section := stuck[0].shown(), finding.Section{Title: "Requests that were still being retried, oldest first:"}
 	for _, r := range stuck[:min(len(stuck), maxShown)] {
-		section.Lines = append(section.Lines, fmt.Sprintf("%s {%s}, sent %s from %s on. At %s, %s sent %s.",
-			r.first.method, r.first.text, phrase.Times(r.count), t.When(r.first.sent), t.When(r.shown.sent), t.name(r.shown.member), r.shown.outcome()))
+		section.Lines = append(section.Lines, t.describeRetries(r))
+	}
+	outcome := ", and got no reply"
+	if a := stuck[0].answered; a != nil {
+		outcome = fmt.Sprintf(". At %s, it got %s", t.When(a.returned), a.outcome())
 	}
 	return &finding.Finding{
 		Rule: requestRepeated, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group, Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
-		Because: fmt.Sprintf("%s was retried for %v, and got %s.", k.method, (t.BeforeFailure(stuck[0].first.sent) - t.BeforeFailure(k.sent)).Round(time.Second), k.outcome()),
+		Because: fmt.Sprintf("%s was retried for %v%s.", k.method, (t.BeforeFailure(stuck[0].first.sent) - t.BeforeFailure(k.sent)).Round(time.Second), outcome),
 	}
+}
+
+func (t *test) describeRetries(r *retries) string {
+	text := fmt.Sprintf("%s {%s}, sent %s from %s on.", r.first.method, r.first.text, phrase.Times(r.count), t.When(r.first.sent))
+	if k := r.answered; k != nil {
+		text += fmt.Sprintf(" At %s, %s sent %s.", t.When(k.replied), t.name(k.member), k.outcome())
+	}
+	if k := r.last; !k.arrived {
+		text += fmt.Sprintf(" The last attempt, to %s at %s, had no reply when the test failed.", t.name(k.member), t.When(k.sent))
+	}
+	return text
 }
 
 func (k *request) fromLeader() bool { return k.arrived && !leaderless.MatchString(k.reply) }
