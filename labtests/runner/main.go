@@ -68,7 +68,7 @@ func dispatch(ctx context.Context, args []string) error {
 	}
 	for _, c := range subcommands {
 		if c.name == args[0] {
-			return c.run(ctx, args[1:])
+			return cli.OrInterrupted(ctx, c.run(ctx, args[1:]))
 		}
 	}
 	if partName.MatchString(args[0]) {

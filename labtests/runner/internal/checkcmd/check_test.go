@@ -88,7 +88,7 @@ func TestReports(t *testing.T) {
 		{"snapshot-overtakes", "-run behind-commands|snapshot-call", 1, false, `tests: snapshot-in-order: .* also in: outdated-snapshot-call`},
 		// A set-up that is not reached is no finding.
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
-		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached`},
+		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
 		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
 		// A server with the longest timeout never wins against one with an equal log.
 		{"timeout-by-id", "-count 3 -run conflict", 0, true, `0 findings`},
@@ -220,10 +220,20 @@ func TestCostlyScenariosEndTheCheck(t *testing.T) {
 }
 
 func TestInterruptedCheckKeepsItsResults(t *testing.T) {
-	report := &Report{Interrupted: true, Parts: []PartRecord{{Part: "2A", Status: checked}}}
-	report.add(&labtree.Tree{}, conformance.Scenarios[:2], []*result{{scenario: conformance.Scenarios[0], passed: true}})
-	if report.finish(false); report.Passed || !regexp.MustCompile(notRun+`.* interrupted 2A: .* 1 of 2 scenarios passed`).MatchString(printed(report)) {
+	scenarios := conformance.Scenarios[:3]
+	report := &Report{Interrupted: true, Seeds: 20, Parts: []PartRecord{{Part: "2A", Status: checked}}}
+	report.add(&labtree.Tree{}, scenarios, []*result{{scenario: scenarios[0], passed: true}, {scenario: scenarios[1], unreached: "no leader"}})
+	report.finish(false)
+	want := `their rules: - no leader: ` + scenarios[1].Name + ` interrupted 2A: .* 1 of 3 scenarios passed, 1 not reached, 1 not run \(2 of 60 runs, `
+	if report.Passed || !regexp.MustCompile(want).MatchString(printed(report)) {
 		t.Error(printed(report))
+	}
+	var document strings.Builder
+	if err := report.encode(&document); err != nil {
+		t.Fatal(err)
+	}
+	if want := `(?s)"seeds": 20,.*"passed",.*"runs": 1.*"not-reached",.*"runs": 1.*"not-run",.*"runs": 0`; !regexp.MustCompile(want).MatchString(document.String()) {
+		t.Error(document.String())
 	}
 }
 

@@ -33,16 +33,13 @@ func Command(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	binary, err := subject.Compile(ctx)
-	if err != nil {
+	report, err := compileAndCheck(ctx, o, subject, selected)
+	if err != nil && ctx.Err() == nil {
 		return err
 	}
-	defer binary.Close()
-
-	r := &runner{binary: binary, jobs: o.jobs, seed: o.seed, count: o.count, screen: passes.NewScreen(os.Stderr), cpu: o.cpu, shown: time.Now()}
-	report, err := check(ctx, r, o, subject, selected)
-	if err != nil {
-		return cmp.Or(context.Cause(ctx), err)
+	if err != nil { // a signal has stopped labrun before the first scenario
+		report = newReport(o, subject, "")
+		report.Interrupted = true
 	}
 	if err := cmp.Or(o.write(report), context.Cause(ctx)); err != nil {
 		return err
@@ -51,6 +48,16 @@ func Command(ctx context.Context, args []string) error {
 		return cli.ErrFailed
 	}
 	return nil
+}
+
+func compileAndCheck(ctx context.Context, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
+	binary, err := subject.Compile(ctx)
+	if err != nil {
+		return nil, err
+	}
+	defer binary.Close()
+	r := &runner{binary: binary, jobs: o.jobs, seed: o.seed, count: o.count, screen: passes.NewScreen(os.Stderr), cpu: o.cpu, shown: time.Now()}
+	return check(ctx, r, o, subject, selected)
 }
 
 // check runs the selected scenarios. CPU time depends on the machine, so its limit must not decide the verdict:
@@ -72,7 +79,7 @@ func check(ctx context.Context, r *runner, o *options, subject *testcmd.Subject,
 
 // checkOnce runs the selected scenarios of the parts that the Raft has.
 func checkOnce(ctx context.Context, r *runner, o *options, subject *testcmd.Subject, selected []*conformance.Scenario) (*Report, error) {
-	report := newReport(o, subject, r.binary)
+	report := newReport(o, subject, r.binary.Package)
 	var err error
 	if report.Parts, err = probeParts(ctx, r, subject.Tree, selected, o.part != ""); err != nil || ctx.Err() != nil {
 		return nil, cmp.Or(err, ctx.Err())

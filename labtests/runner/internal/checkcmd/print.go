@@ -55,9 +55,25 @@ func (report *Report) print(w io.Writer, verbose bool) {
 		fmt.Fprintf(w, "%s\tnothing was checked\n", verdict)
 		return
 	}
-	fmt.Fprintf(w, "%s\t%s: %s, %d advice; %d of %s passed, %d not reached (%s, %.1fs)\n", verdict, strings.Join(parts, " "),
+	left := fmt.Sprintf("%d not reached", report.count(unreached))
+	if n := report.count(notRun); n > 0 {
+		left += fmt.Sprintf(", %d not run", n)
+	}
+	fmt.Fprintf(w, "%s\t%s: %s, %d advice; %d of %s passed, %s (%s, %.1fs)\n", verdict, strings.Join(parts, " "),
 		plural(len(report.Findings), "finding"), len(report.Advice), report.count(passed), plural(len(report.Scenarios), "scenario"),
-		report.count(unreached), plural(report.Seeds, "seed"), report.Wall)
+		left, report.extent(), report.Wall)
+}
+
+// extent returns the number of seeds if each scenario ran with all of them, and otherwise the number of runs.
+func (report *Report) extent() string {
+	runs, planned := 0, report.Seeds*len(report.Scenarios)
+	for _, s := range report.Scenarios {
+		runs += s.Runs
+	}
+	if runs < planned {
+		return fmt.Sprintf("%d of %s", runs, plural(planned, "run"))
+	}
+	return plural(report.Seeds, "seed")
 }
 
 func (f *Finding) print(w io.Writer, heading string) {
@@ -104,7 +120,7 @@ func (f *Finding) print(w io.Writer, heading string) {
 	fmt.Fprintln(w)
 }
 
-// printUnreached lists the scenarios that did not run, by reason.
+// printUnreached lists the scenarios that were not reached, by reason.
 func (report *Report) printUnreached(w io.Writer) {
 	var reasons []string
 	names := map[string][]string{}

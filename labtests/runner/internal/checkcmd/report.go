@@ -27,7 +27,7 @@ type Report struct {
 	Flags     []string         `json:"flags"`
 	Started   time.Time        `json:"started"`
 	Wall      float64          `json:"wall_seconds"` // without the compilation
-	Seeds     int              `json:"seeds"`        // runs of each scenario
+	Seeds     int              `json:"seeds"`        // requested runs of each scenario
 	Passed    bool             `json:"passed"`
 	Parts     []PartRecord     `json:"parts"`
 	Findings  []*Finding       `json:"findings"`
@@ -52,10 +52,8 @@ const (
 	failed    = "failed"
 	advised   = "advice"
 	unreached = "not-reached"
+	notRun    = "not-run" // labrun stopped before it had a result
 )
-
-// notRun is the reason for a scenario that has no run.
-const notRun = "labrun stopped before they ran"
 
 // ScenarioRecord sums up all runs of a scenario.
 type ScenarioRecord struct {
@@ -65,14 +63,15 @@ type ScenarioRecord struct {
 	Result string `json:"result"`
 	Reason string `json:"reason,omitempty"` // why it was not reached
 	Passed int    `json:"passed"`           // runs
+	Runs   int    `json:"runs"`             // fewer than Report.Seeds if labrun stopped early
 }
 
-func newReport(o *options, subject *testcmd.Subject, binary *testcmd.Binary) *Report {
+func newReport(o *options, subject *testcmd.Subject, pkg string) *Report {
 	return &Report{
 		Schema: schema, Tool: passes.Tool{Name: "labrun", Version: cli.Version(), Go: runtime.Version()},
-		Lab:  passes.Lab{Dir: subject.Tree.UserDir(), Year: subject.Tree.Year, Package: binary.Package},
+		Lab:  passes.Lab{Dir: subject.Tree.UserDir(), Year: subject.Tree.Year, Package: pkg},
 		Impl: subject.Impl, Flags: append([]string{}, o.args...), Started: time.Now().UTC(), Seeds: o.count,
-		Findings: []*Finding{}, Advice: []*Finding{}, Scenarios: []ScenarioRecord{}, Unfinished: []UnfinishedRun{},
+		Parts: []PartRecord{}, Findings: []*Finding{}, Advice: []*Finding{}, Scenarios: []ScenarioRecord{}, Unfinished: []UnfinishedRun{},
 	}
 }
 
@@ -98,7 +97,10 @@ func (report *Report) add(tree *labtree.Tree, scenarios []*conformance.Scenario,
 
 // summarize gives a scenario the worst result of the runs that got through their set-up.
 func summarize(results []*result) ScenarioRecord {
-	record := ScenarioRecord{Result: unreached}
+	if len(results) == 0 {
+		return ScenarioRecord{Result: notRun}
+	}
+	record := ScenarioRecord{Result: unreached, Runs: len(results)}
 	order := []string{unreached, passed, advised, failed}
 	worsen := func(to string) {
 		record.Result = order[max(slices.Index(order, record.Result), slices.Index(order, to))]
@@ -118,9 +120,7 @@ func summarize(results []*result) ScenarioRecord {
 			}
 		}
 	}
-	if len(results) == 0 {
-		record.Reason = notRun
-	} else if record.Result == unreached {
+	if record.Result == unreached {
 		record.Reason = results[0].whyUnreached()
 	}
 	return record
@@ -142,7 +142,7 @@ func (report *Report) finish(named bool) {
 	report.Wall = time.Since(report.Started).Seconds()
 	report.Passed = len(report.Findings) == 0 && len(report.Unfinished) == 0 && len(report.Scenarios) > 0 && !report.Interrupted
 	for _, p := range report.Parts {
-		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.Result != unreached })
+		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.Runs > 0 && s.Result != unreached })
 		if !ran && (named || p.Status == checked) {
 			report.Passed = false
 		}

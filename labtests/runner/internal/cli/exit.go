@@ -1,6 +1,7 @@
 package cli
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -15,6 +16,15 @@ const ExitUsage = 2
 
 // NotCompiling is part of the line that labrun test prints above compiler errors.
 const NotCompiling = " does not compile "
+
+// OrInterrupted returns the signal that ended ctx in place of err. A signal can make any step of a command fail,
+// each with its own error. A verdict stays, because a command can outlive a signal that is meant for a debugger.
+func OrInterrupted(ctx context.Context, err error) error {
+	if err == nil || errors.Is(err, ErrFailed) || ctx.Err() == nil {
+		return err
+	}
+	return context.Cause(ctx)
+}
 
 // Report prints err unless the command has already done so, and returns the exit
 // code. If go ran the tests, that is go's exit code.

@@ -115,7 +115,7 @@ func (r *Report) Document(d Document) *Document {
 	}
 	d.Wall, d.Passes, d.Jobs = r.Wall.Seconds(), r.Job.Count, r.Job.Jobs
 	d.Abandoned, d.Violations = r.Abandoned, r.Violations()
-	d.Passed = !r.Unsuccessful() && r.Abandoned == 0
+	d.Passed = !r.Unsuccessful() && r.Abandoned == 0 && len(r.Runs) > 0
 	d.Machine = MachineRecord{CPUs: r.CPUs, Late: r.Machine.Worst.Seconds()}
 	d.Tests, d.Failures, d.Runs = []TestRecord{}, []FailureRecord{}, []RunRecord{}
 	for _, row := range r.Rows() {

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"io"
+	"runtime"
 	"strings"
 	"time"
 
@@ -126,6 +127,11 @@ type Report struct {
 	Wall      time.Duration
 	Machine   Lateness // over the whole of it
 	CPUs      int
+}
+
+// NotStarted returns the report of a job that was interrupted before its first run.
+func NotStarted(job *Job) *Report {
+	return &Report{Job: job, Abandoned: job.total(), CPUs: runtime.NumCPU()}
 }
 
 // Failed tells how many runs failed.

@@ -88,6 +88,7 @@ func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tre
 		}
 	}
 	o = &own
+	o.documented = new(bool)
 	if err := o.prepare(tree); err != nil {
 		return err
 	}
@@ -100,11 +101,18 @@ func (o *options) runPackage(ctx context.Context, root string, tree *labtree.Tre
 	s.pontoon = root
 	switch {
 	case tree.MapReduce():
-		return s.mapReduce(ctx, root, tree)
+		err = s.mapReduce(ctx, root, tree)
 	case tree.Processes():
-		return s.runServers(ctx, root, tree)
+		err = s.runServers(ctx, root, tree)
+	default:
+		err = s.runTests(ctx, root, tree)
 	}
-	return s.runTests(ctx, root, tree)
+	if ctx.Err() != nil && !*s.documented {
+		if err := s.documentNoRuns(ctx, tree); err != nil {
+			fmt.Fprintln(os.Stderr, "labrun:", err)
+		}
+	}
+	return err
 }
 
 // runTests runs the tests of a package other than MapReduce.

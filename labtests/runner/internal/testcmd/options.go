@@ -31,6 +31,7 @@ type options struct {
 	attached     bool // labrun attach has put Pontoon into the checkout
 	real         bool
 	json, out    string
+	documented   *bool // the document of -json is written; all sessions of a package share it
 	trace        string
 	fields       string
 	given        map[string]bool // flags
@@ -148,22 +149,14 @@ func (o *options) plain() bool {
 // outside of the tree.
 func (o *options) prepare(tree *labtree.Tree) error {
 	if o.json != "" && o.json != "-" {
-		file, err := os.OpenFile(o.json, os.O_CREATE|os.O_WRONLY, 0o666)
-		if err != nil {
-			return fmt.Errorf("-json: %w", err)
-		}
-		if err := file.Close(); err != nil {
+		if err := checkWritable(o.json); err != nil {
 			return fmt.Errorf("-json: %w", err)
 		}
 	}
 	if o.cpuProfile != "" && tree.MapReduce() {
 		return errors.New("-cpuprofile: MapReduce runs in processes of its own, which labrun does not profile")
 	} else if o.cpuProfile != "" {
-		file, err := os.OpenFile(o.cpuProfile, os.O_CREATE|os.O_WRONLY, 0o666) // an earlier profile stays until there is a new one
-		if err == nil {
-			err = file.Close()
-		}
-		if err != nil {
+		if err := checkWritable(o.cpuProfile); err != nil {
 			return fmt.Errorf("-cpuprofile: %w", err)
 		}
 	}
@@ -173,6 +166,18 @@ func (o *options) prepare(tree *labtree.Tree) error {
 	dir, err := outside(tree, "-out", o.out)
 	o.out = dir
 	return err
+}
+
+// checkWritable returns an error if a file cannot be written. It leaves no new file, and does not change an existing one.
+func checkWritable(name string) error {
+	file, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o666)
+	if err == nil {
+		return errors.Join(file.Close(), os.Remove(name))
+	}
+	if file, err = os.OpenFile(name, os.O_CREATE|os.O_WRONLY, 0o666); err != nil { // it may be a link to a new file
+		return err
+	}
+	return file.Close()
 }
 
 // outside makes a directory that a flag names, unless it lies inside the tree,

@@ -14,6 +14,7 @@ import (
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/gopatch"
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/seeds"
 	"pontoon.dev/labrun/internal/virtual"
@@ -114,7 +115,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 	started := time.Now().UTC()
 	report := passes.Do(ctx, job)
 	s.saveFailed(report)
-	if err := s.document(ctx, report, started); err != nil {
+	if err := s.document(ctx, s.overlay.Tree, report, started); err != nil {
 		return err
 	}
 	switch {
@@ -144,14 +145,24 @@ func (s *session) compile(ctx context.Context) (*virtual.Program, error) {
 	return program, s.compileFailed(ctx, err, "package "+s.overlay.Name, s.overlay.Dir, output.String())
 }
 
+// documentNoRuns writes the document of a session that a signal stopped before its first run.
+func (s *session) documentNoRuns(ctx context.Context, tree *labtree.Tree) error {
+	sel := s.sel
+	if sel.Names == nil {
+		sel, _ = tree.Select(s.part, s.run) // after an error the document lists no tests
+	}
+	job := &passes.Job{Tests: sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Seeds: s.seeds}
+	return s.document(ctx, tree, passes.NotStarted(job), time.Now().UTC())
+}
+
 // document writes what -json asks for.
-func (s *session) document(ctx context.Context, report *passes.Report, started time.Time) error {
-	if s.json == "" {
+func (s *session) document(ctx context.Context, tree *labtree.Tree, report *passes.Report, started time.Time) error {
+	if *s.documented = true; s.json == "" {
 		return nil
 	}
 	d := report.Document(passes.Document{
 		Tool: passes.Tool{Name: "labrun", Version: cli.Version(), Go: runtime.Version()},
-		Lab:  passes.Lab{Dir: cmp.Or(s.overlay.Tree.Origin, s.overlay.Tree.Dir), Year: s.overlay.Tree.Year, Package: s.pkg},
+		Lab:  passes.Lab{Dir: cmp.Or(tree.Origin, tree.Dir), Year: tree.Year, Package: s.pkg},
 		Impl: s.impl, Flags: s.args, Started: started, Interrupted: ctx.Err() != nil,
 	})
 	if s.json == "-" {
