@@ -62,6 +62,9 @@ func (c reportCase) run(t *testing.T) {
 	if lines := strings.Count(out, "\n") + 1; code > 1 || code == 1 && lines > 25 {
 		t.Errorf("exit code %d, and %d lines", code, lines)
 	}
+	if n := strings.Count(words, "running experiments"); n > 1 || n == 0 && strings.Contains(out, "Experiment:") {
+		t.Errorf("the experiments were announced %d times", n)
+	}
 	for _, want := range c.want {
 		if pattern, absent := strings.CutPrefix(want, "!"); regexp.MustCompile(pattern).MatchString(strings.Join(strings.Fields(out), " ")) == absent {
 			t.Errorf("want %s", want)

@@ -58,16 +58,17 @@ func newSubject(t *trace.Trace, found []explain.Finding) subject {
 }
 
 // Examine runs experiments on a failed run that is about to be shown, and adds what they prove to its report.
-func (t *Tracer) Examine(run *passes.Run) {
+// It calls announce before each experiment.
+func (t *Tracer) Examine(run *passes.Run, announce func()) {
 	known, explained := t.subjects.Load(run.Base())
-	if !explained || t.experiments == nil || run.Seed == 0 || run.Late || t.examined == maxExamined {
+	if !explained || t.experiments == nil || run.Seed == 0 || run.Late || t.examined == maxExamined || t.ctx.Err() != nil {
 		return
 	}
 	t.examined++
 	s := known.(subject)
-	fact := t.onReference(run, s)
+	fact := t.onReference(run, s, announce)
 	cleared := fact != ""
-	for _, fact := range []string{fact, t.onDelays(run, s)} {
+	for _, fact := range []string{fact, t.onDelays(run, s, announce)} {
 		if fact != "" {
 			run.Experiments = append(run.Experiments, fact)
 		}
@@ -114,12 +115,13 @@ func failsAlike(run, other *passes.Run) bool {
 
 // onReference runs a service's test on Pontoon's Raft. A pass or another failure proves nothing, because that
 // Raft has another timing.
-func (t *Tracer) onReference(run *passes.Run, s subject) string {
+func (t *Tracer) onReference(run *passes.Run, s subject, announce func()) string {
 	// Two wrong results can have the same message and different causes, so a divergence keeps Raft in the report.
 	diverged := slices.ContainsFunc(s.found, func(f explain.Finding) bool { return f.Rule.ID == rules.StateMachineSafety.Rule.ID && !f.Harmless })
 	if t.experiments.Reference == nil || diverged || run.CPU > maxReferenceCPU || strings.Contains(run.Failure.Text, " at raft") {
 		return ""
 	}
+	announce()
 	once, used := t.experiments.Reference(), time.Duration(0)
 	for i := uint64(0); once != nil && i < referenceSeeds && used < experimentCPU && t.ctx.Err() == nil; i++ {
 		// Any fault can make a test wait, so such a failure also needs the same finding about the service.
@@ -135,10 +137,11 @@ func (t *Tracer) onReference(run *passes.Run, s subject) string {
 }
 
 // onDelays looks for the delays without which a failure does not happen.
-func (t *Tracer) onDelays(run *passes.Run, s subject) string {
+func (t *Tracer) onDelays(run *passes.Run, s subject, announce func()) string {
 	if len(s.delays) == 0 || run.CPU > experimentCPU/4 {
 		return ""
 	}
+	announce()
 	// A rule is broken far more often than a test fails.
 	rule, outcome := "", "fail in this way"
 	if len(s.found) > 0 && !s.found[0].Suspicion && !s.found[0].Harmless && !explain.OfService(s.found[0]) {

@@ -20,11 +20,16 @@ func TestWhichFailuresAreTriedOnTheReference(t *testing.T) {
 		"it is tied":           {time.Second, false, false},
 		"the run is expensive": {time.Minute, true, false},
 	} {
-		tr, tried := newTestTracer(t, 10), false
-		tr.experiments = &Experiments{Reference: func() seeds.Once { tried = true; return nil }}
+		tr, announced, tried := newTestTracer(t, 10), false, false
+		tr.experiments = &Experiments{Reference: func() seeds.Once {
+			if tried = true; !announced {
+				t.Errorf("%s: the compilation starts before it is announced", name)
+			}
+			return nil
+		}}
 		found := []explain.Finding{{Rule: rules.StateMachineSafety.Rule, Harmless: c.harmless}}
-		if tr.onReference(&passes.Run{Outcome: virtual.Outcome{CPU: c.cpu}}, subject{found: found}); tried != c.tried {
-			t.Errorf("%s: tried is %v", name, tried)
+		if tr.onReference(&passes.Run{Outcome: virtual.Outcome{CPU: c.cpu}}, subject{found: found}, func() { announced = true }); tried != c.tried || announced != tried {
+			t.Errorf("%s: tried is %v, and announced is %v", name, tried, announced)
 		}
 	}
 }

@@ -133,7 +133,7 @@ func TestManyPasses(t *testing.T) {
 	report := Do(context.Background(), s.Job)
 	text := s.out.String()
 	s.want(t, text,
-		`(?m)^--- FAIL: TestB \(3s virtual, 0.02s wall\), pass 1, the shortest of 3 such failures\nTest \(2B\): b ...\n    config.go:601: one\(101\) failed to reach agreement\n    labrun: and 1 more line \(-v prints them\) in \S+TestB-001.log$`,
+		`(?m)^--- FAIL: TestB \(3s virtual, 0.02s wall\), pass 1, the shortest of 3 such failures\nTest \(2B\): b ...\n    config.go:601: one\(101\) failed to reach agreement\n    labrun: 1 more line of output in \S+TestB-001.log$`,
 		`(?m)^--- FAIL: TestB \(3s virtual, 0.02s wall\), pass 2: config.go:601: one\(102\) failed to reach agreement$`,
 		`(?m)^--- FAIL: TestB \(unfinished, 1.00s wall\), pass 4\npanic: oh\n`,
 		`(?m)^test   runs  passed  failed  virtual p50 s  p99 s  wall p50 s  p99 s  RPCs  bytes$`,

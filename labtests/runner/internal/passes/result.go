@@ -1,9 +1,11 @@
 package passes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
+	"sync"
 	"time"
 
 	"pontoon.dev/labrun/internal/virtual"
@@ -105,8 +107,7 @@ func ofTheLab(output string) string {
 // A cause that was explained before is only named.
 func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 	if v.job.Examine != nil && v.explained[run.Cause] == "" {
-		v.job.Screen.Draw("running experiments on " + run.Test)
-		v.job.Examine(run)
+		v.job.Examine(run, sync.OnceFunc(func() { v.status(run.Test + " failed; running experiments before the report") }))
 		v.job.Keeper.addReport(run)
 	}
 	var rest strings.Builder
@@ -169,10 +170,15 @@ func (r *Run) files(text *strings.Builder, whole bool, omitted int) {
 	if r.Page != "" {
 		fmt.Fprintf(text, "    labrun: timeline %s\n", r.Page)
 	}
-	if r.Log != "" && r.Failure.Folded+omitted > 0 && !whole {
-		fmt.Fprintf(text, "    labrun: and %s (-v prints them) in %s\n", plural(r.Failure.Folded+omitted, "more line"), r.Log)
-	} else if r.Log != "" {
-		fmt.Fprintf(text, "    labrun: full log in %s\n", r.Log)
+	var contents []string // of the log, apart from what is on the screen
+	if r.Report != nil && !whole {
+		contents = append(contents, "full report")
+	}
+	if more := r.Failure.Folded + omitted; more > 0 && !whole {
+		contents = append(contents, plural(more, "more line")+" of output")
+	}
+	if r.Log != "" {
+		fmt.Fprintf(text, "    labrun: %s in %s\n", cmp.Or(strings.Join(contents, " and "), "full log"), r.Log)
 	}
 	if r.Repeat != "" {
 		fmt.Fprintf(text, "    labrun: repeat it with: %s\n", r.Repeat)

@@ -107,3 +107,35 @@ func TestGeneral(t *testing.T) {
 		}
 	}
 }
+
+func TestLogIsNamedWithItsContents(t *testing.T) {
+	report := []string{"Cause: x"}
+	for want, c := range map[string]struct {
+		report  []string
+		omitted int
+	}{
+		"full log": {nil, 0}, "2 more lines of output": {nil, 2}, "full report": {report, 0}, "full report and 1 more line of output": {report, 1},
+	} {
+		var text strings.Builder
+		if (&Run{Log: "x.log", Report: c.report}).files(&text, false, c.omitted); text.String() != "    labrun: "+want+" in x.log\n" {
+			t.Errorf("got %q, want %q", &text, want)
+		}
+	}
+}
+
+func TestExperimentsAreAnnouncedOnce(t *testing.T) {
+	s := newScript(t, func(context.Context, string, int) virtual.Outcome { return failed("    config.go:1: why\n") }, "TestA", "TestB")
+	const want = "labrun: TestA failed; running experiments before the report\n"
+	s.Examine = func(run *Run, announce func()) {
+		if run.Test != "TestA" {
+			return // it has no experiments
+		}
+		if announce(); s.err.String() != want || s.out.Len() > 0 {
+			t.Errorf("at the start of the experiments, standard error has %q, and standard output %q", &s.err, &s.out)
+		}
+		announce()
+	}
+	if Do(t.Context(), s.Job); s.err.String() != want {
+		t.Errorf("standard error has %q", &s.err)
+	}
+}

@@ -47,8 +47,9 @@ type Job struct {
 	Keeper *Keeper
 	// Tracer records runs; nil if they are not recorded.
 	Tracer Tracer
-	// Examine may add to the explanation of a failed run before it is shown. It may be nil.
-	Examine func(run *Run)
+	// Examine may add to the explanation of a failed run before it is shown. It calls announce before
+	// each experiment. It may be nil.
+	Examine func(run *Run, announce func())
 
 	Out    io.Writer // for results
 	Err    io.Writer // for progress

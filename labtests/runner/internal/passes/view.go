@@ -58,6 +58,13 @@ func (v *view) warn(text string) {
 	}
 }
 
+// status shows what labrun is busy with. On a terminal, the next output replaces it.
+func (v *view) status(text string) {
+	if v.job.Screen.Draw(text); v.job.Screen == nil {
+		fmt.Fprintf(v.job.Err, "labrun: %s\n", text)
+	}
+}
+
 // add tells of a run, if it is worth telling.
 func (v *view) add(run *Run) {
 	for _, note := range run.Notes {
