@@ -53,3 +53,14 @@ func TestInstalledGuideHasWorkingLinks(t *testing.T) {
 		t.Errorf("%d pages have %d links", len(pages), links)
 	}
 }
+
+func TestGuideIndexNamesEveryPage(t *testing.T) {
+	dir := filepath.Join(root(t), "docs", "guide")
+	index := read(t, filepath.Join(dir, "index.md"))
+	pages, _ := filepath.Glob(filepath.Join(dir, "*.md")) // the pattern is valid
+	for _, page := range pages {
+		if name := strings.TrimSuffix(filepath.Base(page), ".md"); name != "index" && !strings.Contains(index, "`labrun guide "+name+"`") {
+			t.Errorf("the index does not give the command for %s", name)
+		}
+	}
+}
