@@ -17,8 +17,8 @@ import (
 // On the leader, the commands that are appended have the given order. Commands that are forwarded
 // (see Config.ForwardProposals) have no order, as with concurrent calls.
 //
-// A large batch is proposed in parts of about 4 MiB, one after the other. If a part ends with
-// ErrNotLeader, the remaining commands are not proposed, and get that error too.
+// A large batch is proposed in parts of about 4 MiB, one after the other. If the last command of
+// a part fails with ErrNotLeader, the remaining commands are not proposed, and get that error too.
 func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (results []Result, errs []error) {
 	results = make([]Result, len(commands))
 	for start, end := 0, 0; start < len(commands); start = end {
