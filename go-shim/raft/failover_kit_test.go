@@ -89,7 +89,7 @@ func (c *tcpCluster) settle() (leader uint64) {
 type resettable struct {
 	net.Listener
 	mu    sync.Mutex
-	conns []*net.TCPConn
+	conns []net.Conn
 }
 
 func (r *resettable) Accept() (net.Conn, error) {
@@ -97,7 +97,7 @@ func (r *resettable) Accept() (net.Conn, error) {
 	if err == nil {
 		r.mu.Lock()
 		defer r.mu.Unlock()
-		r.conns = append(r.conns, conn.(*net.TCPConn))
+		r.conns = append(r.conns, conn)
 	}
 	return conn, err
 }
@@ -106,13 +106,13 @@ func (r *resettable) Accept() (net.Conn, error) {
 func (r *resettable) reset(isAbrupt bool, isChosen func() bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	var kept []*net.TCPConn
+	var kept []net.Conn
 	for _, conn := range r.conns {
 		if !isChosen() {
 			kept = append(kept, conn)
 			continue
-		} else if isAbrupt {
-			conn.SetLinger(0)
+		} else if tcp, ok := conn.(*net.TCPConn); ok && isAbrupt {
+			tcp.SetLinger(0)
 		}
 		conn.Close()
 	}

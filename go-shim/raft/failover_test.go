@@ -21,10 +21,10 @@ var resets = flag.Int("resets", 40, "faults in each run of TestHealthyLeaderIsNe
 
 const failoverRoundTrip = 20 * time.Millisecond
 
-func onSimulatedTCP(t *testing.T, size uint64, config raft.Config, f func(c *tcpCluster)) {
+func onSimulatedTCP(t *testing.T, size uint64, config raft.Config, f func(c *resettableCluster)) {
 	synctest.Test(t, func(t *testing.T) {
 		network := simnet.New(func(_, _ string) simnet.Link { return simnet.Link{Delay: failoverRoundTrip / 2} })
-		addresses := map[uint64]string{}
+		addresses, listeners := map[uint64]string{}, map[uint64]*resettable{}
 		for id := uint64(1); id <= size; id++ {
 			addresses[id] = fmt.Sprintf("host%d:7001", id)
 		}
@@ -33,6 +33,8 @@ func onSimulatedTCP(t *testing.T, size uint64, config raft.Config, f func(c *tcp
 			if err != nil {
 				t.Fatal(err)
 			}
+			listeners[id] = &resettable{Listener: listener.Listener}
+			listener.Listener = listeners[id]
 			return listener
 		})
 		defer time.Sleep(time.Minute) // for what the network still carries
@@ -40,7 +42,7 @@ func onSimulatedTCP(t *testing.T, size uint64, config raft.Config, f func(c *tcp
 		for id := range addresses {
 			c.start(id)
 		}
-		f(c)
+		f(&resettableCluster{tcpCluster: c, listeners: listeners})
 	})
 }
 
@@ -71,7 +73,7 @@ func (c *tcpCluster) longestPause() time.Duration {
 // Besides the election, the slowest client needs a hello, the forwarding, and the news of the commit.
 func TestClientsContinueWithinRoundTripsOfALeadersDeath(t *testing.T) {
 	for _, size := range []uint64{3, 5} {
-		onSimulatedTCP(t, size, raft.Config{}, func(c *tcpCluster) {
+		onSimulatedTCP(t, size, raft.Config{}, func(c *resettableCluster) {
 			for range 10 {
 				if pause := c.longestPause(); pause > 9*failoverRoundTrip {
 					c.Errorf("%d servers: the clients waited for %v", size, pause)
@@ -82,7 +84,7 @@ func TestClientsContinueWithinRoundTripsOfALeadersDeath(t *testing.T) {
 }
 
 func TestFailoverWaitsOutTheLease(t *testing.T) {
-	onSimulatedTCP(t, 3, raft.Config{ReadLease: true}, func(c *tcpCluster) {
+	onSimulatedTCP(t, 3, raft.Config{ReadLease: true}, func(c *resettableCluster) {
 		for range 5 {
 			if pause := c.longestPause(); pause < 900*time.Millisecond || pause > time.Second+12*failoverRoundTrip {
 				c.Errorf("the clients waited for %v", pause)
@@ -91,16 +93,17 @@ func TestFailoverWaitsOutTheLease(t *testing.T) {
 	})
 }
 
-// realCluster has three servers on the loopback interface. Their election timeouts are so long that
-// only a report that the leader is down can cause an election.
-type realCluster struct {
+// resettableCluster is a cluster whose connections a test can end.
+type resettableCluster struct {
 	*tcpCluster
 	listeners map[uint64]*resettable
 	proxies   map[uint64]*proxy // empty if the servers connect directly
 }
 
-func onRealTCP(t *testing.T, hasProxies bool, f func(c *realCluster)) {
-	c := &realCluster{listeners: map[uint64]*resettable{}, proxies: map[uint64]*proxy{}}
+// onRealTCP starts three servers on the loopback interface. Their election timeouts are so long that
+// only a report that the leader is down can cause an election.
+func onRealTCP(t *testing.T, hasProxies bool, f func(c *resettableCluster)) {
+	c := &resettableCluster{listeners: map[uint64]*resettable{}, proxies: map[uint64]*proxy{}}
 	addresses, isUsed := map[uint64]string{}, map[uint64]bool{}
 	for id := uint64(1); id <= 3; id++ {
 		c.listeners[id] = listenAt(t, "127.0.0.1:0")
@@ -134,7 +137,7 @@ func onRealTCP(t *testing.T, hasProxies bool, f func(c *realCluster)) {
 }
 
 func TestDeadLeaderIsReplacedOverRealTCP(t *testing.T) {
-	onRealTCP(t, false, func(c *realCluster) {
+	onRealTCP(t, false, func(c *resettableCluster) {
 		for range 5 {
 			old := c.settle()
 			c.kill(old)
@@ -147,34 +150,33 @@ func TestDeadLeaderIsReplacedOverRealTCP(t *testing.T) {
 }
 
 func TestHealthyLeaderIsNeverDeposed(t *testing.T) {
-	t.Run("direct", func(t *testing.T) { checkNeverDeposed(t, false) })
-	t.Run("through proxies", func(t *testing.T) { checkNeverDeposed(t, true) })
+	t.Run("simulated", func(t *testing.T) { onSimulatedTCP(t, 3, raft.Config{}, checkNeverDeposed) })
+	t.Run("direct", func(t *testing.T) { onRealTCP(t, false, checkNeverDeposed) })
+	t.Run("through proxies", func(t *testing.T) { onRealTCP(t, true, checkNeverDeposed) })
 }
 
-func checkNeverDeposed(t *testing.T, hasProxies bool) {
-	onRealTCP(t, hasProxies, func(c *realCluster) {
-		leader := c.nodes[c.settle()]
-		before := leader.State()
-		ctx, cancel := context.WithCancel(context.Background())
-		var writer sync.WaitGroup
-		defer writer.Wait()
-		defer cancel()
-		writer.Go(func() {
-			for tick := time.Tick(2 * time.Millisecond); ctx.Err() == nil; <-tick {
-				_, _, _ = leader.Start(nil) // the term shows whether it stayed the leader
-			}
-		})
-		for round := range *resets {
-			c.disturb(before.ID)
-			if c.settle(); leader.State().Term != before.Term {
-				c.Fatalf("an election followed fault %d", round)
-			}
+func checkNeverDeposed(c *resettableCluster) {
+	leader := c.nodes[c.settle()]
+	before := leader.State()
+	ctx, cancel := context.WithCancel(context.Background())
+	var writer sync.WaitGroup
+	defer writer.Wait()
+	defer cancel()
+	writer.Go(func() {
+		for tick := time.Tick(2 * time.Millisecond); ctx.Err() == nil; <-tick {
+			_, _, _ = leader.Start(nil) // the term shows whether it stayed the leader
 		}
 	})
+	for round := range *resets {
+		c.disturb(before.ID)
+		if c.settle(); leader.State().Term != before.Term {
+			c.Fatalf("an election followed fault %d", round)
+		}
+	}
 }
 
 // disturb resets connections, restarts a follower, or restarts proxies. The leader keeps running.
-func (c *realCluster) disturb(leader uint64) {
+func (c *resettableCluster) disturb(leader uint64) {
 	switch kind := rand.IntN(3 + 2*min(len(c.proxies), 1)); kind {
 	case 0, 1:
 		for _, listener := range c.listeners {
