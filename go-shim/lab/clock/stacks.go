@@ -35,9 +35,12 @@ func parseStacks(dump []byte) []goroutine {
 	return all
 }
 
+// watchdogRoom is not on the heap, which a test may be measuring while the watchdog takes a dump.
+var watchdogRoom [stackRoom]byte
+
+// allGoroutines is called only from outside the bubble, by the goroutine that becomes the watchdog.
 func allGoroutines() []goroutine {
-	room := make([]byte, stackRoom)
-	return parseStacks(room[:runtime.Stack(room, true)])
+	return parseStacks(watchdogRoom[:runtime.Stack(watchdogRoom[:], true)])
 }
 
 func (g goroutine) in(states ...string) bool {

@@ -188,6 +188,36 @@ func slow() { C.slow() }
 	}
 }
 
+// The labs' tests of memory use allow 900 kB. On a busy machine their garbage collection stops the
+// clock for so long that the watchdog looks at all goroutines.
+func TestWatchdogIsNotCountedAsMemoryUse(t *testing.T) {
+	const text = `package raft
+
+import (
+	"runtime"
+	"syscall"
+	"testing"
+)
+
+func TestMeasures(t *testing.T) {
+	var before, after runtime.MemStats
+	runtime.ReadMemStats(&before)
+	for i := 0; i < 120; i++ {
+		syscall.Select(0, nil, nil, nil, &syscall.Timeval{Usec: 10000})
+	}
+	runtime.ReadMemStats(&after)
+	if n := after.TotalAlloc - before.TotalAlloc; n > 200000 {
+		t.Fatalf("%d bytes were allocated", n)
+	}
+}
+`
+	j, out := jobOf(t, text, bubbled, "TestMeasures")
+	j.Still = time.Minute
+	if o := compiled(t, j, out).Once(t.Context(), "TestMeasures"); o.Verdict != Pass {
+		t.Errorf("%s, obstacle %q\n%s", o.Verdict, o.Obstacle, o.Output)
+	}
+}
+
 // The virtual clock must not run ahead of a ticker that runs in real time.
 func TestTickerFromInitIsAnObstacle(t *testing.T) {
 	const text = `package raft
