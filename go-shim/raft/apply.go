@@ -98,6 +98,7 @@ func (n *Node) deliver(batch *core.Apply) {
 		case len(results) > 0:
 			value, results = results[0], results[1:]
 		}
+		n.replica.proposals.delivered.Store(entry.Index)
 		calls.Applied(entry.Index, entry.Term, value, ErrSuperseded)
 		if hasForwarded {
 			forwarded.Applied(entry.Index, entry.Term, !entry.Noop, entry.Data, value)

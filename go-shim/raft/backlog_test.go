@@ -60,6 +60,29 @@ func TestUnappliedBytesAreBounded(t *testing.T) {
 	})
 }
 
+func TestCommandLeavesTheBacklogBeforeProposeReturns(t *testing.T) {
+	withBacklogOfTen(t, func() { time.Sleep(time.Second) }, func(c *rafttest.Cluster, leader *raft.Node) {
+		fill := func() (accepted int) {
+			for ; ; accepted++ {
+				if _, _, err := leader.Start(make([]byte, 68)); err != nil {
+					return accepted
+				}
+			}
+		}
+		// While the FSM applies the first command, the other nine are committed and form its next batch.
+		leader.Start(make([]byte, 68))
+		time.Sleep(50 * time.Millisecond)
+		time.AfterFunc(50*time.Millisecond, func() { fill() })
+		if _, err := leader.Propose(c.Context(), make([]byte, 68)); err != nil {
+			c.Fatal(err)
+		}
+		if accepted := fill(); accepted != 2 {
+			c.Errorf("two commands are applied, but the backlog has room for %d", accepted)
+		}
+		time.Sleep(time.Minute)
+	})
+}
+
 func TestUncommittedBytesAreBoundedAndFreedWhenOverwritten(t *testing.T) {
 	withBacklogOfTen(t, func() {}, func(c *rafttest.Cluster, old *raft.Node) {
 		id := old.State().ID

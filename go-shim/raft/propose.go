@@ -97,8 +97,9 @@ type proposals struct {
 	window     alarm // when the open batching window closes at the latest
 	isDraining bool  // Shutdown has begun
 
-	// These two are also used without the lock.
+	// These three are also used without the lock.
 	calls        pending.Calls // whose entries are in the log
+	delivered    atomic.Uint64 // the last index that the FSM has applied, also in the middle of a batch
 	isWindowOpen atomic.Bool
 }
 
@@ -140,6 +141,15 @@ func (p *proposals) bytes() uint64 {
 	return p.backlog.bytes + uint64(len(p.queue.commands)+len(p.queue.calls)*entryOverhead)
 }
 
+// isFull reports whether the backlog has reached limit. The applier releases the backlog only after
+// a whole batch, but a command whose Propose has returned must not make the caller's next one fail.
+func (p *proposals) isFull(limit uint64) bool {
+	if p.bytes() >= limit {
+		p.backlog.release(p.delivered.Load())
+	}
+	return p.bytes() >= limit
+}
+
 func (p *proposals) rejectQueued(err error) {
 	for _, call := range p.queue.calls {
 		p.calls.Refuse(call, err)
@@ -154,7 +164,7 @@ func (r *replica) admit() error {
 		return r.err
 	case p.isDraining:
 		return r.notLeader()
-	case p.bytes() >= r.backlogBytesMax && r.state.Role == core.Leader:
+	case r.state.Role == core.Leader && p.isFull(r.backlogBytesMax):
 		r.counters.Overloaded++
 		return fmt.Errorf("%w: %d bytes of commands are not applied yet and Config.MaxBacklogBytes is %d: retry later",
 			ErrOverloaded, p.bytes(), r.backlogBytesMax)
