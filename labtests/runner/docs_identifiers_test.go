@@ -105,7 +105,7 @@ func TestDocumentsNameOnlyExistingIdentifiers(t *testing.T) {
 	v := newVocabulary(sourceFiles(t, root))
 	for _, page := range pages(t, root) {
 		for _, name := range v.unknown(read(t, filepath.Join(root, page))) {
-			if page == "docs/etcd.md" && strings.HasPrefix(name, "Test") { // etcd's own tests
+			if page == "go-shim/etcd/README.md" && strings.HasPrefix(name, "Test") { // etcd's own tests
 				continue
 			}
 			t.Errorf("%s: the sources have no %s; if it belongs to another project, add it to foreignNames", page, name)

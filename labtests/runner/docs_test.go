@@ -229,7 +229,8 @@ func read(t *testing.T, file string) string {
 func pages(t *testing.T, root string) []string {
 	t.Helper()
 	all := []string{"README.md", "rust/README.md", "go-shim/README.md", "go-shim/lab/clock/README.md", "labtests/README.md",
-		"go-shim/pontoon-kv/README.md", "rust/core/src/leadership/README.md", "rust/core/src/raft/identity/README.md"}
+		"go-shim/pontoon-kv/README.md", "rust/core/src/leadership/README.md", "rust/core/src/raft/identity/README.md",
+		"go-shim/etcd/README.md", "rust/core/RULES.md"}
 	for _, pattern := range []string{"docs/*.md", "docs/guide/*.md"} {
 		files, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(files) == 0 {

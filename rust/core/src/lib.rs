@@ -63,7 +63,7 @@
 //! | observe a server | [`Raft::status`], [`Raft::peers`], [`Raft::take_events`] |
 //!
 //! "Figure" and "§" refer to *In Search of an Understandable Consensus Algorithm (Extended Version)*, and
-//! "thesis" to Ongaro's dissertation. A rule number such as "rule 22" refers to the list in `docs/rules.md`.
+//! "thesis" to Ongaro's dissertation. A rule number such as "rule 22" refers to the list in `RULES.md`.
 #![forbid(unsafe_code)]
 
 // Read the modules in this order:

@@ -1,4 +1,4 @@
-//! Comments cite rules by number. `docs/rules.md` has them, and names functions that
+//! Comments cite rules by number. `rust/core/RULES.md` has them, and names functions that
 //! exist.
 
 use std::collections::BTreeSet;
@@ -25,7 +25,7 @@ fn sources(folder: &Path, to: &mut Vec<(PathBuf, String)>) {
 
 #[test]
 fn every_place_in_the_list_exists() {
-    let list = fs::read_to_string(root().join("docs/rules.md")).expect("the list");
+    let list = fs::read_to_string(root().join("rust/core/RULES.md")).expect("the list");
     let mut missing = Vec::new();
     for place in list.split('`').skip(1).step_by(2) {
         let Some((file, name)) = place.split_once(':') else {
@@ -45,13 +45,13 @@ fn every_place_in_the_list_exists() {
     }
     assert!(
         missing.is_empty(),
-        "docs/rules.md names what does not exist: {missing:#?}"
+        "rust/core/RULES.md names what does not exist: {missing:#?}"
     );
 }
 
 #[test]
 fn every_rule_that_is_cited_is_in_the_list() {
-    let list = fs::read_to_string(root().join("docs/rules.md")).expect("the list");
+    let list = fs::read_to_string(root().join("rust/core/RULES.md")).expect("the list");
     let number = |line: &str| line.strip_prefix("| ")?.split(' ').next()?.parse::<u32>().ok();
     let listed: Vec<u32> = list.lines().filter_map(number).collect();
     assert_eq!(
@@ -70,7 +70,7 @@ fn every_rule_that_is_cited_is_in_the_list() {
             if let Ok(number) = digits.parse::<u32>() {
                 assert!(
                     listed.contains(&number),
-                    "{path:?} cites rule {number}, which is not in docs/rules.md"
+                    "{path:?} cites rule {number}, which is not in rust/core/RULES.md"
                 );
                 cited.insert(number);
             }

@@ -75,7 +75,7 @@ const markdownHead = `# Mutants: which tests detect which bug
 A mutant is a deliberate bug in the core. The Cargo feature ~mutants~ builds them all, and ~PONTOON_MUTANT=NAME~ selects
 one at run time. ~rust/core/mutants/mutant.rs~ lists them, and ~rust/core/mutants/substitutions.txt~ has their code:
 each row replaces one expression of the sources, and the build fails unless it matches exactly once. The last column
-cites the [rules](rules.md).
+cites the [rules](../rust/core/RULES.md).
 
 "The course's tests" are the bundled rewrites in ~labtests/src/raft~, in virtual time; the original files were not run.
 Some kills depend on chance, so the lab columns vary between runs. The explanations come from reading the code and the
