@@ -130,14 +130,15 @@ test_crash() {
   compare crash
 }
 
-# The first plugin compiles what the others need, too.
+# The first plugin and the first program compile what the others need, too.
 build() { (cd "$1" && go build $3 "$2.go") || exit 1; }
 build ../mrapps wc -buildmode=plugin
+build . mrworker
 builds=()
 for app in indexer mtiming rtiming jobcount early_exit crash nocrash; do
   build ../mrapps $app -buildmode=plugin & builds+=($!)
 done
-for program in mrcoordinator mrworker mrsequential mrtexts; do
+for program in mrcoordinator mrsequential mrtexts; do
   build . $program & builds+=($!)
 done
 for pid in "${builds[@]}"; do wait "$pid" || exit 1; done
