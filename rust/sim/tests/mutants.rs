@@ -4,9 +4,26 @@
 
 use std::ops::Range;
 
+use pontoon_core::mutant::ALL;
 use pontoon_sim::mutants::{hunt, put_back};
 use pontoon_sim::search::{Bounds, search};
 use pontoon_sim::{report, run_seeds};
+
+/// Where the hunt begins for the mutants that few seeds detect. This only saves time: if the
+/// simulator changes, the hunt goes on to later seeds. `make mutants` prints the current ones.
+const FIRST_SEEDS: [(&str, u64); 11] = [
+    ("snapshots-first-entry", 423),
+    ("discard-matching-log", 385),
+    ("tells-too-late", 317),
+    ("rejected-with-leader", 207),
+    ("compact-under-transfer", 137),
+    ("lease-from-answer", 112),
+    ("finalizes-during-change", 99),
+    ("stands-unapplied", 94),
+    ("unlimited-copies", 92),
+    ("ignores-reordering", 92),
+    ("change-never-ends", 72),
+];
 
 #[test]
 fn bugs_are_noticed_and_boiled_down() {
@@ -105,7 +122,10 @@ fn bugs_are_noticed_and_boiled_down() {
         let (violation, lines) = found.violation.unwrap_or_else(|| panic!("the search misses {name}"));
         assert!(lines.len() < 30, "{name}: {violation}\n{lines:#?}");
     }
-    assert_eq!(hunt(None, &(0..2000), 2), [""; 0], "these survive every seed");
+    for &(name, _) in ALL {
+        let first = FIRST_SEEDS.iter().find(|row| row.0 == name).map_or(0, |row| row.1);
+        assert_eq!(hunt(Some(name), &(first..2000), 2), [""; 0], "it survives every seed");
+    }
     put_back("no-such-bug").expect_err("there is none");
 }
 
