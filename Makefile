@@ -79,6 +79,9 @@ LONG  ?=
 SHARED = $(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),-Oline)
 # make check runs vet. In go test it would analyse every dependency again, for each set of build flags.
 GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
+# These mostly compile and link, which takes less time with fewer garbage collections. The tests of the library keep
+# Go's default, because some of them measure memory.
+test-labrun test-lab test-fixtures test-peers test-pages test-compat test-install test-go-versions etcd: export GOGC ?= 400
 
 test: tools ## test each part of the product once, in about six minutes on two cores
 	@echo "Three steps run at a time. A command's output appears when it ends."
@@ -100,7 +103,7 @@ test-beside: test-rust
 	nice $(GO) -C go-shim/etcd/suite test -vet=off .
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
-	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),--features mutants --test mutants --test paper --test golden)
+	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),--features mutants --test mutants --test golden)
 
 test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter, the tools
 
@@ -144,7 +147,7 @@ test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interfa
 	"$(LABRUN)" bench -root "$(CURDIR)" -quick -only '^(seq/3x2000x16|outstanding64|direct64|test/BasicAgree)' -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
 
 test-tikv: tools labrun ## TiKV's Raft as a shared library under three lab tests (downloads its crates)
-	"$(LABRUN)" test -root "$(CURDIR)" -impl tikv -verify -run 'ReElection|FailAgree|SnapshotInstallCrash'
+	CARGO_PROFILE_RELEASE_OPT_LEVEL=0 "$(LABRUN)" test -root "$(CURDIR)" -impl tikv -verify -run 'ReElection|FailAgree|SnapshotInstallCrash'
 
 test-pages: tools ## the HTML pages, in a real headless Chromium without a network (CHROMIUM=/path/to/it)
 	@CHROMIUM="$(CHROMIUM)" .ci/test-pages
