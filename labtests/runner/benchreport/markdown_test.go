@@ -63,6 +63,15 @@ func TestBenchfmtHasEveryPassedRun(t *testing.T) {
 	}
 }
 
+func TestStandingsDoNotCountTheSumOfRows(t *testing.T) {
+	runs := []Run{{Values: map[string]float64{Throughput.Key: 2}}, {Implementation: 1, Values: map[string]float64{Throughput.Key: 1}}}
+	rows := []Row{NewRow("a", 2, runs), NewRow("b", 2, runs), NewRow("sum of the tests that passed on all", 2, Sum([][]Run{runs, runs}))}
+	d := &Document{Sections: []Section{{ID: "s", Figures: []Figure{Throughput}, Rows: rows}}}
+	if got, want := d.Standings(), []Standing{{Section: "s", Figure: Throughput.Name, Won: 2}}; !reflect.DeepEqual(got, want) {
+		t.Errorf("got %+v, want %+v", got, want)
+	}
+}
+
 func TestStandingsSkipMetricsThatARowLacks(t *testing.T) {
 	runs := []Run{{Values: map[string]float64{Throughput.Key: 2}}, {Implementation: 1, Values: map[string]float64{Throughput.Key: 1}}}
 	d := &Document{Sections: []Section{{ID: "s", Figures: []Figure{Throughput, PeakMemory}, Rows: []Row{NewRow("r", 2, runs)}}}}

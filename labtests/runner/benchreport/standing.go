@@ -20,6 +20,9 @@ const (
 	far  = 1.1   // what a figure may be worse by without being counted in Standing.Far
 )
 
+// sumPrefix begins the name of a row that adds up other rows, and so is no result of its own.
+const sumPrefix = "sum of "
+
 // Standings has one for each figure in which the first implementation can be
 // compared with another one.
 func (d *Document) Standings() []Standing {
@@ -31,7 +34,9 @@ func (d *Document) Standings() []Standing {
 		for _, f := range s.Figures {
 			st := Standing{Section: s.ID, Figure: f.Name}
 			for _, r := range s.Rows {
-				st.add(r, f)
+				if !strings.HasPrefix(r.Name, sumPrefix) {
+					st.add(r, f)
+				}
 			}
 			if st.Won+st.Even+len(st.Lost) > 0 {
 				all = append(all, st)
