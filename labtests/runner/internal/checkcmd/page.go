@@ -24,7 +24,7 @@ const mostEvents = 150_000
 // page. Tracing only these runs keeps the others cheap.
 func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes.Keeper) {
 	b, seeds := &batch{runner: r, keeper: keeper}, map[string][]uint64{}
-	r.done, r.total = 0, 0
+	r.done, r.total, r.unit = 0, 0, "replays of findings"
 	for _, f := range findings {
 		if seeds[f.Scenario] == nil {
 			b.scenarios = append(b.scenarios, f.shown.scenario)

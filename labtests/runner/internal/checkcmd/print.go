@@ -135,7 +135,7 @@ func (report *Report) printUnreached(w io.Writer) {
 	if reasons == nil {
 		return
 	}
-	fmt.Fprintln(w, "These scenarios were not reached, so they say nothing about their rules:")
+	fmt.Fprintln(w, "These scenarios did not reach the state that they test, so they say nothing about their rules:")
 	for _, reason := range reasons {
 		wrap(w, "  - ", reason+": "+some(names[reason]))
 	}

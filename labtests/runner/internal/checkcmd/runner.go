@@ -33,7 +33,8 @@ type runner struct {
 
 	mu          sync.Mutex // guards the rest, and the results of a batch or a series
 	warned      []string
-	done, total int       // runs
+	done, total int
+	unit        string    // what they count
 	shown       time.Time // when the progress was last printed without a screen
 	costly      []string  // the scenarios that exceeded the limit of CPU time; they do not run again
 	exceeded    bool      // some run has, including the probes
@@ -62,7 +63,7 @@ func (r *runner) run(ctx context.Context, scenarios []*conformance.Scenario) []*
 // runSeeds first tries the runs in series, which is several times cheaper. Every run that does
 // not pass there is repeated in its own process, and only that result counts.
 func (r *runner) runSeeds(ctx context.Context, scenarios []*conformance.Scenario, first uint64, count int) []*result {
-	r.done, r.total = 0, len(scenarios)*count
+	r.done, r.total, r.unit = 0, len(scenarios)*count, "runs"
 	// The first seed is finished first, so that an interrupted check has its findings.
 	passing, results := r.runRange(ctx, scenarios, scenarios, first, 1)
 	_, more := r.runRange(ctx, scenarios, passing, first+1, count-1) // the others would probably run twice with each seed
@@ -111,7 +112,7 @@ func (r *runner) progress(runs int, notes []string) {
 		}
 	}
 	r.done += runs
-	text := fmt.Sprintf("%d of %d runs done", r.done, r.total)
+	text := fmt.Sprintf("%d of %d %s done", r.done, r.total, r.unit)
 	if r.screen.Draw(text); r.screen == nil && time.Since(r.shown) >= progressEvery {
 		r.shown = time.Now()
 		fmt.Fprintln(os.Stderr, "labrun:", text)
