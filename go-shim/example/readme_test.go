@@ -94,7 +94,7 @@ func runDocumentedServer(t *testing.T, dir, certificates, address string, isInit
 	if isInitCommand { // once, on one server; the others join by themselves
 		check(server.Init(ctx))
 	}
-	result, err := server.Propose(ctx, []byte("x = 1")) // on any server; returns fsm.Apply's result
+	result, err := server.Propose(ctx, []byte("x = 1")) // on any server; result.Value is what fsm.Apply returned
 
 	check(err)
 	if result.Value != "x = 1" {
