@@ -134,7 +134,9 @@ type Config struct {
 	// MaxBacklogBytes limits the total size of the commands that this server has accepted as leader
 	// and not yet applied. Each command counts as its length plus 32 bytes. While the total is at
 	// or above the limit, Propose and Start return ErrOverloaded. The last command that is accepted
-	// may take the total above the limit.
+	// may take the total above the limit. Commands that were appended together count until the last
+	// of them is applied. A forwarded command counts until the leader has applied it, even if its
+	// Propose has already returned on a follower.
 	//
 	// The default is 256 MiB. With ProfileLab there is no limit, and the field must be 0.
 	MaxBacklogBytes uint64

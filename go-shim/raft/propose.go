@@ -141,8 +141,9 @@ func (p *proposals) bytes() uint64 {
 	return p.backlog.bytes + uint64(len(p.queue.commands)+len(p.queue.calls)*entryOverhead)
 }
 
-// isFull reports whether the backlog has reached limit. The applier releases the backlog only after
-// a whole batch, but a command whose Propose has returned must not make the caller's next one fail.
+// isFull reports whether the backlog has reached limit. The applier completes calls in the middle of
+// a batch, and releases the backlog only after it. Without the release here, the leader's only
+// client could be rejected because of commands whose Propose has returned.
 func (p *proposals) isFull(limit uint64) bool {
 	if p.bytes() >= limit {
 		p.backlog.release(p.delivered.Load())
