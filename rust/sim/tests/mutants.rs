@@ -9,8 +9,8 @@ use pontoon_sim::mutants::{hunt, put_back};
 use pontoon_sim::search::{Bounds, search};
 use pontoon_sim::{report, run_seeds};
 
-/// Where the hunt begins for the mutants that few seeds detect. This only saves time: if the
-/// simulator changes, the hunt goes on to later seeds. `make mutants` prints the current ones.
+/// Where the hunt begins for the mutants that few seeds detect. This only saves time, because the
+/// other seeds are tried next. `pontoon-sim --mutants` prints the current ones.
 const FIRST_SEEDS: [(&str, u64); 11] = [
     ("snapshots-first-entry", 423),
     ("discard-matching-log", 385),
@@ -124,7 +124,8 @@ fn bugs_are_noticed_and_boiled_down() {
     }
     for &(name, _) in ALL {
         let first = FIRST_SEEDS.iter().find(|row| row.0 == name).map_or(0, |row| row.1);
-        assert_eq!(hunt(Some(name), &(first..2000), 2), [""; 0], "it survives every seed");
+        let detects = |seeds| hunt(Some(name), &seeds, 2).is_empty();
+        assert!(detects(first..2000) || detects(0..first), "{name} survives every seed");
     }
     put_back("no-such-bug").expect_err("there is none");
 }
