@@ -80,8 +80,8 @@ SHARED = $(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)
 # make check runs vet. In go test it would analyse every dependency again, for each set of build flags.
 GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
 # These mostly compile and link, which takes less time with fewer garbage collections. The tests of the library keep
-# Go's default, because some of them measure memory.
-test-labrun test-lab test-fixtures test-peers test-pages test-compat test-install test-go-versions etcd: export GOGC ?= 400
+# Go's default, because some of them measure memory, and so do the benchmarks.
+test-labrun test-lab test-fixtures test-pages test-compat test-install test-go-versions etcd: export GOGC ?= 400
 
 test: tools ## test each part of the product once, in about six minutes on two cores
 	@echo "Three steps run at a time. A command's output appears when it ends."
