@@ -230,7 +230,7 @@ fuzz: tools ## fuzz the C ABI and every decoder, by coverage: about a minute, or
 	@CARGO="$(CARGO)" EXECS="$(EXECS)" ASAN="$(ASAN)" rust/fuzz/fuzz.sh
 
 sanitize: tools ## ThreadSanitizer over the C programs with threads, and AddressSanitizer over the fuzzer's corpus
-	@CARGO="$(CARGO)" rust/fuzz/sanitize.sh
+	@CARGO="$(CARGO)" EXECS="$(EXECS)" rust/fuzz/sanitize.sh
 
 mutants: tools labrun test-mutants-go ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes
 	@"$(LABRUN)" mutants -root "$(CURDIR)" -ranges $(or $(REPEATS),1) -passes $(or $(REPEATS),1)
