@@ -107,6 +107,8 @@ test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers
 
 test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter, the tools
 
+# The packages that pass Go memory to C, themselves or through internal/core.
+CALLERS_OF_C = ./internal/core ./internal/observer ./internal/pluginabi ./lab ./raft ./storage ./transport
 test-shim: shimlib
 ifeq ($(LONG),)
 	$(GO) -C go-shim $(GOTEST) ./...
@@ -116,12 +118,12 @@ ifeq ($(LONG),)
 	nice $(GO) -C go-shim/example/bolt $(GOTEST) .
 	nice $(GO) -C go-shim/etcd $(GOTEST) .
 else
-	nice $(GO) -C go-shim $(GOTEST) -race ./...
+	PONTOON_STATE_MIB=32 nice $(GO) -C go-shim $(GOTEST) -race ./...
 	nice $(GO) -C go-shim/operatorsearch $(GOTEST) ./finite ./peers -run NoViolation -seeds 150
 	nice $(GO) -C go-shim/etcd $(GOTEST) -race .
 	nice $(GO) -C go-shim/etcd $(GOTEST) -race -modfile=raft37.mod -tags=raft37 .
 	nice $(GO) -C go-shim/etcd $(GOTEST) ./cmd/...
-	GOEXPERIMENT=cgocheck2 nice $(GO) -C go-shim $(GOTEST) -exec 'env GOGC=1' ./...
+	PONTOON_STATE_MIB=32 GOEXPERIMENT=cgocheck2 nice $(GO) -C go-shim $(GOTEST) -exec 'env GOGC=1' $(CALLERS_OF_C)
 	nice $(GO) -C labtests/bench $(GOTEST) .
 endif
 
