@@ -92,6 +92,10 @@ func (d durableReplica[F]) Sync(index uint64) error {
 	err := d.durable.Sync(index)
 	if err == nil {
 		d.dir.synced, d.dir.isRestoring = index, false
+		// The node checks this too, but its error is lost if a simulated crash comes first.
+		if durable, err := d.durable.DurableIndex(); err == nil && durable != index {
+			d.history.fail(fmt.Errorf("server %d: Sync(%d): DurableIndex then returned %d", d.id, index, durable))
+		}
 	}
 	return err
 }

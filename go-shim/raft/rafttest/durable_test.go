@@ -126,3 +126,11 @@ func TestCheckFindsFaultsOfADurableFSM(t *testing.T) {
 		})
 	}
 }
+
+// With this seed, a server crashes directly after the faulty Sync, before Check has seen its node stop.
+func TestCheckNamesAFaultySyncThatACrashFollows(t *testing.T) {
+	err := check(t, filedSpec("Sync ignores its index", &uses{}), 2275555762)
+	if err == nil || !regexp.MustCompile(`Sync\(\d+\): DurableIndex then returned`).MatchString(err.Error()) {
+		t.Errorf("got %v, want the Sync that did not advance DurableIndex", err)
+	}
+}
