@@ -83,7 +83,7 @@ GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$
 # Go's default, because some of them measure memory, and so do the benchmarks.
 test-labrun test-lab test-fixtures test-pages test-compat test-install test-go-versions etcd: export GOGC ?= 400
 
-test: tools ## test each part of the product once, in about six minutes on two cores
+test: tools ## test each part of the product once; the first run takes about 13 minutes on two cores
 	@echo "Three steps run at a time. A command's output appears when it ends."
 	@$(SHARED) LONG= test-rust test-go test-lab
 
