@@ -233,8 +233,8 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 	if withChecksum {
 		replies <- frame{body: encodePort(conn.RemoteAddr())} // also makes the peer require a checksum of the first real reply
 	}
-	source := &requestReader{conn: conn, slot: slot, replies: replies}
-	r := newFrameReader(source, withChecksum)
+	t.start(func() { sendReceipts(slot, room, stop, replies) })
+	r := newFrameReader(requestReader{conn, slot}, withChecksum)
 	turns := map[uint64]chan struct{}{} // of each group's latest request
 	defer func() {                      // a dead leader's last request must not follow the report that it is down
 		for _, turn := range turns {
@@ -247,7 +247,6 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 			t.logCorrupt(conn, err)
 			return
 		}
-		source.since = time.Time{}
 		select {
 		case room <- struct{}{}:
 		case <-broken:

@@ -33,7 +33,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 
 // frame is a request or its reply on a connection.
 type frame struct {
-	number uint64 // the request ID; 0 in a reply that only shows that the server is receiving
+	number uint64 // the request ID; 0 in a reply that only shows that the server is alive
 	group  uint64
 	failed bool // the reply of a server that could not handle the request
 	body   []byte

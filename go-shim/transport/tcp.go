@@ -79,7 +79,8 @@ type Peer interface {
 // requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots have
 // connections of their own.
 //
-// If replies are outstanding on a connection and nothing arrives for 10 seconds, it is closed.
+// If replies are outstanding on a connection and nothing arrives for 10 seconds, it is closed. A server
+// that is receiving or handling a request says so every second, so a request may take any time.
 //
 // If every connection with a server has ended and its address rejects a new one, the transport calls
 // raft.Node.ReportDown, so that a dead leader is replaced without an election timeout. It never does so for

@@ -76,3 +76,16 @@ func TestSlowLinkDeliversALongRequest(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowHandlerKeepsItsConnection(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		l := &link{}
+		one := linkedPair(t, l, func(request []byte) ([]byte, error) {
+			time.Sleep(10 * time.Minute)
+			return request, nil
+		})
+		if got := <-sendTo2(one, []byte("x")); got.err != nil || l.dials.Load() != 1 {
+			t.Errorf("%v, %d connections", got.err, l.dials.Load())
+		}
+	})
+}

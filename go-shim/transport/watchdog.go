@@ -56,31 +56,38 @@ func (r replyReader) Read(b []byte) (int, error) {
 	}
 }
 
-// receiptInterval is how often a server confirms that a long request is still arriving.
+// receiptInterval is how often a server confirms that it is receiving or handling a request.
 const receiptInterval = time.Second
 
-// requestReader reads an accepted connection. While one request takes long to arrive, it sends
-// empty replies: the sender's socket buffer may have taken the whole request long before.
+// sendReceipts sends empty replies while requests arrive or are being handled, until stop is closed. A
+// slow link or disk then does not look like a silent server.
+func sendReceipts(slot *connSlot, handling, stop <-chan struct{}, replies chan<- frame) {
+	ticker := time.NewTicker(receiptInterval)
+	defer ticker.Stop()
+	for {
+		select {
+		case <-stop:
+			return
+		case now := <-ticker.C:
+			if len(replies) == 0 && (len(handling) > 0 || now.UnixNano()-slot.used.Load() < int64(receiptInterval)) {
+				select {
+				case replies <- frame{}:
+				case <-stop:
+				}
+			}
+		}
+	}
+}
+
+// requestReader reads an accepted connection, and notes when bytes arrive.
 type requestReader struct {
-	conn    net.Conn
-	slot    *connSlot
-	replies chan<- frame
-	since   time.Time // of the request's first read or the latest receipt; zero between requests
+	conn net.Conn
+	slot *connSlot
 }
 
 // Read implements io.Reader.
-func (r *requestReader) Read(b []byte) (int, error) {
+func (r requestReader) Read(b []byte) (int, error) {
 	n, err := r.conn.Read(b)
-	now := time.Now()
-	r.slot.used.Store(now.UnixNano())
-	if r.since.IsZero() {
-		r.since = now
-	} else if now.Sub(r.since) >= receiptInterval {
-		r.since = now
-		select {
-		case r.replies <- frame{}:
-		default: // the queued replies serve the same purpose
-		}
-	}
+	r.slot.used.Store(time.Now().UnixNano())
 	return n, err
 }
