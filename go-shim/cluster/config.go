@@ -90,10 +90,10 @@ type timeouts struct {
 	round   time.Duration // between two rounds of the membership goroutine
 	silence time.Duration // after which a member counts as not running
 	reply   time.Duration // for a status request
-	change  time.Duration // for the leader's work on one request; below the transport's limit of 10 s
+	absence time.Duration // after which the server stops waiting for another that makes no contact
 }
 
 func newTimeouts(config *raft.Config) timeouts {
 	least, most := cmp.Or(config.ElectionTimeoutMin, time.Second), cmp.Or(config.ElectionTimeoutMax, 2*time.Second)
-	return timeouts{round: least / 2, silence: least, reply: most, change: min(3*most, 8*time.Second)}
+	return timeouts{round: least / 2, silence: least, reply: most, absence: min(3*most, 8*time.Second)}
 }

@@ -65,7 +65,7 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	isMissing := func(peer status) bool {
 		return peer.err == nil && !slices.ContainsFunc(s.membersAt(peer.Address), func(m raft.Member) bool { return !m.Learner })
 	}
-	for end := time.Now().Add(s.timeouts.change); slices.ContainsFunc(peers, isMissing) && time.Now().Before(end); {
+	for end := time.Now().Add(s.timeouts.absence); slices.ContainsFunc(peers, isMissing) && time.Now().Before(end); {
 		if s.pause(ctx, s.timeouts.round/10) != nil {
 			break
 		}

@@ -15,6 +15,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -29,9 +30,13 @@ import (
 type list struct {
 	mu       sync.Mutex
 	commands []string
+	delay    atomic.Int64 // a command that is a time is applied this many nanoseconds after that time
 }
 
 func (l *list) Apply(entry raft.Entry) any {
+	if proposed, err := time.Parse(time.RFC3339Nano, string(entry.Command)); err == nil {
+		time.Sleep(time.Until(proposed.Add(time.Duration(l.delay.Load()))))
+	}
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.commands = append(l.commands, string(entry.Command))

@@ -1,10 +1,11 @@
 package cluster
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"slices"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 )
@@ -24,30 +25,77 @@ func (s *Server) Remove(ctx context.Context, address string) error {
 		if own.Leader == "" {
 			return &raft.NotLeaderError{}
 		}
-		if err := s.callLeader(ctx, own.Leader, request{Remove: m.ID, Cluster: own.Cluster}); err != nil {
+		err := errInProgress
+		for errors.Is(err, errInProgress) {
+			err = s.callLeader(ctx, own.Leader, request{Remove: m.ID, Cluster: own.Cluster})
+		}
+		if err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// change is the leader's side of a join or a removal.
-func (s *Server) change(ctx context.Context, req request) (err error) {
-	if req.Join != 0 {
-		// The caller may be this server's own membership goroutine, and a leader that is removed never ends a Read.
-		var cancel context.CancelFunc
-		ctx, cancel = context.WithTimeout(ctx, s.timeouts.change)
-		defer cancel()
-		defer func() {
-			if errors.Is(err, raft.ErrNotLeader) || errors.Is(err, context.DeadlineExceeded) {
-				err = fmt.Errorf("%w. If that lasts, check the members' health and the network between them", err)
-			} else if errors.Is(err, raft.ErrAddress) { // admit has just reached the server, so its Raft node is what is silent
-				err = fmt.Errorf("%w. If that lasts, check this server's disk and its network connection to the leader", err)
-			}
-		}()
+// task is a join or a removal on the leader. It has no deadline, but ends when its request is not repeated.
+type task struct {
+	result chan error
+	end    func()
+	expiry *time.Timer // calls end
+}
+
+var errInProgress = errors.New("the leader waits until the members have caught up, and until a member that is being replaced " +
+	"is silent: if that lasts, check the members' health, their disks and the network between them")
+
+// taskFor returns the task for a request, and starts it unless it exists.
+func (s *Server) taskFor(req request) *task {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	t, limit := s.tasks[req], s.timeouts.reply+s.timeouts.absence
+	if t != nil && t.expiry.Stop() {
+		t.expiry.Reset(limit)
+		return t
 	}
+	ctx, cancel := context.WithCancel(s.ctx)
+	t = &task{result: make(chan error, 1)}
+	t.end = func() {
+		cancel()
+		s.mu.Lock()
+		defer s.mu.Unlock()
+		if s.tasks[req] == t {
+			delete(s.tasks, req)
+		}
+	}
+	t.expiry, s.tasks[req] = time.AfterFunc(limit, t.end), t
+	go func() { t.result <- s.change(ctx, req) }()
+	return t
+}
+
+// awaitChange waits briefly for the result of a join or a removal.
+func (s *Server) awaitChange(ctx context.Context, req request) error {
+	t := s.taskFor(req)
+	select {
+	case err := <-t.result:
+		t.end()
+		return err
+	case <-ctx.Done():
+		t.end()
+		return ctx.Err()
+	case <-time.After(s.timeouts.reply):
+		return cmp.Or(s.checkLeader(), errInProgress) // a leader that is removed never ends a Read
+	}
+}
+
+func (s *Server) checkLeader() error {
 	if s.State().Role != raft.Leader {
-		return fmt.Errorf("%w: %s", raft.ErrNotLeader, s.config.Address)
+		return fmt.Errorf("%w: %s. If that lasts, check the members' health and the network between them", raft.ErrNotLeader, s.config.Address)
+	}
+	return nil
+}
+
+// change is the leader's side of a join or a removal.
+func (s *Server) change(ctx context.Context, req request) error {
+	if err := s.checkLeader(); err != nil {
+		return err
 	}
 	if err := s.Read(ctx); err != nil { // the members are then current
 		return err
@@ -58,7 +106,11 @@ func (s *Server) change(ctx context.Context, req request) (err error) {
 	if req.Remove != 0 {
 		return s.RemoveServer(ctx, req.Remove)
 	}
-	return s.admit(ctx, raft.Member{ID: req.Join, Address: req.MemberAddress})
+	err := s.admit(ctx, raft.Member{ID: req.Join, Address: req.MemberAddress})
+	if errors.Is(err, raft.ErrAddress) { // admit has just reached the server, so its Raft node is what is silent
+		return fmt.Errorf("%w. If that lasts, check this server's disk and its network connection to the leader", err)
+	}
+	return err
 }
 
 // admit makes m a voter and the only member at its address. Each step is a membership change of one
@@ -102,16 +154,19 @@ func (s *Server) admit(ctx context.Context, m raft.Member) error {
 // caught up and the member is silent, so the old directory can still return until then.
 func (s *Server) displace(ctx context.Context, old, successor uint64) error {
 	for committed := s.State().CommitIndex; ; {
-		peers := s.Stats().Peers
-		isReady := successor == s.nodeConfig.ID || slices.ContainsFunc(peers, func(p raft.Peer) bool {
-			return p.ID == successor && p.MatchIndex >= committed && p.Silence < s.timeouts.round
-		})
-		isGone := slices.ContainsFunc(peers, func(p raft.Peer) bool { return p.ID == old && p.Silence >= s.timeouts.silence })
-		if isReady && isGone {
-			break
+		peers := map[uint64]raft.Peer{}
+		for _, p := range s.Stats().Peers {
+			peers[p.ID] = p
 		}
-		if s.pause(ctx, s.timeouts.round/10) != nil {
-			return errors.New("this server replaces the previous member at its address when it has caught up and that member is silent: wait")
+		next, hasNext := peers[successor]
+		previous, hasPrevious := peers[old]
+		isOwn := successor == s.nodeConfig.ID
+		if !hasPrevious || !hasNext && !isOwn {
+			return errors.New("the leader or the members have changed: wait")
+		} else if previous.Silence >= s.timeouts.silence && (isOwn || next.MatchIndex >= committed && next.Silence < s.timeouts.round) {
+			break
+		} else if err := s.pause(ctx, s.timeouts.round/10); err != nil {
+			return err
 		}
 	}
 	if s.IsDemoted(old) && successor != s.nodeConfig.ID {

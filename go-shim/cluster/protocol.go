@@ -56,7 +56,7 @@ type status struct {
 }
 
 // causes are the errors that keep their identity in a status. The order is part of the protocol.
-var causes = []error{raft.ErrNotLeader, raft.ErrMembers, raft.ErrNoMajority, hook.ErrRemovedID}
+var causes = []error{raft.ErrNotLeader, raft.ErrMembers, raft.ErrNoMajority, hook.ErrRemovedID, errInProgress}
 
 // leaderError is a status with a Failure.
 type leaderError status
@@ -102,7 +102,7 @@ func describe(statuses []status) string {
 func (s *Server) call(ctx context.Context, address string, req request) status {
 	limit := s.timeouts.reply
 	if req.Join != 0 || req.Remove != 0 {
-		limit += s.timeouts.change
+		limit += s.timeouts.absence // a leader of 0.1.3 takes that long
 	}
 	ctx, cancel := context.WithTimeoutCause(ctx, limit, errors.New("timeout"))
 	defer cancel()
@@ -144,7 +144,7 @@ func (s *Server) callAll(ctx context.Context, addresses []string, req request) [
 // callLeader asks the leader at an address for a join or a removal.
 func (s *Server) callLeader(ctx context.Context, address string, req request) error {
 	if address == s.config.Address {
-		return s.change(ctx, req)
+		return s.awaitChange(ctx, req)
 	}
 	return s.call(ctx, address, req).failure()
 }
@@ -174,9 +174,7 @@ func (h handler) Handle(encoded []byte) ([]byte, error) {
 		s.call(s.ctx, req.From, request{})
 	}
 	if req.Join != 0 || req.Remove != 0 {
-		ctx, cancel := context.WithTimeout(s.ctx, s.timeouts.change)
-		defer cancel()
-		if err := s.change(ctx, req); err != nil {
+		if err := s.awaitChange(s.ctx, req); err != nil {
 			st.Failure = err.Error()
 			for i, cause := range causes {
 				if errors.Is(err, cause) {

@@ -56,7 +56,8 @@ type Server struct {
 	mu             sync.Mutex
 	isInitializing bool
 	inviters       []string // servers that have invited this one while it was empty
-	finding        error    // what the latest round of the membership goroutine has found wrong
+	tasks          map[request]*task
+	finding        error // what the latest round of the membership goroutine has found wrong
 }
 
 // Open starts a server, and returns without waiting for a cluster. The server takes snapshots by
@@ -74,7 +75,7 @@ func Open(config Config, fsm raft.Saver) (*Server, error) {
 		return nil, err
 	}
 	config.Peers, nodeConfig.ID, options.ID = slices.Clone(config.Peers), info.ID, info.ID
-	s := &Server{config: config, nodeConfig: nodeConfig, timeouts: newTimeouts(&nodeConfig), closed: make(chan struct{})}
+	s := &Server{config: config, nodeConfig: nodeConfig, timeouts: newTimeouts(&nodeConfig), closed: make(chan struct{}), tasks: map[request]*task{}}
 	s.trustsOwnRequest = info.IsEmpty || info.IsOnlyVoter
 	if s.tcp, err = transport.Listen(options); err != nil {
 		return nil, err
@@ -99,7 +100,7 @@ func (s *Server) checkOwnAddress(isOnlyVoter bool) error {
 			return fmt.Errorf("%w: another process already replies at %s: stop it, or give this server an address of its own", ErrWrongAddress, other.Address)
 		case !isOnlyVoter || s.network.isOpen.Load():
 			return nil
-		case time.Since(began) >= s.timeouts.change:
+		case time.Since(began) >= s.timeouts.absence:
 			return fmt.Errorf("%w: %w: %v: check that the address leads to this machine. To use a copy at another address, recover it first", ErrWrongAddress, errUnreached, other)
 		}
 	}
