@@ -11,9 +11,7 @@ import (
 )
 
 const (
-	// snapshotTimeout is how long RAFT SNAPSHOT and RAFT BACKUP wait for their snapshot.
-	snapshotTimeout = time.Hour
-	// backupSilence is how long either side of a backup waits for the other.
+	// backupSilence is how long the client of a backup waits for a silent server.
 	backupSilence = time.Minute
 	// backupHeartbeat is the interval of the empty chunks that show the client that the server is alive.
 	backupHeartbeat = time.Second
@@ -21,9 +19,7 @@ const (
 
 // takeSnapshot is RAFT SNAPSHOT. It replies with the snapshot's last index.
 func (s *server) takeSnapshot() reply {
-	ctx, cancel := context.WithTimeout(context.Background(), snapshotTimeout)
-	defer cancel()
-	index, err := s.node.TakeSnapshot(ctx)
+	index, err := s.node.TakeSnapshot(context.Background())
 	if err != nil {
 		return failure("ERR %v", err)
 	}
@@ -50,8 +46,7 @@ func (s *server) sendBackup(conn *connection) error {
 	}()
 	heartbeat := time.NewTicker(backupHeartbeat)
 	defer heartbeat.Stop()
-	began := time.Now()
-	for hasBegun, healthy := false, began; ; {
+	for hasBegun, healthy := false, time.Now(); ; {
 		var chunk []byte
 		select {
 		case err := <-done:
@@ -59,11 +54,9 @@ func (s *server) sendBackup(conn *connection) error {
 		case chunk = <-chunks.to:
 			hasBegun = true
 		case <-heartbeat.C:
-			// A snapshot may take long, but the wait for a leader or the disk has the limit of other commands.
+			// A snapshot may take long, but the wait for a leader has the limit of other commands.
 			switch health := s.node.Health(); {
 			case hasBegun:
-			case time.Since(began) > snapshotTimeout:
-				return fmt.Errorf("the snapshot took over %v", snapshotTimeout)
 			case metrics.CanServe(health), errors.Is(health, raft.ErrBehind), errors.Is(health, raft.ErrApplyStalled),
 				errors.Is(health, raft.ErrStorage), errors.Is(health, raft.ErrOverloaded):
 				healthy = time.Now()
@@ -71,7 +64,6 @@ func (s *server) sendBackup(conn *connection) error {
 				return fmt.Errorf("for %v this server could not confirm that it has every acknowledged write: %w", timeout, health)
 			}
 		}
-		conn.socket.SetWriteDeadline(time.Now().Add(backupSilence))
 		conn.send(bulk(chunk))
 		if err := conn.out.Flush(); err != nil {
 			return err

@@ -126,11 +126,21 @@ func (c *connection) raft(args [][]byte) reply {
 	case isRaft(args, "MEMBERS"):
 		return c.server.listMembers()
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), changeTimeout)
-	defer cancel()
 	if isForced := len(args) == 3 && isRaft(args[:2], "INIT") && lower(args[2]) == "force"; isForced || isRaft(args, "INIT") {
-		return c.server.initialize(ctx, isForced)
+		return c.server.initialize(context.Background(), isForced)
 	}
+	var target uint64
+	if len(args) > 2 {
+		target, _ = parseID(string(args[2])) // an address names a member
+	}
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		for wait(ctx.Done(), changeTimeout); ctx.Err() == nil && c.server.isProgressing(target); {
+			wait(ctx.Done(), changeTimeout)
+		}
+		cancel()
+	}()
 	if err := c.server.change(ctx, args[1:]); err != nil {
 		return c.server.rejection(nil, err)
 	}
@@ -220,8 +230,8 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, how
 		add = s.node.AddJoiningServer
 	}
 	err = add(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
-	if errors.Is(err, context.Canceled) {
-		return context.Cause(ctx)
+	if cause := context.Cause(ctx); errors.Is(err, context.Canceled) && cause != context.Canceled {
+		return cause
 	}
 	return err
 }

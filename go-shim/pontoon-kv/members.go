@@ -29,6 +29,17 @@ func isDown(stats *raft.Stats, id uint64) bool {
 	return peer.Silence >= downAfter
 }
 
+// isProgressing reports whether a change waits for a disk or a learner, and not for a silent server.
+// target is the server that it names by ID, or 0.
+func (s *server) isProgressing(target uint64) bool {
+	stats := s.node.Stats()
+	isCatchingUp := func(p raft.Peer) bool {
+		return p.IsActive && s.member(p.ID).Learner && p.MatchIndex < stats.CommitIndex
+	}
+	return stats.Role == raft.Leader && s.member(target).ID == target &&
+		(s.describeInactive() == "" || slices.ContainsFunc(stats.Peers, isCatchingUp))
+}
+
 // describeInactive gives the address of each member that has stopped replying to this leader, for an
 // error that names only their IDs.
 func (s *server) describeInactive() string {

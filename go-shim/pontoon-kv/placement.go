@@ -106,9 +106,7 @@ func (s *server) storeOwnAddress(o *options, stored string) error {
 		return fmt.Errorf("server %d is the only member of its cluster and needs an address of its own: give -address HOST:PORT,HOST:PORT, because %w", o.id, err)
 	}
 	for ; s.node.Err() == nil; time.Sleep(pollInterval) {
-		ctx, cancel := context.WithTimeout(context.Background(), timeout)
-		err := s.node.AddServer(ctx, raft.Member{ID: o.id, Address: own})
-		cancel()
+		err := s.node.AddServer(context.Background(), raft.Member{ID: o.id, Address: own})
 		if err == nil {
 			fmt.Printf("server %d has the address %s\n", o.id, own)
 			return nil

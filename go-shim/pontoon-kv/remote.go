@@ -1,6 +1,7 @@
 package main
 
 import (
+	"context"
 	"errors"
 	"flag"
 	"fmt"
@@ -46,6 +47,20 @@ func (r *remote) call(limit time.Duration, args ...string) (string, error) {
 	return format(result), r.explain(err)
 }
 
+// callWhileAlive is call without a limit, for as long as the server replies on other connections.
+func (r *remote) callWhileAlive(a access, args ...string) (string, error) {
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	go func() {
+		for wait(ctx.Done(), changeTimeout); ctx.Err() == nil; wait(ctx.Done(), changeTimeout) {
+			if _, err := callOnce(r.at, a, timeout, "PING"); err != nil && !errors.As(err, new(redis.Error)) {
+				r.Close()
+			}
+		}
+	}()
+	return r.call(0, args...)
+}
+
 // callOnce sends one command to one server.
 func callOnce(at string, a access, limit time.Duration, args ...string) (string, error) {
 	conn, err := dialWithin(limit, at, a)
@@ -86,10 +101,6 @@ func format(result any) string {
 // ask sends one command to a cluster and returns the reply. It follows redirects, and waits for a
 // leader as long as timeout. It repeats only a command that is known not to have been executed.
 func ask(first string, a access, args ...string) (string, error) {
-	limit := changeTimeout + timeout
-	if isRaft(args, "SNAPSHOT") {
-		limit = snapshotTimeout + timeout
-	}
 	for at, deadline := first, time.Now().Add(timeout); ; time.Sleep(redirectPause) {
 		r, err := dial(at, a)
 		if err != nil {
@@ -99,7 +110,7 @@ func ask(first string, a access, args ...string) (string, error) {
 			at = first // the leader that it named is down
 			continue
 		}
-		reply, err := r.call(limit, args...)
+		reply, err := r.callWhileAlive(a, args...)
 		r.Close()
 		var rejected redis.Error
 		if !errors.As(err, &rejected) || time.Now().After(deadline) {

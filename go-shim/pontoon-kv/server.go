@@ -18,7 +18,7 @@ import (
 const (
 	// timeout is how long a command waits for a majority.
 	timeout = 10 * time.Second
-	// changeTimeout is how long a change of the members or of the leader may take.
+	// changeTimeout is how long a change of the members or of the leader waits for a silent server.
 	changeTimeout = time.Minute
 	// tickInterval is how often the leader looks for expired keys.
 	tickInterval = 100 * time.Millisecond
