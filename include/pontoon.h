@@ -113,7 +113,7 @@
  * on different nodes do not. During a callback no lock is held.
  *
  * TIME. now_ms is your monotonic clock in milliseconds, the same for all calls on a node.
- * A time earlier than the previous call's is treated as equal to it.
+ * A time earlier than that of a previous call, even a failed one, is treated as equal to it.
  *
  * LINK with libpontoon.so, or with libpontoon.a -lpthread -ldl -lm. The header is tested as
  * C99, C11, C17 and C++17.
@@ -348,7 +348,7 @@ enum PontoonStatus
     PONTOON_OK = 0,
     // A pointer that must not be NULL is NULL. Nothing changed.
     PONTOON_ERR_NULL = 1,
-    // The node or store does not exist: it was never created, or it was freed. Nothing changed.
+    // The handle was never created, was freed, or is of the other kind (node or store). Nothing changed.
     PONTOON_ERR_BAD_HANDLE = 2,
     // pontoon_kill was called on the node. Nothing changed.
     PONTOON_ERR_KILLED = 3,
@@ -401,8 +401,9 @@ typedef int32_t PontoonStatus;
 #endif // __STDC_VERSION__ >= 202311L
 #endif // __cplusplus
 
-// A server's configuration, for pontoon_make. To get the default of a time or a limit, leave it at 0. The defaults
-// depend on the field `profile`.
+// A server's configuration, for pontoon_make. To get the default of a time or a limit, leave it at 0. By default the
+// election timeout is 300 to 600 ms in the lab profile, and 1,000 to 2,000 ms in the service profile. No default
+// adapts to another field, and heartbeat_interval_ms < election_timeout_ms_min < election_timeout_ms_max must hold.
 typedef struct PontoonConfig {
     // The caller must set this to sizeof(PontoonConfig).
     size_t struct_size;
@@ -414,26 +415,25 @@ typedef struct PontoonConfig {
     const uint64_t *voters;
     // Number of IDs in `voters`, at most PONTOON_VOTERS_MAX.
     size_t voters_len;
-    // Seed of the random election timeouts. Give every server a different one: with equal timeouts no election
-    // succeeds.
+    // Seed of the random election timeouts. It is combined with `id`, so servers may share a seed.
     uint64_t seed;
     // Selects the Raft extensions in use: PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE.
     uint32_t profile;
-    // The most AppendEntries requests with entries that may be in flight to one follower.
+    // The most AppendEntries requests with entries that may be in flight to one follower. Default: 64.
     uint32_t max_inflight;
     // Lower bound of the random election timeout, in milliseconds.
     uint64_t election_timeout_ms_min;
     // Exclusive upper bound of the random election timeout, in milliseconds.
     uint64_t election_timeout_ms_max;
-    // A leader sends a heartbeat to a follower after sending it nothing for this many milliseconds.
+    // A leader sends a heartbeat to a follower after this many idle milliseconds. Default: 150 (lab), 100 (service).
     uint64_t heartbeat_interval_ms;
     // While entries are in flight to a follower, the leader delays newer ones for at most this many milliseconds, to
-    // send them in one message. UINT64_MAX turns the delay off.
+    // send them in one message. UINT64_MAX turns the delay off. Default: 10 (lab), 1 (service).
     uint64_t coalesce_ms;
     // The most bytes of entries in one AppendEntries, counting 32 bytes of overhead per entry. A single entry that is
-    // larger is still sent. At most PONTOON_COMMAND_BYTES_MAX.
+    // larger is still sent. At most PONTOON_COMMAND_BYTES_MAX. Default: 1 MiB.
     size_t max_append_bytes;
-    // The most bytes of a snapshot in one InstallSnapshot. At most PONTOON_COMMAND_BYTES_MAX.
+    // The most bytes of a snapshot in one InstallSnapshot. At most PONTOON_COMMAND_BYTES_MAX. Default: 1 MiB.
     size_t snapshot_chunk_bytes;
     // Number of events that are kept for pontoon_events. If there are more, the
     // oldest are lost. 0 records none.
@@ -853,8 +853,9 @@ extern "C" {
 // On failure an error message is written to `error`, unless that is NULL: at most `error_len`
 // bytes, including the final NUL.
 //
-// Errors: NULL, STRUCT_SIZE, CONFIG, DECODE (the stored state is corrupt, is inconsistent, or
-// belongs to another server), VERSION, TOO_LARGE, PANIC.
+// Errors: NULL, STRUCT_SIZE, CONFIG (also if the state is from pontoon_make_with_identity), VERSION,
+// TOO_LARGE, PANIC, DECODE (the state is corrupt or inconsistent, or is another server's whole_state).
+// Incremental state does not name its server, so the call cannot detect that it is another server's.
 PONTOON_MUST_USE
 PontoonStatus pontoon_make(const struct PontoonConfig *config,
                            const struct PontoonStored *stored,
@@ -1062,7 +1063,7 @@ PontoonStatus pontoon_start_change(PontoonNode node,
 // pontoon_drain applies the entries, it makes this call for you, and accepts every change.
 //
 // Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (no change is
-// waiting, for example because a snapshot has replaced it).
+// waiting, for example because a snapshot has replaced it), WORK_OUTSTANDING (as for pontoon_apply).
 PONTOON_MUST_USE
 PontoonStatus pontoon_apply_change(PontoonNode node,
                                    uint64_t now_ms,
@@ -1238,7 +1239,7 @@ PontoonStatus pontoon_set_members(PontoonNode node,
 // different list, or none, the server discards your entry, and applies the cluster's first entry
 // as well.
 //
-// Errors: as for pontoon_make, and UNKNOWN_PEER (the storage belongs to another server).
+// Errors: as for pontoon_make, and UNKNOWN_PEER (the incremental state is another server's).
 PONTOON_MUST_USE
 PontoonStatus pontoon_make_with_identity(const struct PontoonConfig *config,
                                          const struct PontoonStored *stored,

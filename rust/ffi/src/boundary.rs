@@ -10,9 +10,9 @@ use crate::abi::{PontoonNode, PontoonStatus};
 use crate::cell::{Allow, Cell};
 use crate::failure::Failure;
 use crate::node::Node;
-use crate::slab::Slab;
+use crate::slab::{Kind, Slab};
 
-static NODES: RwLock<Slab<Cell>> = RwLock::new(Slab::new());
+static NODES: RwLock<Slab<Cell>> = RwLock::new(Slab::new(Kind::Node));
 
 /// Runs `f`; a panic becomes a failure. Whatever `f` left half done must not be
 /// used again: see [`Cell::enter`].

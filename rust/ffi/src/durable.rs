@@ -8,11 +8,11 @@ use crate::abi::*;
 use crate::boundary::caught;
 use crate::failure::Failure;
 use crate::raw;
-use crate::slab::Slab;
+use crate::slab::{Kind, Slab};
 use crate::stored::{self, Change};
 
 /// `None` once closed: a caller may have found the handle just before.
-static STORES: RwLock<Slab<Mutex<Option<Durable>>>> = RwLock::new(Slab::new());
+static STORES: RwLock<Slab<Mutex<Option<Durable>>>> = RwLock::new(Slab::new(Kind::Store));
 
 /// An open store, and the memory behind what it has handed out.
 pub(crate) struct Durable {

@@ -1,7 +1,16 @@
 //! Generation handles: a number that is never valid again once its node is
-//! freed, whatever took the node's place.
+//! freed, whatever took the node's place, and never valid as another kind of handle.
 
 use std::sync::Arc;
+
+/// A kind of handle, and its first generation. Generations advance by `KINDS`, so no two kinds share one.
+#[derive(Clone, Copy)]
+pub(crate) enum Kind {
+    Node = 1,
+    Store,
+}
+
+const KINDS: u32 = Kind::Store as u32;
 
 struct Slot<T> {
     /// At least 1, so that no handle is 0. Raised when the value is removed.
@@ -11,13 +20,15 @@ struct Slot<T> {
 
 /// Values by handle. A handle is the slot's generation above its position.
 pub(crate) struct Slab<T> {
+    kind: Kind,
     slots: Vec<Slot<T>>,
     free: Vec<u32>,
 }
 
 impl<T> Slab<T> {
-    pub(crate) const fn new() -> Slab<T> {
+    pub(crate) const fn new(kind: Kind) -> Slab<T> {
         Slab {
+            kind,
             slots: Vec::new(),
             free: Vec::new(),
         }
@@ -29,7 +40,7 @@ impl<T> Slab<T> {
             None => {
                 let position = u32::try_from(self.slots.len()).expect("memory for 2^32 nodes");
                 self.slots.push(Slot {
-                    generation: 1,
+                    generation: self.kind as u32,
                     value: None,
                 });
                 position
@@ -54,7 +65,7 @@ impl<T> Slab<T> {
         let slot = &mut self.slots[position as usize];
         let value = slot.value.take();
         // A slot whose generations are used up stays empty for ever.
-        if let Some(next) = slot.generation.checked_add(1) {
+        if let Some(next) = slot.generation.checked_add(KINDS) {
             slot.generation = next;
             self.free.push(position);
         }
@@ -68,7 +79,7 @@ mod tests {
 
     #[test]
     fn a_handle_dies_with_its_value() {
-        let mut slab = Slab::new();
+        let mut slab = Slab::new(Kind::Node);
         let first = slab.insert("first");
         assert_ne!(first, 0);
         assert_eq!(slab.get(first).map(|v| **v), Some("first"));
@@ -81,8 +92,22 @@ mod tests {
     }
 
     #[test]
+    fn kinds_never_share_a_handle() {
+        let mut seen = std::collections::BTreeSet::new();
+        for kind in [Kind::Node, Kind::Store] {
+            let mut slab = Slab::new(kind);
+            for _ in 0..10 {
+                for handle in [slab.insert(()), slab.insert(())] {
+                    assert!(seen.insert(handle), "{handle:#x}");
+                    slab.remove(handle);
+                }
+            }
+        }
+    }
+
+    #[test]
     fn handles_that_were_never_given_out() {
-        let mut slab = Slab::new();
+        let mut slab = Slab::new(Kind::Node);
         let handle = slab.insert(());
         for wrong in [0, 1, u64::MAX, handle + 1, handle + (1 << 32), handle as u32 as u64] {
             assert!(slab.get(wrong).is_none(), "{wrong:#x}");
@@ -91,7 +116,7 @@ mod tests {
 
     #[test]
     fn a_slot_is_retired_before_its_generation_repeats() {
-        let mut slab = Slab::new();
+        let mut slab = Slab::new(Kind::Node);
         slab.insert(0);
         slab.slots[0].generation = u32::MAX;
         let last = u64::from(u32::MAX) << 32;

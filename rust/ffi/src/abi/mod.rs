@@ -19,7 +19,7 @@ pub enum PontoonStatus {
     PontoonOk = 0,
     /// A pointer that must not be NULL is NULL. Nothing changed.
     PontoonErrNull = 1,
-    /// The node or store does not exist: it was never created, or it was freed. Nothing changed.
+    /// The handle was never created, was freed, or is of the other kind (node or store). Nothing changed.
     PontoonErrBadHandle = 2,
     /// pontoon_kill was called on the node. Nothing changed.
     PontoonErrKilled = 3,
@@ -170,8 +170,9 @@ pub struct PontoonSave {
     pub change: *const PontoonStored,
 }
 
-/// A server's configuration, for pontoon_make. To get the default of a time or a limit, leave it at 0. The defaults
-/// depend on the field `profile`.
+/// A server's configuration, for pontoon_make. To get the default of a time or a limit, leave it at 0. By default the
+/// election timeout is 300 to 600 ms in the lab profile, and 1,000 to 2,000 ms in the service profile. No default
+/// adapts to another field, and heartbeat_interval_ms < election_timeout_ms_min < election_timeout_ms_max must hold.
 #[repr(C)]
 #[derive(Clone, Copy, Debug)]
 pub struct PontoonConfig {
@@ -185,26 +186,25 @@ pub struct PontoonConfig {
     pub voters: *const u64,
     /// Number of IDs in `voters`, at most PONTOON_VOTERS_MAX.
     pub voters_len: usize,
-    /// Seed of the random election timeouts. Give every server a different one: with equal timeouts no election
-    /// succeeds.
+    /// Seed of the random election timeouts. It is combined with `id`, so servers may share a seed.
     pub seed: u64,
     /// Selects the Raft extensions in use: PONTOON_PROFILE_LAB or PONTOON_PROFILE_SERVICE.
     pub profile: u32,
-    /// The most AppendEntries requests with entries that may be in flight to one follower.
+    /// The most AppendEntries requests with entries that may be in flight to one follower. Default: 64.
     pub max_inflight: u32,
     /// Lower bound of the random election timeout, in milliseconds.
     pub election_timeout_ms_min: u64,
     /// Exclusive upper bound of the random election timeout, in milliseconds.
     pub election_timeout_ms_max: u64,
-    /// A leader sends a heartbeat to a follower after sending it nothing for this many milliseconds.
+    /// A leader sends a heartbeat to a follower after this many idle milliseconds. Default: 150 (lab), 100 (service).
     pub heartbeat_interval_ms: u64,
     /// While entries are in flight to a follower, the leader delays newer ones for at most this many milliseconds, to
-    /// send them in one message. UINT64_MAX turns the delay off.
+    /// send them in one message. UINT64_MAX turns the delay off. Default: 10 (lab), 1 (service).
     pub coalesce_ms: u64,
     /// The most bytes of entries in one AppendEntries, counting 32 bytes of overhead per entry. A single entry that is
-    /// larger is still sent. At most PONTOON_COMMAND_BYTES_MAX.
+    /// larger is still sent. At most PONTOON_COMMAND_BYTES_MAX. Default: 1 MiB.
     pub max_append_bytes: usize,
-    /// The most bytes of a snapshot in one InstallSnapshot. At most PONTOON_COMMAND_BYTES_MAX.
+    /// The most bytes of a snapshot in one InstallSnapshot. At most PONTOON_COMMAND_BYTES_MAX. Default: 1 MiB.
     pub snapshot_chunk_bytes: usize,
     /// Number of events that are kept for pontoon_events. If there are more, the
     /// oldest are lost. 0 records none.

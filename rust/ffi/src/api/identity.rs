@@ -33,7 +33,7 @@ use crate::{codec, raw};
 /// different list, or none, the server discards your entry, and applies the cluster's first entry
 /// as well.
 ///
-/// Errors: as for pontoon_make, and UNKNOWN_PEER (the storage belongs to another server).
+/// Errors: as for pontoon_make, and UNKNOWN_PEER (the incremental state is another server's).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_make_with_identity(

@@ -24,8 +24,9 @@ use crate::stored::{self, Size};
 /// On failure an error message is written to `error`, unless that is NULL: at most `error_len`
 /// bytes, including the final NUL.
 ///
-/// Errors: NULL, STRUCT_SIZE, CONFIG, DECODE (the stored state is corrupt, is inconsistent, or
-/// belongs to another server), VERSION, TOO_LARGE, PANIC.
+/// Errors: NULL, STRUCT_SIZE, CONFIG (also if the state is from pontoon_make_with_identity), VERSION,
+/// TOO_LARGE, PANIC, DECODE (the state is corrupt or inconsistent, or is another server's whole_state).
+/// Incremental state does not name its server, so the call cannot detect that it is another server's.
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_make(

@@ -73,7 +73,7 @@ pub(super) fn refused(refused: Refused) -> Failure {
 /// pontoon_drain applies the entries, it makes this call for you, and accepts every change.
 ///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE, OUT_OF_RANGE (no change is
-/// waiting, for example because a snapshot has replaced it).
+/// waiting, for example because a snapshot has replaced it), WORK_OUTSTANDING (as for pontoon_apply).
 #[unsafe(no_mangle)]
 #[must_use]
 pub unsafe extern "C" fn pontoon_apply_change(

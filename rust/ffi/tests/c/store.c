@@ -120,6 +120,26 @@ static void refusals(const char *folder) {
     CHECK(needed == strlen(report) + 1 && strstr(report, "group 1: term 0, no vote, entries 1 to 1") != NULL);
 }
 
+/* Runs first, when nodes and stores have the same positions in their tables. */
+static void kinds(const char *folder) {
+    const uint64_t voter = 1;
+    PontoonConfig config = config_of(1, &voter, 1);
+    int round;
+    for (round = 0; round < 3; round++) {
+        PontoonNode node;
+        PontoonStore store;
+        OK(pontoon_make(&config, NULL, 0, &node, NULL, 0));
+        OK(pontoon_store_open(folder, &store, NULL, 0));
+        CHECK_STATUS(PONTOON_ERR_BAD_HANDLE, pontoon_store_drop(node, 1, NULL, 0));
+        CHECK_STATUS(PONTOON_ERR_BAD_HANDLE, pontoon_store_close(node, NULL, 0));
+        CHECK_STATUS(PONTOON_ERR_BAD_HANDLE, pontoon_kill(store));
+        CHECK_STATUS(PONTOON_ERR_BAD_HANDLE, pontoon_free(store));
+        OK(pontoon_tick(node, 0, NULL));
+        OK(pontoon_free(node));
+        OK(pontoon_store_close(store, NULL, 0));
+    }
+}
+
 /* A daemon leaves the folder in which it was started. */
 static void elsewhere(const char *folder) {
     PontoonStore store;
@@ -138,6 +158,7 @@ static void elsewhere(const char *folder) {
 int main(void) {
     char folder[] = "/tmp/pontoon-store-XXXXXX", command[64];
     CHECK(mkdtemp(folder) != NULL);
+    kinds(folder);
     lives(folder);
     refusals(folder);
     elsewhere(folder);
