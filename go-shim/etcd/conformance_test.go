@@ -272,6 +272,33 @@ func TestLateOwnMsgSnapNamesNoLeader(t *testing.T) {
 	}
 }
 
+// A program may seed an empty server with a snapshot that names neither a sender nor a term.
+func TestOwnMsgSnapSeedsAnEmptyServer(t *testing.T) {
+	for _, newRaft := range []library{newOwn, newPontoon} {
+		for _, reads := range []ReadOnlyOption{ReadOnlySafe, ReadOnlyLeaseBased} {
+			for _, from := range []uint64{None, 2} { // 2 is not the leader
+				c := *config(0, nil)
+				c.ReadOnlyOption = reads
+				w := newWorld(t, newRaft, c, host{}, 3)
+				w.must(w.programs[1].ProposeConfChange(add(4)))
+				w.settle()
+				written := w.write(1, "x")
+				snapshot, err := w.programs[1].storage.Snapshot()
+				w.must(err)
+				seeded := w.start(4, false)
+				w.must(seeded.Step(message{typ: pb.MsgSnap, from: from, to: 4, snapshot: snapshotPointer(snapshot)}.wire()))
+				if w.work(seeded); seeded.applied != written {
+					t.Errorf("the seeded server applied %d of %d entries", seeded.applied, written)
+				}
+				w.tick(1, 2)
+				if written = w.write(1, "y"); seeded.applied != written || seeded.soft.Lead != 1 {
+					t.Errorf("it follows %d, and applied %d of %d entries", seeded.soft.Lead, seeded.applied, written)
+				}
+			}
+		}
+	}
+}
+
 func TestCancelledTransfersLeaveTheLeaderInPlace(t *testing.T) {
 	for _, newRaft := range []library{newOwn, newPontoon} {
 		w := newWorld(t, newRaft, *config(0, nil), host{}, 3)

@@ -53,7 +53,7 @@ func (rn *RawNode) outgoing(to []Message, messages []core.Message) []Message {
 func (rn *RawNode) convert(from *core.Message) (m message, ok bool) {
 	m = message{typ: types[from.Kind][0], from: rn.config.ID, to: from.To, term: rn.state.Term, commit: rn.state.CommitIndex, context: bytes.Clone(from.Data)}
 	switch {
-	case from.IsReply && from.Kind == core.TimeoutNow:
+	case from.IsReply && (from.Kind == core.TimeoutNow || from.To == None):
 		return m, false
 	case from.IsReply:
 		m.typ = types[from.Kind][1]

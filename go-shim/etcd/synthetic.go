@@ -40,22 +40,27 @@ func (rn *RawNode) takeOver(term uint64) error {
 var errSnapshotSender = errors.New("its sender is not known to be the leader: set the message's Term")
 
 // receiveOwnSnapshot installs the snapshot of a MsgSnap that the program made itself. A term of 0 stands
-// for the lowest possible term.
+// for the lowest possible term, and the sender None for the known leader, if there is one.
 //
 // The core takes the sender for the leader of that term, and stops if another server leads it too. So
-// it must forget a leader that was only guessed, which it does not do while it may have granted a lease.
+// it must forget a leader that was only guessed.
 func (rn *RawNode) receiveOwnSnapshot(m *message, snapshot *core.Snapshot) error {
 	term := cmp.Or(m.term, max(rn.state.Term, snapshot.Term))
 	knowsLeader := term == rn.state.Term && rn.state.HasLeader
-	isGuess := m.term == 0 && !knowsLeader
-	if m.from == None || knowsLeader && rn.state.Leader != m.from || isGuess && rn.config.ReadOnlyOption == ReadOnlyLeaseBased {
+	from := m.from
+	if knowsLeader {
+		from = rn.state.Leader
+	}
+	if m.from != None && m.from != from || from == rn.config.ID {
 		return errSnapshotSender
 	}
-	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, encodeInstallSnapshot(m.from, rn.config.ID, term), snapshot))
-	if err == nil && isGuess {
-		err = rn.ForgetLeader()
+	err := rn.took(rn.core.ReceiveSnapshot(rn.now, 0, encodeInstallSnapshot(from, rn.config.ID, term), snapshot))
+	if err != nil || knowsLeader || m.term != 0 && from != None {
+		return err
+	} else if rn.config.ReadOnlyOption == ReadOnlyLeaseBased { // ForgetLeader would have no effect
+		return rn.took(rn.core.ServerDown(rn.now, from))
 	}
-	return err
+	return rn.ForgetLeader()
 }
 
 // encodeTimeoutNow returns a TimeoutNow request from server None.
