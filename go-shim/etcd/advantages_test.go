@@ -9,7 +9,7 @@ import (
 	pb "go.etcd.io/raft/v3/raftpb"
 )
 
-// Faults of raft/v3 that Pontoon does not have. docs/etcd.md lists them. Each scenario must show its
+// Faults of raft/v3 that Pontoon does not have. README.md lists them. Each scenario must show its
 // fault on raft/v3, or it would prove nothing.
 
 // compareFault runs a scenario, which reports whether it has seen the fault, on both Rafts.

@@ -7,7 +7,7 @@
 //
 // A program stores the same data as with etcd's Raft, so a cluster can be stopped and restarted on
 // either implementation. The messages differ, so all servers of a cluster must run the same
-// implementation. docs/etcd.md lists the other differences.
+// implementation. README.md lists the other differences.
 //
 // # Versions
 //
