@@ -8,6 +8,7 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"strings"
 	"syscall"
 	"time"
 
@@ -105,10 +106,12 @@ func (t *TCP) accept() {
 
 var errOtherServer = errors.New("it looks for server")
 
-// rejectionLevel keeps routine rejections out of the log: a probe that only opens the port, and a
-// request for the server that had this address before.
+// rejectionLevel keeps routine rejections out of the log: a probe that only opens the port, a request
+// for the server that had this address before, and the first attempt of connectTo.
 func (t *TCP) rejectionLevel(err error) slog.Level {
-	if err == io.EOF || errors.Is(err, syscall.ECONNRESET) || t.options.Host != "" && errors.Is(err, errOtherServer) {
+	own := t.credentials.Load()
+	isRoutine := errors.Is(err, errOtherServer) || own != nil && own.namesID && strings.HasSuffix(err.Error(), "tls: bad certificate")
+	if err == io.EOF || errors.Is(err, syscall.ECONNRESET) || t.options.Host != "" && isRoutine {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn

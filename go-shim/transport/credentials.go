@@ -73,13 +73,19 @@ func (o *Options) verifyOwn(certificate *x509.Certificate) error {
 	if allows(x509.ExtKeyUsageServerAuth) != allows(x509.ExtKeyUsageClientAuth) && !allows(x509.ExtKeyUsageAny) {
 		return errors.New("its extended key usage must allow both server and client authentication")
 	}
-	return verifyHost(certificate, o.Host)
+	if namesID(certificate) {
+		return nil
+	}
+	return certificate.VerifyHostname(o.Host)
 }
 
 // chainExpiry returns when a certificate stops being valid, which is no later than its authority,
 // and an error if it is not valid now.
 func chainExpiry(chain []*x509.Certificate, roots *x509.CertPool) (time.Time, error) {
-	leaf, options := chain[0], verifyOptions(chain, roots)
+	leaf, options := chain[0], x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
+	for _, intermediate := range chain[1:] {
+		options.Intermediates.AddCert(intermediate)
+	}
 	paths, invalid := leaf.Verify(options)
 	if invalid != nil { // find an authority that has expired since it signed
 		options.CurrentTime = leaf.NotBefore

@@ -26,8 +26,8 @@ type Options struct {
 	// TLS configures mutual TLS. Put this server's certificate in its Certificates field, and the
 	// cluster's certificate authorities in RootCAs. The certificate must be valid for the name
 	// ServerName(ID), and for both client and server authentication. An Authority issues such
-	// certificates. Incoming connections always need TLS 1.3 and a client certificate, even if the
-	// GetConfigForClient callback returns weaker settings.
+	// certificates. The transport sets ServerName, and always requires TLS 1.3 and a verified client
+	// certificate. All other fields work as crypto/tls documents. ClientCAs defaults to RootCAs.
 	TLS *tls.Config
 	// TLSDir is a directory with the certificate and key files that LoadTLS reads. Set it instead of
 	// the TLS field. The files are read again every second, so a renewed certificate or authority
@@ -103,6 +103,7 @@ type TCP struct {
 	limits   connLimits
 	// credentials are nil for plain text.
 	credentials atomic.Pointer[credentials]
+	names       sync.Map // by address, the name in a certificate that did not have the host
 
 	mu       sync.Mutex
 	remotes  map[place]*remote
@@ -115,13 +116,6 @@ type TCP struct {
 type place struct {
 	id      uint64
 	address string
-}
-
-func (p place) String() string {
-	if p.id == anyServer {
-		return p.address
-	}
-	return fmt.Sprintf("server %d at %s", p.id, p.address)
 }
 
 // anyServer stands for whichever server is at an address, if that server has Options.Host.
@@ -243,26 +237,12 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	conn, err := t.connect(ctx, "tcp", at.address)
+	conn, err := t.connectTo(ctx, at)
+	if errors.As(err, new(*tls.CertificateVerificationError)) && at.id != anyServer { // the other server does not learn the reason
+		t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", err)
+	}
 	if err != nil {
 		return nil, err
-	}
-	if own := t.credentials.Load(); own != nil {
-		config := own.config.Clone()
-		config.ServerName, config.MinVersion = ServerName(at.id), tls.VersionTLS13
-		if t.options.Host != "" {
-			expectHost(config, at.address)
-		}
-		secure := tls.Client(conn, config)
-		if err := secure.HandshakeContext(ctx); err != nil {
-			conn.Close()
-			var untrusted *tls.CertificateVerificationError
-			if errors.As(err, &untrusted) && at.id != anyServer { // the other one is only told that it was refused
-				t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", err)
-			}
-			return nil, fmt.Errorf("transport: %v: %w", at, err)
-		}
-		conn = secure
 	}
 	hello.from, hello.to = t.options.ID, at.id
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"cmp"
+	"context"
 	"crypto/tls"
 	"crypto/x509"
 	"errors"
@@ -9,13 +10,16 @@ import (
 	"net"
 	"regexp"
 	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/internal/dialer"
 )
 
 // serverConfig returns the TLS configuration for an accepted connection. It requires TLS 1.3 and
 // a verified client certificate, whatever a GetConfigForClient hook returns.
 func serverConfig(base *tls.Config) *tls.Config {
 	config := base.Clone()
-	config.ClientAuth, config.ClientCAs, config.MinVersion = tls.RequireAndVerifyClientCert, base.RootCAs, tls.VersionTLS13
+	config.ClientAuth, config.ClientCAs, config.MinVersion = tls.RequireAndVerifyClientCert, cmp.Or(base.ClientCAs, base.RootCAs), tls.VersionTLS13
 	if hook := base.GetConfigForClient; hook != nil {
 		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
 			chosen, err := hook(hello)
@@ -24,7 +28,7 @@ func serverConfig(base *tls.Config) *tls.Config {
 			}
 			chosen = chosen.Clone()
 			// A nil pool would stand for the system's authorities.
-			chosen.ClientCAs = cmp.Or(chosen.ClientCAs, chosen.RootCAs, base.RootCAs)
+			chosen.ClientCAs = cmp.Or(chosen.ClientCAs, chosen.RootCAs, config.ClientCAs)
 			chosen.ClientAuth, chosen.MinVersion = tls.RequireAndVerifyClientCert, tls.VersionTLS13
 			return chosen, nil
 		}
@@ -71,37 +75,57 @@ func namesID(certificate *x509.Certificate) bool {
 	return slices.ContainsFunc(certificate.DNSNames, serverNames.MatchString)
 }
 
-// verifyHost checks that a certificate names the host or, as Options.Host describes, a server ID.
-func verifyHost(certificate *x509.Certificate, host string) error {
-	if namesID(certificate) {
-		return nil
+// validName returns the name under which a certificate counts for a host, or "". That is the host or, as
+// Options.Host describes, a server ID. For the empty host it is any name.
+func validName(certificate *x509.Certificate, host string) string {
+	names := slices.Clone(certificate.DNSNames)
+	for _, ip := range certificate.IPAddresses {
+		names = append(names, ip.String())
 	}
-	return certificate.VerifyHostname(host)
+	if certificate.VerifyHostname(host) == nil {
+		return host
+	} else if at := slices.IndexFunc(names, func(name string) bool { return host == "" || serverNames.MatchString(name) }); at >= 0 {
+		return names[at]
+	}
+	return ""
 }
 
-// expectHost makes a client verify the chain as usual, and the name with verifyHost.
-func expectHost(config *tls.Config, address string) {
+// connectTo opens a connection, and leaves all verification to crypto/tls. That must know the server's
+// name beforehand, so a certificate with another valid name takes a second attempt, once.
+func (t *TCP) connectTo(ctx context.Context, at place) (net.Conn, error) {
+	if t.options.Host == "" {
+		return t.connectAs(ctx, at.address, ServerName(at.id))
+	}
+	address, isAnyHost := strings.CutPrefix(at.address, dialer.AnyHost)
 	host, _, _ := net.SplitHostPort(address)
-	next := config.VerifyConnection
-	config.ServerName, config.InsecureSkipVerify = host, true // crypto/tls cannot skip the name alone
-	config.VerifyConnection = func(state tls.ConnectionState) (err error) {
-		chain := state.PeerCertificates
-		if state.VerifiedChains, err = chain[0].Verify(verifyOptions(chain, config.RootCAs)); err == nil {
-			err = verifyHost(chain[0], host)
+	known, _ := t.names.Load(at.address)
+	name, _ := known.(string)
+	conn, err := t.connectAs(ctx, address, cmp.Or(name, host))
+	if mismatch := (x509.HostnameError{}); errors.As(err, &mismatch) {
+		if isAnyHost {
+			host = ""
 		}
-		if err != nil {
-			return &tls.CertificateVerificationError{UnverifiedCertificates: chain, Err: err}
-		} else if next != nil {
-			return next(state)
+		name = validName(mismatch.Certificate, host)
+		t.names.Store(at.address, name)
+		if name != "" {
+			return t.connectAs(ctx, address, name)
 		}
-		return nil
 	}
+	return conn, err
 }
 
-func verifyOptions(chain []*x509.Certificate, roots *x509.CertPool) x509.VerifyOptions {
-	options := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
-	for _, intermediate := range chain[1:] {
-		options.Intermediates.AddCert(intermediate)
+func (t *TCP) connectAs(ctx context.Context, address, name string) (net.Conn, error) {
+	conn, err := t.connect(ctx, "tcp", address)
+	own := t.credentials.Load()
+	if err != nil || own == nil {
+		return conn, err
 	}
-	return options
+	config := own.config.Clone()
+	config.ServerName, config.MinVersion = name, tls.VersionTLS13
+	secure := tls.Client(conn, config)
+	if err := secure.HandshakeContext(ctx); err != nil {
+		conn.Close()
+		return nil, fmt.Errorf("transport: %s: %w", address, err)
+	}
+	return secure, nil
 }

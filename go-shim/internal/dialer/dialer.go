@@ -1,10 +1,13 @@
-// Package dialer lets tests run the TCP transport on a network other than the operating system's.
+// Package dialer has the ways to influence the TCP transport's connections that are not public API.
 package dialer
 
 import (
 	"context"
 	"net"
 )
+
+// AnyHost is a prefix for an address at which the server's certificate may name another host.
+const AnyHost = "any host at "
 
 // Listener is a listener together with the way to open connections on the same network. A transport
 // that gets one in Options.Listener also dials through it.
