@@ -78,9 +78,7 @@ func (r *replica) addressRisk(m Member) (addressRisk, error) {
 	return risk, nil
 }
 
-// checkAddress returns nil when the server has replied at m.Address with its own identity. It gives
-// a member two election timeouts, and waits for a new server until ctx ends. Only an address that
-// nothing depends on may stay silent: that of the only member, or of a learner that is not running.
+// checkAddress returns nil if the table above accepts m.Address.
 func (n *Node) checkAddress(ctx context.Context, m Member) error {
 	if _, ok := n.transport.(Addresser); !ok {
 		return nil // the transport finds servers by their IDs

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"bytes"
+	"context"
 	"crypto/sha256"
 	"fmt"
 	"hash"
@@ -40,6 +41,17 @@ func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error)
 		return "", err
 	}
 	return snapshot.file.Name(), snapshot.close()
+}
+
+// isUnusable verifies the stored snapshot's file, and has it replaced if it is missing or corrupt.
+func (n *Node) isUnusable(ctx context.Context, index uint64, name string) bool {
+	err := n.files.Verify(ctx, name)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if err != nil && ctx.Err() == nil && name == n.replica.snapshots.name {
+		n.replica.noteCorruptSnapshot(index, err)
+	}
+	return err != nil
 }
 
 // remedy is the advice for a server that has lost a part of its files.

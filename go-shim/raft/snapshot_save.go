@@ -114,7 +114,7 @@ func (r *replica) compact(index uint64, data []byte) error {
 
 // TakeSnapshot takes a snapshot now, whatever the size of the log, waits until it is stored, and
 // returns its index. The snapshot includes every entry that this server had applied when the call
-// began. If the latest snapshot already includes them, TakeSnapshot returns its index instead.
+// began. If the latest snapshot already includes them, TakeSnapshot verifies that one instead.
 //
 // On a server that has applied nothing, the result is 0. A snapshot never covers only the initial
 // entry that Bootstrap writes, so if just that entry is applied, TakeSnapshot waits for another.
@@ -123,8 +123,12 @@ func (r *replica) compact(index uint64, data []byte) error {
 // cannot be written. If ctx ends first, the snapshot may still be taken. The FSM must not call
 // TakeSnapshot, because the snapshot waits for the FSM.
 func (n *Node) TakeSnapshot(ctx context.Context) (index uint64, err error) {
-	index, _, err = n.takeSnapshot(ctx, false)
-	return index, err
+	for before := n.State().SnapshotIndex; ; {
+		index, name, err := n.takeSnapshot(ctx, false)
+		if err != nil || name == "" || index > before || !n.isUnusable(ctx, index, name) {
+			return index, err
+		}
+	}
 }
 
 // takeSnapshot also returns the name of the snapshot's file. For a backup, that file need not be stored.
