@@ -50,7 +50,7 @@ func (n *Node) bootstrap(ctx context.Context, config Config, address string) err
 }
 
 func (r *replica) replaceCore(config core.Config, stored *Stored) error {
-	machine, err := core.Make(config, stored.core(), r.now())
+	machine, err := core.Make(config, stored.core(), 0) // its election timeout counts from the start of the node
 	if err != nil {
 		return makeError(err)
 	}
