@@ -143,6 +143,13 @@ func (d Dir) SetID(id uint64) error { return d.writeLine(d.IDFile(), fmt.Sprint(
 // SetAddress writes the address file durably, unless it has that address already.
 func (d Dir) SetAddress(address string) error { return d.writeLine(d.addressFile(), address) }
 
+// SetDurable records whether the server has a raft.DurableFSM, which can do without the snapshot file.
+func (d Dir) SetDurable(isDurable bool) error {
+	return d.writeLine(d.fsmFile(), map[bool]string{true: "durable"}[isDurable])
+}
+
+func (d Dir) fsmFile() string { return filepath.Join(string(d), "fsm") }
+
 func (d Dir) writeLine(path, text string) error {
 	if known, err := readLine(path); known == text || err != nil {
 		return err

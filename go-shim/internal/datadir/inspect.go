@@ -25,7 +25,7 @@ func (d Dir) Describe(log raft.Storage) (hook.StorageInfo, error) {
 }
 
 // Verify checks the log and the snapshot in a stopped server's data directory. It needs no
-// write access, and returns a report only if both are intact.
+// write access, and returns a report only if the server could start.
 func (d Dir) Verify() (report string, err error) {
 	if hasLog, err := d.HasLog(); err != nil {
 		return "", err
@@ -35,25 +35,21 @@ func (d Dir) Verify() (report string, err error) {
 	if report, err = storage.Check(d.Log()); err != nil {
 		return "", err
 	}
-	disk, err := storage.OpenReadOnly(d.Log())
+	info, err := d.inspect(func(log raft.Storage) error {
+		snapshot, err := raft.CheckSnapshot(log, d.Snapshots())
+		if fsm, _ := readLine(d.fsmFile()); errors.Is(err, raft.ErrCorrupt) && fsm != "" {
+			report, err = report+"There is no valid snapshot file, so the server needs the files of its DurableFSM.\n", nil
+		} else if snapshot != "" {
+			report += snapshot + ": in order.\n"
+		}
+		return err
+	})
 	if err != nil {
 		return "", err
+	} else if id, _ := d.ID(); id == 0 {
+		return report + summary(info) + d.IDFile() + " is missing or empty. It holds no data: the next start writes it.\n", nil
 	}
-	defer disk.Close()
-	if snapshot, err := raft.CheckSnapshot(disk.Group(Group), d.Snapshots()); err != nil {
-		return "", err
-	} else if snapshot != "" {
-		report += snapshot + ": in order.\n"
-	}
-	if info, err := d.Describe(disk.Group(Group)); err == nil {
-		report += summary(info)
-	}
-	if id, err := d.ID(); err != nil {
-		return "", err
-	} else if id == 0 {
-		report += d.IDFile() + " is missing or empty. It holds no data: the next start writes it.\n"
-	}
-	return report, nil
+	return report + summary(info), nil
 }
 
 // summary has the values by which an operator compares the directories that have survived.
@@ -71,17 +67,13 @@ func (d Dir) Recover(id uint64, address string) (uint64, error) {
 	if _, err := d.Verify(); err != nil {
 		return 0, err
 	}
-	known, err := d.ID()
+	info, err := d.Inspect()
 	if err != nil {
 		return 0, err
-	} else if known != 0 && id != 0 && known != id {
-		return 0, fmt.Errorf("%s belongs to server %d, and keeps that ID: leave out -id", d, known)
-	}
-	if id = cmp.Or(id, known); id == 0 {
-		info, err := d.Inspect()
-		if id = info.ID; id == 0 {
-			return 0, cmp.Or(err, fmt.Errorf("%s is missing or empty: give recover the server's -id", d.IDFile()))
-		}
+	} else if id = cmp.Or(id, info.ID); id == 0 {
+		return 0, fmt.Errorf("%s is missing or empty: give recover the server's -id", d.IDFile())
+	} else if info.ID != 0 && info.ID != id {
+		return 0, fmt.Errorf("%s belongs to server %d, and keeps that ID: leave out -id", d, info.ID)
 	}
 	disk, err := storage.Open(d.Log())
 	if err != nil {
@@ -90,8 +82,13 @@ func (d Dir) Recover(id uint64, address string) (uint64, error) {
 	return id, errors.Join(raft.RecoverAt(raft.Config{ID: id}, disk.Group(Group), address), disk.Close())
 }
 
-// Inspect is Describe for a directory whose log is closed or missing. It changes no file.
+// Inspect is Describe for a directory whose log is closed or missing. It changes no file. Opening,
+// verifying and recovering a directory all begin with it.
 func (d Dir) Inspect() (hook.StorageInfo, error) {
+	return d.inspect(func(raft.Storage) error { return nil })
+}
+
+func (d Dir) inspect(check func(log raft.Storage) error) (hook.StorageInfo, error) {
 	if _, err := d.HasLog(); err != nil {
 		return hook.StorageInfo{}, err
 	}
@@ -103,5 +100,8 @@ func (d Dir) Inspect() (hook.StorageInfo, error) {
 		return hook.StorageInfo{}, err
 	}
 	defer disk.Close()
+	if err := check(disk.Group(Group)); err != nil {
+		return hook.StorageInfo{}, err
+	}
 	return d.Describe(disk.Group(Group))
 }
