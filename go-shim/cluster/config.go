@@ -19,7 +19,7 @@ type Config struct {
 	// Dir is the directory for the log and the snapshots. It is created if it does not exist.
 	Dir string
 	// Address is the HOST:PORT at which the other servers reach this one. It identifies the server, so
-	// use a DNS name if its IP address can change, and always spell it the same way.
+	// use a DNS name if its IP address can change. A directory keeps the spelling with which it joined.
 	Address string
 	// Listen is the address to listen on, such as ":7001" for all interfaces. The default is Address.
 	Listen string

@@ -58,7 +58,7 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 }
 
 // claim makes the directory that inspect has described belong to this server.
-func (c *Config) claim(disk *storage.Disk, info hook.StorageInfo) (err error) {
+func (c *Config) claim(disk *storage.Disk, info hook.StorageInfo, fsm raft.FSM) (err error) {
 	dir, log := datadir.Dir(c.Dir), disk.Group(datadir.Group)
 	switch {
 	case info.IsEmpty: // the log may hold the ID of an earlier start
@@ -72,5 +72,6 @@ func (c *Config) claim(disk *storage.Disk, info hook.StorageInfo) (err error) {
 	if err != nil {
 		return err
 	}
-	return errors.Join(dir.SetAddress(c.Address), dir.SetID(info.ID))
+	_, isDurable := fsm.(raft.DurableFSM)
+	return errors.Join(dir.SetAddress(c.Address), dir.SetID(info.ID), dir.SetDurable(isDurable))
 }

@@ -25,5 +25,5 @@
 //
 // Servers that do not know each other's IDs exchange the requests in protocol.go. One goroutine per
 // server (membership.go) asks the leader for a place until the server has one. It also invites the
-// silent members, so that an empty server at a member's address finds its cluster whatever its list says.
+// silent members and the other peers, so that an empty server finds its cluster whatever its own list says.
 package cluster

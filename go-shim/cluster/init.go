@@ -22,8 +22,8 @@ import (
 // call Init again: the cluster either exists or does not.
 //
 // A server that has just started waits one and a half election timeouts first, so that a cluster that
-// has a member at this address can reach it. Init cannot know of a cluster if every listed server has
-// lost its directory and no other member reaches them.
+// lists this address or has a member there can reach it. Init cannot know of a cluster if every listed
+// server has lost its directory and no other member reaches them.
 func (s *Server) Init(ctx context.Context) error { return s.initialize(ctx, false) }
 
 // ForceInit is like Init, but ignores the peers that do not reply, and this server need not be in
@@ -62,6 +62,7 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	if err := s.Read(ctx); err != nil {
 		return fmt.Errorf("cluster: the cluster was created, but does not serve yet: %w", err)
 	}
+	s.wake()
 	isMissing := func(peer status) bool {
 		return peer.err == nil && !slices.ContainsFunc(s.membersAt(peer.Address), func(m raft.Member) bool { return !m.Learner })
 	}
@@ -166,11 +167,15 @@ func (s *Server) others(addresses []string, excluded ...string) (rest []string) 
 }
 
 // pause waits, unless ctx ends or the node stops.
-func (s *Server) pause(ctx context.Context, d time.Duration) error {
+func (s *Server) pause(ctx context.Context, d time.Duration) error { return s.pauseUntil(ctx, d, nil) }
+
+func (s *Server) pauseUntil(ctx context.Context, d time.Duration, early <-chan struct{}) error {
 	timer := time.NewTimer(max(d, time.Nanosecond))
 	defer timer.Stop()
 	select {
 	case <-timer.C:
+		return nil
+	case <-early:
 		return nil
 	case <-ctx.Done():
 		return ctx.Err()

@@ -5,6 +5,8 @@ package cluster_test
 import (
 	"context"
 	"errors"
+	"log/slog"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -12,6 +14,7 @@ import (
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/transport"
 )
 
 func TestEmptyServersWaitForInit(t *testing.T) {
@@ -154,5 +157,33 @@ func TestOpenRejectsInvalidAddresses(t *testing.T) {
 				t.Errorf("%q: got %v, want ErrConfig", bad, err)
 			}
 		}
+	}
+}
+
+func TestFirstStartIsQuietAndQuick(t *testing.T) {
+	for _, before := range []time.Duration{0, 5 * time.Second} {
+		run(t, "abc", func(s *site) {
+			var warnings strings.Builder
+			logger := slog.New(slog.NewTextHandler(&warnings, &slog.HandlerOptions{Level: slog.LevelWarn}))
+			s.edit = func(c *cluster.Config) {
+				configure := c.Configure
+				c.Configure = func(node *raft.Config, options *transport.Options) {
+					configure(node, options)
+					node.Logger = logger
+				}
+			}
+			s.start("abc")
+			began := time.Now()
+			time.Sleep(before)
+			s.must(s.servers["a"].Init(s.ctx()))
+			if took := time.Since(began) - max(before, 3*time.Second); took > 300*time.Millisecond || s.voters("a") != "abc" {
+				s.Errorf("Init took %v beyond its wait for a cluster, and the members are %q", took, s.voters("a"))
+			}
+			time.Sleep(5 * time.Second)
+			s.crash("abc")
+			if warnings.Len() > 0 {
+				s.Error(warnings.String())
+			}
+		})
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"errors"
 	"io"
 	"log/slog"
+	"net"
 	"os"
 	"path/filepath"
 	"slices"
@@ -28,9 +29,10 @@ import (
 
 // list is a state machine that keeps its commands.
 type list struct {
-	mu       sync.Mutex
-	commands []string
-	delay    atomic.Int64 // a command that is a time is applied this many nanoseconds after that time
+	mu           sync.Mutex
+	commands     []string
+	restoreDelay time.Duration
+	delay        atomic.Int64 // a command that is a time is applied this many nanoseconds after that time
 }
 
 func (l *list) Apply(entry raft.Entry) any {
@@ -49,6 +51,7 @@ func (l *list) Save() (func(io.Writer) error, error) {
 }
 
 func (l *list) Restore(snapshot raft.Snapshot) error {
+	time.Sleep(l.restoreDelay)
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return json.NewDecoder(snapshot.State).Decode(&l.commands)
@@ -65,6 +68,10 @@ type site struct {
 	servers map[string]*cluster.Server
 	lists   map[string]*list
 	written []string
+
+	// For the servers that start next:
+	restoreDelay time.Duration
+	durable      *durableList
 }
 
 func run(t *testing.T, peers string, test func(s *site)) {
@@ -117,6 +124,10 @@ func (s *site) ctx() context.Context {
 func (s *site) open(host string) error {
 	listener, err := s.network.Listen(address(host))
 	s.must(err)
+	dial := listener.Dial
+	listener.Dial = func(ctx context.Context, network, to string) (net.Conn, error) { // "a.test" is another name of host a
+		return dial(ctx, network, strings.Replace(to, ".test", "", 1))
+	}
 	config := cluster.Config{Dir: s.dir(host), Address: address(host), InsecurePlainText: true}
 	config.Configure = func(node *raft.Config, options *transport.Options) {
 		node.Logger, node.SnapshotBytes, options.Listener = slog.New(slog.NewTextHandler(s.Output(), nil)).With("host", host), 2000, listener
@@ -127,8 +138,12 @@ func (s *site) open(host string) error {
 	if s.edit != nil {
 		s.edit(&config)
 	}
-	s.lists[host] = &list{}
-	server, err := cluster.Open(config, s.lists[host])
+	s.lists[host] = &list{restoreDelay: s.restoreDelay}
+	var fsm raft.Saver = s.lists[host]
+	if s.durable != nil {
+		fsm, s.lists[host] = s.durable, &s.durable.list
+	}
+	server, err := cluster.Open(config, fsm)
 	if err != nil {
 		listener.Close()
 		return err

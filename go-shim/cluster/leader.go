@@ -7,16 +7,36 @@ import (
 	"fmt"
 	"time"
 
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
 
-// Remove removes the member at an address. It works on any member, and returns the errors of
-// raft.Node.RemoveServer. The removed server does not join again until its directory is empty.
+func init() {
+	hook.MemberAddress = func(ctx context.Context, server any, address string) string {
+		return server.(*Server).spelling(ctx, address)
+	}
+}
+
+// spelling returns the stored address of the member that replies at address, or else address itself.
+func (s *Server) spelling(ctx context.Context, address string) string {
+	if len(s.membersAt(address)) == 0 && checkAddress(address) == nil {
+		found := s.identify(ctx, address)[0]
+		members, _ := s.Members()
+		if m, ok := find(members, found.ID); ok && found.Cluster == s.Identity().Cluster {
+			return raftAddress(m.Address)
+		}
+	}
+	return address
+}
+
+// Remove removes the member at an address, which may be spelled in any way while that member runs. It
+// works on any member, and returns the errors of raft.Node.RemoveServer. The removed server does not
+// join again until its directory is empty.
 func (s *Server) Remove(ctx context.Context, address string) error {
 	if err := s.Read(ctx); err != nil {
 		return err
 	}
-	members := s.membersAt(address)
+	members := s.membersAt(s.spelling(ctx, address))
 	if len(members) == 0 {
 		return fmt.Errorf("%w: no member has the address %s", raft.ErrMembers, address)
 	}
@@ -113,7 +133,7 @@ func (s *Server) change(ctx context.Context, req request) error {
 	return err
 }
 
-// admit makes m a voter and the only member at its address. Each step is a membership change of one
+// admit makes m a voter and the only member at its socket. Each step is a membership change of one
 // server, and a repeated call continues where the last one ended.
 func (s *Server) admit(ctx context.Context, m raft.Member) error {
 	address := raftAddress(m.Address)
@@ -129,16 +149,21 @@ func (s *Server) admit(ctx context.Context, m raft.Member) error {
 		return err
 	}
 	known, isMember := find(members, m.ID)
-	if isMember && raftAddress(known.Address) != address {
+	if stored := raftAddress(known.Address); isMember && stored != address && s.identify(ctx, stored)[0].Address != address {
 		return fmt.Errorf("%w: server %d is the member at %s: start this server with an empty directory", raft.ErrMembers, m.ID, raftAddress(known.Address))
+	}
+	// Only a new server is compared by its replies. A stale DNS record may lead one member's name to another.
+	var found []status
+	if !isMember || s.awaitsVote(known) {
+		found = s.identify(ctx, addressesOf(members)...)
 	}
 	if known.Address != m.Address { // it rejects a removed server, before that can displace its successor
 		if err := s.AddServer(ctx, raft.Member{ID: m.ID, Address: m.Address, Learner: !isMember || known.Learner}); err != nil {
 			return err
 		}
 	}
-	for _, other := range s.membersAt(address) {
-		if other.ID != m.ID {
+	for i, other := range members {
+		if other.ID != m.ID && (raftAddress(other.Address) == address || found != nil && found[i].ID == m.ID) {
 			if err := s.displace(ctx, other.ID, m.ID); err != nil {
 				return err
 			}

@@ -2,6 +2,7 @@ package cluster
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"regexp"
@@ -47,7 +48,10 @@ func (s *Server) Health() error {
 	return health
 }
 
-var errJoining = errors.New("it is joining or catching up: wait")
+var (
+	errJoining   = errors.New("it is joining or catching up: wait")
+	errNoCluster = errors.New("no cluster was found")
+)
 
 func (s *Server) awaitsVote(own raft.Member) bool { return own.Learner && !s.IsDemoted(own.ID) }
 
@@ -55,7 +59,7 @@ func (s *Server) awaitsVote(own raft.Member) bool { return own.Learner && !s.IsD
 func (s *Server) keepMembership() {
 	var kind, logged string
 	var since, loggedAt time.Time
-	for isRunning := true; isRunning; isRunning = s.pause(s.ctx, s.timeouts.round) == nil {
+	for isRunning := true; isRunning; isRunning = s.pauseUntil(s.ctx, s.timeouts.round, s.wakeup) == nil {
 		finding := s.round()
 		if s.ctx.Err() != nil {
 			return
@@ -67,7 +71,11 @@ func (s *Server) keepMembership() {
 			kind, since = now, time.Now()
 		}
 		isRemoved := errors.Is(finding, ErrRemoved)
-		if finding == nil || !isRemoved && time.Since(since) <= s.timeouts.reply { // an election is no reason for a warning
+		grace := s.timeouts.reply // an election is no reason for a warning
+		if errors.Is(finding, errNoCluster) {
+			grace = logInterval // nor is a prompt Init
+		}
+		if finding == nil || !isRemoved && time.Since(since) <= grace {
 			continue
 		}
 		if text := localPort.ReplaceAllString(finding.Error(), ""); isRemoved || text != logged && time.Since(loggedAt) >= logInterval {
@@ -84,11 +92,20 @@ func (s *Server) keepMembership() {
 	}
 }
 
+// wake starts the next round early.
+func (s *Server) wake() {
+	select {
+	case s.wakeup <- struct{}{}:
+	default:
+	}
+}
+
 // round does what the server's state requires, and returns what keeps it from its place.
 //
 //	state                                   action
-//	leader                                  invites the silent members
-//	only member                             asks the peers whether they belong to another cluster
+//	member, or replaying its log            invites the peers that are not members
+//	leader                                  also invites the silent members
+//	only member                             warns if a peer belongs to another cluster
 //	no leader                               invites all members, and asks them and the peers for the leader
 //	no leader, or not recorded as it runs   asks the leader for a place; a removed server learns so
 func (s *Server) round() error {
@@ -97,17 +114,20 @@ func (s *Server) round() error {
 	} else {
 		s.network.isOpen.Store(true)
 	}
-	if s.WaitApplied(s.ctx, s.storedCommit) != nil { // until then the members are outdated
+	replay, cancel := context.WithTimeout(s.ctx, s.timeouts.round)
+	defer cancel()
+	if s.WaitApplied(replay, s.storedCommit) != nil { // until then the members are outdated
+		s.invite(s.config.Peers)
 		return nil
 	}
 	own := s.status("")
-	invited := s.callAll(s.ctx, s.silentMembers(), request{Inviter: s.config.Address})
 	members, _ := s.Members()
 	here := s.membersAt(s.config.Address)
 	isRecorded := len(here) == 1 && here[0].ID == own.ID && here[0].Address == s.config.memberAddress() && !s.awaitsVote(here[0])
+	invited := s.invite(s.absentServers(isRecorded))
 	switch {
 	case isRecorded && len(members) == 1:
-		return s.findOtherClusters(own.Cluster)
+		return findOtherClusters(own.Cluster, invited)
 	case isRecorded && own.Leader != "":
 		return nil
 	case !s.network.isOpen.Load() && len(members) > 1:
@@ -138,17 +158,13 @@ func (s *Server) proveAddress() {
 		return
 	}
 	members, _ := s.Members()
-	addresses := slices.Clone(s.config.Peers)
-	for _, m := range members {
-		addresses = append(addresses, raftAddress(m.Address))
-	}
-	s.callAll(s.ctx, s.others(addresses), request{CallBack: true, Cluster: s.Identity().Cluster})
+	s.callAll(s.ctx, s.others(slices.Concat(s.config.Peers, addressesOf(members))), request{CallBack: true, Cluster: s.Identity().Cluster})
 }
 
 // findOtherClusters returns a warning if listed peers belong to other clusters. That happens if every
 // server is restored or recovered, and no Raft message would reveal it.
-func (s *Server) findOtherClusters(own uint64) error {
-	foreign := slices.DeleteFunc(s.callAll(s.ctx, s.others(s.config.Peers), request{}), func(st status) bool {
+func findOtherClusters(own uint64, peers []status) error {
+	foreign := slices.DeleteFunc(peers, func(st status) bool {
 		return st.err != nil || st.IsEmpty || st.Cluster == 0 || st.Cluster == own
 	})
 	if own == 0 || len(foreign) == 0 {
@@ -158,17 +174,25 @@ func (s *Server) findOtherClusters(own uint64) error {
 		"move the other servers' directories aside and start them empty. For separate clusters, correct the peers", raft.ErrForeignCluster, own, describe(foreign))
 }
 
-// silentMembers returns the addresses of the members that this server is responsible for inviting.
-func (s *Server) silentMembers() (addresses []string) {
+// absentServers returns the addresses that this server is responsible for inviting.
+func (s *Server) absentServers(isMember bool) (addresses []string) {
 	stats := s.Stats()
 	members, _ := s.Members()
+	if isMember {
+		addresses = slices.DeleteFunc(slices.Clone(s.config.Peers), func(peer string) bool { return len(s.membersAt(peer)) > 0 })
+	}
 	for _, m := range members {
 		isSilent := func(p raft.Peer) bool { return p.ID == m.ID && p.Silence >= s.timeouts.round }
 		if !stats.HasLeader || slices.ContainsFunc(stats.Peers, isSilent) {
 			addresses = append(addresses, raftAddress(m.Address))
 		}
 	}
-	return s.others(addresses)
+	return addresses
+}
+
+// invite tells servers of this one, so that an empty one joins its cluster instead of creating another.
+func (s *Server) invite(addresses []string) []status {
+	return s.callAll(s.ctx, s.others(addresses), request{Inviter: s.config.Address})
 }
 
 // findLeader returns the status of a server that knows the leader of this server's cluster, or of the
@@ -207,6 +231,6 @@ func (s *Server) findLeader(own status, invited []status) (leader status, err er
 		return leader, fmt.Errorf("no peer knows a leader: %s: start the other members. If a majority has lost its directories for good, "+
 			"recover from the one with the most recent log", describe(found))
 	}
-	return leader, fmt.Errorf("no cluster was found: %s: for a new cluster, run init once. Otherwise start its members, and check this server's directory, peers and certificates",
-		cmp.Or(describe(found), "it has no other peers"))
+	return leader, fmt.Errorf("%w: %s: for a new cluster, run init once. Otherwise start its members, and check this server's directory, peers and certificates",
+		errNoCluster, cmp.Or(describe(found), "it has no other peers"))
 }

@@ -11,6 +11,7 @@ import (
 	"strings"
 	"sync"
 
+	"pontoon.dev/go-shim/internal/dialer"
 	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
@@ -141,6 +142,15 @@ func (s *Server) callAll(ctx context.Context, addresses []string, req request) [
 	return statuses
 }
 
+// identify returns the status of the server at each address, whichever spelling its certificate has.
+func (s *Server) identify(ctx context.Context, addresses ...string) []status {
+	var targets []string
+	for _, address := range addresses {
+		targets = append(targets, dialer.AnyHost+address)
+	}
+	return s.callAll(ctx, targets, request{})
+}
+
 // callLeader asks the leader at an address for a join or a removal.
 func (s *Server) callLeader(ctx context.Context, address string, req request) error {
 	if address == s.config.Address {
@@ -170,6 +180,9 @@ func (h handler) Handle(encoded []byte) ([]byte, error) {
 		return nil, errors.New("the server is starting")
 	}
 	st := s.status(req.Inviter)
+	if st.IsEmpty && req.Inviter != "" {
+		s.wake()
+	}
 	if req.CallBack && req.Cluster != 0 && req.Cluster == st.Cluster && checkAddress(req.From) == nil {
 		s.call(s.ctx, req.From, request{})
 	}
@@ -209,6 +222,13 @@ func find(members []raft.Member, id uint64) (m raft.Member, ok bool) {
 		return members[at], true
 	}
 	return m, false
+}
+
+func addressesOf(members []raft.Member) (addresses []string) {
+	for _, m := range members {
+		addresses = append(addresses, raftAddress(m.Address))
+	}
+	return addresses
 }
 
 // membersAt returns the members that have an address. There are two while one replaces the other.

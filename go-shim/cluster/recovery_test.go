@@ -4,6 +4,11 @@ package cluster_test
 
 import (
 	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -90,4 +95,93 @@ func TestServersThatWereEachRestoredWarn(t *testing.T) {
 		s.start("bc")
 		s.settle("abc")
 	})
+}
+
+func TestClusterFindsTheEmptyServersOnItsList(t *testing.T) {
+	for name, prepare := range map[string]func(s *site){
+		"recovered": func(s *site) {
+			s.must(cluster.Recover(s.dir("d"), address("d")))
+			s.start("d")
+		},
+		"recovered and grown": func(s *site) {
+			s.must(cluster.Recover(s.dir("d"), address("d")))
+			s.start("d")
+			s.peers = "d"
+			s.start("e")
+			s.settle("de")
+			s.must(s.servers["d"].TransferLeadership(s.ctx(), s.servers["e"].State().ID)) // the leader does not list them
+			s.peers = "abc"
+		},
+		"replaying its log": func(s *site) {
+			s.must(cluster.Recover(s.dir("d"), address("d")))
+			s.restoreDelay = 15 * time.Second
+			s.start("d")
+			s.restoreDelay = 0
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			run(t, "abc", func(s *site) {
+				s.create("abcd")
+				s.crash("abcd")
+				s.wipe("abc")
+				prepare(s)
+				s.start("abc")
+				if err := s.servers["b"].Init(s.ctx()); !errors.Is(err, cluster.ErrInitialized) {
+					s.Fatalf("Init: %v", err)
+				}
+				s.settle("abcde"[:len(s.servers)])
+			})
+		})
+	}
+}
+
+// durableList stands for a DurableFSM. It outlives its server, as its files would.
+type durableList struct {
+	list
+	index atomic.Uint64
+}
+
+func (d *durableList) Apply(entry raft.Entry) any {
+	d.index.Store(entry.Index)
+	return d.list.Apply(entry)
+}
+func (d *durableList) Sync(index uint64) error       { d.index.Store(index); return nil }
+func (d *durableList) DurableIndex() (uint64, error) { return d.index.Load(), nil }
+
+func TestRecoverAcceptsWhatOpenAccepts(t *testing.T) {
+	for name, damage := range map[string]func(path string) error{
+		"missing":           os.Remove,
+		"missing directory": func(path string) error { return os.RemoveAll(filepath.Dir(path)) },
+		"truncated":         func(path string) error { return os.Truncate(path, 1) },
+		"wrong ID file":     func(path string) error { return os.WriteFile(filepath.Join(path, "../../id"), []byte("7"), 0o600) },
+	} {
+		for _, isDurable := range []bool{false, true} {
+			t.Run(fmt.Sprint(name, ", durable ", isDurable), func(t *testing.T) {
+				run(t, "a", func(s *site) {
+					if isDurable {
+						s.durable = &durableList{}
+					}
+					s.create("a")
+					_, err := s.servers["a"].TakeSnapshot(s.ctx())
+					s.must(err)
+					s.write("a")
+					s.crash("a")
+					files, _ := filepath.Glob(filepath.Join(s.dir("a"), "snapshots", "*.snapshot"))
+					s.must(damage(files[len(files)-1]))
+					_, checked := datadir.Dir(s.dir("a")).Verify()
+					recovered := cluster.Recover(s.dir("a"), address("a"))
+					if !isDurable && name != "wrong ID file" {
+						s.is(checked, raft.ErrCorrupt, "snapshot")
+						s.is(recovered, raft.ErrCorrupt, "snapshot")
+						return
+					}
+					s.must(errors.Join(checked, recovered))
+					s.start("a")
+					s.durable = nil
+					s.start("b")
+					s.settle("ab")
+				})
+			})
+		}
+	}
 }

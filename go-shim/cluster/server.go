@@ -49,6 +49,7 @@ type Server struct {
 	ctx       context.Context // ends with Shutdown
 	cancel    context.CancelFunc
 	running   sync.WaitGroup // the membership goroutine
+	wakeup    chan struct{}  // ends its pause
 	closeOnce sync.Once
 	closed    chan struct{} // closed after closeErr is set
 	closeErr  error
@@ -75,7 +76,8 @@ func Open(config Config, fsm raft.Saver) (*Server, error) {
 		return nil, err
 	}
 	config.Peers, nodeConfig.ID, options.ID = slices.Clone(config.Peers), info.ID, info.ID
-	s := &Server{config: config, nodeConfig: nodeConfig, timeouts: newTimeouts(&nodeConfig), closed: make(chan struct{}), tasks: map[request]*task{}}
+	s := &Server{config: config, nodeConfig: nodeConfig, timeouts: newTimeouts(&nodeConfig)}
+	s.closed, s.wakeup, s.tasks = make(chan struct{}), make(chan struct{}, 1), map[request]*task{}
 	s.trustsOwnRequest = info.IsEmpty || info.IsOnlyVoter
 	if s.tcp, err = transport.Listen(options); err != nil {
 		return nil, err
@@ -118,7 +120,7 @@ func (s *Server) start(info hook.StorageInfo, fsm raft.FSM, hasBoundAddress bool
 	if s.disk, err = storage.Open(datadir.Dir(s.config.Dir).Log()); err != nil {
 		return err
 	}
-	if err = s.config.claim(s.disk, info); err == nil {
+	if err = s.config.claim(s.disk, info, fsm); err == nil {
 		log := hook.WrapStorage(s.config.Dir, s.disk.Group(datadir.Group)).(raft.Storage)
 		s.Node, err = raft.New(s.nodeConfig, fsm, log, &s.network)
 	}

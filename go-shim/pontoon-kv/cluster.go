@@ -203,6 +203,7 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, how
 	} else if err := s.checkLeader(); err != nil {
 		return err
 	}
+	listen = s.spelling(ctx, listen)
 	if known := s.member(id); address.Clients(known.Address) != clients && !how.isForced {
 		err := s.checkClientAddress(ctx, id, clients, known.ID != id)
 		if shown, ok := findMember(s.shownMembers(), id); ok && err == nil {

@@ -108,6 +108,7 @@ func (s *server) resolve(ctx context.Context, name string) (ids []uint64, err er
 	} else if s.node.Read(ctx) != nil { // the members are then current
 		return nil, &raft.NotLeaderError{}
 	}
+	name = s.spelling(ctx, name)
 	var known []string
 	for _, m := range s.shownMembers() {
 		if known = append(known, address.Servers(m.Address)); address.Servers(m.Address) == name {
