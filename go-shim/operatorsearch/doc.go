@@ -1,10 +1,10 @@
 // Package operatorsearch is a randomized test of package raft. It plays an operator who manages a
-// cluster, makes mistakes and meets faults, and it checks that the cluster keeps the eight
+// cluster, makes mistakes and meets faults, and it checks that the cluster keeps the nine
 // properties listed below. It is a separate module so that users of package raft do not depend on
 // rapid, the library that generates and shrinks the test cases.
 //
-// Two other modes share its plans and commands. Package peers uses only package cluster, and package
-// finite has slow links, full disks and slow state machines.
+// Two other modes share its plans and commands. Package peers uses only package cluster, with the same
+// model and checks (internal/model). Package finite has slow links, full disks and slow state machines.
 //
 // # How it works
 //
@@ -31,7 +31,7 @@
 //	go test -v -run Replay -plan '2 disk files 0; remove 0 0 0 5; wipe 1 0 0 0'
 //
 // That plan has two servers, disk storage, snapshot files and the timing seed 0, and then two steps.
-// The type step explains the four numbers of a step. As in package rafttest, goroutines that are ready
+// The type search.Step explains the four numbers of a step. As in package rafttest, goroutines that are ready
 // at the same virtual time run in any order, so a replay may need -count to fail again.
 //
 // # Terms
@@ -54,6 +54,7 @@
 //     test recovers a duplicate of it. The result must serve, with all writes that the server had applied.
 //  3. Acknowledged writes survive. Nothing erases a write from the last directory that has it, and no
 //     message advises the operator to do so. A server with some files missing does not start with less data.
+//     The servers of a cluster apply the same writes.
 //  4. There are no false alarms. ErrInvariant occurs only after a rollback, and must say that the
 //     histories differ. ErrIdentity occurs only if a server has another server's storage, or if another
 //     cluster runs at a member's address.
@@ -69,6 +70,7 @@
 //     a rejected request has none, and a member with a new disk catches up.
 //  8. Propose is accurate on every server. It returns the result of its own command, no command is
 //     applied twice, and no command is applied after an error that says it will not be.
+//  9. There is no second cluster without a Bootstrap, a forced init, a recovery or a restore.
 //
 // # Exceptions
 //

@@ -1,12 +1,12 @@
 package operatorsearch
 
-import "testing"
+import (
+	"testing"
 
-func TestSearchFindsNoViolation(t *testing.T) { mode(pontoon).Search(t, 300) }
+	"pontoon.dev/go-shim/operatorsearch/internal/model"
+)
 
-// In addAfterFailedJoin, an empty server asks a follower and then the leader, and fails to join. A
-// recovered copy of that cluster then adds it.
-const addAfterFailedJoin = "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 0; add 3 0 0 0"
+func TestSearchFindsNoViolation(t *testing.T) { model.Raft().Search(t, 300) }
 
 // regressions are shrunk plans that once violated a property.
 var regressions = map[string]string{
@@ -45,9 +45,9 @@ var regressions = map[string]string{
 	"voters need a snapshot from a moved leader":   "5 commit-index durable 8; break-disk 0 4 14 6; isolate 4 2 1 0; forward 6 4 8 0; crash 0 3 8 0; move 0 7 10 10; demote 6 1 8 0; remove 4 1 10 0; roll-back 6 1 12 0",
 	"leader moves during a transfer":               "4 commit-index durable 62; write 2 0 6 8; join 3 1 7 0; forward 3 0 1 10; join 7 7 15 1; wipe 0 1 4 10; move 2 0 4 0",
 	"removed server is rolled back":                "2 commit-index bytes 61; image 7 4 6 0; snapshot 2 2 1 45; wipe 7 1 6 0; remove 4 7 11 0; forward 1 6 0 17; isolate 2 7 13 0; roll-back 6 6 8 0; remove 4 1 12 0; wipe 0 3 11 0; remove 4 0 5 0; isolate 7 1 13 0; repair 6 6 9 0; join 1 4 2 0; snapshot 0 3 10 3",
-	"copy adds a server after its Join failed":     addAfterFailedJoin,
+	"copy adds a server after its Join failed":     "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 0; add 3 0 0 0",
 	"copy adds a server during its Join":           "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 600; add 3 0 0 0",
 }
 
 // TestReplay runs the plan of the flag -plan, or else the regressions.
-func TestReplay(t *testing.T) { mode(pontoon).Replay(t, regressions) }
+func TestReplay(t *testing.T) { model.Raft().Replay(t, regressions) }

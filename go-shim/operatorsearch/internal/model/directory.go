@@ -1,8 +1,7 @@
-package operatorsearch
+package model
 
 import (
 	"bytes"
-	"cmp"
 	"fmt"
 	"io"
 	"io/fs"
@@ -12,10 +11,21 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
+	"testing/synctest"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
+)
+
+const (
+	inMemory   = "memory"
+	onDisk     = "disk"
+	noCommit   = "no-commit-index"
+	withCommit = "commit-index"
+	asBytes    = "bytes"
+	asFiles    = "files"
+	asDurable  = "durable" // files, and an FSM on disk
 )
 
 // directory is a server's data, and what the model knows about it. It is also the server's
@@ -23,78 +33,72 @@ import (
 type directory struct {
 	world *world
 	path  string
-	disk  *storage.Disk // nil unless the log is on disk and open
-	group *storage.Group
+	disk  *storage.Disk // nil unless the driver has opened it
+	log   raft.Storage  // nil if the mirror is the only log
 
-	user      uint64   // the ID of the running server
-	owner     uint64   // the ID of the first server that wrote to it
-	cluster   *cluster // nil until it belongs to one
-	isFounder bool     // it was recovered or restored
-	isDamaged bool     // the operator has deleted some of its files
-	isImage   bool     // it was rolled back, and has not caught up since
-	isStale   bool     // it was replaced and is mounted again, and has not caught up since
+	user      uint64      // the ID of the running server
+	owner     uint64      // the ID of the first server that wrote to it
+	cluster   *cluster    // nil until it belongs to one
+	isFounder bool        // it was recovered or restored
+	isDamaged bool        // the operator has deleted some of its files
+	isImage   bool        // it was rolled back, and has not caught up since
+	isStale   bool        // it was replaced and is mounted again, and has not caught up since
+	hasData   atomic.Bool // its log has a term
+	place                 // with package cluster
 
 	mu          sync.Mutex
 	mirror      *storage.Memory
 	commitIndex uint64
 	applied     []string  // the writes that its server has applied
 	electedAt   time.Time // when it first stored a term after that of Bootstrap
+	isRewritten bool      // it has applied two different histories
 	needsTrial  bool      // the members or the snapshot have changed since the last trial recovery
 }
 
 func (w *world) newDirectory() *directory {
-	w.directories++
-	return &directory{world: w, path: filepath.Join(w.root, fmt.Sprint(w.directories)), mirror: &storage.Memory{}, needsTrial: true}
+	d := &directory{world: w, path: filepath.Join(w.root, fmt.Sprint(len(w.directories))), mirror: &storage.Memory{}, needsTrial: true}
+	w.directories = append(w.directories, d)
+	return d
 }
 
 func (d *directory) snapshotDir() string {
-	if d.world.plan.snapshots == asBytes {
+	if d.world.snapshots == asBytes {
 		return ""
 	}
 	return filepath.Join(d.path, "snapshots")
 }
 
-// open opens the log on disk. That is slow, so the log stays open between two runs of its server,
-// unless files are deleted.
-func (d *directory) open() (err error) {
-	if d.world.plan.storage != onDisk {
-		return nil
-	}
-	if d.disk == nil {
-		if d.disk, err = d.world.library.open(filepath.Join(d.path, "log")); err != nil {
-			return err
-		}
-		d.world.opened = append(d.world.opened, d)
-	}
-	d.group = d.disk.Group(1)
-	return nil
-}
-
 func (d *directory) close() {
 	if d.disk != nil {
 		must(d.disk.Close())
-		d.disk, d.group = nil, nil
+		d.disk, d.log = nil, nil
 	}
 }
 
 // Load implements raft.Storage.
 func (d *directory) Load() (raft.Stored, error) {
-	if d.group != nil {
-		return d.group.Load()
+	if d.log != nil {
+		return d.log.Load()
 	}
 	return d.stored(), nil
 }
 
 // Save implements raft.Storage.
 func (d *directory) Save(change *raft.Change) error {
-	if d.group != nil {
-		if err := d.group.Save(change); err != nil || d.isDamaged {
+	if change.Term > 0 {
+		d.hasData.Store(true)
+	}
+	if d.log != nil {
+		if err := d.log.Save(change); err != nil || d.isDamaged {
 			return err
 		}
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.commitIndex, d.owner = change.CommitIndex, cmp.Or(d.owner, d.user)
+	d.commitIndex = change.CommitIndex
+	if d.user != 0 && d.owner == 0 {
+		d.owner = d.user
+	}
 	d.needsTrial = d.needsTrial || change.Snapshot.Index > 0 || slices.ContainsFunc(change.Entries, func(e raft.LogEntry) bool { return e.Change })
 	if d.electedAt.IsZero() && change.Term > 1 {
 		d.electedAt = time.Now()
@@ -108,7 +112,7 @@ func (d *directory) stored() raft.Stored {
 	defer d.mu.Unlock()
 	stored, err := d.mirror.Load()
 	must(err)
-	switch d.world.plan.storage {
+	switch d.world.storage {
 	case onDisk, withCommit:
 		stored.CommitIndex = d.commitIndex
 	case noCommit:
@@ -119,38 +123,57 @@ func (d *directory) stored() raft.Stored {
 
 // copy returns what a copy of the files would be, or only of the snapshots, with the log in memory.
 func (d *directory) copy(withLog bool) *directory {
+	synctest.Wait()
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	c := d.world.newDirectory()
 	c.owner, c.cluster, c.isFounder, c.isDamaged = d.owner, d.cluster, d.isFounder, d.isDamaged
 	c.mirror, c.commitIndex, c.applied = d.mirror.Copy(), d.commitIndex, slices.Clone(d.applied)
+	c.hasData.Store(d.hasData.Load())
+	c.spelling, c.hasLongSegment = d.spelling, d.hasLongSegment
 	for _, name := range d.files() {
 		if withLog || !strings.HasPrefix(name, "log") {
-			copyFile(filepath.Join(d.path, name), filepath.Join(c.path, name))
+			c.write(name, d.read(name))
 		}
 	}
 	return c
 }
 
-// copyFile copies a file whose content ends within 256 KiB. The rest of a log segment is zeros.
-func copyFile(from, to string) {
-	source, err := os.Open(from)
+// file is a file whose content is followed by zeros.
+type file struct {
+	content string
+	size    int64
+}
+
+// read reads a file whose content ends within 256 KiB. The rest of a log segment is zeros.
+func (d *directory) read(name string) file {
+	source, err := os.Open(filepath.Join(d.path, name))
 	must(err)
 	defer source.Close()
 	info, err := source.Stat()
 	must(err)
-	content, err := io.ReadAll(io.LimitReader(source, 256<<10))
+	content := make([]byte, min(info.Size(), 256<<10))
+	_, err = io.ReadFull(source, content)
 	must(err)
-	must(os.MkdirAll(filepath.Dir(to), 0o700))
-	must(os.WriteFile(to, content, 0o600))
-	must(os.Truncate(to, info.Size()))
+	return file{string(content), info.Size()}
 }
 
-// files returns the names of the files that hold data.
-func (d *directory) files() []string {
-	names, err := fs.Glob(os.DirFS(d.path), "*/*")
-	must(err)
-	return slices.DeleteFunc(names, func(name string) bool { return filepath.Base(name) == "lock" })
+func (d *directory) write(name string, f file) {
+	path := filepath.Join(d.path, name)
+	must(os.MkdirAll(filepath.Dir(path), 0o700))
+	must(os.WriteFile(path, []byte(f.content), 0o600))
+	must(os.Truncate(path, f.size))
+}
+
+// files returns the names of the directory's files, in order.
+func (d *directory) files() (names []string) {
+	fs.WalkDir(os.DirFS(d.path), ".", func(name string, entry fs.DirEntry, err error) error {
+		if err == nil && !entry.IsDir() { // the directory may not exist yet
+			names = append(names, name)
+		}
+		return nil
+	})
+	return names
 }
 
 // writes returns the writes in the snapshot and the log, and how many of them the directory itself
@@ -191,59 +214,4 @@ func (d *directory) appliedWrites() []string {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return slices.Clone(d.applied)
-}
-
-// journal is the FSM. Its state is the list of all writes, each of which is unique.
-type journal struct {
-	dir    *directory
-	writes []string // guarded by dir.mu
-	index  uint64
-
-	isCrashed atomic.Bool // a durableJournal writes nothing more
-}
-
-func (j *journal) Apply(entry raft.Entry) any {
-	j.update(entry.Index, append(j.writes, string(entry.Command)))
-	return string(entry.Command)
-}
-
-func (j *journal) Restore(snapshot raft.Snapshot) (err error) {
-	if snapshot.State != nil {
-		if snapshot.Data, err = io.ReadAll(snapshot.State); err != nil {
-			return err
-		}
-	}
-	j.update(snapshot.Index, decodeState(snapshot.Data))
-	return nil
-}
-
-func (j *journal) Save() (func(io.Writer) error, error) {
-	state := encodeState(j.writes)
-	return func(w io.Writer) error { _, err := w.Write(state); return err }, nil
-}
-
-func (j *journal) update(index uint64, writes []string) {
-	j.dir.mu.Lock()
-	defer j.dir.mu.Unlock()
-	j.index, j.writes = index, writes
-	if known := j.dir.applied; len(writes) > len(known) || !slices.Equal(writes, known[:len(writes)]) { // not a replay
-		j.dir.needsTrial = j.dir.needsTrial || len(known) == 0
-		j.dir.applied = slices.Clone(writes)
-	}
-}
-
-func (j *journal) state() (index uint64, writes []string) {
-	j.dir.mu.Lock()
-	defer j.dir.mu.Unlock()
-	return j.index, slices.Clone(j.writes)
-}
-
-const stateMarker = "state: "
-
-func encodeState(writes []string) []byte { return []byte(stateMarker + strings.Join(writes, " ")) }
-
-// decodeState also accepts a stored snapshot, which has the addresses before the state.
-func decodeState(data []byte) []string {
-	_, state, _ := bytes.Cut(data, []byte(stateMarker))
-	return strings.Fields(string(state))
 }

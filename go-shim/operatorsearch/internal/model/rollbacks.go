@@ -1,4 +1,4 @@
-package operatorsearch
+package model
 
 import (
 	"cmp"
@@ -30,7 +30,7 @@ func (w *world) noteRollback(h *host) {
 	for _, s := range w.running() {
 		stats := s.node.Stats()
 		if w.identify(s) == c && slices.ContainsFunc(stats.Peers, func(p raft.Peer) bool { return p.ID == h.id && p.MatchIndex > last }) {
-			w.count("check 3: a rollback that the leader must detect")
+			w.Count("check 3: a rollback that the leader must detect")
 			c.rollbacks = append(c.rollbacks, rollback{h.id, s, stats.Term})
 			return
 		}
@@ -65,7 +65,7 @@ func (w *world) endRollbacks(c *cluster) {
 		if s == nil || !slices.Contains(c.serving, m.ID) {
 			return
 		}
-		if _, writes := s.fsm.state(); i == 0 {
+		if writes := s.writes(); i == 0 {
 			agreed = writes
 		} else if !slices.Equal(writes, agreed) {
 			return

@@ -1,4 +1,4 @@
-package operatorsearch
+package model
 
 import (
 	"context"
@@ -44,7 +44,7 @@ type reached struct {
 }
 
 // send makes a request in the background, so that the next step can interrupt it.
-func (w *world) send(r request) {
+func (w *raftWorld) send(r request) {
 	leader := w.leader()
 	if leader == nil {
 		return
@@ -59,21 +59,21 @@ func (w *world) send(r request) {
 		r.isRoutine = r.isRoutine && w.isFaultless(c) && !w.except("an only member has accepted a wrong address for itself", !isAtAddress)
 		c.noteRequest(&r, leader)
 	}
-	w.note("at %v: %s", leader.host, r.text)
+	w.Note("at %v: %s", leader.host, r.text)
 	w.requests.Go(func() {
 		err := within(requestTimeout, func(ctx context.Context) error { return r.call(ctx, leader.node) })
 		if r.err = err; err == nil {
-			w.count("request accepted")
-			w.note("%s: accepted", r.text)
+			w.Count("request accepted")
+			w.Note("%s: accepted", r.text)
 		} else {
-			w.count("request rejected or interrupted")
-			w.note("%s: %v", r.text, err)
+			w.Count("request rejected or interrupted")
+			w.Note("%s: %v", r.text, err)
 		}
 	})
 }
 
 // pickID selects an ID that the operator has used, or with 7 one that is unknown.
-func (w *world) pickID(choice int) uint64 {
+func (w *raftWorld) pickID(choice int) uint64 {
 	if h := w.pickHost(choice); h != nil && choice < 7 {
 		return h.id
 	}
@@ -81,18 +81,18 @@ func (w *world) pickID(choice int) uint64 {
 }
 
 // pickNewID selects the ID of an empty server: mostly a new one, but also one that was used before.
-func (w *world) pickNewID(s step) uint64 {
-	if s.who < 5 {
+func (w *raftWorld) pickNewID(s step) uint64 {
+	if s.Who < 5 {
 		return w.newID()
 	}
-	return uint64(s.who+s.address)%w.lastID + 1
+	return uint64(s.Who+s.Which)%w.lastID + 1
 }
 
 // pickAddress selects the address of a host, or a wrong one.
-func (w *world) pickAddress(right *host, choice int) string {
+func (w *raftWorld) pickAddress(right *host, choice int) string {
 	switch {
 	case choice < 9 && right != nil:
-		return right.address()
+		return right.address
 	case choice < 10:
 		return "typo"
 	case choice == 10:
@@ -100,7 +100,7 @@ func (w *world) pickAddress(right *host, choice int) string {
 	case choice == 11:
 		return rafttest.Address(hostCount) // usually free
 	}
-	return w.pickHost(choice - 12).address() // a member's, a dead server's or another cluster's
+	return w.pickHost(choice - 12).address // a member's, a dead server's or another cluster's
 }
 
 func describe(m raft.Member) string {
@@ -118,31 +118,31 @@ func addition(m raft.Member, isRoutine bool) request {
 }
 
 // startEmpty starts a server that waits to be added, and returns how the operator names it.
-func (w *world) startEmpty(s step) (m raft.Member, isRoutine, ok bool) {
+func (w *raftWorld) startEmpty(s step) (m raft.Member, isRoutine, ok bool) {
 	h := w.freeHost()
 	if h == nil || w.leader() == nil {
 		return m, false, false
 	}
 	h.id, h.dir, h.bootstrap = w.pickNewID(s), w.newDirectory(), nil
-	w.note("start %v, empty, to join", h)
+	w.Note("start %v, empty, to join", h)
 	w.start(h)
-	m = raft.Member{ID: h.id, Address: w.pickAddress(h, s.address), Learner: s.how == 7}
-	return m, s.who < 5 && m.Address == h.address(), true
+	m = raft.Member{ID: h.id, Address: w.pickAddress(h, s.Which), Learner: s.How == 7}
+	return m, s.Who < 5 && m.Address == h.address, true
 }
 
-func (w *world) join(s step) {
+func (w *raftWorld) join(s step) {
 	if m, isRoutine, ok := w.startEmpty(s); ok {
 		w.send(addition(m, isRoutine))
 	}
 }
 
 // joinThrough lets an empty server ask a member of the leader's cluster to add it, with data.
-func (w *world) joinThrough(s step) {
-	h, leader := w.pickHost(s.how+1), w.leader()
+func (w *raftWorld) joinThrough(s step) {
+	h, leader := w.pickHost(s.How+1), w.leader()
 	if h == nil || h.server == nil || leader == nil || w.identify(leader) == nil {
 		return
 	}
-	c, via := w.identify(leader), raft.Member{ID: h.id, Address: h.address()}
+	c, via := w.identify(leader), raft.Member{ID: h.id, Address: h.address}
 	if w.identify(h.server) != c || !slices.ContainsFunc(leader.members(), func(m raft.Member) bool { return h.server.isMember(c, m) }) {
 		return
 	}
@@ -168,14 +168,14 @@ func waitIfFailed(err error) error {
 }
 
 // demote makes a server a learner. In half of the variants that server then calls Join, as at a start.
-func (w *world) demote(s step) {
-	id := w.pickID(s.who)
+func (w *raftWorld) demote(s step) {
+	id := w.pickID(s.Who)
 	text, rejoin := fmt.Sprint("DemoteServer ", id), func(context.Context) {}
-	if h := w.pickHost(s.who); s.how >= 4 && h != nil && h.id == id && h.server != nil {
-		node, self, via := h.server.node, raft.Member{ID: id, Address: h.address()}, h.server.members()
+	if h := w.pickHost(s.Who); s.How >= 4 && h != nil && h.id == id && h.server != nil {
+		node, self, via := h.server.node, raft.Member{ID: id, Address: h.address}, h.server.members()
 		text, rejoin = text+" and let it Join", func(ctx context.Context) {
 			if waitIfFailed(node.Join(ctx, self, via...)) == nil {
-				w.count("check 7: a demoted server joins again")
+				w.Count("check 7: a demoted server joins again")
 			}
 		}
 	}
@@ -192,15 +192,15 @@ func (w *world) demote(s step) {
 }
 
 // add names an existing server, or an unknown one, mostly with a wrong address.
-func (w *world) add(s step) {
-	if h := w.pickHost(s.who); h != nil {
-		w.send(addition(raft.Member{ID: w.pickID(s.who), Address: w.pickAddress(h, 6+s.address*10/16), Learner: s.how >= 6}, false))
+func (w *raftWorld) add(s step) {
+	if h := w.pickHost(s.Who); h != nil {
+		w.send(addition(raft.Member{ID: w.pickID(s.Who), Address: w.pickAddress(h, 6+s.Which*10/16), Learner: s.How >= 6}, false))
 	}
 }
 
-func (w *world) remove(s step) {
-	id := w.pickID(s.who)
-	r := request{text: fmt.Sprint("RemoveServer ", id), leaves: id, isForced: s.how == 7}
+func (w *raftWorld) remove(s step) {
+	id := w.pickID(s.Who)
+	r := request{text: fmt.Sprint("RemoveServer ", id), leaves: id, isForced: s.How == 7}
 	r.call = func(ctx context.Context, node *raft.Node) error { return w.library.remove(node, ctx, id) }
 	if r.isForced {
 		r.text = "Force" + r.text
@@ -210,11 +210,11 @@ func (w *world) remove(s step) {
 }
 
 // replace puts an empty server, or an existing one, in the place of another.
-func (w *world) replace(s step) {
-	old := w.pickID(s.how)
+func (w *raftWorld) replace(s step) {
+	old := w.pickID(s.How)
 	var m raft.Member
-	if h := w.pickHost(s.address); s.who == 4 && h != nil {
-		m = raft.Member{ID: h.id, Address: h.address(), Learner: s.address >= 14}
+	if h := w.pickHost(s.Which); s.Who == 4 && h != nil {
+		m = raft.Member{ID: h.id, Address: h.address, Learner: s.Which >= 14}
 	} else if empty, _, ok := w.startEmpty(s); ok {
 		m = empty
 	} else {
@@ -226,9 +226,9 @@ func (w *world) replace(s step) {
 	})
 }
 
-func (w *world) transfer(s step) {
+func (w *raftWorld) transfer(s step) {
 	if leader := w.leader(); leader != nil {
-		to := w.pickID(s.who)
+		to := w.pickID(s.Who)
 		w.send(request{
 			text: fmt.Sprint("TransferLeadership to ", to), leaves: leader.id,
 			call: func(ctx context.Context, node *raft.Node) error { return node.TransferLeadership(ctx, to) },
@@ -238,25 +238,25 @@ func (w *world) transfer(s step) {
 
 // move starts a server on another host with its directory. The operator then reports an address,
 // or forgets to.
-func (w *world) move(s step) {
-	from, to := w.pickHost(s.who), w.freeHost()
+func (w *raftWorld) move(s step) {
+	from, to := w.pickHost(s.Who), w.freeHost()
 	if from == nil || to == nil {
 		return
 	}
-	w.note("move %v to %s", from, to.address())
+	w.Note("move %v to %s", from, to.address)
 	w.crash(from)
 	to.id, to.dir, to.bootstrap, to.image, to.removed = from.id, from.dir, from.bootstrap, from.image, from.removed
-	*from = host{number: from.number}
+	*from = host{number: from.number, address: from.address}
 	w.start(to)
-	if s.how == 7 {
+	if s.How == 7 {
 		return
 	}
-	if s.how < 5 {
+	if s.How < 5 {
 		w.disturb()
 		w.settle()
 	}
 	isLearner := func(m raft.Member) bool { return m.ID == to.id && m.Learner }
-	m := raft.Member{ID: to.id, Address: w.pickAddress(to, s.address)}
+	m := raft.Member{ID: to.id, Address: w.pickAddress(to, s.Which)}
 	m.Learner = to.dir.cluster != nil && slices.ContainsFunc(to.dir.cluster.members, isLearner)
 	w.send(addition(m, false))
 }

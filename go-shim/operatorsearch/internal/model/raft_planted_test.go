@@ -1,4 +1,4 @@
-package operatorsearch
+package model
 
 import (
 	"errors"
@@ -72,12 +72,12 @@ func (r retentive) SetAddress(id uint64, address string) {
 var plantedFaults = []struct {
 	name  string
 	want  violation
-	plant func(l *library)
+	plant func(l *raftLibrary)
 }{
-	{"removal without a check", violation{noWorse, "a request ends the service"}, func(l *library) {
+	{"removal without a check", violation{noWorse, "a request ends the service"}, func(l *raftLibrary) {
 		l.remove = (*raft.Node).ForceRemoveServer
 	}},
-	{"recovery that rejects an unfinished change", violation{notStranded, "Recover rejects a directory"}, func(l *library) {
+	{"recovery that rejects an unfinished change", violation{notStranded, "Recover rejects a directory"}, func(l *raftLibrary) {
 		l.recoverAt = func(config raft.Config, s raft.Storage, address string) error {
 			stored, _ := s.Load()
 			for _, entry := range stored.Entries {
@@ -88,7 +88,7 @@ var plantedFaults = []struct {
 			return raft.RecoverAt(config, s, address)
 		}
 	}},
-	{"corrupt log that is replaced by an empty one", violation{lastCopy, "a server starts without some of its files"}, func(l *library) {
+	{"corrupt log that is replaced by an empty one", violation{lastCopy, "a server starts without some of its files"}, func(l *raftLibrary) {
 		l.open = func(path string) (*storage.Disk, error) {
 			disk, err := storage.Open(path)
 			if errors.Is(err, storage.ErrDamaged) {
@@ -98,12 +98,12 @@ var plantedFaults = []struct {
 			return disk, err
 		}
 	}},
-	{"alarm at every truncation", violation{noFalseAlarm, "ErrInvariant without a rollback"}, func(l *library) {
+	{"alarm at every truncation", violation{noFalseAlarm, "ErrInvariant without a rollback"}, func(l *raftLibrary) {
 		l.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
 			return raft.New(config, fsm, alarmed{s}, transport)
 		}
 	}},
-	{"health that stays good", violation{trueHealth, "a healthy server cannot read"}, func(l *library) {
+	{"health that stays good", violation{trueHealth, "a healthy server cannot read"}, func(l *raftLibrary) {
 		var wasHealthy sync.Map
 		l.health = func(node *raft.Node) error {
 			if _, ok := wasHealthy.Load(node); ok {
@@ -116,10 +116,10 @@ var plantedFaults = []struct {
 			return err
 		}
 	}},
-	{"recovery that keeps the address", violation{separateCopy, "a copy names a server of the original"}, func(l *library) {
+	{"recovery that keeps the address", violation{separateCopy, "a copy names a server of the original"}, func(l *raftLibrary) {
 		l.recoverAt = func(config raft.Config, s raft.Storage, _ string) error { return raft.Recover(config, s) }
 	}},
-	{"forwarded batch that is appended again", violation{forwarding, "a write is applied twice"}, func(l *library) {
+	{"forwarded batch that is appended again", violation{forwarding, "a write is applied twice"}, func(l *raftLibrary) {
 		l.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
 			if server, ok := transport.(*server); ok {
 				transport = renumbering{server}
@@ -127,7 +127,7 @@ var plantedFaults = []struct {
 			return raft.New(config, fsm, s, transport)
 		}
 	}},
-	{"durable index that is too low", violation{forwarding, "a write is applied twice"}, func(l *library) {
+	{"durable index that is too low", violation{forwarding, "a write is applied twice"}, func(l *raftLibrary) {
 		l.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
 			if durable, ok := fsm.(*durableJournal); ok {
 				fsm = &forgetful{durableJournal: durable}
@@ -140,19 +140,23 @@ var plantedFaults = []struct {
 func TestSearchFindsPlantedFaults(t *testing.T) {
 	for _, fault := range plantedFaults {
 		t.Run(fault.name, func(t *testing.T) {
-			faulty := pontoon
+			faulty := realRaft
 			fault.plant(&faulty)
 			pattern := ""
 			if fault.want.property == lastCopy {
 				pattern = onDisk + " .*delete-files" // other plans delete no file of a log
 			}
-			mode(faulty).Find(t, fault.want.String(), pattern)
+			raftMode(faulty).Find(t, fault.want.String(), pattern)
 		})
 	}
 }
 
+// In this plan an empty server asks a follower and then the leader, and fails to join. A recovered copy of
+// that cluster then adds it.
+const addAfterFailedJoin = "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 0; add 3 0 0 0"
+
 func TestAddressKeptAfterJoinIsAViolation(t *testing.T) {
-	faulty := pontoon
+	faulty := realRaft
 	faulty.start = func(config raft.Config, fsm raft.FSM, s raft.Storage, transport raft.Transport) (*raft.Node, error) {
 		if server, ok := transport.(*server); ok {
 			transport = retentive{server}
@@ -160,15 +164,15 @@ func TestAddressKeptAfterJoinIsAViolation(t *testing.T) {
 		return raft.New(config, fsm, s, transport)
 	}
 	want := violation{separateCopy, "a server that joined a copy names a server of the original"}
-	if o := mode(faulty).Run(t, addAfterFailedJoin); !o.Violates(want.String()) {
+	if o := raftMode(faulty).Run(t, addAfterFailedJoin); !o.Violates(want.String()) {
 		t.Errorf("no violation of %v:\n%s", want, strings.Join(o.Transcript(), "\n"))
 	}
 }
 
 func TestFailingPlanShrinksToOneStep(t *testing.T) {
-	fault, faulty := plantedFaults[separateCopy-1], pontoon
+	fault, faulty := plantedFaults[separateCopy-1], realRaft
 	fault.plant(&faulty)
-	m, want := mode(faulty), fault.want.String()
+	m, want := raftMode(faulty), fault.want.String()
 	for seed := 1; seed <= 2000; seed++ {
 		if p := m.Plan(seed); len(p.Steps) >= 5 {
 			if o := m.Execute(t, p); o.Violates(want) {
