@@ -105,7 +105,8 @@ func (w *world) backUp(s step) {
 		}
 		return err
 	})
-	if w.Note("back up %v: %v", h, result(err)); err == nil {
+	w.Note("back up %v: %v", h, result(err))
+	if err == nil {
 		w.backup = &backup{stream: stream.Bytes()}
 		if !w.mayBeForked(c) {
 			w.backup.writes = slices.Clone(c.acknowledged)

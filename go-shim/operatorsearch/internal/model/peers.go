@@ -88,7 +88,8 @@ func (w *peersWorld) startEmpty() {
 		w.hosts = append(w.hosts, &host{number: i + 1, address: fmt.Sprintf("host-%d:7001", i+1)})
 	}
 	for _, h := range w.hosts {
-		if w.spare, h.peers = h, w.hosts[:w.size]; h.isCopy() {
+		w.spare, h.peers = h, w.hosts[:w.size]
+		if h.isCopy() {
 			h.peers = w.hosts[firstCopyHost-1:][:2]
 		}
 	}

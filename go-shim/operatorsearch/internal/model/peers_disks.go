@@ -36,7 +36,8 @@ var emptyManifest string
 // 16 MiB. So in most plans the directory already has an empty log with a small segment.
 func (w *peersWorld) newDisk() *directory {
 	d := w.newDirectory()
-	if d.hasLongSegment = w.hasBlankDisks; !d.hasLongSegment {
+	d.hasLongSegment = w.hasBlankDisks
+	if !d.hasLongSegment {
 		d.write("log/manifest", file{emptyManifest, int64(len(emptyManifest))})
 		d.write("log/log-1", file{"", 64 << 10})
 	}
@@ -100,7 +101,8 @@ func (w *peersWorld) misplace(s step) {
 	dir := from.dir.copy(true)
 	before := dir.contents()
 	server, err := w.open(to, to, dir, w.network)
-	if w.Note("start a copy of the directory of %v at %v: %v", from, to, err); err == nil {
+	w.Note("start a copy of the directory of %v at %v: %v", from, to, err)
+	if err == nil {
 		server.kill()
 	}
 	if !errors.Is(err, peers.ErrWrongAddress) || dir.hasDialed.Load() || !maps.Equal(before, dir.contents()) {
@@ -121,7 +123,8 @@ func (w *peersWorld) clone(s step) {
 	}
 	w.Count("check 9: a cloned machine")
 	clone, err := w.open(h, w.spare, h.dir.copy(true), w.network)
-	if w.Note("start a clone of %v: %v", h, err); err != nil {
+	w.Note("start a clone of %v: %v", h, err)
+	if err != nil {
 		return
 	}
 	defer clone.kill()
@@ -147,10 +150,12 @@ func (w *peersWorld) deleteFiles(s step) {
 	w.Count("check 3: missing files")
 	before := h.dir.copy(true)
 	err := w.tryStart(h)
-	if synctest.Wait(); err == nil && h.server.node.Err() != nil { // Restore has failed
+	synctest.Wait()
+	if err == nil && h.server.node.Err() != nil { // Restore has failed
 		err, h.server = h.server.kill(), nil
 	}
-	if w.Note("start %v without %s: %v", h, name, err); err != nil {
+	w.Note("start %v without %s: %v", h, name, err)
+	if err != nil {
 		w.checkAdvice(&server{host: h, dir: h.dir}, err.Error())
 		must(os.RemoveAll(path))
 		must(os.Rename(aside, path))

@@ -73,8 +73,6 @@ func raftMode(library raftLibrary) search.Mode {
 				w.world = &world{Outcome: o, timing: raftTiming, driver: w, size: p.Number(0), storage: p.Setup[1], snapshots: p.Setup[2], root: root, licenses: math.MaxInt}
 				w.bootstrap()
 				w.run(w.actions(), p.Steps, 0)
-				w.tryRecoveries()
-				w.trials.Wait()
 			})
 		},
 	}
@@ -106,7 +104,6 @@ func (w *raftWorld) prepare(s step, a action) {
 	w.tryRecoveries()
 	if a.isRequest && s.Which%4 != 3 && w.isSettled && !slices.ContainsFunc(w.clusters, func(c *cluster) bool { return c.isServing }) {
 		w.perform(step{}, action{name: "repair", do: w.repair}) // few requests should be wasted on a cluster without a leader
-		w.tryRecoveries()
 	}
 }
 

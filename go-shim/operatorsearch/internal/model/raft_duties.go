@@ -126,6 +126,7 @@ func (w *raftWorld) dutyToServe(c *cluster) (violation, bool) {
 }
 
 func (w *raftWorld) await(duties map[*cluster]violation) map[*cluster]string {
+	defer w.tryRecoveries()
 	return w.awaitWrites(duties, func(s *server, written map[*cluster]string) (isBehind, isDue bool) {
 		isBehind = !s.has(written[s.dir.cluster])
 		return isBehind || !canServe(s.health()), isBehind && w.dutyToCatchUp(s, written)
