@@ -17,13 +17,4 @@
 //   - A directory belongs to its address, and [Open] fails anywhere else. To move a server, add one and
 //     remove the other. To move or copy a cluster, [Recover] or [Restore] one directory, and let the
 //     others join.
-//
-// # Design
-//
-// A server ID belongs to a directory: an empty one draws a random ID. To Raft, a replaced disk is
-// therefore a new server, and no server ever forgets a vote or an entry.
-//
-// Servers that do not know each other's IDs exchange the requests in protocol.go. One goroutine per
-// server (membership.go) asks the leader for a place until the server has one. It also invites the
-// silent members and the other peers, so that an empty server finds its cluster whatever its own list says.
 package cluster

@@ -34,7 +34,7 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	if s.State().Term > 0 {
 		return fmt.Errorf("%w: %s belongs to a cluster", ErrInitialized, s.config.Address)
 	}
-	if err := s.pause(ctx, time.Until(s.started.Add(s.timeouts.silence+s.timeouts.reply))); err != nil {
+	if err := s.pause(ctx, time.Until(s.started.Add(s.timeouts.silence+s.timeouts.reply)), nil); err != nil {
 		return err
 	}
 	if !s.network.isOpen.Load() {
@@ -67,7 +67,7 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 		return peer.err == nil && !slices.ContainsFunc(s.membersAt(peer.Address), func(m raft.Member) bool { return !m.Learner })
 	}
 	for end := time.Now().Add(s.timeouts.absence); slices.ContainsFunc(peers, isMissing) && time.Now().Before(end); {
-		if s.pause(ctx, s.timeouts.round/10) != nil {
+		if s.pause(ctx, s.timeouts.round/10, nil) != nil {
 			break
 		}
 	}
@@ -90,7 +90,7 @@ func (s *Server) create(ctx context.Context, isForced bool) (peers []status, err
 		} else if err == nil && !isContended {
 			break
 		}
-		if err := s.pause(ctx, s.timeouts.round/10); err != nil {
+		if err := s.pause(ctx, s.timeouts.round/10, nil); err != nil {
 			return nil, err
 		}
 	}
@@ -166,20 +166,15 @@ func (s *Server) others(addresses []string, excluded ...string) (rest []string) 
 	return rest
 }
 
-// pause waits, unless ctx ends or the node stops.
-func (s *Server) pause(ctx context.Context, d time.Duration) error { return s.pauseUntil(ctx, d, nil) }
-
-func (s *Server) pauseUntil(ctx context.Context, d time.Duration, early <-chan struct{}) error {
-	timer := time.NewTimer(max(d, time.Nanosecond))
-	defer timer.Stop()
+// pause waits for d or for a value from early, unless ctx ends or the node stops.
+func (s *Server) pause(ctx context.Context, d time.Duration, early <-chan struct{}) error {
 	select {
-	case <-timer.C:
-		return nil
+	case <-time.After(d):
 	case <-early:
-		return nil
 	case <-ctx.Done():
 		return ctx.Err()
 	case <-s.Done():
 		return cmp.Or(s.Err(), raft.ErrClosed)
 	}
+	return nil
 }

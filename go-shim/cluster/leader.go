@@ -5,8 +5,10 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"time"
 
+	"pontoon.dev/go-shim/internal/dialer"
 	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
@@ -19,8 +21,8 @@ func init() {
 
 // spelling returns the stored address of the member that replies at address, or else address itself.
 func (s *Server) spelling(ctx context.Context, address string) string {
-	if len(s.membersAt(address)) == 0 && checkAddress(address) == nil {
-		found := s.identify(ctx, address)[0]
+	if s != nil && len(s.membersAt(address)) == 0 && checkAddress(address) == nil {
+		found := s.call(ctx, dialer.AnyHost+address, request{})
 		members, _ := s.Members()
 		if m, ok := find(members, found.ID); ok && found.Cluster == s.Identity().Cluster {
 			return raftAddress(m.Address)
@@ -59,46 +61,33 @@ func (s *Server) Remove(ctx context.Context, address string) error {
 // task is a join or a removal on the leader. It has no deadline, but ends when its request is not repeated.
 type task struct {
 	result chan error
-	end    func()
-	expiry *time.Timer // calls end
+	ctx    context.Context
+	cancel context.CancelFunc
+	expiry *time.Timer // calls cancel
 }
 
 var errInProgress = errors.New("the leader waits until the members have caught up, and until a member that is being replaced " +
 	"is silent: if that lasts, check the members' health, their disks and the network between them")
 
-// taskFor returns the task for a request, and starts it unless it exists.
-func (s *Server) taskFor(req request) *task {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	t, limit := s.tasks[req], s.timeouts.reply+s.timeouts.absence
-	if t != nil && t.expiry.Stop() {
-		t.expiry.Reset(limit)
-		return t
-	}
-	ctx, cancel := context.WithCancel(s.ctx)
-	t = &task{result: make(chan error, 1)}
-	t.end = func() {
-		cancel()
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		if s.tasks[req] == t {
-			delete(s.tasks, req)
-		}
-	}
-	t.expiry, s.tasks[req] = time.AfterFunc(limit, t.end), t
-	go func() { t.result <- s.change(ctx, req) }()
-	return t
-}
-
-// awaitChange waits briefly for the result of a join or a removal.
+// awaitChange starts the task for a request unless it is running, and waits briefly for its result.
 func (s *Server) awaitChange(ctx context.Context, req request) error {
-	t := s.taskFor(req)
+	s.mu.Lock()
+	maps.DeleteFunc(s.tasks, func(_ request, t *task) bool { return t.ctx.Err() != nil })
+	t, limit := s.tasks[req], s.timeouts.reply+s.timeouts.absence
+	if t == nil {
+		t = &task{result: make(chan error, 1)}
+		t.ctx, t.cancel = context.WithCancel(s.ctx)
+		t.expiry, s.tasks[req] = time.AfterFunc(limit, t.cancel), t
+		go func() { t.result <- s.change(t.ctx, req) }()
+	}
+	t.expiry.Reset(limit)
+	s.mu.Unlock()
 	select {
 	case err := <-t.result:
-		t.end()
+		t.cancel()
 		return err
 	case <-ctx.Done():
-		t.end()
+		t.cancel()
 		return ctx.Err()
 	case <-time.After(s.timeouts.reply):
 		return cmp.Or(s.checkLeader(), errInProgress) // a leader that is removed never ends a Read
@@ -149,13 +138,13 @@ func (s *Server) admit(ctx context.Context, m raft.Member) error {
 		return err
 	}
 	known, isMember := find(members, m.ID)
-	if stored := raftAddress(known.Address); isMember && stored != address && s.identify(ctx, stored)[0].Address != address {
-		return fmt.Errorf("%w: server %d is the member at %s: start this server with an empty directory", raft.ErrMembers, m.ID, raftAddress(known.Address))
+	if stored := raftAddress(known.Address); isMember && stored != address && s.call(ctx, dialer.AnyHost+stored, request{}).Address != address {
+		return fmt.Errorf("%w: server %d is the member at %s: start this server with an empty directory", raft.ErrMembers, m.ID, stored)
 	}
 	// Only a new server is compared by its replies. A stale DNS record may lead one member's name to another.
 	var found []status
 	if !isMember || s.awaitsVote(known) {
-		found = s.identify(ctx, addressesOf(members)...)
+		found = s.callAll(ctx, addressesOf(members, dialer.AnyHost), request{})
 	}
 	if known.Address != m.Address { // it rejects a removed server, before that can displace its successor
 		if err := s.AddServer(ctx, raft.Member{ID: m.ID, Address: m.Address, Learner: !isMember || known.Learner}); err != nil {
@@ -190,7 +179,7 @@ func (s *Server) displace(ctx context.Context, old, successor uint64) error {
 			return errors.New("the leader or the members have changed: wait")
 		} else if previous.Silence >= s.timeouts.silence && (isOwn || next.MatchIndex >= committed && next.Silence < s.timeouts.round) {
 			break
-		} else if err := s.pause(ctx, s.timeouts.round/10); err != nil {
+		} else if err := s.pause(ctx, s.timeouts.round/10, nil); err != nil {
 			return err
 		}
 	}

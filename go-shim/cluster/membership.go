@@ -48,10 +48,8 @@ func (s *Server) Health() error {
 	return health
 }
 
-var (
-	errJoining   = errors.New("it is joining or catching up: wait")
-	errNoCluster = errors.New("no cluster was found")
-)
+var errJoining = errors.New("it is joining or catching up: wait")
+var errNoCluster = errors.New("no cluster was found")
 
 func (s *Server) awaitsVote(own raft.Member) bool { return own.Learner && !s.IsDemoted(own.ID) }
 
@@ -59,7 +57,7 @@ func (s *Server) awaitsVote(own raft.Member) bool { return own.Learner && !s.IsD
 func (s *Server) keepMembership() {
 	var kind, logged string
 	var since, loggedAt time.Time
-	for isRunning := true; isRunning; isRunning = s.pauseUntil(s.ctx, s.timeouts.round, s.wakeup) == nil {
+	for isRunning := true; isRunning; isRunning = s.pause(s.ctx, s.timeouts.round, s.wakeup) == nil {
 		finding := s.round()
 		if s.ctx.Err() != nil {
 			return
@@ -100,14 +98,7 @@ func (s *Server) wake() {
 	}
 }
 
-// round does what the server's state requires, and returns what keeps it from its place.
-//
-//	state                                   action
-//	member, or replaying its log            invites the peers that are not members
-//	leader                                  also invites the silent members
-//	only member                             warns if a peer belongs to another cluster
-//	no leader                               invites all members, and asks them and the peers for the leader
-//	no leader, or not recorded as it runs   asks the leader for a place; a removed server learns so
+// round does what the server's state requires, and returns what keeps it from its place. See README.md.
 func (s *Server) round() error {
 	if !s.network.isOpen.Load() && s.Stats().Received == 0 {
 		s.proveAddress()
@@ -124,7 +115,7 @@ func (s *Server) round() error {
 	members, _ := s.Members()
 	here := s.membersAt(s.config.Address)
 	isRecorded := len(here) == 1 && here[0].ID == own.ID && here[0].Address == s.config.memberAddress() && !s.awaitsVote(here[0])
-	invited := s.invite(s.absentServers(isRecorded))
+	invited := s.invite(s.absentServers(isRecorded || !own.IsEmpty && own.Leader == ""))
 	switch {
 	case isRecorded && len(members) == 1:
 		return findOtherClusters(own.Cluster, invited)
@@ -158,7 +149,7 @@ func (s *Server) proveAddress() {
 		return
 	}
 	members, _ := s.Members()
-	s.callAll(s.ctx, s.others(slices.Concat(s.config.Peers, addressesOf(members))), request{CallBack: true, Cluster: s.Identity().Cluster})
+	s.callAll(s.ctx, s.others(slices.Concat(s.config.Peers, addressesOf(members, ""))), request{CallBack: true, Cluster: s.Identity().Cluster})
 }
 
 // findOtherClusters returns a warning if listed peers belong to other clusters. That happens if every
@@ -175,10 +166,10 @@ func findOtherClusters(own uint64, peers []status) error {
 }
 
 // absentServers returns the addresses that this server is responsible for inviting.
-func (s *Server) absentServers(isMember bool) (addresses []string) {
+func (s *Server) absentServers(withPeers bool) (addresses []string) {
 	stats := s.Stats()
 	members, _ := s.Members()
-	if isMember {
+	if withPeers {
 		addresses = slices.DeleteFunc(slices.Clone(s.config.Peers), func(peer string) bool { return len(s.membersAt(peer)) > 0 })
 	}
 	for _, m := range members {

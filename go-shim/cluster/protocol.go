@@ -11,7 +11,6 @@ import (
 	"strings"
 	"sync"
 
-	"pontoon.dev/go-shim/internal/dialer"
 	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/raft"
 )
@@ -142,15 +141,6 @@ func (s *Server) callAll(ctx context.Context, addresses []string, req request) [
 	return statuses
 }
 
-// identify returns the status of the server at each address, whichever spelling its certificate has.
-func (s *Server) identify(ctx context.Context, addresses ...string) []status {
-	var targets []string
-	for _, address := range addresses {
-		targets = append(targets, dialer.AnyHost+address)
-	}
-	return s.callAll(ctx, targets, request{})
-}
-
 // callLeader asks the leader at an address for a join or a removal.
 func (s *Server) callLeader(ctx context.Context, address string, req request) error {
 	if address == s.config.Address {
@@ -224,9 +214,10 @@ func find(members []raft.Member, id uint64) (m raft.Member, ok bool) {
 	return m, false
 }
 
-func addressesOf(members []raft.Member) (addresses []string) {
+// addressesOf returns the members' addresses, each after prefix.
+func addressesOf(members []raft.Member, prefix string) (addresses []string) {
 	for _, m := range members {
-		addresses = append(addresses, raftAddress(m.Address))
+		addresses = append(addresses, prefix+raftAddress(m.Address))
 	}
 	return addresses
 }

@@ -108,12 +108,12 @@ func (t *together) run(r *round) {
 	close(r.done)
 }
 
-// wait waits until a channel is closed, or a time has passed.
-func wait(closed <-chan struct{}, most time.Duration) {
-	timer := time.NewTimer(most)
-	defer timer.Stop()
+// wait waits until a channel is closed or a time has passed, and reports whether the channel is closed.
+func wait(closed <-chan struct{}, most time.Duration) bool {
 	select {
 	case <-closed:
-	case <-timer.C:
+		return true
+	case <-time.After(most):
+		return false
 	}
 }

@@ -67,16 +67,9 @@ func (s *server) resetClock(ctx context.Context) error {
 // watchClocks reports skew, and on the leader follows a correction. It surveys the clocks at
 // intervals, and whenever the leader changes.
 func (s *server) watchClocks() {
-	ticker := time.NewTicker(tickInterval)
-	defer ticker.Stop()
 	var term uint64
 	var last time.Time
-	for reported := time.Duration(0); ; {
-		select {
-		case <-s.node.Done():
-			return
-		case <-ticker.C:
-		}
+	for reported := time.Duration(0); !wait(s.node.Done(), tickInterval); {
 		state := s.node.State()
 		if !state.HasLeader || !s.isLocated(0) || state.Term == term && time.Since(last) < surveyInterval {
 			continue

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/sigurn/crc16"
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 )
@@ -136,8 +137,7 @@ func (c *connection) raft(args [][]byte) reply {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
-		for wait(ctx.Done(), changeTimeout); ctx.Err() == nil && c.server.isProgressing(target); {
-			wait(ctx.Done(), changeTimeout)
+		for !wait(ctx.Done(), changeTimeout) && c.server.isProgressing(target) {
 		}
 		cancel()
 	}()
@@ -203,7 +203,7 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, how
 	} else if err := s.checkLeader(); err != nil {
 		return err
 	}
-	listen = s.spelling(ctx, listen)
+	listen = hook.MemberAddress(ctx, s.withPeers, listen)
 	if known := s.member(id); address.Clients(known.Address) != clients && !how.isForced {
 		err := s.checkClientAddress(ctx, id, clients, known.ID != id)
 		if shown, ok := findMember(s.shownMembers(), id); ok && err == nil {

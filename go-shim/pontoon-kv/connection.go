@@ -11,9 +11,8 @@ import (
 	"net"
 	"os"
 	"sync/atomic"
+	"syscall"
 	"time"
-
-	"pontoon.dev/go-shim/pontoon-kv/internal/listen"
 )
 
 const (
@@ -42,9 +41,16 @@ type connection struct {
 	hasQuit                 bool
 }
 
+// descriptorShare returns one of parts equal shares of the limit of open files: at least 1, and at most most.
+func descriptorShare(parts, most uint64) int {
+	files := syscall.Rlimit{Cur: 256} // the lowest usual limit, in case the call fails
+	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &files)
+	return int(max(1, min(files.Cur/parts, most)))
+}
+
 // accept serves clients. It leaves half of the file descriptors to the log and the transport.
 func (s *server) accept(listener net.Listener, secure *tls.Config) error {
-	room := make(chan struct{}, listen.Share(2, clientsMax))
+	room := make(chan struct{}, descriptorShare(2, clientsMax))
 	for {
 		socket, err := listener.Accept()
 		switch {

@@ -10,9 +10,7 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// An entry of version 2 is entryMark, then as varints the version, the leader's time in
-// milliseconds (see logclock), the required index (0: any) and the earliest expiry of a watched key (0: none). The
-// commands follow, each as the number of arguments and the arguments with their lengths.
+// README.md has the format of an entry. Its time is explained there too, under "The log's clock".
 //
 // A version fixes what its commands do. A new or changed command that writes needs a new version.
 const (

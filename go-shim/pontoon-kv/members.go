@@ -9,6 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 )
@@ -108,7 +109,7 @@ func (s *server) resolve(ctx context.Context, name string) (ids []uint64, err er
 	} else if s.node.Read(ctx) != nil { // the members are then current
 		return nil, &raft.NotLeaderError{}
 	}
-	name = s.spelling(ctx, name)
+	name = hook.MemberAddress(ctx, s.withPeers, name)
 	var known []string
 	for _, m := range s.shownMembers() {
 		if known = append(known, address.Servers(m.Address)); address.Servers(m.Address) == name {

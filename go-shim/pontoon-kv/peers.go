@@ -10,7 +10,6 @@ import (
 	"time"
 
 	raftcluster "pontoon.dev/go-shim/cluster"
-	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
@@ -56,14 +55,6 @@ func (o *options) openWithPeers(a access) (*server, error) {
 		}
 	}()
 	return s, nil
-}
-
-// spelling returns the stored form of a member's address for servers, as far as this server can tell.
-func (s *server) spelling(ctx context.Context, at string) string {
-	if s.withPeers == nil {
-		return at
-	}
-	return hook.MemberAddress(ctx, s.withPeers, at)
 }
 
 // initialize is RAFT INIT.

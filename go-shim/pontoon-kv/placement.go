@@ -54,9 +54,8 @@ func (s *server) isLocated(limit time.Duration) bool {
 	case <-s.located:
 		return true
 	default:
+		return limit > 0 && wait(s.located, limit)
 	}
-	wait(s.located, limit)
-	return limit > 0 && s.isLocated(0)
 }
 
 // shownMembers returns the members that clients may be sent to. A new server shows none until it is a

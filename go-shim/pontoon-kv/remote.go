@@ -52,7 +52,7 @@ func (r *remote) callWhileAlive(a access, args ...string) (string, error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	go func() {
-		for wait(ctx.Done(), changeTimeout); ctx.Err() == nil; wait(ctx.Done(), changeTimeout) {
+		for !wait(ctx.Done(), changeTimeout) {
 			if _, err := callOnce(r.at, a, timeout, "PING"); err != nil && !errors.As(err, new(redis.Error)) {
 				r.Close()
 			}

@@ -103,15 +103,8 @@ func fitsV1(args [][]byte) bool {
 
 // tick moves the log's clock while keys expire and no client writes.
 func (s *server) tick() {
-	ticker := time.NewTicker(tickInterval)
-	defer ticker.Stop()
-	for {
-		select {
-		case <-s.node.Done():
-			return
-		case <-ticker.C:
-			s.expire()
-		}
+	for !wait(s.node.Done(), tickInterval) {
+		s.expire()
 	}
 }
 

@@ -2,17 +2,19 @@ package main
 
 import (
 	"fmt"
+	"log/slog"
 	"net"
 	"net/http"
 	"slices"
 	"strings"
+	"sync"
+	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/client_golang/prometheus"
 	"github.com/prometheus/client_golang/prometheus/collectors"
 	"github.com/prometheus/client_golang/prometheus/promhttp"
 	"pontoon.dev/go-shim/metrics"
-	"pontoon.dev/go-shim/pontoon-kv/internal/listen"
 	"pontoon.dev/go-shim/raft"
 )
 
@@ -21,11 +23,47 @@ const (
 	statusIdleTimeout    = time.Minute
 )
 
+// notice is a problem that /health shows while it lasts. The zero value has none.
+type notice struct{ text atomic.Value }
+
+func (n *notice) String() string {
+	text, _ := n.text.Load().(string)
+	return text
+}
+
+// set replaces the problem, by none if text is empty, and reports whether it has changed.
+func (n *notice) set(text string) bool {
+	before, _ := n.text.Swap(text).(string)
+	return before != text
+}
+
+// warn is set that logs a new problem.
+func (n *notice) warn(text string) {
+	if n.set(text) && text != "" {
+		slog.Warn("pontoon-kv: " + text)
+	}
+}
+
 // serveStatus serves /metrics, /live, /health and /leader. The port has no authentication, so it gets only a
 // small part of the file descriptors.
 func (s *server) serveStatus(listener net.Listener) error {
 	web := &http.Server{Handler: s.statusHandler(), ReadTimeout: timeout, WriteTimeout: timeout, IdleTimeout: statusIdleTimeout, MaxHeaderBytes: 64 << 10}
-	return fmt.Errorf("-status: %w", web.Serve(listen.Newest(listener, listen.Share(16, statusConnectionsMax))))
+	var mu sync.Mutex
+	var open []net.Conn // the oldest first; it makes room, so that forgotten connections lock no client out
+	limit := descriptorShare(16, statusConnectionsMax)
+	web.ConnState = func(conn net.Conn, state http.ConnState) {
+		mu.Lock()
+		defer mu.Unlock()
+		if state == http.StateClosed {
+			open = slices.DeleteFunc(open, func(other net.Conn) bool { return other == conn })
+		} else if state == http.StateNew && len(open) < limit {
+			open = append(open, conn)
+		} else if state == http.StateNew {
+			open[0].Close()
+			open = append(open[1:], conn)
+		}
+	}
+	return fmt.Errorf("-status: %w", web.Serve(listener))
 }
 
 // readiness is the health that /health and the metrics report.

@@ -11,30 +11,6 @@ import (
 	"pontoon.dev/go-shim/internal/hook"
 )
 
-// A wrong address can cost the cluster its majority, so the leader tries a new address before it stores
-// it. In a trial it points the transport at that address, sends a probe, and restores the old address.
-// The server gets no other requests meanwhile, so the trial of a running member is short (trialLimit).
-//
-// checkAddress decides after each trial. The first row that matches applies. A server is "in use" if it
-// is the leader itself or replies at its present address.
-//
-//	result of the trial                      the server                  decision
-//	another server or cluster replies        any                         reject
-//	the server replies with its known disk   any                         accept
-//	the server replies with a new disk       is not in use               accept: it is new, or replaces a lost disk
-//	the server replies with a new disk       is in use                   try again: two processes have its ID
-//	another trial of it is in progress       any                         try again: nothing was learned
-//	no valid reply                           is the only member          accept with a warning
-//	no valid reply                           is an idle learner          accept with a warning
-//	no valid reply                           any other                   try again
-//
-// An idle learner is to be a learner, has no vote now, is not in use, and does not get another member's
-// address. Nothing depends on its address or on the only member's, so a mistake there is harmless.
-//
-// The trials end with a rejection after two election timeouts if the server is a voter, is in use, or
-// would share another member's address. Any other server may still be starting, so its trials continue
-// until the caller's context ends.
-
 // ErrAddress is returned by a membership change, such as AddServer, that gives a server a new
 // address. The leader contacted that address, and got no reply or a reply from a different server.
 // Nothing changed. The error also matches ErrMembers.
@@ -78,7 +54,7 @@ func (r *replica) addressRisk(m Member) (addressRisk, error) {
 	return risk, nil
 }
 
-// checkAddress returns nil if the table above accepts m.Address.
+// checkAddress returns nil if the table in ADDRESSES.md accepts m.Address.
 func (n *Node) checkAddress(ctx context.Context, m Member) error {
 	if _, ok := n.transport.(Addresser); !ok {
 		return nil // the transport finds servers by their IDs

@@ -11,14 +11,7 @@ import (
 	"time"
 )
 
-// When a process dies, its kernel closes its connections and its listener. A closed connection alone
-// proves nothing, so the transport reports a server as down only if every connection with it has
-// ended, in both directions, and its kernel refuses a new one.
-//
-// That needs a direct path. Whatever a proxy does with a connection, it may be the proxy or another
-// one behind it that has stopped, while the server runs.
-
-// downReporter is the optional method of a Peer.
+// downReporter is the optional method of a Peer. README.md says when a server counts as down.
 type downReporter interface{ ReportDown(id uint64) }
 
 const (

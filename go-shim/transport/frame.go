@@ -11,12 +11,7 @@ import (
 	"time"
 )
 
-// A frame begins with a header, little-endian: the body's length (4 bytes), the request ID (4),
-// a checksum (4), the group (8) and flags (1). The checksum is the CRC-32C of the header, with a
-// zero checksum field, and of the body.
-//
-// Older versions have an ID of 8 bytes and no checksum. They ignore a request's flags and return
-// its ID unchanged, so they can reply to frames with checksums.
+// README.md has the format of a frame.
 const (
 	frameHeader = 4 + 4 + 4 + 8 + 1
 	// frameMax is the longest message, as in PONTOON_MESSAGE_BYTES_MAX.

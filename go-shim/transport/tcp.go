@@ -79,16 +79,17 @@ type Peer interface {
 // requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots have
 // connections of their own.
 //
-// If replies are outstanding on a connection and nothing arrives for 10 seconds, it is closed. A server
-// that is receiving or handling a request says so every second, so a request may take any time.
+// A connection is closed if its handshake takes over 5 seconds, or if replies are outstanding and the
+// server is silent for 10 seconds. A request may take any time, and a connection handles 4,096 at once.
+// The pause before a new connection attempt is 20 ms, and doubles up to 1 second.
 //
 // If every connection with a server has ended and its address rejects a new one, the transport calls
 // raft.Node.ReportDown, so that a dead leader is replaced without an election timeout. It never does so for
 // a server that it reaches through a proxy.
 //
 // Incoming connections are limited to 256 that are still in their handshake, 4,096 for requests,
-// and 256 for snapshots. These limits are lowered if the connections could otherwise take more than
-// a quarter of the files that the process may open. At the limit, a new snapshot connection is
+// and 256 for snapshots. These limits are lowered to a sixteenth, an eighth and a sixteenth
+// of the files that the process may open, if that is less. At the limit, a new snapshot connection is
 // rejected. A new connection of the other two kinds replaces the one that has been idle longest.
 //
 // Goroutines: one that accepts connections, one that watches the certificate, two or three for each

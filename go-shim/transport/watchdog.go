@@ -8,11 +8,7 @@ import (
 	"time"
 )
 
-// watchdog detects a connection on which requests wait and nothing arrives.
-//
-// A successful write only shows that the local buffer had room, so heartbeats must not keep a
-// dead connection open. Only the first request after the last received byte counts as progress
-// while it is written: the peer cannot reply before it has all of that request.
+// watchdog detects a connection on which requests wait and nothing arrives. README.md has the rules.
 type watchdog struct {
 	origin     time.Time
 	progress   atomic.Int64 // nanoseconds from origin to the latest progress

@@ -112,10 +112,8 @@ func (d Dir) ID() (uint64, error) {
 	return id, nil
 }
 
-// Address returns the content of the address file, or "". That file matters only while the log has no
-// address for the server: before it has caught up, and after its removal.
-func (d Dir) Address() (string, error) { return readLine(d.addressFile()) }
-
+// addressFile matters only while the log has no address for the server: before it has caught up, and
+// after its removal.
 func (d Dir) addressFile() string { return filepath.Join(string(d), "address") }
 
 // readLine returns the trimmed text of a file, which may be missing.

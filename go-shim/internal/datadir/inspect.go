@@ -19,7 +19,7 @@ func (d Dir) Describe(log raft.Storage) (hook.StorageInfo, error) {
 	}
 	info, err := hook.Inspect(log, id)
 	if err == nil && info.Address == "" && !info.AwaitsAddress {
-		info.Address, err = d.Address()
+		info.Address, err = readLine(d.addressFile())
 	}
 	return info, err
 }

@@ -43,7 +43,7 @@ var (
 	// has contacted the node.
 	Bootstrap func(ctx context.Context, node, config any, address string) error
 
-	// MemberAddress asks a *cluster.Server for the stored spelling of a member's address.
+	// MemberAddress asks a *cluster.Server, which may be nil, for the stored spelling of a member's address.
 	MemberAddress func(ctx context.Context, server any, address string) string
 
 	// WrapStorage lets a test inject disk faults. Package cluster calls it with a server's directory and

@@ -1,10 +1,4 @@
-// Package logclock chooses the times that a leader writes into the log.
-//
-// The state machine counts every step forward of those times, and no step back. If each leader wrote
-// its own wall clock, every change from a slow to a fast leader would therefore cost all keys the skew
-// again. Instead a leader continues the times of its predecessor while they are ahead of its own. The
-// log's clock then stays between the slowest and the fastest member's. Only the choice of the times
-// depends on this package, so all builds apply an entry alike.
+// Package logclock chooses the times that a leader writes into the log. ../../README.md explains them.
 package logclock
 
 import (

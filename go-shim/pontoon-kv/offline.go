@@ -1,0 +1,91 @@
+package main
+
+import (
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"strings"
+
+	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/pontoon-kv/internal/address"
+	"pontoon.dev/go-shim/raft"
+)
+
+const nextSteps = "Start it, and start the others with empty directories."
+
+// parseOffline parses the command line of recover or restore, whose last argument is the directory.
+func parseOffline(name, form, idUsage string, args []string) (o *options, rest []string, err error) {
+	o, flags, count := &options{}, flag.NewFlagSet(name, flag.ExitOnError), len(strings.Fields(form))
+	flags.Uint64Var(&o.id, "id", 0, idUsage)
+	flags.StringVar(&o.address, "address", "", "where other servers and clients will reach it: LISTEN,CLIENTS (default: where it starts next)")
+	if rest, err = parseCommand(flags, "[-id ID] [-address LISTEN,CLIENTS] "+form, count, count, args); err != nil {
+		return nil, nil, err
+	} else if o.address != "" {
+		if o.address, err = address.Reachable(o.address); err != nil {
+			return nil, nil, fmt.Errorf("-address: %w", err)
+		}
+	}
+	o.data = datadir.Dir(rest[count-1])
+	return o, rest, nil
+}
+
+// recoverCommand is "pontoon-kv recover".
+func recoverCommand(args []string) error {
+	o, _, err := parseOffline("recover", "DIR", "the server's ID, if the file DIR/id is lost", args)
+	if err != nil {
+		return err
+	}
+	return recoverDirectory(o)
+}
+
+// recoverDirectory makes the stopped server of a data directory the only member of a new cluster. The
+// server does not keep its address, because the directory may be a copy.
+func recoverDirectory(o *options) error {
+	id, err := o.data.Recover(o.id, o.address)
+	if err != nil {
+		return err
+	}
+	fmt.Printf("Server %d is now the only member of a new cluster. %s\n", id, nextSteps)
+	return nil
+}
+
+// restoreCommand is "pontoon-kv restore".
+func restoreCommand(args []string) error {
+	o, args, err := parseOffline("restore", "FILE DIR", "older flag: ID of the new cluster's first server", args)
+	if err != nil {
+		return err
+	}
+	backup, err := openInput(args[0])
+	if err != nil {
+		return err
+	}
+	defer backup.Close()
+	id := cmp.Or(o.id, datadir.NewID())
+	info, err := o.data.Restore(id, o.address, backup)
+	if err != nil {
+		return fmt.Errorf("restore of %s failed: %w", args[0], err)
+	}
+	fmt.Printf("Restored %s.\nServer %d is the only member of a new cluster. %s\n", describeBackup(info), id, nextSteps)
+	return nil
+}
+
+// checkPath verifies a backup or a data directory.
+func checkPath(path string) error {
+	if stat, err := os.Stat(path); path != "-" && err == nil && stat.IsDir() {
+		report, err := datadir.Dir(path).Verify()
+		fmt.Print(report)
+		return err
+	}
+	backup, err := openInput(path)
+	if err != nil {
+		return err
+	}
+	defer backup.Close()
+	info, err := raft.CheckBackup(backup)
+	if err != nil {
+		return fmt.Errorf("%s: %w", path, err)
+	}
+	fmt.Printf("%s: in order, %s.\n", path, describeBackup(info))
+	return nil
+}
