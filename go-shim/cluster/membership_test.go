@@ -201,3 +201,18 @@ func TestCloseTransfersLeadership(t *testing.T) {
 		s.settle("abc")
 	})
 }
+
+func TestLastServerClosesWithoutWaitingForTheOthers(t *testing.T) {
+	for _, order := range []string{"abc", "cba", "bac"} {
+		run(t, "abc", func(s *site) {
+			s.create("abc")
+			for _, host := range hosts(order) {
+				began := time.Now()
+				s.must(s.servers[host].Close())
+				if took := time.Since(began); took > 300*time.Millisecond {
+					s.Errorf("in the order %s, %s took %v", order, host, took)
+				}
+			}
+		})
+	}
+}

@@ -55,6 +55,9 @@ func (n *Node) resign(ctx context.Context) error {
 		applied = r.applier.applied
 		return err
 	})
+	if len(targets) > 0 && n.areDown(ctx, targets) {
+		return fmt.Errorf("%w: no other voter is running", ErrNotTransferred)
+	}
 	if len(targets) == 0 {
 		return err
 	}

@@ -110,7 +110,7 @@ func (l *line) run(frames <-chan frame) {
 	}
 	failure := errHungUp
 	if !errors.Is(err, io.EOF) {
-		failure = fmt.Errorf("%w: %v", ErrUnreachable, err)
+		failure = fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	l.mu.Lock()
 	l.rest = min(max(2*l.rest, redial), redialMax)
