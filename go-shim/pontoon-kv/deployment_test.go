@@ -19,18 +19,89 @@ import (
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 )
 
-// manualFile returns the code block of docs/operations.md that has this language.
-func manualFile(t *testing.T, language string) string {
-	page, err := os.ReadFile("../../docs/operations.md")
-	block := regexp.MustCompile("(?ms)^```" + language + "\n(.*?)^```").FindSubmatch(page)
-	if block == nil {
-		t.Fatalf("the manual has no %s file: %v", language, err)
+func deployFile(t *testing.T, name string) string {
+	content, err := os.ReadFile(filepath.Join("deploy", name))
+	if err != nil {
+		t.Fatal(err)
 	}
-	return string(block[1])
+	return string(content)
+}
+
+func TestAlertsUseExportedMetrics(t *testing.T) {
+	t.Parallel()
+	var file struct {
+		Groups []struct {
+			Name  string
+			Rules []struct {
+				Alert, Expr, For string
+				Annotations      map[string]string
+			}
+		}
+	}
+	s := newStatefulSet(t, false)
+	s.must(yaml.UnmarshalStrict([]byte(deployFile(t, "alerts.yaml")), &file))
+	s.scale(3)
+	s.await(0, s.Liveness)
+	if output, err := s.tool(0, "init"); err != nil {
+		t.Fatal(output, err)
+	}
+	metrics := get(s.at(0, 8001), "/metrics")
+	for _, rule := range file.Groups[0].Rules {
+		names := regexp.MustCompile(`pontoon_\w+`).FindAllString(rule.Expr, -1)
+		if len(names) == 0 || slices.ContainsFunc(names, func(name string) bool { return !strings.Contains(metrics, "# TYPE "+name+" ") }) {
+			t.Errorf("%s: a leader does not export all of %q", rule.Alert, names)
+		}
+	}
+}
+
+func TestManifestGivesClientsOnlyReadyPodsOfAFixedImage(t *testing.T) {
+	manifest, hasService := deployFile(t, "kubernetes.yaml"), false
+	for document := range strings.SplitSeq(manifest, "---\n") {
+		var object struct {
+			Kind string
+			Spec struct {
+				Unready  bool `yaml:"publishNotReadyAddresses"`
+				Selector map[string]any
+				Ports    []struct{ Port int }
+			}
+		}
+		if err := yaml.Unmarshal([]byte(document), &object); err != nil {
+			t.Fatal(err)
+		}
+		spec := object.Spec
+		hasService = hasService || object.Kind == "Service" && !spec.Unready && spec.Selector["app"] == "kv" && spec.Ports[0].Port == 6379
+	}
+	if hasTag := regexp.MustCompile(`image: \S+:\d`).MatchString(manifest); !hasService || !hasTag {
+		t.Errorf("a Service for clients: %v, an image with a version: %v", hasService, hasTag)
+	}
+}
+
+func TestCommandsAcceptAnotherSpellingOfAMember(t *testing.T) {
+	t.Parallel()
+	s := newStatefulSet(t, false)
+	s.scale(3)
+	s.await(0, s.Liveness)
+	if output, err := s.tool(0, "init"); err != nil {
+		t.Fatal(output, err)
+	}
+	host, port := address.Split(s.at(2, 7001))
+	other := fmt.Sprintf("[::ffff:%s]:%d", host, port)
+	for _, step := range []struct{ command, role string }{
+		{"DEMOTE " + other, "learner"}, {"ADD " + other + " " + other + " " + s.at(2, 6379), "voter"}, {"LEADER " + other, "leader"},
+	} {
+		s.await(2, s.Readiness)
+		if output, err := s.tool(0, "send", strings.Fields("RAFT "+step.command)...); err != nil {
+			t.Fatalf("%s: %s", step.command, output)
+		}
+		s.until("the member is a "+step.role, func() bool {
+			members, _ := s.tool(0, "send", "RAFT", "MEMBERS")
+			return regexp.MustCompile(`(?m)^` + regexp.QuoteMeta(s.at(2, 7001)) + ` +\S+ +` + step.role).MatchString(members)
+		})
+	}
 }
 
 func TestSystemdAcceptsTheUnit(t *testing.T) {
-	c, unit := &cluster{T: t}, manualFile(t, "ini")
+	c, unit := &cluster{T: t}, deployFile(t, "pontoon-kv.service")
 	command := regexp.MustCompile(`(?s)ExecStart=(\S+) (.*?[^\\])\n`).FindStringSubmatch(unit)
 	o, err := parseOptions(strings.Fields(strings.NewReplacer("\\", "", "%H", "a").Replace(command[2])))
 	c.must(err)
@@ -61,7 +132,7 @@ type container struct {
 	Readiness httpProbe `yaml:"readinessProbe"`
 }
 
-// statefulSet plays the controller of the manual's StatefulSet. Each port of each pod is a port on loopback.
+// statefulSet plays the controller of the manifest's StatefulSet. Each port of each pod is a port on loopback.
 type statefulSet struct {
 	*cluster
 	container
@@ -76,7 +147,7 @@ const podsMax = 5
 
 func newStatefulSet(t *testing.T, isOrdered bool) *statefulSet {
 	s := &statefulSet{cluster: &cluster{T: t, folder: t.TempDir()}, isOrdered: isOrdered, addresses: map[string]string{}}
-	documents := strings.Split(manualFile(t, "yaml"), "---\n")
+	documents := strings.Split(deployFile(t, "kubernetes.yaml"), "---\n")
 	var manifest struct {
 		Spec struct {
 			Template struct {
@@ -86,7 +157,7 @@ func newStatefulSet(t *testing.T, isOrdered bool) *statefulSet {
 	}
 	s.must(yaml.Unmarshal([]byte(documents[len(documents)-1]), &manifest))
 	if s.container = manifest.Spec.Template.Spec.Containers[0]; isOrdered {
-		s.Readiness = s.Liveness // as the manual says
+		s.Readiness = s.Liveness // as the manifest says
 	}
 	for n := range podsMax {
 		for _, port := range []int{7001, 6379, 8001} {

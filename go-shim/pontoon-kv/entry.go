@@ -10,8 +10,7 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// README.md has the format of an entry. Its time is explained there too, under "The log's clock".
-//
+// README.md has the format of an entry.
 // A version fixes what its commands do. A new or changed command that writes needs a new version.
 const (
 	entryMark    = "\x80\x00" // no entry of version 1 begins with this overlong varint

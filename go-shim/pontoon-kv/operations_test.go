@@ -19,9 +19,7 @@ type step struct{ command, output string }
 // stepsOf parses the code blocks of a document. "$ " begins a command and "> " continues it.
 func stepsOf(t *testing.T, document string) (steps []step) {
 	for _, block := range regexp.MustCompile("(?ms)^```(\\w*)\n(.*?)^```").FindAllStringSubmatch(document, -1) {
-		if block[1] == "sh" || block[1] == "ini" || block[1] == "yaml" { // for other machines; deployment_test.go checks the files
-			continue
-		} else if block[1] != "console" || !strings.HasPrefix(block[2], "$ ") {
+		if block[1] != "console" || !strings.HasPrefix(block[2], "$ ") {
 			t.Fatalf("this block would not be run:\n%s", block[0])
 		}
 		for line := range strings.Lines(block[2]) {
@@ -37,11 +35,11 @@ func stepsOf(t *testing.T, document string) (steps []step) {
 	return steps
 }
 
-// TestOperationsGuide runs all commands of docs/operations.md in one shell and compares their output,
+// TestOperationsGuide runs all commands of walkthrough.md in one shell and compares their output,
 // in which "…" matches any text. It changes only the loopback address, to keep the ports free.
 func TestOperationsGuide(t *testing.T) {
 	t.Parallel()
-	document, err := os.ReadFile("../../docs/operations.md")
+	document, err := os.ReadFile("walkthrough.md")
 	if err != nil {
 		t.Fatal(err)
 	}

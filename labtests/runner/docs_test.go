@@ -231,7 +231,7 @@ func pages(t *testing.T, root string) []string {
 	all := []string{"README.md", "rust/README.md", "go-shim/README.md", "go-shim/lab/clock/README.md", "labtests/README.md",
 		"go-shim/pontoon-kv/README.md", "rust/core/src/leadership/README.md", "rust/core/src/raft/identity/README.md",
 		"go-shim/etcd/README.md", "rust/core/RULES.md"}
-	for _, pattern := range []string{"docs/*.md", "docs/guide/*.md"} {
+	for _, pattern := range []string{"docs/*.md", "docs/guide/*.md", "go-shim/pontoon-kv/walkthrough.md", "go-shim/cluster/*.md", "go-shim/transport/*.md"} {
 		files, err := fs.Glob(os.DirFS(root), pattern)
 		if err != nil || len(files) == 0 {
 			t.Fatalf("%s: %d files, %v", pattern, len(files), err)

@@ -1,0 +1,89 @@
+# Prometheus rules for servers with the default settings. Give each cluster its own job. The thresholds are
+# starting points, so adjust them to your load.
+groups:
+  - name: pontoon-kv
+    rules:
+      - alert: PontoonUnhealthy
+        expr: pontoon_raft_healthy == 0
+        for: 30s
+        annotations:
+          description: >-
+            The server cannot serve clients. /health has the reason.
+      - alert: PontoonWarning
+        expr: pontoon_raft_warning == 1
+        for: 1m
+        annotations:
+          description: >-
+            The server needs attention. The label reason is certificate, snapshot, foreign_cluster or members, and
+            /health has the details.
+      - alert: PontoonNotOneLeader
+        expr: sum by (job) (pontoon_raft_leader) != 1
+        for: 30s
+        annotations:
+          description: >-
+            The cluster has no leader, or the job has more than one cluster.
+      - alert: PontoonRepeatedElections
+        expr: increase(pontoon_raft_leader_changes_total[10m]) > 10 or delta(pontoon_raft_term[10m]) > 5
+        annotations:
+          description: >-
+            The leader keeps changing. Check the disks and the network.
+      - alert: PontoonPeerSilent
+        expr: pontoon_raft_peer_active == 0
+        for: 1m
+        annotations:
+          description: >-
+            A member does not reply to the leader. The /health of the other servers does not show this.
+      - alert: PontoonPeerFallingBehind
+        expr: deriv(pontoon_raft_peer_entries_behind[5m]) > 0 and pontoon_raft_peer_entries_behind > 10000
+        for: 5m
+        annotations:
+          description: >-
+            A member falls further behind the leader.
+      - alert: PontoonApplyFallingBehind
+        expr: pontoon_raft_commit_index - pontoon_raft_applied_index > 10000 or pontoon_raft_applying_seconds > 5 or pontoon_raft_backlog_bytes > 100e6
+        for: 1m
+        annotations:
+          description: >-
+            Commands are not applied fast enough.
+      - alert: PontoonSlowDisk
+        expr: pontoon_raft_saving_seconds > 0.5 or rate(pontoon_raft_save_seconds_total[5m]) / rate(pontoon_raft_saves_total[5m]) > 0.25
+        for: 1m
+        annotations:
+          description: >-
+            The current or the average disk write takes a large part of the election timeout.
+      - alert: PontoonLargeLog
+        expr: pontoon_raft_log_bytes > 200e6
+        for: 5m
+        annotations:
+          description: >-
+            The log is far larger than the default of -snapshot-bytes, so snapshots are slow or fail.
+      - alert: PontoonOverloaded
+        expr: increase(pontoon_raft_overloaded_total[5m]) > 0
+        annotations:
+          description: >-
+            The server has rejected commands.
+      - alert: PontoonSnapshotFailed
+        expr: increase(pontoon_raft_snapshot_failures_total[30m]) > 0
+        annotations:
+          description: >-
+            A snapshot could not be written. Check the free space.
+      - alert: PontoonCertificateExpires
+        expr: pontoon_raft_certificate_expiry_timestamp_seconds - time() < 30 * 86400
+        annotations:
+          description: >-
+            The certificate or its authority expires within a month.
+      - alert: PontoonKVWarning
+        expr: pontoon_kv_warning == 1
+        for: 1m
+        annotations:
+          description: >-
+            /health has the details. The label reason is client_address if clients are redirected to a wrong address
+            for this server, client_certificate if another member's certificate for clients is invalid, or
+            other_cluster if -join names a server of another cluster.
+      - alert: PontoonClockSkew
+        expr: pontoon_kv_clock_skew_seconds > 1
+        for: 1m
+        annotations:
+          description: >-
+            The servers' clocks differ, or the log's clock is ahead of this server's. Synchronize the clocks, and
+            send RAFT CLOCK if the alert stays.
