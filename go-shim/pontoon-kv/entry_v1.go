@@ -58,7 +58,7 @@ type commandV1 struct {
 	run      func(d v1, args [][]byte) []byte
 }
 
-// commandsV1 has each by its name in small letters and in capitals: others are looked up more slowly.
+// commandsV1 has each command by its name in lower case.
 var commandsV1 = map[string]commandV1{}
 
 func init() {
@@ -75,7 +75,7 @@ func init() {
 		{"incrby", 3, 3, incrByV1},
 		{"once", 4, 0, nil},
 	} {
-		commandsV1[c.name], commandsV1[strings.ToUpper(c.name)] = c, c
+		commandsV1[c.name] = c
 	}
 }
 
@@ -89,10 +89,7 @@ func findV1(args [][]byte) (commandV1, error) {
 	if len(args) == 0 {
 		return commandV1{}, errSyntax
 	}
-	c, ok := commandsV1[string(args[0])]
-	if !ok {
-		c, ok = commandsV1[strings.ToLower(string(args[0]))]
-	}
+	c, ok := commandsV1[strings.ToLower(string(args[0]))]
 	if !ok {
 		return c, fmt.Errorf("unknown command %.64q", args[0])
 	}

@@ -11,10 +11,7 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-// A snapshot is a sequence of records, each a length and its bytes: first the two clocks and the
-// number of keys, then the replies of ONCE in their order, an empty record, and the keys.
-
-// Save implements raft.Saver. Commands continue while the snapshot is written.
+// Save implements raft.Saver. Commands continue while the snapshot is written. README.md has the format.
 func (d *database) Save() (func(w io.Writer) error, error) {
 	d.mu.RLock()
 	defer d.mu.RUnlock()

@@ -83,18 +83,10 @@ func (c *checked) Read(b []byte) (int, error) {
 	n, err := c.file.Read(b)
 	c.digest.Write(b[:n])
 	c.size += uint64(n)
-	if err == io.EOF && !c.isWhole() {
-		err = c.damaged()
+	if err == io.EOF && (c.size != c.ref.Size || !bytes.Equal(c.digest.Sum(nil), c.ref.Digest)) {
+		err = fmt.Errorf("%w: snapshot %s: %s", ErrCorrupt, c.file.Name(), remedy)
 	}
 	return n, err
-}
-
-func (c *checked) isWhole() bool {
-	return c.size == c.ref.Size && bytes.Equal(c.digest.Sum(nil), c.ref.Digest)
-}
-
-func (c *checked) damaged() error {
-	return fmt.Errorf("%w: snapshot %s: %s", ErrCorrupt, c.file.Name(), remedy)
 }
 
 // verify reads the whole file, and rewinds it.

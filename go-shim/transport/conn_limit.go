@@ -1,9 +1,11 @@
 package transport
 
 import (
+	"math"
 	"net"
 	"sync"
 	"sync/atomic"
+	"syscall"
 	"time"
 )
 
@@ -11,6 +13,13 @@ import (
 // quarter of the process's file descriptors.
 type connLimits struct {
 	handshakes, requests, snapshots connSet
+}
+
+// descriptorsMax returns how many files the process may have open.
+func descriptorsMax() uint64 {
+	limit := syscall.Rlimit{Cur: math.MaxInt64}
+	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) // without a result, the fixed limits apply
+	return limit.Cur
 }
 
 func (l *connLimits) init(descriptors uint64) {

@@ -10,6 +10,7 @@ import (
 	"strconv"
 	"strings"
 
+	"pontoon.dev/go-shim/internal/snapdir"
 	"pontoon.dev/go-shim/internal/textfile"
 )
 
@@ -159,11 +160,4 @@ func (d Dir) writeLine(path, text string) error {
 }
 
 // Sync makes a file, or the entries of a directory, durable.
-func Sync(path string) error {
-	file, err := os.Open(path)
-	if err != nil {
-		return err
-	}
-	defer file.Close()
-	return file.Sync()
-}
+func Sync(path string) error { return snapdir.SyncDir(path) }
