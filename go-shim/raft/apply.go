@@ -22,6 +22,7 @@ type applierState struct {
 	restoring  uint64        // the index of the snapshot that the applier has, or 0
 	isBusy     bool          // the applier has a task
 	busySince  time.Duration // when it took the task
+	committed  uint64        // the commit index then
 	hasGroup   bool          // the task is a batch of several entries
 }
 
@@ -204,7 +205,7 @@ func (r *replica) nextApplierTask(previous applierTask) applierTask {
 	}
 	if a.isBusy = task != (applierTask{}); a.isBusy {
 		r.now()
-		a.busySince = r.timer.elapsed
+		a.busySince, a.committed = r.timer.elapsed, r.state.CommitIndex
 	}
 	if task.batch != nil {
 		a.hasGroup, a.restoring = len(task.batch.Entries) > 1, task.batch.Snapshot.Index
@@ -227,6 +228,7 @@ func (r *replica) finishApply(batch *core.Apply) {
 	r.applier.applied, r.applier.restoring = batch.Snapshot.Index, 0
 	if batch.Snapshot.Index > 0 && r.isService {
 		r.restartCatchUp()
+		r.snapshots.carried = r.state.LogBytes
 	}
 	if last := len(batch.Entries) - 1; last >= 0 {
 		entry := &batch.Entries[last]
@@ -252,7 +254,10 @@ func (r *replica) finishApply(batch *core.Apply) {
 // the state machine. Unlike Read, it does not contact the leader. Such a read is therefore not
 // linearizable: it may miss the later writes of other clients.
 func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
-	return n.await(ctx, func(r *replica) (bool, error) { return r.applier.applied >= index, nil })
+	if n.await(ctx, func(r *replica) (bool, error) { return r.applier.applied >= index, nil }) == nil {
+		return nil
+	}
+	return n.locked(func(r *replica) error { return r.ended(ctx) })
 }
 
 // wakeApplier wakes an idle applier. A busy one looks for its next task anyway.

@@ -55,26 +55,28 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 // awaitBackupState waits until the FSM has every acknowledged command. A server whose log has vanished
 // takes no entries, so it may never get there. If no leader serves either, its memory is all there is.
 func (n *Node) awaitBackupState(ctx context.Context) error {
-	r := n.replica
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	r, read := n.replica, make(chan error, 1)
+	go func() { read <- n.Read(ctx) }()
 	for {
 		began := time.Since(r.timer.started)
-		limited, cancel := context.WithTimeout(ctx, 2*r.electionTimeout)
-		err := n.Read(limited)
-		cancel()
-		if err == nil {
-			return nil
-		} else if ctx.Err() != nil || n.isStopped() {
-			if health := n.Health(); health != nil && health != err {
+		select {
+		case err := <-read:
+			if err == nil {
+				return nil
+			} else if health := n.Health(); health != nil && health != err {
 				err = fmt.Errorf("%w: %v", err, health)
 			}
 			return fmt.Errorf("raft: no leader confirmed that this server is up to date: %w", err)
+		case <-time.After(2 * r.electionTimeout):
 		}
 		n.mu.Lock()
-		lost, hasServingLeader := r.disk.lost, r.isFollowing() && r.health.confirmedAt >= began
+		isStuck, hasServingLeader := r.disk.lost != nil && r.applier.applied >= r.state.CommitIndex, r.isFollowing() && r.health.confirmedAt >= began
 		n.mu.Unlock()
-		if lost != nil && hasServingLeader {
+		if isStuck && hasServingLeader {
 			return fmt.Errorf("%w: this server's log files have vanished: back up the leader instead", ErrStorage)
-		} else if lost != nil {
+		} else if isStuck {
 			return nil
 		}
 	}

@@ -85,8 +85,8 @@ type Config struct {
 	// without writing a snapshot. A leader keeps the entries longer if a reachable follower still
 	// needs them, until the log has grown to four times this size.
 	//
-	// If snapshots or the FSM do not keep up, the node takes no more entries once the log has four
-	// times this size, plus MaxBacklogBytes, plus the size of a snapshot file.
+	// While snapshots or the FSM do not keep up, commands wait once the log has four times this size,
+	// plus MaxBacklogBytes, plus the size of a snapshot file. If snapshots fail, the log keeps growing.
 	SnapshotBytes uint64
 	// LogTailBytes is how many bytes of log entries stay in memory although a snapshot has replaced
 	// them. The newest ones are kept, so that a leader can send them, instead of the whole

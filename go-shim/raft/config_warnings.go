@@ -9,9 +9,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"time"
 
-	"pontoon.dev/go-shim/internal/forward"
 	"pontoon.dev/go-shim/internal/hook"
 )
 
@@ -72,13 +70,14 @@ func (n *Node) compareMembers(others []uint64) {
 			if !n.State().HasLeader {
 				return false
 			}
-			theirs, hasReplied := n.askMembersVersion(id)
+			welcome, err := n.hello(r.ctx, id, never)
 			_ = n.locked(func(r *replica) error { // a stopped node ends the loop
-				own := r.membersVersion()
+				own, theirs := r.membersVersion(), welcome.Indexes
+				hasReplied := errors.Is(err, ErrUnsupported) || err == nil && welcome.Cluster == r.identity.Cluster
 				_, isMember := r.member(id)
 				switch {
 				case own == nil:
-				case !isMember || slices.Equal(own, theirs):
+				case !isMember || hasReplied && slices.Equal(own, theirs):
 					isSettled = true
 				case !hasReplied:
 				case len(theirs) != 2 || own[0] != theirs[0]: // an older release, or one of the two has moved on
@@ -95,33 +94,6 @@ func (n *Node) compareMembers(others []uint64) {
 		r.reportDiffering(differing)
 		n.mu.Unlock()
 	}
-}
-
-// askMembersVersion sends one hello. The next round repeats it, so that a server that is down costs little.
-func (n *Node) askMembersVersion(id uint64) (version []uint64, hasReplied bool) {
-	var probe []byte
-	cluster := n.Identity().Cluster
-	if n.locked(func(r *replica) (err error) { probe, err = r.core.Probe(id); return err }) != nil {
-		return nil, false
-	}
-	replies := make(chan []uint64, 1)
-	n.sendRequest(id, forward.Hello(probe), func(reply []byte, err error) {
-		if welcome, ok := forward.Decode(reply); err == nil && (!ok || welcome.From == id && welcome.Cluster == cluster) {
-			select {
-			case replies <- welcome.Indexes:
-			default: // a duplicate
-			}
-		}
-	})
-	timer := time.NewTimer(n.replica.electionTimeout)
-	defer timer.Stop()
-	select {
-	case version = <-replies:
-		return version, true
-	case <-timer.C:
-	case <-n.replica.done:
-	}
-	return nil, false
 }
 
 func (r *replica) reportDiffering(servers []uint64) {

@@ -21,6 +21,7 @@ type diskState struct {
 	isChecking bool
 	isDue      bool
 	isTidy     bool   // the latest sweep left at most the stored file, and no other can have appeared
+	isShort    bool   // the latest check found less free space than the log's reserve
 	missing    string // the stored file, if the latest check did not find it
 	lost       error  // why the log's files count as lost
 }
@@ -54,46 +55,64 @@ func (n *Node) checkDisk() {
 		if !isDue {
 			return
 		}
+		var lost, missing error
 		if checker, ok := n.storage.(fileChecker); ok {
-			if err := checker.CheckFiles(); err != nil {
-				_ = n.locked(func(r *replica) error { r.noteLostLog(err); return nil }) // a stopped node claims nothing
-			}
+			lost = checker.CheckFiles()
 		}
-		if n.files == nil || isTidy && stored == "" {
-			continue
+		isShort := n.files != nil && n.files.IsShort()
+		if isShort {
+			_ = n.locked(func(r *replica) error { r.releaseOldFiles(); return nil }) // a stopped node keeps every file
 		}
-		if n.files.IsShort() {
-			_ = n.locked(func(r *replica) error { r.releaseOldFiles(); return nil }) // likewise
-			isTidy = false
-		}
-		if !isTidy {
+		if n.files != nil && (isShort || !isTidy) {
 			n.sweep()
 		}
-		if _, err := os.Stat(n.files.Join(stored)); stored != "" && errors.Is(err, os.ErrNotExist) {
-			_ = n.locked(func(r *replica) error { r.noteMissingFile(stored, err); return nil }) // likewise
+		if stored != "" {
+			_, missing = os.Stat(n.files.Join(stored))
 		}
+		_ = n.locked(func(r *replica) error { // a stopped node claims nothing
+			r.noteLog(lost, isShort)
+			r.noteFile(stored, missing)
+			return nil
+		})
 	}
 }
 
-// noteLostLog makes a server without its log reject all that it would have to store.
-func (r *replica) noteLostLog(cause error) {
-	if r.disk.lost != nil {
+// noteLog takes the result of a check. Without its log, a server rejects all that it would have to store.
+func (r *replica) noteLog(cause error, isShort bool) {
+	d := &r.disk
+	if d.isShort != isShort {
+		d.isShort = isShort
+		r.notify()
+	}
+	if (cause == nil) == (d.lost == nil) {
 		return
 	}
-	r.disk.lost = fmt.Errorf("%w: the log's files have vanished (%v), and only memory holds this server's data: "+
-		"unless the other servers serve, take a backup from it now; then restart it with an empty directory", ErrStorage, cause)
-	r.logLater(slog.LevelError, "raft: the log's files have vanished", "error", cause)
+	d.lost, r.snapshots.rescue = nil, snapdir.File{}
+	if cause != nil {
+		d.lost = fmt.Errorf("%w: the log's files have vanished (%v): if they were moved, move them back. Otherwise only memory holds this server's data, so "+
+			"take a backup from it now unless the other servers serve, and then restart it with an empty directory", ErrStorage, cause)
+		r.logLater(slog.LevelError, "raft: the log's files have vanished", "error", cause)
+	}
 	r.checkTakeover()
+	r.checkSnapshotSoon()
 	r.notify()
 }
 
-// noteMissingFile replaces the stored file when two checks have missed it. If the whole data
-// directory is being deleted, the second check finds that, and the directory is not created again.
-func (r *replica) noteMissingFile(name string, cause error) {
-	if name == r.snapshots.name && name == r.disk.missing && r.disk.lost == nil {
-		r.noteCorruptSnapshot(r.snapshots.stored, cause)
+// noteFile replaces the stored file when two checks have missed it, unless it returns first. If the whole
+// data directory is being deleted, the second check finds that, and the directory is not created again.
+func (r *replica) noteFile(name string, err error) {
+	s, wasMissing := &r.snapshots, name == r.disk.missing
+	r.disk.missing = ""
+	if errors.Is(err, os.ErrNotExist) {
+		r.disk.missing = name
 	}
-	r.disk.missing = name
+	switch {
+	case name != s.name || !wasMissing || r.disk.lost != nil:
+	case r.disk.missing != "":
+		r.noteCorruptSnapshot(s.stored, err)
+	case s.isCorrupt && errors.Is(s.failure, os.ErrNotExist):
+		s.isCorrupt, s.failure = false, nil
+	}
 }
 
 // sweep removes the snapshot files that the node does not need.

@@ -21,11 +21,11 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-func TestSnapshotLeavesTheReserveForTheLog(t *testing.T) {
-	runBulk(t, bulkOptions{stateBytes: 950 << 10}, func(c *bulk) {
+func TestSnapshotLeavesAPartOfTheReserveForTheLog(t *testing.T) {
+	runBulk(t, bulkOptions{stateBytes: 995 << 10}, func(c *bulk) {
 		leader, follower, _ := c.roles()
 		c.write(leader, 1, 1)
-		c.disks[leader].SetCapacity(1000 << 10) // the file fits, but a tenth is reserved
+		c.disks[leader].SetCapacity(1000 << 10) // the file fits, but not a sixteenth of the reserve of 100 KiB
 		if _, err := c.Nodes[leader].Backup(context.Background(), io.Discard); !errors.Is(err, syscall.ENOSPC) || len(c.files(leader)) > 0 {
 			c.Errorf("Backup: %v, with the files %q", err, c.files(leader))
 		}
@@ -37,8 +37,27 @@ func TestSnapshotLeavesTheReserveForTheLog(t *testing.T) {
 		if err := c.Nodes[follower].Health(); c.fetched.Load() > 0 || err == nil || !strings.Contains(err.Error(), "enlarge the volume") {
 			c.Errorf("%d bytes were downloaded, and the follower reports %v", c.fetched.Load(), err)
 		}
-		c.disks[follower].SetCapacity(1100 << 10)
+		c.disks[follower].SetCapacity(1010 << 10)
 		c.catchesUp(follower, leader)
+	})
+}
+
+// The volumes hold two files with little to spare, which was enough for release 0.1.2.
+func TestSnapshotsContinueOnATightVolume(t *testing.T) {
+	runBulk(t, bulkOptions{stateBytes: 480 << 10}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		for _, disk := range c.disks {
+			disk.SetCapacity(1000 << 10)
+		}
+		for range 50 {
+			c.write(leader, 1, 1<<10)
+			time.Sleep(time.Second)
+		}
+		for id, node := range c.Nodes {
+			if stats := node.Stats(); stats.SnapshotFailures > 0 || stats.Snapshots < 10 {
+				c.Errorf("server %d has written %d snapshots, and %d have failed: %v", id, stats.Snapshots, stats.SnapshotFailures, node.Health())
+			}
+		}
 	})
 }
 
@@ -90,47 +109,16 @@ func TestSnapshotThatNothingNeedsIsNotRetried(t *testing.T) {
 	})
 }
 
-// logLimit is that of withSmallLog, for a state of a few bytes, plus one command of 1 KiB.
-const logLimit = 4*4<<10 + 8<<10 + 2<<10
-
-func withSmallLog(config *raft.Config) { config.MaxBacklogBytes, config.MaxAppendBytes = 8<<10, 1<<10 }
-
-func TestLogHasALimitWhileSnapshotsFail(t *testing.T) {
-	runBulk(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
-		leader, _, _ := c.roles()
-		for _, fsm := range c.fsms {
-			fsm.saveErr.Store(&io.ErrShortWrite)
-		}
-		stop := c.keepWriting(leader, 1<<10)
-		time.Sleep(2 * time.Minute)
-		stop()
-		node := c.Nodes[leader]
-		_, err := node.Propose(context.Background(), nil)
-		if size := node.State().StateBytes; size > logLimit || !errors.Is(err, raft.ErrOverloaded) || !errors.Is(node.Health(), raft.ErrOverloaded) {
-			c.Errorf("the log has %d bytes, Propose returns %v, and Health %v", size, err, node.Health())
-		}
-		c.Crash(leader)
-		c.must(c.Leader().Read(context.Background())) // full logs take the new leader's first entry
-		for _, fsm := range c.fsms {
-			fsm.saveErr.Store(nil)
-		}
-		time.Sleep(15 * time.Second)
-		c.write(c.Leader().State().ID, 1, 1)
-	})
-}
-
-func TestSlowFollowerDoesNotHoardEntries(t *testing.T) {
-	bothKinds(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
+func TestSnapshotFileThatReturnsIsNotReported(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
 		leader, follower, _ := c.roles()
-		c.fsms[follower].applyTime.Store(int64(10 * time.Second))
-		for range 100 {
-			c.write(leader, 1, 1<<10)
-			if size := c.Nodes[follower].State().StateBytes; size > logLimit {
-				c.Fatalf("the follower's log has %d bytes", size)
-			}
-		}
-		c.fsms[follower].applyTime.Store(0)
-		c.catchesUp(follower, leader)
+		c.write(leader, 1, 1)
+		time.Sleep(time.Second)
+		_, err := c.Nodes[follower].TakeSnapshot(context.Background())
+		c.must(errors.Join(err, os.Rename(c.dirs[follower], c.dirs[follower]+".moved")))
+		c.Until("a warning", func() bool { return errors.Is(c.Nodes[follower].Health(), raft.ErrSnapshotFailed) })
+		c.must(os.Rename(c.dirs[follower]+".moved", c.dirs[follower]))
+		c.Until("good health", func() bool { return c.Nodes[follower].Health() == nil })
 	})
 }
 
@@ -197,6 +185,29 @@ func TestServerWithoutItsLogRejectsCommandsAndGivesABackup(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestLogThatReturnsIsUsedAgainUnlessItIsACopy(t *testing.T) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+		dir, node := onDisks(c)(1), c.Leader()
+		proposeAfter := func(change error) error {
+			if change != nil {
+				c.Fatal(change)
+			}
+			time.Sleep(5 * time.Second)
+			_, err := node.Propose(context.Background(), nil)
+			return errors.Join(err, node.Health())
+		}
+		if err := proposeAfter(os.Rename(dir, dir+".moved")); !errors.Is(err, raft.ErrStorage) {
+			c.Errorf("without the directory: %v", err)
+		}
+		if err := proposeAfter(os.CopyFS(dir, os.DirFS(dir+".moved"))); !errors.Is(err, raft.ErrStorage) {
+			c.Errorf("with a copy, to which the server does not write: %v", err)
+		}
+		if err := proposeAfter(errors.Join(os.RemoveAll(dir), syscall.Rename(dir+".moved", dir))); err != nil {
+			c.Errorf("with the original: %v", err)
+		}
+	})
 }
 
 func TestLeaderWithoutItsLogStepsDownAndAcknowledgesNothing(t *testing.T) {

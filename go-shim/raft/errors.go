@@ -25,8 +25,8 @@ var (
 	// *NotLeaderError.
 	ErrNotLeader = errors.New("raft: not the leader")
 	// ErrOverloaded is returned for a command if the commands that are accepted but not yet applied
-	// have reached Config.MaxBacklogBytes, or if the log has reached its limit (see
-	// Config.SnapshotBytes). The command was not appended. Retry at the same server after a pause.
+	// have reached Config.MaxBacklogBytes. At the log's limit (see Config.SnapshotBytes), Start returns
+	// it, and Propose if its context ends. The command was not appended. Retry after a pause.
 	ErrOverloaded = errors.New("raft: too many commands are pending")
 	// ErrSuperseded: another entry was committed at the command's index. The
 	// command was not and will not be committed.
@@ -34,9 +34,8 @@ var (
 	// ErrLeadershipLost is returned by Propose if the leader that got the command may have lost its
 	// leadership before the command was applied. The command may still be committed.
 	//
-	// Propose returns it if a newer term begins or this server steps down. For a command that was
-	// forwarded to the leader, Propose also returns it if this server loses contact with that
-	// leader.
+	// Propose returns it if a newer term begins or this server steps down before the command is known
+	// to be committed, and for a forwarded command if this server loses contact with that leader.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
 	// ErrOvertaken is returned by Propose if this server installed a snapshot that covers the
 	// command's index, and so cannot know the command's result. The command may or may not have been

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"syscall"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -74,8 +75,8 @@ func (n *Node) exchange(ctx context.Context, o *outgoing) error {
 		if now := time.Now(); !now.Before(dueAt) {
 			if isLost || len(o.request) < shortRequest {
 				n.sendRequest(o.to, clone(o.request), report(false))
-			} else if !s.reportsLosses {
-				n.sendProbeAfter(o.to, report(true))
+			} else if probe, err := n.newProbe(o.to); err == nil && !s.reportsLosses {
+				n.sendRequest(o.to, probe, report(true))
 			}
 			isLost, dueAt = false, now.Add(timeout)
 		}
@@ -95,7 +96,7 @@ func (n *Node) exchange(ctx context.Context, o *outgoing) error {
 			case result.err != nil:
 				failure = result.err
 			}
-			if failures++; failures > 1 && now.Sub(began) >= o.limit {
+			if failures++; failures > 1 && now.Sub(began) >= o.limit || errors.Is(failure, syscall.ECONNREFUSED) && isHello(o.request) {
 				return o.failed(failure)
 			}
 			if now.Add(transit).After(deadline) {
@@ -123,13 +124,6 @@ func (n *Node) exchange(ctx context.Context, o *outgoing) error {
 // failed does not wrap the cause, which may be any error of the receiver.
 func (o *outgoing) failed(cause error) error { return fmt.Errorf("server %d: %v", o.to, cause) }
 
-// sendProbeAfter sends a probe, whose reply shows that the link has carried what was sent before it.
-func (n *Node) sendProbeAfter(to uint64, done func(reply []byte, err error)) {
-	if probe, err := n.newProbe(to); err == nil {
-		n.sendRequest(to, probe, done)
-	}
-}
-
 func (n *Node) newProbe(to uint64) (probe []byte, err error) {
 	err = n.locked(func(r *replica) (err error) {
 		probe, err = r.core.Probe(to)
@@ -151,6 +145,9 @@ func (n *Node) sendRequest(to uint64, request []byte, done func(reply []byte, er
 // hello opens a session at a server. The reply names its cluster and its leader, and has its applied
 // index and its obstacle to leading. The error is an ErrUnsupported if the server runs an earlier version.
 func (n *Node) hello(ctx context.Context, to uint64, isObsolete func() bool) (welcome forward.Message, err error) {
+	if !n.replica.isService {
+		return welcome, ErrUnsupported
+	}
 	probe, err := n.newProbe(to)
 	if err != nil {
 		return welcome, err

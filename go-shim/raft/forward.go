@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +22,8 @@ const (
 	forwardSpacingMin = time.Millisecond
 )
 
+var errLeaderFull = fmt.Errorf("%w at the leader: wait, and check that server's health", errLogFull)
+
 // forwarding is the state of Config.ForwardProposals, on both sides.
 type forwarding struct {
 	calls     forward.Tracker // also used without the lock
@@ -33,6 +34,8 @@ type forwarding struct {
 	ended     chan struct{}   // wakes the forwarder when a batch has ended
 	sessions  forward.Sessions
 	joins     joins
+
+	isLeaderFull bool // the leader's log is at its limit, and a goroutine waits until it has room
 
 	turnover    chan struct{} // closed by noteTurnover; nil if nothing waits
 	appliedTerm uint64        // of the latest applied entry
@@ -57,88 +60,6 @@ func (f *forwarding) noteTurnover() {
 	}
 }
 
-// forward continues the commands that have failed here with errs, and updates results and errs. It
-// repeats a command, here or at the leader, only after an error that proves that no earlier attempt
-// will be committed. It returns errs, or nil if every command has succeeded.
-func (n *Node) forward(ctx context.Context, commands [][]byte, results []Result, errs []error) []error {
-	r := n.replica
-	deadline := time.Now().Add(forwardTimeouts * r.electionTimeout)
-	var turnover <-chan struct{}
-	for backoff := time.Duration(0); time.Now().Before(deadline); backoff = min(2*backoff+time.Millisecond, r.heartbeat/2) {
-		var repeated []int
-		for i, err := range errs {
-			switch {
-			case !errors.Is(err, ErrNotLeader) && err != ErrSuperseded || errors.Is(err, ErrUnsupported):
-			case len(commands[i]) > commandBytesMax:
-				errs[i] = fmt.Errorf("%w: the command has %d bytes, and the limit is %d", ErrTooLarge, len(commands[i]), commandBytesMax)
-			default:
-				repeated = append(repeated, i)
-			}
-		}
-		if len(repeated) == 0 || n.isDraining() {
-			break
-		}
-		if backoff > 0 {
-			timer := time.NewTimer(backoff)
-			select {
-			case <-timer.C:
-			case <-turnover:
-			case <-ctx.Done():
-			}
-			timer.Stop()
-		}
-		turnover = n.nextTurnover()
-		term := n.repeat(ctx, repeated, commands, results, errs)
-		// Waiting for a slow link is not waiting for a leader.
-		if term > 0 && !time.Now().Before(deadline) && n.hasLostLeaderOf(term) {
-			deadline = time.Now().Add(forwardTimeouts * r.electionTimeout)
-		}
-	}
-	if cmp.Or(errs...) == nil {
-		return nil
-	}
-	return errs
-}
-
-// repeat makes one attempt for the commands at some positions. It returns the term in which it
-// forwarded them, or 0 if it proposed them here.
-func (n *Node) repeat(ctx context.Context, positions []int, commands [][]byte, results []Result, errs []error) (term uint64) {
-	r, calls := n.replica, make([]*forward.Call, len(positions))
-	n.mu.Lock()
-	if r.refresh(); r.isFollowing() && r.err == nil && ctx.Err() == nil {
-		term = r.state.Term
-		for at, i := range positions {
-			calls[at], errs[i] = n.enqueue(commands[i])
-		}
-	}
-	n.mu.Unlock()
-	if term > 0 {
-		for at, i := range positions {
-			if calls[at] != nil {
-				results[i], errs[i] = n.awaitForwarded(ctx, calls[at])
-			}
-		}
-		return term
-	}
-	own, ownResults := make([][]byte, len(positions)), make([]Result, len(positions))
-	for at, i := range positions {
-		own[at] = commands[i]
-	}
-	ownErrs := n.proposeAll(ctx, own, ownResults)
-	for at, i := range positions {
-		if results[i], errs[i] = ownResults[at], nil; ownErrs != nil {
-			errs[i] = ownErrs[at]
-		}
-	}
-	return 0
-}
-
-func (n *Node) isDraining() bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	return n.replica.proposals.isDraining
-}
-
 // hasLostLeaderOf reports whether this server no longer follows the leader of a term.
 func (n *Node) hasLostLeaderOf(term uint64) bool {
 	state := n.State()
@@ -152,6 +73,10 @@ func (n *Node) enqueue(command []byte) (*forward.Call, error) {
 	switch {
 	case r.proposals.isDraining:
 		return nil, r.notLeader()
+	case f.isLeaderFull:
+		return nil, errLeaderFull
+	case r.isLogFull():
+		return nil, r.logError()
 	case f.calls.Bytes() >= r.backlogBytesMax:
 		r.counters.Overloaded++
 		return nil, fmt.Errorf("%w: forwarded commands have reached Config.MaxBacklogBytes, %d: retry later", ErrOverloaded, r.backlogBytesMax)
@@ -282,11 +207,29 @@ func (n *Node) forwardBatch(batch *forward.Batch, request []byte, session uint64
 		f.calls.Abandon(batch, r.err)
 	case err != nil:
 		f.calls.Abandon(batch, fmt.Errorf("%w: the leader did not confirm the forwarded command: %w", ErrLeadershipLost, err))
+	case receipt.Text == logObstacle:
+		f.calls.Place(batch, receipt.Indexes, errLeaderFull)
+		if !f.isLeaderFull {
+			f.isLeaderFull = true
+			n.spawn(func() { n.awaitLeadersRoom(state) })
+		}
 	case receipt.Status == forward.Overloaded:
 		f.calls.Place(batch, receipt.Indexes, fmt.Errorf("%w at the leader, server %d: retry later", ErrOverloaded, state.Leader))
 	default:
 		f.calls.Place(batch, receipt.Indexes, notLeaderAt(state))
 	}
+}
+
+// awaitLeadersRoom asks the leader on behalf of all waiting calls, so that no command is sent in vain.
+func (n *Node) awaitLeadersRoom(state *core.State) {
+	r := n.replica
+	for isFull := true; isFull; {
+		isFull = pause(r.ctx, r.heartbeat) == nil && !n.hasLostLeaderOf(state.Term) && n.isFull(r.ctx, state.Leader)
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	r.forwarding.isLeaderFull = false
+	r.notify()
 }
 
 // appendForwarded appends a follower's commands, and returns the receipt.
@@ -297,11 +240,15 @@ func (r *replica) appendForwarded(request *forward.Message) (receipt forward.Mes
 	}
 	for _, command := range request.Commands {
 		started, err := r.start(command)
-		if errors.Is(err, ErrOverloaded) {
+		switch {
+		case errors.Is(err, errLogFull):
+			receipt.Status, receipt.Text = forward.Overloaded, logObstacle
+		case errors.Is(err, ErrOverloaded):
 			receipt.Status = forward.Overloaded
-			break
-		} else if err != nil {
+		case err != nil:
 			receipt.Status = forward.NotLeader
+		}
+		if err != nil {
 			break
 		}
 		receipt.Indexes = append(receipt.Indexes, started.Index)

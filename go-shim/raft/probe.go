@@ -3,7 +3,6 @@ package raft
 import (
 	"context"
 	"errors"
-	"syscall"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -57,18 +56,6 @@ func (n *Node) probe(ctx context.Context, ids []uint64, isTrial bool, limit time
 			return ctx.Err()
 		}
 	}
-}
-
-// areDown reports whether all of the servers' addresses reject connections, which the leader's records show only later.
-func (n *Node) areDown(ctx context.Context, ids []uint64) bool {
-	down := map[uint64]bool{}
-	err := n.probe(ctx, ids, false, 3*n.replica.heartbeat, func(result probeResult) bool {
-		if errors.Is(result.err, syscall.ECONNREFUSED) {
-			down[result.id] = true
-		}
-		return result.err == nil || len(down) == len(ids)
-	})
-	return err == nil && len(down) == len(ids)
 }
 
 func (n *Node) sendProbe(id uint64, isTrial bool, results chan<- probeResult) error {

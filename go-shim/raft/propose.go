@@ -26,6 +26,9 @@ type Result struct {
 // committed and applied. A client that then retries needs an FSM that detects duplicates, such as
 // package rsm's.
 //
+// While the log is at its limit (see Config.SnapshotBytes), Propose waits, without a copy of the
+// command. If ctx ends meanwhile, the error matches both ctx.Err() and ErrOverloaded.
+//
 // With Config.ForwardProposals, a command is committed at most once, even if the transport
 // duplicates messages. Propose waits up to three election timeouts for a leader that accepts the
 // command, and then returns ErrNotLeader. If the leader runs an older version of Pontoon without
@@ -43,14 +46,10 @@ func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
 	if err == nil {
 		value, err = n.wait(ctx, call)
 	}
-	if err != nil && n.replica.forwards {
-		results := make([]Result, 1)
-		if errs := n.forward(ctx, [][]byte{command}, results, []error{err}); errs != nil {
-			return Result{}, errs[0]
-		}
-		return results[0], nil
-	} else if err != nil {
-		return Result{}, err
+	if err != nil {
+		results, errs := make([]Result, 1), []error{err}
+		n.persist(ctx, [][]byte{command}, results, errs)
+		return results[0], errs[0]
 	}
 	result := Result{Index: call.Index, Term: call.Term, Value: value}
 	calls.Recycle(call)
@@ -249,13 +248,13 @@ func (r *replica) notLeader() error {
 	return hint
 }
 
-// failOrphanedProposals runs after a change of term or role. It fails the calls of earlier
-// terms. It also fails the uncommitted calls of a leader that stepped down within its term,
-// because no later term may ever reach that server.
+// failOrphanedProposals runs after a change of term or role. It fails the uncommitted calls of earlier
+// terms, and of a leader that stepped down within its term, because no later term may ever reach that
+// server. Committed calls keep waiting for the FSM, unless a stalled write keeps their entries from it.
 func (r *replica) failOrphanedProposals() {
-	s := &r.state
+	s, isStalled := &r.state, r.savingFor() > r.electionTimeout/2
 	r.proposals.backlog.truncate(s.LastIndex)
 	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
-		return c.Term < s.Term || s.Role != core.Leader && c.Index > s.CommitIndex
+		return c.Term < s.Term && isStalled || c.Index > s.CommitIndex && (c.Term < s.Term || s.Role != core.Leader)
 	})
 }

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
@@ -24,10 +25,10 @@ func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (results []Res
 	for start, end := 0, 0; start < len(commands); start = end {
 		end = start + partLength(commands[start:])
 		failures := n.proposeAll(ctx, commands[start:end], results[start:end])
-		if failures != nil && n.replica.forwards {
-			failures = n.forward(ctx, commands[start:end], results[start:end], failures)
+		if failures != nil {
+			n.persist(ctx, commands[start:end], results[start:end], failures)
 		}
-		if failures == nil {
+		if cmp.Or(failures...) == nil {
 			continue
 		} else if errs == nil {
 			errs = make([]error, len(commands))

@@ -191,6 +191,9 @@ func (r *replica) refresh() {
 	}
 	old := &r.state
 	isChanged := state.Term != old.Term || state.Role != old.Role || state.HasLeader != old.HasLeader || state.Leader != old.Leader
+	if old.Role == core.Follower && state.Role == core.Candidate { // only a transfer skips PreVote
+		r.takeover.dueAt = r.timer.elapsed + lagTimeouts*r.electionTimeout
+	}
 	r.state = state
 	if isChanged {
 		clear(r.snapshots.transfers)

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"context"
 	"errors"
 	"fmt"
 
@@ -80,13 +79,7 @@ func (n *Node) handleInOrder(request []byte, admitted func()) (reply []byte, err
 		n.delayAfterFailedFetch(errForm)
 		return nil, errForm
 	}
-	switch reply, err = n.handle(request, nil, admitted); {
-	case errors.Is(err, ErrOverloaded): // the leader would repeat the entries immediately
-		if err := n.awaitBriefly(context.Background(), func(r *replica) bool { return !r.isLogFull() }); err != nil {
-			return nil, err
-		}
-		return n.handle(request, nil, admitted)
-	case err != core.ErrSnapshot:
+	if reply, err = n.handle(request, nil, admitted); err != core.ErrSnapshot {
 		return reply, err
 	}
 	announced, err := decodeAnnouncement(envelope, request)

@@ -12,9 +12,9 @@ import (
 
 // Shutdown closes the node gracefully, so that the cluster does not wait for an election timeout.
 // It rejects new commands with ErrNotLeader and waits, for at most an election timeout, until the
-// accepted ones are applied. A leader then transfers leadership to the first voter that is ready
-// to serve (see TransferLeadership), tries the others if that fails, and waits until it knows the
-// new leader. The transport must keep running until Shutdown returns.
+// accepted ones are applied. A leader then transfers leadership to the voter that can serve
+// soonest, tries the others if that fails, and waits until it knows the new leader. The transport
+// must keep running until Shutdown returns.
 //
 // Shutdown stops the node even if it returns an error. It returns ErrNotTransferred if this server
 // was the leader and none of the other voters took over. Like Close, it also returns any error that
@@ -55,21 +55,17 @@ func (n *Node) resign(ctx context.Context) error {
 		applied = r.applier.applied
 		return err
 	})
-	if len(targets) > 0 && n.areDown(ctx, targets) {
-		return fmt.Errorf("%w: no other voter is running", ErrNotTransferred)
-	}
 	if len(targets) == 0 {
 		return err
 	}
-	for len(targets) > 0 {
-		var target uint64
-		if target, err = n.awaitReady(ctx, targets, applied); err != nil {
+	ranked := n.rankVoters(ctx, targets, applied)
+	if ranked[0].obstacles == silent {
+		return cmp.Or(ctx.Err(), fmt.Errorf("%w: no other voter replies", ErrNotTransferred))
+	}
+	for _, target := range ranked {
+		if err = n.transferTo(ctx, target.id); !errors.Is(err, ErrNotTransferred) && !errors.Is(err, ErrMembers) {
 			break
 		}
-		if err = n.transferTo(ctx, target); err == nil || errors.Is(err, ErrNotLeader) {
-			break
-		}
-		targets = slices.DeleteFunc(targets, func(id uint64) bool { return id == target })
 	}
 	if err != nil && !errors.Is(err, ErrNotLeader) {
 		return err

@@ -32,6 +32,7 @@ type snapshotState struct {
 	isCorrupt   bool         // the stored file is corrupt or missing
 	failure     error        // why the latest snapshot failed, while one is needed
 	retry       alarm        // the end of the pause after a failure
+	carried     uint64       // the size of the log after the latest Restore, or any smaller size since
 
 	// As a follower:
 	announced    uint64        // index of the latest snapshot that this node had to fetch
@@ -281,6 +282,7 @@ func (r *replica) snapshotStored(index uint64, data []byte) {
 	s.setStored(index, data)
 	s.failure, s.fetchFailure, s.isCorrupt = nil, nil, false
 	if s.files != nil {
+		s.carried = min(s.carried, r.state.LogBytes)
 		r.checkDiskSoon()
 		r.checkSnapshotSoon() // if the log has filled up meanwhile, no entry will prompt the next snapshot
 	}

@@ -10,7 +10,7 @@ import "pontoon.dev/go-shim/internal/core"
 // Save runs on the node's goroutines, so a panic there terminates the process.
 //
 // A Storage on disk may also have the method below, as storage.Group does. The node calls it once per
-// election timeout, even during Save. After an error it rejects commands and entries for good.
+// election timeout, even during Save. It rejects commands and entries while the method fails.
 //
 //	func (s *MyStorage) CheckFiles() error // fails if the files were deleted
 type Storage interface {

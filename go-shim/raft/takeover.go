@@ -1,149 +1,143 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"log/slog"
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 )
 
-// The core elects a server for its log. To serve, a leader also needs a state machine that is up to
-// date, which only that server knows. So a leader asks a voter before it transfers leadership, and a
-// server that was elected although it cannot serve transfers leadership itself.
+// The core elects a server for its log. To serve, a leader also needs a state machine that keeps up,
+// which only that server knows. So a leader that cannot serve asks the voters, and transfers leadership
+// to one that can serve sooner.
+
+const (
+	// lagTimeouts is the number of election timeouts for which a leader's FSM may make no progress.
+	lagTimeouts = 5
+	// logObstacle is the obstacle of a server that holds entries back.
+	logObstacle = "its log is full"
+	// silent ranks a voter that does not reply last.
+	silent = 2
+)
 
 // takeover is the state of a leader that may have to step down.
 type takeover struct {
-	firstIndex uint64 // of its term
-	isRunning  bool   // a goroutine looks for a better leader
+	firstIndex uint64        // of its term
+	dueAt      time.Duration // when it must have applied that; it gets time if leadership was transferred to it
+	isRunning  bool          // a goroutine looks for a better leader
 }
 
-// obstacle returns why this server could not serve as leader now, or "".
+// obstacle returns why this server would serve badly as leader, or "".
 func (r *replica) obstacle() string {
 	switch {
 	case r.disk.lost != nil:
 		return "its log files have vanished"
+	case r.isLogFull():
+		return logObstacle
+	case r.snapshots.isBusy() && r.state.LogBytes > r.logLimit()/2:
+		return "its log is filling up"
 	case r.proposals.isDraining:
 		return "it is shutting down"
-	case r.applier.restoring > 0:
-		return "it is restoring a snapshot"
-	case r.applyingFor() > r.electionTimeoutMin/2:
-		return "its state machine is busy"
+	case r.applier.restoring > 0 || r.applier.applied < r.snapshots.announced:
+		return "it is downloading or restoring a snapshot"
+	case r.applyingFor() > lagTimeouts*r.electionTimeout:
+		return "its state machine is stalled"
 	case r.savingFor() > r.electionTimeout:
 		return "its storage is stalled"
-	case r.isLogFull():
-		return "its log is full"
 	}
 	return ""
 }
 
-// awaitReady returns the first of some voters that has applied index and has no obstacle. It waits
-// for at most an election timeout.
-func (n *Node) awaitReady(ctx context.Context, voters []uint64, index uint64) (uint64, error) {
-	if !n.replica.isService {
-		return voters[0], nil
-	}
-	limited, cancel := context.WithTimeout(ctx, n.replica.electionTimeout)
+// successor is a voter's report on how soon it could serve.
+type successor struct {
+	id, applied uint64
+	obstacles   int // 1 if it has reported one, or silent
+}
+
+func (s successor) isReady(index uint64) bool { return s.obstacles == 0 && s.applied >= index }
+
+// rankVoters returns the voters, beginning with the one that can serve soonest. It asks until one is
+// ready at index, or for a heartbeat interval after the first reply.
+func (n *Node) rankVoters(ctx context.Context, voters []uint64, index uint64) (ranked []successor) {
+	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
-	type result struct {
-		id  uint64
-		err error
-	}
-	results := make(chan result)
+	reports := make(chan successor)
 	for _, id := range voters {
-		go func() { results <- result{id, n.pollReady(limited, id, index)} }()
+		go func() { reports <- n.askVoter(ctx, id) }()
 	}
-	var ready []uint64
-	var failures []error
 	for range voters {
-		if result := <-results; result.err == nil {
-			ready = append(ready, result.id)
+		report := <-reports
+		if report.isReady(index) {
 			cancel()
-		} else {
-			failures = append(failures, result.err)
+		} else if report.obstacles != silent {
+			defer time.AfterFunc(n.replica.heartbeat, cancel).Stop()
 		}
+		ranked = append(ranked, report)
 	}
-	switch {
-	case len(ready) > 0:
-		return ready[0], nil
-	case ctx.Err() != nil:
-		return 0, ctx.Err()
-	case n.isStopped():
-		return 0, n.locked(nil)
-	}
-	return 0, fmt.Errorf("%w: %w", ErrNotTransferred, errors.Join(failures...))
+	slices.SortFunc(ranked, func(a, b successor) int {
+		return cmp.Or(a.obstacles-b.obstacles, cmp.Compare(b.applied, a.applied), slices.Index(voters, a.id)-slices.Index(voters, b.id))
+	})
+	return ranked
 }
 
-// pollReady returns nil when a server is ready, or the latest reason why it was not. A version
-// before 0.1.3 does not report its state, so only its log counts.
-func (n *Node) pollReady(ctx context.Context, id, index uint64) error {
-	reason := "it does not reply"
-	for wait := time.Millisecond; ; wait = min(2*wait, n.replica.heartbeat) {
-		welcome, err := n.hello(ctx, id, never)
-		if errors.Is(err, ErrUnsupported) || err == nil && !welcome.HasApplied {
-			err = n.locked(func(r *replica) error {
-				peer, _ := r.peer(id)
-				welcome.Applied = peer.Match
-				return nil
-			})
-		}
-		switch {
-		case err != nil:
-		case welcome.Text != "":
-			reason = welcome.Text
-		case welcome.Applied < index:
-			reason = fmt.Sprintf("it has reached only index %d of %d", welcome.Applied, index)
-		default:
-			return nil
-		}
-		if err != nil || pause(ctx, wait) != nil {
-			return fmt.Errorf("server %d is not ready to lead, because %s", id, reason)
-		}
+// askVoter counts only the log of a server that cannot report, such as one of a version before 0.1.3.
+func (n *Node) askVoter(ctx context.Context, id uint64) successor {
+	switch welcome, err := n.hello(ctx, id, never); {
+	case errors.Is(err, ErrUnsupported) || err == nil && !welcome.HasApplied:
+		var peer core.Peer
+		_ = n.locked(func(r *replica) error { peer, _ = r.peer(id); return nil }) // a stopped node transfers nothing
+		return successor{id: id, applied: peer.Match}
+	case err != nil:
+		return successor{id: id, obstacles: silent}
+	default:
+		return successor{id, welcome.Applied, min(len(welcome.Text), 1)}
 	}
 }
 
-// isUnfitLeader reports whether this server leads although another might serve sooner.
-func (r *replica) isUnfitLeader() bool {
+// isUnfitLeader reports whether this server leads and cannot serve. It also returns the index that a
+// voter must have applied to do better.
+func (r *replica) isUnfitLeader() (index uint64, isUnfit bool) {
 	r.refresh()
-	first := r.takeover.firstIndex
-	return r.isService && r.state.Role == core.Leader && !r.proposals.isDraining &&
-		(r.applier.applied < first && r.state.CommitIndex >= first || r.disk.lost != nil || r.snapshots.failure != nil && r.isLogFull())
+	t, a := &r.takeover, &r.applier
+	switch {
+	case !r.isService || r.state.Role != core.Leader || r.proposals.isDraining:
+		return 0, false
+	case r.logError() != nil:
+		return 0, true
+	case a.applied < t.firstIndex && (a.restoring > 0 || r.timer.elapsed >= t.dueAt):
+		return t.firstIndex, r.state.CommitIndex >= t.firstIndex
+	}
+	return max(a.applied+1, a.committed), r.applyingFor() > lagTimeouts*r.electionTimeout
 }
 
 // checkTakeover makes an unfit leader look for a successor.
 func (r *replica) checkTakeover() {
-	if !r.takeover.isRunning && r.isUnfitLeader() {
+	if _, isUnfit := r.isUnfitLeader(); isUnfit && !r.takeover.isRunning {
 		r.takeover.isRunning = true
 		r.spawn(r.stepDown)
 	}
 }
 
-// stepDown transfers leadership if a voter has applied everything that is committed, and this
-// server is still unfit by then.
+// stepDown makes one attempt to find a better leader. The next health check makes another.
 func (n *Node) stepDown() {
 	r := n.replica
 	var voters []uint64
-	var to, commit uint64
-	err := n.locked(func(r *replica) (err error) {
+	var index uint64
+	_ = n.locked(func(r *replica) (err error) { // then there are no voters
+		index, _ = r.isUnfitLeader()
 		voters, err = r.transferTargets()
-		commit = r.state.CommitIndex
 		return err
 	})
-	if err == nil && len(voters) > 0 {
-		to, err = n.awaitReady(r.ctx, voters, commit)
-	}
-	n.mu.Lock()
-	isUnfit := err == nil && len(voters) > 0 && r.err == nil && r.isUnfitLeader()
-	if isUnfit {
-		r.logLater(slog.LevelWarn, "raft: this leader cannot serve, and transfers leadership", "to", to)
-	}
-	n.mu.Unlock()
-	if isUnfit {
-		_ = n.transferTo(r.ctx, to) // the next health check tries again
-	}
+	ranked := n.rankVoters(r.ctx, voters, index)
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	if _, isUnfit := r.isUnfitLeader(); isUnfit && r.err == nil && len(ranked) > 0 && ranked[0].isReady(index) {
+		r.logLater(slog.LevelWarn, "raft: this leader cannot serve, and transfers leadership", "to", ranked[0].id)
+		_ = r.startTransfer(ranked[0].id)
+	}
 	r.takeover.isRunning = false
 }

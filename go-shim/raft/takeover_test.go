@@ -5,7 +5,6 @@ package raft_test
 import (
 	"context"
 	"errors"
-	"strings"
 	"testing"
 	"time"
 
@@ -62,15 +61,47 @@ func TestRestartedServerIsHealthyOnlyWhenItHasCaughtUp(t *testing.T) {
 	})
 }
 
-func TestLeadershipIsNotTransferredToARestoringServer(t *testing.T) {
+func TestRestoringServerPassesTransferredLeadershipOn(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, restoring, _ := c.roles()
+		c.restartRestoring(leader, restoring)
+		time.Sleep(time.Second)
+		c.must(c.Nodes[leader].TransferLeadership(context.Background(), restoring))
+		time.Sleep(time.Second)
+		c.write(c.Leader().State().ID, 1, 1)
+		if c.fsms[restoring].count.Load() > 0 {
+			c.Error("the write has waited for Restore")
+		}
+	})
+}
+
+func TestServerThatLagsKeepsTransferredLeadership(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, lagging, _ := c.roles()
+		c.fsms[lagging].applyTime.Store(int64(5 * time.Second))
+		c.write(leader, 1, 1)
+		c.must(c.Nodes[leader].TransferLeadership(context.Background(), lagging))
+		time.Sleep(time.Minute)
+		c.write(lagging, 1, 1)
+	})
+}
+
+func TestCommittedCallOutlastsTheLeadershipOfAStalledServer(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, _, _ := c.roles()
+		c.fsms[leader].applyTime.Store(int64(time.Minute))
+		c.write(leader, 1, 1)
+		if c.Leader() == c.Nodes[leader] {
+			c.Error("the stalled server still leads")
+		}
+	})
+}
+
+func TestShutdownPrefersAServerThatIsNotRestoring(t *testing.T) {
 	runBulk(t, bulkOptions{}, func(c *bulk) {
 		leader, restoring, ready := c.roles()
 		c.restartRestoring(leader, restoring)
 		time.Sleep(time.Second)
-		err := c.Nodes[leader].TransferLeadership(context.Background(), restoring)
-		if !errors.Is(err, raft.ErrNotTransferred) || !strings.Contains(err.Error(), "restoring") {
-			c.Errorf("TransferLeadership: %v", err)
-		}
 		began := time.Now()
 		c.must(c.Nodes[leader].Shutdown(context.Background()))
 		if c.write(ready, 1, 1); time.Since(began) > 100*time.Millisecond {
@@ -91,5 +122,23 @@ func TestElectedServerThatIsRestoringStepsDown(t *testing.T) {
 		c.Until("the restoring server is elected", func() bool { return c.Nodes[restoring].State().Role == raft.Leader })
 		time.Sleep(time.Second)
 		c.write(ready, 1, 1)
+	})
+}
+
+// The servers' batches end at different entries, so each in turn seems to be ahead.
+func TestLeaderStaysIfEveryServerAppliesSlowly(t *testing.T) {
+	runBulk(t, bulkOptions{configure: func(config *raft.Config) { config.SnapshotBytes = 0 }}, func(c *bulk) {
+		leader, first, second := c.roles()
+		c.slowDown(first, 2<<10)
+		c.slowDown(second, 4<<10)
+		for _, fsm := range c.fsms {
+			fsm.applyTime.Store(int64(1500 * time.Millisecond))
+		}
+		term, stop := c.Nodes[leader].State().Term, c.keepWriting(leader, 3<<10)
+		time.Sleep(10 * time.Minute)
+		stop()
+		if now := c.Leader().State().Term; now != term {
+			c.Errorf("the leader has changed %d times", now-term)
+		}
 	})
 }

@@ -10,51 +10,32 @@ import (
 )
 
 // TransferLeadership makes the voter with the given ID the leader, and waits until this server has
-// stepped down.
+// stepped down. The node rejects commands meanwhile. If the voter does not reply, or does not start a
+// new term within an election timeout, TransferLeadership returns ErrNotTransferred and this server
+// remains the leader.
 //
-// It first waits, for at most an election timeout, until that voter can serve: it must have applied
-// what this server has applied, and must not be restoring a snapshot. The node then rejects commands
-// until the voter starts a new term. If the voter is not ready, or does not start a term within
-// another election timeout, TransferLeadership returns ErrNotTransferred and this server remains
-// the leader.
+// If the voter is behind because its log is at its limit, the call first waits until it has caught up.
+// A voter that then cannot serve, for example because it is restoring a snapshot, passes leadership on
+// to one that can.
 func (n *Node) TransferLeadership(ctx context.Context, to uint64) error {
-	if err := n.awaitTarget(ctx, to); err != nil {
-		return err
-	}
-	var voters []uint64
-	var applied uint64
-	err := n.locked(func(r *replica) error {
-		voters, _ = r.transferTargets() // transferTo reports why there are none
-		applied = r.applier.applied
-		return nil
-	})
-	if err == nil && slices.Contains(voters, to) {
-		_, err = n.awaitReady(ctx, []uint64{to}, applied)
-	}
-	if err != nil {
-		return err
+	committed := n.State().CommitIndex
+	isBehind := func(p Peer) bool { return p.ID == to && p.IsActive && p.MatchIndex < committed }
+	for wasFull := false; slices.ContainsFunc(n.Stats().Peers, isBehind) && (wasFull || n.isFull(ctx, to)); wasFull = true {
+		if err := pause(ctx, n.replica.heartbeat); err != nil {
+			return fmt.Errorf("%w: %w at server %d, which must catch up first", err, errLogFull, to)
+		}
 	}
 	return n.transferTo(ctx, to)
 }
 
-// transferTo transfers leadership to a voter, whether it is ready or not.
 func (n *Node) transferTo(ctx context.Context, to uint64) error {
+	if err := n.awaitTarget(ctx, to); err != nil {
+		return err
+	}
 	var term uint64
 	err := n.locked(func(r *replica) error {
 		term = r.publicState().Term
-		if to == r.state.ID && r.state.Role == core.Leader { // the core would cancel another caller's transfer
-			return fmt.Errorf("%w: server %d is already the leader", ErrMembers, to)
-		}
-		step, err := r.core.Transfer(r.now(), to)
-		switch {
-		case err == nil:
-			r.advanceNow(step, nil)
-		case err == core.ErrNotLeader:
-			return r.notLeader()
-		case errors.Is(err, core.ErrMembers):
-			return fmt.Errorf("%w: %s%w", ErrMembers, r.describeTarget(to), err)
-		}
-		return err
+		return r.startTransfer(to)
 	})
 	if err != nil {
 		return err
@@ -66,6 +47,22 @@ func (n *Node) transferTo(ctx context.Context, to uint64) error {
 	})
 	if err == nil && !isTransferred {
 		return fmt.Errorf("%w: server %d did not become the leader", ErrNotTransferred, to)
+	}
+	return err
+}
+
+func (r *replica) startTransfer(to uint64) error {
+	if to == r.state.ID && r.state.Role == core.Leader { // the core would cancel another caller's transfer
+		return fmt.Errorf("%w: server %d is already the leader", ErrMembers, to)
+	}
+	step, err := r.core.Transfer(r.now(), to)
+	switch {
+	case err == nil:
+		r.advanceNow(step, nil)
+	case err == core.ErrNotLeader:
+		return r.notLeader()
+	case errors.Is(err, core.ErrMembers):
+		return fmt.Errorf("%w: %s%w", ErrMembers, r.describeTarget(to), err)
 	}
 	return err
 }

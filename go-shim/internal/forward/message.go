@@ -64,7 +64,7 @@ type Message struct {
 	Status  Status
 	Indexes []uint64 // of the appended commands or the finished join; in the reply to a hello, the members' version
 	Causes  uint64   // one bit for each of the errors that package raft lists
-	Text    string   // after a hello, why the receiver could not serve as leader
+	Text    string   // after a hello or commands, why the receiver could not serve as leader
 
 	// Applied is the receiver's applied index, in the reply to a hello. Versions before 0.1.3 omit it.
 	Applied    uint64

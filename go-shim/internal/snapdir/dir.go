@@ -30,14 +30,15 @@ type Dir struct {
 	// Reclaim is called when the disk is short of space. It removes the files that can be spared.
 	Reclaim func()
 
-	locked     *os.File
-	reserveMax uint64
-	largest    atomic.Uint64
-	sweeping   sync.Mutex
+	locked      *os.File
+	reserveMax  uint64
+	largest     atomic.Uint64
+	usesReserve atomic.Bool
+	sweeping    sync.Mutex
 }
 
-// Open creates a directory if it does not exist, locks it and checks that it is writable. Snapshot
-// files will leave a tenth of its volume free, but at most reserveMax bytes.
+// Open creates a directory if it does not exist, locks it and checks that it is writable. The
+// log's reserve is a tenth of its volume, but at most reserveMax bytes.
 func Open(path string, reserveMax uint64) (*Dir, error) {
 	if err := MakeDir(path); err != nil {
 		return nil, err

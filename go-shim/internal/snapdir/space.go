@@ -24,23 +24,24 @@ func (d *Dir) IsShort() bool {
 	return free < reserve
 }
 
-// checkRoom returns an error that matches syscall.ENOSPC if a file may not grow by more bytes to
-// size. A file that is smaller than the reserve needs to leave only its own size free: on a tight
-// disk, a small snapshot is what makes room for the log.
-func (d *Dir) checkRoom(more, size uint64) error {
+// UsesReserve reports whether the latest write of a file has left less free space than the log needs.
+// The log must not grow until that file is complete.
+func (d *Dir) UsesReserve() bool { return d.usesReserve.Load() }
+
+// makeRoom returns an error that matches syscall.ENOSPC if a file may not grow by more bytes to size.
+// A file may use most of the reserve, because on a tight disk a snapshot is what makes room for the log.
+// For a file that is smaller than the reserve, its own size counts as the reserve.
+func (d *Dir) makeRoom(more, size uint64) error {
 	free, reserve := d.space()
-	if reserve = min(reserve, size); free < reserve || free-reserve < more {
+	reserve = min(reserve, size)
+	if free < more+reserve {
+		d.Reclaim()
+		free, _ = d.space()
+	}
+	d.usesReserve.Store(free < more+reserve)
+	if kept := reserve / 16; free < more+kept {
 		return fmt.Errorf("%w: %s has %d bytes free, of which %d are reserved for the log, and the snapshot needs at least %d more: enlarge the volume",
-			syscall.ENOSPC, d.Path, free, reserve, more)
+			syscall.ENOSPC, d.Path, free, kept, more)
 	}
 	return nil
-}
-
-// makeRoom is checkRoom, after Reclaim if that is needed.
-func (d *Dir) makeRoom(more, size uint64) error {
-	if d.checkRoom(more, size) == nil {
-		return nil
-	}
-	d.Reclaim()
-	return d.checkRoom(more, size)
 }

@@ -175,10 +175,13 @@ func (w *world) transfer(s search.Step) {
 		if leader == nil || to == leader {
 			continue
 		}
-		w.locked(func() { w.handoverAt = time.Now() })
-		err := leader.node.TransferLeadership(w.ctx, to.id)
+		w.isTransferring.Store(true)
+		ctx, cancel := context.WithTimeout(w.ctx, w.workLimit())
+		err := leader.node.TransferLeadership(ctx, to.id)
+		cancel()
 		w.Note("transfer leadership from %v to %v: %v", leader, to, err)
 		time.Sleep(w.timeout / 2)
+		w.isTransferring.Store(false)
 	}
 }
 

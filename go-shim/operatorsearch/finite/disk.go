@@ -2,6 +2,7 @@ package finite
 
 import (
 	"bytes"
+	"errors"
 	"io"
 	"os"
 	"path/filepath"
@@ -37,18 +38,19 @@ type disk struct {
 	snapshotIndex uint64
 	snapshotData  []byte
 	entryBytes    []int64 // of the entries after the snapshot
+	carried       int64   // the size of the log after the latest Restore, or any smaller size since
 	durable       state   // of a DurableFSM
 }
 
 // These are the bounds that package raft states.
 func (w *world) filesMax() int { return 4 + hostCount - 1 }
-func (w *world) logBytesMax() int64 {
-	return 4*snapshotBytes + backlogBytes + w.stateBytes + appendBytes + burstBytes
+func (w *world) logBytesMax(carried int64) int64 {
+	return max(4*snapshotBytes, carried) + backlogBytes + w.stateBytes + appendBytes + burstBytes
 }
 
 // capacity is the size of a disk that has just enough room for the bounds.
 func (w *world) capacity() int64 {
-	return (int64(w.filesMax())*w.stateBytes + w.logBytesMax()) * 10 / 9
+	return (int64(w.filesMax())*w.stateBytes + w.logBytesMax(0)) * 10 / 9
 }
 
 // replaceDisk gives a stopped server an empty disk.
@@ -101,7 +103,12 @@ func (d *disk) Save(change *raft.Change) error {
 		d.hasOverflowed.Store(d.isTight.Load())
 		return err
 	}
-	if total > w.logBytesMax() {
+	if s := d.host.server.Load(); s != nil && s.fsm.isRestoring.Load() {
+		d.carried = total
+	} else if change.Snapshot.Index > 0 {
+		d.carried = min(d.carried, total)
+	}
+	if total > w.logBytesMax(d.carried) && len(change.Entries) > 0 && !d.host.mayExceedLogLimit() {
 		w.Violate(bounds, "a log grows beyond its bound", "%v has %d KiB", d.host, total>>10)
 	}
 	if d.snapshotIndex, d.entryBytes = index, sizes; change.Snapshot.Index > 0 {
@@ -111,6 +118,20 @@ func (d *disk) Save(change *raft.Change) error {
 		}
 	}
 	return d.log.Save(change)
+}
+
+// mayExceedLogLimit is true while snapshots fail, and while a Propose waits for its result on a follower.
+func (h *host) mayExceedLogLimit() bool {
+	s := h.server.Load()
+	if s == nil {
+		return false
+	}
+	stats := s.node.Stats()
+	isExempt := errors.Is(s.node.Health(), raft.ErrSnapshotFailed) || stats.Role != raft.Leader && stats.Proposals > 0
+	if isExempt {
+		h.world.Count("exception: a log exceeds its limit")
+	}
+	return isExempt
 }
 
 // storedFile returns the name of the file that the log refers to, or "". The caller holds mu.
@@ -131,8 +152,8 @@ func (d *disk) Write(file *os.File, b []byte) (int, error) {
 	if count == 0 || !d.isTight.Load() {
 		return count, err
 	}
-	size, _ := file.Seek(0, io.SeekCurrent)                                       // the write has just succeeded
-	if free, total, _ := d.Space(d.dir); free+appendBytes < min(total/10, size) { // the log may have grown meanwhile
+	size, _ := file.Seek(0, io.SeekCurrent) // the write has just succeeded
+	if free, total, _ := d.Space(d.dir); free < min(total/10, size)/16 {
 		d.host.world.Violate(bounds, "a file takes the space that the log needs", "%v has %d of %d KiB left after a write to %s",
 			d.host, free>>10, total>>10, filepath.Base(file.Name()))
 	}

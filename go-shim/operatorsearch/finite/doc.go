@@ -14,11 +14,12 @@
 //     a forwarded command are sent about once. A server stops only if its log has filled a disk that was
 //     made too small, or if its files have vanished.
 //  2. Bounds. The log, the number of files and a leader's entries in memory stay within the bounds that
-//     package raft states. No file takes the log's reserve, stays without a need, or replaces the log before
-//     it is durable. A DurableFSM writes no snapshot that nothing waits for.
+//     package raft states. No file takes the last sixteenth of the log's reserve, stays without a need, or
+//     replaces the log before it is durable. A DurableFSM writes no snapshot that nothing waits for.
 //  3. Healthy means able to take over. A server is not healthy before it has applied what was committed at
-//     its start, while it restores, or without its files. Leadership is not transferred to a busy server,
-//     and a rolling restart pauses the writes for at most two election timeouts.
+//     its start, while it restores, or without its files. A leader chooses no busy successor if an idle one
+//     could serve, a busy server does not stay the leader, and a rolling restart pauses the writes for at
+//     most two election timeouts.
 //  4. The FSM's contract is true. Only Apply overlaps the function that Save returns, no call follows
 //     Stopped, and all servers reach the same states.
 //
@@ -33,8 +34,8 @@
 //     to a snapshot (ErrOvertaken).
 //   - A backup may fail if a sync fails.
 //   - A DurableFSM may write one snapshot whose follower has just gone, but not two in a row.
-//   - A server counts as busy only if its call began half an election timeout before the transfer was
-//     requested, or is Restore.
+//   - A server counts as busy only during Restore, or after five election timeouts in another call.
+//   - A log may exceed its limit during Restore, while snapshots fail, and while a Propose waits on a follower.
 //
 // # Not covered
 //

@@ -6,6 +6,7 @@ import (
 	"io"
 	"slices"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -20,7 +21,8 @@ type state struct {
 
 // machine is an FSM whose calls take time. It checks which of them overlap.
 type machine struct {
-	server *server
+	server      *server
+	isRestoring atomic.Bool // from the call of Restore until the next one of Apply or Save
 
 	mu        sync.Mutex
 	state     state
@@ -61,6 +63,11 @@ func (m *machine) isWriting() (is bool) {
 	return is
 }
 
+func (m *machine) isIdle() (is bool) {
+	m.locked(func() { is = m.call == "" && m.writers == 0 })
+	return is
+}
+
 // enter begins a call that will take the given time, and returns the function that ends it.
 func (m *machine) enter(method string, takes time.Duration) (leave func()) {
 	s := m.server
@@ -73,6 +80,9 @@ func (m *machine) enter(method string, takes time.Duration) (leave func()) {
 		s.world.Violate(contract, "two calls overlap", "%v calls %s during %s", s, method, m.call)
 	case m.writers > 0 && method != "Apply":
 		s.world.Violate(contract, method+" overlaps the snapshot writer", "%v", s)
+	}
+	if method != "Sync" {
+		m.isRestoring.Store(method == "Restore")
 	}
 	stall := m.stalls[method]
 	delete(m.stalls, method)
@@ -185,19 +195,36 @@ func (m *machine) checkClosed() {
 	}
 }
 
-// checkTakeover checks a server that is told to take over leadership. A call that began just before
-// the operator's request may still look like an ordinary one, unless it is Restore.
-func (m *machine) checkTakeover(requested time.Time) {
+// isBusy reports whether a call began before a time, and will take more than another election timeout.
+// Restore counts from its beginning, and any other call once it has lasted as long as a leader's may.
+func (m *machine) isBusy(at time.Time) bool {
 	w := m.server.world
-	w.Count("check 3: a transfer of leadership")
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.call != "Restore" {
-		requested = requested.Add(-w.timeout / 2)
+		at = at.Add(-stallTimeouts * w.timeout)
 	}
-	if left := time.Until(m.until); m.call != "" && m.began.Before(requested) && left > w.timeout {
-		w.Violate(readiness, "leadership goes to a server that is busy", "%v needs another %v for %s", m.server, left, m.call)
+	return m.call != "" && m.began.Before(at) && time.Until(m.until) > w.timeout
+}
+
+// watchLeadership checks that a busy server does not lead for long while the others could serve.
+func (s *server) watchLeadership() {
+	w := s.world
+	isUnready := func(other *server) bool {
+		return other != s && (other.isIsolated.Load() || other.node.Health() != nil || other.fsm.isBusy(time.Now()))
 	}
+	checks := 0
+	s.poll(w.timeout, func() bool {
+		if w.leader() != s || !s.fsm.isBusy(time.Now()) || w.size < 3 || slices.ContainsFunc(w.running(), isUnready) || len(w.running()) < 3 {
+			checks = 0
+			return false
+		}
+		w.Count("check 3: a busy leader")
+		if checks++; checks > 3 {
+			w.Violate(readiness, "a busy server stays the leader", "%v", s)
+		}
+		return false
+	})
 }
 
 func (m durableMachine) ApplyBatch(entries []raft.Entry) ([]any, error) {

@@ -72,6 +72,7 @@ func (h *host) start() {
 	h.server.Store(s)
 	w.watchers.Go(func() { s.watchStart(committed) })
 	w.watchers.Go(s.watchFiles)
+	w.watchers.Go(s.watchLeadership)
 }
 
 // kill stops a server as a signal does: its files stay as they are.
@@ -92,7 +93,6 @@ func (h *host) kill() {
 // shutDown stops a server gracefully.
 func (s *server) shutDown() {
 	w := s.world
-	w.locked(func() { w.handoverAt = time.Now() })
 	w.Note("shut down %v: %v", s, s.node.Shutdown(context.Background()))
 	s.close()
 }

@@ -3,6 +3,7 @@ package finite
 import (
 	"context"
 	"io"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,14 +32,22 @@ func (t *wire) Send(to uint64, request []byte, done func([]byte, error)) {
 	switch m, _, _ := raft.Describe(request); {
 	case m.Type == trace.AppendEntries && m.Entries > 0:
 		s.checkMemory(m.Index)
-	case m.Type == trace.TimeoutNow:
-		var requested time.Time
-		w.locked(func() { requested = w.handoverAt })
-		if target := w.hosts[to-1].server.Load(); target != nil {
-			target.fsm.checkTakeover(requested)
-		}
+	case m.Type == trace.TimeoutNow && !w.isTransferring.Load():
+		s.checkSuccessor(w.hosts[to-1].server.Load())
 	}
 	t.Group.Send(to, request, done)
+}
+
+// checkSuccessor checks a leader's own choice, which must not be a busy server if an idle one could serve.
+func (s *server) checkSuccessor(target *server) {
+	w := s.world
+	w.Count("check 3: a leader chooses its successor")
+	isBetter := func(other *server) bool {
+		return other != s && other.id <= uint64(w.size) && !other.isIsolated.Load() && other.node.Health() == nil && other.fsm.isIdle()
+	}
+	if target != nil && target.fsm.isBusy(time.Now().Add(-w.timeout)) && slices.ContainsFunc(w.running(), isBetter) {
+		w.Violate(readiness, "leadership goes to a server that is busy", "%v", target)
+	}
 }
 
 // checkMemory checks a leader that sends the entries after an index. It has kept in memory those that

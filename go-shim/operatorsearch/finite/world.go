@@ -33,12 +33,13 @@ type world struct {
 	requests  atomic.Int32   // the operator's calls in progress
 	lastID    atomic.Uint64  // of a command
 
+	isTransferring atomic.Bool // the operator has named the next leader
+
 	mu           sync.Mutex
 	acknowledged uint64    // the highest index
 	lastWrite    time.Time // when a steady write was last acknowledged
 	longestPause time.Duration
 	lastFault    time.Time // when the latest fault ended; in the future while one lasts
-	handoverAt   time.Time // when the operator last asked a leader to hand over
 	owedBytes    int64     // written besides the steady load, since the cluster last settled
 	stalls       time.Duration
 	states       map[uint64]state  // after the command at each index
