@@ -43,16 +43,14 @@ func (s *Server) Remove(ctx context.Context, address string) error {
 		return fmt.Errorf("%w: no member has the address %s", raft.ErrMembers, address)
 	}
 	for _, m := range members {
-		own := s.status("")
-		if own.Leader == "" {
-			return &raft.NotLeaderError{}
-		}
-		err := errInProgress
-		for errors.Is(err, errInProgress) {
-			err = s.callLeader(ctx, own.Leader, request{Remove: m.ID, Cluster: own.Cluster})
-		}
-		if err != nil {
-			return err
+		for leader, err := "", errInProgress; err != nil; {
+			own := s.status("")
+			if !errors.Is(err, errInProgress) && (!errors.Is(err, raft.ErrNotLeader) || own.Leader == leader) {
+				return err
+			} else if own.Leader == "" {
+				return &raft.NotLeaderError{}
+			}
+			leader, err = own.Leader, s.callLeader(ctx, own.Leader, request{Remove: m.ID, Cluster: own.Cluster})
 		}
 	}
 	return nil
