@@ -177,8 +177,9 @@ test-mutants-go: shimlib ## remove each safety guard of package raft in turn, an
 test-redis: tools ## pontoon-kv against redis-server and five real clients, and with -race (needs pip and npm)
 	@.ci/test-redis
 
-test-compat: ## check that the Go, C and Rust APIs, the make targets and the flags of every release still hold
+test-compat: ## check that the APIs, make targets and flags of every release still hold, and its behavior with slow servers
 	@.ci/compat
+	@.ci/compat-slow
 
 test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES="f46fc80 9c687ee d70c5664")
 	@.ci/test-upgrade $(RELEASES)

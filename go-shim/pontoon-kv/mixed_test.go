@@ -28,7 +28,7 @@ func TestNewFeaturesBesideARelease(t *testing.T) {
 	release := os.Getenv("PONTOON_RELEASE")
 	if release == "" {
 		t.Skip("set PONTOON_RELEASE, as .ci/test-upgrade does")
-	} else if release == "d70c5664" {
+	} else if release != "f46fc80" && release != "9c687ee" {
 		t.Skip("this release has all of these features")
 	}
 	c := newClusterOf(t, 3, buildRelease(t, release))

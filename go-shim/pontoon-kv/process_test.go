@@ -70,7 +70,7 @@ var operatorFaults = []fault{
 // linearizable database. These variables change it:
 //
 //	PONTOON_SOAK=1h        the length; the run then begins with a rolling upgrade
-//	PONTOON_RELEASE=commit the release that the upgrade starts from: f46fc80 (default), 9c687ee or d70c5664
+//	PONTOON_RELEASE=commit the release that the upgrade starts from: f46fc80 (default) or a later one
 //	PONTOON_SEED=n         repeats the choices of a run
 //	PONTOON_FAULTS=regexp  selects faults by name; "upgraded" selects the rolling upgrade
 func TestServersUnderFire(t *testing.T) {
