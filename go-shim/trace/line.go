@@ -76,7 +76,7 @@ const (
 	//
 	// If the test or labrpc had called the student's code, Name is the called function, and Value is the
 	// log index that Start last returned to the goroutine, or 0. Otherwise Name is empty, and the goroutine
-	// was applying the entry with the index Value.
+	// was applying the entry with the index Value, or is Raft's own and blocked on a channel.
 	LinePending
 	// LineGuard marks the condition of an if statement. Name is its source, and Text is its result and its
 	// operands. In a service, it belongs to the log index Value or else to the RPC Call. In Raft, only the

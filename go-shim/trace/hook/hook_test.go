@@ -161,9 +161,12 @@ func TestFailures(t *testing.T) {
 	}()
 	r.startTest("a Raft", "TestY", t)
 	r.fail("wrong\n")
-	r.exit()
+	r.exit("/lab/src/kvraft/server.go") // the test is left unfinished
+	r.fail(strings.Repeat("x", 3*maxFailure) + " got y")
+	r.exit("/lab/src/kvraft/config.go")
 	r.want(r.events(), "Run -1 -1 false a Raft", "TestStart -1 -1 false TestX", "Failure -1 -1 false panic: oh", "TestEnd -1 -1 false TestX",
-		"Run -1 -1 false a Raft", "TestStart -1 -1 false TestY", "Failure -1 -1 false wrong", "TestEnd -1 -1 false TestY")
+		"Run -1 -1 false a Raft", "TestStart -1 -1 false TestY", "Failure -1 -1 false wrong",
+		"Failure -1 -1 false "+strings.Repeat("x", maxFailure)+"…"+strings.Repeat("x", maxFailure-6)+" got y", "TestEnd -1 -1 false TestY")
 }
 
 // Without a recorder nothing happens, and a call goes on with its own name.

@@ -2,6 +2,8 @@ package hook
 
 import (
 	"fmt"
+	"regexp"
+	"runtime"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
@@ -47,11 +49,17 @@ func (c *cluster) fail(text string) {
 	if c.rec == nil {
 		return
 	}
+	if text = strings.TrimSpace(text); len(text) > 2*maxFailure {
+		text = strings.ToValidUTF8(text[:maxFailure]+"…"+text[len(text)-maxFailure:], "")
+	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.begin(0)
-	c.record(trace.Event{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: strings.TrimSpace(text)})
+	c.record(trace.Event{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: text})
 }
+
+// maxFailure is how many bytes of each end of a failure's message are recorded.
+const maxFailure = 8000
 
 // Failed records that the test has failed, with the message fmt.Sprintf(format, args...). The
 // labrun tool inserts a call at the start of each function of the test harness that reports a
@@ -107,7 +115,7 @@ func (j Judge) Fatalf(format string, args ...any) {
 func Exit(fatal func(...any)) func(...any) {
 	return func(args ...any) {
 		global.fail(fmt.Sprintln(args...))
-		global.exit()
+		global.exit(caller())
 		fatal(args...)
 	}
 }
@@ -117,13 +125,23 @@ func Exit(fatal func(...any)) func(...any) {
 func Exitf(fatal func(string, ...any)) func(string, ...any) {
 	return func(format string, args ...any) {
 		global.fail(fmt.Sprintf(format, args...))
-		global.exit()
+		global.exit(caller())
 		fatal(format, args...)
 	}
 }
 
-func (c *cluster) exit() {
-	if c.rec != nil {
+// harnessFile matches the files of the course's tests and of their helper packages.
+var harnessFile = regexp.MustCompile(`(/config|[/_]test|/(raft1|rsm)/server)\.go$|/(tester1|kvtest1|labgob|sockrpc|demux|main)/[^/]+$`)
+
+// caller returns the file that called the calling function.
+func caller() string {
+	_, file, _, _ := runtime.Caller(2)
+	return file
+}
+
+// exit records the end of the test if the file that exits is of the harness. An exit of the code under test leaves the test unfinished.
+func (c *cluster) exit(file string) {
+	if c.rec != nil && harnessFile.MatchString(file) {
 		c.endTest(false)
 	}
 }

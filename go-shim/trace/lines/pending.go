@@ -40,8 +40,9 @@ func finish() {
 	reportReplicas()
 }
 
-// pendingCall describes a goroutine that the test or labrpc has sent into the student's code, or one that
-// is blocked while it applies a log entry. The text is its part of a dump.
+// pendingCall describes a goroutine that the test or labrpc has sent into the student's code, one that is
+// blocked while it applies a log entry, or one of Raft's that is blocked in a send or on a nil channel. The text is
+// its part of a dump.
 func pendingCall(g *goroutine, text string) (l trace.Line, waits bool) {
 	state, at := parseGoroutine(text)
 	if len(at.frames) == 0 || strings.Contains(text, "process.park(") {
@@ -58,6 +59,9 @@ func pendingCall(g *goroutine, text string) (l trace.Line, waits bool) {
 		}
 		l.Value = g.applied
 		return l, !g.server.isKilled() && state != "running"
+	}
+	if !at.called && !at.frames[0].ofService() {
+		return l, !g.server.isKilled() && (state == "chan send" || strings.HasSuffix(state, "(nil chan)"))
 	}
 	if l.Name = at.frames[len(at.frames)-1].function; g.proposer != nil {
 		l.Server, l.Group, l.Value = g.proposer.id, g.proposer.group, g.proposed

@@ -175,6 +175,9 @@ func parseGoroutine(text string) (state string, s *stack) {
 	text, _, _ = strings.Cut(text, "\ncreated by ")
 	rows := strings.Split(text, "\n")
 	state = strings.TrimSpace(rows[0][:max(0, strings.IndexAny(rows[0], "(,]"))])
+	if strings.Contains(rows[0], "(nil chan)") {
+		state += " (nil chan)"
+	}
 	for i := 2; i < len(rows); i++ {
 		place, _, _ := strings.Cut(rows[i], " +0x")
 		colon, arguments, line := strings.LastIndexByte(place, ':'), strings.LastIndexByte(rows[i-1], '('), 0
