@@ -166,18 +166,14 @@ func (r *Report) unnoticed(text *strings.Builder) {
 // mostUnnoticed is how many of them are told.
 const mostUnnoticed = 5
 
-// unread tells once of each kind of Raft's messages that no trace understands: where
-// most rules were not looked at, that none was found broken means little.
-func (r *Report) unread(text *strings.Builder) {
-	all := map[string]string{}
-	for _, run := range r.Runs {
-		for kind, why := range run.Unread {
-			if all[kind] == "" {
-				all[kind] = why
+// unread prints the notices about rules that were not checked in some runs, each only once.
+func (v *view) unread(text *strings.Builder, indent string, runs ...*Run) {
+	for _, run := range runs {
+		for _, kind := range slices.Sorted(maps.Keys(run.Unread)) {
+			if !v.noticed[kind] {
+				v.noticed[kind] = true
+				fmt.Fprintln(text, indent+run.Unread[kind])
 			}
 		}
-	}
-	for _, kind := range slices.Sorted(maps.Keys(all)) {
-		fmt.Fprintln(text, all[kind])
 	}
 }

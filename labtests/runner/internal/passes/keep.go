@@ -3,6 +3,7 @@ package passes
 import (
 	"bytes"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -99,7 +100,7 @@ func appendReport(log []byte, r *Run) []byte {
 	if r.Report == nil {
 		return log
 	}
-	return fmt.Appendf(log, "%s\n%s\n\nlabrun: for other views of the trace: labrun explain %s\n", reportHeading, strings.Join(r.Report, "\n"), r.Trace)
+	return fmt.Appendf(log, "%s\n%s\n\nlabrun: for other views of the trace: labrun explain %s\n", reportHeading, strings.Join(append(slices.Sorted(maps.Values(r.Unread)), r.Report...), "\n"), r.Trace)
 }
 
 // TestOutput returns a log without the explanation at its end.

@@ -116,6 +116,7 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 			fmt.Fprintf(&rest, "    labrun: %s: %s\n", run.Test, reason)
 		}
 	}
+	v.unread(&rest, "    ", run)
 	explained, test := run.Explained, v.explained[run.Cause]
 	if test != "" {
 		explained = []string{fmt.Sprintf("%s, as explained for %s above.", run.Cause, test)}

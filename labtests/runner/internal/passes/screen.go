@@ -3,6 +3,7 @@ package passes
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"golang.org/x/term"
@@ -67,14 +68,19 @@ func (s *Screen) clear() string {
 	return fmt.Sprintf("\r\x1b[%dA\x1b[J", s.drawn)
 }
 
-// cut shortens a line to a number of columns.
+// gotValue splits a test's message before the value that it got.
+var gotValue = regexp.MustCompile(`^(.+)(\b(?:got|received)\b.*)$`)
+
+// cut shortens a line to a number of columns by removing its middle. It shortens the expected and the actual
+// value of a test's message separately.
 func cut(line string, columns int) string {
 	runes := []rune(line)
-	if len(runes) <= columns {
-		return line
+	if len(runes) <= columns || columns < 1 {
+		return string(runes[:min(len(runes), max(columns, 0))])
 	}
-	if columns < 1 {
-		return ""
+	if m := gotValue.FindStringSubmatch(line); m != nil {
+		wanted := cut(m[1], max(columns/2, columns-len([]rune(m[2]))))
+		return wanted + cut(m[2], columns-len([]rune(wanted)))
 	}
-	return string(runes[:columns-1]) + "…"
+	return string(runes[:columns/2]) + "…" + string(runes[len(runes)-(columns-1)/2:])
 }

@@ -10,7 +10,9 @@ func TestCut(t *testing.T) {
 		line    string
 		columns int
 		want    string
-	}{{"short", 5, "short"}, {"too long", 5, "too …"}, {"§5.4.2 …", 8, "§5.4.2 …"}, {"x", 0, ""}, {"xy", 1, "…"}} {
+	}{{"short", 5, "short"}, {"too long", 5, "to…ng"}, {"§5.4.2 …", 8, "§5.4.2 …"}, {"x", 0, ""}, {"xy", 1, "…"},
+		{"wanted aaaaaaaaaaaaaaaaaaab, got x", 24, "wanted aa…aaaaaab, got x"},
+		{"wanted aaaaaaaaaaaaaaaaaaab, got aaaaaaaaaaaaaaaaaaac", 24, "wanted…aab, got aa…aaaac"}} {
 		if got := cut(c.line, c.columns); got != c.want {
 			t.Errorf("%q to %d columns: got %q, want %q", c.line, c.columns, got, c.want)
 		}

@@ -24,6 +24,7 @@ type view struct {
 	order     []string // the tests that failed
 	plain     time.Duration
 	warned    map[string]bool
+	noticed   map[string]bool // the keys of Run.Unread that were printed
 }
 
 // state is what there is to tell in between.
@@ -40,7 +41,7 @@ type running struct {
 }
 
 func newView(job *Job) *view {
-	return &view{job: job, early: map[string]func(){}, explained: map[string]string{}, failed: map[string]int{}, warned: map[string]bool{}}
+	return &view{job: job, early: map[string]func(){}, explained: map[string]string{}, failed: map[string]int{}, warned: map[string]bool{}, noticed: map[string]bool{}}
 }
 
 // write prints results, above what is drawn.
@@ -168,8 +169,8 @@ func (v *view) close(r *Report) {
 	if v.job.total() > 1 && (r.Skipped == 0 || r.Failed() > 1) {
 		r.failures(&text, v.explained)
 	}
+	v.unread(&text, "", r.Runs...)
 	r.unnoticed(&text)
-	r.unread(&text)
 	r.divergences(&text)
 	if v.job.Real && (v.job.Count > 1 || r.Abandoned > 0 || r.Failed() > 0) {
 		r.machine(&text)

@@ -139,7 +139,7 @@ func Fold(o *virtual.Outcome, goRoot string) Summary {
 	if s.title != "" {
 		show(s.title)
 	}
-	show(repeats(first(s.log, mostLog))...)
+	show(repeats(first(messages(s.log), mostLog))...)
 	for _, r := range first(races, mostRaces) {
 		show(r.lines()...)
 	}
@@ -191,6 +191,18 @@ func text(o *virtual.Outcome, s *sorted, d *dump, races []*race) string {
 		return stamp.ReplaceAllString(plain[0], "")
 	}
 	return o.Reason
+}
+
+// messages joins the lines of each message if the screen may not have room for all, so that its end remains.
+func messages(log []string) (all []string) {
+	for _, line := range log {
+		if n := len(all); n > 0 && len(log) > 2 && strings.HasPrefix(line, "        ") && !logLine.MatchString(line) {
+			all[n-1] += " " + strings.TrimSpace(line)
+		} else {
+			all = append(all, line)
+		}
+	}
+	return all
 }
 
 // repeats folds lines that follow their like.
