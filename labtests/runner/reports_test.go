@@ -70,6 +70,7 @@ func (c reportCase) run(t *testing.T) {
 			t.Errorf("want %s", want)
 		}
 	}
+	checkAdvice(t, out)
 	t.Log(words + out)
 }
 
@@ -144,7 +145,7 @@ func TestAllRunsTheWrittenLabs(t *testing.T) {
 	l := textbookLab(t, 2023, "", "")
 	w := newWorkspace(t)
 	w.dir = l.dir
-	w.expect(0, `=== test raft\n(?s:.*)=== check\n(?s:.*)\ntest raft +ok\ntest kvraft +not written\n(?s:.*)check +ok\n$`, "all")
+	w.expect(0, `=== test raft\n(?s:.*)--- test raft: ok\n\n=== check\n(?s:.*)--- check: ok\n\ntest raft +ok\ncheck +ok\n(?s:.*)test kvraft +not written\n`, "all")
 	w.expect(2, `labrun all runs every lab`, "all", "2A")
 
 	w.expect(0, `go tool pprof -top -cum cpu.prof\n`, "test", "-count", "2", "-cpuprofile", "cpu.prof")

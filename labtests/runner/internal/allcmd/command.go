@@ -1,5 +1,5 @@
-// Package allcmd is the command labrun all. It tests every lab that a checkout has written with the race
-// detector, and then checks its Raft.
+// Package allcmd is the command labrun all. It tests a checkout's Raft with the race detector, checks it, and
+// then tests the other labs.
 package allcmd
 
 import (
@@ -22,7 +22,8 @@ import (
 
 const help = `usage: labrun all [flags]
 
-Runs labrun test -race for every lab of the checkout that is no longer the skeleton, and then labrun check.
+Runs labrun test -race for every lab of the checkout that is no longer the skeleton, and labrun check.
+Raft and its check come first. Each result is printed as its lab ends.
 
 `
 
@@ -76,7 +77,7 @@ func Command(ctx context.Context, args []string) error {
 			s.verdict, failed = "FAIL", cli.ErrFailed
 			cli.Report(err)
 		}
-		fmt.Println()
+		fmt.Printf("--- %s: %s\n\n", s.name, s.verdict)
 	}
 	table := tabwriter.NewWriter(os.Stdout, 0, 0, 2, ' ', 0)
 	for _, s := range steps {
@@ -88,7 +89,7 @@ func Command(ctx context.Context, args []string) error {
 	return cmp.Or(context.Cause(ctx), table.Flush(), failed)
 }
 
-// plan lists the labs in the order of the course, and then the check.
+// plan lists Raft and its check, and then the other labs in the order of the course.
 func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) {
 	add := func(name string, written bool, run func(context.Context, []string) error, args []string) {
 		s := &step{name, run, slices.Concat(args, common), "not run"}
@@ -98,7 +99,9 @@ func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) 
 		steps = append(steps, s)
 	}
 	own := subject.Impl == "own" || subject.Tree.Attached
-	labs := []*labtree.Tree{subject.Tree}
+	add("test raft", !own || subject.Tree.Written(), testcmd.Command, append([]string{"raft"}, testFlags...))
+	add("check", !own || subject.Tree.Written(), checkcmd.Command, nil)
+	var labs []*labtree.Tree
 	for _, name := range subject.Tree.Packages() {
 		if found, err := subject.Tree.For(name); err == nil && own {
 			labs = append(labs, found[0])
@@ -107,11 +110,7 @@ func plan(subject *testcmd.Subject, common, testFlags []string) (steps []*step) 
 	slices.SortStableFunc(labs, func(a, b *labtree.Tree) int { return a.Order() - b.Order() })
 	for _, lab := range labs {
 		name := strings.TrimSuffix(filepath.Base(lab.Dir), "1")
-		if lab.OfRaft() {
-			name = "raft"
-		}
-		add("test "+name, !own || lab.Written(), testcmd.Command, append([]string{name}, testFlags...))
+		add("test "+name, lab.Written(), testcmd.Command, append([]string{name}, testFlags...))
 	}
-	add("check", !own || subject.Tree.Written(), checkcmd.Command, nil)
 	return steps
 }

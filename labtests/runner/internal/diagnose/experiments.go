@@ -117,7 +117,7 @@ func failsAlike(run, other *passes.Run) bool {
 // Raft has another timing.
 func (t *Tracer) onReference(run *passes.Run, s subject, announce func()) string {
 	// Two wrong results can have the same message and different causes, so a divergence keeps Raft in the report.
-	diverged := slices.ContainsFunc(s.found, func(f explain.Finding) bool { return f.Rule.ID == rules.StateMachineSafety.Rule.ID && !f.Harmless })
+	diverged := slices.ContainsFunc(s.found, func(f explain.Finding) bool { return f.Rule.ID == rules.StateMachineSafety.ID && !f.Harmless })
 	if t.experiments.Reference == nil || diverged || run.CPU > maxReferenceCPU || strings.Contains(run.Failure.Text, " at raft") {
 		return ""
 	}

@@ -27,7 +27,7 @@ func TestWhichFailuresAreTriedOnTheReference(t *testing.T) {
 			}
 			return nil
 		}}
-		found := []explain.Finding{{Rule: rules.StateMachineSafety.Rule, Harmless: c.harmless}}
+		found := []explain.Finding{{Rule: rules.StateMachineSafety, Harmless: c.harmless}}
 		if tr.onReference(&passes.Run{Outcome: virtual.Outcome{CPU: c.cpu}}, subject{found: found}, func() { announced = true }); tried != c.tried || announced != tried {
 			t.Errorf("%s: tried is %v, and announced is %v", name, tried, announced)
 		}

@@ -4,7 +4,6 @@ import (
 	"bytes"
 	"fmt"
 	"path/filepath"
-	"slices"
 	"strings"
 	"time"
 
@@ -34,7 +33,7 @@ func (t *Tracer) read(path string, first *trace.Trace, o explain.Options) (*read
 			return nil, err
 		}
 	}
-	head := &reading{trace: first, found: FindingsWith(first, o)}
+	head := &reading{trace: first, found: Findings(first, o)}
 	if explain.Failure(first) != "" || len(first.Events) < t.most {
 		return head, nil
 	}
@@ -45,7 +44,7 @@ func (t *Tracer) read(path string, first *trace.Trace, o explain.Options) (*read
 		return head, nil // it has more events than labrun reads
 	}
 	o.Outlined = true
-	tail := &reading{last, FindingsWith(last, o), "the end", head.note}
+	tail := &reading{last, Findings(last, o), "the end", head.note}
 	if len(head.found) == 0 || o.RaftCleared {
 		return tail, nil
 	}
@@ -101,10 +100,7 @@ func (t *Tracer) describe(run *passes.Run, r *reading, raftCleared bool) {
 			run.Blame = "" // load breaks no rule, and causes no panic
 		}
 	}
-	view := explain.View{Embedded: true, Facts: slices.Clone(run.Experiments), RaftCleared: raftCleared}
-	if r.note != "" {
-		view.Facts = append(view.Facts, r.note)
-	}
+	view := explain.View{Embedded: true, Facts: run.Experiments, RaftCleared: raftCleared, Note: r.note, Partial: len(run.Unread) > 0}
 	var text bytes.Buffer
 	_ = explain.WriteView(&text, r.trace, r.found, view) // a buffer does not fail
 	run.Report = strings.Split(strings.TrimRight(text.String(), "\n"), "\n")

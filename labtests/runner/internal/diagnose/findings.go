@@ -14,14 +14,8 @@ import (
 	"pontoon.dev/labrun/internal/timeline"
 )
 
-// Findings returns what is wrong in a trace, with full paths of the pages to read. Output is
-// what the test printed, or nil.
-func Findings(t *trace.Trace, output []byte) []explain.Finding {
-	return FindingsWith(t, explain.Options{Output: string(output)})
-}
-
-// FindingsWith is Findings with options.
-func FindingsWith(t *trace.Trace, o explain.Options) []explain.Finding {
+// Findings returns what is wrong in a trace, with full paths of the pages to read.
+func Findings(t *trace.Trace, o explain.Options) []explain.Finding {
 	found := explain.With(t, o)
 	for i := range found {
 		if page := &found[i].Rule.Read; *page != "" {

@@ -216,7 +216,7 @@ func TestRaftWithoutALogIsNotCalledUnreadable(t *testing.T) {
 		m.SetMissing([]trace.Field{trace.FieldLastLogIndex, trace.FieldLastLogTerm})
 	})
 	expect(t, recorded, "one-vote", "Raft.ask")
-	if got, want := Unread(recorded)["Raft.ask"], "Raft.ask has no LastLogIndex, LastLogTerm, so rules about logs and commits were not checked."; !strings.HasPrefix(got, want) {
+	if got, want := Unread(recorded)["Raft.ask"], "Raft.ask has no LastLogIndex, LastLogTerm, so rules about the logs of candidates were not checked."; !strings.HasPrefix(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

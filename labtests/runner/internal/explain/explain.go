@@ -18,10 +18,7 @@ import (
 // Of returns the findings of t, at most one for each rule and test. The first is the headline.
 // Violations that are tied to the failure come first, earliest first, because one causes others.
 // Then come observations, and last the violations that are not tied to the failure.
-func Of(t *trace.Trace) []Finding { return WithOutput(t, "") }
-
-// WithOutput is Of for a test whose output is known. A panic or a goroutine dump in it is used as evidence.
-func WithOutput(t *trace.Trace, printed string) []Finding { return With(t, Options{Output: printed}) }
+func Of(t *trace.Trace) []Finding { return With(t, Options{}) }
 
 // Options are what is known about a test besides its trace.
 type Options struct {
@@ -50,10 +47,12 @@ func With(t *trace.Trace, o Options) []Finding {
 		if o.RaftCleared {
 			found = slices.DeleteFunc(found, func(f Finding) bool { return !f.Fatal && !hints.IsOfService(f) })
 		}
-		all = append(all, withLocks(&run, path.Explain(found), path.Waited)...)
+		for _, f := range withLocks(&run, path.Explain(found), path.Waited) {
+			answer(run, &f)
+			all = append(all, f)
+		}
 	}
 	source.Attach(t, all)
-	adaptAdvice(t, all)
 	return all
 }
 
@@ -72,12 +71,15 @@ func withLocks(r *model.Run, found []Finding, waited bool) []Finding {
 	blocked := waited || !r.Service && symptom == model.NoProgress
 	waited = blocked || !r.Service && symptom == model.OtherSymptom
 	f.Blocks, stuck = f.Blocks && blocked, stuck && blocked
-	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Rule.ID == hints.CallStuck.Rule.ID }); i >= 0 && waited {
+	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Rule.ID == hints.CallStuck.ID }); i >= 0 && waited {
 		f.Because += " " + found[i].Because
 		found = slices.Delete(found, i, i+1)
 	}
 	if waited && (len(found) == 0 || !found[0].Fatal && (stuck || !report.IsCause(found[0]))) {
 		return slices.Insert(found, 0, *f)
+	}
+	if len(found) > 0 && slices.ContainsFunc(found[0].Lines.Lines, source.WaitsForLock) {
+		found[0].Because += " " + f.Because
 	}
 	f.Blocks, f.Harmless = false, !waited
 	if at := slices.IndexFunc(found, func(f Finding) bool { return f.Harmless }); at > 0 {
@@ -89,19 +91,14 @@ func withLocks(r *model.Run, found []Finding, waited bool) []Finding {
 // checkGroup is Of for one test and the servers of one group.
 func checkGroup(r model.Run, path *service.Path) []Finding {
 	c, violations := model.NewCluster(r), violations{}
-	remaining := rules.All
-	if r.Outlined {
-		remaining = nil
-	} else if events, partial := r.Decoded.TermsOnly(); partial || r.Indexes.Misfit != "" {
+	if events, partial := r.Decoded.TermsOnly(); !r.Outlined && (partial || r.Indexes.Misfit != "") {
 		terms := r
 		terms.Indexes = decode.Indexes{}
 		terms.Events = terms.Indexes.Normalize(events)
-		replay(model.NewCluster(terms), rules.TermsOnly, &violations)
-		remaining = slices.DeleteFunc(slices.Clone(rules.All), func(c rules.Check) bool {
-			return slices.ContainsFunc(rules.TermsOnly, func(t rules.Check) bool { return t.Rule == c.Rule })
-		})
+		c.Terms = model.NewCluster(terms)
+		replay(c.Terms, &violations, func(rule Rule) bool { return rule.Is(rules.TermsOnly...) })
 	}
-	replay(c, remaining, &violations)
+	replay(c, &violations, func(rule Rule) bool { return !r.Outlined && (c.Terms == c || !rule.Is(rules.TermsOnly...)) })
 	var found []Finding
 	for _, check := range rules.All {
 		if all := violations.all[check.Rule.ID]; len(all) > 0 {
@@ -123,12 +120,14 @@ func checkGroup(r model.Run, path *service.Path) []Finding {
 	return found
 }
 
-// replay runs the checks over all events and records their violations.
-func replay(c *model.Cluster, checks []rules.Check, violations *violations) {
+// replay runs the wanted checks over all events and records their violations.
+func replay(c *model.Cluster, violations *violations, wanted func(Rule) bool) {
 	violations.highest = 0
 	var watches []rules.Watcher
-	for _, check := range checks {
-		watches = append(watches, check.NewWatcher(c, c.Reporter(check.Rule, false, violations.add)))
+	for _, check := range rules.All {
+		for i := 0; i < len(check.Watches) && wanted(check.Rule); i++ {
+			watches = append(watches, check.Watches[i](c, c.Reporter(check.Rule, false, violations.add)))
+		}
 	}
 	for step := range c.Run.Steps {
 		c.TrackCall(step)
@@ -162,7 +161,7 @@ func checkGroups(r model.Run, path *service.Path) []Finding {
 		return checkGroup(r, path)
 	}
 	var byGroup [][]Finding
-	last, ended := model.Action{}, r.Failed() && (r.Ending() == model.Crashed || r.Ending() == model.Exited)
+	last, ended := model.Action{}, r.Failed() && r.ProcessEnded()
 	if ended {
 		last, ended = model.NewCluster(r).LastAction()
 	}
@@ -170,11 +169,10 @@ func checkGroups(r model.Run, path *service.Path) []Finding {
 		own := model.NewRun(g.Trace, 0, len(g.Trace.Events))
 		own.Output, own.EndedElsewhere = r.Output, ended && last.Group != g.Number
 		own.Service, own.Outlined = r.Service, r.Outlined
-		var found []Finding
-		for _, f := range checkGroup(own, path) {
-			f = f.Moved(func(at int) int { return r.Begin + g.Places[at] })
+		found := checkGroup(own, path)
+		for i, f := range found {
 			f.Group, f.Because = g.Number, "In group "+g.Name+": "+f.Because
-			found = append(found, f)
+			found[i] = f.Moved(func(at int) int { return r.Begin + g.Places[at] })
 		}
 		if len(found) > 0 {
 			byGroup = append(byGroup, found)
@@ -193,15 +191,7 @@ func checkGroups(r model.Run, path *service.Path) []Finding {
 }
 
 // weakness orders the findings of several groups. A cause is the strongest.
-func weakness(f Finding) int {
-	switch {
-	case f.Harmless:
-		return 2
-	case !report.IsCause(f):
-		return 1
-	}
-	return 0
-}
+func weakness(f Finding) int { return max(2*source.Rank(f.Harmless), source.Rank(!report.IsCause(f))) }
 
 // OfService reports whether a finding is about the service on top of Raft, or about one of its locks.
 func OfService(f Finding) bool {
@@ -212,7 +202,6 @@ func OfService(f Finding) bool {
 type (
 	Rule    = finding.Rule
 	Finding = finding.Finding
-	Section = finding.Section
 	Group   = model.Group
 	View    = report.View
 )
@@ -225,7 +214,6 @@ var (
 	Failure   = report.Failure
 	IsCause   = report.IsCause
 	Headline  = report.Headline
-	Write     = report.Write
 	WriteView = report.WriteView
 	Brief     = report.Brief
 

@@ -135,7 +135,7 @@ func (rf *Raft) killed() bool {
 	if planted("forgets-vote") {
 		defer func() { rf.votedFor = -1 }()
 	}
-`, "TestManyElections2A", `one-vote.*the writes of the term and the vote between them.* votedFor from \d to -1, at election.go:\d+ RequestVote.func`},
+`, "TestManyElections2A", `one-vote.*In that term, votedFor changed from \d to -1 at election.go:\d+ RequestVote.func`},
 	{"holder-ends", "", "", "TestBasicAgree2B", `takes a lock, at election.go:\d+ ticker.func1 .*that goroutine has ended`},
 	{"no-unit", "		time.Sleep(wait)\n", `		if planted("holder-ends") && rf.me == 0 {
 			go func() { rf.mu.Lock() }()

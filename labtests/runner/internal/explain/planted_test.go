@@ -1,18 +1,25 @@
 package explain_test
 
 import (
+	"maps"
+	"regexp"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/trace"
+
+	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/textbook/planted"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
+type headline struct{ bug, test, rule string }
+
 // headlines lists planted bugs, with a test and the rule that the first seed with a finding must name.
-var headlines = []struct{ bug, test, rule string }{
+var headlines = []headline{
 	{"no-log", "TestBasicAgree2B", "start-index"},
 	{"votes-twice", "TestManyElections2A", "one-vote"},
 	{"votes-for-any-log", "TestRejoin2B", "up-to-date-log"},
@@ -66,6 +73,37 @@ func TestPlantedBugs(t *testing.T) {
 			}
 		}
 	})
+	// Each of the other bugs runs until a test fails. once compares the findings with the recorded state.
+	c.program.Wall = 3 * time.Second // some runs never end, and their traces up to then are enough
+	for _, bug := range plantedNames(files) {
+		if slices.ContainsFunc(headlines, func(h headline) bool { return h.bug == bug }) {
+			continue
+		}
+		t.Run("recorded/"+bug, func(t *testing.T) {
+			for _, test := range cheapTests {
+				if o := c.in(t).once(test, append(virtual.Seed(1), "BUG="+bug, trace.LinesEnv+"=1")...); o.Verdict == virtual.Fail {
+					t.Log(strings.Join(append([]string{test + ": " + o.Why()}, explain.Brief(o.trace, o.found, explain.View{}, 13)...), "\n"))
+					return
+				}
+			}
+		})
+	}
+}
+
+// cheapTests cover the four parts in little CPU time.
+var cheapTests = []string{"TestReElection2A", "TestFailAgree2B", "TestRejoin2B", "TestPersist12C", "TestUnreliableAgree2C", "TestSnapshotInstallCrash2D"}
+
+// plantedNames returns the names by which the files switch bugs on.
+func plantedNames(files map[string]string) []string {
+	names := map[string]bool{}
+	for _, text := range files {
+		for _, m := range regexp.MustCompile(`\b(?:bug|choose|persistUnless)\(((?:"[a-z-]+"(?:, )?)+)`).FindAllStringSubmatch(text, -1) {
+			for _, name := range strings.FieldsFunc(m[1], func(r rune) bool { return strings.ContainsRune(`", `, r) }) {
+				names[name] = true
+			}
+		}
+	}
+	return slices.Sorted(maps.Keys(names))
 }
 
 // tries is how many runs may miss a bug that needs luck.
@@ -78,7 +116,10 @@ func (c *traced) withBug(t *testing.T, bug, test string) func() outcome {
 	var seed uint64
 	return func() outcome {
 		seed++
-		return c.in(t).once(test, append(virtual.Seed(seed), "BUG="+bug)...)
+		o := c.in(t).once(test, append(virtual.Seed(seed), "BUG="+bug, trace.LinesEnv+"=1")...)
+		o.trace.Lines = nil // once has checked the findings with them
+		o.found = explain.Of(o.trace)
+		return o
 	}
 }
 

@@ -1,6 +1,7 @@
 package explain
 
 import (
+	"maps"
 	"regexp"
 	"slices"
 	"strconv"
@@ -42,13 +43,14 @@ func (b *violations) add(e model.Step, f Finding) {
 
 // rank orders the first violation of each rule by its relation to the failure, and adds the hints.
 func rank(c *model.Cluster, first []Finding, violations violations, path *service.Path) []Finding {
-	c.Symptom, c.WorkedAt = model.SymptomOf(c.Failure()), c.LastWorked()
-	c.Diverged = slices.ContainsFunc(violations.all[rules.StateMachineSafety.Rule.ID], func(b violation) bool { return path.Precedes(b.Step) })
+	c.Symptom, c.WorkedAt = model.SymptomOf(c.Failure()), c.Terms.LastWorked()
+	c.Diverged = slices.ContainsFunc(violations.all[rules.StateMachineSafety.ID], func(b violation) bool { return path.Precedes(b.Step) })
 	// A service sees Raft only through Start and applyCh. If those worked, only what it received can matter.
-	raftWorks := c.Service && !c.Diverged && (c.Ending() != model.Crashed && c.Ending() != model.Exited || c.PanicInService())
+	raftWorks := c.Service && !c.Diverged && (!c.ProcessEnded() || c.PanicInService())
 	if raftWorks && path.Waited && c.Stalled() {
 		c.Symptom, raftWorks = model.NoProgress, false
 	}
+	c.Terms.Symptom, c.Terms.WorkedAt = c.Symptom, c.WorkedAt
 	var observed, causes, later, untied []Finding
 	if c.Symptom != model.WrongResult && c.Symptom != model.StateTooLarge && c.Symptom != model.WallTimeout && !c.Output.Survived {
 		observed = hints.Run(c, hints.Fatal, nil)
@@ -94,32 +96,32 @@ func reachedService(c *model.Cluster, b violation, path *service.Path) bool {
 	case model.StateTooLarge, model.TooSlow, model.TooManyRPCs, model.WallTimeout:
 		return false
 	}
-	if !is(b, rules.ApplyOrder, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied) || is(b, rules.ApplyOrder) && b.Index == 0 {
+	if !b.Rule.Is(rules.ApplyOrder, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied) || b.Rule.Is(rules.ApplyOrder) && b.Index == 0 {
 		return false
 	}
 	repeated := repeatsEntry(c, b.Step)
-	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; is(b, rules.ApplyOrder) && !repeated && before.Event == nil && c.HasSkipped(b.Index-1) {
+	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; b.Rule.Is(rules.ApplyOrder) && !repeated && before.Event == nil && c.HasSkipped(b.Index-1) {
 		return false // the gap is an entry of Raft's own, which no server delivers
 	}
-	return path.Contains(b.Step, decode.Owner(b.Event), b.highest, is(b, rules.ApplyOrder), repeated)
+	return path.Contains(b.Step, decode.Owner(b.Event), b.highest, b.Rule.Is(rules.ApplyOrder), repeated)
 }
 
 // possibleCauses returns a function that reports whether a violation can have had an effect on the test.
 func possibleCauses(c *model.Cluster, violations violations) func(b violation) bool {
 	how := c.Ending()
 	last, known := c.LastAction()
-	ended := known && (how == model.Crashed || how == model.Exited) && len(violations.all[rules.StateMachineSafety.Rule.ID]) == 0
+	ended := known && c.ProcessEnded() && len(violations.all[rules.StateMachineSafety.ID]) == 0
 	inRaft := !c.PanicInService() && !model.IsNil.MatchString(c.Trace.Events[c.FailedAt].Text)
 	noticed := noticedByServer(c, violations, how)
 	split := map[uint64]bool{} // terms whose two leaders may have done harm
 	rivals := harmfulRivals(c)
-	for _, b := range violations.all[rules.ElectionSafety.Rule.ID] {
+	for _, b := range violations.all[rules.ElectionSafety.ID] {
 		if _, term, _ := c.ShowsLeader(b.Step); rivals(term) || noticed(b) {
 			split[term] = true
 		}
 	}
 	twice := map[uint64]bool{} // those of them in which a server was seen to vote twice
-	for _, b := range violations.all[rules.OneVote.Rule.ID] {
+	for _, b := range violations.all[rules.OneVote.ID] {
 		if term, _, _ := concerns(c, b.Step); split[term] {
 			twice[term] = true
 		}
@@ -127,15 +129,15 @@ func possibleCauses(c *model.Cluster, violations violations) func(b violation) b
 	return func(b violation) bool {
 		term, _, _ := concerns(c, b.Step)
 		switch b.Rule.ID {
-		case rules.ElectionSafety.Rule.ID:
+		case rules.ElectionSafety.ID:
 			if !split[term] {
 				return false
 			}
-		case rules.OneVote.Rule.ID: // does harm if both candidates lead
+		case rules.OneVote.ID: // does harm if both candidates lead
 			if len(split) == 0 || len(twice) > 0 && !twice[term] {
 				return false
 			}
-		case rules.UpToDateLog.Rule.ID: // does harm if the candidate leads thereafter
+		case rules.UpToDateLog.ID: // does harm if the candidate leads thereafter
 			candidate := b.Peer
 			if k := c.Calls[model.MessageID(b.Step)]; k != nil {
 				candidate = k.From
@@ -144,7 +146,7 @@ func possibleCauses(c *model.Cluster, violations violations) func(b violation) b
 				return false
 			}
 		}
-		if (c.EndedElsewhere || ended && inRaft && is(b, rules.NoNoop, rules.StartTerm)) && !noticed(b) {
+		if (c.EndedElsewhere || ended && inRaft && b.Rule.Is(rules.NoNoop, rules.StartTerm)) && !noticed(b) {
 			return false // Raft does not read Start's results, and one group does not see another's log
 		}
 		// The same mistake may have been made again where the process ended. Otherwise a server that
@@ -170,7 +172,7 @@ func noticedByServer(c *model.Cluster, violations violations, how model.Ending) 
 			}
 		}
 	}
-	for _, b := range violations.all[rules.SelfCheck.Rule.ID] {
+	for _, b := range violations.all[rules.SelfCheck.ID] {
 		scan(b.Pos)
 	}
 	if how == model.Crashed || how == model.Exited {
@@ -204,26 +206,18 @@ func concerns(c *model.Cluster, e model.Step) (term, first, last uint64) {
 // harmfulRivals returns a function that reports whether two leaders of a term may have done harm: both
 // accepted commands, or no later leader was elected.
 func harmfulRivals(c *model.Cluster) func(term uint64) bool {
-	took, latest := map[uint64]int{}, uint64(0) // by term: the first server that took a command
-	both := map[uint64]bool{}
+	took, both := map[uint64]int{}, map[uint64]bool{} // by term: the latest server that took a command
 	for e := range c.Steps {
-		if e.Kind != trace.Propose || !e.Flag {
-			continue
+		if other, taken := took[e.Term]; e.Kind == trace.Propose && e.Flag {
+			took[e.Term], both[e.Term] = e.Server, both[e.Term] || taken && other != e.Server
 		}
-		first, taken := took[e.Term]
-		if !taken {
-			took[e.Term] = e.Server
-		}
-		both[e.Term] = both[e.Term] || taken && first != e.Server
 	}
-	for term := range c.Leaders {
-		latest = max(latest, term)
-	}
+	latest := slices.Max(slices.AppendSeq([]uint64{0}, maps.Keys(c.Leaders)))
 	return func(term uint64) bool { return both[term] || term == latest }
 }
 
 // logRules are the rules that a server appears to violate once its log has lost or duplicated an entry.
-var logRules = []rules.Check{
+var logRules = []Rule{
 	rules.UpToDateLog, rules.DurableLog, rules.KeepMatching, rules.AckKept, rules.ConsistencyCheck, rules.ConflictReplaced, rules.LogMatching,
 	rules.CommitMajority, rules.LeaderCompleteness, rules.ApplyCommitted, rules.StateMachineSafety,
 }
@@ -236,14 +230,14 @@ func causesFirst(c *model.Cluster, led []Finding) {
 
 // causeFirst moves cause ahead of the violations of logRules by servers that had accepted a request which
 // satisfies may. Reach is the highest index that the server had accepted before.
-func causeFirst(c *model.Cluster, led []Finding, cause rules.Check, may func(m *trace.Message, reach uint64) bool) {
-	found := slices.IndexFunc(led, func(f Finding) bool { return f.Rule.ID == cause.Rule.ID })
+func causeFirst(c *model.Cluster, led []Finding, cause Rule, may func(m *trace.Message, reach uint64) bool) {
+	found := slices.IndexFunc(led, func(f Finding) bool { return f.Rule.ID == cause.ID })
 	if found < 0 {
 		return
 	}
 	since := firstAccepted(c, may)
 	first := slices.IndexFunc(led[:found], func(f Finding) bool {
-		return slices.ContainsFunc(logRules, func(of rules.Check) bool { return of.Rule.ID == f.Rule.ID }) &&
+		return f.Rule.Is(logRules...) &&
 			slices.ContainsFunc(f.Servers, func(id int) bool { at, was := since[id]; return was && at < f.At })
 	})
 	if first >= 0 {
@@ -273,7 +267,7 @@ func firstAccepted(c *model.Cluster, kind func(m *trace.Message, reach uint64) b
 
 // fitsSymptom reports whether a violation can produce the failure that the test reported.
 func fitsSymptom(c *model.Cluster, b violation) bool {
-	if is(b, rules.StartTerm) && !c.Clients && !strings.Contains(strings.ToLower(c.Failure()), "term") {
+	if b.Rule.Is(rules.StartTerm) && !c.Clients && !strings.Contains(strings.ToLower(c.Failure()), "term") {
 		r := c.Leaders[b.Term] // few tests read the term, but all trust the claim to be leader
 		return c.Symptom == model.NoProgress && r != nil && r.Leader != b.Server && c.Server(b.Server).SeenTerm == b.Term
 	}
@@ -281,41 +275,31 @@ func fitsSymptom(c *model.Cluster, b violation) bool {
 	case model.StateTooLarge, model.TooSlow, model.TooManyRPCs, model.WallTimeout:
 		return false
 	case model.OutOfOrder:
-		return is(b, rules.ApplyOrder, rules.StartIndex, rules.NoNoop, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied, rules.SelfCheck)
+		return b.Rule.Is(rules.ApplyOrder, rules.StartIndex, rules.NoNoop, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied, rules.SelfCheck)
 	case model.WrongResult:
 		return c.Diverged
 	case model.NoProgress:
-		if is(b, rules.CommitCurrentTerm) || is(b, rules.ApplyOrder) && repeatsEntry(c, b.Step) {
+		if b.Rule.Is(rules.CommitCurrentTerm) || b.Rule.Is(rules.ApplyOrder) && repeatsEntry(c, b.Step) {
 			return false
 		}
-		if is(b, rules.OlderTerm, rules.TermFalls) && b.Pos < c.WorkedAt && !superseded(c, b) {
+		if b.Rule.Is(rules.OlderTerm, rules.TermFalls) && b.Pos < c.WorkedAt && !superseded(c, b) {
 			return false
 		}
-		if is(b, rules.NoNoop) { // the test waits at the index that Start returned, so only a different index matters
+		if b.Rule.Is(rules.NoNoop) { // the test waits at the index that Start returned, so only a different index matters
 			first := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]
 			return first.Event != nil && first.Text == b.Text
 		}
-		return is(b, rules.StartIndex) || !recovered(c, b)
+		return b.Rule.Is(rules.StartIndex) || !recovered(c, b)
 	}
 	// A fault of terms or votes is over once its servers have applied newer commands without a conflict.
-	return c.Diverged || c.Ending() != model.Reported || !is(b, rules.OlderTerm, rules.TermFalls, rules.CommitCurrentTerm, rules.UpToDateLog) || !recovered(c, b)
-}
-
-// is reports whether b is a violation of one of the rules.
-func is(b violation, checks ...rules.Check) bool {
-	return slices.ContainsFunc(checks, func(k rules.Check) bool { return k.Rule.ID == b.Rule.ID })
+	return c.Diverged || c.Ending() != model.Reported || !b.Rule.Is(rules.OlderTerm, rules.TermFalls, rules.CommitCurrentTerm, rules.UpToDateLog) || !recovered(c, b)
 }
 
 // superseded reports whether a term later than that of a violation already had a leader.
 // If none had, going back to the older term cannot have replaced any entry.
 func superseded(c *model.Cluster, b violation) bool {
 	old, _, _ := concerns(c, b.Step)
-	for term, r := range c.Leaders {
-		if term > old && r.Pos < b.Pos {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Values(c.Leaders)), func(r *model.Leadership) bool { return r.Term > old && r.Pos < b.Pos })
 }
 
 // repeatsEntry reports whether e delivers the command that was delivered at its index before.

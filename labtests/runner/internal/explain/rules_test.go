@@ -64,6 +64,9 @@ func TestEachRule(t *testing.T) {
 	for _, ex := range slices.Concat(raftCauses, refinedCauses) {
 		covered[ex.rule] = true
 	}
+	for _, ex := range stateCases {
+		covered[ex.rule] = true
+	}
 	for _, ex := range examples() {
 		covered[ex.rule] = true
 		t.Run(ex.rule+"/"+ex.what, func(t *testing.T) {

@@ -24,12 +24,15 @@ import (
 //	30 1 enter Snapshot i9 l7                    the call 7 of server 1's method Snapshot, with 9; also: leave
 //	30 1 save l300 snap i0/80                    server 1 persists 300 bytes of state and 80 of snapshot; also: embedded
 //	30 1 died two leaders in term 4              server 1 stops itself
+//	30 1 set next 4 p2 #7                        a recorded write of nextIndex[2], at raft.go:30, while working on call 7
+//	30 1 blocked chan send                       a goroutine of server 1 at the failure
 //	- failure one(5) failed to reach agreement   what the test found; also: - start NAME, - end ok, - end fail
 //
 // t Term, i Index/LogTerm, l Last, p Peer, d Digest, c Commit, e Entries/EntriesTerm, L life, = Text.
 type script struct {
 	t      *testing.T
 	events []trace.Event
+	lines  []trace.Line
 	calls  uint64
 }
 
@@ -52,7 +55,7 @@ func parse(t *testing.T, text string) *trace.Trace {
 			s.line(strings.Fields(line))
 		}
 	}
-	return &trace.Trace{Events: s.events}
+	return &trace.Trace{Events: s.events, Lines: s.lines}
 }
 
 func (s *script) line(words []string) {
@@ -88,6 +91,10 @@ func (s *script) line(words []string) {
 		s.message(trace.Event{At: at, Server: int(s.number(from)), Peer: int(s.number(to))}, words[2:])
 		return
 	}
+	if words[2] == "set" || words[2] == "blocked" {
+		s.record(at, int(s.number(words[1])), words[2:])
+		return
+	}
 	if words[2] == "members" {
 		s.members(at, int(s.number(words[1])), s.number(words[3][1:]), words[4:])
 		return
@@ -108,6 +115,33 @@ func (s *script) line(words []string) {
 	}
 	e.Flag = e.Flag || e.Kind == trace.Make && len(words) > 3
 	s.events = append(s.events, e)
+}
+
+var variables = map[string]trace.StateField{
+	"term": trace.StateTerm, "role": trace.StateRole, "vote": trace.StateVote, "log": trace.StateLogLength, "base": trace.StateSnapshot,
+	"commit": trace.StateCommit, "applied": trace.StateApplied, "next": trace.StateNext, "match": trace.StateMatch,
+}
+
+// record adds a line. Its number is its time, and a write at the time of a server's Make is in that function.
+func (s *script) record(at time.Duration, server int, words []string) {
+	l := trace.Line{At: at, Before: len(s.events), Kind: trace.LineWrite, Server: server, Peer: trace.None, Stack: fmt.Sprintf("raft.go:%d step", at.Milliseconds())}
+	if slices.ContainsFunc(s.events, func(e trace.Event) bool { return e.Kind == trace.Make && e.Server == server && e.At == at }) {
+		l.Stack = "raft.go:1 Make"
+	}
+	if words[0] == "blocked" {
+		l.Kind, l.Text = trace.LinePending, strings.Join(words[1:], " ")
+		s.lines = append(s.lines, l)
+		return
+	}
+	l.Field, l.Name, l.Text, l.Value = variables[words[1]], words[1], words[2], int64(s.number(words[2]))
+	for _, word := range words[3:] {
+		if word[0] == '#' {
+			l.Call = s.number(word[1:])
+		} else {
+			l.Peer, l.Name = int(s.number(word[1:])), l.Name+"["+word[1:]+"]"
+		}
+	}
+	s.lines = append(s.lines, l)
 }
 
 // members is a membership that takes effect on a server: the seats of all, in order.

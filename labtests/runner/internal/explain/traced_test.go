@@ -128,6 +128,9 @@ func (c *traced) once(test string, settings ...string) outcome {
 		c.t.Fatalf("%s (%s) left no trace: %v\n%s", test, o.How(), err, o.Output)
 	}
 	o.found = explain.Of(o.trace)
+	for _, text := range contradictions(o.trace, o.found) {
+		c.t.Errorf("%s %v: %s", test, settings, text)
+	}
 	c.keep(dir, o)
 	return o
 }

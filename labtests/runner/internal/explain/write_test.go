@@ -30,6 +30,7 @@ func TestWrite(t *testing.T) {
 	Write(&b, tr, Of(tr))
 	want := `TestScript failed at 2.3000 s: one(5).
 
+The recording reached its size limit at 2.3000 s, before the test ended. Later events are missing.
 Cause: A stale AppendEntries truncated the log (keep-matching), at 0.0220 s.
 
   What happened: Server 1 truncated its log from index 3 on, after a request from server 0. Both entries at
@@ -68,7 +69,6 @@ See §5.3, Figure 2 (AppendEntries 3) of the paper, and run: labrun guide outdat
 Also found:
   2.3000 s An uncommitted entry was applied (apply-committed): Server 1 applied index 1, but its commitIndex
   is 0.
-The recording reached its size limit at 2.3000 s, before the test ended. Later events are missing.
 `
 	if got := b.String(); got != want {
 		t.Errorf("got:\n%s", got)

@@ -59,9 +59,6 @@ func parseOptions(args []string) (*options, error) {
 // Command names the rule that a trace breaks. That there is one is no error.
 func Command(_ context.Context, args []string) error {
 	o, err := parseOptions(args)
-	if errors.Is(err, flag.ErrHelp) {
-		return nil
-	}
 	if err != nil {
 		return err
 	}
@@ -74,7 +71,7 @@ func Command(_ context.Context, args []string) error {
 	if o.events {
 		return writeEvents(os.Stdout, t)
 	}
-	found := diagnose.Findings(t, readLog(o.paths[0]))
+	found := diagnose.Findings(t, explain.Options{Output: string(readLog(o.paths[0]))})
 	if o.html != "" {
 		if err := diagnose.WritePage(o.html, t, found, filepath.Base(o.paths[0])); err != nil {
 			return err

@@ -34,6 +34,9 @@ func (i Indexes) Note() string {
 	return ""
 }
 
+// Plain reports whether all fields count from 1, so that they can be compared with recorded variables.
+func (i Indexes) Plain() bool { return i == Indexes{} }
+
 // usage is what the values of one index field show.
 type usage struct {
 	highest        map[uint64]uint64 // by term: the highest index that it gives an entry of that term
@@ -156,23 +159,19 @@ func (s *indexEvidence) allSaved(add uint64) bool {
 // Normalize returns events whose indexes count from 1 and are not negative. A Start that returned no index
 // counts as rejected.
 func (i Indexes) Normalize(events []trace.Event) []trace.Event {
-	var clean []trace.Event // a copy, once there is something to change
+	clean := events // a copy, once there is something to change
 	for at := range events {
 		e := i.message(&events[at]).Natural()
 		if e.Kind == trace.Propose && e.Flag && e.Index == 0 {
 			unwritten := *e
 			unwritten.Flag, e = false, &unwritten
 		}
-		if e == &events[at] {
-			continue
+		if e != &events[at] {
+			if &clean[0] == &events[0] {
+				clean = slices.Clone(events)
+			}
+			clean[at] = *e
 		}
-		if clean == nil {
-			clean = slices.Clone(events)
-		}
-		clean[at] = *e
-	}
-	if clean == nil {
-		return events
 	}
 	return clean
 }

@@ -2,6 +2,7 @@ package decode
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -40,11 +41,13 @@ func (d *Decoded) Unchecked(counting Indexes, notify func(key, notice string)) {
 // unreadNotice says why a message could not be read, and what to do about it.
 func unreadNotice(subject string, kind trace.Type, m *trace.Message) string {
 	missing, others := m.Missing()
-	rules := "rules about logs and commits"
-	switch {
+	rules := map[trace.Type]string{trace.AppendEntries: "rules about logs and commits", trace.RequestVote: "rules about the logs of candidates", trace.InstallSnapshot: "rules about snapshots"}[kind]
+	switch termless := m.Known || !hasField(m, trace.FieldTerm); {
 	case kind == trace.Other:
 		rules = "rules about majorities"
-	case m.Known, !hasField(m, trace.FieldTerm), slices.Contains(missing, trace.FieldVoteGranted):
+	case kind == trace.RequestVote && (termless || m.Method == ""):
+		rules = "rules about elections"
+	case kind == trace.AppendEntries && termless:
 		rules = "most rules"
 	case len(missing) > 0 && others == "" && m.Entries == 0 && m.Method != "": // every field of a request was read
 		return fmt.Sprintf("%s has no %s, so %s were not checked. Leader election (part A) does not need them.", subject, fieldNames(missing), rules)
@@ -53,14 +56,10 @@ func unreadNotice(subject string, kind trace.Type, m *trace.Message) string {
 }
 
 func fieldNames(fields []trace.Field) string {
-	names := make([]string, len(fields))
-	for i, field := range fields {
-		if names[i] = string(field); field == trace.FieldEntryTerm {
-			names[i] = "the Term of a log entry"
-		}
-	}
-	return strings.Join(names, ", ")
+	return strings.NewReplacer("[", "", "]", "", " ", ", ", string(trace.FieldEntryTerm), "the Term of a log entry").Replace(fmt.Sprint(fields))
 }
+
+var entriesField = regexp.MustCompile(`(?i)entr(y|ies)[\w.]*:`)
 
 func unreadReason(kind trace.Type, m *trace.Message) string {
 	missing, others := m.Missing()
@@ -72,6 +71,10 @@ func unreadReason(kind trace.Type, m *trace.Message) string {
 		return fmt.Sprintf("it has a flag (%s) that may mark a pre-vote. Name the flag PreVote if it does.", m.Text)
 	case len(missing) == 0 && m.Text == "":
 		return "it has no fields. Add the fields of Figure 2."
+	case slices.Contains(missing, trace.FieldEntries) && entriesField.MatchString(others):
+		return "its entries are not a slice of structs. Give each entry a struct with a Term and a Command."
+	case slices.ContainsFunc(missing, func(f trace.Field) bool { return strings.Contains(" "+others, " "+string(f)+":") }):
+		return fmt.Sprintf("one of its fields (%s) has the paper's name but another type. Use integers for terms and indexes. For an outcome that is not a bool, pass for example -fields Success=Success:ValueForYes to labrun test.", others)
 	case len(missing) == 0:
 		return fmt.Sprintf("its fields (%s) do not match Figure 2.", m.Text)
 	}

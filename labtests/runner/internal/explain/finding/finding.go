@@ -1,7 +1,10 @@
 // Package finding defines rules, and the findings that the other packages report about them.
 package finding
 
-import "slices"
+import (
+	"cmp"
+	"slices"
+)
 
 // Rule is something that Raft or a service must do. Programs may read its ID, which keeps its meaning.
 type Rule struct {
@@ -11,6 +14,11 @@ type Rule struct {
 	Says    string // the rule in a sentence or two
 	Check   string // what to check in the code; a finding may have a more specific text
 	Read    string // a page under docs/, or ""
+}
+
+// Is reports whether r has the ID of one of the rules.
+func (r Rule) Is(rules ...Rule) bool {
+	return slices.ContainsFunc(rules, func(other Rule) bool { return other.ID == r.ID })
 }
 
 // Finding is a violation of a rule, or an observation about it.
@@ -52,5 +60,10 @@ func (f Finding) Moved(place func(at int) int) Finding {
 // Adjustment is an argument of a report that adapts the rule's texts to one finding.
 type Adjustment func(*Rule)
 
-// Advice replaces what the reader is told to check.
-func Advice(text string) Adjustment { return func(r *Rule) { r.Check = text } }
+// Retitle replaces the title and what the reader is told to check.
+func Retitle(title, check string) Adjustment {
+	return func(r *Rule) { r.Title, r.Check = title, check }
+}
+
+// Advice replaces what the reader is told to check, unless the text is empty.
+func Advice(text string) Adjustment { return func(r *Rule) { r.Check = cmp.Or(text, r.Check) } }

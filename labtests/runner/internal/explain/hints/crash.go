@@ -16,23 +16,17 @@ import (
 
 // Panic and ProcessEnds report how the process ended. That is a fact, so they count as causes.
 var (
-	Panic = Hint{
-		finding.Rule{
-			ID: "panic", Title: "An index was out of range", Section: "§7, Figure 2 (AppendEntries 2)",
-			Says:  "An index is checked against both ends of the log before it is used.",
-			Check: "Can the index be below the snapshot or past the end of the log? Look at the line that the panic names.",
-			Read:  finding.PageSnapshots,
-		}, func(c *model.Cluster, report model.Report) { findPanic(c, report, false) },
+	Panic = finding.Rule{
+		ID: "panic", Title: "An index was out of range", Section: "§7, Figure 2 (AppendEntries 2)",
+		Says:  "An index is checked against both ends of the log before it is used.",
+		Check: "Look at the line that the panic names.",
+		Read:  finding.PageSnapshots,
 	}
-	ProcessEnds = Hint{
-		finding.Rule{
-			ID: "process-ends", Title: "The code panicked or exited", Section: "Figure 2 (Rules for Servers)",
-			Says:  "A panic, log.Fatal or os.Exit ends the process, with all servers in it.",
-			Check: "Look at the line that the message or the stack trace names.",
-		}, findExit,
+	ProcessEnds = finding.Rule{
+		ID: "process-ends", Title: "The code panicked or exited", Section: "Figure 2 (Rules for Servers)",
+		Says:  "A panic, log.Fatal or os.Exit ends the process, with all servers in it.",
+		Check: "Which condition led to the line that ended the process?",
 	}
-	// compactedIndex is a Panic that a snapshot explains, whatever else went wrong before.
-	compactedIndex = Hint{Panic.Rule, func(c *model.Cluster, report model.Report) { findPanic(c, report, true) }}
 )
 
 func isIndexPanic(c *model.Cluster) bool {
@@ -42,6 +36,7 @@ func isIndexPanic(c *model.Cluster) bool {
 // The message of a shared library's failure names the server and the call.
 var negativeIndex, ofLibrary = regexp.MustCompile(`\[:?-\d+`), regexp.MustCompile(`^panic: \S+\.(so|dylib) `)
 
+// findPanic reports an index that was out of range. With onlyCompacted, a snapshot must explain it.
 func findPanic(c *model.Cluster, report model.Report, onlyCompacted bool) {
 	last, known := c.LastAction()
 	if !known || !isIndexPanic(c) {
@@ -51,24 +46,35 @@ func findPanic(c *model.Cluster, report model.Report, onlyCompacted bool) {
 	if g, printed := c.Output.Panicking(); printed {
 		inHandler = g.HandlesRPC()
 	}
+	value := func(field trace.StateField, peer ...int) *model.Write {
+		return c.Value(last.Server, field, c.FailedAt, peer...)
+	}
+	snapshot, applied, next := value(trace.StateSnapshot), value(trace.StateApplied), (*model.Write)(nil)
+	for id := range c.Size {
+		if w := value(trace.StateNext, id); w != nil && id != last.Server && !inHandler && (next == nil || negative == (w.Value < next.Value)) {
+			next = w // the lowest for a negative index, and otherwise the highest
+		}
+	}
+	inSnapshot := func(w *model.Write, by int64) bool { return w == nil || snapshot == nil || w.Value < snapshot.Value+by } // as far as is known
 	fact, advice := "", ""
 	switch k, lag := c.Calls[model.MessageID(last.Step)], laggingFollower(c); {
-	case negative && last.Snapshot.Event != nil && last.Idle.Event != nil:
-		advice = "Does Make set lastApplied and commitIndex to lastIncludedIndex? "
-	case negative && !inHandler && lag != "":
-		fact, advice = lag, "Before each AppendEntries, under the same lock: is nextIndex at or below lastIncludedIndex? Then send InstallSnapshot. "
+	case negative && last.Snapshot.Event != nil && last.Idle.Event != nil && inSnapshot(applied, 0):
+		fact, advice = has(applied, snapshot), "Does Make set lastApplied and commitIndex to lastIncludedIndex? "
+	case negative && !inHandler && lag != "" && inSnapshot(next, 1):
+		fact, advice = cmp.Or(has(next, snapshot), lag), "Before each AppendEntries, under the same lock: is nextIndex at or below lastIncludedIndex? Then send InstallSnapshot. "
 	case k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.AppendEntries && last.Snapshot.Event != nil && k.Request.Index < last.Snapshot.Index:
 		fact = fmt.Sprintf(" prevLogIndex %d is inside that snapshot. Such a request is valid, and the code must expect it.", k.Request.Index)
 	case onlyCompacted:
 		return
+	default:
+		fact = has(value(trace.StateLogLength), snapshot, value(trace.StateCommit), applied, next)
 	}
 	report(last.Step, activeServers(last), last.Evidence(), "%s%s", describeEnd(c, last), fact, finding.Adjustment(func(r *finding.Rule) {
-		if r.Check = advice + r.Check; fact != "" || last.Snapshot.Event != nil || last.Installed.Event != nil {
-			return
+		if r.Check = advice + "The index is past the end. Which value is too high at the line that the panic names?"; negative {
+			r.Check = advice + "The index is negative. Which value is too low at the line that the panic names?"
 		}
-		r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", finding.PageBackingUp
-		if r.Check = "Can prevLogIndex, nextIndex or commitIndex be past the end of the log? Look at the line that the panic names."; negative {
-			r.Check = "The index is negative. Did nextIndex fall below 1? Look at the line that the panic names."
+		if !c.Compacted(c.FailedAt) && last.Snapshot.Event == nil && last.Installed.Event == nil {
+			r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", finding.PageBackingUp
 		}
 	}))
 }
@@ -101,11 +107,11 @@ func findExit(c *model.Cluster, report model.Report) {
 		return
 	}
 	last, known := c.LastAction()
-	if !c.EndedElsewhere && c.Ending() == model.Crashed && (!known && panicPlace(c) != "" || ofLibrary.MatchString(c.Failure())) {
-		report(c.EventAt(c.FailedAt), nil, nil, "The test ended with %q%s.", cmp.Or(c.Output.PanicText, c.Failure()), panicPlace(c))
+	if !c.ProcessEnded() || c.EndedElsewhere || known && isIndexPanic(c) {
 		return
 	}
-	if how := c.Ending(); !known || how != model.Exited && how != model.Crashed || isIndexPanic(c) {
+	if !known || ofLibrary.MatchString(c.Failure()) {
+		report(c.EventAt(c.FailedAt), nil, nil, "The test ended with %q%s.", cmp.Or(c.Output.PanicText, c.Failure()), panicPlace(c))
 		return
 	}
 	report(last.Step, activeServers(last), last.Evidence(), "%s", describeEnd(c, last), finding.Adjustment(func(r *finding.Rule) {
@@ -118,9 +124,13 @@ func findExit(c *model.Cluster, report model.Report) {
 func panicPlace(c *model.Cluster) string {
 	if g, printed := c.Output.Panicking(); printed {
 		return fmt.Sprintf(" in %s (%s)", g.Frames[0].Function, g.Frames[0].Place)
+	} else if place := c.EndedAt(); place != "" {
+		return " at " + place
 	}
 	return ""
 }
+
+var longValue = regexp.MustCompile(`[^,:;]{160,}`)
 
 // describeEnd says how the process ended, and what is known of the server that was active last.
 func describeEnd(c *model.Cluster, last model.Action) string {
@@ -147,7 +157,7 @@ func describeEnd(c *model.Cluster, last model.Action) string {
 		where = fmt.Sprintf(", on server %d at %s. Before that", l.Server, phrase.Clock(l.At))
 	}
 	text := fmt.Sprintf("%s %q%s%s, at %s, server %d %s.",
-		end, cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), panicPlace(c), where, c.When(last.Pos), last.Server, action)
+		end, longValue.ReplaceAllStringFunc(cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), phrase.Shorten), panicPlace(c), where, c.When(last.Pos), last.Server, action)
 	if last.Installed.Event != nil {
 		text += fmt.Sprintf(" It had been sent a snapshot at %s.", c.When(last.Installed.Pos))
 	}

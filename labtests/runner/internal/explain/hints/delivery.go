@@ -1,6 +1,8 @@
 package hints
 
 import (
+	"cmp"
+	"fmt"
 	"maps"
 	"regexp"
 	"slices"
@@ -12,15 +14,14 @@ import (
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
+	"pontoon.dev/labrun/internal/explain/source"
 )
 
-var CallStuck = Hint{
-	finding.Rule{
-		ID: "call-stuck", Title: "A call into Raft never returned", Section: "Figure 2 (and the labs' interface)",
-		Says:  "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. The lock is not held while sending on applyCh.",
-		Check: "Look for a deadlock: a return without Unlock, a lock taken twice, or a lock held during an RPC or a send on applyCh.",
-		Read:  finding.PageApplies,
-	}, findStuckCalls,
+var CallStuck = finding.Rule{
+	ID: "call-stuck", Title: "A call into Raft never returned", Section: "Figure 2 (and the labs' interface)",
+	Says:  "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. The lock is not held while sending on applyCh.",
+	Check: "Look for a deadlock: a return without Unlock, a lock taken twice, or a lock held during an RPC or a send on applyCh.",
+	Read:  finding.PageApplies,
 }
 
 // virtualLimit matches the failure of a test that hung. Its trace ends with the last event, which may be much earlier.
@@ -57,22 +58,25 @@ func blocksReceiver(call model.Step) bool { return strings.HasSuffix(call.Text, 
 
 func findStuckCalls(c *model.Cluster, report model.Report) {
 	stuck := pendingCalls(c)
+	if c.Diverged && c.Symptom != model.NoProgress && !virtualLimit.MatchString(c.Failure()) {
+		return // the test did not wait for it
+	}
 	for _, receiver := range []bool{true, false} { // the other servers may be waiting for such a one
 		for id := range c.Size {
 			if call := stuck[id]; call.Event != nil && blocksReceiver(call) == receiver {
-				report(call, []int{id}, nil, "On server %d, %s was called at %s and had not returned when the test failed.", id, phrase.MethodCall(call.Event), c.When(call.Pos))
+				where := source.Blocked(&c.Run, id, "\n"+call.Text+"\n")
+				report(call, []int{id}, nil, "On server %d, %s was called at %s and had not returned when the test failed.%s",
+					id, phrase.MethodCall(call.Event), c.When(call.Pos), where, finding.Advice(source.WaitAdvice(where)))
 			}
 		}
 	}
 }
 
-var applyStalled = Hint{
-	finding.Rule{
-		ID: "apply-stalled", Title: "Committed entries were not applied", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
-		Says:  "Committed entries are sent on applyCh promptly, without holding the lock.",
-		Check: "Is the applier woken whenever commitIndex advances, on followers too? Is the receiver of applyCh blocked?",
-		Read:  finding.PageApplies,
-	}, findStalledApply,
+var applyStalled = finding.Rule{
+	ID: "apply-stalled", Title: "Committed entries were not applied", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
+	Says:  "Committed entries are sent on applyCh promptly, without holding the lock.",
+	Check: "Is the applier woken whenever commitIndex advances, on followers too? Is the receiver of applyCh blocked?",
+	Read:  finding.PageApplies,
 }
 
 // backlog is how far applyCh lags behind a server's commit index.
@@ -93,11 +97,10 @@ func backlogs(c *model.Cluster) map[int]backlog {
 		p.commit = max(p.commit, commit)
 		all[id] = p
 	}
-	for e := range c.History {
+	for e, k := range c.History {
 		if e.Kind == trace.Enter && e.Text == "Snapshot" || e.Kind == trace.Receive && (e.Flag || c.HiddenSnapshots) {
 			saved[e.Server] = max(saved[e.Server], e.Index)
 		}
-		k := c.Calls[model.MessageID(e)]
 		switch {
 		case e.Kind == trace.Make:
 			all[e.Server] = backlog{received: saved[e.Server]}
@@ -125,20 +128,57 @@ func findStalledApply(c *model.Cluster, report model.Report) {
 	behind, stuck := backlogs(c), pendingCalls(c)
 	for id := range c.Size {
 		if p := behind[id]; stuck[id].Event == nil && p.commit > p.received && p.since.Event != nil && c.BeforeFailure(p.since.Pos) > model.MaxStall {
+			fact, adjust := whyNotApplied(c, id, p)
 			report(p.since, []int{id}, nil,
-				"Server %d knew that index %d was committed, but applied only up to index %d. It applied nothing after %s, %v before the failure.",
-				id, p.commit, p.received, c.When(p.since.Pos), ms(c.BeforeFailure(p.since.Pos)))
+				"Server %d knew that index %d was committed, but applied only up to index %d. It applied nothing after %s, %v before the failure.%s",
+				id, p.commit, p.received, c.When(p.since.Pos), ms(c.BeforeFailure(p.since.Pos)), fact, adjust)
 		}
 	}
 }
 
-var killedDelivers = Hint{
-	finding.Rule{
-		ID: "killed-delivers", Title: "A killed server still sent on applyCh", Section: "Figure 2 (and the labs' interface)",
-		Says:  "After Kill, a server's goroutines stop. The test counts its deliveries for the restarted server.",
-		Check: "Does the applier check killed() before each send on applyCh?",
-		Read:  finding.PageApplies,
-	}, findLateDelivery,
+// whyNotApplied finds the first step from leaderCommit to applyCh that the recorded state shows to be missing.
+func whyNotApplied(c *model.Cluster, id int, p backlog) (string, finding.Adjustment) {
+	commit, applied := c.Value(id, trace.StateCommit, c.FailedAt), c.Value(id, trace.StateApplied, c.FailedAt)
+	state, blocked := has(commit, applied), cmp.Or(source.Blocked(&c.Run, id, "(nil chan)"), source.Blocked(&c.Run, id, "chan send"))
+	behind := c.Indexes.Plain() && commit.Below(p.commit) && commit.Below(p.received+1)
+	switch fell, check := Fall(&c.Run, commit, c.FailedAt); {
+	case fell != "" && (behind || !c.Indexes.Plain()):
+		return fell, finding.Retitle("commitIndex went down, so committed entries were not applied", check)
+	case behind && c.LogBelow(id, c.FailedAt, p.commit):
+		return has(c.Value(id, trace.StateLogLength, c.FailedAt), commit), finding.Retitle("A follower accepted requests for entries that its log does not have", "Does AppendEntries reply with success only after it has checked prevLogIndex and stored the entries?")
+	case behind:
+		return state, finding.Retitle("commitIndex did not follow leaderCommit", "Does every accepted AppendEntries, also a heartbeat, set commitIndex to min(leaderCommit, index of the last new entry)?")
+	case blocked != "":
+		return state + blocked, finding.Advice(cmp.Or(source.WaitAdvice(blocked), "Which goroutine should receive from that channel, and what is it waiting for?"))
+	case applied.AtLeast(p.commit) && len(c.FirstApplied) == 0:
+		return state, finding.Advice("lastApplied moved without a delivery. Does Make store applyCh? Is every entry sent on it, with CommandValid set?")
+	case applied.AtLeast(p.commit):
+		return state, finding.Advice("lastApplied moved without a delivery. Is every entry up to it sent on applyCh, with CommandValid set?")
+	case applied.Below(p.received) && c.Indexes.Plain():
+		return state, finding.Advice("lastApplied is behind what the service has. Is it set to the snapshot's index, in Make and when a snapshot is installed?")
+	case commit != nil:
+		return state, finding.Advice("Is the applier woken after that write of commitIndex? Does its loop include the entry at commitIndex?")
+	}
+	return state, finding.Advice("")
+}
+
+// has lists those variables of one server that were recorded, as a sentence.
+func has(values ...*model.Write) string {
+	var texts []string
+	for _, w := range slices.DeleteFunc(values, func(w *model.Write) bool { return w == nil }) {
+		texts = append(texts, w.String())
+	}
+	if texts == nil {
+		return ""
+	}
+	return fmt.Sprintf(" Server %d had %s.", values[0].Server, strings.Join(texts, ", "))
+}
+
+var killedDelivers = finding.Rule{
+	ID: "killed-delivers", Title: "A killed server still sent on applyCh", Section: "Figure 2 (and the labs' interface)",
+	Says:  "After Kill, a server's goroutines stop. The test counts its deliveries for the restarted server.",
+	Check: "Does the applier check killed() before each send on applyCh?",
+	Read:  finding.PageApplies,
 }
 
 // findLateDelivery needs a failure about a delivery, shortly after one by a replaced instance.

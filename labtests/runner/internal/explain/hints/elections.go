@@ -1,6 +1,7 @@
 package hints
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,24 +13,21 @@ import (
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
+	"pontoon.dev/labrun/internal/explain/source"
 )
 
-var splitVotes = Hint{
-	finding.Rule{
-		ID: "split-votes", Title: "Elections kept ending in split votes", Section: "§5.2 (randomized election timeouts)",
-		Says:  "Election timeouts come from a range wide enough that one server usually starts well before the others.",
-		Check: "Is the random range of the election timeout wide enough?",
-		Read:  finding.PageTimers,
-	}, func(c *model.Cluster, report model.Report) { findSplitVotes(c, report, false) },
+var splitVotes = finding.Rule{
+	ID: "split-votes", Title: "Elections kept ending in split votes", Section: "§5.2 (randomized election timeouts)",
+	Says:  "Election timeouts come from a range wide enough that one server usually starts well before the others.",
+	Check: "Is the random range of the election timeout wide enough?",
+	Read:  finding.PageTimers,
 }
 
-var sameTimeouts = Hint{
-	finding.Rule{
-		ID: "same-timeouts", Title: "Servers kept starting elections at the same moment", Section: "§5.2 (randomized election timeouts)",
-		Says:  "Each server chooses a new random timeout for every election.",
-		Check: "Is the timeout random, and chosen again for each election? Do all servers use the same seed?",
-		Read:  finding.PageTimers,
-	}, func(c *model.Cluster, report model.Report) { findSplitVotes(c, report, true) },
+var sameTimeouts = finding.Rule{
+	ID: "same-timeouts", Title: "Servers kept starting elections at the same moment", Section: "§5.2 (randomized election timeouts)",
+	Says:  "Each server chooses a new random timeout for every election.",
+	Check: "Is the timeout random, and chosen again for each election? Do all servers use the same seed?",
+	Read:  finding.PageTimers,
 }
 
 const (
@@ -79,26 +77,18 @@ func findSplitVotes(c *model.Cluster, report model.Report, simultaneous bool) {
 	}
 }
 
-var noLeader = Hint{
-	finding.Rule{
-		ID: "no-leader", Title: "No leader was elected for a long time", Section: "§5.2, §5.6",
-		Says:  "A connected majority elects a leader within a few election timeouts.",
-		Check: "Check the election timer, and the conditions for granting a vote.",
-		Read:  finding.PageTimers,
-	}, findLeader,
+var noLeader = finding.Rule{
+	ID: "no-leader", Title: "No leader was elected for a long time", Section: "§5.2, §5.6",
+	Says:  "A connected majority elects a leader within a few election timeouts.",
+	Check: "Check the election timer, and the conditions for granting a vote.",
+	Read:  finding.PageTimers,
 }
 
 // leaderless is a period in which a majority was connected, but no leader's request arrived anywhere.
 type leaderless struct {
 	from, to model.Step
+	length   time.Duration
 	servers  []int // that reach a majority
-}
-
-func (l leaderless) length() time.Duration {
-	if l.to.Event == nil {
-		return 0
-	}
-	return l.to.At - l.from.At
 }
 
 // longestLeaderless returns the longest recent such period. Its length is 0 if there is none.
@@ -114,8 +104,8 @@ func longestLeaderless(c *model.Cluster) leaderless {
 		reached := e.Kind == trace.Handle || k != nil && e.Kind == trace.Reply && k.Handled < 0
 		contact := reached && k != nil && decode.FromLeader(k.Request)
 		if open {
-			now.to = e
-			if now.length() > longest.length() && c.IsRecent(e) {
+			now.to, now.length = e, e.At-now.from.At
+			if now.length > longest.length && c.IsRecent(e) {
 				longest = now
 			}
 		}
@@ -129,17 +119,21 @@ func longestLeaderless(c *model.Cluster) leaderless {
 
 func findLeader(c *model.Cluster, report model.Report) {
 	neverAsked := c.LeaderRequests+c.VoteRequests == 0
-	if c.Opaque && !neverAsked || neverAsked && (c.OpaqueVotes || c.Symptom != model.NoProgress) {
+	if c.OpaqueVotes || c.Opaque && !neverAsked || neverAsked && c.Symptom != model.NoProgress {
 		return
 	}
 	l := longestLeaderless(c)
-	if l.length() < model.MaxElectionTime {
+	if l.length < model.MaxElectionTime {
 		return
 	}
+	term, blocked := c.Value(l.servers[0], trace.StateTerm, l.to.Pos), source.Blocked(&c.Run, l.servers[0], "(nil chan)")
+	campaigned := term != nil && term.Old != nil && term.Before > l.from.Pos && term.Call == 0
+	silent := finding.Retitle("No server started an election", cmp.Or(source.WaitAdvice(blocked), "Does Make start a goroutine that begins an election when no leader has sent anything for a while?"))
+	if campaigned {
+		silent = finding.Retitle("A server started elections, but sent no RequestVote", "What keeps the candidate from sending its requests after it has increased its term?")
+	}
 	if neverAsked {
-		report(l.from, l.servers, nil, "No server ever sent a RequestVote, although %s were running and connected for %s.", phrase.ServerList(l.servers), l.length().Round(time.Millisecond),
-			finding.Advice("Does Make start a goroutine that begins an election when no leader has sent anything for a while?"),
-			finding.Adjustment(func(r *finding.Rule) { r.Title = "No server started an election" }))
+		report(l.from, l.servers, nil, "No server ever sent a RequestVote, although %s were running and connected for %s.%s", phrase.ServerList(l.servers), ms(l.length), has(term)+blocked, silent)
 		return
 	}
 	tries, reasons := map[int]int{}, map[string]int{}
@@ -167,12 +161,12 @@ func findLeader(c *model.Cluster, report model.Report) {
 			who = append(who, fmt.Sprintf("server %d started an election %s", id, phrase.Times(tries[id])))
 		}
 	}
-	because := "None of them started an election"
+	because, check := "None of them sent a RequestVote."+has(c.Value(l.servers[0], trace.StateRole, l.to.Pos), term)+blocked, "Does the election timer run again after every change of role?"
 	if len(who) > 0 {
-		because = "In that time, " + strings.Join(who, ", ") + ". Of their vote requests, " + byFrequency(reasons)
+		because, check = "In that time, "+strings.Join(who, ", ")+". Of their vote requests, "+byFrequency(reasons)+".", "Check the conditions for granting a vote. Does the timer of every server fire, also of the one with the newest log?"
 	}
-	report(l.from, l.servers, evidence, "For %s, from %s on, no server received a request from a leader, although %s were running and connected. %s.",
-		l.length().Round(time.Millisecond), c.When(l.from.Pos), phrase.ServerList(l.servers), because)
+	report(l.from, l.servers, evidence, "For %s, from %s on, no server received a request from a leader, although %s were running and connected. %s",
+		ms(l.length), c.When(l.from.Pos), phrase.ServerList(l.servers), because, finding.Advice(check))
 }
 
 // voteOutcome describes the outcome of a RequestVote.

@@ -19,31 +19,44 @@ type Hint struct {
 	find func(c *model.Cluster, report model.Report)
 }
 
+// with fixes the option of a function that serves two hints.
+func with(find func(*model.Cluster, model.Report, bool), option bool) func(*model.Cluster, model.Report) {
+	return func(c *model.Cluster, report model.Report) { find(c, report, option) }
+}
+
 var (
 	// Fatal explain the end of a test by themselves. Earlier violations are listed after them.
-	Fatal = []Hint{CallStuck, emptySnapshot, killedDelivers, fatalEntries, compactedIndex}
+	Fatal = []Hint{{CallStuck, findStuckCalls}, {startsBehind, with(findMissingSnapshot, true)}, {killedDelivers, findLateDelivery}, {extraEntries, findFatalEntries}, {Panic, with(findPanic, true)}}
 	// Supporting are listed even if a violation is the cause.
-	Supporting = []Hint{extraEntries, requestStorm}
-	// ofProcess are those that apply to a service whose Raft was working.
-	ofProcess = []Hint{CallStuck, Panic, ProcessEnds}
+	Supporting = []Hint{{extraEntries, findExtraEntries}, {manyRPCs, findStorm}}
 	// ForServices apply to a cluster that runs outside any test.
-	ForServices = []Hint{LeaderLost}
+	ForServices = []Hint{{LeaderLost, findLostLeader}}
 	// general apply if no violation is tied to the failure. The more specific ones come first.
 	general = []Hint{
-		CallStuck, extraEntries, Panic, ProcessEnds, rejectedAgain, lastLogWrong, voteRefused, votesUnused,
-		leaderCampaigns, startsBehind, sameTimeouts, slowBackup, timerHeld, timerEarly, splitVotes, noHeartbeats, noLeader,
-		manyRPCs, commitStalled, leftBehind, applyStalled, requestStorm,
+		{CallStuck, findStuckCalls}, {extraEntries, findExtraEntries}, {Panic, with(findPanic, false)}, {ProcessEnds, findExit},
+		{rejectedAgain, findRepeats}, {lastLogWrong, findWrongLastLog}, {voteRefused, findRefusedVotes}, {votesUnused, findUnusedVotes},
+		{leaderCampaigns, with(findElectionUnderLeader, true)}, {startsBehind, with(findMissingSnapshot, false)}, {sameTimeouts, with(findSplitVotes, true)},
+		{slowBackup, findSlowBackup}, {timerHeld, findHeldTimer}, {timerEarly, findEarlyTimer}, {splitVotes, with(findSplitVotes, false)},
+		{noHeartbeats, with(findElectionUnderLeader, false)}, {noLeader, findLeader}, {manyRPCs, findTraffic}, {commitStalled, with(findStalledCommit, false)},
+		{commitUnannounced, with(findStalledCommit, true)}, {leftBehind, findLeftBehind}, {applyStalled, findStalledApply}, {manyRPCs, findStorm}, {stateFalls, findFalls},
 	}
+	// ofElections need only the terms of requests.
+	ofElections = []finding.Rule{votesUnused, leaderCampaigns, sameTimeouts, timerHeld, timerEarly, splitVotes, noHeartbeats, noLeader}
 )
+
+// only returns the general hints of some rules.
+func only(rules ...finding.Rule) []Hint {
+	return slices.DeleteFunc(slices.Clone(general), func(h Hint) bool { return !h.Rule.Is(rules...) })
+}
 
 // Rules returns the rules of all hints.
 func Rules() (all []finding.Rule) {
-	for _, hint := range slices.Concat(general, Fatal, []Hint{logNotCompacted, slowReplication, snapshotNotDelivered}, ForServices) {
-		if !slices.Contains(all, hint.Rule) {
+	for _, hint := range slices.Concat(general, Fatal) {
+		if !hint.Rule.Is(all...) {
 			all = append(all, hint.Rule)
 		}
 	}
-	return all
+	return append(all, logNotCompacted, slowReplication, snapshotNotDelivered, LeaderLost)
 }
 
 // ForSymptom returns the hints that fit the failure that the test reported. RaftWorks is true if the test is
@@ -51,21 +64,23 @@ func Rules() (all []finding.Rule) {
 func ForSymptom(c *model.Cluster, raftWorks bool) []Hint {
 	switch {
 	case c.Output.Survived:
-		return []Hint{ProcessEnds}
+		return only(ProcessEnds)
+	case c.ProcessEnded() && c.Symptom != model.OtherSymptom: // the message only resembles a test's
+		return only(CallStuck, Panic, ProcessEnds)
 	case c.Symptom == model.StateTooLarge:
-		return []Hint{logNotCompacted}
+		return []Hint{{logNotCompacted, findGrowingLog}}
 	case c.Symptom == model.TooSlow:
-		return []Hint{slowReplication}
+		return []Hint{{slowReplication, findSlowReplication}}
 	case c.Symptom == model.OutOfOrder:
-		return []Hint{startsBehind, snapshotNotDelivered}
+		return append(only(startsBehind, stateFalls), Hint{snapshotNotDelivered, findIgnoredSnapshot})
 	case c.Symptom == model.WallTimeout:
-		return []Hint{CallStuck} // a longer timeout would not help
+		return only(CallStuck, manyRPCs) // a longer timeout would not help
 	case c.Symptom == model.WrongResult:
 		return nil
 	case raftWorks:
-		return ofProcess
+		return only(CallStuck, Panic, ProcessEnds)
 	case c.Symptom == model.TooManyRPCs:
-		return append([]Hint{requestStorm}, general...)
+		return append([]Hint{{manyRPCs, findStorm}}, general...)
 	}
 	return general
 }
@@ -73,7 +88,11 @@ func ForSymptom(c *model.Cluster, raftWorks bool) []Hint {
 // Run adds the findings of the hints to found, at most one for each rule.
 func Run(c *model.Cluster, hints []Hint, found []finding.Finding) []finding.Finding {
 	for _, hint := range hints {
-		hint.find(c, c.Reporter(hint.Rule, true, func(_ model.Step, f finding.Finding) {
+		on := c
+		if hint.Rule.Is(ofElections...) {
+			on = c.Terms
+		}
+		hint.find(on, c.Reporter(hint.Rule, true, func(_ model.Step, f finding.Finding) {
 			if !slices.ContainsFunc(found, func(other finding.Finding) bool { return other.Rule.ID == f.Rule.ID }) {
 				found = append(found, f)
 			}
@@ -83,13 +102,13 @@ func Run(c *model.Cluster, hints []Hint, found []finding.Finding) []finding.Find
 }
 
 // IsOfService reports whether an observation can be about a service whose Raft is correct.
-func IsOfService(f finding.Finding) bool { return f.Rule.ID == logNotCompacted.Rule.ID }
+func IsOfService(f finding.Finding) bool { return f.Rule.ID == logNotCompacted.ID }
 
 // IsOver reports whether a finding is about a failed election, after which a leader was elected.
 func IsOver(c *model.Cluster, f finding.Finding) bool {
 	r := latestLeader(c)
 	return r != nil && r.Pos > slices.Max(append(f.Context, f.At)) && c.BeforeFailure(r.Pos) > model.Overdue &&
-		slices.ContainsFunc([]Hint{lastLogWrong, voteRefused, sameTimeouts, splitVotes}, func(h Hint) bool { return h.Rule.ID == f.Rule.ID })
+		f.Rule.Is(lastLogWrong, voteRefused, sameTimeouts, splitVotes)
 }
 
 // latestLeader returns the leader of the highest term before the failure, or nil.

@@ -14,13 +14,11 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var LeaderLost = Hint{
-	finding.Rule{
-		ID: "leader-lost", Title: "The cluster had no leader", Section: "§5.2",
-		Says:  "A service makes progress only while a leader can reach a majority of the voters.",
-		Check: "Check the old leader's process, disk and network at that time.",
-		Read:  finding.PageTimers,
-	}, findLostLeader,
+var LeaderLost = finding.Rule{
+	ID: "leader-lost", Title: "The cluster had no leader", Section: "§5.2",
+	Says:  "A service makes progress only while a leader can reach a majority of the voters.",
+	Check: "Check the old leader's process, disk and network at that time.",
+	Read:  finding.PageTimers,
 }
 
 // maxIdle is longer than a running server goes without an event: see trace.Alive.
@@ -39,16 +37,15 @@ func findLostLeader(c *model.Cluster, report model.Report) {
 			others = append(others, fmt.Sprintf("from %s on for %v", c.When(other.From.Pos), phrase.Round(other.Length())))
 		}
 	}
-	more := ""
 	if n := len(others); n > 0 {
-		more = fmt.Sprintf(" Other outages: %s.", strings.Join(others[max(0, n-maxOutagesShown):], ", "))
+		then += fmt.Sprintf(" Other outages: %s.", strings.Join(others[max(0, n-maxOutagesShown):], ", "))
 	}
 	servers := []int{o.Before.Leader}
 	if o.After.Term > 0 {
 		servers = append(servers, o.After.Leader)
 	}
-	report(o.From, servers, append(evidence, at, o.To.Pos), "For %v, from %s on, no leader reached a majority of the voters. Server %d was leader of term %d until then%s. %s%s",
-		phrase.Round(o.Length()), c.When(o.From.Pos), o.Before.Leader, o.Before.Term, why, then, more)
+	report(o.From, servers, append(evidence, at, o.To.Pos), "For %v, from %s on, no leader reached a majority of the voters. Server %d was leader of term %d until then%s. %s",
+		phrase.Round(o.Length()), c.When(o.From.Pos), o.Before.Leader, o.Before.Term, why, then)
 }
 
 // maxOutagesShown bounds the list of other outages, which keeps the latest.
@@ -96,10 +93,7 @@ func leaderOutcome(c *model.Cluster, o model.Outage) (why string, at int) {
 func describeElections(c *model.Cluster, o model.Outage) (then string, evidence []int) {
 	ran, campaignedAt := map[int]bool{}, map[uint64]bool{}
 	missed := model.Step{}
-	for e := range c.After(o.From.Pos) {
-		if e.Pos > o.To.Pos {
-			break
-		}
+	for e := range c.Between(o.From.Pos+1, o.To.Pos+1) {
 		if decode.IsInternal(e.Kind) {
 			ran[e.Server] = true
 		}

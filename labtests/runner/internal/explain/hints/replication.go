@@ -1,7 +1,9 @@
 package hints
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -11,22 +13,18 @@ import (
 
 const rejectedAgainCheck = "Does every rejection lower nextIndex? Does the follower's conflict hint describe its own log, and not the request?"
 
-var rejectedAgain = Hint{
-	finding.Rule{
-		ID: "refused-again", Title: "A rejected AppendEntries was resent unchanged", Section: "§5.3, Figure 2 (Leaders)",
-		Says:  "After a rejection, the leader lowers nextIndex before it retries.",
-		Check: rejectedAgainCheck,
-		Read:  finding.PageBackingUp,
-	}, findRepeats,
+var rejectedAgain = finding.Rule{
+	ID: "refused-again", Title: "A rejected AppendEntries was resent unchanged", Section: "§5.3, Figure 2 (Leaders)",
+	Says:  "After a rejection, the leader lowers nextIndex before it retries.",
+	Check: rejectedAgainCheck,
+	Read:  finding.PageBackingUp,
 }
 
-var slowBackup = Hint{
-	finding.Rule{
-		ID: "slow-backup", Title: "The leader backed up one entry at a time", Section: "§5.3 (end)",
-		Says:  "The labs require a leader to skip a whole term after each rejection.",
-		Check: "Does a rejection carry the conflicting term and its first index? Does the leader use them for nextIndex?",
-		Read:  finding.PageBackingUp,
-	}, findSlowBackup,
+var slowBackup = finding.Rule{
+	ID: "slow-backup", Title: "The leader backed up one entry at a time", Section: "§5.3 (end)",
+	Says:  "The labs require a leader to skip a whole term after each rejection.",
+	Check: "Does a rejection carry the conflicting term and its first index? Does the leader use them for nextIndex?",
+	Read:  finding.PageBackingUp,
 }
 
 // rejections returns the longest recent series of AppendEntries that a follower rejected, in which
@@ -72,32 +70,33 @@ func findRepeats(c *model.Cluster, report model.Report) {
 		return
 	}
 	first, last := all[0], all[len(all)-1]
-	m, snapshot, restart, facts, check := first.Request, uint64(0), -1, "", rejectedAgainCheck
+	m, snapshot, facts, check := first.Request, uint64(0), "", rejectedAgainCheck
 	for e, k := range c.History {
-		switch {
-		case decode.Owner(e.Event) != first.To:
-		case e.Kind == trace.Enter && e.Text == "Snapshot" && e.Index > snapshot:
-			snapshot, restart = e.Index, -1
-		case e.Kind == trace.Reply && k != nil && k.Request.Type == trace.InstallSnapshot && k.Acknowledged() > snapshot:
-			snapshot, restart = k.Request.Index, -1
-		case e.Kind == trace.Make && snapshot > 0:
-			restart = e.Pos
+		if e.Kind == trace.Enter && e.Text == "Snapshot" && e.Server == first.To {
+			snapshot = max(snapshot, e.Index)
+		} else if e.Kind == trace.Reply && k != nil && k.To == first.To && k.Request.Type == trace.InstallSnapshot && k.Acknowledged() > snapshot {
+			snapshot = k.Request.Index
 		}
+	}
+	next := c.Value(first.From, trace.StateNext, last.Sent, first.To)
+	if next != nil && next.Before <= first.Sent {
+		check = "These rejections did not change nextIndex. Does the leader ignore them, or does the follower's hint give the same value again?"
+	} else if next != nil {
+		check = "nextIndex changed in between, but prevLogIndex did not. Does another line set it back?"
 	}
 	if first.Reply.Text != "" {
 		facts = fmt.Sprintf(" The rejection contains %s.", first.Reply.Text)
 	}
-	if snapshot > 0 && m.Index <= snapshot {
+	facts += has(next) + has(c.Value(first.To, trace.StateLogLength, last.Handled), c.Value(first.To, trace.StateSnapshot, last.Handled))
+	if next.AtLeast(m.Index+2) && next.Before <= first.Sent && c.Indexes.Plain() {
+		check = "prevLogIndex is not nextIndex - 1. Does the leader set prevLogIndex and prevLogTerm in every request?"
+	} else if snapshot > 0 && m.Index <= snapshot {
 		facts += fmt.Sprintf(" Server %d took or was sent a snapshot up to index %d.", first.To, snapshot)
-		check = "At lastIncludedIndex, do both sides use lastIncludedTerm? Does InstallSnapshot set both, and discard a conflicting log? " + check
-		if restart >= 0 {
-			facts += fmt.Sprintf(" It restarted after that (%s).", c.When(restart))
-			check = "Are lastIncludedIndex and lastIncludedTerm persisted, and restored in Make? " + check
-		}
+		check = "Are lastIncludedIndex and lastIncludedTerm persisted, and restored in Make? At lastIncludedIndex, do both sides use lastIncludedTerm? Does InstallSnapshot set both, and discard a conflicting log? " + check
 	} else if m.Index == 0 {
 		check = "Every log matches at index 0. Does the follower accept that, also if its own log is longer? Does the leader set prevLogIndex in every request?"
 	}
-	report(c.EventAt(first.Sent), []int{first.From, first.To}, []int{first.Replied, all[1].Sent, all[1].Replied, last.Replied, restart},
+	report(c.EventAt(first.Sent), []int{first.From, first.To}, []int{first.Replied, all[1].Sent, all[1].Replied, last.Replied},
 		"Server %d, leader of term %d, sent server %d an AppendEntries with prevLogIndex %d and prevLogTerm %d. It was rejected %d times in a row, until %s.%s",
 		first.From, m.Term, first.To, m.Index, m.LogTerm, len(all), c.When(last.Replied), facts, finding.Advice(check))
 }
@@ -114,13 +113,11 @@ func findSlowBackup(c *model.Cluster, report model.Report) {
 	}
 }
 
-var leftBehind = Hint{
-	finding.Rule{
-		ID: "left-behind", Title: "A follower never received the entries it was missing", Section: "§5.3, Figure 2 (Leaders: nextIndex)",
-		Says:  "A leader resends entries until the follower has acknowledged them.",
-		Check: "Does every AppendEntries carry the entries from nextIndex on? Does nextIndex fall after a rejection, and advance only after a success, also of InstallSnapshot?",
-		Read:  finding.PageBackingUp,
-	}, findLeftBehind,
+var leftBehind = finding.Rule{
+	ID: "left-behind", Title: "A follower never received the entries it was missing", Section: "§5.3, Figure 2 (Leaders: nextIndex)",
+	Says:  "A leader resends entries until the follower has acknowledged them.",
+	Check: "Does every AppendEntries carry the entries from nextIndex on? Does nextIndex advance only after a success?",
+	Read:  finding.PageBackingUp,
 }
 
 // findLeftBehind finds a connected follower that lacks an entry for a long time, and counts what it was sent.
@@ -147,9 +144,20 @@ func findLeftBehind(c *model.Cluster, report model.Report) {
 			}
 		}
 		if connected && end > r.Acked[id] && len(requests) > 0 && !progress {
+			next, check := c.Value(r.Leader, trace.StateNext, c.FailedAt, id), ""
+			switch {
+			case requests["were rejected"] > 0:
+				check = rejectedAgainCheck
+			case requests["had no entries"] == 0:
+				check = "Does the reply to InstallSnapshot move nextIndex and matchIndex past the snapshot?"
+			case next.AtLeast(end + 1):
+				check = "nextIndex is past an entry that the follower never acknowledged. Does it advance only after a success, to the end of that request?"
+			case next != nil:
+				check = "nextIndex is before the end of the log. Does every AppendEntries, also a heartbeat, carry the entries from nextIndex on?"
+			}
 			report(c.EventAt(endAt), []int{r.Leader, id}, nil,
-				"Server %d, leader of term %d, had index %d by %s. Server %d acknowledged only up to index %d. Of the requests to it in the last %v, %s.",
-				r.Leader, r.Term, end, c.When(endAt), id, r.Acked[id], model.Overdue, byFrequency(requests))
+				"Server %d, leader of term %d, had index %d by %s. Server %d acknowledged only up to index %d. Of the requests to it in the last %v, %s.%s",
+				r.Leader, r.Term, end, c.When(endAt), id, r.Acked[id], model.Overdue, byFrequency(requests), has(next), finding.Advice(check))
 		}
 	}
 }
@@ -164,21 +172,29 @@ func describeExchange(k *model.Call) string {
 	return "had no entries"
 }
 
-var commitStalled = Hint{
-	finding.Rule{
-		ID: "commit-stalled", Title: "A majority had an entry, but the leader did not commit it", Section: "§5.3, Figure 2 (Leaders)",
-		Says:  "A leader commits an entry of its term once a majority has it, and sends the new commitIndex.",
-		Check: "Is matchIndex the last index of the request, and can a late reply lower it? Does the leader count itself? Does the search for commitIndex include the last entry, and run after each reply?",
-	}, findStalledCommit,
+var commitStalled = finding.Rule{
+	ID: "commit-stalled", Title: "A majority had an entry, but the leader did not commit it", Section: "§5.3, Figure 2 (Leaders)",
+	Says:  "A leader commits an entry of its term once a majority has it, and sends the new commitIndex.",
+	Check: "Is matchIndex the last index of the request, and can a late reply lower it? " + countCheck,
 }
 
-func findStalledCommit(c *model.Cluster, report model.Report) {
+const countCheck = "Does the leader count itself? Does the search for commitIndex include the last entry? Does it run after each reply?"
+
+var commitUnannounced = finding.Rule{
+	ID: "commit-unannounced", Title: "A leader committed an entry, but did not tell its followers", Section: "§5.3, Figure 2 (AppendEntries: leaderCommit)",
+	Says:  "Every AppendEntries, including a heartbeat, carries the leader's commitIndex.",
+	Check: "Does every heartbeat carry commitIndex as its leaderCommit?",
+}
+
+// findStalledCommit finds a leaderCommit that stays below an entry that a majority has. It reports that
+// only if committed says correctly whether the leader has committed the entry.
+func findStalledCommit(c *model.Cluster, report model.Report, committed bool) {
 	r := latestLeader(c)
 	if r == nil || c.Opaque || c.Majority() < 2 {
 		return
 	}
 	known := &model.Leadership{Leader: r.Leader, Acked: map[int]uint64{}} // from the replies that arrived
-	stuck, commit, late := model.Step{}, uint64(0), ""
+	stuck, sent, commit, late := model.Step{}, model.Step{}, uint64(0), ""
 	for e, k := range c.History {
 		if e.Kind == trace.Kill && e.Server == r.Leader && e.Pos > r.Pos && (stuck.Event == nil || e.At-stuck.At <= model.Overdue) {
 			return // it had no time to commit
@@ -187,8 +203,8 @@ func findStalledCommit(c *model.Cluster, report model.Report) {
 			continue
 		}
 		if e.Kind == trace.Send {
-			commit = max(commit, k.Request.Commit)
-		} else if e.Kind == trace.Return && k.Arrived {
+			commit, sent = max(commit, k.Request.Commit), e
+		} else if e.Kind == trace.Return && k.Arrived && k.To != k.From {
 			if k.Request.Entries > 0 && k.Acknowledged() > 0 && k.Acknowledged() < known.Acked[k.To] {
 				late = fmt.Sprintf(" A reply from server %d for only index %d arrived late (%s).", k.To, k.Acknowledged(), c.When(e.Pos))
 			}
@@ -201,21 +217,44 @@ func findStalledCommit(c *model.Cluster, report model.Report) {
 		}
 	}
 	index := c.MajorityAcked(known)
-	if entry := r.EntryTerms[index]; stuck.Event != nil && entry.Term == r.Term && c.BeforeFailure(stuck.Pos) > model.Overdue {
-		have := model.SortedIDs(c.AckedBy(known, index))
-		report(stuck, append(have, r.Leader), []int{entry.Pos},
-			"Server %d, leader of term %d, knew that %d of its %d followers had index %d. From %s on it could have committed more, but its leaderCommit stayed at %d.%s",
-			r.Leader, r.Term, len(have), c.Size-1, index, c.When(stuck.Pos), commit, late)
+	entry, own := r.EntryTerms[index], c.Value(r.Leader, trace.StateCommit, c.FailedAt)
+	if stuck.Event == nil || entry.Term != r.Term || c.BeforeFailure(stuck.Pos) <= model.Overdue || committed != (own.AtLeast(index) || c.Server(r.Leader).Delivered >= index) {
+		return
 	}
+	if committed && sent.Pos < stuck.Pos {
+		report(stuck, []int{r.Leader}, nil, "Server %d, leader of term %d, committed index %d, but sent no request after that.%s",
+			r.Leader, r.Term, index, has(own), finding.Advice("Does the leader keep sending heartbeats when it has no new entries?"))
+		return
+	} else if committed {
+		report(sent, []int{r.Leader, sent.Peer}, []int{stuck.Pos}, "Server %d, leader of term %d, committed index %d, but no request carried that. Its last one had leaderCommit %d.%s",
+			r.Leader, r.Term, index, sent.Message.Commit, has(own))
+		return
+	}
+	have, state, moved := c.AckedBy(known, index), []*model.Write{own}, 0
+	fell, check := Fall(&c.Run, own, c.FailedAt)
+	for id := range c.Size {
+		match := c.Value(r.Leader, trace.StateMatch, c.FailedAt, id)
+		if state = append(state, match); match.AtLeast(index) && id != r.Leader {
+			moved++
+		} else if lags := fell == "" && match != nil && slices.Contains(have, id); lags && match.Fell() && match.Before > r.Pos {
+			fell, check = Fall(&c.Run, match, c.FailedAt)
+		} else if lags && c.Indexes.Plain() {
+			check = "matchIndex is below what the follower acknowledged. Does every successful reply set it to prevLogIndex plus the number of entries?"
+		}
+	}
+	if moved+1 >= c.Majority() && fell == "" {
+		late, check = "", countCheck
+	}
+	report(stuck, append(have, r.Leader), []int{entry.Pos},
+		"Server %d, leader of term %d, knew that %d of its %d followers had index %d. From %s on it could have committed more, but its leaderCommit stayed at %d.%s",
+		r.Leader, r.Term, len(have), c.Size-1, index, c.When(stuck.Pos), commit, late+cmp.Or(fell, has(state...)), finding.Advice(check))
 }
 
-var extraEntries = Hint{
-	finding.Rule{
-		ID: "extra-entries", Title: "A leader sent entries that Start had not created", Section: "§5.3, Figure 2 (AppendEntries: entries)",
-		Says:  "An AppendEntries carries the leader's entries from prevLogIndex + 1 on, and nothing else.",
-		Check: "Does the slice start at prevLogIndex + 1? Is it made with a length and then appended to, so that it starts with empty entries of term 0?",
-		Read:  finding.PageBackingUp,
-	}, findExtraEntries,
+var extraEntries = finding.Rule{
+	ID: "extra-entries", Title: "A leader sent entries that Start had not created", Section: "§5.3, Figure 2 (AppendEntries: entries)",
+	Says:  "An AppendEntries carries the leader's entries from prevLogIndex + 1 on, and nothing else.",
+	Check: "Does the slice start at prevLogIndex + 1? Is it made with a length and then appended to, so that it starts with empty entries of term 0?",
+	Read:  finding.PageBackingUp,
 }
 
 // findExtraEntries says nothing about a Raft that sends entries before any Start, because it creates its own.
@@ -242,11 +281,11 @@ func findExtraEntries(c *model.Cluster, report model.Report) {
 	}
 }
 
-// fatalEntries is for such a request directly before a panic.
-var fatalEntries = Hint{extraEntries.Rule, func(c *model.Cluster, report model.Report) {
+// findFatalEntries finds such a request directly before a panic.
+func findFatalEntries(c *model.Cluster, report model.Report) {
 	findExtraEntries(c, func(e model.Step, servers, evidence []int, because string, args ...any) {
 		if c.Ending() == model.Crashed && c.BeforeFailure(e.Pos) <= model.Instant {
 			report(e, servers, evidence, because, args...)
 		}
 	})
-}}
+}

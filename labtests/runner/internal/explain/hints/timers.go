@@ -15,22 +15,18 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var timerHeld = Hint{
-	finding.Rule{
-		ID: "timer-held", Title: "A server never started an election", Section: "§5.2, Figure 2 (Followers)",
-		Says:  "A follower starts an election when its timeout passes. A rejected request does not reset the timer.",
-		Check: "Does RequestVote reset the election timer even when it rejects the vote?",
-		Read:  finding.PageTimers,
-	}, findHeldTimer,
+var timerHeld = finding.Rule{
+	ID: "timer-held", Title: "A server never started an election", Section: "§5.2, Figure 2 (Followers)",
+	Says:  "A follower starts an election when its timeout passes. A rejected request does not reset the timer.",
+	Check: "Does RequestVote reset the election timer even when it rejects the vote?",
+	Read:  finding.PageTimers,
 }
 
-var timerEarly = Hint{
-	finding.Rule{
-		ID: "timer-early", Title: "A server started elections too early", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
-		Says:  "A follower waits a full timeout after it grants a vote or receives a request from the current leader.",
-		Check: "Is the election timer reset when a vote is granted, and for every AppendEntries from the current leader, also one that is rejected?",
-		Read:  finding.PageTimers,
-	}, findEarlyTimer,
+var timerEarly = finding.Rule{
+	ID: "timer-early", Title: "A server started elections too early", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
+	Says:  "A follower waits a full timeout after it grants a vote or receives a request from the current leader.",
+	Check: "Is the election timer reset when a vote is granted, and for every AppendEntries from the current leader, also one that is rejected?",
+	Read:  finding.PageTimers,
 }
 
 // wait is the time from one reset of an election timer, for a reason that Figure 2 gives, to the next.
@@ -111,13 +107,16 @@ func findHeldTimer(c *model.Cluster, report model.Report) {
 	all = slices.DeleteFunc(all, func(w *wait) bool {
 		return len(w.rejected) < 2 || c.SelfReports[w.server] || w.to.Pos < c.WorkedAt || w.length() < timeout*5/2 || w.quiet > timeout
 	})
-	if len(all) == 0 || c.Opaque || c.PreVotes {
+	if len(all) == 0 || c.Opaque || c.OpaqueVotes || c.PreVotes {
 		return
 	}
 	w := slices.MaxFunc(all, func(a, b *wait) int { return cmp.Compare(a.length(), b.length()) })
 	var evidence []int
 	for _, k := range w.rejected[:min(len(w.rejected), maxShown)] {
 		evidence = append(evidence, k.Handled, k.Replied)
+	}
+	if role := c.Value(w.server, trace.StateRole, w.to.Pos).Find(func(r *model.Write) bool { return r.Value == int64(trace.Candidate) && r.At < w.to.At }); role != nil && role.At > w.from.At {
+		return // its timer did fire
 	}
 	report(w.from, []int{w.server}, evidence,
 		"From %s on, server %d had no leader and granted no vote for %v, but started no election.%s It rejected %d requests in that time.",
@@ -136,39 +135,35 @@ func findEarlyTimer(c *model.Cluster, report model.Report) {
 	early := slices.DeleteFunc(all, func(w *wait) bool { // within a millisecond, the election may have begun first
 		return !w.election || w.cause == nil || w.length() < time.Millisecond || w.length() > limit
 	})
-	if len(early) == 0 || c.Opaque {
+	if len(early) == 0 || c.Opaque || c.OpaqueVotes {
 		return
 	}
 	w := early[len(early)-1]
-	reason := "received a request from its leader,"
+	reason, check := "received a request from its leader,", "Is the election timer reset for every AppendEntries from the current leader? Is the timeout several heartbeat intervals long?"
 	if w.cause.Granted() {
-		reason = "voted for"
+		reason, check = "voted for", "Is the election timer reset when a vote is granted?"
 	} else if !w.cause.Reply.OK && w.cause.Request.Type == trace.AppendEntries {
-		reason = "rejected an AppendEntries from its leader,"
+		reason, check = "rejected an AppendEntries from its leader,", "Is the election timer reset also when an AppendEntries from the current leader is rejected?"
 	}
 	if c.IsRecent(w.to) && (len(early) >= minRejected || strings.HasPrefix(reason, "rejected")) {
 		report(w.to, []int{w.server, w.cause.From}, []int{w.cause.Sent, w.cause.Replied},
 			"Server %d started an election in term %d, only %v after it %s server %d (%s).%s An election started this early %s.",
-			w.server, w.to.Message.Term, ms(w.length()), reason, w.cause.From, c.When(w.from.Pos), compared, phrase.Times(len(early)))
+			w.server, w.to.Message.Term, ms(w.length()), reason, w.cause.From, c.When(w.from.Pos), compared, phrase.Times(len(early)), finding.Advice(check))
 	}
 }
 
-var noHeartbeats = Hint{
-	finding.Rule{
-		ID: "no-heartbeats", Title: "A leader stopped sending heartbeats", Section: "§5.2, Figure 2 (Leaders)",
-		Says:  "A leader sends AppendEntries to every server more often than the shortest election timeout.",
-		Check: "Does a new leader send heartbeats immediately? Does each follower get them from its own goroutine, without waiting for earlier replies?",
-		Read:  finding.PageTimers,
-	}, func(c *model.Cluster, report model.Report) { findElectionUnderLeader(c, report, false) },
+var noHeartbeats = finding.Rule{
+	ID: "no-heartbeats", Title: "A leader stopped sending heartbeats", Section: "§5.2, Figure 2 (Leaders)",
+	Says:  "A leader sends AppendEntries to every server more often than the shortest election timeout.",
+	Check: "Does each follower get its heartbeats from its own goroutine, without waiting for earlier replies?",
+	Read:  finding.PageTimers,
 }
 
-var leaderCampaigns = Hint{
-	finding.Rule{
-		ID: "leader-stands", Title: "A leader started an election", Section: "§5.2, Figure 2 (Rules for Servers)",
-		Says:  "Only followers and candidates start elections.",
-		Check: "Does the election timer still fire while the server is leader?",
-		Read:  finding.PageTimers,
-	}, func(c *model.Cluster, report model.Report) { findElectionUnderLeader(c, report, true) },
+var leaderCampaigns = finding.Rule{
+	ID: "leader-stands", Title: "A leader started an election", Section: "§5.2, Figure 2 (Rules for Servers)",
+	Says:  "Only followers and candidates start elections.",
+	Check: "Does the election timer still fire while the server is leader?",
+	Read:  finding.PageTimers,
 }
 
 // heartbeatGap is longer than a heartbeat interval, and shorter than most election timeouts.
@@ -183,7 +178,11 @@ func findElectionUnderLeader(c *model.Cluster, report model.Report, own bool) {
 	since, sent, replied := map[int]time.Duration{}, map[int]*model.Call{}, map[int]time.Duration{} // by follower
 	for e, k := range c.History {
 		net.Update(e)
-		if l := c.Leaders[termOf(e, k)]; l != nil && l.Term > latest {
+		l := c.Leaders[e.Term]
+		if k != nil {
+			l = c.Leaders[k.Request.Term]
+		}
+		if l != nil && l.Term > latest {
 			if e.Kind == trace.Return && e.Flag && k != nil && k.From == l.Leader && k.Granted() {
 				votes[l.Term]++
 			}
@@ -196,7 +195,7 @@ func findElectionUnderLeader(c *model.Cluster, report model.Report, own bool) {
 			if since[e.Server], since[e.Peer] = e.At, e.At; r != nil && e.Kind != trace.Link && e.Server == r.Leader {
 				r = nil
 			}
-		case r == nil || k == nil || c.Opaque || !decode.Readable(k.Request):
+		case r == nil || k == nil || c.Opaque || c.OpaqueVotes || c.OpaqueSnapshots || !decode.Readable(k.Request):
 		case e.Kind == trace.Handle && k.To == r.Leader && k.Request.Term > r.Term,
 			e.Kind == trace.Return && e.Flag && k.From == r.Leader && k.Reply != nil && k.Reply.Term > r.Term:
 			r = nil
@@ -208,28 +207,40 @@ func findElectionUnderLeader(c *model.Cluster, report model.Report, own bool) {
 		case k.Request.Type != trace.RequestVote || k.Request.Term <= r.Term || k.SenderUncertain:
 		case k.From == r.Leader: // without recent replies from a majority it may step down first (CheckQuorum)
 			maps.DeleteFunc(replied, func(_ int, at time.Duration) bool { return e.At-at > 2*heartbeatGap })
+			down, adjust := steppedDown(c, r, e), finding.Advice("")
+			if down != "" {
+				adjust = finding.Retitle("A leader stepped down without having seen a higher term", stepDownCheck)
+			}
 			if own && len(sent) > 0 && len(replied)+1 >= c.Majority() && c.IsRecent(e) {
-				report(e, []int{k.From}, []int{r.Pos}, "Server %d was leader of term %d (%s). It started an election in term %d without having seen a higher term.",
-					k.From, r.Term, c.When(r.Pos), k.Request.Term)
+				report(e, []int{k.From}, []int{r.Pos}, "Server %d was leader of term %d (%s). It started an election in term %d without having seen a higher term.%s",
+					k.From, r.Term, c.When(r.Pos), k.Request.Term, down, adjust)
 			}
 			r = nil
 		case !own && net.Connected(r.Leader, k.From) && e.Pos >= c.WorkedAt:
-			gap, pending := e.At-max(since[k.From], won.At), ""
-			if last := sent[k.From]; last != nil && (last.Returned < 0 || last.Returned > e.Pos) {
-				pending = fmt.Sprintf(" Its request from %s had not returned yet.", c.When(last.Sent))
+			gap, pending, check := e.At-max(since[k.From], won.At), steppedDown(c, r, e), "What delays or ends the loop that sends heartbeats? Is its interval well below the election timeout?"
+			if last := sent[k.From]; pending != "" {
+				check = stepDownCheck
+			} else if last == nil {
+				check = "Does a new leader send heartbeats immediately, to every other server?"
+			} else if last.Returned < 0 || last.Returned > e.Pos {
+				pending, check = fmt.Sprintf(" Its request from %s had not returned yet.", c.When(last.Sent)), ""
 			}
 			if gap > heartbeatGap {
 				report(e, []int{r.Leader, k.From}, []int{won.Pos},
 					"Server %d had won term %d and was connected to server %d, but sent it nothing for %v. That server then started an election in term %d.%s",
-					r.Leader, r.Term, k.From, ms(gap), k.Request.Term, pending)
+					r.Leader, r.Term, k.From, ms(gap), k.Request.Term, pending, finding.Advice(check))
 			}
 		}
 	}
 }
 
-func termOf(e model.Step, k *model.Call) uint64 {
-	if k != nil {
-		return k.Request.Term
+const stepDownCheck = "Why does that line run? A leader steps down only for a higher term."
+
+// steppedDown describes the recorded write by which a leader became a follower before e, or returns "".
+func steppedDown(c *model.Cluster, r *model.Leadership, e model.Step) string {
+	w := c.Value(r.Leader, trace.StateRole, e.Pos).Find(func(w *model.Write) bool { return w.Old != nil && w.Old.Value == int64(trace.Leader) })
+	if w == nil || w.Value != int64(trace.Follower) || w.Before <= r.Pos || w.At == e.At {
+		return ""
 	}
-	return e.Term
+	return fmt.Sprintf(" Server %d had become a follower %s (%s).", r.Leader, w.Place(), phrase.Clock(w.At))
 }

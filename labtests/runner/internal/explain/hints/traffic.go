@@ -11,16 +11,12 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var manyRPCs = Hint{
-	finding.Rule{
-		ID: "many-rpcs", Title: "Too many RPCs were sent", Section: "§5.2, §5.3",
-		Says:  "A leader sends heartbeats at a fixed interval, and entries only when a follower needs them.",
-		Check: "Check the heartbeat interval. Does a loop resend without waiting? Does nextIndex advance after a success?",
-		Read:  finding.PageBackingUp,
-	}, findTraffic,
+var manyRPCs = finding.Rule{
+	ID: "many-rpcs", Title: "Too many RPCs were sent", Section: "§5.2, §5.3",
+	Says:  "A leader sends heartbeats at a fixed interval, and entries only when a follower needs them.",
+	Check: "Check the heartbeat interval. Does a loop resend without waiting? Does nextIndex advance after a success?",
+	Read:  finding.PageBackingUp,
 }
-
-var requestStorm = Hint{manyRPCs.Rule, findStorm}
 
 // A storm is this many identical requests within this time. In virtual time it may never end.
 const (
@@ -39,8 +35,9 @@ func findStorm(c *model.Cluster, report model.Report) {
 			first[link], count[link] = e, 0
 		}
 		if count[link]++; count[link] == stormRequests {
-			report(first[link], link[:], []int{e.Pos}, "Server %d sent server %d the same %s %d times in %v, from %s on.",
-				e.Server, e.Peer, phrase.RequestName(e.Message), stormRequests, (e.At - first[link].At).Round(time.Microsecond), c.When(first[link].Pos))
+			report(first[link], link[:], []int{e.Pos}, "Server %d sent server %d the same %s %d times in %v, from %s on.%s",
+				e.Server, e.Peer, phrase.RequestName(e.Message), stormRequests, (e.At - first[link].At).Round(time.Microsecond), c.When(first[link].Pos),
+				has(c.Value(e.Server, trace.StateNext, e.Pos, e.Peer)), finding.Advice("Does a loop resend without waiting? Does the reply to this request change nextIndex?"))
 			return
 		}
 	}
@@ -58,12 +55,10 @@ func findTraffic(c *model.Cluster, report model.Report) {
 	}
 }
 
-var slowReplication = Hint{
-	finding.Rule{
-		ID: "slow-replication", Title: "New commands waited for the next heartbeat", Section: "§5.3",
-		Says:  "A leader sends a new entry as soon as it has appended it.",
-		Check: "Does Start trigger an AppendEntries immediately?",
-	}, findSlowReplication,
+var slowReplication = finding.Rule{
+	ID: "slow-replication", Title: "New commands waited for the next heartbeat", Section: "§5.3",
+	Says:  "A leader sends a new entry as soon as it has appended it.",
+	Check: "Does Start trigger an AppendEntries immediately?",
 }
 
 // slowSend is a delay between Start and AppendEntries that makes the speed tests fail.

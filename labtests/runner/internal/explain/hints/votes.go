@@ -12,12 +12,10 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var lastLogWrong = Hint{
-	finding.Rule{
-		ID: "last-log-wrong", Title: "A RequestVote did not describe the candidate's log", Section: "§5.4.1, Figure 2 (RequestVote)",
-		Says:  "lastLogIndex and lastLogTerm describe the candidate's last entry, or its snapshot if the log is empty.",
-		Check: "How does the candidate compute lastLogIndex and lastLogTerm? Check a log with one entry, and an empty log after a snapshot.",
-	}, findWrongLastLog,
+var lastLogWrong = finding.Rule{
+	ID: "last-log-wrong", Title: "A RequestVote did not describe the candidate's log", Section: "§5.4.1, Figure 2 (RequestVote)",
+	Says:  "lastLogIndex and lastLogTerm describe the candidate's last entry, or its snapshot if the log is empty.",
+	Check: "How does the candidate compute lastLogIndex and lastLogTerm? Check a log with one entry, and an empty log after a snapshot.",
 }
 
 // findWrongLastLog finds a candidate that is rejected after it claims less than it has
@@ -62,13 +60,11 @@ func findWrongLastLog(c *model.Cluster, report model.Report) {
 	}
 }
 
-var voteRefused = Hint{
-	finding.Rule{
-		ID: "vote-refused", Title: "A valid candidate was denied votes", Section: "§5.2, Figure 2 (RequestVote 2)",
-		Says:  "In a new term, a server votes for the first candidate whose log is at least as up to date as its own.",
-		Check: "Is votedFor cleared when the term increases? Is lastLogIndex compared only when the last terms are equal?",
-		Read:  finding.PageTimers,
-	}, findRefusedVotes,
+var voteRefused = finding.Rule{
+	ID: "vote-refused", Title: "A valid candidate was denied votes", Section: "§5.2, Figure 2 (RequestVote 2)",
+	Says:  "In a new term, a server votes for the first candidate whose log is at least as up to date as its own.",
+	Check: "Is votedFor cleared when the term increases? Is lastLogIndex compared only when the last terms are equal?",
+	Read:  finding.PageTimers,
 }
 
 // minRejected is how many occurrences rule out chance.
@@ -76,7 +72,6 @@ const minRejected = 3
 
 // voters is what is known about the receivers of RequestVotes.
 type voters struct {
-	c            *model.Cluster
 	logBound     map[int]decode.Position    // the most up-to-date log that its messages and Starts allow
 	voted        map[decode.ServerTerm]bool // the terms in which it granted a vote
 	contact      map[int]time.Duration      // when a leader's request last reached it
@@ -89,8 +84,7 @@ func (v *voters) raise(id int, to decode.Position) {
 	}
 }
 
-func (v *voters) see(e model.Step) {
-	k := v.c.Calls[model.MessageID(e)]
+func (v *voters) see(e model.Step, k *model.Call) {
 	switch {
 	case e.Kind == trace.Propose && e.Flag:
 		v.raise(e.Server, decode.Position{Term: e.Term, Index: e.Index})
@@ -112,8 +106,7 @@ func (v *voters) see(e model.Step) {
 
 // groundless reports whether e denies a vote without a reason from Figure 2. Recent contact with a leader
 // counts as a reason (leader stickiness).
-func (v *voters) groundless(e model.Step) bool {
-	k := v.c.Calls[model.MessageID(e)]
+func (v *voters) groundless(e model.Step, k *model.Call) bool {
 	if e.Kind != trace.Reply || k == nil || !k.HasReply() || !k.ReceiverAlive() || k.Request.Type != trace.RequestVote || k.Reply.OK {
 		return false
 	}
@@ -128,20 +121,19 @@ func findRefusedVotes(c *model.Cluster, report model.Report) {
 	if c.OpaqueVotes || c.Indexes.Misfit != "" {
 		return
 	}
-	v := &voters{c: c, logBound: map[int]decode.Position{}, voted: map[decode.ServerTerm]bool{}, contact: map[int]time.Duration{}, campaignedAt: map[decode.ServerTerm]time.Duration{}}
+	v := &voters{logBound: map[int]decode.Position{}, voted: map[decode.ServerTerm]bool{}, contact: map[int]time.Duration{}, campaignedAt: map[decode.ServerTerm]time.Duration{}}
 	for _, one := range c.Candidacies() {
 		v.campaignedAt[decode.ServerTerm{Server: one.Server, Term: one.Term}] = one.Start.At
 	}
 	rejected := map[int][]*model.Call{}
-	for e := range c.History {
-		if v.groundless(e) {
-			k := c.Calls[e.Message.ID]
+	for e, k := range c.History {
+		if v.groundless(e, k) {
 			if rejected[k.To] = append(rejected[k.To], k); len(rejected[k.To]) >= minRejected && e.Pos >= c.WorkedAt {
 				reportDenied(c, rejected[k.To][len(rejected[k.To])-minRejected:], v.logBound[k.To], report)
 				return
 			}
 		}
-		v.see(e)
+		v.see(e, k)
 	}
 }
 
@@ -152,26 +144,27 @@ func reportDenied(c *model.Cluster, rejected []*model.Call, own decode.Position,
 		evidence = append(evidence, k.Sent, k.Replied)
 	}
 	k := rejected[0]
-	why, adjust := "", func(*finding.Rule) {}
-	if own.Term < k.Request.LogTerm && own.Index > k.Request.Index && own.Index < decode.Implausible {
+	vote, term := c.Value(k.To, trace.StateVote, k.Replied), c.Value(k.To, trace.StateTerm, k.Replied)
+	why, adjust := has(term, vote), finding.Advice("")
+	switch {
+	case vote.AtLeast(0) && vote.Value != int64(k.From) && vote.Text == fmt.Sprint(vote.Value) && vote.Before <= k.Handled:
+		adjust = finding.Advice("votedFor still has the value of an earlier term. Is it cleared when the term increases, before the vote is decided?")
+	case own.Term < k.Request.LogTerm && own.Index > k.Request.Index && own.Index < decode.Implausible:
 		why = fmt.Sprintf(" The voter's log is longer but older: it ends at index %d, of term %d.", own.Index, own.Term)
-		adjust = func(r *finding.Rule) {
-			r.Title = "A candidate with a newer log was denied votes because its log was shorter"
-			r.Check = "Is lastLogIndex compared only when the last terms are equal? A higher lastLogTerm wins, whatever the length."
-		}
+		adjust = finding.Retitle("A candidate with a newer log was denied votes because its log was shorter", "Is lastLogIndex compared only when the last terms are equal? A higher lastLogTerm wins, whatever the length.")
+	case vote != nil:
+		adjust = finding.Advice("Which condition leads to the return below? Is the vote decided after votedFor is cleared? Is an equal log accepted, and VoteGranted set?")
 	}
 	report(c.EventAt(k.Replied), []int{k.From, k.To}, evidence,
 		"Server %d denied server %d its vote in term %d. It was in term %d before, so it had not voted in the new term. The candidate's log was up to date (lastLogIndex %d, lastLogTerm %d). This happened %d times, until %s.%s",
-		k.To, k.From, k.Request.Term, k.SeenTerm, k.Request.Index, k.Request.LogTerm, len(rejected), c.When(rejected[len(rejected)-1].Replied), why, finding.Adjustment(adjust))
+		k.To, k.From, k.Request.Term, k.SeenTerm, k.Request.Index, k.Request.LogTerm, len(rejected), c.When(rejected[len(rejected)-1].Replied), why, adjust)
 }
 
-var votesUnused = Hint{
-	finding.Rule{
-		ID: "votes-unused", Title: "A candidate won a majority but did not act as leader", Section: "§5.2, Figure 2 (Candidates)",
-		Says:  "A candidate becomes leader as soon as it has the votes of a majority, including its own.",
-		Check: "Does the candidate count its own vote? Does it wait for all replies instead of a majority? Does a new leader send heartbeats immediately?",
-		Read:  finding.PageTimers,
-	}, findUnusedVotes,
+var votesUnused = finding.Rule{
+	ID: "votes-unused", Title: "A candidate won a majority but did not act as leader", Section: "§5.2, Figure 2 (Candidates)",
+	Says:  "A candidate becomes leader as soon as it has the votes of a majority, including its own.",
+	Check: "Does the candidate count its own vote? Does it wait for all replies instead of a majority? Does a new leader send heartbeats immediately?",
+	Read:  finding.PageTimers,
 }
 
 // enoughWon is how many unused majorities rule out chance, unless one lasted long.
@@ -184,7 +177,7 @@ type wonElection struct {
 }
 
 func findUnusedVotes(c *model.Cluster, report model.Report) {
-	if c.Opaque || c.Majority() < 2 {
+	if c.Opaque || c.OpaqueVotes || c.Majority() < 2 {
 		return
 	}
 	votes := map[decode.ServerTerm]int{}                  // by candidate
@@ -236,7 +229,15 @@ func findUnusedVotes(c *model.Cluster, report model.Report) {
 		return
 	}
 	k := unused[len(unused)-1].call
+	role, adjust := c.Value(k.From, trace.StateRole, k.Returned), finding.Advice("")
+	if won := c.Value(k.From, trace.StateRole, c.FailedAt).Find(func(w *model.Write) bool {
+		return w.Value == int64(trace.Leader) && w.Before > k.Sent && c.Value(k.From, trace.StateTerm, w.Before).Below(k.Request.Term+1)
+	}); won != nil {
+		role, adjust = won, finding.Retitle("A new leader sent no heartbeats", "Does a new leader send heartbeats immediately? Does another line change its role again?")
+	} else if role.AtLeast(0) {
+		adjust = finding.Advice("Does the candidate count its own vote? Does it wait for all replies instead of a majority?")
+	}
 	report(c.EventAt(k.Returned), []int{k.From, k.To}, []int{k.Sent, k.Replied},
-		"Server %d had the votes of %d of %d servers in term %d (%s), but sent no AppendEntries and never reported being leader in it. This happened %s.",
-		k.From, c.Majority(), c.Size, k.Request.Term, c.When(k.Returned), phrase.Times(len(unused)))
+		"Server %d had the votes of %d of %d servers in term %d (%s), but sent no AppendEntries and never reported being leader in it. This happened %s.%s",
+		k.From, c.Majority(), c.Size, k.Request.Term, c.When(k.Returned), phrase.Times(len(unused)), has(role), adjust)
 }

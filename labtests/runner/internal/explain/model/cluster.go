@@ -15,10 +15,11 @@ type Cluster struct {
 	servers map[int]*Server
 	Calls   map[uint64]*Call
 	Leaders map[uint64]*Leadership // by term: the first leader that was seen in it
-	// Opaque is true if some messages cannot be read, so that their absence proves nothing.
-	Opaque bool
-	// OpaqueVotes is true if one of those messages may have been about a vote.
-	OpaqueVotes bool
+	// Opaque, OpaqueVotes and OpaqueSnapshots are true if a call cannot be read that may be an AppendEntries, a
+	// RequestVote or an InstallSnapshot. The absence of such a call then proves nothing.
+	Opaque, OpaqueVotes, OpaqueSnapshots bool
+	// Terms is the cluster in which a request counts as readable if its term is. It may be this one.
+	Terms *Cluster
 	// The entries that self-reporting leaders have committed, and the highest of them.
 	Committed        map[uint64]CommittedEntry
 	HighestCommitted uint64
@@ -41,17 +42,15 @@ type Cluster struct {
 func NewCluster(r Run) *Cluster {
 	c := &Cluster{Run: r, servers: map[int]*Server{}, Calls: map[uint64]*Call{}, Leaders: map[uint64]*Leadership{}, Committed: map[uint64]CommittedEntry{}, openLinks: map[[2]int]bool{}, FirstApplied: map[ApplyKey]Step{}}
 	c.OutageTracker = &outageTracker{c: c, contact: map[int]Step{}}
-	c.HasNoOps = sync.OnceValue(c.findNoOps)
+	c.HasNoOps, c.Terms = sync.OnceValue(c.findNoOps), c
 	return c
 }
 
 func (c *Cluster) Server(id int) *Server {
-	s := c.servers[id]
-	if s == nil {
-		s = &Server{ID: id, StartedAt: -1, SeenTermAt: -1, TailAt: -1, CountedAt: -1, RoleAt: -1, VotedAt: -1, PersistedAt: -1, SentTermAt: -1, Disk: disk{Dirty: 1}, Entered: map[uint64]methodEntry{}}
-		c.servers[id] = s
+	if c.servers[id] == nil {
+		c.servers[id] = &Server{ID: id, StartedAt: -1, SeenTermAt: -1, TailAt: -1, CountedAt: -1, RoleAt: -1, VotedAt: -1, PersistedAt: -1, SentTermAt: -1, Disk: disk{Dirty: 1}, Entered: map[uint64]methodEntry{}}
 	}
-	return s
+	return c.servers[id]
 }
 
 // Majority returns the size of a majority, or 0 if it is unknown or may change. See also Quorum.
@@ -109,8 +108,9 @@ func (c *Cluster) TrackCall(e Step) {
 
 // unreadable notes a call whose request or reply cannot be read.
 func (c *Cluster) unreadable(k *Call) {
-	c.Opaque = true
-	c.OpaqueVotes = c.OpaqueVotes || k.Request.Type == trace.RequestVote || k.Request.Type == trace.Other
+	mayBe := func(kind trace.Type) bool { return k.Request.Type == kind || k.Request.Type == trace.Other }
+	c.Opaque, c.OpaqueVotes = c.Opaque || mayBe(trace.AppendEntries), c.OpaqueVotes || mayBe(trace.RequestVote)
+	c.OpaqueSnapshots = c.OpaqueSnapshots || mayBe(trace.InstallSnapshot)
 }
 
 // Steps yields the events of the whole test, without the requests and replies of killed instances.
@@ -125,7 +125,7 @@ func (c *Cluster) Steps(yield func(Step) bool) {
 
 // SentBy returns the call that e begins, if it is readable and its sender's current instance sent it.
 func (c *Cluster) SentBy(e Step) *Call {
-	if e.Kind != trace.Send || e.Message == nil || !decode.Readable(e.Message) {
+	if e.Kind != trace.Send || !decode.Readable(e.Message) {
 		return nil
 	}
 	k, s := c.Calls[e.Message.ID], c.Server(e.Server)
@@ -141,10 +141,7 @@ func (c *Cluster) FromOldTerm(e Step) bool { return e.Message.Term < c.Server(e.
 
 // RepliedBy returns the call that e replies to, if both sides are readable and the receiver is alive.
 func (c *Cluster) RepliedBy(e Step) *Call {
-	if e.Kind != trace.Reply || e.Message == nil {
-		return nil
-	}
-	if k := c.Calls[e.Message.ID]; k != nil && k.HasReply() && k.ReceiverAlive() {
+	if k := c.Calls[MessageID(e)]; e.Kind == trace.Reply && k != nil && k.HasReply() && k.ReceiverAlive() {
 		return k
 	}
 	return nil
@@ -177,11 +174,8 @@ func AppliesEntry(e Step) bool {
 
 // AppliedOther returns the first event that applied e's index, and whether its command differs.
 func (c *Cluster) AppliedOther(e Step) (before Step, differs bool) {
-	if !AppliesEntry(e) {
-		return before, false
-	}
 	before = c.FirstApplied[ApplyKey{e.Kind, e.Index}]
-	return before, before.Event != nil && decode.Differ(before.Digest, e.Digest)
+	return before, AppliesEntry(e) && before.Event != nil && decode.Differ(before.Digest, e.Digest)
 }
 
 // SeesAllAcks reports whether the trace has every acknowledgement.

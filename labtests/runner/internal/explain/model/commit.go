@@ -1,6 +1,7 @@
 package model
 
 import (
+	"maps"
 	"slices"
 
 	"pontoon.dev/go-shim/trace"
@@ -13,27 +14,16 @@ func (c *Cluster) MajorityAcked(r *Leadership) uint64 {
 	if others <= 0 {
 		return decode.Implausible
 	}
-	var acked []uint64
-	for id, index := range r.Acked {
-		if id != r.Leader {
-			acked = append(acked, index)
-		}
-	}
+	acked := slices.Sorted(maps.Values(r.Acked))
 	if len(acked) < others {
 		return 0
 	}
-	slices.Sort(acked)
 	return acked[len(acked)-others]
 }
 
-func (c *Cluster) AckedBy(r *Leadership, index uint64) map[int]bool {
-	have := map[int]bool{}
-	for id, acked := range r.Acked {
-		if acked >= index {
-			have[id] = true
-		}
-	}
-	return have
+// AckedBy returns the followers that have acknowledged an index to a leader, in order.
+func (c *Cluster) AckedBy(r *Leadership, index uint64) []int {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(r.Acked)), func(id int) bool { return r.Acked[id] < index })
 }
 
 // CommittedEntry is an entry's term, with the leader and the event that committed it.

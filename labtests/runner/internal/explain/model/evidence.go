@@ -11,7 +11,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/finding"
 )
 
-// Report reports a finding at e, with the servers that it concerns and the positions of its evidence. An
+// Report reports a finding at e, with the servers that it concerns and the positions of its evidence. A last
 // argument of type finding.Adjustment is applied to the rule and not formatted.
 type Report func(e Step, servers []int, evidence []int, because string, args ...any)
 
@@ -20,13 +20,10 @@ func (c *Cluster) Reporter(rule finding.Rule, suspicion bool, keep func(e Step, 
 	return func(e Step, servers, evidence []int, because string, args ...any) {
 		slices.Sort(servers)
 		rule := rule
-		args = slices.DeleteFunc(args, func(arg any) bool {
-			adjust, is := arg.(finding.Adjustment)
-			if is {
-				adjust(&rule)
-			}
-			return is
-		})
+		if adjust, is := args[len(args)-1].(finding.Adjustment); is {
+			adjust(&rule)
+			args = args[:len(args)-1]
+		}
 		because = fmt.Sprintf(because, args...) + c.Indexes.Note()
 		if c.termsRaised {
 			because += " (This Raft counts terms from 0; they are shown counting from 1.)"
@@ -50,12 +47,7 @@ const (
 // Context returns the positions of f, its evidence, and nearby events of its servers, in order.
 func (c *Cluster) Context(f finding.Finding) []int {
 	events := c.Trace.Events
-	chosen := map[int]bool{f.At: true}
-	for _, at := range f.Context {
-		if at > 0 && at < len(events) {
-			chosen[at] = true
-		}
-	}
+	chosen := append(slices.DeleteFunc(slices.Clone(f.Context), func(at int) bool { return at <= 0 || at >= len(events) }), f.At)
 	for _, id := range f.Servers {
 		pick := func(from, by, most int) {
 			for at := from; at >= c.Begin && at < c.End && most > 0; at += by {
@@ -67,15 +59,15 @@ func (c *Cluster) Context(f finding.Finding) []int {
 					break
 				}
 				if decode.Owner(e.Event) == id && informative(e.Event, f.Servers) {
-					chosen[e.Pos] = true
-					most--
+					chosen, most = append(chosen, e.Pos), most-1
 				}
 			}
 		}
 		pick(f.At-1, -1, contextBefore)
 		pick(f.At+1, 1, contextAfter)
 	}
-	return SortedIDs(chosen)
+	slices.Sort(chosen)
+	return slices.Compact(chosen)
 }
 
 // informative excludes frequent events, and messages to servers that the finding does not concern.

@@ -47,14 +47,10 @@ func (g *Group) take(t *trace.Trace) {
 			if e.Group == g.Number {
 				servers = e.Index
 			}
-			continue
 		case serverless && e.Message != nil: // to a server without a Raft
-			continue
-		case !serverless && e.Group != g.Number:
-			continue
+		case serverless || e.Group == g.Number:
+			g.Places, g.Trace.Events = append(g.Places, at), append(g.Trace.Events, e)
 		}
-		g.Places = append(g.Places, at)
-		g.Trace.Events = append(g.Trace.Events, e)
 	}
 	for _, l := range t.Lines {
 		if l.Group == g.Number || l.Server == trace.None {

@@ -20,15 +20,8 @@ type Action struct {
 	Idle      Step // that restart, if it has applied no entry since
 }
 
-// Evidence returns the positions of the events in the server's past.
-func (a Action) Evidence() (all []int) {
-	for _, e := range []Step{a.Snapshot, a.Installed, a.Restarted} {
-		if e.Event != nil {
-			all = append(all, e.Pos)
-		}
-	}
-	return all
-}
+// Evidence returns the positions of the events in the server's past. A position of 0 is ignored.
+func (a Action) Evidence() []int { return []int{a.Snapshot.Pos, a.Installed.Pos, a.Restarted.Pos} }
 
 // EndOf returns the position of the line that panicked or exited, or -1.
 func EndOf(t *trace.Trace) int {
@@ -37,7 +30,7 @@ func EndOf(t *trace.Trace) int {
 
 // Culprit returns the line that ended the process, if it was recorded with its server.
 func (r *Run) Culprit() *trace.Line {
-	if i := EndOf(r.Trace); i >= 0 && r.Trace.Lines[i].Server != trace.None && (r.Ending() == Crashed || r.Ending() == Exited) {
+	if i := EndOf(r.Trace); i >= 0 && r.Trace.Lines[i].Server != trace.None && r.ProcessEnded() {
 		return &r.Trace.Lines[i]
 	}
 	return nil
@@ -58,11 +51,13 @@ func (c *Cluster) LastAction() (Action, bool) {
 	}
 	open, past, installs := map[activity]Step{}, map[server]*Action{}, map[uint64]bool{}
 	var last, own Step
-	service, culprit := c.PanicInService(), c.Culprit()
+	service, culprit, end := c.PanicInService(), c.Culprit(), EndOf(c.Trace)
 	for e := range c.History {
 		at := server{e.Group, decode.Owner(e.Event)}
 		first := past[at] == nil
-		if culprit != nil && at == (server{culprit.Group, culprit.Server}) && culprit.Call != 0 && MessageID(e) == culprit.Call && (e.Kind == trace.Handle || e.Kind == trace.Return && e.Flag) {
+		// A panic in a method that the test called has no server, because the test's cleanup runs first.
+		if culprit == nil && end >= 0 && e.Kind == trace.Enter && strings.HasSuffix(c.Trace.Lines[end].Stack, " "+e.Text) ||
+			culprit != nil && at == (server{culprit.Group, culprit.Server}) && culprit.Call != 0 && MessageID(e) == culprit.Call && (e.Kind == trace.Handle || e.Kind == trace.Return && e.Flag) {
 			own = e
 		}
 		if e.Kind == trace.Send && e.Message != nil && e.Message.Type == trace.InstallSnapshot {
@@ -117,7 +112,7 @@ func (c *Cluster) LastAction() (Action, bool) {
 			last = e
 		}
 	}
-	if own.Event != nil && last.Event != nil {
+	if own.Event != nil && last.Event != nil && past[server{own.Group, decode.Owner(own.Event)}] != nil {
 		last = own
 	}
 	if last.Event == nil || c.EndedElsewhere {

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -9,50 +10,36 @@ import (
 
 // links tracks which servers run, and which are connected.
 type links struct {
-	c            *Cluster
-	up           map[int]bool
-	disconnected map[[2]int]bool
+	c       *Cluster
+	up      map[int]bool
+	changed map[[2]int]bool // the links that are not in their initial state
+	initial bool            // the state of a link without an event. If the trace never opens a link, all links are open.
 }
 
 func NewLinks(c *Cluster) *links {
-	l := &links{c: c, up: map[int]bool{}, disconnected: map[[2]int]bool{}}
-	// If the trace never opens a link, all links are open.
-	for e := range c.Steps {
-		if e.Kind == trace.Link && e.Flag {
-			for a := range c.Size {
-				for b := range c.Size {
-					l.disconnected[[2]int{a, b}] = a != b
-				}
-			}
-			break
-		}
-	}
-	return l
+	opens := slices.ContainsFunc(c.Events, func(e trace.Event) bool { return e.Kind == trace.Link && e.Flag })
+	return &links{c, map[int]bool{}, map[[2]int]bool{}, !opens}
 }
 
 func (l *links) Update(e Step) {
 	switch e.Kind {
-	case trace.Make:
-		l.up[e.Server] = true
-	case trace.Kill:
-		l.up[e.Server] = false
-	case trace.Failure: // a node stopped itself
-		l.up[e.Server] = false
+	case trace.Make, trace.Kill, trace.Failure: // a node may stop itself
+		l.up[e.Server] = e.Kind == trace.Make
 	case trace.Link:
-		l.disconnected[[2]int{e.Server, e.Peer}] = !e.Flag
+		l.changed[[2]int{e.Server, e.Peer}] = e.Flag != l.initial
 	}
 }
 
 // Connected reports whether a and b run and reach each other.
 func (l *links) Connected(a, b int) bool {
-	return l.up[a] && l.up[b] && !l.disconnected[[2]int{a, b}] && !l.disconnected[[2]int{b, a}]
+	return l.up[a] && l.up[b] && (a == b || l.changed[[2]int{a, b}] != l.initial && l.changed[[2]int{b, a}] != l.initial)
 }
 
 // reachesMajority reports whether a server and those connected to it are a majority.
 func (l *links) reachesMajority(id int) bool {
 	reached := 0
 	for other := range l.c.Size {
-		if l.Connected(id, other) || id == other && l.up[id] {
+		if l.Connected(id, other) {
 			reached++
 		}
 	}

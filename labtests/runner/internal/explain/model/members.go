@@ -2,6 +2,7 @@ package model
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
@@ -24,14 +25,7 @@ func (m *membership) update(e Step) {
 
 // with returns the servers that have any of the flags, in ascending order.
 func (m *membership) with(flags uint64) []int {
-	var all []int
-	for id, has := range m.flags {
-		if has&flags != 0 {
-			all = append(all, id)
-		}
-	}
-	slices.Sort(all)
-	return all
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(m.flags)), func(id int) bool { return m.flags[id]&flags == 0 })
 }
 
 // quorum requires a majority of each list. A joint configuration has two lists (§6), and an unknown one has
@@ -67,13 +61,7 @@ func (q quorum) Known() bool { return len(q.lists) > 0 }
 // Agrees reports whether has is true for a majority of each list.
 func (q quorum) Agrees(has func(id int) bool) bool {
 	return !slices.ContainsFunc(q.lists, func(list []int) bool {
-		count := 0
-		for _, id := range list {
-			if has(id) {
-				count++
-			}
-		}
-		return count <= len(list)/2
+		return len(slices.DeleteFunc(slices.Clone(list), has)) >= len(list)-len(list)/2
 	})
 }
 

@@ -26,6 +26,8 @@ type Run struct {
 	Indexes    decode.Indexes
 	Output     decode.Output
 	Decoded    *decode.Decoded // the same events with their messages completed, and indexes as they were sent
+	Recorded   *Recorded
+	Group      uint16 // whose recorded state Value returns
 
 	// termsRaised is true if the Raft counts terms from 0, and events count them from 1.
 	termsRaised bool
@@ -117,7 +119,7 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 	if r.termsRaised = decode.TermsFromZero(events); r.termsRaised {
 		events = decode.RaiseTerms(events)
 	}
-	r.Decoded = decode.Messages(events)
+	r.Decoded, r.Recorded = decode.Messages(events), Record(t)
 	r.Indexes = decode.IndexesOf(r.Decoded.Events)
 	r.Events = r.Indexes.Normalize(r.Decoded.Events)
 	made := map[int]bool{}
@@ -129,7 +131,7 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 		case trace.Run:
 			r.Size = max(r.Size, SmallInt(e.Index))
 		case trace.Make:
-			made[e.Server] = true
+			made[e.Server], r.Group = true, e.Group
 		case trace.TestStart:
 			named = raftTests.MatchString(e.Text)
 		case trace.Receive:
@@ -176,7 +178,6 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 	for id := range made {
 		if id >= r.Size || id < 0 { // unexpected IDs, so the size is unknown
 			r.Size = 0
-			break
 		}
 	}
 	return r
@@ -211,9 +212,12 @@ func (r *Run) StepAt(at int) (Step, bool) {
 func (r *Run) Steps(yield func(Step) bool) { r.After(r.Begin - 1)(yield) }
 
 // After yields the valid events after a position.
-func (r *Run) After(at int) iter.Seq[Step] {
+func (r *Run) After(at int) iter.Seq[Step] { return r.Between(at+1, r.End) }
+
+// Between yields the valid events from one position up to, but not including, another.
+func (r *Run) Between(from, to int) iter.Seq[Step] {
 	return func(yield func(Step) bool) {
-		for at := at + 1; at < r.End; at++ {
+		for at := from; at < min(to, r.End); at++ {
 			if e, counts := r.StepAt(at); counts && !yield(e) {
 				return
 			}

@@ -36,25 +36,11 @@ func (c *Cluster) Stalled() bool {
 	})
 }
 
-// RecordedEnd returns an upper bound of a server's last index before an event, from the recorded lines.
-func (r *Run) RecordedEnd(group uint16, server, at int) (index uint64, known bool) {
-	compacted := slices.ContainsFunc(r.Trace.Events[:at], func(e trace.Event) bool {
-		return e.Kind == trace.Enter && e.Text == "Snapshot" || e.Kind == trace.Save && e.LogTerm > 0
+// Compacted reports whether any server can have had a snapshot before an event.
+func (r *Run) Compacted(at int) bool {
+	return slices.ContainsFunc(r.Trace.Events[:at], func(e trace.Event) bool {
+		return e.Kind == trace.Enter && e.Text == "Snapshot" || e.Kind == trace.Save && e.LogTerm > 0 || e.Kind == trace.Snapshot || e.Kind == trace.Install
 	})
-	for _, l := range r.Trace.Lines {
-		switch {
-		case l.Before > at:
-			return index, known
-		case l.Kind == trace.LinesFull:
-			return 0, false
-		case l.Group != group || l.Server != server || l.Kind != trace.LineWrite && l.Kind != trace.LineInitial:
-		case l.Field == trace.StateLogIndex:
-			index, known = uint64(l.Value+1), l.Value >= 0 // it may count from 0
-		case l.Field == trace.StateLogLength:
-			index, known = uint64(l.Value), !compacted
-		}
-	}
-	return index, known
 }
 
 // HasSkipped reports whether Start never returned an index.

@@ -2,6 +2,7 @@ package model
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
@@ -105,21 +106,29 @@ func (r *Run) Ending() Ending {
 		return hung
 	case strings.Contains(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 		return Crashed
+	case r.EndedAt() != "", !slices.ContainsFunc(r.Events, func(e trace.Event) bool { return e.Kind == trace.TestEnd }):
+		return Exited
 	}
-	for e := range r.Steps {
-		if e.Kind == trace.TestEnd {
-			return Reported
-		}
-	}
-	return Exited
+	return Reported
 }
 
-// PanicInService reports whether a panic is in the code above Raft. A panic without a
+// ProcessEnded reports whether the code under test panicked or exited.
+func (r *Run) ProcessEnded() bool { return r.Ending() == Crashed || r.Ending() == Exited }
+
+// EndedAt returns the recorded place at which the code under test ended the process by the time of the failure, or "".
+func (r *Run) EndedAt() (place string) {
+	if i := EndOf(r.Trace); i >= 0 && r.Trace.Lines[i].Before <= r.FailedAt+1 {
+		place, _, _ = strings.Cut(r.Trace.Lines[i].Stack, " ")
+	}
+	return place
+}
+
+// PanicInService reports whether a panic or an exit is in the code above Raft. A panic without a
 // location is in the test's own goroutine, which runs the clerks if there are any.
 func (c *Cluster) PanicInService() bool {
 	text := c.Trace.Events[c.FailedAt].Text
 	if g, printed := c.Output.Panicking(); printed && g.Frames[0].OfService() {
 		return true
 	}
-	return inService.MatchString(text) || c.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
+	return strings.Contains(c.EndedAt(), "/") || inService.MatchString(text) || c.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"maps"
 	"slices"
 
 	"pontoon.dev/go-shim/trace"
@@ -94,11 +95,7 @@ func (s *Server) propose(e Step) {
 
 // link opens or closes a link. A server's writes survive while it has an open one.
 func (c *Cluster) link(e Step) {
-	if e.Flag {
-		c.openLinks[[2]int{e.Server, e.Peer}] = true
-	} else {
-		delete(c.openLinks, [2]int{e.Server, e.Peer})
-	}
+	c.openLinks[[2]int{e.Server, e.Peer}] = e.Flag
 	for _, id := range []int{e.Server, e.Peer} {
 		c.markDurable(c.Server(id), e.Pos)
 	}
@@ -107,20 +104,11 @@ func (c *Cluster) link(e Step) {
 // markDurable records the persisted state as durable, unless the test is killing the server. A service's disk
 // always survives its process.
 func (c *Cluster) markDurable(s *Server, at int) {
-	if s.Up && c.SelfReports[s.ID] && (c.Dynamic || c.reachable(s.ID)) {
+	linked := func(link [2]int) bool { return c.openLinks[link] && (link[0] == s.ID || link[1] == s.ID) }
+	if s.Up && c.SelfReports[s.ID] && (c.Dynamic || slices.ContainsFunc(slices.Collect(maps.Keys(c.openLinks)), linked)) {
 		last := min(s.Disk.log.Last(), s.Disk.Dirty-min(s.Disk.Dirty, 1))
 		s.Durable = durableState{s.Disk.Term, last, s.Disk.Vote, s.Disk.Voted && s.Disk.Vote >= 0, s.Disk.VoteAt, at}
 	}
-}
-
-// reachable reports whether a server has an open link.
-func (c *Cluster) reachable(id int) bool {
-	for link := range c.openLinks {
-		if link[0] == id || link[1] == id {
-			return true
-		}
-	}
-	return false
 }
 
 // Accepting returns the only AppendEntries of its own term that s is handling, if that satisfies is.
@@ -187,7 +175,10 @@ func (c *Cluster) updateMessage(e Step) {
 		if decode.Readable(k.Request) && k.Request.Type == trace.RequestVote {
 			c.VoteRequests++
 		}
-		if r := c.senderLeadership(k.Request, from, e.Pos); r != nil {
+		if !decode.FromLeader(k.Request) {
+			return
+		}
+		if r := c.leadershipOf(k.Request.Term, from, e.Pos); r != nil {
 			c.LeaderRequests++
 			if !c.FromOldTerm(e) {
 				r.RecordTerms(k.Request, e.Pos)
@@ -199,7 +190,7 @@ func (c *Cluster) updateMessage(e Step) {
 			from.observeSentTerm(k.Request.Term, k.Sent)
 		}
 		to.Open = append(to.Open, k)
-		if !decode.IsRaft(k.Request) || decode.IsExtension(k.Request) || decode.Readable(k.Request) && k.Request.Type == trace.RequestVote {
+		if !decode.IsRaft(k.Request) || decode.IsExtension(k.Request) || k.Request.Type == trace.RequestVote {
 			return
 		}
 		to.Busy++
@@ -230,14 +221,6 @@ func (c *Cluster) updateMessage(e Step) {
 			to.observeSentTerm(k.Reply.Term, k.Replied)
 		}
 	}
-}
-
-// senderLeadership returns the leadership that a request shows, or nil.
-func (c *Cluster) senderLeadership(m *trace.Message, s *Server, at int) *Leadership {
-	if !decode.FromLeader(m) {
-		return nil
-	}
-	return c.leadershipOf(m.Term, s, at)
 }
 
 // RecordTerms records the terms of the entries that a leader's request mentions.
@@ -279,7 +262,7 @@ func (c *Cluster) updateReply(k *Call, to *Server, e Step) {
 	if index == 0 {
 		return
 	}
-	if r := c.Leaders[k.Request.Term]; r != nil && r.Leader == k.From && index > r.Acked[to.ID] {
+	if r := c.Leaders[k.Request.Term]; r != nil && r.Leader == k.From && k.To != k.From && index > r.Acked[to.ID] {
 		r.Acked[to.ID], r.AckAt[to.ID] = index, e.Pos
 		if c.Majority() > 0 {
 			agreed := c.MajorityAcked(r)

@@ -2,6 +2,7 @@
 package phrase
 
 import (
+	"cmp"
 	"fmt"
 	"strconv"
 	"strings"
@@ -25,7 +26,7 @@ func Event(e *trace.Event, sent *trace.Message) string {
 	case trace.TestStart:
 		return "test " + e.Text + " begins"
 	case trace.TestEnd:
-		return e.Text + verdict(e.Flag)
+		return e.Text + map[bool]string{true: " passes", false: " fails"}[e.Flag]
 	case trace.Failure:
 		if e.Server >= 0 {
 			return "stops with an error: " + e.Text
@@ -37,7 +38,7 @@ func Event(e *trace.Event, sent *trace.Message) string {
 		}
 		return fmt.Sprintf("is started with term %d, a log up to index %d (term %d), snapshot up to %d", e.Term, e.Index, e.LogTerm, e.Last)
 	case trace.Resume:
-		return fmt.Sprintf("is %s in term %d, with a log up to index %d, as this file begins", RoleName(e.Role), e.Term, e.Index)
+		return fmt.Sprintf("is %s in term %d, with a log up to index %d, as this file begins", e.Role, e.Term, e.Index)
 	case trace.Kill:
 		return "is killed"
 	case trace.Name:
@@ -77,19 +78,12 @@ func Event(e *trace.Event, sent *trace.Message) string {
 	case trace.Leave:
 		return e.Text + " returns"
 	case trace.Save:
-		return saveEvent(e)
+		if !e.Flag {
+			return fmt.Sprintf("persists %d bytes of state", e.Last)
+		}
+		return fmt.Sprintf("persists %d bytes of state and %d of snapshot", e.Last, e.LogTerm)
 	}
 	return fmt.Sprintf("event %d", e.Kind)
-}
-
-func saveEvent(e *trace.Event) string {
-	switch {
-	case !e.Flag:
-		return fmt.Sprintf("persists %d bytes of state", e.Last)
-	case e.LogTerm == 0:
-		return fmt.Sprintf("persists %d bytes of state and no snapshot", e.Last)
-	}
-	return fmt.Sprintf("persists %d bytes of state and %d of snapshot", e.Last, e.LogTerm)
 }
 
 // MethodCall is a call of a Raft's method: "Snapshot(9)".
@@ -100,19 +94,12 @@ func MethodCall(e *trace.Event) string {
 	return e.Text
 }
 
-func verdict(passed bool) string {
-	if passed {
-		return " passes"
-	}
-	return " fails"
-}
-
 func internalEvent(e *trace.Event) string {
 	switch e.Kind {
 	case trace.Member:
 		return fmt.Sprintf("knows server %d as %s", e.Peer, MemberFlags(e.Last))
 	case trace.Alive:
-		return fmt.Sprintf("runs, %s in term %d", RoleName(e.Role), e.Term)
+		return fmt.Sprintf("runs, %s in term %d", e.Role, e.Term)
 	case trace.Timeout:
 		return fmt.Sprintf("election timeout in term %d", e.Term)
 	case trace.TimerReset:
@@ -121,7 +108,7 @@ func internalEvent(e *trace.Event) string {
 		}
 		return "resets its election timer"
 	case trace.RoleChange:
-		return fmt.Sprintf("is %s in term %d", RoleName(e.Role), e.Term)
+		return fmt.Sprintf("is %s in term %d", e.Role, e.Term)
 	case trace.Vote:
 		if e.Peer == e.Server {
 			return fmt.Sprintf("votes for itself in term %d", e.Term)
@@ -197,16 +184,10 @@ func sender(e *trace.Event) string {
 
 func RequestName(m *trace.Message) string {
 	switch {
-	case m.Type == trace.RequestVote:
-		return "RequestVote"
-	case m.Type == trace.InstallSnapshot:
-		return "InstallSnapshot"
-	case decode.IsExtension(m):
-		return m.Type.String()
 	case m.Type == trace.AppendEntries && m.Known && m.Entries == 0:
 		return "heartbeat"
-	case m.Type == trace.AppendEntries:
-		return "AppendEntries"
+	case m.Type != trace.Other:
+		return m.Type.String()
 	case m.Method != "":
 		return m.Method
 	}
@@ -267,39 +248,15 @@ func MemberFlags(flags uint64) string {
 			words = append(words, word)
 		}
 	}
-	if len(words) == 0 {
-		return "not a member"
-	}
-	return strings.Join(words, " and ")
+	return cmp.Or(strings.Join(words, " and "), "not a member")
 }
 
-func Command(e *trace.Event) string {
-	if e.Text == "" {
-		return "a command"
-	}
-	return e.Text
-}
+func Command(e *trace.Event) string { return cmp.Or(e.Text, "a command") }
 
+// Request is RequestName with an article.
 func Request(m *trace.Message) string {
-	switch {
-	case m.Type == trace.RequestVote:
-		return "a RequestVote"
-	case m.Type == trace.InstallSnapshot:
-		return "an InstallSnapshot"
-	case m.Entries == 0:
-		return "a heartbeat"
+	if name := RequestName(m); strings.ContainsAny(name[:1], "AI") {
+		return "an " + name
 	}
-	return "an AppendEntries"
-}
-
-func RoleName(r trace.Role) string {
-	switch r {
-	case trace.Leader:
-		return "leader"
-	case trace.Candidate:
-		return "candidate"
-	case trace.PreCandidate:
-		return "pre-candidate"
-	}
-	return "follower"
+	return "a " + RequestName(m)
 }

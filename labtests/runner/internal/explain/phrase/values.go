@@ -25,18 +25,8 @@ func ServerList(ids []int) string {
 	case 1:
 		return fmt.Sprintf("server %d", ids[0])
 	}
-	var b strings.Builder
-	b.WriteString("servers ")
-	for i, id := range ids {
-		switch {
-		case i == len(ids)-1:
-			b.WriteString(" and ")
-		case i > 0:
-			b.WriteString(", ")
-		}
-		fmt.Fprint(&b, id)
-	}
-	return b.String()
+	first := strings.Trim(fmt.Sprint(ids[:len(ids)-1]), "[]")
+	return fmt.Sprintf("servers %s and %d", strings.ReplaceAll(first, " ", ", "), ids[len(ids)-1])
 }
 
 func Clock(d time.Duration) string { return fmt.Sprintf("%.4f s", d.Seconds()) }

@@ -1,7 +1,6 @@
 package report
 
 import (
-	"bufio"
 	"fmt"
 	"slices"
 	"strings"
@@ -25,12 +24,13 @@ func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 	var parts []part
 	add := func(priority, most int, write func(w *writer)) {
 		var text strings.Builder
-		w := &writer{Writer: bufio.NewWriter(&text), t: t}
+		w := newWriter(&text, t, v)
 		write(w)
 		if _ = w.Flush(); text.Len() > 0 { // a builder does not fail
 			parts = append(parts, part{strings.Split(strings.TrimRight(text.String(), "\n"), "\n"), priority, most})
 		}
 	}
+	add(2, 3, func(w *writer) { w.unchecked(v) })
 	if len(found) == 0 || found[0].Harmless {
 		add(0, 4, func(w *writer) { w.nothing(len(found) > 0, v.RaftCleared) })
 		if i := slices.IndexFunc(found, func(f finding.Finding) bool { return f.Suspicion && len(f.Brief) > 0 }); i >= 0 {
@@ -42,7 +42,7 @@ func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 		add(0, 2, func(w *writer) {
 			w.wrap("", fmt.Sprintf("%s, at %s.", Headline(t, f), phrase.Clock(t.Events[f.At].At)))
 		})
-		add(1, 5, func(w *writer) { w.wrap("  ", f.Because) })
+		add(1, 7, func(w *writer) { w.wrap("  ", f.Because) })
 		for _, section := range f.Sections[:min(len(f.Sections), 1)] {
 			rows := slices.DeleteFunc(slices.Clone(section.Lines), func(row string) bool { return strings.HasPrefix(row, " ") || slices.Contains(f.Brief, row) })
 			if f.Brief == nil || section.Title == "" || f.Lines.Title == "" || strings.HasPrefix(f.Lines.Title, "Your lines behind") {
@@ -52,7 +52,7 @@ func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 		for i, row := range f.Brief {
 			add(3+3*(i/3), 3, func(w *writer) { w.rows("    ", []string{row}) })
 		}
-		add(4, 2, func(w *writer) { w.wrap("  ", "What to check: "+f.Rule.Check) })
+		add(2, 2, func(w *writer) { w.wrap("  ", "What to check: "+f.Rule.Check) })
 	}
 	if rows := source.Misuses(t).Lines; len(rows) > 0 {
 		add(3, 2, func(w *writer) { w.wrap("", "labgob or gob complained at "+rows[0]) })

@@ -1,8 +1,8 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -24,44 +24,27 @@ func (w *writer) events(f finding.Finding, v View) {
 	if len(servers) == 2 {
 		w.line("    %10s  %-*s  %s", "time", column, fmt.Sprintf("server %d", servers[0]), fmt.Sprintf("server %d", servers[1]))
 	}
-	last, sent := -1, w.requests(indices)
+	last := -1
 	for _, at := range indices {
 		e := &w.t.Events[at]
-		mark := "   "
-		if at == f.At {
-			mark = "==>"
-		}
+		mark := map[bool]string{false: "   ", true: "==>"}[at == f.At]
 		if last >= 0 && e.At-w.t.Events[last].At > time.Second {
 			w.line("    %10s", "...")
 		}
 		last = at
-		var request *trace.Message
-		if e.Message != nil {
-			request = sent[e.Message.ID]
-		}
-		w.event(e, request, mark, servers)
+		w.event(e, w.request(at), mark, servers)
 	}
 	w.line("")
 }
 
-// requests returns the requests that some events belong to, by ID.
-func (w *writer) requests(indices []int) map[uint64]*trace.Message {
-	sent := map[uint64]*trace.Message{}
-	for _, at := range indices {
-		if m := w.t.Events[at].Message; m != nil {
-			sent[m.ID] = nil
+// request returns the request that the event at a position belongs to, or nil.
+func (w *writer) request(at int) *trace.Message {
+	for m := w.t.Events[at].Message; m != nil && at >= 0; at-- {
+		if e := &w.t.Events[at]; e.Kind == trace.Send && e.Message != nil && e.Message.ID == m.ID {
+			return e.Message
 		}
 	}
-	for i := range w.t.Events {
-		e := &w.t.Events[i]
-		if e.Kind != trace.Send || e.Message == nil {
-			continue
-		}
-		if _, wanted := sent[e.Message.ID]; wanted {
-			sent[e.Message.ID] = e.Message
-		}
-	}
-	return sent
+	return nil
 }
 
 func (w *writer) event(e *trace.Event, request *trace.Message, mark string, servers []int) {
@@ -92,21 +75,14 @@ func (w *writer) choose(f finding.Finding, v View, servers []int) []int {
 	if v.Around == 0 && v.Servers == nil {
 		return f.Context
 	}
-	around := v.Around
-	if around == 0 {
-		around = model.Around
-	}
-	chosen := map[int]bool{f.At: true}
-	for _, at := range f.Context {
-		chosen[at] = slices.Contains(servers, decode.Owner(&w.t.Events[at])) || at == f.At
-	}
-	here := w.t.Events[f.At].At
+	around := cmp.Or(v.Around, model.Around)
+	var chosen []int
 	for at := range w.t.Events {
 		e := &w.t.Events[at]
-		if gap := e.At - here; gap <= around && gap >= -around && e.Group == f.Group && slices.Contains(servers, decode.Owner(e)) {
-			chosen[at] = true
+		near := (e.At-w.t.Events[f.At].At).Abs() <= around && e.Group == f.Group
+		if at == f.At || (near || slices.Contains(f.Context, at)) && slices.Contains(servers, decode.Owner(e)) {
+			chosen = append(chosen, at)
 		}
 	}
-	maps.DeleteFunc(chosen, func(_ int, show bool) bool { return !show })
-	return model.SortedIDs(chosen)
+	return chosen
 }

@@ -3,11 +3,11 @@ package report
 
 import (
 	"bufio"
+	"cmp"
 	"fmt"
 	"io"
 	"maps"
 	"path/filepath"
-	"regexp"
 	"slices"
 	"strings"
 	"time"
@@ -50,28 +50,26 @@ type View struct {
 	Servers []int
 	// Embedded leaves out the test's failure and the notices of Unread, which the caller prints.
 	Embedded bool
-	// Sections are facts about the whole run. They follow the findings, also if there are none.
-	Sections []finding.Section
 	// Facts are the results of experiments.
 	Facts []string
+	// Note says which part of the trace was not checked. Partial is true if the caller prints notices of Unread.
+	Note    string
+	Partial bool
 	// RaftCleared leaves out what concerns Raft, because the test fails in the same way on a correct one.
 	RaftCleared bool
 }
 
-// Write writes the findings of t: the first one with its events, and the others briefly.
-func Write(w io.Writer, t *trace.Trace, f []finding.Finding) { WriteView(w, t, f, View{}) }
-
 // IsCause reports whether f may be called the cause of a failure: a proven violation that is tied to
 // it, a lock that can never be released, or the panic or exit that ended the test.
 func IsCause(f finding.Finding) bool {
-	return (!f.Suspicion || f.Blocks) && !f.Harmless || f.Rule.ID == hints.Panic.Rule.ID || f.Rule.ID == hints.ProcessEnds.Rule.ID
+	return (!f.Suspicion || f.Blocks) && !f.Harmless || f.Rule.Is(hints.Panic, hints.ProcessEnds)
 }
 
 // Headline returns the line that names a finding as the result of t, without its time.
 func Headline(t *trace.Trace, f finding.Finding) string {
 	label := "Violation"
 	switch {
-	case f.Rule.ID == hints.LeaderLost.Rule.ID:
+	case f.Rule.ID == hints.LeaderLost.ID:
 		label = "Outage"
 	case IsCause(f) && Failure(t) != "":
 		label = "Cause"
@@ -81,10 +79,9 @@ func Headline(t *trace.Trace, f finding.Finding) string {
 	return fmt.Sprintf("%s: %s (%s)", label, f.Rule.Title, f.Rule.ID)
 }
 
-// WriteView is Write with the events that v asks for. It returns the first
-// error of w.
+// WriteView writes the findings of t: the first one with the events that v asks for, and the others briefly.
 func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
-	out := &writer{Writer: bufio.NewWriter(w), t: t}
+	out := newWriter(w, t, v)
 	if names := Names(t); names != "" {
 		out.wrap("", names)
 		out.line("")
@@ -93,70 +90,66 @@ func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
 		out.wrap("", failure)
 		out.line("")
 	}
+	out.unchecked(v)
 	if len(f) == 0 || f[0].Harmless {
 		out.nothing(len(f) > 0, v.RaftCleared)
-		out.sections("", source.LastState(t, model.HasService(t)))
+		out.sections("", source.LastState(t, model.HasService(t))...)
 		out.others(f)
 	} else {
 		out.finding(f[0], v, !slices.ContainsFunc(f, func(f finding.Finding) bool { return !f.Suspicion && f.Rule.Read != finding.PageServices }))
 		out.others(f[1:])
 	}
-	out.sections("", []finding.Section{source.Misuses(t)})
+	out.sections("", source.Misuses(t))
 	if len(f) == 0 || !IsCause(f[0]) {
-		out.sections("", []finding.Section{source.LongestHold(t)})
+		out.sections("", source.LongestHold(t))
 	}
 	for _, fact := range v.Facts {
 		out.line("")
 		out.wrap("", fact)
-	}
-	out.sections("", v.Sections)
-	if !v.Embedded {
-		out.unread()
-	}
-	if t.Full {
-		out.wrap("", fmt.Sprintf("The recording reached its size limit at %s, before the test ended. Later events are missing.", phrase.Clock(out.end())))
 	}
 	return out.Flush()
 }
 
 type writer struct {
 	*bufio.Writer
-	t *trace.Trace
+	t     *trace.Trace
+	rules string // the rules that were checked, in words
+}
+
+const allRules, someRules = "Raft's rules", "the rules that were checked"
+
+func newWriter(w io.Writer, t *trace.Trace, v View) *writer {
+	if v.Partial || v.Note != "" || t.Full {
+		return &writer{bufio.NewWriter(w), t, someRules}
+	}
+	return &writer{bufio.NewWriter(w), t, allRules}
 }
 
 func (w *writer) line(format string, args ...any) { fmt.Fprintf(w, format+"\n", args...) }
 
-func (w *writer) end() time.Duration {
-	if len(w.t.Events) == 0 {
-		return 0
+func (w *writer) end() string {
+	if n := len(w.t.Events); n > 0 {
+		return phrase.Clock(w.t.Events[n-1].At)
 	}
-	return w.t.Events[len(w.t.Events)-1].At
+	return phrase.Clock(0)
 }
 
 // Failure returns the test's own failure as a sentence, or "". Its text may be recorded after the test's end.
 func Failure(t *trace.Trace) string {
-	name, ended := "The test", -1
+	name, ended := "The test", ""
 	for i := range t.Events {
-		e := &t.Events[i]
-		switch {
-		case e.Kind == trace.TestStart && ended >= 0:
-			return fmt.Sprintf("%s failed at %s.", name, phrase.Clock(t.Events[ended].At))
+		switch e := &t.Events[i]; {
+		case e.Kind == trace.TestStart && ended != "":
+			return ended + "."
 		case e.Kind == trace.TestStart && e.Text != "":
 			name = e.Text
 		case e.Kind == trace.Failure && e.Server == trace.None:
-			at := e.At
-			if ended >= 0 {
-				at = t.Events[ended].At
-			}
-			return fmt.Sprintf("%s failed at %s: %s", name, phrase.Clock(at), phrase.Sentence(e.Text))
+			return cmp.Or(ended, name+" failed at "+phrase.Clock(e.At)) + ": " + phrase.Sentence(e.Text)
 		case e.Kind == trace.TestEnd && !e.Flag:
-			ended = i
+			ended = name + " failed at " + phrase.Clock(e.At)
 		}
 	}
-	if ended >= 0 {
-		return fmt.Sprintf("%s failed at %s.", name, phrase.Clock(t.Events[ended].At))
-	}
-	return ""
+	return phrase.Sentence(ended)
 }
 
 // nothing reports that there is no cause to name. Violations is true if harmless ones follow.
@@ -170,9 +163,6 @@ func (w *writer) nothing(violations, raftCleared bool) {
 	case model.SymptomOf(failure) == model.WallTimeout:
 		w.wrap("", "The test was stopped at its wall-clock timeout, so the trace cannot show a cause. If it was still making progress, use a longer -timeout.")
 		return
-	case crash.MatchString(failure):
-		w.wrap("", "Cause: The code panicked. Look at the first line of the stack trace.")
-		return
 	case !slices.ContainsFunc(w.t.Events, showsRaft):
 		w.line("No Raft server ran in this test.")
 		return
@@ -183,19 +173,15 @@ func (w *writer) nothing(violations, raftCleared bool) {
 		text = "No explanation found. "
 	}
 	if !violations {
-		text += fmt.Sprintf("The trace shows no violation of Raft's rules in %s.", phrase.Clock(w.end()))
+		text += fmt.Sprintf("The trace shows no violation of %s in %s.", w.rules, w.end())
 	}
 	w.wrap("", text)
 	if failure != "" && w.raftWorks() {
 		w.wrap("", "Raft applied the last command that it accepted, so look at the service and its clerk first.")
 	} else if failure != "" && !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }) {
-		w.wrap("", "A trace shows only a Raft's messages, method calls and applyCh.")
-		w.line("To test its rules one at a time, run: labrun check")
+		w.line("A trace shows only what the test provoked. To test the rules one at a time, run: labrun check")
 	}
 }
-
-// crash matches the failure of a test whose code panicked.
-var crash = regexp.MustCompile(`: (panic|fatal error): `)
 
 // showsRaft reports whether an event shows that a Raft server ran.
 func showsRaft(e trace.Event) bool {
@@ -217,26 +203,32 @@ func (w *writer) raftWorks() bool {
 	return model.HasService(w.t) && applied
 }
 
-// unread says which rules were not checked, and why.
-func (w *writer) unread() {
-	all := Unread(w.t)
-	for _, kind := range slices.Sorted(maps.Keys(all)) {
-		w.line("")
-		w.wrap("", all[kind])
+// unchecked says what was not checked, and why. It precedes every verdict.
+func (w *writer) unchecked(v View) {
+	notices := strings.FieldsFunc(v.Note, func(r rune) bool { return r == '\n' })
+	if !v.Embedded {
+		notices = append(notices, slices.Sorted(maps.Values(Unread(w.t)))...)
+	}
+	if w.t.Full {
+		notices = append(notices, "The recording reached its size limit at "+w.end()+", before the test ended. Later events are missing.")
+	}
+	for _, notice := range notices {
+		w.wrap("", notice)
+		w.rules = someRules
 	}
 }
 
 // finding writes the headline in full. Sound is true if no rule of Raft was violated.
 func (w *writer) finding(f finding.Finding, v View, sound bool) {
 	w.wrap("", fmt.Sprintf("%s, at %s.", Headline(w.t, f), phrase.Clock(w.t.Events[f.At].At)))
-	if sound && f.Rule.ID == hints.LeaderLost.Rule.ID {
+	if sound && f.Rule.ID == hints.LeaderLost.ID && w.rules == allRules {
 		w.line("No rule of Raft was violated.")
 	} else if sound && f.Rule.Read == finding.PageServices && slices.ContainsFunc(w.t.Events, showsRaft) {
-		w.line("The trace shows no violation of Raft's rules, so look at the service and its clerk first.")
+		w.line("The trace shows no violation of %s, so look at the service and its clerk first.", w.rules)
 	}
 	w.line("")
 	w.wrap("  ", "What happened: "+f.Because)
-	if w.sections("  ", f.Sections); len(f.Sections) > 0 {
+	if w.sections("  ", f.Sections...); len(f.Sections) > 0 {
 		w.line("")
 	}
 	w.wrap("  ", "What to check: "+f.Rule.Check)
@@ -250,7 +242,7 @@ func (w *writer) finding(f finding.Finding, v View, sound bool) {
 		w.section("  ", f.Lines)
 		w.line("")
 	}
-	if f.Rule.ID == hints.ProcessEnds.Rule.ID {
+	if f.Rule.ID == hints.ProcessEnds.ID {
 		return // the paper has nothing to say about it
 	}
 	w.wrap("", "Rule: "+f.Rule.Says)
@@ -277,12 +269,12 @@ func (w *writer) others(rest []finding.Finding) {
 		}
 		before = heading
 		w.wrap("  ", fmt.Sprintf("%s  %s (%s): %s", phrase.Clock(w.t.Events[f.At].At), f.Rule.Title, f.Rule.ID, f.Because))
-		w.sections("    ", f.Sections)
+		w.sections("    ", f.Sections...)
 		w.rows("    ", f.Lines.Lines)
 	}
 }
 
-func (w *writer) sections(indent string, all []finding.Section) {
+func (w *writer) sections(indent string, all ...finding.Section) {
 	for _, section := range all {
 		if len(section.Lines) > 0 {
 			w.line("")
@@ -342,11 +334,7 @@ func Unread(t *trace.Trace) map[string]string {
 	notices := map[string]string{}
 	for _, g := range model.Groups(t) {
 		for _, r := range model.Runs(g.Trace) {
-			r.Decoded.Unchecked(r.Indexes, func(key, notice string) {
-				if notices[key] == "" {
-					notices[key] = notice
-				}
-			})
+			r.Decoded.Unchecked(r.Indexes, func(key, notice string) { notices[key] = cmp.Or(notices[key], notice) })
 		}
 	}
 	return notices

@@ -13,38 +13,32 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var StateMachineSafety = Check{
-	finding.Rule{
-		ID: "state-machine-safety", Title: "Two servers applied different commands at the same index", Section: "§5.4.3, Figure 3 (State Machine Safety)",
-		Says:  "No two servers apply different commands at the same index.",
-		Check: "Check log truncation, the follower's commitIndex, the log comparison in RequestVote, and persistence.",
-		Read:  finding.PageOutdated,
-	}, watchStateMachines,
+var StateMachineSafety = finding.Rule{
+	ID: "state-machine-safety", Title: "Two servers applied different commands at the same index", Section: "§5.4.3, Figure 3 (State Machine Safety)",
+	Says:  "No two servers apply different commands at the same index.",
+	Check: "Check log truncation, the follower's commitIndex, and the log comparison in RequestVote. Does the log survive a restart?",
+	Read:  finding.PageOutdated,
 }
 
-func watchStateMachines(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		before, differs := c.AppliedOther(e)
-		if !differs {
-			return
-		}
-		one, other := phrase.Command(before.Event), phrase.Command(e.Event)
-		if one == other { // their texts are not recorded
-			one, other = "one command", "another"
-		}
-		report(e, []int{e.Server, before.Server}, []int{before.Pos},
-			"At index %d, server %d applied %s (%s), but server %d applied %s.",
-			e.Index, before.Server, one, c.When(before.Pos), e.Server, other)
+func checkStateMachines(c *model.Cluster, report model.Report, e model.Step) {
+	before, differs := c.AppliedOther(e)
+	if !differs {
+		return
 	}
+	one, other := phrase.Command(before.Event), phrase.Command(e.Event)
+	if one == other { // their texts are not recorded
+		one, other = "one command", "another"
+	}
+	report(e, []int{e.Server, before.Server}, []int{before.Pos},
+		"At index %d, server %d applied %s (%s), but server %d applied %s.",
+		e.Index, before.Server, one, c.When(before.Pos), e.Server, other)
 }
 
-var ApplyOrder = Check{
-	finding.Rule{
-		ID: "apply-order", Title: "Entries were applied out of order", Section: "§5.3, Figure 2 (Rules for Servers, lastApplied)",
-		Says:  "A server applies each entry once, in index order. After a snapshot it continues with the next index.",
-		Check: "Does only one goroutine send on applyCh, and only one receive? Does lastApplied advance with every entry and snapshot, and never go back?",
-		Read:  finding.PageApplies,
-	}, watchApplyOrder,
+var ApplyOrder = finding.Rule{
+	ID: "apply-order", Title: "Entries were applied out of order", Section: "§5.3, Figure 2 (Rules for Servers, lastApplied)",
+	Says:  "A server applies each entry once, in index order. After a snapshot it continues with the next index.",
+	Check: "Does only one goroutine send on applyCh, and only one receive? Does lastApplied advance by one with every entry? Does a snapshot move it forward to its index?",
+	Read:  finding.PageApplies,
 }
 
 // delivery is what one incarnation of a server has sent on applyCh.
@@ -71,14 +65,12 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 		s := c.Server(e.Server)
 		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil {
 			snapshots.Handle(k.To, k.Request)
-		}
-		switch k := c.Calls[model.MessageID(e)]; {
-		case e.Kind == trace.Make:
-			delete(sent, e.Server)
-		case e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.InstallSnapshot && k.Request.Term >= k.SeenTerm:
-			if k.Request.Index > c.Server(k.To).Installed { // or an earlier incarnation may have saved it
+			// An earlier incarnation may have saved an older snapshot.
+			if m := k.Request; decode.FromLeader(m) && m.Type == trace.InstallSnapshot && m.Term >= k.SeenTerm && m.Index > c.Server(k.To).Installed {
 				sent[k.To] = k
 			}
+		} else if e.Kind == trace.Make {
+			delete(sent, e.Server)
 		}
 		if e.Kind == trace.Apply && s.Up && e.Index != s.Applied+1 && (e.Index != s.Installing+1 || s.Installing < s.Applied) {
 			report(e, []int{s.ID}, nil, "Server %d applied index %d after index %d.", s.ID, e.Index, s.Applied)
@@ -112,16 +104,20 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 		case !d.any && s.Incarnation > 1 && e.Index > 1 && sent[s.ID] != nil && sent[s.ID].Request.Index+1 == e.Index && sent[s.ID].Request.Index > most[s.ID]:
 			k := sent[s.ID]
 			report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
-				"The first entry that server %d applied%s has index %d. It was sent a snapshot up to index %d (%s), but did not deliver it first.",
-				s.ID, afterRestart(s), e.Index, k.Request.Index, c.When(k.Handled))
+				"The first entry that server %d applied after its restart has index %d. It was sent a snapshot up to index %d (%s), but did not deliver it first.",
+				s.ID, e.Index, k.Request.Index, c.When(k.Handled))
 		case !d.any && (s.Incarnation == 1 && e.Index != 1 || e.Index > max(most[s.ID], s.Installed)+1 && !c.SelfReports[s.ID] || c.NoSnapshots && e.Index != 1):
-			report(e, []int{s.ID}, []int{s.StartedAt}, "The first entry that server %d applied%s has index %d.", s.ID, afterRestart(s), e.Index)
+			report(e, []int{s.ID}, []int{s.StartedAt}, "The first entry that server %d applied after it started has index %d.", s.ID, e.Index)
 		case d.since > d.last && e.Index == d.since+1 && testExpected(c, e, d.last+1): // the service took the older snapshot
 			report(e, []int{s.ID}, []int{d.at},
 				"Server %d had applied up to index %d, and then delivered an older snapshot, up to index %d (%s). Next it applied index %d, so the service is missing the entries in between.",
 				s.ID, d.since, d.last, c.When(d.at), e.Index)
 		case d.any && !d.fits(e.Index) && e.Index > d.last:
-			report(e, []int{s.ID}, []int{d.at}, "Server %d applied index %d after index %d, and skipped the entries in between.", s.ID, e.Index, d.last)
+			fact, check := "", ""
+			if w := c.Value(s.ID, trace.StateApplied, e.Pos).Find(func(w *model.Write) bool { return w.AtLeast(d.last+1) && w.Old.Below(d.last+1) }); w != nil {
+				fact, check = fmt.Sprintf(" %s moved from %s to %s %s.", w.Name, w.Old.Text, w.Text, w.Place()), "Is each entry that this line passes, or a snapshot with it, sent on applyCh before any later entry? Does only one goroutine send?"
+			}
+			report(e, []int{s.ID}, []int{d.at}, "Server %d applied index %d after index %d, and skipped the entries in between.%s", s.ID, e.Index, d.last, fact, finding.Advice(check))
 		case d.any && !d.fits(e.Index):
 			report(e, []int{s.ID}, []int{d.at}, "Server %d applied index %d, but had already applied index %d (%s).", s.ID, e.Index, d.last, c.When(d.at))
 		}
@@ -159,33 +155,22 @@ func testExpected(c *model.Cluster, e model.Step, index uint64) bool {
 	return slices.Contains(words, fmt.Sprint(index)) && slices.Contains(words, fmt.Sprint(e.Index))
 }
 
-func afterRestart(s *model.Server) string {
-	if s.Incarnation > 1 {
-		return " after its restart"
+var ApplyCommitted = finding.Rule{
+	ID: "apply-committed", Title: "An uncommitted entry was applied", Section: "§5.3, Figure 2 (commitIndex, lastApplied)",
+	Says:  "A server applies an entry only after it is committed.",
+	Check: "Is matchIndex set only after a successful reply? Does the applier stop at commitIndex?",
+	Read:  finding.PageApplies,
+}
+
+func checkApplyCommitted(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind == trace.Apply && s.Up && e.Index > s.Commit {
+		report(e, []int{s.ID}, nil, "Server %d applied index %d, but its commitIndex is %d.", s.ID, e.Index, s.Commit)
 	}
-	return ""
-}
-
-var ApplyCommitted = Check{
-	finding.Rule{
-		ID: "apply-committed", Title: "An uncommitted entry was applied", Section: "§5.3, Figure 2 (commitIndex, lastApplied)",
-		Says:  "A server applies an entry only after it is committed.",
-		Check: "Is matchIndex set only after a successful reply? Does the applier stop at commitIndex?",
-		Read:  finding.PageApplies,
-	}, watchApplyCommitted,
-}
-
-func watchApplyCommitted(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind == trace.Apply && s.Up && e.Index > s.Commit {
-			report(e, []int{s.ID}, nil, "Server %d applied index %d, but its commitIndex is %d.", s.ID, e.Index, s.Commit)
-		}
-		if e.Kind == trace.Receive && !e.Flag && c.SeesAllAcks() && e.Index > c.HighestAcked && announcing(c, e) == nil {
-			trigger, advice := commitTrigger(c, e)
-			report(e, []int{e.Server}, nil,
-				"Server %d applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
-				e.Server, e.Index, c.Majority(), c.Size, c.HighestAcked, trigger, advice)
-		}
+	if e.Kind == trace.Receive && !e.Flag && c.SeesAllAcks() && e.Index > c.HighestAcked && announcing(c, e) == nil {
+		trigger, advice := commitTrigger(c, e)
+		report(e, []int{e.Server}, nil,
+			"Server %d applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
+			e.Server, e.Index, c.Majority(), c.Size, c.HighestAcked, trigger, advice)
 	}
 }

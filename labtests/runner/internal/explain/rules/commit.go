@@ -1,7 +1,6 @@
 package rules
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -47,97 +46,84 @@ func announcing(c *model.Cluster, e model.Step) *model.Leadership {
 	return nil
 }
 
-var CommitCurrentTerm = Check{
-	finding.Rule{
-		ID: "commit-current-term", Title: "A leader committed an entry of an older term by counting replicas", Section: "§5.4.2, Figure 8, Figure 2 (Leaders)",
-		Says:  "A leader commits by counting replicas only if the entry is from its current term.",
-		Check: "Before you set commitIndex to N, do you check that log[N].term equals currentTerm?",
-		Read:  finding.PageFigure8,
-	}, watchCommitTerm,
+var CommitCurrentTerm = finding.Rule{
+	ID: "commit-current-term", Title: "A leader committed an entry of an older term by counting replicas", Section: "§5.4.2, Figure 8, Figure 2 (Leaders)",
+	Says:  "A leader commits by counting replicas only if the entry is from its current term.",
+	Check: "Before you set commitIndex to N, do you check that log[N].term equals currentTerm?",
+	Read:  finding.PageFigure8,
 }
 
 // laterEntryCommitted reports whether a later entry of the leader's own term may be committed. A leader may
 // limit leaderCommit to what the follower has.
 func laterEntryCommitted(c *model.Cluster, r *model.Leadership, index uint64) bool {
 	agreed := c.MajorityAcked(r)
-	for other, f := range r.EntryTerms {
-		if f.Term == r.Term && other > index && other <= agreed {
-			return true
-		}
-	}
-	return false
+	return slices.ContainsFunc(slices.Collect(maps.Keys(r.EntryTerms)), func(i uint64) bool { return r.EntryTerms[i].Term == r.Term && index < i && i <= agreed })
 }
 
 // everywhere reports whether every follower has acknowledged an index. No later leader
 // can overwrite such an entry, so §5.4.2 allows committing it whatever its term.
 func everywhere(c *model.Cluster, r *model.Leadership, index uint64) bool {
-	have := c.AckedBy(r, index)
-	have[r.Leader] = true
-	return len(have) == c.Size
+	return len(c.AckedBy(r, index))+1 == c.Size
 }
 
-func watchCommitTerm(c *model.Cluster, report model.Report) Watcher {
+func checkCommitTerm(c *model.Cluster, report model.Report, e model.Step) {
 	const because = "Server %d, leader of term %d, committed index %d, an entry of term %d. A later leader can still overwrite that entry."
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind == trace.Commit && s.Up && e.Role == trace.Leader && e.LogTerm > 0 && e.LogTerm < s.Term {
-			report(e, []int{s.ID}, []int{s.RoleAt}, because, s.ID, s.Term, e.Index, e.LogTerm)
-		}
-		r, commit := announcedCommit(c, e)
-		if r == nil {
-			return
-		}
-		r.RecordTerms(e.Message, e.Pos)
-		if f, known := r.EntryTerms[commit]; known && f.Term < r.Term && !laterEntryCommitted(c, r, commit) && !everywhere(c, r, commit) {
-			report(e, []int{r.Leader}, []int{r.Pos, f.Pos}, because, r.Leader, r.Term, commit, f.Term)
-		}
+	s := c.Server(e.Server)
+	if e.Kind == trace.Commit && s.Up && e.Role == trace.Leader && e.LogTerm > 0 && e.LogTerm < s.Term {
+		report(e, []int{s.ID}, []int{s.RoleAt}, because, s.ID, s.Term, e.Index, e.LogTerm)
+	}
+	r, commit := announcedCommit(c, e)
+	if r == nil {
+		return
+	}
+	r.RecordTerms(e.Message, e.Pos)
+	if f, known := r.EntryTerms[commit]; known && f.Term < r.Term && !laterEntryCommitted(c, r, commit) && !everywhere(c, r, commit) && !overstated(c, e) {
+		report(e, []int{r.Leader}, []int{r.Pos, f.Pos}, because, r.Leader, r.Term, commit, f.Term)
 	}
 }
 
-var CommitMajority = Check{
-	finding.Rule{
-		ID: "commit-majority", Title: "A leader committed an entry that no majority had", Section: "§5.3, §5.4.2, Figure 2 (Leaders)",
-		Says:  "A leader commits an entry only when more than half of all servers have stored it.",
-		Check: "Is matchIndex set only after a successful reply, from that request's prevLogIndex and entries? Is it reset after an election?",
-	}, watchCommitMajority,
+var CommitMajority = finding.Rule{
+	ID: "commit-majority", Title: "A leader committed an entry that no majority had", Section: "§5.3, §5.4.2, Figure 2 (Leaders)",
+	Says:  "A leader commits an entry only when more than half of all servers have stored it.",
+	Check: matchCheck,
 }
 
-func watchCommitMajority(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if q := c.Quorum(s); e.Kind == trace.Commit && s.Up && e.Role == trace.Leader && (c.Dynamic || c.AllSelfReport()) && q.Known() {
-			r := c.Leaders[s.Term]
-			have := map[int]bool{}
-			for id := range c.Size {
-				other := c.Server(id)
-				acked := r != nil && r.Leader == s.ID && id != s.ID && r.Acked[id] >= e.Index
-				if holds(c, other, e) || acked || other.PersistedAfterKill >= e.Index {
-					have[id] = true
-				}
-			}
-			if !q.Agrees(func(id int) bool { return have[id] }) {
-				report(e, append(model.SortedIDs(have), s.ID), []int{s.RoleAt},
-					"Server %d, leader of term %d, committed index %d. That entry, of term %d, was stored only on %s. A commit needs %s.",
-					s.ID, s.Term, e.Index, e.LogTerm, phrase.ServerList(model.SortedIDs(have)), q)
+const matchCheck = "Is matchIndex set only after a successful reply, from that request's prevLogIndex and entries? Is it reset after an election?"
+
+func checkCommitMajority(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if q := c.Quorum(s); e.Kind == trace.Commit && s.Up && e.Role == trace.Leader && (c.Dynamic || c.AllSelfReport()) && q.Known() {
+		r := c.Leaders[s.Term]
+		var have []int
+		for id := range c.Size {
+			other := c.Server(id)
+			acked := r != nil && r.Leader == s.ID && id != s.ID && r.Acked[id] >= e.Index
+			if holds(c, other, e) || acked || other.PersistedAfterKill >= e.Index {
+				have = append(have, id)
 			}
 		}
-		if r := announcing(c, e); r != nil && e.Index > c.HighestAcked {
-			trigger, advice := commitTrigger(c, e)
-			report(e, []int{r.Leader}, []int{r.Pos},
-				"Server %d, leader of term %d, committed and applied index %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
-				r.Leader, r.Term, e.Index, c.Majority(), c.Size, c.HighestAcked, trigger, advice)
+		if !q.Agrees(func(id int) bool { return slices.Contains(have, id) }) {
+			report(e, append(slices.Clone(have), s.ID), []int{s.RoleAt},
+				"Server %d, leader of term %d, committed index %d. That entry, of term %d, was stored only on %s. A commit needs %s.",
+				s.ID, s.Term, e.Index, e.LogTerm, phrase.ServerList(have), q)
 		}
-		r, commit := announcedCommit(c, e)
-		if r == nil || c.Majority() == 0 {
-			return
-		}
-		if agreed := c.MajorityAcked(r); commit > agreed {
-			evidence := slices.Sorted(maps.Values(r.AckAt))
-			trigger, advice := commitTrigger(c, e)
-			report(e, append(model.SortedIDs(c.AckedBy(r, commit)), r.Leader), evidence,
-				"Server %d, leader of term %d, sent leaderCommit %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
-				r.Leader, r.Term, commit, c.Majority(), c.Size, agreed, trigger, advice)
-		}
+	}
+	if r := announcing(c, e); r != nil && e.Index > c.HighestAcked {
+		trigger, advice := commitTrigger(c, e)
+		report(e, []int{r.Leader}, []int{r.Pos},
+			"Server %d, leader of term %d, applied index %d as committed. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
+			r.Leader, r.Term, e.Index, c.Majority(), c.Size, c.HighestAcked, trigger, advice)
+	}
+	r, commit := announcedCommit(c, e)
+	if r == nil || c.Majority() == 0 {
+		return
+	}
+	if agreed := c.MajorityAcked(r); commit > agreed {
+		evidence := slices.Sorted(maps.Values(r.AckAt))
+		trigger, advice := commitTrigger(c, e)
+		report(e, append(c.AckedBy(r, commit), r.Leader), evidence,
+			"Server %d, leader of term %d, sent leaderCommit %d. A majority, %d of %d servers, had acknowledged only up to index %d.%s",
+			r.Leader, r.Term, commit, c.Majority(), c.Size, agreed, trigger, advice)
 	}
 }
 
@@ -150,65 +136,53 @@ func holds(c *model.Cluster, s *model.Server, e model.Step) bool {
 	return c.Dynamic && s.ID != e.Server && e.Index <= s.Log.Last() && !decode.Differ(s.Log.Term(e.Index), e.LogTerm)
 }
 
-var commitVerified = Check{
-	finding.Rule{
-		ID: "commit-verified", Title: "A follower committed an unverified entry", Section: "§5.3, Figure 2 (AppendEntries 5)",
-		Says:  "A follower's commitIndex is at most leaderCommit, and at most the last index that the request covered.",
-		Check: "Is commitIndex set to min(leaderCommit, prevLogIndex + number of entries)?",
-		Read:  finding.PageOutdated,
-	}, watchCommitVerified,
+var commitVerified = finding.Rule{
+	ID: "commit-verified", Title: "A follower committed an unverified entry", Section: "§5.3, Figure 2 (AppendEntries 5)",
+	Says:  "A follower's commitIndex is at most leaderCommit, and at most the last index that the request covered.",
+	Check: "Is commitIndex set to min(leaderCommit, prevLogIndex + number of entries)?",
+	Read:  finding.PageOutdated,
 }
 
-func watchCommitVerified(c *model.Cluster, report model.Report) Watcher {
-	unverified := watchUnverified(c, report)
-	return func(e model.Step) {
-		unverified(e)
-		s := c.Server(e.Server)
-		if e.Kind != trace.Commit || !s.Up || e.Role == trace.Leader || !c.AllSelfReport() || s.Restored(e) {
-			return
-		}
-		if e.Index > c.HighestCommitted && e.Index > c.HighestSnapshot {
-			report(e, []int{s.ID}, nil, "Server %d, a follower, committed index %d. No leader had committed past index %d.", s.ID, e.Index, c.HighestCommitted)
-			return
-		}
-		if done, known := c.Committed[e.Index]; known && decode.Differ(done.Term, s.Log.Term(e.Index)) {
-			report(e, []int{s.ID, done.Server}, []int{done.Pos},
-				"Server %d, a follower, committed its entry of term %d at index %d. The entry that server %d committed there (%s) has term %d.",
-				s.ID, s.Log.Term(e.Index), e.Index, done.Server, c.When(done.Pos), done.Term)
-		}
+func checkCommitVerified(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind != trace.Commit || !s.Up || e.Role == trace.Leader || !c.AllSelfReport() || s.Restored(e) {
+		return
+	}
+	if e.Index > c.HighestCommitted && e.Index > c.HighestSnapshot {
+		report(e, []int{s.ID}, nil, "Server %d, a follower, committed index %d. No leader had committed past index %d.", s.ID, e.Index, c.HighestCommitted)
+		return
+	}
+	if done, known := c.Committed[e.Index]; known && decode.Differ(done.Term, s.Log.Term(e.Index)) {
+		report(e, []int{s.ID, done.Server}, []int{done.Pos},
+			"Server %d, a follower, committed its entry of term %d at index %d. The entry that server %d committed there (%s) has term %d.",
+			s.ID, s.Log.Term(e.Index), e.Index, done.Server, c.When(done.Pos), done.Term)
 	}
 }
 
-var commitForward = Check{
-	finding.Rule{
-		ID: "commit-forward", Title: "commitIndex went down or past the end of the log", Section: "§5.3, Figure 2 (commitIndex)",
-		Says:  "commitIndex never decreases and never passes the last log index.",
-		Check: "Can a stale request lower commitIndex? Is it limited to the last new entry?",
-	}, watchCommitForward,
+var commitForward = finding.Rule{
+	ID: "commit-forward", Title: "commitIndex went down or past the end of the log", Section: "§5.3, Figure 2 (commitIndex)",
+	Says:  "commitIndex never decreases and never passes the last log index.",
+	Check: "Can a stale request lower commitIndex? Is it limited to the last new entry?",
 }
 
-func watchCommitForward(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind != trace.Commit || !s.Up {
-			return
-		}
-		switch {
-		case e.Index < s.Commit:
-			report(e, []int{s.ID}, nil, "Server %d's commitIndex went from %d to %d.", s.ID, s.Commit, e.Index)
-		case e.Index > s.Log.Last():
-			report(e, []int{s.ID}, nil, "Server %d committed index %d, but its log ends at index %d.", s.ID, e.Index, s.Log.Last())
-		}
+func checkCommitForward(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind != trace.Commit || !s.Up {
+		return
+	}
+	switch {
+	case e.Index < s.Commit:
+		report(e, []int{s.ID}, nil, "Server %d's commitIndex went from %d to %d.", s.ID, s.Commit, e.Index)
+	case e.Index > s.Log.Last():
+		report(e, []int{s.ID}, nil, "Server %d committed index %d, but its log ends at index %d.", s.ID, e.Index, s.Log.Last())
 	}
 }
 
-var LeaderCompleteness = Check{
-	finding.Rule{
-		ID: "leader-completeness", Title: "A new leader was missing a committed entry", Section: "§5.4, Figure 3 (Leader Completeness)",
-		Says:  "The leader of a term has every entry that was committed in an earlier term.",
-		Check: "Check the log comparison in RequestVote, and the rule for advancing commitIndex.",
-		Read:  finding.PageFigure8,
-	}, watchCompleteness,
+var LeaderCompleteness = finding.Rule{
+	ID: "leader-completeness", Title: "A new leader was missing a committed entry", Section: "§5.4, Figure 3 (Leader Completeness)",
+	Says:  "The leader of a term has every entry that was committed in an earlier term.",
+	Check: "Check the log comparison in RequestVote, and the rule for advancing commitIndex.",
+	Read:  finding.PageFigure8,
 }
 
 func watchCompleteness(c *model.Cluster, report model.Report) Watcher {
@@ -243,11 +217,31 @@ func watchCompleteness(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-// commitTrigger describes what last reached a leader before it committed too much at e.
+// overstated reports whether e sends or applies an index that the server's recorded commitIndex never reached.
+func overstated(c *model.Cluster, e model.Step) bool {
+	index, own := e.Index, c.Value(e.Server, trace.StateCommit, e.Pos)
+	if e.Kind == trace.Send {
+		index = e.Message.Commit
+	}
+	return own != nil && c.Indexes.Plain() && own.Find(func(w *model.Write) bool { return w.AtLeast(index) || w.Fell() }) == nil
+}
+
+// commitTrigger says why a server committed too much at e: by its recorded state, or by what last reached it.
 func commitTrigger(c *model.Cluster, e model.Step) (string, finding.Adjustment) {
 	s, check, fact := c.Server(e.Server), "", ""
-	if r := c.Leaders[s.SeenTerm]; r != nil && r.Leader != s.ID || r == nil && c.NeverCampaigned(s.ID, s.SeenTerm) {
-		return "", func(*finding.Rule) {}
+	r, own := c.Leaders[s.SeenTerm], c.Value(s.ID, trace.StateCommit, e.Pos)
+	switch {
+	case overstated(c, e):
+		return fmt.Sprintf(" It had only %v.", own), finding.Retitle("A server used an index above its commitIndex as committed", "Does the applier stop at commitIndex? Is leaderCommit set to commitIndex?")
+	case r != nil && r.Leader != s.ID || r == nil && c.NeverCampaigned(s.ID, s.SeenTerm):
+		return "", finding.Advice("Is a follower's commitIndex at most leaderCommit? Does the applier stop at commitIndex?")
+	}
+	for id := 0; r != nil && id < c.Size && c.Indexes.Plain(); id++ {
+		if match := c.Value(s.ID, trace.StateMatch, e.Pos, id); id != s.ID && match.AtLeast(r.Acked[id]+1) {
+			return fmt.Sprintf(" It had %v, but server %d had acknowledged only index %d in this term.", match, id, r.Acked[id]), finding.Advice(matchCheck)
+		} else if match != nil && own != nil {
+			check = "matchIndex was right. Does the write of commitIndex " + own.Place() + " require more than half of all servers?"
+		}
 	}
 	for at := e.Pos - 1; at > s.StartedAt && fact == "" && e.Pos-at < 1000; at-- {
 		before, _ := c.StepAt(at)
@@ -258,11 +252,11 @@ func commitTrigger(c *model.Cluster, e model.Step) (string, finding.Adjustment) 
 			check = "Does Start itself advance commitIndex, or send on applyCh? "
 		case before.Kind != trace.Return || !before.Flag || k == nil || k.Request.Term != s.SeenTerm:
 		case k.Acknowledged() > 0:
-			return "", func(*finding.Rule) {}
+			return "", finding.Advice(check)
 		case k.Granted() && (c.Leaders[s.SeenTerm] == nil || len(c.Leaders[s.SeenTerm].Acked) == 0):
 			fact = fmt.Sprintf(" It had just won its election (%s), and no AppendEntries of its term had succeeded yet.", c.When(at))
 			check = "Does the server change commitIndex when it becomes leader, or start matchIndex above 0? A new leader commits nothing until a majority has an entry of its own term (§5.4.2). "
 		}
 	}
-	return fact, func(r *finding.Rule) { r.Check = cmp.Or(strings.TrimSpace(check), r.Check) }
+	return fact, finding.Advice(strings.TrimSpace(check))
 }

@@ -11,22 +11,17 @@ import (
 // The checks of this file say why two servers applied different commands, for a Raft that
 // records nothing itself. They report only where the commands do differ.
 
-var entriesMisplaced = Check{
-	finding.Rule{
-		ID: "entries-misplaced", Title: "A follower stored an entry at the wrong index", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
-		Says:  "A follower stores the entries of a request at prevLogIndex + 1, prevLogIndex + 2 and so on.",
-		Check: "Is the position at which AppendEntries compares, truncates and appends off by one? Does it account for the dummy entry and the snapshot?",
-		Read:  finding.PageOutdated,
-	}, watchMisplaced,
+var entriesMisplaced = finding.Rule{
+	ID: "entries-misplaced", Title: "A follower stored an entry at the wrong index", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
+	Says:  "A follower stores the entries of a request at prevLogIndex + 1, prevLogIndex + 2 and so on.",
+	Check: "Is the position at which AppendEntries compares, truncates and appends off by one? Does it account for the dummy entry? Does it subtract the snapshot's index?",
+	Read:  finding.PageOutdated,
 }
 
 // watchMisplaced finds a follower that applies a command of the latest request that it has
 // accepted at an index that Start never returned for it.
 func watchMisplaced(c *model.Cluster, report model.Report) Watcher {
-	if len(wrongIndexes(c)) > 0 {
-		return func(model.Step) {}
-	}
-	started, twice := startedAt(c), duplicates(c)
+	started, twice, mislabelled := startedAt(c), duplicates(c), len(wrongIndexes(c)) > 0
 	latest, starts := map[int]*model.Call{}, map[string]model.Step{}
 	return func(e model.Step) {
 		if e.Kind == trace.Propose && e.Flag {
@@ -37,7 +32,7 @@ func watchMisplaced(c *model.Cluster, report model.Report) Watcher {
 		}
 		before, differs := c.AppliedOther(e)
 		k, start := latest[e.Server], starts[e.Text]
-		if !differs || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK ||
+		if !differs || mislabelled || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK ||
 			start.Event == nil || started[placed{e.Index, e.Text}] || twice[e.Pos].start.Event != nil {
 			return
 		}
@@ -74,7 +69,7 @@ func watchUnverified(c *model.Cluster, report model.Report) Watcher {
 				latest[k.To] = k
 			}
 		}
-		if e.Kind != trace.Receive || e.Flag || c.SelfReports[e.Server] || c.Opaque {
+		if e.Kind != trace.Receive || e.Flag || c.SelfReports[e.Server] || c.Opaque || c.OpaqueSnapshots {
 			return
 		}
 		s := c.Server(e.Server)
@@ -104,10 +99,8 @@ func reportUnverified(c *model.Cluster, report model.Report, e, applied model.St
 	servers, evidence := []int{k.To, k.From}, []int{k.Sent, k.Handled, k.Replied, applied.Pos}
 	if k.HasReply() && !k.Reply.OK {
 		report(e, servers, evidence, because+"It rejected that request, so its log does not match the leader's.",
-			k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit, finding.Adjustment(func(r *finding.Rule) {
-				r.Title = "A follower used the leaderCommit of a request that it rejected"
-				r.Check = "Does AppendEntries update commitIndex only after the prevLogIndex check has passed and the entries are stored?"
-			}))
+			k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit,
+			finding.Retitle("A follower used the leaderCommit of a request that it rejected", "Does AppendEntries update commitIndex only after the prevLogIndex check has passed and the entries are stored?"))
 		return
 	}
 	report(e, servers, evidence, because+"That request covered only up to index %d.",

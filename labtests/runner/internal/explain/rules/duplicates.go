@@ -2,6 +2,8 @@ package rules
 
 import (
 	"fmt"
+	"maps"
+	"slices"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/finding"
@@ -9,13 +11,11 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var AppendOnce = Check{
-	finding.Rule{
-		ID: "append-once", Title: "An entry was appended twice", Section: "§5.3, Figure 2 (AppendEntries 4)",
-		Says:  "A follower appends only the entries that are not already in its log.",
-		Check: "Does AppendEntries skip the entries that the log already has?",
-		Read:  finding.PageOutdated,
-	}, watchDuplicates,
+var AppendOnce = finding.Rule{
+	ID: "append-once", Title: "An entry was appended twice", Section: "§5.3, Figure 2 (AppendEntries 4)",
+	Says:  "A follower appends only the entries that are not already in its log.",
+	Check: "Does AppendEntries skip the entries that the log already has?",
+	Read:  finding.PageOutdated,
 }
 
 func watchDuplicates(c *model.Cluster, report model.Report) Watcher {
@@ -74,16 +74,9 @@ func duplicates(c *model.Cluster) map[int]duplicate {
 		}
 	}
 	for at, d := range again {
-		d.start = model.Step{}
-		if s := starts[d.before.Text]; len(s) == 1 {
-			d.start = s[0]
-		}
-		for _, begins := range open {
-			if begins < at {
-				d.start = model.Step{}
-			}
-		}
-		if again[at] = d; d.start.Event == nil {
+		if s := starts[d.before.Text]; len(s) == 1 && !slices.ContainsFunc(slices.Collect(maps.Values(open)), func(begins int) bool { return begins < at }) {
+			again[at] = duplicate{d.before, s[0]}
+		} else {
 			delete(again, at)
 		}
 	}

@@ -8,91 +8,76 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var durableReply = Check{
-	finding.Rule{
-		ID: "durable-answer", Title: "A server replied before it persisted its state", Section: "Figure 2 (State: updated on stable storage before responding to RPCs)",
-		Says:  "currentTerm, votedFor and the log are persisted before the reply is sent.",
-		Check: "Do you persist after every change of currentTerm, votedFor or the log, before you reply?",
-	}, watchDurableReply,
+var durableReply = finding.Rule{
+	ID: "durable-answer", Title: "A server replied before it persisted its state", Section: "Figure 2 (State: updated on stable storage before responding to RPCs)",
+	Says:  "currentTerm, votedFor and the log are persisted before the reply is sent.",
+	Check: "Do you persist after every change of currentTerm, votedFor or the log, before you reply?",
 }
 
-func watchDurableReply(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		k := c.RepliedBy(e)
-		if k == nil || !c.SelfReports[k.To] || k.ToIncarnation == 0 {
-			return
-		}
-		s, what := c.Server(k.To), phrase.Request(k.Request)
-		switch {
-		case k.Reply.Term > s.Disk.Term && k.Reply.Term <= s.Term:
-			report(e, []int{s.ID, k.From}, []int{s.RoleAt, k.Handled},
-				"Server %d replied to %s from server %d in term %d before it persisted that term.",
-				s.ID, what, k.From, k.Reply.Term)
-		case k.Granted() && s.Disk.Voted && s.Disk.Term == k.Request.Term && s.Disk.Vote != k.From:
-			report(e, []int{s.ID, k.From}, []int{s.VotedAt, s.PersistedAt, k.Handled},
-				"Server %d voted for server %d in term %d, but its persisted state has %s. After a crash it could vote again.",
-				s.ID, k.From, k.Request.Term, votedFor(s.Disk.Vote))
-		case k.Granted() && s.VotedIn == k.Request.Term && s.VotedAt > k.Handled && s.PersistedAt < s.VotedAt:
-			report(e, []int{s.ID, k.From}, []int{s.VotedAt, k.Handled},
-				"Server %d voted for server %d in term %d before it persisted the vote. After a crash it could vote again.",
-				s.ID, k.From, k.Request.Term)
-		case k.Request.Type == trace.AppendEntries && k.Reply.OK && k.Request.Entries > 0 && decode.LastCovered(k.Request) >= s.Disk.Dirty && decode.LastCovered(k.Request) <= s.Log.Last() && s.Term == k.Request.Term:
-			report(e, []int{s.ID, k.From}, []int{k.Handled},
-				"Server %d acknowledged entries up to index %d to server %d before it persisted the entries from index %d on.",
-				s.ID, decode.LastCovered(k.Request), k.From, max(s.Disk.Dirty, k.Request.Index+1))
-		}
+func checkDurableReply(c *model.Cluster, report model.Report, e model.Step) {
+	k := c.RepliedBy(e)
+	if k == nil || !c.SelfReports[k.To] || k.ToIncarnation == 0 {
+		return
+	}
+	s, what := c.Server(k.To), phrase.Request(k.Request)
+	switch {
+	case k.Reply.Term > s.Disk.Term && k.Reply.Term <= s.Term:
+		report(e, []int{s.ID, k.From}, []int{s.RoleAt, k.Handled},
+			"Server %d replied to %s from server %d in term %d before it persisted that term.",
+			s.ID, what, k.From, k.Reply.Term)
+	case k.Granted() && s.Disk.Voted && s.Disk.Term == k.Request.Term && s.Disk.Vote != k.From:
+		report(e, []int{s.ID, k.From}, []int{s.VotedAt, s.PersistedAt, k.Handled},
+			"Server %d voted for server %d in term %d, but its persisted vote is for %s. After a crash it could vote again.",
+			s.ID, k.From, k.Request.Term, itself(s.ID, s.Disk.Vote))
+	case k.Granted() && s.VotedIn == k.Request.Term && s.VotedAt > k.Handled && s.PersistedAt < s.VotedAt:
+		report(e, []int{s.ID, k.From}, []int{s.VotedAt, k.Handled},
+			"Server %d voted for server %d in term %d before it persisted the vote. After a crash it could vote again.",
+			s.ID, k.From, k.Request.Term)
+	case k.Request.Type == trace.AppendEntries && k.Reply.OK && k.Request.Entries > 0 && decode.LastCovered(k.Request) >= s.Disk.Dirty && decode.LastCovered(k.Request) <= s.Log.Last() && s.Term == k.Request.Term:
+		report(e, []int{s.ID, k.From}, []int{k.Handled},
+			"Server %d acknowledged entries up to index %d to server %d before it persisted the entries from index %d on.",
+			s.ID, decode.LastCovered(k.Request), k.From, max(s.Disk.Dirty, k.Request.Index+1))
 	}
 }
 
-func votedFor(id int) string {
-	if id < 0 {
-		return "no vote"
+var DurableLog = finding.Rule{
+	ID: "durable-log", Title: "Acknowledged entries were lost in a restart", Section: "§5.3, Figure 2 (log[] is persistent)",
+	Says:  "Entries that a server has acknowledged are still in its log after a restart.",
+	Check: "Do Start and AppendEntries persist after they change the log? Does Make restore it? Are all fields of an entry exported?",
+}
+
+func checkDurableLog(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind == trace.Make && c.SelfReports[s.ID] && s.StartedAt >= 0 {
+		kept := s.Durable.Last
+		if s.TailCall != nil && s.TailCall.Arrived && s.TailTerm > 0 {
+			kept = max(kept, s.Tail.Index)
+		}
+		if e.Index < kept {
+			report(e, []int{s.ID}, []int{s.TailAt, s.Durable.At},
+				"Server %d had persisted its log up to index %d. After a restart, its log ends at index %d.",
+				s.ID, kept, e.Index)
+		}
 	}
-	return "a vote for " + phrase.ServerList([]int{id})
-}
-
-var DurableLog = Check{
-	finding.Rule{
-		ID: "durable-log", Title: "Acknowledged entries were lost in a restart", Section: "§5.3, Figure 2 (log[] is persistent)",
-		Says:  "Entries that a server has acknowledged are still in its log after a restart.",
-		Check: "Do Start and AppendEntries persist after they change the log? Does Make restore it? Are all fields of an entry exported?",
-	}, watchDurableLog,
-}
-
-func watchDurableLog(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind == trace.Make && c.SelfReports[s.ID] && s.StartedAt >= 0 {
-			kept := s.Durable.Last
-			if s.TailCall != nil && s.TailCall.Arrived && s.TailTerm > 0 {
-				kept = max(kept, s.Tail.Index)
-			}
-			if e.Index < kept {
-				report(e, []int{s.ID}, []int{s.TailAt, s.Durable.At},
-					"Server %d had persisted its log up to index %d. After a restart, its log ends at index %d.",
-					s.ID, kept, e.Index)
-			}
+	if k := c.SentBy(e); k != nil && k.Request.Type == trace.RequestVote && s.TailAt < s.StartedAt {
+		if now := (decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}); now.Less(s.Tail) && !c.LogKept(s.ID, s.TailAt, e.Pos) {
+			report(e, []int{s.ID}, []int{s.TailAt, s.StartedAt},
+				"Server %d acknowledged index %d, of term %d (%s). After a restart, it asked for votes with lastLogIndex %d and lastLogTerm %d.",
+				s.ID, s.Tail.Index, s.Tail.Term, c.When(s.TailAt), now.Index, now.Term)
 		}
-		if k := c.SentBy(e); k != nil && k.Request.Type == trace.RequestVote && s.TailAt < s.StartedAt {
-			if now := (decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}); now.Less(s.Tail) {
-				report(e, []int{s.ID}, []int{s.TailAt, s.StartedAt},
-					"Server %d acknowledged index %d, of term %d (%s). After a restart, it asked for votes with lastLogIndex %d and lastLogTerm %d.",
-					s.ID, s.Tail.Index, s.Tail.Term, c.When(s.TailAt), now.Index, now.Term)
-			}
+	}
+	if k := c.SentBy(e); k != nil && k.Request.Type == trace.RequestVote && s.CountedAt >= 0 && s.CountedAt < s.StartedAt {
+		if now := (decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}); now.Less(s.Counted) && !c.LogKept(s.ID, s.CountedAt, e.Pos) {
+			report(e, []int{s.ID}, []int{s.CountedAt, s.StartedAt},
+				"Server %d, leader of term %d, committed index %d (%s) by counting its own copy. After a restart, it asked for votes with lastLogIndex %d and lastLogTerm %d.",
+				s.ID, s.Counted.Term, s.Counted.Index, c.When(s.CountedAt), now.Index, now.Term)
 		}
-		if k := c.SentBy(e); k != nil && k.Request.Type == trace.RequestVote && s.CountedAt >= 0 && s.CountedAt < s.StartedAt {
-			if now := (decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}); now.Less(s.Counted) {
-				report(e, []int{s.ID}, []int{s.CountedAt, s.StartedAt},
-					"Server %d, leader of term %d, committed index %d (%s) by counting its own copy. After a restart, it asked for votes with lastLogIndex %d and lastLogTerm %d.",
-					s.ID, s.Counted.Term, s.Counted.Index, c.When(s.CountedAt), now.Index, now.Term)
-			}
-		}
-		k := c.RepliedBy(e)
-		if gone := rejectedAcked(c, k); gone && c.Server(k.To).TailAt < c.Server(k.To).StartedAt {
-			report(e, []int{k.To, k.From}, []int{c.Server(k.To).TailAt, c.Server(k.To).StartedAt, k.Sent},
-				"Server %d acknowledged index %d to server %d (%s). After a restart, it rejected prevLogIndex %d.",
-				k.To, k.Tail.Index, k.From, c.When(c.Server(k.To).TailAt), k.Request.Index)
-		}
+	}
+	k := c.RepliedBy(e)
+	if gone := rejectedAcked(c, k); gone && c.Server(k.To).TailAt < c.Server(k.To).StartedAt && !c.LogKept(k.To, c.Server(k.To).TailAt, e.Pos) {
+		report(e, []int{k.To, k.From}, []int{c.Server(k.To).TailAt, c.Server(k.To).StartedAt, k.Sent},
+			"Server %d acknowledged index %d to server %d (%s). After a restart, it rejected prevLogIndex %d.",
+			k.To, k.Tail.Index, k.From, c.When(c.Server(k.To).TailAt), k.Request.Index)
 	}
 }
 

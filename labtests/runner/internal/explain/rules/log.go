@@ -10,43 +10,39 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var leaderAppendOnly = Check{
-	finding.Rule{
-		ID: "leader-append-only", Title: "A leader changed its own log", Section: "§5.3, Figure 3 (Leader Append-Only)",
-		Says:  "A leader never overwrites or deletes entries in its log.",
-		Check: "Does the leader handle an AppendEntries without stepping down? Do you build requests under the lock, with a copy of the entries?",
-	}, watchLeaderLog,
+var leaderAppendOnly = finding.Rule{
+	ID: "leader-append-only", Title: "A leader changed its own log", Section: "§5.3, Figure 3 (Leader Append-Only)",
+	Says:  "A leader never overwrites or deletes entries in its log.",
+	Check: "Does the leader handle an AppendEntries without stepping down? Do you build requests under the lock, with a copy of the entries?",
 }
 
-func watchLeaderLog(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if s.Up && s.Role == trace.Leader {
-			switch {
-			case e.Kind == trace.Truncate:
-				report(e, []int{s.ID}, []int{s.RoleAt}, "Server %d, leader of term %d, truncated its log from index %d on.", s.ID, s.Term, e.Index)
-			case e.Kind == trace.Append && e.Index <= s.Log.Last():
-				report(e, []int{s.ID}, []int{s.RoleAt}, "Server %d, leader of term %d, overwrote index %d of its log, which ends at index %d.", s.ID, s.Term, e.Index, s.Log.Last())
-			}
+func checkLeaderLog(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if s.Up && s.Role == trace.Leader {
+		switch {
+		case e.Kind == trace.Truncate:
+			report(e, []int{s.ID}, []int{s.RoleAt}, "Server %d, leader of term %d, truncated its log from index %d on.", s.ID, s.Term, e.Index)
+		case e.Kind == trace.Append && e.Index <= s.Log.Last():
+			report(e, []int{s.ID}, []int{s.RoleAt}, "Server %d, leader of term %d, overwrote index %d of its log, which ends at index %d.", s.ID, s.Term, e.Index, s.Log.Last())
 		}
-		if e.Kind != trace.Send || !decode.FromLeader(e.Message) || c.FromOldTerm(e) {
-			return
+	}
+	if e.Kind != trace.Send || !decode.FromLeader(e.Message) || c.FromOldTerm(e) {
+		return
+	}
+	r := c.Leaders[e.Message.Term]
+	if r == nil || r.Leader != e.Server {
+		return
+	}
+	differs := func(index, term uint64) {
+		if before, known := r.EntryTerms[index]; known && term > 0 && before.Term != term {
+			report(e, []int{e.Server}, []int{before.Pos},
+				"Server %d is leader of term %d. Its entry at index %d had term %d in a request at %s, and has term %d in this request.",
+				e.Server, r.Term, index, before.Term, c.When(before.Pos), term)
 		}
-		r := c.Leaders[e.Message.Term]
-		if r == nil || r.Leader != e.Server {
-			return
-		}
-		differs := func(index, term uint64) {
-			if before, known := r.EntryTerms[index]; known && term > 0 && before.Term != term {
-				report(e, []int{e.Server}, []int{before.Pos},
-					"Server %d is leader of term %d. Its entry at index %d had term %d in a request at %s, and has term %d in this request.",
-					e.Server, r.Term, index, before.Term, c.When(before.Pos), term)
-			}
-		}
-		differs(e.Message.Index, e.Message.LogTerm)
-		if e.Message.Type == trace.AppendEntries && e.Message.Entries > 0 {
-			differs(decode.LastCovered(e.Message), e.Message.EntriesTerm)
-		}
+	}
+	differs(e.Message.Index, e.Message.LogTerm)
+	if e.Message.Type == trace.AppendEntries && e.Message.Entries > 0 {
+		differs(decode.LastCovered(e.Message), e.Message.EntriesTerm)
 	}
 }
 
@@ -58,13 +54,11 @@ func leaderLog(c *model.Cluster, s *model.Server, peer int) *model.Log {
 	return nil
 }
 
-var KeepMatching = Check{
-	finding.Rule{
-		ID: "keep-matching", Title: "A stale AppendEntries truncated the log", Section: "§5.3, Figure 2 (AppendEntries 3)",
-		Says:  "A follower deletes entries only if one of them conflicts with a new entry.",
-		Check: "Does AppendEntries truncate only at the first entry that has the same index and a different term?",
-		Read:  finding.PageOutdated,
-	}, watchKeepMatching,
+var KeepMatching = finding.Rule{
+	ID: "keep-matching", Title: "A stale AppendEntries truncated the log", Section: "§5.3, Figure 2 (AppendEntries 3)",
+	Says:  "A follower deletes entries only if one of them conflicts with a new entry.",
+	Check: "Does AppendEntries truncate only at the first entry that has the same index and a different term?",
+	Read:  finding.PageOutdated,
 }
 
 // minEntryBytes is less than an entry takes in the persisted state, and more than a change of votedFor saves.
@@ -100,33 +94,39 @@ func watchShrinking(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-func watchKeepMatching(c *model.Cluster, report model.Report) Watcher {
-	shrinking := watchShrinking(c, report)
-	return func(e model.Step) {
-		shrinking(e)
-		s := c.Server(e.Server)
-		if log := leaderLog(c, s, e.Peer); e.Kind == trace.Truncate && s.Up && log != nil && !precedesInstall(c, e) {
-			theirs := log.Term(e.Index)
-			switch {
-			case e.Index > log.Last():
-				report(e, []int{s.ID, e.Peer}, nil,
-					"Server %d truncated its log from index %d on, after a request from server %d. That leader's log ends at index %d, so there was no conflict.", s.ID, e.Index, e.Peer, log.Last())
-			case theirs != 0 && theirs == s.Log.Term(e.Index):
-				report(e, []int{s.ID, e.Peer}, nil,
-					"Server %d truncated its log from index %d on, after a request from server %d. Both entries at that index have term %d, so there was no conflict.", s.ID, e.Index, e.Peer, theirs)
-			}
-		}
-		k := c.RepliedBy(e)
-		if k == nil || k.Request.Type != trace.AppendEntries || c.SelfReports[k.To] {
-			return
-		}
-		to := c.Server(k.To)
-		if old := to.Shorter; rejectedAcked(c, k) && to.TailAt > to.StartedAt && old != nil {
-			report(e, []int{k.To, k.From}, []int{to.TailAt, k.Sent, old.Sent, old.Handled, old.Replied},
-				"Server %d acknowledged index %d to server %d in term %d (%s). Later it rejected prevLogIndex %d from the same leader, so the entry was gone. In between, it accepted a request that ended at index %d.",
-				k.To, k.Tail.Index, k.From, k.Request.Term, c.When(to.TailAt), k.Request.Index, decode.LastCovered(old.Request))
+func checkKeepMatching(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if log := leaderLog(c, s, e.Peer); e.Kind == trace.Truncate && s.Up && log != nil && !precedesInstall(c, e) {
+		theirs := log.Term(e.Index)
+		switch {
+		case e.Index > log.Last():
+			report(e, []int{s.ID, e.Peer}, nil,
+				"Server %d truncated its log from index %d on, after a request from server %d. That leader's log ends at index %d, so there was no conflict.", s.ID, e.Index, e.Peer, log.Last())
+		case theirs != 0 && theirs == s.Log.Term(e.Index):
+			report(e, []int{s.ID, e.Peer}, nil,
+				"Server %d truncated its log from index %d on, after a request from server %d. Both entries at that index have term %d, so there was no conflict.", s.ID, e.Index, e.Peer, theirs)
 		}
 	}
+	k := c.RepliedBy(e)
+	if k == nil || k.Request.Type != trace.AppendEntries || c.SelfReports[k.To] {
+		return
+	}
+	to := c.Server(k.To)
+	log := c.Value(k.To, trace.StateLogLength, e.Pos)
+	old := log.Find(func(w *model.Write) bool { return w.Call != k.Request.ID || w.Before <= k.Handled })
+	if old != nil && log.Value < old.Value && !model.Compacts.MatchString(log.Stack) && sameLeader(c.Calls[old.Call], k) {
+		report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled}, "While server %d handled a request from server %d that ended at index %d, %s fell from %s to %s %s. The same leader had sent those entries, so none conflicted.",
+			k.To, k.From, decode.LastCovered(k.Request), log.Name, old.Text, log.Text, log.Place())
+	} else if old := to.Shorter; rejectedAcked(c, k) && to.TailAt > to.StartedAt && old != nil && !c.LogKept(k.To, to.TailAt, e.Pos) {
+		report(e, []int{k.To, k.From}, []int{to.TailAt, k.Sent, old.Sent, old.Handled, old.Replied},
+			"Server %d acknowledged index %d to server %d in term %d (%s). Later it rejected prevLogIndex %d from the same leader, so the entry was gone. In between, it accepted a request that ended at index %d.",
+			k.To, k.Tail.Index, k.From, k.Request.Term, c.When(to.TailAt), k.Request.Index, decode.LastCovered(old.Request))
+	}
+}
+
+// sameLeader reports whether an earlier call gave a follower entries of the leader that sent k.
+func sameLeader(earlier, k *model.Call) bool {
+	return earlier != nil && earlier.To == k.To && decode.FromLeader(earlier.Request) && earlier.Request.Term == k.Request.Term && earlier.Request.Entries > 0 && (earlier.Reply == nil || earlier.Reply.OK)
 }
 
 // precedesInstall reports whether a Truncate makes room for a snapshot.
@@ -139,12 +139,10 @@ func precedesInstall(c *model.Cluster, e model.Step) bool {
 	return false
 }
 
-var ConsistencyCheck = Check{
-	finding.Rule{
-		ID: "consistency-check", Title: "A follower accepted an AppendEntries that did not match its log", Section: "§5.3, Figure 2 (AppendEntries 2)",
-		Says:  "A follower rejects an AppendEntries unless its entry at prevLogIndex has the term prevLogTerm.",
-		Check: "Do you check prevLogIndex and prevLogTerm for every AppendEntries, including heartbeats, before you update commitIndex?",
-	}, watchConsistency,
+var ConsistencyCheck = finding.Rule{
+	ID: "consistency-check", Title: "A follower accepted an AppendEntries that did not match its log", Section: "§5.3, Figure 2 (AppendEntries 2)",
+	Says:  "A follower rejects an AppendEntries unless its entry at prevLogIndex has the term prevLogTerm.",
+	Check: "Do you check prevLogIndex and prevLogTerm for every AppendEntries, including heartbeats, before you update commitIndex?",
 }
 
 func watchConsistency(c *model.Cluster, report model.Report) Watcher {
@@ -210,7 +208,7 @@ func watchConsistency(c *model.Cluster, report model.Report) Watcher {
 			report(e, []int{k.To, k.From}, []int{to.TailAt, k.Sent, k.Handled},
 				"Server %d accepted %s from server %d with prevLogIndex %d and prevLogTerm %d. Its own log has an entry of term %d at index %d (%s).",
 				k.To, phrase.Request(m), k.From, m.Index, m.LogTerm, k.Tail.Term, k.Tail.Index, c.When(to.TailAt))
-		case !c.SelfReports[k.To] && !c.Opaque && k.Alone && to.Busy == 1 && m.Index > reach[k.To]:
+		case !c.SelfReports[k.To] && !c.Opaque && !c.OpaqueSnapshots && k.Alone && to.Busy == 1 && m.Index > reach[k.To]:
 			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
 				"Server %d accepted %s from server %d with prevLogIndex %d. It had received entries only up to index %d.",
 				k.To, phrase.Request(m), k.From, m.Index, reach[k.To])
@@ -224,7 +222,7 @@ func mismatch(c *model.Cluster, k *model.Call) bool {
 	if k.Tail.Index == 0 || m.Index > k.Tail.Index || m.LogTerm <= k.Tail.Term && (m.Index < k.Tail.Index || !decode.Differ(m.LogTerm, k.Tail.Term)) {
 		return false
 	}
-	if end, known := c.RecordedEnd(c.Trace.Events[k.Sent].Group, k.To, max(k.Handled, k.Sent)); known && end < k.Tail.Index {
+	if c.LogBelow(k.To, max(k.Handled, k.Sent), k.Tail.Index) {
 		return false // the log is shorter than the messages imply
 	}
 	return !c.HasNoOps() // otherwise Start's indexes are not the log's
@@ -234,9 +232,7 @@ func mismatch(c *model.Cluster, k *model.Call) bool {
 func raiseReach(c *model.Cluster, reach map[int]uint64, e model.Step) {
 	raise := func(id int, index uint64) { reach[id] = max(reach[id], index) }
 	switch e.Kind {
-	case trace.Propose:
-		raise(e.Server, e.Index)
-	case trace.Receive:
+	case trace.Propose, trace.Receive:
 		raise(e.Server, e.Index)
 	case trace.Send, trace.Handle:
 		k := c.Calls[model.MessageID(e)]

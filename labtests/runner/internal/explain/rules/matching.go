@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"cmp"
 	"fmt"
 
 	"pontoon.dev/go-shim/trace"
@@ -22,41 +23,35 @@ func describeEntry(j *model.Log, index uint64) string {
 	}
 }
 
-var ConflictReplaced = Check{
-	finding.Rule{
-		ID: "conflict-replaced", Title: "A follower kept a conflicting entry", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
-		Says:  "A follower that accepts an AppendEntries replaces its conflicting entries with the leader's.",
-		Check: "Does AppendEntries delete a conflicting entry and all entries after it? Does it use leaderCommit only after that?",
-		Read:  finding.PageOutdated,
-	}, watchConflict,
+var ConflictReplaced = finding.Rule{
+	ID: "conflict-replaced", Title: "A follower kept a conflicting entry", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
+	Says:  "A follower that accepts an AppendEntries replaces its conflicting entries with the leader's.",
+	Check: "Does AppendEntries delete a conflicting entry and all entries after it? Does it use leaderCommit only after that?",
+	Read:  finding.PageOutdated,
 }
 
-func watchConflict(c *model.Cluster, report model.Report) Watcher {
-	seen := watchKept(c, report)
-	return func(e model.Step) {
-		seen(e)
-		if s := c.Server(e.Server); e.Kind == trace.Append && s.Up && e.Index > 0 {
-			prev := e.Index - 1
-			k := s.Accepting(func(m *trace.Message) bool { return m.Index < prev })
-			if log := leaderLog(c, s, e.Peer); k != nil && log != nil && decode.Differ(log.Term(prev), s.Log.Term(prev)) {
-				report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
-					"Server %d received entries from index %d on from server %d. It kept its entry of term %d at index %d, where the leader's has term %d, and appended index %d.",
-					s.ID, k.Request.Index+1, k.From, s.Log.Term(prev), prev, log.Term(prev), e.Index)
-			}
+func checkConflict(c *model.Cluster, report model.Report, e model.Step) {
+	if s := c.Server(e.Server); e.Kind == trace.Append && s.Up && e.Index > 0 {
+		prev := e.Index - 1
+		k := s.Accepting(func(m *trace.Message) bool { return m.Index < prev })
+		if log := leaderLog(c, s, e.Peer); k != nil && log != nil && decode.Differ(log.Term(prev), s.Log.Term(prev)) {
+			report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
+				"Server %d received entries from index %d on from server %d. It kept its entry of term %d at index %d, where the leader's has term %d, and appended index %d.",
+				s.ID, k.Request.Index+1, k.From, s.Log.Term(prev), prev, log.Term(prev), e.Index)
 		}
-		k := c.RepliedBy(e)
-		if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK || k.Request.Entries == 0 || !c.SelfReports[k.To] {
-			return
-		}
-		to, m, end := c.Server(k.To), k.Request, decode.LastCovered(k.Request)
-		if to.Term != m.Term || end <= to.Log.Base || end <= to.Commit && to.Log.Term(end) == 0 {
-			return
-		}
-		if end > to.Log.Last() || decode.Differ(to.Log.Term(end), m.EntriesTerm) {
-			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
-				"Server %d accepted entries up to index %d, of term %d, from server %d. Its own log %s.",
-				k.To, end, m.EntriesTerm, k.From, describeEntry(&to.Log, end))
-		}
+	}
+	k := c.RepliedBy(e)
+	if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK || k.Request.Entries == 0 || !c.SelfReports[k.To] {
+		return
+	}
+	to, m, end := c.Server(k.To), k.Request, decode.LastCovered(k.Request)
+	if to.Term != m.Term || end <= to.Log.Base || end <= to.Commit && to.Log.Term(end) == 0 {
+		return
+	}
+	if end > to.Log.Last() || decode.Differ(to.Log.Term(end), m.EntriesTerm) {
+		report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+			"Server %d accepted entries up to index %d, of term %d, from server %d. Its own log %s.",
+			k.To, end, m.EntriesTerm, k.From, describeEntry(&to.Log, end))
 	}
 }
 
@@ -79,12 +74,9 @@ func startedAt(c *model.Cluster) map[placed]bool {
 
 // watchKept finds a server that was sent the entry which others apply, and applies another one instead.
 func watchKept(c *model.Cluster, report model.Report) Watcher {
-	if len(wrongIndexes(c)) > 0 {
-		return func(model.Step) {}
-	}
 	taken := map[decode.Position]model.Step{} // the accepted calls of Start
 	latest := map[int]*model.Call{}           // by server: the latest entries that it was sent
-	twice, started := duplicates(c), startedAt(c)
+	twice, started, mislabelled := duplicates(c), startedAt(c), len(wrongIndexes(c)) > 0
 	return func(e model.Step) {
 		k := c.Calls[model.MessageID(e)]
 		switch {
@@ -95,7 +87,7 @@ func watchKept(c *model.Cluster, report model.Report) Watcher {
 		}
 		k = latest[e.Server]
 		before, differs := c.AppliedOther(e)
-		if !differs || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK {
+		if !differs || mislabelled || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK {
 			return
 		}
 		if twice[e.Pos].start.Event != nil || twice[before.Pos].start.Event != nil {
@@ -115,62 +107,56 @@ func watchKept(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-var ackVerified = Check{
-	finding.Rule{
-		ID: "ack-verified", Title: "A follower acknowledged more than the request covered", Section: "§5.3, Figure 2 (matchIndex)",
-		Says:  "A successful reply covers only prevLogIndex and the entries of the request.",
-		Check: "Is matchIndex computed as prevLogIndex plus the number of entries in that request?",
-		Read:  finding.PageOutdated,
-	}, watchAck,
+var ackVerified = finding.Rule{
+	ID: "ack-verified", Title: "A follower acknowledged more than the request covered", Section: "§5.3, Figure 2 (matchIndex)",
+	Says:  "A successful reply covers only prevLogIndex and the entries of the request.",
+	Check: "Is matchIndex computed as prevLogIndex plus the number of entries in that request?",
+	Read:  finding.PageOutdated,
 }
 
-func watchAck(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		k := c.RepliedBy(e)
-		if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK || !c.SelfReports[k.To] {
-			return
-		}
-		to := c.Server(k.To)
-		if most := max(decode.LastCovered(k.Request), to.Commit); k.Reply.Index > most {
-			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
-				"Server %d acknowledged index %d to server %d, but the request covered only up to index %d.",
-				k.To, k.Reply.Index, k.From, most)
-		}
+func checkAck(c *model.Cluster, report model.Report, e model.Step) {
+	k := c.RepliedBy(e)
+	if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK || !c.SelfReports[k.To] {
+		return
+	}
+	to := c.Server(k.To)
+	if most := max(decode.LastCovered(k.Request), to.Commit); k.Reply.Index > most {
+		report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+			"Server %d acknowledged index %d to server %d, but the request covered only up to index %d.",
+			k.To, k.Reply.Index, k.From, most)
 	}
 }
 
-var AckKept = Check{
-	finding.Rule{
-		ID: "ack-kept", Title: "A follower rejected entries that it had acknowledged", Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
-		Says:  "A follower replies with success only if it has the entry at prevLogIndex and all entries of the request.",
-		Check: "Does AppendEntries store all entries before it replies with success? Does it check prevLogIndex for heartbeats too? Does it accept a matching request even if its own log is longer?",
-		Read:  finding.PageOutdated,
-	}, watchAckKept,
+var AckKept = finding.Rule{
+	ID: "ack-kept", Title: "A follower rejected entries that it had acknowledged", Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
+	Says:  "A follower replies with success only if it has the entry at prevLogIndex and all entries of the request.",
+	Check: "Does AppendEntries store all entries before it replies with success? Does it check prevLogIndex for heartbeats too? Does it accept a matching request even if its own log is longer?",
+	Read:  finding.PageOutdated,
 }
 
-// watchAckKept covers the rejections that no shorter request explains; KeepMatching covers the others.
-func watchAckKept(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		k := c.RepliedBy(e)
-		if !rejectedAcked(c, k) || c.SelfReports[k.To] {
-			return
-		}
-		to := c.Server(k.To)
-		if to.TailAt < to.StartedAt || to.Shorter != nil || to.TailCall == nil {
-			return
-		}
-		report(e, []int{k.To, k.From}, []int{to.TailCall.Sent, to.TailCall.Handled, to.TailAt, k.Sent, k.Handled},
-			"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. No request in between could truncate its log.",
-			k.To, phrase.Request(to.TailCall.Request), k.From, k.Tail.Index, c.When(to.TailAt), k.Request.Index)
+// checkAckKept covers the rejections that no shorter request explains; KeepMatching covers the others.
+func checkAckKept(c *model.Cluster, report model.Report, e model.Step) {
+	k := c.RepliedBy(e)
+	if !rejectedAcked(c, k) || c.SelfReports[k.To] {
+		return
 	}
+	to := c.Server(k.To)
+	if to.TailCall == nil || (to.TailAt < to.StartedAt || to.Shorter != nil) && !c.LogKept(k.To, to.TailAt, e.Pos) {
+		return
+	}
+	fact := "No request in between could truncate its log."
+	if log := c.Value(k.To, trace.StateLogLength, e.Pos); log != nil {
+		fact = fmt.Sprintf("It had %v.", log)
+	}
+	report(e, []int{k.To, k.From}, []int{to.TailCall.Sent, to.TailCall.Handled, to.TailAt, k.Sent, k.Handled},
+		"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. %s",
+		k.To, phrase.Request(to.TailCall.Request), k.From, k.Tail.Index, c.When(to.TailAt), k.Request.Index, fact)
 }
 
-var LogMatching = Check{
-	finding.Rule{
-		ID: "log-matching", Title: "Two logs differ at the same index and term", Section: "§5.3, Figure 3 (Log Matching)",
-		Says:  "If two logs have an entry with the same index and term, they are identical up to that index.",
-		Check: "Check the prevLogIndex test, and the position at which new entries are stored.",
-	}, watchLogMatching,
+var LogMatching = finding.Rule{
+	ID: "log-matching", Title: "Two logs differ at the same index and term", Section: "§5.3, Figure 3 (Log Matching)",
+	Says:  "If two logs have an entry with the same index and term, they are identical up to that index.",
+	Check: "Check the prevLogIndex test, and the position at which new entries are stored.",
 }
 
 // knownEntry is what some log holds at an index and term.
@@ -197,12 +183,7 @@ func watchLogMatching(c *model.Cluster, report model.Report) Watcher {
 				"Server %d (%s) and server %d have the same entry at index %d, of term %d. The entries before it have terms %d and %d.",
 				old.server, c.When(old.at), e.Server, at.Index, at.Term, old.before, before)
 		}
-		if old.digest == 0 {
-			old.digest = digest
-		}
-		if old.before == 0 {
-			old.before = before
-		}
+		old.digest, old.before = cmp.Or(old.digest, digest), cmp.Or(old.before, before)
 	}
 	return func(e model.Step) {
 		s := c.Server(e.Server)

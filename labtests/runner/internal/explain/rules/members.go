@@ -10,37 +10,31 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var SelfCheck = Check{
-	finding.Rule{
-		ID: "self-check", Title: "A server stopped because an internal check failed", Section: "Figure 3",
-		Says:  "A server that finds its own state invalid stops.",
-		Check: "Read the server's error message, and the request that it was handling.",
-	}, watchSelf,
+var SelfCheck = finding.Rule{
+	ID: "self-check", Title: "A server stopped because an internal check failed", Section: "Figure 3",
+	Says:  "A server that finds its own state invalid stops.",
+	Check: "Read the server's error message, and the request that it was handling.",
 }
 
-func watchSelf(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		if e.Kind != trace.Failure || e.Server < 0 {
-			return
-		}
-		s, doing := c.Server(e.Server), ""
-		servers, evidence := []int{s.ID}, []int{s.RoleAt}
-		for _, k := range s.Open {
-			if decode.Readable(k.Request) {
-				doing = fmt.Sprintf(" It was handling %s from server %d in term %d.", phrase.Request(k.Request), k.From, k.Request.Term)
-				servers, evidence = append(servers, k.From), append(evidence, k.Sent, k.Handled)
-			}
-		}
-		report(e, servers, evidence, "Server %d, %s in term %d, stopped with an error: %s%s", s.ID, phrase.RoleName(s.Role), s.Term, phrase.Sentence(e.Text), doing)
+func checkSelf(c *model.Cluster, report model.Report, e model.Step) {
+	if e.Kind != trace.Failure || e.Server < 0 {
+		return
 	}
+	s, doing := c.Server(e.Server), ""
+	servers, evidence := []int{s.ID}, []int{s.RoleAt}
+	for _, k := range s.Open {
+		if decode.Readable(k.Request) {
+			doing = fmt.Sprintf(" It was handling %s from server %d in term %d.", phrase.Request(k.Request), k.From, k.Request.Term)
+			servers, evidence = append(servers, k.From), append(evidence, k.Sent, k.Handled)
+		}
+	}
+	report(e, servers, evidence, "Server %d, %s in term %d, stopped with an error: %s%s", s.ID, s.Role, s.Term, phrase.Sentence(e.Text), doing)
 }
 
-var sameMembers = Check{
-	finding.Rule{
-		ID: "same-members", Title: "Servers disagree about the membership", Section: "§6",
-		Says:  "At any given index, all servers have the same membership.",
-		Check: "Is the membership restored from both the snapshot and the log?",
-	}, watchMembers,
+var sameMembers = finding.Rule{
+	ID: "same-members", Title: "Servers disagree about the membership", Section: "§6",
+	Says:  "At any given index, all servers have the same membership.",
+	Check: "Is the membership restored from both the snapshot and the log?",
 }
 
 func watchMembers(c *model.Cluster, report model.Report) Watcher {

@@ -9,24 +9,38 @@ import (
 
 // All are the rules in the paper's order. If one event violates two, the first is the more specific.
 var All = []Check{
-	OlderTerm, higherTerm, TermFalls, candidateFollows,
-	OneVote, UpToDateLog, staleVotes, voteMajority, ElectionSafety, timerReset,
-	durableReply, DurableLog,
-	leaderAppendOnly, KeepMatching, AckKept, ConsistencyCheck, AppendOnce, entriesMisplaced, ConflictReplaced, ackVerified, LogMatching,
-	CommitCurrentTerm, CommitMajority, commitVerified, commitForward, LeaderCompleteness,
-	StartIndex, StartTerm, NoNoop, ApplyOrder, ApplyCommitted, StateMachineSafety,
-	SnapshotApplied, SnapshotIndex, InstallForward, installTail, sameMembers, SelfCheck,
+	check(OlderTerm, each(checkOlderTerm)), check(higherTerm, watchIgnoredTerm, watchHigherTerm), check(TermFalls, watchTermFalls), check(candidateFollows, each(checkCandidate)),
+	check(OneVote, watchOneVote), check(UpToDateLog, each(checkUpToDate)), check(staleVotes, watchTally(true)), check(voteMajority, watchTally(false)),
+	check(ElectionSafety, each(checkElectionSafety)), check(timerReset, watchTimer), check(durableReply, each(checkDurableReply)), check(DurableLog, each(checkDurableLog)),
+	check(leaderAppendOnly, each(checkLeaderLog)), check(KeepMatching, watchShrinking, each(checkKeepMatching)), check(AckKept, each(checkAckKept)),
+	check(ConsistencyCheck, watchConsistency), check(AppendOnce, watchDuplicates), check(entriesMisplaced, watchMisplaced),
+	check(ConflictReplaced, watchKept, each(checkConflict)), check(ackVerified, each(checkAck)), check(LogMatching, watchLogMatching),
+	check(CommitCurrentTerm, each(checkCommitTerm)), check(CommitMajority, each(checkCommitMajority)), check(commitVerified, watchUnverified, each(checkCommitVerified)),
+	check(commitForward, each(checkCommitForward)), check(LeaderCompleteness, watchCompleteness), check(StartIndex, watchStart), check(StartTerm, each(checkStartTerm)),
+	check(NoNoop, watchNoop), check(ApplyOrder, watchApplyOrder), check(ApplyCommitted, each(checkApplyCommitted)), check(StateMachineSafety, each(checkStateMachines)),
+	check(SnapshotApplied, each(checkSnapshot)), check(SnapshotIndex, watchSnapshotIndex), check(InstallForward, each(checkInstall)),
+	check(installTail, each(checkInstallTail)), check(sameMembers, watchMembers), check(SelfCheck, each(checkSelf)),
 }
 
-// TermsOnly are the checks that use only terms and votes. They also run when the
+// TermsOnly are the rules that use only terms and votes. They also run when the
 // indexes in messages cannot be read.
-var TermsOnly = []Check{OlderTerm, higherTerm, TermFalls, OneVote, staleVotes, voteMajority, ElectionSafety, StartTerm}
+var TermsOnly = []finding.Rule{OlderTerm, higherTerm, TermFalls, OneVote, staleVotes, voteMajority, ElectionSafety, StartTerm}
 
 // Watcher checks an event against the cluster as it was just before.
 type Watcher func(e model.Step)
 
-// Check is a rule, with a function that creates its Watcher for one test.
+// watch creates a Watcher for one test.
+type watch = func(c *model.Cluster, report model.Report) Watcher
+
+// Check is a rule, with the ways in which a trace can show that it was broken.
 type Check struct {
-	Rule       finding.Rule
-	NewWatcher func(c *model.Cluster, report model.Report) Watcher
+	Rule    finding.Rule
+	Watches []watch
+}
+
+func check(rule finding.Rule, watches ...watch) Check { return Check{rule, watches} }
+
+// each is for a check that needs no state of its own.
+func each(see func(*model.Cluster, model.Report, model.Step)) watch {
+	return func(c *model.Cluster, report model.Report) Watcher { return func(e model.Step) { see(c, report, e) } }
 }

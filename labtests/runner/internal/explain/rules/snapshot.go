@@ -10,81 +10,67 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var SnapshotApplied = Check{
-	finding.Rule{
-		ID: "snapshot-applied", Title: "A snapshot covered entries that were not applied", Section: "§7",
-		Says:  "A server's own snapshot covers only entries that it has applied.",
-		Check: "Does the service pass its last applied index to Snapshot?",
-		Read:  finding.PageSnapshots,
-	}, watchSnapshot,
+var SnapshotApplied = finding.Rule{
+	ID: "snapshot-applied", Title: "A snapshot covered entries that were not applied", Section: "§7",
+	Says:  "A server's own snapshot covers only entries that it has applied.",
+	Check: "Does the service pass its last applied index to Snapshot?",
+	Read:  finding.PageSnapshots,
 }
 
-func watchSnapshot(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind == trace.Snapshot && s.Up && e.Index > max(s.Applied, s.Installing) {
-			report(e, []int{s.ID}, nil, "Server %d took a snapshot up to index %d, but had applied only up to index %d.", s.ID, e.Index, s.Applied)
-		}
+func checkSnapshot(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind == trace.Snapshot && s.Up && e.Index > max(s.Applied, s.Installing) {
+		report(e, []int{s.ID}, nil, "Server %d took a snapshot up to index %d, but had applied only up to index %d.", s.ID, e.Index, s.Applied)
 	}
 }
 
-var InstallForward = Check{
-	finding.Rule{
-		ID: "install-forward", Title: "A stale snapshot was installed", Section: "§7, Figure 13",
-		Says:  "A server ignores a snapshot that ends before its commitIndex or lastApplied.",
-		Check: "Does InstallSnapshot compare lastIncludedIndex with commitIndex?",
-		Read:  finding.PageSnapshots,
-	}, watchInstall,
+var InstallForward = finding.Rule{
+	ID: "install-forward", Title: "A stale snapshot was installed", Section: "§7, Figure 13",
+	Says:  "A server ignores a snapshot that ends before its commitIndex or lastApplied.",
+	Check: "Does InstallSnapshot compare lastIncludedIndex with commitIndex?",
+	Read:  finding.PageSnapshots,
 }
 
-func watchInstall(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind == trace.Install && s.Up && e.Index < max(s.Commit, s.Applied) {
-			report(e, []int{s.ID, e.Peer}, nil,
-				"Server %d installed server %d's snapshot up to index %d. Its commitIndex was %d and its lastApplied was %d.",
-				s.ID, e.Peer, e.Index, s.Commit, s.Applied)
-		}
+func checkInstall(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind == trace.Install && s.Up && e.Index < max(s.Commit, s.Applied) {
+		report(e, []int{s.ID, e.Peer}, nil,
+			"Server %d installed server %d's snapshot up to index %d. Its commitIndex was %d and its lastApplied was %d.",
+			s.ID, e.Peer, e.Index, s.Commit, s.Applied)
 	}
 }
 
-var installTail = Check{
-	finding.Rule{
-		ID: "install-tail", Title: "The entries after a snapshot were handled wrongly", Section: "§7, Figure 13 (6 and 7)",
-		Says:  "If the log has the snapshot's last entry, the entries after it are kept. Otherwise the whole log is discarded.",
-		Check: "Does InstallSnapshot compare lastIncludedTerm with the term of the entry at lastIncludedIndex?",
-		Read:  finding.PageSnapshots,
-	}, watchInstallTail,
+var installTail = finding.Rule{
+	ID: "install-tail", Title: "The entries after a snapshot were handled wrongly", Section: "§7, Figure 13 (6 and 7)",
+	Says:  "If the log has the snapshot's last entry, the entries after it are kept. Otherwise the whole log is discarded.",
+	Check: "Does InstallSnapshot compare lastIncludedTerm with the term of the entry at lastIncludedIndex?",
+	Read:  finding.PageSnapshots,
 }
 
-func watchInstallTail(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind != trace.Install || !s.Up {
-			return
-		}
-		before := s.Latest
-		cut := before.Event != nil && before.Kind == trace.Truncate && before.Index == e.Index+1
-		switch agrees := s.Log.Term(e.Index) == e.LogTerm; {
-		case cut && agrees && e.LogTerm > 0:
-			report(e, []int{s.ID, e.Peer}, []int{before.Pos},
-				"Server %d installed server %d's snapshot up to index %d. Its log matched at that index, but it discarded %s.",
-				s.ID, e.Peer, e.Index, phrase.Span(before.Index, before.Last))
-		case e.Index < s.Log.Last() && decode.Differ(s.Log.Term(e.Index), e.LogTerm):
-			report(e, []int{s.ID, e.Peer}, nil,
-				"Server %d installed server %d's snapshot with lastIncludedIndex %d and lastIncludedTerm %d. Its own entry there has term %d, but it kept its log up to index %d.",
-				s.ID, e.Peer, e.Index, e.LogTerm, s.Log.Term(e.Index), s.Log.Last())
-		}
+func checkInstallTail(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind != trace.Install || !s.Up {
+		return
+	}
+	before := s.Latest
+	cut := before.Event != nil && before.Kind == trace.Truncate && before.Index == e.Index+1
+	switch agrees := s.Log.Term(e.Index) == e.LogTerm; {
+	case cut && agrees && e.LogTerm > 0:
+		report(e, []int{s.ID, e.Peer}, []int{before.Pos},
+			"Server %d installed server %d's snapshot up to index %d. Its log matched at that index, but it discarded %s.",
+			s.ID, e.Peer, e.Index, phrase.Span(before.Index, before.Last))
+	case e.Index < s.Log.Last() && decode.Differ(s.Log.Term(e.Index), e.LogTerm):
+		report(e, []int{s.ID, e.Peer}, nil,
+			"Server %d installed server %d's snapshot with lastIncludedIndex %d and lastIncludedTerm %d. Its own entry there has term %d, but it kept its log up to index %d.",
+			s.ID, e.Peer, e.Index, e.LogTerm, s.Log.Term(e.Index), s.Log.Last())
 	}
 }
 
-var SnapshotIndex = Check{
-	finding.Rule{
-		ID: "snapshot-index", Title: "A snapshot was delivered with the wrong index", Section: "§7, Figure 13 (8)",
-		Says:  "The SnapshotIndex of an ApplyMsg is the lastIncludedIndex of the snapshot in it.",
-		Check: "Do Snapshot, SnapshotIndex and SnapshotTerm of the ApplyMsg come from the same request? Does the leader send the index that belongs to its data?",
-		Read:  finding.PageSnapshots,
-	}, watchSnapshotIndex,
+var SnapshotIndex = finding.Rule{
+	ID: "snapshot-index", Title: "A snapshot was delivered with the wrong index", Section: "§7, Figure 13 (8)",
+	Says:  "The SnapshotIndex of an ApplyMsg is the lastIncludedIndex of the snapshot in it.",
+	Check: "Do Snapshot, SnapshotIndex and SnapshotTerm of the ApplyMsg come from the same request? Does the leader send the index that belongs to its data?",
+	Read:  finding.PageSnapshots,
 }
 
 var indexMismatch = regexp.MustCompile(`SnapshotIndex|snapshot of index \d+ as one of`)

@@ -8,12 +8,10 @@ import (
 	"pontoon.dev/labrun/internal/explain/model"
 )
 
-var StartIndex = Check{
-	finding.Rule{
-		ID: "start-index", Title: "Start returned a wrong index", Section: "§5.3 (and the labs' interface)",
-		Says:  "On a leader, Start appends the command and returns its index, counted from 1. On other servers it returns false.",
-		Check: "Does Start append the entry and compute its index under one lock? Is the first index 1?",
-	}, watchStart,
+var StartIndex = finding.Rule{
+	ID: "start-index", Title: "Start returned a wrong index", Section: "§5.3 (and the labs' interface)",
+	Says:  "On a leader, Start appends the command and returns its index, counted from 1. On other servers it returns false.",
+	Check: "Does Start append the entry and compute its index under one lock? Is the first index 1?",
 }
 
 func watchStart(c *model.Cluster, report model.Report) Watcher {
@@ -45,13 +43,11 @@ func watchStart(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-var NoNoop = Check{
-	finding.Rule{
-		ID: "no-noop", Title: "The first command did not get index 1", Section: "§8 (and the labs' tests)",
-		Says:  "The labs require the first command at index 1 and a command at every index, so a leader must not append a no-op.",
-		Check: "Does a new leader append an empty entry? Does Start return an index that is too high by one?",
-		Read:  finding.PageNoop,
-	}, watchNoop,
+var NoNoop = finding.Rule{
+	ID: "no-noop", Title: "The first command did not get index 1", Section: "§8 (and the labs' tests)",
+	Says:  "The labs require the first command at index 1 and a command at every index, so a leader must not append a no-op.",
+	Check: "Does a new leader append an empty entry? Does Start return an index that is too high by one?",
+	Read:  finding.PageNoop,
 }
 
 func watchNoop(c *model.Cluster, report model.Report) Watcher {
@@ -73,31 +69,27 @@ func watchNoop(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-var StartTerm = Check{
-	finding.Rule{
-		ID: "start-term", Title: "Start's result contradicts the server's state", Section: "§5.2 (and the labs' interface)",
-		Says:  "Start returns the command's index, currentTerm and whether the server is the leader. GetState returns the same term.",
-		Check: "Is Start's second result currentTerm, and its third result true only on the leader? Are both read under the lock?",
-	}, watchStartTerm,
+var StartTerm = finding.Rule{
+	ID: "start-term", Title: "Start's result contradicts the server's state", Section: "§5.2 (and the labs' interface)",
+	Says:  "Start returns the command's index, currentTerm and whether the server is the leader. GetState returns the same term.",
+	Check: "Is Start's second result currentTerm, and its third result true only on the leader? Are both read under the lock?",
 }
 
-func watchStartTerm(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind != trace.Propose || !e.Flag || !s.Up || c.SelfReports[s.ID] || c.OpaqueVotes || s.SeenTerm == 0 {
-			return
-		}
-		const because = "On server %d, Start returned term %d and true. The server's messages or GetState show it in term %d (%s)"
-		began, entered := s.Entered[e.Last]
-		term := int64(e.Term)
-		if raw := int64(c.Trace.Events[e.Pos].Term); raw < 0 {
-			term = raw
-		}
-		if entered && e.Term < began.SeenTerm && c.CallBegan(e, 0)-c.EventAt(began.SeenTermAt).At > model.Instant {
-			report(e, []int{s.ID}, []int{began.SeenTermAt}, because+", before that call.", s.ID, term, began.SeenTerm, c.When(began.SeenTermAt))
-		} else if c.NeverCampaigned(s.ID, e.Term) {
-			report(e, []int{s.ID}, []int{s.SeenTermAt}, because+", and it never asked for votes in term %[2]d.", s.ID, term, s.SeenTerm, c.When(s.SeenTermAt))
-		}
+func checkStartTerm(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind != trace.Propose || !e.Flag || !s.Up || c.SelfReports[s.ID] || c.OpaqueVotes || s.SeenTerm == 0 {
+		return
+	}
+	const because = "On server %d, Start returned term %d and true. The server's messages or GetState show it in term %d (%s)"
+	began, entered := s.Entered[e.Last]
+	term := int64(e.Term)
+	if raw := int64(c.Trace.Events[e.Pos].Term); raw < 0 {
+		term = raw
+	}
+	if entered && e.Term < began.SeenTerm && c.CallBegan(e, 0)-c.EventAt(began.SeenTermAt).At > model.Instant {
+		report(e, []int{s.ID}, []int{began.SeenTermAt}, because+", before that call.", s.ID, term, began.SeenTerm, c.When(began.SeenTermAt))
+	} else if c.NeverCampaigned(s.ID, e.Term) {
+		report(e, []int{s.ID}, []int{s.SeenTermAt}, because+", and it never asked for votes in term %[2]d.", s.ID, term, s.SeenTerm, c.When(s.SeenTermAt))
 	}
 }
 

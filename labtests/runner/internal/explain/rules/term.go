@@ -11,80 +11,70 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var ElectionSafety = Check{
-	finding.Rule{
-		ID: "election-safety", Title: "Two servers were leader in the same term", Section: "§5.2, Figure 3 (Election Safety)",
-		Says:  "At most one server is leader in a term.",
-		Check: "Check votedFor and the vote count. Does a leader step down when it adopts a higher term?",
-		Read:  finding.PageIsolated,
-	}, watchElectionSafety,
+var ElectionSafety = finding.Rule{
+	ID: "election-safety", Title: "Two servers were leader in the same term", Section: "§5.2, Figure 3 (Election Safety)",
+	Says:  "At most one server is leader in a term.",
+	Check: "Check votedFor and the vote count. Does a leader step down when it adopts a higher term?",
+	Read:  finding.PageIsolated,
 }
 
-func watchElectionSafety(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		leader, term, shows := c.ShowsLeader(e)
-		if !shows {
-			return
-		}
-		if r := c.Leaders[term]; r != nil && r.Leader != leader {
-			report(e, []int{leader, r.Leader}, []int{r.Pos},
-				"Server %d was leader of term %d (%s), and so was server %d.",
-				r.Leader, term, c.When(r.Pos), leader)
-		}
+func checkElectionSafety(c *model.Cluster, report model.Report, e model.Step) {
+	leader, term, shows := c.ShowsLeader(e)
+	if !shows {
+		return
+	}
+	if r := c.Leaders[term]; r != nil && r.Leader != leader {
+		report(e, []int{leader, r.Leader}, []int{r.Pos},
+			"Server %d was leader of term %d (%s), and so was server %d.",
+			r.Leader, term, c.When(r.Pos), leader)
 	}
 }
 
-var OlderTerm = Check{
-	finding.Rule{
-		ID: "older-term", Title: "A request from an older term was accepted", Section: "§5.1, Figure 2 (RequestVote 1, AppendEntries 1)",
-		Says:  "A server rejects every request whose term is lower than currentTerm.",
-		Check: "Does every handler first compare the request's term with currentTerm, and reject a lower one?",
-		Read:  finding.PageIsolated,
-	}, watchOlderTerm,
+var OlderTerm = finding.Rule{
+	ID: "older-term", Title: "A request from an older term was accepted", Section: "§5.1, Figure 2 (RequestVote 1, AppendEntries 1)",
+	Says:  "A server rejects every request whose term is lower than currentTerm.",
+	Check: "Does every handler first compare the request's term with currentTerm, and reject a lower one?",
+	Read:  finding.PageIsolated,
 }
 
-func watchOlderTerm(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind == trace.TimerReset && s.Up && e.Peer >= 0 && e.Peer != s.ID && len(s.Open) == 1 {
-			// The only request in progress is from an older term.
-			if k := s.Open[0]; k.From == e.Peer && decode.FromLeader(k.Request) && k.Request.Term < s.Term && s.RoleAt < k.Handled {
-				report(e, []int{s.ID, e.Peer}, []int{s.RoleAt, k.Sent, k.Handled},
-					"Server %d was in term %d (since %s), but reset its election timer for %s from server %d in term %d.",
-					s.ID, s.Term, c.When(s.RoleAt), phrase.Request(k.Request), e.Peer, k.Request.Term)
-			}
+func checkOlderTerm(c *model.Cluster, report model.Report, e model.Step) {
+	s := c.Server(e.Server)
+	if e.Kind == trace.TimerReset && s.Up && e.Peer >= 0 && e.Peer != s.ID && len(s.Open) == 1 {
+		// The only request in progress is from an older term.
+		if k := s.Open[0]; k.From == e.Peer && decode.FromLeader(k.Request) && k.Request.Term < s.Term && s.RoleAt < k.Handled {
+			report(e, []int{s.ID, e.Peer}, []int{s.RoleAt, k.Sent, k.Handled},
+				"Server %d was in term %d (since %s), but reset its election timer for %s from server %d in term %d.",
+				s.ID, s.Term, c.When(s.RoleAt), phrase.Request(k.Request), e.Peer, k.Request.Term)
 		}
-		switch {
-		case e.Kind == trace.Vote && s.Up && e.Term < s.Term:
-			report(e, []int{e.Server, e.Peer}, []int{s.RoleAt},
-				"Server %d was in term %d, but voted for server %d in term %d.", e.Server, s.Term, e.Peer, e.Term)
-		case e.Kind == trace.Append && s.Up && e.Peer >= 0 && e.Peer != e.Server:
-			// The event has the server's own term, so compare the sender with that term's leader.
-			if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader != e.Peer && c.SelfReports[e.Peer] && c.Server(e.Peer).Term < s.Term {
-				report(e, []int{e.Server, e.Peer}, []int{r.Pos},
-					"Server %d was in term %d, whose leader is server %d. It accepted entries from server %d, which was in term %d.",
-					e.Server, s.Term, r.Leader, e.Peer, c.Server(e.Peer).Term)
-			}
+	}
+	switch {
+	case e.Kind == trace.Vote && s.Up && e.Term < s.Term:
+		report(e, []int{e.Server, e.Peer}, []int{s.RoleAt},
+			"Server %d was in term %d, but voted for server %d in term %d.", e.Server, s.Term, e.Peer, e.Term)
+	case e.Kind == trace.Append && s.Up && e.Peer >= 0 && e.Peer != e.Server:
+		// The event has the server's own term, so compare the sender with that term's leader.
+		if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader != e.Peer && c.SelfReports[e.Peer] && c.Server(e.Peer).Term < s.Term {
+			report(e, []int{e.Server, e.Peer}, []int{r.Pos},
+				"Server %d was in term %d, whose leader is server %d. It accepted entries from server %d, which was in term %d.",
+				e.Server, s.Term, r.Leader, e.Peer, c.Server(e.Peer).Term)
 		}
-		k := c.RepliedBy(e)
-		if k == nil || k.Request.Term >= k.SeenTerm || k.SeenTermAt < c.Server(k.To).StartedAt {
-			return // TermFalls covers a term that was lost in a restart
-		}
-		if k.Reply.OK && k.Request.Type != trace.InstallSnapshot {
-			report(e, []int{k.To, k.From}, []int{k.SeenTermAt, k.Sent},
-				"Server %d was in term %d (%s), but accepted %s from server %d in term %d.",
-				k.To, k.SeenTerm, c.When(k.SeenTermAt), phrase.Request(k.Request), k.From, k.Request.Term)
-		}
+	}
+	k := c.RepliedBy(e)
+	if k == nil || k.Request.Term >= k.SeenTerm || k.SeenTermAt < c.Server(k.To).StartedAt {
+		return // TermFalls covers a term that was lost in a restart
+	}
+	if k.Reply.OK && k.Request.Type != trace.InstallSnapshot {
+		report(e, []int{k.To, k.From}, []int{k.SeenTermAt, k.Sent},
+			"Server %d was in term %d (%s), but accepted %s from server %d in term %d.",
+			k.To, k.SeenTerm, c.When(k.SeenTermAt), phrase.Request(k.Request), k.From, k.Request.Term)
 	}
 }
 
-var higherTerm = Check{
-	finding.Rule{
-		ID: "higher-term", Title: "A server ignored a higher term", Section: "§5.1, Figure 2 (Rules for Servers, All Servers)",
-		Says:  "A server that sees a higher term in a request or a reply adopts it and becomes a follower.",
-		Check: "Do you compare the term of every request and every reply with currentTerm, before any other check?",
-		Read:  finding.PageIsolated,
-	}, watchHigherTerm,
+var higherTerm = finding.Rule{
+	ID: "higher-term", Title: "A server ignored a higher term", Section: "§5.1, Figure 2 (Rules for Servers, All Servers)",
+	Says:  "A server that sees a higher term in a request or a reply adopts it and becomes a follower.",
+	Check: "Do you compare the term of every request and every reply with currentTerm, before any other check?",
+	Read:  finding.PageIsolated,
 }
 
 // Some Rafts discard late replies, or read a reply only when its whole round has returned. So only prompt
@@ -117,9 +107,7 @@ func watchHigherTerm(c *model.Cluster, report model.Report) Watcher {
 	}
 	learned := map[office]*higherTermReplies{}
 	inFlight := map[int][]*model.Call{} // by sender
-	ignored := watchIgnoredTerm(c, report)
 	return func(e model.Step) {
-		ignored(e)
 		switch k := c.Calls[model.MessageID(e)]; {
 		case k == nil:
 		case e.Kind == trace.Send:
@@ -152,7 +140,7 @@ func watchHigherTerm(c *model.Cluster, report model.Report) Watcher {
 		if s := c.Server(k.To); s.Term < k.Request.Term {
 			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
 				"Server %d, %s in term %d, replied to %s from server %d in term %d, and stayed in its old term.",
-				k.To, phrase.RoleName(s.Role), s.Term, phrase.Request(k.Request), k.From, k.Request.Term)
+				k.To, s.Role, s.Term, phrase.Request(k.Request), k.From, k.Request.Term)
 		}
 	}
 }
@@ -185,48 +173,43 @@ func watchIgnoredTerm(c *model.Cluster, report model.Report) Watcher {
 	}
 }
 
-var candidateFollows = Check{
-	finding.Rule{
-		ID: "candidate-follows", Title: "A candidate ignored the leader of its term", Section: "§5.2, Figure 2 (Candidates)",
-		Says:  "A candidate that receives a request from the leader of its term becomes a follower.",
-		Check: "Does AppendEntries make a candidate a follower when the terms are equal?",
-	}, watchCandidate,
+var candidateFollows = finding.Rule{
+	ID: "candidate-follows", Title: "A candidate ignored the leader of its term", Section: "§5.2, Figure 2 (Candidates)",
+	Says:  "A candidate that receives a request from the leader of its term becomes a follower.",
+	Check: "Does AppendEntries make a candidate a follower when the terms are equal?",
 }
 
-func watchCandidate(c *model.Cluster, report model.Report) Watcher {
-	return func(e model.Step) {
-		k := c.RepliedBy(e)
-		if k == nil || !c.SelfReports[k.To] || k.Request.Type == trace.RequestVote {
-			return
-		}
-		s := c.Server(k.To)
-		if s.Role == trace.Candidate && s.Term == k.Request.Term && s.RoleAt < k.Handled {
-			report(e, []int{k.To, k.From}, []int{s.RoleAt, k.Sent, k.Handled},
-				"Server %d, candidate in term %d, replied to %s from server %d, the leader of that term, and stayed a candidate.",
-				k.To, s.Term, phrase.Request(k.Request), k.From)
-		}
+func checkCandidate(c *model.Cluster, report model.Report, e model.Step) {
+	k := c.RepliedBy(e)
+	if k == nil || !c.SelfReports[k.To] || k.Request.Type == trace.RequestVote {
+		return
+	}
+	s := c.Server(k.To)
+	if s.Role == trace.Candidate && s.Term == k.Request.Term && s.RoleAt < k.Handled {
+		report(e, []int{k.To, k.From}, []int{s.RoleAt, k.Sent, k.Handled},
+			"Server %d, candidate in term %d, replied to %s from server %d, the leader of that term, and stayed a candidate.",
+			k.To, s.Term, phrase.Request(k.Request), k.From)
 	}
 }
 
-var TermFalls = Check{
-	finding.Rule{
-		ID: "term-falls", Title: "A server's term went down", Section: "§5.1, Figure 2 (currentTerm is persistent)",
-		Says:  "currentTerm only increases, also across a restart.",
-		Check: "Is currentTerm persisted after every change, before a message is sent? Is it restored in Make?",
-	}, watchTermFalls,
+var TermFalls = finding.Rule{
+	ID: "term-falls", Title: "A server's term went down", Section: "§5.1, Figure 2 (currentTerm is persistent)",
+	Says:  "currentTerm only increases, also across a restart.",
+	Check: "Is currentTerm only ever set to a higher term? Is it persisted after every change, before a message is sent, and restored in Make?",
 }
 
 func watchTermFalls(c *model.Cluster, report model.Report) Watcher {
 	fell := func(e model.Step, id int, to, from uint64, at int) {
 		s, why := c.Server(id), ""
-		if at < s.StartedAt || e.Kind == trace.Make {
+		if own := c.Value(id, trace.StateTerm, e.Pos); own.AtLeast(from) && own.Find((*model.Write).Fell) == nil {
+			report(e, []int{id}, []int{at}, "Server %d reported term %d, but had %v.", id, to, own, finding.Retitle("A server reported a term below its currentTerm", "Is the term of every request, reply and GetState taken from currentTerm?"))
+			return
+		} else if at < s.StartedAt || e.Kind == trace.Make {
 			why = " It restarted in between."
 			if save, saved := savedAfter(c, id, at); saved {
 				report(e, []int{id}, []int{at, save.Pos, s.StartedAt}, "Server %d was in term %d (%s), and persisted its state after that (%s). After a restart, it was in term %d.",
-					id, from, c.When(at), c.When(save.Pos), to, finding.Adjustment(func(r *finding.Rule) {
-						r.Title = "The persisted term was not restored"
-						r.Check = "Does readPersist decode the same fields, in the same order, as persist encodes? Does Make overwrite currentTerm after readPersist?"
-					}))
+					id, from, c.When(at), c.When(save.Pos), to, finding.Retitle("The persisted term was not restored",
+						"Does readPersist decode the same fields, in the same order, as persist encodes? Does Make overwrite currentTerm after readPersist?"))
 				return
 			}
 		}

@@ -7,13 +7,11 @@ import (
 	"pontoon.dev/labrun/internal/explain/model"
 )
 
-var timerReset = Check{
-	finding.Rule{
-		ID: "timer-reset", Title: "The election timer was reset for the wrong reason", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
-		Says:  "A follower resets its election timer only when it grants a vote or receives a request from the current leader.",
-		Check: "Is the timer reset before the request has been checked?",
-		Read:  finding.PageTimers,
-	}, watchTimer,
+var timerReset = finding.Rule{
+	ID: "timer-reset", Title: "The election timer was reset for the wrong reason", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
+	Says:  "A follower resets its election timer only when it grants a vote or receives a request from the current leader.",
+	Check: "Is the timer reset before the request has been checked?",
+	Read:  finding.PageTimers,
 }
 
 func watchTimer(c *model.Cluster, report model.Report) Watcher {
@@ -25,22 +23,17 @@ func watchTimer(c *model.Cluster, report model.Report) Watcher {
 		if reset, waiting := waits[e.Server]; waiting {
 			delete(waits, e.Server)
 			if e.Kind != trace.Vote || e.Peer != reset.Peer {
-				s := c.Server(e.Server)
 				report(reset, []int{e.Server, reset.Peer}, nil,
 					"Server %d reset its election timer for a request from server %d. That server was not the leader of term %d and did not get a vote.",
-					e.Server, reset.Peer, s.Term)
+					e.Server, reset.Peer, c.Server(e.Server).Term)
 			}
 		}
 		if e.Kind != trace.TimerReset || e.Peer < 0 || e.Peer == e.Server {
 			return
 		}
 		s := c.Server(e.Server)
-		if r := c.Leaders[s.Term]; r != nil && r.Leader == e.Peer {
-			return
+		if r := c.Leaders[s.Term]; (r == nil || r.Leader != e.Peer) && (s.VotedIn != s.Term || s.VotedTo != e.Peer) {
+			waits[e.Server] = e
 		}
-		if s.VotedIn == s.Term && s.VotedTo == e.Peer {
-			return
-		}
-		waits[e.Server] = e
 	}
 }

@@ -1,6 +1,9 @@
 package rules
 
 import (
+	"fmt"
+	"strings"
+
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
@@ -8,13 +11,11 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-var OneVote = Check{
-	finding.Rule{
-		ID: "one-vote", Title: "A server voted twice in one term", Section: "§5.2, Figure 2 (RequestVote 2; votedFor is persistent)",
-		Says:  "A server votes for at most one candidate in a term, also across a restart.",
-		Check: "Is votedFor cleared only when the term increases? Is it checked in RequestVote, and persisted before the reply?",
-		Read:  finding.PageVotes,
-	}, watchOneVote,
+var OneVote = finding.Rule{
+	ID: "one-vote", Title: "A server voted twice in one term", Section: "§5.2, Figure 2 (RequestVote 2; votedFor is persistent)",
+	Says:  "A server votes for at most one candidate in a term, also across a restart.",
+	Check: "Is votedFor cleared only when the term increases? Is it checked in RequestVote, and persisted before the reply?",
+	Read:  finding.PageVotes,
 }
 
 // ballot is a vote and the event that shows it. A crash may lose a vote that no other server has seen.
@@ -48,13 +49,23 @@ func watchOneVote(c *model.Cluster, report model.Report) Watcher {
 		if before.to == to || knowsLeader(c, voter, to, term) {
 			return
 		}
-		why := ""
-		if before.incarnation != now.incarnation {
-			why = " It restarted in between."
+		why, check, recorded := "", "", c.Value(voter, trace.StateVote, e.Pos)
+		// The write that replaced the first vote.
+		changed := recorded.Find(func(w *model.Write) bool {
+			return w.Old != nil && w.Old.Value == int64(before.to) && c.Value(voter, trace.StateTerm, w.Old.Before).AtLeast(term)
+		})
+		switch {
+		case before.incarnation != now.incarnation:
+			why, check = " It restarted in between.", "Is votedFor persisted before the reply, and restored in Make?"
+		case changed != nil:
+			why = fmt.Sprintf(" In that term, %s changed from %s to %s %s.", changed.Name, changed.Old.Text, changed.Text, changed.Place())
+			check = "Does that line check the term and the earlier vote? votedFor may be cleared only when the term increases."
+		case recorded != nil:
+			why, check = fmt.Sprintf(" It had %v.", recorded), "Is votedFor set for every vote, also for the server's own? Does RequestVote check it?"
 		}
 		report(e, []int{voter, before.to, to}, []int{before.at},
 			"Server %d voted for %s in term %d (%s), and then for %s in the same term.%s",
-			voter, itself(voter, before.to), term, c.When(before.at), itself(voter, to), why)
+			voter, itself(voter, before.to), term, c.When(before.at), itself(voter, to), why, finding.Advice(check))
 	}
 	return func(e model.Step) {
 		if e.Kind == trace.Vote && c.Server(e.Server).Up && e.Peer >= 0 {
@@ -80,81 +91,76 @@ func itself(server, other int) string {
 	if server == other {
 		return "itself"
 	}
-	return phrase.ServerList([]int{other})
+	return phrase.ServerList([]int{other}[:min(other+1, 1)])
 }
 
-var UpToDateLog = Check{
-	finding.Rule{
-		ID: "up-to-date-log", Title: "A candidate with an outdated log got a vote", Section: "§5.4.1, Figure 2 (RequestVote 2)",
-		Says:  "A server votes only for a candidate whose log is at least as up to date as its own.",
-		Check: "Does RequestVote compare lastLogTerm first, and lastLogIndex only if the terms are equal?",
-		Read:  finding.PageVotes,
-	}, watchUpToDate,
+var UpToDateLog = finding.Rule{
+	ID: "up-to-date-log", Title: "A candidate with an outdated log got a vote", Section: "§5.4.1, Figure 2 (RequestVote 2)",
+	Says:  "A server votes only for a candidate whose log is at least as up to date as its own.",
+	Check: "Does RequestVote compare lastLogTerm first, and lastLogIndex only if the terms are equal?",
+	Read:  finding.PageVotes,
 }
 
-func watchUpToDate(c *model.Cluster, report model.Report) Watcher {
+func checkUpToDate(c *model.Cluster, report model.Report, e model.Step) {
 	const because = "Server %d voted for server %d in term %d. The candidate had lastLogIndex %d and lastLogTerm %d. The voter's log %s index %d of term %d, which is more up to date."
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		if e.Kind == trace.Vote && s.Up && e.Peer >= 0 && e.Peer != e.Server {
-			theirs, ours := decode.Position{Term: e.LogTerm, Index: e.Index}, decode.Position{Term: s.Log.LastTerm(), Index: s.Log.Last()}
-			if theirs.Less(ours) {
-				report(e, []int{e.Server, e.Peer}, nil, because,
-					e.Server, e.Peer, e.Term, theirs.Index, theirs.Term, "ends at", ours.Index, ours.Term)
-			}
+	s := c.Server(e.Server)
+	if e.Kind == trace.Vote && s.Up && e.Peer >= 0 && e.Peer != e.Server {
+		theirs, ours := decode.Position{Term: e.LogTerm, Index: e.Index}, decode.Position{Term: s.Log.LastTerm(), Index: s.Log.Last()}
+		if theirs.Less(ours) {
+			report(e, []int{e.Server, e.Peer}, nil, because,
+				e.Server, e.Peer, e.Term, theirs.Index, theirs.Term, "ends at", ours.Index, ours.Term)
 		}
-		k := c.RepliedBy(e)
-		if k == nil || !k.Granted() || knowsLeader(c, k.To, k.From, k.Request.Term) {
-			return
+	}
+	k := c.RepliedBy(e)
+	if k == nil || !k.Granted() || knowsLeader(c, k.To, k.From, k.Request.Term) {
+		return
+	}
+	theirs, voter := decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}, c.Server(k.To)
+	if k.TailVersion == voter.TailVersion && theirs.Less(k.Tail) {
+		text, check := because, ""
+		if log := c.Value(k.To, trace.StateLogLength, e.Pos); c.LogBelow(k.To, e.Pos, k.Tail.Index) {
+			text, check = strings.Replace(because, "The voter's log %s", "The voter had acknowledged a log that %s", 1)+" But it had only "+log.String()+".", "Why did the voter lose those entries?"
+		} else if log == nil && voter.TailAt < voter.StartedAt {
+			text += " The voter restarted in between, so it may have lost its log."
 		}
-		theirs, voter := decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}, c.Server(k.To)
-		if k.TailVersion == voter.TailVersion && theirs.Less(k.Tail) {
-			text := because
-			if voter.TailAt < voter.StartedAt {
-				text += " The voter restarted in between, so it may have lost its log."
-			}
-			report(e, []int{k.To, k.From}, []int{voter.TailAt, k.Sent}, text,
-				k.To, k.From, k.Request.Term, theirs.Index, theirs.Term, "reaches at least", k.Tail.Index, k.Tail.Term)
-		}
+		report(e, []int{k.To, k.From}, []int{voter.TailAt, k.Sent}, text,
+			k.To, k.From, k.Request.Term, theirs.Index, theirs.Term, "reaches at least", k.Tail.Index, k.Tail.Term, finding.Advice(check))
 	}
 }
 
-var staleVotes = Check{
-	finding.Rule{
-		ID: "stale-replies", Title: "A vote from an older term was counted", Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
-		Says:  "A candidate counts only votes for its current term.",
-		Check: "After the RPC returns, do you check that currentTerm still equals the term of the request?",
-		Read:  finding.PageVotes,
-	}, func(c *model.Cluster, report model.Report) Watcher { return watchTally(c, report, true) },
+var staleVotes = finding.Rule{
+	ID: "stale-replies", Title: "A vote from an older term was counted", Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
+	Says:  "A candidate counts only votes for its current term.",
+	Check: "After the RPC returns, do you check that currentTerm still equals the term of the request?",
+	Read:  finding.PageVotes,
 }
 
-var voteMajority = Check{
-	finding.Rule{
-		ID: "vote-majority", Title: "A server became leader without a majority", Section: "§5.2, Figure 2 (Candidates)",
-		Says:  "A candidate becomes leader only with the votes of more than half of all servers.",
-		Check: "Is the vote count reset for each election? Is it compared with more than half of all servers?",
-		Read:  finding.PageVotes,
-	}, func(c *model.Cluster, report model.Report) Watcher { return watchTally(c, report, false) },
+var voteMajority = finding.Rule{
+	ID: "vote-majority", Title: "A server became leader without a majority", Section: "§5.2, Figure 2 (Candidates)",
+	Says:  "A candidate becomes leader only with the votes of more than half of all servers.",
+	Check: "Is the vote count reset for each election? Is it compared with more than half of all servers?",
+	Read:  finding.PageVotes,
 }
 
 // watchTally counts votes. With stale it reports majorities that need votes of earlier terms, and otherwise
 // all other missing majorities.
-func watchTally(c *model.Cluster, report model.Report, stale bool) Watcher {
-	type seat struct {
-		candidate int
-		term      uint64
-	}
+func watchTally(stale bool) watch {
+	return func(c *model.Cluster, report model.Report) Watcher { return tally(c, report, stale) }
+}
+
+func tally(c *model.Cluster, report model.Report, stale bool) Watcher {
+	type seat = decode.ServerTerm
 	votes := map[seat]map[int]bool{}
 	late := map[int][]*model.Call{} // by candidate: votes that arrived in a later term
 	checked := map[seat]bool{}
 	grant := func(voter, to int, term uint64) {
-		if votes[seat{to, term}] == nil {
-			votes[seat{to, term}] = map[int]bool{to: true}
+		if votes[seat{Server: to, Term: term}] == nil {
+			votes[seat{Server: to, Term: term}] = map[int]bool{to: true}
 		}
-		votes[seat{to, term}][voter] = true
+		votes[seat{Server: to, Term: term}][voter] = true
 	}
 	check := func(e model.Step, leader int, term uint64) {
-		at := seat{leader, term}
+		at := seat{Server: leader, Term: term}
 		if checked[at] {
 			return
 		}
@@ -180,8 +186,7 @@ func watchTally(c *model.Cluster, report model.Report, stale bool) Watcher {
 				leader, term, phrase.ServerList(model.SortedIDs(have)), phrase.ServerList(model.SortedIDs(old)), q)
 		case !stale && !fromOld && !c.SelfReports[leader] && c.NeverCampaigned(leader, term):
 			report(e, []int{leader}, nil, "Server %d acted as leader of term %d, but never asked for votes in that term.", leader, term,
-				finding.Advice("Can a goroutine from an earlier term still send AppendEntries with the new currentTerm? Check the role and the term under the lock before each send."),
-				finding.Adjustment(func(r *finding.Rule) { r.Title = "A server acted as leader without an election" }))
+				finding.Retitle("A server acted as leader without an election", "Can a goroutine from an earlier term still send AppendEntries with the new currentTerm? Check the role and the term under the lock before each send."))
 		case !stale && !fromOld:
 			report(e, append(model.SortedIDs(have), leader), nil,
 				"Server %d became leader of term %d with the votes of only %s. An election needs %s.",
@@ -193,15 +198,12 @@ func watchTally(c *model.Cluster, report model.Report, stale bool) Watcher {
 		if (e.Kind == trace.Vote || e.Kind == trace.Persist && c.Dynamic) && e.Peer >= 0 {
 			grant(e.Server, e.Peer, e.Term)
 		}
-		if e.Kind == trace.Reply && e.Message != nil {
-			if k := c.Calls[e.Message.ID]; k != nil && k.Granted() {
-				grant(k.To, k.From, k.Request.Term)
-			}
-		}
-		if e.Kind == trace.Return && e.Flag && e.Message != nil {
-			if k := c.Calls[e.Message.ID]; k != nil && k.Granted() && k.Request.Term < c.Server(k.From).SeenTerm {
-				late[k.From] = append(late[k.From], k)
-			}
+		switch k := c.Calls[model.MessageID(e)]; {
+		case k == nil || !k.Granted():
+		case e.Kind == trace.Reply:
+			grant(k.To, k.From, k.Request.Term)
+		case e.Kind == trace.Return && e.Flag && k.Request.Term < c.Server(k.From).SeenTerm:
+			late[k.From] = append(late[k.From], k)
 		}
 		if leader, term, shows := c.ShowsLeader(e); shows {
 			check(e, leader, term)

@@ -40,10 +40,9 @@ func (t *test) checkHistory() (first *contradiction, gaveUp bool) {
 			}
 		}
 	}
-	if first == nil {
-		return nil, x.gaveUp
+	if first != nil {
+		first.explain()
 	}
-	first.explain()
 	return first, x.gaveUp
 }
 
@@ -95,7 +94,7 @@ func (c *contradiction) classify() *trace.Operation {
 	for _, op := range c.ops {
 		if op.Err == errVersion && len(c.execution(op, c.At).requests) > 1 {
 			c.add("%s returned ErrVersion after its request was sent more than once.", phrase.Operation(op))
-			c.Rule.Check = "If a resent Put gets ErrVersion, an earlier copy may have been executed. Does the clerk then return ErrMaybe, also after ErrWrongLeader and after a move to another group?"
+			c.Rule.Check = "If a resent Put gets ErrVersion, an earlier copy may have been executed. Does the clerk then return ErrMaybe, also after ErrWrongLeader? Does it do so after a move to another group?"
 			return nil
 		}
 	}
@@ -196,7 +195,7 @@ func (c *contradiction) explainTwice(w execution) {
 	first, last := w.entries[0], w.entries[len(w.entries)-1]
 	switch {
 	case len(w.entries) == 1:
-		c.Rule.Check = "Does a snapshot or a shard contain this write while its entry is applied again? Check the index passed to Snapshot, and copy maps before sharing them."
+		c.Rule.Check = "Does a snapshot contain this write while its entry is applied again? Does a shard? Check the index passed to Snapshot, and copy maps before sharing them."
 	case w.requests[0].text != w.last.text:
 		c.add("The clerk sent it as {%s}, and later as {%s}.", w.requests[0].text, w.last.text)
 		c.Rule.Check = "Does the clerk keep the same sequence number when it retries a request?"
@@ -240,7 +239,7 @@ func (c *contradiction) explainMissing(w execution, skipped bool) {
 
 // replica returns the deliveries and starts, before a position, of the server that replied to the last operation.
 func (c *contradiction) replica(until int) (steps []model.Step) {
-	for e := range c.between(c.Begin, until) {
+	for e := range c.Between(c.Begin, until) {
 		if k := c.last.last; k != nil && (member{e.Group, e.Server}) == k.member && (e.Kind == trace.Receive || e.Kind == trace.Make) {
 			steps = append(steps, e)
 		}

@@ -46,7 +46,7 @@ func newTest(r *model.Run) *test {
 	}
 	byID := map[uint64]*request{}
 	t.byID = byID
-	for e := range t.between(r.Begin, r.FailedAt) {
+	for e := range t.Between(r.Begin, r.FailedAt) {
 		switch m, k := e.Message, byID[model.MessageID(e)]; {
 		case e.Kind == trace.Group:
 			t.groups[e.Group] = e.Text
@@ -63,17 +63,6 @@ func newTest(r *model.Run) *test {
 		}
 	}
 	return t
-}
-
-// between yields the events from one position up to, but not including, another.
-func (t *test) between(from, to int) func(func(model.Step) bool) {
-	return func(yield func(model.Step) bool) {
-		for e := range t.After(from - 1) {
-			if e.Pos >= to || !yield(e) {
-				return
-			}
-		}
-	}
 }
 
 var (
@@ -114,10 +103,7 @@ func carries(command, request string) bool {
 
 // hasArguments reports whether the text of a request or a command has the key and the value of op.
 func hasArguments(text string, op *trace.Operation) bool {
-	startsWith := func(rest, value string) bool {
-		return strings.HasPrefix(rest, value+" ") || strings.HasPrefix(rest, value+"}") || rest == value
-	}
-	if key := keyField.FindStringIndex(text); key == nil || !startsWith(text[key[1]:], op.Key) {
+	if !hasKey(text, op) {
 		return false
 	}
 	if op.Value == "" {
@@ -125,6 +111,16 @@ func hasArguments(text string, op *trace.Operation) bool {
 	}
 	_, rest, found := strings.Cut(text, ":"+op.Value)
 	return found && startsWith(rest, "")
+}
+
+// hasKey reports whether the text of a request or a command has an operation's key.
+func hasKey(text string, op *trace.Operation) bool {
+	key := keyField.FindStringIndex(text)
+	return key != nil && startsWith(text[key[1]:], op.Key)
+}
+
+func startsWith(rest, value string) bool {
+	return strings.HasPrefix(rest, value+" ") || strings.HasPrefix(rest, value+"}") || rest == value
 }
 
 // execution is what became of an operation: the requests and the log entries with its arguments.
@@ -159,7 +155,7 @@ func (t *test) execution(op *trace.Operation, until int) execution {
 			return other.Invoked != op.Invoked && other.Key == op.Key && other.Value == "" && other.Invoked < end && (other.Returned < 0 || other.Returned > op.Invoked)
 		})
 	}
-	for e := range t.between(op.Invoked, until) {
+	for e := range t.Between(op.Invoked, until) {
 		if e.Kind == trace.Receive && !x.shared && hasArguments(e.Text, op) && (op.Value != "" || x.last != nil && carries(e.Text, x.last.text)) &&
 			!slices.ContainsFunc(x.entries, func(other model.Step) bool { return other.Group == e.Group && other.Index == e.Index }) {
 			x.entries = append(x.entries, e)

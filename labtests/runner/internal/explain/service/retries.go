@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
@@ -83,8 +84,16 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 	if a := stuck[0].answered; a != nil {
 		outcome = fmt.Sprintf(". At %s, it got %s", t.When(a.returned), a.outcome())
 	}
+	rule := requestRepeated
+	for _, l := range slices.Backward(t.linesOf(trace.LineGuard)) {
+		if place, _, _ := strings.Cut(l.Stack, " < "); t.byID[l.Call] == k && k.arrived {
+			outcome += fmt.Sprintf(". Just before that reply, at %s, `%s` was %s", place, l.Name, l.Text)
+			rule.Check = strings.TrimPrefix(rule.Check, "Which condition produces this reply? ")
+			break
+		}
+	}
 	return &finding.Finding{
-		Rule: requestRepeated, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group, Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
+		Rule: rule, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group, Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
 		Because: fmt.Sprintf("%s was retried for %v%s.", k.method, (t.BeforeFailure(stuck[0].first.sent) - t.BeforeFailure(k.sent)).Round(time.Second), outcome),
 	}
 }

@@ -42,7 +42,7 @@ var (
 		"What wakes this call if its entry is applied before it waits, if another command takes the index, if the term changes, or if applyCh is closed?")
 	applierStuck = rule("applier-stuck", "The service stopped receiving from applyCh",
 		"The goroutine that applies entries never waits for a handler, because that may have given up.",
-		"Can the receiver of this send be gone, or the holder of this lock be waiting for the applier? Give the channel a buffer, or use select with a default.")
+		"What ends this wait? Does that depend on a later entry?")
 	replicasDiffer = rule("replicas-differ", "The replicas of the service have different states",
 		"The state of a service depends only on the commands that it has applied.",
 		"Does this entry use the order of a map, the time, a random number, or the server's role? Does it change a map or slice that the log or an earlier configuration shares?")
@@ -54,7 +54,7 @@ var (
 		"Is the configuration looked up by the requested number, also for a duplicate? Does Query go through the log? Does a new configuration copy the maps of the old one?")
 	requestRepeated = rule("request-repeated", "The same request was retried until the test ended",
 		"A request to a connected majority succeeds after a few retries.",
-		"Which condition produces this reply, and what should end it? In the sharded labs: does every group reach the latest configuration, and accept a transfer that it has already completed?")
+		"Which condition produces this reply? What should make the request succeed? Does every group reach the latest configuration, and accept a transfer that it has already completed?")
 	serviceFault = rule("service-fault", "The trace shows a wrong result, and no fault of Raft that explains it",
 		"If Raft delivers the same commands in the same order to every server, a wrong result comes from the service or its clerk.",
 		"Check duplicate detection, the contents of snapshots, and how a reply is matched to its request.")

@@ -37,7 +37,7 @@ func (t *test) differences() (all []difference) {
 		d, restores := difference{Line: l}, map[int]model.Step{}
 		var peerRestored model.Step
 		started, peerDone := map[int]bool{}, false
-		for e := range t.between(t.Begin, t.FailedAt) {
+		for e := range t.Between(t.Begin, t.FailedAt) {
 			if e.Group != l.Group || e.Server != l.Server && e.Server != l.Peer {
 				continue
 			}

@@ -29,16 +29,6 @@ func version(text string) (n uint64, has bool) {
 	return n, err == nil
 }
 
-// hasKey reports whether the text of a request or a command has an operation's key.
-func hasKey(text string, op *trace.Operation) bool {
-	at := keyField.FindStringIndex(text)
-	if at == nil {
-		return false
-	}
-	rest, found := strings.CutPrefix(text[at[1]:], op.Key)
-	return found && (rest == "" || rest[0] == ' ' || rest[0] == '}')
-}
-
 // lacks names an argument of op that a request or a command with its key does not have, or returns "".
 func lacks(text string, op *trace.Operation) string {
 	if n, has := version(text); has && op.Versioned && op.Method == "Put" && n != op.Version {
@@ -66,7 +56,7 @@ func (t *test) valueChanged() (*finding.Finding, *trace.Operation) {
 		}
 	}
 	open := map[[3]uint64]*request{}
-	for e := range t.between(t.Begin, t.FailedAt) {
+	for e := range t.Between(t.Begin, t.FailedAt) {
 		call := [3]uint64{uint64(e.Group), uint64(e.Server), e.Last}
 		if e.Kind == trace.Enter {
 			open[call] = entered[[3]uint64{call[0], call[1], uint64(e.Pos)}]

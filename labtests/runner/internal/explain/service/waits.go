@@ -51,7 +51,7 @@ func (t *test) waits() (all []*wait) {
 			all[i].alike++
 			continue
 		}
-		for e := range t.between(t.Begin, t.FailedAt) {
+		for e := range t.Between(t.Begin, t.FailedAt) {
 			if e.Kind == trace.Propose && e.Flag && w.member == memberOf(e) && int64(e.Index) == l.Value && e.At <= l.At-l.Age {
 				w.start = e
 			}
@@ -75,7 +75,7 @@ func memberOf(e model.Step) member { return member{e.Group, e.Server} }
 
 // first returns the first event from a position on that matches. Its Event is nil if there is none before the failure.
 func (t *test) first(from int, matches func(model.Step) bool) model.Step {
-	for e := range t.between(from, t.FailedAt) {
+	for e := range t.Between(from, t.FailedAt) {
 		if matches(e) {
 			return e
 		}
@@ -90,24 +90,25 @@ func (t *test) killedAfter(m member, from int) model.Step {
 	})
 }
 
-// outcome says what became of the log entry of a call, and returns the event that shows it.
-func (t *test) outcome(w *wait) (text string, shown model.Step) {
+// outcome says what became of the log entry of a call, and returns what to check and the event that shows it.
+func (t *test) outcome(w *wait) (text, check string, shown model.Step) {
 	s := w.start
 	delivers := func(e model.Step) bool {
 		return e.Kind == trace.Receive && !e.Flag && e.Group == s.Group && e.Index == s.Index
 	}
 	if e := t.killedAfter(w.member, s.Pos); e.Event != nil {
-		return fmt.Sprintf("The server was killed at %s.", t.When(e.Pos)), e
+		return fmt.Sprintf("The server was killed at %s.", t.When(e.Pos)), "What wakes this call when its server is killed and applyCh is closed?", e
 	}
 	if e := t.first(s.Pos, func(e model.Step) bool { return delivers(e) && e.Server == s.Server }); e.Event != nil && e.Text == s.Text {
-		return fmt.Sprintf("The service received that entry from applyCh at %s.", t.When(e.Pos)), e
+		return fmt.Sprintf("The service received that entry from applyCh at %s.", t.When(e.Pos)),
+			"Can the entry be applied before the call starts to wait for it? Does every path of the applier wake the call, also for a duplicate?", e
 	} else if e.Event != nil {
-		return fmt.Sprintf("At %s the service received another command at that index.", t.When(e.Pos)), e
+		return fmt.Sprintf("At %s the service received another command at that index.", t.When(e.Pos)), "What wakes this call if another command takes its index?", e
 	}
 	if e := t.first(s.Pos, func(e model.Step) bool {
 		return e.Kind == trace.Receive && e.Flag && memberOf(e) == w.member && e.Index >= s.Index
 	}); e.Event != nil {
-		return fmt.Sprintf("At %s the service received a snapshot up to index %d instead.", t.When(e.Pos), e.Index), e
+		return fmt.Sprintf("At %s the service received a snapshot up to index %d instead.", t.When(e.Pos), e.Index), "What wakes this call if a snapshot covers its index?", e
 	}
 	newer := map[uint64]uint64{} // terms of other leaders' requests, by ID
 	deposed := t.first(s.Pos, func(e model.Step) bool {
@@ -117,13 +118,14 @@ func (t *test) outcome(w *wait) (text string, shown model.Step) {
 		return e.Kind == trace.Reply && newer[model.MessageID(e)] > 0
 	})
 	if deposed.Event == nil {
-		return "That index never arrived on its applyCh.", s
+		return "That index never arrived on its applyCh.", "Does this call give up after a timeout, or when the term changes?", s
 	}
 	text = fmt.Sprintf("That index never arrived on its applyCh: at %s it followed the leader of term %d", t.When(deposed.Pos), newer[deposed.Message.ID])
-	if end, known := t.RecordedEnd(s.Group, s.Server, t.FailedAt); known && end < s.Index {
+	own := *t.Run
+	if own.Group = s.Group; own.LogBelow(s.Server, t.FailedAt, s.Index) {
 		text += ", and the entry was truncated"
 	}
-	return text + ".", deposed
+	return text + ".", "What wakes this call when the term changes?", deposed
 }
 
 // isRetrying reports whether a call is a clerk's that keeps sending requests.
@@ -171,18 +173,22 @@ func (t *test) pendingCalls() (f *finding.Finding, blocked bool) {
 		if f.Lines.Lines = append(f.Lines.Lines, t.describeWait(other)); other.start.Event == nil {
 			continue
 		}
-		outcome, shown := t.outcome(other)
+		outcome, check, shown := t.outcome(other)
 		outcome = fmt.Sprintf("Start returned index %d in term %d. %s", other.start.Index, other.start.Term, outcome)
 		if i > 0 {
 			f.Lines.Lines = append(f.Lines.Lines, "  "+outcome)
 			continue
 		}
-		f.Because, f.At, f.Context = f.Because+" "+outcome, shown.Pos, append(f.Context, w.start.Pos)
+		f.Because, f.Rule.Check, f.At, f.Context = f.Because+" "+outcome, check, shown.Pos, append(f.Context, w.start.Pos)
 		if shown.Kind == trace.Receive {
 			f.Brief = append([]string{t.describeWait(w)}, t.unusualLines(shown)...)
 			f.Sections = []finding.Section{{Title: "What the service did with that entry:", Lines: source.OfEntry(t.Trace, shown.Pos, nil)}}
 		}
 	}
+	if w.stack != "" && w.start.Event == nil && w.request != nil {
+		f.Rule.Check = "What ends its wait at that line?"
+	}
+	f.Rule.Check = cmp.Or(source.WaitAdvice(w.state), f.Rule.Check)
 	return f, !w.isRetrying()
 }
 
@@ -193,13 +199,16 @@ func (t *test) stuckApplier() *finding.Finding {
 		if place, _, _ := strings.Cut(l.Stack, " "); l.Kind == trace.LinePending && l.Name == "" && l.Age >= model.MaxStall && strings.Contains(place, "/") {
 			m := member{l.Group, l.Server}
 			f := &finding.Finding{Rule: applierStuck, At: t.FailedAt, Servers: []int{l.Server}, Group: l.Group, Suspicion: true}
-			for e := range t.between(t.Begin, t.FailedAt) {
+			for e := range t.Between(t.Begin, t.FailedAt) {
 				if e.Kind == trace.Receive && memberOf(e) == m {
 					f.At = e.Pos
 				}
 			}
 			f.Because = fmt.Sprintf("On %s, the service received index %d at %s, and was still applying it %v later.", t.name(m), l.Value, t.When(f.At), l.Age.Round(time.Second/10))
 			f.Lines = finding.Section{Title: `Where it was ("<" means "called from"):`, Lines: []string{fmt.Sprintf("the applier waits at %s (%s)", l.Stack, l.Text)}}
+			if f.Rule.Check = cmp.Or(source.WaitAdvice(l.Text), f.Rule.Check); l.Text == "chan send" {
+				f.Rule.Check = "Can the receiver of this send be gone? Give the channel a buffer, or use select with a default."
+			}
 			if f.Because += " Its command is " + t.Trace.Events[f.At].Text + "."; t.Trace.Events[f.At].Flag {
 				f.Because = fmt.Sprintf("On %s, the service received a snapshot at %s, and was still installing it %v later.", t.name(m), t.When(f.At), l.Age.Round(time.Second/10))
 			}

@@ -2,12 +2,14 @@ package source
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
@@ -32,8 +34,8 @@ func AboutSnapshots(t *trace.Trace, at int) []string {
 	return s.rows()
 }
 
-// ruleFields returns the fields of Raft that a rule is about.
-func ruleFields(r finding.Rule) []trace.StateField {
+// Fields returns the fields of Raft that a rule is about.
+func Fields(r finding.Rule) []trace.StateField {
 	switch {
 	case strings.Contains(r.ID, "commit") && r.Read != finding.PageApplies:
 		return []trace.StateField{trace.StateCommit, trace.StateMatch}
@@ -45,28 +47,10 @@ func ruleFields(r finding.Rule) []trace.StateField {
 		return []trace.StateField{trace.StateCommit, trace.StateApplied}
 	case r.Read == finding.PageBackingUp:
 		return []trace.StateField{trace.StateNext}
-	case r.Read == finding.PageSnapshots:
+	case r.Read == finding.PageSnapshots, r.ID == "process-ends":
 		return []trace.StateField{trace.StateSnapshot, trace.StateApplied}
 	}
 	return []trace.StateField{trace.StateLogLength, trace.StateLogIndex}
-}
-
-// addWrites chooses every write of a rule's fields from a finding's first evidence to its event, on the
-// server of that event. It reports whether there are any.
-func (s *selection) addWrites(f *finding.Finding) (any bool) {
-	server, from, fields := decode.Owner(&s.Events[f.At]), slices.Min(append(f.Evidence, f.At)), ruleFields(f.Rule)
-	for i := range s.Lines {
-		if l := &s.Lines[i]; l.Kind == trace.LineWrite && l.Server == server && l.Group == f.Group && from < l.Before && l.Before <= f.At && slices.Contains(fields, l.Field) && l.Stack != "" {
-			s.chosen[act{l.Kind, l.Server, l.Stack, fmt.Sprint(i)}], any = i, true
-		}
-	}
-	// The lines of the events may have chosen some of them, and writes of other fields.
-	for key, i := range s.chosen {
-		if l := &s.Lines[i]; any && l.Kind == trace.LineWrite && key.object != fmt.Sprint(i) {
-			delete(s.chosen, key)
-		}
-	}
-	return any
 }
 
 // maxBriefRows is how many rows a short report has room for.
@@ -74,16 +58,13 @@ const maxBriefRows = 5
 
 // brief returns the chosen rows that matter most: the writes of the rule's fields, and the lines of the finding's event.
 func (s *selection) brief(f *finding.Finding) []string {
-	own, fields := newSelection(s.Trace), ruleFields(f.Rule)
-	own.service = s.service
+	own, fields := &selection{s.Trace, s.recorded, map[act]int{}, s.service}, Fields(f.Rule)
 	if own.addEvent(f.At); f.Fatal {
 		own.addEnd()
 	}
-	for key, i := range own.chosen {
-		if l := &s.Lines[i]; l.Kind == trace.LineWrite && !slices.Contains(fields, l.Field) {
-			delete(own.chosen, key)
-		}
-	}
+	maps.DeleteFunc(own.chosen, func(_ act, i int) bool {
+		return s.Lines[i].Kind == trace.LineWrite && !slices.Contains(fields, s.Lines[i].Field)
+	})
 	for key, i := range s.chosen {
 		if l := &s.Lines[i]; l.Kind == trace.LineWrite && slices.Contains(fields, l.Field) && !slices.Contains(own.positions(), i) {
 			own.chosen[key] = i
@@ -96,7 +77,7 @@ func (s *selection) brief(f *finding.Finding) []string {
 	return rows[max(0, len(rows)-maxBriefRows):]
 }
 
-// commitGuards describes a leader's last evaluations of the conditions for advancing commitIndex, and its matchIndex.
+// commitGuards describes a leader's last evaluations of the conditions for advancing commitIndex.
 func commitGuards(t *trace.Trace, f *finding.Finding) (rows []string) {
 	leader := decode.Owner(&t.Events[f.At])
 	for i := range t.Lines {
@@ -104,17 +85,17 @@ func commitGuards(t *trace.Trace, f *finding.Finding) (rows []string) {
 			rows = append(rows, fmt.Sprintf("%s: server %d last %s, at %s", phrase.Clock(l.At-l.Age), leader, describeGuard(l), l.Stack))
 		}
 	}
-	var match []string
-	state := statesAt(t, failedAt(t))[member{f.Group, leader}]
-	for peer := range len(state) {
-		if i, known := state[slot{field: trace.StateMatch, peer: peer}]; known {
-			match = append(match, t.Lines[i].Name+" = "+t.Lines[i].Text)
+	return rows[max(0, len(rows)-2):]
+}
+
+// Blocked describes a goroutine of a server's Raft that waited at the failure in a state or a method, or returns "".
+func Blocked(r *model.Run, server int, state string) string {
+	for _, l := range r.Trace.Lines {
+		if l.Kind == trace.LinePending && l.Server == server && !ofService(&l) && strings.Contains(l.Text+"\n"+l.Name+"\n", state) {
+			return fmt.Sprintf(" At the failure, a goroutine of server %d was waiting at %s (%s).", server, l.Stack, l.Text)
 		}
 	}
-	if rows = rows[max(0, len(rows)-2):]; match != nil {
-		rows = append(rows, fmt.Sprintf("at the failure, server %d has %s", leader, strings.Join(match, ", ")))
-	}
-	return rows
+	return ""
 }
 
 func describeGuard(l *trace.Line) string { return "finds `" + l.Name + "` " + l.Text }

@@ -117,7 +117,12 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 	f.Blocks = first.again != nil || first.Text == trace.HolderEnded
 	if first.kept != nil {
 		place, _, _ := strings.Cut(first.kept.Stack, " < ")
-		f.Because += " It returned without unlocking, at " + place + "."
+		f.Because, f.Rule.Check = f.Because+" It returned without unlocking, at "+place+".", "Unlock before that return, or use defer."
+	} else if first.again != nil {
+		f.Rule.Check = "A mutex cannot be taken twice. Unlock before that call, or call a function that does not lock."
+	} else if first.Name != "" {
+		f.Because += fmt.Sprintf(" Its holder was then at %s (%s).", first.Name, first.Text)
+		f.Rule.Check = cmp.Or(WaitAdvice(first.Text), "Can the lock be released before that wait?")
 	}
 	if first.again != nil {
 		f.Because += " The same goroutine locked it a second time."
@@ -129,6 +134,19 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 	}
 	f.Context = []int{f.At}
 	return f, stuck
+}
+
+// WaitsForLock reports whether a text has the state of a goroutine that waits for a mutex.
+func WaitsForLock(text string) bool { return strings.Contains(text, "Mutex.") }
+
+// WaitAdvice returns what to check if a text has the state of a goroutine that waits for a mutex or on a nil channel, or "".
+func WaitAdvice(text string) string {
+	if WaitsForLock(text) {
+		return "What is the holder of that lock waiting for? Do all goroutines take their locks in the same order?"
+	} else if strings.Contains(text, "(nil chan)") {
+		return "That channel is nil, so the wait never ends. Is it made and stored before this line runs? A missing element of a map is nil too."
+	}
+	return ""
 }
 
 // InService reports whether the first lock of a finding of Locks was taken by a service.

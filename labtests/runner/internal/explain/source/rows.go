@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
@@ -66,7 +67,7 @@ func (s *selection) object(i int) string {
 		return describeGuard(l)
 	case l.Kind == trace.LineWrite || l.Kind == trace.LineInitial:
 		text := l.Name + " = " + l.Text
-		if before := previous(s.Trace, i); before != nil {
+		if before := s.write(i).Old; before != nil {
 			was, _, _ := strings.Cut(before.Text, " (")
 			text = l.Name + " from " + was + " to " + l.Text
 		}
@@ -100,15 +101,11 @@ func entry(e *trace.Event) string {
 	return fmt.Sprintf("index %d", int64(e.Index))
 }
 
-// previous returns the write that the write at a position replaced, or nil.
-func previous(t *trace.Trace, i int) *trace.Line {
-	l := &t.Lines[i]
-	for i--; i >= 0 && l.Kind == trace.LineWrite; i-- {
-		if p := &t.Lines[i]; p.Field == l.Field && p.Peer == l.Peer && p.Server == l.Server && p.Group == l.Group {
-			return p
-		} else if p.Kind == trace.LineInitial && l.Peer != trace.None && p.Server == l.Server && p.Group == l.Group {
-			break // the value of an earlier incarnation is gone
-		}
+// write returns the write at a position, or nil if that line is of another kind.
+func (s *selection) write(i int) *model.Write {
+	all := s.recorded.Writes[s.recorded.VariableOf(&s.Lines[i])]
+	if at, found := slices.BinarySearchFunc(all, i, func(w *model.Write, i int) int { return w.Pos - i }); found {
+		return all[at]
 	}
 	return nil
 }

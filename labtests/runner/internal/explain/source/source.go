@@ -4,7 +4,6 @@ package source
 
 import (
 	"cmp"
-	"maps"
 	"regexp"
 	"slices"
 	"strings"
@@ -50,9 +49,7 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 			s.addEnd()
 			at = len(t.Events)
 		}
-		if f.Rule.Read == finding.PageVotes && !f.Suspicion && s.addWrites(f) {
-			title += ", and the writes of the term and the vote between them"
-		} else if !s.service && s.addState(f, at) {
+		if !s.service && s.addState(f, at) {
 			title += ", and the last writes before them"
 		} else if len(s.chosen) == 0 {
 			title = "The last lines that ran"
@@ -64,7 +61,9 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 		f.Lines = finding.Section{Title: title + ` ("<" means "called from"):`, Lines: s.rows()}
 		if f.Rule.ID == "commit-stalled" {
 			f.Brief = commitGuards(t, f)
-			f.Lines.Lines = append(f.Lines.Lines, f.Brief...)
+			if f.Lines.Lines = append(f.Lines.Lines, f.Brief...); f.Brief != nil {
+				f.Rule.Check = strings.TrimSuffix(f.Rule.Check, " Does it run after each reply?")
+			}
 		}
 		if len(f.Brief) == 0 {
 			f.Brief = s.brief(f)
@@ -91,17 +90,13 @@ func recent(t *trace.Trace, at int) finding.Section {
 	s := newSelection(t)
 	if covers(t, at) {
 		s.addRecent(at)
-		var truncations []int
-		for _, state := range statesAt(t, at) {
-			for key, i := range state {
-				if key.truncated {
-					truncations = append(truncations, i)
+		all, _ := members(t, at)
+		for _, m := range all {
+			for _, w := range s.stateOf(m, at) {
+				if cut := truncation(w); cut != nil {
+					s.add(cut.Pos, true)
 				}
 			}
-		}
-		slices.Sort(truncations)
-		for _, i := range slices.Backward(truncations) {
-			s.add(i, true)
 		}
 	}
 	return finding.Section{Title: `The last lines that ran ("<" means "called from"):`, Lines: s.rows()}
@@ -110,8 +105,9 @@ func recent(t *trace.Trace, at int) finding.Section {
 // selection is a set of lines to show.
 type selection struct {
 	*trace.Trace
-	chosen  map[act]int // positions in Lines
-	service bool        // Raft's writes and deliveries are left out
+	recorded *model.Recorded
+	chosen   map[act]int // positions in Lines
+	service  bool        // Raft's writes and deliveries are left out
 }
 
 // act is what makes a line a repetition of another.
@@ -121,7 +117,9 @@ type act struct {
 	stack, object string
 }
 
-func newSelection(t *trace.Trace) *selection { return &selection{Trace: t, chosen: map[act]int{}} }
+func newSelection(t *trace.Trace) *selection {
+	return &selection{Trace: t, recorded: model.Record(t), chosen: map[act]int{}}
+}
 
 // add chooses a line, unless one like it has been chosen. With anyServer, that may be another server's.
 func (s *selection) add(i int, anyServer bool) {
@@ -130,16 +128,11 @@ func (s *selection) add(i int, anyServer bool) {
 	if l.Peer != trace.None {
 		key.object, _, _ = strings.Cut(l.Name, "[")
 	}
-	if l.Field == trace.StateLogLength || l.Field == trace.StateLogIndex {
-		if before := previous(s.Trace, i); before != nil && l.Value < before.Value {
-			key.object += " shrinks"
-		}
+	if w := s.write(i); w != nil && truncation(w) == w {
+		key.object += " shrinks"
 	}
 	for other := range s.chosen {
-		if anyServer {
-			other.server = key.server
-		}
-		if other == key {
+		if other == key || anyServer && other == (act{key.kind, other.server, key.stack, key.object}) {
 			return
 		}
 	}
@@ -226,14 +219,12 @@ func (s *selection) addEnd() {
 		failure = s.Events[at].Text
 	}
 	for at, e := range slices.Backward(s.Events) {
-		if m := e.Message; e.Kind == trace.Send && m != nil && (m.ID == call || call == 0 && m.Method != "" && slices.Contains(strings.FieldsFunc(failure, isSeparator), m.Method)) {
+		if m := e.Message; e.Kind == trace.Send && m != nil && (m.ID == call || call == 0 && m.Method != "" && slices.Contains(strings.Fields(strings.ReplaceAll(failure, ";", " ")), m.Method)) {
 			s.addEvent(at)
 			return
 		}
 	}
 }
-
-func isSeparator(r rune) bool { return r == ' ' || r == ';' }
 
 // addRecent chooses the latest lines before an event, whatever their server.
 func (s *selection) addRecent(at int) {
@@ -253,33 +244,25 @@ func (s *selection) addRecent(at int) {
 
 // addState chooses the last writes of a finding's servers before an event, and reports whether there are any.
 func (s *selection) addState(f *finding.Finding, at int) (any bool) {
-	states, owner := statesAt(s.Trace, at), decode.Owner(&s.Events[f.At])
+	owner := decode.Owner(&s.Events[f.At])
 	servers := slices.Clone(f.Servers)
 	slices.SortStableFunc(servers, func(a, b int) int { return cmp.Compare(Rank(a != owner), Rank(b != owner)) })
 	electoral := f.Rule.Read == finding.PageVotes || f.Rule.Read == finding.PageTimers || f.Rule.Read == finding.PageIsolated
 	for n, id := range servers {
-		state := states[member{f.Group, id}]
-		for _, key := range slices.SortedFunc(maps.Keys(state), compareSlots) {
-			switch l := &s.Lines[state[key]]; {
-			case electoral && key.field > trace.StateLogIndex, !electoral && key.field == trace.StateVote && !strings.Contains(f.Rule.Says, "vote"):
-			case l.Kind == trace.LineInitial && !s.restarted(l), key.truncated && f.Suspicion && !f.Fatal:
-			case key.peer != trace.None && (key.peer == id || len(servers) > 1 && !slices.Contains(servers, key.peer) || !state.mayLead(s.Trace)):
+		_, restarted := s.recorded.Started(f.Group, id, at)
+		for _, w := range s.stateOf(member{f.Group, id}, at) {
+			switch {
+			case electoral && w.Field > trace.StateLogIndex, !electoral && w.Field == trace.StateVote && !strings.Contains(f.Rule.Says, "vote"):
+			case w.Kind == trace.LineInitial && !restarted, w.Peer != trace.None && len(servers) > 1 && !slices.Contains(servers, w.Peer):
 			default:
-				s.add(state[key], n > 0 && (n > 1 || key.field <= trace.StateVote && !electoral))
-				any = true
+				s.add(w.Pos, n > 0 && (n > 1 || w.Field <= trace.StateVote && !electoral))
+				if any = true; truncation(w) != nil && (!f.Suspicion || f.Fatal) {
+					s.add(truncation(w).Pos, n > 1)
+				}
 			}
 		}
 	}
 	return any
-}
-
-// restarted reports whether a line's server had been started before its current incarnation.
-func (s *selection) restarted(l *trace.Line) bool {
-	starts := 0
-	for _, e := range s.Events[:min(l.Before, len(s.Events))] {
-		starts += Rank(e.Kind == trace.Make && e.Server == l.Server && e.Group == l.Group)
-	}
-	return starts > 1
 }
 
 // Rank orders false before true.

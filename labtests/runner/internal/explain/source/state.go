@@ -9,6 +9,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
 )
 
 // member is a server of a group.
@@ -17,63 +18,49 @@ type member struct {
 	id    int
 }
 
-// slot is a field of a server. The slot that is marked as truncated has the last write that shortened the log.
-type slot struct {
-	field     trace.StateField
-	peer      int
-	truncated bool
-}
-
-func compareSlots(a, b slot) int {
-	return cmp.Or(cmp.Compare(a.field, b.field), a.peer-b.peer, Rank(a.truncated)-Rank(b.truncated))
-}
-
-// state has the position in Lines of each slot's last write.
-type state map[slot]int
-
-// mayLead is false if the server is known not to be the leader.
-func (s state) mayLead(t *trace.Trace) bool {
-	i, known := s[slot{field: trace.StateRole, peer: trace.None}]
-	return !known || t.Lines[i].Value < 0 || t.Lines[i].Value == int64(trace.Leader)
-}
-
-// statesAt returns the state of each server's latest incarnation before the event at a position.
-func statesAt(t *trace.Trace, at int) map[member]state {
-	all, next := map[member]state{}, 0
-	for i := range t.Lines {
-		l := &t.Lines[i]
-		for ; next < min(l.Before, at, len(t.Events)); next++ {
-			if e := &t.Events[next]; e.Kind == trace.Make {
-				delete(all, member{e.Group, e.Server})
-			}
+// stateOf returns the last write of each variable of a server before an event.
+func (s *selection) stateOf(m member, at int) (state []*model.Write) {
+	started, _ := s.recorded.Started(m.group, m.id, at)
+	for v := range s.recorded.Writes {
+		if w := s.recorded.Last(v, at); w != nil && v.Group == m.group && v.Server == m.id && v.Started == started {
+			state = append(state, w)
 		}
-		if l.Before > at {
-			break
-		}
-		if l.Kind != trace.LineWrite && l.Kind != trace.LineInitial {
-			continue
-		}
-		m, key := member{l.Group, l.Server}, slot{field: l.Field, peer: l.Peer}
-		if all[m] == nil {
-			all[m] = state{}
-		}
-		if before, known := all[m][key]; known && (l.Field == trace.StateLogLength || l.Field == trace.StateLogIndex) && l.Value < t.Lines[before].Value {
-			all[m][slot{l.Field, l.Peer, true}] = i
-		}
-		all[m][key] = i
 	}
-	return all
+	slices.SortFunc(state, func(a, b *model.Write) int { return cmp.Or(cmp.Compare(a.Field, b.Field), a.Peer-b.Peer) })
+	// Only a leader uses nextIndex and matchIndex.
+	follows := slices.ContainsFunc(state, func(w *model.Write) bool {
+		return w.Field == trace.StateRole && w.AtLeast(0) && w.Value != int64(trace.Leader)
+	})
+	return slices.DeleteFunc(state, func(w *model.Write) bool { return w.Peer == m.id || w.Peer != trace.None && follows })
+}
+
+// truncation returns the last write up to w that shortened a log, or nil.
+func truncation(w *model.Write) *model.Write {
+	if w.Field != trace.StateLogLength && w.Field != trace.StateLogIndex {
+		return nil
+	}
+	return w.Find((*model.Write).Fell)
+}
+
+// members returns the servers that had started before an event, and which of them were killed.
+func members(t *trace.Trace, at int) (all []member, killed map[member]bool) {
+	killed = map[member]bool{}
+	for _, e := range t.Events[:min(at, len(t.Events))] {
+		if e.Kind == trace.Make || e.Kind == trace.Kill {
+			killed[member{e.Group, e.Server}] = e.Kind == trace.Kill
+		}
+	}
+	return slices.SortedFunc(maps.Keys(killed), func(a, b member) int { return cmp.Or(cmp.Compare(a.group, b.group), a.id-b.id) }), killed
 }
 
 // failedAt returns the position of the test's failure, or the number of events.
 func failedAt(t *trace.Trace) int {
-	at := slices.IndexFunc(t.Events, func(e trace.Event) bool {
-		return e.Server == trace.None && (e.Kind == trace.Failure || e.Kind == trace.TestEnd && !e.Flag)
-	})
-	if at < 0 {
-		return len(t.Events)
+	for at := range t.Events {
+		if e := &t.Events[at]; e.Server == trace.None && (e.Kind == trace.Failure || e.Kind == trace.TestEnd && !e.Flag) {
+			return at
+		}
 	}
-	return at
+	return len(t.Events)
 }
 
 // maxDetailed is the number of servers up to which their last state has its lines.
@@ -85,30 +72,24 @@ func LastState(t *trace.Trace, service bool) []finding.Section {
 	if at == len(t.Events) || !covers(t, at) {
 		return nil
 	}
-	if s := newSelection(t); service {
+	s := newSelection(t)
+	if service {
 		s.service = true
 		s.addRecent(at)
 		return []finding.Section{{Title: `The last lines that ran ("<" means "called from"):`, Lines: s.rows()}}
 	}
-	killed, states := map[member]bool{}, statesAt(t, at)
-	for _, e := range t.Events[:at] {
-		if e.Kind == trace.Make || e.Kind == trace.Kill {
-			killed[member{e.Group, e.Server}] = e.Kind == trace.Kill
-		}
-	}
+	all, killed := members(t, at)
 	section := finding.Section{Title: "Each server's last state, and the lines that wrote it:"}
-	for _, m := range slices.SortedFunc(maps.Keys(states), func(a, b member) int { return cmp.Or(cmp.Compare(a.group, b.group), a.id-b.id) }) {
+	for _, m := range all {
 		var fields []string
-		for _, key := range slices.SortedFunc(maps.Keys(states[m]), compareSlots) {
-			l := &t.Lines[states[m][key]]
-			if key.truncated || key.peer != trace.None && (key.peer == m.id || killed[m] || !states[m].mayLead(t) || len(states) > maxDetailed) {
-				continue
-			}
-			text := l.Name + " = " + l.Text
-			if place, _, _ := strings.Cut(l.Stack, " < "); l.Kind == trace.LineWrite && place != "" && len(states) <= maxDetailed {
+		for _, w := range s.stateOf(m, at) {
+			text := w.Name + " = " + w.Text
+			if place, _, _ := strings.Cut(w.Stack, " < "); w.Kind == trace.LineWrite && place != "" && len(all) <= maxDetailed {
 				text += " [" + place + "]"
 			}
-			fields = append(fields, text)
+			if w.Peer == trace.None || !killed[m] && len(all) <= maxDetailed {
+				fields = append(fields, text)
+			}
 		}
 		name := subject(t, &trace.Line{Server: m.id, Group: m.group})
 		if killed[m] {

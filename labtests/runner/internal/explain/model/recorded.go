@@ -1,0 +1,132 @@
+package model
+
+import (
+	"regexp"
+	"sort"
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+// Variable is one of Figure 2's variables in one incarnation of a server. StateLogLength stands for the log.
+type Variable struct {
+	Group        uint16
+	Server, Peer int
+	Field        trace.StateField
+	Started      int // the position of the incarnation's Make
+}
+
+// Write is a recorded value of a Variable. The methods of a nil *Write treat it as not recorded.
+type Write struct {
+	*trace.Line
+	Pos int    // in Trace.Lines
+	Old *Write // the value that it replaced
+}
+
+// Recorded is the recorded state of all servers. Where it exists, it outranks what messages imply.
+type Recorded struct {
+	Writes map[Variable][]*Write
+	starts map[Variable][]int // by group and server
+	until  int                // the position of the first event without lines
+}
+
+// Record indexes the writes of a trace.
+func Record(t *trace.Trace) *Recorded {
+	r := &Recorded{map[Variable][]*Write{}, map[Variable][]int{}, len(t.Events) + 1}
+	for at := range t.Events {
+		if e := &t.Events[at]; e.Kind == trace.Make {
+			r.starts[Variable{Group: e.Group, Server: e.Server}] = append(r.starts[Variable{Group: e.Group, Server: e.Server}], at)
+		}
+	}
+	for i := range t.Lines {
+		switch l := &t.Lines[i]; l.Kind {
+		case trace.LinesFull:
+			r.until = l.Before
+		case trace.LineWrite, trace.LineInitial:
+			v := r.VariableOf(l)
+			r.Writes[v] = append(r.Writes[v], &Write{l, i, r.Last(v, l.Before)})
+		}
+	}
+	return r
+}
+
+// VariableOf returns the variable that a line wrote.
+func (r *Recorded) VariableOf(l *trace.Line) Variable {
+	started, _ := r.Started(l.Group, l.Server, l.Before)
+	if l.Field == trace.StateLogIndex {
+		return Variable{l.Group, l.Server, l.Peer, trace.StateLogLength, started}
+	}
+	return Variable{l.Group, l.Server, l.Peer, l.Field, started}
+}
+
+// Started returns the position of a server's last Make before an event, or -1, and whether that was a restart.
+func (r *Recorded) Started(group uint16, server, at int) (pos int, restart bool) {
+	all := r.starts[Variable{Group: group, Server: server}]
+	if n := sort.SearchInts(all, at); n > 0 {
+		return all[n-1], n > 1
+	}
+	return -1, false
+}
+
+// Last returns the last write of a variable before an event, or nil.
+func (r *Recorded) Last(v Variable, at int) *Write {
+	all := r.Writes[v]
+	if n := sort.Search(len(all), func(i int) bool { return all[i].Before > at }); n > 0 && at < r.until {
+		return all[n-1]
+	}
+	return nil
+}
+
+// Value returns a server's variable before an event, or nil if it was not recorded. Peer selects an element of nextIndex or matchIndex.
+func (r *Run) Value(server int, field trace.StateField, at int, peer ...int) *Write {
+	started, _ := r.Recorded.Started(r.Group, server, at)
+	return r.Recorded.Last(Variable{r.Group, server, append(peer, trace.None)[0], field, started}, at)
+}
+
+// Below and AtLeast compare a recorded value with a term or an index. Both are false if there is none.
+func (w *Write) Below(n uint64) bool   { return w != nil && w.Value < int64(n) }
+func (w *Write) AtLeast(n uint64) bool { return w != nil && w.Value >= int64(n) }
+
+// Find returns the latest write that matches, among w and those before it.
+func (w *Write) Find(matches func(*Write) bool) *Write {
+	for w != nil && !matches(w) {
+		w = w.Old
+	}
+	return w
+}
+
+// Fell reports whether w lowered a positive value.
+func (w *Write) Fell() bool { return w.Old != nil && w.Old.Value > max(w.Value, 0) }
+
+// Place returns the source line of w, with a preposition.
+func (w *Write) Place() string {
+	if place, _, _ := strings.Cut(w.Stack, " < "); place != "" {
+		return "at " + place
+	}
+	return "at an unknown line"
+}
+
+func (w *Write) String() string {
+	if w.Kind == trace.LineInitial {
+		return w.Name + " = " + w.Text + " (its initial value)"
+	}
+	return w.Name + " = " + w.Text + " (set " + w.Place() + ")"
+}
+
+// Compacts matches the functions that take or install a snapshot.
+var Compacts = regexp.MustCompile(`(?i)snap|compact|trim`)
+
+// LogKept reports whether the recorded writes show that a server's log is no shorter at an event than at an earlier one.
+func (r *Run) LogKept(server, from, to int) bool {
+	was, is := r.Value(server, trace.StateLogLength, from), r.Value(server, trace.StateLogLength, to)
+	return was != nil && is != nil && (is.Value > was.Value || is.Text == was.Text)
+}
+
+// LogBelow reports whether the recorded writes show that a server's log ends before an index. It may count from 0.
+func (r *Run) LogBelow(server, at int, index uint64) bool {
+	log := r.Value(server, trace.StateLogLength, at)
+	if log != nil && log.Field == trace.StateLogIndex {
+		return log.AtLeast(0) && log.Value+1 < int64(index)
+	}
+	return log.Below(index) && !r.Compacted(at)
+}

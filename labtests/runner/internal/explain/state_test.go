@@ -1,0 +1,145 @@
+package explain
+
+import (
+	"strings"
+	"testing"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+const (
+	// Server 1 has acknowledged index 1, and leaderCommit stays at 0.
+	unannounced = seen + "20 0 propose ok t1 i1\n21 0>1 append t1 e1/1 : yes t1\nSTATE\n2000 0>1 append t1 i1/1 : yes t1" + failed
+	// Server 1 has applied index 1, and is told that index 2 is committed.
+	unapplied = seen + `
+		20 0 propose ok t1 i1
+		20 0 propose ok t1 i2
+		21 0>1 append t1 e2/1 : yes t1
+		22 0 receive i1
+		22 0 receive i2
+		22 0>1 append t1 i2/1 c1 : yes t1
+		22 1 set commit 1
+		22 1 set applied 1
+		22 1 receive i1
+		30 0>1 append t1 i2/1 c2 : yes t1
+		STATE
+		1400 1 state t1` + failed
+	// Server 1 accepts two entries, and then an older request with one.
+	overtakenRequest = threeEntries + `
+		21 0>1 #1 append t1 e1/1
+		21 0>1 #2 append t1 e2/1
+		21 0>1 #2 handle
+		21 1 set log 3 #2
+		21 0>1 #2 yes t1
+		21 0>1 #2 return
+		22 0>1 #1 handle
+		STATE
+		22 0>1 #1 yes t1
+		22 0>1 #1 return
+		30 0>1 append t1 i2/1 : no t1` + failed
+	votesTwice = "servers 3\n10 0>2 ask t1 : yes t1\nSTATE\n30 1>2 ask t1 : yes t1"
+)
+
+var (
+	rejectedOften = newLeader + "402 1 set next 2 p0\n402 0 set log 4" + repeated(3, "T 1>0 append t2 i1/2 : no t2") + "\nSTATE" +
+		strings.ReplaceAll(repeated(4, "T 1>0 append t2 i1/2 : no t2"), "\n1", "\n2") + failed
+	deniedVotes = "servers 3\n10 0>1 ask t1 : yes t1\nSTATE\n2000 2>1 ask t3 : no t3\n2400 2>1 ask t4 : no t4\n2800 2>1 ask t5 : no t5" + failed
+	wonInVain   = "servers 3\n0 0 set term 1\n0 0 set role 1\n10 0>1 ask t1 : yes t1\nSTATE\n900 1 state t1" + failed
+)
+
+// stateCases are runs whose messages are the same, and whose recorded state decides the headline or the question.
+var stateCases = []struct{ script, state, rule, want, absent string }{
+	{unannounced, "21 0 set commit 1", "commit-unannounced", "commit = 1 (set at raft.go:21 step)", "did not commit"},
+	{unannounced, "21 0 receive i1", "commit-unannounced", "Its last one had leaderCommit 0", "did not commit"},
+	{unannounced, "0 0 set commit 0\n21 0 set match 0 p1", "commit-stalled", "matchIndex is below what the follower acknowledged", "count itself"},
+	{unannounced, "0 0 set commit 0\n21 0 set match 1 p1", "commit-stalled", "Does the leader count itself?", "Is matchIndex"},
+	{unannounced, "0 0 set commit 0\n21 0 set match 1 p1\n25 0 set match 0 p1", "commit-stalled", "match[1] fell from 1 to 0 at raft.go:25", "count itself"},
+	{unapplied, "", "apply-stalled", "commitIndex did not follow leaderCommit", "applier"},
+	{unapplied, "30 1 set commit 0", "apply-stalled", "commit fell from 1 to 0 at raft.go:30 step (0.0300 s), without a restart", "applier"},
+	{unapplied, "25 1 set base 1\n30 1 set commit 0", "apply-stalled", "Is a position in the slice used as a log index?", "applier"},
+	{unapplied, "30 1 set commit 2", "apply-stalled", "Is the applier woken after that write", "receiver"},
+	{unapplied, "30 1 set commit 2\n30 1 set applied 2", "apply-stalled", "lastApplied moved without a delivery", "woken"},
+	{unapplied, "30 1 set commit 2\n30 1 blocked chan send (nil chan)", "apply-stalled", "That channel is nil", "woken"},
+	{unapplied, "30 1 set commit 2\n30 1 set applied 0\n31 1 receive i1", "apply-order", "applied fell from 1 to 0 at raft.go:30", "goroutine"},
+	{unapplied, "30 1 set log 1", "apply-stalled", "entries that its log does not have", "heartbeat"},
+	{seen + "20 0>1 append t1 e3/1 : yes t1\n21 0 receive i1\nSTATE\n31 0 receive i3", "21 0 set applied 1\n30 0 set applied 3", "apply-order", "applied moved from 1 to 3 at raft.go:30", "advance by one"},
+	{overtakenRequest, "22 1 set log 2 #1", "keep-matching", "log fell from 3 to 2 at raft.go:22", "so the entry was gone"},
+	{overtakenRequest, "", "ack-kept", "It had log = 3", "truncated"},
+	{rejectedOften, "", "refused-again", "These rejections did not change nextIndex", "every rejection"},
+	{rejectedOften, "1300 1 set next 1 p0\n1400 1 set next 2 p0", "refused-again", "Does another line set it back?", "every rejection"},
+	{deniedVotes, "10 1 set vote 0", "vote-refused", "votedFor still has the value of an earlier term", "lastLogIndex compared"},
+	{deniedVotes, "10 1 set vote 0\n11 1 set vote -1", "vote-refused", "Which condition leads to the return", "Is votedFor cleared"},
+	{wonInVain, "10 0 set role 2", "votes-unused", "A new leader sent no heartbeats", "did not act as leader"},
+	{wonInVain, "", "votes-unused", "count its own vote", "heartbeats"},
+	{votesTwice, "10 2 set term 1\n10 2 set vote 0\n20 2 set vote -1", "one-vote", "vote changed from 0 to -1 at raft.go:20", "persisted before"},
+	{votesTwice, "10 2 set vote 0\n20 2 kill\n21 2 make\n21 2 set vote -1", "one-vote", "server 2 had vote = -1 instead of 0", "cleared only"},
+	{seen + "STATE\n100 1>2 ask t5\n200 0>1 append t1 : no t3", "100 1 set term 5", "term-falls", "reported a term below its currentTerm", "went down"},
+	{seen + "20 0 propose ok t1 i1\nSTATE\n21 0>1 append t1 e1/1 c1" + failed, "0 0 set commit 0", "commit-majority", "above its commitIndex", "leader committed"},
+	{seen + "20 0 propose ok t1 i1\nSTATE\n21 0>1 append t1 e1/1 c1" + failed, "20 0 set match 1 p2\n20 0 set commit 1", "commit-majority", "match[2] = 1 (set at raft.go:20 step), but server 2", ""},
+	{seen + "STATE\n40 0>1 append t1 : yes t1" + failsWith("wrong state"), "20 1 set applied 3\n30 1 set applied 2", "state-falls", "applied fell from 3 to 2", ""},
+	{seen + "STATE\n40 0>1 append t1 : yes t1" + failsWith("wrong state"), "20 1 set applied 3\n25 1 kill\n30 1 make\n30 1 set applied 0", "", "", "fell"},
+}
+
+func TestRecordedStateOutranksMessages(t *testing.T) {
+	for _, c := range stateCases {
+		found, first := Of(parse(t, replace(c.script, "STATE", c.state))), Finding{}
+		if len(found) > 0 {
+			first = found[0]
+		}
+		text := first.Rule.Title + ". " + first.Because + " " + first.Rule.Check
+		if first.Rule.ID != c.rule || !strings.Contains(text, c.want) || c.absent != "" && strings.Contains(text, c.absent) {
+			t.Errorf("with %q: want %s with %q and without %q, got %s: %s", c.state, c.rule, c.want, c.absent, first.Rule.ID, text)
+		}
+	}
+}
+
+func TestQuestionsNeedTheirPremise(t *testing.T) {
+	const differ = seen + "20 0 receive i1 d1 =x\nRESTART\n40 1 receive i1 d2 =y"
+	for restart, asked := range map[string]bool{"": false, "21 1 kill\n22 1 make": true} {
+		found := Of(parse(t, replace(differ, "RESTART", restart)))
+		f := found[len(found)-1]
+		if strings.Contains(f.Rule.Check, "survive a restart") != asked || strings.Contains(f.Because, "Server 1 had restarted at 0.0220 s") != asked {
+			t.Errorf("with %q: %s %s", restart, f.Because, f.Rule.Check)
+		}
+	}
+}
+
+func TestNoticesComeBeforeTheVerdict(t *testing.T) {
+	text := written(t, "servers 3\n10 0>1 append? t1 : yes t1"+failed)
+	if notice, verdict := strings.Index(text, "were not checked"), strings.Index(text, "no violation of the rules that were checked"); notice < 0 || verdict < notice {
+		t.Error(text)
+	}
+}
+
+func TestUnreadableRPCSwitchesOffOnlyItsRules(t *testing.T) {
+	const commitsAlone = "servers 3\n10 0>1 ask t1 : yes t1\nRPC\n20 0 propose ok t1 i1\n21 0>1 append t1 e1/1\n22 0>1 append t1 e1/1 c1"
+	for rpc, checked := range map[string]bool{"11 0>2 ask? t1 : yes t1": true, "11 0>2 install? t1 : yes t1": true, "11 0>2 append? t1 : yes t1": false} {
+		if text := written(t, replace(commitsAlone, "RPC", rpc)); strings.Contains(text, "(commit-majority)") != checked {
+			t.Errorf("%s: %s", rpc, text)
+		}
+	}
+	// Elections need only the terms of AppendEntries.
+	if text := written(t, "servers 3\n10 0>1 ask t1 : yes t1\n12 0>1 append? t1 : yes t1\n400 1>2 ask t2 : yes t2"+failed); !strings.Contains(text, "(no-heartbeats)") {
+		t.Error(text)
+	}
+}
+
+func TestNoticeDoesNotMissAFieldThatItLists(t *testing.T) {
+	for field, text := range map[trace.Field]string{trace.FieldEntries: "Entries:[1 2]", trace.FieldLeaderCommit: "LeaderCommit:none"} {
+		recorded := parse(t, "servers 3\n10 0>1 append t1")
+		m := recorded.Events[len(recorded.Events)-1].Message
+		m.Text = text
+		m.SetMissing([]trace.Field{field})
+		if notice := Unread(recorded)["Raft.append"]; !strings.Contains(notice, "were not checked") || strings.Contains(notice, "did not find") {
+			t.Error(notice)
+		}
+	}
+}
+
+func TestExitIsTheCauseWhateverItsMessage(t *testing.T) {
+	for _, script := range []string{seen + "- failure apply out of order", "- start TestA\n- failure no such file"} {
+		if text := written(t, script); !strings.Contains(text, "Cause: The code panicked or exited") {
+			t.Error(text)
+		}
+	}
+}
