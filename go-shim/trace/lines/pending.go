@@ -27,9 +27,11 @@ func finish() {
 	if lastDump == nil {
 		lastDump = allStacks()
 	}
+	inRaft := map[trace.Line]bool{} // many handlers may wait at one line of Raft, and would displace the other calls
 	lastDump.each(func(id uint64, text string) {
-		if l, waits := pendingCall(lookUp(id), text); waits {
-			pending = append(pending, l)
+		l, waits := pendingCall(lookUp(id), text)
+		if key := (trace.Line{Group: l.Group, Server: l.Server, Stack: l.Stack}); waits && !inRaft[key] {
+			pending, inRaft[key] = append(pending, l), !strings.Contains(l.Stack, "/")
 		}
 	})
 	slices.SortStableFunc(pending, func(a, b trace.Line) int { return cmp.Compare(b.Age, a.Age) })

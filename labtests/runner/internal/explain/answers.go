@@ -39,7 +39,7 @@ var neverFall = []trace.StateField{trace.StateTerm, trace.StateSnapshot, trace.S
 // things that did not happen in the run.
 func answer(r model.Run, f *Finding) {
 	r.Group = f.Group
-	at, raft, restarted := f.At, f.Rule.Read != finding.PageServices, false
+	at, raft, restarted := f.At, f.Rule.Read != finding.PageServices && !(f.Fatal && r.PanicInService()), false
 	if r.Failed() && f.Suspicion {
 		at = r.FailedAt // an observation holds until then
 	}
@@ -74,24 +74,20 @@ func answer(r model.Run, f *Finding) {
 	}
 }
 
-// lostInRestart compares the persistent variables that a server's constructor left with those before its restart.
+// lostInRestart compares a server's persistent variables before a restart with those at its first call after it.
 func lostInRestart(r *model.Run, id, started int) string {
 	var lost []string
-	for _, field := range []trace.StateField{trace.StateTerm, trace.StateVote, trace.StateLogLength, trace.StateSnapshot} {
-		was, all := r.Value(id, field, started), r.Recorded.Writes[model.Variable{Group: r.Group, Server: id, Peer: trace.None, Field: field, Started: started}]
-		if was == nil || all == nil {
+	calls := []trace.Kind{trace.Send, trace.Handle, trace.State, trace.Propose, trace.Kill}
+	for e := range r.After(max(started, r.Begin)) {
+		if decode.Owner(e.Event) != id || e.Group != r.Group || e.At == r.EventAt(max(started, 0)).At || !slices.Contains(calls, e.Kind) {
 			continue
 		}
-		constructor := all[0].Stack[max(0, strings.LastIndexByte(all[0].Stack, ' ')):]
-		if end := model.EndOf(r.Trace); end >= 0 && strings.HasSuffix(r.Trace.Lines[end].Stack, constructor) {
-			return "" // it did not finish
+		for _, field := range []trace.StateField{trace.StateTerm, trace.StateVote, trace.StateLogLength, trace.StateSnapshot} {
+			if was, is := r.Value(id, field, started), r.Value(id, field, e.Pos); was.AtLeast(0) && is.Below(uint64(was.Value)) && (field != trace.StateVote || is.Value < 0) {
+				lost = append(lost, fmt.Sprintf("%s = %s instead of %s", is.Name, is.Text, was.Text))
+			}
 		}
-		is := all[len(all)-1].Find(func(w *model.Write) bool {
-			return w.Old == nil || strings.HasSuffix(w.Stack, constructor) || w.Stack == "" && w.At == all[0].At
-		})
-		if is.Value < was.Value && was.Value >= 0 && (field != trace.StateVote || is.Value < 0) {
-			lost = append(lost, fmt.Sprintf("%s = %s instead of %s", is.Name, is.Text, was.Text))
-		}
+		break
 	}
 	return strings.Join(lost, ", and ")
 }

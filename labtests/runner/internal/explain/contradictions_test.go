@@ -72,6 +72,7 @@ var claims = map[string]func(r record) bool{
 	`truncated the log|were lost in a restart`:                         func(r record) bool { return r.fell(trace.StateLogLength, trace.StateLogIndex) },
 	`term went down|term was not restored`:                             func(r record) bool { return r.fell(trace.StateTerm) },
 	`commitIndex went down|commitIndex fell`:                           func(r record) bool { return r.fell(trace.StateCommit) },
+	`had currentTerm = \d+ instead of`:                                 func(r record) bool { return r.fell(trace.StateTerm) },
 	`lastApplied fell`:                                                 func(r record) bool { return r.fell(trace.StateApplied) },
 	`No server started an election`: func(r record) bool {
 		return !r.has(func(l trace.Line) bool { return l.Field == trace.StateRole && l.Value == int64(trace.Candidate) })

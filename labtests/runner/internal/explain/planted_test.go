@@ -76,8 +76,8 @@ func TestPlantedBugs(t *testing.T) {
 	// Each of the other bugs runs until a test fails. once compares the findings with the recorded state.
 	c.program.Wall = 3 * time.Second // some runs never end, and their traces up to then are enough
 	for _, bug := range plantedNames(files) {
-		if slices.ContainsFunc(headlines, func(h headline) bool { return h.bug == bug }) {
-			continue
+		if bug == "writes-file" || slices.ContainsFunc(headlines, func(h headline) bool { return h.bug == bug }) {
+			continue // the first would write into the bundled lab, and fails no test
 		}
 		t.Run("recorded/"+bug, func(t *testing.T) {
 			for _, test := range cheapTests {

@@ -72,6 +72,7 @@ var stateCases = []struct{ script, state, rule, want, absent string }{
 	{wonInVain, "10 0 set role 2", "votes-unused", "A new leader sent no heartbeats", "did not act as leader"},
 	{wonInVain, "", "votes-unused", "count its own vote", "heartbeats"},
 	{votesTwice, "10 2 set term 1\n10 2 set vote 0\n20 2 set vote -1", "one-vote", "vote changed from 0 to -1 at raft.go:20", "persisted before"},
+	{votesTwice, "10 2 set vote 0\n20 2 kill\n21 2 make\n21 2 set vote -1\n22 2 set vote 0", "one-vote", "It restarted in between", "instead of"},
 	{votesTwice, "10 2 set vote 0\n20 2 kill\n21 2 make\n21 2 set vote -1", "one-vote", "server 2 had vote = -1 instead of 0", "cleared only"},
 	{seen + "STATE\n100 1>2 ask t5\n200 0>1 append t1 : no t3", "100 1 set term 5", "term-falls", "reported a term below its currentTerm", "went down"},
 	{seen + "20 0 propose ok t1 i1\nSTATE\n21 0>1 append t1 e1/1 c1" + failed, "0 0 set commit 0", "commit-majority", "above its commitIndex", "leader committed"},

@@ -6,6 +6,7 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -124,7 +125,7 @@ func findExit(c *model.Cluster, report model.Report) {
 func panicPlace(c *model.Cluster) string {
 	if g, printed := c.Output.Panicking(); printed {
 		return fmt.Sprintf(" in %s (%s)", g.Frames[0].Function, g.Frames[0].Place)
-	} else if place := c.EndedAt(); place != "" {
+	} else if place := c.EndedAt(); place != "" && !strings.Contains(c.Failure(), place) {
 		return " at " + place
 	}
 	return ""

@@ -125,10 +125,10 @@ func (r *Run) EndedAt() (place string) {
 
 // PanicInService reports whether a panic or an exit is in the code above Raft. A panic without a
 // location is in the test's own goroutine, which runs the clerks if there are any.
-func (c *Cluster) PanicInService() bool {
-	text := c.Trace.Events[c.FailedAt].Text
-	if g, printed := c.Output.Panicking(); printed && g.Frames[0].OfService() {
+func (r *Run) PanicInService() bool {
+	text := r.Trace.Events[r.FailedAt].Text
+	if g, printed := r.Output.Panicking(); printed && g.Frames[0].OfService() {
 		return true
 	}
-	return strings.Contains(c.EndedAt(), "/") || inService.MatchString(text) || c.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
+	return strings.Contains(r.EndedAt(), "/") || inService.MatchString(text) || r.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
 }
