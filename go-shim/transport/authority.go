@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"cmp"
 	"crypto"
 	"crypto/ecdsa"
 	"crypto/elliptic"
@@ -181,12 +182,9 @@ func renameToNew(from, to string) error {
 // LoadTLS reads a server's certificate, its key and its authority's certificate from a directory,
 // for Options.TLS.
 func LoadTLS(folder string) (*tls.Config, error) {
-	own, err := textfile.ReadKeyPair(filepath.Join(folder, "server.crt"), filepath.Join(folder, "server.key"))
-	if err != nil {
-		return nil, fmt.Errorf("transport: %w", err)
-	}
-	pool, err := textfile.ReadAuthorities(filepath.Join(folder, "authority.crt"))
-	if err != nil {
+	own, ownErr := textfile.ReadKeyPair(filepath.Join(folder, "server.crt"), filepath.Join(folder, "server.key"))
+	pool, poolErr := textfile.ReadAuthorities(filepath.Join(folder, "authority.crt"))
+	if err := cmp.Or(ownErr, poolErr); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
 	return &tls.Config{Certificates: []tls.Certificate{own}, RootCAs: pool}, nil

@@ -19,7 +19,7 @@ type connLimits struct {
 func descriptorsMax() uint64 {
 	limit := syscall.Rlimit{Cur: math.MaxInt64}
 	_ = syscall.Getrlimit(syscall.RLIMIT_NOFILE, &limit) // without a result, the fixed limits apply
-	return limit.Cur
+	return uint64(limit.Cur)
 }
 
 func (l *connLimits) init(descriptors uint64) {

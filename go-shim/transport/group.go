@@ -90,11 +90,8 @@ func (g *Group) ReportsLosses(self any) bool { return self == g }
 
 // hasData reports whether a request belongs on the connection for data. All entries and snapshot
 // chunks share it, because a follower rejects a request that overtakes an earlier one.
-//
-// The announcement of a snapshot file does not belong there, however long it is. It has no reply
-// during the download, so it needs the replies to heartbeats to keep its connection open.
 func hasData(request []byte) bool {
-	if len(request) > 0 && request[0] == wire.Announcement {
+	if len(request) > 0 && request[0] == wire.Announcement { // see README.md
 		return false
 	}
 	if len(request) >= longRequest {
@@ -120,5 +117,10 @@ func (g *Group) FetchSnapshot(ctx context.Context, from uint64, name string, off
 		return nil, ErrUnreachable
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	return newDownload(g.tcp, conn)
+	d := &download{tcp: g.tcp, conn: conn}
+	if err := d.next(); err != nil {
+		d.Close()
+		return nil, err
+	}
+	return d, nil
 }

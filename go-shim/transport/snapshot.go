@@ -62,15 +62,6 @@ type download struct {
 	end  bool
 }
 
-func newDownload(tcp *TCP, conn net.Conn) (*download, error) {
-	d := &download{tcp: tcp, conn: conn}
-	if err := d.next(); err != nil {
-		d.Close()
-		return nil, err
-	}
-	return d, nil
-}
-
 // next reads how long the next piece is.
 func (d *download) next() error {
 	var length [4]byte

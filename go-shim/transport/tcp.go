@@ -80,7 +80,7 @@ type Peer interface {
 // connections of their own.
 //
 // A connection is closed if its handshake takes over 5 seconds, or if replies are outstanding and the
-// server is silent for 10 seconds. A request may take any time, and a connection handles 4,096 at once.
+// server is silent for 10 seconds. A request may take any time, unless 4,096 are in progress on its connection.
 // The pause before a new connection attempt is 20 ms, and doubles up to 1 second.
 //
 // If every connection with a server has ended and its address rejects a new one, the transport calls

@@ -89,3 +89,27 @@ func TestSlowHandlerKeepsItsConnection(t *testing.T) {
 		}
 	})
 }
+
+func TestHungHandlersDoNotBlockAConnectionForEver(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		one := linkedPair(t, &link{}, func(request []byte) ([]byte, error) {
+			if len(request) == 1 { // as for a group whose disk hangs
+				<-t.Context().Done()
+			}
+			return request, nil
+		})
+		for range answeringMax + 1 {
+			sendTo2(one, []byte("x"))
+			time.Sleep(time.Millisecond)
+		}
+		time.Sleep(2 * silence)
+		select {
+		case got := <-sendTo2(one, []byte("other")):
+			if got.err != nil {
+				t.Error(got.err)
+			}
+		case <-time.After(time.Minute):
+			t.Error("the request still waits after a minute")
+		}
+	})
+}

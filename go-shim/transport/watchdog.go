@@ -55,17 +55,14 @@ func (r replyReader) Read(b []byte) (int, error) {
 // receiptInterval is how often a server confirms that it is receiving or handling a request.
 const receiptInterval = time.Second
 
-// sendReceipts sends empty replies while requests arrive or are being handled, until stop is closed. A
-// slow link or disk then does not look like a silent server.
+// sendReceipts sends empty replies while requests arrive or are being handled, until stop is closed.
 func sendReceipts(slot *connSlot, handling, stop <-chan struct{}, replies chan<- frame) {
-	ticker := time.NewTicker(receiptInterval)
-	defer ticker.Stop()
 	for {
 		select {
 		case <-stop:
 			return
-		case now := <-ticker.C:
-			if len(replies) == 0 && (len(handling) > 0 || now.UnixNano()-slot.used.Load() < int64(receiptInterval)) {
+		case now := <-time.After(receiptInterval):
+			if len(replies) == 0 && len(handling) < cap(handling) && (len(handling) > 0 || now.UnixNano()-slot.used.Load() < int64(receiptInterval)) {
 				select {
 				case replies <- frame{}:
 				case <-stop:
