@@ -2,6 +2,7 @@ package main
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -185,17 +186,11 @@ type addOptions struct {
 
 // add is RAFT ADD and RAFT JOIN. The node verifies the address for servers, and this the one for clients.
 func (s *server) add(ctx context.Context, id uint64, listen, clients string, how addOptions) error {
-	listen, err := address.Dial(listen)
-	if err == nil {
-		clients, err = address.Dial(clients)
-	}
-	if err == nil {
-		_, err = address.Pair(address.Join(listen, clients))
-	}
-	if err == nil {
-		_, err = address.ID(fmt.Sprint(id))
-	}
-	if err != nil {
+	listen, listenErr := address.Dial(listen)
+	clients, clientsErr := address.Dial(clients)
+	_, pairErr := address.Pair(address.Join(listen, clients))
+	_, idErr := address.ID(fmt.Sprint(id))
+	if err := cmp.Or(listenErr, clientsErr, pairErr, idErr); err != nil {
 		return fmt.Errorf("%w: %v", errSyntax, err)
 	}
 	if !s.isLocated(timeout) {
@@ -230,7 +225,7 @@ func (s *server) add(ctx context.Context, id uint64, listen, clients string, how
 	if how.isJoin {
 		add = s.node.AddJoiningServer
 	}
-	err = add(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
+	err := add(ctx, raft.Member{ID: id, Address: address.Join(listen, clients)})
 	if cause := context.Cause(ctx); errors.Is(err, context.Canceled) && cause != context.Canceled {
 		return cause
 	}

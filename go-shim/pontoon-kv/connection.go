@@ -58,17 +58,15 @@ func (s *server) accept(listener net.Listener, secure *tls.Config) error {
 			return err
 		case err != nil:
 			time.Sleep(100 * time.Millisecond) // too many files are open, for example
+		case len(room) == cap(room):
+			fmt.Fprintf(socket, "-ERR max number of clients reached (%d)\r\n", cap(room))
+			socket.Close()
 		default:
-			select {
-			case room <- struct{}{}:
-				go func() {
-					defer func() { <-room }()
-					s.serve(socket, secure)
-				}()
-			default:
-				fmt.Fprintf(socket, "-ERR max number of clients reached (%d)\r\n", cap(room))
-				socket.Close()
-			}
+			room <- struct{}{} // only this goroutine adds to it
+			go func() {
+				defer func() { <-room }()
+				s.serve(socket, secure)
+			}()
 		}
 	}
 }

@@ -30,18 +30,12 @@ func parseOffline(name, form, idUsage string, args []string) (o *options, rest [
 	return o, rest, nil
 }
 
-// recoverCommand is "pontoon-kv recover".
+// recoverCommand is "pontoon-kv recover". The server loses its address, because the directory may be a copy.
 func recoverCommand(args []string) error {
 	o, _, err := parseOffline("recover", "DIR", "the server's ID, if the file DIR/id is lost", args)
 	if err != nil {
 		return err
 	}
-	return recoverDirectory(o)
-}
-
-// recoverDirectory makes the stopped server of a data directory the only member of a new cluster. The
-// server does not keep its address, because the directory may be a copy.
-func recoverDirectory(o *options) error {
 	id, err := o.data.Recover(o.id, o.address)
 	if err != nil {
 		return err

@@ -8,7 +8,6 @@ import (
 	"testing"
 	"time"
 
-	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 )
@@ -78,11 +77,11 @@ func TestOperatorProcedures(t *testing.T) {
 		c.settled(p)
 	}
 
-	if err := recoverDirectory(&options{data: datadir.Dir(third.folder)}); err == nil {
+	if err := recoverCommand([]string{third.folder}); err == nil {
 		t.Error("the directory of a running server was recovered")
 	}
 	third.kill()
-	if err := recoverDirectory(&options{data: datadir.Dir(third.folder)}); err != nil {
+	if err := recoverCommand([]string{third.folder}); err != nil {
 		t.Fatal(err)
 	}
 	c.start(third, "-found", c.found)

@@ -75,7 +75,7 @@ func TestRemovedServerRecovers(t *testing.T) {
 	c.lead(second)
 	c.expect(second, "RAFT REMOVE 2", "+OK")
 	killAll(c.all)
-	c.must(recoverDirectory(&options{data: datadir.Dir(second.folder)}))
+	c.must(recoverCommand([]string{second.folder}))
 	c.start(second)
 	c.expect(second, "GETSET paid twice", "yes")
 	c.expect(second, "CLUSTER NODES", second.clients+"@0 myself,master")
@@ -144,7 +144,7 @@ func TestNoSubsetOfADirectoryIsTakenForEmptyOrComplete(t *testing.T) {
 			isComplete := kept>>2 == 0b111
 			_, checked := datadir.Dir(dir).Verify()
 			started := tryStart(datadir.Dir(dir))
-			for i, err := range []error{checked, started, tryStart(datadir.Dir(dir)), recoverDirectory(&options{id: 1, data: datadir.Dir(dir)})} {
+			for i, err := range []error{checked, started, tryStart(datadir.Dir(dir)), recoverCommand([]string{"-id", "1", dir})} {
 				if (err == nil) != isComplete || err != nil && !strings.Contains(strings.ToLower(err.Error()), "keep") {
 					t.Errorf("without%s, step %d: %v", missing, i, err)
 				}
@@ -168,7 +168,7 @@ func TestDirectoryOfAnotherServerIsRejected(t *testing.T) {
 	os.WriteFile(dir.IDFile(), []byte("2\r\n"), 0o600)
 	for want, err := range map[string]error{
 		"belongs to server 2: give server 1": tryStart(dir),
-		"belongs to server 2, and keeps":     recoverDirectory(&options{id: 1, data: dir}),
+		"belongs to server 2, and keeps":     recoverCommand([]string{"-id", "1", string(dir)}),
 		"a part of a data directory":         tryStart(datadir.Dir(dir.Log())),
 	} {
 		if err == nil || !strings.Contains(err.Error(), want) {

@@ -167,8 +167,6 @@ func (s *server) checkLeader() error {
 	return nil
 }
 
-func isNotLeader(err error) bool { return errors.Is(err, raft.ErrNotLeader) }
-
 // rejection is the reply to a command that failed in Raft. It redirects as a Redis cluster does.
 func (s *server) rejection(args [][]byte, err error) reply {
 	var notLeader *raft.NotLeaderError

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"time"
 
 	"pontoon.dev/go-shim/raft"
@@ -144,7 +145,7 @@ func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok
 			return nil, false, nil
 		}
 		result, err := s.node.Propose(ctx, encode(now, guard{state.LastIndex + 1, w.expires}, group))
-		if isNotLeader(err) {
+		if errors.Is(err, raft.ErrNotLeader) {
 			return nil, false, nil
 		} else if err != nil {
 			return nil, false, err

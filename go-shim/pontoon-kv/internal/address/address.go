@@ -5,6 +5,7 @@
 package address
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"net"
@@ -106,12 +107,9 @@ func Pair(text string) (string, error) {
 	if len(parts) != 2 {
 		return "", fmt.Errorf("%q is not LISTEN,CLIENTS: give two addresses with a comma between them, for servers and for clients", text)
 	}
-	listen, err := Dial(parts[0])
-	if err != nil {
-		return "", err
-	}
-	clients, err := Dial(parts[1])
-	if err != nil {
+	listen, listenErr := Dial(parts[0])
+	clients, clientsErr := Dial(parts[1])
+	if err := cmp.Or(listenErr, clientsErr); err != nil {
 		return "", err
 	} else if listen == clients {
 		return "", fmt.Errorf("%q has the same address for servers and for clients: they need a port each", text)
