@@ -72,6 +72,8 @@ func (c *Config) claim(disk *storage.Disk, info hook.StorageInfo, fsm raft.FSM) 
 	if err != nil {
 		return err
 	}
-	_, isDurable := fsm.(raft.DurableFSM)
-	return errors.Join(dir.SetAddress(c.Address), dir.SetID(info.ID), dir.SetDurable(isDurable))
+	if _, ok := fsm.(raft.DurableFSM); ok {
+		_ = dir.SetDurable() // a server must start on a full disk too, and its next start tries again
+	}
+	return errors.Join(dir.SetAddress(c.Address), dir.SetID(info.ID))
 }

@@ -126,7 +126,7 @@ func (s *site) open(host string) error {
 	s.must(err)
 	dial := listener.Dial
 	listener.Dial = func(ctx context.Context, network, to string) (net.Conn, error) { // "a.test" is another name of host a
-		return dial(ctx, network, strings.Replace(to, ".test", "", 1))
+		return dial(ctx, network, strings.NewReplacer(".test", "", "localhost", host).Replace(to))
 	}
 	config := cluster.Config{Dir: s.dir(host), Address: address(host), InsecurePlainText: true}
 	config.Configure = func(node *raft.Config, options *transport.Options) {

@@ -3,9 +3,11 @@ package cluster
 import (
 	"cmp"
 	"context"
+	"crypto/x509"
 	"errors"
 	"fmt"
 	"maps"
+	"regexp"
 	"time"
 
 	"pontoon.dev/go-shim/internal/dialer"
@@ -13,22 +15,44 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-func init() {
-	hook.MemberAddress = func(ctx context.Context, server any, address string) string {
-		return server.(*Server).spelling(ctx, address)
-	}
-}
+func init() { hook.MemberAddress = spelling }
+
+// loopback matches an address that leads to another server on each machine.
+var loopback = regexp.MustCompile(`^(localhost|127\.[\d.]+|\[::1\]):`)
 
 // spelling returns the stored address of the member that replies at address, or else address itself.
-func (s *Server) spelling(ctx context.Context, address string) string {
-	if s != nil && len(s.membersAt(address)) == 0 && checkAddress(address) == nil {
-		found := s.call(ctx, dialer.AnyHost+address, request{})
-		members, _ := s.Members()
-		if m, ok := find(members, found.ID); ok && found.Cluster == s.Identity().Cluster {
+func spelling(ctx context.Context, server any, address string) string {
+	if s := server.(*Server); s != nil && len(s.membersAt(address)) == 0 && checkAddress(address) == nil {
+		if m, ok := s.replier(ctx, address); ok && (!loopback.MatchString(address) || loopback.MatchString(m.Address)) {
 			return raftAddress(m.Address)
 		}
 	}
 	return address
+}
+
+// replier returns the member that replies at address, whichever host its certificate names.
+func (s *Server) replier(ctx context.Context, address string) (raft.Member, bool) {
+	found := s.call(ctx, dialer.AnyHost+address, request{})
+	members, _ := s.Members()
+	m, ok := find(members, found.ID)
+	return m, ok && found.Cluster == s.Identity().Cluster
+}
+
+// checkSilentMembers looks for a member that replies in place of another. See README.md.
+func (s *Server) checkSilentMembers(invited []status) error {
+	for _, st := range invited {
+		here := s.membersAt(st.at)
+		if len(here) != 1 || st.ID == here[0].ID || st.err != nil && !errors.As(st.err, new(x509.HostnameError)) {
+			continue
+		}
+		if m, ok := s.replier(s.ctx, st.at); ok && m.ID != here[0].ID && !s.awaitsVote(m) {
+			if !s.awaitsVote(here[0]) {
+				return fmt.Errorf("the member at %s replies at %s too, in place of server %d: correct that name, or remove %[2]s", raftAddress(m.Address), st.at, here[0].ID)
+			}
+			_ = s.awaitChange(s.ctx, request{Join: m.ID, MemberAddress: m.Address}) // the next round tries again
+		}
+	}
+	return nil
 }
 
 // Remove removes the member at an address, which may be spelled in any way while that member runs. It
@@ -38,7 +62,7 @@ func (s *Server) Remove(ctx context.Context, address string) error {
 	if err := s.Read(ctx); err != nil {
 		return err
 	}
-	members := s.membersAt(s.spelling(ctx, address))
+	members := s.membersAt(spelling(ctx, s, address))
 	if len(members) == 0 {
 		return fmt.Errorf("%w: no member has the address %s", raft.ErrMembers, address)
 	}
@@ -71,7 +95,7 @@ var errInProgress = errors.New("the leader waits until the members have caught u
 func (s *Server) awaitChange(ctx context.Context, req request) error {
 	s.mu.Lock()
 	maps.DeleteFunc(s.tasks, func(_ request, t *task) bool { return t.ctx.Err() != nil })
-	t, limit := s.tasks[req], s.timeouts.reply+s.timeouts.absence
+	t, wait, limit := s.tasks[req], s.timeouts.reply, s.timeouts.reply+s.timeouts.absence
 	if t == nil {
 		t = &task{result: make(chan error, 1)}
 		t.ctx, t.cancel = context.WithCancel(s.ctx)
@@ -80,6 +104,9 @@ func (s *Server) awaitChange(ctx context.Context, req request) error {
 	}
 	t.expiry.Reset(limit)
 	s.mu.Unlock()
+	if req.Remove != 0 {
+		wait = s.timeouts.absence // a server of 0.1.3 does not repeat that request
+	}
 	select {
 	case err := <-t.result:
 		t.cancel()
@@ -87,7 +114,7 @@ func (s *Server) awaitChange(ctx context.Context, req request) error {
 	case <-ctx.Done():
 		t.cancel()
 		return ctx.Err()
-	case <-time.After(s.timeouts.reply):
+	case <-time.After(wait):
 		return cmp.Or(s.checkLeader(), errInProgress) // a leader that is removed never ends a Read
 	}
 }
@@ -139,18 +166,14 @@ func (s *Server) admit(ctx context.Context, m raft.Member) error {
 	if stored := raftAddress(known.Address); isMember && stored != address && s.call(ctx, dialer.AnyHost+stored, request{}).Address != address {
 		return fmt.Errorf("%w: server %d is the member at %s: start this server with an empty directory", raft.ErrMembers, m.ID, stored)
 	}
-	// Only a new server is compared by its replies. A stale DNS record may lead one member's name to another.
-	var found []status
-	if !isMember || s.awaitsVote(known) {
-		found = s.callAll(ctx, addressesOf(members, dialer.AnyHost), request{})
-	}
+	isNew, found := !isMember || s.awaitsVote(known), s.callAll(ctx, addressesOf(members, dialer.AnyHost), request{})
 	if known.Address != m.Address { // it rejects a removed server, before that can displace its successor
 		if err := s.AddServer(ctx, raft.Member{ID: m.ID, Address: m.Address, Learner: !isMember || known.Learner}); err != nil {
 			return err
 		}
 	}
 	for i, other := range members {
-		if other.ID != m.ID && (raftAddress(other.Address) == address || found != nil && found[i].ID == m.ID) {
+		if other.ID != m.ID && (raftAddress(other.Address) == address || found[i].ID == m.ID && (isNew || s.awaitsVote(other))) {
 			if err := s.displace(ctx, other.ID, m.ID); err != nil {
 				return err
 			}

@@ -78,11 +78,7 @@ func (s *Server) keepMembership() {
 		}
 		if text := localPort.ReplaceAllString(finding.Error(), ""); isRemoved || text != logged && time.Since(loggedAt) >= logInterval {
 			logged, loggedAt = text, time.Now()
-			message := "cluster: this server has no place in a serving cluster"
-			if errors.Is(finding, raft.ErrForeignCluster) {
-				message = "cluster: the peers form more than one cluster"
-			}
-			s.nodeConfig.Logger.Warn(message, "reason", finding)
+			s.nodeConfig.Logger.Warn("cluster: the membership needs attention", "reason", finding)
 		}
 		if isRemoved {
 			return
@@ -120,7 +116,7 @@ func (s *Server) round() error {
 	case isRecorded && len(members) == 1:
 		return findOtherClusters(own.Cluster, invited)
 	case isRecorded && own.Leader != "":
-		return nil
+		return s.checkSilentMembers(invited)
 	case !s.network.isOpen.Load() && len(members) > 1:
 		return fmt.Errorf("%w: start the other members, or check that %s leads to this machine", errUnreached, s.config.Address)
 	case len(members) == 1 && len(here) == 1 && here[0].ID == own.ID && own.Leader == "": // it is about to elect itself

@@ -3,11 +3,14 @@
 package cluster_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/transport"
 )
 
 func TestEveryDirectoryCanBeLostWhileAllRestart(t *testing.T) {
@@ -215,4 +218,25 @@ func TestLastServerClosesWithoutWaitingForTheOthers(t *testing.T) {
 			}
 		})
 	}
+}
+
+// A server of 0.1.3 sends its request for a removal only once, and waits 8 s.
+func TestRemovalThatTakesSecondsNeedsOneRequest(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		listener, err := s.network.Listen(address("z"))
+		s.must(err)
+		tcp, err := transport.Listen(transport.Options{ID: 9, Host: "z", Listener: listener, InsecurePlainText: true})
+		s.must(err)
+		defer tcp.Close()
+		s.lists["a"].delay.Store(int64(4 * time.Second))
+		go s.servers["a"].Propose(s.Context(), []byte(time.Now().Format(time.RFC3339Nano)))
+		time.Sleep(100 * time.Millisecond)
+		group, replies := tcp.Group(0), make(chan string, 1)
+		group.SetAddress(0, address("a"))
+		group.Send(0, fmt.Appendf(nil, `{"Remove":%d}`, s.servers["c"].State().ID), func(reply []byte, err error) { replies <- fmt.Sprint(string(reply), err) })
+		if reply := <-replies; s.voters("a") != "ab" || strings.Contains(reply, "Failure") {
+			s.Errorf("the members are %s after the reply %s", s.voters("a"), reply)
+		}
+	})
 }

@@ -185,3 +185,51 @@ func TestRecoverAcceptsWhatOpenAccepts(t *testing.T) {
 		}
 	}
 }
+
+func TestRejectedFSMDoesNotChangeHowADirectoryIsChecked(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.durable = &durableList{}
+		s.create("a")
+		_, err := s.servers["a"].TakeSnapshot(s.ctx())
+		s.must(err)
+		s.crash("a")
+		s.must(os.RemoveAll(filepath.Join(s.dir("a"), "snapshots")))
+		s.durable = nil
+		s.start("a")
+		<-s.servers["a"].Done()
+		s.is(s.servers["a"].Err(), raft.ErrCorrupt, "snapshot")
+		s.crash("a")
+		s.must(cluster.Recover(s.dir("a"), address("a")))
+	})
+}
+
+func TestServerStartsIfItCannotRecordItsFSM(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.durable = &durableList{}
+		s.create("a")
+		s.crash("a")
+		path := filepath.Join(s.dir("a"), "fsm")
+		s.must(os.Remove(path))
+		s.must(os.Symlink(filepath.Join(s.root, "missing", "fsm"), path)) // the write fails, as on a full disk
+		s.start("a")
+		s.settle("a")
+	})
+}
+
+func TestCheckAcceptsTheDirectoriesOfPackageRaft(t *testing.T) {
+	for _, config := range []raft.Config{{ID: 1, Voters: []uint64{1}}, {ID: 1, Voters: []uint64{1}, Profile: raft.ProfileLab}} {
+		run(t, "a", func(s *site) {
+			dir := datadir.Dir(s.dir("a"))
+			disk, err := storage.Open(dir.Log())
+			s.must(err)
+			node, err := raft.New(config, &list{}, disk.Group(datadir.Group), new(transport.Network).Endpoint(1))
+			s.must(err)
+			time.Sleep(5 * time.Second)
+			_, err = node.Propose(s.ctx(), []byte("x"))
+			s.must(errors.Join(err, node.Close(), disk.Close()))
+			if _, err := dir.Verify(); err != nil {
+				s.Errorf("%+v: %v", config, err)
+			}
+		})
+	}
+}

@@ -3,8 +3,11 @@
 package cluster_test
 
 import (
+	"bytes"
 	"fmt"
+	"log/slog"
 	"net"
+	"strings"
 	"testing"
 	"time"
 
@@ -68,5 +71,52 @@ func TestMemberKeepsItsOwnSpelling(t *testing.T) {
 		s.crash("c")
 		s.start("c")
 		s.settle("abc")
+	})
+}
+
+func TestLoopbackAddressNamesNoMemberOfSeveralMachines(t *testing.T) {
+	withAndWithoutTLS(t, func(s *site, _ map[string]string) {
+		s.is(s.servers["a"].Remove(s.ctx(), "localhost:7001"), raft.ErrMembers, "no member has the address")
+		s.settle("abc")
+	})
+}
+
+func TestOldDiskEndsAReplacementUnderAnotherSpelling(t *testing.T) {
+	withAndWithoutTLS(t, func(s *site, spellings map[string]string) {
+		s.crash("c")
+		s.copyDir("c", "old")
+		s.wipe("c")
+		spellings["c"] = "c.test:7001"
+		s.start("c")
+		for s.voters("a") != "Cabc" {
+			time.Sleep(time.Millisecond)
+		}
+		s.crash("c")
+		s.copyDir("old", "c")
+		delete(spellings, "c")
+		s.start("c")
+		s.settle("abc")
+	})
+}
+
+// A leader of 0.1.3 admits a disk under another spelling, and keeps the old member.
+func TestLeaderWarnsOfAMemberAtAnotherMembersSocket(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		var log bytes.Buffer
+		logger := slog.New(slog.NewTextHandler(&log, nil))
+		s.edit = func(c *cluster.Config) {
+			configure := c.Configure
+			c.Configure = func(node *raft.Config, options *transport.Options) { configure(node, options); node.Logger = logger }
+		}
+		s.create("abc")
+		s.must(s.servers["a"].AddServer(s.ctx(), raft.Member{ID: 7, Address: "c.test:7001", Learner: true}))
+		s.must(s.servers["a"].DemoteServer(s.ctx(), 7))
+		time.Sleep(20 * time.Second)
+		s.must(s.servers["a"].Remove(s.ctx(), "c.test:7001"))
+		s.settle("abc")
+		s.crash("abc")
+		if want := "the member at c:7001 replies at c.test:7001"; !strings.Contains(log.String(), want) {
+			s.Errorf("no warning with %q in %s", want, &log)
+		}
 	})
 }

@@ -2,6 +2,7 @@
 package datadir
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -43,16 +44,10 @@ func (d Dir) HasLog() (bool, error) {
 	if _, err := os.Lstat(string(d.Staging())); err == nil {
 		return false, fmt.Errorf("a restore into %s is running or was interrupted: if it was interrupted, keep the backup and restore it into a new directory", d)
 	}
-	top, err := names(string(d))
-	if err != nil {
-		return false, err
-	}
-	log, err := names(d.Log())
-	if err != nil {
-		return false, err
-	}
-	snapshots, err := names(d.Snapshots())
-	if err != nil {
+	top, topErr := names(string(d))
+	log, logErr := names(d.Log())
+	snapshots, snapshotsErr := names(d.Snapshots())
+	if err := cmp.Or(topErr, logErr, snapshotsErr); err != nil {
 		return false, err
 	}
 	if find(log, "manifest") != "" {
@@ -142,10 +137,8 @@ func (d Dir) SetID(id uint64) error { return d.writeLine(d.IDFile(), fmt.Sprint(
 // SetAddress writes the address file durably, unless it has that address already.
 func (d Dir) SetAddress(address string) error { return d.writeLine(d.addressFile(), address) }
 
-// SetDurable records whether the server has a raft.DurableFSM, which can do without the snapshot file.
-func (d Dir) SetDurable(isDurable bool) error {
-	return d.writeLine(d.fsmFile(), map[bool]string{true: "durable"}[isDurable])
-}
+// SetDurable records that the server has a raft.DurableFSM, which can do without the snapshot file.
+func (d Dir) SetDurable() error { return d.writeLine(d.fsmFile(), "durable") }
 
 func (d Dir) fsmFile() string { return filepath.Join(string(d), "fsm") }
 
