@@ -21,6 +21,8 @@ var regressions = map[string]string{
 	"restore on an unlisted host":                       "3 init bound formatted files 0; recover-unlisted 0 4 3 0; init 1 0 0 0",
 	"another spelling, and its correction":              "3 init bound formatted files 0; respell 1 0 0 0; respell 1 0 0 0",
 	"removal by another spelling":                       "3 init bound formatted files 0; remove 1 4 0 0",
+	"another spelling during a join":                    "3 init bound formatted files 0; wipe 1 0 0 14; respell 1 0 0 0",
+	"old disk returns beside another spelling":          "3 init bound formatted files 0; respell 1 0 0 60; old-disk 0 0 0 0",
 	"snapshot file that the server has removed":         "1 init bound formatted durable 0; short-disk 0 0 0 0",
 }
 
