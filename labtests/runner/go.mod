@@ -8,14 +8,14 @@ require pontoon.dev/go-shim v0.0.0
 require (
 	github.com/anishathalye/porcupine v1.0.3
 	github.com/google/pprof v0.0.0-20250403155104-27863c87afa6
-	golang.org/x/mod v0.37.0
+	golang.org/x/mod v0.40.0
 	golang.org/x/perf v0.0.0-20250813145418-2f7363a06fe1
 	golang.org/x/term v0.43.0
 )
 
 require (
 	github.com/aclements/go-moremath v0.0.0-20210112150236-f10218a38794 // indirect
-	golang.org/x/sys v0.44.0 // indirect
+	golang.org/x/sys v0.47.0 // indirect
 )
 
 replace pontoon.dev/go-shim => ../../go-shim

@@ -8,6 +8,6 @@ require (
 	pontoon.dev/go-shim v0.0.0
 )
 
-require golang.org/x/sys v0.29.0 // indirect
+require golang.org/x/sys v0.47.0 // indirect
 
 replace pontoon.dev/go-shim => ../../
