@@ -114,6 +114,7 @@ mutants! {
     ResendsToSilent = "resends-to-silent", "rule 80: entries are sent again although no later request has a reply";
     IgnoresTransitTime = "ignores-transit-time", "rule 81: the timeout does not depend on the bytes in flight";
     IgnoresLinkRate = "ignores-link-rate", "rule 82: a slow link gets as much data at once as a fast one";
+    SilentAfterFailure = "silent-after-failure", "rule 83: failing entries take the place of the heartbeats";
     RetriesEveryRoundTrip = "retries-every-round-trip", "rule 83: each reply to a heartbeat triggers another retry of failing entries";
     OneChunkAtATime = "one-chunk-at-a-time", "rule 84: each snapshot chunk waits for the reply to the one before";
     IgnoresDelivery = "ignores-delivery", "rule 85: a timeout decides what is lost, although the transport reveals it";

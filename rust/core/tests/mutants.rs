@@ -111,6 +111,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("resends-to-silent", "flow::rule_80_entries_are_resent_only_after_a_later_reply"),
     ("ignores-transit-time", "flow::rule_81_the_timeout_follows_bytes_and_rate"),
     ("ignores-link-rate", "flow::rule_82_requests_and_window_follow_the_rate"),
+    ("silent-after-failure", "flow::rule_83_heartbeats_continue_while_entries_fail"),
     ("retries-every-round-trip", "flow::rule_83_failing_entries_are_retried_once_per_heartbeat"),
     ("one-chunk-at-a-time", "flow::rule_84_snapshot_chunks_are_pipelined"),
     ("ignores-delivery", "long_lines::rule_85_the_time_to_repair_a_loss_does_not_depend_on_its_size"),

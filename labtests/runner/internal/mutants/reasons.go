@@ -75,6 +75,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"resends-to-silent":           noFlow,
 	"ignores-transit-time":        noFlow,
 	"ignores-link-rate":           noFlow,
+	"silent-after-failure":        noFlow,
 	"retries-every-round-trip":    noFlow,
 	"one-chunk-at-a-time":         noFlow,
 	"ignores-delivery":            noFlow,

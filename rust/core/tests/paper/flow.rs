@@ -220,6 +220,28 @@ fn rule_83_failing_entries_are_retried_once_per_heartbeat() {
 }
 
 #[test]
+fn rule_83_heartbeats_continue_while_entries_fail() {
+    let mut server = leader();
+    server.proposes("a");
+    let (mut last_ms, mut longest_ms) = (server.now_ms, 0);
+    for _ in 0..150 {
+        for message in server.sent_to(3) {
+            let Message::AppendEntries(m) = message else {
+                panic!("{message:?}");
+            };
+            if m.entries.is_empty() {
+                (last_ms, longest_ms) = (server.now_ms, longest_ms.max(server.now_ms - last_ms));
+                acknowledge(&mut server, &m);
+            } else {
+                server.raft.undelivered(server.now_ms, 3, m.seq);
+            }
+        }
+        wait(&mut server, 10);
+    }
+    assert!((150..=200).contains(&longest_ms), "{longest_ms} ms without a heartbeat");
+}
+
+#[test]
 fn rule_84_snapshot_chunks_are_pipelined() {
     let tune = |c: &mut Config| (c.coalesce_ms, c.snapshot_chunk_bytes, c.max_inflight) = (0, 2, 3);
     let mut server = server().service().tune(tune).lead();

@@ -346,9 +346,10 @@ impl Scenario {
         self.propose_probe(cluster);
         let until_us = cluster.now_us + HEARTBEATS * MS * self.plan.setup.heartbeat_ms;
         cluster.run(self, until_us, u64::MAX);
-        let requests = self.network.traffic[pair.link()].requests;
-        cluster.check(PROPERTY.require(requests <= 2 * HEARTBEATS, || {
-            format!("{requests} requests with entries fail in {HEARTBEATS} heartbeat intervals")
+        let Traffic { requests, others, .. } = self.network.traffic[pair.link()];
+        let is_paced = requests <= 2 * HEARTBEATS && requests <= others + 5; // the first retries are immediate
+        cluster.check(PROPERTY.require(is_paced, || {
+            format!("{requests} requests with entries fail in {HEARTBEATS} intervals, with {others} heartbeats")
         }));
     }
 

@@ -40,6 +40,8 @@ struct InFlight {
 pub(super) struct Traffic {
     pub(super) bytes: u64,
     pub(super) requests: u64,
+    /// The messages without entries or a chunk.
+    pub(super) others: u64,
     /// The chunks that continue a snapshot, and how many of them left before the one before arrived.
     pub(super) chunks: u64,
     pub(super) overlaps: u64,
@@ -111,6 +113,7 @@ impl Network {
         let traffic = &mut self.traffic[link];
         traffic.bytes += bytes;
         traffic.requests += u64::from(bytes > 0);
+        traffic.others += u64::from(bytes == 0);
         if self.weather.us_per_kib == 0 || bytes == 0 && self.heartbeats_overtake {
             return Some(0);
         }

@@ -138,6 +138,8 @@ impl Raft {
         };
         if needs_retry && (!had_data || pace.data_lost()) && may_retry {
             pace.resend_now();
+        } else if needs_retry && may_retry {
+            pace.send_now(); // a heartbeat, because the retry must wait (rule 83)
         }
     }
 }
