@@ -22,7 +22,6 @@ type applierState struct {
 	restoring  uint64        // the index of the snapshot that the applier has, or 0
 	isBusy     bool          // the applier has a task
 	busySince  time.Duration // when it took the task
-	committed  uint64        // the commit index then
 	hasGroup   bool          // the task is a batch of several entries
 }
 
@@ -205,7 +204,7 @@ func (r *replica) nextApplierTask(previous applierTask) applierTask {
 	}
 	if a.isBusy = task != (applierTask{}); a.isBusy {
 		r.now()
-		a.busySince, a.committed = r.timer.elapsed, r.state.CommitIndex
+		a.busySince = r.timer.elapsed
 	}
 	if task.batch != nil {
 		a.hasGroup, a.restoring = len(task.batch.Entries) > 1, task.batch.Snapshot.Index
@@ -228,7 +227,7 @@ func (r *replica) finishApply(batch *core.Apply) {
 	r.applier.applied, r.applier.restoring = batch.Snapshot.Index, 0
 	if batch.Snapshot.Index > 0 && r.isService {
 		r.restartCatchUp()
-		r.snapshots.carried = r.state.LogBytes
+		r.snapshots.carried = r.state.LogBytes - min(r.snapshots.loaded, r.state.LogBytes)
 	}
 	if last := len(batch.Entries) - 1; last >= 0 {
 		entry := &batch.Entries[last]

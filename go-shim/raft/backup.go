@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"path/filepath"
 	"time"
 
 	"pontoon.dev/go-shim/internal/snapdir"
@@ -34,15 +33,19 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	if err := n.awaitBackupState(ctx); err != nil {
 		return BackupInfo{}, err
 	}
-	file, err := n.openFreshSnapshot(ctx)
+	file, index, err := n.openFreshSnapshot(ctx)
 	if err != nil {
 		return BackupInfo{}, err
 	}
 	defer file.Close()
-	info.Index, info.Term, info.Cluster, info.StateBytes = file.index, n.State().Term, n.Identity().Cluster, file.size
+	stat, err := file.Stat()
+	if err != nil {
+		return BackupInfo{}, err
+	}
+	info.Index, info.Term, info.Cluster, info.StateBytes = index, n.State().Term, n.Identity().Cluster, stat.Size()
 	err = writeBackup(contextWriter{ctx, w}, info, file, func(digest []byte) error {
-		if snapdir.Name(file.index, digest) != file.name {
-			return n.corruptSource(file.index, fmt.Errorf("snapshot %s in %s does not match its checksum", file.name, n.files.Path))
+		if snapdir.Name(index, digest) != stat.Name() {
+			return n.corruptSource(index, fmt.Errorf("snapshot %s in %s does not match its checksum", stat.Name(), n.files.Path))
 		}
 		return nil
 	})
@@ -90,28 +93,20 @@ func (n *Node) corruptSource(index uint64, cause error) error {
 	return fmt.Errorf("%w: %w: back up another server", ErrCorrupt, cause)
 }
 
-// backupSource is an open snapshot file. It stays readable when a newer snapshot removes it.
-type backupSource struct {
-	io.ReadCloser
-	name  string
-	index uint64
-	size  int64
-}
-
-// openFreshSnapshot opens a snapshot that includes everything that the node has applied.
-func (n *Node) openFreshSnapshot(ctx context.Context) (*backupSource, error) {
-	dir := n.files.Path
+// openFreshSnapshot opens a snapshot that includes everything that the node has applied. The file stays
+// readable when a newer snapshot removes it.
+func (n *Node) openFreshSnapshot(ctx context.Context) (*os.File, uint64, error) {
 	for {
 		index, name, err := n.takeSnapshot(ctx, true)
 		if err != nil {
-			return nil, err
+			return nil, 0, err
 		}
-		file, err := openBackupSource(dir, name, index)
+		file, err := os.Open(n.files.Join(name))
 		if !errors.Is(err, os.ErrNotExist) {
-			return file, err
+			return file, index, err
 		}
 		if n.isUnexpectedlyMissing(index, name) {
-			return nil, n.corruptSource(index, fmt.Errorf("%s does not have this node's snapshot at index %d: %w", dir, index, err))
+			return nil, 0, n.corruptSource(index, fmt.Errorf("%s does not have this node's snapshot at index %d: %w", n.files.Path, index, err))
 		}
 	}
 }
@@ -127,19 +122,6 @@ func (n *Node) isUnexpectedlyMissing(index uint64, name string) bool {
 		return false
 	}
 	return r.state.SnapshotIndex <= index && name != r.durable.dropped
-}
-
-func openBackupSource(dir, name string, index uint64) (*backupSource, error) {
-	file, err := os.Open(filepath.Join(dir, name))
-	if err != nil {
-		return nil, err
-	}
-	stat, err := file.Stat()
-	if err != nil {
-		file.Close()
-		return nil, err
-	}
-	return &backupSource{ReadCloser: file, name: name, index: index, size: stat.Size()}, nil
 }
 
 // contextWriter fails once its context has ended.

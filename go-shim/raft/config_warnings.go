@@ -24,11 +24,6 @@ type configWarnings struct {
 	membersDiffer    error
 }
 
-// appendConfigWarnings appends the warnings for Health.
-func (r *replica) appendConfigWarnings(problems []error) []error {
-	return slices.DeleteFunc(append(problems, r.growthWarning(), r.warnings.membersDiffer), func(err error) bool { return err == nil })
-}
-
 // growthWarning reports a log that grows without limit, because neither the node nor the service takes snapshots.
 func (r *replica) growthWarning() error {
 	if !r.warnings.lacksSnapshotDir || r.state.SnapshotIndex > 0 || r.state.LogBytes <= r.snapshotBytes {

@@ -99,9 +99,7 @@ func (n *Node) Health() error {
 	if r.err != nil {
 		return r.err
 	}
-	if r.snapshots.failure != nil {
-		problems = append(problems, r.snapshots.failure)
-	}
+	problems = append(problems, r.snapshots.failure)
 	if certificateErr != nil {
 		problems = append(problems, fmt.Errorf("%w: %w", ErrCertificate, certificateErr))
 	}
@@ -109,7 +107,8 @@ func (n *Node) Health() error {
 		problems = append(problems, fmt.Errorf("%w: %s: stop the cluster that clients must not use, or correct its members",
 			ErrForeignCluster, strings.ReplaceAll(r.identity.Conflicts, "\n", "; ")))
 	}
-	if problems = r.appendConfigWarnings(problems); len(problems) == 1 {
+	problems = slices.DeleteFunc(append(problems, r.growthWarning(), r.warnings.membersDiffer), func(err error) bool { return err == nil })
+	if len(problems) == 1 {
 		return problems[0] // callers may compare with ==
 	}
 	return errors.Join(problems...)

@@ -81,7 +81,7 @@ func (r *replica) ended(ctx context.Context) error {
 // waits for its result here, because the snapshot that would follow has no results.
 func (r *replica) checkEntries(message []byte) error {
 	reason := r.logError()
-	if reason == nil || r.disk.lost == nil && r.proposals.calls.Len()+r.forwarding.calls.Len() > 0 {
+	if reason == nil || r.disk.lost == nil && !r.disk.isShort && r.proposals.calls.Len()+r.forwarding.calls.Len() > 0 {
 		return nil
 	}
 	info, err := core.Describe(message)

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"cmp"
 	"context"
 	"log/slog"
 	"sync"
@@ -25,10 +24,6 @@ type logRecord struct {
 	level   slog.Level
 	message string
 	args    []any
-}
-
-func newLogQueue(config *Config) *logQueue {
-	return &logQueue{logger: cmp.Or(config.Logger, slog.Default())}
 }
 
 // logLater queues a record, with the server's ID as its first attribute.

@@ -2,6 +2,7 @@ package raft
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
 	"maps"
@@ -43,7 +44,7 @@ func parseData(stored string) (data string, wasDemoted bool) {
 }
 
 func appendAddress(to []byte, id uint64, address string) []byte {
-	return wire.Append(appendNumber(to, id), address)
+	return wire.Append(binary.AppendUvarint(to, id), address)
 }
 
 // appendData appends a member's stored data and address. Empty data removes the member's.

@@ -64,7 +64,7 @@ func (r *replica) noteLeader() {
 		return
 	}
 	if r.state.Role == core.Leader {
-		r.takeover.firstIndex, h.catchUp.target = r.state.LastIndex, applyTarget{}
+		r.takeover.firstIndex, r.takeover.due.index, h.catchUp.target = r.state.LastIndex, r.state.LastIndex, applyTarget{}
 		r.noteCommitted(r.state.LastIndex)
 		h.followUp = alarmIn(milliseconds(now), r.electionTimeoutMin/2)
 	} else {

@@ -1,6 +1,7 @@
 package raft
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -96,7 +97,7 @@ func newReplica(config *Config, machine machine, files *snapdir.Dir) *replica {
 		settings: config.settings(),
 		lifetime: lifetime{done: make(chan struct{}), references: 2, released: make(chan struct{})},
 		core:     machine,
-		log:      newLogQueue(config),
+		log:      &logQueue{logger: cmp.Or(config.Logger, slog.Default())},
 	}
 	r.timer = timer{started: time.Now(), deadline: core.NoDeadline, armed: core.NoDeadline}
 	r.writer.wake = make(chan struct{}, 1)
@@ -134,7 +135,7 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 	if snapshot.Index == 0 || config.NoSnapshotRestoreOnStart {
 		r.applier.applied, snapshot = snapshot.Index, nil
 	} else {
-		r.applier.restoring = snapshot.Index
+		r.applier.restoring, r.snapshots.loaded = snapshot.Index, r.state.LogBytes
 	}
 	r.addresses.propose(1, stored.Entries)
 	r.updateMembers()
@@ -191,8 +192,11 @@ func (r *replica) refresh() {
 	}
 	old := &r.state
 	isChanged := state.Term != old.Term || state.Role != old.Role || state.HasLeader != old.HasLeader || state.Leader != old.Leader
-	if old.Role == core.Follower && state.Role == core.Candidate { // only a transfer skips PreVote
-		r.takeover.dueAt = r.timer.elapsed + lagTimeouts*r.electionTimeout
+	if old.Role != core.Candidate && state.Role == core.Candidate {
+		r.takeover.due.at = 0
+		if old.Role == core.Follower { // only a transfer skips PreVote, and its target gets time
+			r.takeover.due.at = r.timer.elapsed + lagTimeouts*r.electionTimeout
+		}
 	}
 	r.state = state
 	if isChanged {

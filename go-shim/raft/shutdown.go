@@ -58,8 +58,8 @@ func (n *Node) resign(ctx context.Context) error {
 	if len(targets) == 0 {
 		return err
 	}
-	ranked := n.rankVoters(ctx, targets, applied)
-	if ranked[0].obstacles == silent {
+	ranked := n.rankVoters(ctx, targets, applied, n.replica.heartbeat)
+	if ranked[0].rank == rankSilent {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w: no other voter replies", ErrNotTransferred))
 	}
 	for _, target := range ranked {

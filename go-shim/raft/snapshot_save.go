@@ -32,7 +32,8 @@ type snapshotState struct {
 	isCorrupt   bool         // the stored file is corrupt or missing
 	failure     error        // why the latest snapshot failed, while one is needed
 	retry       alarm        // the end of the pause after a failure
-	carried     uint64       // the size of the log after the latest Restore, or any smaller size since
+	carried     uint64       // what the log gained during the latest Restore, or any smaller size of it since
+	loaded      uint64       // the size of the log at the start, until the next snapshot
 
 	// As a follower:
 	announced    uint64        // index of the latest snapshot that this node had to fetch
@@ -282,7 +283,7 @@ func (r *replica) snapshotStored(index uint64, data []byte) {
 	s.setStored(index, data)
 	s.failure, s.fetchFailure, s.isCorrupt = nil, nil, false
 	if s.files != nil {
-		s.carried = min(s.carried, r.state.LogBytes)
+		s.carried, s.loaded = min(s.carried, r.state.LogBytes), 0
 		r.checkDiskSoon()
 		r.checkSnapshotSoon() // if the log has filled up meanwhile, no entry will prompt the next snapshot
 	}

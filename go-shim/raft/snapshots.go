@@ -2,7 +2,6 @@ package raft
 
 import (
 	"context"
-	"encoding/binary"
 	"fmt"
 	"io"
 
@@ -55,5 +54,3 @@ func unwrap(b []byte) (book, []byte, error) {
 	}
 	return addresses, r.B, nil
 }
-
-func appendNumber(b []byte, number uint64) []byte { return binary.AppendUvarint(b, number) }

@@ -26,7 +26,7 @@ type Counters struct {
 	// Snapshots counts the snapshot files that this node wrote, and SnapshotFailures the attempts
 	// that failed.
 	Snapshots, SnapshotFailures uint64
-	// Overloaded counts the commands that were rejected with ErrOverloaded.
+	// Overloaded counts how often a command was rejected, or had to wait, at one of the limits.
 	Overloaded uint64
 	// LeaderChanges counts the LeaderChanged events.
 	LeaderChanges uint64
@@ -36,7 +36,7 @@ type Counters struct {
 type Stats struct {
 	State
 	Counters
-	// Proposals is the number of Propose calls that are waiting.
+	// Proposals is the number of Propose calls whose command is accepted and not yet applied.
 	Proposals int
 	// Handling is the number of Node.Handle calls in progress, that is, requests from other servers
 	// that are waiting for their reply.

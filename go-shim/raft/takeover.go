@@ -15,20 +15,17 @@ import (
 // which only that server knows. So a leader that cannot serve asks the voters, and transfers leadership
 // to one that can serve sooner.
 
-const (
-	// lagTimeouts is the number of election timeouts for which a leader's FSM may make no progress.
-	lagTimeouts = 5
-	// logObstacle is the obstacle of a server that holds entries back.
-	logObstacle = "its log is full"
-	// silent ranks a voter that does not reply last.
-	silent = 2
-)
+// lagTimeouts is the number of election timeouts for which a leader's FSM may be behind.
+const lagTimeouts = 5
+
+// These obstacles are a part of the protocol.
+const logObstacle, busyObstacle = "its log is full", "its state machine is busy"
 
 // takeover is the state of a leader that may have to step down.
 type takeover struct {
-	firstIndex uint64        // of its term
-	dueAt      time.Duration // when it must have applied that; it gets time if leadership was transferred to it
-	isRunning  bool          // a goroutine looks for a better leader
+	firstIndex uint64      // of its term
+	due        applyTarget // it must have applied this index by this time
+	isRunning  bool        // a goroutine looks for a better leader
 }
 
 // obstacle returns why this server would serve badly as leader, or "".
@@ -38,16 +35,16 @@ func (r *replica) obstacle() string {
 		return "its log files have vanished"
 	case r.isLogFull():
 		return logObstacle
-	case r.snapshots.isBusy() && r.state.LogBytes > r.logLimit()/2:
-		return "its log is filling up"
+	case r.snapshots.isBusy() && r.state.LogBytes > r.logLimit()/4*3:
+		return "its log is nearly full"
 	case r.proposals.isDraining:
 		return "it is shutting down"
 	case r.applier.restoring > 0 || r.applier.applied < r.snapshots.announced:
 		return "it is downloading or restoring a snapshot"
-	case r.applyingFor() > lagTimeouts*r.electionTimeout:
-		return "its state machine is stalled"
-	case r.savingFor() > r.electionTimeout:
-		return "its storage is stalled"
+	case r.savingFor() > r.electionTimeout || r.applyingFor() > lagTimeouts*r.electionTimeout:
+		return "it is stalled"
+	case r.applyingFor() > r.electionTimeoutMin/2:
+		return busyObstacle
 	}
 	return ""
 }
@@ -55,14 +52,15 @@ func (r *replica) obstacle() string {
 // successor is a voter's report on how soon it could serve.
 type successor struct {
 	id, applied uint64
-	obstacles   int // 1 if it has reported one, or silent
+	rank        int
 }
 
-func (s successor) isReady(index uint64) bool { return s.obstacles == 0 && s.applied >= index }
+// The ranks of a successor, from the best to the worst.
+const rankIdle, rankBusy, rankBlocked, rankSilent = 0, 1, 2, 3
 
-// rankVoters returns the voters, beginning with the one that can serve soonest. It asks until one is
-// ready at index, or for a heartbeat interval after the first reply.
-func (n *Node) rankVoters(ctx context.Context, voters []uint64, index uint64) (ranked []successor) {
+// rankVoters returns the voters, beginning with the one that can serve soonest. It asks until an idle
+// one has applied index, but waits for the others only for a time after the first reply.
+func (n *Node) rankVoters(ctx context.Context, voters []uint64, index uint64, wait time.Duration) (ranked []successor) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	reports := make(chan successor)
@@ -71,15 +69,15 @@ func (n *Node) rankVoters(ctx context.Context, voters []uint64, index uint64) (r
 	}
 	for range voters {
 		report := <-reports
-		if report.isReady(index) {
+		if report.rank == rankIdle && report.applied >= index {
 			cancel()
-		} else if report.obstacles != silent {
-			defer time.AfterFunc(n.replica.heartbeat, cancel).Stop()
+		} else if report.rank != rankSilent {
+			defer time.AfterFunc(wait, cancel).Stop()
 		}
 		ranked = append(ranked, report)
 	}
 	slices.SortFunc(ranked, func(a, b successor) int {
-		return cmp.Or(a.obstacles-b.obstacles, cmp.Compare(b.applied, a.applied), slices.Index(voters, a.id)-slices.Index(voters, b.id))
+		return cmp.Or(a.rank-b.rank, cmp.Compare(b.applied, a.applied), slices.Index(voters, a.id)-slices.Index(voters, b.id))
 	})
 	return ranked
 }
@@ -92,9 +90,13 @@ func (n *Node) askVoter(ctx context.Context, id uint64) successor {
 		_ = n.locked(func(r *replica) error { peer, _ = r.peer(id); return nil }) // a stopped node transfers nothing
 		return successor{id: id, applied: peer.Match}
 	case err != nil:
-		return successor{id: id, obstacles: silent}
+		return successor{id: id, rank: rankSilent}
+	case welcome.Text == "":
+		return successor{id, welcome.Applied, rankIdle}
+	case welcome.Text == busyObstacle:
+		return successor{id, welcome.Applied, rankBusy}
 	default:
-		return successor{id, welcome.Applied, min(len(welcome.Text), 1)}
+		return successor{id, welcome.Applied, rankBlocked}
 	}
 }
 
@@ -102,22 +104,28 @@ func (n *Node) askVoter(ctx context.Context, id uint64) successor {
 // voter must have applied to do better.
 func (r *replica) isUnfitLeader() (index uint64, isUnfit bool) {
 	r.refresh()
-	t, a := &r.takeover, &r.applier
+	due, applied := r.takeover.due, max(r.applier.applied, r.proposals.delivered.Load())
 	switch {
 	case !r.isService || r.state.Role != core.Leader || r.proposals.isDraining:
 		return 0, false
-	case r.logError() != nil:
+	case r.disk.lost != nil:
 		return 0, true
-	case a.applied < t.firstIndex && (a.restoring > 0 || r.timer.elapsed >= t.dueAt):
-		return t.firstIndex, r.state.CommitIndex >= t.firstIndex
+	case r.isLogFull(): // the others would have to commit without this server
+		others, _ := r.transferTargets()
+		members, _ := r.core.Members()
+		return 0, 2*len(others) > len(members.Voters)
 	}
-	return max(a.applied+1, a.committed), r.applyingFor() > lagTimeouts*r.electionTimeout
+	return due.index, applied < due.index && due.index <= r.state.CommitIndex && (r.applier.restoring > 0 || r.timer.elapsed >= due.at)
 }
 
 // checkTakeover makes an unfit leader look for a successor.
 func (r *replica) checkTakeover() {
-	if _, isUnfit := r.isUnfitLeader(); isUnfit && !r.takeover.isRunning {
-		r.takeover.isRunning = true
+	t := &r.takeover
+	if r.state.Role == core.Leader && r.applier.applied >= t.due.index {
+		t.due = applyTarget{r.state.CommitIndex, r.timer.elapsed + lagTimeouts*r.electionTimeout}
+	}
+	if _, isUnfit := r.isUnfitLeader(); isUnfit && !t.isRunning {
+		t.isRunning = true
 		r.spawn(r.stepDown)
 	}
 }
@@ -132,12 +140,16 @@ func (n *Node) stepDown() {
 		voters, err = r.transferTargets()
 		return err
 	})
-	ranked := n.rankVoters(r.ctx, voters, index)
+	ranked := n.rankVoters(r.ctx, voters, index, r.electionTimeout)
+	at := slices.IndexFunc(ranked, func(s successor) bool { return s.rank <= rankBusy && s.applied >= index })
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if _, isUnfit := r.isUnfitLeader(); isUnfit && r.err == nil && len(ranked) > 0 && ranked[0].isReady(index) {
-		r.logLater(slog.LevelWarn, "raft: this leader cannot serve, and transfers leadership", "to", ranked[0].id)
-		_ = r.startTransfer(ranked[0].id)
-	}
 	r.takeover.isRunning = false
+	if r.err != nil || at < 0 {
+		return
+	}
+	if _, isUnfit := r.isUnfitLeader(); isUnfit {
+		r.logLater(slog.LevelWarn, "raft: this leader cannot serve, and transfers leadership", "to", ranked[at].id)
+		_ = r.startTransfer(ranked[at].id)
+	}
 }

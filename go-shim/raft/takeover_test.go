@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
 )
 
 // restartRestoring restarts a follower whose log is complete, and whose Restore takes a minute.
@@ -139,6 +140,45 @@ func TestLeaderStaysIfEveryServerAppliesSlowly(t *testing.T) {
 		stop()
 		if now := c.Leader().State().Term; now != term {
 			c.Errorf("the leader has changed %d times", now-term)
+		}
+	})
+}
+
+// Each call of Apply is short, but the leader falls further and further behind.
+func TestLeaderThatFallsBehindHandsOverToADistantVoter(t *testing.T) {
+	runBulk(t, bulkOptions{configure: func(config *raft.Config) { config.SnapshotBytes = 0 }}, func(c *bulk) {
+		leader, near, distant := c.roles()
+		c.fsms[leader].applyTime.Store(int64(3 * time.Second))
+		c.fsms[near].applyTime.Store(int64(4 * time.Second))
+		c.Network.SetLink(leader, distant, rafttest.Link{Delay: 300 * time.Millisecond})
+		defer c.keepWriting(leader, 64<<10)()
+		c.Until("the distant voter leads", func() bool { return c.Nodes[distant].State().Role == raft.Leader })
+	})
+}
+
+func TestFullLeaderStaysIfTheOthersCannotCommitWithoutIt(t *testing.T) {
+	runBulk(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
+		leader, down, _ := c.roles()
+		c.Crash(down)
+		c.fsms[leader].saveTime.Store(int64(time.Minute))
+		time.Sleep(5 * time.Second)
+		c.write(leader, 40, 1<<10)
+		if role := c.Nodes[leader].State().Role; role != raft.Leader {
+			c.Errorf("it is a %v", role)
+		}
+	})
+}
+
+func TestShutdownPrefersAnIdleServerToABusyOne(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, busy, idle := c.roles()
+		c.fsms[busy].applyTime.Store(int64(time.Minute))
+		c.write(leader, 1, 1)
+		c.Network.SetLink(leader, idle, rafttest.Link{Delay: 20 * time.Millisecond})
+		time.Sleep(3 * time.Second)
+		c.must(c.Nodes[leader].Shutdown(context.Background()))
+		if c.Leader() != c.Nodes[idle] {
+			c.Error("the busy server leads")
 		}
 	})
 }

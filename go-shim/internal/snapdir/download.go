@@ -39,7 +39,7 @@ func (d *Download) Run(ctx context.Context, open func(offset int64) (io.ReadClos
 	if err != nil {
 		return err
 	}
-	defer w.file.Close()
+	defer w.close()
 	if err = d.resume(w); err == nil && w.size < d.Ref.Size {
 		err = d.copy(w, open)
 	}

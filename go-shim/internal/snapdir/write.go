@@ -79,6 +79,11 @@ func (w *writer) writePart(b []byte) error {
 	return disk.Sync(w.file)
 }
 
+func (w *writer) close() {
+	w.file.Close()
+	w.dir.usesReserve.Store(false)
+}
+
 // finish makes the file durable under its final name, or removes it.
 func (w *writer) finish(name string) error {
 	path := w.file.Name()
@@ -103,7 +108,7 @@ func (d *Dir) Write(ctx context.Context, index uint64, write func(io.Writer) err
 		_ = write(failedWriter{err}) // it may have to release a transaction
 		return nil, err
 	}
-	defer w.file.Close()
+	defer w.close()
 	buffered := bufio.NewWriterSize(w, bufferBytes)
 	if err = write(contextWriter{ctx, buffered}); err == nil {
 		err = buffered.Flush() // also reports a failure that write has ignored

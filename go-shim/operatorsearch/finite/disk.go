@@ -38,7 +38,8 @@ type disk struct {
 	snapshotIndex uint64
 	snapshotData  []byte
 	entryBytes    []int64 // of the entries after the snapshot
-	carried       int64   // the size of the log after the latest Restore, or any smaller size since
+	carried       int64   // what the log gained during the latest Restore, or any smaller size of it since
+	loaded        int64   // the size of the log at the start, until the next snapshot
 	durable       state   // of a DurableFSM
 }
 
@@ -68,7 +69,13 @@ func (h *host) replaceDisk() {
 }
 
 // Load implements raft.Storage.
-func (d *disk) Load() (raft.Stored, error) { return d.log.Load() }
+func (d *disk) Load() (raft.Stored, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	_, d.loaded = d.Usage()
+	d.carried = 0
+	return d.log.Load()
+}
 
 // CheckFiles is the optional method of a raft.Storage.
 func (d *disk) CheckFiles() error {
@@ -104,9 +111,10 @@ func (d *disk) Save(change *raft.Change) error {
 		return err
 	}
 	if s := d.host.server.Load(); s != nil && s.fsm.isRestoring.Load() {
-		d.carried = total
-	} else if change.Snapshot.Index > 0 {
-		d.carried = min(d.carried, total)
+		d.carried = total - d.loaded
+	}
+	if change.Snapshot.Index > 0 {
+		d.carried, d.loaded = min(d.carried, total), 0
 	}
 	if total > w.logBytesMax(d.carried) && len(change.Entries) > 0 && !d.host.mayExceedLogLimit() {
 		w.Violate(bounds, "a log grows beyond its bound", "%v has %d KiB", d.host, total>>10)

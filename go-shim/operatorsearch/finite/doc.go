@@ -34,7 +34,7 @@
 //     to a snapshot (ErrOvertaken).
 //   - A backup may fail if a sync fails.
 //   - A DurableFSM may write one snapshot whose follower has just gone, but not two in a row.
-//   - A server counts as busy only during Restore, or after five election timeouts in another call.
+//   - Outside Restore, a successor counts as busy after half an election timeout in a call, and a leader after six.
 //   - A log may exceed its limit during Restore, while snapshots fail, and while a Propose waits on a follower.
 //
 // # Not covered

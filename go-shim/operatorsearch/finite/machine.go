@@ -195,27 +195,23 @@ func (m *machine) checkClosed() {
 	}
 }
 
-// isBusy reports whether a call began before a time, and will take more than another election timeout.
-// Restore counts from its beginning, and any other call once it has lasted as long as a leader's may.
-func (m *machine) isBusy(at time.Time) bool {
-	w := m.server.world
+// isBusy reports whether a call will take more than another election timeout. Unless it is Restore, it
+// must also have lasted for a time.
+func (m *machine) isBusy(lasted time.Duration) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.call != "Restore" {
-		at = at.Add(-stallTimeouts * w.timeout)
-	}
-	return m.call != "" && m.began.Before(at) && time.Until(m.until) > w.timeout
+	return m.call != "" && (m.call == "Restore" || time.Since(m.began) > lasted) && time.Until(m.until) > m.server.world.timeout
 }
 
 // watchLeadership checks that a busy server does not lead for long while the others could serve.
 func (s *server) watchLeadership() {
 	w := s.world
 	isUnready := func(other *server) bool {
-		return other != s && (other.isIsolated.Load() || other.node.Health() != nil || other.fsm.isBusy(time.Now()))
+		return other != s && (other.isIsolated.Load() || other.node.Health() != nil || other.fsm.isBusy(0))
 	}
 	checks := 0
 	s.poll(w.timeout, func() bool {
-		if w.leader() != s || !s.fsm.isBusy(time.Now()) || w.size < 3 || slices.ContainsFunc(w.running(), isUnready) || len(w.running()) < 3 {
+		if w.leader() != s || !s.fsm.isBusy((lagTimeouts+1)*w.timeout) || w.size < 3 || slices.ContainsFunc(w.running(), isUnready) || len(w.running()) < 3 {
 			checks = 0
 			return false
 		}

@@ -27,7 +27,7 @@ const (
 	loadPerSecond = 150       // bytes of the steady writes
 	linkDelay     = 5 * time.Millisecond
 	hostCount     = 5
-	stallTimeouts = 5 // election timeouts for which a call of a leader's FSM may last
+	lagTimeouts   = 5 // election timeouts for which a leader's FSM may be behind
 )
 
 // setup describes the cluster of a plan.

@@ -45,7 +45,7 @@ func (s *server) checkSuccessor(target *server) {
 	isBetter := func(other *server) bool {
 		return other != s && other.id <= uint64(w.size) && !other.isIsolated.Load() && other.node.Health() == nil && other.fsm.isIdle()
 	}
-	if target != nil && target.fsm.isBusy(time.Now().Add(-w.timeout)) && slices.ContainsFunc(w.running(), isBetter) {
+	if target != nil && target.fsm.isBusy(w.timeout/2) && slices.ContainsFunc(w.running(), isBetter) {
 		w.Violate(readiness, "leadership goes to a server that is busy", "%v", target)
 	}
 }

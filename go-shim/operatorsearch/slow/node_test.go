@@ -128,6 +128,15 @@ func (w *world) proposeAtFollower() error {
 	return w.retry(func() error { return w.propose(w.ctx, w.node(follower)) })
 }
 
+// catchUp waits until a new server has applied a later command too. Otherwise the order of goroutines
+// would decide whether its first snapshot counts toward the time.
+func (w *world) catchUp(host uint64) error {
+	err := w.node(host).Read(w.ctx)
+	w.write(1, 8, w.timeout()/2)
+	time.Sleep(w.timeout() / 4)
+	return errors.Join(err, w.node(host).Read(w.ctx))
+}
+
 // shutDown stops a server. A successor is not required of a leader whose peers are silent.
 func (w *world) shutDown(host uint64, shutdown func(context.Context) error) error {
 	err := shutdown(w.ctx)
@@ -190,16 +199,16 @@ func init() {
 		}),
 		single("Join", newNodes, newcomer, withNewcomer, func(w *world) error {
 			w.start(newcomer)
-			return w.node(newcomer).Join(w.ctx, member(newcomer), member(bystander))
+			return errors.Join(w.node(newcomer).Join(w.ctx, member(newcomer), member(bystander)), w.catchUp(newcomer))
 		}),
 		single("replace a disk", newNodes, follower, []uint64{leader, follower}, func(w *world) error {
 			w.replaceDisk(follower)
-			return errors.Join(w.node(follower).Read(w.ctx), w.until(func() bool { return !errors.Is(w.node(follower).Health(), raft.ErrNotAdmitted) }))
+			return errors.Join(w.catchUp(follower), w.until(func() bool { return !errors.Is(w.node(follower).Health(), raft.ErrNotAdmitted) }))
 		}),
 		single("restart", newNodes, follower, []uint64{leader, follower}, func(w *world) error {
 			w.kill(follower)
 			w.start(follower)
-			return w.node(follower).Read(w.ctx)
+			return w.catchUp(follower)
 		}),
 		single("Shutdown", newNodes, follower, atLeader, func(w *world) error { return w.shutDown(leader, w.node(leader).Shutdown) }),
 		single("Close", newNodes, follower, []uint64{follower}, func(w *world) error {

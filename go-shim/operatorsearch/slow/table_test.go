@@ -234,7 +234,7 @@ func (w *world) run() []result {
 		w.tasks.Go(func() {
 			err := call.run(w)
 			w.noteFullLogs()
-			outcome := result{Took: time.Since(began), WasFull: w.wasFull.Load()}
+			outcome := result{Took: time.Since(began), WasFull: w.wasHeld(call)}
 			if limit, reason := w.limit(call); err != nil {
 				outcome.Error, outcome.Fault = err.Error(), fmt.Sprintf("it fails after %v: %v", outcome.Took, err)
 			} else if outcome.Took >= limit {

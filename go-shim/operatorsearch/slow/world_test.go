@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"log/slog"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -46,10 +47,10 @@ type world struct {
 	tasks     sync.WaitGroup
 	isFaulty  atomic.Bool
 	recovered chan struct{}
-	wasFull   atomic.Bool // a server has been at its log limit
 
 	servers [newcomer + 1]atomic.Pointer[server]
 	durable [newcomer + 1]atomic.Uint64 // the index of a DurableFSM
+	wasFull [newcomer + 1]atomic.Bool   // the log has been at its limit
 }
 
 // server is one run of a node, and its state machine.
@@ -62,9 +63,6 @@ type server struct {
 
 func (w *world) configure(host uint64, config *raft.Config) {
 	config.Seed, config.HeartbeatInterval, config.ForwardProposals = host, w.timeout()/4, host == follower
-	if w.isLoaded { // only every third request reaches a follower whose log is full
-		config.HeartbeatInterval = w.timeout() / 8
-	}
 	config.ElectionTimeoutMin, config.ElectionTimeoutMax = w.timeout()/2, w.timeout()
 	config.SnapshotBytes, config.MaxBacklogBytes = snapshotBytes, backlogBytes
 	if config.Logger = slog.New(slog.DiscardHandler); testing.Verbose() {
@@ -158,8 +156,8 @@ func (w *world) isTransient(err error) bool {
 	if errors.Is(err, raft.ErrOverloaded) {
 		return !strings.Contains(err.Error(), "the log has") // a backlog is full
 	}
-	isFinal := errors.Is(err, context.Canceled) || errors.Is(err, errors.ErrUnsupported)
-	return errors.Is(err, raft.ErrNotLeader) || w.part == "disk" && !isFinal
+	ofSilence := []error{raft.ErrLeadershipLost, raft.ErrSuperseded, raft.ErrOvertaken, raft.ErrNotTransferred, raft.ErrNoMajority}
+	return errors.Is(err, raft.ErrNotLeader) || w.part == "disk" && slices.ContainsFunc(ofSilence, func(e error) bool { return errors.Is(err, e) })
 }
 
 func (w *world) atLeader(call func(node *raft.Node) error) error {
@@ -186,13 +184,19 @@ func (w *world) write(count, size int, interval time.Duration) {
 	}
 }
 
-// noteFullLogs sets wasFull.
 func (w *world) noteFullLogs() {
-	for _, node := range w.running() {
-		if node.State().StateBytes >= 4*snapshotBytes+backlogBytes && errors.Is(node.Health(), raft.ErrOverloaded) {
-			w.wasFull.Store(true)
+	for host := range w.servers {
+		s := w.servers[host].Load()
+		if s != nil && s.State().StateBytes >= 4*snapshotBytes+backlogBytes && errors.Is(s.Health(), raft.ErrOverloaded) {
+			w.wasFull[host].Store(true)
 		}
 	}
+}
+
+// wasHeld reports whether the log limit may have delayed a call: on a server that it needs, or on a majority.
+func (w *world) wasHeld(c call) bool {
+	full := slices.DeleteFunc([]uint64{leader, follower, bystander, newcomer}, func(host uint64) bool { return !w.wasFull[host].Load() })
+	return len(full) > 1 || len(full) == 1 && slices.Contains(c.needs, full[0])
 }
 
 // delay is a call of a part. If that part is slow, it returns late by the cell's time since a moment.
