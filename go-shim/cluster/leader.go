@@ -67,14 +67,16 @@ func (s *Server) Remove(ctx context.Context, address string) error {
 		return fmt.Errorf("%w: no member has the address %s", raft.ErrMembers, address)
 	}
 	for _, m := range members {
-		for leader, err := "", errInProgress; err != nil; {
-			own := s.status("")
-			if !errors.Is(err, errInProgress) && (!errors.Is(err, raft.ErrNotLeader) || own.Leader == leader) {
-				return err
-			} else if own.Leader == "" {
-				return &raft.NotLeaderError{}
+		for err := errInProgress; err != nil; {
+			if own := s.status(""); own.Leader != "" {
+				err = s.callLeader(ctx, own.Leader, request{Remove: m.ID, Cluster: own.Cluster})
 			}
-			leader, err = own.Leader, s.callLeader(ctx, own.Leader, request{Remove: m.ID, Cluster: own.Cluster})
+			if errors.Is(err, errInProgress) || errors.Is(err, raft.ErrNotLeader) {
+				err = cmp.Or(s.pause(ctx, s.timeouts.round/10, nil), errInProgress)
+			}
+			if err != nil && err != errInProgress {
+				return err
+			}
 		}
 	}
 	return nil
