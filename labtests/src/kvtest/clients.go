@@ -251,6 +251,9 @@ func (h *History) CheckLinearizable(limit time.Duration) {
 	h.t.Helper()
 	h.mu.Lock()
 	defer h.mu.Unlock()
+	if os.Getenv("PONTOON_COMPLETE_CHECKS") != "" {
+		limit = 0 // none
+	}
 	switch porcupine.CheckOperationsTimeout(models.KvModel, h.operations, limit) {
 	case porcupine.Illegal:
 		h.t.Fatalf("the history is not linearizable; %s", h.picture(limit))

@@ -190,9 +190,22 @@ func TestDifference(t *testing.T) {
 	}
 }
 
+func TestCompleteCheckIgnoresTheLimit(t *testing.T) {
+	t.Setenv("PONTOON_COMPLETE_CHECKS", "1")
+	h := NewHistory(t, new(int32))
+	for i := range int64(2000) {
+		h.operations = append(h.operations, porcupine.Operation{
+			Call: 2 * i, Return: 2*i + 1, Input: models.KvInput{Op: models.OpAppend, Key: "k", Value: "x"}, Output: models.KvOutput{}})
+	}
+	if got := selftest.Printed(t, func() { h.CheckLinearizable(time.Nanosecond) }); got != "" {
+		t.Errorf("printed %q", got)
+	}
+}
+
 // Forty appends at once, of which a Get shows nothing after all: there are too
 // many orders to try.
 func TestUndecided(t *testing.T) {
+	t.Setenv("PONTOON_COMPLETE_CHECKS", "")
 	h := NewHistory(t, new(int32))
 	for i := 0; i < 40; i++ {
 		h.operations = append(h.operations, porcupine.Operation{

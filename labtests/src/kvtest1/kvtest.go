@@ -126,6 +126,9 @@ func (ts *Test) CheckLinearizableWithin(limit time.Duration) {
 	tester.AnnotateCheckerBegin("is the history linearizable?")
 	ts.mu.Lock()
 	defer ts.mu.Unlock()
+	if os.Getenv("PONTOON_COMPLETE_CHECKS") != "" {
+		limit = 0 // none
+	}
 	switch porcupine.CheckOperationsTimeout(models.KvModel, ts.operations, limit) {
 	case porcupine.Illegal:
 		ts.Failf("the history is not linearizable; %s", ts.picture())

@@ -2,6 +2,7 @@ package shardkv
 
 import (
 	"math/rand"
+	"os"
 	"strconv"
 	"sync"
 	"sync/atomic"
@@ -318,7 +319,11 @@ func TestUnreliable3(t *testing.T) {
 	close(stop)
 	wg.Wait()
 
-	switch porcupine.CheckOperationsTimeout(models.KvModel, operations, linearizabilityCheckTimeout) {
+	limit := linearizabilityCheckTimeout
+	if os.Getenv("PONTOON_COMPLETE_CHECKS") != "" {
+		limit = 0 // none
+	}
+	switch porcupine.CheckOperationsTimeout(models.KvModel, operations, limit) {
 	case porcupine.Illegal:
 		t.Fatal("the history is not linearizable")
 	case porcupine.Unknown:
