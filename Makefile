@@ -11,24 +11,28 @@ SHIMLIB := go-shim/internal/core/lib/libpontoon.a
 # zsh and fish pass on the ~ of PREFIX=~/bin.
 home = $(patsubst ~/%,$(HOME)/%,$(1))
 
-# How to run a lab: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=kvraft,rsm LIB=shared
+# How to run a lab: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=kvraft,rsm LIB=static
 CLOCK    = $(if $(filter-out 0,$(VIRTUAL)),-virtual,-real)
-# Other tools put a search path into the environment's LIB.
-LINKAGE  = $(if $(filter environment,$(origin LIB)),$(filter static shared,$(LIB)),$(LIB))
+# Other tools put a search path into the environment's LIB. The cdylib has only been run on Linux.
+LINKAGE  = $(or $(if $(filter environment,$(origin LIB)),$(filter static shared,$(LIB)),$(LIB)),$(if $(filter Linux,$(shell uname -s)),shared,static))
 LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN),-run '$(value RUN)') -count $(or $(COUNT),1) $(if $(JOBS),-jobs $(JOBS)) \
-           $(if $(filter-out 0,$(RACE)),-race) $(CLOCK) $(if $(KEEP),-keep $(KEEP)) $(if $(LINKAGE),-lib $(LINKAGE))
+           $(if $(filter-out 0,$(RACE)),-race) $(CLOCK) $(if $(KEEP),-keep $(KEEP)) -lib $(LINKAGE)
 
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
-.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv test-pages test-fixtures test-2026 \
+.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years test-quick test test-race test-release quick-rust quick-go race-shim race-lab pointer-checks test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv test-pages test-fixtures test-2026 \
         test-large test-mutants-go test-redis test-compat test-upgrade test-install test-go-versions test-platforms \
         etcd test-etcd bench-etcd bench-service check check-rust check-go fix header pictures compare bench mutants sim fuzz sanitize search soak clean
 
-COMMON = test-2A test-2B test-2C test-2D test-all install serve compare bench check test clean
+LIST = for target in $(1); do awk -F':.*\#\# ' -v t=$$target 'NF > 1 && $$1 == t {printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
 help: ## list the common targets
-	@for target in $(COMMON); do awk -F':.*## ' -v t=$$target 'NF > 1 && $$1 == t {printf "  %-10s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
-	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout. make help-all lists every target and variable.\n'
+	@$(call LIST,test-2A test-2B test-2C test-2D test-all install serve compare bench check clean)
+	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout. make help-all lists every target and variable.\n\n'
+	@echo "Pontoon's own tests:"
+	@$(call LIST,test-quick test)
+	@printf '  %-13s %s\n' .ci/run 'before a merge: also linters, -race, pointer checks, compatibility, installation and every year'
+	@$(call LIST,test-release)
 
 help-all: ## list every target
 	@awk -F':.*## ' '/^## /{print "\n" substr($$0, 4)} /^[a-zA-Z0-9_-]+:.*## /{printf "  %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
@@ -41,20 +45,20 @@ build: shimlib labrun ## build libpontoon (target/release, and for Go programs) 
 labrun: $(if $(shell command -v $(CARGO) 2>/dev/null),shimlib) ## build labrun, a single file that needs only Go to run
 	@.ci/labrun "$(TARGET)"
 
-BINDIR = $(or $(call home,$(PREFIX)),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)
-install: labrun ## install labrun into PREFIX=/directory, or where go install puts programs
-	@.ci/install "$(LABRUN)" "$(BINDIR)"
+BINDIR = # not from the environment
+install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means the same), or where go install puts programs
+	@.ci/install "$(LABRUN)" "$(or $(call home,$(BINDIR)),$(call home,$(PREFIX)),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)"
 
 serve: shimlib ## run three durable servers that speak the Redis protocol, until Ctrl-C
 	@$(GO) -C go-shim/pontoon-kv build -o "$(TARGET)/pontoon-kv" . && exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
 
 dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
-	@.ci/dist "$(TARGET)/dist" "$(or $(VERSION),v0.1.3-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
+	@.ci/dist "$(TARGET)/dist" "$(or $(VERSION),v0.1.4-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
 
 shimlib: tools
 	@.ci/shimlib
 
-## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=shared
+## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=static
 test-1: ## MapReduce
 test-2A: ## Raft: leader election (test-3A in a 2024 tree; 2A to 2D work in every year)
 test-2B: ## Raft: log replication
@@ -72,7 +76,7 @@ test-years: tools labrun ## test every checkout in the directory LABS and print 
 	@[ -n "$(LABS)" ] || { echo "LABS is not set: run make test-years LABS=/directory/of/checkouts"; exit 2; }
 	@"$(LABRUN)" years -root "$(CURDIR)" -labs "$(LABS)" $(if $(filter-out 0,$(RACE)),-race) $(if $(filter-out 0,$(VIRTUAL)),,-real)
 
-## Before a commit
+## Pontoon's own tests
 # Every step has a short part, for make test, and a long one, LONG=1, for make test-long. Three steps run side by side,
 # because tests in real time mostly wait. What only computes is started with nice, so that they get a processor in time.
 LONG  ?=
@@ -83,9 +87,36 @@ GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$
 # Go's default, because some of them measure memory, and so do the benchmarks.
 test-labrun test-lab test-fixtures test-pages test-compat test-install test-go-versions etcd: export GOGC ?= 400
 
-test: tools ## test each part of the product once; the first run takes about 13 minutes on two cores
+# The bundled labs accept a history that they cannot check in a second, as the course's do. Pontoon's own tests must not.
+test-quick test-lab race-lab test-fixtures test-2026: export PONTOON_COMPLETE_CHECKS = 1
+RUSTTEST = MAKEFLAGS= RUSTC_WRAPPER="$${RUSTC_WRAPPER-$(CURDIR)/.ci/rustc-tests}" nice $(CARGO) test --workspace --quiet
+
+test-quick: tools labrun ## after an edit: the core's paper tests, the C ABI, the shim's packages, and parts 2A to 2D in virtual time
+	@$(SHARED) quick-rust quick-go
+	@"$(LABRUN)" test -root "$(CURDIR)" -part all
+quick-rust:
+	$(RUSTTEST) --test paper --test header --test layout --test c_programs
+quick-go:
+	$(GO) -C go-shim $(GOTEST) ./...
+
+test: tools ## before a commit: each part of the product once
 	@echo "Three steps run at a time. A command's output appears when it ends."
 	@$(SHARED) LONG= test-rust test-go test-lab
+
+test-release: ## before a release: every suite
+	@.ci/run release
+
+test-race: tools labrun ## the library and the lab adapter with -race, and with cgo's strictest pointer checks
+	@$(SHARED) race-shim race-lab pointer-checks
+race-shim: shimlib
+	nice $(GO) -C go-shim $(GOTEST) -race ./...
+	nice $(GO) -C go-shim/metrics $(GOTEST) -race ./...
+	nice $(GO) -C go-shim/etcd $(GOTEST) -race .
+	nice $(GO) -C go-shim/etcd $(GOTEST) -race -modfile=raft37.mod -tags=raft37 .
+race-lab: labrun
+	@.ci/test-lab "$(LABRUN)" race
+pointer-checks: shimlib
+	GOEXPERIMENT=cgocheck2 nice $(GO) -C go-shim $(GOTEST) -exec 'env GOGC=1' ./...
 
 test-long: tools ## the slow tests: -race, pointer checks, deliberate bugs, every year, other Rafts, whole suites in real time
 	@$(SHARED) LONG=1 test-waiting test-labrun test-beside
@@ -103,12 +134,10 @@ test-beside: test-rust
 	nice $(GO) -C go-shim/etcd/suite test -vet=off .
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
-	MAKEFLAGS= nice $(CARGO) test --workspace --quiet $(if $(LONG),--features mutants --test mutants --test golden)
+	$(RUSTTEST) $(if $(LONG),--features mutants --test mutants --test golden)
 
 test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter, the tools
 
-# The packages that pass Go memory to C, themselves or through internal/core.
-CALLERS_OF_C = ./internal/core ./internal/observer ./internal/pluginabi ./lab ./raft ./storage ./transport
 test-shim: shimlib
 ifeq ($(LONG),)
 	$(GO) -C go-shim $(GOTEST) ./...
@@ -118,12 +147,9 @@ ifeq ($(LONG),)
 	nice $(GO) -C go-shim/example/bolt $(GOTEST) .
 	nice $(GO) -C go-shim/etcd $(GOTEST) .
 else
-	PONTOON_STATE_MIB=32 nice $(GO) -C go-shim $(GOTEST) -race ./...
+	@$(MAKE) --no-print-directory -j1 race-shim pointer-checks
 	nice $(GO) -C go-shim/operatorsearch $(GOTEST) ./finite ./peers -run NoViolation -seeds 150
-	nice $(GO) -C go-shim/etcd $(GOTEST) -race .
-	nice $(GO) -C go-shim/etcd $(GOTEST) -race -modfile=raft37.mod -tags=raft37 .
 	nice $(GO) -C go-shim/etcd $(GOTEST) ./cmd/...
-	PONTOON_STATE_MIB=32 GOEXPERIMENT=cgocheck2 nice $(GO) -C go-shim $(GOTEST) -exec 'env GOGC=1' $(CALLERS_OF_C)
 	nice $(GO) -C labtests/bench $(GOTEST) .
 endif
 
@@ -132,7 +158,8 @@ ifeq ($(LONG),)
 	nice $(GO) -C labtests/runner test -vet=off -short ./...
 	$(call TREES,)
 else
-	nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m ./...
+	nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m ./benchreport/... ./internal/...
+	for letters in A-D E-K L-R ^A-R; do nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m -run "^Test[$$letters]" . || exit; done
 	nice $(GO) -C labtests/runner test -vet=off -count=1 -race ./internal/passes
 	$(call TREES,-race)
 endif
@@ -141,6 +168,7 @@ TREES = nice $(GO) -C labtests/src test -vet=off $(1) ./labrpc ./labgob ./raftte
 
 test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG=1: in real time, and with -race
 	@.ci/test-lab "$(LABRUN)" $(if $(LONG),long)
+	@$(if $(LONG),.ci/test-lab "$(LABRUN)" race)
 
 test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interface (downloads their modules)
 	nice $(GO) -C labtests/peers test -vet=off -count=1 ./...
@@ -181,10 +209,10 @@ test-compat: ## check that the APIs, make targets and flags of every release sti
 	@.ci/compat
 	@.ci/compat-slow
 
-test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES="f46fc80 9c687ee d70c5664")
+test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES="f46fc80 9c687ee d70c5664 542ceaf8")
 	@.ci/test-upgrade $(RELEASES)
 
-test-install: build ## install from a git URL and from make dist, then run part 2A outside the checkout; also LIB=shared
+test-install: build ## install from a git URL and from make dist, then run part 2A outside the checkout; also LIB=static
 	@.ci/test-install
 
 test-go-versions: shimlib ## run part 2A with Go 1.24 (which downloads 1.25), 1.26 and 1.27

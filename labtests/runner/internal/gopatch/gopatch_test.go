@@ -34,6 +34,9 @@ func TestPatchesFitTheGoInUse(t *testing.T) {
 
 // The build has the same patch and compiler flags as labrun's, so they share the compiled standard library.
 func TestCachedCallersMatchUnwinding(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it compiles the standard library: make test-release runs it")
+	}
 	work := t.TempDir()
 	root, err := Root(gotool.Root("go"), work)
 	if err != nil {

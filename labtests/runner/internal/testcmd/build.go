@@ -115,6 +115,9 @@ func displayPath(path string) string {
 	return path
 }
 
+// showsSteps is true under make, whose user has come to see the library under the lab's go test.
+func (s *session) showsSteps() bool { return s.given["root"] && s.given["lib"] }
+
 // findTools finds go, and builds the Rust library if the run needs it.
 func (s *session) findTools(ctx context.Context, root string) (err error) {
 	find := gotool.FindGo
@@ -125,6 +128,9 @@ func (s *session) findTools(ctx context.Context, root string) (err error) {
 		return err
 	}
 	library, err := rustlib.Build(ctx, root, rustlib.Options{Shared: s.lib == "shared", Feature: s.cargoFeature, Log: os.Stderr})
+	if err == nil && s.library == nil && s.showsSteps() {
+		fmt.Fprintf(os.Stderr, "labrun: library %s\n", displayPath(library.Path))
+	}
 	s.library = &library
 	return err
 }

@@ -163,6 +163,9 @@ func (s *session) runPlain(ctx context.Context) error {
 	if s.verbose {
 		args = append(args, "-v")
 		fmt.Fprintf(os.Stderr, "labrun: %s %q\n", s.goPath, args)
+	} else if s.showsSteps() {
+		short := slices.DeleteFunc(slices.Clone(args), func(arg string) bool { return len(arg) > 24 })
+		fmt.Fprintf(os.Stderr, "labrun: go %s …\n", strings.Join(short, " "))
 	}
 	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, args...)
 	stderr := &buildFilter{out: os.Stderr}
