@@ -79,12 +79,29 @@ func nonstandardTerms(text string) (problems []string) {
 	return problems
 }
 
-// longLines returns a message for each line of prose that is too wide. Tables and code cannot be wrapped.
-func longLines(page string) (problems []string) {
-	page = fencedBlock.ReplaceAllStringFunc(page, func(block string) string {
+// withoutCode replaces the code blocks of a page by empty lines.
+func withoutCode(page string) string {
+	return fencedBlock.ReplaceAllStringFunc(page, func(block string) string {
 		return strings.Repeat("\n", strings.Count(block, "\n"))
 	})
-	for i, line := range strings.Split(page, "\n") {
+}
+
+// strayMarker matches the marker of a list item, a heading or a table row that follows other text in a line.
+var strayMarker = regexp.MustCompile(`\S +\*( |$)|[.:;] +(-|#+|\d\.)( |$)|\| +\|-`)
+
+// reflowedLines returns a message for each line into which a list, a heading or a table was wrapped like prose.
+func reflowedLines(page string) (problems []string) {
+	for i, line := range strings.Split(nameInProse.ReplaceAllString(withoutCode(page), "_"), "\n") {
+		if found := strayMarker.FindString(line); found != "" && !strings.HasPrefix(line, "    ") {
+			problems = append(problems, fmt.Sprintf("%d: %q: start the item on its own line", i+1, found))
+		}
+	}
+	return problems
+}
+
+// longLines returns a message for each line of prose that is too wide. Tables and code cannot be wrapped.
+func longLines(page string) (problems []string) {
+	for i, line := range strings.Split(withoutCode(page), "\n") {
 		columns := utf8.RuneCountInString(line)
 		if columns > columnsMax && !strings.HasPrefix(line, "|") && !strings.HasPrefix(line, "![") && !strings.HasPrefix(line, "    ") {
 			problems = append(problems, fmt.Sprintf("%d: %d columns: wrap it at %d", i+1, columns, columnsMax))
@@ -97,7 +114,7 @@ func TestDocumentsUseStandardTermsAndShortLines(t *testing.T) {
 	root := root(t)
 	for _, page := range pages(t, root) {
 		text := read(t, filepath.Join(root, page))
-		for _, problem := range slices.Concat(nonstandardTerms(text), longLines(text)) {
+		for _, problem := range slices.Concat(nonstandardTerms(text), longLines(text), reflowedLines(text)) {
 			t.Errorf("%s:%s", page, problem)
 		}
 	}
@@ -113,5 +130,20 @@ func TestStyleProblemsAreReported(t *testing.T) {
 	}
 	if got := slices.Concat(nonstandardTerms(page), longLines(page)); !slices.Equal(got, want) {
 		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestReflowedListsAreReported(t *testing.T) {
+	for page, want := range map[string]int{
+		"* **One** runs. * **Two** ends. *\n**Three** waits.": 1,
+		"- One runs. - Two ends; -\nthree waits.":             1,
+		"The steps are: 1. Stop.\nWait. 2. Start.":            2,
+		"The end. ## Limits":                                  1,
+		"| a | b | |---|---| | 1 | 2 |":                       1,
+		"* One\n  * Two, `a * b`, *three*\n\n1. Up to 2. Then -v.\n\n```\nx. - y * z\n```\n| | a |\n|---|---|": 0,
+	} {
+		if got := reflowedLines(page); len(got) != want {
+			t.Errorf("%q: got %q, want %d problems", page, got, want)
+		}
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"os"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 	"testing"
@@ -225,18 +226,23 @@ func read(t *testing.T, file string) string {
 	return string(text)
 }
 
-// pages returns the paths of the READMEs of the source tree and of all pages in docs, relative to root.
-func pages(t *testing.T, root string) []string {
+// foreignPage matches the Markdown files of vendored code, of test inputs, and of the project that labrun new writes.
+var foreignPage = regexp.MustCompile(`/(chartjs|d3|testdata|newcmd/rust)/|^\.`)
+
+// pages returns the paths of all other Markdown files, relative to root.
+func pages(t *testing.T, root string) (all []string) {
 	t.Helper()
-	all := []string{"README.md", "rust/README.md", "go-shim/README.md", "go-shim/lab/clock/README.md", "labtests/README.md",
-		"go-shim/pontoon-kv/README.md", "rust/core/src/leadership/README.md", "rust/core/src/raft/identity/README.md",
-		"go-shim/etcd/README.md", "rust/core/RULES.md"}
-	for _, pattern := range []string{"docs/*.md", "docs/guide/*.md", "go-shim/pontoon-kv/walkthrough.md", "go-shim/cluster/*.md", "go-shim/transport/*.md"} {
-		files, err := fs.Glob(os.DirFS(root), pattern)
-		if err != nil || len(files) == 0 {
-			t.Fatalf("%s: %d files, %v", pattern, len(files), err)
+	err := fs.WalkDir(os.DirFS(root), ".", func(path string, entry fs.DirEntry, err error) error {
+		if err == nil && entry.IsDir() && slices.Contains([]string{".git", "target", "node_modules"}, entry.Name()) {
+			return fs.SkipDir
 		}
-		all = append(all, files...)
+		if strings.HasSuffix(path, ".md") && !foreignPage.MatchString(path) {
+			all = append(all, path)
+		}
+		return err
+	})
+	if err != nil || !slices.Contains(all, "docs/guide/index.md") {
+		t.Fatal(all, err)
 	}
 	return all
 }

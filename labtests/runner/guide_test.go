@@ -15,6 +15,7 @@ func TestGuidePrintsItsPages(t *testing.T) {
 		"# Common Raft bugs":            {"guide"},
 		"# Granting and counting votes": {"guide", "votes"},
 		"# When to reset the election":  {"guide", "timers.md"},
+		"# Membership changes":          {"guide", "membership"},
 	} {
 		if code, out, words := result(t, command(t, nil, args...)); code != 0 || !strings.HasPrefix(out, want) {
 			t.Errorf("%v: exit code %d\n%s%s", args, code, out, words)
@@ -25,13 +26,23 @@ func TestGuidePrintsItsPages(t *testing.T) {
 	}
 }
 
+// guidePages returns the path of each page of the guide by its name.
+func guidePages(t *testing.T) map[string]string {
+	pages := map[string]string{"membership": filepath.Join(root(t), "rust/core/tests/golden/README.md")}
+	paths, _ := filepath.Glob(filepath.Join(root(t), "docs", "guide", "*.md")) // the pattern is valid
+	for _, path := range paths {
+		pages[strings.TrimSuffix(filepath.Base(path), ".md")] = path
+	}
+	return pages
+}
+
 func TestInstalledGuideHasWorkingLinks(t *testing.T) {
 	t.Parallel()
 	env, links := installedEnv(t), 0
 	footnote := regexp.MustCompile(`(?m)^\[\d+\] (.*?)(?: \(section "(.*)"\))?$`)
-	pages, _ := filepath.Glob(filepath.Join(root(t), "docs", "guide", "*.md")) // the pattern is valid
-	for _, page := range pages {
-		cmd := exec.Command(filepath.Join(sharedDir, "bin", "labrun"), "guide", filepath.Base(page))
+	pages := guidePages(t)
+	for page := range pages {
+		cmd := exec.Command(filepath.Join(sharedDir, "bin", "labrun"), "guide", page)
 		cmd.Dir, cmd.Env = sharedDir, env
 		code, out, words := result(t, cmd)
 		if code != 0 || docLink.MatchString(out) {
@@ -40,7 +51,7 @@ func TestInstalledGuideHasWorkingLinks(t *testing.T) {
 		for _, m := range footnote.FindAllStringSubmatch(out, -1) {
 			target := m[1]
 			if name, isCommand := strings.CutPrefix(target, "labrun guide "); isCommand {
-				target = filepath.Join(filepath.Dir(page), name+".md")
+				target = pages[name]
 			} else if strings.HasPrefix(target, root(t)) {
 				t.Errorf("%s: %s is in the clone", page, target)
 			}
@@ -55,11 +66,9 @@ func TestInstalledGuideHasWorkingLinks(t *testing.T) {
 }
 
 func TestGuideIndexNamesEveryPage(t *testing.T) {
-	dir := filepath.Join(root(t), "docs", "guide")
-	index := read(t, filepath.Join(dir, "index.md"))
-	pages, _ := filepath.Glob(filepath.Join(dir, "*.md")) // the pattern is valid
-	for _, page := range pages {
-		if name := strings.TrimSuffix(filepath.Base(page), ".md"); name != "index" && !strings.Contains(index, "`labrun guide "+name+"`") {
+	_, index, _ := result(t, command(t, nil, "guide"))
+	for name := range guidePages(t) {
+		if name != "index" && !strings.Contains(index, "] labrun guide "+name+"\n") {
 			t.Errorf("the index does not give the command for %s", name)
 		}
 	}

@@ -2,11 +2,11 @@
 package guide
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"flag"
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -32,36 +32,36 @@ func Command(_ context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	dir, name := filepath.Join(root, "docs", "guide"), "index"
+	name := "index"
 	if flags.NArg() == 1 {
 		name = strings.TrimSuffix(flags.Arg(0), ".md")
 	}
-	pages, err := pagesIn(dir)
+	pages, err := pagesIn(root)
 	if err != nil {
 		return err
 	}
-	if !slices.Contains(pages, name) {
-		return fmt.Errorf("unknown page %q: the guide has %s", name, strings.Join(pages, ", "))
+	if pages[name] == "" {
+		return fmt.Errorf("unknown page %q: the guide has %s", name, strings.Join(slices.Sorted(maps.Keys(pages)), ", "))
 	}
-	text, err := os.ReadFile(filepath.Join(dir, name+".md"))
+	text, err := os.ReadFile(pages[name])
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Print(withFootnotes(string(text), dir, name))
+	_, err = fmt.Print(withFootnotes(string(text), pages[name], pages))
 	return err
 }
 
 var link = regexp.MustCompile(`!?\[([^\]]+)\]\(([^)\s]+)\)`)
 
-// withFootnotes replaces the relative links of a page in dir by numbers, because a terminal cannot follow
+// withFootnotes replaces the relative links of the page at path by numbers, because a terminal cannot follow
 // them. A list at the end has the command or the file for each number.
-func withFootnotes(text, dir, page string) string {
+func withFootnotes(text, path string, pages map[string]string) string {
 	var targets []string
 	parts := strings.Split(text, "```")
 	for i := 0; i < len(parts); i += 2 { // the odd parts are code
 		parts[i] = link.ReplaceAllStringFunc(parts[i], func(found string) string {
 			m := link.FindStringSubmatch(found)
-			label, target := m[1], destination(m[2], dir, page)
+			label, target := m[1], destination(m[2], path, pages)
 			if found[0] == '!' {
 				label = "Picture: " + label
 			}
@@ -79,14 +79,18 @@ func withFootnotes(text, dir, page string) string {
 }
 
 // destination returns the command that prints the target of a link, or else the target's absolute path.
-func destination(target, dir, page string) string {
+func destination(target, where string, pages map[string]string) string {
 	if strings.Contains(target, "://") {
 		return target
 	}
 	file, anchor, _ := strings.Cut(target, "#")
-	where := filepath.Join(dir, cmp.Or(file, page+".md"))
-	if name, isPage := strings.CutSuffix(filepath.Base(where), ".md"); isPage && filepath.Dir(where) == dir {
-		where = "labrun guide " + name
+	if file != "" {
+		where = filepath.Join(filepath.Dir(where), file)
+	}
+	for name, path := range pages {
+		if path == where {
+			where = "labrun guide " + name
+		}
 	}
 	if anchor != "" {
 		where += fmt.Sprintf(" (section %q)", strings.ReplaceAll(anchor, "-", " "))
@@ -94,12 +98,14 @@ func destination(target, dir, page string) string {
 	return where
 }
 
-func pagesIn(dir string) ([]string, error) {
+// pagesIn returns the path of each page by its name.
+func pagesIn(root string) (map[string]string, error) {
+	dir := filepath.Join(root, "docs", "guide")
 	entries, err := os.ReadDir(dir)
-	var pages []string
+	pages := map[string]string{"membership": filepath.Join(root, "rust/core/tests/golden/README.md")}
 	for _, entry := range entries {
 		if name, isPage := strings.CutSuffix(entry.Name(), ".md"); isPage {
-			pages = append(pages, name)
+			pages[name] = filepath.Join(dir, entry.Name())
 		}
 	}
 	return pages, err
