@@ -1,4 +1,5 @@
-// Example is a durable, replicated service: a map that is read and written over HTTP.
+// Example is a durable, replicated map over HTTP, on package raft by itself; counter uses package cluster.
+// It calls raft.Bootstrap at every start, which can start a second cluster after storage is lost.
 // Start it three times, with -id 1, 2 and 3. Then, for instance:
 //
 //	curl -X PUT -d hello localhost:8001/greeting && curl localhost:8003/greeting

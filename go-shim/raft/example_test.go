@@ -26,13 +26,17 @@ func (r *register) Restore(snapshot raft.Snapshot) error {
 	return nil
 }
 
-// Three servers in one process keep a register.
+// Three servers in one process keep a register. A service with one process for each server would use package cluster.
 func Example() {
 	var network transport.Network
 	nodes := map[uint64]*raft.Node{}
 	for id := uint64(1); id <= 3; id++ {
-		config := raft.Config{ID: id, Voters: []uint64{1, 2, 3}}
-		node, err := raft.New(config, &register{}, &storage.Memory{}, network.Endpoint(id))
+		store := &storage.Memory{}
+		// Only at the first start: after storage is lost, Bootstrap can start a second cluster.
+		if err := raft.Bootstrap(store, raft.Member{ID: 1}, raft.Member{ID: 2}, raft.Member{ID: 3}); err != nil {
+			log.Fatal(err)
+		}
+		node, err := raft.New(raft.Config{ID: id}, &register{}, store, network.Endpoint(id))
 		if err != nil {
 			log.Fatal(err)
 		}

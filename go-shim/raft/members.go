@@ -46,9 +46,9 @@ var (
 // with the same members, and leave Config.Voters empty. Servers that are added later start with an
 // empty storage and Config.Join.
 //
-// A service may call Bootstrap at every start and ignore ErrNotEmpty. That is safe even if the
-// server's storage was lost: the other members detect the new storage, and the server does not
-// count toward a majority until a leader has brought it up to date.
+// It returns ErrNotEmpty if the server has run before. A call after storage was lost can start a second
+// cluster that serves clients: that happens if a majority of the initial members is empty and reaches no
+// other initial member. So call it only when an operator asks for it, or use package cluster.
 func Bootstrap(storage Storage, members ...Member) error {
 	stored, err := storage.Load()
 	if err != nil {

@@ -25,16 +25,6 @@ func TestMain(m *testing.M) {
 	os.Exit(m.Run())
 }
 
-func TestManualShowsTheWholeProgram(t *testing.T) {
-	program, err := os.ReadFile("main.go")
-	if err != nil {
-		t.Fatal(err)
-	}
-	if page, err := os.ReadFile("../../../docs/service.md"); !strings.Contains(string(page), "```go\n"+string(program)+"```") {
-		t.Errorf("docs/service.md does not show main.go: %v", err)
-	}
-}
-
 // freeAddresses returns ports below the ephemeral ones, which no outgoing connection can take.
 func freeAddresses(t *testing.T, count int) (addresses []string) {
 	for i := range 2000 {

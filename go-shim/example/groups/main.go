@@ -42,7 +42,7 @@ func main() {
 	founders := []raft.Member{{ID: 1, Address: "localhost:7101"}, {ID: 2, Address: "localhost:7102"}, {ID: 3, Address: "localhost:7103"}}
 	c := &counter{}
 	for group := uint64(1); group <= *groups; group++ {
-		if err := raft.Bootstrap(disk.Group(group), founders...); !errors.Is(err, raft.ErrNotEmpty) {
+		if err := raft.Bootstrap(disk.Group(group), founders...); !errors.Is(err, raft.ErrNotEmpty) { // after a lost disk, this can start a second cluster
 			check(err)
 		}
 		link := tcp.Group(group)

@@ -1,6 +1,6 @@
 //! A replicated key-value store: one process for each server, TCP between them, and a durable log.
 //! It takes snapshots, serves linearizable reads, and survives being killed at any moment.
-//! `docs/rust.md` shows how to run it, and explains each part.
+//! `docs/rust.md` shows how to run it, and `README.md` explains each part.
 
 use std::collections::BTreeMap;
 use std::error::Error;

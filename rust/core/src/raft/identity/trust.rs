@@ -1,5 +1,5 @@
 //! Which servers count in a quorum, how a leader admits a new storage, and how a cluster gets
-//! its ID. `docs/upgrades.md` describes the same from the operator's side.
+//! its ID. `README.md` describes the same from the operator's side.
 
 use super::{Cluster, Record};
 use crate::entry::Payload;
