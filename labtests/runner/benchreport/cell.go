@@ -3,6 +3,7 @@ package benchreport
 import (
 	"cmp"
 	"maps"
+	"math"
 	"slices"
 
 	"golang.org/x/perf/benchmath"
@@ -130,8 +131,26 @@ func (c Cell) value(key string) (float64, bool) {
 	return v, ok && c.Runs > 0 && c.Passed == c.Runs
 }
 
-// ratio returns how a figure that counts relates to the first implementation's.
-func (c Cell) ratio(key string) (float64, bool) {
-	v, ok := c.Ratios[key]
-	return v, ok && c.Runs > 0 && c.Passed == c.Runs
+// quotient divides the value of cell a by the value of cell b, both rounded as they are printed.
+func (r Row) quotient(a, b int, key string) (float64, bool) {
+	above, hasA := r.Cells[a].value(key)
+	below, hasB := r.Cells[b].value(key)
+	return rounded(above) / rounded(below), a != b && hasA && hasB && below != 0
+}
+
+// ratio prints the quotient, and the range of the quotients within each repeat if there are several.
+func (r Row) ratio(a, b int, key string) string {
+	quotient, ok := r.quotient(a, b, key)
+	if !ok {
+		return ""
+	}
+	above, below := r.Cells[a].Samples[key], r.Cells[b].Samples[key]
+	if len(above) < 2 || len(above) != len(below) || slices.Contains(below, 0) {
+		return factor(quotient) + "×"
+	}
+	least, most := math.Inf(1), math.Inf(-1)
+	for i := range above {
+		least, most = min(least, above[i]/below[i]), max(most, above[i]/below[i])
+	}
+	return factor(quotient) + "× (" + factor(least) + "–" + factor(most) + ")"
 }

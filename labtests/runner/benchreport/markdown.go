@@ -1,6 +1,7 @@
 package benchreport
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"slices"
@@ -52,11 +53,7 @@ func (d *Document) markdownTable(w io.Writer, s Section, shown []int) {
 				line = append(line, r.Cells[i].markdown(f))
 			}
 			for _, i := range shown[1:] {
-				text := "–"
-				if ratio, ok := r.quotient(shown[0], i, f.Key); ok {
-					text = fmt.Sprintf("%.2f×", ratio)
-				}
-				line = append(line, text)
+				line = append(line, cmp.Or(r.ratio(shown[0], i, f.Key), "–"))
 			}
 			markdownLine(w, line)
 			name = ""
@@ -69,30 +66,6 @@ func (c Cell) markdown(f Figure) string {
 		return "failed"
 	}
 	return c.text(f)
-}
-
-// quotient is the median of the ratios of cell a to cell b within each repeat.
-func (r Row) quotient(a, b int, key string) (float64, bool) {
-	_, hasA := r.Cells[a].value(key)
-	_, hasB := r.Cells[b].value(key)
-	if !hasA || !hasB {
-		return 0, false
-	}
-	above, below := r.Cells[a].Samples[key], r.Cells[b].Samples[key]
-	if len(above) == 0 && a == 0 { // a document of the first release has no samples
-		ratio, ok := r.Cells[b].ratio(key)
-		return 1 / ratio, ok && ratio != 0
-	}
-	var ratios []float64
-	for i := range min(len(above), len(below)) {
-		if below[i] != 0 {
-			ratios = append(ratios, above[i]/below[i])
-		}
-	}
-	if len(ratios) == 0 {
-		return 0, false
-	}
-	return Median(ratios), true
 }
 
 func markdownLine(w io.Writer, cells []string) {

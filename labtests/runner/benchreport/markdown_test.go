@@ -24,15 +24,42 @@ func withoutFirst() *Document {
 	}
 }
 
-func TestMarkdownPairsRunsOfOneRepeat(t *testing.T) {
+func TestMarkdownDividesTheValuesShown(t *testing.T) {
 	var out bytes.Buffer
 	withoutFirst().Markdown(&out)
-	// The ratios are 3, 2 and 0.5. The ratio of the medians would be 0.75.
+	// The quotients within the repeats are 3, 2 and 0.5.
 	want := "\n### Writes\n\n| row | metric | a | b\\|c | d | ÷ b\\|c | ÷ d |\n|---|---|--:|--:|--:|--:|--:|\n" +
-		"| `write 1` | throughput, ops/s | 300 | 400 | failed | 2.00× | – |\n" +
+		"| `write 1` | throughput, ops/s | 300 | 400 | failed | 0.75× (0.50–3.00) | – |\n" +
 		"\n### Failures\n\n- d, write 1, 1 of 1 runs: no; leader\n"
 	if !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got\n%s\nwant it to end with\n%s", &out, want)
+	}
+}
+
+// The values print as 1.00 and 10.0, and the median of the quotients within the repeats is 0.5.
+func TestEveryReportDividesTheValuesShown(t *testing.T) {
+	var runs []Run
+	for repeat, speeds := range [][2]float64{{1.004, 0.502}, {0.5, 9.96}, {40, 20}} {
+		for i, speed := range speeds {
+			runs = append(runs, Run{Implementation: i, Repeat: repeat, Values: map[string]float64{Throughput.Key: speed}})
+		}
+	}
+	d := &Document{
+		Implementations: []Implementation{{Name: "a"}, {Name: "b"}},
+		Sections:        []Section{{Figures: []Figure{Throughput}, Rows: []Row{NewRow("r", 2, runs)}}},
+	}
+	var text, page bytes.Buffer
+	d.Text(&text)
+	if err := d.HTML(&page); err != nil {
+		t.Fatal(err)
+	}
+	for _, report := range []string{text.String(), page.String()} {
+		if !strings.Contains(report, "10.00× (0.50–19.92)") || !strings.Contains(report, "r 0.10×") {
+			t.Errorf("wrong ratios in\n%.3000s", report)
+		}
+	}
+	if got := d.Sections[0].Rows[0].Cells[1].Ratios[Throughput.Key]; got != 0.5 {
+		t.Errorf("the JSON has the ratio %v, want 0.5", got)
 	}
 }
 

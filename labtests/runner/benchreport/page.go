@@ -29,9 +29,10 @@ func withoutMap(text string) string {
 // pageCell is what the table under a plot shows in a cell.
 type pageCell struct{ Class, Text, Ratio, Why string }
 
-func pageCellOf(f Figure, c Cell) pageCell {
-	p := pageCell{Text: c.text(f), Ratio: c.multiple(f)}
-	ratio, compared := c.ratio(f.Key)
+func pageCellOf(f Figure, r Row, i int) pageCell {
+	c := r.Cells[i]
+	p := pageCell{Text: c.text(f), Ratio: r.ratio(i, 0, f.Key)}
+	ratio, compared := r.quotient(i, 0, f.Key)
 	switch _, ok := c.value(f.Key); {
 	case !ok && c.Runs == 0:
 		p.Class, p.Text = "none", "not run"

@@ -48,10 +48,10 @@ func (d *Document) Standings() []Standing {
 
 func (st *Standing) add(r Row, f Figure) {
 	ran, counts, better := false, false, 0.0 // by what factor the best of the others is better
-	for _, c := range r.Cells[1:] {
+	for i, c := range r.Cells[1:] {
 		_, ok := c.value(f.Key)
 		ran, counts = ran || c.Runs > 0, counts || ok
-		if ratio, ok := c.ratio(f.Key); ok && f.More {
+		if ratio, ok := r.quotient(i+1, 0, f.Key); ok && f.More {
 			better = max(better, ratio)
 		} else if ok && ratio > 0 {
 			better = max(better, 1/ratio)
@@ -69,7 +69,7 @@ func (st *Standing) add(r Row, f Figure) {
 		if f.More {
 			multiple = 1 / better
 		}
-		st.Lost = append(st.Lost, r.Name+" "+number(multiple)+"×")
+		st.Lost = append(st.Lost, r.Name+" "+factor(multiple)+"×")
 		if better > far {
 			st.Far++
 		}

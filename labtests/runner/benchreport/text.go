@@ -1,10 +1,12 @@
 package benchreport
 
 import (
+	"cmp"
 	"fmt"
 	"io"
 	"math"
 	"slices"
+	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -42,8 +44,8 @@ func (d *Document) Text(w io.Writer) {
 
 // legend says what is beside and in place of figures.
 func (d *Document) legend() string {
-	return "Values are medians of the runs. The number after a value is its ratio to the value of " + d.Implementations[0].Name +
-		" in the same repeat. TO: the limit on the run's time was reached, and the value is a partial result. " +
+	return "Values are medians of the runs. The number after a value is that value divided by the value of " + d.Implementations[0].Name +
+		", with its range over the repeats. TO: the limit on the run's time was reached, and the value is a partial result. " +
 		"–: there is no value, or a run of the row failed."
 }
 
@@ -90,7 +92,7 @@ func (d *Document) table(w io.Writer, s Section) {
 			}
 			line := []string{name, d.Implementations[i].Name, c.runs()}
 			for _, f := range s.Figures {
-				line = append(line, c.text(f), c.multiple(f))
+				line = append(line, c.text(f), r.ratio(i, 0, f.Key))
 			}
 			lines = append(lines, line)
 			name = ""
@@ -127,11 +129,18 @@ func (c Cell) text(f Figure) string {
 	return number(v)
 }
 
-func (c Cell) multiple(f Figure) string {
-	if ratio, ok := c.ratio(f.Key); ok {
-		return number(ratio) + "×"
+// rounded returns x as number prints it, unless that is 0.
+func rounded(x float64) float64 {
+	printed, _ := strconv.ParseFloat(strings.ReplaceAll(number(x), ",", ""), 64)
+	return cmp.Or(printed, x)
+}
+
+// factor prints a ratio.
+func factor(x float64) string {
+	if x < 0.0995 {
+		return fmt.Sprintf("%.3f", x)
 	}
-	return ""
+	return fmt.Sprintf("%.2f", x)
 }
 
 // align writes columns, the first few to the left.
