@@ -22,7 +22,9 @@ import (
 	"testing"
 	"time"
 
+	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/transport"
 )
 
 // The test binary is also the server. It inherits its listeners, so its ports outlast it.
@@ -30,27 +32,22 @@ func TestMain(m *testing.M) {
 	if os.Getenv("BOLT_SERVER") == "" {
 		os.Exit(m.Run())
 	}
-	s := server{config: raft.Config{
-		SnapshotBytes: 1000, ElectionTimeoutMin: 300 * time.Millisecond, ElectionTimeoutMax: 600 * time.Millisecond, HeartbeatInterval: 50 * time.Millisecond,
-	}}
-	var err error
-	s.peers, err = net.FileListener(os.NewFile(3, "peers"))
+	peers, err := net.FileListener(os.NewFile(3, "peers"))
 	check(err)
-	s.clients, err = net.FileListener(os.NewFile(4, "clients"))
+	clients, err := net.FileListener(os.NewFile(4, "clients"))
 	check(err)
-	s.dir, s.self = os.Args[1], raft.Member{Address: s.peers.Addr().String(), Data: s.clients.Addr().String()}
-	s.self.ID, _ = strconv.ParseUint(os.Args[2], 10, 64)
-	if s.self.ID > 1 {
-		s.via = make([]raft.Member, 1)
-		_, err = fmt.Sscanf(os.Args[3], "%d=%s", &s.via[0].ID, &s.via[0].Address)
-		check(err)
+	config := cluster.Config{Dir: os.Args[1], Address: peers.Addr().String(), ClientAddress: clients.Addr().String(), Peers: strings.Fields(os.Args[2])}
+	config.Configure = func(node *raft.Config, network *transport.Options) {
+		node.SnapshotBytes, node.HeartbeatInterval = 1000, 50*time.Millisecond
+		node.ElectionTimeoutMin, node.ElectionTimeoutMax = 300*time.Millisecond, 600*time.Millisecond
+		network.Listener = peers
 	}
-	wrap := func(c *counters) raft.FSM { return mortal{c} }
+	wrap := func(c *counters) raft.Saver { return mortal{c} }
 	if state, _ := strconv.ParseInt(os.Getenv("BOLT_SERVER"), 10, 64); state > 0 {
-		s.limit(state)
-		wrap = func(c *counters) raft.FSM { return c }
+		limit(&config, peers, state)
+		wrap = func(c *counters) raft.Saver { return c }
 	}
-	s.run(wrap)
+	run(config, clients, wrap)
 }
 
 // killPoints are the places at which a server kills itself, if the file "kill" in its directory names one.
@@ -115,8 +112,9 @@ func newProcess(dir string) *process {
 	return p
 }
 
-// start starts the server. If stateBytes is not 0, its link and volume are limited for such a state.
-func (p *process) start(t *testing.T, id int, via string, stateBytes int64) *process {
+// start starts the server, with peers that are separated by spaces.
+// If stateBytes is not 0, its link and volume are limited for such a state.
+func (p *process) start(t *testing.T, id int, peers string, stateBytes int64) *process {
 	var output strings.Builder
 	var isOver atomic.Bool
 	var supervisor sync.WaitGroup
@@ -126,7 +124,7 @@ func (p *process) start(t *testing.T, id int, via string, stateBytes int64) *pro
 		if isOver.Load() {
 			return nil
 		}
-		command := exec.Command(os.Args[0], p.dir, fmt.Sprint(id), via)
+		command := exec.Command(os.Args[0], p.dir, peers)
 		command.Env, command.ExtraFiles, command.Stderr = append(os.Environ(), fmt.Sprint("BOLT_SERVER=", stateBytes)), p.listeners, &output
 		check(command.Start())
 		p.running.Store(command.Process)
@@ -178,17 +176,28 @@ func until(t *testing.T, what string, condition func() bool) {
 	}
 }
 
+// awaitVoters waits until the last server lists all of them as voters, with both of their addresses.
+func awaitVoters(t *testing.T, servers []*process) {
+	t.Helper()
+	until(t, "voters with their HTTP addresses", func() bool {
+		var members []raft.Member
+		return servers[len(servers)-1].call("GET", "/members", &members) == nil && len(members) == len(servers) &&
+			!slices.ContainsFunc(servers, func(p *process) bool {
+				return !slices.ContainsFunc(members, func(m raft.Member) bool { return !m.Learner && m.Address == p.peers && m.Data == p.clients })
+			})
+	})
+}
+
 // Each counter is incremented once, so a value of 2 is an entry that was applied twice.
 func TestKilledServersApplyEachCommandOnce(t *testing.T) {
-	servers := []*process{newProcess(t.TempDir()).start(t, 1, "", 0)}
-	for id := 2; id <= 3; id++ {
-		servers = append(servers, newProcess(t.TempDir()).start(t, id, fmt.Sprint(id-1, "=", servers[id-2].peers), 0))
+	servers := []*process{newProcess(t.TempDir()), newProcess(t.TempDir()), newProcess(t.TempDir())}
+	for i, p := range servers {
+		p.start(t, i+1, servers[0].peers+" "+servers[1].peers+" "+servers[2].peers, 0)
 	}
-	until(t, "three voters with their HTTP addresses", func() bool {
-		var members []raft.Member
-		return servers[2].call("GET", "/members", &members) == nil &&
-			slices.EqualFunc(members, servers, func(m raft.Member, p *process) bool { return !m.Learner && m.Data == p.clients })
+	until(t, "a cluster", func() bool { // a call that timed out may have created it
+		return servers[0].call("POST", "/cluster/init", new(string)) == nil || servers[0].call("GET", "/health", new(string)) == nil
 	})
+	awaitVoters(t, servers)
 
 	var mu sync.Mutex
 	var acknowledged []string

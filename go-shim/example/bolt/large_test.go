@@ -19,8 +19,8 @@ import (
 	"time"
 
 	"go.etcd.io/bbolt"
+	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
-	"pontoon.dev/go-shim/storage"
 )
 
 var (
@@ -49,9 +49,6 @@ func importState(t *testing.T, dir, address string, size int64) (count int) {
 			return err
 		}))
 	}
-	disk, err := storage.Open(dir + "/log")
-	check(err)
-	defer disk.Close()
 	check(seed.db.View(func(tx *bbolt.Tx) error {
 		file, err := os.Open(seed.path)
 		check(err)
@@ -60,7 +57,7 @@ func importState(t *testing.T, dir, address string, size int64) (count int) {
 		defer backup.Close()
 		info := raft.BackupInfo{Index: 1, Term: 1, StateBytes: tx.Size()}
 		go func() { writer.CloseWithError(raft.WriteBackup(writer, info, io.LimitReader(file, tx.Size()))) }()
-		_, err = raft.Restore(raft.Config{ID: 1, SnapshotDir: dir + "/snapshots"}, disk.Group(1), address, backup)
+		_, err = cluster.Restore(dir, address, backup)
 		return err
 	}))
 	return count
@@ -220,7 +217,7 @@ func TestLargeState(t *testing.T) {
 	workers.Go(func() { r.measure(ctx) })
 	workers.Go(func() { r.write(ctx, first) })
 	join := func(id int) *process {
-		p := r.add(newProcess(r.dir(id)).start(t, id, "1="+first.peers, r.stateBytes))
+		p := r.add(newProcess(r.dir(id)).start(t, id, first.peers, r.stateBytes))
 		workers.Go(func() { r.write(ctx, p) })
 		return p
 	}

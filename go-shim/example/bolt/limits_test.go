@@ -10,8 +10,10 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/internal/volume"
 	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/transport"
 )
 
 const (
@@ -23,10 +25,11 @@ const (
 func snapshotBytes(stateBytes int64) int64 { return stateBytes / 32 }
 
 // limit gives a server the default timeouts, a link of 200 Mbit/s, and a volume for its state.
-func (s *server) limit(stateBytes int64) {
-	s.config = raft.Config{SnapshotBytes: uint64(snapshotBytes(stateBytes))}
-	s.peers = &slowListener{Listener: s.peers}
-	volume.Mount(s.dir, quota{volume.Of(s.dir), s.dir, volumeFactor * stateBytes})
+func limit(config *cluster.Config, peers net.Listener, stateBytes int64) {
+	config.Configure = func(node *raft.Config, network *transport.Options) {
+		node.SnapshotBytes, network.Listener = uint64(snapshotBytes(stateBytes)), &slowListener{Listener: peers}
+	}
+	volume.Mount(config.Dir, quota{volume.Of(config.Dir), config.Dir, volumeFactor * stateBytes})
 }
 
 // quota reports the space of a volume that holds only one directory, unless the real one has less.
