@@ -113,7 +113,7 @@
  * on different nodes do not. During a callback no lock is held.
  *
  * TIME. now_ms is your monotonic clock in milliseconds, the same for all calls on a node.
- * A time earlier than that of a previous call, even a failed one, is treated as equal to it.
+ * A time earlier than in a previous call, even a failed one, is treated as equal to that time.
  *
  * LINK with libpontoon.so, or with libpontoon.a -lpthread -ldl -lm. The header is tested as
  * C99, C11, C17 and C++17.

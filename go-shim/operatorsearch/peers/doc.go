@@ -10,7 +10,7 @@
 //
 // # Properties
 //
-// They are those of package operatorsearch, with these additions:
+// They are the same as in package operatorsearch, with these additions:
 //
 //   - Property 1: a cluster also survives an init, and the start of an empty server or a misplaced copy.
 //   - Property 2: the command check and Recover accept every directory that Open accepts.
