@@ -1,6 +1,6 @@
 //! An operator's mistakes with storage, amid the other faults (rules 64 to 79). A mistake is skipped
 //! unless identities protect against it, so every property must still hold. That is narrower than the
-//! limits in `docs/upgrades.md`: only a member is wiped, and only if all members have it on record.
+//! limits in the README of pontoon-kv: only a member is wiped, and only if all members have it on record.
 
 mod endings;
 mod outsiders;
