@@ -79,8 +79,8 @@ const (
 	// was applying the entry with the index Value, or is Raft's own and blocked on a channel.
 	LinePending
 	// LineGuard marks the condition of an if statement. Name is its source, and Text is its result and its
-	// operands. In a service, it belongs to the log index Value or else to the RPC Call. In Raft, only the
-	// last evaluation before the test failed is recorded, and Age is how long ago that was.
+	// operands. It belongs to the log index Value of a service, or to the RPC Call. Elsewhere in Raft, only
+	// the last evaluation before the test failed is recorded, and Age is how long ago that was.
 	LineGuard
 	// LineRange marks a loop over the map Name, which a service ran for the entry with the index Value.
 	LineRange

@@ -12,9 +12,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 )
 
-// stateNames match the names of fields, in lower case and without underscores. A line shows a
-// field under its own name, so a wrong match states nothing false. Only a role's value is
-// translated, so that field is chosen with more care: see roleRank.
+// stateNames match the names of fields, in lower case and without underscores. For the role, see also roleRank.
 var stateNames = []struct {
 	is   trace.StateField
 	name *regexp.Regexp
@@ -83,7 +81,7 @@ func findFields(root reflect.Type, peers int) (found []*field) {
 			}
 			if k := p.typ.Kind(); p.peer == trace.None && (k == reflect.Slice || k == reflect.Array || k == reflect.Map && p.typ.Key() == reflect.TypeOf(0)) {
 				element := pointee(p.typ.Elem())
-				if term, index := fieldOf(element, entryTerm), fieldOf(element, entryIndex); k == reflect.Slice && hasCommand(element) && (term >= 0 || logName.MatchString(own.Name)) {
+				if term, index := fieldOf(element, entryTerm), fieldOf(element, entryIndex); k == reflect.Slice && hasCommand(element) && element.Name() != "ApplyMsg" && (term >= 0 || logName.MatchString(own.Name)) {
 					f := add(trace.StateLogLength, p)
 					if f.term, f.index = term, index; min(term, index) >= 0 {
 						f.is = trace.StateLogIndex

@@ -26,7 +26,9 @@ func TestFieldsAreFoundInManyShapes(t *testing.T) {
 	Role("Leader", "testRole", 2)
 	Role("leader", "", 2)
 	vote := 1
+	type ApplyMsg testEntry
 	type nestedRaft struct {
+		outbox         []ApplyMsg
 		pendingEntries []testEntry
 		curTerm        atomic.Int64
 		status         testRole

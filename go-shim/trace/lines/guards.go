@@ -1,7 +1,6 @@
 package lines
 
 import (
-	"cmp"
 	"fmt"
 	"reflect"
 	"slices"
@@ -21,15 +20,13 @@ const (
 type guard struct {
 	trace.Line
 	at    time.Time
-	order int
+	place string
 }
 
-var evaluations int
-
 // Guard notes the result of an if statement's condition and its operands, and returns the result. The
-// labrun tool wraps it around the conditions in a service, and around those that decide whether Raft's
-// commitIndex advances. source has the condition and each operand on a line. operands passes their
-// values to its argument in that order, and may panic.
+// labrun tool wraps it around the conditions in a service, and around those that decide Raft's replies
+// and whether its commitIndex advances. source has the condition and each operand on a line. operands
+// passes their values to its argument in that order, and may panic.
 func Guard(result bool, source string, operands func(func(any))) bool {
 	if on {
 		noteGuard(result, source, operands)
@@ -49,12 +46,12 @@ func noteGuard(result bool, source string, operands func(func(any))) {
 	l := g.line(trace.LineGuard, at.text)
 	l.Name, l.Text = describeGuard(result, source, operands)
 	switch {
+	case inRaft && g.replying: // of the earlier conditions, only the true ones lead to this one
+		g.guards = slices.DeleteFunc(g.guards, func(other trace.Line) bool { return other.Stack == l.Stack || strings.HasPrefix(other.Text, "false") })
+		g.guards = append(g.guards[max(0, len(g.guards)-maxReplyGuards+1):], l)
 	case inRaft:
-		if g.server.guards == nil {
-			g.server.guards = map[string]guard{}
-		}
-		evaluations++
-		g.server.guards[at.frames[0].place] = guard{l, time.Now(), evaluations}
+		others := slices.DeleteFunc(g.server.guards, func(other guard) bool { return other.place == at.frames[0].place })
+		g.server.guards = append(others, guard{l, time.Now(), at.frames[0].place})
 	case g.handling:
 		g.guards = append(g.guards[max(0, len(g.guards)-maxReplyGuards+1):], l)
 	case !slices.ContainsFunc(g.guards, func(other trace.Line) bool { return other.Stack == l.Stack }):
@@ -104,10 +101,7 @@ func plainText(v reflect.Value) string {
 // reportGuards records the latest evaluation of each condition in Raft, oldest first.
 func reportGuards() {
 	for _, s := range live {
-		places := sortedKeys(s.guards)
-		slices.SortFunc(places, func(a, b string) int { return cmp.Compare(s.guards[a].order, s.guards[b].order) })
-		for _, place := range places {
-			g := s.guards[place]
+		for _, g := range s.guards {
 			g.Call, g.Age = 0, time.Since(g.at)
 			record(g.Line)
 		}

@@ -65,6 +65,7 @@ type goroutine struct {
 
 	since     time.Time    // when its request, operation, entry or command began
 	handling  bool         // it is in the handler of an RPC to a service
+	replying  bool         // it is in the handler of an RPC to Raft
 	operation uint64       // the clerk's operation that it is in, or 0
 	receivers []frame      // where it has received from applyCh in a service
 	received  *trace.Event // from there, until Applier has seen it
@@ -112,8 +113,8 @@ func (g *goroutine) line(kind trace.LineKind, stack string) trace.Line {
 func record(l trace.Line) { trace.Default().Line(time.Now(), &l) }
 
 // Event returns the source line in the student's code at which the calling goroutine causes the
-// event e. The result is nil if the line is unknown. For a service's reply, the conditions that its
-// handler evaluated last come first.
+// event e. The result is nil if the line is unknown. For a service's reply or a rejection by Raft,
+// the conditions that the handler evaluated last come first.
 func Event(e *trace.Event) []trace.Line {
 	g := current()
 	if g == nil {
@@ -150,7 +151,10 @@ func Event(e *trace.Event) []trace.Line {
 	case trace.Reply, trace.Propose, trace.State, trace.Leave:
 		l, g.returned = g.line(trace.LineReturn, g.returned), ""
 		if e.Kind == trace.Reply {
-			guards, g.guards = g.guards, nil
+			if !g.replying || !e.Message.OK {
+				guards = g.guards
+			}
+			g.guards, g.replying = nil, false
 		}
 		frames := callers().frames
 		if len(frames) == 0 || len(frames) == 1 && !frames[0].ofService() || e.Kind == trace.Leave && e.Text == "Kill" { // the goroutine is the harness's, and may call any server next
@@ -167,7 +171,7 @@ func Event(e *trace.Event) []trace.Line {
 func (g *goroutine) follow(e *trace.Event) {
 	switch e.Kind {
 	case trace.Handle:
-		g.handling, g.since = e.Server == trace.None, time.Now()
+		g.handling, g.replying, g.since = e.Server == trace.None, e.Server != trace.None, time.Now()
 	case trace.Reply:
 		if g.handling || g.operation == 0 {
 			g.handling, g.since = false, time.Time{}

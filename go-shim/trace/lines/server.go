@@ -18,7 +18,7 @@ type Server struct {
 	raft     reflect.Value // a pointer; invalid until it is known
 	from, to uintptr       // the addresses of its struct
 	fields   []*field
-	guards   map[string]guard // by line
+	guards   []guard // one for each line, oldest first
 
 	service          reflect.Value // a pointer to the struct of the service on top of it, if that is known
 	applied, highest int64         // the command that the service received last, and the highest one

@@ -79,7 +79,7 @@ func lostInRestart(r *model.Run, id, started int) string {
 	var lost []string
 	calls := []trace.Kind{trace.Send, trace.Handle, trace.State, trace.Propose, trace.Kill}
 	for e := range r.After(max(started, r.Begin)) {
-		if decode.Owner(e.Event) != id || e.Group != r.Group || e.At == r.EventAt(max(started, 0)).At || !slices.Contains(calls, e.Kind) {
+		if decode.Owner(e.Event) != id || e.Group != r.Group || e.At == r.EventAt(max(started, 0)).At && e.Kind != trace.Handle || !slices.Contains(calls, e.Kind) {
 			continue
 		}
 		for _, field := range []trace.StateField{trace.StateTerm, trace.StateVote, trace.StateLogLength, trace.StateSnapshot} {

@@ -90,7 +90,7 @@ func withLocks(r *model.Run, found []Finding, waited bool) []Finding {
 
 // checkGroup is Of for one test and the servers of one group.
 func checkGroup(r model.Run, path *service.Path) []Finding {
-	c, violations := model.NewCluster(r), violations{}
+	c, violations := model.NewCluster(r), violations{all: map[string][]violation{}}
 	if events, partial := r.Decoded.TermsOnly(); !r.Outlined && (partial || r.Indexes.Misfit != "") {
 		terms := r
 		terms.Indexes = decode.Indexes{}

@@ -136,6 +136,11 @@ func (rf *Raft) killed() bool {
 		defer func() { rf.votedFor = -1 }()
 	}
 `, "TestManyElections2A", `one-vote.*In that term, votedFor changed from \d to -1 at election.go:\d+ RequestVote.func`},
+	{"rejects-vote", "	reply.Term = rf.currentTerm\n", `	reply.Term = rf.currentTerm
+	if planted("rejects-vote") && args.LastLogIndex <= rf.lastIndex() {
+		return
+	}
+`, "TestInitialElection2A", `vote-refused.*finds .planted\("rejects-vote"\) && args.LastLogIndex <= rf.lastIndex\(\). true, with args.LastLogIndex = 0, at election.go:\d+ RequestVote`},
 	{"holder-ends", "", "", "TestBasicAgree2B", `takes a lock, at election.go:\d+ ticker.func1 .*that goroutine has ended`},
 	{"no-unit", "		time.Sleep(wait)\n", `		if planted("holder-ends") && rf.me == 0 {
 			go func() { rf.mu.Lock() }()
@@ -190,7 +195,7 @@ func TestLinesAreShownAndChangeNothing(t *testing.T) {
 	t.Run("correct", func(t *testing.T) {
 		o := run(t, "TestSnapshotAllCrash2D", "")
 		for _, l := range o.trace.Lines {
-			if l.Kind > trace.LineAssign && l.Kind != trace.LineDelay || l.Stack == "" {
+			if l.Kind > trace.LineAssign && l.Kind != trace.LineDelay && (l.Kind != trace.LineGuard || l.Call == 0) || l.Stack == "" {
 				t.Fatalf("a correct Raft has the line %+v", l)
 			}
 		}

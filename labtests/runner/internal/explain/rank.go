@@ -35,9 +35,6 @@ func (b *violations) update(e model.Step) {
 }
 
 func (b *violations) add(e model.Step, f Finding) {
-	if b.all == nil {
-		b.all = map[string][]violation{}
-	}
 	b.all[f.Rule.ID] = append(b.all[f.Rule.ID], violation{e, f, b.highest})
 }
 
@@ -75,7 +72,9 @@ func rank(c *model.Cluster, first []Finding, violations violations, path *servic
 		}
 	}
 	inOrder(causes)
-	causesFirst(c, causes)
+	// These two violations show only after their consequences.
+	causeFirst(c, causes, rules.KeepMatching, func(m *trace.Message, reach uint64) bool { return decode.LastCovered(m) < reach })
+	causeFirst(c, causes, rules.AppendOnce, func(m *trace.Message, reach uint64) bool { return m.Entries > 0 && m.Index < reach })
 	if len(causes) > 0 {
 		return slices.Concat(causes, hints.Run(c, hints.Supporting, nil), untied)
 	}
@@ -100,7 +99,8 @@ func reachedService(c *model.Cluster, b violation, path *service.Path) bool {
 		return false
 	}
 	repeated := repeatsEntry(c, b.Step)
-	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; b.Rule.Is(rules.ApplyOrder) && !repeated && before.Event == nil && c.HasSkipped(b.Index-1) {
+	started := func(e trace.Event) bool { return e.Kind == trace.Propose && e.Flag && e.Index == b.Index-1 }
+	if before := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]; b.Rule.Is(rules.ApplyOrder) && !repeated && before.Event == nil && !slices.ContainsFunc(c.Events, started) {
 		return false // the gap is an entry of Raft's own, which no server delivers
 	}
 	return path.Contains(b.Step, decode.Owner(b.Event), b.highest, b.Rule.Is(rules.ApplyOrder), repeated)
@@ -220,12 +220,6 @@ func harmfulRivals(c *model.Cluster) func(term uint64) bool {
 var logRules = []Rule{
 	rules.UpToDateLog, rules.DurableLog, rules.KeepMatching, rules.AckKept, rules.ConsistencyCheck, rules.ConflictReplaced, rules.LogMatching,
 	rules.CommitMajority, rules.LeaderCompleteness, rules.ApplyCommitted, rules.StateMachineSafety,
-}
-
-// causesFirst moves two violations that show late ahead of their consequences.
-func causesFirst(c *model.Cluster, led []Finding) {
-	causeFirst(c, led, rules.KeepMatching, func(m *trace.Message, reach uint64) bool { return decode.LastCovered(m) < reach })
-	causeFirst(c, led, rules.AppendOnce, func(m *trace.Message, reach uint64) bool { return m.Entries > 0 && m.Index < reach })
 }
 
 // causeFirst moves cause ahead of the violations of logRules by servers that had accepted a request which

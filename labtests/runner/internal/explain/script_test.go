@@ -128,6 +128,9 @@ func (s *script) record(at time.Duration, server int, words []string) {
 	if slices.ContainsFunc(s.events, func(e trace.Event) bool { return e.Kind == trace.Make && e.Server == server && e.At == at }) {
 		l.Stack = "raft.go:1 Make"
 	}
+	if last := words[len(words)-1]; strings.ToLower(last) != last { // the name of a function
+		l.Stack, words = strings.Replace(l.Stack, "step", last, 1), words[:len(words)-1]
+	}
 	if words[0] == "blocked" {
 		l.Kind, l.Text = trace.LinePending, strings.Join(words[1:], " ")
 		s.lines = append(s.lines, l)

@@ -44,6 +44,7 @@ var (
 	rejectedOften = newLeader + "402 1 set next 2 p0\n402 0 set log 4" + repeated(3, "T 1>0 append t2 i1/2 : no t2") + "\nSTATE" +
 		strings.ReplaceAll(repeated(4, "T 1>0 append t2 i1/2 : no t2"), "\n1", "\n2") + failed
 	deniedVotes = "servers 3\n10 0>1 ask t1 : yes t1\nSTATE\n2000 2>1 ask t3 : no t3\n2400 2>1 ask t4 : no t4\n2800 2>1 ask t5 : no t5" + failed
+	healthy     = seen + "STATE\n40 0>1 append t1 : yes t1" + failsWith("wrong state")
 	wonInVain   = "servers 3\n0 0 set term 1\n0 0 set role 1\n10 0>1 ask t1 : yes t1\nSTATE\n900 1 state t1" + failed
 )
 
@@ -62,13 +63,13 @@ var stateCases = []struct{ script, state, rule, want, absent string }{
 	{unapplied, "30 1 set commit 2\n30 1 blocked chan send (nil chan)", "apply-stalled", "That channel is nil", "woken"},
 	{unapplied, "30 1 set commit 2\n30 1 set applied 0\n31 1 receive i1", "apply-order", "applied fell from 1 to 0 at raft.go:30", "goroutine"},
 	{unapplied, "30 1 set log 1", "apply-stalled", "entries that its log does not have", "heartbeat"},
-	{seen + "20 0>1 append t1 e3/1 : yes t1\n21 0 receive i1\nSTATE\n31 0 receive i3", "21 0 set applied 1\n30 0 set applied 3", "apply-order", "applied moved from 1 to 3 at raft.go:30", "advance by one"},
+	{seen + "20 0>1 append t1 e3/1 : yes t1\n21 0 receive i1\nSTATE\n31 0 receive i3", "21 0 set applied 1\n30 0 set applied 3", "apply-order", "applied moved from 1 to 3 at raft.go:30 step. Is each entry that this line passes", "advance by one"},
 	{overtakenRequest, "22 1 set log 2 #1", "keep-matching", "log fell from 3 to 2 at raft.go:22", "so the entry was gone"},
 	{overtakenRequest, "", "ack-kept", "It had log = 3", "truncated"},
 	{rejectedOften, "", "refused-again", "These rejections did not change nextIndex", "every rejection"},
 	{rejectedOften, "1300 1 set next 1 p0\n1400 1 set next 2 p0", "refused-again", "Does another line set it back?", "every rejection"},
 	{deniedVotes, "10 1 set vote 0", "vote-refused", "votedFor still has the value of an earlier term", "lastLogIndex compared"},
-	{deniedVotes, "10 1 set vote 0\n11 1 set vote -1", "vote-refused", "Which condition leads to the return", "Is votedFor cleared"},
+	{deniedVotes, "10 1 set vote 0\n11 1 set vote -1", "vote-refused", "Is an equal log accepted", "Is votedFor cleared"},
 	{wonInVain, "10 0 set role 2", "votes-unused", "A new leader sent no heartbeats", "did not act as leader"},
 	{wonInVain, "", "votes-unused", "count its own vote", "heartbeats"},
 	{votesTwice, "10 2 set term 1\n10 2 set vote 0\n20 2 set vote -1", "one-vote", "vote changed from 0 to -1 at raft.go:20", "persisted before"},
@@ -77,8 +78,21 @@ var stateCases = []struct{ script, state, rule, want, absent string }{
 	{seen + "STATE\n100 1>2 ask t5\n200 0>1 append t1 : no t3", "100 1 set term 5", "term-falls", "reported a term below its currentTerm", "went down"},
 	{seen + "20 0 propose ok t1 i1\nSTATE\n21 0>1 append t1 e1/1 c1" + failed, "0 0 set commit 0", "commit-majority", "above its commitIndex", "leader committed"},
 	{seen + "20 0 propose ok t1 i1\nSTATE\n21 0>1 append t1 e1/1 c1" + failed, "20 0 set match 1 p2\n20 0 set commit 1", "commit-majority", "match[2] = 1 (set at raft.go:20 step), but server 2", ""},
-	{seen + "STATE\n40 0>1 append t1 : yes t1" + failsWith("wrong state"), "20 1 set applied 3\n30 1 set applied 2", "state-falls", "applied fell from 3 to 2", ""},
-	{seen + "STATE\n40 0>1 append t1 : yes t1" + failsWith("wrong state"), "20 1 set applied 3\n25 1 kill\n30 1 make\n30 1 set applied 0", "", "", "fell"},
+	{healthy, "20 1 set applied 3\n30 1 set applied 2", "state-falls", "applied fell from 3 to 2", ""},
+	{healthy, "20 1 set applied 3\n25 1 kill\n30 1 make\n30 1 set applied 0", "", "", "fell"},
+	// A value that one critical section sets and replaces was never the server's state.
+	{healthy, "10 1 set commit 1\n30 1 set commit 9\n30 1 set commit 2", "", "", "fell"},
+	{healthy, "10 1 set commit 3\n40 1 set commit 0\n40 1 set commit 3", "", "", "fell"},
+	{healthy, "10 1 set commit 3\n30 1 set commit 9\n30 1 set commit 2", "state-falls", "commit fell from 3 to 2", ""},
+	// This Raft counts from the end of its snapshot.
+	{healthy, "10 1 set base 0\n20 1 set commit 25\n30 1 set commit 15 Snapshot\n30 1 set base 10", "", "", "fell"},
+	{healthy, "20 1 set commit 25\n30 1 set commit 15 Snapshot", "", "", "fell"},
+	{healthy, "10 1 set base 0\n20 1 set commit 25\n30 1 set commit 10 InstallSnapshot\n30 1 set base 10", "state-falls", "commit fell from 25 to 10", ""},
+	// Many correct Rafts leave the senders of late votes blocked.
+	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote", "apply-stalled", "Is the applier woken after that write", "was waiting"},
+	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote\n31 1 blocked chan send", "apply-stalled", "waiting at raft.go:31", "woken"},
+	// A request that arrives at the instant of a restart clears the vote.
+	{"servers 3\n10 0>2 ask t1 : yes t1\nSTATE\n30 1>2 ask t2 : yes t2\n40 0>2 ask t2 : yes t2", "10 2 set vote 0\n20 2 kill\n21 2 make\n21 2 set vote 0\n21 0>2 #9 ask t2\n21 0>2 #9 handle\n21 2 set vote -1\n21 0>2 #9 no t2", "one-vote", "", "instead of"},
 }
 
 func TestRecordedStateOutranksMessages(t *testing.T) {

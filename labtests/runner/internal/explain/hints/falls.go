@@ -30,16 +30,17 @@ func findFalls(c *model.Cluster, report model.Report) {
 // recovered or the decrease is recent. Otherwise it returns "".
 func Fall(r *model.Run, w *model.Write, at int) (fact, check string) {
 	fall := w.Find((*model.Write).Fell)
-	if fall == nil || w.Value >= fall.Old.Value && r.Trace.Events[at].At-fall.At > model.Instant {
+	if fall == nil || w.Value >= fall.From.Value && r.Trace.Events[at].At-fall.At > model.Instant {
 		return "", ""
 	}
-	fact = fmt.Sprintf(" On server %d, %s fell from %s to %s %s (%s), without a restart. It may never fall.", w.Server, w.Name, fall.Old.Text, fall.Text, fall.Place(), phrase.Clock(fall.At))
+	fact = fmt.Sprintf(" On server %d, %s fell from %s to %s %s (%s), without a restart. It may never fall.", w.Server, w.Name, fall.From.Text, fall.Text, fall.Place(), phrase.Clock(fall.At))
 	switch snapshot := r.Value(w.Server, trace.StateSnapshot, fall.Before); {
-	case w.Field == trace.StateTerm || w.Field == trace.StateSnapshot || snapshot == nil || fall.Value >= snapshot.Value:
-		return fact, "Does that line run with a stale value? Assign only a higher one."
-	case model.Compacts.MatchString(fall.Stack):
-		return "", "" // this Raft counts from the end of its snapshot
-	default:
+	case w.Field == trace.StateTerm || w.Field == trace.StateSnapshot:
+	case model.Compacts.MatchString(fall.Stack) && (snapshot == nil && fall.Call == 0 ||
+		snapshot != nil && (fall.Value < snapshot.Value || snapshot.From != nil && fall.From.Value-fall.Value == snapshot.Value-snapshot.From.Value)):
+		return "", "" // this Raft may count from the end of its snapshot
+	case snapshot != nil && fall.Value < snapshot.Value:
 		return fact, fmt.Sprintf("The new value is inside the snapshot, which ends at index %d. Is a position in the slice used as a log index?", snapshot.Value)
 	}
+	return fact, "Does that line run with a stale value? Assign only a higher one."
 }

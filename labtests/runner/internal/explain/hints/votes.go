@@ -15,7 +15,7 @@ import (
 var lastLogWrong = finding.Rule{
 	ID: "last-log-wrong", Title: "A RequestVote did not describe the candidate's log", Section: "§5.4.1, Figure 2 (RequestVote)",
 	Says:  "lastLogIndex and lastLogTerm describe the candidate's last entry, or its snapshot if the log is empty.",
-	Check: "How does the candidate compute lastLogIndex and lastLogTerm? Check a log with one entry, and an empty log after a snapshot.",
+	Check: "How does the candidate compute lastLogIndex and lastLogTerm? Check a log with one entry. Check an empty log after a snapshot.",
 }
 
 // findWrongLastLog finds a candidate that is rejected after it claims less than it has
@@ -153,7 +153,7 @@ func reportDenied(c *model.Cluster, rejected []*model.Call, own decode.Position,
 		why = fmt.Sprintf(" The voter's log is longer but older: it ends at index %d, of term %d.", own.Index, own.Term)
 		adjust = finding.Retitle("A candidate with a newer log was denied votes because its log was shorter", "Is lastLogIndex compared only when the last terms are equal? A higher lastLogTerm wins, whatever the length.")
 	case vote != nil:
-		adjust = finding.Advice("Which condition leads to the return below? Is the vote decided after votedFor is cleared? Is an equal log accepted, and VoteGranted set?")
+		adjust = finding.Advice("Is the vote decided after votedFor is cleared? Is an equal log accepted, and VoteGranted set?")
 	}
 	report(c.EventAt(k.Replied), []int{k.From, k.To}, evidence,
 		"Server %d denied server %d its vote in term %d. It was in term %d before, so it had not voted in the new term. The candidate's log was up to date (lastLogIndex %d, lastLogTerm %d). This happened %d times, until %s.%s",

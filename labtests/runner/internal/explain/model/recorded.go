@@ -21,6 +21,8 @@ type Write struct {
 	*trace.Line
 	Pos int    // in Trace.Lines
 	Old *Write // the value that it replaced
+	// From is the value before the critical section of w. It is nil if that section replaced w again.
+	From *Write
 }
 
 // Recorded is the recorded state of all servers. Where it exists, it outranks what messages imply.
@@ -44,7 +46,12 @@ func Record(t *trace.Trace) *Recorded {
 			r.until = l.Before
 		case trace.LineWrite, trace.LineInitial:
 			v := r.VariableOf(l)
-			r.Writes[v] = append(r.Writes[v], &Write{l, i, r.Last(v, l.Before)})
+			old := r.Last(v, l.Before)
+			w := &Write{l, i, old, old}
+			if old != nil && v.Field != trace.StateLogLength && old.Before == l.Before && old.At == l.At && old.Call == l.Call {
+				w.From, old.From = old.From, nil
+			}
+			r.Writes[v] = append(r.Writes[v], w)
 		}
 	}
 	return r
@@ -95,8 +102,8 @@ func (w *Write) Find(matches func(*Write) bool) *Write {
 	return w
 }
 
-// Fell reports whether w lowered a positive value.
-func (w *Write) Fell() bool { return w.Old != nil && w.Old.Value > max(w.Value, 0) }
+// Fell reports whether the critical section that ended with w lowered a positive value. For a log, each write counts.
+func (w *Write) Fell() bool { return w.From != nil && w.From.Value > max(w.Value, 0) }
 
 // Place returns the source line of w, with a preposition.
 func (w *Write) Place() string {

@@ -43,11 +43,6 @@ func (r *Run) Compacted(at int) bool {
 	})
 }
 
-// HasSkipped reports whether Start never returned an index.
-func (c *Cluster) HasSkipped(index uint64) bool {
-	return !slices.ContainsFunc(c.Events, func(e trace.Event) bool { return e.Kind == trace.Propose && e.Flag && e.Index == index })
-}
-
 // HasService reports whether a trace is of a test of a service.
 func HasService(t *trace.Trace) bool { return slices.ContainsFunc(t.Events, showsService) }
 

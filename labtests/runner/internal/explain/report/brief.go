@@ -50,12 +50,13 @@ func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 			}
 		}
 		for i, row := range f.Brief {
-			add(3+3*(i/3), 3, func(w *writer) { w.rows("    ", []string{row}) })
+			rejects := f.Rule.Read != finding.PageServices && strings.Contains(row, " finds `")
+			add(3+source.Rank(!rejects)*(1+3*(i/3)), 3, func(w *writer) { w.rows("    ", []string{row}) })
 		}
 		add(2, 2, func(w *writer) { w.wrap("  ", "What to check: "+f.Rule.Check) })
 	}
 	if rows := source.Misuses(t).Lines; len(rows) > 0 {
-		add(3, 2, func(w *writer) { w.wrap("", "labgob or gob complained at "+rows[0]) })
+		add(4, 2, func(w *writer) { w.wrap("", "labgob or gob complained at "+rows[0]) })
 	}
 	for _, fact := range v.Facts {
 		add(2, 3, func(w *writer) { w.wrap("", fact) })

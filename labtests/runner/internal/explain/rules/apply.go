@@ -115,7 +115,7 @@ func watchApplyOrder(c *model.Cluster, report model.Report) Watcher {
 		case d.any && !d.fits(e.Index) && e.Index > d.last:
 			fact, check := "", ""
 			if w := c.Value(s.ID, trace.StateApplied, e.Pos).Find(func(w *model.Write) bool { return w.AtLeast(d.last+1) && w.Old.Below(d.last+1) }); w != nil {
-				fact, check = fmt.Sprintf(" %s moved from %s to %s %s.", w.Name, w.Old.Text, w.Text, w.Place()), "Is each entry that this line passes, or a snapshot with it, sent on applyCh before any later entry? Does only one goroutine send?"
+				fact, check = fmt.Sprintf(" %s moved from %s to %s %s.", w.Name, w.Old.Text, w.Text, w.Place()), "Is each entry that this line passes sent on applyCh before any later entry? A snapshot that includes it counts too. Does only one goroutine send?"
 			}
 			report(e, []int{s.ID}, []int{d.at}, "Server %d applied index %d after index %d, and skipped the entries in between.%s", s.ID, e.Index, d.last, fact, finding.Advice(check))
 		case d.any && !d.fits(e.Index):

@@ -3,6 +3,7 @@ package source
 import (
 	"fmt"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -81,17 +82,20 @@ func (s *selection) brief(f *finding.Finding) []string {
 func commitGuards(t *trace.Trace, f *finding.Finding) (rows []string) {
 	leader := decode.Owner(&t.Events[f.At])
 	for i := range t.Lines {
-		if l := &t.Lines[i]; l.Kind == trace.LineGuard && !ofService(l) && l.Server == leader && l.Group == f.Group && l.At-l.Age >= t.Events[f.At].At {
+		if l := &t.Lines[i]; l.Kind == trace.LineGuard && !ofService(l) && l.Call == 0 && l.Server == leader && l.Group == f.Group && l.At-l.Age >= t.Events[f.At].At {
 			rows = append(rows, fmt.Sprintf("%s: server %d last %s, at %s", phrase.Clock(l.At-l.Age), leader, describeGuard(l), l.Stack))
 		}
 	}
 	return rows[max(0, len(rows)-2):]
 }
 
+// Many correct Rafts leave the goroutines of late votes blocked in a send.
+var lateVote = regexp.MustCompile(`(?i)^chan send\n.* \S*(vote|elect|campaign|candidate)`)
+
 // Blocked describes a goroutine of a server's Raft that waited at the failure in a state or a method, or returns "".
 func Blocked(r *model.Run, server int, state string) string {
 	for _, l := range r.Trace.Lines {
-		if l.Kind == trace.LinePending && l.Server == server && !ofService(&l) && strings.Contains(l.Text+"\n"+l.Name+"\n", state) {
+		if l.Kind == trace.LinePending && l.Server == server && !ofService(&l) && strings.Contains(l.Text+"\n"+l.Name+"\n", state) && (l.Name != "" || !lateVote.MatchString(l.Text+"\n"+l.Stack)) {
 			return fmt.Sprintf(" At the failure, a goroutine of server %d was waiting at %s (%s).", server, l.Stack, l.Text)
 		}
 	}

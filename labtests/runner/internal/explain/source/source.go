@@ -197,7 +197,7 @@ func (s *selection) addEvent(at int) {
 		case l.Kind == trace.LineWrite: // an event loop may do a handler's work
 			wanted = id != 0 && l.Call == id && soon || own && l.Call == 0 && begin < l.Before && l.Before <= end && s.Events[end].At-s.Events[begin].At <= model.Instant
 		case l.Kind == trace.LineGuard:
-			wanted = id != 0 && l.Call == id && ofService(l)
+			wanted = id != 0 && l.Call == id
 		case l.Kind == trace.LineAssign:
 			wanted = soon && (id != 0 && l.Call == id || e.Kind == trace.Receive && own && l.Before > at && l.Value == int64(e.Index))
 		}

@@ -14,23 +14,29 @@ var (
 	commitField = regexp.MustCompile(`(?i)^(last|highest|max)?_?commit+(ed)?_?(log)?(index|idx|id)?$`)
 	// routine matches the conditions that only tell the kinds of messages on applyCh apart, or a killed server.
 	routine = regexp.MustCompile(`^!?\w+\.(CommandValid|SnapshotValid|UseSnapshot)$|^!?\w+\.killed\(\)`)
+	decides = regexp.MustCompile(`\b(return|goto|true|false)\b`)
 )
 
 // maxOperands limits the operands of one condition that are recorded.
 const maxOperands = 6
 
-// wrapGuards records the conditions of a service's function, and those that decide whether a function of
-// Raft changes commitIndex.
-func (e *lineEditor) wrapGuards(body *ast.BlockStmt) {
-	commit := lastCommit(body)
-	ast.Inspect(body, func(n ast.Node) bool {
+// wrapGuards records the conditions of a service's function. In Raft it records those that decide whether a
+// function changes commitIndex, and those that decide the reply of an RPC handler.
+func (e *lineEditor) wrapGuards(fn *ast.FuncDecl) {
+	commit := lastCommit(fn.Body)
+	ast.Inspect(fn.Body, func(n ast.Node) bool {
 		s, ok := n.(*ast.IfStmt)
-		if !ok || e.raft && (s.Pos() > commit || s.End() < commit && !leaves(s.Body) && lastCommit(s) == token.NoPos || len(headerTargets(s.Cond, s.Init)) > 0) {
+		if !ok {
 			return true
 		}
-		source, operands := e.Source(s.Cond), e.operands(s.Cond)
+		commits := s.Pos() <= commit && (s.End() >= commit || slices.ContainsFunc(s.Body.List, leaves) || lastCommit(s) != token.NoPos)
+		replies := isEntry(fn) && fn.Type.Results == nil && decides.Match(e.text[e.Offset(s.Pos()):e.Offset(s.End())])
+		if e.raft && (!commits && !replies || len(headerTargets(s.Cond, s.Init)) > 0) {
+			return true
+		}
+		source, operands := strings.Join(strings.Fields(string(e.text[e.Offset(s.Cond.Pos()):e.Offset(s.Cond.End())])), " "), e.operands(s.Cond)
 		// As in editCondition, the call begins at the space before the condition.
-		if source == "" || routine.MatchString(source) || len(operands) == 0 || e.text[e.Offset(s.Cond.Pos())-1] != ' ' {
+		if routine.MatchString(source) || len(operands) == 0 || e.text[e.Offset(s.Cond.Pos())-1] != ' ' {
 			return true
 		}
 		e.put(s.Cond.Pos()-1, " %s.Guard((", linesName)
@@ -60,12 +66,9 @@ func lastCommit(n ast.Node) (at token.Pos) {
 	return at
 }
 
-// leaves reports whether a block ends with a return, a break or the like.
-func leaves(block *ast.BlockStmt) bool {
-	if len(block.List) == 0 {
-		return false
-	}
-	switch block.List[len(block.List)-1].(type) {
+// leaves reports whether a statement is a return, a break or the like.
+func leaves(s ast.Stmt) bool {
+	switch s.(type) {
 	case *ast.ReturnStmt, *ast.BranchStmt:
 		return true
 	}
@@ -76,7 +79,7 @@ func leaves(block *ast.BlockStmt) bool {
 func (e *lineEditor) operands(x ast.Expr) (all []string) {
 	var visit func(x ast.Expr)
 	visit = func(x ast.Expr) {
-		if source := e.Source(x); e.isOperand(x) && !slices.Contains(all, source) && len(all) < maxOperands {
+		if source := e.Source(x); source != "" && e.isOperand(x) && !slices.Contains(all, source) && len(all) < maxOperands {
 			all = append(all, source)
 			return
 		}

@@ -92,7 +92,7 @@ func (e *lineEditor) editFile() {
 			declarations += e.roleFields(decl.Body)
 			e.wrapQuery(decl)
 			e.wrapDurations(decl.Body) // first, because a duration may end where its condition does
-			e.wrapGuards(decl.Body)
+			e.wrapGuards(decl)
 			e.editBody(decl.Type, decl.Body, isEntry(decl))
 		}
 	}

@@ -38,6 +38,16 @@ func expired(start time.Time, timeout time.Duration) bool {
 	return false
 }
 
+func (rf *Raft) Vote(args *ApplyMsg, reply *flag) {
+	if args.CommandIndex < rf.lastApplied || // stale
+		rf.seen[0] > 0 {
+		return
+	}
+	if args.CommandIndex > 7 {
+		rf.kind = 1
+	}
+}
+
 func (rf *Raft) apply(done chan bool) int {
 outer:
 	for ; rf.lastApplied < 3; rf.lastApplied++ {rf.seen[0]++
@@ -66,6 +76,7 @@ func TestLineEditsCompile(t *testing.T) {
 		true: {
 			"rf.lastApplied++ {pontoonlines.Before(rf); ", "}; pontoonlines.Before(rf)\n", "pontoonlines.Before(rf); if rf.lastApplied++; pontoonlines.Condition(",
 			"pontoonlines.Deliver(rf.applyCh, ApplyMsg{", `RoleField("kind")`,
+			"if pontoonlines.Guard(( args.CommandIndex < rf.lastApplied", "if args.CommandIndex > 7 {",
 		},
 		false: {`pontoonlines.Assign("rf.seen[0]"); rf.seen[0]++`, `Assign("b.v")`},
 	} {
