@@ -19,7 +19,7 @@ const (
 	TestEnd
 	// A Failure event records that the test failed or that a server stopped on an error. For a
 	// test, the Server field is None and Text is the test's message. Otherwise Server is the server
-	// that stopped, and Text is the reason.
+	// that stopped, and Text is the reason. Flag is set if the code under test called log.Fatal.
 	Failure
 	// A Make event records that a server starts or restarts. It is named after the labs' Raft
 	// constructor.

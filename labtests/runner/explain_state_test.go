@@ -35,12 +35,16 @@ func TestReportsFollowTheRecordedState(t *testing.T) {
 			"-run BasicAgree", []string{`\(commit-unannounced\)`, `commitIndex = 1 \(set at append.go`, `calls Raft.AppendEntries on server \d, at append.go`, `every heartbeat carry commitIndex`, `!did not commit`}, false},
 		{"commitIndex is a position in the slice", 2023, []string{appends, "if last < rf.commitIndex {\n			rf.commitIndex = last", "if last-rf.base < rf.commitIndex {\nrf.commitIndex = last - rf.base"},
 			"-run SnapshotBasic", []string{`commitIndex fell from \d+ to \d+ at append.go:\d+ AppendEntries`, `position in the slice`, `!applier woken`}, false},
+		{"a follower rejects a matching log", 2023, []string{appends, "term != args.PrevLogTerm {", "term != args.PrevLogTerm || prev == 1 {"},
+			"-run BasicAgree", []string{"finds `term != args.PrevLogTerm \\|\\| prev == 1` true, with term = 1, args.PrevLogTerm = 1, prev = 1, at append.go"}, false},
 		{"Raft sends on a nil applyCh", 2023, []string{raft, "	go rf.ticker()\n", "rf.applyCh = nil\ngo rf.ticker()\n"},
 			"-run BasicAgree", []string{`\(apply-stalled\)`, `Does Make store applyCh`, `!applier woken`}, false},
 		{"Snapshot waits on a channel", 2023, []string{"raft/snapshot.go", "	if rf == nil {", "<-make(chan bool)\nif rf == nil {"},
 			"-run SnapshotBasic", []string{`\(call-stuck\)`, `was waiting at snapshot.go:\d+ Snapshot \(chan receive\)`}, false},
 		{"Start panics", 2023, []string{raft, "	rf.advanceCommit()", "_ = rf.log[99]\nrf.advanceCommit()"},
 			"-run BasicAgree", []string{`server \d was in Start`, `had len\(log\) = 2 `}, false},
+		{"a function far below Start panics", 2023, []string{raft, "	rf.advanceCommit()", "func() { func() { func() { _ = rf.log[99] }() }() }()\nrf.advanceCommit()"},
+			"-run BasicAgree", []string{`server \d was in Start`}, false},
 		{"a service panics after a restart", 2023, []string{kv, applied, applied + "\nif index == 1 { if starts++; starts > 5 { panic(\"again\") } }", kv, "func (kv *KVServer) apply(", "var starts int\n\nfunc (kv *KVServer) apply("},
 			"kvraft -run PersistOneClient", []string{`Cause: The code panicked`, `had restarted at`, `!instead of`, `!restored in Make`}, false},
 		{"a service exits with a long message", 2023, []string{kv, applied, applied + "\nif index == 3 { log.Fatalf(\"wanted %0900d, got %0900d\", 1, 2) }", kv, "import (", "import (\n\"log\""},
@@ -55,5 +59,20 @@ func TestReportsFollowTheRecordedState(t *testing.T) {
 			"kvraft -run Basic4B", []string{`\(request-repeated\)`, "`args.Version > 2` was true", `!Which condition`, `!group`}, false},
 	} {
 		t.Run(c.name, c.run)
+	}
+}
+
+// In 2026 an exit ends only one server's process, and the test goes on without it.
+func TestExitOfAServerProcessIsExplained(t *testing.T) {
+	t.Parallel()
+	l := ownRaft2026(t, "quit(me)", `import ("log"; "time")
+
+func quit(me int) { time.AfterFunc(100*time.Millisecond, func() { log.Fatalf("server %d gives up", me) }) }
+`)
+	for _, mode := range []string{"-seed=1", "-real"} {
+		code, out, words := l.run(nil, "-impl", "own", "3A", mode, "-failfast", "-jobs", "1")
+		if t.Log(words + out); code != 1 || !strings.Contains(out, "gives up") || !strings.Contains(out, "The code panicked or exited") {
+			t.Errorf("%s: exit code %d, and the exit is not explained", mode, code)
+		}
 	}
 }

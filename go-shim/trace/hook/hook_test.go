@@ -160,12 +160,10 @@ func TestFailures(t *testing.T) {
 		panic("oh")
 	}()
 	r.startTest("a Raft", "TestY", t)
-	r.fail("wrong\n")
-	r.exit("/lab/src/kvraft/server.go") // the test is left unfinished
-	r.fail(strings.Repeat("x", 3*maxFailure) + " got y")
-	r.exit("/lab/src/kvraft/config.go")
+	r.exit("/lab/src/kvraft/server.go", "wrong\n") // the test is left unfinished
+	r.exit("/lab/src/kvraft/config.go", strings.Repeat("x", 3*maxFailure)+" got y")
 	r.want(r.events(), "Run -1 -1 false a Raft", "TestStart -1 -1 false TestX", "Failure -1 -1 false panic: oh", "TestEnd -1 -1 false TestX",
-		"Run -1 -1 false a Raft", "TestStart -1 -1 false TestY", "Failure -1 -1 false wrong",
+		"Run -1 -1 false a Raft", "TestStart -1 -1 false TestY", "Failure -1 -1 true wrong",
 		"Failure -1 -1 false "+strings.Repeat("x", maxFailure)+"…"+strings.Repeat("x", maxFailure-6)+" got y", "TestEnd -1 -1 false TestY")
 }
 

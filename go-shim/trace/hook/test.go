@@ -26,7 +26,7 @@ func (c *cluster) startTest(impl, name string, t interface{ Failed() bool }) (en
 	return func() {
 		panicked := recover()
 		if panicked != nil {
-			c.fail(fmt.Sprintf("panic: %v", panicked))
+			c.fail(fmt.Sprintf("panic: %v", panicked), false)
 		}
 		c.endTest(panicked == nil && !t.Failed())
 		if panicked != nil {
@@ -45,7 +45,7 @@ func (c *cluster) endTest(passed bool) {
 	c.test = ""
 }
 
-func (c *cluster) fail(text string) {
+func (c *cluster) fail(text string, exits bool) {
 	if c.rec == nil {
 		return
 	}
@@ -55,7 +55,7 @@ func (c *cluster) fail(text string) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.begin(0)
-	c.record(trace.Event{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: text})
+	c.record(trace.Event{Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: text, Flag: exits})
 }
 
 // maxFailure is how many bytes of each end of a failure's message are recorded.
@@ -64,7 +64,7 @@ const maxFailure = 8000
 // Failed records that the test has failed, with the message fmt.Sprintf(format, args...). The
 // labrun tool inserts a call at the start of each function of the test harness that reports a
 // failure.
-func Failed(format string, args []any) { global.fail(fmt.Sprintf(format, args...)) }
+func Failed(format string, args []any) { global.fail(fmt.Sprintf(format, args...), false) }
 
 // failer is a *testing.T, or a testing.TB.
 type failer interface {
@@ -85,28 +85,28 @@ func T(t failer) Judge { return Judge{t} }
 // Error records the failure, and calls testing.T's Error.
 func (j Judge) Error(args ...any) {
 	j.t.Helper()
-	global.fail(fmt.Sprintln(args...))
+	global.fail(fmt.Sprintln(args...), false)
 	j.t.Error(args...)
 }
 
 // Errorf records the failure, and calls testing.T's Errorf.
 func (j Judge) Errorf(format string, args ...any) {
 	j.t.Helper()
-	global.fail(fmt.Sprintf(format, args...))
+	global.fail(fmt.Sprintf(format, args...), false)
 	j.t.Errorf(format, args...)
 }
 
 // Fatal records the failure, and calls testing.T's Fatal.
 func (j Judge) Fatal(args ...any) {
 	j.t.Helper()
-	global.fail(fmt.Sprintln(args...))
+	global.fail(fmt.Sprintln(args...), false)
 	j.t.Fatal(args...)
 }
 
 // Fatalf records the failure, and calls testing.T's Fatalf.
 func (j Judge) Fatalf(format string, args ...any) {
 	j.t.Helper()
-	global.fail(fmt.Sprintf(format, args...))
+	global.fail(fmt.Sprintf(format, args...), false)
 	j.t.Fatalf(format, args...)
 }
 
@@ -114,8 +114,7 @@ func (j Judge) Fatalf(format string, args ...any) {
 // the test's failure, and then calls the wrapped function, which exits the process.
 func Exit(fatal func(...any)) func(...any) {
 	return func(args ...any) {
-		global.fail(fmt.Sprintln(args...))
-		global.exit(caller())
+		global.exit(caller(), fmt.Sprintln(args...))
 		fatal(args...)
 	}
 }
@@ -124,8 +123,7 @@ func Exit(fatal func(...any)) func(...any) {
 // failure, and then calls the wrapped function, which exits the process.
 func Exitf(fatal func(string, ...any)) func(string, ...any) {
 	return func(format string, args ...any) {
-		global.fail(fmt.Sprintf(format, args...))
-		global.exit(caller())
+		global.exit(caller(), fmt.Sprintf(format, args...))
 		fatal(format, args...)
 	}
 }
@@ -139,9 +137,11 @@ func caller() string {
 	return file
 }
 
-// exit records the end of the test if the file that exits is of the harness. An exit of the code under test leaves the test unfinished.
-func (c *cluster) exit(file string) {
-	if c.rec != nil && harnessFile.MatchString(file) {
+// exit records a failure, and the end of the test if the file that exits is of the harness.
+func (c *cluster) exit(file, text string) {
+	ofHarness := harnessFile.MatchString(file)
+	c.fail(text, !ofHarness)
+	if c.rec != nil && ofHarness {
 		c.endTest(false)
 	}
 }

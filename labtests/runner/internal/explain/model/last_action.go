@@ -88,8 +88,9 @@ func (c *Cluster) LastAction() (Action, bool) {
 			}
 		case trace.Leave, trace.Propose, trace.State:
 			delete(open, activity{at, trace.Enter, e.Last})
-		case trace.Kill:
-			maps.DeleteFunc(open, func(a activity, _ Step) bool { return a.server == at })
+		case trace.Kill: // the test's cleanup runs after a panic in a method that it called
+			cleanup := c.BeforeFailure(e.Pos) <= Instant
+			maps.DeleteFunc(open, func(a activity, _ Step) bool { return a.server == at && !(cleanup && a.kind == trace.Enter) })
 		case trace.Make:
 			if last = e; !first {
 				p.Restarted, p.Idle, p.Installed = e, e, Step{}

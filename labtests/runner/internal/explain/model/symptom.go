@@ -106,7 +106,7 @@ func (r *Run) Ending() Ending {
 		return hung
 	case strings.Contains(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 		return Crashed
-	case r.EndedAt() != "", !slices.ContainsFunc(r.Events, func(e trace.Event) bool { return e.Kind == trace.TestEnd }):
+	case r.Trace.Events[r.FailedAt].Flag, r.EndedAt() != "", !slices.ContainsFunc(r.Events, func(e trace.Event) bool { return e.Kind == trace.TestEnd }):
 		return Exited
 	}
 	return Reported

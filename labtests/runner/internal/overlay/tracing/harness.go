@@ -5,18 +5,15 @@ import (
 	"go/ast"
 	"go/token"
 	"go/types"
-	"slices"
 	"strings"
 
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
-// traceHarness follows what tests receive and find. Harness is its files, nil if they are
-// not known: where one of the others ends the process, that is no verdict of the test's.
-func (p *parsed) traceHarness(impl string, harness []string) {
+// traceHarness follows what tests receive and find.
+func (p *parsed) traceHarness(impl string) {
 	for _, name := range p.Names() {
-		judges := harness == nil || slices.Contains(harness, name) || strings.HasSuffix(name, "_test.go")
 		for _, decl := range p.Syntax[name].Decls {
 			fn, ok := decl.(*ast.FuncDecl)
 			if !ok || fn.Body == nil {
@@ -43,7 +40,7 @@ func (p *parsed) traceHarness(impl string, harness []string) {
 					p.traceReceives(name, n.Body)
 					p.traceReceive(name, n.Comm, n.Colon+1, "")
 				case *ast.CallExpr:
-					p.traceVerdict(name, n, judges)
+					p.traceVerdict(name, n)
 				}
 				return true
 			})
@@ -146,7 +143,7 @@ func (p *parsed) traceReceive(name string, stmt ast.Stmt, at token.Pos, sep stri
 
 // traceVerdict is for calls that say what is wrong: of a *testing.T, and those
 // of package log that end the process.
-func (p *parsed) traceVerdict(name string, call *ast.CallExpr, judges bool) {
+func (p *parsed) traceVerdict(name string, call *ast.CallExpr) {
 	fun, ok := call.Fun.(*ast.SelectorExpr)
 	if !ok {
 		return
@@ -158,7 +155,7 @@ func (p *parsed) traceVerdict(name string, call *ast.CallExpr, judges bool) {
 	if ident, ok := fun.X.(*ast.Ident); ok {
 		if pkg, ok := p.Info.Uses[ident].(*types.PkgName); ok {
 			switch {
-			case pkg.Imported().Path() != "log" || !judges:
+			case pkg.Imported().Path() != "log":
 			case fun.Sel.Name == "Fatalf":
 				around(fun, "Exitf")
 			case fun.Sel.Name == "Fatal", fun.Sel.Name == "Fatalln":

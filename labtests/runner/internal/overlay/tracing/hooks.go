@@ -46,7 +46,7 @@ func AddHooks(plan *rewrite.Plan, o Options) (untraced []string, err error) {
 	for _, f := range plan.Packages() {
 		p := parse(f)
 		if f != labrpc {
-			p.traceHarness(o.Label, f.Harness)
+			p.traceHarness(o.Label)
 		}
 		p.ImportWhereUsed(hooked, HookPackage)
 	}

@@ -76,7 +76,7 @@ func TestHooksCompileWhateverThePackageDeclares(t *testing.T) {
 		t.Fatal("the constructor is not found")
 	}
 	untraced := parse(f).traceNetwork(false, false)
-	parse(f).traceHarness("a Raft", nil)
+	parse(f).traceHarness("a Raft")
 	f.Parse().ImportWhereUsed(hooked, HookPackage)
 	texts, err := f.Edited()
 	if err != nil || len(untraced) > 0 {
