@@ -6,6 +6,8 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync"
+	"testing"
 
 	"pontoon.dev/go-shim/trace"
 
@@ -38,7 +40,20 @@ func (r record) values(server, before int, fields ...trace.StateField) (all []in
 
 func (r record) last(server int64, field trace.StateField) int64 {
 	all := r.values(int(server), len(r.Events), field)
-	return all[len(all)-1]
+	return append([]int64{0}, all...)[len(all)]
+}
+
+// wrote reports whether a variable of one of the finding's servers was set to a value at a place.
+func (r record) wrote(name, value, place string) bool {
+	return r.has(func(l trace.Line) bool {
+		return slices.Contains(r.Servers, l.Server) && l.Name == name && l.Text == value && strings.HasPrefix(l.Stack, place)
+	})
+}
+
+// quotes match the recorded values in a finding, and capture the variable, the value and the place of its write.
+var quotes = []*regexp.Regexp{
+	regexp.MustCompile(`(\S+) = (\S+(?: \(last entry[^)]*\))?) \(set at (\S+)`),
+	regexp.MustCompile(`(\S+) (?:fell|moved|changed) from [^.]*? to (\S+(?: \(last entry[^)]*\))?) at (\S+)`),
 }
 
 // fell reports whether a field of one of the finding's servers ever went down.
@@ -97,6 +112,14 @@ var claims = map[string]func(r record) bool{
 	`resent unchanged.*Does every rejection lower nextIndex|Is the receiver of applyCh blocked|can a late reply lower it|%!`: func(record) bool { return false },
 }
 
+var compiled = sync.OnceValue(func() map[string]*regexp.Regexp {
+	all := map[string]*regexp.Regexp{}
+	for pattern := range claims {
+		all[pattern] = regexp.MustCompile(pattern)
+	}
+	return all
+})
+
 // contradictions returns the passages of the findings that the recorded lines of their trace contradict or answer.
 func contradictions(t *trace.Trace, found []explain.Finding) (all []string) {
 	if !slices.ContainsFunc(t.Lines, func(l trace.Line) bool { return l.Field == trace.StateCommit }) {
@@ -104,8 +127,15 @@ func contradictions(t *trace.Trace, found []explain.Finding) (all []string) {
 	}
 	for _, f := range found {
 		text := f.Rule.Title + ". " + f.Because + " " + f.Rule.Check
+		for _, quote := range quotes {
+			for _, m := range quote.FindAllStringSubmatch(text, -1) {
+				if !(record{Trace: t, Finding: f}).wrote(m[1], m[2], m[3]) {
+					all = append(all, fmt.Sprintf("the recorded state lacks %q in: %s", m[0], text))
+				}
+			}
+		}
 		for pattern, stands := range claims {
-			m := regexp.MustCompile(pattern).FindStringSubmatch(text)
+			m := compiled()[pattern].FindStringSubmatch(text)
 			if m == nil {
 				continue
 			}
@@ -120,4 +150,34 @@ func contradictions(t *trace.Trace, found []explain.Finding) (all []string) {
 		}
 	}
 	return all
+}
+
+// givenUp returns the start of a trace, as if its test had stopped waiting for an agreement before an event.
+func givenUp(t *trace.Trace, at int) *trace.Trace {
+	end := trace.Event{At: t.Events[at].At, Kind: trace.Failure, Server: trace.None, Peer: trace.None, Text: "one(1) failed to reach agreement"}
+	events := append(slices.Clone(t.Events[:at]), end)
+	end.Kind, end.Text = trace.TestEnd, ""
+	return &trace.Trace{Events: append(events, end), Lines: slices.DeleteFunc(slices.Clone(t.Lines), func(l trace.Line) bool { return l.Before >= at })}
+}
+
+func TestContradictionsAreDetected(t *testing.T) {
+	write := func(field trace.StateField, name string, value int64) trace.Line {
+		return trace.Line{Kind: trace.LineWrite, Field: field, Name: name, Value: value, Text: fmt.Sprint(value), Stack: "raft.go:7 step"}
+	}
+	run := &trace.Trace{Events: []trace.Event{{Kind: trace.Make}}, Lines: []trace.Line{write(trace.StateTerm, "currentTerm", 1), write(trace.StateCommit, "commitIndex", 2)}}
+	for text, contradicted := range map[string]bool{
+		"The leader did not commit it. Server 0, leader of term 1, knew that 2 followers had index 2.": true,
+		"The leader did not commit it. Server 0, leader of term 1, knew that 2 followers had index 3.": false,
+		"It did not tell its followers. Server 0, leader of term 1, committed index 3.":                true,
+		"commitIndex did not follow leaderCommit. Server 0 knew that index 2 was committed.":           true,
+		"Server 0 had commitIndex = 2 (set at raft.go:7 step).":                                        false,
+		"Server 0 had commitIndex = 1 (set at raft.go:7 step).":                                        true,
+		"Server 0 had commitIndex = 2 (set at raft.go:8 step).":                                        true,
+		"commitIndex fell from 3 to 2 at raft.go:7 step.":                                              true,
+		"Is it restored in Make?": true,
+	} {
+		if got := contradictions(run, []explain.Finding{{Because: text, Servers: []int{0}}}); len(got) > 0 != contradicted {
+			t.Errorf("%s: %q", text, got)
+		}
+	}
 }

@@ -73,25 +73,44 @@ func TestPlantedBugs(t *testing.T) {
 			}
 		}
 	})
-	// Each of the other bugs runs until a test fails. once compares the findings with the recorded state.
-	c.program.Wall = 3 * time.Second // some runs never end, and their traces up to then are enough
+	// Each of the other bugs runs in the tests that suit it. once compares the findings with the recorded state.
+	c.program.Wall, c.program.Limit = 3*time.Second, 20*time.Second // some runs never end, and their traces up to then are enough
 	for _, bug := range plantedNames(files) {
 		if bug == "writes-file" || slices.ContainsFunc(headlines, func(h headline) bool { return h.bug == bug }) {
 			continue // the first would write into the bundled lab, and fails no test
 		}
 		t.Run("recorded/"+bug, func(t *testing.T) {
-			for _, test := range cheapTests {
-				if o := c.in(t).once(test, append(virtual.Seed(1), "BUG="+bug, trace.LinesEnv+"=1")...); o.Verdict == virtual.Fail {
+			t.Parallel()
+			for _, test := range testsFor(bug) {
+				o := c.in(t).once(test, append(virtual.Seed(1), "BUG="+bug, trace.LinesEnv+"=1")...)
+				if o.Verdict == virtual.Fail && len(o.found) > 0 {
 					t.Log(strings.Join(append([]string{test + ": " + o.Why()}, explain.Brief(o.trace, o.found, explain.View{}, 13)...), "\n"))
 					return
+				}
+				// Only a failure gets observations, so any other run is explained as if it had failed at several points.
+				for part := 1; part <= 4 && len(o.trace.Events) > 5; part++ {
+					start := givenUp(o.trace, len(o.trace.Events)*part/5)
+					for _, text := range contradictions(start, explain.Of(start)) {
+						t.Errorf("%s, after %d events: %s", test, len(start.Events), text)
+					}
 				}
 			}
 		})
 	}
 }
 
-// cheapTests cover the four parts in little CPU time.
-var cheapTests = []string{"TestReElection2A", "TestFailAgree2B", "TestRejoin2B", "TestPersist12C", "TestUnreliableAgree2C", "TestSnapshotInstallCrash2D"}
+// testsFor returns the cheap tests that run the code of a bug.
+func testsFor(bug string) []string {
+	switch has := func(words string) bool { return regexp.MustCompile(words).MatchString(bug) }; {
+	case has("snapshot|install|base"):
+		return []string{"TestSnapshotInstallCrash2D"}
+	case has("not-saved|not-read|persist|kill|servers"):
+		return []string{"TestPersist12C"}
+	case has("vote|timer|timeout|elect|lead|candidate|ticker|step-down|heartbeat|-log$"):
+		return []string{"TestRejoin2B"}
+	}
+	return []string{"TestFailAgree2B", "TestRejoin2B"}
+}
 
 // plantedNames returns the names by which the files switch bugs on.
 func plantedNames(files map[string]string) []string {
