@@ -64,7 +64,7 @@ func (s *selection) brief(f *finding.Finding) []string {
 		own.addEnd()
 	}
 	maps.DeleteFunc(own.chosen, func(_ act, i int) bool {
-		return s.Lines[i].Kind == trace.LineWrite && !slices.Contains(fields, s.Lines[i].Field)
+		return s.Lines[i].Kind == trace.LineWrite && !slices.Contains(fields, s.Lines[i].Field) || s.Lines[i].Kind == trace.LineGuard && f.Fatal && !ofService(&s.Lines[i])
 	})
 	for key, i := range s.chosen {
 		if l := &s.Lines[i]; l.Kind == trace.LineWrite && slices.Contains(fields, l.Field) && !slices.Contains(own.positions(), i) {
