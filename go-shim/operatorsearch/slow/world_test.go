@@ -226,6 +226,7 @@ func (f fsm) Save() (func(io.Writer) error, error) {
 	f.delay("Save", time.Now())
 	return func(to io.Writer) error {
 		f.delay("writer", time.Now())
+		time.Sleep(100 * time.Microsecond) // or the order of goroutines would decide which entries precede the next Save
 		_, err := io.WriteString(to, "state")
 		return err
 	}, nil
