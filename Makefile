@@ -163,7 +163,7 @@ else
 	nice $(GO) -C labtests/runner test -vet=off -count=1 -race ./internal/passes
 	$(call TREES,-race)
 endif
-TREES = nice $(GO) -C labtests/src test -vet=off $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
+TREES = export PONTOON_COMPLETE_CHECKS=1 && nice $(GO) -C labtests/src test -vet=off $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
   nice $(GO) -C labtests/src test -vet=off $(1) -run Harness ./raft ./raft1 ./kvraft
 
 test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG=1: in real time, and with -race
