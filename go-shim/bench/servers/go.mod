@@ -1,6 +1,6 @@
 module pontoon.dev/go-shim/bench/servers
 
-go 1.25.0
+go 1.26.0
 
 require pontoon.dev/bench/servers v0.0.0
 
