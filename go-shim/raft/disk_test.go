@@ -210,6 +210,38 @@ func TestLogThatReturnsIsUsedAgainUnlessItIsACopy(t *testing.T) {
 	})
 }
 
+func TestSnapshotDoesNotCreateAMovedDataDirectoryAgain(t *testing.T) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+		dir, node, ctx := onDisks(c)(1), c.Leader(), context.Background()
+		_, err := node.Propose(ctx, nil)
+		if err := errors.Join(err, os.Rename(dir, dir+".moved")); err != nil {
+			c.Fatal(err)
+		}
+		_, err = node.TakeSnapshot(ctx)
+		if _, missing := os.Stat(dir); err == nil || missing == nil || node.Err() != nil {
+			c.Errorf("TakeSnapshot: %v; the old path: %v; the node: %v", err, missing, node.Err())
+		}
+	})
+}
+
+type savesNothing struct{ minuteSaver }
+
+func (savesNothing) Save() (func(io.Writer) error, error) { return nil, nil }
+
+func TestSaveWithoutAFunctionFailsTheSnapshot(t *testing.T) {
+	rafttest.Run(t, 1, func(c *rafttest.Cluster) {
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			config.SnapshotDir = c.TempDir()
+			return raft.New(config, savesNothing{}, c.Stores[1], c.Network.Endpoint(1))
+		}
+		c.StartAll()
+		_, first := c.Leader().Propose(context.Background(), nil)
+		if _, err := c.Leader().TakeSnapshot(context.Background()); first != nil || !errors.Is(err, raft.ErrSnapshotFailed) {
+			c.Errorf("%v, %v", first, err)
+		}
+	})
+}
+
 func TestLeaderWithoutItsLogStepsDownAndAcknowledgesNothing(t *testing.T) {
 	rafttest.Run(t, 3, func(c *rafttest.Cluster) {
 		dir, old := onDisks(c), c.Leader().State().ID

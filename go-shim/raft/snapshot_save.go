@@ -210,15 +210,22 @@ func (n *Node) beginSnapshot(index uint64) {
 	}
 	began := time.Now()
 	write, err := n.fsm.(Saver).Save()
+	if err == nil && write == nil {
+		err = errors.New("Save returned neither a function nor an error")
+	}
 	ctx, cancel := context.WithCancelCause(n.replica.ctx)
 	done := make(chan struct{})
 	n.snapshotWriter = &snapshotWriter{cancel, done}
 	n.mu.Lock()
 	defer n.mu.Unlock()
+	isRescue := n.replica.disk.lost != nil
 	n.spawn(func() {
 		defer close(done)
 		defer cancel(nil)
 		var ref *snapdir.Reference
+		if isRescue {
+			_ = snapdir.MakeDir(n.files.Path) // Write reports a failure
+		}
 		if err == nil {
 			n.sweep()
 			ref, err = n.files.Write(ctx, index, write)

@@ -17,7 +17,7 @@ type Saver interface {
 	// Config.SnapshotBytes or TakeSnapshot asks for it. The returned function runs in its own
 	// goroutine, concurrently with later calls of Apply or ApplyBatch, and with no other call. It is
 	// called exactly once, even if the snapshot file cannot be created, so it can release resources
-	// such as a read transaction.
+	// such as a read transaction. To decline, Save returns an error, and the node tries again later.
 	//
 	// If the node stops or must restore a snapshot meanwhile, the writes to w fail, and the node waits
 	// for the function to return before it calls Stopped or Restore.

@@ -36,10 +36,11 @@ type writer struct {
 	err      error // the first failure of the disk
 }
 
-// create opens an incomplete file. It creates the directory again if that was deleted.
+// create opens an incomplete file. It creates the directory again if that was deleted, but not its
+// parents, which may have been moved and may return.
 func (d *Dir) create(ctx context.Context, name string, flags int) (*writer, error) {
 	file, err := os.OpenFile(d.Join(name), os.O_CREATE|os.O_RDWR|flags, 0o600)
-	if errors.Is(err, os.ErrNotExist) && MakeDir(d.Path) == nil {
+	if errors.Is(err, os.ErrNotExist) && os.Mkdir(d.Path, 0o700) == nil && MakeDir(d.Path) == nil {
 		file, err = os.OpenFile(d.Join(name), os.O_CREATE|os.O_RDWR|flags, 0o600)
 	}
 	if err != nil {
