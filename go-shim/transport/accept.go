@@ -106,12 +106,21 @@ func (t *TCP) accept() {
 
 var errOtherServer = errors.New("it looks for server")
 
+// rejection is a reason that is logged once in this minute.
+type rejection struct {
+	reason string
+	minute int64
+}
+
 // rejectionLevel keeps routine rejections out of the log: a probe that only opens the port, a request
 // for the server that had this address before, and the first attempt of connectTo.
 func (t *TCP) rejectionLevel(err error) slog.Level {
 	own := t.credentials.Load()
 	isRoutine := errors.Is(err, errOtherServer) || own != nil && own.namesID && strings.HasSuffix(err.Error(), "tls: bad certificate")
 	if err == io.EOF || errors.Is(err, syscall.ECONNRESET) || t.options.Host != "" && isRoutine {
+		return slog.LevelDebug
+	}
+	if now := (rejection{err.Error(), time.Now().Unix() / 60}); t.rejected.Swap(now) == now {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn

@@ -104,7 +104,8 @@ type TCP struct {
 	limits   connLimits
 	// credentials are nil for plain text.
 	credentials atomic.Pointer[credentials]
-	names       sync.Map // by address, the name in a certificate that did not have the host
+	names       sync.Map     // by address, the name in a certificate that did not have the host
+	rejected    atomic.Value // the latest rejection
 
 	mu       sync.Mutex
 	remotes  map[place]*remote
