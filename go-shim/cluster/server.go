@@ -156,6 +156,9 @@ func (s *Server) Shutdown(ctx context.Context) error {
 	case <-s.closed:
 		return errors.Join(err, s.closeErr)
 	case <-ctx.Done():
+		if errors.Is(err, ctx.Err()) {
+			return err
+		}
 		return errors.Join(err, ctx.Err())
 	}
 }
