@@ -41,7 +41,7 @@ func TestFieldsAreFoundInManyShapes(t *testing.T) {
 		nextIndex map[int]int
 		log       *testLog
 	}
-	nested := &nestedRaft{pendingEntries: make([]testEntry, 3), status: 2, votedFor: &vote, log: &testLog{[]*testEntry{{7, 3, nil}}, 6}, peers: []testProgress{{8, 0}, {5, 4}}}
+	nested := &nestedRaft{outbox: make([]ApplyMsg, 2), pendingEntries: make([]testEntry, 3), status: 2, votedFor: &vote, log: &testLog{[]*testEntry{{7, 3, nil}}, 6}, peers: []testProgress{{8, 0}, {5, 4}}}
 	nested.curTerm.Store(3)
 	for want, raft := range map[string]any{
 		"curTerm=3 status=Leader votedFor=1 len(log.entries)=1 (last entry: index 7, term 3) log.committed=6 peers[0].next=8 peers[0].match=0 peers[1].next=5 peers[1].match=4": nested,
