@@ -56,7 +56,10 @@ func answer(r model.Run, f *Finding) {
 		}
 		for _, field := range source.Fields(f.Rule) {
 			if fact, check := hints.Fall(&r, r.Value(id, field, at), at); raft && fact != "" && slices.Contains(neverFall, field) && !strings.Contains(f.Because, " fell from ") {
-				f.Because, f.Rule.Check = f.Because+fact, check
+				f.Because += fact
+				if !f.Fatal { // a fall does not show why the process ended
+					f.Rule.Check = check
+				}
 			}
 		}
 	}

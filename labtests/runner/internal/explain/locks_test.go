@@ -23,7 +23,7 @@ func TestHeldLockIsTheHeadline(t *testing.T) {
 		recorded := parse(t, seen+c.events+failed)
 		recorded.Lines = c.lines
 		found := Of(recorded)
-		const because = "At 0.5000 s, server 1 took a lock at kv/s.go:5 applier, and had not released it when the test failed. The same goroutine locked it a second time."
+		const because = "At 0.5000 s, server 1 took a lock at kv/s.go:5 applier, and had not released it when the test failed. The same goroutine locked it a second time, at kv/s.go:9 put."
 		if held := len(found) > 0 && found[0].Rule.ID == "lock-held"; held != c.held || held && found[0].Because != because {
 			t.Errorf("%s: %+v", c.what, found)
 		}

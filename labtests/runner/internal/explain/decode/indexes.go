@@ -37,6 +37,14 @@ func (i Indexes) Note() string {
 // Plain reports whether all fields count from 1, so that they can be compared with recorded variables.
 func (i Indexes) Plain() bool { return i == Indexes{} }
 
+// Commit returns this Raft's own value of commitIndex when it has committed an index.
+func (i Indexes) Commit(index uint64) uint64 {
+	if i.exclusive {
+		return index + 1
+	}
+	return index - min(index, i.commit)
+}
+
 // usage is what the values of one index field show.
 type usage struct {
 	highest        map[uint64]uint64 // by term: the highest index that it gives an entry of that term

@@ -9,10 +9,6 @@ import (
 
 func IsInternal(k trace.Kind) bool { return k >= trace.Timeout }
 
-func RestoredNothing(e *trace.Event) bool {
-	return e.Term == 0 && e.Index == 0 && e.LogTerm == 0 && e.Last == 0
-}
-
 // IsStart reports whether a server's recording can begin with an event of this kind.
 func IsStart(k trace.Kind) bool { return k == trace.Make || k == trace.Resume }
 

@@ -57,23 +57,25 @@ func findPanic(c *model.Cluster, report model.Report, onlyCompacted bool) {
 		}
 	}
 	inSnapshot := func(w *model.Write, by int64) bool { return w == nil || snapshot == nil || w.Value < snapshot.Value+by } // as far as is known
-	fact, advice := "", ""
+	fact, advice := has(value(trace.StateLogLength), snapshot, value(trace.StateCommit), applied, next), "The index is past the end. Which value is too high at the line that the panic names?"
+	if negative {
+		advice = "The index is negative. Which value is too low at the line that the panic names?"
+	}
 	switch k, lag := c.Calls[model.MessageID(last.Step)], laggingFollower(c); {
 	case negative && last.Snapshot.Event != nil && last.Idle.Event != nil && inSnapshot(applied, 0):
-		fact, advice = has(applied, snapshot), "Does Make set lastApplied and commitIndex to lastIncludedIndex? "
+		fact, advice = has(applied, snapshot), "Does Make set lastApplied and commitIndex to lastIncludedIndex? "+advice
 	case negative && !inHandler && lag != "" && inSnapshot(next, 1):
-		fact, advice = cmp.Or(has(next, snapshot), lag), "Before each AppendEntries, under the same lock: is nextIndex at or below lastIncludedIndex? Then send InstallSnapshot. "
+		fact, advice = cmp.Or(has(next, snapshot), lag), "Before each AppendEntries, under the same lock: is nextIndex at or below lastIncludedIndex? Then send InstallSnapshot. "+advice
 	case k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.AppendEntries && last.Snapshot.Event != nil && k.Request.Index < last.Snapshot.Index:
 		fact = fmt.Sprintf(" prevLogIndex %d is inside that snapshot. Such a request is valid, and the code must expect it.", k.Request.Index)
+		advice = "Compare prevLogIndex with lastIncludedIndex before the line that the panic names is reached."
 	case onlyCompacted:
 		return
-	default:
-		fact = has(value(trace.StateLogLength), snapshot, value(trace.StateCommit), applied, next)
+	case negative && next.Below(1) && next.Fell():
+		advice = "The index is negative, and nextIndex fell to " + next.Text + " " + next.Place() + ". What stops that line at the start of the log?"
 	}
 	report(last.Step, activeServers(last), last.Evidence(), "%s%s", describeEnd(c, last), fact, finding.Adjustment(func(r *finding.Rule) {
-		if r.Check = advice + "The index is past the end. Which value is too high at the line that the panic names?"; negative {
-			r.Check = advice + "The index is negative. Which value is too low at the line that the panic names?"
-		}
+		r.Check = advice
 		if !c.Compacted(c.FailedAt) && last.Snapshot.Event == nil && last.Installed.Event == nil {
 			r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", finding.PageBackingUp
 		}
@@ -153,12 +155,13 @@ func describeEnd(c *model.Cluster, last model.Action) string {
 	if c.Ending() == model.Exited {
 		end = "The process exited, and the last line of its output was"
 	}
-	where := ". Just before that"
+	text := fmt.Sprintf("%s %q%s", end, longValue.ReplaceAllStringFunc(cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), phrase.Shorten), panicPlace(c))
 	if l := c.Culprit(); l != nil {
-		where = fmt.Sprintf(", on server %d at %s. Before that", l.Server, phrase.Clock(l.At))
+		text += fmt.Sprintf(", on server %d at %s", l.Server, phrase.Clock(l.At))
+	} else if last.Kind == trace.Make && last.Restarted.Event == nil && c.BeforeFailure(last.Pos) > model.Instant {
+		return text + "." // nothing ties the end to that server
 	}
-	text := fmt.Sprintf("%s %q%s%s, at %s, server %d %s.",
-		end, longValue.ReplaceAllStringFunc(cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), phrase.Shorten), panicPlace(c), where, c.When(last.Pos), last.Server, action)
+	text += fmt.Sprintf(". Before that, at %s, server %d %s.", c.When(last.Pos), last.Server, action)
 	if last.Installed.Event != nil {
 		text += fmt.Sprintf(" It had been sent a snapshot at %s.", c.When(last.Installed.Pos))
 	}

@@ -140,7 +140,7 @@ func findStalledApply(c *model.Cluster, report model.Report) {
 func whyNotApplied(c *model.Cluster, id int, p backlog) (string, finding.Adjustment) {
 	commit, applied := c.Value(id, trace.StateCommit, c.FailedAt), c.Value(id, trace.StateApplied, c.FailedAt)
 	state, blocked := has(commit, applied), cmp.Or(source.Blocked(&c.Run, id, "(nil chan)"), source.Blocked(&c.Run, id, "chan send"))
-	behind := c.Indexes.Plain() && commit.Below(p.commit) && commit.Below(p.received+1)
+	behind, passed := c.Indexes.Plain() && commit.Below(p.commit) && commit.Below(p.received+1), applied.AtLeast(max(p.commit, c.Indexes.Commit(p.commit)))
 	switch fell, check := Fall(&c.Run, commit, c.FailedAt); {
 	case fell != "" && (behind || !c.Indexes.Plain()):
 		return fell, finding.Retitle("commitIndex went down, so committed entries were not applied", check)
@@ -150,9 +150,9 @@ func whyNotApplied(c *model.Cluster, id int, p backlog) (string, finding.Adjustm
 		return state, finding.Retitle("commitIndex did not follow leaderCommit", "Does every accepted AppendEntries, also a heartbeat, set commitIndex to min(leaderCommit, index of the last new entry)?")
 	case blocked != "":
 		return state + blocked, finding.Advice(cmp.Or(source.WaitAdvice(blocked), "Which goroutine should receive from that channel, and what is it waiting for?"))
-	case applied.AtLeast(p.commit) && len(c.FirstApplied) == 0:
+	case passed && len(c.FirstApplied) == 0:
 		return state, finding.Advice("lastApplied moved without a delivery. Does Make store applyCh? Is every entry sent on it, with CommandValid set?")
-	case applied.AtLeast(p.commit):
+	case passed:
 		return state, finding.Advice("lastApplied moved without a delivery. Is every entry up to it sent on applyCh, with CommandValid set?")
 	case applied.Below(p.received) && c.Indexes.Plain():
 		return state, finding.Advice("lastApplied is behind what the service has. Is it set to the snapshot's index, in Make and when a snapshot is installed?")

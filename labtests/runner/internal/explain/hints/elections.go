@@ -165,6 +165,9 @@ func findLeader(c *model.Cluster, report model.Report) {
 	if len(who) > 0 {
 		because, check = "In that time, "+strings.Join(who, ", ")+". Of their vote requests, "+byFrequency(reasons)+".", "Check the conditions for granting a vote. Does the timer of every server fire, also of the one with the newest log?"
 	}
+	if len(who) == len(l.servers) && slices.Max(slices.Collect(maps.Values(tries))) == 1 {
+		check = "No server started a second election. What keeps a candidate from starting one when its timer fires again?"
+	}
 	report(l.from, l.servers, evidence, "For %s, from %s on, no server received a request from a leader, although %s were running and connected. %s",
 		ms(l.length), c.When(l.from.Pos), phrase.ServerList(l.servers), because, finding.Advice(check))
 }

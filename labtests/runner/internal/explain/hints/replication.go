@@ -218,7 +218,7 @@ func findStalledCommit(c *model.Cluster, report model.Report, committed bool) {
 	}
 	index := c.MajorityAcked(known)
 	entry, own := r.EntryTerms[index], c.Value(r.Leader, trace.StateCommit, c.FailedAt)
-	if stuck.Event == nil || entry.Term != r.Term || c.BeforeFailure(stuck.Pos) <= model.Overdue || committed != (own.AtLeast(index) || c.Server(r.Leader).Delivered >= index) {
+	if stuck.Event == nil || entry.Term != r.Term || c.BeforeFailure(stuck.Pos) <= model.Overdue || committed != (own.AtLeast(c.Indexes.Commit(index)) || c.Server(r.Leader).Delivered >= index) {
 		return
 	}
 	if committed && sent.Pos < stuck.Pos {

@@ -10,12 +10,10 @@ import (
 
 // MajorityAcked returns the highest index that a majority has acknowledged to a leader.
 func (c *Cluster) MajorityAcked(r *Leadership) uint64 {
-	others := c.Majority() - 1
+	others, acked := c.Majority()-1, slices.Sorted(maps.Values(r.Acked))
 	if others <= 0 {
 		return decode.Implausible
-	}
-	acked := slices.Sorted(maps.Values(r.Acked))
-	if len(acked) < others {
+	} else if len(acked) < others {
 		return 0
 	}
 	return acked[len(acked)-others]

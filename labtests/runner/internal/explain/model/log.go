@@ -49,25 +49,15 @@ const MaxEntries = 1 << 17
 
 // truncate drops the entries from index on.
 func (j *Log) truncate(index uint64) {
-	if index <= j.Base {
-		index = j.Base + 1
-	}
-	if index <= j.Last() {
-		j.entries = j.entries[:index-j.Base-1]
-	}
+	j.entries = j.entries[:min(max(index, j.Base+1)-1, j.Last())-j.Base]
 }
 
 // compact replaces the entries up to index with a snapshot.
 func (j *Log) compact(index, term uint64) {
-	if index <= j.Base {
-		return
+	if index > j.Base {
+		j.entries = append([]entry(nil), j.entries[min(index, j.Last())-j.Base:]...)
+		j.Base, j.baseTerm = index, term
 	}
-	if index >= j.Last() {
-		j.entries = nil
-	} else {
-		j.entries = append([]entry(nil), j.entries[index-j.Base:]...)
-	}
-	j.Base, j.baseTerm = index, term
 }
 
 // copyFrom copies the entries of other with indexes from from to last.

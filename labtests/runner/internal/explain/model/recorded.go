@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"regexp"
 	"sort"
 	"strings"
@@ -106,12 +107,9 @@ func (w *Write) Find(matches func(*Write) bool) *Write {
 func (w *Write) Fell() bool { return w.From != nil && w.From.Value > max(w.Value, 0) }
 
 // Place returns the source line of w, with a preposition.
-func (w *Write) Place() string {
-	if place, _, _ := strings.Cut(w.Stack, " < "); place != "" {
-		return "at " + place
-	}
-	return "at an unknown line"
-}
+func (w *Write) Place() string { return "at " + cmp.Or(Innermost(w.Line), "an unknown line") }
+
+func Innermost(l *trace.Line) string { return strings.Split(l.Stack, " < ")[0] }
 
 func (w *Write) String() string {
 	if w.Kind == trace.LineInitial {

@@ -33,7 +33,7 @@ func Event(e *trace.Event, sent *trace.Message) string {
 		}
 		return "the test reports: " + e.Text
 	case trace.Make:
-		if decode.RestoredNothing(e) {
+		if e.Term == 0 && e.Index == 0 && e.LogTerm == 0 && e.Last == 0 {
 			return "is started"
 		}
 		return fmt.Sprintf("is started with term %d, a log up to index %d (term %d), snapshot up to %d", e.Term, e.Index, e.LogTerm, e.Last)

@@ -7,7 +7,6 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/finding"
-	"pontoon.dev/labrun/internal/explain/phrase"
 	"pontoon.dev/labrun/internal/explain/source"
 )
 
@@ -37,20 +36,23 @@ func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 			add(3, 5, func(w *writer) { w.wrap("  ", found[i].Lines.Title); w.rows("    ", found[i].Brief) })
 		}
 	} else {
-		f := found[0]
+		f, listed := found[0], strings.Contains(found[0].Because, "operation below") || strings.Contains(found[0].Because, "operations below")
 		found = found[1:]
-		add(0, 2, func(w *writer) {
-			w.wrap("", fmt.Sprintf("%s, at %s.", Headline(t, f), phrase.Clock(t.Events[f.At].At)))
-		})
+		add(0, 2, func(w *writer) { w.wrap("", fmt.Sprintf("%s, at %s.", Headline(t, f), when(t, f))) })
 		add(1, 7, func(w *writer) { w.wrap("  ", f.Because) })
 		for _, section := range f.Sections[:min(len(f.Sections), 1)] {
 			rows := slices.DeleteFunc(slices.Clone(section.Lines), func(row string) bool { return strings.HasPrefix(row, " ") || slices.Contains(f.Brief, row) })
-			if f.Brief == nil || section.Title == "" || f.Lines.Title == "" || strings.HasPrefix(f.Lines.Title, "Your lines behind") {
+			if listed {
+				add(1, 4, func(w *writer) { w.rows("    ", rows) })
+			} else if f.Brief == nil || section.Title == "" || f.Lines.Title == "" || strings.HasPrefix(f.Lines.Title, "Your lines behind") {
 				add(5, 3, func(w *writer) { w.rows("    ", rows[max(0, len(rows)-3):]) })
 			}
 		}
 		for i, row := range f.Brief {
-			rejects := f.Rule.Read != finding.PageServices && strings.Contains(row, " finds `")
+			rejects := !listed && strings.Contains(row, " finds `")
+			if listed { // the last operation has the wrong result, so its lines come first
+				i = 3 * (len(f.Brief) - 1 - i)
+			}
 			add(3+source.Rank(!rejects)*(1+3*(i/3)), 3, func(w *writer) { w.rows("    ", []string{row}) })
 		}
 		add(2, 2, func(w *writer) { w.wrap("  ", "What to check: "+f.Rule.Check) })

@@ -57,17 +57,8 @@ func (w *writer) event(e *trace.Event, request *trace.Message, mark string, serv
 		w.line("%s %10s  %s%s", mark, phrase.Clock(e.At), whose, text)
 		return
 	}
-	indent := 0
-	if owner == servers[1] {
-		indent = column + 2
-	}
-	for i, line := range wrapped(text, column) {
-		if i == 0 {
-			w.line("%s %10s  %s%s", mark, phrase.Clock(e.At), strings.Repeat(" ", indent), line)
-		} else {
-			w.line("%16s%s  %s", "", strings.Repeat(" ", indent), line)
-		}
-	}
+	indent, lines := slices.Index(servers, owner)*(column+2), wrapped(text, column)
+	w.line("%s %10s  %*s%s", mark, phrase.Clock(e.At), indent, "", strings.Join(lines, "\n"+strings.Repeat(" ", 18+indent)))
 }
 
 // choose returns the events to show.

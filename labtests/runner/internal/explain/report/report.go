@@ -79,6 +79,22 @@ func Headline(t *trace.Trace, f finding.Finding) string {
 	return fmt.Sprintf("%s: %s (%s)", label, f.Rule.Title, f.Rule.ID)
 }
 
+// when returns the time of a finding. The event of a panic or an exit is only its server's last action.
+func when(t *trace.Trace, f finding.Finding) string {
+	if n := slices.IndexFunc(t.Events[f.At:], func(e trace.Event) bool { return e.Kind == trace.Failure }); n >= 0 && f.Rule.Is(hints.Panic, hints.ProcessEnds) {
+		return failureTime(t, f.At+n)
+	}
+	return phrase.Clock(t.Events[f.At].At)
+}
+
+// failureTime prefers the line that ended the process, because its Failure has only the time of the previous event.
+func failureTime(t *trace.Trace, at int) string {
+	if end := model.EndOf(t); end >= 0 && t.Lines[end].Before <= at {
+		return phrase.Clock(max(t.Lines[end].At, t.Events[at].At))
+	}
+	return phrase.Clock(t.Events[at].At)
+}
+
 // WriteView writes the findings of t: the first one with the events that v asks for, and the others briefly.
 func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
 	out := newWriter(w, t, v)
@@ -144,7 +160,7 @@ func Failure(t *trace.Trace) string {
 		case e.Kind == trace.TestStart && e.Text != "":
 			name = e.Text
 		case e.Kind == trace.Failure && e.Server == trace.None:
-			return cmp.Or(ended, name+" failed at "+phrase.Clock(e.At)) + ": " + phrase.Sentence(e.Text)
+			return cmp.Or(ended, name+" failed at "+failureTime(t, i)) + ": " + phrase.Sentence(e.Text)
 		case e.Kind == trace.TestEnd && !e.Flag:
 			ended = name + " failed at " + phrase.Clock(e.At)
 		}
@@ -220,7 +236,7 @@ func (w *writer) unchecked(v View) {
 
 // finding writes the headline in full. Sound is true if no rule of Raft was violated.
 func (w *writer) finding(f finding.Finding, v View, sound bool) {
-	w.wrap("", fmt.Sprintf("%s, at %s.", Headline(w.t, f), phrase.Clock(w.t.Events[f.At].At)))
+	w.wrap("", fmt.Sprintf("%s, at %s.", Headline(w.t, f), when(w.t, f)))
 	if sound && f.Rule.ID == hints.LeaderLost.ID && w.rules == allRules {
 		w.line("No rule of Raft was violated.")
 	} else if sound && f.Rule.Read == finding.PageServices && slices.ContainsFunc(w.t.Events, showsRaft) {
@@ -268,7 +284,7 @@ func (w *writer) others(rest []finding.Finding) {
 			w.line("%s", heading)
 		}
 		before = heading
-		w.wrap("  ", fmt.Sprintf("%s  %s (%s): %s", phrase.Clock(w.t.Events[f.At].At), f.Rule.Title, f.Rule.ID, f.Because))
+		w.wrap("  ", fmt.Sprintf("%s  %s (%s): %s", when(w.t, f), f.Rule.Title, f.Rule.ID, f.Because))
 		w.sections("    ", f.Sections...)
 		w.rows("    ", f.Lines.Lines)
 	}

@@ -60,12 +60,6 @@ func laterEntryCommitted(c *model.Cluster, r *model.Leadership, index uint64) bo
 	return slices.ContainsFunc(slices.Collect(maps.Keys(r.EntryTerms)), func(i uint64) bool { return r.EntryTerms[i].Term == r.Term && index < i && i <= agreed })
 }
 
-// everywhere reports whether every follower has acknowledged an index. No later leader
-// can overwrite such an entry, so §5.4.2 allows committing it whatever its term.
-func everywhere(c *model.Cluster, r *model.Leadership, index uint64) bool {
-	return len(c.AckedBy(r, index))+1 == c.Size
-}
-
 func checkCommitTerm(c *model.Cluster, report model.Report, e model.Step) {
 	const because = "Server %d, leader of term %d, committed index %d, an entry of term %d. A later leader can still overwrite that entry."
 	s := c.Server(e.Server)
@@ -77,7 +71,8 @@ func checkCommitTerm(c *model.Cluster, report model.Report, e model.Step) {
 		return
 	}
 	r.RecordTerms(e.Message, e.Pos)
-	if f, known := r.EntryTerms[commit]; known && f.Term < r.Term && !laterEntryCommitted(c, r, commit) && !everywhere(c, r, commit) && !overstated(c, e) {
+	everywhere := len(c.AckedBy(r, commit))+1 == c.Size // no later leader can overwrite it, so §5.4.2 allows any term
+	if f, known := r.EntryTerms[commit]; known && f.Term < r.Term && !laterEntryCommitted(c, r, commit) && !everywhere && !overstated(c, e) {
 		report(e, []int{r.Leader}, []int{r.Pos, f.Pos}, because, r.Leader, r.Term, commit, f.Term)
 	}
 }

@@ -168,7 +168,7 @@ func watchIgnoredTerm(c *model.Cluster, report model.Report) Watcher {
 			report(e, []int{k.From, old.From}, []int{old.Sent, old.Replied},
 				"Server %d rejected a RequestVote of term %d and replied with the lower term %d (%s). It then started an election in term %d, so it had not adopted the higher term.",
 				k.From, old.Request.Term, old.Reply.Term, c.When(old.Replied), k.Request.Term,
-				finding.Advice("Does RequestVote adopt a higher term before it checks the log, even when it rejects the vote?"))
+				finding.Advice("Adopt a higher term at the start of RequestVote, before any condition that rejects the vote."))
 		}
 	}
 }

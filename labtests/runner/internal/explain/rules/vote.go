@@ -117,11 +117,13 @@ func checkUpToDate(c *model.Cluster, report model.Report, e model.Step) {
 	}
 	theirs, voter := decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}, c.Server(k.To)
 	if k.TailVersion == voter.TailVersion && theirs.Less(k.Tail) {
-		text, check := because, ""
+		text, check, past := because, "", strings.Replace(because, "The voter's log %s", "The voter had acknowledged a log that %s", 1)
 		if log := c.Value(k.To, trace.StateLogLength, e.Pos); c.LogBelow(k.To, e.Pos, k.Tail.Index) {
-			text, check = strings.Replace(because, "The voter's log %s", "The voter had acknowledged a log that %s", 1)+" But it had only "+log.String()+".", "Why did the voter lose those entries?"
-		} else if log == nil && voter.TailAt < voter.StartedAt {
-			text += " The voter restarted in between, so it may have lost its log."
+			text, check = past+" But it had only "+log.String()+".", "Why did the voter lose those entries?"
+		} else if was, is := c.Value(k.To, trace.StateSnapshot, voter.TailAt), c.Value(k.To, trace.StateSnapshot, e.Pos); was.AtLeast(1) && is.Below(uint64(was.Value)) {
+			text, check = past+" But it had only "+is.String()+".", "Why did the voter lose its snapshot's index?"
+		} else if voter.TailAt < voter.StartedAt && (log == nil || is == nil && c.Compacted(e.Pos)) {
+			text = past + " The voter restarted in between, so it may have lost its log."
 		}
 		report(e, []int{k.To, k.From}, []int{voter.TailAt, k.Sent}, text,
 			k.To, k.From, k.Request.Term, theirs.Index, theirs.Term, "reaches at least", k.Tail.Index, k.Tail.Term, finding.Advice(check))

@@ -251,10 +251,10 @@ func (c *contradiction) replica(until int) (steps []model.Step) {
 // if it may have restored a snapshot that the trace does not show.
 func (c *contradiction) appliedBefore(until int) uint64 {
 	steps := c.replica(until)
-	if n := len(steps); n > 1 && (steps[n-1].Kind == trace.Make || steps[n-1].Index == 0) {
-		return slices.MaxFunc(steps, func(a, b model.Step) int { return cmp.Compare(a.Index, b.Index) }).Index
-	} else if n > 0 {
-		return steps[n-1].Index
+	if n := len(steps); n == 0 || steps[n-1].Kind == trace.Make && !c.Compacted(until) {
+		return 0
+	} else if last := steps[n-1]; last.Kind != trace.Make && last.Index > 0 {
+		return last.Index
 	}
-	return 0
+	return slices.MaxFunc(steps, func(a, b model.Step) int { return cmp.Compare(a.Index, b.Index) }).Index
 }

@@ -10,6 +10,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
@@ -111,21 +112,19 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 		}
 	}
 	first := held[0]
-	place, _, _ := strings.Cut(first.Stack, " < ")
 	f = &finding.Finding{Rule: LockHeld, At: end, Group: first.Group, Suspicion: true, Lines: section}
-	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.", phrase.Clock(first.taken()), subject(t, first.Line), place)
+	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.", phrase.Clock(first.taken()), subject(t, first.Line), model.Innermost(first.Line))
 	f.Blocks = first.again != nil || first.Text == trace.HolderEnded
 	if first.kept != nil {
-		place, _, _ := strings.Cut(first.kept.Stack, " < ")
-		f.Because, f.Rule.Check = f.Because+" It returned without unlocking, at "+place+".", "Unlock before that return, or use defer."
+		f.Because, f.Rule.Check = f.Because+" It returned without unlocking, at "+model.Innermost(first.kept)+".", "Unlock before that return, or use defer."
 	} else if first.again != nil {
-		f.Rule.Check = "A mutex cannot be taken twice. Unlock before that call, or call a function that does not lock."
+		f.Rule.Check = "A mutex cannot be taken twice. Unlock before the second Lock, or call a function that does not lock."
 	} else if first.Name != "" {
 		f.Because += fmt.Sprintf(" Its holder was then at %s (%s).", first.Name, first.Text)
 		f.Rule.Check = cmp.Or(WaitAdvice(first.Text), "Can the lock be released before that wait?")
 	}
 	if first.again != nil {
-		f.Because += " The same goroutine locked it a second time."
+		f.Because += " The same goroutine locked it a second time, at " + model.Innermost(first.again) + "."
 	}
 	for at, e := range t.Events[:end] {
 		if e.At <= first.taken() && first.Server != trace.None && decode.Owner(&e) == first.Server && e.Group == first.Group {

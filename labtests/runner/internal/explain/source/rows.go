@@ -66,12 +66,11 @@ func (s *selection) object(i int) string {
 	case l.Kind == trace.LineGuard:
 		return describeGuard(l)
 	case l.Kind == trace.LineWrite || l.Kind == trace.LineInitial:
-		text := l.Name + " = " + l.Text
 		if before := s.write(i).Old; before != nil {
 			was, _, _ := strings.Cut(before.Text, " (")
-			text = l.Name + " from " + was + " to " + l.Text
+			return l.Name + " from " + was + " to " + l.Text
 		}
-		return text
+		return l.Name + " = " + l.Text
 	case !ofEvent(s.Trace, l):
 		return ""
 	}
