@@ -5,6 +5,7 @@ package kvraft
 import (
 	"fmt"
 	"math/rand"
+	"os"
 	"sync"
 	"testing"
 	"time"
@@ -144,6 +145,9 @@ func (g generic) title() string {
 // second more, in which the servers are separated. The clients of a round end
 // when the servers are well again.
 func (g generic) run(t *testing.T) {
+	if os.Getenv("PONTOON_COMPLETE_CHECKS") != "" { // the check can take twice as long for each further client of a key
+		g.clients = min(g.clients, 8)
+	}
 	ts := makeTest(t, g.servers, g.reliable, g.maxraftstate)
 	defer ts.Cleanup()
 
