@@ -40,7 +40,7 @@ type Disk struct {
 	checked  time.Time // when missing was set
 	missing  error     // the result of the latest check of the files
 	path     string
-	files    map[string]os.FileInfo // at the latest check that passed
+	files    *map[string]os.FileInfo // at the latest check that passed; a pointer keeps Disk comparable
 }
 
 // batch is what becomes durable with one sync.
@@ -75,7 +75,7 @@ func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, er
 	if err != nil {
 		return nil, openError(err)
 	}
-	d := &Disk{store: store, next: newBatch()}
+	d := &Disk{store: store, next: newBatch(), files: new(map[string]os.FileInfo)}
 	d.path, _ = filepath.Abs(folder) // the store has just done the same
 	d.missing = d.checkFiles()
 	return d, nil
@@ -224,13 +224,13 @@ func (d *Disk) checkFiles() error {
 	files := map[string]os.FileInfo{}
 	for _, entry := range entries {
 		if info, err := entry.Info(); err == nil && (entry.Name() == "lock" || strings.HasPrefix(entry.Name(), "log-")) {
-			if old := d.files[entry.Name()]; d.missing != nil && old != nil && !os.SameFile(old, info) {
+			if old := (*d.files)[entry.Name()]; d.missing != nil && old != nil && !os.SameFile(old, info) {
 				return fmt.Errorf("storage: %s was replaced by a copy", filepath.Join(d.path, entry.Name()))
 			}
 			files[entry.Name()] = info
 		}
 	}
-	d.files = files
+	*d.files = files
 	return nil
 }
 
