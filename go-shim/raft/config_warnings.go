@@ -9,7 +9,9 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"time"
 
+	"pontoon.dev/go-shim/internal/forward"
 	"pontoon.dev/go-shim/internal/hook"
 )
 
@@ -65,14 +67,13 @@ func (n *Node) compareMembers(others []uint64) {
 			if !n.State().HasLeader {
 				return false
 			}
-			welcome, err := n.hello(r.ctx, id, never)
+			theirs, hasReplied := n.askMembersVersion(id)
 			_ = n.locked(func(r *replica) error { // a stopped node ends the loop
-				own, theirs := r.membersVersion(), welcome.Indexes
-				hasReplied := errors.Is(err, ErrUnsupported) || err == nil && welcome.Cluster == r.identity.Cluster
+				own := r.membersVersion()
 				_, isMember := r.member(id)
 				switch {
 				case own == nil:
-				case !isMember || hasReplied && slices.Equal(own, theirs):
+				case !isMember || slices.Equal(own, theirs):
 					isSettled = true
 				case !hasReplied:
 				case len(theirs) != 2 || own[0] != theirs[0]: // an older release, or one of the two has moved on
@@ -89,6 +90,32 @@ func (n *Node) compareMembers(others []uint64) {
 		r.reportDiffering(differing)
 		n.mu.Unlock()
 	}
+}
+
+// askMembersVersion sends one hello. The next round repeats it, so that a server that is down costs little.
+func (n *Node) askMembersVersion(id uint64) (version []uint64, hasReplied bool) {
+	probe, err := n.newProbe(id)
+	if err != nil {
+		return nil, false
+	}
+	replies, cluster := make(chan []uint64, 1), n.Identity().Cluster
+	n.sendRequest(id, forward.Hello(probe), func(reply []byte, err error) {
+		if welcome, ok := forward.Decode(reply); err == nil && (!ok || welcome.From == id && welcome.Cluster == cluster) {
+			select {
+			case replies <- welcome.Indexes:
+			default: // a duplicate
+			}
+		}
+	})
+	timer := time.NewTimer(n.replica.electionTimeout)
+	defer timer.Stop()
+	select {
+	case version = <-replies:
+		return version, true
+	case <-timer.C:
+	case <-n.replica.done:
+	}
+	return nil, false
 }
 
 func (r *replica) reportDiffering(servers []uint64) {
