@@ -24,16 +24,7 @@ import (
 //
 // The log is discarded up to the checkpoint. The FSM's state is on disk up to synced, and a restart
 // replays the log from there. checkDurable rejects an FSM that is not beyond the checkpoint.
-//
-// When the log reaches Config.SnapshotBytes, takeSyncTask advances the indexes in two calls. Suppose
-// that the checkpoint is at 99, synced is 100 and applied is 500. The first call has the applier sync
-// the FSM at 500. Only the second call compacts the log, up to 499. If a follower then needs a snapshot,
-// the FSM can write a file at 500, which is later than the checkpoint. This explains the arithmetic:
-//
-//   - The new checkpoint is synced minus 1, which leaves one index for that file.
-//   - It must be later than the old checkpoint, so applied and synced must both exceed the old one plus 1.
-//   - A follower that replies and still needs the entries would need a whole snapshot afterwards. The
-//     leader waits for it, but only until the log is 4 times as large as Config.SnapshotBytes.
+// README.md works through an example.
 
 // checkpoint is the state of such a snapshot. The last byte is the format's version.
 var checkpoint = []byte("\x00pontoon-checkpoint\x01")

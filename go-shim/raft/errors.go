@@ -34,8 +34,8 @@ var (
 	// ErrLeadershipLost is returned by Propose if the leader that got the command may have lost its
 	// leadership before the command was applied. The command may still be committed.
 	//
-	// Propose returns it if a newer term begins or this server steps down before the command is known
-	// to be committed, and for a forwarded command if this server loses contact with that leader.
+	// Propose returns it if a newer term begins or this server steps down before the command is committed
+	// and durable here, and for a forwarded command if this server loses contact with that leader.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
 	// ErrOvertaken is returned by Propose if this server installed a snapshot that covers the
 	// command's index, and so cannot know the command's result. The command may or may not have been

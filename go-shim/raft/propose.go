@@ -250,11 +250,11 @@ func (r *replica) notLeader() error {
 
 // failOrphanedProposals runs after a change of term or role. It fails the uncommitted calls of earlier
 // terms, and of a leader that stepped down within its term, because no later term may ever reach that
-// server. Committed calls keep waiting for the FSM, unless a stalled write keeps their entries from it.
+// server. A call whose entry is committed and durable here keeps waiting, because it needs only the FSM.
 func (r *replica) failOrphanedProposals() {
-	s, isStalled := &r.state, r.savingFor() > r.electionTimeout/2
+	s := &r.state
 	r.proposals.backlog.truncate(s.LastIndex)
 	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
-		return c.Term < s.Term && isStalled || c.Index > s.CommitIndex && (c.Term < s.Term || s.Role != core.Leader)
+		return c.Term < s.Term && c.Index > min(s.CommitIndex, r.writer.savedTo) || s.Role != core.Leader && c.Index > s.CommitIndex
 	})
 }

@@ -18,6 +18,7 @@ type writerState struct {
 	isBusy    bool          // batch is being written
 	busySince time.Duration // when batch was taken
 	lastSave  time.Duration // when the latest batch with a Save was taken
+	savedTo   uint64        // the log is durable at least up to here
 	batch     batch
 }
 
@@ -29,6 +30,7 @@ type batch struct {
 	change    *Change    // &saved, or nil if there is nothing to save
 	sender    string     // this server's address, for InstallSnapshot
 	replies   []reply    // copied out of work
+	lastIndex uint64     // the log is durable at least up to here afterwards
 
 	// isUnsent is true until the transport has work.Early. No later request may leave before that,
 	// because a follower rejects entries that overtake earlier ones, and all that follow them.
@@ -152,7 +154,7 @@ func (r *replica) takeBatch() *batch {
 	}
 	r.appendQueued()
 	b := &w.batch
-	b.work, b.change, b.addresses = nil, nil, nil
+	b.work, b.change, b.addresses, b.lastIndex = nil, nil, nil, r.state.LastIndex
 	if w.hasWork && r.err == nil {
 		w.hasWork = false
 		switch work, err := r.core.Work(milliseconds(r.timer.elapsed)); err {
@@ -223,6 +225,7 @@ func (r *replica) finishBatch(err error) {
 func (r *replica) acknowledge(b *batch) {
 	now := r.now()
 	r.counters.Batches++
+	r.writer.savedTo = b.lastIndex
 	isSnapshotNew := b.change != nil && b.change.Snapshot.Index > 0
 	if b.change != nil {
 		r.counters.Saves++
