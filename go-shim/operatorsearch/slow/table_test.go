@@ -210,13 +210,14 @@ func (w *world) prepare() {
 }
 
 // restartSlowServers makes the slow servers call Restore. The leader is elected again, because it
-// has the longest log and the other two cannot reach each other.
+// has the longest log and the other two cannot reach each other. If it restarts, so do they, or TCP
+// would still deliver its last entry.
 func (w *world) restartSlowServers() {
 	w.hosts.cut(func(uint64, uint64) bool { return true })
 	w.write(1, 8, 0)
 	time.Sleep(time.Millisecond)
 	for host := range bystander {
-		if w.isSlow(host + 1) {
+		if w.isSlow(host+1) || w.isSlow(leader) {
 			w.kill(host + 1)
 			w.start(host + 1)
 		}
@@ -224,6 +225,9 @@ func (w *world) restartSlowServers() {
 	w.hosts.cut(func(from, to uint64) bool { return from != leader && to != leader })
 	w.must(w.until(func() bool { return w.leader() != nil }))
 	w.hosts.cut(func(uint64, uint64) bool { return false })
+	// A restoring leader transfers leadership at a random time within this one. A call that began
+	// meanwhile would wait for Restore in some runs only, and runs could not be compared.
+	time.Sleep(w.timeout())
 }
 
 // run makes the calls, lets the slow part recover, and checks the results.
