@@ -1,6 +1,6 @@
 //! Makes a failing run small: leaves out chunks of what happens to it while
-//! the same property still fails (delta debugging, Zeller 1999), first of the
-//! faults, then of what the network did to single messages, then of the setup.
+//! the same property still fails (delta debugging, Zeller 1999). Each round first
+//! simplifies the setup, then removes faults, then what the network did to single messages.
 
 use crate::plan::{MessageFaults, Plan, Setup};
 use crate::run::Outcome;
@@ -21,12 +21,12 @@ pub(crate) fn minimise(plan: &Plan, property: &'static str, steps_max: u64) -> (
         steps_left: STEPS_MAX,
     };
     let mut best = plan.clone();
-    shrinker.shorten(&mut best);
     loop {
         let before = size(&best);
+        shrinker.shorten(&mut best);
+        shrinker.setup(&mut best);
         shrinker.faults(&mut best);
         shrinker.messages(&mut best);
-        shrinker.setup(&mut best);
         if size(&best) >= before || shrinker.steps_left == 0 {
             break;
         }
