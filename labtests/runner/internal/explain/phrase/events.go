@@ -150,9 +150,9 @@ func Span(first, last uint64) string {
 }
 
 func messageEvent(e *trace.Event, sent *trace.Message) string {
-	name := "a request"
+	name, term := "a request", ""
 	if sent != nil {
-		name = RequestName(sent)
+		name, term = RequestName(sent), strings.TrimSuffix(fmt.Sprintf(" of term %d", sent.Term), " of term 0")
 	}
 	switch e.Kind {
 	case trace.Send:
@@ -163,9 +163,9 @@ func messageEvent(e *trace.Event, sent *trace.Message) string {
 		return fmt.Sprintf("replies to %s's %s: %s", sender(e), strings.TrimPrefix(name, "a "), replyFields(e.Message, sent))
 	case trace.Return:
 		if e.Flag {
-			return fmt.Sprintf("receives %d's reply to %s", e.Peer, name)
+			return fmt.Sprintf("receives %d's reply to %s", e.Peer, name+term)
 		}
-		return fmt.Sprintf("gets no reply from %d to %s", e.Peer, name)
+		return fmt.Sprintf("gets no reply from %d to %s", e.Peer, name+term)
 	}
 	what := name + " to " + fmt.Sprint(e.Peer)
 	if e.Flag {
