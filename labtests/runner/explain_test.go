@@ -85,6 +85,10 @@ func TestExplainWithoutAFinding(t *testing.T) {
 		if code != 0 || words != "" || !strings.Contains(out, test.want) {
 			t.Errorf("%s: exit code %d, %s%s", test.file, code, out, words)
 		}
+		code, _, words = result(t, command(t, nil, "explain", "-around", "1s", test.file))
+		if code != 0 || !strings.Contains(words, "no effect without a finding") {
+			t.Errorf("-around %s: exit code %d, %s", test.file, code, words)
+		}
 	}
 }
 

@@ -77,6 +77,9 @@ func Command(_ context.Context, args []string) error {
 			return err
 		}
 	}
+	if (o.view.Around != 0 || o.view.Servers != nil) && (len(found) == 0 || found[0].Harmless) {
+		fmt.Fprintln(os.Stderr, "labrun: -around and -server have no effect without a finding; -html and -events show all events")
+	}
 	return explain.WriteView(os.Stdout, t, found, o.view)
 }
 
