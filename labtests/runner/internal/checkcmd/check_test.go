@@ -237,6 +237,16 @@ func TestInterruptedCheckKeepsItsResults(t *testing.T) {
 	}
 }
 
+func TestFindingInTheSetUpIsNotAlsoListedAsSayingNothing(t *testing.T) {
+	report := &Report{
+		Findings:  []*Finding{{Scenario: "panics"}},
+		Scenarios: []ScenarioRecord{{Name: "panics", Result: unreached, Reason: "no leader"}, {Name: "waits", Result: unreached, Reason: "no leader"}},
+	}
+	if text := printed(report); !strings.Contains(text, "their rules: - no leader: waits ") {
+		t.Error(text)
+	}
+}
+
 func TestFailureToAgreeIsNoSignOfSnapshots(t *testing.T) {
 	report, err := buggyRaft(t).check(t, "BUG=never-catches-up", "-run", "first-election|install")
 	if err != nil || !strings.Contains(printed(report), "2D (snapshots) is not written yet") {

@@ -120,12 +120,12 @@ func (f *Finding) print(w io.Writer, heading string) {
 	fmt.Fprintln(w)
 }
 
-// printUnreached lists the scenarios that were not reached, by reason.
+// printUnreached lists the scenarios that were not reached, by reason, unless a finding already names them.
 func (report *Report) printUnreached(w io.Writer) {
 	var reasons []string
 	names := map[string][]string{}
 	for _, s := range report.Scenarios {
-		if s.Result != unreached {
+		if s.Result != unreached || slices.ContainsFunc(report.Findings, func(f *Finding) bool { return f.Scenario == s.Name }) {
 			continue
 		}
 		if names[s.Reason] = append(names[s.Reason], s.Name); !slices.Contains(reasons, s.Reason) {
