@@ -259,5 +259,8 @@ func newSlowLog(log raft.Storage, machine raft.Saver) slowLog {
 
 func (l slowLog) Save(change *raft.Change) error {
 	l.fsm.delay("disk", time.Now())
+	if change.Snapshot.Index > 0 {
+		time.Sleep(10 * time.Microsecond) // or the order of goroutines would decide whether the applier finds the log compacted
+	}
 	return l.Storage.Save(change)
 }
