@@ -16,7 +16,7 @@ var (
 	codeSpan    = regexp.MustCompile("`([^`]+)`")
 	identifier  = regexp.MustCompile(`^([A-Za-z_]\w*(?:(?:\.|::)\w+)*)(?:\(.*\)|=\S+)?$`)
 	compound    = regexp.MustCompile(`[a-z][A-Z]|\w_\w|\.|::|^[A-Z][a-z]`) // not a plain word such as "true"
-	sourceName  = regexp.MustCompile(`\w\.(go|rs|c|h|sh|toml|js|py|tmpl)$|^Makefile$`)
+	sourceName  = regexp.MustCompile(`\w\.(go|rs|c|h|sh|toml|js|py|tmpl|mk)$|^Makefile$`)
 	commentLine = regexp.MustCompile(`(?m)^\s*(//|/\*|\* ).*$`)
 	wordPattern = regexp.MustCompile(`\w+`)
 )

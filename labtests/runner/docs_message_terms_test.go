@@ -43,7 +43,7 @@ func lexerFor(path string) *regexp.Regexp {
 		return pageLexer
 	case isProductFile(path, ".sh"), strings.HasPrefix(path, ".ci/"):
 		return shellLexer
-	case filepath.Base(path) == "Makefile":
+	case filepath.Base(path) == "Makefile", filepath.Ext(path) == ".mk":
 		return makeLexer
 	}
 	return nil

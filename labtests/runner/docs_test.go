@@ -187,7 +187,7 @@ func gather(t *testing.T, root string) *facts {
 	for _, file := range files {
 		f.textbook += read(t, file)
 	}
-	f.targets = names(t, makeTarget, root, "Makefile")
+	f.targets = names(t, makeTarget, root, "Makefile", ".ci/gates.mk")
 	f.tests = names(t, testFunc, root, "labtests/src/*/*_test.go")
 	for _, m := range regexp.MustCompile(`(?m)^  (\w+)  `).FindAllStringSubmatch(usageText(), -1) {
 		_, out, words := result(t, command(t, nil, m[1], "-h"))

@@ -1,0 +1,170 @@
+# The steps of Pontoon's own tests, and which of them run in parallel. The top-level Makefile includes this file.
+
+.PHONY: test-quick quick-rust quick-go test test-release test-race race-shim race-lab pointer-checks
+.PHONY: test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv
+.PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-compat test-upgrade
+.PHONY: test-install test-go-versions test-platforms check check-rust check-go
+
+## Pontoon's own tests
+# Every step has a short part, for make test, and a long one, LONG=1, for make test-long. Three steps run side by side,
+# because tests in real time mostly wait. What only computes is started with nice, so that they get a processor in time.
+LONG  ?=
+SHARED = $(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),-Oline)
+# make check runs vet. In go test it would analyse every dependency again, for each set of build flags.
+GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
+# These mostly compile and link, which takes less time with fewer garbage collections. The tests of the library keep
+# Go's default, because some of them measure memory, and so do the benchmarks.
+test-labrun test-lab test-fixtures test-pages test-compat test-install test-go-versions etcd: export GOGC ?= 400
+
+# The bundled labs accept a history that they cannot check in a second, as the course's do. Pontoon's own tests must not.
+test-quick test-lab race-lab test-fixtures test-2026: export PONTOON_COMPLETE_CHECKS = 1
+RUSTTEST = MAKEFLAGS= RUSTC_WRAPPER="$${RUSTC_WRAPPER-$(CURDIR)/.ci/rustc-tests}" nice $(CARGO) test --workspace --quiet
+
+test-quick: tools labrun ## after an edit: the core's paper tests, the C ABI, the shim's packages, and parts 2A to 2D in virtual time
+	@$(SHARED) quick-rust quick-go
+	@"$(LABRUN)" test -root "$(CURDIR)" -part all
+quick-rust:
+	$(RUSTTEST) --test paper --test header --test layout --test c_programs
+quick-go:
+	$(GO) -C go-shim $(GOTEST) ./...
+
+test: tools ## before a commit: each part of the product once
+	@echo "Three steps run at a time. A command's output appears when it ends."
+	@$(SHARED) LONG= test-rust test-go test-lab
+
+test-release: ## before a release: every suite
+	@.ci/run release
+
+test-race: tools labrun ## the library and the lab adapter with -race, and with cgo's strictest pointer checks
+	@$(SHARED) race-shim race-lab pointer-checks
+race-shim: shimlib
+	nice $(GO) -C go-shim $(GOTEST) -race ./...
+	nice $(GO) -C go-shim/metrics $(GOTEST) -race ./...
+	nice $(GO) -C go-shim/etcd $(GOTEST) -race .
+	nice $(GO) -C go-shim/etcd $(GOTEST) -race -modfile=raft37.mod -tags=raft37 .
+race-lab: labrun
+	@.ci/test-lab "$(LABRUN)" race
+pointer-checks: shimlib
+	GOEXPERIMENT=cgocheck2 nice $(GO) -C go-shim $(GOTEST) -exec 'env GOGC=1' ./...
+
+test-long: tools ## the slow tests: -race, pointer checks, deliberate bugs, every year, other Rafts, whole suites in real time
+	@$(SHARED) LONG=1 test-waiting test-labrun test-beside
+	@$(MAKE) --no-print-directory test-etcd SHORT=1
+	@$(MAKE) --no-print-directory test-etcd SUITE=kill COUNT=10
+
+test-waiting: test-lab
+	PONTOON_LONG=1 $(GO) -C go-shim/pontoon-kv $(GOTEST) -run StatefulSet .
+	@$(MAKE) --no-print-directory test-fixtures
+test-beside: test-rust
+	@$(MAKE) --no-print-directory test-shim
+	@$(MAKE) --no-print-directory test-peers
+	@nice $(MAKE) --no-print-directory test-pages
+	@nice $(MAKE) --no-print-directory etcd
+	nice $(GO) -C go-shim/etcd/suite test -vet=off .
+
+test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
+	$(RUSTTEST) $(if $(LONG),--features mutants --test mutants --test golden)
+
+test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter, the tools
+
+test-shim: shimlib
+ifeq ($(LONG),)
+	$(GO) -C go-shim $(GOTEST) ./...
+	$(GO) -C go-shim/pontoon-kv $(GOTEST) -parallel 4 ./...
+	nice $(GO) -C go-shim/metrics $(GOTEST) ./...
+	nice $(GO) -C go-shim/operatorsearch $(GOTEST) ./...
+	nice $(GO) -C go-shim/example/bolt $(GOTEST) .
+	nice $(GO) -C go-shim/etcd $(GOTEST) .
+else
+	@$(MAKE) --no-print-directory -j1 race-shim pointer-checks
+	nice $(GO) -C go-shim/operatorsearch $(GOTEST) ./finite ./peers -run NoViolation -seeds 150
+	nice $(GO) -C go-shim/etcd $(GOTEST) ./cmd/...
+	nice $(GO) -C labtests/bench $(GOTEST) .
+endif
+
+test-labrun: shimlib
+ifeq ($(LONG),)
+	nice $(GO) -C labtests/runner test -vet=off -short ./...
+	$(call TREES,)
+else
+	nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m ./benchreport/... ./internal/...
+	for letters in A-D E-K L-R ^A-R; do nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m -run "^Test[$$letters]" . || exit; done
+	nice $(GO) -C labtests/runner test -vet=off -count=1 -race ./internal/passes
+	$(call TREES,-race)
+endif
+TREES = export PONTOON_COMPLETE_CHECKS=1 && nice $(GO) -C labtests/src test -vet=off $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
+  nice $(GO) -C labtests/src test -vet=off $(1) -run Harness ./raft ./raft1 ./kvraft
+
+test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG=1: in real time, and with -race
+	@.ci/test-lab "$(LABRUN)" $(if $(LONG),long)
+	@$(if $(LONG),.ci/test-lab "$(LABRUN)" race)
+
+test-peers: shimlib labrun ## etcd's and hashicorp's Raft behind the lab interface (downloads their modules)
+	nice $(GO) -C labtests/peers test -vet=off -count=1 ./...
+	"$(LABRUN)" test -root "$(CURDIR)" -impl etcd -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
+	"$(LABRUN)" test -root "$(CURDIR)" -impl hashicorp -real -run 'Test(InitialElection2A|BasicAgree2B|FailAgree2B)'
+	"$(LABRUN)" bench -root "$(CURDIR)" -quick -only '^(seq/3x2000x16|outstanding64|direct64|test/BasicAgree)' -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
+
+test-tikv: tools labrun ## TiKV's Raft as a shared library under three lab tests (downloads its crates)
+	CARGO_PROFILE_RELEASE_OPT_LEVEL=0 "$(LABRUN)" test -root "$(CURDIR)" -impl tikv -verify -run 'ReElection|FailAgree|SnapshotInstallCrash'
+
+test-pages: tools ## the HTML pages, in a real headless Chromium without a network (CHROMIUM=/path/to/it)
+	@CHROMIUM="$(CHROMIUM)" .ci/test-pages
+
+FIXTURE_YEARS = 2017 2018 2020 2021 2022 2023 2024 2025 2026
+test-fixtures: tools labrun ## test a small lab tree of each year as a user's checkout and print one table
+	@.ci/fixtures "$(TARGET)/fixtures" $(FIXTURE_YEARS)
+	"$(LABRUN)" years -root "$(CURDIR)" -labs "$(TARGET)/fixtures" -real
+	$(MAKE) --no-print-directory test-2026 RUN='Persist13C|UnreliableAgree3C|SnapshotAllCrash3D'
+	"$(LABRUN)" test kvraft -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -virtual -run 'SnapshotSize|SnapshotRecover4C'
+
+test-2026: tools labrun ## the 2026 lab with real processes, then with seeds in one: about ten minutes; RUN=regexp selects Raft tests
+	@.ci/fixtures "$(TARGET)/suites" suites
+	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part all $(if $(RUN),-run '$(value RUN)')
+	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part rsm)
+	$(if $(RUN),,"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -real -part kv)
+	"$(LABRUN)" test -root "$(CURDIR)" -impl pontoon -lab "$(TARGET)/suites" -virtual -verify -part all $(if $(RUN),-run '$(value RUN)')
+
+test-large: shimlib ## the bbolt example with STATE_MIB=2048 on slow links and tight volumes, under writes: 20 minutes, and ten times the state on disk
+	$(GO) -C go-shim/example/bolt $(GOTEST) -count=1 -timeout=0 -v -run LargeState . -state-mib $(or $(STATE_MIB),2048) $(if $(VOLUMES),-volumes "$(abspath $(call home,$(VOLUMES)))")
+
+test-mutants-go: shimlib ## remove each safety guard of package raft in turn, and check that its test notices
+	$(GO) -C go-shim/internal/mutants $(GOTEST) -count=1 -v . -mutants
+
+test-redis: tools ## pontoon-kv against redis-server and five real clients, and with -race (needs pip and npm)
+	@.ci/test-redis
+
+test-compat: ## check that the APIs, make targets and flags of every release still hold, and its behavior with slow servers
+	@.ci/compat
+	@.ci/compat-slow
+
+test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES=commits selects some)
+	@.ci/test-upgrade $(RELEASES)
+
+test-install: build ## install from a git URL and from make dist, then run part 2A outside the checkout; also LIB=static
+	@.ci/test-install
+
+test-go-versions: shimlib ## run part 2A with Go 1.24 (which downloads 1.25), 1.26 and 1.27
+	@.ci/test-go-versions
+
+test-platforms: build ## link the tests for each other platform whose toolchain is installed (or PLATFORMS), and run Linux's under qemu
+	@.ci/test-platforms $(PLATFORMS)
+
+check: tools ## run the linters and check the formatting
+	@.ci/tidy
+	@$(SHARED) check-go check-rust
+	@echo "check: clean"
+
+check-rust:
+	$(CARGO) fmt --all --check
+	$(CARGO) fmt --manifest-path rust/fuzz/Cargo.toml --check
+	$(CARGO) update --workspace --locked --quiet --manifest-path rust/fuzz/Cargo.toml
+	$(CARGO) clippy --workspace --all-targets --all-features --quiet -- -D warnings
+	$(CARGO) clippy -p pontoon-core --quiet -- -D warnings
+	RUSTDOCFLAGS="-D warnings" $(CARGO) doc --workspace --no-deps --quiet
+	$(CARGO) fmt --manifest-path rust/labrun/Cargo.toml --check
+	LABRUN_PROGRAM=/dev/null $(CARGO) clippy --manifest-path rust/labrun/Cargo.toml --target-dir target --locked --quiet -- -D warnings
+
+check-go: shimlib
+	@.ci/lint
+	$(GO) -C go-shim build -tags=pontoon_none ./...
