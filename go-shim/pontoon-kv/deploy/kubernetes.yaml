@@ -43,7 +43,7 @@ spec:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: kv}}}
       containers:
         - name: kv
-          image: pontoon-kv:0.1.4 # your image, with pontoon-kv in PATH and as its entry point
+          image: pontoon-kv:0.1.5 # your image, with pontoon-kv in PATH and as its entry point
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           args:
