@@ -38,25 +38,25 @@ help-all: ## list every target
 	@awk -F':.*## ' '/^## /{print "\n" substr($$0, 4)} /^[a-zA-Z0-9_-]+:.*## /{printf "  %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 tools:
-	@.ci/tools
+	@rust/ffi/tools.sh
 
 build: shimlib labrun ## build libpontoon (target/release, and for Go programs) and labrun (target/labrun)
 
 labrun: $(if $(shell command -v $(CARGO) 2>/dev/null),shimlib) ## build labrun, a single file that needs only Go to run
-	@.ci/labrun "$(TARGET)"
+	@labtests/runner/build.sh "$(TARGET)"
 
 BINDIR = # not from the environment
 install: labrun ## install labrun into BINDIR=/directory (or PREFIX, which means the same), or where go install puts programs
-	@.ci/install "$(LABRUN)" "$(or $(call home,$(BINDIR)),$(call home,$(PREFIX)),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)"
+	@labtests/runner/install.sh "$(LABRUN)" "$(or $(call home,$(BINDIR)),$(call home,$(PREFIX)),$(shell $(GO) env GOBIN),$(shell $(GO) env GOPATH)/bin)"
 
 serve: shimlib ## run three durable servers that speak the Redis protocol, until Ctrl-C
 	@$(GO) -C go-shim/pontoon-kv build -o "$(TARGET)/pontoon-kv" . && exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
 
 dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
-	@.ci/dist "$(TARGET)/dist" "$(or $(VERSION),v0.1.5-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
+	@labtests/runner/internal/dist/dist.sh "$(TARGET)/dist" "$(or $(VERSION),v0.1.5-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
 
 shimlib: tools
-	@.ci/shimlib
+	@go-shim/shimlib.sh
 
 ## Lab tests on Pontoon: LAB=/path/to/checkout RUN=regexp COUNT=n JOBS=n RACE=1 VIRTUAL=1 KEEP=package LIB=static
 test-1: ## MapReduce

@@ -38,9 +38,9 @@ fn build() -> Result<PathBuf, String> {
         return Err("cargo install cannot cross-compile labrun: use make dist in a Pontoon checkout.".into());
     }
     let out = PathBuf::from(env::var_os("OUT_DIR").ok_or("cargo did not set OUT_DIR")?);
-    run(".ci/tools", &[])?;
+    run("rust/ffi/tools.sh", &[])?;
     run("rust/ffi/library.sh", &[&out])?;
-    run(".ci/labrun", &[&out])?;
+    run("labtests/runner/build.sh", &[&out])?;
     Ok(out.join("labrun"))
 }
 

@@ -1,5 +1,5 @@
-// Command dist builds the Go parts of an installation or a release. The scripts in
-// .ci run it:
+// Command dist builds the Go parts of an installation or a release. dist.sh and
+// labrun's build.sh run it:
 //
 //	dist labrun [flags]   labrun as a single file
 //	dist modules [flags]  a directory that serves as a Go module proxy

@@ -1,0 +1,14 @@
+#!/bin/bash
+# build.sh TARGET_DIR: builds TARGET_DIR/labrun, a single file with Pontoon's Go code and the lab
+# tests in it, and with the library if that is in TARGET_DIR/lib. TARGET_DIR is absolute.
+set -euo pipefail
+cd "$(dirname "$0")/../.."
+target=${1:?usage: build.sh TARGET_DIR}
+rust/ffi/tools.sh go
+[ -d "$target/lib" ] || echo "Rust is missing, so this labrun does not contain Pontoon's Raft. Testing your own Raft does not need it."
+
+version=
+[ ! -e .git ] || version=$(git describe --exclude '*' --always --dirty 2>/dev/null) || true
+# A student's settings for the labs must not reach this build.
+GO111MODULE=on GOWORK=off "${GO:-go}" -C labtests/runner run ./internal/dist labrun \
+  -root "$PWD" -libraries "$target/lib" -version "$version" -o "$target/labrun"
