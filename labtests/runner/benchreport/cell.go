@@ -3,7 +3,6 @@ package benchreport
 import (
 	"cmp"
 	"maps"
-	"math"
 	"slices"
 
 	"golang.org/x/perf/benchmath"
@@ -31,6 +30,8 @@ type Cell struct {
 	Ratios map[string]float64 `json:"ratios,omitempty"`
 	// Samples are the values of the runs that passed, in the order of the repeats.
 	Samples map[string][]float64 `json:"samples,omitempty"`
+	// Timeouts is the number of runs that reached the time limit.
+	Timeouts int `json:"timeouts,omitempty"`
 }
 
 // NewRow reduces the runs of a row to a cell for each implementation.
@@ -66,6 +67,7 @@ func NewRow(name string, implementations int, runs []Run) Row {
 				}
 			}
 		}
+		c.Timeouts = late
 		c.TimedOut = 2*late > c.Runs
 		c.Values, c.Ratios = medians(values), medians(ratios)
 		if len(values) > 0 {
@@ -131,26 +133,5 @@ func (c Cell) value(key string) (float64, bool) {
 	return v, ok && c.Runs > 0 && c.Passed == c.Runs
 }
 
-// quotient divides the value of cell a by the value of cell b, both rounded as they are printed.
-func (r Row) quotient(a, b int, key string) (float64, bool) {
-	above, hasA := r.Cells[a].value(key)
-	below, hasB := r.Cells[b].value(key)
-	return rounded(above) / rounded(below), a != b && hasA && hasB && below != 0
-}
-
-// ratio prints the quotient, and the range of the quotients within each repeat if there are several.
-func (r Row) ratio(a, b int, key string) string {
-	quotient, ok := r.quotient(a, b, key)
-	if !ok {
-		return ""
-	}
-	above, below := r.Cells[a].Samples[key], r.Cells[b].Samples[key]
-	if len(above) < 2 || len(above) != len(below) || slices.Contains(below, 0) {
-		return factor(quotient) + "×"
-	}
-	least, most := math.Inf(1), math.Inf(-1)
-	for i := range above {
-		least, most = min(least, above[i]/below[i]), max(most, above[i]/below[i])
-	}
-	return factor(quotient) + "× (" + factor(least) + "–" + factor(most) + ")"
-}
+// partial reports whether any run timed out. Older documents have only TimedOut.
+func (c Cell) partial() bool { return c.TimedOut || c.Timeouts > 0 }

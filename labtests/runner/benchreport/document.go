@@ -24,6 +24,9 @@ type Document struct {
 	Quick           bool             `json:"quick"`
 	Implementations []Implementation `json:"implementations"` // the first is compared with the others
 	Sections        []Section        `json:"sections"`
+
+	CPUModel string   `json:"cpu_model,omitempty"` // see CPUModel
+	Notes    []string `json:"notes,omitempty"`     // a sentence for each implementation that is left out or unfinished
 }
 
 // Format is the version of documents that this program reads and writes.

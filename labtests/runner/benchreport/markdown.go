@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"io"
-	"slices"
 	"strings"
 )
 
@@ -12,6 +11,9 @@ import (
 // has a column if it ran in the section. The first such implementation is compared with the others.
 func (d *Document) Markdown(w io.Writer) {
 	fmt.Fprintf(w, "%s.\n", strings.Replace(d.head(), ": ", ":\n", 1)) // too long for one line of a page
+	for _, note := range d.Notes {
+		fmt.Fprintf(w, "\n%s\n", note)
+	}
 	for _, s := range d.Sections {
 		var shown []int
 		for i, ran := range s.ran() {
@@ -45,7 +47,7 @@ func (d *Document) markdownTable(w io.Writer, s Section, shown []int) {
 	for _, r := range s.Rows {
 		name := "`" + r.Name + "`"
 		for _, f := range s.Figures {
-			if !slices.ContainsFunc(r.Cells, func(c Cell) bool { _, ok := c.value(f.Key); return ok }) {
+			if !r.has(f) {
 				continue
 			}
 			line := []string{name, strings.TrimSuffix(f.Name+", "+f.Unit, ", ")}

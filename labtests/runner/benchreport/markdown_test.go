@@ -29,7 +29,7 @@ func TestMarkdownDividesTheValuesShown(t *testing.T) {
 	withoutFirst().Markdown(&out)
 	// The quotients within the repeats are 3, 2 and 0.5.
 	want := "\n### Writes\n\n| row | metric | a | b\\|c | d | ÷ b\\|c | ÷ d |\n|---|---|--:|--:|--:|--:|--:|\n" +
-		"| `write 1` | throughput, ops/s | 300 | 400 | failed | 0.75× (0.50–3.00) | – |\n" +
+		"| `write 1` | throughput, ops/s | 300 | 400 | failed | 0.75× (0.50–3.00) tie | – |\n" +
 		"\n### Failures\n\n- d, write 1, 1 of 1 runs: no; leader\n"
 	if !strings.HasSuffix(out.String(), want) {
 		t.Errorf("got\n%s\nwant it to end with\n%s", &out, want)
@@ -37,7 +37,7 @@ func TestMarkdownDividesTheValuesShown(t *testing.T) {
 }
 
 // The values print as 1.00 and 10.0, and the median of the quotients within the repeats is 0.5.
-func TestEveryReportDividesTheValuesShown(t *testing.T) {
+func TestEveryReportDividesUnroundedMedians(t *testing.T) {
 	var runs []Run
 	for repeat, speeds := range [][2]float64{{1.004, 0.502}, {0.5, 9.96}, {40, 20}} {
 		for i, speed := range speeds {
@@ -54,7 +54,7 @@ func TestEveryReportDividesTheValuesShown(t *testing.T) {
 		t.Fatal(err)
 	}
 	for _, report := range []string{text.String(), page.String()} {
-		if !strings.Contains(report, "10.00× (0.50–19.92)") || !strings.Contains(report, "r 0.10×") {
+		if !strings.Contains(report, "9.92× (0.50–19.92) tie") || strings.Contains(report, "r 0.10×") {
 			t.Errorf("wrong ratios in\n%.3000s", report)
 		}
 	}

@@ -32,13 +32,13 @@ type pageCell struct{ Class, Text, Ratio, Why string }
 func pageCellOf(f Figure, r Row, i int) pageCell {
 	c := r.Cells[i]
 	p := pageCell{Text: c.text(f), Ratio: r.ratio(i, 0, f.Key)}
-	ratio, compared := r.quotient(i, 0, f.Key)
+	q, compared := r.quotient(i, 0, f.Key)
 	switch _, ok := c.value(f.Key); {
 	case !ok && c.Runs == 0:
 		p.Class, p.Text = "none", "not run"
 	case !ok && c.Passed < c.Runs:
 		p.Class, p.Text, p.Why = "failed", "failed", c.Failure
-	case compared && ratio != 1 && ratio > 1 == f.More:
+	case compared && q.verdict(f) == won:
 		p.Class = "better" // than the first one's
 	}
 	return p
@@ -52,5 +52,5 @@ func (d *Document) HTML(w io.Writer) error {
 		Head, Legend string
 		Standings    []Standing
 		Failures     []Failure
-	}{d, d.head(), d.legend(), d.Standings(), d.Failures()})
+	}{d, d.head(), strings.Join(append([]string{d.legend()}, d.Notes...), " "), d.Standings(), d.Failures()})
 }

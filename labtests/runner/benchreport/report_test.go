@@ -221,8 +221,8 @@ func TestRowOfRuns(t *testing.T) {
 	}
 	runs[1].TimedOut, runs[3].TimedOut, runs[0].TimedOut = true, true, true
 	want := Row{Name: "r", Cells: []Cell{
-		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 140}, Samples: map[string][]float64{"ops": {100, 200, 140}}},
-		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 70}, Ratios: map[string]float64{"ops": 0.5}, TimedOut: true, Samples: map[string][]float64{"ops": {50, 100, 70}}},
+		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 140}, Timeouts: 1, Samples: map[string][]float64{"ops": {100, 200, 140}}},
+		{Runs: 3, Passed: 3, Values: map[string]float64{"ops": 70}, Ratios: map[string]float64{"ops": 0.5}, TimedOut: true, Timeouts: 2, Samples: map[string][]float64{"ops": {50, 100, 70}}},
 		{Runs: 4, Passed: 2, Values: map[string]float64{"ops": 1}, Ratios: map[string]float64{"ops": 0.0075}, Failure: "one", Samples: map[string][]float64{"ops": {1, 1}}},
 		{},
 	}}

@@ -3,11 +3,13 @@ package benchreport
 import (
 	"fmt"
 	"io"
+	"math"
 	"strings"
 )
 
 // Standing is how often the first implementation was better and worse in a
-// figure than the best of the others.
+// figure than the best of the others. A ratio whose range includes 1 is even. An
+// implementation that timed out in a row is not compared there.
 type Standing struct {
 	Section, Figure string
 	Won, Even       int
@@ -15,10 +17,8 @@ type Standing struct {
 	Far             int      // of those, how many were lost by more than a tenth
 }
 
-const (
-	same = 0.005 // a ratio this near to 1 is printed as 1.00
-	far  = 1.1   // what a figure may be worse by without being counted in Standing.Far
-)
+// far is the factor by which a metric may be worse without being counted in Standing.Far.
+const far = 1.1
 
 // sumPrefix begins the name of a row that adds up other rows, and so is no result of its own.
 const sumPrefix = "sum of "
@@ -47,37 +47,59 @@ func (d *Document) Standings() []Standing {
 }
 
 func (st *Standing) add(r Row, f Figure) {
-	ran, counts, better := false, false, 0.0 // by what factor the best of the others is better
-	for i, c := range r.Cells[1:] {
-		_, ok := c.value(f.Key)
-		ran, counts = ran || c.Runs > 0, counts || ok
-		if ratio, ok := r.quotient(i+1, 0, f.Key); ok && f.More {
-			better = max(better, ratio)
-		} else if ok && ratio > 0 {
-			better = max(better, 1/ratio)
-		}
-	}
-	_, mine := r.Cells[0].value(f.Key)
-	switch {
-	case !ran || r.Cells[0].Runs == 0: // nobody to compare
-	case !mine && !counts: // no implementation has this metric in this row
-	case !mine && counts:
-		st.Lost = append(st.Lost, r.Name+" failed")
-		st.Far++
-	case better >= 1+same:
-		multiple := better
-		if f.More {
-			multiple = 1 / better
-		}
-		st.Lost = append(st.Lost, r.Name+" "+factor(multiple)+"×")
-		if better > far {
+	switch result := r.againstBest(f); result.verdict {
+	case won:
+		st.Won++
+	case tied:
+		st.Even++
+	case lost:
+		st.Lost = append(st.Lost, r.Name+" "+result.loss)
+		if result.margin > far {
 			st.Far++
 		}
-	case mine && !counts || better > 0 && better <= 1-same:
-		st.Won++
-	default:
-		st.Even++
 	}
+}
+
+// An outcome is how the first implementation did in one metric of a row.
+type outcome struct {
+	verdict verdict
+	loss    string  // if it lost: its value as a multiple of the other's, or "failed"
+	margin  float64 // if it lost: the factor by which the other is better
+}
+
+// againstBest returns the first implementation's worst outcome against any other.
+func (r Row) againstBest(f Figure) outcome {
+	var worst outcome
+	for other := 1; other < len(r.Cells); other++ {
+		if o := r.against(other, f); o.verdict > worst.verdict || o.margin > worst.margin {
+			worst = o
+		}
+	}
+	return worst
+}
+
+func (r Row) against(other int, f Figure) outcome {
+	mine, theirs := r.Cells[0], r.Cells[other]
+	_, hasMine := mine.value(f.Key)
+	_, hasTheirs := theirs.value(f.Key)
+	switch {
+	case mine.Passed < mine.Runs && hasTheirs:
+		return outcome{verdict: lost, loss: "failed", margin: math.Inf(1)}
+	case !hasMine, mine.partial(), theirs.partial():
+		return outcome{verdict: undecided}
+	case theirs.Passed < theirs.Runs:
+		return outcome{verdict: won}
+	case !hasTheirs:
+		return outcome{verdict: undecided}
+	}
+	q, ok := r.quotient(0, other, f.Key)
+	if !ok || q.value == 0 {
+		return outcome{verdict: tied} // a value of 0 is below the resolution of the measurement
+	}
+	if v := q.verdict(f); v != lost {
+		return outcome{verdict: v}
+	}
+	return outcome{verdict: lost, loss: factor(q.value) + "×", margin: max(q.value, 1/q.value)}
 }
 
 // standing lists lost rows in the same words as won ones.

@@ -1,12 +1,10 @@
 package benchreport
 
 import (
-	"cmp"
 	"fmt"
 	"io"
 	"math"
 	"slices"
-	"strconv"
 	"strings"
 	"unicode/utf8"
 )
@@ -20,6 +18,9 @@ func (d *Document) Text(w io.Writer) {
 			continue
 		}
 		fmt.Fprintf(w, "  %s: %s\n", i.Name, i.About)
+	}
+	for _, note := range d.Notes {
+		fmt.Fprintln(w, note)
 	}
 	fmt.Fprintln(w, d.legend())
 	for _, s := range d.Sections {
@@ -45,7 +46,8 @@ func (d *Document) Text(w io.Writer) {
 // legend says what is beside and in place of figures.
 func (d *Document) legend() string {
 	return "Values are medians of the runs. The number after a value is that value divided by the value of " + d.Implementations[0].Name +
-		", with its range over the repeats. TO: the limit on the run's time was reached, and the value is a partial result. " +
+		", with its range over the repeats; it is a tie if that range includes 1. " +
+		"TO: the limit on a run's time was reached; such a partial result decides no verdict. " +
 		"–: there is no value, or a run of the row failed."
 }
 
@@ -58,8 +60,12 @@ func (d *Document) head() string {
 	if d.Repeats == 1 {
 		runs = "one run each"
 	}
-	return fmt.Sprintf("%s, %s, %d CPUs, of which other processes used up to %.0f %%, %s: %s%s",
-		d.Go, d.OS, d.CPUs, 100*d.Others, d.Started.Format("2006-01-02 15:04 MST"), runs, quick)
+	cpus := fmt.Sprintf("%d CPUs", d.CPUs)
+	if d.CPUModel != "" {
+		cpus += " (" + d.CPUModel + ")"
+	}
+	return fmt.Sprintf("%s, %s, %s, of which other processes used up to %.0f %%, %s: %s%s",
+		d.Go, d.OS, cpus, 100*d.Others, d.Started.Format("2006-01-02 15:04 MST"), runs, quick)
 }
 
 // absent are the implementations of which nothing ran in a section.
@@ -123,16 +129,10 @@ func (c Cell) text(f Figure) string {
 	if !ok {
 		return "–"
 	}
-	if c.TimedOut {
+	if c.partial() {
 		return "TO " + number(v)
 	}
 	return number(v)
-}
-
-// rounded returns x as number prints it, unless that is 0.
-func rounded(x float64) float64 {
-	printed, _ := strconv.ParseFloat(strings.ReplaceAll(number(x), ",", ""), 64)
-	return cmp.Or(printed, x)
 }
 
 // factor prints a ratio.

@@ -172,7 +172,7 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	}
 	d := &benchreport.Document{
 		Format: benchreport.Format, Started: time.Now().UTC(), Go: runtime.Version(), OS: runtime.GOOS + "/" + runtime.GOARCH,
-		CPUs: runtime.NumCPU(), Repeats: o.repeats, Quick: o.quick,
+		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Repeats: o.repeats, Quick: o.quick,
 	}
 	for _, impl := range impls {
 		d.Implementations = append(d.Implementations, impl.Implementation)

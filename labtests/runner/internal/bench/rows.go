@@ -104,6 +104,8 @@ var sections = []section{
 		{mode: "seq", servers: 3, commands: 2000, size: 16},
 		{mode: "seq", servers: 5, commands: 2000, size: 16},
 		{mode: "seq", servers: 3, commands: 2000, size: 1024},
+		{mode: "seq", servers: 3, commands: 2000, size: 1024, snapshot: 100},
+		{mode: "seq", servers: 3, commands: 2000, size: 1024, snapshot: 500},
 		{mode: "conc", servers: 3, commands: 5000, size: 16, clients: 50},
 		{mode: "outstanding", servers: 3, commands: 20000, size: 16, clients: 64},
 		{mode: "outstanding", servers: 3, commands: 20000, size: 16, clients: 256},

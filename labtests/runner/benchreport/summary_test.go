@@ -1,0 +1,98 @@
+package benchreport
+
+import (
+	"math"
+	"strings"
+	"testing"
+)
+
+// rowOf has each implementation's value of all metrics, by repeat. A negative value is from a run that
+// timed out, and 0 is a run that failed.
+func rowOf(name string, values ...[]float64) Row {
+	var runs []Run
+	for i, repeats := range values {
+		for repeat, value := range repeats {
+			run := Run{Implementation: i, Repeat: repeat, TimedOut: value < 0, Values: map[string]float64{}}
+			for _, f := range allMetrics {
+				run.Values[f.Key] = math.Abs(value)
+			}
+			if value == 0 {
+				run.Failure = "one(" + strings.Repeat("x", 300) + ") failed"
+			}
+			runs = append(runs, run)
+		}
+	}
+	return NewRow(name, len(values), runs)
+}
+
+var allMetrics = []Figure{Throughput, MedianLatency, TailLatency, CPU, PeakMemory}
+
+func TestVerdictOnMemory(t *testing.T) {
+	for name, c := range map[string]struct {
+		values [][]float64
+		want   verdict
+		loss   string
+	}{
+		"less in every repeat":       {[][]float64{{1, 2, 3}, {2, 3, 4}}, won, ""},
+		"range includes 1":           {[][]float64{{1, 2, 5}, {2, 4, 4}}, tied, ""},
+		"ties one, beats another":    {[][]float64{{1, 3}, {2, 2}, {9, 9}}, tied, ""},
+		"loses to two":               {[][]float64{{8, 8}, {4, 4}, {2, 2}, {9, 9}}, lost, "4.00×"},
+		"the smaller one timed out":  {[][]float64{{5, 5, 5}, {1, -1, 1}, {9, 9, 9}}, won, ""},
+		"the only other timed out":   {[][]float64{{5}, {-9}}, undecided, ""},
+		"the first timed out once":   {[][]float64{{1, 1, -1}, {9, 9, 9}}, undecided, ""},
+		"the first failed":           {[][]float64{{1, 0}, {9, 9}}, lost, "failed"},
+		"the only other failed":      {[][]float64{{9}, {0}}, won, ""},
+		"the only other did not run": {[][]float64{{9}, {}}, undecided, ""},
+	} {
+		if got := rowOf("r", c.values...).againstBest(PeakMemory); got.verdict != c.want || got.loss != c.loss {
+			t.Errorf("%s: got %+v, want verdict %d and loss %q", name, got, c.want, c.loss)
+		}
+	}
+}
+
+// The medians print as 0.11 and 0.042, whose quotient is 2.62.
+func TestRatioLiesWithinItsRange(t *testing.T) {
+	r := rowOf("r", []float64{0.0424, 0.0424}, []float64{0.105, 0.106})
+	if got, want := r.ratio(1, 0, CPU.Key), "2.49× (2.48–2.50)"; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}
+
+func TestSummaryFitsAndNamesEveryResult(t *testing.T) {
+	long := strings.Repeat("/directory", 15)
+	d := &Document{
+		CPUModel:        "Apple M2",
+		Implementations: []Implementation{{Name: "a"}, {Name: "b"}, {Name: long, About: long}},
+		Notes:           []string{"c is left out."},
+		Sections: []Section{{Figures: allMetrics, Rows: []Row{
+			rowOf("huge", []float64{1e9, 1e9}, []float64{2e9, 2e9}, []float64{-1e12, 1e13}),
+			rowOf("test/One", []float64{1}, []float64{1}, nil),
+			rowOf("test/Two", []float64{1}, []float64{0}, nil),
+		}}},
+	}
+	var out strings.Builder
+	d.Summary(&out)
+	if width := widest(out.String()); width > 100 {
+		t.Errorf("the summary has %d columns:\n%s", width, &out)
+	}
+	for _, want := range []string{
+		"(Apple M2)", "a wins on median, p99, CPU, memory; loses on throughput (0.50×). TO:", "c is left out.",
+		"a passed the lab tests that it ran: One, Two.", "b failed 1 of 2 lab tests: Two.",
+	} {
+		if !strings.Contains(out.String(), want) {
+			t.Errorf("%q is missing in\n%s", want, &out)
+		}
+	}
+}
+
+func TestCPUModelIsFoundInListings(t *testing.T) {
+	for listing, want := range map[string]string{
+		"model\t\t: 85\nmodel name\t: Intel(R) Xeon(R)  CPU\nstepping\t: 3\n": "Intel(R) Xeon(R) CPU",
+		"Vendor ID:  ARM\n  Model name:   Neoverse-N1\n":                      "Neoverse-N1",
+		"CPU part\t: 0xd0c\n": "",
+	} {
+		if got := modelIn(listing); got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
