@@ -28,3 +28,23 @@ func Describe(message []byte) (MessageInfo, error) {
 		OK:          info.ok != 0,
 	}, nil
 }
+
+// Release returns the release of the linked library, such as "0.1.5". It is empty for a library
+// before 0.1.5.
+func Release() string {
+	text := C.GoString(C.pontoon_status_text(C.PONTOON_TEXT_RELEASE))
+	if text == "unknown status" {
+		return ""
+	}
+	return text
+}
+
+// Owner returns the server that wrote a stored entry with the transition Carrier. It returns false for
+// other data, and with a library before 0.1.5.
+func Owner(data []byte) (id uint64, ok bool) {
+	if change, err := DecodeChange(data); err != nil || change.Transition != Carrier {
+		return 0, false
+	}
+	info, err := Describe(data)
+	return info.From, err == nil
+}

@@ -32,6 +32,12 @@ func (Status) Error() string { return errNone.Error() }
 // Make fails.
 func Make(Config, *Stored, uint64) (*Node, error) { return nil, errNone }
 
+// Owner fails.
+func Owner([]byte) (uint64, bool) { return 0, false }
+
+// Release is empty.
+func Release() string { return "" }
+
 // Describe fails.
 func Describe([]byte) (MessageInfo, error) { return MessageInfo{}, errNone }
 

@@ -140,6 +140,9 @@
 // a struct, do not change it.
 #define PONTOON_ABI_VERSION 3
 
+// Pass this to pontoon_status_text to get the library's release. No call returns it as a status.
+#define PONTOON_TEXT_RELEASE 1000000
+
 // Longest command that pontoon_start takes, in bytes.
 #define PONTOON_COMMAND_BYTES_MAX 33554432
 
@@ -1308,6 +1311,9 @@ PontoonStatus pontoon_check_probe(PontoonNode node,
 // their messages are rejected from then on. The recovery is durable once you have stored the next
 // batch from pontoon_work or pontoon_drain.
 //
+// In the log, a recovery is a term above 1 that has only membership changes. The last of them names
+// only this server. Their number is not specified. A leader's term starts with a no-op instead.
+//
 // Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node is not from
 // pontoon_make_with_identity, or its storage has no data to recover).
 PONTOON_MUST_USE
@@ -1459,6 +1465,9 @@ PontoonStatus pontoon_last_error(PontoonNode node, char *buffer, size_t buffer_l
 // Decodes the `len` bytes of any PontoonMessage into `*info`. It is for programs that observe the
 // network.
 //
+// It also accepts the data of a stored entry that holds an identity (see pontoon_make_with_identity).
+// `info->from` is then the server that the storage belongs to, and the other fields are 0.
+//
 // Errors: NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE.
 PONTOON_MUST_USE
 PontoonStatus pontoon_describe(const uint8_t *data,
@@ -1493,6 +1502,9 @@ PontoonStatus pontoon_snapshot_members(const uint8_t *data,
                                        size_t *needed);
 
 // Returns a short description of a status, as a static string. It accepts any number.
+//
+// For PONTOON_TEXT_RELEASE it returns the library's release, such as "0.1.5". Releases before 0.1.5
+// return "unknown status", so a program that asks still links with them.
 const char *pontoon_status_text(int32_t status);
 
 // Returns the library's PONTOON_ABI_VERSION, which must equal the header's.

@@ -59,6 +59,9 @@ fn described(bytes: &[u8], envelope: Option<&Envelope>) {
     let mut info: PontoonMessageInfo = host::blank();
     // SAFETY: the bytes and the struct are live.
     let status = unsafe { pontoon_describe(bytes.as_ptr(), bytes.len(), &mut info) };
+    if let Some(identity) = crate::describe::describe_identity(bytes) {
+        return assert_eq!((status, info.from), (PontoonStatus::PontoonOk, identity.from));
+    }
     let Some(envelope) = envelope else {
         let bad = [
             PontoonStatus::PontoonErrDecode,

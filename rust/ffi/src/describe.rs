@@ -1,24 +1,43 @@
 //! What a message says, for those who watch the network.
 
-use pontoon_core::{Appended, Ballot, Envelope, Message};
+use pontoon_core::{Appended, Ballot, Change, Entry, Envelope, Message, Payload, Restored};
 
 use crate::abi::*;
 
+const EMPTY: PontoonMessageInfo = PontoonMessageInfo {
+    struct_size: 0,
+    from: 0,
+    to: 0,
+    kind: 0,
+    is_reply: 0,
+    term: 0,
+    index: 0,
+    log_term: 0,
+    entries_len: 0,
+    entries_term: 0,
+    commit_index: 0,
+    ok: 0,
+    reserved: 0,
+};
+
+/// Names the server that wrote a stored identity. Returns `None` for any other bytes.
+pub(crate) fn describe_identity(data: &[u8]) -> Option<PontoonMessageInfo> {
+    let payload = Payload::Change(Change::from_bytes(data)?.into());
+    let stored = Restored {
+        entries: vec![Entry { term: 1, payload }],
+        ..Restored::default()
+    };
+    stored.owner().map(|from| PontoonMessageInfo { from, ..EMPTY })
+}
+
 pub(crate) fn describe(envelope: &Envelope) -> PontoonMessageInfo {
     let mut info = PontoonMessageInfo {
-        struct_size: 0,
         from: envelope.from,
         to: envelope.to,
         kind: kind(&envelope.message),
         is_reply: (!envelope.message.is_request()).into(),
         term: envelope.message.term(),
-        index: 0,
-        log_term: 0,
-        entries_len: 0,
-        entries_term: 0,
-        commit_index: 0,
-        ok: 0,
-        reserved: 0,
+        ..EMPTY
     };
     match &envelope.message {
         Message::RequestVote(m) => (info.index, info.log_term) = (m.last_log_index, m.last_log_term),

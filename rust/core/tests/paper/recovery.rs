@@ -1,6 +1,6 @@
 //! Recovery from one storage, whatever its membership (rule 79).
 
-use pontoon_core::{NodeId, Refused, Standing};
+use pontoon_core::{Apply, NodeId, Payload, Refused, Standing};
 
 use crate::kit::trio::Trio;
 
@@ -63,4 +63,33 @@ fn the_survivor_of_a_lost_majority_reports_that_it_needs_recovery() {
     let now_ms = trio.now_ms;
     assert!(matches!(trio.raft(third).recover(now_ms, 77), Err(Refused::Invalid(_))));
     recovers(&mut trio, survivor);
+}
+
+/// Hosts recognize a recovery in a stored log by this form, which the C header promises.
+#[test]
+fn a_recovery_is_a_term_of_changes_whose_last_names_the_server() {
+    let (mut trio, [at, ..]) = Trio::bootstrapped(0);
+    let (before, now_ms) = (trio.raft(at).status(), trio.now_ms);
+    let raft = trio.raft(at);
+    raft.recover(now_ms, 77).unwrap();
+    let mut recovery = Vec::new();
+    while raft.take_work(now_ms).is_some() {
+        raft.work_done(now_ms);
+    }
+    for apply in pontoon_testhost::apply(raft, now_ms, true) {
+        let Apply::Entries { entries, .. } = apply else {
+            panic!("there is no snapshot")
+        };
+        recovery.extend(entries.into_iter().filter(|entry| entry.term > before.term));
+    }
+    assert_eq!(before.last_index + recovery.len() as u64, raft.status().last_index);
+    let mut last_steps = Vec::new();
+    for entry in recovery {
+        let Payload::Change(change) = entry.payload else {
+            panic!("{entry:?} is not a change")
+        };
+        assert_eq!(entry.term, before.term + 1);
+        last_steps.clone_from(&change.steps);
+    }
+    assert_eq!(last_steps, [(before.id, Standing::Voter)]);
 }

@@ -4,6 +4,9 @@
 /// older header would no longer work. New functions, and new fields at the end of
 /// a struct, do not change it.
 pub const PONTOON_ABI_VERSION: u32 = 3;
+
+/// Pass this to pontoon_status_text to get the library's release. No call returns it as a status.
+pub const PONTOON_TEXT_RELEASE: i32 = 1_000_000;
 /// Longest command that pontoon_start takes, in bytes.
 pub const PONTOON_COMMAND_BYTES_MAX: usize = 33554432;
 /// Longest message between two servers, in bytes.

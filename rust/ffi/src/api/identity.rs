@@ -173,6 +173,9 @@ pub unsafe extern "C" fn pontoon_check_probe(
 /// their messages are rejected from then on. The recovery is durable once you have stored the next
 /// batch from pontoon_work or pontoon_drain.
 ///
+/// In the log, a recovery is a term above 1 that has only membership changes. The last of them names
+/// only this server. Their number is not specified. A leader's term starts with a no-op instead.
+///
 /// Errors: the common errors (see the top of this file), STRUCT_SIZE, MEMBERS (the node is not from
 /// pontoon_make_with_identity, or its storage has no data to recover).
 #[unsafe(no_mangle)]

@@ -7,7 +7,7 @@ use super::{step_out, write_step};
 use crate::abi::*;
 use crate::boundary::{self, with_node};
 use crate::codec;
-use crate::describe::describe;
+use crate::describe::{describe, describe_identity};
 use crate::failure::Failure;
 use crate::raw;
 
@@ -82,6 +82,9 @@ pub unsafe extern "C" fn pontoon_last_error(
 /// Decodes the `len` bytes of any PontoonMessage into `*info`. It is for programs that observe the
 /// network.
 ///
+/// It also accepts the data of a stored entry that holds an identity (see pontoon_make_with_identity).
+/// `info->from` is then the server that the storage belongs to, and the other fields are 0.
+///
 /// Errors: NULL, STRUCT_SIZE, TOO_LARGE, VERSION, DECODE.
 #[unsafe(no_mangle)]
 #[must_use]
@@ -91,7 +94,10 @@ pub unsafe extern "C" fn pontoon_describe(data: *const u8, len: usize, info: *mu
         let out = unsafe { raw::output(info)? };
         // SAFETY: as above.
         let data = unsafe { raw::slice(data, len, "data")? };
-        out.write(describe(&codec::decode_message(data)?));
+        out.write(match codec::decode_message(data) {
+            Ok(envelope) => describe(&envelope),
+            Err(failure) => describe_identity(data).ok_or(failure)?,
+        });
         Ok(())
     }))
 }
@@ -151,6 +157,9 @@ pub unsafe extern "C" fn pontoon_snapshot_members(
 }
 
 /// Returns a short description of a status, as a static string. It accepts any number.
+///
+/// For PONTOON_TEXT_RELEASE it returns the library's release, such as "0.1.5". Releases before 0.1.5
+/// return "unknown status", so a program that asks still links with them.
 #[unsafe(no_mangle)]
 pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
     let text = match status {
@@ -174,6 +183,7 @@ pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
         17 => c"not possible yet",
         18 => c"the membership does not allow it",
         19 => c"the message refers to a snapshot that must be fetched first",
+        PONTOON_TEXT_RELEASE => return concat!(env!("CARGO_PKG_VERSION"), "\0").as_ptr().cast(),
         _ => c"unknown status",
     };
     text.as_ptr()

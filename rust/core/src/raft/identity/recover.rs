@@ -68,8 +68,8 @@ impl Raft {
         Ok(())
     }
 
-    /// The changes that leave only this server, when they follow those in the log. Package `raft`
-    /// recognizes a recovery by these four.
+    /// The changes that leave only this server, when they follow those in the log. The C header
+    /// promises that they fill a term of their own, and that the last one names only this server.
     fn recovery_changes(&self, context: Bytes) -> Result<Vec<Change>, Refused> {
         let id = self.config.id;
         let mut members = self.members().clone();
