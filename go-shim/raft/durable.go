@@ -76,7 +76,7 @@ func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 	}
 	// Only the entries of a recovery follow the snapshot that Restore wrote. An FSM at its index or at
 	// one of theirs may be left over from the cluster before.
-	if c.isRestored(stored) && index <= first+recoveryEntries {
+	if c.isRestored(stored) && index <= first+uint64(stored.latestRecovery().end) {
 		index = 0
 	}
 	if file := fileOf(stored.Snapshot.Data); file != nil && index > first && !hasFile(c.SnapshotDir, &stored.Snapshot) {
@@ -89,8 +89,8 @@ func (c *Config) checkDurable(fsm FSM, stored *Stored) (durableState, error) {
 
 // isRestored reports whether a storage begins with the snapshot that Restore wrote.
 func (c *Config) isRestored(stored *Stored) bool {
-	end, _ := stored.latestRecovery()
-	return end == recoveryEntries && hasFile(c.SnapshotDir, &stored.Snapshot)
+	latest := stored.latestRecovery()
+	return latest.start == 0 && latest.end > 0 && hasFile(c.SnapshotDir, &stored.Snapshot)
 }
 
 // aheadError describes a DurableFSM that has applied entries beyond the log's last index.

@@ -1,7 +1,6 @@
 package raft
 
 import (
-	"encoding/binary"
 	"fmt"
 	"slices"
 
@@ -38,12 +37,7 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 		info.LastTerm = stored.Entries[count-1].Term
 	}
 	info.Address = lastMember(&stored, info.ID).Address
-	if end, recovered := stored.latestRecovery(); end > 0 && info.Address == "" && recovered == info.ID && !stored.hasFollowed(end, info.ID) {
-		info.AwaitsAddress = !slices.ContainsFunc(stored.Entries[end:], func(entry LogEntry) bool {
-			_, isChange := membershipChange(&entry)
-			return isChange
-		})
-	}
+	info.AwaitsAddress = info.Address == "" && stored.isJustRecovered(info.ID)
 	members, err := machine.Members()
 	if err != nil {
 		return info, err
@@ -54,6 +48,18 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 	identity, err := machine.Identity()
 	info.Cluster = identity.Cluster
 	return info, err
+}
+
+// isJustRecovered reports whether server id was recovered on this storage, with no membership change since.
+func (s *Stored) isJustRecovered(id uint64) bool {
+	r := s.latestRecovery()
+	if r.end == 0 || r.id != id || s.hasFollowed(r.end, id) {
+		return false
+	}
+	return !slices.ContainsFunc(s.Entries[r.end:], func(entry LogEntry) bool {
+		_, isChange := membershipChange(&entry)
+		return isChange
+	})
 }
 
 // hasFollowed reports whether server id is in another leader's term, after the recovery that ends the
@@ -83,19 +89,15 @@ func lastMembers(stored *Stored, voters []uint64) (book, []uint64) {
 	return addresses, voters
 }
 
-// ownerOffset is the position of the server's ID in a stored identity, whose format is in
-// rust/core/src/raft/identity/stored.rs.
-const ownerOffset = 14
-
-// owner returns the ID of the server that wrote the storage, or fallback if it has no identity.
+// owner returns the ID of the server that wrote the storage. It returns fallback if the storage has no
+// identity, or the linked library is too old to tell. The core rejects a wrong fallback.
 func (s *Stored) owner(fallback uint64) uint64 {
 	for i := len(s.Entries) - 1; i >= 0; i-- {
 		if !s.Entries[i].Change {
 			continue
 		}
-		change, err := core.DecodeChange(s.Entries[i].Data)
-		if err == nil && change.Transition == core.Carrier && len(change.Context) >= ownerOffset+8 {
-			return binary.LittleEndian.Uint64(change.Context[ownerOffset:])
+		if id, ok := core.Owner(s.Entries[i].Data); ok {
+			return id
 		}
 	}
 	return fallback

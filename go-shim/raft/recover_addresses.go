@@ -8,15 +8,18 @@ import (
 	"pontoon.dev/go-shim/internal/wire"
 )
 
-// recoveryEntries is the number of membership changes that a recovery appends. The last one names
-// only the recovered server.
-const recoveryEntries = 4
+// recovery locates the entries of a recovery: they are Stored.Entries[start:end].
+type recovery struct {
+	start, end int
+	id         uint64 // the recovered server
+}
 
 // dropOldAddresses replaces the addresses from before the latest recovery by the recovered
 // server's. Otherwise replaying the log would direct this server, and every server that joins, to
 // the old cluster. The storage itself is not rewritten, because that could take a Save of any size.
 func (s *Stored) dropOldAddresses() {
-	end, id := s.latestRecovery()
+	latest := s.latestRecovery()
+	end, id := latest.end, latest.id
 	if end == 0 {
 		return
 	}
@@ -38,22 +41,33 @@ func (s *Stored) dropOldAddresses() {
 	}
 }
 
-// latestRecovery returns the number of entries up to the end of the latest recovery, or 0, and the
-// recovered server. Only a recovery starts a term with a membership change instead of a no-op.
-func (s *Stored) latestRecovery() (end int, id uint64) {
-	term := max(s.Snapshot.Term, 1) // Bootstrap starts term 1
-	for i := range len(s.Entries) - recoveryEntries + 1 {
-		entry := &s.Entries[i]
-		if entry.Term == term {
+// latestRecovery returns the latest recovery in the log, or the zero value. It relies only on what
+// pontoon.h promises for pontoon_recover: a recovery is a term above 1 that has only membership changes,
+// and the last of them names only the recovered server.
+func (s *Stored) latestRecovery() (latest recovery) {
+	term := max(s.Snapshot.Term, 1)
+	for start := range s.Entries {
+		if s.Entries[start].Term == term {
 			continue
 		}
-		term = entry.Term
-		_, isChange := membershipChange(entry)
-		if last, ok := membershipChange(&s.Entries[i+recoveryEntries-1]); isChange && ok && len(last.Steps) == 1 {
-			end, id = i+recoveryEntries, last.Steps[0].ID
+		term = s.Entries[start].Term
+		if count, last := leadingChanges(s.Entries[start:]); len(last.Steps) == 1 {
+			latest = recovery{start, start + count, last.Steps[0].ID}
 		}
 	}
-	return end, id
+	return latest
+}
+
+// leadingChanges counts the membership changes of one term at the start of entries, and returns the last.
+func leadingChanges(entries []LogEntry) (count int, last core.Change) {
+	for ; count < len(entries) && entries[count].Term == entries[0].Term; count++ {
+		change, ok := membershipChange(&entries[count])
+		if !ok {
+			break
+		}
+		last = change
+	}
+	return count, last
 }
 
 // lastMember returns the latest address and data of a server in a storage, even if the server was
