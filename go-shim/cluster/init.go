@@ -34,21 +34,17 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	if s.State().Term > 0 {
 		return fmt.Errorf("%w: %s belongs to a cluster", ErrInitialized, s.config.Address)
 	}
-	if err := s.pause(ctx, time.Until(s.started.Add(s.timeouts.silence+s.timeouts.reply)), nil); err != nil {
+	if err := s.awaitInvitations(ctx); err != nil {
 		return err
 	}
-	if !s.network.isOpen.Load() {
-		if own := s.call(ctx, s.config.Address, request{}); !s.network.isOpen.Load() {
-			return fmt.Errorf("%w: %w: %v: check that the address leads to this machine", ErrWrongAddress, errUnreached, own)
-		}
+	if err := s.checkReachable(ctx); err != nil {
+		return err
 	}
 	var peers []status
 	created := make(chan error, 1)
 	go func() { // it keeps the server marked for as long as its disk takes
 		var err error
-		if peers, err = s.create(ctx, isForced); err == nil {
-			s.nodeConfig.Logger.Info("cluster: initialized a new cluster", "address", s.config.Address, "forced", isForced)
-		}
+		peers, err = s.create(ctx, isForced)
 		created <- err
 	}()
 	select {
@@ -63,49 +59,124 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 		return fmt.Errorf("cluster: the cluster was created, but does not serve yet: %w", err)
 	}
 	s.wake()
-	isMissing := func(peer status) bool {
-		return peer.err == nil && !slices.ContainsFunc(s.membersAt(peer.Address), func(m raft.Member) bool { return !m.Learner })
+	s.awaitVoters(ctx, peers)
+	return nil
+}
+
+// awaitInvitations gives an existing cluster the time to reach a server that has just started.
+func (s *Server) awaitInvitations(ctx context.Context) error {
+	return s.pause(ctx, time.Until(s.started.Add(s.timeouts.silence+s.timeouts.reply)), nil)
+}
+
+// checkReachable returns an error unless the server's address leads to it.
+func (s *Server) checkReachable(ctx context.Context) error {
+	if s.network.isOpen.Load() {
+		return nil
 	}
-	for end := time.Now().Add(s.timeouts.absence); slices.ContainsFunc(peers, isMissing) && time.Now().Before(end); {
-		if s.pause(ctx, s.timeouts.round/10, nil) != nil {
-			break
+	own := s.call(ctx, s.config.Address, request{}) // its arrival opens the network
+	if s.network.isOpen.Load() {
+		return nil
+	}
+	return fmt.Errorf("%w: %w: %v: check that the address leads to this machine", ErrWrongAddress, errUnreached, own)
+}
+
+// awaitVoters waits, for a limited time, until each peer that has replied is a voter.
+func (s *Server) awaitVoters(ctx context.Context, peers []status) {
+	isVoter := func(m raft.Member) bool { return !m.Learner }
+	isMissing := func(peer status) bool {
+		return peer.err == nil && !slices.ContainsFunc(s.membersAt(peer.Address), isVoter)
+	}
+	deadline := time.Now().Add(s.timeouts.absence)
+	for slices.ContainsFunc(peers, isMissing) && time.Now().Before(deadline) {
+		if err := s.pause(ctx, s.timeouts.round/10, nil); err != nil {
+			return
 		}
 	}
-	return nil
 }
 
 // create makes this server the only member of a new cluster, and returns the peers that it has asked.
 // The server is marked before it asks, so of two servers that ask each other, one sees the other's mark.
-func (s *Server) create(ctx context.Context, isForced bool) (peers []status, err error) {
-	if s.markInitializing(true) {
-		return nil, fmt.Errorf("%w: another init is in progress at %s", ErrInitialized, s.config.Address)
+func (s *Server) create(ctx context.Context, isForced bool) ([]status, error) {
+	if err := s.beginInit(); err != nil {
+		return nil, err
 	}
-	defer s.markInitializing(false)
-	for began := time.Now(); ; {
-		peers = s.askAllPeers(ctx)
-		isContended, err := s.checkPeers(peers, isForced)
-		mayBeStarting := errors.Is(err, ErrSilentPeer) && time.Since(began) < s.timeouts.reply
-		if ctx.Err() != nil || err != nil && !mayBeStarting {
-			return nil, cmp.Or(ctx.Err(), err)
-		} else if err == nil && !isContended {
-			break
-		}
-		if err := s.pause(ctx, s.timeouts.round/10, nil); err != nil {
-			return nil, err
-		}
+	defer s.endInit()
+	peers, err := s.awaitEmptyPeers(ctx, isForced)
+	if err != nil {
+		return nil, err
 	}
 	err = hook.Bootstrap(ctx, s.Node, s.nodeConfig, s.config.memberAddress())
 	if errors.Is(err, raft.ErrNotEmpty) {
 		return nil, fmt.Errorf("%w: %s has joined a cluster", ErrInitialized, s.config.Address)
 	}
-	return peers, err
+	if err != nil {
+		return nil, err
+	}
+	s.nodeConfig.Logger.Info("cluster: initialized a new cluster", "address", s.config.Address, "forced", isForced)
+	return peers, nil
 }
 
-func (s *Server) markInitializing(now bool) (before bool) {
+// beginInit marks the server as initializing, unless another call has done so.
+func (s *Server) beginInit() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	before, s.isInitializing = s.isInitializing, now
-	return before
+	if s.isInitializing {
+		return fmt.Errorf("%w: another init is in progress at %s", ErrInitialized, s.config.Address)
+	}
+	s.isInitializing = true
+	return nil
+}
+
+// endInit removes the mark of beginInit.
+func (s *Server) endInit() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.isInitializing = false
+}
+
+// awaitEmptyPeers asks the peers until their replies allow a new cluster or rule it out.
+func (s *Server) awaitEmptyPeers(ctx context.Context, isForced bool) ([]status, error) {
+	deadline := time.Now().Add(s.timeouts.reply)
+	for {
+		peers := s.askAllPeers(ctx)
+		if ctx.Err() != nil {
+			return nil, ctx.Err()
+		}
+		isContended, obstacle := s.checkPeers(peers, isForced)
+		switch nextInitStep(obstacle, isContended, time.Until(deadline)) {
+		case createCluster:
+			return peers, nil
+		case rejectInit:
+			return nil, obstacle
+		case askAgain:
+			if err := s.pause(ctx, s.timeouts.round/10, nil); err != nil {
+				return nil, err
+			}
+		}
+	}
+}
+
+// initStep is what Init does after it has asked the peers.
+type initStep int
+
+const (
+	createCluster initStep = iota
+	askAgain
+	rejectInit
+)
+
+// nextInitStep decides from the results of checkPeers and the time that silent peers have left to reply.
+func nextInitStep(obstacle error, isContended bool, timeLeft time.Duration) initStep {
+	switch {
+	case errors.Is(obstacle, ErrSilentPeer) && timeLeft > 0:
+		return askAgain // the peer may be starting
+	case obstacle != nil:
+		return rejectInit
+	case isContended:
+		return askAgain // the other Init will give up or succeed
+	default:
+		return createCluster
+	}
 }
 
 // askAllPeers invites this server's peers and inviters, and then the servers that those name.
@@ -148,18 +219,23 @@ func (s *Server) checkPeers(peers []status, isForced bool) (isContended bool, er
 	}
 	switch {
 	case isForced:
+		return isContended, nil
 	case len(silent) > 0:
-		err = fmt.Errorf("%w: %s: start all peers first. Force the init only if none of them has ever belonged to a cluster", ErrSilentPeer, describe(silent))
+		return false, fmt.Errorf("%w: %s: start all peers first. "+
+			"Force the init only if none of them has ever belonged to a cluster", ErrSilentPeer, describe(silent))
 	case !isListed:
-		err = fmt.Errorf("%w: the peers do not include %s, so they would not find its cluster: initialize one of the peers instead", raft.ErrConfig, s.config.Address)
+		return false, fmt.Errorf("%w: the peers do not include %s, so they would not find its cluster: "+
+			"initialize one of the peers instead", raft.ErrConfig, s.config.Address)
+	default:
+		return isContended, nil
 	}
-	return isContended, err
 }
 
 // others returns the distinct addresses, without this server's and the excluded ones.
 func (s *Server) others(addresses []string, excluded ...string) (rest []string) {
+	skipped := append([]string{"", s.config.Address}, excluded...)
 	for _, address := range addresses {
-		if address != "" && address != s.config.Address && !slices.Contains(excluded, address) && !slices.Contains(rest, address) {
+		if !slices.Contains(skipped, address) && !slices.Contains(rest, address) {
 			rest = append(rest, address)
 		}
 	}
