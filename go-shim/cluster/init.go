@@ -32,7 +32,7 @@ func (s *Server) ForceInit(ctx context.Context) error { return s.initialize(ctx,
 
 func (s *Server) initialize(ctx context.Context, isForced bool) error {
 	if s.State().Term > 0 {
-		return fmt.Errorf("%w: %s belongs to a cluster", ErrInitialized, s.config.Address)
+		return s.clusterExists(s.config.Address + " belongs to a cluster")
 	}
 	if err := s.awaitInvitations(ctx); err != nil {
 		return err
@@ -107,7 +107,7 @@ func (s *Server) create(ctx context.Context, isForced bool) ([]status, error) {
 	}
 	err = hook.Bootstrap(ctx, s.Node, s.nodeConfig, s.config.memberAddress())
 	if errors.Is(err, raft.ErrNotEmpty) {
-		return nil, fmt.Errorf("%w: %s has joined a cluster", ErrInitialized, s.config.Address)
+		return nil, s.clusterExists(s.config.Address + " has joined a cluster")
 	}
 	if err != nil {
 		return nil, err
@@ -210,7 +210,7 @@ func (s *Server) checkPeers(peers []status, isForced bool) (isContended bool, er
 		case peer.ID == s.nodeConfig.ID: // another name of this server
 			isListed = isListed || slices.Contains(s.config.Peers, peer.at)
 		case !peer.IsEmpty:
-			return false, fmt.Errorf("%w: %v", ErrInitialized, peer)
+			return false, s.clusterExists(peer.String(), peer.at)
 		case peer.IsInitializing && peer.Address <= s.config.Address:
 			return false, fmt.Errorf("%w: another init is in progress at %s", ErrInitialized, peer.at)
 		case peer.IsInitializing:
