@@ -4,19 +4,20 @@ package cluster_test
 
 import (
 	"fmt"
+	"os"
 	"os/exec"
+	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/raft"
 )
 
 func TestDirectoriesOfRelease013OpenAndRecover(t *testing.T) {
 	for _, isRecovered := range []bool{false, true} {
-		root := t.TempDir()
-		if output, err := exec.Command("tar", "-C", root, "-xzf", "testdata/542ceaf8.tar.gz").CombinedOutput(); err != nil {
-			t.Fatalf("%v: %s", err, output)
-		}
+		root := unpack(t, "testdata/542ceaf8.tar.gz")
 		run(t, "abc", func(s *site) {
 			s.root = root
 			for i := range 10 {
@@ -33,4 +34,75 @@ func TestDirectoriesOfRelease013OpenAndRecover(t *testing.T) {
 			s.write("b")
 		})
 	}
+}
+
+// openDurableFixture runs a test on the directory of host a that release 0.1.4 wrote for a DurableFSM.
+func openDurableFixture(t *testing.T, test func(s *site)) {
+	root := unpack(t, "testdata/332d137c.tar.gz")
+	run(t, "", func(s *site) {
+		s.root = root
+		s.written = []string{"one", "two", "three"}
+		s.durable = &durableList{}
+		s.durable.commands = []string{"one", "two"}
+		s.durable.index.Store(4) // of the snapshot
+		test(s)
+	})
+}
+
+func TestDurableDirectoryOfRelease014Opens(t *testing.T) {
+	openDurableFixture(t, func(s *site) {
+		s.start("a")
+		s.settle("a")
+		s.write("a")
+	})
+}
+
+func TestFileFSMOfRelease014AllowsRecoveryWithoutTheSnapshot(t *testing.T) {
+	openDurableFixture(t, func(s *site) {
+		s.copyDir("a", "x")
+		s.must(os.RemoveAll(filepath.Join(s.dir("x"), "snapshots")))
+		s.must(cluster.Recover(s.dir("x"), address("x")))
+		s.start("x")
+		s.settle("x")
+	})
+}
+
+func TestRemedyForAMissingFileFSMWorksAtANewAddress(t *testing.T) {
+	root := unpack(t, "testdata/542ceaf8.tar.gz")
+	run(t, "abc", func(s *site) {
+		s.root = root
+		s.copyDir("a", "x")
+		s.must(os.RemoveAll(filepath.Join(s.dir("x"), "snapshots")))
+
+		// The original directories supply the state that the DurableFSM of the copy holds.
+		s.start("bc")
+		s.durable = &durableList{}
+		s.start("a")
+		s.must(s.servers["a"].Read(s.ctx()))
+		s.crash("abc")
+		s.written = slices.Clone(s.durable.commands)
+		if len(s.written) != 10 {
+			s.Fatalf("the fixture has %d commands", len(s.written))
+		}
+
+		file := filepath.Join(s.dir("x"), "fsm")
+		s.is(cluster.Recover(s.dir("x"), address("x")), raft.ErrCorrupt, "write the word durable into "+file)
+		s.must(os.WriteFile(file, []byte("durable\n"), 0o600))
+		s.must(cluster.Recover(s.dir("x"), address("x")))
+		s.peers = "xy"
+		s.start("x")
+		s.durable = nil
+		s.start("y")
+		s.settle("xy")
+		s.write("y")
+	})
+}
+
+// unpack extracts an archive into a new directory.
+func unpack(t *testing.T, archive string) string {
+	root := t.TempDir()
+	if output, err := exec.Command("tar", "-C", root, "-xzf", archive).CombinedOutput(); err != nil {
+		t.Fatalf("%v: %s", err, output)
+	}
+	return root
 }

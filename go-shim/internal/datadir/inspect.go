@@ -36,12 +36,8 @@ func (d Dir) Verify() (report string, err error) {
 		return "", err
 	}
 	info, err := d.inspect(func(log raft.Storage) error {
-		snapshot, err := raft.CheckSnapshot(log, d.Snapshots())
-		if fsm, _ := readLine(d.fsmFile()); errors.Is(err, raft.ErrCorrupt) && fsm != "" {
-			report, err = report+"There is no valid snapshot file, so the server needs the files of its DurableFSM.\n", nil
-		} else if snapshot != "" {
-			report += snapshot + ": in order.\n"
-		}
+		line, err := d.checkSnapshot(log)
+		report += line
 		return err
 	})
 	if err != nil {
@@ -50,6 +46,23 @@ func (d Dir) Verify() (report string, err error) {
 		return report + summary(info) + d.IDFile() + " is missing or empty. It holds no data: the next start writes it.\n", nil
 	}
 	return report + summary(info), nil
+}
+
+// checkSnapshot verifies the snapshot file that the log refers to, and returns its line of Verify's report.
+func (d Dir) checkSnapshot(log raft.Storage) (string, error) {
+	snapshot, err := raft.CheckSnapshot(log, d.Snapshots())
+	fsm, _ := readLine(d.fsmFile())
+	switch {
+	case errors.Is(err, raft.ErrCorrupt) && fsm != "":
+		return "There is no valid snapshot file, so the server needs the files of its DurableFSM.\n", nil
+	case errors.Is(err, raft.ErrCorrupt): // release 0.1.3 did not write the file fsm
+		return "", fmt.Errorf("%w. Only if this is a Go service with a DurableFSM, whose own files hold the state: "+
+			"write the word durable into %s, and try again", err, d.fsmFile())
+	case snapshot != "":
+		return snapshot + ": in order.\n", err
+	default:
+		return "", err
+	}
 }
 
 // summary has the values by which an operator compares the directories that have survived.
