@@ -20,8 +20,12 @@ type Config struct {
 	Dir string
 	// Address is the HOST:PORT at which the other servers reach this one. It identifies the server, so
 	// use a DNS name if its IP address can change. A directory keeps the spelling with which it joined.
+	//
+	// With port 0, which is meant for tests, a new directory takes a free port and keeps it for later
+	// starts. Server.Address returns it. In Peers, the same text as here stands for this server.
 	Address string
 	// Listen is the address to listen on, such as ":7001" for all interfaces. The default is Address.
+	// If Address has port 0, Listen must too.
 	Listen string
 	// Peers are the addresses of the servers, including this one. Each must lead to a single server.
 	// An empty server needs one of them to be a running member.
@@ -46,10 +50,8 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 	if c.Dir == "" {
 		return node, network, fmt.Errorf("%w: Dir is empty", raft.ErrConfig)
 	}
-	for _, address := range append([]string{c.Address}, c.Peers...) {
-		if err := checkAddress(address); err != nil {
-			return node, network, err
-		}
+	if err := c.checkAddresses(); err != nil {
+		return node, network, err
 	}
 	host, _, _ := net.SplitHostPort(c.Address)
 	node = raft.Config{Join: true, ForwardProposals: true, SnapshotDir: datadir.Dir(c.Dir).Snapshots()}
@@ -57,15 +59,46 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 	if c.Configure != nil {
 		c.Configure(&node, &network)
 	}
+	if portOf(c.Address) == anyPort && portOf(network.Address) != anyPort {
+		return node, network, fmt.Errorf("%w: the address to listen on, %q, must have port 0, because Address has",
+			raft.ErrConfig, network.Address)
+	}
 	node.Logger = cmp.Or(node.Logger, slog.Default())
 	network.Logger = cmp.Or(network.Logger, node.Logger)
 	return node, network, node.Validate()
 }
 
+// checkAddresses checks Address and Peers. Only the server's own address may have port 0.
+func (c *Config) checkAddresses() error {
+	if err := checkHostPort(c.Address); err != nil {
+		return err
+	}
+	for _, peer := range c.Peers {
+		if peer == c.Address {
+			continue
+		}
+		if err := checkAddress(peer); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // checkAddress rejects an address to which other servers cannot connect.
 func checkAddress(address string) error {
+	if portOf(address) == anyPort {
+		return fmt.Errorf("%w: %q has port 0, to which no server can connect: give the actual port",
+			raft.ErrConfig, address)
+	}
+	return checkHostPort(address)
+}
+
+// checkHostPort is like checkAddress, but accepts port 0.
+func checkHostPort(address string) error {
 	host, service, err := net.SplitHostPort(address)
-	if port, _ := strconv.ParseUint(service, 10, 64); err != nil || port == 0 || port > 65535 || strings.ContainsAny(host, ",/=\"' \t\r\n") {
+	port, _ := strconv.ParseUint(service, 10, 64)
+	hasPort := service == anyPort || (port > 0 && port <= 65535)
+	if err != nil || !hasPort || strings.ContainsAny(host, ",/=\"' \t\r\n") {
 		return fmt.Errorf("%w: the address %q is not HOST:PORT", raft.ErrConfig, address)
 	}
 	if host == "" || net.ParseIP(host).IsUnspecified() {

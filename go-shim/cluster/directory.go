@@ -50,7 +50,7 @@ func (c *Config) inspect() (hook.StorageInfo, error) {
 	case info.Address == "":
 		err = fmt.Errorf("%w: %s has data but no address, so its server was removed or had not finished joining: "+
 			"keep it until the cluster serves, and start with an empty directory", ErrWrongAddress, c.Dir)
-	case raftAddress(info.Address) != c.Address:
+	case !c.matches(raftAddress(info.Address)):
 		err = fmt.Errorf("%w: %s belongs to %s, and this server is at %s: start it at its own address, or add this server with an empty directory. "+
 			"To make a separate cluster from a copy, recover it first", ErrWrongAddress, c.Dir, raftAddress(info.Address), c.Address)
 	}

@@ -23,7 +23,8 @@ import (
 //
 // A server that has just started waits one and a half election timeouts first, so that a cluster that
 // lists this address or has a member there can reach it. Init cannot know of a cluster if every listed
-// server has lost its directory and no other member reaches them.
+// server has lost its directory and no other member reaches them. It does not wait if Open has just
+// taken a free port for port 0 and Config.Peers lists no other server.
 func (s *Server) Init(ctx context.Context) error { return s.initialize(ctx, false) }
 
 // ForceInit is like Init, but ignores the peers that do not reply, and this server need not be in
@@ -65,7 +66,15 @@ func (s *Server) initialize(ctx context.Context, isForced bool) error {
 
 // awaitInvitations gives an existing cluster the time to reach a server that has just started.
 func (s *Server) awaitInvitations(ctx context.Context) error {
+	if !s.mayBeKnown() {
+		return nil
+	}
 	return s.pause(ctx, time.Until(s.started.Add(s.timeouts.silence+s.timeouts.reply)), nil)
+}
+
+// mayBeKnown reports whether an existing cluster can know this server's address, or a listed peer's.
+func (s *Server) mayBeKnown() bool {
+	return !s.hasNewPort || len(s.others(s.config.Peers)) > 0
 }
 
 // checkReachable returns an error unless the server's address leads to it.

@@ -150,7 +150,7 @@ func TestMembersReachAnEmptyServerBeforeItsInit(t *testing.T) {
 }
 
 func TestOpenRejectsInvalidAddresses(t *testing.T) {
-	for _, bad := range []string{"", ":7001", "0.0.0.0:7001", "[::]:7001", "a", "a:0", "a:70000", "a:7001,b:7001", "http://a:7001"} {
+	for _, bad := range []string{"", ":7001", "0.0.0.0:7001", "[::]:7001", "a", ":0", "a:70000", "a:7001,b:7001", "http://a:7001"} {
 		for _, config := range []cluster.Config{{Address: bad}, {Address: "a:7001", Peers: []string{bad}}} {
 			config.Dir, config.InsecurePlainText = t.TempDir(), true
 			if _, err := cluster.Open(config, &list{}); !errors.Is(err, raft.ErrConfig) {

@@ -29,8 +29,8 @@ var (
 	ErrRemoved = errors.New("cluster: this server was removed")
 )
 
-// Server is a running server. It has all methods of its raft.Node, such as Propose, Read and Backup,
-// and they may be called from any goroutine.
+// Server is a running server. It has all methods of its raft.Node, such as [raft.Node.Propose],
+// [raft.Node.Read] and [raft.Node.Backup], and they may be called from any goroutine.
 type Server struct {
 	*raft.Node
 
@@ -45,6 +45,8 @@ type Server struct {
 	// trustsOwnRequest is true if the server may have no other that could prove its address. Its own
 	// request proves less, because a copy of a machine may resolve the original's name to itself.
 	trustsOwnRequest bool
+	// hasNewPort is true if the operating system chose the port at this start.
+	hasNewPort bool
 
 	ctx       context.Context // ends with Shutdown
 	cancel    context.CancelFunc
@@ -79,7 +81,7 @@ func Open(config Config, fsm raft.Saver) (*Server, error) {
 	s := &Server{config: config, nodeConfig: nodeConfig, timeouts: newTimeouts(&nodeConfig)}
 	s.closed, s.wakeup, s.tasks = make(chan struct{}), make(chan struct{}, 1), map[request]*task{}
 	s.trustsOwnRequest = info.IsEmpty || info.IsOnlyVoter
-	if s.tcp, err = transport.Listen(options); err != nil {
+	if err := s.listen(options, raftAddress(info.Address)); err != nil {
 		return nil, err
 	}
 	s.ctx, s.cancel = context.WithCancel(context.Background())
