@@ -90,6 +90,9 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	if err == nil && durable.hasReplacedFile {
 		n.replica.logLater(slog.LevelWarn, "raft: the snapshot file was missing or truncated, and is replaced", "index", stored.Snapshot.Index)
 	}
+	if err == nil {
+		n.replica.warnOfLibraryVersion()
+	}
 	addresses := n.replica.addresses.takeUpdates()
 	n.mu.Unlock()
 	if err != nil {
@@ -105,6 +108,14 @@ func New(config Config, fsm FSM, storage Storage, transport Transport) (*Node, e
 	}
 	n.run(snapshot)
 	return n, nil
+}
+
+// warnOfLibraryVersion logs, once in a process, that the linked library is of another release.
+func (r *replica) warnOfLibraryVersion() {
+	warning := core.TakeVersionWarning()
+	if warning != "" {
+		r.logLater(slog.LevelWarn, "raft: "+warning)
+	}
 }
 
 func newNode(config *Config, fsm FSM, storage Storage, transport Transport, machine machine, files *snapdir.Dir) *Node {
