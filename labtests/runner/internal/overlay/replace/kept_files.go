@@ -53,6 +53,7 @@ func (f *sorter) sort(harness, student []string) error {
 			f.Hidden = append(f.Hidden, name)
 		}
 	}
+	f.dropStrayMethods(candidates)
 	f.Texts[wantedName] = "package " + f.Name + "\n"
 	for _, name := range f.wanted {
 		f.Texts[wantedName] += "\nvar _ = " + name + "\n"

@@ -25,7 +25,7 @@ func readOwnRaft(tree *labtree.Tree) ownRaft {
 	own := ownRaft{map[string]string{}, map[string]string{}, map[string][]variable{}}
 	structs := map[string]map[string]string{"ApplyMsg": own.fields, "Raft": own.state}
 	f := &sorter{Files: &rewrite.Files{Dir: tree.Raft, Name: "raft"}}
-	for _, l := range f.lenders(tree.RaftHarness) {
+	for _, l := range f.lenders(nil) { // a method of Raft may be in a harness file too
 		ast.Inspect(l.file, func(n ast.Node) bool {
 			switch n := n.(type) {
 			case *ast.TypeSpec:

@@ -2,6 +2,7 @@ package replace
 
 import (
 	"fmt"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -59,8 +60,8 @@ func NewReplacement(tree *labtree.Tree, names []string) (*Replacement, error) {
 			continue
 		}
 		p := ReplacedPackage{Dir: f.Dir, Name: f.Name, Texts: f.Texts, Disabled: f.Hidden}
-		for _, name := range f.Replaced() {
-			if _, err := os.Stat(filepath.Join(f.Dir, name)); err == nil {
+		for _, name := range slices.Sorted(maps.Keys(f.Texts)) {
+			if _, err := os.Stat(filepath.Join(f.Dir, name)); err == nil && !slices.Contains(f.Added, name) {
 				p.Disabled = append(p.Disabled, name)
 			}
 		}

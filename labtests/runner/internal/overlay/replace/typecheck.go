@@ -23,6 +23,9 @@ func (f *sorter) checkTests(candidates []string, harness bool) (map[string]error
 	set := token.NewFileSet()
 	var fixed []*ast.File
 	for _, name := range f.Kept {
+		if _, changed := f.Texts[name]; changed {
+			continue
+		}
 		file, err := parser.ParseFile(set, filepath.Join(f.Dir, name), nil, parser.SkipObjectResolution)
 		if err != nil {
 			return nil, err

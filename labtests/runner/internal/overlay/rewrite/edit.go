@@ -87,8 +87,10 @@ func (f *Files) Edited() (map[string]string, error) {
 		}
 		out.Write(text[at:])
 		texts[name] = out.String()
-		if _, own := f.Texts[name]; !own {
-			texts[name] = WithLineDirective(filepath.Join(f.Dir, name), texts[name])
+	}
+	for name, text := range texts {
+		if _, own := f.Texts[name]; !own || slices.Contains(f.Kept, name) {
+			texts[name] = WithLineDirective(filepath.Join(f.Dir, name), text)
 		}
 	}
 	return texts, nil

@@ -24,7 +24,7 @@ type Files struct {
 
 	Harness []string // the lab's own files, if this is package raft
 
-	Texts map[string]string // the files that replace or extend the tree's
+	Texts map[string]string // the files that replace or extend the tree's, and the new texts of kept files
 	Added []string          // the names in Texts that extend them
 
 	edits map[string][]edit
@@ -64,7 +64,7 @@ func PackageOf(path string) string {
 func (f *Files) Replaced() []string {
 	var names []string
 	for name := range f.Texts {
-		if !slices.Contains(f.Added, name) {
+		if !slices.Contains(f.Added, name) && !slices.Contains(f.Kept, name) {
 			names = append(names, name)
 		}
 	}
