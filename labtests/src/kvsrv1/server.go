@@ -11,6 +11,12 @@ import (
 	tester "6.5840/tester1"
 )
 
+// Delete this notice when you start to write the package.
+func init() {
+	println("kvsrv1/server.go is only a skeleton, so its tests fail until you write it.")
+	println("  To run them on Pontoon, in the repository's root: make test-2 LAB=labtests/src/raft1")
+}
+
 // KVServer is the server. It is never restarted.
 type KVServer struct {
 	mu sync.Mutex

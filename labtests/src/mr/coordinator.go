@@ -9,7 +9,9 @@ type Coordinator struct{}
 // nReduce reduce tasks. It returns at once, and workers can reach the coordinator
 // from then on.
 func MakeCoordinator(files []string, nReduce int) *Coordinator {
-	// Your code here.
+	// Your code here, in place of this notice.
+	println("mr/coordinator.go is only a skeleton, so its tests fail until you write it.")
+	println("  To run them on Pontoon, in the repository's root: make test-1")
 	return &Coordinator{}
 }
 

@@ -11,6 +11,12 @@ import (
 	"6.5840/raft"
 )
 
+// Delete this notice when you start to write the package.
+func init() {
+	println("shardkv/server.go is only a skeleton, so its tests fail until you write it.")
+	println("  To run them on Pontoon, in the repository's root: make test-4B")
+}
+
 // Op is what the servers of a group agree on.
 type Op struct {
 	// Your fields here. All are capitalised, or gob would drop them.

@@ -7,6 +7,12 @@ import (
 	tester "6.5840/tester1"
 )
 
+// Delete this notice when you start to write the package.
+func init() {
+	println("shardkv1/client.go is only a skeleton, so its tests fail until you write it.")
+	println("  To run them on Pontoon, in the repository's root: make test-5A LAB=labtests/src/raft1")
+}
+
 // Clerk is a client's access to all groups. Each belongs to one goroutine.
 type Clerk struct {
 	clnt *tester.Clnt

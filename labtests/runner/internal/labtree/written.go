@@ -25,6 +25,9 @@ var solutionCalls = map[string]*regexp.Regexp{
 
 // Written reports whether the package to test is more than the course's skeleton.
 func (t *Tree) Written() bool {
+	if Skeleton(t.Dir) != "" && !t.Attached {
+		return false
+	}
 	calls, written := regexp.MustCompile(`^(Call|sendRequestVote)$`), false
 	if t.entry != nil {
 		calls = solutionCalls[t.entry.Name]

@@ -10,6 +10,12 @@ import (
 	tester "6.5840/tester1"
 )
 
+// Delete this notice when you start to write the package.
+func init() {
+	println("kvraft1/rsm/rsm.go is only a skeleton, so its tests fail until you write it.")
+	println("  To run them on Pontoon, in the repository's root: make test-4A LAB=labtests/src/raft1")
+}
+
 // Op is an entry of the log.
 type Op struct {
 	// Your fields here. All are capitalised, or gob would drop them.

@@ -5,6 +5,12 @@ package lock
 
 import kvtest "6.5840/kvtest1"
 
+// Delete this notice when you start to write the package.
+func init() {
+	println("kvsrv1/lock/lock.go is only a skeleton, so its tests fail until you write it.")
+	println("  To run them on Pontoon, in the repository's root: make test-2 LAB=labtests/src/raft1")
+}
+
 // Lock is one client's access to a lock.
 type Lock struct {
 	ck kvtest.IKVClerk

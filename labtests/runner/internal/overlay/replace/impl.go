@@ -1,6 +1,7 @@
 package replace
 
 import (
+	"cmp"
 	"fmt"
 	"go/ast"
 	"go/parser"
@@ -61,8 +62,8 @@ func FindRaft(name string, tree *labtree.Tree) (Raft, error) {
 	case Own:
 		return Raft{own: true, attached: tree.Attached}, nil
 	case Etcd, Hashicorp:
-		if tree.Layout != labtree.Modules || tree.Year < 2022 {
-			return Raft{}, fmt.Errorf("-impl %s: runs in trees of 2022 and later, which are Go modules, and this one is from %d: leave out -lab to run it in the bundled lab", name, tree.Year)
+		if why := PeerObstacle(tree); why != "" {
+			return Raft{}, fmt.Errorf("-impl %s: %s: leave out -lab to run it in the bundled lab", name, why)
 		}
 		return Raft{peer: name}, nil
 	}
@@ -84,6 +85,18 @@ func FindRaft(name string, tree *labtree.Tree) (Raft, error) {
 		return Raft{}, fmt.Errorf("-impl %s: %w", name, err)
 	}
 	return Raft{from: dir, texts: texts}, nil
+}
+
+// PeerObstacle says why etcd's and hashicorp's Raft cannot run in a tree. It is empty if they can.
+func PeerObstacle(tree *labtree.Tree) string {
+	switch {
+	case tree.Year < 2022:
+		return fmt.Sprintf("its adapter needs a lab of 2022 or later, and this one is from %d", tree.Year)
+	case tree.Layout != labtree.Modules:
+		return "it needs Go modules, and this checkout is built without them"
+	default:
+		return ""
+	}
 }
 
 // Own reports whether the tree is compiled as it is.
@@ -130,7 +143,7 @@ func (r Raft) Label() string {
 // what is wanted.
 func (r Raft) plan(tree *labtree.Tree, wishes []wish, wanted []string) (*rewrite.Files, error) {
 	if r.own {
-		return rewrite.KeepAll(tree.Raft, tree.RaftPackage())
+		return keepOwnRaft(tree)
 	}
 	f := &sorter{&rewrite.Files{Dir: tree.Raft, Name: "raft", Texts: maps.Clone(r.texts)}, wanted}
 	if r.texts == nil {
@@ -141,6 +154,20 @@ func (r Raft) plan(tree *labtree.Tree, wishes []wish, wanted []string) (*rewrite
 		f.Texts = map[string]string{"raft.go": adapter, "util.go": utilText}
 	}
 	return f.Files, f.sort(tree.RaftHarness, nil)
+}
+
+// keepOwnRaft leaves package raft as it is, except that the skeleton replaces the bundled labs' adapter.
+func keepOwnRaft(tree *labtree.Tree) (*rewrite.Files, error) {
+	f, err := rewrite.KeepAll(tree.Raft, tree.RaftPackage())
+	skeleton := labtree.Skeleton(tree.Raft)
+	if err != nil || skeleton == "" || tree.Attached {
+		return f, err
+	}
+	text, err := os.ReadFile(skeleton)
+	f.Texts["raft.go"] = rewrite.WithLineDirective(skeleton, string(text))
+	f.Broken = append(f.Broken, "raft.go is Pontoon's adapter, so "+labtree.SkeletonName+
+		" is tested in its place: copy it to raft.go to write your own Raft, or use -impl pontoon")
+	return f, err
 }
 
 // sameAPI says why the Raft of one tree cannot stand in another, if it cannot.
@@ -178,6 +205,9 @@ func readRaft(dir string, skip []string, tree *labtree.Tree) (map[string]string,
 			continue
 		}
 		path := filepath.Join(dir, name)
+		if name == "raft.go" {
+			path = cmp.Or(labtree.Skeleton(dir), path)
+		}
 		text, err := os.ReadFile(path)
 		if err != nil {
 			return nil, err

@@ -36,7 +36,7 @@ func writeWorkFile(file string, tree *labtree.Tree, with ...string) error {
 // Without a go line go assumes this version.
 const goLineDefault = "1.16"
 
-// workspace returns a go.work that joins the tree's module with others.
+// workspace returns a go.work that joins the tree's module with others, of which the first is the shim.
 //
 // Its go line must reach that of each module; each module keeps its own
 // language version. But the settings of GODEBUG come from the workspace alone,
@@ -63,6 +63,10 @@ func workspace(tree *labtree.Tree, with ...string) ([]byte, error) {
 			line = other
 		}
 		work.AddNewUse(dir, "")
+	}
+	// In a copy of the bundled labs, go.mod replaces this version by a directory that does not exist.
+	if err := work.AddReplace(ShimModule, "v0.0.0", with[0], ""); err != nil {
+		return nil, err
 	}
 	if err := errors.Join(work.AddGoStmt(line), work.AddGodebug("default", version.Lang("go"+labLine))); err != nil {
 		return nil, err
