@@ -198,7 +198,7 @@ func (run Run) Brief(figures []Figure) string {
 	var words []string
 	for _, f := range figures {
 		if v, ok := run.Values[f.Key]; ok {
-			words = append(words, strings.TrimSpace(fmt.Sprintf("%s %.4g %s", f.Name, v, f.Unit)))
+			words = append(words, strings.TrimSpace(fmt.Sprintf("%s %s %s", f.Name, number(v), f.Unit)))
 		}
 	}
 	return strings.Join(words, ", ")

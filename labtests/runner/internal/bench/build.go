@@ -35,16 +35,22 @@ const (
 
 // about is what a reader has to know of an implementation.
 var about = map[string]string{
-	pontoon: "Pontoon with the settings of the lab: heartbeats every 100 ms, elections after 350 to 700 ms without one. " +
-		"Without the lab: the service profile with its defaults, its transport in memory, and its storage.Memory, which copies what changed with every save.",
+	pontoon: "Pontoon with the settings of the lab: heartbeats every 100 ms, elections after 350 to 700 ms without one.",
 	etcd: "go.etcd.io/raft/v3 3.6 on a RawNode, MemoryStorage and the Persister, one save for each Ready: heartbeats every 100 ms, elections after 1 to 2 s, " +
-		"256 messages in flight, PreVote and CheckQuorum off (the library's defaults). Messages are etcd's protobuf; messages that are ready for one server share an RPC, and its reply carries the responses. " +
-		"Without the lab: the same RawNode with MemoryStorage alone; it has no transport, so messages are passed in memory, unencoded, and proposals that arrive during a Ready are appended together.",
+		"256 messages in flight, PreVote and CheckQuorum off (the library's defaults). Messages are etcd's protobuf; messages that are ready for one server share an RPC, and its reply carries the responses.",
 	hashi: "github.com/hashicorp/raft 1.8 with its defaults: timeouts of 1 s, 64 entries in an AppendEntries, PreVote; BatchApplyCh is on, and no log stays behind a snapshot. " +
-		"Its stores are in memory and in the Persister, messages are msgpack as on its network transport, and AppendEntries is not pipelined, because labrpc reorders messages. " +
-		"Without the lab: its InmemTransport, pipelined and unencoded, InmemStore and a BatchingFSM.",
+		"Its stores are in memory and in the Persister, messages are msgpack as on its network transport, and AppendEntries is not pipelined, because labrpc reorders messages.",
 	textbook: "a Go Raft in the usual student style, part of labrun.",
 	own:      "the Raft that the tree under test contains.",
+}
+
+// aboutDirect is added to about if rows without the lab are measured.
+var aboutDirect = map[string]string{
+	pontoon: "Without the lab: the service profile with its defaults, its transport in memory, and its " +
+		"storage.Memory, which copies what changed with every save.",
+	etcd: "Without the lab: the same RawNode with MemoryStorage alone; it has no transport, so messages are " +
+		"passed in memory, unencoded, and proposals that arrive during a Ready are appended together.",
+	hashi: "Without the lab: its InmemTransport, pipelined and unencoded, InmemStore and a BatchingFSM.",
 }
 
 // implementation is a Raft that is measured.
@@ -56,6 +62,10 @@ type implementation struct {
 	tree     *labtree.Tree      // that it is measured in
 	programs map[program]string // compiled; one that could not be is not there
 	tests    map[string]string  // the lab's, by testName
+	dir      string             // where its processes run, if not in the builder's directory
+
+	implied  bool // it is the checkout's own Raft, which -impl does not name
+	deferred bool // it is compiled only when its first run is due
 }
 
 // program is what a row is measured with.
@@ -83,7 +93,7 @@ func newBuilder(root, lab, work string) (*builder, error) {
 	if lab == "" {
 		lab = filepath.Join(root, "labtests", "src", "raft")
 	}
-	tree, err := labtree.Find(lab)
+	tree, err := labtree.Find(nestedLab(lab))
 	if err != nil {
 		return nil, err
 	}
@@ -141,19 +151,23 @@ func (b *builder) identify(name string) (*implementation, error) {
 	return impl, nil
 }
 
-// buildAll compiles what the rows need, before anything is measured.
-func (b *builder) buildAll(ctx context.Context, impls []*implementation, sections []section) error {
+// neededPrograms returns the programs that measure the rows.
+func neededPrograms(sections []section) []program {
 	needed := map[program]bool{}
 	for _, s := range sections {
 		for _, r := range s.rows {
 			needed[r.program()] = true
 		}
 	}
-	for _, impl := range impls {
-		for _, p := range slices.Sorted(maps.Keys(needed)) {
-			if err := b.build(ctx, impl, p); err != nil {
-				return err
-			}
+	return slices.Sorted(maps.Keys(needed))
+}
+
+// buildAll compiles what the rows need of an implementation.
+func (b *builder) buildAll(ctx context.Context, impl *implementation, sections []section) error {
+	fmt.Fprintf(b.log, "Building %s.\n", impl.Name)
+	for _, p := range neededPrograms(sections) {
+		if err := b.build(ctx, impl, p); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -176,6 +190,8 @@ func (b *builder) build(ctx context.Context, impl *implementation, p program) er
 	case errors.As(err, &failed):
 		fmt.Fprintf(b.log, "%s: %v\n%s\n", impl.Name, err, failed.words)
 		impl.Failure = failed.Error()
+	case err != nil && impl.implied:
+		impl.Failure = err.Error()
 	case err != nil:
 		return fmt.Errorf("-impl %s: %w", impl.Name, err)
 	case path != "":
@@ -189,7 +205,7 @@ func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (str
 	tree, part, keep := impl.tree, "all", []string(nil)
 	if kv {
 		services, err := tree.For(labtree.AllKV)
-		if err != nil || tree.Year > 2024 {
+		if err != nil || tree.Year > 2024 || tree.Year < snapshotYear {
 			return "", nil // the tree has no service that the probe is for
 		}
 		tree, part = services[0], labtree.AllKV
@@ -213,7 +229,14 @@ func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (str
 		return "", err
 	}
 	path := filepath.Join(work, "probe.test")
-	goDir, err := b.keepingGo(work, path)
+	copyDaemons := ""
+	if tree.Processes() {
+		impl.dir, copyDaemons, err = keepDaemons(tree, work)
+		if err != nil {
+			return "", err
+		}
+	}
+	goDir, err := b.keepingGo(work, path, copyDaemons)
 	if err != nil {
 		return "", err
 	}
@@ -233,9 +256,14 @@ func (b *builder) probe(ctx context.Context, impl *implementation, kv bool) (str
 // keepingGo writes a stand-in for the command go, and returns its directory. Instead of
 // running tests, the stand-in compiles them into the file program. With it on PATH,
 // labrun test of any checkout, old or new, hands over the program that it would run.
-func (b *builder) keepingGo(work, program string) (string, error) {
+// The shell commands in before run first.
+func (b *builder) keepingGo(work, program, before string) (string, error) {
 	dir := filepath.Join(work, "bin")
-	script := fmt.Sprintf("#!/bin/sh\ngo='%s'\n[ \"$1\" = test ] && exec \"$go\" \"$@\" -c -o '%s'\nexec \"$go\" \"$@\"\n", b.goPath, program)
+	const format = `#!/bin/sh
+[ "$1" = test ] || exec %[1]s "$@"
+%[3]sexec %[1]s "$@" -c -o %[2]s
+`
+	script := fmt.Sprintf(format, shellQuote(b.goPath), shellQuote(program), before)
 	return dir, errors.Join(os.Mkdir(dir, 0o777), os.WriteFile(filepath.Join(dir, "go"), []byte(script), 0o777))
 }
 

@@ -25,6 +25,10 @@ type options struct {
 	repeats         int
 	quick, markdown bool
 	limit           time.Duration
+
+	short  bool // see Preset.Short
+	wide   bool // print the table with every ratio
+	addOwn bool // measure the Raft of the checkout lab too
 }
 
 const help = `usage: labrun bench [flags]
@@ -43,7 +47,8 @@ implements pontoon_lab.h, or a directory:
   a package raft, which is put into the lab;
   another lab checkout, whose Raft is measured in that checkout.
 The first is compared with the others. The command fails if the first does not
-build or fails a row; failures of the others are listed in the report.
+build or fails a row; failures of the others are listed in the report, and so are
+those that cannot run in the lab's year.
 
 `
 
@@ -53,6 +58,10 @@ type Preset struct {
 	Impls      []string
 	Only       string        // pattern of the default rows; empty: all but the slow ones
 	Limit      time.Duration // of one run, without -quick
+
+	// Short is for a first impression. The report fits 100 columns, -lab adds that checkout's Raft,
+	// TiKV is built after the first results, and runs that can decide nothing are not repeated.
+	Short bool
 }
 
 var full = Preset{Name: "bench", Help: help, Impls: []string{pontoon, etcd, hashi}, Limit: 20 * time.Second}
@@ -60,7 +69,7 @@ var full = Preset{Name: "bench", Help: help, Impls: []string{pontoon, etcd, hash
 const quickLimit = 5 * time.Second
 
 func (p Preset) parse(args []string) (*options, error) {
-	o := &options{}
+	o := &options{short: p.Short, wide: !p.Short}
 	flags := flag.NewFlagSet("labrun "+p.Name, flag.ContinueOnError)
 	impl := flags.String("impl", strings.Join(p.Impls, ","), "comma-separated implementations")
 	flags.StringVar(&o.lab, "lab", "", "lab checkout to measure in (default the bundled lab)")
@@ -71,6 +80,9 @@ func (p Preset) parse(args []string) (*options, error) {
 	o.files.AddFlags(flags)
 	flags.BoolVar(&o.markdown, "markdown", false, "print Markdown tables instead of text")
 	flags.StringVar(&o.from, "from", "", "print the results in this -json file instead of measuring")
+	if p.Short {
+		flags.BoolVar(&o.wide, "wide", false, "print the table of labrun bench, with a ratio for every metric")
+	}
 	quickNote := ""
 	if p.Limit != quickLimit {
 		quickNote = fmt.Sprint("; with -quick ", quickLimit)
@@ -79,6 +91,9 @@ func (p Preset) parse(args []string) (*options, error) {
 	if err := cli.Parse(flags, p.Help, args); err != nil {
 		return nil, err
 	}
+	namesImpls := false
+	flags.Visit(func(f *flag.Flag) { namesImpls = namesImpls || f.Name == "impl" })
+	o.addOwn = p.Short && o.lab != "" && !namesImpls
 	for name := range strings.SplitSeq(*impl, ",") {
 		if name = strings.TrimSpace(name); name != "" {
 			o.impls = append(o.impls, name)
@@ -127,10 +142,13 @@ func (p Preset) Run(ctx context.Context, args []string) error {
 	if d == nil {
 		return err
 	}
-	if o.markdown {
+	switch {
+	case o.markdown:
 		d.Markdown(os.Stdout)
-	} else {
+	case o.wide:
 		d.Text(os.Stdout)
+	default:
+		d.Summary(os.Stdout)
 	}
 	err = errors.Join(err, o.files.Write(d))
 	if err == nil && o.from == "" && d.FailedFirst() {
@@ -139,7 +157,7 @@ func (p Preset) Run(ctx context.Context, args []string) error {
 	return err
 }
 
-// document compiles everything, and then measures. What was measured before an
+// document compiles and measures. What was measured before an
 // interrupt is in the document too.
 func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	var err error
@@ -155,27 +173,32 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	if err != nil {
 		return nil, err
 	}
-	var impls []*implementation
-	for _, name := range o.impls {
-		impl, err := b.find(name)
-		if err != nil {
-			return nil, err
-		}
-		impls = append(impls, impl)
+	impls, notes, err := b.selectImplementations(o)
+	if err != nil {
+		return nil, err
 	}
 	rows, err := choose(append(slices.Clone(sections), testSection(impls[0].tree)), o.only, o.quick)
 	if err != nil {
 		return nil, err
 	}
-	if err := b.buildAll(ctx, impls, rows); err != nil {
-		return nil, err
+	for _, impl := range impls {
+		if impl.deferred {
+			continue
+		}
+		if err := b.buildAll(ctx, impl, rows); err != nil {
+			return nil, err
+		}
 	}
 	d := &benchreport.Document{
 		Format: benchreport.Format, Started: time.Now().UTC(), Go: runtime.Version(), OS: runtime.GOOS + "/" + runtime.GOARCH,
-		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Repeats: o.repeats, Quick: o.quick,
+		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Repeats: o.repeats, Quick: o.quick, Notes: notes,
 	}
+	err = b.measure(ctx, impls, rows, o, d)
 	for _, impl := range impls {
+		if impl.programs[directProgram] != "" {
+			impl.About += " " + aboutDirect[impl.raft]
+		}
 		d.Implementations = append(d.Implementations, impl.Implementation)
 	}
-	return d, b.measure(ctx, impls, rows, o, d)
+	return d, err
 }

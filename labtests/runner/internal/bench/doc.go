@@ -10,6 +10,7 @@ package bench
 
 import (
 	"embed"
+	"errors"
 	"fmt"
 	"io/fs"
 	"os"
@@ -34,19 +35,16 @@ const fileImports = `"6.5840/`
 // before their names and with the imports of a tree. Of the files that are there
 // once for each shape of the lab's interface, it takes the one for the tree.
 func writeFiles(from fs.FS, to, prefix string, tree *labtree.Tree) error {
-	imports, other := `"`, "_tester1"
+	imports := `"`
 	if tree.Import != "" {
 		imports += tree.Import + "/"
-	}
-	if tree.Year >= 2025 {
-		other = "_classic"
 	}
 	names, err := fs.Glob(from, "*.go")
 	if err != nil {
 		return err
 	}
 	for _, name := range names {
-		if strings.Contains(name, other) {
+		if !fitsYear(name, tree.Year) {
 			continue
 		}
 		text, err := fs.ReadFile(from, name)
@@ -87,6 +85,9 @@ func copyTree(tree *labtree.Tree, dir string) (*labtree.Tree, error) {
 			}
 		}
 	}
+	if err := errors.Join(dropShim(to), muteAnnotations(to)); err != nil {
+		return nil, err
+	}
 	if tree.OfRaft() {
 		return to, writeFiles(embedded("_probe"), to.Dir, probePrefix, tree)
 	}
@@ -122,9 +123,6 @@ func useStudentService(root string, tree *labtree.Tree) error {
 func checkTree(tree *labtree.Tree) error {
 	if err := tree.Supported(); err != nil {
 		return fmt.Errorf("cannot measure in this tree: %w", err)
-	}
-	if tree.Layout != labtree.Modules || tree.Year < 2021 || tree.Processes() {
-		return fmt.Errorf("cannot measure in %s, a tree of %d: give a tree from 2021 to 2025", tree.Src, tree.Year)
 	}
 	return nil
 }

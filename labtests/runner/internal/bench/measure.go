@@ -2,6 +2,7 @@ package bench
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -43,13 +44,17 @@ func (b *builder) process(ctx context.Context, impl *implementation, r row, limi
 	args, wall := impl.args(r, limit)
 	ctx, cancel := context.WithTimeout(ctx, wall)
 	defer cancel()
-	cmd := gotool.Command(ctx, b.work, gotool.Environ(env...), impl.programs[r.program()], args...)
+	cmd := gotool.Command(ctx, cmp.Or(impl.dir, b.work), gotool.Environ(env...), impl.programs[r.program()], args...)
 	var out bytes.Buffer
 	cmd.Stdout, cmd.Stderr = &out, &out
 	began := time.Now()
 	err := gotool.Run(ctx, cmd)
 	if r.mode == "test" && err == nil {
-		return testRun(out.Bytes(), time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
+		run := testRun(out.Bytes(), time.Since(began), cmd.ProcessState.UserTime()+cmd.ProcessState.SystemTime())
+		if impl.dir != "" {
+			delete(run.Values, "cpu_s") // the servers are other processes
+		}
+		return run
 	}
 	run, found := parse(out.Bytes())
 	switch {
@@ -124,71 +129,4 @@ func (b *builder) reason(ctx context.Context, output []byte, err error) string {
 		Reason: fmt.Sprintf("%v: %s", err, lastLines(output, 5)),
 	}
 	return failure.Fold(&end, b.goRoot).Text
-}
-
-// turn is one run that is to be made.
-type turn struct {
-	section                *section
-	row                    row
-	implementation, repeat int
-}
-
-// turns lists all runs. Those that a row compares follow each other, and each
-// implementation is the first of them in its turn.
-func turns(impls []*implementation, sections []section, repeats int) []turn {
-	var all []turn
-	for repeat := range repeats {
-		for i := range sections {
-			for _, r := range sections[i].rows {
-				for n := range impls {
-					n = (n + repeat) % len(impls)
-					if impls[n].can(r) {
-						all = append(all, turn{&sections[i], r, n, repeat})
-					}
-				}
-			}
-		}
-	}
-	return all
-}
-
-// can tells whether a row is for the implementation.
-func (impl *implementation) can(r row) bool {
-	switch {
-	case impl.programs[r.program()] == "":
-		return false
-	case r.mode == "test":
-		return impl.tests[r.test] != ""
-	}
-	return r.mode != "traced" || impl.raft == pontoon
-}
-
-// measure runs every row for every implementation that can, and puts what they
-// came to into the document. After an interrupt that is what was measured so far.
-func (b *builder) measure(ctx context.Context, impls []*implementation, sections []section, o *options, d *benchreport.Document) error {
-	runs := map[string][]benchreport.Run{}
-	all := turns(impls, sections, o.repeats)
-	for n, t := range all {
-		impl, name := impls[t.implementation], t.row.name()
-		run := b.process(ctx, impl, t.row, o.limit)
-		if ctx.Err() != nil {
-			break
-		}
-		run.Implementation, run.Repeat = t.implementation, t.repeat
-		runs[name] = append(runs[name], run)
-		d.Others = max(d.Others, run.Values["others"])
-		fmt.Fprintf(b.log, "[%d/%d] %s %s: %s\n", n+1, len(all), name, impl.Name, run.Brief(t.section.Figures))
-	}
-	for _, s := range sections {
-		var tests [][]benchreport.Run
-		for _, r := range s.rows {
-			s.Rows = append(s.Rows, benchreport.NewRow(r.name(), len(impls), runs[r.name()]))
-			tests = append(tests, runs[r.name()])
-		}
-		if s.ID == "tests" && len(tests) > 1 {
-			s.Rows = append(s.Rows, benchreport.NewRow("sum of the tests that passed on all", len(impls), benchreport.Sum(tests)))
-		}
-		d.Sections = append(d.Sections, s.Section)
-	}
-	return context.Cause(ctx)
 }

@@ -12,7 +12,6 @@ import (
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
 	"pontoon.dev/labrun/internal/gotool"
-	"pontoon.dev/labrun/internal/labtree"
 	textbookraft "pontoon.dev/labrun/internal/textbook"
 )
 
@@ -193,10 +192,6 @@ func TestFindSaysWhatIsWrong(t *testing.T) {
 	}
 	if err == nil || !strings.Contains(err.Error(), "has a func Make") {
 		t.Errorf("an empty directory: %v", err)
-	}
-	b.tree = &labtree.Tree{Year: 2018, Layout: labtree.GOPATH, Src: "/x/src", GoPath: "/x"}
-	if _, err := b.find(own); err == nil || !strings.Contains(err.Error(), "give a tree from 2021 to 2025") {
-		t.Errorf("a tree of 2018: %v", err)
 	}
 }
 

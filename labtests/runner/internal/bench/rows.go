@@ -46,6 +46,43 @@ func (r row) name() string {
 	return name
 }
 
+// explainNames explains the first row of each mode, and the first with snapshots.
+func explainNames(rows []row) []string {
+	var terms []string
+	explained := map[string]bool{}
+	for _, r := range rows {
+		if load := r.load(); load != "" && !explained[r.mode] {
+			explained[r.mode] = true
+			terms = append(terms,
+				fmt.Sprintf("%s: %d servers, %d commands of %d B. %s.", r.name(), r.servers, r.commands, r.size, load))
+		}
+	}
+	switch i := slices.IndexFunc(rows, func(r row) bool { return r.snapshot > 0 }); {
+	case i < 0:
+		return terms
+	case rows[i].mode == "kv":
+		return append(terms, fmt.Sprintf("state%d: snapshots are taken at %[1]d B of Raft state.", rows[i].snapshot))
+	default:
+		return append(terms, fmt.Sprintf("snap%d: the service takes a snapshot every %[1]d commands.", rows[i].snapshot))
+	}
+}
+
+// load says how a row's commands are started. It is empty if the row's section says so.
+func (r row) load() string {
+	switch r.mode {
+	case "seq":
+		return "One client waits until the leader has applied each command"
+	case "conc", "direct":
+		return fmt.Sprintf("Each client (%d here) waits until the leader has applied its command", r.clients)
+	case "outstanding":
+		return fmt.Sprintf("One client keeps %d in flight", r.clients)
+	case "pipe":
+		return "One client starts them back to back, and waits until all servers have applied the last"
+	default:
+		return ""
+	}
+}
+
 const idleFor = 10 * time.Second // in mode idle
 
 // program is what the row is measured with.
@@ -95,8 +132,6 @@ var sections = []section{
 	{benchreport.Section{
 		ID: "lab", Title: "Behind the lab interface",
 		Terms: []string{
-			"seq/3x2000x16: one client on 3 servers runs 2,000 commands of 16 B, each from Start until the leader has applied it. conc50: 50 clients. " +
-				"outstanding64: one client keeps 64 commands in flight.",
 			"The same for all: one process, a reliable labrpc, and the Persister, which copies the whole state with every save. CPU and RPCs are of all servers together, memory is the process's.",
 		},
 		Figures: []benchreport.Figure{throughput, median, slowest, cpu, rpcs, memory},
@@ -113,9 +148,6 @@ var sections = []section{
 	}},
 	{benchreport.Section{
 		ID: "pipe", Title: "Back to back, behind the lab interface",
-		Terms: []string{
-			"pipe/3x20000x16: one client starts 20,000 commands back to back, until the last one is applied on all servers. snap500: the service takes a snapshot every 500 commands.",
-		},
 		Figures: []benchreport.Figure{throughput, cpu, rpcs, memory},
 	}, []row{
 		{mode: "pipe", servers: 3, commands: 2000, size: 16},
@@ -134,7 +166,6 @@ var sections = []section{
 	{benchreport.Section{
 		ID: "direct", Title: "Without the lab, on each Raft's own transport in memory",
 		Terms: []string{
-			"direct64/3x100000x16: 64 goroutines on 3 servers in one process run 100,000 commands of 16 B. Each waits until the leader has applied its command, and then proposes the next.",
 			"Not the same for all: Pontoon encodes its messages and keeps its log twice, as entries and as the bytes that it would have on disk; etcd and hashicorp pass pointers and keep their logs as they are.",
 		},
 		Figures: []benchreport.Figure{throughput, median, slowest, cpu, memory},
@@ -148,7 +179,7 @@ var sections = []section{
 	{benchreport.Section{
 		ID: "kv", Title: "The key/value service",
 		Terms: []string{
-			"One client appends 1,000 times to one key, as the lab's test of speed does. state1000: snapshots are taken at 1,000 B of Raft state.",
+			"One client appends 1,000 times to one key, as the lab's test of speed does.",
 			"Pontoon runs its own service, and the others run a student-style one.",
 		},
 		Figures: []benchreport.Figure{throughput, median, slowest, cpu, rpcs, memory},
@@ -226,6 +257,7 @@ func choose(all []section, pattern string, quick bool) ([]section, error) {
 			}
 		}
 		if s.rows = rows; len(rows) > 0 {
+			s.Terms = append(explainNames(rows), s.Terms...)
 			kept = append(kept, s)
 		}
 	}

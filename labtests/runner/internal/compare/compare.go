@@ -14,14 +14,16 @@ var preset = bench.Preset{
 	Help: `usage: labrun compare [flags]
 
 Compares Pontoon with etcd-io/raft, hashicorp/raft, TiKV's raft and a textbook Raft behind
-the lab interface: one client, 64 commands in flight, and two of the lab's tests. labrun
-bench has all rows. To add your own Raft: labrun compare -impl pontoon,~/6.5840
+the lab interface: one client with commands of 16 B and of 1 KiB, 64 commands in flight,
+and two of the lab's tests. labrun bench has all rows. A run that times out is not repeated.
+With -lab and without -impl, that checkout's Raft is added: labrun compare -lab ~/6.5840
 In a project of labrun new, the default compares its Raft with Pontoon and TiKV's.
 
 ` + bench.Implementations,
 	Impls: []string{"pontoon", "etcd", "hashicorp", plugin.TiKV, "textbook"},
-	Only:  `^(seq/3x2000x16$|outstanding64/|test/(BasicAgree|RPCBytes)$)`,
-	Limit: 5 * time.Second,
+	Only:  `^(seq/3x2000x(16|1024)$|outstanding64/|test/(BasicAgree|RPCBytes)$)`,
+	Limit: 10 * time.Second,
+	Short: true,
 }
 
 // Command runs labrun compare.

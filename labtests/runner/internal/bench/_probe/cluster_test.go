@@ -13,12 +13,22 @@ import (
 	"time"
 )
 
-// probeRaft is all the probe asks of an implementation, besides Make.
+// probeRaft is what the Rafts of all years have. Snapshot came in 2021, and Kill went in 2026.
 type probeRaft interface {
 	Start(command interface{}) (int, int, bool)
 	GetState() (int, bool)
-	Snapshot(index int, snapshot []byte)
-	Kill()
+}
+
+// probeMsg is an ApplyMsg of any year.
+type probeMsg struct {
+	CommandValid bool
+	Command      interface{}
+	CommandIndex int
+
+	SnapshotValid bool
+	Snapshot      []byte
+	SnapshotTerm  int
+	SnapshotIndex int
 }
 
 const (
@@ -37,7 +47,7 @@ var probeFiller = strings.Repeat("pontoon bench. ", 1<<12)
 // A probeServer is one Raft with the service on top of it.
 type probeServer struct {
 	rf      probeRaft
-	applyCh chan probeMsg
+	applyCh chan probeApplyMsg
 	applied int64 // atomic: highest index applied
 
 	mu      sync.Mutex
@@ -61,7 +71,7 @@ type probeCluster struct {
 func newProbeCluster(servers, snapshotEvery int) *probeCluster {
 	c := &probeCluster{net: newProbeNet(servers), snapshotEvery: snapshotEvery}
 	for i := 0; i < servers; i++ {
-		s := &probeServer{applyCh: make(chan probeMsg), ids: []int{probeUnknown}, waiters: map[int]chan int{}}
+		s := &probeServer{applyCh: make(chan probeApplyMsg), ids: []int{probeUnknown}, waiters: map[int]chan int{}}
 		c.servers = append(c.servers, s)
 	}
 	return c
@@ -76,19 +86,22 @@ func (c *probeCluster) makeRafts() {
 
 func (c *probeCluster) kill() {
 	for _, s := range c.servers {
-		s.rf.Kill()
+		if rf, ok := s.rf.(interface{ Kill() }); ok {
+			rf.Kill()
+		}
 	}
 	c.net.cleanup()
 }
 
 // serve is a server's service: it notes what is applied and snapshots it.
 func (c *probeCluster) serve(s *probeServer) {
-	for m := range s.applyCh {
+	for applied := range s.applyCh {
+		m := probeRead(applied)
 		switch {
 		case m.CommandValid:
 			s.applyCommand(m)
 			if c.snapshotEvery > 0 && m.CommandIndex%c.snapshotEvery == 0 {
-				s.rf.Snapshot(m.CommandIndex, probeSnapshot(m.CommandIndex))
+				s.rf.(interface{ Snapshot(int, []byte) }).Snapshot(m.CommandIndex, probeSnapshot(m.CommandIndex))
 			}
 		case m.SnapshotValid:
 			if probeInstall(s.rf, m) {

@@ -1,11 +1,11 @@
 package raft
 
-// The probe's network for the trees of 2021 to 2024, whose package raft holds
+// The probe's network for the trees until 2024, whose package raft holds
 // ApplyMsg and Persister.
 
 import "6.5840/labrpc"
 
-type probeMsg = ApplyMsg
+type probeApplyMsg = ApplyMsg
 
 type probeNet struct {
 	net        *labrpc.Network
@@ -21,7 +21,7 @@ func newProbeNet(servers int) *probeNet {
 }
 
 // make makes server me with connected ends to all servers.
-func (p *probeNet) make(me int, applyCh chan probeMsg) probeRaft {
+func (p *probeNet) make(me int, applyCh chan probeApplyMsg) probeRaft {
 	ends := make([]*labrpc.ClientEnd, len(p.persisters))
 	for j := range ends {
 		name := [2]int{me, j}
@@ -36,8 +36,20 @@ func (p *probeNet) make(me int, applyCh chan probeMsg) probeRaft {
 	return rf
 }
 
-func (p *probeNet) rpcs() int64 { return int64(p.net.GetTotalCount()) }
-func (p *probeNet) cleanup()    { p.net.Cleanup() }
+// rpcs adds up the servers' counts, because the network of 2017 has no total.
+func (p *probeNet) rpcs() int64 {
+	total := 0
+	for server := range p.persisters {
+		total += p.net.GetCount(server)
+	}
+	return int64(total)
+}
+
+func (p *probeNet) cleanup() {
+	if net, ok := interface{}(p.net).(interface{ Cleanup() }); ok { // since 2018
+		net.Cleanup()
+	}
+}
 
 // probeInstall asks a Raft of 2021 or 2022 whether its snapshot still counts.
 func probeInstall(rf probeRaft, m probeMsg) bool {

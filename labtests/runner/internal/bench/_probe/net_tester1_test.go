@@ -1,6 +1,6 @@
 package raft
 
-// The probe's network for the trees of 2025, whose ApplyMsg is in raftapi and
+// The probe's network for the trees since 2025, whose ApplyMsg is in raftapi and
 // whose Persister is in tester1.
 
 import (
@@ -9,7 +9,7 @@ import (
 	tester "6.5840/tester1"
 )
 
-type probeMsg = raftapi.ApplyMsg
+type probeApplyMsg = raftapi.ApplyMsg
 
 type probeNet struct {
 	net        *labrpc.Network
@@ -25,7 +25,7 @@ func newProbeNet(servers int) *probeNet {
 }
 
 // make makes server me with connected ends to all servers.
-func (p *probeNet) make(me int, applyCh chan probeMsg) probeRaft {
+func (p *probeNet) make(me int, applyCh chan probeApplyMsg) probeRaft {
 	ends := make([]*labrpc.ClientEnd, len(p.persisters))
 	for j := range ends {
 		name := [2]int{me, j}

@@ -1,0 +1,63 @@
+package bench
+
+import (
+	"fmt"
+	"path/filepath"
+	"slices"
+
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/plugin"
+)
+
+// nestedLab returns the only checkout below a directory that is not one itself, or else the directory.
+func nestedLab(lab string) string {
+	dir, err := labtree.RealPath(lab)
+	if err != nil || labtree.Around(dir) != "" {
+		return lab
+	}
+	if nested, _ := labtree.Nested(dir); nested != "" {
+		return nested
+	}
+	return lab // opening it reports what is wrong
+}
+
+// selectImplementations returns the implementations to measure, and a sentence for each that is left out.
+func (b *builder) selectImplementations(o *options) (impls []*implementation, notes []string, err error) {
+	names := o.impls
+	if o.addOwn {
+		names = slices.Insert(slices.Clone(names), 1, own)
+	}
+	for i, name := range names {
+		impl, err := b.find(name)
+		if err != nil {
+			return nil, nil, err
+		}
+		if o.addOwn && name == own {
+			impl.implied = true
+			impl.Name = checkoutName(b.tree, names)
+			impl.About = fmt.Sprintf("the checkout's own Raft, in %s (%s).", b.tree.Raft, b.tree.Edition())
+		}
+		impl.deferred = o.short && i > 0 && name == plugin.TiKV // its first build takes minutes
+		switch why := impl.obstacle(); {
+		case why == "":
+			impls = append(impls, impl)
+		case i == 0:
+			return nil, nil, fmt.Errorf("-impl %s: %s: put another implementation first", name, why)
+		default:
+			notes = append(notes, fmt.Sprintf("%s is left out: %s.", impl.Name, why))
+		}
+	}
+	return impls, notes, nil
+}
+
+// checkoutName returns the name of a checkout's directory, or "own" if that name is taken.
+func checkoutName(tree *labtree.Tree, taken []string) string {
+	name := filepath.Base(tree.Src)
+	if name == "src" {
+		name = filepath.Base(filepath.Dir(tree.Src))
+	}
+	if slices.Contains(taken, name) || name == textbook {
+		return own
+	}
+	return name
+}

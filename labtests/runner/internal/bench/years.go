@@ -1,0 +1,155 @@
+package bench
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"regexp"
+	"strings"
+
+	"pontoon.dev/labrun/internal/labtree"
+	"pontoon.dev/labrun/internal/overlay/replace"
+	"pontoon.dev/labrun/internal/overlay/rewrite"
+	"pontoon.dev/labrun/internal/overlay/workspace"
+)
+
+// snapshotYear is the first year whose lab says how a Raft takes and delivers snapshots.
+const snapshotYear = 2021
+
+// fitsYear reports whether a file of the probe or of the textbook Raft is for a lab of this year.
+func fitsYear(file string, year int) bool {
+	switch {
+	case strings.Contains(file, "_classic"):
+		return year < 2025
+	case strings.Contains(file, "_tester1"):
+		return year >= 2025
+	case strings.Contains(file, "_2017"):
+		return year == 2017
+	case strings.Contains(file, "_2018"):
+		return year > 2017 && year < snapshotYear
+	case strings.Contains(file, "_2021"):
+		return year >= snapshotYear
+	default:
+		return true
+	}
+}
+
+// obstacle says why an implementation cannot be measured in its tree. It is empty if it can.
+func (impl *implementation) obstacle() string {
+	switch tree := impl.tree; {
+	case impl.raft == etcd, impl.raft == hashi:
+		return replace.PeerObstacle(tree)
+	case impl.plugin != nil:
+		return pluginObstacle(tree)
+	case impl.Name == textbook:
+		return textbookObstacle(tree)
+	case impl.implied && !tree.Written():
+		return "its Raft is unfinished: like the course's skeleton, it sends no RPCs"
+	default:
+		return ""
+	}
+}
+
+func pluginObstacle(tree *labtree.Tree) string {
+	switch {
+	case tree.Year < snapshotYear:
+		return fmt.Sprintf("a shared library needs a lab of 2021 or later, and this one is from %d", tree.Year)
+	case tree.Layout != labtree.Modules:
+		return "a shared library needs Go modules, and this checkout is built without them"
+	default:
+		return ""
+	}
+}
+
+func textbookObstacle(tree *labtree.Tree) string {
+	savesBoth := tree.Year >= 2025 || tree.Save == "Save" || tree.Save == "SaveStateAndSnapshot"
+	if tree.Gob || tree.OldMessage || !savesBoth {
+		return "it needs the labgob, ApplyMsg and Persister of 2018 or later"
+	}
+	return ""
+}
+
+// dropShim lets the labrun of any release build a copy of the bundled labs.
+func dropShim(copied *labtree.Tree) error {
+	file := filepath.Join(copied.ModDir, "go.mod")
+	text, _ := os.ReadFile(file) // not every year has one
+	if !bytes.Contains(text, []byte(workspace.ShimModule)) {
+		return nil
+	}
+	text, err := workspace.WithoutShim(text)
+	if err != nil {
+		return err
+	}
+	return replaceLink(file, text)
+}
+
+// replaceLink puts a file in place of a link, without writing to the user's file behind it.
+func replaceLink(link string, text []byte) error {
+	if err := os.Remove(link); err != nil {
+		return err
+	}
+	return os.WriteFile(link, text, 0o666)
+}
+
+var annotationFunc = regexp.MustCompile(`(?m)^func Annotate\w*\([^)]*\) \{`)
+
+const probeSwitch = `
+
+import "os"
+
+var pontoonProbing = os.Getenv("PROBE_MODE") != "test"
+`
+
+// muteAnnotations turns the tester's annotations off for the probe, in a lab whose servers are processes.
+// There a Raft sends them to the process of the tests, which the probe does not have.
+func muteAnnotations(copied *labtree.Tree) error {
+	if !copied.Processes() {
+		return nil
+	}
+	dir := filepath.Join(copied.Src, copied.Directory("tester1"))
+	names, err := labtree.GoFiles(dir)
+	if err != nil {
+		return err
+	}
+	for _, name := range names {
+		file := filepath.Join(dir, name)
+		text, err := os.ReadFile(file)
+		if err != nil {
+			return err
+		}
+		if !annotationFunc.Match(text) {
+			continue
+		}
+		declaration := "package " + rewrite.PackageOf(file) + probeSwitch
+		err = errors.Join(
+			os.WriteFile(filepath.Join(dir, probePrefix+"switch.go"), []byte(declaration), 0o666),
+			replaceLink(file, annotationFunc.ReplaceAll(text, []byte("$0 if pontoonProbing { return };"))))
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// keepDaemons prepares a directory below work in which the tests of a lab find their servers' programs.
+// It returns that directory, and shell commands that copy the programs there from where labrun test has
+// built them.
+func keepDaemons(tree *labtree.Tree, work string) (dir, commands string, err error) {
+	src := filepath.Join(work, "run", "src")
+	for _, daemon := range tree.Daemons() {
+		program := strings.TrimSuffix(tree.DaemonFile(daemon), ".go")
+		fromTests, _ := filepath.Rel(tree.Dir, program) // all of these paths are absolute
+		fromSrc, _ := filepath.Rel(tree.Src, program)
+		kept := filepath.Join(src, fromSrc)
+		if err := os.MkdirAll(filepath.Dir(kept), 0o777); err != nil {
+			return "", "", err
+		}
+		commands += fmt.Sprintf("cp %s %s || exit\n", shellQuote(fromTests), shellQuote(kept))
+	}
+	dir = filepath.Join(src, tree.RaftDir())
+	return dir, commands, os.MkdirAll(dir, 0o777)
+}
+
+func shellQuote(word string) string { return "'" + strings.ReplaceAll(word, "'", `'\''`) + "'" }
