@@ -10,6 +10,8 @@
 //
 // All functions may be called from any goroutine; one encoder or decoder
 // belongs to one goroutine at a time, as with gob.
+//
+// The interface and the two checks are adapted from MIT 6.824/6.5840.
 package labgob
 
 import (
@@ -18,14 +20,13 @@ import (
 	"io"
 	"reflect"
 	"sync"
-	"unicode"
-	"unicode/utf8"
 )
 
 var (
 	mu         sync.Mutex
 	errorCount int // complaints so far, printed or not
 	checked    = map[reflect.Type]bool{}
+	scalars    = map[reflect.Type][]scalar{}
 )
 
 // LabEncoder is a gob.Encoder that checks the type of every value it encodes.
@@ -65,8 +66,11 @@ func NewDecoder(r io.Reader) *LabDecoder {
 // Decode checks the type and the present value of v, which is a pointer to the
 // target, and decodes into it. Its errors are gob's.
 func (dec *LabDecoder) Decode(v interface{}) error {
-	checkType(reflect.TypeOf(v))
-	checkDefault(reflect.ValueOf(v), 1, "")
+	for _, s := range checkType(reflect.TypeOf(v)) {
+		if s.isSetIn(reflect.ValueOf(v)) {
+			warnNonDefault(s.label())
+		}
+	}
 	return dec.gob.Decode(v)
 }
 
@@ -83,75 +87,25 @@ func RegisterName(name string, v interface{}) {
 	gob.RegisterName(name, v)
 }
 
-func checkType(t reflect.Type) {
+// checkType reports the lower-case fields of a type that is new, and returns its scalars.
+func checkType(t reflect.Type) []scalar {
 	if t == nil {
-		return
+		return nil
 	}
 	mu.Lock()
 	defer mu.Unlock()
-	visitType(t)
-}
-
-// visitType complains about lower-case fields of t and of what t is made of.
-// Interfaces are not looked into: their content has types of its own. Needs mu.
-func visitType(t reflect.Type) {
-	if checked[t] {
-		return
-	}
-	checked[t] = true // before descending: types may be recursive
-
-	switch t.Kind() {
-	case reflect.Struct:
-		for i := 0; i < t.NumField(); i++ {
-			f := t.Field(i)
-			if first, _ := utf8.DecodeRuneInString(f.Name); !unicode.IsUpper(first) {
-				fmt.Printf("labgob error: lower-case field %s of %s is dropped by gob; capitalise it\n", f.Name, t)
-				errorCount++
-			}
-			visitType(f.Type)
-		}
-	case reflect.Slice, reflect.Array, reflect.Ptr:
-		visitType(t.Elem())
-	case reflect.Map:
-		visitType(t.Elem())
-		visitType(t.Key())
-	}
-}
-
-// maxDepth bounds the default-value check. The pointer handed to Decode is at
-// depth 1, so the fields of the struct it points to are the last level.
-const maxDepth = 3
-
-// checkDefault warns if v holds a bool, number or string other than zero.
-// Slices, maps and interfaces are not inspected.
-func checkDefault(v reflect.Value, depth int, name string) {
-	if depth > maxDepth {
-		return
-	}
-	switch v.Kind() {
-	case reflect.Struct:
-		for i := 0; i < v.NumField(); i++ {
-			field := v.Type().Field(i).Name
-			if name != "" {
-				field = name + "." + field
-			}
-			checkDefault(v.Field(i), depth+1, field)
-		}
-	case reflect.Ptr:
-		if !v.IsNil() {
-			checkDefault(v.Elem(), depth+1, name)
-		}
-	case reflect.Bool, reflect.String,
-		reflect.Int, reflect.Int8, reflect.Int16, reflect.Int32, reflect.Int64,
-		reflect.Uint, reflect.Uint8, reflect.Uint16, reflect.Uint32, reflect.Uint64, reflect.Uintptr,
-		reflect.Float32, reflect.Float64, reflect.Complex64, reflect.Complex128:
-		if !v.IsZero() {
-			if name == "" {
-				name = v.Type().Name()
-			}
-			warnNonDefault(name)
+	for _, m := range newMembers(t, checked) {
+		if m.isDropped {
+			fmt.Printf("labgob error: lower-case field %s of %s is dropped by gob; capitalise it\n", m.name, m.owner)
+			errorCount++
 		}
 	}
+	found, known := scalars[t]
+	if !known {
+		found = scalarsOf(t)
+		scalars[t] = found
+	}
+	return found
 }
 
 func warnNonDefault(name string) {
