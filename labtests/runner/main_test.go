@@ -188,12 +188,12 @@ func TestKeepTheStudentsKeyValueService(t *testing.T) {
 // The harness of early 2021 keeps a crashed server's state, but not its snapshot.
 func TestCrashesThatLoseTheSnapshot(t *testing.T) {
 	t.Parallel()
-	const kept = "cfg.saved[i] = cfg.saved[i].Copy()\n\t}\n\trf := cfg.rafts[i]"
+	const kept = "cfg.forkDisk(i)\n\treturn cfg.rafts[i]"
 	l := newLab(t, 2021, func(dir string) error {
 		name := filepath.Join(dir, "src", "raft", "config.go")
 		text, err := os.ReadFile(name)
 		if err == nil && !strings.Contains(string(text), kept) {
-			err = errors.New("crash1 is not what it was")
+			err = errors.New("fence is not what it was")
 		}
 		if err != nil {
 			return err
@@ -210,27 +210,22 @@ func TestCrashesThatLoseTheSnapshot(t *testing.T) {
 
 const losing = `package raft
 
-import "testing"
+import (
+	"testing"
+
+	"6.824/rafttest"
+)
 
 func TestLostSnapshots2D(t *testing.T) {
-	cfg := make_config(t, 3, false, true)
-	defer cfg.cleanup()
-	cfg.begin("Test (2D): snapshots that a crash loses")
-	cfg.one(1, 3, true)
-	victim := (cfg.checkOneLeader() + 1) % 3
-	cfg.crash1(victim)
-	for i := 2; i <= 30; i++ {
-		cfg.one(i, 2, true)
-	}
-	for i := 0; i < 3; i++ {
-		cfg.crash1(i)
-	}
-	for i := 0; i < 3; i++ {
-		cfg.start1(i, cfg.applierSnap)
-		cfg.connect(i)
-	}
-	cfg.one(1000, 3, true)
-	cfg.end()
+	make_config(t, 3, false, true).run("Test (2D): snapshots that a crash loses", func(c *rafttest.Cluster) {
+		c.One(1, c.N, true)
+		c.Crash((c.CheckOneLeader() + 1) % c.N)
+		for c.MaxIndex() < 3*SnapShotInterval {
+			c.One(c.MaxIndex()+1, c.N-1, true)
+		}
+		c.RestartAll()
+		c.One(1000, c.N, true)
+	})
 }
 `
 

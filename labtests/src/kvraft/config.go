@@ -11,7 +11,6 @@ import (
 	"log"
 	"math/big"
 	"math/rand"
-	"runtime"
 	"sync"
 	"sync/atomic"
 	"testing"
@@ -19,6 +18,7 @@ import (
 
 	"6.5840/labrpc"
 	"6.5840/raft"
+	"6.5840/rafttest"
 )
 
 var ncpu_once sync.Once
@@ -35,7 +35,7 @@ type config struct {
 	mu        sync.Mutex
 	kvservers []*KVServer         // nil while shut down
 	saved     []*raft.Persister   // what server i saves into
-	endnames  [][]string          // endnames[i][j] is the end from server i to j
+	endnames  rafttest.Mesh       // endnames[i][j] is the end from server i to j
 	clerks    map[*Clerk][]string // clerks[ck][j] is the end from ck to server j
 
 	before struct { // the counters at begin
@@ -65,90 +65,79 @@ func makeSeed() int64 {
 // make_config starts n connected servers, which take snapshots if their Raft
 // state exceeds maxraftstate bytes; never if that is -1.
 func make_config(t *testing.T, n int, unreliable bool, maxraftstate int) *config {
-	ncpu_once.Do(func() {
-		if runtime.NumCPU() < 2 {
-			fmt.Printf("warning: only one CPU; races may go unnoticed\n")
-		}
-		rand.Seed(makeSeed())
-	})
-	runtime.GOMAXPROCS(4)
+	ncpu_once.Do(func() { rand.Seed(makeSeed()) })
+	rafttest.UseFourThreads()
 
-	cfg := &config{
-		t:            t,
-		net:          labrpc.MakeNetwork(),
-		n:            n,
-		maxraftstate: maxraftstate,
-		made:         time.Now(),
-		kvservers:    make([]*KVServer, n),
-		saved:        make([]*raft.Persister, n),
-		endnames:     make([][]string, n),
-		clerks:       map[*Clerk][]string{},
-	}
+	cfg := &config{t: t, maxraftstate: maxraftstate}
+	cfg.prepare(n)
 	cfg.net.Reliable(!unreliable)
-
-	for i := 0; i < n; i++ {
-		cfg.StartServer(i)
+	for _, server := range cfg.All() {
+		cfg.StartServer(server)
 	}
 	cfg.ConnectAll()
 	return cfg
 }
 
-// makeEnds makes an end to each server, not enabled, and returns their names.
-func (cfg *config) makeEnds() ([]*labrpc.ClientEnd, []string) {
-	ends := make([]*labrpc.ClientEnd, cfg.n)
-	names := make([]string, cfg.n)
-	for j := range ends {
-		names[j] = randstring(20)
-		ends[j] = cfg.net.MakeEnd(names[j])
-		cfg.net.Connect(names[j], j)
+// prepare sets up a network with n servers that are shut down and have empty disks.
+func (cfg *config) prepare(n int) {
+	cfg.made = time.Now()
+	cfg.net = labrpc.MakeNetwork()
+	cfg.clerks = map[*Clerk][]string{}
+	for ; cfg.n < n; cfg.n++ {
+		cfg.kvservers = append(cfg.kvservers, nil)
+		cfg.endnames = append(cfg.endnames, nil)
+		cfg.saved = append(cfg.saved, raft.MakePersister())
 	}
-	return ends, names
 }
 
 // StartServer starts server i, or restarts it with what it had saved. It is
 // left disconnected.
 func (cfg *config) StartServer(i int) {
-	// Ends with new names, so that the previous incarnation stays cut off.
-	ends, names := cfg.makeEnds()
-
-	cfg.mu.Lock()
-	cfg.endnames[i] = names
-	if cfg.saved[i] == nil {
-		cfg.saved[i] = raft.MakePersister()
-	} else {
-		cfg.saved[i] = cfg.saved[i].Copy()
-	}
-	persister := cfg.saved[i]
-	cfg.mu.Unlock()
-
-	kv := StartKVServer(ends, i, persister, cfg.maxraftstate)
-
+	ends, disk := cfg.equip(i)
+	kv := StartKVServer(ends, i, disk, cfg.maxraftstate)
 	cfg.mu.Lock()
 	cfg.kvservers[i] = kv
 	cfg.mu.Unlock()
+	rafttest.Serve(cfg.net, i, kv, kv.rf)
+}
 
-	server := labrpc.MakeServer()
-	server.AddService(labrpc.MakeService(kv))
-	server.AddService(labrpc.MakeService(kv.rf))
-	cfg.net.AddServer(i, server)
+// forkDisk gives server i a persister with what it has saved so far. No earlier
+// incarnation can write to that one. Needs mu.
+func (cfg *config) forkDisk(i int) *raft.Persister {
+	disk := raft.MakePersister()
+	if old := cfg.saved[i]; old != nil {
+		disk = old.Copy()
+	}
+	cfg.saved[i] = disk
+	return disk
+}
+
+// equip returns what a new incarnation of server i gets for itself.
+func (cfg *config) equip(i int) ([]*labrpc.ClientEnd, *raft.Persister) {
+	cfg.mu.Lock()
+	defer cfg.mu.Unlock()
+	return cfg.endnames.Rewire(cfg.net, i), cfg.forkDisk(i)
 }
 
 // ShutdownServer stops server i, if it runs. What it has saved by now survives,
 // and nothing that the dying server may still save.
 func (cfg *config) ShutdownServer(i int) {
-	cfg.disconnect(i, cfg.All())
-	cfg.net.DeleteServer(i)
-
-	cfg.mu.Lock()
-	if cfg.saved[i] != nil {
-		cfg.saved[i] = cfg.saved[i].Copy()
-	}
-	kv := cfg.kvservers[i]
-	cfg.kvservers[i] = nil
-	cfg.mu.Unlock()
+	kv := cfg.fence(i)
 	if kv != nil {
 		kv.Kill()
 	}
+}
+
+// fence takes the network and then the disk from server i, so that no reply can
+// acknowledge a write that is lost. It returns the server, which still runs, or nil.
+func (cfg *config) fence(i int) (kv *KVServer) {
+	cfg.disconnect(i, cfg.All())
+	cfg.net.DeleteServer(i)
+	cfg.mu.Lock()
+	defer cfg.mu.Unlock()
+	cfg.forkDisk(i)
+	kv, cfg.kvservers[i] = cfg.kvservers[i], nil
+	return kv
 }
 
 // All returns the numbers of all servers.
@@ -163,13 +152,8 @@ func (cfg *config) All() []int {
 // enable switches the ends between server i and each of others, in both
 // directions. Needs mu.
 func (cfg *config) enable(i int, others []int, enabled bool) {
-	for _, j := range others {
-		if cfg.endnames[i] != nil {
-			cfg.net.Enable(cfg.endnames[i][j], enabled)
-		}
-		if cfg.endnames[j] != nil {
-			cfg.net.Enable(cfg.endnames[j][i], enabled)
-		}
+	for _, peer := range others {
+		cfg.endnames.Switch(cfg.net, i, peer, enabled)
 	}
 }
 
@@ -238,7 +222,7 @@ func (cfg *config) make_partition() (majority []int, minority []int) {
 
 // makeClient makes a clerk that can reach the servers in to.
 func (cfg *config) makeClient(to []int) *Clerk {
-	ends, names := cfg.makeEnds()
+	ends, names := rafttest.DialAll(cfg.net, cfg.n)
 	rand.Shuffle(len(ends), func(a, b int) { ends[a], ends[b] = ends[b], ends[a] })
 	ck := MakeClerk(ends)
 

@@ -3,11 +3,11 @@ package kvraft
 // Clients against servers that lose messages, crash and get separated.
 
 import (
-	"math/rand"
 	"testing"
 	"time"
 
 	"6.5840/kvtest"
+	"6.5840/rafttest"
 )
 
 // electionTimeout is generous: how long the tests give a cluster to settle.
@@ -19,20 +19,7 @@ const linearizabilityCheckTimeout = 1 * time.Second
 // partitioner separates the servers into two random sides again and again,
 // until stop is closed.
 func (cfg *config) partitioner(stop <-chan struct{}) {
-	for {
-		select {
-		case <-stop:
-			return
-		default:
-		}
-		var sides [2][]int
-		for i := 0; i < cfg.n; i++ {
-			side := rand.Intn(2)
-			sides[side] = append(sides[side], i)
-		}
-		cfg.partition(sides[0], sides[1])
-		time.Sleep(electionTimeout + time.Duration(rand.Intn(200))*time.Millisecond)
-	}
+	rafttest.Repartition(cfg.n, cfg.partition, stop)
 }
 
 // testTitle announces a GenericTest.

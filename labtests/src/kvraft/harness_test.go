@@ -16,25 +16,14 @@ import (
 
 	"6.5840/kvtest"
 	"6.5840/labrpc"
-	"6.5840/raft"
+	"6.5840/rafttest"
 	"6.5840/selftest"
 )
 
 // harnessConfig is a cluster without servers. Its network has to be cleaned up.
 func harnessConfig(t *testing.T, n int) *config {
-	cfg := &config{
-		t:         t,
-		net:       labrpc.MakeNetwork(),
-		n:         n,
-		made:      time.Now(),
-		kvservers: make([]*KVServer, n),
-		saved:     make([]*raft.Persister, n),
-		endnames:  make([][]string, n),
-		clerks:    map[*Clerk][]string{},
-	}
-	for i := range cfg.saved {
-		cfg.saved[i] = raft.MakePersister()
-	}
+	cfg := &config{t: t}
+	cfg.prepare(n)
 	return cfg
 }
 
@@ -90,7 +79,7 @@ func TestHarnessConnect(t *testing.T) {
 		ends := make([][]*labrpc.ClientEnd, cfg.n)
 		cfg.disconnect(1, cfg.All()) // before there are ends
 		for i := range ends {
-			ends[i], cfg.endnames[i] = cfg.makeEnds()
+			ends[i], cfg.endnames[i] = rafttest.DialAll(cfg.net, cfg.n)
 		}
 		const all = "00 01 02 10 11 12 20 21 22"
 		steps := []struct {
@@ -125,8 +114,8 @@ func TestHarnessConnectClient(t *testing.T) {
 		harnessServers(cfg)
 		clerk, other := &Clerk{}, &Clerk{}
 		ends := make([][]*labrpc.ClientEnd, 2)
-		ends[0], cfg.clerks[clerk] = cfg.makeEnds()
-		ends[1], cfg.clerks[other] = cfg.makeEnds()
+		ends[0], cfg.clerks[clerk] = rafttest.DialAll(cfg.net, cfg.n)
+		ends[1], cfg.clerks[other] = rafttest.DialAll(cfg.net, cfg.n)
 		cfg.ConnectClient(clerk, []int{3, 1})
 		if got := harnessReach(t, ends); got != "01 03" {
 			t.Errorf("the ends that work are %q", got)
@@ -157,7 +146,7 @@ func TestHarnessPartitioner(t *testing.T) {
 		harnessServers(cfg)
 		ends := make([][]*labrpc.ClientEnd, cfg.n)
 		for i := range ends {
-			ends[i], cfg.endnames[i] = cfg.makeEnds()
+			ends[i], cfg.endnames[i] = rafttest.DialAll(cfg.net, cfg.n)
 		}
 		// Partitions are made at whole milliseconds, so not while ends are tried.
 		time.Sleep(500 * time.Microsecond)
@@ -224,7 +213,7 @@ func TestHarnessReport(t *testing.T) {
 		harnessServers(cfg)
 		ends := make([][]*labrpc.ClientEnd, cfg.n)
 		for i := range ends {
-			ends[i], cfg.endnames[i] = cfg.makeEnds()
+			ends[i], cfg.endnames[i] = rafttest.DialAll(cfg.net, cfg.n)
 		}
 		c := kvtest.NewHistory(t, &cfg.ops).Client(harnessStore{})
 		cfg.ConnectAll()

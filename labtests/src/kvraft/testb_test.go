@@ -3,11 +3,10 @@ package kvraft
 // Part B: servers that take snapshots.
 
 import (
-	"strconv"
 	"testing"
-	"time"
 
 	"6.5840/kvtest"
+	"6.5840/rafttest"
 )
 
 // testMaxState is the maxraftstate of this part in bytes.
@@ -19,39 +18,16 @@ func TestSnapshotRPC3B(t *testing.T) {
 	cfg := make_config(t, 3, false, testMaxState)
 	defer cfg.cleanup()
 	h := kvtest.NewHistory(t, &cfg.ops)
-	c := h.Client(cfg.makeClient(cfg.All()))
 
 	cfg.begin("Test: InstallSnapshot RPC (3B)")
-	c.Put("a", "A")
-	c.Check("a", "A")
-
-	// Server 2 is away while much is written.
-	cfg.partition([]int{0, 1}, []int{2})
-	c = h.Client(cfg.makeClient([]int{0, 1}))
-	for i := 0; i < 50; i++ {
-		c.Put(strconv.Itoa(i), strconv.Itoa(i))
-	}
-	time.Sleep(electionTimeout)
-	c.Put("b", "B")
-	cfg.checkSizes()
-
-	// Now it is needed for a majority.
-	cfg.partition([]int{0, 2}, []int{1})
-	c = h.Client(cfg.makeClient([]int{0, 2}))
-	c.Put("c", "C")
-	c.Put("d", "D")
-	c.Check("a", "A")
-	c.Check("b", "B")
-	c.Check("1", "1")
-	c.Check("49", "49")
-
-	cfg.partition([]int{0, 1, 2}, nil)
-	c = h.Client(cfg.makeClient([]int{0, 1, 2}))
-	c.Put("e", "E")
-	c.Check("c", "C")
-	c.Check("e", "E")
-	c.Check("1", "1")
-
+	rafttest.SnapshotRPC(rafttest.Store{
+		Partition:  cfg.partition,
+		CheckSizes: cfg.checkSizes,
+		Client: func(servers []int) (put, expect func(key, value string)) {
+			c := h.Client(cfg.makeClient(servers))
+			return c.Put, c.Check
+		},
+	})
 	cfg.end()
 }
 

@@ -5,9 +5,9 @@ package kvraft
 import (
 	"strconv"
 	"testing"
-	"time"
 
 	"6.5840/kvsrv1/rpc"
+	"6.5840/rafttest"
 )
 
 // maxState is the maxraftstate of this part in bytes.
@@ -20,36 +20,21 @@ func TestSnapshotRPC4C(t *testing.T) {
 	defer ts.Cleanup()
 
 	ts.Begin("Test: InstallSnapshot RPC (4C)")
-	ck := ts.MakeClerk()
-	ck.MustPut("a", "A", 0)
-	ck.CheckGet("a", "A")
-
-	// Server 2 is away while much is written.
-	ts.g.Partition([]int{0, 1}, []int{2})
-	ck = ts.MakeClerkTo(ts.g.SrvNamesTo([]int{0, 1}))
-	for i := 0; i < 50; i++ {
-		ck.Put(strconv.Itoa(i), strconv.Itoa(i), 0)
-	}
-	time.Sleep(electionTimeout)
-	ck.Put("b", "B", 0)
-	ts.checkSizes()
-
-	// Now it is needed for a majority.
-	ts.g.Partition([]int{0, 2}, []int{1})
-	ck = ts.MakeClerkTo(ts.g.SrvNamesTo([]int{0, 2}))
-	ck.Put("c", "C", 0)
-	ck.Put("d", "D", 0)
-	ck.CheckGet("a", "A")
-	ck.CheckGet("b", "B")
-	ck.CheckGet("1", "1")
-	ck.CheckGet("49", "49")
-
-	ts.g.Partition([]int{0, 1, 2}, nil)
-	ck = ts.MakeClerk()
-	ck.Put("e", "E", 0)
-	ck.CheckGet("c", "C")
-	ck.CheckGet("e", "E")
-	ck.CheckGet("1", "1")
+	rafttest.SnapshotRPC(rafttest.Store{
+		Partition:  ts.g.Partition,
+		CheckSizes: ts.checkSizes,
+		Client: func(servers []int) (put, expect func(key, value string)) {
+			ck := ts.MakeClerkTo(ts.g.SrvNamesTo(servers))
+			put = func(key, value string) {
+				if key == "a" { // the only write before the first partition, so its result is certain
+					ck.MustPut(key, value, 0)
+				} else {
+					ck.Put(key, value, 0)
+				}
+			}
+			return put, func(key, value string) { ck.CheckGet(key, value) }
+		},
+	})
 }
 
 // A snapshot is about what the service holds, not about how it got there.

@@ -4,7 +4,6 @@ package kvraft
 
 import (
 	"fmt"
-	"math/rand"
 	"os"
 	"sync"
 	"testing"
@@ -13,6 +12,7 @@ import (
 	kvtest "6.5840/kvtest1"
 	"6.5840/labrpc"
 	"6.5840/raftapi"
+	"6.5840/rafttest"
 	tester "6.5840/tester1"
 )
 
@@ -73,20 +73,7 @@ func (ts *Test) leader() int {
 // partitioner separates the servers into two random sides again and again,
 // until stop is closed.
 func (ts *Test) partitioner(stop <-chan struct{}) {
-	for {
-		select {
-		case <-stop:
-			return
-		default:
-		}
-		var sides [2][]int
-		for i := 0; i < ts.g.N(); i++ {
-			side := rand.Intn(2)
-			sides[side] = append(sides[side], i)
-		}
-		ts.g.Partition(sides[0], sides[1])
-		time.Sleep(electionTimeout + time.Duration(rand.Intn(200))*time.Millisecond)
-	}
+	rafttest.Repartition(ts.g.N(), ts.g.Partition, stop)
 }
 
 // restart shuts all servers down, and only then brings the first one back.

@@ -102,23 +102,36 @@ type Network struct {
 	reliable       bool
 	longDelays     bool
 	longReordering bool
-	ends           map[interface{}]*ClientEnd
-	enabled        map[interface{}]bool        // by end name
-	connections    map[interface{}]interface{} // end name to server name
-	servers        map[interface{}]*Server     // nil once deleted
+	wires          map[interface{}]*wire   // by end name
+	servers        map[interface{}]*Server // nil once deleted
+}
+
+// A wire is what the network knows about the name of an end. The zero value leads nowhere.
+type wire struct {
+	hasEnd  bool
+	enabled bool
+	server  interface{} // its name
+}
+
+// wire needs mu.
+func (rn *Network) wire(endname interface{}) *wire {
+	w := rn.wires[endname]
+	if w == nil {
+		w = &wire{}
+		rn.wires[endname] = w
+	}
+	return w
 }
 
 // MakeNetwork returns a reliable network without ends or servers. It runs one
 // goroutine until Cleanup, and one or two for each call under way.
 func MakeNetwork() *Network {
 	rn := &Network{
-		requests:    make(chan request),
-		done:        make(chan struct{}),
-		reliable:    true,
-		ends:        map[interface{}]*ClientEnd{},
-		enabled:     map[interface{}]bool{},
-		connections: map[interface{}]interface{}{},
-		servers:     map[interface{}]*Server{},
+		requests: make(chan request),
+		done:     make(chan struct{}),
+		reliable: true,
+		wires:    map[interface{}]*wire{},
+		servers:  map[interface{}]*Server{},
 	}
 	go rn.accept()
 	return rn
@@ -181,9 +194,9 @@ type path struct {
 func (rn *Network) lookup(endname interface{}) path {
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
-	servername := rn.connections[endname]
+	servername := rn.wire(endname).server
 	return path{
-		enabled:        rn.enabled[endname],
+		enabled:        rn.wire(endname).enabled,
 		servername:     servername,
 		server:         rn.servers[servername],
 		reliable:       rn.reliable,
@@ -197,7 +210,7 @@ func (rn *Network) lookup(endname interface{}) path {
 func (rn *Network) isServerDead(endname interface{}, p path) bool {
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
-	return !rn.enabled[endname] || rn.servers[p.servername] != p.server
+	return !rn.wire(endname).enabled || rn.servers[p.servername] != p.server
 }
 
 // process takes one request through the network and answers it.
@@ -275,14 +288,11 @@ func (rn *Network) deliver(req request, resp response) {
 func (rn *Network) MakeEnd(endname interface{}) *ClientEnd {
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
-	if rn.ends[endname] != nil {
+	if rn.wire(endname).hasEnd {
 		log.Fatalf("labrpc: MakeEnd: the network already has an end named %v", endname)
 	}
-	end := &ClientEnd{endname: endname, requests: rn.requests, done: rn.done}
-	rn.ends[endname] = end
-	rn.enabled[endname] = false
-	rn.connections[endname] = nil
-	return end
+	*rn.wire(endname) = wire{hasEnd: true}
+	return &ClientEnd{endname: endname, requests: rn.requests, done: rn.done}
 }
 
 // AddServer makes rs reachable under a name, in place of any server there.
@@ -304,14 +314,14 @@ func (rn *Network) DeleteServer(servername interface{}) {
 func (rn *Network) Connect(endname interface{}, servername interface{}) {
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
-	rn.connections[endname] = servername
+	rn.wire(endname).server = servername
 }
 
 // Enable lets an end carry calls, or cuts it off.
 func (rn *Network) Enable(endname interface{}, enabled bool) {
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
-	rn.enabled[endname] = enabled
+	rn.wire(endname).enabled = enabled
 }
 
 // GetCount returns the number of requests the named server has been handed.

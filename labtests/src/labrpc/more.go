@@ -28,10 +28,8 @@ func (rn *Network) IsLongDelays() bool {
 func (rn *Network) DeleteEnd(endname interface{}) {
 	rn.mu.Lock()
 	defer rn.mu.Unlock()
-	if rn.ends[endname] == nil {
+	if !rn.wire(endname).hasEnd {
 		log.Fatalf("labrpc: DeleteEnd: the network has no end named %v", endname)
 	}
-	delete(rn.ends, endname)
-	delete(rn.enabled, endname)
-	delete(rn.connections, endname)
+	delete(rn.wires, endname)
 }

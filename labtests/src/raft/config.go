@@ -11,7 +11,6 @@ import (
 	"log"
 	"math/big"
 	"math/rand"
-	"runtime"
 	"sync"
 	"testing"
 	"time"
@@ -36,10 +35,10 @@ type config struct {
 	cluster *rafttest.Cluster        // what the tests see, with what servers have applied
 
 	mu        sync.Mutex
-	rafts     []*Raft      // nil while crashed
-	connected []bool       // whether server i is on the network
-	saved     []*Persister // what server i's Raft saves into
-	endnames  [][]string   // endnames[i][j] is the end from i to j
+	rafts     []*Raft       // nil while crashed
+	connected []bool        // whether server i is on the network
+	saved     []*Persister  // what server i's Raft saves into
+	endnames  rafttest.Mesh // endnames[i][j] is the end from i to j
 
 	before struct { // the counters at begin
 		at       time.Time
@@ -69,28 +68,17 @@ func makeSeed() int64 {
 // make_config starts n connected servers. With snapshot, their services take a
 // snapshot every SnapShotInterval commands.
 func make_config(t *testing.T, n int, unreliable bool, snapshot bool) *config {
-	ncpu_once.Do(func() {
-		if runtime.NumCPU() < 2 {
-			fmt.Printf("warning: only one CPU; races may go unnoticed\n")
-		}
-		rand.Seed(makeSeed())
-	})
-	runtime.GOMAXPROCS(4)
+	ncpu_once.Do(func() { rand.Seed(makeSeed()) })
+	rafttest.UseFourThreads()
 
 	cfg := &config{t: t, n: n}
 	cfg.prepare()
-	cfg.net.Reliable(!unreliable)
-	cfg.net.LongDelays(true)
 	if snapshot {
 		cfg.service = cfg.applierSnap
 	}
-	for i := 0; i < n; i++ {
-		cfg.start1(i, cfg.service)
-	}
-	// Every Raft exists, and may be electing, before any can be heard.
-	for i := 0; i < n; i++ {
-		cfg.connect(i)
-	}
+	cfg.SetReliable(!unreliable)
+	cfg.net.LongDelays(true)
+	cfg.RestartAll()
 	return cfg
 }
 
@@ -110,30 +98,26 @@ func (cfg *config) prepare() {
 // disconnected.
 func (cfg *config) start1(i int, applier func(int, chan ApplyMsg)) {
 	cfg.crash1(i)
+	ends, disk := cfg.equip(i)
+	rafttest.Serve(cfg.net, i, cfg.boot(i, ends, disk, applier))
+}
 
-	// Ends with new names, so that the previous incarnation stays cut off.
-	names := make([]string, cfg.n)
-	ends := make([]*labrpc.ClientEnd, cfg.n)
-	for j := range ends {
-		names[j] = randstring(20)
-		ends[j] = cfg.net.MakeEnd(names[j])
-		cfg.net.Connect(names[j], j)
+// forkDisk gives server i a persister with what it has saved so far. No earlier
+// incarnation can write to that one. Needs mu.
+func (cfg *config) forkDisk(i int) *Persister {
+	disk := MakePersister()
+	if old := cfg.saved[i]; old != nil {
+		disk = old.Copy()
 	}
+	cfg.saved[i] = disk
+	return disk
+}
 
+// equip returns what a new incarnation of server i gets for itself.
+func (cfg *config) equip(i int) ([]*labrpc.ClientEnd, *Persister) {
 	cfg.mu.Lock()
-	cfg.endnames[i] = names
-	if cfg.saved[i] == nil {
-		cfg.saved[i] = MakePersister()
-	} else {
-		cfg.saved[i] = cfg.saved[i].Copy()
-	}
-	persister := cfg.saved[i]
-	cfg.mu.Unlock()
-
-	rf := cfg.boot(i, ends, persister, applier)
-	server := labrpc.MakeServer()
-	server.AddService(labrpc.MakeService(rf))
-	cfg.net.AddServer(i, server)
+	defer cfg.mu.Unlock()
+	return cfg.endnames.Rewire(cfg.net, i), cfg.forkDisk(i)
 }
 
 // boot starts server i's Raft, and above it the service, which begins with its
@@ -157,22 +141,22 @@ func (cfg *config) publish(i int, rf *Raft) {
 // crash1 stops server i, if it runs. What it has saved by now survives, and
 // nothing that the dying Raft may still save.
 func (cfg *config) crash1(i int) {
-	cfg.disconnect(i)
-	cfg.net.DeleteServer(i)
-
-	cfg.mu.Lock()
-	if cfg.saved[i] != nil {
-		cfg.saved[i] = cfg.saved[i].Copy()
-	}
-	rf := cfg.rafts[i]
-	cfg.mu.Unlock()
+	defer cfg.publish(i, nil)
+	rf := cfg.fence(i)
 	if rf != nil {
 		rf.Kill()
 	}
+}
 
+// fence takes the network and then the disk from server i, so that no reply can
+// acknowledge a write that is lost. It returns the Raft, which still runs, or nil.
+func (cfg *config) fence(i int) *Raft {
+	cfg.setConnected(i, false)
+	cfg.net.DeleteServer(i)
 	cfg.mu.Lock()
-	cfg.rafts[i] = nil
-	cfg.mu.Unlock()
+	defer cfg.mu.Unlock()
+	cfg.forkDisk(i)
+	return cfg.rafts[i]
 }
 
 // must ends the process if anything is wrong: the Raft has done what it never may.
@@ -219,30 +203,17 @@ func (cfg *config) ingestSnap(i int, m ApplyMsg) string {
 	return cfg.cluster.Log(i).Install(m.Snapshot, m.SnapshotIndex)
 }
 
-// connect puts server i on the network, with the servers that are on it.
-func (cfg *config) connect(i int) {
-	cfg.mu.Lock()
-	defer cfg.mu.Unlock()
-	cfg.connected[i] = true
-	for j := 0; j < cfg.n; j++ {
-		if cfg.connected[j] {
-			cfg.net.Enable(cfg.endnames[i][j], true)
-			cfg.net.Enable(cfg.endnames[j][i], true)
-		}
-	}
-}
+func (cfg *config) connect(i int)    { cfg.setConnected(i, true) }
+func (cfg *config) disconnect(i int) { cfg.setConnected(i, false) }
 
-// disconnect takes server i off the network.
-func (cfg *config) disconnect(i int) {
+// setConnected puts server i on the network or takes it off. A link works if both of its servers are on it.
+func (cfg *config) setConnected(i int, on bool) {
 	cfg.mu.Lock()
 	defer cfg.mu.Unlock()
-	cfg.connected[i] = false
-	for j := 0; j < cfg.n; j++ {
-		if cfg.endnames[i] != nil {
-			cfg.net.Enable(cfg.endnames[i][j], false)
-		}
-		if cfg.endnames[j] != nil {
-			cfg.net.Enable(cfg.endnames[j][i], false)
+	cfg.connected[i] = on
+	for peer, peerOn := range cfg.connected {
+		if peerOn || !on {
+			cfg.endnames.Switch(cfg.net, i, peer, on)
 		}
 	}
 }
@@ -293,6 +264,7 @@ func (cfg *config) Restart(i int) {
 	cfg.connect(i)
 }
 
+// RestartAll connects no server before all have started, so they may be electing by then.
 func (cfg *config) RestartAll() {
 	for i := 0; i < cfg.n; i++ {
 		cfg.start1(i, cfg.service)

@@ -136,7 +136,7 @@ func TestHarnessCrashKeepsWhatWasSaved(t *testing.T) {
 	cfg := harnessConfig(t, 2)
 	defer cfg.net.Cleanup()
 	cfg.crash1(0) // nothing to crash
-	if cfg.saved[0] != nil {
+	if cfg.saved[0].RaftStateSize() != 0 {
 		t.Error("something is saved")
 	}
 

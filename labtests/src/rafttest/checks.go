@@ -1,63 +1,77 @@
 package rafttest
 
 import (
-	"math/rand"
+	"sort"
 	"time"
 )
 
 // What a test may demand of its servers. A demand that is not met fails the test
 // there and then.
 
+// A claim is what a server's GetState returned.
+type claim struct {
+	server, term int
+	leads        bool
+}
+
+// survey asks each server for which reach returns a Raft.
+func (c *Cluster) survey(reach func(server int) Raft) (claims []claim) {
+	c.forEach(func(server int) {
+		if rf := reach(server); rf != nil {
+			term, leads := rf.GetState()
+			claims = append(claims, claim{server, term, leads})
+		}
+	})
+	return claims
+}
+
+// leaders returns the connected servers that claim to lead, the highest term first.
+func (c *Cluster) leaders() (leaders []claim) {
+	for _, s := range c.survey(c.onNetwork) {
+		if s.leads {
+			leaders = append(leaders, s)
+		}
+	}
+	sort.SliceStable(leaders, func(a, b int) bool { return leaders[a].term > leaders[b].term })
+	return leaders
+}
+
 // CheckOneLeader returns the leader of the highest term among the connected
 // servers. It allows for an election, but not for two leaders of one term.
 func (c *Cluster) CheckOneLeader() int {
 	c.t.Helper()
 	begun := time.Now()
-	for round := 0; round < 10; round++ {
-		time.Sleep(time.Duration(450+rand.Intn(100)) * time.Millisecond)
-
-		leaders := map[int]int{} // by term
-		latest := -1
-		for i := 0; i < c.N; i++ {
-			rf := c.onNetwork(i)
-			if rf == nil {
-				continue
-			}
-			term, leads := rf.GetState()
-			if !leads {
-				continue
-			}
-			if other, ok := leaders[term]; ok {
-				c.Fatalf("term %d has two leaders, %d and %d", term, other, i)
-			}
-			leaders[term] = i
-			if term > latest {
-				latest = term
-			}
+	var found []claim
+	for surveys := 0; len(found) == 0; surveys++ {
+		if surveys == 10 {
+			c.Fatalf("no connected server became leader")
+			return -1
 		}
-		if len(leaders) > 0 {
-			c.Note(begun, "server %d leads term %d", leaders[latest], latest)
-			return leaders[latest]
+		time.Sleep(450*time.Millisecond + below(100*time.Millisecond))
+		found = c.leaders()
+	}
+	for i, next := range found[1:] {
+		if next.term == found[i].term {
+			c.Fatalf("term %d has two leaders, %d and %d", next.term, found[i].server, next.server)
 		}
 	}
-	c.Fatalf("no connected server became leader")
-	return -1
+	c.Note(begun, "server %d leads term %d", found[0].server, found[0].term)
+	return found[0].server
 }
 
 // CheckTerms returns the term, on which the connected servers must agree.
 func (c *Cluster) CheckTerms() int {
 	c.t.Helper()
-	agreed := -1
-	for i := 0; i < c.N; i++ {
-		if rf := c.onNetwork(i); rf != nil {
-			term, _ := rf.GetState()
-			if agreed != -1 && term != agreed {
-				c.Fatalf("servers disagree on the term: %d and %d", agreed, term)
-			}
-			agreed = term
+	claims := c.survey(c.onNetwork)
+	if len(claims) == 0 {
+		return -1
+	}
+	for _, other := range claims[1:] {
+		if other.term != claims[0].term {
+			c.Fatalf("servers disagree on the term: %d and %d", claims[0].term, other.term)
 		}
 	}
-	return agreed
+	return claims[0].term
 }
 
 // termChanged tells whether any server, connected or not, has left term.
@@ -73,12 +87,8 @@ func (c *Cluster) termChanged(term int) bool {
 // checkNoLeader demands that no connected server claims to lead.
 func (c *Cluster) checkNoLeader() {
 	c.t.Helper()
-	for i := 0; i < c.N; i++ {
-		if rf := c.onNetwork(i); rf != nil {
-			if _, leads := rf.GetState(); leads {
-				c.Fatalf("server %d claims to lead without a majority", i)
-			}
-		}
+	if found := c.leaders(); len(found) > 0 {
+		c.Fatalf("server %d claims to lead without a majority", found[0].server)
 	}
 }
 
@@ -101,22 +111,16 @@ func (c *Cluster) leaderWithin(limit time.Duration, after int) int {
 // that command, which must be the same everywhere.
 func (c *Cluster) NCommitted(index int) (int, interface{}) {
 	c.t.Helper()
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	count := 0
-	var agreed interface{}
-	for _, l := range c.logs {
-		command, ok := l.commands[index]
-		if !ok {
-			continue
-		}
-		if count > 0 && command != agreed {
-			c.Fatalf("servers applied %v and %v at index %d", agreed, command, index)
-		}
-		count++
-		agreed = command
+	applied := c.appliedAt(index)
+	if len(applied) == 0 {
+		return 0, nil
 	}
-	return count, agreed
+	for _, other := range applied[1:] {
+		if other != applied[0] {
+			c.Fatalf("servers applied %v and %v at index %d", applied[0], other, index)
+		}
+	}
+	return len(applied), applied[0]
 }
 
 // checkNoAgreement demands that no server has applied a command at index.
@@ -132,67 +136,35 @@ func (c *Cluster) checkNoAgreement(index int) {
 // server has left that term behind.
 func (c *Cluster) wait(index int, n int, startTerm int) interface{} {
 	c.t.Helper()
-	pause := 10 * time.Millisecond
-	for poll := 0; poll < 30; poll++ {
-		if count, _ := c.NCommitted(index); count >= n {
-			break
+	for polls := 0; ; polls++ {
+		switch count, command := c.NCommitted(index); {
+		case count >= n:
+			return command
+		case polls == 30:
+			c.Fatalf("only %d servers applied index %d; %d should have", count, index, n)
+			return command
 		}
-		time.Sleep(pause)
-		if pause < time.Second {
-			pause *= 2
-		}
-		if startTerm > -1 {
-			for i := 0; i < c.N; i++ {
-				if term, _ := c.Raft(i).GetState(); term > startTerm {
-					return -1
-				}
-			}
+		time.Sleep(pollInterval(polls))
+		if startTerm > -1 && c.termExceeds(startTerm) {
+			return -1
 		}
 	}
-	count, command := c.NCommitted(index)
-	if count < n {
-		c.Fatalf("only %d servers applied index %d; %d should have", count, index, n)
-	}
-	return command
 }
 
-// One submits command to a leader, wherever that is, and returns its index once
-// expected servers have applied it. It has 10 s for that, each submission 2 s;
-// without retry the first must succeed.
-func (c *Cluster) One(command interface{}, expected int, retry bool) int {
-	c.t.Helper()
-	begun := time.Now()
-	for server := 0; time.Since(begun) < 10*time.Second && !c.isFinished(); {
-		index := -1
-		for tried := 0; tried < c.N && index == -1; tried++ {
-			server = (server + 1) % c.N
-			if rf := c.onNetwork(server); rf != nil {
-				if at, _, ok := rf.Start(command); ok {
-					index = at
-				}
-			}
-		}
-		if index == -1 {
-			if c.logOptional && time.Since(begun) > electionLimit {
-				c.skipWithoutLog()
-			}
-			time.Sleep(50 * time.Millisecond)
-			continue
-		}
+// pollInterval doubles from 10 ms to 1280 ms.
+func pollInterval(polls int) time.Duration {
+	if polls > 7 {
+		polls = 7
+	}
+	return 10 * time.Millisecond << polls
+}
 
-		for submitted := time.Now(); time.Since(submitted) < 2*time.Second; {
-			if count, applied := c.NCommitted(index); count > 0 && count >= expected && applied == command {
-				c.Note(begun, "%d servers applied index %d", count, index)
-				return index
-			}
-			time.Sleep(20 * time.Millisecond)
-		}
-		if !retry {
-			c.Fatalf("one(%v) failed to reach agreement", command)
+// termExceeds reports whether any server, connected or not, is in a later term.
+func (c *Cluster) termExceeds(term int) bool {
+	for _, s := range c.survey(c.Raft) {
+		if s.term > term {
+			return true
 		}
 	}
-	if !c.isFinished() {
-		c.Fatalf("one(%v) failed to reach agreement", command)
-	}
-	return -1
+	return false
 }

@@ -2,6 +2,9 @@
 // years: what they do to the servers, and what they demand of these. How a test
 // is called, its title and its number of servers are in package raft (until
 // 2024, directory raft; since 2025, directory raft1).
+//
+// The tests are adapted from MIT 6.824/6.5840: their scenarios, names, parameters
+// and printed titles are the course's.
 package rafttest
 
 import (
@@ -92,6 +95,17 @@ func (c *Cluster) onNetwork(i int) Raft {
 	return c.Raft(i)
 }
 
+// countOnline returns how many servers are up and connected.
+func (c *Cluster) countOnline() int {
+	online := 0
+	for i := 0; i < c.N; i++ {
+		if c.onNetwork(i) != nil {
+			online++
+		}
+	}
+	return online
+}
+
 // only leaves the named servers on the network.
 func (c *Cluster) only(servers ...int) {
 	for i := 0; i < c.N; i++ {
@@ -102,8 +116,10 @@ func (c *Cluster) only(servers ...int) {
 	}
 }
 
-func (c *Cluster) connectAll() {
-	for i := 0; i < c.N; i++ {
-		c.Connect(i)
+func (c *Cluster) connectAll() { c.forEach(c.Connect) }
+
+func (c *Cluster) forEach(do func(server int)) {
+	for server := 0; server < c.N; server++ {
+		do(server)
 	}
 }

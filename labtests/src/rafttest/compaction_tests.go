@@ -11,96 +11,88 @@ const MAXLOGSIZE = 2000
 // Snapshots runs commands past a server that is disconnected or crashed for some
 // of the time, so that it needs a snapshot to catch up.
 func Snapshots(disconnect bool, crash bool) func(c *Cluster) {
-	return func(c *Cluster) { c.snapshots(disconnect, crash) }
+	return func(c *Cluster) {
+		scenario := []phase{{name: "all servers agree", commit: random(1)}, {name: "one leads", elect: leaderA}}
+		leader, follower := leaderA.plus(0), leaderA.plus(1)
+		for cycle := 0; cycle < 10; cycle++ {
+			scenario = append(scenario, fallBehind(follower, leader, disconnect, crash)...)
+			scenario = append(scenario, fallBehind(leader, follower, disconnect, crash)...)
+			scenario = append(scenario, fallBehind(follower, leader, disconnect, crash)...)
+		}
+		c.play(scenario)
+	}
 }
 
-func (c *Cluster) snapshots(disconnect bool, crash bool) {
-	c.One(rand.Int(), c.N, true)
-	leader := c.CheckOneLeader()
+// fallBehind returns the phases in which the log is compacted while a server is absent.
+func fallBehind(absent, present servers, disconnect, crash bool) []phase {
+	phases := []phase{{
+		name:  "the log grows and is compacted",
+		offer: aboutAnInterval(), offerTo: present, commit: random(1), check: checkCompacted,
+	}}
+	if crash {
+		phases = surround(phases,
+			phase{name: "a server crashes", crash: absent},
+			phase{name: "the server restarts and needs a snapshot", restart: absent})
+	}
+	if disconnect {
+		phases = surround(phases,
+			phase{name: "a server is isolated", disconnect: absent},
+			phase{name: "the server returns and needs a snapshot", connect: absent})
+	}
+	if disconnect || crash {
+		phases = append(phases, phase{name: "one leads", elect: leaderA})
+	}
+	return phases
+}
 
-	for round := 0; round < 30; round++ {
-		victim, sender := (leader+1)%c.N, leader
-		if round%3 == 1 {
-			victim, sender = sender, victim
-		}
+// surround puts phases between a fault and its repair, and demands agreement after both.
+func surround(phases []phase, fault, repair phase) []phase {
+	fault.commit = random(1)
+	repair.commit = random(1)
+	return append(append([]phase{fault}, phases...), repair)
+}
 
-		if disconnect {
-			c.Disconnect(victim)
-			c.One(rand.Int(), c.N-1, true)
-		}
-		if crash {
-			c.Crash(victim)
-			c.One(rand.Int(), c.N-1, true)
-		}
+// aboutAnInterval varies the number of commands, so that phases and snapshots drift apart.
+func aboutAnInterval() commands {
+	some := random(0)
+	some.count = func() int { return SnapShotInterval/2 + rand.Intn(SnapShotInterval) }
+	return some
+}
 
-		// Half an interval or more, so that rounds and snapshots drift apart.
-		for n := SnapShotInterval/2 + rand.Intn(SnapShotInterval); n > 0; n-- {
-			c.Raft(sender).Start(rand.Int())
-		}
-		if disconnect || crash {
-			c.One(rand.Int(), c.N-1, true)
-		} else {
-			c.One(rand.Int(), c.N, true)
-		}
-
-		if size := c.LogSize(); size >= MAXLOGSIZE {
-			c.Fatalf("a Raft state of %d bytes is too large; the limit is %d", size, MAXLOGSIZE)
-		}
-
-		if disconnect {
-			c.Connect(victim)
-			c.One(rand.Int(), c.N, true)
-			leader = c.CheckOneLeader()
-		}
-		if crash {
-			c.Restart(victim)
-			c.One(rand.Int(), c.N, true)
-			leader = c.CheckOneLeader()
-		}
+func checkCompacted(c *Cluster) {
+	if size := c.LogSize(); size >= MAXLOGSIZE {
+		c.Fatalf("a Raft state of %d bytes is too large; the limit is %d", size, MAXLOGSIZE)
 	}
 }
 
 // crashAll crashes every server, and only then brings the first one back.
 func (c *Cluster) crashAll() {
-	for i := 0; i < c.N; i++ {
-		c.Crash(i)
-	}
-	for i := 0; i < c.N; i++ {
-		c.Restart(i)
-	}
+	c.forEach(c.Crash)
+	c.forEach(c.Restart)
 }
 
 // SnapshotAllCrash: after all servers have crashed, the log goes on where it was.
 func SnapshotAllCrash(c *Cluster) {
-	c.One(rand.Int(), c.N, true)
+	round := phase{name: "all servers crash after some commands", commit: aboutAnInterval(), check: checkIndexSurvives}
+	c.play([]phase{{name: "all servers agree", commit: random(1)}, round, round, round, round, round})
+}
 
-	for round := 0; round < 5; round++ {
-		for n := SnapShotInterval/2 + rand.Intn(SnapShotInterval); n > 0; n-- {
-			c.One(rand.Int(), c.N, true)
-		}
-		index1 := c.One(rand.Int(), c.N, true)
-
-		c.crashAll()
-
-		index2 := c.One(rand.Int(), c.N, true)
-		if index2 < index1+1 {
-			c.Fatalf("after the restart a command got index %d, before it %d", index2, index1)
-		}
+// checkIndexSurvives demands that indexes keep growing across a crash of all servers.
+func checkIndexSurvives(c *Cluster) {
+	before := c.One(rand.Int(), c.N, true)
+	c.crashAll()
+	after := c.One(rand.Int(), c.N, true)
+	if after <= before {
+		c.Fatalf("after the restart a command got index %d, before it %d", after, before)
 	}
 }
 
 // SnapshotInit: a Raft that saves without its snapshot after one restart has lost
 // it at the next.
 func SnapshotInit(c *Cluster) {
-	c.One(rand.Int(), c.N, true)
-	for n := 0; n < SnapShotInterval+1; n++ {
-		c.One(rand.Int(), c.N, true)
-	}
-	c.crashAll()
-
-	// One command, so that everybody saves.
-	c.One(rand.Int(), c.N, true)
-	c.crashAll()
-
-	c.One(rand.Int(), c.N, true)
+	c.play([]phase{
+		{name: "all servers take a snapshot", commit: random(SnapShotInterval + 2)},
+		{name: "they restart and save again", crash: everyServer, restart: everyServer, commit: random(1)},
+		{name: "they restart from that state", crash: everyServer, restart: everyServer, commit: random(1)},
+	})
 }

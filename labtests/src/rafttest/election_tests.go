@@ -30,25 +30,15 @@ func InitialElection(c *Cluster) {
 
 // ReElection: leaders lose the network, and the others elect another while they have a majority.
 func ReElection(c *Cluster) {
-	leader1 := c.CheckOneLeader()
-
-	// Another leader takes over, and stays when the old one is back.
-	c.Disconnect(leader1)
-	c.CheckOneLeader()
-	c.Connect(leader1)
-	leader2 := c.CheckOneLeader()
-
-	// Without a quorum there is no leader.
-	c.Disconnect(leader2)
-	c.Disconnect((leader2 + 1) % c.N)
-	time.Sleep(2 * ElectionTimeout)
-	c.checkNoLeader()
-
-	// With one again, there is; and a rejoining server does not undo that.
-	c.Connect((leader2 + 1) % c.N)
-	c.CheckOneLeader()
-	c.Connect(leader2)
-	c.CheckOneLeader()
+	c.play([]phase{
+		{name: "the first leader is isolated", elect: leaderA, disconnect: leaderA.plus(0)},
+		{name: "another is elected, and the first returns", elect: leaderB, connect: leaderA.plus(0)},
+		{name: "one server alone elects no leader", elect: leaderB, disconnect: leaderB.plus(0, 1),
+			pause: 2 * ElectionTimeout, check: (*Cluster).checkNoLeader},
+		{name: "a second server returns", connect: leaderB.plus(1)},
+		{name: "the two elect a leader, and the third returns", elect: leaderA, connect: leaderB.plus(0)},
+		{name: "all three have one leader", elect: leaderA},
+	})
 }
 
 // ManyElections: up to three of seven servers are away, again and again.

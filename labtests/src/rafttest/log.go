@@ -36,6 +36,18 @@ func (c *Cluster) Log(i int) *Log {
 	return c.logs[i]
 }
 
+// appliedAt returns the command at an index from each server that has applied one.
+func (c *Cluster) appliedAt(index int) (commands []interface{}) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for _, l := range c.logs {
+		if command, ok := l.commands[index]; ok {
+			commands = append(commands, command)
+		}
+	}
+	return commands
+}
+
 // MaxIndex returns the highest index that any server has applied.
 func (c *Cluster) MaxIndex() int {
 	c.mu.Lock()

@@ -3,298 +3,149 @@ package rafttest
 // Part C: persistence.
 
 import (
-	"fmt"
 	"math/rand"
-	"sync"
-	"sync/atomic"
 	"time"
 )
 
 // Persist1: servers restart, all of them and one by one.
 func Persist1(c *Cluster) {
-	c.One(11, c.N, true)
-
-	// Everybody restarts.
-	c.RestartAll()
-	c.One(12, c.N, true)
-
-	// The leader restarts, at once and then after it missed something.
-	leader1 := c.CheckOneLeader()
-	c.Leave(leader1)
-	c.Restart(leader1)
-	c.One(13, c.N, true)
-
-	leader2 := c.CheckOneLeader()
-	c.Leave(leader2)
-	c.One(14, c.N-1, true)
-	c.Restart(leader2)
-	c.wait(4, c.N, -1) // it has to have that before it may vote on the rest
-
-	// A follower does.
-	i3 := (c.CheckOneLeader() + 1) % c.N
-	c.Leave(i3)
-	c.One(15, c.N-1, true)
-	c.Restart(i3)
-	c.One(16, c.N, true)
+	leader, follower := leaderA.plus(0), leaderA.plus(1)
+	c.play([]phase{
+		{name: "all servers agree", commit: values(11)},
+		{name: "all servers restart", restartAll: true, commit: values(12)},
+		{name: "the leader restarts", elect: leaderA, leave: leader, restart: leader, commit: values(13)},
+		{name: "the leader misses a command", elect: leaderA, leave: leader, commit: values(14)},
+		{name: "it restarts and catches up", restart: leader, check: func(c *Cluster) { c.wait(4, c.N, -1) }},
+		{name: "a follower misses a command", elect: leaderA, leave: follower, commit: values(15)},
+		{name: "the follower restarts", restart: follower, commit: values(16)},
+	})
 }
 
 // Persist2: a majority goes away, and those that were away before restart.
 func Persist2(c *Cluster) {
-	command := 10
-	next := func(expected int) {
-		command++
-		c.One(command, expected, true)
+	stale := leaderA.plus(1, 2)
+	var scenario []phase
+	for _, base := range []int{11, 14, 17, 20, 23} {
+		scenario = append(scenario, []phase{
+			{name: "all servers agree", commit: values(base)},
+			{name: "two followers miss a command", elect: leaderA, leave: stale, commit: values(base + 1)},
+			{name: "they restart alone", leave: leaderA.plus(0, 3, 4), restart: stale, pause: ElectionTimeout},
+			{name: "a server with that command restarts", restart: leaderA.plus(3), commit: values(base + 2)},
+			{name: "the last two return", rejoin: leaderA.plus(4, 0)},
+		}...)
 	}
-	for round := 0; round < 5; round++ {
-		next(c.N)
-
-		// Two stay behind, then the three that went on go away.
-		leader := c.CheckOneLeader()
-		peer := func(k int) int { return (leader + k) % c.N }
-		c.Leave(peer(1))
-		c.Leave(peer(2))
-		next(3)
-		c.Leave(peer(0))
-		c.Leave(peer(3))
-		c.Leave(peer(4))
-
-		// The two restart, and need one of the three to go on.
-		c.Restart(peer(1))
-		c.Restart(peer(2))
-		time.Sleep(ElectionTimeout)
-		c.Restart(peer(3))
-		next(3)
-
-		c.Return(peer(4))
-		c.Return(peer(0))
-	}
-	c.One(1000, c.N, true)
+	c.play(append(scenario, phase{name: "all servers agree", commit: values(1000)}))
 }
 
 // Persist3: a leader restarts into the company of a server that has missed something.
 func Persist3(c *Cluster) {
-	c.One(101, 3, true)
-
-	leader := c.CheckOneLeader()
-	c.Disconnect((leader + 2) % c.N)
-	c.One(102, 2, true)
-
-	c.Crash(leader)
-	c.Crash((leader + 1) % c.N)
-	c.Connect((leader + 2) % c.N)
-	c.Restart(leader)
-	c.One(103, 2, true)
-
-	c.Restart((leader + 1) % c.N)
-	c.One(104, c.N, true)
+	leader, current, stale := leaderA.plus(0), leaderA.plus(1), leaderA.plus(2)
+	c.play([]phase{
+		{name: "all servers agree", commit: values(101)},
+		{name: "a follower misses a command", elect: leaderA, disconnect: stale, commit: values(102)},
+		{name: "the others crash, and the leader restarts beside that follower",
+			crash: leader.and(current), connect: stale, restart: leader, commit: values(103)},
+		{name: "the other follower restarts", restart: current, commit: values(104)},
+	})
 }
 
-// figure8Pause is short mostly, so that leaders go before they have committed,
-// and long enough for an election now and then.
-func (c *Cluster) figure8Pause() {
-	limit := 13
-	if rand.Intn(1000) < 100 {
-		limit = int(ElectionTimeout/time.Millisecond) / 2
+// A leaderHunt takes leaders away before they can commit, again and again. Afterwards all servers
+// must agree, on the network as it is then.
+type leaderHunt struct {
+	outage      outage // what happens to a leader
+	strikes     chance // that it happens in a round
+	command     func() int
+	reorderFrom int // the round from which replies are delayed for long; 0 means never
+}
+
+func (h leaderHunt) run(c *Cluster) {
+	const rounds = 1000
+	c.One(h.command(), 1, true)
+	for round := 1; round <= rounds; round++ {
+		h.round(c)
+		if round == h.reorderFrom {
+			c.SetLongReordering(true)
+		}
 	}
-	time.Sleep(time.Duration(rand.Intn(limit)) * time.Millisecond)
+	c.forEach(h.outage.end)
+	c.One(h.command(), c.N, true)
+}
+
+func (h leaderHunt) round(c *Cluster) {
+	target, found := c.offerToAll(h.command).last(h.outage.spares)
+	time.Sleep(reign())
+	if found && h.strikes.occurs() {
+		h.outage.begin(target.server)
+	}
+	if c.countOnline() <= c.N/2 {
+		h.outage.end(rand.Intn(c.N))
+	}
+}
+
+// reign is how long a leader is left alone: mostly too short to commit, and sometimes enough for an election.
+func reign() time.Duration {
+	if chance(100).occurs() {
+		return below(ElectionTimeout / 2)
+	}
+	return below(13 * time.Millisecond)
 }
 
 // Figure8: the situation of the Raft paper's Figure 8, from random leader crashes.
 // An entry of an earlier term is not committed for being on a majority.
 func Figure8(c *Cluster) {
-	c.One(rand.Int(), 1, true)
-
-	nup := c.N
-	for round := 0; round < 1000; round++ {
-		leader := -1
-		for i := 0; i < c.N; i++ {
-			if rf := c.Raft(i); rf != nil {
-				if _, _, ok := rf.Start(rand.Int()); ok {
-					leader = i
-				}
-			}
-		}
-		c.figure8Pause()
-		if leader != -1 {
-			c.Crash(leader)
-			nup--
-		}
-		if nup < 3 {
-			if i := rand.Intn(c.N); c.Raft(i) == nil {
-				c.Restart(i)
-				nup++
-			}
-		}
-	}
-
-	for i := 0; i < c.N; i++ {
-		if c.Raft(i) == nil {
-			c.Restart(i)
-		}
-	}
-	c.One(rand.Int(), c.N, true)
+	leaderHunt{outage: c.crashes(), command: rand.Int, strikes: always}.run(c)
 }
 
 // UnreliableAgree: commands are committed although messages are lost.
 func UnreliableAgree(c *Cluster) {
-	var wg sync.WaitGroup
-	for it := 1; it < 50; it++ {
-		for j := 0; j < 4; j++ {
-			wg.Add(1)
-			go func(command int) {
-				defer wg.Done()
-				c.One(command, 1, true)
-			}(100*it + j)
-		}
-		c.One(it, 1, true)
+	const waves, backgroundPerWave = 49, 4
+	var background clients
+	for wave := 1; wave <= waves; wave++ {
+		base := 100 * wave
+		background.start(backgroundPerWave, func(k int) { c.One(base+k, 1, true) })
+		c.One(wave, 1, true)
 	}
-
 	c.SetReliable(true)
-	wg.Wait()
+	background.Wait()
 	c.One(100, c.N, true)
 }
 
 // Figure8Unreliable is Figure8 with messages that are lost, late and out of order
 // instead of crashes.
 func Figure8Unreliable(c *Cluster) {
-	c.One(rand.Int()%10000, 1, true)
-
-	nup := c.N
-	for round := 0; round < 1000; round++ {
-		if round == 200 {
-			c.SetLongReordering(true)
-		}
-		leader := -1
-		for i := 0; i < c.N; i++ {
-			_, _, ok := c.Raft(i).Start(rand.Int() % 10000)
-			if ok && c.onNetwork(i) != nil {
-				leader = i
-			}
-		}
-		c.figure8Pause()
-		if leader != -1 && rand.Intn(1000) < 500 {
-			c.Disconnect(leader)
-			nup--
-		}
-		if nup < 3 {
-			if i := rand.Intn(c.N); c.onNetwork(i) == nil {
-				c.Connect(i)
-				nup++
-			}
-		}
-	}
-
-	for i := 0; i < c.N; i++ {
-		if c.onNetwork(i) == nil {
-			c.Connect(i)
-		}
-	}
-	// On a network as bad as before.
-	c.One(rand.Int()%10000, c.N, true)
-}
-
-// churned is what a client of Churn has come to.
-type churned struct {
-	committed []int // of its commands
-	wrong     string
-}
-
-// churnClient gives commands to whatever leaders there are until stop is set.
-func (c *Cluster) churnClient(me int, stop *int32) (mine churned) {
-	for atomic.LoadInt32(stop) == 0 {
-		command := rand.Int()
-		index, started := -1, false
-		for i := 0; i < c.N; i++ {
-			if rf := c.Raft(i); rf != nil {
-				if at, _, ok := rf.Start(command); ok {
-					index, started = at, true
-				}
-			}
-		}
-		if !started {
-			time.Sleep(time.Duration(79+17*me) * time.Millisecond)
-			continue
-		}
-
-		// It may never be committed: do not wait for long.
-		for _, ms := range []int{10, 20, 50, 100, 200} {
-			if count, got := c.NCommitted(index); count > 0 {
-				committed, ok := got.(int)
-				if !ok {
-					mine.wrong = fmt.Sprintf("the command at index %d is %v, no int", index, got)
-					return mine
-				}
-				if committed == command {
-					mine.committed = append(mine.committed, command)
-				}
-				break
-			}
-			time.Sleep(time.Duration(ms) * time.Millisecond)
-		}
-	}
-	return mine
-}
-
-// churn disconnects, restarts and crashes servers at random for a while.
-func (c *Cluster) churn() {
-	for round := 0; round < 20; round++ {
-		if rand.Intn(1000) < 200 {
-			c.Disconnect(rand.Intn(c.N))
-		}
-		if rand.Intn(1000) < 500 {
-			i := rand.Intn(c.N)
-			if c.Raft(i) == nil {
-				c.Restart(i)
-			}
-			c.Connect(i)
-		}
-		if rand.Intn(1000) < 200 {
-			if i := rand.Intn(c.N); c.Raft(i) != nil {
-				c.Crash(i)
-			}
-		}
-		// Long enough to elect a leader, mostly; too short to settle.
-		time.Sleep(ElectionTimeout * 7 / 10)
-	}
+	leaderHunt{
+		outage:      c.partitions(),
+		command:     func() int { return rand.Intn(10000) },
+		strikes:     500,
+		reorderFrom: 200,
+	}.run(c)
 }
 
 // Churn: clients go on while servers come and go, and what they saw committed
 // stays.
 func Churn(c *Cluster) {
-	stop := int32(0)
-	defer atomic.StoreInt32(&stop, 1)
-	results := make(chan churned, 3)
-	for me := 0; me < cap(results); me++ {
-		go func(me int) {
-			mine := churned{wrong: "a client failed"}
-			defer func() { results <- mine }() // also when a check ends the goroutine
-			mine = c.churnClient(me, &stop)
-		}(me)
-	}
+	load := c.startLoad(3)
+	defer load.stop()
 
-	c.churn()
+	crashes := c.crashes()
+	revive := func(server int) {
+		crashes.end(server)
+		c.Connect(server)
+	}
+	// A round is mostly long enough to elect a leader, but too short to settle.
+	c.randomFaults(20, ElectionTimeout*7/10, []randomFault{{200, c.Disconnect}, {500, revive}, {200, crashes.begin}})
 
 	time.Sleep(ElectionTimeout)
 	c.SetReliable(true)
-	for i := 0; i < c.N; i++ {
-		if c.Raft(i) == nil {
-			c.Restart(i)
-		}
-		c.Connect(i)
-	}
-	atomic.StoreInt32(&stop, 1)
-	var promised []int
-	for me := 0; me < cap(results); me++ {
-		mine := <-results
-		if mine.wrong != "" {
-			c.Fatalf("%s", mine.wrong)
-		}
-		promised = append(promised, mine.committed...)
-	}
+	c.forEach(revive)
+	promised := load.finish()
 
-	// What a client saw committed must still be there.
 	time.Sleep(ElectionTimeout)
-	last := c.One(rand.Int(), c.N, true)
+	c.checkContains(c.One(rand.Int(), c.N, true), promised)
+}
+
+// checkContains demands that all servers apply the log up to an index, and that it has these commands.
+func (c *Cluster) checkContains(last int, commands []int) {
 	kept := map[int]bool{}
 	for index := 1; index <= last; index++ {
 		command, ok := c.wait(index, c.N, -1).(int)
@@ -303,7 +154,7 @@ func Churn(c *Cluster) {
 		}
 		kept[command] = true
 	}
-	for _, command := range promised {
+	for _, command := range commands {
 		if !kept[command] {
 			c.Fatalf("command %d was committed and is lost", command)
 		}

@@ -4,7 +4,6 @@ package rafttest
 
 import (
 	"math/rand"
-	"sync"
 	"time"
 )
 
@@ -64,82 +63,62 @@ func RPCBytes(c *Cluster) {
 	}
 }
 
+// uncommitted checks that no server has applied an index.
+func uncommitted(index int) func(*Cluster) {
+	return func(c *Cluster) { c.checkNoAgreement(index) }
+}
+
+// withoutOne begins three scenarios: all servers agree, and then all but one do, before and after
+// an election timeout.
+func withoutOne(isolated servers, before, after commands) []phase {
+	return []phase{
+		{name: "all servers agree", commit: values(101), firstTry: true},
+		{name: "one server is isolated", elect: leaderA, disconnect: isolated, commit: before, firstTry: true},
+		{name: "the others still agree later", pause: ElectionTimeout, commit: after, firstTry: true},
+	}
+}
+
 // FollowerFailure: followers go one after the other, until the leader is alone.
 func FollowerFailure(c *Cluster) {
-	c.One(101, c.N, false)
-
-	leader1 := c.CheckOneLeader()
-	c.Disconnect((leader1 + 1) % c.N)
-	c.One(102, c.N-1, false)
-	time.Sleep(ElectionTimeout)
-	c.One(103, c.N-1, false)
-
-	// The leader alone takes commands, and commits none.
-	leader2 := c.CheckOneLeader()
-	c.Disconnect((leader2 + 1) % c.N)
-	c.Disconnect((leader2 + 2) % c.N)
-	c.mustStart(leader2, 104, 4)
-	time.Sleep(2 * ElectionTimeout)
-	c.checkNoAgreement(4)
+	c.play(append(withoutOne(leaderA.plus(1), values(102), values(103)), phase{
+		name:  "the leader alone accepts a command, but does not commit it",
+		elect: leaderB, disconnect: leaderB.plus(1, 2),
+		offer: values(104), offerTo: leaderB.plus(0), acceptAt: []int{4},
+		pause: 2 * ElectionTimeout, check: uncommitted(4),
+	}))
 }
 
 // LeaderFailure: leaders go one after the other, until there is no majority.
 func LeaderFailure(c *Cluster) {
-	c.One(101, c.N, false)
-
-	leader1 := c.CheckOneLeader()
-	c.Disconnect(leader1)
-	c.One(102, c.N-1, false)
-	time.Sleep(ElectionTimeout)
-	c.One(103, c.N-1, false)
-
-	// No two servers can talk any more.
-	leader2 := c.CheckOneLeader()
-	c.Disconnect(leader2)
-	for i := 0; i < c.N; i++ {
-		c.Raft(i).Start(104)
-	}
-	time.Sleep(2 * ElectionTimeout)
-	c.checkNoAgreement(4)
+	c.play(append(withoutOne(leaderA.plus(0), values(102), values(103)), phase{
+		name:  "the second leader is isolated too, so nothing is committed",
+		elect: leaderB, disconnect: leaderB.plus(0),
+		offer: values(104), offerTo: everyServer,
+		pause: 2 * ElectionTimeout, check: uncommitted(4),
+	}))
 }
 
 // FailAgree: a follower comes back and gets what it has missed.
 func FailAgree(c *Cluster) {
-	c.One(101, c.N, false)
-
-	leader := c.CheckOneLeader()
-	follower := (leader + 1) % c.N
-	c.Disconnect(follower)
-	c.One(102, c.N-1, false)
-	c.One(103, c.N-1, false)
-	time.Sleep(ElectionTimeout)
-	c.One(104, c.N-1, false)
-	c.One(105, c.N-1, false)
-
-	c.Connect(follower)
-	c.One(106, c.N, true)
-	time.Sleep(ElectionTimeout)
-	c.One(107, c.N, true)
+	follower := leaderA.plus(1)
+	c.play(append(withoutOne(follower, values(102, 103), values(104, 105)),
+		phase{name: "the follower returns and catches up", connect: follower, commit: values(106)},
+		phase{name: "all still agree later", pause: ElectionTimeout, commit: values(107)},
+	))
 }
 
 // FailNoAgree: three of five servers are away, and nothing is committed until they are back.
 func FailNoAgree(c *Cluster) {
-	c.One(10, c.N, false)
-
-	leader := c.CheckOneLeader()
-	for k := 1; k <= 3; k++ {
-		c.Disconnect((leader + k) % c.N)
-	}
-	c.mustStart(leader, 20, 2)
-	time.Sleep(2 * ElectionTimeout)
-	c.checkNoAgreement(2)
-
-	for k := 1; k <= 3; k++ {
-		c.Connect((leader + k) % c.N)
-	}
-	// The three may have elected a leader that has never seen command 20.
-	c.mustStart(c.CheckOneLeader(), 30, 2, 3)
-	c.One(1000, c.N, true)
+	majority := leaderA.plus(1, 2, 3)
+	c.play([]phase{
+		{name: "all servers agree", commit: values(10), firstTry: true},
+		{name: "a leader with a minority commits nothing", elect: leaderA, disconnect: majority,
+			offer: values(20), offerTo: leaderA.plus(0), acceptAt: []int{2},
+			pause: 2 * ElectionTimeout, check: uncommitted(2)},
+		{name: "the majority returns", connect: majority},
+		{name: "the next leader may or may not have the uncommitted command", elect: leaderB,
+			offer: values(30), offerTo: leaderB.plus(0), acceptAt: []int{2, 3}, commit: values(1000)},
+	})
 }
 
 // ConcurrentStarts: commands that are started at once are all committed.
@@ -172,17 +151,14 @@ func (c *Cluster) concurrentStarts(n int) bool {
 	}
 
 	indexes := make([]int, n) // 0 where refused or in another term
-	var wg sync.WaitGroup
-	for i := range indexes {
-		wg.Add(1)
-		go func(i int) {
-			defer wg.Done()
-			if index, now, ok := leader.Start(100 + i); ok && now == term {
-				indexes[i] = index
-			}
-		}(i)
-	}
-	wg.Wait()
+	var starters clients
+	starters.start(n, func(i int) {
+		index, now, ok := leader.Start(100 + i)
+		if ok && now == term {
+			indexes[i] = index
+		}
+	})
+	starters.Wait()
 	if c.termChanged(term) {
 		return false
 	}
@@ -211,69 +187,33 @@ func (c *Cluster) concurrentStarts(n int) bool {
 
 // Rejoin: a leader comes back with commands that were never committed.
 func Rejoin(c *Cluster) {
-	c.One(101, c.N, true)
-
-	// A leader cut off collects commands that will have to go.
-	leader1 := c.CheckOneLeader()
-	c.Disconnect(leader1)
-	c.Raft(leader1).Start(102)
-	c.Raft(leader1).Start(103)
-	c.Raft(leader1).Start(104)
-	c.One(103, c.N-1, true)
-
-	leader2 := c.CheckOneLeader()
-	c.Disconnect(leader2)
-	c.Connect(leader1)
-	c.One(104, c.N-1, true)
-
-	c.Connect(leader2)
-	c.One(105, c.N, true)
+	first, second := leaderA.plus(0), leaderB.plus(0)
+	c.play([]phase{
+		{name: "all servers agree", commit: values(101)},
+		{name: "an isolated leader collects commands while the others go on", elect: leaderA, disconnect: first,
+			offer: values(102, 103, 104), offerTo: first, commit: values(103)},
+		{name: "it returns in place of the second leader", elect: leaderB, disconnect: second, connect: first,
+			commit: values(104)},
+		{name: "the second leader returns", connect: second, commit: values(105)},
+	})
 }
 
 // Backup: logs differ in many entries, and a leader finds out where in few RPCs.
 func Backup(c *Cluster) {
-	c.One(rand.Int(), c.N, true)
-
-	// A minority's leader collects commands that will not commit.
-	leader1 := c.CheckOneLeader()
-	for k := 2; k <= 4; k++ {
-		c.Disconnect((leader1 + k) % c.N)
-	}
-	for i := 0; i < 50; i++ {
-		c.Raft(leader1).Start(rand.Int())
-	}
-	time.Sleep(ElectionTimeout / 2)
-	c.Disconnect(leader1)
-	c.Disconnect((leader1 + 1) % c.N)
-
-	// The other three commit a lot.
-	for k := 2; k <= 4; k++ {
-		c.Connect((leader1 + k) % c.N)
-	}
-	for i := 0; i < 50; i++ {
-		c.One(rand.Int(), 3, true)
-	}
-
-	// Their leader too ends up in a minority, with commands of its own.
-	leader2 := c.CheckOneLeader()
-	other := (leader1 + 2) % c.N
-	if leader2 == other {
-		other = (leader2 + 1) % c.N
-	}
-	c.Disconnect(other)
-	for i := 0; i < 50; i++ {
-		c.Raft(leader2).Start(rand.Int())
-	}
-	time.Sleep(ElectionTimeout / 2)
-
-	// One up-to-date server brings the first minority back.
-	c.only(leader1, (leader1+1)%c.N, other)
-	for i := 0; i < 50; i++ {
-		c.One(rand.Int(), 3, true)
-	}
-
-	c.connectAll()
-	c.One(rand.Int(), c.N, true)
+	many := random(50)
+	pair, trio := leaderA.plus(0, 1), leaderA.plus(2, 3, 4)
+	witness := trio.firstOtherThan(leaderB)
+	c.play([]phase{
+		{name: "all servers agree", commit: random(1)},
+		{name: "a pair collects entries that it cannot commit", elect: leaderA, disconnect: trio,
+			offer: many, offerTo: leaderA.plus(0), pause: ElectionTimeout / 2},
+		{name: "the other three commit different entries", disconnect: pair, connect: trio, commit: many},
+		{name: "two of those collect entries that they cannot commit", elect: leaderB, disconnect: witness,
+			offer: many, offerTo: leaderB.plus(0), pause: ElectionTimeout / 2},
+		{name: "the third repairs the logs of the first pair", disconnect: everyServer, connect: pair.and(witness),
+			commit: many},
+		{name: "all logs are repaired", connect: everyServer, commit: random(1)},
+	})
 }
 
 // Count: elections, agreement and idle servers take few RPCs.

@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"6.5840/labrpc"
+	"6.5840/rafttest"
 )
 
 // Clnts are the clients of one network.
@@ -20,7 +21,7 @@ func newClnts(net *labrpc.Network) *Clnts {
 
 // MakeClient returns a client that may reach every server.
 func (cs *Clnts) MakeClient() *Clnt {
-	clnt := &Clnt{net: cs.net, everywhere: true, ends: map[string]clntEnd{}}
+	clnt := &Clnt{net: cs.net, open: true, routes: map[string]*route{}}
 	cs.mu.Lock()
 	defer cs.mu.Unlock()
 	cs.clnts[clnt] = true
@@ -60,45 +61,54 @@ func (cs *Clnts) deleteAll() {
 type Clnt struct {
 	net *labrpc.Network
 
-	mu         sync.Mutex
-	everywhere bool            // it may reach every server
-	allowed    map[string]bool // else it may reach these
-	ends       map[string]clntEnd
-	deleted    bool
+	mu     sync.Mutex
+	routes map[string]*route // by server; nil once the client is deleted
+	open   bool              // whether a server without a route may be reached
 }
 
-type clntEnd struct {
-	name string
+// A route is a client's way to one server. It gets an end when it is first used.
+type route struct {
+	open bool
 	end  *labrpc.ClientEnd
+	name string // of end
+}
+
+func (r *route) set(net *labrpc.Network, open bool) {
+	r.open = open
+	if r.end != nil {
+		net.Enable(r.name, open)
+	}
+}
+
+// route returns the route to a server. Needs mu.
+func (clnt *Clnt) route(server string) *route {
+	if clnt.routes[server] == nil {
+		clnt.routes[server] = &route{open: clnt.open}
+	}
+	return clnt.routes[server]
+}
+
+// unlessDeleted runs f under mu.
+func (clnt *Clnt) unlessDeleted(f func()) {
+	clnt.mu.Lock()
+	defer clnt.mu.Unlock()
+	if clnt.routes != nil {
+		f()
+	}
 }
 
 // Call calls a method of the named server, as labrpc.ClientEnd.Call does.
 func (clnt *Clnt) Call(server, method string, args, reply interface{}) bool {
-	end := clnt.to(server)
+	var end *labrpc.ClientEnd
+	clnt.unlessDeleted(func() {
+		r := clnt.route(server)
+		if r.end == nil {
+			r.end, r.name = rafttest.Dial(clnt.net, server)
+			r.set(clnt.net, r.open)
+		}
+		end = r.end
+	})
 	return end != nil && end.Call(method, args, reply)
-}
-
-// to returns the end to a server, nil if the client has been deleted.
-func (clnt *Clnt) to(server string) *labrpc.ClientEnd {
-	clnt.mu.Lock()
-	defer clnt.mu.Unlock()
-	if clnt.deleted {
-		return nil
-	}
-	e, ok := clnt.ends[server]
-	if !ok {
-		e.name = Randstring(20)
-		e.end = clnt.net.MakeEnd(e.name)
-		clnt.net.Connect(e.name, server)
-		clnt.net.Enable(e.name, clnt.may(server))
-		clnt.ends[server] = e
-	}
-	return e.end
-}
-
-// may tells whether the client may reach a server. Needs mu.
-func (clnt *Clnt) may(server string) bool {
-	return clnt.everywhere || clnt.allowed[server]
 }
 
 // ConnectAll lets the client reach every server.
@@ -111,33 +121,34 @@ func (clnt *Clnt) ConnectTo(servers []string) { clnt.allow(false, servers) }
 func (clnt *Clnt) DisconnectAll() { clnt.allow(false, nil) }
 
 func (clnt *Clnt) allow(everywhere bool, servers []string) {
-	clnt.mu.Lock()
-	defer clnt.mu.Unlock()
-	clnt.everywhere, clnt.allowed = everywhere, map[string]bool{}
-	for _, server := range servers {
-		clnt.allowed[server] = true
-	}
-	for server, e := range clnt.ends {
-		clnt.net.Enable(e.name, clnt.may(server))
-	}
+	clnt.unlessDeleted(func() {
+		clnt.open = everywhere
+		named := map[*route]bool{}
+		for _, server := range servers {
+			named[clnt.route(server)] = true
+		}
+		for _, r := range clnt.routes {
+			r.set(clnt.net, everywhere || named[r])
+		}
+	})
 }
 
 // Disconnect cuts the client off from one server that it has called.
 func (clnt *Clnt) Disconnect(server string) {
-	clnt.mu.Lock()
-	defer clnt.mu.Unlock()
-	delete(clnt.allowed, server)
-	if e, ok := clnt.ends[server]; ok {
-		clnt.net.Enable(e.name, false)
-	}
+	clnt.unlessDeleted(func() {
+		if r := clnt.routes[server]; r != nil {
+			r.set(clnt.net, false)
+		}
+	})
 }
 
 func (clnt *Clnt) delete() {
-	clnt.mu.Lock()
-	defer clnt.mu.Unlock()
-	clnt.deleted = true
-	for _, e := range clnt.ends {
-		clnt.net.DeleteEnd(e.name)
-	}
-	clnt.ends = nil
+	clnt.unlessDeleted(func() {
+		for _, r := range clnt.routes {
+			if r.end != nil {
+				clnt.net.DeleteEnd(r.name)
+			}
+		}
+		clnt.routes = nil
+	})
 }

@@ -25,8 +25,6 @@ import (
 // testLimit is how long a test may take from MakeConfig on.
 const testLimit = 120 * time.Second
 
-var cpuOnce sync.Once
-
 // Config is one test's network, with servers in groups and clients. The group
 // that every test has is GRP0.
 type Config struct {
@@ -49,12 +47,7 @@ type Config struct {
 // MakeConfig starts n connected servers by mks, as group GRP0. Up to the last
 // of them the network is reliable in any case.
 func MakeConfig(t *testing.T, n int, reliable bool, mks FstartServer) *Config {
-	cpuOnce.Do(func() {
-		if runtime.NumCPU() < 2 {
-			fmt.Printf("warning: only one CPU; races may go unnoticed\n")
-		}
-	})
-	runtime.GOMAXPROCS(4)
+	rafttest.UseFourThreads()
 
 	cfg := &Config{T: t, net: labrpc.MakeNetwork(), made: time.Now()}
 	cfg.Groups = newGroups(cfg.net)

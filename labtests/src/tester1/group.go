@@ -275,16 +275,22 @@ func (sg *ServerGrp) annotateConnection() {
 
 // Partition puts the servers of p1 on one side and those of p2 on the other.
 func (sg *ServerGrp) Partition(p1, p2 []int) {
-	for _, i := range p1 {
-		sg.disconnect(i, p2)
-		sg.connect(i, p1)
-	}
-	for _, i := range p2 {
-		sg.disconnect(i, p1)
-		sg.connect(i, p2)
-	}
+	sg.split(p1, p2)
 	if sg.gid == GRP0 {
 		AnnotateTwoPartitions(p1, p2)
+	}
+}
+
+// split puts the servers on the network. A link between two of them works if they are on the same side.
+func (sg *ServerGrp) split(p1, p2 []int) {
+	sg.mu.Lock()
+	defer sg.mu.Unlock()
+	both := append(append([]int(nil), p1...), p2...)
+	for a, server := range both {
+		sg.servers[server].connected = true
+		for b, peer := range both[:a+1] {
+			sg.enable(server, peer, (a < len(p1)) == (b < len(p1)))
+		}
 	}
 }
 
