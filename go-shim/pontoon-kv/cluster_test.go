@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"runtime"
 	"slices"
 	"strconv"
 	"strings"
@@ -75,6 +76,19 @@ func (c *cluster) path(what string, id int) string {
 
 func newCluster(t *testing.T, size int) *cluster { return newClusterOf(t, size, os.Args[0]) }
 
+// hasDiskFaults is true where LD_PRELOAD can put testdata/disk.c between a server and its disk.
+const hasDiskFaults = runtime.GOOS == "linux"
+
+func (c *cluster) buildDiskFaults() {
+	if !hasDiskFaults {
+		return
+	}
+	compile := exec.Command("cc", "-shared", "-fPIC", "-o", c.path("disk.so", 0), "testdata/disk.c", "-ldl")
+	if said, err := compile.CombinedOutput(); err != nil {
+		c.Fatalf("cc: %v\n%s", err, said)
+	}
+}
+
 // newClusterOf starts a cluster of a build of pontoon-kv.
 func newClusterOf(t *testing.T, size int, program string) *cluster {
 	c := &cluster{T: t, folder: t.TempDir()}
@@ -82,9 +96,7 @@ func newClusterOf(t *testing.T, size int, program string) *cluster {
 	if c.authority, err = transport.NewAuthority("test"); err != nil {
 		t.Fatal(err)
 	}
-	if said, err := exec.Command("cc", "-shared", "-fPIC", "-o", c.path("disk.so", 0), "testdata/disk.c", "-ldl").CombinedOutput(); err != nil {
-		t.Fatalf("cc: %v\n%s", err, said)
-	}
+	c.buildDiskFaults()
 	for range size {
 		c.add(program)
 	}

@@ -164,6 +164,10 @@ func (f *fire) crash(p *process) {
 }
 
 func (f *fire) failDisk(p *process, fault string) {
+	if !hasDiskFaults {
+		f.Logf("NOT CHECKED: a disk that is %s; disk faults need Linux", fault)
+		return
+	}
 	p.disk(fault)
 	f.rest(500, 4000)
 	p.disk("")

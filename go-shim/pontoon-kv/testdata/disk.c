@@ -1,6 +1,6 @@
 // What disks do to a server, for the test that runs whole servers. It is preloaded, and the
 // file that PONTOON_DISK names says what happens: "full" lets writes fail, "broken" lets
-// syncs fail, and "hung" lets them wait until the file is gone.
+// syncs fail, and "hung" lets them wait until the file is gone. It needs Linux.
 #define _GNU_SOURCE
 #include <dlfcn.h>
 #include <errno.h>

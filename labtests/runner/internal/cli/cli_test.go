@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"errors"
 	"flag"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -30,8 +31,12 @@ func TestParse(t *testing.T) {
 }
 
 func TestWorkDir(t *testing.T) {
-	temp := t.TempDir()
-	t.Setenv("TMPDIR", temp)
+	temp, err := filepath.EvalSymlinks(t.TempDir())
+	link := filepath.Join(t.TempDir(), "link") // as on macOS
+	if err := errors.Join(err, os.Symlink(temp, link)); err != nil {
+		t.Fatal(err)
+	}
+	t.Setenv("TMPDIR", link)
 	dir, err := WorkDir("x")
 	if err != nil || filepath.Dir(dir) != temp || !strings.HasPrefix(filepath.Base(dir), "labrun-x-") {
 		t.Errorf("%s, %v", dir, err)
