@@ -30,7 +30,14 @@ quick-go:
 
 test: tools ## before a commit: each part of the product once
 	@echo "Three steps run at a time. A command's output appears when it ends."
-	@$(SHARED) LONG= test-rust test-go test-lab
+	@rm -rf "$(PASSED)" && mkdir -p "$(PASSED)"
+	@$(SHARED) LONG= $(STEPS_OF_TEST:%=passed-%); .ci/summary $$? $$SECONDS "$(PASSED)" $(STEPS_OF_TEST)
+
+# A step that has passed leaves a file in PASSED, for the summary.
+STEPS_OF_TEST = test-rust test-shim test-labrun test-lab
+PASSED = $(TARGET)/passed
+$(STEPS_OF_TEST:%=passed-%): passed-%: %
+	@touch "$(PASSED)/$*"
 
 test-release: ## before a release: every suite
 	@.ci/run release
@@ -67,12 +74,14 @@ test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers
 
 test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter, the tools
 
+# make test-compat runs the table of slow servers.
+SEARCHES = $$($(GO) -C go-shim/operatorsearch list ./... | grep -v '/slow$$')
 test-shim: shimlib
 ifeq ($(LONG),)
 	$(GO) -C go-shim $(GOTEST) ./...
 	$(GO) -C go-shim/pontoon-kv $(GOTEST) -parallel 4 ./...
 	nice $(GO) -C go-shim/metrics $(GOTEST) ./...
-	nice $(GO) -C go-shim/operatorsearch $(GOTEST) ./...
+	nice $(GO) -C go-shim/operatorsearch $(GOTEST) $(SEARCHES)
 	nice $(GO) -C go-shim/example/bolt $(GOTEST) .
 	nice $(GO) -C go-shim/etcd $(GOTEST) .
 else
@@ -93,7 +102,8 @@ else
 	$(call TREES,-race)
 endif
 TREES = export PONTOON_COMPLETE_CHECKS=1 && nice $(GO) -C labtests/src test -vet=off $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
-  nice $(GO) -C labtests/src test -vet=off $(1) -run Harness ./raft ./raft1 ./kvraft
+  nice $(GO) -C labtests/src test -vet=off $(1) -run Harness ./raft ./raft1 ./kvraft && \
+  $(GO) -C labtests/src test -vet=off $(1) -count=1 -run InitialElection ./raft ./raft1
 
 test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG=1: in real time, and with -race
 	@.ci/test-lab "$(LABRUN)" $(if $(LONG),long)
