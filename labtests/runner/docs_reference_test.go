@@ -12,7 +12,7 @@ import (
 func TestDocumentsListEnvironmentVariables(t *testing.T) {
 	const referencePage = "docs/reference.md"
 	root := root(t)
-	page := read(t, filepath.Join(root, referencePage)) + read(t, filepath.Join(root, "labtests/README.md"))
+	page := read(t, filepath.Join(root, referencePage)) + read(t, filepath.Join(root, "docs/testing.md"))
 	sources, variable := regexp.MustCompile(`\.(go|rs)$`), regexp.MustCompile(`"((?:PONTOON|LABRUN)_[A-Z_]+)"`)
 	found := 0
 	for path, text := range sourceFiles(t, root) {
@@ -21,7 +21,7 @@ func TestDocumentsListEnvironmentVariables(t *testing.T) {
 		}
 		for _, m := range variable.FindAllStringSubmatch(text, -1) {
 			if found++; !regexp.MustCompile("`" + m[1] + "[`= ]").MatchString(page) {
-				t.Errorf("%s has %s: add it to %s, or to labtests/README.md if no user sets it", path, m[1], referencePage)
+				t.Errorf("%s has %s: add it to %s, or to docs/testing.md if no user sets it", path, m[1], referencePage)
 			}
 		}
 	}

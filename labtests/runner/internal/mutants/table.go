@@ -77,7 +77,7 @@ one at run time. ~rust/core/mutants/mutant.rs~ lists them, and ~rust/core/mutant
 each row replaces one expression of the sources, and the build fails unless it matches exactly once. The last column
 cites the [rules](../rust/core/RULES.md).
 
-"The course's tests" are the bundled rewrites in ~labtests/src/raft~, in virtual time; the original files were not run.
+"The course's tests" are the bundled adaptations in ~labtests/src/raft~, in virtual time; the original files were not run.
 Some kills depend on chance, so the lab columns vary between runs. The explanations come from reading the code and the
 tests. Times are CPU time. ~make mutants~ runs all suites. This page was generated at commit %s by
 
