@@ -113,9 +113,10 @@ func UnreliableAgree(c *Cluster) {
 // Figure8Unreliable is Figure8 with messages that are lost, late and out of order
 // instead of crashes.
 func Figure8Unreliable(c *Cluster) {
+	const distinctCommands = 10000
 	leaderHunt{
 		outage:      c.partitions(),
-		command:     func() int { return rand.Intn(10000) },
+		command:     func() int { return rand.Int() % distinctCommands },
 		strikes:     500,
 		reorderFrom: 200,
 	}.run(c)

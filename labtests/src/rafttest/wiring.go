@@ -3,10 +3,11 @@ package rafttest
 // What the harnesses of all labs need to put servers and clients on a network.
 
 import (
+	"crypto/rand"
 	"fmt"
+	"log"
 	"runtime"
 	"sync"
-	"sync/atomic"
 
 	"6.5840/labrpc"
 )
@@ -21,11 +22,13 @@ func UseFourThreads() {
 	}
 }
 
-var dialed int64 // atomic
-
 // Dial returns a disabled end to a server, and the end's name, which is never used again.
 func Dial(net *labrpc.Network, server interface{}) (*labrpc.ClientEnd, string) {
-	name := fmt.Sprintf("end %d to %v", atomic.AddInt64(&dialed, 1), server)
+	var id [20]byte // drawing another number of bytes would change the run of every seed
+	if _, err := rand.Read(id[:]); err != nil {
+		log.Fatalf("no randomness: %v", err)
+	}
+	name := fmt.Sprintf("%x", id)
 	end := net.MakeEnd(name)
 	net.Connect(name, server)
 	return end, name

@@ -4,11 +4,12 @@
 package replicas
 
 import (
+	"fmt"
 	"sync"
+	"sync/atomic"
 
 	"6.5840/labrpc"
 	"6.5840/raft"
-	"6.5840/rafttest"
 )
 
 // A Server is what a service starts.
@@ -49,10 +50,14 @@ func NewGroup(net *labrpc.Network, names, others []string, start Start) *Group {
 	return g
 }
 
+var ends int64 // atomic; how many there are
+
 // End makes an enabled end to the server of this name, whether it runs or not, and
 // returns the end's own name, too.
 func End(net *labrpc.Network, server string) (*labrpc.ClientEnd, string) {
-	end, name := rafttest.Dial(net, server)
+	name := fmt.Sprintf("end %d to %s", atomic.AddInt64(&ends, 1), server)
+	end := net.MakeEnd(name)
+	net.Connect(name, server)
 	net.Enable(name, true)
 	return end, name
 }
@@ -80,7 +85,10 @@ func (g *Group) Start(i int) {
 	g.mu.Lock()
 	g.running[i] = server
 	g.mu.Unlock()
-	rafttest.Serve(g.net, g.names[i], server, rf)
+	services := labrpc.MakeServer()
+	services.AddService(labrpc.MakeService(server))
+	services.AddService(labrpc.MakeService(rf))
+	g.net.AddServer(g.names[i], services)
 }
 
 // Shutdown stops server i, if it runs. What it has saved by now survives, and
