@@ -21,7 +21,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
-.PHONY: help help-all tools build labrun install serve dist shimlib $(PARTS:%=test-%) test-years
+.PHONY: help help-all tools build labrun install serve dist release shimlib $(PARTS:%=test-%) test-years
 .PHONY: etcd test-etcd bench-etcd bench-service compare bench mutants sim fuzz sanitize search soak
 .PHONY: fix header pictures clean
 
@@ -53,7 +53,10 @@ serve: shimlib ## run three durable servers that speak the Redis protocol, until
 	@$(GO) -C go-shim/pontoon-kv build -o "$(TARGET)/pontoon-kv" . && exec "$(TARGET)/pontoon-kv" demo "$(TARGET)/serve"
 
 dist: build ## build a release in target/dist: Go modules, the C library, programs (VERSION=v0.1.0 PLATFORMS="linux-arm64 darwin-arm64")
-	@labtests/runner/internal/dist/dist.sh "$(TARGET)/dist" "$(or $(VERSION),v0.1.5-dev.$(shell date -u +%Y%m%d%H%M%S))" $(PLATFORMS)
+	@labtests/runner/internal/dist/dist.sh "$(TARGET)/dist" "$(VERSION)" $(PLATFORMS)
+
+release: ## tag VERSION on a commit that adds the libraries, so that Go modules need no Rust (PLATFORMS as for dist)
+	@labtests/runner/internal/dist/release.sh "$(VERSION)" $(PLATFORMS)
 
 shimlib: tools
 	@go-shim/shimlib.sh

@@ -112,7 +112,8 @@ func TestReleaseRejectsBadArguments(t *testing.T) {
 		"1.2":                  "VERSION=v0.1.0",
 		"v0.1.0 windows-amd64": "does not support windows-amd64",
 	} {
-		dist := exec.Command(filepath.Join(root(t), ".ci", "dist"), append([]string{out}, strings.Fields(args)...)...)
+		script := filepath.Join(root(t), "labtests/runner/internal/dist/dist.sh")
+		dist := exec.Command(script, append([]string{out}, strings.Fields(args)...)...)
 		if output, err := dist.CombinedOutput(); err == nil || !strings.Contains(string(output), want) {
 			t.Errorf("%s: %v: %s", args, err, output)
 		}

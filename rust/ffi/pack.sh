@@ -8,15 +8,16 @@ set -eu
 in=$1 out=$2 tools=${BINUTILS:-}
 work=$(mktemp -d "$out.XXXXXX") # beside OUT, so that the final rename is atomic
 trap 'rm -rf "$work"' EXIT
+export ZERO_AR_DATE=1 # Apple's tools then put no time into an archive
 symbols=
 if [ "${in##*.}" = a ] && "${tools}ld" --version 2>/dev/null | grep -q '^GNU'; then
-  symbols=$("${tools}nm" -g --defined-only "$in" 2>/dev/null | awk '$2 == "T" && $3 ~ /^pontoon_/ {print "-u " $3}' | sort -u)
+  symbols=$("${tools}nm" -g --defined-only "$in" 2>/dev/null | awk '$2 == "T" && $3 ~ /^pontoon_/ {print "-u " $3}' | LC_ALL=C sort -u)
 fi
 if [ -n "$symbols" ]; then
   # shellcheck disable=SC2086 # a word for each symbol
   "${tools}ld" -r --gc-sections $symbols -o "$work/all.o" "$in"
   "${tools}objcopy" --strip-debug -R .llvmbc -R .llvmcmd -w --keep-global-symbol='pontoon_*' "$work/all.o" "$work/pontoon.o"
-  "${tools}ar" crs "$work/library" "$work/pontoon.o"
+  "${tools}ar" crsD "$work/library" "$work/pontoon.o"
 elif ! "${tools}strip" -S -o "$work/library" "$in" 2>"$work/log"; then
   echo "${out##*/} keeps its debug information: $(tail -n 1 "$work/log")" >&2
   cp "$in" "$work/library"

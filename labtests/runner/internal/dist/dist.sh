@@ -1,6 +1,7 @@
 #!/bin/bash
 # dist.sh OUT VERSION [OS-ARCH...]: builds a release in OUT, by default for every platform whose
-# toolchain is installed. docs/install.md describes its contents.
+# toolchain is installed. An empty VERSION is derived from the source. Run make build first.
+# docs/install.md describes the contents.
 set -euo pipefail
 cd "$(dirname "$0")/../../../.."
 . rust/ffi/platform.sh
@@ -8,21 +9,22 @@ cd "$(dirname "$0")/../../../.."
 out=$1 version=$2
 shift 2
 valid='^v[01]\.[0-9]+\.[0-9]+(-[0-9A-Za-z.-]+)?$'
-[[ $version =~ $valid ]] || fail "$version is not a valid version of a Go module: use one like VERSION=v0.1.0"
+[[ -z $version || $version =~ $valid ]] ||
+  fail "$version is not a valid version of a Go module: use one like VERSION=v0.1.0"
 selected=$(available_platforms "$@")
-rm -rf "$out"
 mkdir -p "$out"
 out=$(cd "$out" && pwd)
 
 tool() {
-  "${GO:-go}" -C labtests/runner run ./internal/dist "$@" -root "$PWD" -libraries "$PWD/target/lib" -version "$version"
+  "${GO:-go}" -C labtests/runner run ./internal/dist "$@" \
+    -root "$PWD" -libraries "$PWD/target/dist-lib" -version "$version"
 }
 
 # The header, both libraries, and a pkg-config file that works wherever the directory is.
 c_library() {
   mkdir -p "$1"/{include,lib/pkgconfig}
   cp include/pontoon.h "$1/include"
-  cp "target/lib/$platform"/{libpontoon.a,"$shared"} "$1/lib"
+  cp "target/dist-lib/$platform"/{libpontoon.a,"$shared"} "$1/lib"
   cat >"$1/lib/pkgconfig/pontoon.pc" <<PC
 prefix=\${pcfiledir}/../..
 Name: pontoon
@@ -35,8 +37,18 @@ PC
 }
 
 for platform in $selected; do
+  rust/ffi/library.sh target "$platform" release
+done
+[ -n "$version" ] || version=$(tool version -platform "$selected")
+tool modules -platform "$selected" -o "$out/go"
+
+# The proxy keeps its earlier versions, because a go.mod may name them. All else is of this version.
+for name in $platforms bin c SHA256SUMS; do
+  rm -rf "${out:?}/$name"
+done
+for platform in $selected; do
   use_platform "$platform"
-  go-shim/shimlib.sh "$platform"
+  [ "$platform" = "$host" ] || go-shim/shimlib.sh "$platform" # for pontoon-kv
   c_library "$out/$platform/c"
   tool labrun -platform "$platform" -o "$out/$platform/bin/labrun"
   if [ "${cc##*/}" = zig-cc.sh ]; then
@@ -46,7 +58,6 @@ for platform in $selected; do
   fi
   [ "$platform" != "$host" ] || cp -R "$out/$platform"/{bin,c} "$out"
 done
-tool modules -platform "$selected" -o "$out/go"
 cp LICENSE "$out"
 
 sha256=(sha256sum)

@@ -3,6 +3,7 @@
 //
 //	dist labrun [flags]   labrun as a single file
 //	dist modules [flags]  a directory that serves as a Go module proxy
+//	dist version [flags]  prints the default version of those modules
 package main
 
 import (
@@ -16,7 +17,7 @@ import (
 	"strings"
 )
 
-// options are the flags of both commands. Paths are absolute.
+// options are the flags of all commands. Paths are absolute.
 type options struct {
 	root, libraries, version, out string
 	platforms                     []string
@@ -30,9 +31,11 @@ func main() {
 }
 
 func run(args []string) error {
-	commands := map[string]func(options) error{"labrun": buildLabrun, "modules": publishModules}
+	commands := map[string]func(options) error{
+		"labrun": buildLabrun, "modules": publishModules, "version": printVersion,
+	}
 	if len(args) == 0 || commands[args[0]] == nil {
-		return errors.New("usage: dist labrun|modules [flags]")
+		return errors.New("usage: dist labrun|modules|version [flags]")
 	}
 	var o options
 	flags := flag.NewFlagSet("dist "+args[0], flag.ExitOnError)
@@ -43,8 +46,11 @@ func run(args []string) error {
 	platforms := flags.String("platform", runtime.GOOS+"-"+runtime.GOARCH, "OS-ARCH; for modules, several separated by spaces")
 	_ = flags.Parse(args[1:]) // exits on an error
 	o.platforms = strings.Fields(*platforms)
-	if o.root == "" || o.libraries == "" || o.out == "" || len(o.platforms) == 0 {
-		return errors.New("-root, -libraries, -platform and -o must not be empty")
+	if o.root == "" || o.libraries == "" || len(o.platforms) == 0 {
+		return errors.New("-root, -libraries and -platform must not be empty")
+	}
+	if o.out == "" && args[0] != "version" {
+		return errors.New("-o must not be empty")
 	}
 	return commands[args[0]](o)
 }

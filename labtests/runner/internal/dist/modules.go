@@ -3,7 +3,6 @@ package main
 import (
 	"archive/tar"
 	"bytes"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -13,7 +12,6 @@ import (
 	"path/filepath"
 	"slices"
 	"strings"
-	"time"
 
 	"golang.org/x/mod/modfile"
 	"golang.org/x/mod/module"
@@ -25,14 +23,23 @@ import (
 // published are the directories of the modules in a release.
 var published = []string{"go-shim", "go-shim/metrics", "go-shim/pontoon-kv"}
 
+// publishModules adds a version to the proxy. It writes nothing unless every module can be added.
 func publishModules(o options) error {
+	var modules []packedModule
 	for _, dir := range published {
-		files, err := moduleFiles(o, dir)
-		if err == nil {
-			err = publish(o, files)
-		}
+		packed, err := pack(o, dir)
 		if err != nil {
 			return fmt.Errorf("%s: %w", dir, err)
+		}
+		if err := packed.checkUnchanged(); err != nil {
+			return fmt.Errorf("%s: %w: choose another VERSION, or delete %s if no module uses it", dir, err, o.out)
+		}
+		modules = append(modules, packed)
+	}
+	created := sourceTime(o.root)
+	for _, packed := range modules {
+		if err := packed.write(created); err != nil {
+			return err
 		}
 	}
 	return nil
@@ -48,6 +55,9 @@ func moduleFiles(o options, dir string) (contents, error) {
 	maps.DeleteFunc(files, func(name string, _ []byte) bool {
 		return strings.HasSuffix(name, "_test.go") || strings.Contains("/"+name, "/testdata/")
 	})
+	for _, name := range ignoredFiles(o.root, dir) {
+		delete(files, name)
+	}
 	if dir != "go-shim" {
 		return files, nil
 	}
@@ -62,11 +72,15 @@ func moduleFiles(o options, dir string) (contents, error) {
 	return files, nil
 }
 
-// publish writes a module as the GOPROXY protocol serves it.
-func publish(o options, files contents) error {
+// pack returns the released form of the module in dir.
+func pack(o options, dir string) (packedModule, error) {
+	files, err := moduleFiles(o, dir)
+	if err != nil {
+		return packedModule{}, err
+	}
 	mod, err := releasedGoMod(files["go.mod"], o.version)
 	if err != nil {
-		return err
+		return packedModule{}, err
 	}
 	files["go.mod"] = mod
 	var list []zip.File
@@ -77,22 +91,11 @@ func publish(o options, files contents) error {
 	var zipped bytes.Buffer
 	path := modfile.ModulePath(mod)
 	if err := zip.Create(&zipped, module.Version{Path: path, Version: o.version}, list); err != nil {
-		return err
+		return packedModule{}, err
 	}
-	info, infoErr := json.Marshal(map[string]any{"Version": o.version, "Time": time.Now().UTC().Truncate(time.Second)})
-	version, versionErr := module.EscapeVersion(o.version)
-	dir := filepath.Join(o.out, filepath.FromSlash(path), "@v")
-	if err := errors.Join(infoErr, versionErr, os.MkdirAll(dir, 0o777)); err != nil {
-		return err
-	}
-	for name, data := range (contents{
-		"list": []byte(o.version + "\n"), version + ".info": info, version + ".mod": mod, version + ".zip": zipped.Bytes(),
-	}) {
-		if err := os.WriteFile(filepath.Join(dir, name), data, 0o666); err != nil {
-			return err
-		}
-	}
-	return nil
+	escaped, err := module.EscapeVersion(o.version)
+	stem := filepath.Join(o.out, filepath.FromSlash(path), "@v", escaped)
+	return packedModule{version: o.version, stem: stem, mod: mod, zip: zipped.Bytes()}, err
 }
 
 // releasedGoMod makes a go.mod require Pontoon's other modules at version, without
