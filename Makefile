@@ -97,7 +97,7 @@ bench-service: shimlib ## benchmark durable servers against dragonboat, hashicor
 	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(PROFILE),-cpuprofile "$(abspath $(call home,$(PROFILE)))") service
 
 ## Benchmarks and deeper testing
-compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout IMPL=pontoon,own)
+compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own)
 	@"$(LABRUN)" compare -root "$(CURDIR)" $(if $(LAB),-lab "$(LAB)") $(if $(IMPL),-impl "$(IMPL)")
 
 comma := ,
