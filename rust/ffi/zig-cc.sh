@@ -7,6 +7,8 @@ for argument; do
   # still fails if a program uses one of their symbols.
   case $previous,$argument in
     *,-liconv | *,-lresolv | *,-framework | -framework,*) ;;
+    # zig 0.15 rejects the list of exports in this form, so the shared library exports every symbol.
+    *,-Wl,-exported_symbols_list | -Wl,-exported_symbols_list,*) ;;
     *) set -- "$@" "$argument" ;;
   esac
   previous=$argument
