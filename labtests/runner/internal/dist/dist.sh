@@ -54,7 +54,8 @@ for platform in $selected; do
   if [ "${cc##*/}" = zig-cc.sh ]; then
     echo "Leaving out pontoon-kv for $platform: it links Apple's frameworks, which zig does not have." >&2
   else
-    cross_go -C go-shim/pontoon-kv build -trimpath -ldflags "-s -w -X main.release=$version" -o "$out/$platform/bin/pontoon-kv" .
+    cross_go -C go-shim/pontoon-kv build -trimpath -ldflags "-s -w -X main.release=$version" \
+      -o "$out/$platform/bin/pontoon-kv" .
   fi
   [ "$platform" != "$host" ] || cp -R "$out/$platform"/{bin,c} "$out"
 done

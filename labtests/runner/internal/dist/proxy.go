@@ -37,8 +37,8 @@ func (m packedModule) checkUnchanged() error {
 		return fmt.Errorf("%s.zip: %w", m.stem, err)
 	}
 	if before != after {
-		return fmt.Errorf("%s already exists with other contents, and replacing it would break every go.sum that has it",
-			m.version)
+		return fmt.Errorf("%s already exists with other contents, "+
+			"and replacing it would break every go.sum that has it", m.version)
 	}
 	return nil
 }
