@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"math"
-
-	"pontoon.dev/go-shim/internal/core"
 )
 
 // A node with a SnapshotDir holds entries back while its log is at a limit, and only while it does
@@ -32,26 +30,68 @@ func (r *replica) logLimit() uint64 {
 	return sum(max(r.logBytesKept(), r.snapshots.carried), r.backlogBytesMax, r.snapshots.files.Largest())
 }
 
+// logRoom says whether a log has room for more entries.
+type logRoom int
+
+const (
+	logHasRoom       logRoom = iota
+	logIsFull                // entries are held back until a snapshot has shortened the log
+	logLimitedByDisk         // no snapshot is coming, so the log is full only if the disk is short of space
+)
+
+// logState is what decideLogRoom needs to know.
+type logState struct {
+	snapshotUsesReserve bool // a snapshot is being written into the disk space that is reserved for the log
+	isAtLimit           bool
+	canCompact          bool // enough entries are committed for a new snapshot
+	snapshotsFail       bool
+	isRestoring         bool // the FSM is restoring a snapshot, and none is being written
+}
+
+// decideLogRoom holds entries back only while the server does something that will make room for them.
+func decideLogRoom(log logState) logRoom {
+	switch {
+	case log.snapshotUsesReserve:
+		return logIsFull
+	case !log.isAtLimit:
+		return logHasRoom
+	case !log.canCompact:
+		return logHasRoom // the next commit may need more entries
+	case log.snapshotsFail, log.isRestoring:
+		return logLimitedByDisk
+	default:
+		return logIsFull
+	}
+}
+
 // isLogFull reports whether the server must hold entries back.
 func (r *replica) isLogFull() bool {
 	s := &r.snapshots
-	switch {
-	case s.files == nil:
-		return false
-	case s.writing > 0 && s.files.UsesReserve():
-		return true
-	case r.state.LogBytes < r.backlogBytesMax:
+	if s.files == nil {
 		return false
 	}
-	r.refresh()
-	if r.state.LogBytes < r.logLimit() || r.state.CommitIndex <= r.state.SnapshotIndex+1 { // a commit may need more entries
-		return false
-	}
-	if s.failure != nil || s.retry != 0 || r.applier.restoring > 0 && s.writing == 0 { // only the disk limits the log now
+	isAtLimit := r.isLogAtLimit()
+	room := decideLogRoom(logState{
+		snapshotUsesReserve: s.writing > 0 && s.files.UsesReserve(),
+		isAtLimit:           isAtLimit,
+		canCompact:          r.state.CommitIndex > r.state.SnapshotIndex+1,
+		snapshotsFail:       s.failure != nil || s.retry != 0,
+		isRestoring:         r.applier.restoring > 0 && s.writing == 0,
+	})
+	if room == logLimitedByDisk {
 		r.startDiskCheck()
 		return r.disk.isShort
 	}
-	return true
+	return room == logIsFull
+}
+
+// isLogAtLimit refreshes the state only for a log that may be near its limit, because each command asks.
+func (r *replica) isLogAtLimit() bool {
+	if r.state.LogBytes < r.backlogBytesMax {
+		return false
+	}
+	r.refresh()
+	return r.state.LogBytes >= r.logLimit()
 }
 
 // logError returns why the log takes no more entries, or nil.
@@ -74,24 +114,4 @@ func (r *replica) ended(ctx context.Context) error {
 		return fmt.Errorf("%w: %w", ctx.Err(), err)
 	}
 	return ctx.Err()
-}
-
-// checkEntries returns why a follower must reject a request, or nil. A full log still takes a new
-// leader's first entry, which that leader needs to serve reads. It also takes entries while a Propose
-// waits for its result here, because the snapshot that would follow has no results.
-func (r *replica) checkEntries(message []byte) error {
-	reason := r.logError()
-	if reason == nil || r.disk.lost == nil && !r.disk.isShort && r.proposals.calls.Len()+r.forwarding.calls.Len() > 0 {
-		return nil
-	}
-	info, err := core.Describe(message)
-	switch {
-	case err != nil || info.IsReply:
-		return nil
-	case r.disk.lost != nil && (core.MessageKind(info.Kind) == core.InstallSnapshot || core.MessageKind(info.Kind) == core.PreVote):
-		return reason // a probe is a PreVote too, so no membership change counts on this server
-	case info.Entries == 0 || r.disk.lost == nil && info.EntriesTerm > r.state.LastTerm:
-		return nil
-	}
-	return reason
 }

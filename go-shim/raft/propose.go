@@ -48,7 +48,7 @@ func (n *Node) Propose(ctx context.Context, command []byte) (Result, error) {
 	}
 	if err != nil {
 		results, errs := make([]Result, 1), []error{err}
-		n.persist(ctx, [][]byte{command}, results, errs)
+		n.resendRejected(ctx, [][]byte{command}, results, errs)
 		return results[0], errs[0]
 	}
 	result := Result{Index: call.Index, Term: call.Term, Value: value}
@@ -246,15 +246,4 @@ func (r *replica) notLeader() error {
 		hint.Known, hint.Leader = true, r.state.Leader
 	}
 	return hint
-}
-
-// failOrphanedProposals runs after a change of term or role. It fails the uncommitted calls of earlier
-// terms, and of a leader that stepped down within its term, because no later term may ever reach that
-// server. A call whose entry is committed and durable here keeps waiting, because it needs only the FSM.
-func (r *replica) failOrphanedProposals() {
-	s := &r.state
-	r.proposals.backlog.truncate(s.LastIndex)
-	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
-		return c.Term < s.Term && c.Index > min(s.CommitIndex, r.writer.savedTo) || s.Role != core.Leader && c.Index > s.CommitIndex
-	})
 }

@@ -26,7 +26,7 @@ func (n *Node) ProposeAll(ctx context.Context, commands [][]byte) (results []Res
 		end = start + partLength(commands[start:])
 		failures := n.proposeAll(ctx, commands[start:end], results[start:end])
 		if failures != nil {
-			n.persist(ctx, commands[start:end], results[start:end], failures)
+			n.resendRejected(ctx, commands[start:end], results[start:end], failures)
 		}
 		if cmp.Or(failures...) == nil {
 			continue

@@ -10,62 +10,122 @@ import (
 	"pontoon.dev/go-shim/internal/forward"
 )
 
-// persist continues the commands that have failed here with errs, and updates results and errs. It
-// waits while a log is full, and looks for the leader if this server forwards. It repeats a command
-// only after an error that proves that no earlier attempt will be committed.
-func (n *Node) persist(ctx context.Context, commands [][]byte, results []Result, errs []error) {
+// resendStep is what happens to a command after an attempt.
+type resendStep int
+
+const (
+	returnOutcome resendStep = iota // the caller gets the attempt's result or error
+	waitForRoom                     // resend the command when the log has room
+	findLeader                      // resend the command to the current leader
+)
+
+// resendState is what decideResend needs to know about the call.
+type resendState struct {
+	hasWaited bool // the call has already waited for room in a log
+	maySearch bool // this server forwards commands, and the call still has time to look for a leader
+}
+
+// decideResend decides whether to resend a command after an attempt that ended with err. It does so only
+// if the error proves that the attempt will never be committed.
+func decideResend(err error, call resendState) resendStep {
+	switch {
+	case errors.Is(err, errLogFull):
+		return waitForRoom
+	case call.hasWaited && errors.Is(err, ErrOverloaded):
+		return waitForRoom // the backlog comes from the calls that waited with this one
+	case !call.maySearch:
+		return returnOutcome
+	case errors.Is(err, ErrUnsupported):
+		return returnOutcome // the leader runs a release that accepts no forwarded commands
+	case errors.Is(err, ErrNotLeader), err == ErrSuperseded:
+		return findLeader
+	default:
+		return returnOutcome // it has succeeded, is rejected for good, or may still be committed
+	}
+}
+
+// resendRejected continues the commands whose first attempt ended with errs, until decideResend has
+// given each an outcome. It updates results and errs.
+func (n *Node) resendRejected(ctx context.Context, commands [][]byte, results []Result, errs []error) {
 	r := n.replica
-	deadline := time.Now().Add(forwardTimeouts * r.electionTimeout)
+	searchTime := forwardTimeouts * r.electionTimeout
+	deadline := time.Now().Add(searchTime)
 	var turnover <-chan struct{}
-	var held error // once the call has waited for room, it also waits for the backlog that the others like it make
+	var call resendState
 	for backoff := time.Duration(0); ; backoff = min(2*backoff+time.Millisecond, r.heartbeat/2) {
-		var repeated []int
-		n.mu.Lock()
-		isHeld, maySearch := false, r.forwards && !r.proposals.isDraining && time.Now().Before(deadline)
-		n.mu.Unlock()
-		for i, err := range errs {
-			switch isOverloaded := errors.Is(err, errLogFull) || held != nil && errors.Is(err, ErrOverloaded); {
-			case !isOverloaded && (!maySearch || !errors.Is(err, ErrNotLeader) && err != ErrSuperseded || errors.Is(err, ErrUnsupported)):
-			case len(commands[i]) > commandBytesMax:
-				errs[i] = fmt.Errorf("%w: the command has %d bytes, and the limit is %d", ErrTooLarge, len(commands[i]), commandBytesMax)
-			case isOverloaded:
-				isHeld, held = true, err
-				fallthrough
-			default:
-				repeated = append(repeated, i)
-			}
-		}
-		if len(repeated) == 0 {
+		call.maySearch = n.mayForward() && time.Now().Before(deadline)
+		positions, overload := selectResends(commands, errs, &call)
+		if len(positions) == 0 {
 			return
 		}
-		if backoff > 0 {
-			timer := time.NewTimer(backoff)
-			select {
-			case <-timer.C:
-			case <-turnover:
-			case <-ctx.Done():
+		pauseUntilTurnover(ctx, backoff, turnover)
+		if overload != nil {
+			_ = n.await(ctx, (*replica).hasRoom) // the next attempt reports a node that has stopped
+			if ctx.Err() != nil && !n.isStopped() {
+				for _, i := range positions {
+					errs[i] = fmt.Errorf("%w: %w", ctx.Err(), overload)
+				}
+				return
 			}
-			timer.Stop()
-		}
-		if isHeld && (n.await(ctx, (*replica).hasRoom) != nil || ctx.Err() != nil) && !n.isStopped() {
-			for _, i := range repeated {
-				errs[i] = fmt.Errorf("%w: %w", ctx.Err(), held)
-			}
-			return
 		}
 		turnover = n.nextTurnover()
-		term := n.repeat(ctx, repeated, commands, results, errs)
-		// Waiting for room, or for a slow link, is not waiting for a leader.
-		if isHeld || term > 0 && !time.Now().Before(deadline) && n.hasLostLeaderOf(term) {
-			deadline = time.Now().Add(forwardTimeouts * r.electionTimeout)
+		term := n.repeat(ctx, positions, commands, results, errs)
+		// Waiting for room, or for a slow link, does not count as looking for a leader.
+		hasOutlastedLeader := term > 0 && !time.Now().Before(deadline) && n.hasLostLeaderOf(term)
+		if overload != nil || hasOutlastedLeader {
+			deadline = time.Now().Add(searchTime)
 		}
+	}
+}
+
+// selectResends returns the positions of the commands to resend, and the reason if they must wait for
+// room first. It rejects a command that no leader would accept.
+func selectResends(commands [][]byte, errs []error, call *resendState) (positions []int, overload error) {
+	for i, err := range errs {
+		step := decideResend(err, *call)
+		if step == returnOutcome {
+			continue
+		}
+		if size := len(commands[i]); size > commandBytesMax {
+			errs[i] = fmt.Errorf("%w: the command has %d bytes, and the limit is %d", ErrTooLarge, size, commandBytesMax)
+			continue
+		}
+		if step == waitForRoom {
+			call.hasWaited = true
+			overload = err
+		}
+		positions = append(positions, i)
+	}
+	return positions, overload
+}
+
+func (n *Node) mayForward() bool {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	return n.replica.forwards && !n.replica.proposals.isDraining
+}
+
+// pauseUntilTurnover waits for d, unless turnover is closed or ctx ends first.
+func pauseUntilTurnover(ctx context.Context, d time.Duration, turnover <-chan struct{}) {
+	if d == 0 {
+		return
+	}
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	select {
+	case <-timer.C:
+	case <-turnover:
+	case <-ctx.Done():
 	}
 }
 
 // hasRoom is false while a new command would be held back by this server's log or by its leader's.
 func (r *replica) hasRoom() (bool, error) {
-	isRejected := r.proposals.isDraining || !r.forwards && r.state.Role != core.Leader
-	return isRejected || !r.forwarding.isLeaderFull && !r.isLogFull(), nil
+	takesCommands := r.forwards || r.state.Role == core.Leader
+	if r.proposals.isDraining || !takesCommands {
+		return true, nil // the command will be rejected instead
+	}
+	return !r.forwarding.isLeaderFull && !r.isLogFull(), nil
 }
 
 // repeat makes one attempt for the commands at some positions. It returns the term in which it
@@ -73,7 +133,9 @@ func (r *replica) hasRoom() (bool, error) {
 func (n *Node) repeat(ctx context.Context, positions []int, commands [][]byte, results []Result, errs []error) (term uint64) {
 	r, calls := n.replica, make([]*forward.Call, len(positions))
 	n.mu.Lock()
-	if r.refresh(); r.forwards && r.isFollowing() && r.err == nil && ctx.Err() == nil {
+	r.refresh()
+	isRunning := r.err == nil && ctx.Err() == nil
+	if isRunning && r.forwards && r.isFollowing() {
 		term = r.state.Term
 		for at, i := range positions {
 			calls[at], errs[i] = n.enqueue(commands[i])
@@ -94,7 +156,8 @@ func (n *Node) repeat(ctx context.Context, positions []int, commands [][]byte, r
 	}
 	ownErrs := n.proposeAll(ctx, own, ownResults)
 	for at, i := range positions {
-		if results[i], errs[i] = ownResults[at], nil; ownErrs != nil {
+		results[i], errs[i] = ownResults[at], nil
+		if ownErrs != nil {
 			errs[i] = ownErrs[at]
 		}
 	}

@@ -121,7 +121,8 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 	if len(stored.WholeState) > 0 {
 		snapshot.Data = stored.WholeSnapshot
 	}
-	if r.snapshots.setStored(snapshot.Index, snapshot.Data); r.durable.dropped != "" {
+	r.snapshots.setStored(snapshot.Index, snapshot.Data)
+	if r.durable.dropped != "" {
 		r.snapshots.name = ""
 	}
 	if r.isService && snapshot.Index > 0 {

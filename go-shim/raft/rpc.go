@@ -135,7 +135,7 @@ func (r *replica) receive(req *request, fetched *download) (*batch, error) {
 	if len(rs.waiting) >= requestsMax {
 		return nil, errBusy
 	}
-	if err := r.checkEntries(req.message); err != nil {
+	if err := r.checkIntake(req.message); err != nil {
 		return nil, err
 	}
 	if fetched != nil && fetched != r.snapshots.download { // its file may be gone

@@ -58,11 +58,11 @@ func (n *Node) resign(ctx context.Context) error {
 	if len(targets) == 0 {
 		return err
 	}
-	ranked := n.rankVoters(ctx, targets, applied, n.replica.heartbeat)
-	if ranked[0].rank == rankSilent {
+	successors := n.findSuccessors(ctx, targets, handover{index: applied, isLeaving: true}, n.replica.heartbeat)
+	if len(successors) == 0 {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w: no other voter replies", ErrNotTransferred))
 	}
-	for _, target := range ranked {
+	for _, target := range successors {
 		if err = n.transferTo(ctx, target.id); !errors.Is(err, ErrNotTransferred) && !errors.Is(err, ErrMembers) {
 			break
 		}

@@ -12,30 +12,109 @@ import (
 // A running node has its state in the FSM, so it can replace a snapshot file that is corrupt or
 // missing. It checks the file whenever another server or a backup reads it.
 
-// verifySnapshotSoon starts a check of a file that is stored or in transfer. A resumed download needs
-// none after a good one: if it ends with a wrong checksum, it starts again from 0.
+// repairStep is what a node does about a snapshot file that another server reads.
+type repairStep int
+
+const (
+	leaveFile repairStep = iota
+	verifyFile
+	replaceSnapshot // write a new snapshot from the FSM
+	stopAnnouncing  // offer followers the stored snapshot instead of this older file
+)
+
+// checksumState is what a node knows of a file's checksum.
+type checksumState int
+
+const (
+	checksumUnknown checksumState = iota
+	checksumPassed                // in the latest check
+	checksumFailed                // just now
+)
+
+// fileUse is why a node keeps a snapshot file.
+type fileUse int
+
+const (
+	fileUnused     fileUse = iota
+	fileInTransfer         // it is an older snapshot that a follower downloads
+	fileStored             // storage refers to it
+	fileInRepair           // storage refers to it, and it is already being replaced
+)
+
+// snapshotFile is what decideRepair needs to know.
+type snapshotFile struct {
+	use            fileUse
+	checksum       checksumState
+	isResumed      bool // the reader continues a download
+	isCheckRunning bool // on this file or another
+}
+
+// decideRepair decides whether a snapshot file needs a check or a repair.
+func decideRepair(file snapshotFile) repairStep {
+	switch {
+	case file.use == fileUnused, file.use == fileInRepair:
+		return leaveFile
+	case file.checksum == checksumFailed && file.use == fileStored:
+		return replaceSnapshot
+	case file.checksum == checksumFailed:
+		return stopAnnouncing
+	case file.isCheckRunning:
+		return leaveFile // a download of a corrupt file is repeated, and asks again
+	case file.checksum == checksumPassed && file.isResumed:
+		return leaveFile // if this download ends with a wrong checksum, the next begins at offset 0
+	default:
+		return verifyFile
+	}
+}
+
+func (s *snapshotState) useOf(name string) fileUse {
+	switch {
+	case name == s.name && s.isCorrupt:
+		return fileInRepair
+	case name == s.name:
+		return fileStored
+	case s.transferOf(name) != nil:
+		return fileInTransfer
+	default:
+		return fileUnused
+	}
+}
+
+// verifySnapshotSoon starts a check of a file that is being read, if it needs one.
 func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node replaces nothing
 		s := &r.snapshots
-		if name != s.name && s.transferOf(name) == nil || name == s.name && s.isCorrupt || s.isVerifying || isResumed && s.verified == name {
-			return nil
+		file := snapshotFile{use: s.useOf(name), isResumed: isResumed, isCheckRunning: s.isVerifying}
+		if s.verified == name {
+			file.checksum = checksumPassed
 		}
-		s.isVerifying = true
-		n.spawn(func() {
-			err := n.files.Verify(r.ctx, name)
-			n.mu.Lock()
-			defer n.mu.Unlock()
-			if s.isVerifying, s.verified = false, name; err == nil {
-				return
-			}
-			if s.verified = ""; name == s.name {
-				r.noteCorruptSnapshot(s.stored, err)
-			} else {
-				s.forgetTransfers(name)
-			}
-		})
+		if decideRepair(file) == verifyFile {
+			s.isVerifying = true
+			n.spawn(func() { n.verifySnapshot(name) })
+		}
 		return nil
 	})
+}
+
+// verifySnapshot is the verifier goroutine.
+func (n *Node) verifySnapshot(name string) {
+	r := n.replica
+	err := n.files.Verify(r.ctx, name)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	s := &r.snapshots
+	s.isVerifying = false
+	if err == nil {
+		s.verified = name
+		return
+	}
+	s.verified = ""
+	switch decideRepair(snapshotFile{use: s.useOf(name), checksum: checksumFailed}) {
+	case replaceSnapshot:
+		r.noteCorruptSnapshot(s.stored, err)
+	case stopAnnouncing:
+		s.forgetTransfers(name)
+	}
 }
 
 // forgetTransfers keeps a corrupt file from being announced again. Its downloads fail by themselves.

@@ -1,12 +1,7 @@
 package raft
 
 import (
-	"cmp"
-	"context"
-	"errors"
 	"log/slog"
-	"slices"
-	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -49,57 +44,6 @@ func (r *replica) obstacle() string {
 	return ""
 }
 
-// successor is a voter's report on how soon it could serve.
-type successor struct {
-	id, applied uint64
-	rank        int
-}
-
-// The ranks of a successor, from the best to the worst.
-const rankIdle, rankBusy, rankBlocked, rankSilent = 0, 1, 2, 3
-
-// rankVoters returns the voters, beginning with the one that can serve soonest. It asks until an idle
-// one has applied index, but waits for the others only for a time after the first reply.
-func (n *Node) rankVoters(ctx context.Context, voters []uint64, index uint64, wait time.Duration) (ranked []successor) {
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
-	reports := make(chan successor)
-	for _, id := range voters {
-		go func() { reports <- n.askVoter(ctx, id) }()
-	}
-	for range voters {
-		report := <-reports
-		if report.rank == rankIdle && report.applied >= index {
-			cancel()
-		} else if report.rank != rankSilent {
-			defer time.AfterFunc(wait, cancel).Stop()
-		}
-		ranked = append(ranked, report)
-	}
-	slices.SortFunc(ranked, func(a, b successor) int {
-		return cmp.Or(a.rank-b.rank, cmp.Compare(b.applied, a.applied), slices.Index(voters, a.id)-slices.Index(voters, b.id))
-	})
-	return ranked
-}
-
-// askVoter counts only the log of a server that cannot report, such as one of a version before 0.1.3.
-func (n *Node) askVoter(ctx context.Context, id uint64) successor {
-	switch welcome, err := n.hello(ctx, id, never); {
-	case errors.Is(err, ErrUnsupported) || err == nil && !welcome.HasApplied:
-		var peer core.Peer
-		_ = n.locked(func(r *replica) error { peer, _ = r.peer(id); return nil }) // a stopped node transfers nothing
-		return successor{id: id, applied: peer.Match}
-	case err != nil:
-		return successor{id: id, rank: rankSilent}
-	case welcome.Text == "":
-		return successor{id, welcome.Applied, rankIdle}
-	case welcome.Text == busyObstacle:
-		return successor{id, welcome.Applied, rankBusy}
-	default:
-		return successor{id, welcome.Applied, rankBlocked}
-	}
-}
-
 // isUnfitLeader reports whether this server leads and cannot serve. It also returns the index that a
 // voter must have applied to do better.
 func (r *replica) isUnfitLeader() (index uint64, isUnfit bool) {
@@ -115,7 +59,9 @@ func (r *replica) isUnfitLeader() (index uint64, isUnfit bool) {
 		members, _ := r.core.Members()
 		return 0, 2*len(others) > len(members.Voters)
 	}
-	return due.index, applied < due.index && due.index <= r.state.CommitIndex && (r.applier.restoring > 0 || r.timer.elapsed >= due.at)
+	isBehind := applied < due.index && due.index <= r.state.CommitIndex
+	isOverdue := r.applier.restoring > 0 || r.timer.elapsed >= due.at
+	return due.index, isBehind && isOverdue
 }
 
 // checkTakeover makes an unfit leader look for a successor.
@@ -140,16 +86,15 @@ func (n *Node) stepDown() {
 		voters, err = r.transferTargets()
 		return err
 	})
-	ranked := n.rankVoters(r.ctx, voters, index, r.electionTimeout)
-	at := slices.IndexFunc(ranked, func(s successor) bool { return s.rank <= rankBusy && s.applied >= index })
+	successors := n.findSuccessors(r.ctx, voters, handover{index: index}, r.electionTimeout)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r.takeover.isRunning = false
-	if r.err != nil || at < 0 {
+	if r.err != nil || len(successors) == 0 {
 		return
 	}
 	if _, isUnfit := r.isUnfitLeader(); isUnfit {
-		r.logLater(slog.LevelWarn, "raft: this leader cannot serve, and transfers leadership", "to", ranked[at].id)
-		_ = r.startTransfer(ranked[at].id)
+		r.logLater(slog.LevelWarn, "raft: this leader cannot serve, and transfers leadership", "to", successors[0].id)
+		_ = r.startTransfer(successors[0].id)
 	}
 }

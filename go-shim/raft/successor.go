@@ -1,0 +1,130 @@
+package raft
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+	"sync"
+	"time"
+
+	"pontoon.dev/go-shim/internal/core"
+)
+
+// readiness is how soon a voter could serve as leader, from the best to the worst.
+type readiness int
+
+const (
+	voterIdle    readiness = iota
+	voterBusy              // its FSM is in a long call
+	voterBlocked           // it is restoring, stalled, shutting down or without room
+	voterPending           // its reply may still come
+	voterSilent            // it has not replied in time
+)
+
+// voterReport is what a voter has said about itself.
+type voterReport struct {
+	id        uint64
+	readiness readiness
+	applied   uint64
+}
+
+// handover is a leader's search for a successor.
+type handover struct {
+	index       uint64 // a voter can serve once it has applied this index
+	isLeaving   bool   // the leader is shutting down, so any successor is better than none
+	isOutOfTime bool
+}
+
+// successorStep is what a leader does with the voters' reports so far.
+type successorStep int
+
+const (
+	keepAsking successorStep = iota
+	transferNow
+	noSuccessor
+)
+
+// decideSuccessor decides which voter takes over. With transferNow it returns the voters to try, the
+// best first. Equal voters keep the order of reports.
+func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterReport) {
+	ranked := slices.Clone(reports)
+	slices.SortStableFunc(ranked, func(a, b voterReport) int {
+		return cmp.Or(cmp.Compare(a.readiness, b.readiness), cmp.Compare(b.applied, a.applied))
+	})
+	if len(ranked) == 0 {
+		return noSuccessor, nil
+	}
+	best := ranked[0]
+	canServeNow := best.readiness == voterIdle && best.applied >= h.index
+	if !canServeNow && !h.isOutOfTime {
+		if slices.ContainsFunc(ranked, func(v voterReport) bool { return v.readiness == voterPending }) {
+			return keepAsking, nil // the healthy voter may be the distant one
+		}
+	}
+	if !h.isLeaving { // only a voter that does better is worth a transfer
+		ranked = slices.DeleteFunc(ranked, func(v voterReport) bool { return v.readiness > voterBusy || v.applied < h.index })
+	}
+	if len(ranked) == 0 || best.readiness >= voterPending {
+		return noSuccessor, nil
+	}
+	return transferNow, ranked
+}
+
+// findSuccessors asks the voters until decideSuccessor has decided, and returns its choice. The time runs
+// out when limit has passed since the first reply.
+func (n *Node) findSuccessors(ctx context.Context, voters []uint64, h handover, limit time.Duration) []voterReport {
+	var askers sync.WaitGroup
+	defer askers.Wait()
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	reports := make([]voterReport, len(voters))
+	replies := make(chan voterReport)
+	for i, id := range voters {
+		reports[i] = voterReport{id: id, readiness: voterPending}
+		askers.Add(1)
+		go func() {
+			defer askers.Done()
+			select {
+			case replies <- n.askVoter(ctx, id):
+			case <-ctx.Done():
+			}
+		}()
+	}
+	var timeout <-chan time.Time
+	for {
+		if step, successors := decideSuccessor(reports, h); step != keepAsking {
+			return successors
+		}
+		select {
+		case report := <-replies:
+			reports[slices.Index(voters, report.id)] = report
+			if timeout == nil && report.readiness != voterSilent {
+				timeout = time.After(limit)
+			}
+		case <-timeout:
+			h.isOutOfTime = true
+		case <-ctx.Done():
+			h.isOutOfTime = true
+		}
+	}
+}
+
+// askVoter counts only the log of a server that cannot report, such as one of a version before 0.1.3.
+func (n *Node) askVoter(ctx context.Context, id uint64) voterReport {
+	welcome, err := n.hello(ctx, id, never)
+	switch {
+	case err != nil && !errors.Is(err, ErrUnsupported):
+		return voterReport{id: id, readiness: voterSilent}
+	case err != nil || !welcome.HasApplied:
+		var peer core.Peer
+		_ = n.locked(func(r *replica) error { peer, _ = r.peer(id); return nil }) // a stopped node transfers nothing
+		return voterReport{id, voterIdle, peer.Match}
+	case welcome.Text == "":
+		return voterReport{id, voterIdle, welcome.Applied}
+	case welcome.Text == busyObstacle:
+		return voterReport{id, voterBusy, welcome.Applied}
+	default:
+		return voterReport{id, voterBlocked, welcome.Applied}
+	}
+}

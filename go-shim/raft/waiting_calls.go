@@ -1,0 +1,50 @@
+package raft
+
+import (
+	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/pending"
+)
+
+// callOutcome is what becomes of a waiting call after a change of leader.
+type callOutcome int
+
+const (
+	keepWaiting callOutcome = iota
+	failLeadershipLost
+)
+
+// waitingCall is a call whose entry this server has appended as leader.
+type waitingCall struct {
+	isLeader      bool // this server leads now
+	isCurrentTerm bool // no term has begun since the entry was appended
+	isCommitted   bool // the commit index has reached the entry's index
+	isDurable     bool // this server has stored its log up to that index
+}
+
+// decideWaitingCall keeps a call waiting only if this server can finish it.
+func decideWaitingCall(call waitingCall) callOutcome {
+	switch {
+	case call.isLeader && call.isCurrentTerm:
+		return keepWaiting
+	case !call.isCommitted:
+		return failLeadershipLost // no later leader may ever reach this server
+	case !call.isCurrentTerm && !call.isDurable:
+		return failLeadershipLost // a hung disk may be why this server was replaced
+	default:
+		return keepWaiting // it needs only the FSM
+	}
+}
+
+// failOrphanedProposals fails the calls that decideWaitingCall gives up.
+func (r *replica) failOrphanedProposals() {
+	s := &r.state
+	r.proposals.backlog.truncate(s.LastIndex)
+	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
+		return decideWaitingCall(waitingCall{
+			isLeader:      s.Role == core.Leader,
+			isCurrentTerm: c.Term >= s.Term,
+			isCommitted:   c.Index <= s.CommitIndex,
+			isDurable:     c.Index <= r.writer.savedTo,
+		}) == failLeadershipLost
+	})
+}
