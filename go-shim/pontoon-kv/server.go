@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -121,6 +122,9 @@ func (s *server) expire() {
 func (s *server) execute(group [][][]byte) ([]reply, error) {
 	if !slices.ContainsFunc(group, func(args [][]byte) bool { return lookup(args[0]).has(writes) }) {
 		if _, err := s.reads.execute(group); err != nil {
+			if errors.Is(s.node.Health(), raft.ErrOverloaded) { // a read can always be repeated
+				return nil, fmt.Errorf("%w: %w", err, raft.ErrOverloaded)
+			}
 			return nil, errors.Join(&raft.NotLeaderError{}, err)
 		}
 		if replies, ok := s.db.read(group, s.db.clock.Now()); ok {

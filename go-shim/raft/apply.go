@@ -73,7 +73,7 @@ func (n *Node) deliver(batch *core.Apply) {
 	calls, forwarded := &n.replica.proposals.calls, &n.replica.forwarding.calls
 	if s := batch.Snapshot; s.Index > 0 {
 		if err := n.restore(&s); err != nil {
-			n.stop(fmt.Errorf("%w: %w", ErrRestore, fsmCause(err)))
+			n.stop(fmt.Errorf("%w: %w", ErrRestore, withoutRejection(err)))
 		}
 		calls.Fail(ErrOvertaken, func(c *pending.Call) bool { return c.Index <= s.Index })
 		forwarded.Restored(s.Index, s.Term)
@@ -123,20 +123,9 @@ func (n *Node) applyBatch(entries []core.Entry, skipped uint64) []any {
 		err = fmt.Errorf("it returned %d results for %d entries", len(results), len(commands))
 	}
 	if err != nil {
-		n.stop(fmt.Errorf("%w: ApplyBatch of indexes %d to %d: %w", ErrApply, first, last, fsmCause(err)))
+		n.stop(fmt.Errorf("%w: ApplyBatch of indexes %d to %d: %w", ErrApply, first, last, withoutRejection(err)))
 	}
 	return results
-}
-
-// fsmCause returns an error of the FSM for wrapping. Waiting calls get it too, so it must not match
-// the errors which say that their command was not committed.
-func fsmCause(err error) error {
-	for _, rejection := range [...]error{ErrNotLeader, ErrOverloaded, ErrTooLarge, ErrSuperseded} {
-		if errors.Is(err, rejection) {
-			return errors.New(err.Error())
-		}
-	}
-	return err
 }
 
 // restore gives a snapshot to the FSM, and the addresses in it to the replica.
@@ -252,11 +241,10 @@ func (r *replica) finishApply(batch *core.Apply) {
 // own write on any server: pass the Result.Index that Propose returned for the write, and then read
 // the state machine. Unlike Read, it does not contact the leader. Such a read is therefore not
 // linearizable: it may miss the later writes of other clients.
+//
+// It returns ctx.Err(), or the reason why the node has stopped. Neither says anything about the write.
 func (n *Node) WaitApplied(ctx context.Context, index uint64) error {
-	if n.await(ctx, func(r *replica) (bool, error) { return r.applier.applied >= index, nil }) == nil {
-		return nil
-	}
-	return n.locked(func(r *replica) error { return r.ended(ctx) })
+	return n.await(ctx, func(r *replica) (bool, error) { return r.applier.applied >= index, nil })
 }
 
 // wakeApplier wakes an idle applier. A busy one looks for its next task anyway.

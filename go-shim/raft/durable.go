@@ -181,7 +181,7 @@ func (n *Node) syncFSM(index uint64) (ok bool) {
 		err = fmt.Errorf("DurableIndex then returned %d", durable)
 	}
 	if err != nil {
-		n.stop(fmt.Errorf("%w: Sync(%d): %w", ErrApply, index, fsmCause(err)))
+		n.stop(fmt.Errorf("%w: Sync(%d): %w", ErrApply, index, withoutRejection(err)))
 	}
 	return err == nil
 }

@@ -35,7 +35,8 @@ var (
 	// leadership before the command was applied. The command may still be committed.
 	//
 	// Propose returns it if a newer term begins or this server steps down before the command is committed
-	// and durable here, and for a forwarded command if this server loses contact with that leader.
+	// and durable here, or if this server is restoring a snapshot an election timeout after it has stepped
+	// down. A forwarded command gets it if this server loses contact with that leader.
 	ErrLeadershipLost = errors.New("raft: lost leadership before the command was applied")
 	// ErrOvertaken is returned by Propose if this server installed a snapshot that covers the
 	// command's index, and so cannot know the command's result. The command may or may not have been
@@ -98,6 +99,17 @@ func (e *NotLeaderError) Error() string {
 
 // Is makes errors.Is(e, ErrNotLeader) true.
 func (e *NotLeaderError) Is(target error) bool { return target == ErrNotLeader }
+
+// withoutRejection returns an error of the FSM or the storage for wrapping. Waiting calls get it too, so it
+// must not match the errors which say that their command was not committed.
+func withoutRejection(err error) error {
+	for _, rejection := range [...]error{ErrNotLeader, ErrOverloaded, ErrTooLarge, ErrSuperseded} {
+		if errors.Is(err, rejection) {
+			return errors.New(err.Error())
+		}
+	}
+	return err
+}
 
 // makeError translates the failure of core.Make.
 func makeError(err error) error {

@@ -2,7 +2,6 @@ package raft
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math"
 )
@@ -106,12 +105,4 @@ func (r *replica) logError() error {
 func (n *Node) isFull(ctx context.Context, id uint64) bool {
 	welcome, _ := n.hello(ctx, id, never)
 	return welcome.Text == logObstacle
-}
-
-// ended returns the error of a call whose context has ended.
-func (r *replica) ended(ctx context.Context) error {
-	if err := r.logError(); errors.Is(err, errLogFull) {
-		return fmt.Errorf("%w: %w", ctx.Err(), err)
-	}
-	return ctx.Err()
 }

@@ -54,7 +54,7 @@ func (n *Node) Read(ctx context.Context) error {
 		if group.waiting--; group.waiting == 0 {
 			r.reads.indexed = slices.DeleteFunc(r.reads.indexed, func(g *readGroup) bool { return g == group })
 		}
-		return r.ended(ctx)
+		return ctx.Err()
 	})
 }
 

@@ -85,7 +85,7 @@ func (n *Node) sendAndSave(b *batch) error {
 	b.isUnsent.Store(false)
 	if b.change != nil {
 		if err := n.storage.Save(b.change); err != nil {
-			return fmt.Errorf("%w: %w", ErrStorage, err)
+			return fmt.Errorf("%w: %w", ErrStorage, withoutRejection(err))
 		}
 	}
 	n.send(b.work.Messages, b.sender)
