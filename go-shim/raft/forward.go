@@ -260,10 +260,3 @@ func (r *replica) appendForwarded(request *forward.Message) (receipt forward.Mes
 func (r *replica) isStranded() bool {
 	return !r.state.HasLeader && time.Since(r.timer.started)-r.health.leaderLostAt >= 2*r.electionTimeout
 }
-
-// failStrandedCommands fails the forwarded commands that wait for their entries on a stranded server.
-func (r *replica) failStrandedCommands() {
-	if r.isStranded() {
-		r.forwarding.calls.FailPlaced(ErrLeadershipLost)
-	}
-}

@@ -1,6 +1,11 @@
 package raft
 
-import "pontoon.dev/go-shim/internal/core"
+import (
+	"errors"
+	"math"
+
+	"pontoon.dev/go-shim/internal/core"
+)
 
 // intake is what a server does with another server's request.
 type intake int
@@ -9,6 +14,7 @@ const (
 	takeRequest intake = iota
 	rejectLogLost
 	rejectLogFull
+	deferSnapshot // the leader offers it again later
 )
 
 // requestKind classifies a request by what it would do to the log.
@@ -24,9 +30,14 @@ const (
 
 // intakeState is what decideIntake needs to know about the server.
 type intakeState struct {
-	isLogLost      bool // the log files have vanished
-	isLogFull      bool
-	awaitsOwnEntry bool // a Propose waits here, and the disk has room
+	isLogLost bool // the log files have vanished
+	isLogFull bool
+	// awaitsOwnEntry is true if a command that this server has forwarded is not in its log yet, and the
+	// log is within the allowance for that.
+	awaitsOwnEntry bool
+	// hasResultsToCompute is true if the server fell behind because its log was full, and a call waits for
+	// a committed entry in that log.
+	hasResultsToCompute bool
 }
 
 // decideIntake decides whether the log takes a request.
@@ -36,6 +47,8 @@ func decideIntake(kind requestKind, server intakeState) intake {
 		return takeRequest
 	case server.isLogLost:
 		return rejectLogLost
+	case kind == snapshotRequest && server.hasResultsToCompute:
+		return deferSnapshot // it would replace the entry, and a snapshot has no results
 	case kind != entriesRequest:
 		return takeRequest // a snapshot shortens the log, and a new leader needs its first entry to serve reads
 	case server.isLogFull && !server.awaitsOwnEntry:
@@ -45,21 +58,51 @@ func decideIntake(kind requestKind, server intakeState) intake {
 	}
 }
 
+var errSnapshotDeferred = errors.New("raft: this server first applies the commands for which its clients wait")
+
 // checkIntake returns why this server must reject a request, or nil.
 func (r *replica) checkIntake(message []byte) error {
 	reason := r.logError()
-	if reason == nil {
+	if reason == nil && !r.requests.hasRejectedEntries {
 		return nil // this spares the usual request a second decoding
 	}
-	server := intakeState{
-		isLogLost:      r.disk.lost != nil,
-		isLogFull:      true,
-		awaitsOwnEntry: !r.disk.isShort && r.proposals.calls.Len()+r.forwarding.calls.Len() > 0,
+	r.refresh()
+	kind := classifyRequest(message, r.state.LastTerm)
+	switch decideIntake(kind, intakeState{
+		isLogLost:           r.disk.lost != nil,
+		isLogFull:           errors.Is(reason, errLogFull),
+		awaitsOwnEntry:      r.awaitsOwnEntry(),
+		hasResultsToCompute: r.requests.hasRejectedEntries && r.hasCallsInLog(),
+	}) {
+	case rejectLogLost:
+		return reason
+	case rejectLogFull:
+		r.requests.hasRejectedEntries = true
+		return reason
+	case deferSnapshot:
+		return errSnapshotDeferred
 	}
-	if decideIntake(classifyRequest(message, r.state.LastTerm), server) == takeRequest {
-		return nil
+	if kind == entriesRequest && reason == nil {
+		r.requests.hasRejectedEntries = false
 	}
-	return reason
+	return nil
+}
+
+// awaitsOwnEntry reports whether the log must go on to a command that was forwarded before it became full.
+// A full server forwards no further ones, and the allowance is fixed.
+func (r *replica) awaitsOwnEntry() bool {
+	if r.disk.isShort || r.state.LogBytes >= sum(r.logLimit(), r.backlogBytesMax) {
+		return false
+	}
+	isInFlight, _ := r.forwarding.calls.InFlight()
+	return isInFlight || r.forwarding.calls.AwaitsAny(r.state.LastIndex+1, math.MaxUint64)
+}
+
+// hasCallsInLog reports whether a call waits for a committed entry that the applier has yet to take.
+func (r *replica) hasCallsInLog() bool {
+	first := max(r.state.DeliveredIndex, r.state.SnapshotIndex) + 1
+	last := r.state.CommitIndex
+	return r.proposals.calls.AwaitsAny(first, last) || r.forwarding.calls.AwaitsAny(first, last)
 }
 
 // classifyRequest returns the kind of a request to a log that ends with an entry of lastTerm.

@@ -171,7 +171,7 @@ func (r *replica) checkHealth() {
 	r.checkLinks()
 	r.logGrowth()
 	r.extendLogForSnapshot()
-	r.failStrandedCommands()
+	r.failStrandedCalls()
 	r.forwarding.joins.expire(r.timer.elapsed - 2*r.electionTimeout)
 	r.checkTransfers()
 	for _, t := range r.snapshots.transfers {
@@ -194,20 +194,26 @@ func (r *replica) checkHealth() {
 	}
 }
 
-// logFaults logs each fault that two checks in a row have found, once until the server serves
-// again. Faults are told apart by the advice that ends their text, because the details keep changing.
+// logFaults logs the faults of a server that two checks in a row have found unable to serve, and later
+// each other fault that lasts that long, once until the server serves again. Faults are told apart by
+// the advice that ends their text, because the details keep changing.
 func (r *replica) logFaults(faults []error) {
 	h := &r.health
 	if len(faults) == 0 && len(h.logged) > 0 {
 		h.logged = nil
 		r.logLater(slog.LevelInfo, "raft: this server serves again")
 	}
+	isWarningDue := len(h.previous) > 0 && len(h.logged) == 0
 	var found []string
 	for _, fault := range faults {
+		if fault == ErrNoLeader { // an ordinary election
+			continue
+		}
 		text := fault.Error()
 		advice := text[strings.LastIndex(text, ": ")+2:]
 		found = append(found, advice)
-		if fault != ErrNoLeader && slices.Contains(h.previous, advice) && !slices.Contains(h.logged, advice) {
+		isLasting := isWarningDue || slices.Contains(h.previous, advice)
+		if isLasting && !slices.Contains(h.logged, advice) {
 			h.logged = append(h.logged, advice)
 			r.logLater(slog.LevelWarn, "raft: this server cannot serve", "reason", fault)
 		}

@@ -199,6 +199,9 @@ func (r *replica) refresh() {
 			r.takeover.due.at = r.timer.elapsed + lagTimeouts*r.electionTimeout
 		}
 	}
+	if old.Role == core.Leader && state.Role != core.Leader {
+		r.takeover.steppedDownAt = r.timer.elapsed
+	}
 	r.state = state
 	if isChanged {
 		clear(r.snapshots.transfers)

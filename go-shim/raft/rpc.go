@@ -22,6 +22,8 @@ var (
 type requests struct {
 	lastID  uint64
 	waiting map[uint64]*request
+	// hasRejectedEntries is true from when the full log rejects entries until it takes some with room to spare.
+	hasRejectedEntries bool
 }
 
 // request is one Handle call.
@@ -50,7 +52,7 @@ func (rs *requests) complete(id uint64, reply []byte, err error) {
 // reply to send back. It returns only when the state changes that the reply acknowledges are
 // durable. After an error there is no reply. ErrBadRequest means that the bytes are not a valid
 // request. Other errors mean that the node has stopped, that 256 requests are already waiting for
-// storage, that the log is full or has lost its files, or that a snapshot could not be fetched.
+// storage, that the log is full or has lost its files, or that a snapshot cannot be taken in now.
 // Handle does not retain the request, and the caller owns the reply.
 func (n *Node) Handle(request []byte) (reply []byte, err error) {
 	return n.handleInOrder(request, func() {})

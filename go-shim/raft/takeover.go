@@ -2,6 +2,7 @@ package raft
 
 import (
 	"log/slog"
+	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -21,6 +22,8 @@ type takeover struct {
 	firstIndex uint64      // of its term
 	due        applyTarget // it must have applied this index by this time
 	isRunning  bool        // a goroutine looks for a better leader
+
+	steppedDownAt time.Duration // when this server last stopped being the leader
 }
 
 // obstacle returns why this server would serve badly as leader, or "".
@@ -38,7 +41,7 @@ func (r *replica) obstacle() string {
 		return "it is downloading or restoring a snapshot"
 	case r.savingFor() > r.electionTimeout || r.applyingFor() > lagTimeouts*r.electionTimeout:
 		return "it is stalled"
-	case r.applyingFor() > r.electionTimeoutMin/2:
+	case max(r.applyingFor(), r.savingFor()) > r.electionTimeoutMin/2:
 		return busyObstacle
 	}
 	return ""

@@ -1,6 +1,8 @@
 package raft
 
 import (
+	"math"
+
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/pending"
 )
@@ -19,6 +21,9 @@ type waitingCall struct {
 	isCurrentTerm bool // no term has begun since the entry was appended
 	isCommitted   bool // the commit index has reached the entry's index
 	isDurable     bool // this server has stored its log up to that index
+	// isBehindRestore is true if the FSM is restoring a snapshot, and this server has not led for an
+	// election timeout.
+	isBehindRestore bool
 }
 
 // decideWaitingCall keeps a call waiting only if this server can finish it.
@@ -30,6 +35,8 @@ func decideWaitingCall(call waitingCall) callOutcome {
 		return failLeadershipLost // no later leader may ever reach this server
 	case !call.isCurrentTerm && !call.isDurable:
 		return failLeadershipLost // a hung disk may be why this server was replaced
+	case call.isBehindRestore:
+		return failLeadershipLost // a Restore can take minutes, while another server serves
 	default:
 		return keepWaiting // it needs only the FSM
 	}
@@ -38,13 +45,30 @@ func decideWaitingCall(call waitingCall) callOutcome {
 // failOrphanedProposals fails the calls that decideWaitingCall gives up.
 func (r *replica) failOrphanedProposals() {
 	s := &r.state
+	isBehindRestore := r.applier.restoring > 0 && r.timer.elapsed-r.takeover.steppedDownAt >= r.electionTimeout
 	r.proposals.backlog.truncate(s.LastIndex)
 	r.proposals.calls.Fail(ErrLeadershipLost, func(c *pending.Call) bool {
 		return decideWaitingCall(waitingCall{
-			isLeader:      s.Role == core.Leader,
-			isCurrentTerm: c.Term >= s.Term,
-			isCommitted:   c.Index <= s.CommitIndex,
-			isDurable:     c.Index <= r.writer.savedTo,
+			isLeader:        s.Role == core.Leader,
+			isCurrentTerm:   c.Term >= s.Term,
+			isCommitted:     c.Index <= s.CommitIndex,
+			isDurable:       c.Index <= r.writer.savedTo,
+			isBehindRestore: isBehindRestore,
 		}) == failLeadershipLost
 	})
+}
+
+// failStrandedCalls runs with each health check. It fails the calls that this server cannot finish.
+func (r *replica) failStrandedCalls() {
+	forwarded := &r.forwarding.calls
+	if r.applier.restoring > 0 && r.applyingFor() >= r.electionTimeout {
+		forwarded.FailRange(1, r.applier.restoring, ErrOvertaken)
+		r.failOrphanedProposals()
+	}
+	if r.disk.lost != nil { // the log takes no more entries
+		forwarded.FailRange(r.state.LastIndex+1, math.MaxUint64, r.disk.lost)
+	}
+	if r.isStranded() {
+		forwarded.FailPlaced(ErrLeadershipLost)
+	}
 }

@@ -312,6 +312,31 @@ func (t *Tracker) Restored(index, term uint64) {
 	}
 }
 
+// AwaitsAny reports whether a call waits for an entry from index first to last.
+func (t *Tracker) AwaitsAny(first, last uint64) bool {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	return len(t.placedIn(first, last)) > 0
+}
+
+// FailRange fails the calls that wait for the entries from index first to last.
+func (t *Tracker) FailRange(first, last uint64, err error) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	for _, c := range t.placedIn(first, last) {
+		t.settle(c, nil, err)
+	}
+}
+
+func (t *Tracker) placedIn(first, last uint64) (calls []*Call) {
+	for e := t.placed.Front(); e != nil; e = e.Next() {
+		if c := e.Value.(*Call); first <= c.Index && c.Index <= last {
+			calls = append(calls, c)
+		}
+	}
+	return calls
+}
+
 // FailQueued fails the calls that were not sent.
 func (t *Tracker) FailQueued(err error) { t.fail(&t.queue, err) }
 

@@ -93,6 +93,15 @@ func (cs *Calls) firstAfter(index uint64) int {
 	return cs.head + sort.Search(len(waiting), func(i int) bool { return waiting[i].Index > index })
 }
 
+// AwaitsAny reports whether a call waits for an entry from index first to last.
+func (cs *Calls) AwaitsAny(first, last uint64) bool {
+	cs.mu.Lock()
+	defer cs.mu.Unlock()
+	return slices.ContainsFunc(cs.list[cs.head:], func(c *Call) bool {
+		return !c.settled && first <= c.Index && c.Index <= last
+	})
+}
+
 // Refuse settles a call with an error, whether its entry is in the log or not.
 func (cs *Calls) Refuse(c *Call, err error) {
 	cs.mu.Lock()

@@ -128,14 +128,13 @@ func (d *disk) Save(change *raft.Change) error {
 	return d.log.Save(change)
 }
 
-// mayExceedLogLimit is true while snapshots fail, and while a Propose waits for its result on a follower.
+// mayExceedLogLimit is true while snapshots fail.
 func (h *host) mayExceedLogLimit() bool {
 	s := h.server.Load()
 	if s == nil {
 		return false
 	}
-	stats := s.node.Stats()
-	isExempt := errors.Is(s.node.Health(), raft.ErrSnapshotFailed) || stats.Role != raft.Leader && stats.Proposals > 0
+	isExempt := errors.Is(s.node.Health(), raft.ErrSnapshotFailed)
 	if isExempt {
 		h.world.Count("exception: a log exceeds its limit")
 	}

@@ -35,7 +35,7 @@
 //   - A backup may fail if a sync fails.
 //   - A DurableFSM may write one snapshot whose follower has just gone, but not two in a row.
 //   - Outside Restore, a successor counts as busy after half an election timeout in a call, and a leader after six.
-//   - A log may exceed its limit during Restore, while snapshots fail, and while a Propose waits on a follower.
+//   - A log may exceed its limit during Restore, and while snapshots fail.
 //
 // # Not covered
 //

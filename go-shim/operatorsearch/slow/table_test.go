@@ -51,6 +51,7 @@ type cell struct {
 	part, where string
 	by          time.Duration
 	isLoaded    bool
+	isEarly     bool // the calls begin as soon as a restoring server is elected, before it transfers leadership
 }
 
 func (c cell) isSlow(host uint64) bool {
@@ -79,11 +80,19 @@ func (c cell) recovery() time.Duration {
 	return 8*c.by + c.promptly()
 }
 
+// boundToOldLeader are the calls that need the FSM of the first leader even when another server leads.
+var boundToOldLeader = []string{
+	"Read on the leader", "WaitApplied on the leader", "TakeSnapshot on the leader", "Backup on the leader",
+	"Shutdown", "cluster.Shutdown",
+}
+
 // limit returns how long a call may take, and why it may wait.
 func (c cell) limit(call call) (time.Duration, string) {
 	switch {
 	case c.where != "all" && !slices.ContainsFunc(call.needs, c.isSlow):
 		return c.promptly(), "it needs no slow server"
+	case c.isEarly && !slices.Contains(boundToOldLeader, call.name):
+		return c.promptly(), "another server can lead"
 	case c.by == hung:
 		return c.recovery() + c.promptly(), "it needs a part that is hung"
 	case c.part == "disk":
@@ -114,6 +123,9 @@ func TestTable(t *testing.T) {
 	})
 	for _, c := range cells() {
 		by, load := strings.Replace(c.by.String(), hung.String(), "hung", 1), map[bool]string{false: "idle", true: "writes"}[c.isLoaded]
+		if c.isEarly {
+			load = "handover"
+		}
 		t.Run(strings.Join([]string{c.name, c.part, by, c.where, load}, "/"), func(t *testing.T) {
 			t.Parallel()
 			for i, now := range runCell(t, c) {
@@ -139,7 +151,10 @@ func cells() (all []cell) {
 		for _, part := range []string{"Apply", "Save", "writer", "Restore", "Sync", "disk"} {
 			for _, by := range []time.Duration{10 * time.Second, 10 * time.Minute, hung} {
 				for _, where := range []string{"leader", "follower", "all"} {
-					all = append(all, cell{o, part, where, by, false}, cell{o, part, where, by, true})
+					all = append(all, cell{o, part, where, by, false, false}, cell{o, part, where, by, true, false})
+					if part == "Restore" && where == "leader" && !o.isFirst {
+						all = append(all, cell{o, part, where, by, false, true})
+					}
 				}
 			}
 		}
@@ -200,6 +215,9 @@ func (w *world) prepare() {
 	if w.part == "Restore" && !w.isFirst {
 		w.restartSlowServers()
 	}
+	if w.isEarly {
+		return
+	}
 	burst := 5
 	if w.isLoaded {
 		burst = 40
@@ -223,11 +241,14 @@ func (w *world) restartSlowServers() {
 		}
 	}
 	w.hosts.cut(func(from, to uint64) bool { return from != leader && to != leader })
+	for w.isEarly && w.leader() == nil {
+		time.Sleep(time.Millisecond) // a transfer takes several round trips of 2 ms
+	}
 	w.must(w.until(func() bool { return w.leader() != nil }))
 	w.hosts.cut(func(uint64, uint64) bool { return false })
-	// A restoring leader transfers leadership at a random time within this one. A call that began
-	// meanwhile would wait for Restore in some runs only, and runs could not be compared.
-	time.Sleep(w.timeout())
+	if !w.isEarly {
+		time.Sleep(w.timeout()) // a restoring leader transfers leadership at a random time within this one
+	}
 }
 
 // run makes the calls, lets the slow part recover, and checks the results.

@@ -156,6 +156,9 @@ func (w *world) isTransient(err error) bool {
 	if errors.Is(err, raft.ErrOverloaded) {
 		return !strings.Contains(err.Error(), "the log has") // a backlog is full
 	}
+	if w.isEarly && errors.Is(err, raft.ErrLeadershipLost) {
+		return true
+	}
 	ofSilence := []error{raft.ErrLeadershipLost, raft.ErrSuperseded, raft.ErrOvertaken, raft.ErrNotTransferred, raft.ErrNoMajority}
 	return errors.Is(err, raft.ErrNotLeader) || w.part == "disk" && slices.ContainsFunc(ofSilence, func(e error) bool { return errors.Is(err, e) })
 }
