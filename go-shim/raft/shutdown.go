@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -49,16 +50,20 @@ func (n *Node) resign(ctx context.Context) error {
 		return err
 	}
 	var targets []uint64
-	var applied uint64
+	search := handover{isLeaving: true}
 	err = n.locked(func(r *replica) (err error) {
 		targets, err = r.transferTargets()
-		applied = r.applier.applied
+		search.index = r.state.CommitIndex
 		return err
 	})
 	if len(targets) == 0 {
 		return err
 	}
-	successors := n.findSuccessors(ctx, targets, handover{index: applied, isLeaving: true}, n.replica.heartbeat)
+	limit := n.replica.electionTimeoutMin // a voter with a longer round trip could not stay the leader
+	if deadline, ok := ctx.Deadline(); ok {
+		limit = min(limit, time.Until(deadline)/2) // the transfer needs time too
+	}
+	successors := n.findSuccessors(ctx, targets, search, limit)
 	if len(successors) == 0 {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w: no other voter replies", ErrNotTransferred))
 	}

@@ -16,7 +16,7 @@ type readiness int
 
 const (
 	voterIdle    readiness = iota
-	voterBusy              // its FSM is in a long call
+	voterBusy              // its FSM or its storage is in a long call
 	voterBlocked           // it is restoring, stalled, shutting down or without room
 	voterPending           // its reply may still come
 	voterSilent            // it has not replied in time
@@ -61,6 +61,9 @@ func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterR
 		if slices.ContainsFunc(ranked, func(v voterReport) bool { return v.readiness == voterPending }) {
 			return keepAsking, nil // the healthy voter may be the distant one
 		}
+		if h.isLeaving && best.readiness == voterIdle {
+			return keepAsking, nil // it is about to catch up, unless its FSM has just begun to hang
+		}
 	}
 	if !h.isLeaving { // only a voter that does better is worth a transfer
 		ranked = slices.DeleteFunc(ranked, func(v voterReport) bool { return v.readiness > voterBusy || v.applied < h.index })
@@ -85,10 +88,7 @@ func (n *Node) findSuccessors(ctx context.Context, voters []uint64, h handover, 
 		askers.Add(1)
 		go func() {
 			defer askers.Done()
-			select {
-			case replies <- n.askVoter(ctx, id):
-			case <-ctx.Done():
-			}
+			n.pollVoter(ctx, id, replies)
 		}()
 	}
 	var timeout <-chan time.Time
@@ -106,6 +106,21 @@ func (n *Node) findSuccessors(ctx context.Context, voters []uint64, h handover, 
 			h.isOutOfTime = true
 		case <-ctx.Done():
 			h.isOutOfTime = true
+		}
+	}
+}
+
+// pollVoter sends a voter's reports until it is silent or ctx ends.
+func (n *Node) pollVoter(ctx context.Context, id uint64, reports chan<- voterReport) {
+	for wait := time.Millisecond; ; wait = min(2*wait, n.replica.heartbeat/4) {
+		report := n.askVoter(ctx, id)
+		select {
+		case reports <- report:
+		case <-ctx.Done():
+			return
+		}
+		if report.readiness == voterSilent || pause(ctx, wait) != nil {
+			return
 		}
 	}
 }

@@ -182,3 +182,39 @@ func TestShutdownPrefersAnIdleServerToABusyOne(t *testing.T) {
 		}
 	})
 }
+
+func TestShutdownPrefersADistantVoterToAHungOne(t *testing.T) {
+	for _, hungFor := range []time.Duration{0, time.Second, 20 * time.Second} {
+		for _, delay := range []time.Duration{time.Millisecond, 70 * time.Millisecond, 300 * time.Millisecond} {
+			runBulk(t, bulkOptions{}, func(c *bulk) {
+				leader, hung, distant := c.roles()
+				c.Network.SetLink(leader, distant, rafttest.Link{Delay: delay})
+				c.Network.SetLink(distant, leader, rafttest.Link{Delay: delay})
+				c.fsms[hung].applyTime.Store(int64(time.Minute))
+				c.write(leader, 1, 1)
+				time.Sleep(hungFor)
+				c.must(c.Nodes[leader].Shutdown(context.Background()))
+				if c.Leader() != c.Nodes[distant] {
+					c.Errorf("a voter that hangs for %v leads, and not the one that is %v away", hungFor, delay)
+				}
+			})
+		}
+	}
+}
+
+func TestShutdownDoesNotSpendItsTimeOnASilentVoter(t *testing.T) {
+	for applyTime, limit := range map[time.Duration]time.Duration{0: 150 * time.Millisecond, time.Minute: 500 * time.Millisecond} {
+		runBulk(t, bulkOptions{}, func(c *bulk) {
+			leader, silent, other := c.roles()
+			c.fsms[other].applyTime.Store(int64(applyTime))
+			c.Network.Isolate(silent, true)
+			c.write(leader, 1, 1)
+			ctx, cancel := context.WithTimeout(context.Background(), 500*time.Millisecond)
+			defer cancel()
+			began := time.Now()
+			if err := c.Nodes[leader].Shutdown(ctx); err != nil || time.Since(began) > limit {
+				c.Errorf("with an Apply of %v: %v after %v", applyTime, err, time.Since(began))
+			}
+		})
+	}
+}
