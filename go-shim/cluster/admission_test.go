@@ -1,0 +1,43 @@
+package cluster
+
+import (
+	"cmp"
+	"strings"
+	"testing"
+
+	"pontoon.dev/go-shim/internal/truthtable"
+)
+
+// The incumbent's address is the applicant's, an alias of it, or another one.
+func TestAdmissionTable(t *testing.T) {
+	roles := map[string]role{"new": notMember, "joining": joiningLearner, "demoted": demotedLearner, "voter": voter}
+	names := map[changeKind]string{recordLearner: "learner", recordVoter: "voter", displace: "displace", promote: "promote"}
+	truthtable.Check(t, `
+		applicant            recorded  incumbent      address     result
+		new,joining,demoted  no        *              other       learner,promote
+		new,joining,demoted  yes       *              other       promote
+		new,joining          no        *              same,alias  learner,displace,promote
+		new,joining          yes       *              same,alias  displace,promote
+		demoted              no        *              same        learner,displace,promote
+		demoted              yes       *              same        displace,promote
+		demoted              no        joining        alias       learner,displace,promote
+		demoted              yes       joining        alias       displace,promote
+		demoted              no        demoted,voter  alias       learner,promote
+		demoted              yes       demoted,voter  alias       promote
+		voter                no        *              other       voter
+		voter                yes       *              other       none
+		voter                no        *              same        voter,displace
+		voter                yes       *              same        displace
+		voter                no        joining        alias       voter,displace
+		voter                yes       joining        alias       displace
+		voter                no        demoted,voter  alias       voter
+		voter                yes       demoted,voter  alias       none
+	`, func(in truthtable.Inputs) string {
+		other := incumbent{7, roles[in["incumbent"]], in["address"] == "same", in["address"] == "alias"}
+		var steps []string
+		for _, change := range decideChanges(applicant{roles[in["applicant"]], in.Is("recorded")}, []incumbent{other}) {
+			steps = append(steps, names[change.kind])
+		}
+		return cmp.Or(strings.Join(steps, ","), "none")
+	})
+}

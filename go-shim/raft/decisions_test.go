@@ -1,0 +1,149 @@
+package raft
+
+import (
+	"context"
+	"fmt"
+	"testing"
+
+	"pontoon.dev/go-shim/internal/truthtable"
+)
+
+func TestResendTable(t *testing.T) {
+	errs := map[string]error{
+		"logFull": errLogFull, "leaderFull": errLeaderFull, "backlog": ErrOverloaded,
+		"notLeader": &NotLeaderError{}, "superseded": ErrSuperseded,
+		"oldLeader": fmt.Errorf("%w: %w", &NotLeaderError{}, ErrUnsupported),
+		"nil":       nil, "lost": ErrLeadershipLost, "overtaken": ErrOvertaken, "closed": ErrClosed,
+		"large": ErrTooLarge, "storage": ErrStorage, "ctx": context.Canceled,
+	}
+	truthtable.Check(t, `
+		error                              hasWaited  maySearch  result
+		logFull,leaderFull                 *          *          wait
+		backlog                            yes        *          wait
+		backlog                            no         *          return
+		notLeader,superseded               *          yes        find
+		notLeader,superseded               *          no         return
+		nil,oldLeader,large                *          *          return
+		lost,overtaken,closed,storage,ctx  *          *          return
+	`, func(in truthtable.Inputs) string {
+		step := decideResend(errs[in["error"]], resendState{in.Is("hasWaited"), in.Is("maySearch")})
+		return map[resendStep]string{returnOutcome: "return", waitForRoom: "wait", findLeader: "find"}[step]
+	})
+}
+
+func TestLogRoomTable(t *testing.T) {
+	truthtable.Check(t, `
+		reserve  atLimit  canCompact  failing  restoring  result
+		yes      *        *           *        *          full
+		no       no       *           *        *          room
+		no       yes      no          *        *          room
+		no       yes      yes         yes      *          disk
+		no       yes      yes         no       yes        disk
+		no       yes      yes         no       no         full
+	`, func(in truthtable.Inputs) string {
+		log := logState{in.Is("reserve"), in.Is("atLimit"), in.Is("canCompact"), in.Is("failing"), in.Is("restoring")}
+		return map[logRoom]string{logHasRoom: "room", logIsFull: "full", logLimitedByDisk: "disk"}[decideLogRoom(log)]
+	})
+}
+
+func TestIntakeTable(t *testing.T) {
+	kinds := map[string]requestKind{
+		"other": otherRequest, "probe": probeRequest, "entries": entriesRequest,
+		"newTerm": newTermRequest, "snapshot": snapshotRequest,
+	}
+	names := map[intake]string{takeRequest: "take", rejectLogLost: "lost", rejectLogFull: "full", deferSnapshot: "defer"}
+	truthtable.Check(t, `
+		request                         lost  full  ownEntry  results  result
+		other                           *     *     *         *        take
+		probe,entries,newTerm,snapshot  yes   *     *         *        lost
+		probe,newTerm                   no    *     *         *        take
+		snapshot                        no    *     *         no       take
+		snapshot                        no    *     *         yes      defer
+		entries                         no    no    *         *        take
+		entries                         no    yes   yes       *        take
+		entries                         no    yes   no        *        full
+	`, func(in truthtable.Inputs) string {
+		server := intakeState{in.Is("lost"), in.Is("full"), in.Is("ownEntry"), in.Is("results")}
+		return names[decideIntake(kinds[in["request"]], server)]
+	})
+}
+
+func TestWaitingCallTable(t *testing.T) {
+	truthtable.Check(t, `
+		leader  sameTerm  committed  durable  restore  result
+		yes     yes       *          *        *        wait
+		no      yes       no         *        *        fail
+		no      yes       yes        *        no       wait
+		no      yes       yes        *        yes      fail
+		*       no        no         *        *        fail
+		*       no        yes        no       *        fail
+		*       no        yes        yes      no       wait
+		*       no        yes        yes      yes      fail
+	`, func(in truthtable.Inputs) string {
+		call := waitingCall{in.Is("leader"), in.Is("sameTerm"), in.Is("committed"), in.Is("durable"), in.Is("restore")}
+		return map[callOutcome]string{keepWaiting: "wait", failLeadershipLost: "fail"}[decideWaitingCall(call)]
+	})
+}
+
+func TestRepairTable(t *testing.T) {
+	uses := map[string]fileUse{"unused": fileUnused, "transfer": fileInTransfer, "stored": fileStored, "repair": fileInRepair}
+	sums := map[string]checksumState{"unknown": checksumUnknown, "passed": checksumPassed, "failed": checksumFailed}
+	names := map[repairStep]string{leaveFile: "leave", verifyFile: "verify", replaceSnapshot: "replace", stopAnnouncing: "stop"}
+	truthtable.Check(t, `
+		use              checksum        resumed  checking  result
+		unused,repair    *               *        *         leave
+		stored           failed          *        *         replace
+		transfer         failed          *        *         stop
+		stored,transfer  unknown,passed  *        yes       leave
+		stored,transfer  unknown         *        no        verify
+		stored,transfer  passed          no       no        verify
+		stored,transfer  passed          yes      no        leave
+	`, func(in truthtable.Inputs) string {
+		return names[decideRepair(snapshotFile{uses[in["use"]], sums[in["checksum"]], in.Is("resumed"), in.Is("checking")})]
+	})
+}
+
+// A voter with a minus has not applied the index. The result is the voter that is tried first.
+func TestSuccessorTable(t *testing.T) {
+	voters := map[string]voterReport{
+		"idle": {0, voterIdle, 9}, "idle-": {0, voterIdle, 8}, "busy": {0, voterBusy, 9}, "busy-": {0, voterBusy, 8},
+		"blocked": {0, voterBlocked, 9}, "pending": {0, voterPending, 0}, "silent": {0, voterSilent, 0},
+	}
+	truthtable.Check(t, `
+		leaving  late  a                                        b                                        result
+		*        *     idle                                     *                                        a
+		*        *     idle-,busy,busy-,blocked,pending,silent  idle                                     b
+		*        no    pending                                  idle-,busy,busy-,blocked,pending,silent  ask
+		*        no    idle-,busy,busy-,blocked,silent          pending                                  ask
+		*        yes   pending,silent                           pending,silent                           none
+		*        no    silent                                   silent                                   none
+		yes      no    idle-                                    idle-,busy,busy-,blocked,silent          ask
+		yes      no    busy,busy-,blocked,silent                idle-                                    ask
+		yes      yes   idle-                                    idle-,busy,busy-,blocked,pending,silent  a
+		yes      yes   busy,busy-,blocked,pending,silent        idle-                                    b
+		yes      yes   busy,busy-,blocked                       pending                                  a
+		yes      yes   pending                                  busy,busy-,blocked                       b
+		*        *     busy                                     busy,busy-,blocked,silent                a
+		*        *     busy-,blocked,silent                     busy                                     b
+		yes      *     busy-                                    busy-,blocked,silent                     a
+		yes      *     blocked,silent                           busy-                                    b
+		yes      *     blocked                                  blocked,silent                           a
+		yes      *     silent                                   blocked                                  b
+		no       *     busy                                     idle-                                    a
+		no       *     idle-                                    busy                                     b
+		no       yes   busy                                     pending                                  a
+		no       yes   pending                                  busy                                     b
+		no       *     idle-,busy-,blocked                      idle-,busy-,blocked,silent               none
+		no       *     silent                                   idle-,busy-,blocked                      none
+		no       yes   idle-,busy-,blocked                      pending                                  none
+		no       yes   pending                                  idle-,busy-,blocked                      none
+	`, func(in truthtable.Inputs) string {
+		a, b := voters[in["a"]], voters[in["b"]]
+		a.id, b.id = 'a', 'b'
+		step, order := decideSuccessor([]voterReport{a, b}, handover{9, in.Is("leaving"), in.Is("late")})
+		if step == transferNow {
+			return string(rune(order[0].id))
+		}
+		return map[successorStep]string{keepAsking: "ask", noSuccessor: "none"}[step]
+	})
+}
