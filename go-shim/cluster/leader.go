@@ -1,12 +1,10 @@
 package cluster
 
 import (
-	"cmp"
 	"context"
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"maps"
 	"regexp"
 	"time"
 
@@ -55,72 +53,6 @@ func (s *Server) checkSilentMembers(invited []status) error {
 	return nil
 }
 
-// Remove removes the member at an address, which may be spelled in any way while that member runs. It
-// works on any member, and returns the errors of raft.Node.RemoveServer. The removed server does not
-// join again until its directory is empty.
-func (s *Server) Remove(ctx context.Context, address string) error {
-	if err := s.Read(ctx); err != nil {
-		return err
-	}
-	members := s.membersAt(spelling(ctx, s, address))
-	if len(members) == 0 {
-		return fmt.Errorf("%w: no member has the address %s", raft.ErrMembers, address)
-	}
-	for _, m := range members {
-		for err := errInProgress; err != nil; {
-			if own := s.status(""); own.Leader != "" {
-				err = s.callLeader(ctx, own.Leader, request{Remove: m.ID, Cluster: own.Cluster})
-			}
-			if errors.Is(err, errInProgress) || errors.Is(err, raft.ErrNotLeader) {
-				err = cmp.Or(s.pause(ctx, s.timeouts.round/10, nil), errInProgress)
-			}
-			if err != nil && err != errInProgress {
-				return err
-			}
-		}
-	}
-	return nil
-}
-
-// task is a join or a removal on the leader. It has no deadline, but ends when its request is not repeated.
-type task struct {
-	result chan error
-	ctx    context.Context
-	cancel context.CancelFunc
-	expiry *time.Timer // calls cancel
-}
-
-var errInProgress = errors.New("the leader waits until the members have caught up, and until a member that is being replaced " +
-	"is silent: if that lasts, check the members' health, their disks and the network between them")
-
-// awaitChange starts the task for a request unless it is running, and waits briefly for its result.
-func (s *Server) awaitChange(ctx context.Context, req request) error {
-	s.mu.Lock()
-	maps.DeleteFunc(s.tasks, func(_ request, t *task) bool { return t.ctx.Err() != nil })
-	t, wait, limit := s.tasks[req], s.timeouts.reply, s.timeouts.reply+s.timeouts.absence
-	if t == nil {
-		t = &task{result: make(chan error, 1)}
-		t.ctx, t.cancel = context.WithCancel(s.ctx)
-		t.expiry, s.tasks[req] = time.AfterFunc(limit, t.cancel), t
-		go func() { t.result <- s.change(t.ctx, req) }()
-	}
-	t.expiry.Reset(limit)
-	s.mu.Unlock()
-	if req.Remove != 0 {
-		wait = s.timeouts.absence // a server of 0.1.3 does not repeat that request
-	}
-	select {
-	case err := <-t.result:
-		t.cancel()
-		return err
-	case <-ctx.Done():
-		t.cancel()
-		return ctx.Err()
-	case <-time.After(wait):
-		return cmp.Or(s.checkLeader(), errInProgress) // a leader that is removed never ends a Read
-	}
-}
-
 func (s *Server) checkLeader() error {
 	if s.State().Role != raft.Leader {
 		return fmt.Errorf("%w: %s. If that lasts, check the members' health and the network between them", raft.ErrNotLeader, s.config.Address)
@@ -130,10 +62,7 @@ func (s *Server) checkLeader() error {
 
 // change is the leader's side of a join or a removal.
 func (s *Server) change(ctx context.Context, req request) error {
-	if err := s.checkLeader(); err != nil {
-		return err
-	}
-	if err := s.Read(ctx); err != nil { // the members are then current
+	if err := s.readWhile(ctx, s.checkLeader); err != nil { // the members are then current
 		return err
 	}
 	if own := s.Identity().Cluster; req.Cluster != 0 && req.Cluster != own {
@@ -147,4 +76,26 @@ func (s *Server) change(ctx context.Context, req request) error {
 		return fmt.Errorf("%w. If that lasts, check this server's disk and its network connection to the leader", err)
 	}
 	return err
+}
+
+// readWhile is Read that gives up when check returns an error, because a Read on a server that was
+// removed never ends.
+func (s *Server) readWhile(ctx context.Context, check func() error) error {
+	if err := check(); err != nil {
+		return err
+	}
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	read := make(chan error, 1)
+	go func() { read <- s.Read(ctx) }()
+	for {
+		select {
+		case err := <-read:
+			return err
+		case <-time.After(s.timeouts.round / 2):
+		}
+		if err := check(); err != nil {
+			return err
+		}
+	}
 }

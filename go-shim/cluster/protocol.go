@@ -37,6 +37,8 @@ type request struct {
 	// Remove asks the leader of Cluster to remove the server with this ID.
 	Remove  uint64 `json:",omitempty"`
 	Cluster uint64 `json:",omitempty"`
+	// Caller is a random number that tells concurrent removals of one sender apart.
+	Caller uint64 `json:",omitempty"`
 }
 
 // status is the reply to a request.

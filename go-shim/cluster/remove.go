@@ -1,0 +1,68 @@
+package cluster
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+
+	"pontoon.dev/go-shim/raft"
+)
+
+// Remove removes the member at an address, which may be spelled in any way while that member runs. It
+// works on any member, and returns the errors of raft.Node.RemoveServer. The removed server does not
+// join again until its directory is empty. Concurrent calls for one member do not affect each other.
+func (s *Server) Remove(ctx context.Context, address string) error {
+	own := s.nodeConfig.ID
+	_, removesItself := find(s.membersAt(address), own)
+	err := s.readWhile(ctx, func() error {
+		if removesItself && s.hasLeft(own) {
+			return ErrRemoved
+		}
+		return nil
+	})
+	if err == ErrRemoved { // another caller was faster
+		return nil
+	} else if err != nil {
+		return err
+	}
+	members := s.membersAt(spelling(ctx, s, address))
+	if len(members) == 0 {
+		return fmt.Errorf("%w: no member has the address %s", raft.ErrMembers, address)
+	}
+	for _, m := range members {
+		if err := s.removeMember(ctx, m.ID); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// removeMember repeats its request to the current leader until the removal has an outcome.
+func (s *Server) removeMember(ctx context.Context, id uint64) error {
+	caller := rand.Uint64()
+	for {
+		err := errInProgress
+		if own := s.status(""); own.Leader != "" {
+			err = s.callLeader(ctx, own.Leader, request{Remove: id, Cluster: own.Cluster, Caller: caller})
+		}
+		if err == nil || s.hasLeft(id) {
+			return nil
+		}
+		if !errors.Is(err, errInProgress) && !errors.Is(err, raft.ErrNotLeader) {
+			return err
+		}
+		if err := s.pause(ctx, s.timeouts.round/10, nil); err != nil {
+			return err
+		}
+	}
+}
+
+// hasLeft reports whether this server has applied the removal of a member, and that member does not lead.
+func (s *Server) hasLeft(id uint64) bool {
+	members, err := s.Members()
+	_, isMember := find(members, id)
+	state := s.State()
+	isLeader := state.HasLeader && state.Leader == id
+	return err == nil && !isMember && !isLeader
+}
