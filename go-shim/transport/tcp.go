@@ -27,7 +27,11 @@ type Options struct {
 	// cluster's certificate authorities in RootCAs. The certificate must be valid for the name
 	// ServerName(ID), and for both client and server authentication. An Authority issues such
 	// certificates. The transport sets ServerName, and always requires TLS 1.3 and a verified client
-	// certificate. All other fields work as crypto/tls documents. ClientCAs defaults to RootCAs.
+	// certificate. The callbacks work as crypto/tls documents.
+	//
+	// The configuration may be shared with another port. If this server's own certificate chains to RootCAs,
+	// a peer's must too, in both directions, and InsecureSkipVerify skips only the check of the name.
+	// ClientCAs counts only if this server's own client certificate chains to it, or RootCAs is empty.
 	TLS *tls.Config
 	// TLSDir is a directory with the certificate and key files that LoadTLS reads. Set it instead of
 	// the TLS field. The files are read again every second, so a renewed certificate or authority

@@ -15,27 +15,6 @@ import (
 	"pontoon.dev/go-shim/internal/dialer"
 )
 
-// serverConfig returns the TLS configuration for an accepted connection. It requires TLS 1.3 and
-// a verified client certificate, whatever a GetConfigForClient hook returns.
-func serverConfig(base *tls.Config) *tls.Config {
-	config := base.Clone()
-	config.ClientAuth, config.ClientCAs, config.MinVersion = tls.RequireAndVerifyClientCert, cmp.Or(base.ClientCAs, base.RootCAs), tls.VersionTLS13
-	if hook := base.GetConfigForClient; hook != nil {
-		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			chosen, err := hook(hello)
-			if chosen == nil || err != nil {
-				return nil, err
-			}
-			chosen = chosen.Clone()
-			// A nil pool would stand for the system's authorities.
-			chosen.ClientCAs = cmp.Or(chosen.ClientCAs, chosen.RootCAs, config.ClientCAs)
-			chosen.ClientAuth, chosen.MinVersion = tls.RequireAndVerifyClientCert, tls.VersionTLS13
-			return chosen, nil
-		}
-	}
-	return config
-}
-
 // verifyClient checks that an accepted connection has the certificate of server id, or one that
 // Options.Host admits.
 func (t *TCP) verifyClient(conn *tls.Conn, id uint64) error {
@@ -90,7 +69,7 @@ func validName(certificate *x509.Certificate, host string) string {
 	return ""
 }
 
-// connectTo opens a connection, and leaves all verification to crypto/tls. That must know the server's
+// connectTo opens a connection, and leaves the verification of names to crypto/tls. That must know the server's
 // name beforehand, so a certificate with another valid name takes a second attempt, once.
 func (t *TCP) connectTo(ctx context.Context, at place) (net.Conn, error) {
 	if t.options.Host == "" {
@@ -120,9 +99,7 @@ func (t *TCP) connectAs(ctx context.Context, address, name string) (net.Conn, er
 	if err != nil || own == nil {
 		return conn, err
 	}
-	config := own.config.Clone()
-	config.ServerName, config.MinVersion = name, tls.VersionTLS13
-	secure := tls.Client(conn, config)
+	secure := tls.Client(conn, clientConfig(own.config, name, t.options.Host != ""))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("transport: %s: %w", address, err)

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/internal/truthtable"
 )
 
 // certificateKinds are the names of servers 1 and 2 in the certificates of all releases.
@@ -82,7 +83,7 @@ func TestTrustSettingsTakeEffect(t *testing.T) {
 		"server Time":                  {func(_, s *tls.Config) { s.Time = later }, false},
 		"client RootCAs":               {func(c, _ *tls.Config) { c.RootCAs = x509.NewCertPool() }, false},
 		"server RootCAs":               {func(_, s *tls.Config) { s.RootCAs = x509.NewCertPool() }, false},
-		"narrower ClientCAs":           {func(_, s *tls.Config) { s.ClientCAs = x509.NewCertPool() }, false},
+		"ClientCAs of another port":    {func(_, s *tls.Config) { s.ClientCAs = x509.NewCertPool() }, true},
 		"separate ClientCAs":           {func(_, s *tls.Config) { s.ClientCAs, s.RootCAs = s.RootCAs, x509.NewCertPool() }, true},
 		"InsecureSkipVerify":           {func(c, _ *tls.Config) { c.RootCAs, c.InsecureSkipVerify = x509.NewCertPool(), true }, true},
 		"GetConfigForClient": {func(_, s *tls.Config) {
@@ -124,4 +125,37 @@ func TestResumedSessionIsVerifiedWithItsChains(t *testing.T) {
 			}
 		})
 	}
+}
+
+var (
+	poolKinds  = map[string]poolKind{"empty": poolEmpty, "foreign": poolForeign, "own": poolOwn}
+	trustNames = map[trust]string{trustRootCAs: "roots", trustClientCAs: "clients", trustBothPools: "both", trustUnverified: "any"}
+)
+
+func settingsOf(in truthtable.Inputs) trustSettings {
+	return trustSettings{poolKinds[in["roots"]], poolKinds[in["clients"]], in.Is("skip"), in.Is("verifier"), in.Is("host")}
+}
+
+func TestClientTrustTable(t *testing.T) {
+	truthtable.Check(t, `
+		roots          clients  result
+		*              empty    roots
+		own,foreign    foreign  roots
+		empty          foreign  clients
+		own            own      both
+		empty,foreign  own      clients
+	`, func(in truthtable.Inputs) string { return trustNames[decideClientTrust(settingsOf(in))] })
+}
+
+func TestServerTrustTable(t *testing.T) {
+	truthtable.Check(t, `
+		skip  roots          verifier  clients        host  result
+		no    *              *         *              *     roots
+		yes   own            *         *              *     roots
+		yes   empty,foreign  yes       *              *     any
+		yes   empty,foreign  no        own            *     clients
+		yes   foreign        no        empty,foreign  yes   roots
+		yes   foreign        no        empty,foreign  no    any
+		yes   empty          no        empty,foreign  *     any
+	`, func(in truthtable.Inputs) string { return trustNames[decideServerTrust(settingsOf(in))] })
 }

@@ -1,0 +1,212 @@
+//go:build go1.25
+
+package transport_test
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"flag"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/transport"
+)
+
+// This file also compiles in the releases that the table names, where make test-compat runs it.
+var tableRelease = flag.String("release", "now", "the column of peerTable to check")
+
+// peerTable has the peers that connect to a server, and after the slash those that it sends requests to.
+// The server's certificate is from authority m. A peer is a member (m), a customer (c), from an unknown
+// authority (x), or from m with another server's name (n). "h:" precedes the result with Options.Host,
+// if that differs in more than letting n connect.
+var peerTable = `
+	settings                               now           332d137c  542ceaf8
+	roots=m                                m/m           m/m       m/m
+	roots=m,clients=m                      m/m           m/m       m/m
+	roots=m,clients=c                      m/m           c/m       m/m
+	roots=m,clients=mc                     m/m           mc/m      m/m
+	roots=m,clients=                       m/m           /m        m/m
+	roots=mc                               mc/mc         mc/mc     mc/mc
+	roots=mc,clients=m                     m/mc          m/mc      mc/mc
+	roots=c,clients=m                      m/c           m/c       c/c
+	roots=c,clients=x                      c/c           x/c       c/c
+	roots=m,skip                           m/mn          m/mcxn    m/mcxn,h:m/m
+	roots=m,skip,verify=mcx                m/mn          m/mcxn    m/mcxn,h:m/m
+	roots=m,skip,clients=c                 m/mn          c/mcxn    m/mcxn,h:m/m
+	roots=c,skip                           c/mcxn,h:c/c  c/mcxn    c/mcxn,h:c/c
+	roots=,skip,clients=m                  m/mn          m/mcxn    /mcxn,h:/
+	roots=,skip,clients=mc,verify=mc       mc/mcn        mc/mcn    /mcn,h:/
+	roots=mc,verify=m                      m/m           m/m       m/m
+	roots=m,hookClients=c                  m/m           c/m       c/m
+	roots=m,hookClients=mc                 m/m           mc/m      mc/m
+	roots=mc,hookClients=m                 m/mc          m/mc      m/mc
+	roots=m,hookRoots=mc                   mc/m          mc/m      mc/m
+	roots=m,hookRoots=c                    m/m           c/m       c/m
+	roots=m,clients=c,clientCertificate=c  c/m           c/m       m/m
+	roots=m,clients=c,clientCertificate=m  m/m           c/m       m/m
+`
+
+// pki has the authorities of the table.
+type pki struct {
+	*testing.T
+	hasHost      bool
+	certificates map[string]tls.Certificate // by authority and host, as "ma"
+	roots        map[rune][]byte
+}
+
+func newPKI(t *testing.T, hasHost bool) *pki {
+	p := &pki{t, hasHost, map[string]tls.Certificate{}, map[rune][]byte{}}
+	for _, letter := range "mcx" {
+		authority, err := transport.NewAuthority(string(letter))
+		p.must(err)
+		for i, host := range []string{"a", "b", "z"} {
+			dir, name := t.TempDir(), host
+			if !hasHost {
+				name = transport.ServerName(uint64(i + 1))
+			}
+			p.must(authority.WriteHost(dir, name))
+			config, err := transport.LoadTLS(dir)
+			p.must(err)
+			p.certificates[string(letter)+host] = config.Certificates[0]
+			p.roots[letter], err = os.ReadFile(filepath.Join(dir, "authority.crt"))
+			p.must(err)
+		}
+	}
+	p.certificates["nb"] = p.certificates["mz"]
+	return p
+}
+
+func (p *pki) must(err error) {
+	if err != nil {
+		p.Fatal(err)
+	}
+}
+
+func (p *pki) pool(letters string) *x509.CertPool {
+	pool := x509.NewCertPool()
+	for _, letter := range letters {
+		pool.AppendCertsFromPEM(p.roots[letter])
+	}
+	return pool
+}
+
+func present(config *tls.Config, certificate tls.Certificate) {
+	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		return &certificate, request.Context().Err()
+	}
+}
+
+func (p *pki) server(settings string) *tls.Config {
+	config := &tls.Config{Certificates: []tls.Certificate{p.certificates["ma"]}}
+	chosen := config.Clone()
+	hook := func(*tls.ClientHelloInfo) (*tls.Config, error) { return chosen, nil }
+	for _, setting := range strings.Split(settings, ",") {
+		switch name, letters, _ := strings.Cut(setting, "="); name {
+		case "roots":
+			config.RootCAs = p.pool(letters)
+		case "clients":
+			config.ClientCAs = p.pool(letters)
+		case "skip":
+			config.InsecureSkipVerify = true
+		case "verify":
+			config.VerifyConnection = func(state tls.ConnectionState) error {
+				_, err := state.PeerCertificates[0].Verify(x509.VerifyOptions{Roots: p.pool(letters)})
+				return err
+			}
+		case "hookClients":
+			chosen.ClientCAs, config.GetConfigForClient = p.pool(letters), hook
+		case "hookRoots":
+			chosen.RootCAs, config.GetConfigForClient = p.pool(letters), hook
+		case "clientCertificate":
+			present(config, p.certificates[letters+"a"])
+		default:
+			p.must(errors.New(setting))
+		}
+	}
+	return config
+}
+
+// peer trusts every authority, and presents its certificate whichever authorities the server names.
+func (p *pki) peer(kind rune) *tls.Config {
+	certificate := p.certificates[string(kind)+"b"]
+	config := &tls.Config{Certificates: []tls.Certificate{p.certificates["mb"]}, RootCAs: p.pool("mcx")}
+	config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return &certificate, nil }
+	present(config, certificate)
+	return config
+}
+
+// exchange sends a request in each direction.
+func (p *pki) exchange(server, peer *tls.Config) (comesIn, goesOut bool) {
+	network := simnet.New(func(_, _ string) simnet.Link { return simnet.Link{} })
+	var groups []*transport.Group
+	for i, config := range []*tls.Config{server, peer} {
+		host := "ab"[i : i+1]
+		listener, err := network.Listen(host + ":1")
+		p.must(err)
+		options := transport.Options{ID: uint64(i + 1), TLS: config, Listener: listener, Logger: slog.New(slog.DiscardHandler)}
+		if p.hasHost {
+			options.Host = host
+		}
+		tcp, err := transport.Listen(options)
+		p.must(err)
+		defer tcp.Close()
+		groups = append(groups, tcp.Group(1))
+		groups[i].Serve(named(host))
+	}
+	send := func(from *transport.Group, to uint64, address string) bool {
+		done := make(chan error)
+		from.SetAddress(to, address)
+		from.Send(to, []byte("x"), func(_ []byte, err error) { done <- err })
+		return <-done == nil
+	}
+	return send(groups[1], 1, "a:1"), send(groups[0], 2, "b:1")
+}
+
+// reached returns a cell of the table.
+func (p *pki) reached(settings string) string {
+	var in, out string
+	for _, kind := range "mcxn" {
+		comesIn, goesOut := p.exchange(p.server(settings), p.peer(kind))
+		if kind == 'n' && p.hasHost && strings.Contains(in, "m") {
+			comesIn = !comesIn // every holder of a certificate may connect, so only a rejection shows
+		}
+		if comesIn {
+			in += string(kind)
+		}
+		if goesOut {
+			out += string(kind)
+		}
+	}
+	return in + "/" + out
+}
+
+func TestWhichPeersAreTrusted(t *testing.T) {
+	lines := strings.Split(strings.TrimSpace(peerTable), "\n")
+	column := slices.Index(strings.Fields(lines[0]), *tableRelease)
+	if column < 0 {
+		t.Fatalf("the table has no column for release %s", *tableRelease)
+	}
+	synctest.Test(t, func(t *testing.T) {
+		defer time.Sleep(time.Minute) // the last packets arrive
+		for _, p := range []*pki{newPKI(t, false), newPKI(t, true)} {
+			for _, line := range lines[1:] {
+				row := strings.Fields(line)
+				want, withHost, differs := strings.Cut(row[column], ",h:")
+				if differs && p.hasHost {
+					want = withHost
+				}
+				if got := p.reached(row[0]); got != want {
+					t.Errorf("%s, Host %v: got %s, want %s", row[0], p.hasHost, got, want)
+				}
+			}
+		}
+	})
+}
