@@ -11,15 +11,15 @@ import (
 )
 
 const (
-	// backupSilence is how long the client of a backup waits for a silent server.
+	// backupSilence is how long either side of a backup waits for the other.
 	backupSilence = time.Minute
 	// backupHeartbeat is the interval of the empty chunks that show the client that the server is alive.
 	backupHeartbeat = time.Second
 )
 
 // takeSnapshot is RAFT SNAPSHOT. It replies with the snapshot's last index.
-func (s *server) takeSnapshot() reply {
-	index, err := s.node.TakeSnapshot(context.Background())
+func (s *server) takeSnapshot(ctx context.Context) reply {
+	index, err := s.node.TakeSnapshot(ctx)
 	if err != nil {
 		return failure("ERR %v", err)
 	}
@@ -30,6 +30,7 @@ func (s *server) takeSnapshot() reply {
 // with OK or an error. It then closes the connection, because other clients expect a single reply.
 func (s *server) streamBackup(conn *connection) reply {
 	conn.hasQuit = true
+	conn.raw.Conn = progressConn{conn.raw.Conn}
 	if err := s.sendBackup(conn); err != nil {
 		return failure("ERR %v", err)
 	}

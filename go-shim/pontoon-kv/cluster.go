@@ -122,26 +122,25 @@ var errRaft = fmt.Errorf("%w: use RAFT MEMBERS, RAFT REMOVE address, RAFT DEMOTE
 func (c *connection) raft(args [][]byte) reply {
 	switch {
 	case isRaft(args, "SNAPSHOT"):
-		return c.server.takeSnapshot()
+		ctx, stop := c.whileWanted(always)
+		defer stop()
+		return c.server.takeSnapshot(ctx)
 	case isRaft(args, "BACKUP"):
 		return c.server.streamBackup(c)
 	case isRaft(args, "MEMBERS"):
 		return c.server.listMembers()
 	}
 	if isForced := len(args) == 3 && isRaft(args[:2], "INIT") && lower(args[2]) == "force"; isForced || isRaft(args, "INIT") {
-		return c.server.initialize(context.Background(), isForced)
+		ctx, stop := c.whileWanted(always)
+		defer stop()
+		return c.server.initialize(ctx, isForced)
 	}
 	var target uint64
 	if len(args) > 2 {
 		target, _ = parseID(string(args[2])) // an address names a member
 	}
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	go func() {
-		for !wait(ctx.Done(), changeTimeout) && c.server.isProgressing(target) {
-		}
-		cancel()
-	}()
+	ctx, stop := c.whileWanted(func() bool { return c.server.isProgressing(target) })
+	defer stop()
 	if err := c.server.change(ctx, args[1:]); err != nil {
 		return c.server.rejection(nil, err)
 	}

@@ -18,7 +18,7 @@ import (
 //
 // Backup takes a snapshot and copies the snapshot file to w. The node keeps serving meanwhile, and
 // memory use does not depend on the size of the state. Canceling ctx does not interrupt a call of
-// w.Write that is blocked.
+// w.Write that is blocked, but it releases the snapshot file.
 //
 // If this server's log files have vanished and no leader serves, the backup has what this server has
 // applied, which may lack the latest commands. Back up each server, and keep the highest index.
@@ -42,6 +42,7 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 	if err != nil {
 		return BackupInfo{}, err
 	}
+	defer context.AfterFunc(ctx, func() { file.Close() })() // also while w.Write is blocked
 	info.Index, info.Term, info.Cluster, info.StateBytes = index, n.State().Term, n.Identity().Cluster, stat.Size()
 	err = writeBackup(contextWriter{ctx, w}, info, file, func(digest []byte) error {
 		if snapdir.Name(index, digest) != stat.Name() {
@@ -49,6 +50,9 @@ func (n *Node) Backup(ctx context.Context, w io.Writer) (BackupInfo, error) {
 		}
 		return nil
 	})
+	if errors.Is(err, os.ErrClosed) && ctx.Err() != nil {
+		return BackupInfo{}, ctx.Err()
+	}
 	if err != nil {
 		return BackupInfo{}, err
 	}
