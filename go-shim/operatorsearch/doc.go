@@ -83,7 +83,8 @@
 //     the server has acknowledged later entries detects that. Unless such a leader keeps leading until the
 //     server has caught up, the cluster need not serve and may lose acknowledged writes, until all its
 //     directories agree again. It may erase a write from the last directory that has it only if no
-//     directory had stored that the write was committed.
+//     directory had stored that the write was committed, or if a rolled-back majority has written another
+//     entry with the same index and term.
 //   - In a cluster of two voters, one may return to a disk that had been replaced while the other has
 //     lost its disk. The cluster then serves without the writes that no mounted directory has.
 //   - In a cluster of two voters, one may be empty and have a Bootstrap that lists only itself. It

@@ -1,6 +1,7 @@
 package operatorsearch
 
 import (
+	"strings"
 	"testing"
 
 	"pontoon.dev/go-shim/operatorsearch/internal/model"
@@ -46,8 +47,19 @@ var regressions = map[string]string{
 	"leader moves during a transfer":               "4 commit-index durable 62; write 2 0 6 8; join 3 1 7 0; forward 3 0 1 10; join 7 7 15 1; wipe 0 1 4 10; move 2 0 4 0",
 	"removed server is rolled back":                "2 commit-index bytes 61; image 7 4 6 0; snapshot 2 2 1 45; wipe 7 1 6 0; remove 4 7 11 0; forward 1 6 0 17; isolate 2 7 13 0; roll-back 6 6 8 0; remove 4 1 12 0; wipe 0 3 11 0; remove 4 0 5 0; isolate 7 1 13 0; repair 6 6 9 0; join 1 4 2 0; snapshot 0 3 10 3",
 	"copy adds a server after its Join failed":     "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 0; add 3 0 0 0",
+	"two texts of one fault alternate":             "5 commit-index bytes 21; lose 0 0 0 1; restart-all 0 0 0 0; move 2 0 9 0; break-links 1 1 0 0; snapshot 0 0 0 0; join 0 0 0 1; restart-all 0 0 0 0",
+	"rolled-back majority repeats a term":          repeatedTerm,
 	"copy adds a server during its Join":           "2 memory bytes 0; join-through 0 0 9 6; recover 0 1 0 600; add 3 0 0 0",
 }
 
 // TestReplay runs the plan of the flag -plan, or else the regressions.
 func TestReplay(t *testing.T) { model.Raft().Replay(t, regressions) }
+
+const repeatedTerm = "5 commit-index durable 0; remove 0 0 0 0; restart-all 0 0 0 1; roll-back 0 5 9 2"
+
+// The manual states this limit. If the plan stops reaching it, the exception may be obsolete.
+func TestRolledBackMajorityThatRepeatsATermErasesAWrite(t *testing.T) {
+	if outcome := model.Raft().Run(t, repeatedTerm); outcome.Counted("exception: "+model.RepeatedTerm) == 0 {
+		t.Errorf("no write was erased:\n%s", strings.Join(outcome.Transcript(), "\n"))
+	}
+}

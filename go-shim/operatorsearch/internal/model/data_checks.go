@@ -46,8 +46,10 @@ func (w *world) checkDirectories() {
 		c.kept = missing(c.kept, lost)
 		w.Count("check 3: the last copies")
 		if len(lost) > 0 && w.mayBeForked(c) {
-			known := len(common(lost, c.knownCommitted)) > 0
-			if !w.except("after a rollback, no directory knew that a write was committed", !known) {
+			known := common(lost, c.knownCommitted)
+			isExempt := w.except("after a rollback, no directory knew that a write was committed", len(known) == 0) ||
+				w.except(RepeatedTerm, len(missing(known, w.indistinguishableWrites(c))) == 0)
+			if !isExempt {
 				w.Violate(lastCopy, "the last copy is erased after a rollback", "%v", lost)
 			}
 		} else if len(lost) > 0 {

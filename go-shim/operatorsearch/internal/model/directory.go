@@ -49,14 +49,16 @@ type directory struct {
 	mu          sync.Mutex
 	mirror      *storage.Memory
 	commitIndex uint64
-	applied     []string  // the writes that its server has applied
-	electedAt   time.Time // when it first stored a term after that of Bootstrap
-	isRewritten bool      // it has applied two different histories
-	needsTrial  bool      // the members or the snapshot have changed since the last trial recovery
+	everSaved   map[position]string // the write in each entry that it has stored, or ""
+	applied     []string            // the writes that its server has applied
+	electedAt   time.Time           // when it first stored a term after that of Bootstrap
+	isRewritten bool                // it has applied two different histories
+	needsTrial  bool                // the members or the snapshot have changed since the last trial recovery
 }
 
 func (w *world) newDirectory() *directory {
 	d := &directory{world: w, path: filepath.Join(w.root, fmt.Sprint(len(w.directories))), mirror: &storage.Memory{}, needsTrial: true}
+	d.everSaved = map[position]string{}
 	w.directories = append(w.directories, d)
 	return d
 }
@@ -96,6 +98,9 @@ func (d *directory) Save(change *raft.Change) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.commitIndex = change.CommitIndex
+	for _, e := range change.Entries {
+		d.everSaved[position{e.Index, e.Term}] = string(writePattern.Find(e.Data))
+	}
 	if d.user != 0 && d.owner == 0 {
 		d.owner = d.user
 	}

@@ -79,3 +79,29 @@ func (w *world) endRollbacks(c *cluster) {
 	}
 	c.isForkPossible, c.acknowledged, c.kept = false, common(c.acknowledged, agreed), common(c.kept, agreed)
 }
+
+// position identifies an entry, unless a rolled-back majority has elected a leader of its term again.
+type position struct{ index, term uint64 }
+
+// RepeatedTerm names the exception for the writes of indistinguishableWrites.
+const RepeatedTerm = "a rolled-back majority wrote another entry with the same index and term"
+
+// indistinguishableWrites returns the writes whose position another entry of the cluster has too. No
+// comparison of terms can tell the two apart.
+func (w *world) indistinguishableWrites(c *cluster) (writes []string) {
+	seen := map[position]string{}
+	for _, h := range w.hosts {
+		if h.dir == nil || h.dir.cluster != c {
+			continue
+		}
+		h.dir.mu.Lock()
+		for at, write := range h.dir.everSaved {
+			if other, ok := seen[at]; ok && other != write {
+				writes = append(writes, write, other)
+			}
+			seen[at] = write
+		}
+		h.dir.mu.Unlock()
+	}
+	return writes
+}

@@ -60,6 +60,13 @@ func (o *Outcome) Count(what string) {
 	o.counts[what]++
 }
 
+// Counted returns how often Count was called with this text.
+func (o *Outcome) Counted(what string) int {
+	o.mu.Lock()
+	defer o.mu.Unlock()
+	return o.counts[what]
+}
+
 // Violation names a broken property. The kind has no values, so that it identifies the fault while
 // the plan shrinks.
 func Violation(property int, kind string) string {
