@@ -33,7 +33,7 @@ type healthState struct {
 	commit      uint64        // the commit index then
 	targets     []applyTarget // oldest first
 
-	previous, logged []string // the faults' advice: at the latest check, and logged since the server last served
+	found, logged []string // the advice of the faults since the server last served
 }
 
 // applyTarget is an index that was committed at a time.
@@ -194,29 +194,27 @@ func (r *replica) checkHealth() {
 	}
 }
 
-// logFaults logs the faults of a server that two checks in a row have found unable to serve, and later
-// each other fault that lasts that long, once until the server serves again. Faults are told apart by
+// logFaults logs each fault that two checks have found, once until the server serves again. The checks
+// need not be consecutive, because two descriptions of one fault can alternate. Faults are told apart by
 // the advice that ends their text, because the details keep changing.
 func (r *replica) logFaults(faults []error) {
 	h := &r.health
-	if len(faults) == 0 && len(h.logged) > 0 {
-		h.logged = nil
-		r.logLater(slog.LevelInfo, "raft: this server serves again")
-	}
-	isWarningDue := len(h.previous) > 0 && len(h.logged) == 0
-	var found []string
-	for _, fault := range faults {
-		if fault == ErrNoLeader { // an ordinary election
-			continue
+	if len(faults) == 0 {
+		if len(h.logged) > 0 {
+			r.logLater(slog.LevelInfo, "raft: this server serves again")
 		}
+		h.found, h.logged = nil, nil
+	}
+	for _, fault := range faults {
 		text := fault.Error()
 		advice := text[strings.LastIndex(text, ": ")+2:]
-		found = append(found, advice)
-		isLasting := isWarningDue || slices.Contains(h.previous, advice)
-		if isLasting && !slices.Contains(h.logged, advice) {
+		switch {
+		case fault == ErrNoLeader: // an ordinary election
+		case !slices.Contains(h.found, advice):
+			h.found = append(h.found, advice)
+		case !slices.Contains(h.logged, advice):
 			h.logged = append(h.logged, advice)
 			r.logLater(slog.LevelWarn, "raft: this server cannot serve", "reason", fault)
 		}
 	}
-	h.previous = found
 }
