@@ -185,10 +185,11 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 			conn.Write([]byte{0})
 			return nil
 		}
-		defer t.noteIncoming(hello.from)()
+		from := t.noteIncoming(hello.from)
+		defer t.noteIncomingEnded(hello.from)
 		slot := t.limits.requests.add(raw)
 		defer slot.release()
-		t.answerRequests(conn, slot, hello.name == checksumOffer)
+		t.answerRequests(conn, slot, from, hello.name == checksumOffer)
 	case forSnapshot:
 		slot := t.limits.snapshots.tryAdd(raw) // a stalled transfer times out, and the follower retries
 		if slot == nil {
@@ -233,7 +234,7 @@ func handle(peer Peer, request []byte, previous <-chan struct{}, turn chan struc
 
 // answerRequests gives each request to its peer in a goroutine of its own. A group's begin in the
 // order of their arrival, because a follower rejects entries that overtake earlier ones.
-func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
+func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, from *sender, withChecksum bool) {
 	replies, stop, broken := make(chan frame, queueLength), make(chan struct{}), make(chan struct{})
 	defer close(stop)
 	t.start(func() {
@@ -246,7 +247,7 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 		replies <- frame{body: encodePort(conn.RemoteAddr())} // also makes the peer require a checksum of the first real reply
 	}
 	t.start(func() { sendReceipts(slot, room, stop, replies) })
-	r := newFrameReader(requestReader{conn, slot}, withChecksum)
+	r := newFrameReader(requestReader{conn, slot, from}, withChecksum)
 	turns := map[uint64]chan struct{}{} // of each group's latest request
 	defer func() {                      // a dead leader's last request must not follow the report that it is down
 		for _, turn := range turns {
@@ -258,6 +259,13 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, withChecksum bool) {
 		if err != nil {
 			t.logCorrupt(conn, err)
 			return
+		}
+		if request.isPing() {
+			select {
+			case replies <- frame{}:
+			default: // the queued replies serve the same purpose
+			}
+			continue
 		}
 		select {
 		case room <- struct{}{}:

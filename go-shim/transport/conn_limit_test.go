@@ -5,6 +5,7 @@ package transport
 import (
 	"errors"
 	"io"
+	"math"
 	"net"
 	"strings"
 	"sync/atomic"
@@ -85,7 +86,7 @@ func TestConnectionsLeaveDescriptorsToTheProcess(t *testing.T) {
 func TestFailedRequestNamesTheCause(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		l := &link{}
-		l.dropUpTo.Store(1)
+		l.dropUpTo.Store(math.MaxInt32)
 		one := linkedPair(t, l, echo)
 		for _, when := range []string{"on the connection", "during the pause after it"} {
 			if err := (<-sendTo2(one, []byte("x"))).err; !errors.Is(err, ErrUnreachable) || !strings.Contains(err.Error(), "closed the connection") {

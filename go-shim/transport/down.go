@@ -34,6 +34,7 @@ func encodePort(address net.Addr) []byte {
 
 // noteConnected follows the first frame of a connection to r, whose body is the source port that r sees.
 func (t *TCP) noteConnected(r *remote, conn net.Conn, seen []byte) {
+	t.resolver.NoteReply(r.address, conn)
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r.connections++
@@ -47,31 +48,43 @@ func (t *TCP) noteDisconnected(r *remote) {
 	t.checkSoon(r)
 }
 
-// noteIncoming counts a connection from a server, until the returned function is called. That server
-// runs, so connections to it need not wait for the end of a pause.
-func (t *TCP) noteIncoming(id uint64) (ended func()) {
-	forEach := func(change int, f func(r *remote)) {
-		t.mu.Lock()
-		defer t.mu.Unlock()
-		if t.incoming[id] += change; t.incoming[id] == 0 {
-			delete(t.incoming, id)
-		}
-		for _, r := range t.remotes {
-			if r.id == id {
-				f(r)
-			}
+// noteIncoming counts a connection from a server. That server runs, so connections to it need not wait
+// for the end of a pause.
+func (t *TCP) noteIncoming(id uint64) *sender {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.incoming[id] == nil {
+		t.incoming[id] = &sender{}
+	}
+	t.incoming[id].connections++
+	for _, r := range t.remotes {
+		if r.id == id {
+			r.short.endPause()
+			r.long.endPause()
 		}
 	}
-	forEach(1, func(r *remote) {
-		r.short.endPause()
-		r.long.endPause()
-	})
-	return func() { forEach(-1, t.checkSoon) }
+	return t.incoming[id]
+}
+
+func (t *TCP) noteIncomingEnded(id uint64) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.incoming[id].connections--
+	if t.incoming[id].connections == 0 {
+		delete(t.incoming, id)
+	}
+	for _, r := range t.remotes {
+		if r.id == id {
+			t.checkSoon(r)
+		}
+	}
 }
 
 // isSuspect reports whether every connection with a server has ended. mu is held.
 func (t *TCP) isSuspect(r *remote) bool {
-	return r.connections == 0 && t.incoming[r.id] == 0 && r.isDirect && r.id != anyServer && len(r.groups) > 0 && t.ctx.Err() == nil
+	isInUse := r.id != anyServer && len(r.groups) > 0 && t.ctx.Err() == nil
+	isDisconnected := r.connections == 0 && t.incoming[r.id] == nil
+	return isInUse && isDisconnected && r.isDirect
 }
 
 // checkSoon finds out whether a suspect server is down. mu is held.
@@ -96,8 +109,8 @@ func (t *TCP) checkSoon(r *remote) {
 	})
 }
 
-// connectToOthers prepares for an election. Followers send each other nothing until then, so they
-// would spend most of it on handshakes. mu is held.
+// connectToOthers prepares for an election. It makes the connections that keepConnections has
+// not made yet. mu is held.
 func (t *TCP) connectToOthers(suspect *remote) {
 	for _, r := range t.remotes {
 		for group := range r.groups {
@@ -141,13 +154,21 @@ func isClosedByPeer(err error) bool {
 func (t *TCP) reportDown(r *remote) {
 	var reporters []downReporter
 	t.mu.Lock()
-	for group := range r.groups {
-		if reporter, ok := t.served[group].(downReporter); ok && t.isSuspect(r) {
-			reporters = append(reporters, reporter)
-		}
+	if t.isSuspect(r) {
+		reporters = t.reportersOf(r)
 	}
 	t.mu.Unlock()
 	for _, reporter := range reporters {
 		reporter.ReportDown(r.id)
 	}
+}
+
+// reportersOf returns the nodes that use a server and take reports. mu is held.
+func (t *TCP) reportersOf(r *remote) (reporters []downReporter) {
+	for group := range r.groups {
+		if reporter, ok := t.served[group].(downReporter); ok {
+			reporters = append(reporters, reporter)
+		}
+	}
+	return reporters
 }

@@ -34,6 +34,12 @@ type frame struct {
 	body   []byte
 }
 
+// pingGroup is the group of a ping. It is arbitrary, so that an earlier release serves no such group and
+// rejects the request, which is as good as any other reply.
+const pingGroup = 0xd6a1_52e3_70c9_4b8f
+
+func (f *frame) isPing() bool { return f.number == 0 && f.group == pingGroup }
+
 // checksum returns a frame's checksum and clears that field of its header.
 func checksum(header *[frameHeader]byte, body []byte) uint32 {
 	clear(header[8:12])

@@ -117,7 +117,7 @@ func (g *Group) FetchSnapshot(ctx context.Context, from uint64, name string, off
 		return nil, ErrUnreachable
 	}
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	d := &download{tcp: g.tcp, conn: conn}
+	d := &download{tcp: g.tcp, from: peer, conn: conn}
 	if err := d.next(); err != nil {
 		d.Close()
 		return nil, err

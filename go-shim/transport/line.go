@@ -5,7 +5,9 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"pontoon.dev/go-shim/internal/stack"
@@ -27,16 +29,19 @@ var (
 	errRejected  = fmt.Errorf("%w: it has rejected the request, or its node does not run", ErrUnreachable)
 	errQueueFull = fmt.Errorf("%w: too many requests wait for the connection", ErrUnreachable)
 	errHungUp    = fmt.Errorf("%w: it has closed the connection, and its log may say why", ErrUnreachable)
+	errSilent    = fmt.Errorf("%w: its connection has fallen silent: %w", ErrUnreachable, os.ErrDeadlineExceeded)
 	errNoAddress = fmt.Errorf("%w: %w", ErrUnreachable, transporterr.ErrNoAddress)
 )
 
-// line is a way to another server: a connection that is made when there is something
-// to send, and made again when it breaks.
+// line is a way to another server: a connection that is made again when it breaks.
 type line struct {
 	transport *TCP
 	to        *remote
 	stop      chan struct{} // closed when the line is given up
 	watch     watchdog
+	// silentRounds counts the rounds of keepConnections since a byte arrived, or a connection began or ended.
+	silentRounds atomic.Int64
+	reads        atomic.Uint64 // that have returned bytes
 
 	mu        sync.Mutex
 	closed    bool
@@ -45,11 +50,25 @@ type line struct {
 	notBefore time.Time
 	failure   error // why the latest connection ended
 	number    uint32
-	waiting   map[uint32]func(reply []byte, err error)
+	waiting   map[uint32]awaited
+
+	conn         net.Conn      // nil until the handshake is sent
+	roundTrip    time.Duration // from then to the first frame
+	waitingBytes int
+	isDropped    bool // keepConnections has closed conn
+}
+
+// awaited is a request that has no reply yet.
+type awaited struct {
+	done  func(reply []byte, err error)
+	bytes int
 }
 
 func newLine(t *TCP, to *remote) *line {
-	return &line{transport: t, to: to, stop: make(chan struct{}), watch: watchdog{origin: time.Now()}, waiting: map[uint32]func([]byte, error){}}
+	l := &line{transport: t, to: to, stop: make(chan struct{}), waiting: map[uint32]awaited{}}
+	l.watch.origin = time.Now()
+	l.silentRounds.Store(int64(pingAfter / upkeepRound)) // the next round connects
+	return l
 }
 
 // send sends a request, or fails at once if the server is not reached.
@@ -75,7 +94,8 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 	default:
 		return errQueueFull
 	}
-	l.waiting[l.number] = done
+	l.waiting[l.number] = awaited{done, len(request.body)}
+	l.waitingBytes += len(request.body)
 	return nil
 }
 
@@ -113,18 +133,30 @@ func (l *line) run(frames <-chan frame) {
 		failure = fmt.Errorf("%w: %w", ErrUnreachable, err)
 	}
 	l.mu.Lock()
-	l.rest = min(max(2*l.rest, redial), redialMax)
-	l.frames, l.notBefore, l.failure = nil, time.Now().Add(l.rest), failure
 	waiting := l.waiting
-	l.waiting = map[uint32]func([]byte, error){}
+	switch {
+	case l.isDropped: // the next connection is likely to work
+		failure = errSilent
+	case len(waiting) > 0: // an attempt that no request needed must not delay one
+		l.rest = min(max(2*l.rest, redial), redialMax)
+		l.notBefore, l.failure = time.Now().Add(l.rest), failure
+	}
+	l.frames, l.conn, l.isDropped = nil, nil, false
+	l.waiting, l.waitingBytes = map[uint32]awaited{}, 0
+	l.silentRounds.Store(0)
 	l.mu.Unlock()
-	for _, done := range waiting {
-		go done(nil, failure) // as with a reply
+	for _, request := range waiting {
+		go request.done(nil, failure) // as with a reply
 	}
 }
 
 // use sends requests and delivers replies until the connection breaks or times out.
 func (l *line) use(conn net.Conn, frames <-chan frame) error {
+	began := time.Now()
+	l.mu.Lock()
+	l.conn = conn
+	l.silentRounds.Store(0)
+	l.mu.Unlock()
 	stop := make(chan struct{})
 	l.watch.hasRequest.Store(false)
 	l.watch.reset()
@@ -157,7 +189,12 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 		}
 		number := uint32(reply.number) // an older server returns the request's checksum above it
 		l.mu.Lock()
-		done := l.waiting[number]
+		if isFirst {
+			l.roundTrip = time.Since(began)
+		}
+		request := l.waiting[number]
+		done := request.done
+		l.waitingBytes -= request.bytes
 		delete(l.waiting, number)
 		l.rest = 0
 		l.mu.Unlock()
@@ -172,6 +209,25 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 				done(reply.body, nil)
 			}()
 		}
+	}
+}
+
+// ping asks the other transport for a frame, if there is a connection. No node takes part.
+func (l *line) ping() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conn != nil && len(l.frames) == 0 { // it would only wait behind the queued frames
+		l.frames <- frame{group: pingGroup}
+	}
+}
+
+// drop closes a connection, unless another has replaced it.
+func (l *line) drop(conn net.Conn) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	if l.conn == conn && !l.isDropped {
+		l.isDropped = true
+		l.transport.start(func() { conn.Close() }) // with TLS, this writes
 	}
 }
 

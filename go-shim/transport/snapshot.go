@@ -57,6 +57,7 @@ func upload(conn net.Conn, peer Peer, hello greeting) {
 // download is the other end.
 type download struct {
 	tcp  *TCP
+	from *remote
 	conn net.Conn
 	left int // of the piece
 	end  bool
@@ -93,6 +94,7 @@ func (d *download) Read(b []byte) (int, error) {
 	d.conn.SetReadDeadline(time.Now().Add(silence))
 	n, err := d.conn.Read(b[:min(len(b), d.left)])
 	d.left -= n
+	d.from.isHeard.Store(true)
 	return n, unexpected(err)
 }
 

@@ -12,7 +12,7 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/resolve"
 )
 
 // Options configure a TCP transport: where it listens, and how connections are authenticated.
@@ -56,6 +56,13 @@ type Options struct {
 	// a certificate, a client needs one too, or one for a host that was given to Group.SetAddress.
 	// Requests to server 0 go to whichever server is at the address.
 	Host string
+	// DownAfter, if not 0, makes the transport call raft.Node.ReportDown for a server that has sent nothing
+	// for this long, although it was pinged. A leader whose machine is lost is then replaced after about
+	// this time, instead of an election timeout. So is a leader whose process or network pauses for this long.
+	//
+	// Set it on all servers, to at least twice the longest round trip; 200 ms suits one data center. The
+	// minimum is 10 ms. It gains little with raft.Config.ReadLease, because an election waits for the lease.
+	DownAfter time.Duration
 }
 
 // ServerName returns the DNS name for which the TLS certificate of server id must be valid.
@@ -79,43 +86,50 @@ type Peer interface {
 // sides. Any number of nodes can share it, so one process can be a member of many clusters. Each
 // node gets its own raft.Transport from the Group method.
 //
-// A process opens two connections to each process that it sends to: one for entries and other large
-// requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots have
-// connections of their own.
+// A process keeps two connections to each other server of the groups that it serves: one for entries and
+// other large requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots have
+// connections of their own. If it knows more servers than a quarter of its limit of connections for requests
+// (see below), it connects only to those that it sends to.
 //
-// A connection is closed if its handshake takes over 5 seconds, or if replies are outstanding and the
-// server is silent for 10 seconds. A request may take any time, unless 4,096 are in progress on its connection.
+// Each new connection looks the server's name up. If that fails or takes over 100 ms, the transport also
+// tries the last address that worked. It remembers that address only in memory.
+//
+// A connection gets a ping after a second of silence. It is replaced after about two seconds if a new one
+// gets a reply, and otherwise closed after 10 seconds. Connecting and the handshake may take 5 seconds each.
+// A request may take any time, unless 4,096 are in progress on its connection.
 // The pause before a new connection attempt is 20 ms, and doubles up to 1 second.
 //
 // If every connection with a server has ended and its address rejects a new one, the transport calls
 // raft.Node.ReportDown, so that a dead leader is replaced without an election timeout. It never does so for
-// a server that it reaches through a proxy.
+// a server that it reaches through a proxy. Options.DownAfter also covers servers that are just silent.
 //
 // Incoming connections are limited to 256 that are still in their handshake, 4,096 for requests,
 // and 256 for snapshots. These limits are lowered to a sixteenth, an eighth and a sixteenth
 // of the files that the process may open, if that is less. At the limit, a new snapshot connection is
 // rejected. A new connection of the other two kinds replaces the one that has been idle longest.
 //
-// Goroutines: one that accepts connections, one that watches the certificate, two or three for each
-// connection, and one for each request that is being handled. Close stops them all.
+// Goroutines: one that accepts connections, up to three that watch them and the certificate, two or three
+// for each connection, and one for each request that is being handled. Close stops them all.
 type TCP struct {
 	options  Options
 	listener net.Listener
 	connect  func(ctx context.Context, network, address string) (net.Conn, error)
+	resolver *resolve.Dialer
 	ctx      context.Context // ends with Close
 	cancel   context.CancelFunc
 	running  sync.WaitGroup
 	limits   connLimits
 	// credentials are nil for plain text.
-	credentials atomic.Pointer[credentials]
-	names       sync.Map     // by address, the name in a certificate that did not have the host
-	rejected    atomic.Value // the latest rejection
+	credentials   atomic.Pointer[credentials]
+	names         sync.Map     // by address, the name in a certificate that did not have the host
+	rejected      atomic.Value // the latest rejection
+	loopbackCheck sync.Once
 
 	mu       sync.Mutex
 	remotes  map[place]*remote
-	served   map[uint64]Peer   // by group
-	conns    map[net.Conn]bool // accepted ones, and those for snapshots and probes
-	incoming map[uint64]int    // the accepted connections for requests, by sender
+	served   map[uint64]Peer    // by group
+	conns    map[net.Conn]bool  // accepted ones, and those for snapshots and probes
+	incoming map[uint64]*sender // by ID, the servers that have connections for requests to this one
 }
 
 // place is where a server is.
@@ -131,12 +145,22 @@ const anyServer = 0
 type remote struct {
 	place
 	short, long *line
+	isHeard     atomic.Bool // a reply or a part of a snapshot has arrived in this round of reportSilentServers
 
 	// TCP.mu guards these.
 	groups                 map[uint64]int // how many Groups of each number have the address
 	connections            int            // of the lines, once the server has sent something
 	isDirect               bool           // the latest connection had no proxy; false with a version before 0.1.3
 	isChecking, needsCheck bool           // whether the server is down
+	isProbing              bool           // whether a new connection does better than a silent one
+	isWatched              bool           // the server has sent something since it was last reported as silent
+	silentRounds           int            // of reportSilentServers
+}
+
+// sender is a server that has connected to this one.
+type sender struct {
+	connections int         // TCP.mu guards it
+	isHeard     atomic.Bool // as in remote
 }
 
 // longRequest is the length from which a request counts as data without being decoded.
@@ -157,6 +181,8 @@ func Listen(options Options) (*TCP, error) {
 		return nil, fmt.Errorf("%w: both TLS and TLSDir are set", ErrOptions)
 	case options.ExpiryWarning < 0:
 		return nil, fmt.Errorf("%w: ExpiryWarning is negative (%v)", ErrOptions, options.ExpiryWarning)
+	case options.DownAfter != 0 && options.DownAfter < downAfterMin:
+		return nil, fmt.Errorf("%w: DownAfter is %v: give at least %v, or 0", ErrOptions, options.DownAfter, downAfterMin)
 	}
 	own, err := options.load()
 	if err != nil {
@@ -171,17 +197,26 @@ func Listen(options Options) (*TCP, error) {
 			return nil, fmt.Errorf("transport: %w", err)
 		}
 	}
-	t := &TCP{options: options, listener: listener, connect: (&net.Dialer{Timeout: handshakeTimeout}).DialContext, remotes: map[place]*remote{}, served: map[uint64]Peer{}, conns: map[net.Conn]bool{}, incoming: map[uint64]int{}}
-	if simulated, ok := listener.(dialer.Listener); ok {
-		t.connect = simulated.Dial
+	t := &TCP{
+		options:  options,
+		listener: listener,
+		remotes:  map[place]*remote{},
+		served:   map[uint64]Peer{},
+		conns:    map[net.Conn]bool{},
+		incoming: map[uint64]*sender{},
 	}
 	t.limits.init(descriptorsMax())
 	t.ctx, t.cancel = context.WithCancel(context.Background())
+	t.useNetworkOf(listener)
 	if own != nil {
 		t.credentials.Store(own)
 		t.start(t.watchCredentials)
 	}
 	t.start(t.accept)
+	t.start(func() { t.everyRound(upkeepRound, t.keepConnections) })
+	if options.DownAfter > 0 {
+		t.start(func() { t.everyRound(options.DownAfter/downRounds, t.reportSilentServers) })
+	}
 	return t, nil
 }
 
@@ -236,26 +271,4 @@ func (t *TCP) start(f func()) {
 		defer t.running.Done()
 		f()
 	}()
-}
-
-// dial connects to a server, proves who this one is, and makes sure who the other is.
-func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, error) {
-	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
-	defer cancel()
-	defer context.AfterFunc(t.ctx, cancel)()
-	conn, err := t.connectTo(ctx, at)
-	if errors.As(err, new(*tls.CertificateVerificationError)) && at.id != anyServer { // the other server does not learn the reason
-		t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", err)
-	}
-	if err != nil {
-		return nil, err
-	}
-	hello.from, hello.to = t.options.ID, at.id
-	conn.SetDeadline(time.Now().Add(handshakeTimeout))
-	if _, err := conn.Write(hello.encode()); err != nil {
-		conn.Close()
-		return nil, err
-	}
-	conn.SetDeadline(time.Time{})
-	return conn, nil
 }

@@ -4,6 +4,7 @@ package transport
 
 import (
 	"errors"
+	"math"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -28,7 +29,7 @@ func TestBlackHoleTimesOutDespiteFurtherWrites(t *testing.T) {
 				t.Fatal(got.err)
 			}
 			time.Sleep(7 * time.Second)
-			l.dropUpTo.Store(1)
+			l.dropUpTo.Store(math.MaxInt32) // new connections too
 			begin, lost := time.Now(), sendTo2(one, make([]byte, bytes))
 			keepSending(t, one, bytes)
 			select {
@@ -39,6 +40,7 @@ func TestBlackHoleTimesOutDespiteFurtherWrites(t *testing.T) {
 			case <-time.After(time.Minute):
 				t.Fatalf("%d bytes: the request still waits after a minute", bytes)
 			}
+			l.dropUpTo.Store(1)
 			time.Sleep(redialMax)
 			if got := <-sendTo2(one, make([]byte, bytes)); got.err != nil {
 				t.Errorf("%d bytes, on a new connection: %v", bytes, got.err)

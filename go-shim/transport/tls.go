@@ -13,6 +13,7 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/resolve"
 )
 
 // verifyClient checks that an accepted connection has the certificate of server id, or one that
@@ -71,15 +72,15 @@ func validName(certificate *x509.Certificate, host string) string {
 
 // connectTo opens a connection, and leaves the verification of names to crypto/tls. That must know the server's
 // name beforehand, so a certificate with another valid name takes a second attempt, once.
-func (t *TCP) connectTo(ctx context.Context, at place) (net.Conn, error) {
+func (t *TCP) connectTo(ctx context.Context, at place, fallback resolve.Fallback) (net.Conn, error) {
 	if t.options.Host == "" {
-		return t.connectAs(ctx, at.address, ServerName(at.id))
+		return t.connectAs(ctx, at.address, ServerName(at.id), fallback)
 	}
 	address, isAnyHost := strings.CutPrefix(at.address, dialer.AnyHost)
 	host, _, _ := net.SplitHostPort(address)
 	known, _ := t.names.Load(at.address)
 	name, _ := known.(string)
-	conn, err := t.connectAs(ctx, address, cmp.Or(name, host))
+	conn, err := t.connectAs(ctx, address, cmp.Or(name, host), fallback)
 	if mismatch := (x509.HostnameError{}); errors.As(err, &mismatch) {
 		if isAnyHost {
 			host = ""
@@ -87,18 +88,20 @@ func (t *TCP) connectTo(ctx context.Context, at place) (net.Conn, error) {
 		name = validName(mismatch.Certificate, host)
 		t.names.Store(at.address, name)
 		if name != "" {
-			return t.connectAs(ctx, address, name)
+			return t.connectAs(ctx, address, name, fallback)
 		}
 	}
 	return conn, err
 }
 
-func (t *TCP) connectAs(ctx context.Context, address, name string) (net.Conn, error) {
-	conn, err := t.connect(ctx, "tcp", address)
+func (t *TCP) connectAs(ctx context.Context, address, name string, fallback resolve.Fallback) (net.Conn, error) {
+	conn, err := t.openSocket(ctx, address, fallback)
 	own := t.credentials.Load()
 	if err != nil || own == nil {
 		return conn, err
 	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
 	secure := tls.Client(conn, clientConfig(own.config, name, t.options.Host != ""))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		conn.Close()

@@ -39,6 +39,9 @@ func (r replyReader) Read(b []byte) (int, error) {
 		n, err := r.conn.Read(b)
 		switch {
 		case n > 0:
+			r.line.silentRounds.Store(0)
+			r.line.reads.Add(1)
+			r.line.to.isHeard.Store(true)
 			watch.hasRequest.Store(false)
 			watch.reset()
 			return n, nil // a lasting error comes again
@@ -76,11 +79,13 @@ func sendReceipts(slot *connSlot, handling, stop <-chan struct{}, replies chan<-
 type requestReader struct {
 	conn net.Conn
 	slot *connSlot
+	from *sender
 }
 
 // Read implements io.Reader.
 func (r requestReader) Read(b []byte) (int, error) {
 	n, err := r.conn.Read(b)
 	r.slot.used.Store(time.Now().UnixNano())
+	r.from.isHeard.Store(true)
 	return n, err
 }

@@ -14,4 +14,6 @@ const AnyHost = "any host at "
 type Listener struct {
 	net.Listener
 	Dial func(ctx context.Context, network, address string) (net.Conn, error)
+	// Lookup, if not nil, is that network's DNS. Dial then gets IP addresses, and otherwise the names.
+	Lookup func(ctx context.Context, host string) ([]string, error)
 }

@@ -22,6 +22,7 @@ const (
 type stream struct {
 	network *Network
 	path    *path
+	epoch   int // the network's, when the connection was made
 
 	unread                       bytes.Buffer
 	read, arrived, sent, written int // positions in the stream, in ascending order
@@ -42,7 +43,7 @@ type side struct {
 }
 
 func (n *Network) newStream(from, to address) *stream {
-	s := &stream{network: n, path: n.path(from.host(), to.host())}
+	s := &stream{network: n, path: n.path(from.host(), to.host()), epoch: n.epoch}
 	s.reader.changed.L, s.writer.changed.L = &n.mu, &n.mu
 	return s
 }
@@ -59,6 +60,9 @@ func (s *stream) after(delay time.Duration, f func()) *time.Timer {
 
 // send puts the next segment on the link, if there is one and the receiver has room for it.
 func (s *stream) send() {
+	if s.epoch != s.network.epoch {
+		return
+	}
 	size := min(s.written, s.read+BufferBytes) - s.sent
 	if s.isSending || s.isEndSent || s.isReset || size == 0 && (!s.writer.isClosed || s.sent < s.written) {
 		return

@@ -39,6 +39,7 @@ type Network struct {
 	mu        sync.Mutex // also guards all listeners and connections
 	listeners map[string]*listener
 	paths     map[[2]string]*path
+	epoch     int // the number of calls of ForgetConnections
 }
 
 // path is the state of one direction between two hosts.
@@ -59,6 +60,14 @@ func (n *Network) Sent(from, to string) int64 {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	return n.path(from, to).sent
+}
+
+// ForgetConnections makes the existing connections drop everything silently and for good, as a firewall
+// does that has lost its state. New connections work.
+func (n *Network) ForgetConnections() {
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.epoch++
 }
 
 func (n *Network) path(from, to string) *path {

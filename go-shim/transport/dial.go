@@ -1,0 +1,100 @@
+package transport
+
+import (
+	"context"
+	"crypto/tls"
+	"errors"
+	"net"
+	"net/netip"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/resolve"
+)
+
+// dial connects to a server, verifies its certificate, and sends the handshake.
+func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, error) {
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	defer context.AfterFunc(t.ctx, cancel)()
+	conn, err := t.connectTo(ctx, at, decideFallback(at, hello))
+	if errors.As(err, new(*tls.CertificateVerificationError)) && at.id != anyServer { // the other server does not learn the reason
+		t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	hello.from, hello.to = t.options.ID, at.id
+	conn.SetDeadline(time.Now().Add(handshakeTimeout))
+	if _, err := conn.Write(hello.encode()); err != nil {
+		conn.Close()
+		return nil, err
+	}
+	conn.SetDeadline(time.Time{})
+	return conn, nil
+}
+
+// useNetworkOf makes the transport dial through the operating system, unless the listener has its own way.
+func (t *TCP) useNetworkOf(listener net.Listener) {
+	t.connect = new(net.Dialer).DialContext
+	t.resolver = &resolve.Dialer{Lookup: lookupHost, Connect: t.connectInTime, Lifetime: t.ctx}
+	if own, ok := listener.(dialer.Listener); ok {
+		t.connect = own.Dial
+		t.resolver.Lookup = own.Lookup
+	}
+}
+
+func lookupHost(ctx context.Context, host string) (ips []string, err error) {
+	found, err := net.DefaultResolver.LookupIPAddr(ctx, host)
+	for _, ip := range found {
+		ips = append(ips, ip.String())
+	}
+	return ips, err
+}
+
+// decideFallback decides whether a connection may go to an address that DNS gave earlier.
+func decideFallback(at place, hello greeting) resolve.Fallback {
+	switch {
+	case strings.HasPrefix(at.address, dialer.AnyHost):
+		return resolve.Never // the reply decides which member a new server replaces
+	case at.id == anyServer:
+		return resolve.UnlessNameIsGone // no ID would show that another server has that address now
+	case hello.name == probeName:
+		return resolve.AlwaysWithoutWaiting // a failover waits for the rejection
+	default:
+		return resolve.Always
+	}
+}
+
+// openSocket makes a TCP connection. The time of a lookup does not count toward its timeout.
+func (t *TCP) openSocket(ctx context.Context, address string, fallback resolve.Fallback) (net.Conn, error) {
+	if t.resolver.Lookup == nil {
+		return t.connectInTime(ctx, address)
+	}
+	return t.resolver.Dial(ctx, address, fallback)
+}
+
+func (t *TCP) connectInTime(ctx context.Context, address string) (net.Conn, error) {
+	if peer, err := netip.ParseAddrPort(address); err == nil && peer.Addr().IsGlobalUnicast() {
+		t.loopbackCheck.Do(func() { t.warnIfOwnNameIsLoopback(address) })
+	}
+	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
+	defer cancel()
+	return t.connect(ctx, "tcp", address)
+}
+
+// warnIfOwnNameIsLoopback runs when a peer turns out to be on another machine. Many hosts map their own
+// name to 127.0.1.1, and a server that listens on that name cannot be reached from there.
+func (t *TCP) warnIfOwnNameIsLoopback(peer string) {
+	host, port, _ := net.SplitHostPort(t.options.Address)
+	if !resolve.HasName(t.options.Address) || host == "localhost" {
+		return // loopback was asked for, as behind a proxy
+	}
+	if bound, err := netip.ParseAddrPort(t.Address()); err != nil || !bound.Addr().IsLoopback() {
+		return
+	}
+	t.options.Logger.Warn("transport: this server's name resolves to loopback here, so other machines cannot connect: "+
+		"correct /etc/hosts, or listen on :"+port+" and give the name with -address (in Go, set cluster.Config.Listen)",
+		"name", host, "listening", t.Address(), "peer", peer)
+}
