@@ -17,7 +17,9 @@ import (
 
 // openWithID starts a server that has the older flags: -id, and -bootstrap or -join.
 func (o *options) openWithID(a access) (*server, error) {
-	tcp, err := transport.Listen(transport.Options{ID: o.id, Address: o.listen, TLSDir: o.tls, InsecurePlainText: o.insecure})
+	tcp, err := transport.Listen(transport.Options{
+		ID: o.id, Address: o.listen, TLSDir: o.tls, InsecurePlainText: o.insecure, DownAfter: o.downAfter,
+	})
 	if err != nil {
 		return nil, err
 	}

@@ -48,9 +48,10 @@ func descriptorShare(parts, most uint64) int {
 	return int(max(1, min(files.Cur/parts, most)))
 }
 
-// accept serves clients. It leaves half of the file descriptors to the log and the transport.
+// accept serves clients, up to s.clientLimit at a time.
 func (s *server) accept(listener net.Listener, secure *tls.Config) error {
-	room := make(chan struct{}, descriptorShare(2, clientsMax))
+	room := make(chan struct{}, s.clientLimit)
+	var warnedAt time.Time
 	for {
 		socket, err := listener.Accept()
 		switch {
@@ -59,6 +60,12 @@ func (s *server) accept(listener net.Listener, secure *tls.Config) error {
 		case err != nil:
 			time.Sleep(100 * time.Millisecond) // too many files are open, for example
 		case len(room) == cap(room):
+			rejected := s.rejectedClients.Add(1)
+			if time.Since(warnedAt) >= time.Minute {
+				warnedAt = time.Now()
+				slog.Warn("pontoon-kv: rejecting clients at the connection limit: raise ulimit -n, or set -idle-timeout",
+					"limit", cap(room), "rejected", rejected)
+			}
 			fmt.Fprintf(socket, "-ERR max number of clients reached (%d)\r\n", cap(room))
 			socket.Close()
 		default:

@@ -31,7 +31,7 @@ type options struct {
 	showVersion                        bool
 	insecure                           bool
 	snapshotBytes, logTailBytes        byteCount
-	idleTimeout                        time.Duration
+	idleTimeout, downAfter             time.Duration
 	readLease, anyoneMayIn             bool
 
 	// check sets the rest.
@@ -84,6 +84,8 @@ func parseOptions(args []string) (*options, error) {
 	flags.Var(&o.snapshotBytes, "snapshot-bytes", "`size` of the log at which a snapshot is taken (64MiB)")
 	flags.Var(&o.logTailBytes, "log-tail-bytes", "`size` of the log that stays in memory behind a snapshot, so that a slow follower needs no snapshot (default 0)")
 	flags.DurationVar(&o.idleTimeout, "idle-timeout", 0, "close a client connection after this time without progress (default: never)")
+	flags.DurationVar(&o.downAfter, "down-after", 0,
+		"replace a leader that is silent for this time, such as 200ms; set it on every server (default: an election timeout)")
 	flags.BoolVar(&o.readLease, "read-lease", false, "serve reads under a leader lease; set it on every server; safe only if their clocks never pause and their rates are within 10 %")
 	flags.Usage = func() {} // it would push an error off the screen
 	if err := flags.Parse(args); errors.Is(err, flag.ErrHelp) {
@@ -115,6 +117,8 @@ func (o *options) check() error {
 		return errors.New("-tls is needed: pontoon-kv certificates makes the directory")
 	case o.idleTimeout < 0:
 		return errors.New("-idle-timeout is negative")
+	case o.downAfter != 0 && o.downAfter < 10*time.Millisecond:
+		return fmt.Errorf("-down-after is %v: give at least 10ms", o.downAfter)
 	}
 	if _, err := os.Stat(string(o.data)); err != nil && strings.HasPrefix(string(o.data), "~/") {
 		return fmt.Errorf("-data: the shell has not expanded the ~ of %s: write the whole path", o.data)

@@ -39,7 +39,8 @@ func (o *options) openWithPeers(a access) (*server, error) {
 	member, err := raftcluster.Open(raftcluster.Config{
 		Dir: string(o.data), Address: address.Servers(o.address), Listen: o.listen, Peers: o.peers,
 		ClientAddress: address.Clients(o.address), TLSDir: o.tls, InsecurePlainText: o.insecure,
-		Configure: func(config *raft.Config, _ *transport.Options) {
+		Configure: func(config *raft.Config, network *transport.Options) {
+			network.DownAfter = o.downAfter
 			o.tune(config)
 			config.ForwardProposals = false // only the leader may put a time into an entry
 		},

@@ -58,11 +58,15 @@ type server struct {
 	proposing sync.RWMutex // held exclusively for a transaction with WATCH
 	upgraded  atomic.Bool
 	clientIDs atomic.Int64
+
+	clientLimit     int          // of connections
+	rejectedClients atomic.Int64 // at that limit
 }
 
 // newServer returns a server that shows no address until located is closed.
 func newServer(node *raft.Node, db *database, a access) *server {
 	s := &server{node: node, db: db, access: a, health: node.Health, failed: make(chan error, 3), located: make(chan struct{})}
+	s.clientLimit = descriptorShare(2, clientsMax) // the other half is for the log and the transport
 	s.writes.do = s.write
 	s.reads.do = func(ctx context.Context, _ [][][]byte) ([]reply, error) { return nil, node.Read(ctx) }
 	go s.tick()

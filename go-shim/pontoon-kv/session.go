@@ -280,6 +280,7 @@ func (c *connection) info(args [][]byte) reply {
 		{"Server", fmt.Sprintf("redis_version:%s\r\nredis_mode:cluster\r\nprocess_id:%d\r\nrun_id:%s\r\npontoon_version:%s\r\npontoon_id:%d\r\n",
 			redisVersion, os.Getpid(), runID, version(), state.ID)},
 		{"Persistence", fmt.Sprintf("loading:%d\r\n", boolean(!c.server.isLocated(0)).number)},
+		{"Stats", fmt.Sprintf("rejected_connections:%d\r\n", c.server.rejectedClients.Load())},
 		{"Cluster", "cluster_enabled:1\r\n"},
 		{"Replication", replication},
 	} {

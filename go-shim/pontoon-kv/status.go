@@ -85,6 +85,9 @@ func (s *server) statusHandler() http.Handler {
 		skew, _ := s.skew()
 		return skew.Seconds()
 	}))
+	registry.MustRegister(prometheus.NewCounterFunc(prometheus.CounterOpts{
+		Name: "pontoon_kv_rejected_connections_total", Help: "Client connections that were rejected at the connection limit.",
+	}, func() float64 { return float64(s.rejectedClients.Load()) }))
 	for reason, problem := range map[string]*notice{"client_address": &s.wrongAddress, "other_cluster": &s.ignoredJoin, "client_certificate": &s.unsurveyed} {
 		registry.MustRegister(prometheus.NewGaugeFunc(prometheus.GaugeOpts{
 			Name: "pontoon_kv_warning", Help: "1 if the server needs attention for this reason.", ConstLabels: prometheus.Labels{"reason": reason},
