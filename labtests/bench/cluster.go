@@ -40,6 +40,7 @@ type member struct {
 	process     *exec.Cmd     // nil after kill
 	exited      chan struct{} // closed when the process has exited
 	client      client
+	isFrozen    bool
 }
 
 func (m *member) dataDir() string    { return filepath.Join(m.dir, "data") }
@@ -137,7 +138,13 @@ func (m *member) kill() {
 		_ = syscall.Kill(-m.process.Process.Pid, syscall.SIGKILL)
 		<-m.exited
 	}
-	m.client, m.process = nil, nil
+	m.client, m.process, m.isFrozen = nil, nil, false
+}
+
+// freeze sends SIGSTOP, so the connections stay open and nothing replies.
+func (m *member) freeze() {
+	_ = syscall.Kill(-m.process.Process.Pid, syscall.SIGSTOP)
+	m.isFrozen = true
 }
 
 // hasCrashed reports whether the process has exited without being killed.

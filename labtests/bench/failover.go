@@ -23,9 +23,9 @@ const (
 	rejoinTime = 3 * time.Second
 )
 
-// failover kills leaders in turn, and returns the median time until each of their groups has acknowledged
+// failover stops leaders in turn, and returns the median time until each of their groups has acknowledged
 // a write. The last one stays down, so this is the last row of its scenario.
-func (c *cluster) failover(ctx context.Context, kills int, roundTrip time.Duration) (metrics, error) {
+func (c *cluster) failover(ctx context.Context, kills int, roundTrip time.Duration, stop func(*member)) (metrics, error) {
 	var pauses []float64
 	for {
 		if err := sleep(ctx, rejoinTime); err != nil {
@@ -42,11 +42,12 @@ func (c *cluster) failover(ctx context.Context, kills int, roundTrip time.Durati
 			}
 		}
 		began := time.Now()
-		victim.kill()
+		stop(victim)
 		ended, err := c.writeToAll(ctx, orphans, attemptTimeout+4*roundTrip)
 		if err != nil {
 			return nil, err
 		}
+		victim.kill()
 		if pauses = append(pauses, ended.Sub(began).Seconds()); len(pauses) == kills {
 			return metrics{failoverTime.Key: benchreport.Median(pauses)}, nil
 		}
@@ -77,7 +78,7 @@ func (c *cluster) writeToAll(ctx context.Context, groups []int, timeout time.Dur
 		}
 	}
 	for _, m := range c.members {
-		if m.process == nil {
+		if m.process == nil || m.isFrozen {
 			continue
 		}
 		due := make(chan int)

@@ -55,7 +55,7 @@ func linkScenarios(o *options) []scenario {
 		}}}},
 		{linked, realLinks, []row{{"links/rtt20/failover", func(ctx context.Context, c *cluster) (metrics, error) {
 			c.setLinks(conditions{roundTrip: roundTrip})
-			return c.failover(ctx, o.kills, roundTrip)
+			return c.failover(ctx, o.kills, roundTrip, (*member).kill)
 		}}}},
 		{defaultShape(3, 1), realLinks, []row{{"pipelined32x64", func(ctx context.Context, c *cluster) (metrics, error) {
 			const depth = 64

@@ -15,7 +15,8 @@ type metrics = map[string]float64
 type shape struct {
 	servers, groups     int
 	heartbeat, election time.Duration
-	hasLinks            bool // the servers reach each other through proxies
+	hasLinks            bool          // the servers reach each other through proxies
+	downAfter           time.Duration // only for Pontoon
 }
 
 // defaultShape has the timing that is the default of Pontoon and etcd.
@@ -46,10 +47,11 @@ var (
 		benchreport.Throughput, benchreport.MedianLatency, benchreport.TailLatency, benchreport.CPU,
 		benchreport.PeakMemory, failoverTime,
 	}
-	oneGroup   = benchreport.Section{ID: "service", Title: "One group", Figures: clusterFigures}
-	manyGroups = benchreport.Section{ID: "groups", Title: "Many groups", Figures: append(clusterFigures[:4:4], idleCPU, failoverTime)}
-	etcdServer = benchreport.Section{ID: "etcd", Title: "etcd on both Rafts", Figures: clusterFigures}
-	manyKeys   = benchreport.Section{
+	oneGroup    = benchreport.Section{ID: "service", Title: "One group", Figures: clusterFigures}
+	manyGroups  = benchreport.Section{ID: "groups", Title: "Many groups", Figures: append(clusterFigures[:4:4], idleCPU, failoverTime)}
+	lostMachine = benchreport.Section{ID: "silent", Title: "A silent leader", Figures: []benchreport.Figure{failoverTime}}
+	etcdServer  = benchreport.Section{ID: "etcd", Title: "etcd on both Rafts", Figures: clusterFigures}
+	manyKeys    = benchreport.Section{
 		ID: "keys", Title: "One server with many keys",
 		Figures: []benchreport.Figure{loadedMemory, benchreport.PeakMemory, restartMemory, restartTime},
 	}
@@ -68,6 +70,7 @@ func allScenarios(o *options) []scenario {
 			failoverRow(o, "groups1000/failover"),
 		}},
 	}
+	all = append(all, silentScenarios(o)...)
 	all = append(all, linkScenarios(o)...)
 	for _, count := range o.keys {
 		all = append(all, scenario{defaultShape(1, 1), manyKeys, []row{
@@ -95,7 +98,24 @@ func singleGroup(o *options, section benchreport.Section, prefix string, servers
 }
 
 func failoverRow(o *options, name string) row {
-	return row{name, func(ctx context.Context, c *cluster) (metrics, error) { return c.failover(ctx, o.kills, 0) }}
+	return row{name, func(ctx context.Context, c *cluster) (metrics, error) {
+		return c.failover(ctx, o.kills, 0, (*member).kill)
+	}}
+}
+
+// silentScenarios stop the leader without closing its connections, as the loss of its machine does.
+func silentScenarios(o *options) []scenario {
+	measure := func(ctx context.Context, c *cluster) (metrics, error) {
+		return c.failover(ctx, o.kills, 0, (*member).freeze)
+	}
+	watched := defaultShape(3, 1)
+	watched.downAfter = 200 * time.Millisecond
+	short := shape{servers: 3, groups: 1, heartbeat: 20 * time.Millisecond, election: 200 * time.Millisecond}
+	return []scenario{
+		{defaultShape(3, 1), lostMachine, []row{{"silent/default", measure}}},
+		{watched, lostMachine, []row{{"silent/down200", measure}}},
+		{short, lostMachine, []row{{"silent/election200", measure}}},
+	}
 }
 
 func loadRow(o *options, name string, clients int, op operation) row {

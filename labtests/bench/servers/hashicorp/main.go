@@ -27,6 +27,8 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	}
 	config := raft.DefaultConfig()
 	config.LocalID = raft.ServerID(fmt.Sprint(o.ID))
+	config.HeartbeatTimeout, config.ElectionTimeout = o.Election, o.Election // 1 s is its default
+	config.LeaderLeaseTimeout = o.Election / 2
 	config.SnapshotThreshold = 1 << 40                        // never reached
 	config.BatchApplyCh, config.MaxAppendEntries = true, 1024 // the largest batches that it allows
 	config.Logger = hclog.New(&hclog.LoggerOptions{Level: hclog.Error})

@@ -19,8 +19,9 @@ type Options struct {
 	Peers   []string // Peers[0] is the Raft address of server 1
 	Listen  string   // where this server listens for the others; empty for its entry of Peers
 	Groups  int
-	// Election timeouts are between Election and twice that. hashicorp/raft ignores both fields.
+	// Election timeouts are between Election and twice that. hashicorp/raft derives its heartbeat from that.
 	Heartbeat, Election time.Duration
+	DownAfter           time.Duration // only Pontoon has this setting
 }
 
 // Main parses the flags, starts the groups and serves clients. It exits on any error.
@@ -35,6 +36,7 @@ func Main(start func(*Options) ([]Group, error)) {
 	flag.IntVar(&o.Groups, "groups", 1, "number of Raft groups")
 	flag.DurationVar(&o.Heartbeat, "heartbeat", 100*time.Millisecond, "heartbeat interval")
 	flag.DurationVar(&o.Election, "election", time.Second, "shortest election timeout")
+	flag.DurationVar(&o.DownAfter, "down-after", 0, "silence after which Pontoon reports a server as down")
 	flag.Parse()
 	o.Peers = strings.FieldsFunc(*peers, func(r rune) bool { return r == ',' })
 	if o.ID < 1 || o.ID > uint64(len(o.Peers)) || o.Data == "" || o.Groups < 1 || o.Heartbeat < time.Millisecond {

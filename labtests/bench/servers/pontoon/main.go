@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"reflect"
 
 	"pontoon.dev/bench/servers/kv"
 	"pontoon.dev/go-shim/raft"
@@ -22,7 +23,12 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	if err != nil {
 		return nil, err
 	}
-	tcp, err := transport.Listen(transport.Options{ID: o.ID, Address: o.Address(), TLS: secure})
+	options := transport.Options{ID: o.ID, Address: o.Address(), TLS: secure}
+	// This server is also built on checkouts that lack the field.
+	if field := reflect.ValueOf(&options).Elem().FieldByName("DownAfter"); field.IsValid() {
+		field.SetInt(int64(o.DownAfter))
+	}
+	tcp, err := transport.Listen(options)
 	if err != nil {
 		return nil, err
 	}
