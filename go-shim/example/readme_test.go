@@ -115,7 +115,7 @@ func runDocumentedServer(t *testing.T, dir, certificates, address string, isInit
 	}
 }
 
-// go-shim/raft/README.md shows the lines that join.
+// docs/node.md shows the lines that join.
 func TestDocumentedServerJoins(t *testing.T) {
 	check, fsm, ctx := checker(t), echo{}, t.Context()
 	listen := func(id uint64) (raft.Member, raft.Storage, *transport.Group) {

@@ -39,7 +39,7 @@ func stepsOf(t *testing.T, document string) (steps []step) {
 // in which "…" matches any text. It changes only the loopback address, to keep the ports free.
 func TestOperationsGuide(t *testing.T) {
 	t.Parallel()
-	document, err := os.ReadFile("walkthrough.md")
+	document, err := os.ReadFile("../../docs/walkthrough.md")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,7 +1,7 @@
 // Package raft replicates a service's state machine with Raft. Most services should start with package
 // [pontoon.dev/go-shim/cluster], which runs a Node with a durable log and a TCP transport, and creates
 // and grows the cluster. Use this package by itself for your own storage or transport, or for many Raft
-// groups in one process. README.md covers that use, and the design.
+// groups in one process. docs/node.md in the repository covers that use, and README.md the design.
 //
 // Pontoon's core implements the algorithm. This package adds a clock, and connects the core to
 // storage, a network and a state machine through three small interfaces: Storage, Transport and FSM.
