@@ -40,7 +40,7 @@ const (
 	recordLearner changeKind = iota // store the applicant's address, as a learner
 	recordVoter                     // store the address of an applicant that already votes
 	displace                        // remove an incumbent
-	promote                         // give the applicant a vote, unless it is demoted by then
+	promote                         // give the applicant a vote; this leaves a demoted one a learner
 )
 
 // memberChange is one step of an admission.
@@ -52,7 +52,7 @@ type memberChange struct {
 // decideChanges returns the membership changes, in order, that make an applicant a voter and the only
 // member at its socket.
 func decideChanges(a applicant, incumbents []incumbent) (changes []memberChange) {
-	// This comes first, so that a removed server is rejected before it can displace its successor.
+	// This comes first, so that AddServer rejects a removed server before that can displace its successor.
 	if !a.isAddressRecorded {
 		kind := recordLearner
 		if a.role == voter {

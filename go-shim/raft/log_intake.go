@@ -49,7 +49,9 @@ func decideIntake(kind requestKind, server intakeState) intake {
 		return rejectLogLost
 	case kind == snapshotRequest && server.hasResultsToCompute:
 		return deferSnapshot // it would replace the entry, and a snapshot has no results
-	case kind != entriesRequest:
+	case kind == probeRequest:
+		return takeRequest // a full server still counts as a member
+	case kind == snapshotRequest, kind == newTermRequest:
 		return takeRequest // a snapshot shortens the log, and a new leader needs its first entry to serve reads
 	case server.isLogFull && !server.awaitsOwnEntry:
 		return rejectLogFull

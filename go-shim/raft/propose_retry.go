@@ -37,7 +37,7 @@ func decideResend(err error, call resendState) resendStep {
 		return returnOutcome
 	case errors.Is(err, ErrUnsupported):
 		return returnOutcome // the leader runs a release that accepts no forwarded commands
-	case errors.Is(err, ErrNotLeader), err == ErrSuperseded:
+	case errors.Is(err, ErrNotLeader), errors.Is(err, ErrSuperseded):
 		return findLeader
 	default:
 		return returnOutcome // it has succeeded, is rejected for good, or may still be committed

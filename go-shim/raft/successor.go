@@ -32,7 +32,7 @@ type voterReport struct {
 // handover is a leader's search for a successor.
 type handover struct {
 	index       uint64 // a voter can serve once it has applied this index
-	isLeaving   bool   // the leader is shutting down, so any successor is better than none
+	isLeaving   bool   // the leader is shutting down, so any voter that replies is better than none
 	isOutOfTime bool
 }
 
@@ -65,10 +65,13 @@ func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterR
 			return keepAsking, nil // it is about to catch up, unless its FSM has just begun to hang
 		}
 	}
+	if best.readiness >= voterPending {
+		return noSuccessor, nil // no voter has replied
+	}
 	if !h.isLeaving { // only a voter that does better is worth a transfer
 		ranked = slices.DeleteFunc(ranked, func(v voterReport) bool { return v.readiness > voterBusy || v.applied < h.index })
 	}
-	if len(ranked) == 0 || best.readiness >= voterPending {
+	if len(ranked) == 0 {
 		return noSuccessor, nil
 	}
 	return transferNow, ranked

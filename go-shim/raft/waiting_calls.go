@@ -21,8 +21,8 @@ type waitingCall struct {
 	isCurrentTerm bool // no term has begun since the entry was appended
 	isCommitted   bool // the commit index has reached the entry's index
 	isDurable     bool // this server has stored its log up to that index
-	// isBehindRestore is true if the FSM is restoring a snapshot, and this server has not led for an
-	// election timeout.
+	// isBehindRestore is true if the FSM is restoring a snapshot, and this server stepped down at least an
+	// election timeout ago.
 	isBehindRestore bool
 }
 

@@ -11,7 +11,7 @@ const (
 	trustRootCAs trust = iota
 	trustClientCAs
 	trustBothPools  // it must chain to each
-	trustUnverified // only the configuration's callbacks check it
+	trustUnverified // only the configuration's callbacks check it, if it has any
 )
 
 // poolKind is how a pool relates to the certificate that this server presents in the peer's role.
@@ -41,7 +41,7 @@ func decideClientTrust(s trustSettings) trust {
 	case s.clientCAs == poolForeign && s.rootCAs == poolEmpty:
 		return trustClientCAs // no other pool can be the cluster's
 	default:
-		return trustRootCAs
+		return trustRootCAs // Listen rejects a nil pool, which would stand for the system's authorities
 	}
 }
 
@@ -49,7 +49,7 @@ func decideClientTrust(s trustSettings) trust {
 func decideServerTrust(s trustSettings) trust {
 	switch {
 	case !s.skipsVerify, s.rootCAs == poolOwn:
-		return trustRootCAs
+		return trustRootCAs // the flag, like a callback, may be meant for other connections
 	case s.hasVerifier:
 		return trustUnverified // this is how crypto/tls lets a program do its own verification
 	case s.clientCAs == poolOwn:

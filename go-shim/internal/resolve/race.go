@@ -75,7 +75,7 @@ func (d *Dialer) race(ctx context.Context, l *lookup, fallbacks func() []string,
 	}
 }
 
-var errSlowLookup = errors.New("the lookup of the name has no answer yet")
+var errSlowLookup = errors.New("the lookup of the name is still in progress")
 
 // startNext tries the first of the addresses that was not tried yet, and reports whether there was one.
 func (a *attempts) startNext(ctx context.Context, addresses []string) bool {
