@@ -448,9 +448,12 @@ typedef struct PontoonConfig {
     // reference, such as a file name, which the leader sends in InstallSnapshot. After you have copied the snapshot
     // itself, call pontoon_receive_snapshot on the follower and pontoon_snapshot_sent on the leader.
     uint32_t snapshots_by_reference;
-    // Set it to 1, on all servers or none, to let a leader serve reads without contacting the others, for most of an
-    // election timeout after a majority has confirmed it. This is safe only if no clock pauses and the servers' clock
-    // rates differ by less than 10%. It requires PONTOON_PROFILE_SERVICE.
+    // Set it to 1 to let a leader serve reads without contacting the others, for 90% of the election_timeout_ms_min of
+    // a majority that has confirmed it and has this setting. This is safe only if no clock pauses and the servers'
+    // clock rates differ by less than 10%. It requires PONTOON_PROFILE_SERVICE.
+    //
+    // To lower election_timeout_ms_min or turn this setting off, keep the server stopped for its old timeout. While
+    // any server runs a release before 0.1.5, both settings must be the same on all servers.
     uint32_t read_lease;
     // Reserved for later versions. It must be 0.
     uint32_t reserved;
@@ -525,14 +528,15 @@ typedef struct PontoonStored {
     size_t entries_len;
     // The persistent state, except for the snapshot's data, as one byte string. It is empty unless
     // PontoonConfig.whole_state is 1. To restart from it, give pontoon_make a PontoonStored in which only struct_size,
-    // whole_state and whole_snapshot are set.
+    // whole_state and whole_snapshot are set, and optionally commit_index.
     struct PontoonBytes whole_state;
     // The data of the latest snapshot, for storage that keeps whole_state. Store the two in one atomic write. Unlike
     // the field `snapshot`, it is filled in every write, and not only after a new snapshot.
     struct PontoonBytes whole_snapshot;
     // The commit index. Storing it is optional: pontoon_make also accepts 0. With it, a restarted server can apply
     // committed entries immediately. Store it if the membership can change. Otherwise a restarted server may fall back
-    // to an older membership, and wait for votes from servers that were removed.
+    // to an older membership, and wait for votes from servers that were removed. whole_state and
+    // pontoon_make_with_identity prevent that without this field.
     uint64_t commit_index;
 } PontoonStored;
 
@@ -1077,6 +1081,9 @@ PontoonStatus pontoon_apply_change(PontoonNode node,
 // `buffer_len` bytes are written, and `*needed` is set to the full length. To query only the
 // length, pass NULL and 0.
 //
+// Once any node shows that a member is removed, that member may be switched off. The others elect a
+// leader without it even if they all restart (but see PontoonStored.commit_index).
+//
 // Errors: the common errors (see the top of this file), NULL.
 PONTOON_MUST_USE
 PontoonStatus pontoon_get_members(PontoonNode node,
@@ -1200,6 +1207,9 @@ PONTOON_MUST_USE PontoonStatus pontoon_set_delivery(PontoonNode node, uint32_t d
 // and it may apply entries for any length of time between two batches of work. A leader then does not
 // measure its links, so only the configured limits bound the data in flight. It also announces a commit
 // to followers that have not acknowledged the entries yet. The default is 0. It never affects safety.
+//
+// Such a node does not delay the removal of a voter (see pontoon_get_members). Store the commit index
+// before you send or apply, and transfer leadership before you remove the leader.
 //
 // Errors: the common errors (see the top of this file), CONFIG (`tick_driven` is not 0 or 1).
 PONTOON_MUST_USE

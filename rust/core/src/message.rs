@@ -134,7 +134,9 @@ pub struct RequestVoteReply {
 pub struct AppendEntries {
     /// The leader's term.
     pub term: Term,
-    /// The request's sequence number, unique within the leader's term.
+    /// The request's sequence number, unique within the leader's term. With
+    /// [`Config::read_lease`](crate::Config::read_lease), bits 48 to 62 say for how long the leader asks
+    /// the follower to withhold its vote, so a transport must carry all 64 bits.
     pub seq: u64,
     /// Index of the entry before `entries`.
     pub prev_log_index: Index,
@@ -153,7 +155,8 @@ pub struct AppendEntriesReply {
     pub term: Term,
     /// The term of the request.
     pub request_term: Term,
-    /// The sequence number of the request.
+    /// The sequence number of the request. A follower that promises less than a leader with a lease
+    /// asked for lowers bits 48 to 62.
     pub seq: u64,
     /// Whether the follower accepted the entries.
     pub outcome: Appended,

@@ -39,11 +39,10 @@ fn scenarios_go_as_written() {
 /// The guide quotes scenarios: every piece of an excerpt stands in one, word for word.
 #[test]
 fn the_guide_quotes_scenarios_as_they_are() {
-    let guide = fs::read_to_string(folder().join("README.md")).expect("the page");
+    let guide = fs::read_to_string(folder().join("../../../../docs/membership.md")).expect("the page");
     let files = fs::read_dir(folder()).expect("the folder of scenarios");
     let read = |file: std::io::Result<fs::DirEntry>| fs::read_to_string(file.expect("a scenario").path());
-    let texts = files.map(|file| read(file).expect("text"));
-    let scenarios: Vec<String> = texts.filter(|text| *text != guide).collect();
+    let scenarios: Vec<String> = files.map(|file| read(file).expect("text")).collect();
     let excerpts: Vec<&str> = guide.split("```\n").skip(1).step_by(2).collect();
     assert!(excerpts.len() >= 5, "the guide has five excerpts");
     for piece in excerpts.iter().flat_map(|excerpt| excerpt.split("…\n")) {

@@ -22,6 +22,8 @@ mod elections;
 mod failover;
 #[path = "paper/flow.rs"]
 mod flow;
+#[path = "paper/handover.rs"]
+mod handover;
 #[path = "paper/identity.rs"]
 mod identity;
 #[path = "paper/install_snapshot.rs"]
@@ -32,6 +34,8 @@ mod joint;
 mod leaders;
 #[path = "paper/learners.rs"]
 mod learners;
+#[path = "paper/leases.rs"]
+mod leases;
 #[path = "paper/log_tail.rs"]
 mod log_tail;
 #[path = "paper/long_lines.rs"]
@@ -50,6 +54,8 @@ mod prevote;
 mod reads;
 #[path = "paper/recovery.rs"]
 mod recovery;
+#[path = "paper/removal.rs"]
+mod removal;
 #[path = "paper/replication.rs"]
 mod replication;
 #[path = "paper/request_vote.rs"]
@@ -189,6 +195,13 @@ const NOTICED: &[(&str, &str)] = &[
     ("down-ends-lease", "failover::rule_86_a_follower_waits_out_the_lease"),
     ("grants-later-rival", "failover::rule_87_a_later_server_is_rejected_and_asked_again"),
     ("never-withdraws", "failover::rule_87_a_server_withdraws_for_a_longer_log"),
+    ("lease-ignores-promises", "leases::rule_88_a_lease_lasts_as_long_as_a_quorum_has_promised"),
+    ("lease-outlives-members", "leases::rule_88_a_membership_change_ends_the_lease"),
+    ("shows-unstored-removal", "removal::rule_89_a_removed_follower_can_be_switched_off"),
+    ("ignores-stored-commit", "removal::rule_89_a_removed_follower_can_be_switched_off"),
+    ("commits-removal-alone", "removal::rule_90_a_removed_leader_can_be_switched_off"),
+    ("drops-timeout-now", "handover::rule_91_a_successor_campaigns_when_it_has_applied_the_change"),
+    ("abandons-handover", "handover::rule_91_an_interrupted_election_continues_in_its_term"),
 ];
 
 #[test]

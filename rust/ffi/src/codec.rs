@@ -55,22 +55,39 @@ pub(crate) fn encode_labelled(envelope: &Envelope, label: &Label, to: &mut Vec<u
     }
     append(envelope, to);
     if matches!(label, Label::Withheld) {
-        let at = start + 1 + variant_offset(envelope);
-        let variant = to[at];
-        to.splice(at..=at, [TWO_BYTES, variant, 0]);
+        widen_variant(to, start + 1 + variant_offset(envelope));
     }
     limited("the message", start, to)
 }
 
+/// Rewrites the one-byte variant at `at` as a three-byte integer.
+fn widen_variant(bytes: &mut Vec<u8>, at: usize) {
+    let variant = bytes[at];
+    bytes.splice(at..=at, [TWO_BYTES, variant, 0]);
+}
+
 /// Where the message's variant is in an encoded envelope: after the two server IDs.
 fn variant_offset(envelope: &Envelope) -> usize {
-    let len = |id: u64| match id {
+    integer_len(envelope.from) + integer_len(envelope.to)
+}
+
+fn integer_len(integer: u64) -> usize {
+    match integer {
         0..=250 => 1,
         251..=0xffff => 3,
         0x1_0000..=0xffff_ffff => 5,
         _ => 9,
-    };
-    len(envelope.from) + len(envelope.to)
+    }
+}
+
+/// Marks the encoded membership change of `term` at `start` as committed. It gets longer.
+pub(crate) fn mark_committed(bytes: &mut Vec<u8>, start: usize, term: u64) {
+    widen_variant(bytes, start + integer_len(term));
+}
+
+/// Whether `record`, which encodes `entry`, has the mark of [`mark_committed`].
+pub(crate) fn is_marked_committed(entry: &Entry, record: &[u8]) -> bool {
+    matches!(entry.payload, Payload::Change(_)) && record[integer_len(entry.term)] == TWO_BYTES
 }
 
 /// Appends the entry; returns its length.

@@ -148,13 +148,14 @@ impl Node {
         self.check_no_batch()?;
         let now_ms = self.clock(now_ms);
         let (work, labels) = self.raft.take_labelled_work(now_ms).ok_or(Failure::NoWork)?;
+        let commit_index = self.raft.status().commit_index;
         if let Some(persist) = &work.persist {
             self.size.apply(persist);
             if let Some(whole) = &mut self.whole {
                 whole.apply(persist);
+                whole.record_commit(commit_index);
             }
         }
-        let commit_index = self.raft.status().commit_index;
         Ok(self.batch.fill(work, &labels, commit_index, self.whole.as_ref()))
     }
 

@@ -192,12 +192,13 @@ pub(crate) unsafe fn read(id: u64, stored: *const PontoonStored) -> Result<Resto
             index,
             term,
             given.entries_from,
-            given.commit_index,
         ];
-        if plain != [0; 7] || data.len.max(members.len) != 0 || !entries.is_empty() {
+        if plain != [0; 6] || data.len.max(members.len) != 0 || !entries.is_empty() {
             return refused("both whole_state and plain fields are given: clear one of them");
         }
-        return blob::decode(id, state, snapshot);
+        let mut restored = blob::decode(id, state, snapshot)?;
+        restored.commit_index = restored.commit_index.max(given.commit_index);
+        return Ok(restored);
     }
     Ok(Restored {
         hard_state: read_hard_state(&given)?,

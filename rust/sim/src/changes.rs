@@ -66,7 +66,7 @@ pub(crate) fn troubles(rng: &mut SmallRng, setup: &Setup, length_us: u64, every_
 
 /// Answers to a leader take long; then it is cut off, and may stand still until others have
 /// elected another one. It is asked for reads before it knows (rules 50 to 52).
-fn stale_leader(rng: &mut SmallRng, timeout_us: u64, at_us: u64) -> Vec<Fault> {
+pub(crate) fn stale_leader(rng: &mut SmallRng, timeout_us: u64, at_us: u64) -> Vec<Fault> {
     let who = Who::LeaderOr(0);
     let cut_us = at_us + between(rng, (timeout_us / 8, timeout_us));
     let for_us = 4 * timeout_us;

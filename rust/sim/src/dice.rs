@@ -55,6 +55,10 @@ pub(crate) enum Purpose {
     Bandwidth,
     /// Reports that a server is down.
     Reports,
+    /// Runs with different settings and retired servers.
+    Reconfigure,
+    /// The settings of one start of one server.
+    Settings,
 }
 
 /// The generator for decision number `nth` of its kind.

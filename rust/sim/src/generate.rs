@@ -8,19 +8,22 @@ use crate::cluster::CrashPoint;
 use crate::dice::{Purpose, between, chance, dice};
 use crate::plan::{Fault, MessageFaults, Plan, Service, Setup, Trouble, Weather, Who};
 use crate::recipes::{RECIPES, recipe};
-use crate::{changes, mistakes};
+use crate::{changes, mistakes, reconfigure};
 
 pub(crate) const MS: u64 = 1000;
 const SECOND: u64 = 1000 * MS;
 
 impl Plan {
-    /// The run of this seed. In every fourth one, servers have identities.
+    /// The run of this seed. In every fourth one, servers have identities. Every eighth one is from [`reconfigure`].
     pub(crate) fn of_seed(seed: u64) -> Plan {
         let mut rng = dice(seed, Purpose::Plan, 0, 0);
         let mut setup = setup(&mut rng);
         setup.sends_early = chance(&mut dice(seed, Purpose::Early, 0, 0), 400);
         let limits = [0, 0, 0, 0, 0, 0, 1, 500];
         setup.inflight_bytes = pick(&mut dice(seed, Purpose::InflightBytes, 0, 0), &limits);
+        if seed % 8 == 2 {
+            return reconfigure::plan(seed, setup);
+        }
         let has_identities = seed % 4 == 3;
         if has_identities {
             setup.profile = Profile::Service;
@@ -145,6 +148,9 @@ fn setup(rng: &mut SmallRng) -> Setup {
             tears_batches: false,
             keeps_commit: false,
             identities: None,
+            varies_settings: false,
+            retires: false,
+            keeps_only_changes: false,
         },
     };
     setup.service.founders = setup.servers;
@@ -153,7 +159,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
     setup
 }
 
-fn faults(rng: &mut SmallRng, setup: &Setup, length_us: u64, every_us: u64) -> Vec<Fault> {
+pub(crate) fn faults(rng: &mut SmallRng, setup: &Setup, length_us: u64, every_us: u64) -> Vec<Fault> {
     // Each run prefers some kinds: a run in which everything happens has
     // nothing happen for long.
     let likings: Vec<u32> = (0..KINDS).map(|_| pick(rng, &[0, 0, 1, 3])).collect();

@@ -2,7 +2,7 @@
 //! clocks that misbehave, and Raft's properties checked after every step.
 //!
 //! In the order in which to read it:
-//! - `plan`, `generate`, `recipes`, `changes`, `mistakes`: what a seed stands for, a setup
+//! - `plan`, `generate`, `recipes`, `changes`, `mistakes`, `reconfigure`: what a seed stands for, a setup
 //!   and a list of faults, drawn before anything runs;
 //! - `cluster`: servers on simulated time, each a core with a clock, a disk and
 //!   a loop that does its batches of work in the contract's order;
@@ -30,6 +30,7 @@ pub mod mutants;
 mod plan;
 mod queue;
 mod recipes;
+mod reconfigure;
 pub mod report;
 mod run;
 mod scenario;

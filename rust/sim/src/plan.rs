@@ -306,6 +306,15 @@ pub(crate) struct Service {
     pub(crate) keeps_commit: bool,
     #[serde(default)]
     pub(crate) identities: Option<Identities>,
+    /// Each start of a server draws its own settings. Those of the setup are the slowest.
+    #[serde(default)]
+    pub(crate) varies_settings: bool,
+    /// A server is switched off for good as soon as any server shows that it is removed.
+    #[serde(default)]
+    pub(crate) retires: bool,
+    /// Of the commit index, disks keep only the last membership change, like the C ABI's whole state.
+    #[serde(default)]
+    pub(crate) keeps_only_changes: bool,
 }
 
 impl Setup {

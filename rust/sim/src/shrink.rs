@@ -129,7 +129,7 @@ impl Shrinker {
 
     /// Plainer setups, each kept if it still fails.
     fn setup(&mut self, best: &mut Plan) {
-        let plainer: [fn(&mut Setup); 26] = [
+        let plainer: [fn(&mut Setup); 27] = [
             |setup| setup.clients = 0,
             |setup| setup.clients = 1,
             |setup| {
@@ -151,6 +151,7 @@ impl Shrinker {
             |setup| setup.think_us = (setup.think_us.1, 2 * setup.think_us.1),
             |setup| setup.service.founders = setup.service.founders.min(3),
             |setup| setup.service.refused = 0,
+            |setup| setup.service.varies_settings = false,
             |setup| setup.service.reads = 0,
             |setup| setup.service.read_lease = false,
             |setup| setup.service.log_tail_bytes = 0,

@@ -11,6 +11,7 @@ pub(crate) use follower::{Follower, Request};
 pub(crate) use progress::{Mode, Progress};
 pub(crate) use reads::{Acks, ReadRound, Reader, Reads};
 
+use crate::membership::Membership;
 use crate::{Index, NodeId};
 
 /// Figure 2, *Volatile state on leaders*, and the operations that a leader has in progress.
@@ -24,6 +25,19 @@ pub(crate) struct Leadership {
     pub(crate) transfer: Option<Transfer>,
     /// Set when the leader is no longer a voter: the servers that know that the change is committed.
     pub(crate) removal: Option<Acks>,
+    pub(crate) held_commit: Option<HeldCommit>,
+}
+
+/// A commit that removes a voter, while the leader announces it to the remaining voters (rule 90).
+#[derive(Clone, Debug)]
+pub(crate) struct HeldCommit {
+    /// The commit index that they are sent.
+    pub(crate) index: Index,
+    pub(crate) change_index: Index,
+    /// The membership after the change.
+    pub(crate) members: Membership,
+    /// The followers that have stored the commit.
+    pub(crate) acks: Acks,
 }
 
 /// A leadership transfer in progress.
@@ -41,6 +55,7 @@ impl Leadership {
             reads: Reads::default(),
             transfer: None,
             removal: None,
+            held_commit: None,
         }
     }
 

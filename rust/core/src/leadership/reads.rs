@@ -45,7 +45,25 @@ pub(crate) struct ReadRound {
     pub(crate) index: Index,
     pub(crate) started_ms: u64,
     pub(crate) acks: Acks,
+    /// For how many milliseconds the servers in `acks` withhold their votes, unless that is 0.
+    pub(crate) promises: Vec<(NodeId, u64)>,
     pub(crate) readers: Vec<Reader>,
+}
+
+impl ReadRound {
+    /// Records the reply of `peer` to request `seq`, and the promise in its first reply that counts.
+    pub(crate) fn confirm(&mut self, peer: NodeId, seq: u64, promised_ms: u64) {
+        let is_first = !self.acks.contains(peer);
+        self.acks.add(peer, seq);
+        if is_first && self.acks.contains(peer) && promised_ms > 0 {
+            self.promises.push((peer, promised_ms));
+        }
+    }
+
+    pub(crate) fn promised_ms(&self, peer: NodeId) -> u64 {
+        let promise = self.promises.iter().find(|(id, _)| *id == peer);
+        promise.map_or(0, |(_, promised_ms)| *promised_ms)
+    }
 }
 
 /// A leader's pending reads, and its lease.
@@ -57,6 +75,8 @@ pub(crate) struct Reads {
     pub(crate) waiting: Vec<Reader>,
     /// No other server can be elected before this time; 0 without a lease.
     lease_end_ms: u64,
+    /// The promises on which the lease rests.
+    promises: Vec<(NodeId, u64)>,
     is_lease_revoked: bool,
 }
 
@@ -69,10 +89,27 @@ impl Reads {
     /// A quorum has confirmed a round. Its members received a request no earlier than
     /// `started_ms`, and vote for no other server for `timeout_ms` after that. A tenth is
     /// deducted for clock drift (rule 52).
-    pub(crate) fn renew_lease(&mut self, started_ms: u64, timeout_ms: u64) {
+    pub(crate) fn renew_lease(&mut self, started_ms: u64, timeout_ms: u64, promises: Vec<(NodeId, u64)>) {
+        self.promises = promises;
         if !self.is_lease_revoked {
             self.lease_end_ms = started_ms + timeout_ms - timeout_ms / 10;
         }
+    }
+
+    /// Withdraws any longer promise of `peer`, which has restarted with other settings and forgotten it.
+    pub(crate) fn limit_promise(&mut self, peer: NodeId, promised_ms: u64) {
+        let is_forgotten = |(id, before_ms): &(NodeId, u64)| *id == peer && *before_ms > promised_ms;
+        if self.promises.iter().any(is_forgotten) {
+            self.end_lease();
+        }
+        if let Some(round) = &mut self.round {
+            round.promises.retain(|promise| !is_forgotten(promise));
+        }
+    }
+
+    /// Ends the lease because its promises may no longer cover a quorum (rule 88).
+    pub(crate) fn end_lease(&mut self) {
+        self.lease_end_ms = 0;
     }
 
     /// Ends leases for the rest of the term, because a transfer target can win at any time.

@@ -1,6 +1,7 @@
 //! A follower's side of log replication (§5.3).
 
 use super::input::stop_contradicted;
+use super::promise;
 use super::state::{ElectionTimer, Raft};
 use crate::entry::Entry;
 use crate::message::{AppendEntries, AppendEntriesReply, Appended, Message};
@@ -9,7 +10,7 @@ use crate::{Index, NodeId, Term};
 impl Raft {
     /// Figure 2, AppendEntries RPC, receiver implementation.
     pub(super) fn on_append_entries(&mut self, from: NodeId, ticket: u64, m: AppendEntries) -> ElectionTimer {
-        let (request_term, seq) = (m.term, m.seq);
+        let (request_term, seq) = (m.term, promise::reply_seq(&self.config, m.seq));
         // Step 1: a stale term is rejected. Any other leader is alive, even if its entries are
         // rejected (rule 14).
         let (timer, outcome) = if self.accept_leader(from, m.term) {

@@ -128,6 +128,7 @@ impl Raft {
     fn become_leader(&mut self) {
         self.role = RoleState::Leader(Leadership::new(self.peers.len(), self.log.last_index(), self.now_ms));
         self.record_role();
+        self.end_handover();
         self.events.caused_by(self.config.id); // not the last voter
         self.identity_on_elected();
         // §8: the no-op commits the entries of earlier terms. The labs count every index (rule 57).

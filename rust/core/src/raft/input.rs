@@ -5,6 +5,7 @@ use rand::rngs::SmallRng;
 
 use super::identity::Label;
 use super::memberships::Memberships;
+use super::promise;
 use super::state::{ElectionTimer, Pending, Raft, RoleState, hard_state_in};
 use super::validate::{ReceiveError, check_restored};
 use crate::bytes::Bytes;
@@ -123,6 +124,7 @@ impl Raft {
             election_deadline_ms: 0,
             is_deadline_extended: false,
             failover_until_ms: 0,
+            handover: None,
             last_seq: 0,
             incoming: None,
             outbox: Vec::new(),
@@ -205,7 +207,7 @@ impl Raft {
             match self.role {
                 RoleState::Follower { .. } => {}
                 RoleState::Candidate { .. } => self.on_vote_request_lost(position, ticket),
-                RoleState::Leader(_) => self.on_request_lost(position, ticket),
+                RoleState::Leader(_) => self.on_request_lost(position, promise::counter(ticket)),
             }
         }
     }
@@ -275,6 +277,7 @@ impl Raft {
             stop_contradicted(format!("servers {known} and {leader} both lead term {term}"));
         }
         self.become_follower(term, Some(leader));
+        self.end_handover();
         true
     }
 

@@ -21,6 +21,10 @@ use crate::{Index, NodeId, Term};
 impl Raft {
     /// Returns the membership in effect on this server. Unlike in the Raft paper, a change takes effect
     /// when it is applied ([`apply_change`](Raft::apply_change)), not when it is appended to the log.
+    ///
+    /// Once any server shows that a member is removed, that member may be switched off. The others elect
+    /// a leader without it even if they all restart, provided that they have an
+    /// [identity](Raft::restore_with_identity) or store the [commit index](crate::Restored::commit_index).
     #[must_use]
     pub fn members(&self) -> &Membership {
         &self.memberships.latest().1
@@ -155,6 +159,7 @@ impl Raft {
             self.pending.is_commit_new = true;
         }
         self.leave_joint();
+        self.resume_handover();
         Some(self.members())
     }
 
@@ -182,6 +187,7 @@ impl Raft {
         let applied = self.delivered - Index::from(self.changing.is_some());
         self.change_members(applied.max(self.changed_at()), members);
         self.leave_joint();
+        self.resume_handover();
         Ok(())
     }
 
@@ -201,7 +207,8 @@ impl Raft {
         if self.is_leader() {
             self.notify_removed(&peers);
         }
-        if let RoleState::Leader(Leadership { followers, .. }) = &mut self.role {
+        if let RoleState::Leader(Leadership { followers, reads, .. }) = &mut self.role {
+            reads.end_lease();
             let known = |id: &NodeId| self.peers.binary_search(id).ok().map(|at| followers[at].clone());
             let added = || Follower::new(self.log.last_index(), self.now_ms);
             *followers = peers.iter().map(|id| known(id).unwrap_or_else(added)).collect();

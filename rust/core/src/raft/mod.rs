@@ -11,6 +11,9 @@
 //! | `work` | batches for storage and the network, and entries for the state machine |
 //! | `snapshot` | taking and installing snapshots (§7) |
 //! | `members`, `memberships` | membership changes (§6) |
+//! | `promise` | how long a follower withholds its vote, for read leases |
+//! | `removal` | when the removal of a voter may become visible |
+//! | `handover` | the election that a leader asks for with TimeoutNow |
 //! | `identity` | lost, rolled-back and foreign storage; a first reading can skip it and all calls of `identity_*` |
 //! | `validate` | checks of messages and of the restored state |
 //! | `status`, `results` | what the host sees |
@@ -18,13 +21,16 @@
 mod append;
 mod election;
 mod failover;
+mod handover;
 mod identity;
 mod input;
 mod leader;
 mod members;
 mod memberships;
 mod pre_vote;
+mod promise;
 mod quorum;
+mod removal;
 mod results;
 mod snapshot;
 mod state;

@@ -194,7 +194,7 @@ impl Raft {
     /// Figure 13, steps 7 and 8: the log contradicts the snapshot or ends before it.
     /// All of it goes, also what stands after the snapshot (rule 33).
     fn install(&mut self, snapshot: Snapshot) {
-        let agreed = self.deliverable();
+        let agreed = self.commit.min(self.log.stable());
         self.truncate(snapshot.index.max(self.log.base_index()) + 1);
         self.log.reset(snapshot.index, snapshot.term, agreed);
         self.events.record(|peer| Event::Install {

@@ -3,6 +3,7 @@
 use rand::Rng;
 use rand::rngs::SmallRng;
 
+use super::handover::Handover;
 use super::identity::IdentityState;
 use super::memberships::Memberships;
 use super::results::{NotLeader, Proposal, ReadState};
@@ -62,6 +63,8 @@ pub struct Raft {
     pub(super) is_deadline_extended: bool,
     /// Until when this server acts on a report that its leader is down; 0 if it has had none.
     pub(super) failover_until_ms: u64,
+    /// The election that the leader has asked this server to start.
+    pub(super) handover: Option<Handover>,
     /// When the last request from the leader arrived, for leader stickiness.
     pub(super) leader_contact_ms: Option<u64>,
     /// Sequence number of the latest request.
@@ -129,6 +132,10 @@ pub(super) struct Pending {
     pub(super) is_snapshot_new: bool,
     /// Whether storage should write the commit index, if it keeps one.
     pub(super) is_commit_new: bool,
+    /// A committed change that removes a voter, until storage has that commit (rule 89).
+    pub(super) removal: Option<Index>,
+    /// The same as of the outstanding batch, which stores it.
+    pub(super) removal_in_batch: Option<Index>,
     /// Whether the leader has sent entries that no batch has taken yet (rule 71).
     pub(super) is_log_sent: bool,
     /// Whether the host is working on a batch.
@@ -239,6 +246,7 @@ impl Raft {
 
     /// Sets the commit index.
     pub(super) fn commit_to(&mut self, index: Index) {
+        self.hold_removal(index);
         let (from, role) = (std::mem::replace(&mut self.commit, index), self.role());
         if from != index {
             self.events.record(|_| Event::Commit {

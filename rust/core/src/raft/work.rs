@@ -94,6 +94,7 @@ impl Raft {
         self.pending.is_snapshot_new = false;
         self.pending.is_log_sent = false;
         self.pending.is_outstanding = true;
+        self.pending.removal_in_batch = self.pending.removal;
         if self.config.trace_events > 0 {
             self.pending.done = persist.as_ref().map(|persist| self.persisted(persist));
         }
@@ -145,6 +146,7 @@ impl Raft {
         if let Some(event) = self.pending.done.take() {
             self.events.record(|_| event);
         }
+        self.release_stored_removal();
         self.elect_alone(self.pending.hard_state);
         self.advance_commit();
         self.identity_on_work_done();
@@ -202,7 +204,7 @@ impl Raft {
     /// Highest index that the state machine may see. It must not run ahead of the disk (rule 6).
     #[inline]
     pub(super) fn deliverable(&self) -> Index {
-        self.commit.min(self.log.stable())
+        self.visible_commit().min(self.log.stable())
     }
 
     /// Returns what the state machine must apply next: either committed entries, or a snapshot that
@@ -211,7 +213,8 @@ impl Raft {
     /// `max_bytes` of entries, except that a single larger entry is returned alone.
     ///
     /// A membership change is always the last entry of a result. No further entries are returned until
-    /// the application calls [`apply_change`](Raft::apply_change).
+    /// the application calls [`apply_change`](Raft::apply_change). A change that removes a voter is
+    /// returned only after the batch that stores its commit is done.
     #[must_use = "each entry and each snapshot is returned only once"]
     pub fn next_apply(&mut self, max_bytes: usize) -> Option<Apply> {
         if !self.has_apply() {

@@ -43,9 +43,9 @@ fn c_new_follows_when_c_old_new_is_committed() {
 #[test]
 fn rule_41_entries_need_both_majorities() {
     let mut server = exchanging();
-    server.is_acked_by(4).is_acked_by(5);
+    server.is_acked_by(4).is_acked_by(5).is_acked_by(4);
     assert_eq!(server.commit(), 2, "none of the old voters but the leader has C_new");
-    server.is_acked_by(2);
+    server.is_acked_by(2).is_acked_by(4); // server 4 confirms the commit (rule 90)
     assert_eq!(server.commit(), 3);
     assert_eq!(server.members(), "voters 1 4 5");
 }
@@ -100,7 +100,7 @@ fn rule_42_a_new_leader_ends_the_change_of_its_predecessor() {
     assert_eq!(server.log(), "2:-");
     server.is_acked_by(2).is_acked_by(4);
     assert_eq!(server.log(), "2:- 2:!");
-    server.is_acked_by(2).is_acked_by(4);
+    server.is_acked_by(2).is_acked_by(4).is_acked_by(4);
     assert_eq!(server.members(), "voters 1 4 5");
 }
 
@@ -129,7 +129,7 @@ fn rule_38_a_snapshot_has_both_sets_of_voters() {
 fn rule_40_no_change_begins_during_another() {
     let mut server = exchanging();
     assert!(matches!(server.refuses_change("~6"), Refused::Busy(_)));
-    server.is_acked_by(2).is_acked_by(4);
+    server.is_acked_by(2).is_acked_by(4).is_acked_by(4);
     server.changes("~6");
 }
 
@@ -163,7 +163,7 @@ fn a_demoted_voter_votes_until_the_end() {
     server.changes("~2+4");
     server.is_acked_by(2);
     assert_eq!(server.members(), "voters 1 3 4, joint with 1 2 3, demoted 2");
-    server.is_acked_by(2).is_acked_by(4);
+    server.is_acked_by(2).is_acked_by(4).is_acked_by(4);
     assert_eq!(server.members(), "voters 1 3 4, learners 2");
 }
 
@@ -176,9 +176,9 @@ fn rule_43_a_leader_counts_itself_among_the_old_voters_only() {
     server.changes("+4!1!3");
     server.is_acked_by(2);
     assert_eq!(server.members(), "voters 2 4, joint with 1 2 3");
-    server.hears(matched(1, 99, 3));
+    server.hears(matched(1, 99, 3)).is_acked_by(2);
     assert_eq!(server.commit(), 2, "only one of the two new voters has C_new");
-    server.hears(matched(1, 99, 3).by(4));
+    server.hears(matched(1, 99, 3).by(4)).is_acked_by(4);
     assert_eq!((server.members().as_str(), server.commit()), ("voters 2 4", 3));
     assert_eq!(server.role(), Role::Leader, "the others do not know yet");
 }

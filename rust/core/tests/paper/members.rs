@@ -132,13 +132,12 @@ fn rule_20_a_server_applies_changes_before_it_stands() {
     server.now_ms = server.raft.deadline_ms();
     server.raft.tick(server.now_ms);
     assert_eq!(server.role(), Role::Follower);
-    server.hears(take_over(1));
+    server.receives(take_over(1));
+    assert_eq!(server.role(), Role::Follower, "it has not applied the change");
+    server.work();
     assert_eq!(server.members(), "voters 1 2 3 4");
-    assert_eq!(
-        server.role(),
-        Role::Follower,
-        "it had not applied the change when it was asked"
-    );
+    assert_eq!(server.role(), Role::Candidate, "rule 91");
+    server.sent();
     server.times_out();
     assert_eq!(server.role(), Role::PreCandidate);
 }
@@ -232,13 +231,13 @@ fn rule_43_a_removed_leader_leaves_when_the_others_know() {
     let mut server = leader();
     server.is_acked_by(3);
     server.changes("!1");
-    server.is_acked_by(2);
+    server.is_acked_by(2).is_acked_by(2); // the entry, and then its commit (rule 90)
     assert_eq!((server.members().as_str(), server.role()), ("voters 2 3", Role::Leader));
     assert!(server.raft.propose(server.now_ms, "a".into()).is_err());
     server.is_acked_by(3).waits(150).is_acked_by(2);
     assert_eq!(server.role(), Role::Leader, "only one of the two knows");
     server.sent();
-    server.is_acked_by(3);
+    server.hears(matched(1, 99, 2).by(3));
     assert_eq!((server.role(), server.term()), (Role::Follower, 1));
     let asked = |out: &Outgoing| matches!(out.envelope.message, Message::TimeoutNow(_));
     assert_eq!(server.sent().iter().filter(|out| asked(out)).count(), 1);
@@ -269,6 +268,8 @@ fn a_deposed_leader_says_no_farewell() {
     server.changes("!3");
     server.sent();
     server.receives(matched(1, 99, 2));
+    let work = server.takes();
+    server.finish(work);
     server.apply();
     assert_eq!(server.members(), "voters 1 2");
     server.receives(append(2).by(2).prev(1, 1).entries("2:-"));

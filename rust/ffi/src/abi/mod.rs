@@ -145,14 +145,15 @@ pub struct PontoonStored {
     pub entries_len: usize,
     /// The persistent state, except for the snapshot's data, as one byte string. It is empty unless
     /// PontoonConfig.whole_state is 1. To restart from it, give pontoon_make a PontoonStored in which only struct_size,
-    /// whole_state and whole_snapshot are set.
+    /// whole_state and whole_snapshot are set, and optionally commit_index.
     pub whole_state: PontoonBytes,
     /// The data of the latest snapshot, for storage that keeps whole_state. Store the two in one atomic write. Unlike
     /// the field `snapshot`, it is filled in every write, and not only after a new snapshot.
     pub whole_snapshot: PontoonBytes,
     /// The commit index. Storing it is optional: pontoon_make also accepts 0. With it, a restarted server can apply
     /// committed entries immediately. Store it if the membership can change. Otherwise a restarted server may fall back
-    /// to an older membership, and wait for votes from servers that were removed.
+    /// to an older membership, and wait for votes from servers that were removed. whole_state and
+    /// pontoon_make_with_identity prevent that without this field.
     pub commit_index: u64,
 }
 
@@ -216,9 +217,12 @@ pub struct PontoonConfig {
     /// reference, such as a file name, which the leader sends in InstallSnapshot. After you have copied the snapshot
     /// itself, call pontoon_receive_snapshot on the follower and pontoon_snapshot_sent on the leader.
     pub snapshots_by_reference: u32,
-    /// Set it to 1, on all servers or none, to let a leader serve reads without contacting the others, for most of an
-    /// election timeout after a majority has confirmed it. This is safe only if no clock pauses and the servers' clock
-    /// rates differ by less than 10%. It requires PONTOON_PROFILE_SERVICE.
+    /// Set it to 1 to let a leader serve reads without contacting the others, for 90% of the election_timeout_ms_min of
+    /// a majority that has confirmed it and has this setting. This is safe only if no clock pauses and the servers'
+    /// clock rates differ by less than 10%. It requires PONTOON_PROFILE_SERVICE.
+    ///
+    /// To lower election_timeout_ms_min or turn this setting off, keep the server stopped for its old timeout. While
+    /// any server runs a release before 0.1.5, both settings must be the same on all servers.
     pub read_lease: u32,
     /// Reserved for later versions. It must be 0.
     pub reserved: u32,

@@ -101,6 +101,9 @@ pub unsafe extern "C" fn pontoon_apply_change(
 /// `buffer_len` bytes are written, and `*needed` is set to the full length. To query only the
 /// length, pass NULL and 0.
 ///
+/// Once any node shows that a member is removed, that member may be switched off. The others elect a
+/// leader without it even if they all restart (but see PontoonStored.commit_index).
+///
 /// Errors: the common errors (see the top of this file), NULL.
 #[unsafe(no_mangle)]
 #[must_use]
@@ -360,6 +363,9 @@ pub extern "C" fn pontoon_set_delivery(node: PontoonNode, delivery: u32) -> Pont
 /// and it may apply entries for any length of time between two batches of work. A leader then does not
 /// measure its links, so only the configured limits bound the data in flight. It also announces a commit
 /// to followers that have not acknowledged the entries yet. The default is 0. It never affects safety.
+///
+/// Such a node does not delay the removal of a voter (see pontoon_get_members). Store the commit index
+/// before you send or apply, and transfer leadership before you remove the leader.
 ///
 /// Errors: the common errors (see the top of this file), CONFIG (`tick_driven` is not 0 or 1).
 #[unsafe(no_mangle)]

@@ -28,6 +28,9 @@
 //! record's digest is seeded with its index, so that the sum can follow an
 //! append, a cut and a drop by looking at those records alone.
 //!
+//! The header has no room for a commit index. Instead, the record of a committed membership change has
+//! its payload's variant as a three-byte integer. Releases before 0.1.5 read that like the short form.
+//!
 //! Digests are XXH3-64. Version 1 has the same layout with [`Format::V1`]'s checksum. It is
 //! decoded, and the next change stores the whole state as version 2.
 
@@ -35,7 +38,7 @@ mod header;
 
 use std::collections::VecDeque;
 
-use pontoon_core::{LogDelta, Membership, Persist, Restored, Snapshot};
+use pontoon_core::{Index, LogDelta, Membership, Payload, Persist, Restored, Snapshot, Term};
 use pontoon_store::Format;
 
 use crate::codec;
@@ -62,6 +65,8 @@ pub(crate) struct Blob {
     snapshot: Option<Snapshot>,
     /// The snapshot's membership, which stands after the records.
     members: Vec<u8>,
+    /// The membership changes after the last one that is marked as committed.
+    changes: Vec<(Index, Term)>,
     #[cfg(test)]
     pub(crate) encoded_entries: u64,
     #[cfg(test)]
@@ -82,6 +87,7 @@ impl Blob {
             dropped: 0,
             snapshot: None,
             members: Vec::new(),
+            changes: Vec::new(),
             #[cfg(test)]
             encoded_entries: 0,
             #[cfg(test)]
@@ -95,6 +101,7 @@ impl Blob {
                 entries: restored.entries.clone(),
             }),
         });
+        blob.record_commit(restored.commit_index);
         blob
     }
 
@@ -122,10 +129,30 @@ impl Blob {
         if let Some(delta) = &persist.log {
             self.put_log(delta);
         }
-        self.header.entry_count = self.ends.len() as u64;
-        self.header.record_bytes = self.end() - self.dropped;
         self.image.extend_from_slice(&self.members);
         self.close_gap();
+        self.put_header();
+    }
+
+    /// Marks the last membership change up to `commit_index`, so that a restart applies it (rule 89).
+    pub(crate) fn record_commit(&mut self, commit_index: Index) {
+        let count = self.changes.partition_point(|(index, _)| *index <= commit_index);
+        let Some((index, term)) = self.changes.drain(..count).next_back() else {
+            return;
+        };
+        let at = (index - self.header.snapshot_index - 1) as usize;
+        let (start, len_before) = (self.record(at).start, self.image.len());
+        self.forget(at);
+        codec::mark_committed(&mut self.image, start, term);
+        let growth = (self.image.len() - len_before) as u64;
+        self.ends.range_mut(at..).for_each(|end| *end += growth);
+        self.header.record_sum = self.header.record_sum.wrapping_add(self.checksum(at));
+        self.put_header();
+    }
+
+    fn put_header(&mut self) {
+        self.header.entry_count = self.ends.len() as u64;
+        self.header.record_bytes = self.end() - self.dropped;
         self.image[self.start..][..HEADER_BYTES].copy_from_slice(&self.header.encode());
     }
 
@@ -140,6 +167,7 @@ impl Blob {
         self.start += (gone - self.dropped) as usize;
         self.dropped = gone;
         self.ends.drain(..dropped);
+        self.changes.retain(|(index, _)| *index > snapshot.index);
         self.header.set_snapshot(snapshot);
         let members = snapshot.members.as_deref().map_or(Vec::new(), Membership::to_bytes);
         let [before, now] = [&self.members, &members].map(|members| members_digest(self.header.format, members));
@@ -156,6 +184,7 @@ impl Blob {
             self.forget(at);
         }
         self.ends.truncate(keep);
+        self.changes.retain(|(index, _)| *index < delta.from);
         self.image.truncate(self.position(self.end()));
         for (index, entry) in (delta.from..).zip(&delta.entries) {
             let at = self.image.len();
@@ -163,6 +192,9 @@ impl Blob {
             let checksum = self.header.format.checksum(index, &self.image[at..]);
             self.header.record_sum = self.header.record_sum.wrapping_add(checksum);
             self.ends.push_back(self.end() + len as u64);
+            if matches!(entry.payload, Payload::Change(_)) {
+                self.changes.push((index, entry.term));
+            }
             #[cfg(test)]
             {
                 self.encoded_entries += 1;
@@ -172,11 +204,18 @@ impl Blob {
 
     /// Takes a record out of the sum.
     fn forget(&mut self, at: usize) {
-        let begin = at.checked_sub(1).map_or(self.dropped, |before| self.ends[before]);
-        let bytes = &self.image[self.position(begin)..self.position(self.ends[at])];
+        self.header.record_sum = self.header.record_sum.wrapping_sub(self.checksum(at));
+    }
+
+    fn checksum(&self, at: usize) -> u64 {
         let index = self.header.snapshot_index + 1 + at as u64;
-        let checksum = self.header.format.checksum(index, bytes);
-        self.header.record_sum = self.header.record_sum.wrapping_sub(checksum);
+        self.header.format.checksum(index, &self.image[self.record(at)])
+    }
+
+    /// Where a record is in the image.
+    fn record(&self, at: usize) -> std::ops::Range<usize> {
+        let begin = at.checked_sub(1).map_or(self.dropped, |before| self.ends[before]);
+        self.position(begin)..self.position(self.ends[at])
     }
 
     /// Where the last record ends.
@@ -233,10 +272,14 @@ pub(crate) fn decode(id: u64, state: &[u8], snapshot: &[u8]) -> Result<Restored,
         ));
     };
     let (mut entries, mut used, mut sum) = (vec![], 0, members_digest(header.format, members));
+    let mut commit_index = 0;
     while used < records.len() {
         let (entry, len) = codec::decode_entry(&records[used..])?;
+        let index = header.snapshot_index + 1 + entries.len() as u64;
+        if codec::is_marked_committed(&entry, &records[used..]) {
+            commit_index = index;
+        }
         entries.push(entry);
-        let index = header.snapshot_index + entries.len() as u64;
         sum = sum.wrapping_add(header.format.checksum(index, &records[used..used + len]));
         used += len;
     }
@@ -253,7 +296,7 @@ pub(crate) fn decode(id: u64, state: &[u8], snapshot: &[u8]) -> Result<Restored,
             data: snapshot.into(),
         }),
         entries,
-        commit_index: 0,
+        commit_index,
     })
 }
 

@@ -248,3 +248,31 @@ fn impossible_headers_with_a_good_digest_are_refused() {
 fn a_gap_in_the_log_is_a_bug() {
     sample().apply(&append(14, 1));
 }
+
+#[test]
+fn the_last_committed_change_survives_restarts_truncation_and_compaction() {
+    for term in [1, 251, 1 << 16, 1 << 40] {
+        let mut persist = append(1, 9);
+        let entries = &mut persist.log.as_mut().unwrap().entries;
+        entries.iter_mut().for_each(|entry| entry.term = term);
+        for index in [2, 5, 8] {
+            entries[index - 1].payload = Payload::Change(Default::default());
+        }
+        let entries = entries.clone();
+        let mut blob = Blob::new(ID, &Restored::default());
+        blob.apply(&persist);
+        let restore = |blob: &Blob| decode(ID, blob.state(), blob.snapshot()).unwrap();
+        for (commit_index, expected) in [(1, 0), (2, 2), (4, 2), (7, 5), (7, 5)] {
+            blob.record_commit(commit_index);
+            let restored = restore(&blob);
+            assert_eq!((restored.commit_index, &restored.entries), (expected, &entries));
+            assert_eq!(restore(&Blob::new(ID, &restored)), restored);
+        }
+        blob.apply(&compact(3));
+        blob.apply(&append(8, 2));
+        blob.record_commit(9);
+        assert_eq!(restore(&blob).commit_index, 5, "a command has replaced change 8");
+        blob.apply(&compact(6));
+        assert_eq!(restore(&blob).commit_index, 0);
+    }
+}

@@ -14,6 +14,7 @@ impl Cluster {
         let server = &mut self.servers[at];
         let raft = server.raft.as_ref().expect("the caller saw it running");
         let members = Seats::of(raft.members());
+        self.shown_removed |= members.removed;
         server.watch.expects(members, took_office);
         if let Some(index) = changed_at {
             self.trace
@@ -52,7 +53,14 @@ impl Cluster {
     /// The host has applied a membership change, and accepts it or not.
     pub(crate) fn apply_change(&mut self, scenario: &mut Scenario, at: usize, accepted: bool) {
         self.oracle.settled(at);
-        self.input(at, |raft, now_ms| raft.apply_change(now_ms, accepted).is_some());
+        let is_voter = self.input(at, |raft, now_ms| {
+            let members = raft.apply_change(now_ms, accepted);
+            members.is_some_and(|members| members.is_voter(at as NodeId + 1))
+        });
+        let server = &self.servers[at];
+        if let Some(handover) = server.handover.filter(|_| is_voter) {
+            self.check(handover.check_applied(at, &server.status, server.watch.called_ms, server.watch.timeout_ms));
+        }
         self.loop_round(scenario, at);
     }
 

@@ -67,6 +67,8 @@ pub(crate) struct Cluster {
     pub(crate) violation: Option<Violation>,
     /// The cluster began without identities.
     pub(crate) is_upgraded: bool,
+    /// The servers whose removal any server has shown.
+    pub(crate) shown_removed: u32,
 }
 
 impl Cluster {
@@ -80,6 +82,7 @@ impl Cluster {
             stats: Stats::default(),
             violation: None,
             is_upgraded: false,
+            shown_removed: 0,
         }
     }
 
@@ -101,7 +104,10 @@ impl Cluster {
     pub(crate) fn run(&mut self, scenario: &mut Scenario, until_us: u64, steps_max: u64) {
         while self.violation.is_none() && self.stats.steps < steps_max {
             match self.queue.next_us() {
-                Some(next_us) if next_us <= until_us => self.step(scenario),
+                Some(next_us) if next_us <= until_us => {
+                    self.step(scenario);
+                    scenario.retire_removed(self);
+                }
                 _ => {
                     self.now_us = until_us;
                     break;
@@ -325,6 +331,7 @@ impl Cluster {
         }
         let server = &mut self.servers[at];
         if status != server.status {
+            server.handover = server.handover.and_then(|handover| handover.after(&status));
             let before = std::mem::replace(&mut server.status, status);
             let checked = self.oracle.stepped(at, &before, &self.servers[at].status);
             self.check(checked);
@@ -392,7 +399,14 @@ impl Cluster {
         } else {
             Kind::Other
         };
+        let promised_ms = self.servers[from].watch.promise_ms();
         let server = &mut self.servers[at];
+        if is_accepted && matches!(&envelope.message, Message::TimeoutNow(m) if m.term == server.status.term) {
+            server.handover = Some(transfer::Handover::new(
+                &server.status,
+                server.clock.read_ms(self.now_us),
+            ));
+        }
         let ticket = server.next_ticket();
         let (before, status) = (server.timer_before(), server.status.clone());
         let deadline_ms = server.raft.as_ref().map(Raft::deadline_ms);
@@ -424,7 +438,7 @@ impl Cluster {
                 .watch
                 .asked((at, from), &m, (&status, &server.status), deadline_ms)
         });
-        server.watch.heard(from, kind, status.term);
+        server.watch.heard(from, kind, status.term, promised_ms);
         let moved_timer = server.timer_after(at, self.now_us, before, kind);
         match moved_timer.and_then(|moved_timer| Ok((moved_timer, expected?))) {
             Err(violation) => self.check(Err(violation)),

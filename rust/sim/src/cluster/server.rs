@@ -9,6 +9,7 @@ use super::watch::Watch;
 use crate::clock::Clock;
 use crate::invariant::election_timer::{self, Kind, Timer};
 use crate::invariant::seats::Seats;
+use crate::invariant::transfer::Handover;
 use crate::invariant::{Checked, OpenRequests, Told, Violation};
 
 /// Where in a batch of work a server is made to crash.
@@ -56,6 +57,7 @@ pub(crate) struct Server {
     pub(super) awake: bool,
     ticket: u64,
     pub(super) watch: Watch,
+    pub(super) handover: Option<Handover>,
 }
 
 const NEVER_RAN: Status = Status {
@@ -92,6 +94,7 @@ impl Server {
             wake_scheduled: false,
             awake: false,
             ticket: 0,
+            handover: None,
             watch: Watch::new(&Config::lab(1, vec![1], 0), 0),
         }
     }
@@ -110,6 +113,7 @@ impl Server {
         self.applying = None;
         self.open.clear();
         self.trap = None;
+        self.handover = None;
         self.wake_scheduled = false;
     }
 

@@ -23,7 +23,7 @@ pub(super) struct Watch {
     /// The most entries that it has sent in one request, if its limit allows only one in flight.
     pub(super) longest_request: Option<usize>,
     heartbeat_ms: u64,
-    timeout_ms: u64,
+    pub(super) timeout_ms: u64,
     pub(super) longest_timeout_ms: u64,
     /// When it last said something to each server as a leader, and when each answered.
     said_ms: [u64; SERVERS_MAX],
@@ -32,7 +32,9 @@ pub(super) struct Watch {
     /// each server has answered.
     last_seq: u64,
     requests: VecDeque<(u64, u64)>,
-    answered: [(u64, u64); SERVERS_MAX],
+    answered: [u64; SERVERS_MAX],
+    /// Until when each server's replies justify a lease, given that server's settings (rule 88).
+    lease_end_ms: [u64; SERVERS_MAX],
     /// Reads of its own host that no lease covers, and its latest request before each.
     reads: Vec<(u64, u64)>,
     /// When it last heard a leader.
@@ -64,7 +66,8 @@ impl Watch {
             heard_ms: [0; SERVERS_MAX],
             last_seq: 0,
             requests: VecDeque::new(),
-            answered: [(0, 0); SERVERS_MAX],
+            answered: [0; SERVERS_MAX],
+            lease_end_ms: [0; SERVERS_MAX],
             reads: Vec::new(),
             leader_ms: 0,
             failover_until_ms: 0,
@@ -113,14 +116,22 @@ impl Watch {
         })
     }
 
-    /// A message of server `from` came in.
-    pub(super) fn heard(&mut self, from: usize, kind: Kind, own_term: Term) {
+    /// For how long it withholds its vote after a leader's request.
+    pub(super) fn promise_ms(&self) -> u64 {
+        if self.read_lease { self.timeout_ms } else { 0 }
+    }
+
+    /// A message came in from server `from`, which promises `promised_ms`.
+    pub(super) fn heard(&mut self, from: usize, kind: Kind, own_term: Term, promised_ms: u64) {
         match kind {
             Kind::Leader(term) if term >= own_term => self.leader_ms = self.called_ms,
             Kind::Answer(term, seq) if term == own_term => {
                 self.heard_ms[from] = self.called_ms;
                 if let Ok(found) = self.requests.binary_search_by_key(&seq, |(seq, _)| *seq) {
-                    self.answered[from] = self.answered[from].max(self.requests[found]);
+                    self.answered[from] = self.answered[from].max(seq);
+                    let promised_ms = promised_ms.min(self.timeout_ms);
+                    let end_ms = self.requests[found].1 + promised_ms - promised_ms / 10;
+                    self.lease_end_ms[from] = self.lease_end_ms[from].max(end_ms);
                 }
             }
             _ => {}
@@ -163,8 +174,8 @@ impl Watch {
     /// The leader's host has asked for a read. A lease has to hold now: the host may take the
     /// answer much later (rule 52).
     pub(super) fn reads(&mut self, at: usize, read: u64) {
-        let lease_ms = self.timeout_ms - self.timeout_ms / 10;
-        let has_lease = self.read_lease && self.is_confirmed(at, |(_, sent_ms)| self.called_ms < sent_ms + lease_ms);
+        let bound = (0..SERVERS_MAX).filter(|peer| self.called_ms < self.lease_end_ms[*peer]);
+        let has_lease = self.read_lease && self.members.is_quorum(bound.fold(1 << at, |all, peer| all | 1 << peer));
         if !has_lease {
             self.reads.push((read, self.last_seq));
         }
@@ -177,7 +188,7 @@ impl Watch {
             return Ok(());
         };
         let (_, before_seq) = self.reads.swap_remove(found);
-        let holds = answer.index.is_none() || self.is_confirmed(at, |(seq, _)| seq > before_seq);
+        let holds = answer.index.is_none() || self.is_confirmed(at, before_seq);
         reads::check_confirmed(at, answer.read, holds)
     }
 
@@ -185,9 +196,9 @@ impl Watch {
         self.reads.first().map(|(read, _)| *read)
     }
 
-    /// Whether a majority has answered requests that count, by their numbers and times.
-    fn is_confirmed(&self, at: usize, counts: impl Fn((u64, u64)) -> bool) -> bool {
-        let others = (0..SERVERS_MAX).filter(|peer| *peer != at && counts(self.answered[*peer]));
+    /// Whether a majority has answered requests after `before_seq`.
+    fn is_confirmed(&self, at: usize, before_seq: u64) -> bool {
+        let others = (0..SERVERS_MAX).filter(|peer| *peer != at && self.answered[*peer] > before_seq);
         let all = others.fold(1 << at, |all, peer| all | 1 << peer);
         self.members.is_quorum(all) || self.members_before.is_quorum(all)
     }

@@ -28,7 +28,8 @@ impl Kind {
             Message::AppendEntries(m) => Kind::Leader(m.term),
             Message::InstallSnapshot(m) => Kind::Leader(m.term),
             Message::RequestVote(m) if m.ballot != Ballot::PreVote => Kind::VoteRequest,
-            Message::AppendEntriesReply(m) => Kind::Answer(m.request_term, m.seq),
+            // The higher bits hold the follower's promise (rule 88).
+            Message::AppendEntriesReply(m) => Kind::Answer(m.request_term, m.seq % (1 << 48)),
             Message::InstallSnapshotReply(m) => Kind::Answer(m.request_term, m.seq),
             _ => Kind::Other,
         }

@@ -33,6 +33,9 @@ impl Oracle {
 
     /// A message leaves.
     pub(crate) fn sent(&mut self, at: usize, outgoing: &Outgoing) -> Checked {
+        if let Message::AppendEntries(m) = &outgoing.envelope.message {
+            self.leader_announces(at, m.term, m.leader_commit)?;
+        }
         let view = &self.servers[at];
         let disk = &view.durable_hard_state;
         let to = outgoing.envelope.to as usize - 1;

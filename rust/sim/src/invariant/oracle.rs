@@ -336,6 +336,16 @@ impl Oracle {
         self.elections.elected(term, at, members, new)
     }
 
+    /// A leader may announce a commit before it advances its own index (rule 90). The commit rule applies.
+    pub(super) fn leader_announces(&mut self, at: usize, term: Term, commit: Index) -> Checked {
+        let view = &self.servers[at];
+        if view.leads == Some(term) && commit > view.aware {
+            self.servers[at].aware = commit;
+            return self.leader_commits(at, term, commit);
+        }
+        Ok(())
+    }
+
     fn leader_commits(&mut self, at: usize, term: Term, commit: Index) -> Checked {
         let link = self.servers[at].known(commit);
         let members = self.servers[at].members.1;

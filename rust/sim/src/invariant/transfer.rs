@@ -1,7 +1,7 @@
 //! Transfer of leadership (thesis §3.10): the server that is to take over has the whole log,
 //! for the leader takes no commands meanwhile; and the leader does not wait for ever.
 
-use pontoon_core::{Index, NodeId};
+use pontoon_core::{Index, NodeId, Role, Status, Term};
 
 use super::{Checked, Link, Property, name};
 
@@ -31,4 +31,44 @@ pub(crate) fn check_over(server: usize, transferee: Option<NodeId>, since_ms: u6
         let leader = name(server);
         format!("{leader} is still transferring leadership after {since_ms} ms")
     })
+}
+
+/// A server has received TimeoutNow, and nothing has overtaken that request.
+#[derive(Clone, Copy, Debug)]
+pub(crate) struct Handover {
+    term: Term,
+    last_index: Index,
+    asked_ms: u64,
+    has_campaigned: bool,
+}
+
+impl Handover {
+    pub(crate) fn new(status: &Status, asked_ms: u64) -> Handover {
+        Handover {
+            term: status.term,
+            last_index: status.last_index,
+            asked_ms,
+            has_campaigned: false,
+        }
+    }
+
+    /// What remains of the request after a step. New entries, other elections and a new leader end it.
+    pub(crate) fn after(mut self, status: &Status) -> Option<Handover> {
+        let is_next_term = status.term == self.term + 1;
+        self.has_campaigned |= is_next_term && status.role == Role::Candidate;
+        let is_own_election = is_next_term && self.has_campaigned && status.leader.is_none();
+        let is_open = status.term == self.term || is_own_election;
+        (is_open && status.last_index == self.last_index).then_some(self)
+    }
+
+    /// The server has applied a change, and is a voter. It must not wait for its timer (rule 91).
+    pub(crate) fn check_applied(self, server: usize, status: &Status, now_ms: u64, timeout_ms: u64) -> Checked {
+        let is_due = status.delivered_index == status.commit_index && now_ms < self.asked_ms + timeout_ms;
+        PROPERTY.require(!is_due || status.role != Role::Follower, || {
+            format!(
+                "{} was asked to lead and has applied every change, but does not campaign",
+                name(server)
+            )
+        })
+    }
 }

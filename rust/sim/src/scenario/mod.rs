@@ -7,6 +7,7 @@ mod links;
 mod network;
 mod operator;
 mod phases;
+mod reconfigure;
 mod recovery;
 mod service;
 mod storage;
@@ -81,6 +82,7 @@ pub(crate) struct Scenario {
     clients: Vec<Client>,
     operator: Operator,
     storage: Storage,
+    settings: reconfigure::Settings,
     /// States that hosts carry for their cores, by number.
     states: Vec<Vec<u64>>,
     history: History,
@@ -104,6 +106,7 @@ impl Scenario {
             clients: (0..setup.clients).map(|_| Client::default()).collect(),
             operator: Operator::default(),
             storage: Storage::default(),
+            settings: reconfigure::Settings::default(),
             states: Vec::new(),
             history: History::default(),
             values: 0,
@@ -135,6 +138,7 @@ impl Scenario {
             return;
         }
         let incarnation = u64::from(cluster.servers[at].incarnation) + 1;
+        let config = self.next_config(cluster.now_us, at, incarnation);
         let mut service = Service::new(self.plan.setup.keys);
         if let Some(snapshot) = &cluster.servers[at].disk.contents().0.snapshot {
             service.install(snapshot, &self.states);
@@ -142,7 +146,6 @@ impl Scenario {
         let rng = &mut self.dice[at];
         service.plan_snapshot(&self.plan.setup, rng);
         self.services[at] = service;
-        let config = self.plan.setup.config(at, self.plan.seed ^ incarnation.rotate_left(40));
         // A monotonic clock may start anywhere, also from nothing.
         let clock_us = between(rng, (0, 1 << 40));
         let drift = self.plan.setup.drift_ppm;
@@ -233,6 +236,7 @@ impl Scenario {
     }
 
     pub(crate) fn crashed(&mut self, cluster: &mut Cluster, at: usize) {
+        self.settings.stopped_us[at] = cluster.now_us;
         self.services[at].waiters.clear();
         self.services[at].readers.clear();
         let down_us = self.troubles.down_us[at];

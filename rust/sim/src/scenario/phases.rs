@@ -63,13 +63,16 @@ impl Scenario {
             self.open = false;
             self.recover(cluster);
         }
+        // The scripted phases assume equal settings, and may need removed servers.
+        let is_scripted = self.plan.setup.profile == Profile::Service && !self.plan.setup.service.retires;
+        let identities = identities.filter(|_| is_scripted);
         if cluster.violation.is_none() && identities.is_some() {
             self.finish_upgrade(cluster);
         }
-        if cluster.violation.is_none() && self.plan.setup.profile == Profile::Service {
+        if cluster.violation.is_none() && is_scripted {
             self.limp(cluster);
         }
-        if cluster.violation.is_none() && self.plan.setup.profile == Profile::Service && identities.is_none() {
+        if cluster.violation.is_none() && is_scripted && identities.is_none() {
             self.strain_links(cluster);
         }
         if cluster.violation.is_none() {
@@ -92,6 +95,7 @@ impl Scenario {
         for server in &mut cluster.servers {
             server.disk.tears_batches = service.tears_batches;
             server.disk.keeps_commit = service.keeps_commit;
+            server.disk.keeps_only_changes = service.keeps_only_changes;
         }
         let mut entries = Vec::new();
         if service.founded_by_entry {

@@ -9,6 +9,7 @@
 use super::{Conflict, Credentials, Identity, IdentityState, Label, Record};
 use crate::leadership::{Leadership, Progress};
 use crate::message::{AppendEntriesReply, Appended, Envelope, Message};
+use crate::raft::promise;
 use crate::raft::state::{Raft, RoleState};
 use crate::raft::validate::ReceiveError;
 use crate::role::Role;
@@ -54,7 +55,7 @@ fn leader_seq(message: &Message) -> Option<u64> {
 /// The term and number of the leader's request that a follower replies to.
 fn replied_request(message: &Message) -> Option<(Term, u64)> {
     match message {
-        Message::AppendEntriesReply(m) => Some((m.request_term, m.seq)),
+        Message::AppendEntriesReply(m) => Some((m.request_term, promise::counter(m.seq))),
         Message::InstallSnapshotReply(m) => Some((m.request_term, m.seq)),
         _ => None,
     }

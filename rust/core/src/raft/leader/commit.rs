@@ -67,7 +67,14 @@ impl Raft {
             position.map_or(0, |position| leader.followers[position].progress.match_index)
         };
         let index = self.quorum_index(stored);
-        if index > self.commit && self.is_of_current_term(index) {
+        // A held commit stands even if a follower has lost its copy since.
+        let index = leader.held_commit.as_ref().map_or(index, |held| held.index.max(index));
+        if index <= self.commit || !self.is_of_current_term(index) {
+            return;
+        }
+        let may_advance = self.prepare_commit(index);
+        if may_advance && let RoleState::Leader(leader) = &mut self.role {
+            leader.held_commit = None;
             self.commit_to(index);
             self.announce_commit();
             self.leave_joint();
@@ -75,7 +82,7 @@ impl Raft {
         }
     }
 
-    fn announce_commit(&mut self) {
+    pub(crate) fn announce_commit(&mut self) {
         if let RoleState::Leader(leader) = &mut self.role {
             for follower in &mut leader.followers {
                 follower.pace.announce_commit(&self.config, self.now_ms);

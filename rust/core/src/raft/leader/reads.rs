@@ -7,13 +7,15 @@
 use crate::config::Profile;
 use crate::leadership::{Acks, Leadership, ReadRound, Reader, Reads};
 use crate::message::{Message, ReadIndex, ReadIndexReply};
+use crate::raft::promise;
 use crate::raft::results::ReadState;
 use crate::raft::state::{Raft, RoleState};
 use crate::{Index, NodeId};
 
 /// The index that a read waits for. A new leader's commit index may be behind until the first
-/// entry of its term is committed (rule 49).
+/// entry of its term is committed (rule 49). Followers may have applied a commit that it holds back.
 fn read_index(leader: &Leadership, commit: Index) -> Index {
+    let commit = leader.held_commit.as_ref().map_or(commit, |held| held.index);
     commit.max(leader.first_index)
 }
 
@@ -79,7 +81,7 @@ impl Raft {
 
     fn add_read(&mut self, reader: Reader) {
         match &mut self.role {
-            RoleState::Leader(leader) if leader.reads.has_lease(self.now_ms) => {
+            RoleState::Leader(leader) if leader.reads.has_lease(self.now_ms) && leader.held_commit.is_none() => {
                 let index = read_index(leader, self.commit);
                 self.finish_read(reader, Some(index));
             }
@@ -103,6 +105,7 @@ impl Raft {
             index: read_index(leader, self.commit),
             started_ms: self.now_ms,
             acks: Acks::after(self.last_seq),
+            promises: Vec::new(),
             readers: std::mem::take(&mut leader.reads.waiting),
         });
         leader.broadcast();
@@ -110,33 +113,49 @@ impl Raft {
     }
 
     /// Counts the follower's reply to request `seq` for the round in progress.
-    pub(super) fn confirm_reads(&mut self, position: usize, seq: u64) {
-        if let RoleState::Leader(leader) = &mut self.role
-            && let Some(round) = &mut leader.reads.round
-        {
-            round.acks.add(self.peers[position], seq);
+    pub(super) fn confirm_reads(&mut self, position: usize, seq: u64, promised_ms: u64) {
+        let RoleState::Leader(leader) = &mut self.role else {
+            return;
+        };
+        leader.reads.limit_promise(self.peers[position], promised_ms);
+        if let Some(round) = &mut leader.reads.round {
+            round.confirm(self.peers[position], seq, promised_ms);
             self.finish_read_round();
         }
     }
 
     /// Completes the reads of the round if they are ready, and starts the next round.
     pub(crate) fn finish_read_round(&mut self) {
-        let is_ready = match &self.role {
-            RoleState::Leader(leader) => leader.reads.round.as_ref().is_some_and(|round| self.is_ready(round)),
-            _ => false,
+        let RoleState::Leader(leader) = &self.role else {
+            return;
         };
-        if is_ready
-            && let RoleState::Leader(Leadership { reads, .. }) = &mut self.role
+        let Some(round) = leader.reads.round.as_ref().filter(|round| self.is_ready(round)) else {
+            return;
+        };
+        let promised_ms = self.quorum_promise_ms(round);
+        if let RoleState::Leader(Leadership { reads, .. }) = &mut self.role
             && let Some(round) = reads.round.take()
         {
             if self.config.read_lease {
-                reads.renew_lease(round.started_ms, self.config.election_timeout_ms_min);
+                reads.renew_lease(round.started_ms, promised_ms, round.promises);
             }
             for reader in round.readers {
                 self.finish_read(reader, Some(round.index));
             }
             self.start_read_round();
         }
+    }
+
+    /// The longest time for which a whole quorum has promised to vote for no other server (rule 88).
+    fn quorum_promise_ms(&self, round: &ReadRound) -> u64 {
+        let own_ms = promise::own_ms(&self.config);
+        self.quorum_index(|id| {
+            if id == self.config.id {
+                own_ms
+            } else {
+                round.promised_ms(id).min(own_ms)
+            }
+        })
     }
 
     /// A round is ready when a quorum has confirmed the leader after the index was chosen

@@ -2,11 +2,14 @@
 
 use crate::leadership::{Follower, Mode};
 use crate::message::{AppendEntriesReply, Appended, InstallSnapshotReply};
+use crate::raft::promise;
 use crate::raft::state::{Raft, RoleState};
 use crate::{NodeId, Term};
 
 impl Raft {
-    pub(crate) fn on_append_entries_reply(&mut self, position: usize, m: AppendEntriesReply) {
+    pub(crate) fn on_append_entries_reply(&mut self, position: usize, mut m: AppendEntriesReply) {
+        let promised_ms = promise::time_ms(m.seq);
+        m.seq = promise::counter(m.seq);
         let reaches = match m.outcome {
             Appended::Success { match_index } => Some(match_index),
             _ => None,
@@ -14,6 +17,7 @@ impl Raft {
         if !self.accept_reply(position, m.request_term, m.seq, reaches) {
             return;
         }
+        let commit = self.commit_for(position);
         let Follower { progress, pace, .. } = self.role.follower(position);
         match m.outcome {
             Appended::Success { match_index } => {
@@ -21,9 +25,10 @@ impl Raft {
                 if is_new || !pace.withholds_data(&self.config, &progress.flow, self.now_ms) {
                     progress.acknowledged(match_index, self.log.base_index());
                 }
-                if self.commit > progress.commit_sent {
+                if commit > progress.commit_sent {
                     pace.announce_commit(&self.config, self.now_ms);
                 }
+                self.confirm_held_commit(position, m.seq, match_index);
                 self.on_match(position);
             }
             Appended::Conflict { hint_index, hint_term } => {
@@ -37,7 +42,7 @@ impl Raft {
             }
             Appended::StaleTerm => {}
         }
-        self.on_contact(position, m.seq);
+        self.on_contact(position, m.seq, promised_ms);
     }
 
     pub(crate) fn on_install_snapshot_reply(&mut self, position: usize, m: InstallSnapshotReply) {
@@ -57,7 +62,7 @@ impl Raft {
         let base_index = if has_arrived { 0 } else { self.log.base_index() };
         progress.acknowledged(index, base_index);
         self.on_match(position);
-        self.on_contact(position, m.seq);
+        self.on_contact(position, m.seq, 0);
     }
 
     /// Records a reply to request `seq`. Returns false unless this server still leads the term of
@@ -81,9 +86,10 @@ impl Raft {
         self.advance_commit();
     }
 
-    /// The follower knew no later leader when it replied to request `seq`.
-    fn on_contact(&mut self, position: usize, seq: u64) {
-        self.confirm_reads(position, seq);
+    /// The follower knew no later leader when it replied to request `seq`, and promised to vote for no
+    /// other server for `promised_ms`.
+    fn on_contact(&mut self, position: usize, seq: u64, promised_ms: u64) {
+        self.confirm_reads(position, seq, promised_ms);
         self.continue_transfer(position);
         self.continue_removal(position, seq);
     }

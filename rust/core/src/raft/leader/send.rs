@@ -3,6 +3,7 @@
 use crate::bytes::Bytes;
 use crate::leadership::{Delivery, Follower, Leadership, Mode, Request};
 use crate::message::{AppendEntries, InstallSnapshot, Message};
+use crate::raft::promise;
 use crate::raft::state::{Raft, RoleState};
 use crate::{Index, NodeId};
 
@@ -34,19 +35,28 @@ impl Raft {
     /// A leader then does not measure its links, so only the configured limits bound the data in flight.
     /// It also announces a commit to followers that have not acknowledged the entries yet, because it may
     /// have no chance to do so later. The default is `false`. The setting never affects safety.
+    ///
+    /// Such a server does not delay the removal of a voter (see [`members`](Raft::members)). Store the
+    /// commit index before you send or apply, and transfer leadership before you remove the leader.
     pub fn set_tick_driven(&mut self, is_tick_driven: bool) {
         self.is_tick_driven = is_tick_driven;
     }
 
     /// When the next request to any follower is due.
     pub(crate) fn replication_due_ms(&self, leader: &Leadership) -> u64 {
-        let due_ms = |follower: &Follower| self.request_due_ms(follower);
-        leader.followers.iter().map(due_ms).min().unwrap_or(u64::MAX)
+        let due_ms = |(position, follower)| self.request_due_ms(position, follower);
+        leader
+            .followers
+            .iter()
+            .enumerate()
+            .map(due_ms)
+            .min()
+            .unwrap_or(u64::MAX)
     }
 
     #[inline]
-    fn request_due_ms(&self, Follower { progress, pace, .. }: &Follower) -> u64 {
-        pace.due_ms(&self.config, progress, self.log.last_index(), self.commit)
+    fn request_due_ms(&self, position: usize, Follower { progress, pace, .. }: &Follower) -> u64 {
+        pace.due_ms(&self.config, progress, self.log.last_index(), self.commit_for(position))
     }
 
     /// Sends one request to every follower for which one is due, in order of ID.
@@ -55,7 +65,7 @@ impl Raft {
             let RoleState::Leader(leader) = &self.role else {
                 return;
             };
-            if self.request_due_ms(&leader.followers[position]) <= self.now_ms {
+            if self.request_due_ms(position, &leader.followers[position]) <= self.now_ms {
                 self.replicate_to(position);
             }
         }
@@ -63,6 +73,7 @@ impl Raft {
 
     fn replicate_to(&mut self, position: usize) {
         let seq = self.next_seq();
+        let commit = self.commit_for(position);
         let (config, now_ms) = (&self.config, self.now_ms);
         let follower = self.role.follower(position);
         let progress = &mut follower.progress;
@@ -70,7 +81,7 @@ impl Raft {
         (progress.flow.delivery, progress.flow.is_tick_driven) = (self.delivery, self.is_tick_driven);
         follower.detect_lost_entries(config, now_ms);
         follower.plan_snapshot(config, now_ms, self.log.base_index(), &self.snapshot);
-        let message = match follower.next_request(config, now_ms, self.log.last_index(), self.commit) {
+        let message = match follower.next_request(config, now_ms, self.log.last_index(), commit) {
             Request::Entries { prev } => self.append_entries(position, seq, prev, true),
             Request::Heartbeat { prev } => self.append_entries(position, seq, prev, false),
             Request::Chunk => self.install_snapshot(position, seq),
@@ -81,6 +92,7 @@ impl Raft {
     /// Builds an AppendEntries and records it as in flight. Its entries follow `prev` without a
     /// gap (rule 29).
     fn append_entries(&mut self, position: usize, seq: u64, prev: Index, with_entries: bool) -> Message {
+        let commit = self.commit_for(position);
         let Follower { progress, pace, .. } = self.role.follower(position);
         // If the entry at `prev` is compacted, index 0 is used, where all logs match.
         let (prev, prev_term) = self.log.term(prev).map_or((0, 0), |term| (prev, term));
@@ -101,16 +113,16 @@ impl Raft {
         }
         // If the entry at match_index is compacted, this request cannot advance the follower's
         // commit index. The next entries or the snapshot will.
-        let usable_commit = self.commit.min(last.max(progress.match_index));
+        let usable_commit = commit.min(last.max(progress.match_index));
         progress.commit_sent = progress.commit_sent.max(usable_commit);
         pace.commit_announced();
         Message::AppendEntries(AppendEntries {
             term: self.hard_state.term,
-            seq,
+            seq: promise::request_seq(&self.config, seq),
             prev_log_index: prev,
             prev_log_term: prev_term,
             entries,
-            leader_commit: self.commit,
+            leader_commit: commit,
         })
     }
 

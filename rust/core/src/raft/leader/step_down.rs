@@ -45,6 +45,9 @@ impl Raft {
         let is_voter = self.members().is_voter(self.config.id);
         if let RoleState::Leader(leader) = &mut self.role {
             leader.removal = (!is_voter).then(|| Acks::after(self.last_seq));
+            if !is_voter {
+                leader.broadcast(); // or its successor would wait for the next heartbeat
+            }
         }
     }
 

@@ -2,7 +2,7 @@
 
 use crate::NodeId;
 use crate::leadership::Transfer;
-use crate::message::{Ballot, Message, TimeoutNow, TimeoutNowReply};
+use crate::message::{Message, TimeoutNow};
 use crate::raft::results::Refused;
 use crate::raft::state::{Raft, RoleState};
 
@@ -71,17 +71,6 @@ impl Raft {
             && (leader.transfer.take_if(|transfer| self.now_ms >= transfer.deadline_ms)).is_some()
         {
             self.drop_queued(|message| matches!(message, Message::TimeoutNow(_)));
-        }
-    }
-
-    /// The transfer target starts an election immediately. It skips PreVote, because the other
-    /// servers still have contact with the leader (rule 48).
-    pub(crate) fn on_timeout_now(&mut self, from: NodeId, ticket: u64, m: TimeoutNow) {
-        let term = self.hard_state.term;
-        self.send(from, ticket, Message::TimeoutNowReply(TimeoutNowReply { term }));
-        if m.term == term && !self.is_leader() && self.can_campaign() {
-            self.leader_contact_ms = None; // rule 18
-            self.campaign(Ballot::TakeOver);
         }
     }
 }

@@ -8,7 +8,7 @@ mod damage;
 #[cfg(test)]
 mod tests;
 
-use pontoon_core::{HardState, Index, LogDelta, Persist, Restored, Term};
+use pontoon_core::{HardState, Index, LogDelta, Payload, Persist, Restored, Term};
 use pontoon_store::simulated::Disk as Device;
 use pontoon_store::{Batch, Error, Options, Store};
 
@@ -48,6 +48,8 @@ pub(crate) struct Disk {
     pub(crate) commit_index: Index,
     /// Whether a restart finds that.
     pub(crate) keeps_commit: bool,
+    /// Whether it then finds only the last membership change up to there.
+    pub(crate) keeps_only_changes: bool,
     device: Device,
     /// Opened by the first write.
     store: Option<Store<Device>>,
@@ -108,6 +110,14 @@ impl Disk {
     pub(crate) fn restore(&self) -> Contents {
         let mut found = self.copy();
         found.0.commit_index *= Index::from(self.keeps_commit);
+        if self.keeps_only_changes {
+            let is_change = |index: &Index| {
+                found
+                    .entry(*index)
+                    .is_some_and(|entry| matches!(entry.payload, Payload::Change(_)))
+            };
+            found.0.commit_index = (1..=found.0.commit_index).rfind(is_change).unwrap_or(0);
+        }
         found
     }
 

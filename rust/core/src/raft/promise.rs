@@ -1,0 +1,75 @@
+//! How a leader learns for how long a follower withholds its vote (rule 88).
+//!
+//! The time travels in bits 48 to 62 of an AppendEntries' sequence number, because the messages cannot
+//! gain a field. A leader that uses leases puts its own promise there, and the follower lowers it to
+//! its promise in the reply. A release before 0.1.5 sends 0 as a leader, and gets its number back. As a
+//! follower it returns any number unchanged, so it is taken to promise as much as the leader.
+//!
+//! The 48 bits that count the requests last for eight years without a restart, at a million per second.
+
+use crate::config::{Config, Profile};
+
+const COUNTER_BITS: u32 = 48;
+/// A time is a mantissa of this many bits, shifted left by the exponent in the five bits above it.
+/// Rounding down loses less than 0.2%.
+const MANTISSA_BITS: u32 = 10;
+const TIME_MASK: u64 = 0x7fff << COUNTER_BITS;
+
+/// For how long after a leader's request this server votes for no other server. Without `read_lease`
+/// it promises nothing, because a restart or a report about the leader frees its vote.
+pub(crate) fn own_ms(config: &Config) -> u64 {
+    if config.read_lease {
+        config.election_timeout_ms_min
+    } else {
+        0
+    }
+}
+
+/// The sequence number that a leader sends for request `counter`.
+pub(crate) fn request_seq(config: &Config, counter: u64) -> u64 {
+    counter | encode(own_ms(config))
+}
+
+/// The sequence number with which a follower replies to request `seq`.
+pub(crate) fn reply_seq(config: &Config, seq: u64) -> u64 {
+    match config.profile {
+        Profile::Lab => seq,
+        // A longer time has a higher code.
+        Profile::Service => seq.min(request_seq(config, counter(seq))),
+    }
+}
+
+/// A sequence number without its time.
+pub(crate) fn counter(seq: u64) -> u64 {
+    seq & !TIME_MASK
+}
+
+/// The time in a sequence number.
+pub(crate) fn time_ms(seq: u64) -> u64 {
+    let code = (seq & TIME_MASK) >> COUNTER_BITS;
+    (code % (1 << MANTISSA_BITS)) << (code >> MANTISSA_BITS)
+}
+
+/// Encodes a time of at most 2^40 ms, which is the limit of an election timeout.
+fn encode(time_ms: u64) -> u64 {
+    let exponent = (u64::BITS - time_ms.leading_zeros()).saturating_sub(MANTISSA_BITS);
+    ((u64::from(exponent) << MANTISSA_BITS) | (time_ms >> exponent)) << COUNTER_BITS
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn times_are_rounded_down_and_keep_their_order() {
+        let large = (13..=40).flat_map(|bits| [(1 << bits) - 1, 1 << bits]);
+        let mut previous = 0;
+        for ms in (0..5000).chain(large) {
+            let seq = encode(ms) | 77;
+            assert!((ms - ms / 500..=ms).contains(&time_ms(seq)), "{ms}");
+            assert!(seq >= previous, "{ms}");
+            assert_eq!(counter(seq), 77);
+            previous = seq;
+        }
+    }
+}

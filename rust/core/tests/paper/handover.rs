@@ -1,0 +1,69 @@
+//! A leadership transfer to a server that has a membership change to apply (rule 91).
+
+use pontoon_core::{Change, Message, NodeId, Standing};
+use pontoon_testhost::apply;
+
+use crate::kit::trio::Trio;
+
+/// Commits the removal of a server. Only the leader applies it.
+fn remove(trio: &mut Trio, leader: usize, removed: usize) {
+    trio.applies = false;
+    let (change, now_ms) = (
+        Change::new(vec![(removed as NodeId + 1, Standing::Removed)]),
+        trio.now_ms,
+    );
+    trio.raft(leader).propose_change(now_ms, change, false).unwrap();
+    trio.settle(|_| false);
+    apply(trio.raft(leader), now_ms, true);
+}
+
+#[test]
+fn rule_91_a_successor_campaigns_when_it_has_applied_the_change() {
+    let (mut trio, [leader, ..]) = Trio::bootstrapped(0);
+    remove(&mut trio, leader, leader);
+    trio.run(50);
+    assert_eq!(trio.leader(), None);
+    trio.applies = true;
+    trio.run(20);
+    assert!(trio.leader().is_some());
+}
+
+#[test]
+fn rule_91_an_interrupted_election_continues_in_its_term() {
+    let (mut trio, [leader, target, removed]) = Trio::bootstrapped(0);
+    let (term, now_ms) = (trio.raft(leader).status().term, trio.now_ms);
+    remove(&mut trio, leader, removed);
+    trio.servers[removed] = None;
+    trio.raft(leader).transfer(now_ms, target as NodeId + 1).unwrap();
+    // The target learns of the commit from the old leader's vote.
+    trio.settle(|m| matches!(m.envelope.message, Message::AppendEntries(_)));
+    assert_eq!(trio.leader(), None);
+    trio.applies = true;
+    trio.run(20);
+    assert_eq!(
+        (trio.leader(), trio.raft(target).status().term),
+        (Some(target), term + 1)
+    );
+}
+
+#[test]
+fn an_abandoned_transfer_does_not_depose_the_leader_later() {
+    for has_new_entry in [false, true] {
+        let (mut trio, [leader, target, removed]) = Trio::bootstrapped(0);
+        remove(&mut trio, leader, removed);
+        trio.run(20);
+        let now_ms = trio.now_ms;
+        for to in [target, leader] {
+            trio.raft(leader).transfer(now_ms, to as NodeId + 1).unwrap();
+            trio.settle(|_| false);
+        }
+        if has_new_entry {
+            trio.propose();
+        } else {
+            trio.run(1000);
+        }
+        trio.applies = true;
+        trio.run(100);
+        assert_eq!(trio.leader(), Some(leader));
+    }
+}
