@@ -75,6 +75,9 @@ const (
 	// replied to it recently, because those servers will not yet vote for another leader. This is
 	// safe only if no server calls Tick 10% faster than another, or pauses. It requires
 	// Config.CheckQuorum.
+	//
+	// To lower ElectionTick or leave this option, keep the server stopped for its old election timeout.
+	// While any server runs a Pontoon before 0.1.5, both settings must be the same on all servers.
 	ReadOnlyLeaseBased
 )
 

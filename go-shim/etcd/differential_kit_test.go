@@ -254,7 +254,9 @@ func (w *world) work(p *program) []Message {
 		hard = readHardState(rd.HardState)
 		w.must(p.storage.SetHardState(rd.HardState))
 	}
-	if want := MustSync(hard.wire(), p.hard.wire(), len(rd.Entries)); want != rd.MustSync {
+	_, isPontoon := p.anyRaft.(*RawNode)
+	syncsRemoval := isPontoon && slices.ContainsFunc(rd.CommittedEntries, isRemoval)
+	if want := MustSync(hard.wire(), p.hard.wire(), len(rd.Entries)) || syncsRemoval; want != rd.MustSync {
 		w.Fatalf("MustSync is %v after %v and with %v", rd.MustSync, p.hard, hard)
 	}
 	p.hard = hard

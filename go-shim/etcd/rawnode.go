@@ -54,6 +54,10 @@ func NewRawNode(config *Config) (*RawNode, error) {
 	if err := config.validate(); err != nil {
 		return nil, err
 	}
+	warning := core.TakeVersionWarning()
+	if warning != "" {
+		config.Logger.Warning(warning)
+	}
 	rn := &RawNode{config: *config, requests: map[uint64]uint64{}, snapshots: map[uint64]carried{}, activeUntil: map[uint64]uint64{}, reads: newReads()}
 	if rn.config.MaxCommittedSizePerReady == 0 {
 		rn.config.MaxCommittedSizePerReady = rn.config.MaxSizePerMsg

@@ -2,6 +2,9 @@ package etcd
 
 import (
 	"errors"
+	"slices"
+
+	pb "go.etcd.io/raft/v3/raftpb"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -42,8 +45,20 @@ func (rn *RawNode) Ready() Ready {
 		rd.MustSync = hard.term != rn.hard.term || hard.vote != rn.hard.vote
 		rn.hard, rd.HardState = hard, hard.wire()
 	}
-	rd.MustSync = rd.MustSync || len(rd.Entries) > 0
+	rd.MustSync = rd.MustSync || len(rd.Entries) > 0 || slices.ContainsFunc(rd.CommittedEntries, isRemoval)
 	return rd
+}
+
+// isRemoval reports whether an entry removes a server or leaves a joint configuration. Its commit must be
+// synced before it is applied, or this server could restart and wait for a removed server's vote.
+func isRemoval(wire Entry) bool {
+	e := readEntry(wire)
+	if e.typ == pb.EntryNormal {
+		return false
+	}
+	change, _ := decodeChange(e) // opened has checked it
+	removes := func(single singleChange) bool { return single.typ == pb.ConfChangeRemoveNode }
+	return len(change.changes) == 0 || slices.ContainsFunc(change.changes, removes)
 }
 
 // Advance tells the node that the application has done the work of the last Ready, including

@@ -85,6 +85,7 @@ type SoftState struct {
 // MustSync reports whether a write to storage must be synced to disk, like the Ready.MustSync
 // field. st is the new hard state, prevst is the previous one, and entsnum is the number of entries
 // in the write. The result is true if there are entries, or if the term or the vote has changed.
+// Ready.MustSync is also true if the committed entries remove a server.
 func MustSync(st, prevst HardState, entsnum int) bool {
 	now, before := readHardState(st), readHardState(prevst)
 	return entsnum != 0 || now.vote != before.vote || now.term != before.term
