@@ -149,7 +149,7 @@ func (r *replica) updateLeader() {
 
 // updateMembers reports a change of the members or their addresses.
 func (r *replica) updateMembers() {
-	members, err := r.members()
+	members, err := r.shownMembers()
 	if err != nil || slices.Equal(members, r.events.members) {
 		return
 	}

@@ -95,15 +95,34 @@ func changeTo(members ...Member) *core.Change {
 	return change
 }
 
-// Members returns the cluster's members as this server knows them, in order of ID.
+// Members returns the cluster's members as this server knows them, in order of ID. While
+// ReplaceServer is in progress, it lists both servers. Once any server stops listing a member, that
+// member may be switched off.
 func (n *Node) Members() (members []Member, err error) {
 	err = n.locked(func(r *replica) error {
-		members, err = r.members()
+		members, err = r.shownMembers()
 		return err
 	})
 	return members, err
 }
 
+// shownMembers adds the voters that are leaving a joint configuration, whose votes are still needed.
+func (r *replica) shownMembers() ([]Member, error) {
+	members, err := r.members()
+	if err != nil {
+		return nil, err
+	}
+	m, _ := r.core.Members() // it has just succeeded
+	for _, id := range m.Outgoing {
+		if !slices.Contains(m.Voters, id) {
+			members = append(members, r.addresses.record(id, false).Member)
+		}
+	}
+	slices.SortFunc(members, byID)
+	return members, nil
+}
+
+// members returns the members as they are when the change in progress is complete.
 func (r *replica) members() ([]Member, error) {
 	m, err := r.core.Members()
 	if err != nil {
