@@ -97,11 +97,15 @@ type Config struct {
 	LogTailBytes int
 
 	// ReadLease, if true, makes Node.Read faster on the leader. After a majority has confirmed its
-	// leadership, the leader serves reads for 90% of ElectionTimeoutMin without contacting the
-	// other servers again. Set the same value on all servers. The option needs ProfileService.
+	// leadership, the leader serves reads for 90% of that majority's ElectionTimeoutMin without contacting
+	// the other servers again. Only servers with this option count. It needs ProfileService.
 	//
 	// Reads are then linearizable only if no server's clock runs 10% faster than another's, and no
 	// clock pauses. The clock of a virtual machine can pause.
+	//
+	// To lower ElectionTimeoutMin or turn this option off, keep the server stopped for its old
+	// ElectionTimeoutMin. While any server runs a release before 0.1.5, both settings must be the same on
+	// all servers.
 	ReadLease bool
 
 	// NoSnapshotRestoreOnStart skips FSM.Restore for the snapshot that New loads from storage. It
