@@ -80,6 +80,7 @@ pub struct Raft {
 
 /// A role with the state that only this role has.
 #[derive(Clone, Debug)]
+#[allow(clippy::large_enum_variant, reason = "a server has only one")]
 pub(super) enum RoleState {
     Follower { leader: Option<NodeId> },
     Candidate { votes: Vec<Vote>, ballot: Ballot },
