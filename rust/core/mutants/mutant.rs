@@ -138,13 +138,13 @@ mutants! {
     DownEndsLease = "down-ends-lease", "rule 86: a report about the leader ends its lease";
     GrantsLaterRival = "grants-later-rival", "rule 87: a failover has no order, so votes split";
     NeverWithdraws = "never-withdraws", "rule 87: a server keeps campaigning against a longer log";
-    LeaseIgnoresPromises = "lease-ignores-promises", "rule 88: a lease lasts for the leader's timeout, whatever the voters promised";
-    LeaseOutlivesMembers = "lease-outlives-members", "rule 88: a lease continues with voters that have promised nothing";
-    ShowsUnstoredRemoval = "shows-unstored-removal", "rule 89: a removal is delivered and announced before its commit is stored";
+    LeaseIgnoresPromises = "lease-ignores-promises", "rule 88: a lease outlasts what the voters promised";
+    LeaseOutlivesMembers = "lease-outlives-members", "rule 88: a lease continues after a membership change";
+    ShowsUnstoredRemoval = "shows-unstored-removal", "rule 89: a removal is visible before its commit is stored";
     IgnoresStoredCommit = "ignores-stored-commit", "rule 89: a restart forgets the stored commit of a removal";
-    CommitsRemovalAlone = "commits-removal-alone", "rule 90: a leader commits a removal that no remaining voter knows of";
+    CommitsRemovalAlone = "commits-removal-alone", "rule 90: a leader shows a removal that only it knows of";
     DropsTimeoutNow = "drops-timeout-now", "rule 91: a successor with an unapplied change forgets TimeoutNow";
-    AbandonsHandover = "abandons-handover", "rule 91: a successor that learns of a change from a vote waits for its timeout";
+    AbandonsHandover = "abandons-handover", "rule 91: an election that a change interrupts is not continued";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);
