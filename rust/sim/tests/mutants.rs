@@ -11,11 +11,13 @@ use pontoon_sim::{report, run_seeds};
 
 /// Where the hunt begins for the mutants that few seeds detect. This only saves time, because the
 /// other seeds are tried next. `pontoon-sim --mutants` prints the current ones.
-const FIRST_SEEDS: [(&str, u64); 11] = [
+const FIRST_SEEDS: [(&str, u64); 13] = [
     ("snapshots-first-entry", 423),
     ("discard-matching-log", 385),
     ("tells-too-late", 317),
+    ("lease-outlives-members", 298),
     ("rejected-with-leader", 207),
+    ("leaves-at-once", 172),
     ("compact-under-transfer", 137),
     ("lease-from-answer", 112),
     ("finalizes-during-change", 99),
