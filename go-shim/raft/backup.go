@@ -67,7 +67,9 @@ func (n *Node) awaitBackupState(ctx context.Context) error {
 	r, read := n.replica, make(chan error, 1)
 	go func() { read <- n.Read(ctx) }()
 	for {
+		n.mu.Lock()
 		began := time.Since(r.timer.started)
+		n.mu.Unlock()
 		select {
 		case err := <-read:
 			if err == nil {
