@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"log"
 	"maps"
 	"os"
 	"path/filepath"
@@ -23,7 +24,8 @@ import (
 // published are the directories of the modules in a release.
 var published = []string{"go-shim", "go-shim/metrics", "go-shim/pontoon-kv"}
 
-// publishModules adds a version to the proxy. It writes nothing unless every module can be added.
+// publishModules adds a version to the proxy. It writes nothing unless every module can be packed.
+// Only a version that the user has named can exist with other contents, and is then replaced.
 func publishModules(o options) error {
 	var modules []packedModule
 	for _, dir := range published {
@@ -32,7 +34,7 @@ func publishModules(o options) error {
 			return fmt.Errorf("%s: %w", dir, err)
 		}
 		if err := packed.checkUnchanged(); err != nil {
-			return fmt.Errorf("%s: %w: choose another VERSION, or delete %s if no module uses it", dir, err, o.out)
+			log.Printf("Warning: %s: %v. Give each build its own VERSION, or none.", dir, err)
 		}
 		modules = append(modules, packed)
 	}

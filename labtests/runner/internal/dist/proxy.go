@@ -25,7 +25,7 @@ type packedModule struct {
 	mod, zip []byte
 }
 
-// checkUnchanged rejects a version that the proxy already has with other contents.
+// checkUnchanged returns an error for a version that the proxy already has with other contents.
 func (m packedModule) checkUnchanged() error {
 	stored, err := os.ReadFile(m.stem + ".zip")
 	if errors.Is(err, fs.ErrNotExist) {
@@ -38,7 +38,7 @@ func (m packedModule) checkUnchanged() error {
 	}
 	if before != after {
 		return fmt.Errorf("%s already exists with other contents, "+
-			"and replacing it would break every go.sum that has it", m.version)
+			"and replacing it breaks every go.sum that has it", m.version)
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"log"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -98,16 +99,19 @@ func TestOtherContentsGetAnotherVersionAndKeepTheEarlierOnes(t *testing.T) {
 	}
 }
 
-func TestPublishedVersionIsNeverReplaced(t *testing.T) {
+func TestNamedVersionIsReplacedWithAWarning(t *testing.T) {
+	var logged strings.Builder
+	defer log.SetOutput(log.Writer())
+	log.SetOutput(&logged)
 	o := smallClone(t)
 	must(t, publishModules(o))
 	before := proxyFiles(t, o)
 	writeFile(t, o.root, "go-shim/pontoon-kv/new.go", "package main")
-	err := publishModules(o)
-	if err == nil || !strings.Contains(err.Error(), "already exists with other contents") {
-		t.Errorf("got %v", err)
+	must(t, publishModules(o))
+	if strings.Count(logged.String(), "already exists with other contents") != 1 {
+		t.Errorf("the log is %q", &logged)
 	}
-	if !reflect.DeepEqual(before, proxyFiles(t, o)) {
-		t.Error("the proxy has changed")
+	if reflect.DeepEqual(before, proxyFiles(t, o)) {
+		t.Error("the proxy has not changed")
 	}
 }
