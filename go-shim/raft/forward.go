@@ -77,6 +77,8 @@ func (n *Node) enqueue(command []byte) (*forward.Call, error) {
 		return nil, errLeaderFull
 	case r.isLogFull():
 		return nil, r.logError()
+	case r.isReplicationPaused():
+		return nil, fmt.Errorf("%w, and this server has not caught up since: wait", errLogFull)
 	case f.calls.Bytes() >= r.backlogBytesMax:
 		r.counters.Overloaded++
 		return nil, fmt.Errorf("%w: forwarded commands have reached Config.MaxBacklogBytes, %d: retry later", ErrOverloaded, r.backlogBytesMax)

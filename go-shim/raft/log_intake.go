@@ -79,7 +79,7 @@ func (r *replica) checkIntake(message []byte) error {
 	case rejectLogLost:
 		return reason
 	case rejectLogFull:
-		r.requests.hasRejectedEntries = true
+		r.noteRejectedEntries(message)
 		return reason
 	case deferSnapshot:
 		return errSnapshotDeferred
@@ -88,6 +88,20 @@ func (r *replica) checkIntake(message []byte) error {
 		r.requests.hasRejectedEntries = false
 	}
 	return nil
+}
+
+func (r *replica) noteRejectedEntries(message []byte) {
+	rs := &r.requests
+	rs.hasRejectedEntries = true
+	if info, err := core.Describe(message); err == nil && info.Index+uint64(info.Entries) > r.state.LastIndex {
+		rs.missedIndex, rs.missedTerm = r.state.LastIndex+1, info.Term
+	}
+}
+
+// isReplicationPaused reports whether this follower has rejected new entries and got nothing since. The
+// leader may send a snapshot next, which would overtake a command that is forwarded now.
+func (r *replica) isReplicationPaused() bool {
+	return r.isFollowing() && r.state.Term == r.requests.missedTerm && r.state.LastIndex < r.requests.missedIndex
 }
 
 // awaitsOwnEntry reports whether the log must go on to a command that was forwarded before it became full.

@@ -24,6 +24,8 @@ type requests struct {
 	waiting map[uint64]*request
 	// hasRejectedEntries is true from when the full log rejects entries until it takes some with room to spare.
 	hasRejectedEntries bool
+	// The log lacks missedIndex because of such a rejection, of the leader of missedTerm.
+	missedIndex, missedTerm uint64
 }
 
 // request is one Handle call.

@@ -135,3 +135,28 @@ func TestOvertakenCallDoesNotWaitForALongRestore(t *testing.T) {
 		}
 	})
 }
+
+// The follower has room again, but a snapshot may yet replace the entries that it has rejected.
+func TestFollowerForwardsNothingUntilItsReplicationResumes(t *testing.T) {
+	runBulk(t, bulkOptions{configure: withSmallLog}, func(c *bulk) {
+		leader, follower, _ := c.roles()
+		c.fsms[follower].applyTime.Store(int64(time.Minute))
+		for !errors.Is(c.Nodes[follower].Health(), raft.ErrOverloaded) {
+			c.write(leader, 1, 1<<10)
+			time.Sleep(10 * time.Millisecond)
+		}
+		c.fsms[leader].saveTime.Store(int64(3 * time.Minute))
+		c.write(leader, 1, 1<<10)
+		time.Sleep(time.Second)
+		c.Network.Filter(func(_, to uint64, request []byte) bool { return to != follower || len(request) < 1<<10 })
+		c.fsms[follower].applyTime.Store(0)
+		time.Sleep(2 * time.Minute)
+		last := c.Nodes[leader].State().LastIndex
+		call := c.proposeInBackground(follower)
+		if c.Nodes[leader].State().LastIndex != last {
+			c.Error("the command was forwarded")
+		}
+		c.Network.Filter(nil)
+		c.must(<-call)
+	})
+}
