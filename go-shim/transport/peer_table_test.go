@@ -45,11 +45,13 @@ var peerTable = `
 	roots=,skip,clients=m                  m/mn          m/mcxn    /mcxn,h:/
 	roots=,skip,clients=mc,verify=mc       mc/mcn        mc/mcn    /mcn,h:/
 	roots=mc,verify=m                      m/m           m/m       m/m
-	roots=m,hookClients=c                  m/m           c/m       c/m
+	roots=m,hookClients=c                  /m            c/m       c/m
 	roots=m,hookClients=mc                 m/m           mc/m      mc/m
 	roots=mc,hookClients=m                 m/mc          m/mc      m/mc
 	roots=m,hookRoots=mc                   mc/m          mc/m      mc/m
-	roots=m,hookRoots=c                    m/m           c/m       c/m
+	roots=m,hookRoots=c                    /m            c/m       c/m
+	roots=m,hookRoots=mx,hookClients=c     /m            c/m       c/m
+	roots=mc,hookClients=c                 c/mc          c/mc      c/mc
 	roots=m,clients=c,clientCertificate=c  c/m           c/m       m/m
 	roots=m,clients=c,clientCertificate=m  m/m           c/m       m/m
 `

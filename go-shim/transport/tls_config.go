@@ -21,21 +21,26 @@ func serverConfig(base *tls.Config) *tls.Config {
 				return nil, err
 			}
 		}
-		return requireClientCertificate(base, cmp.Or(chosen, base)), nil
+		return requireClientCertificate(base, chosen), nil
 	}
 	return config
 }
 
-// requireClientCertificate returns a copy of chosen, which is base or the result of its hook.
-func requireClientCertificate(base, chosen *tls.Config) *tls.Config {
+// requireClientCertificate returns a copy of the result of base's hook, or of base if that is nil.
+func requireClientCertificate(base, hooked *tls.Config) *tls.Config {
+	chosen := cmp.Or(hooked, base)
 	roots, clients := base.RootCAs, cmp.Or(chosen.ClientCAs, chosen.RootCAs, base.ClientCAs)
 	required := []*x509.CertPool{roots}
 	if clients != nil && !clients.Equal(roots) {
 		own := ownClientChain(base, clients)
-		if classifyPool(chosen.RootCAs, own) == poolOwn { // the hook has reloaded the cluster's authorities
-			roots = chosen.RootCAs
+		settings := trustSettings{
+			clientCAs:  classifyPool(clients, own),
+			isFromHook: hooked != nil && cmp.Or(hooked.ClientCAs, hooked.RootCAs) != nil,
 		}
-		settings := trustSettings{rootCAs: classifyPool(roots, own), clientCAs: classifyPool(clients, own)}
+		if settings.clientCAs == poolOwn && classifyPool(chosen.RootCAs, own) == poolOwn {
+			roots = chosen.RootCAs // the hook may have reloaded the cluster's authorities
+		}
+		settings.rootCAs = classifyPool(roots, own)
 		required = decideClientTrust(settings).pools(roots, clients)
 	}
 	config := chosen.Clone()
@@ -45,6 +50,11 @@ func requireClientCertificate(base, chosen *tls.Config) *tls.Config {
 	// That pool is checked again, because a client may resume a session of another port that shares base.
 	requireChains(config, required)
 	return config
+}
+
+// ignoresClientCAs reports whether a configuration has a pool for clients that decides nothing.
+func ignoresClientCAs(base *tls.Config) bool {
+	return base.ClientCAs != nil && !base.ClientCAs.Equal(requireClientCertificate(base, nil).ClientCAs)
 }
 
 // clientConfig returns the TLS configuration for a connection to the server that has a name.

@@ -26,6 +26,7 @@ const (
 // trustSettings are the parts of the options that decide whom TLS trusts.
 type trustSettings struct {
 	rootCAs, clientCAs poolKind
+	isFromHook         bool // GetConfigForClient has returned the pool for clients
 	skipsVerify        bool // InsecureSkipVerify
 	hasVerifier        bool // VerifyPeerCertificate or VerifyConnection
 	hasHost            bool // Options.Host
@@ -40,6 +41,8 @@ func decideClientTrust(s trustSettings) trust {
 		return trustClientCAs // client certificates have an authority of their own
 	case s.clientCAs == poolForeign && s.rootCAs == poolEmpty:
 		return trustClientCAs // no other pool can be the cluster's
+	case s.isFromHook:
+		return trustBothPools // every release enforces that pool, which may list the allowed peers
 	default:
 		return trustRootCAs // Listen rejects a nil pool, which would stand for the system's authorities
 	}

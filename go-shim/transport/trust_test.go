@@ -98,6 +98,9 @@ func TestTrustSettingsTakeEffect(t *testing.T) {
 						t.Errorf("got %v", err)
 					}
 				}
+				if isIgnored := logs.count("ClientCAs is ignored") == 1; isIgnored != (name == "ClientCAs of another port") {
+					t.Errorf("a warning that ClientCAs is ignored: %v", isIgnored)
+				}
 				if name == "none" && logs.count("WARN") > 0 {
 					t.Error("valid certificates caused a warning")
 				}
@@ -133,17 +136,20 @@ var (
 )
 
 func settingsOf(in truthtable.Inputs) trustSettings {
-	return trustSettings{poolKinds[in["roots"]], poolKinds[in["clients"]], in.Is("skip"), in.Is("verifier"), in.Is("host")}
+	return trustSettings{poolKinds[in["roots"]], poolKinds[in["clients"]], in.Is("hook"),
+		in.Is("skip"), in.Is("verifier"), in.Is("host")}
 }
 
 func TestClientTrustTable(t *testing.T) {
 	truthtable.Check(t, `
-		roots          clients  result
-		*              empty    roots
-		own,foreign    foreign  roots
-		empty          foreign  clients
-		own            own      both
-		empty,foreign  own      clients
+		roots          clients  hook  result
+		*              empty    no    roots
+		*              empty    yes   both
+		own,foreign    foreign  no    roots
+		own,foreign    foreign  yes   both
+		empty          foreign  *     clients
+		own            own      *     both
+		empty,foreign  own      *     clients
 	`, func(in truthtable.Inputs) string { return trustNames[decideClientTrust(settingsOf(in))] })
 }
 
