@@ -19,8 +19,8 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
 	conn, err := t.connectTo(ctx, at, decideFallback(at, hello))
-	if errors.As(err, new(*tls.CertificateVerificationError)) && at.id != anyServer { // the other server does not learn the reason
-		t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", err)
+	if errors.As(err, new(*tls.CertificateVerificationError)) && at.id != anyServer {
+		t.logRejectedServer(at, err)
 	}
 	if err != nil {
 		return nil, err
@@ -33,6 +33,15 @@ func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, err
 	}
 	conn.SetDeadline(time.Time{})
 	return conn, nil
+}
+
+// logRejectedServer logs a certificate's fault once a minute. The other server does not learn the reason.
+func (t *TCP) logRejectedServer(at place, reason error) {
+	minute := time.Now().Unix() / 60
+	previous, _ := t.rejectedServers.Swap(at, minute)
+	if previous != minute {
+		t.options.Logger.Warn("transport: certificate rejected", "server", at.id, "address", at.address, "reason", reason)
+	}
 }
 
 // useNetworkOf makes the transport dial through the operating system, unless the listener has its own way.

@@ -131,6 +131,11 @@ func TestRequestWithoutAnIDDoesNotFollowAStaleAnswer(t *testing.T) {
 		r.expect(a, place{anyServer, dialer.AnyHost + "b:1"}, "", 0)
 		r.dns.Store(nameIsGone)
 		r.expect(a, place{anyServer, "b:1"}, "", 0)
+		r.dns.Store(answer{ips: "192.0.2.2"})
+		r.expect(a, serverB, "192.0.2.2", 0)
+		r.start(3, "b", "192.0.2.3")
+		r.dns.Store(answer{ips: "192.0.2.3", after: time.Second / 2})
+		r.expect(a, place{anyServer, "b:1"}, "192.0.2.3", time.Second/2)
 	})
 }
 

@@ -238,6 +238,12 @@ func (l *line) endPause() {
 	l.notBefore = time.Time{}
 }
 
+func (l *line) isDialing() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return l.frames != nil && l.conn == nil
+}
+
 func (l *line) isIdle() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()

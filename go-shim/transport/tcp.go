@@ -32,6 +32,7 @@ type Options struct {
 	// The configuration may be shared with another port. If this server's own certificate chains to RootCAs,
 	// a peer's must too, in both directions, and InsecureSkipVerify skips only the check of the name.
 	// ClientCAs counts only if this server's own client certificate chains to it, or RootCAs is empty.
+	// A pool for clients that GetConfigForClient returns always counts.
 	TLS *tls.Config
 	// TLSDir is a directory with the certificate and key files that LoadTLS reads. Set it instead of
 	// the TLS field. The files are read again every second, so a renewed certificate or authority
@@ -120,10 +121,11 @@ type TCP struct {
 	running  sync.WaitGroup
 	limits   connLimits
 	// credentials are nil for plain text.
-	credentials   atomic.Pointer[credentials]
-	names         sync.Map     // by address, the name in a certificate that did not have the host
-	rejected      atomic.Value // the latest rejection
-	loopbackCheck sync.Once
+	credentials     atomic.Pointer[credentials]
+	names           sync.Map     // by address, the name in a certificate that did not have the host
+	rejected        atomic.Value // the latest rejection
+	rejectedServers sync.Map     // by place, the minute in which its certificate was last logged
+	loopbackCheck   sync.Once
 
 	mu       sync.Mutex
 	remotes  map[place]*remote

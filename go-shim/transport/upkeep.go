@@ -58,6 +58,20 @@ func decideUpkeep(l lineState) upkeep {
 	}
 }
 
+// mayBeSlowLink reports whether the data in flight explains a connection's silence. TLS passes on whole
+// records only, which take seconds on a slow link, but that does not silence the other connection.
+func mayBeSlowLink(silent, other lineState) bool {
+	return silent.bytes >= bulkBytes && decideUpkeep(other) != probeServer
+}
+
+// sibling returns the other line to the same server.
+func (l *line) sibling() *line {
+	if l == l.to.short {
+		return l.to.long
+	}
+	return l.to.short
+}
+
 func (l *line) state() lineState {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -104,7 +118,8 @@ func (t *TCP) keepConnection(l *line) {
 	switch decideUpkeep(state) {
 	case openConnection:
 		isTurn := l == r.short || r.connections > 0 // one line is enough to find out that a server is back
-		if isTurn && t.shouldStayConnected(r) {
+		isLinkFree := !r.long.isDialing()           // on a very slow link, two handshakes would both time out
+		if isTurn && isLinkFree && t.shouldStayConnected(r) {
 			l.connect()
 		}
 	case sendPing:
@@ -112,8 +127,7 @@ func (t *TCP) keepConnection(l *line) {
 	case closeConnection:
 		l.drop(state.conn)
 	case probeServer:
-		isCarryingData := l == r.long && state.bytes >= bulkBytes // a slow link looks the same, so r.short decides
-		if !r.isProbing && !isCarryingData {
+		if !r.isProbing && !mayBeSlowLink(state, l.sibling().state()) {
 			r.isProbing = true
 			t.start(func() { t.replaceIfDead(l, state) })
 		}
@@ -157,7 +171,7 @@ func (t *TCP) replaceIfDead(l *line, before lineState) {
 		return // something has arrived meanwhile
 	}
 	l.drop(before.conn)
-	if data := r.long.state(); data.conn != nil && data.silentFor > pingAfter {
-		r.long.drop(data.conn) // what has ended one connection has probably ended both
+	if other := l.sibling().state(); other.conn != nil && other.silentFor > pingAfter {
+		l.sibling().drop(other.conn) // what has ended one connection has probably ended both
 	}
 }

@@ -9,6 +9,7 @@ import (
 	"testing/synctest"
 	"time"
 
+	"pontoon.dev/go-shim/internal/simnet"
 	"pontoon.dev/go-shim/internal/truthtable"
 )
 
@@ -84,5 +85,25 @@ func TestConnectionOutlastsAPauseOfTheNetwork(t *testing.T) {
 func TestDownAfterWithoutAUnitIsRejected(t *testing.T) {
 	if _, err := Listen(Options{Address: "127.0.0.1:0", InsecurePlainText: true, DownAfter: 200}); !errors.Is(err, ErrOptions) {
 		t.Errorf("got %v", err)
+	}
+}
+
+func TestSlowLinkWithTLSKeepsItsConnections(t *testing.T) {
+	for size, count := range map[int]int{400: 500, 100 << 10: 2} {
+		withDNS(t, func(r *resolving) {
+			r.network = simnet.New(func(_, _ string) simnet.Link { return simnet.Link{BytesPerSecond: 4000} })
+			r.start(2, "b", "192.0.2.2")
+			one := r.start(1, "a", "192.0.2.1").Group(1)
+			one.SetAddress(2, "b:1")
+			var replies []<-chan outcome
+			for range count {
+				replies = append(replies, sendTo2(one, make([]byte, size)))
+			}
+			for _, reply := range replies {
+				if err := (<-reply).err; err != nil {
+					r.Fatalf("%d bytes: %v", size, err)
+				}
+			}
+		})
 	}
 }

@@ -17,6 +17,12 @@ const (
 	lateAnswer = time.Second
 )
 
+// timing says how long a Dial waits for its lookup.
+type timing struct {
+	slow  time.Duration // before it tries the fallbacks
+	grace time.Duration // after they have all failed
+}
+
 // attempts are the connection attempts of one Dial.
 type attempts struct {
 	connect  func(ctx context.Context, address string) (net.Conn, error)
@@ -32,15 +38,14 @@ type attempt struct {
 }
 
 // race returns the first connection to an address from the lookup or, if that is slow or fails, from fallbacks.
-// Once those have all failed, it waits for the lookup no longer than grace.
-func (d *Dialer) race(ctx context.Context, l *lookup, fallbacks func() []string, grace time.Duration) (net.Conn, error) {
+func (d *Dialer) race(ctx context.Context, l *lookup, fallbacks func() []string, t timing) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a := attempts{connect: d.Connect, results: make(chan attempt), failures: map[string]error{}}
 	answered := l.done // nil once the lookup has ended
 	var lookupErr error
 	var wanted []string // the addresses that count, the best first
-	slow := time.After(max(slowLookup-time.Since(l.began), time.Millisecond))
+	slow := time.After(max(t.slow-time.Since(l.began), time.Millisecond))
 	var next, giveUp <-chan time.Time
 	for {
 		select {
@@ -70,7 +75,7 @@ func (d *Dialer) race(ctx context.Context, l *lookup, fallbacks func() []string,
 		case answered == nil:
 			return nil, a.failure(wanted, lookupErr)
 		case len(wanted) > 0 && giveUp == nil:
-			giveUp = time.After(grace)
+			giveUp = time.After(t.grace)
 		}
 	}
 }

@@ -16,6 +16,8 @@ const (
 	lookupTimeout = 40 * time.Second
 	// slowLookup is the age of a lookup from which earlier answers are tried too.
 	slowLookup = 100 * time.Millisecond
+	// stalledLookup replaces slowLookup for a caller that would not notice an outdated answer.
+	stalledLookup = time.Second
 	// namesMax bounds the remembered addresses. The one that was used least recently makes room.
 	namesMax = 4096
 )
@@ -97,10 +99,14 @@ func (d *Dialer) Dial(ctx context.Context, address string, allowed Fallback) (ne
 		defer d.mu.Unlock()
 		return n.fallbacks(allowed)
 	}
-	if allowed == AlwaysWithoutWaiting {
-		return d.race(ctx, current, fallbacks, time.Millisecond)
+	timing := timing{slow: slowLookup, grace: lateAnswer}
+	switch allowed {
+	case AlwaysWithoutWaiting:
+		timing.grace = time.Millisecond
+	case UnlessNameIsGone:
+		timing.slow = stalledLookup
 	}
-	return d.race(ctx, current, fallbacks, lateAnswer)
+	return d.race(ctx, current, fallbacks, timing)
 }
 
 // HasName reports whether an address is HOST:PORT with a host that needs a lookup.
