@@ -96,7 +96,8 @@ func (d *Document) rowTable(r Row, figures []Figure) string {
 		if c.Runs == 0 {
 			continue
 		}
-		line := []string{"  " + shorten(d.Implementations[i].Name), c.markdown(figures[0]), r.ratio(i, 0, figures[0].Key)}
+		name := "  " + shorten(d.Implementations[i].Name)
+		line := []string{name, c.markdown(figures[0]), r.ratio(i, 0, figures[0].Key)}
 		for _, f := range figures[1:] {
 			line = append(line, strings.TrimPrefix(c.text(f), "TO "))
 		}

@@ -97,7 +97,8 @@ func TestOnlyChosenRowsAreExplained(t *testing.T) {
 		t.Fatal(err)
 	}
 	terms := strings.Join(chosen[0].Terms, "\n")
-	for word, want := range map[string]bool{"256 in flight": true, "snap100: the": true, "conc": false, "snap500": false} {
+	wanted := map[string]bool{"256 in flight": true, "snap100: the": true, "conc": false, "snap500": false}
+	for word, want := range wanted {
 		if strings.Contains(terms, word) != want {
 			t.Errorf("%q: got %v, want %v in\n%s", word, !want, want, terms)
 		}

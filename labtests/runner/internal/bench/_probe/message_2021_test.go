@@ -4,6 +4,7 @@ package raft
 func probeRead(m probeApplyMsg) probeMsg {
 	return probeMsg{
 		CommandValid: m.CommandValid, Command: m.Command, CommandIndex: m.CommandIndex,
-		SnapshotValid: m.SnapshotValid, Snapshot: m.Snapshot, SnapshotTerm: m.SnapshotTerm, SnapshotIndex: m.SnapshotIndex,
+		SnapshotValid: m.SnapshotValid, Snapshot: m.Snapshot,
+		SnapshotTerm: m.SnapshotTerm, SnapshotIndex: m.SnapshotIndex,
 	}
 }
