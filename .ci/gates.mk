@@ -151,7 +151,7 @@ test-compat: ## check that the APIs, make targets and flags of every release sti
 test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES=commits selects some)
 	@.ci/test-upgrade $(RELEASES)
 
-test-install: build ## install from a git URL and from make dist, then run part 2A outside the checkout; also LIB=static
+test-install: build ## install from a git URL, a release tag and make dist, and use each outside the checkout; also LIB=static
 	@.ci/test-install
 
 test-go-versions: shimlib ## run part 2A with Go 1.24 (which downloads 1.25), 1.26 and 1.27
