@@ -146,6 +146,7 @@ test-redis: tools ## pontoon-kv against redis-server and five real clients, and 
 
 test-compat: ## check that the APIs, make targets and flags of every release still hold, and its behavior with slow servers
 	@.ci/compat
+	@.ci/compat-tls
 	@.ci/compat-slow
 
 test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES=commits selects some)
