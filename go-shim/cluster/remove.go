@@ -12,6 +12,8 @@ import (
 // Remove removes the member at an address, which may be spelled in any way while that member runs. It
 // works on any member, and returns the errors of raft.Node.RemoveServer. The removed server does not
 // join again until its directory is empty. Concurrent calls for one member do not affect each other.
+//
+// When Remove has returned nil, you may switch that server off, even if it was the leader.
 func (s *Server) Remove(ctx context.Context, address string) error {
 	own := s.nodeConfig.ID
 	_, removesItself := find(s.membersAt(address), own)

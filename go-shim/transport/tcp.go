@@ -29,7 +29,8 @@ type Options struct {
 	// certificates. The transport sets ServerName, and always requires TLS 1.3 and a verified client
 	// certificate. The callbacks work as crypto/tls documents.
 	//
-	// The configuration may be shared with another port. If this server's own certificate chains to RootCAs,
+	// The configuration may be shared with another port, provided that RootCAs has no other authorities.
+	// If this server's own certificate chains to RootCAs,
 	// a peer's must too, in both directions, and InsecureSkipVerify skips only the check of the name.
 	// ClientCAs counts only if this server's own client certificate chains to it, or RootCAs is empty.
 	// A pool for clients that GetConfigForClient returns always counts.
