@@ -39,7 +39,7 @@ func measure(ctx context.Context, o *options, progress io.Writer) (*benchreport.
 	}
 	d := &benchreport.Document{
 		Format: benchreport.Format, Started: time.Now().UTC(), Go: runtime.Version(),
-		OS: runtime.GOOS + "/" + runtime.GOARCH, CPUs: runtime.NumCPU(), Repeats: o.repeats,
+		OS: runtime.GOOS + "/" + runtime.GOARCH, CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Repeats: o.repeats,
 	}
 	for _, s := range systems {
 		impl := benchreport.Implementation{Name: s.name, About: s.about}
