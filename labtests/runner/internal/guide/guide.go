@@ -102,7 +102,7 @@ func destination(target, where string, pages map[string]string) string {
 func pagesIn(root string) (map[string]string, error) {
 	dir := filepath.Join(root, "docs", "guide")
 	entries, err := os.ReadDir(dir)
-	pages := map[string]string{"membership": filepath.Join(root, "rust/core/tests/golden/README.md")}
+	pages := map[string]string{"membership": filepath.Join(root, "docs/membership.md")}
 	for _, entry := range entries {
 		if name, isPage := strings.CutSuffix(entry.Name(), ".md"); isPage {
 			pages[name] = filepath.Join(dir, entry.Name())
