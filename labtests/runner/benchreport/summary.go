@@ -131,7 +131,8 @@ func (d *Document) rowVerdict(r Row, figures []Figure) string {
 		text = d.Implementations[0].Name + " " + strings.Join(clauses, "; ") + "."
 	}
 	if slices.ContainsFunc(r.Cells, Cell.partial) {
-		text += " TO: timed out; such a partial result decides no verdict."
+		text += " TO: timed out; such a partial result decides no verdict, and is not a failed test." +
+			" labrun compare -limit allows more time."
 	}
 	return text
 }
