@@ -35,7 +35,7 @@ const (
 
 // about is what a reader has to know of an implementation.
 var about = map[string]string{
-	pontoon: "Pontoon with the settings of the lab: heartbeats every 100 ms, elections after 350 to 700 ms without one.",
+	pontoon: "Pontoon with the settings of the lab: heartbeats every 150 ms, elections after 300 to 600 ms without one.",
 	etcd: "go.etcd.io/raft/v3 3.6 on a RawNode, MemoryStorage and the Persister, one save for each Ready: heartbeats every 100 ms, elections after 1 to 2 s, " +
 		"256 messages in flight, PreVote and CheckQuorum off (the library's defaults). Messages are etcd's protobuf; messages that are ready for one server share an RPC, and its reply carries the responses.",
 	hashi: "github.com/hashicorp/raft 1.8 with its defaults: timeouts of 1 s, 64 entries in an AppendEntries, PreVote; BatchApplyCh is on, and no log stays behind a snapshot. " +
