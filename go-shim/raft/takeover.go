@@ -2,6 +2,7 @@ package raft
 
 import (
 	"log/slog"
+	"slices"
 	"time"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -37,6 +38,8 @@ func (r *replica) obstacle() string {
 		return "its log is nearly full"
 	case r.proposals.isDraining:
 		return "it is shutting down"
+	case r.isKnownNonVoter():
+		return "it is not a voter"
 	case r.applier.restoring > 0 || r.applier.applied < r.snapshots.announced:
 		return "it is downloading or restoring a snapshot"
 	case r.savingFor() > r.electionTimeout || r.applyingFor() > lagTimeouts*r.electionTimeout:
@@ -45,6 +48,16 @@ func (r *replica) obstacle() string {
 		return busyObstacle
 	}
 	return ""
+}
+
+// isKnownNonVoter reports whether this server is not a voter, and has no committed entry left to apply that
+// could make it one. A leader whose FSM is behind has not applied the change, and must be told.
+func (r *replica) isKnownNonVoter() bool {
+	members, err := r.core.Members()
+	if err != nil || slices.Contains(members.Voters, r.state.ID) {
+		return false
+	}
+	return slices.Contains(members.Removed, r.state.ID) || r.applier.applied >= r.state.CommitIndex
 }
 
 // isUnfitLeader reports whether this server leads and cannot serve. It also returns the index that a

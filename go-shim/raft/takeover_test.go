@@ -202,6 +202,31 @@ func TestShutdownPrefersADistantVoterToAHungOne(t *testing.T) {
 	}
 }
 
+// The hung leader has not applied the change, so it still counts the near server as a voter.
+func TestHungLeaderPassesOverAServerThatHasLostItsVote(t *testing.T) {
+	changes := map[string]func(*raft.Node, context.Context, uint64) error{
+		"removed": (*raft.Node).RemoveServer,
+		"demoted": (*raft.Node).DemoteServer,
+	}
+	for name, change := range changes {
+		t.Run(name, func(t *testing.T) {
+			runBulk(t, bulkOptions{}, func(c *bulk) {
+				leader, near, distant := c.roles()
+				c.Network.SetLink(leader, distant, rafttest.Link{Delay: 70 * time.Millisecond})
+				c.fsms[leader].applyTime.Store(int64(time.Minute))
+				_, _, err := c.Nodes[leader].Start([]byte{0})
+				c.must(err)
+				ctx, cancel := context.WithTimeout(context.Background(), 20*time.Second)
+				defer cancel()
+				_ = change(c.Nodes[leader], ctx, near) // its result needs the hung FSM
+				if c.Leader() != c.Nodes[distant] {
+					c.Error("the remaining voter does not lead")
+				}
+			})
+		})
+	}
+}
+
 func TestShutdownDoesNotSpendItsTimeOnASilentVoter(t *testing.T) {
 	for applyTime, limit := range map[time.Duration]time.Duration{0: 150 * time.Millisecond, time.Minute: 500 * time.Millisecond} {
 		runBulk(t, bulkOptions{}, func(c *bulk) {
