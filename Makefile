@@ -31,7 +31,7 @@ help: ## list the common targets
 	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout. make help-all lists every target and variable.\n\n'
 	@echo "Pontoon's own tests:"
 	@$(call LIST,test-quick test)
-	@printf '  %-13s %s\n' .ci/run 'before a merge: also linters, -race, pointer checks, compatibility, installation and every year'
+	@printf '  %-13s %s\n' .ci/run 'before a merge: also linters, the library with -race, compatibility, installation and every year'
 	@$(call LIST,test-release)
 
 help-all: ## list every target
