@@ -115,6 +115,9 @@ func TestConsoleSamples(t *testing.T) {
 			}
 			t.Parallel()
 			r := reader{t: t, env: installedEnv(t), dir: t.TempDir()}
+			if !strings.HasPrefix(page, "docs/guide/") { // its many failures would each compile the scenarios
+				r.env = append(r.env, withScenarios)
+			}
 			for _, step := range steps {
 				r.follow(step)
 			}

@@ -32,7 +32,8 @@ type subcommand struct {
 }
 
 var subcommands = []subcommand{
-	{"test", "run the tests of the current checkout, or one part: labrun test 2B", testcmd.Command},
+	{"test", "run the tests of the current checkout, or one part: labrun test 2B",
+		testcmd.CommandWith(checkcmd.AfterFailure)},
 	{"check", "check a Raft against the rules of the paper, one small scenario at a time", checkcmd.Command},
 	{"all", "test every lab that you have written with -race, and then run check", allcmd.Command},
 	{"explain", "report what went wrong in a recorded test", explaincmd.Command},

@@ -15,6 +15,7 @@ import (
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
+	"pontoon.dev/labrun/internal/testcmd"
 )
 
 // With this in its environment the test program is labrun.
@@ -25,13 +26,20 @@ func TestMain(m *testing.M) {
 	if os.Getenv(asLabrun) != "" {
 		main()
 	}
-	var err error
+	// Most planted failures are not about the scenarios, which would add seconds to each. See withScenarios.
+	err := os.Setenv(testcmd.NoScenariosEnv, "1")
+	if err != nil {
+		log.Fatal(err)
+	}
 	if sharedDir, err = os.MkdirTemp("", "labrun-tests-"); err != nil {
 		log.Fatal(err)
 	}
 	defer os.RemoveAll(sharedDir)
 	m.Run()
 }
+
+// withScenarios is the setting with which labrun test runs the scenarios after a failure, as it does for a user.
+const withScenarios = testcmd.NoScenariosEnv + "="
 
 // sharedDir holds what several tests use, so that it is built once.
 var sharedDir string

@@ -84,9 +84,7 @@ func checkOnce(ctx context.Context, r *runner, o *options, subject *testcmd.Subj
 	if report.Parts, err = probeParts(ctx, r, subject.Tree, selected, o.part != ""); err != nil || ctx.Err() != nil {
 		return nil, cmp.Or(err, ctx.Err())
 	}
-	selected = slices.DeleteFunc(selected, func(s *conformance.Scenario) bool {
-		return !slices.ContainsFunc(report.Parts, func(p PartRecord) bool { return p.part == s.Part && p.Status == checked })
-	})
+	selected = inCheckedParts(selected, report.Parts)
 	r.costly, r.lost = nil, false // the scenarios get their own chance after the probes
 	r.failFast = r.exceeded && r.cpu == 0
 	results := r.run(ctx, selected)

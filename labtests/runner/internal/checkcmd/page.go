@@ -49,6 +49,10 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 		if f.Trace == "" {
 			continue
 		}
+		if r.quiet {
+			_, _, _ = f.readLines() // the finding stands without them
+			continue
+		}
 		page := strings.TrimSuffix(f.Trace, trace.Extension) + "-" + f.ID + ".html"
 		if err := f.writePage(page, r.binary.Label); err != nil {
 			fmt.Fprintf(os.Stderr, "labrun: the page of %s was not written: %v\n", f.Scenario, err)
@@ -89,17 +93,26 @@ func keepTrace(dir string, keeper *passes.Keeper, run *passes.Run) string {
 // writePage writes the timeline with this finding alone. The rules of labrun explain are not
 // applied, because they assume the lab's network, which never repeats a request.
 func (f *Finding) writePage(path, raft string) error {
-	recorded, _, err := trace.ReadFirst(f.Trace, mostEvents)
+	recorded, found, err := f.readLines()
 	if err != nil {
 		return err
+	}
+	return diagnose.WritePage(path, recorded, []explain.Finding{found}, fmt.Sprintf("scenario %s, %s", f.Scenario, raft))
+}
+
+// readLines sets the finding's lines from its trace. It returns the trace, and the finding in the terms of the trace.
+func (f *Finding) readLines() (*trace.Trace, explain.Finding, error) {
+	recorded, _, err := trace.ReadFirst(f.Trace, mostEvents)
+	if err != nil {
+		return nil, explain.Finding{}, err
 	}
 	at := slices.IndexFunc(recorded.Events, func(e trace.Event) bool { return e.Kind == trace.Failure && e.Text == f.Seen })
 	if at < 0 {
 		at = len(recorded.Events) - 1
 	}
-	rule := cmp.Or(f.Violated, f.Tested)
+	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))
 	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
 	found.Lines = explain.LinesBefore(recorded, at)
 	f.Lines = found.Lines.Lines
-	return diagnose.WritePage(path, recorded, []explain.Finding{found}, fmt.Sprintf("scenario %s, %s", f.Scenario, raft))
+	return recorded, found, nil
 }

@@ -58,6 +58,13 @@ func probeParts(ctx context.Context, r *runner, tree *labtree.Tree, selected []*
 	return parts, nil
 }
 
+// inCheckedParts drops the scenarios of the parts that are not checked.
+func inCheckedParts(scenarios []*conformance.Scenario, parts []PartRecord) []*conformance.Scenario {
+	return slices.DeleteFunc(scenarios, func(s *conformance.Scenario) bool {
+		return !slices.ContainsFunc(parts, func(p PartRecord) bool { return p.part == s.Part && p.Status == checked })
+	})
+}
+
 func resultsOf(scenario *conformance.Scenario, all []*result) []*result {
 	return slices.DeleteFunc(slices.Clone(all), func(r *result) bool { return r.scenario != scenario })
 }

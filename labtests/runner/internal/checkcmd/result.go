@@ -105,6 +105,11 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 // clean reports whether the run passed and saw nothing wrong.
 func (r *result) clean() bool { return r.passed && len(r.observations) == 0 }
 
+// uneventful reports whether the run saw nothing wrong, and either passed or did not reach its set-up.
+func (r *result) uneventful() bool {
+	return len(r.observations) == 0 && (r.passed || r.unreached != "")
+}
+
 // invariant returns the invariant with an ID. With -root, the scenarios may be newer than labrun.
 func invariant(id string) *rig.Rule {
 	if i := slices.IndexFunc(rig.Invariants, func(rule *rig.Rule) bool { return rule.ID == id }); i >= 0 {

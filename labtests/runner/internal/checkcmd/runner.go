@@ -29,7 +29,9 @@ type runner struct {
 	seed        uint64
 	cpu         time.Duration // limit of each run; 0 is none
 	screen      *passes.Screen
-	failFast    bool // no run starts after an unfinished one
+	failFast    bool    // no run starts after an unfinished one
+	budget      *budget // of all runs; nil is none
+	quiet       bool    // it prints no progress and writes no pages
 
 	mu          sync.Mutex // guards the rest, and the results of a batch or a series
 	warned      []string
@@ -52,7 +54,10 @@ const (
 func (r *runner) givenUp(scenario string) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return r.failFast && r.lost || len(r.costly) >= maxCostly || slices.Contains(r.costly, scenario)
+	if r.budget.spent() || (r.failFast && r.lost) {
+		return true
+	}
+	return len(r.costly) >= maxCostly || slices.Contains(r.costly, scenario)
 }
 
 // run runs each scenario with each seed. The results are in the order of scenarios, then of seeds.
@@ -68,10 +73,15 @@ func (r *runner) runSeeds(ctx context.Context, scenarios []*conformance.Scenario
 	passing, results := r.runRange(ctx, scenarios, scenarios, first, 1)
 	_, more := r.runRange(ctx, scenarios, passing, first+1, count-1) // the others would probably run twice with each seed
 	results = append(results, more...)
+	sortResults(results, scenarios)
+	return results
+}
+
+// sortResults puts results in the order of scenarios, then of seeds.
+func sortResults(results []*result, scenarios []*conformance.Scenario) {
 	slices.SortStableFunc(results, func(x, y *result) int {
 		return cmp.Or(slices.Index(scenarios, x.scenario)-slices.Index(scenarios, y.scenario), cmp.Compare(x.seed, y.seed))
 	})
-	return results
 }
 
 // runRange runs scenarios with consecutive seeds, and those of inSeries first in series. It also returns
@@ -98,12 +108,22 @@ func (r *runner) runRange(ctx context.Context, scenarios, inSeries []*conformanc
 func (r *runner) start(ctx context.Context, dir, scenarios string, settings ...string) virtual.Outcome {
 	program := *r.binary.Program
 	program.Dir = dir
+	if r.budget.spent() {
+		return virtual.Outcome{Verdict: virtual.Stopped}
+	}
+	if r.budget != nil {
+		program.Wall = r.budget.left()
+		program.Still = 2 * r.cpu // the limit of each run applies only while its clock advances
+	}
 	// The test's name is a part of the seed, so it must not depend on the series.
 	return program.Once(ctx, "check", append(settings, rig.ScenariosEnv+"="+scenarios, protocol.CPUEnv+"="+r.cpu.String())...)
 }
 
 // progress shows finished runs, and each of their warnings once. The caller holds r.mu.
 func (r *runner) progress(runs int, notes []string) {
+	if r.quiet {
+		return
+	}
 	for _, note := range notes {
 		if !slices.Contains(r.warned, note) {
 			r.warned = append(r.warned, note)

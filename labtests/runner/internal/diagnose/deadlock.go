@@ -22,6 +22,6 @@ func (t *Tracer) noteDeadlock(run *passes.Run, found []explain.Finding) {
 	run.Reason = strings.TrimSuffix(run.Reason, virtual.RaiseTimeout)
 	run.Failure.Text = strings.TrimSuffix(run.Failure.Text, virtual.RaiseTimeout)
 	if run.Late && t.lines == InReplay {
-		run.Explained = append(run.Explained, "The command that repeats this run also shows which locks are held, and the lines that took them.")
+		run.Explain("The command that repeats this run also shows which locks are held, and the lines that took them.")
 	}
 }

@@ -16,6 +16,9 @@ import (
 // then fits into 25 lines.
 const briefLines = 13
 
+// condensedLines is that room if the findings of labrun check share the screen.
+const condensedLines = 9
+
 // reading is a trace, or a part of a long one, with its findings.
 type reading struct {
 	trace *trace.Trace
@@ -105,6 +108,11 @@ func (t *Tracer) describe(run *passes.Run, r *reading, raftCleared bool) {
 	_ = explain.WriteView(&text, r.trace, r.found, view) // a buffer does not fail
 	run.Report = strings.Split(strings.TrimRight(text.String(), "\n"), "\n")
 	run.Explained = explain.Brief(r.trace, r.found, view, briefLines)
+	run.Condensed = explain.Brief(r.trace, r.found, view, condensedLines)
+	run.Rules = nil
+	for _, f := range r.found {
+		run.Rules = append(run.Rules, f.Rule.ID)
+	}
 	t.noteDeadlock(run, r.found)
 }
 

@@ -148,10 +148,11 @@ func (t *Tracer) End(run *passes.Run) {
 	}
 	if earlier != "" && earlierTrace != "" && (run.Cause == "" || run.Finding != earlier) {
 		abandoned := []string{"The abandoned attempt broke a rule: " + earlier, "for more: labrun explain " + earlierTrace}
-		run.Explained, run.Report = append(run.Explained, abandoned...), append(run.Report, abandoned...)
+		run.Explain(abandoned...)
+		run.Report = append(run.Report, abandoned...)
 	}
 	if err != nil {
-		run.Explained = append(run.Explained, fmt.Sprintf("the failure could not be added to its trace: %v", err))
+		run.Explain(fmt.Sprintf("the failure could not be added to its trace: %v", err))
 	}
 }
 

@@ -97,10 +97,16 @@ func (k *Keeper) log(r *Run) string {
 const reportHeading = "\nlabrun: the full report follows\n"
 
 func appendReport(log []byte, r *Run) []byte {
-	if r.Report == nil {
+	report := r.fullReport()
+	if report == nil {
 		return log
 	}
-	return fmt.Appendf(log, "%s\n%s\n\nlabrun: for other views of the trace: labrun explain %s\n", reportHeading, strings.Join(append(slices.Sorted(maps.Values(r.Unread)), r.Report...), "\n"), r.Trace)
+	report = append(slices.Sorted(maps.Values(r.Unread)), report...)
+	log = fmt.Appendf(log, "%s\n%s\n", reportHeading, strings.Join(report, "\n"))
+	if r.Trace == "" {
+		return log
+	}
+	return fmt.Appendf(log, "\nlabrun: for other views of the trace: labrun explain %s\n", r.Trace)
 }
 
 // TestOutput returns a log without the explanation at its end.
@@ -111,7 +117,10 @@ func TestOutput(log []byte) []byte {
 
 // addReport replaces the explanation in a run's log, after experiments have added to it.
 func (k *Keeper) addReport(r *Run) {
-	if log, err := os.ReadFile(r.Log); err == nil && r.Experiments != nil {
+	if r.Experiments == nil && r.checked == nil {
+		return
+	}
+	if log, err := os.ReadFile(r.Log); err == nil {
 		_ = os.WriteFile(r.Log, appendReport(TestOutput(log), r), 0o666) // the screen has the results too
 	}
 }

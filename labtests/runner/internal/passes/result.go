@@ -106,8 +106,12 @@ func ofTheLab(output string) string {
 // explain prints what matters of a failure. Whole is true if all of its output has been printed.
 // A cause that was explained before is only named.
 func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
-	if v.job.Examine != nil && v.explained[run.Cause] == "" {
-		v.job.Examine(run, sync.OnceFunc(func() { v.status(run.Test + " failed; running experiments before the report") }))
+	if v.explained[run.Cause] == "" {
+		announce := sync.OnceFunc(func() { v.status(run.Test + " failed; running experiments before the report") })
+		if v.job.Examine != nil {
+			v.job.Examine(run, announce)
+		}
+		v.check(run, announce)
 		v.job.Keeper.addReport(run)
 	}
 	var rest strings.Builder
@@ -117,11 +121,13 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 		}
 	}
 	v.unread(&rest, "    ", run)
-	explained, test := run.Explained, v.explained[run.Cause]
+	room := screenLines - 1 - fileLines - strings.Count(rest.String(), "\n") // for the output and the explanation
+	explained := run.briefReport(room - len(run.shortOutput(leastOutput)))
+	test := v.explained[run.Cause]
 	if test != "" {
 		explained = []string{fmt.Sprintf("%s, as explained for %s above.", run.Cause, test)}
-	} else if v.job.Verbose && run.Report != nil {
-		explained = run.Report
+	} else if v.job.Verbose && run.fullReport() != nil {
+		explained = run.fullReport()
 	}
 	for _, line := range explained {
 		fmt.Fprintln(&rest, strings.TrimRight("    "+line, " "))
@@ -131,7 +137,7 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 	}
 	var shown []string
 	if !whole {
-		shown = run.shortOutput(screenLines - 1 - fileLines - strings.Count(rest.String(), "\n"))
+		shown = run.shortOutput(room - len(explained))
 	}
 	for _, line := range shown {
 		fmt.Fprintln(text, line)
@@ -172,7 +178,7 @@ func (r *Run) files(text *strings.Builder, whole bool, omitted int) {
 		fmt.Fprintf(text, "    labrun: timeline %s\n", r.Page)
 	}
 	var contents []string // of the log, apart from what is on the screen
-	if r.Report != nil && !whole {
+	if r.fullReport() != nil && !whole {
 		contents = append(contents, "full report")
 	}
 	if more := r.Failure.Folded + omitted; more > 0 && !whole {

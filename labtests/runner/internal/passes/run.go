@@ -50,6 +50,8 @@ type Job struct {
 	// Examine may add to the explanation of a failed run before it is shown. It calls announce before
 	// each experiment. It may be nil.
 	Examine func(run *Run, announce func())
+	// Checker is nil if the scenarios of labrun check do not apply.
+	Checker *Checker
 
 	Out    io.Writer // for results
 	Err    io.Writer // for progress
@@ -88,6 +90,11 @@ type Run struct {
 	Cause string
 	// Explained is the short explanation for the screen, and Report the full one for -v and the log.
 	Explained, Report []string
+	// Condensed replaces Explained if the scenarios of labrun check need room on the screen.
+	Condensed []string
+	// Rules are the IDs of the findings in its trace.
+	Rules   []string
+	checked Checked // nil unless the scenarios are shown with this run
 	// Experiments are the facts that further runs of the test have shown.
 	Experiments []string
 	// Reached is the time of the last event in its trace; 0 if that is not known.
@@ -103,6 +110,12 @@ func (r *Run) Started() time.Time {
 		return r.Begin
 	}
 	return r.restarted
+}
+
+// Explain adds lines to the explanation on the screen.
+func (r *Run) Explain(lines ...string) {
+	r.Explained = append(r.Explained, lines...)
+	r.Condensed = append(r.Condensed, lines...)
 }
 
 // Failed tells whether the test did.

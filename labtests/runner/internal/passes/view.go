@@ -25,6 +25,8 @@ type view struct {
 	plain     time.Duration
 	warned    map[string]bool
 	noticed   map[string]bool // the keys of Run.Unread that were printed
+	ended     int             // runs
+	unchecked []*Run          // the failures for which the scenarios of labrun check are due
 }
 
 // state is what there is to tell in between.
@@ -92,6 +94,11 @@ func (v *view) add(run *Run) {
 		v.tell(run)
 		run.Output, run.Timed = nil, nil
 	}
+	v.ended++
+	isLast := v.ended == v.job.total() || (v.job.FailFast && len(v.order) > 0)
+	if isLast && v.job.Checker != nil {
+		return // close prints it, with the scenarios
+	}
 	for v.next < len(v.job.Tests) && v.early[v.job.Tests[v.next]] != nil {
 		v.early[v.job.Tests[v.next]]()
 		delete(v.early, v.job.Tests[v.next])
@@ -158,10 +165,12 @@ func (v *view) failures() string {
 
 // close prints the results.
 func (v *view) close(r *Report) {
+	v.planCheck(r)
 	v.flush()
 	if v.job.Count > 1 && !v.job.Verbose {
 		v.tellSoonest(r)
 	}
+	v.tellCheck()
 	var text strings.Builder
 	if v.job.Count > 1 || r.Abandoned > 0 {
 		r.table(&text)
@@ -172,6 +181,7 @@ func (v *view) close(r *Report) {
 	v.unread(&text, "", r.Runs...)
 	r.unnoticed(&text)
 	r.divergences(&text)
+	r.suggestCheck(&text)
 	if v.job.Real && (v.job.Count > 1 || r.Abandoned > 0 || r.Failed() > 0) {
 		r.machine(&text)
 	}

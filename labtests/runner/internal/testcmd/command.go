@@ -41,12 +41,20 @@ type session struct {
 	names    *strings.Replacer // of files in a copy of the tree: the user's; nil if there is none
 }
 
-// Command runs labrun test.
-func Command(ctx context.Context, args []string) error {
+// Command runs labrun test without the scenarios of labrun check.
+func Command(ctx context.Context, args []string) error { return command(ctx, args, nil) }
+
+// CommandWith returns labrun test with the scenarios. They are a parameter because their package imports this one.
+func CommandWith(scenarios Scenarios) func(context.Context, []string) error {
+	return func(ctx context.Context, args []string) error { return command(ctx, args, scenarios) }
+}
+
+func command(ctx context.Context, args []string, scenarios Scenarios) error {
 	o, err := parseOptions(args)
 	if err != nil {
 		return err
 	}
+	o.scenarios = scenarios
 	root, err := checkout.Files(o.root)
 	if err != nil {
 		return err

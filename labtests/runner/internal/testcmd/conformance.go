@@ -125,14 +125,26 @@ func (s *session) compileScenarios(ctx context.Context, b *Binary, tree *labtree
 	}
 }
 
-func (s *session) compileAttempt(ctx context.Context, b *Binary, year int) (_ *virtual.Program, err error) {
+func (s *session) compileAttempt(ctx context.Context, b *Binary, year int) (*virtual.Program, error) {
+	if err := s.loadScenarios(ctx, b, year); err != nil {
+		return nil, err
+	}
+	screen := passes.NewScreen(os.Stderr)
+	s.compilePatched(ctx, screen)
+	screen.Draw("compiling the scenarios")
+	defer screen.Erase()
+	return s.compile(ctx)
+}
+
+// loadScenarios plans and writes the overlay that has the scenarios.
+func (s *session) loadScenarios(ctx context.Context, b *Binary, year int) (err error) {
 	options := s.base
 	options.Trace, options.OneProcess = b.Traced, s.oneProcess
 	if options.Work, err = os.MkdirTemp(s.work, "overlay-"); err != nil {
-		return nil, err
+		return err
 	}
 	if s.overlay, err = overlay.New(s.tree, options); err != nil {
-		return nil, err
+		return err
 	}
 	if b.Seeded {
 		err = s.patchGo(gopatch.Seeds)
@@ -147,16 +159,9 @@ func (s *session) compileAttempt(ctx context.Context, b *Binary, year int) (_ *v
 		err = s.overlay.JoinProcesses()
 	}
 	if err != nil {
-		return nil, err
+		return err
 	}
-	if err := s.load(ctx); err != nil {
-		return nil, err
-	}
-	screen := passes.NewScreen(os.Stderr)
-	s.compilePatched(ctx, screen)
-	screen.Draw("compiling the scenarios")
-	defer screen.Erase()
-	return s.compile(ctx)
+	return s.load(ctx)
 }
 
 // CommandLine quotes a command of labrun for a shell, with the mutant that is in effect.

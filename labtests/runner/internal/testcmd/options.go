@@ -43,6 +43,8 @@ type options struct {
 	timeout      time.Duration
 	lib          string
 	cargoFeature string
+	scenarios    Scenarios // may be nil
+	raftFlags    []string  // the flags that labrun check needs to find the same Raft
 }
 
 // Limits of time, where the user has set none. A whole suite takes five minutes

@@ -96,7 +96,7 @@ func (s *session) runJob(ctx context.Context, once once) error {
 		Tests: s.sel.Names, Count: s.count, Jobs: s.jobs, Real: s.real, Apart: s.overlay.Tree.MapReduce() || s.overlay.Tree.Processes() && !s.given["real"], InOrder: s.overlay.Tree.MapReduce(), Verbose: s.verbose, Strict: s.strict, FailFast: s.failFast, Library: s.plugin != nil,
 		Pkg: s.pkg, GoRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath)), Seeds: s.seeds, Verify: s.verify, Once: once, Fallback: s.fallback, Obstacle: s.obstacle,
 		Keeper: &passes.Keeper{Dir: s.out, Warn: func(reason string) { fmt.Fprintf(os.Stderr, "labrun: %s\n", reason) }},
-		Out:    os.Stdout, Err: os.Stderr, Screen: passes.NewScreen(os.Stderr),
+		Out:    os.Stdout, Err: os.Stderr, Screen: passes.NewScreen(os.Stderr), Checker: s.checker(ctx),
 	}
 	if s.debug {
 		job.Screen = nil

@@ -55,21 +55,24 @@ func (s *session) compilePatched(ctx context.Context, screen *passes.Screen) {
 	if s.goRoot == "" || screen == nil && !s.verbose {
 		return
 	}
-	list := func(args ...string) []string {
-		var out bytes.Buffer
-		cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, slices.Concat([]string{"list", "-f", "{{if and .Standard .Stale}}{{.ImportPath}}{{end}}"}, s.flags, args)...)
-		cmd.Stdout = &out
-		_ = gotool.Run(ctx, cmd)
-		return strings.Fields(out.String())
-	}
-	if len(list("runtime")) == 0 {
+	if len(s.staleStandard(ctx, "runtime")) == 0 {
 		return
 	}
-	stale := list("-deps", "-test")
+	stale := s.staleStandard(ctx, "-deps", "-test")
 	fmt.Fprintln(os.Stderr, "labrun: compiling Go's standard library with labrun's patch. This happens once, and takes up to a minute.")
 	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, slices.Concat([]string{"build", "-v"}, s.flags, stale)...)
 	cmd.Stderr = &packageCounter{screen: screen, total: len(stale)}
 	_ = gotool.Run(ctx, cmd)
+}
+
+// staleStandard lists the packages of the standard library that Go's cache lacks, among those that args select.
+func (s *session) staleStandard(ctx context.Context, args ...string) []string {
+	list := []string{"list", "-f", "{{if and .Standard .Stale}}{{.ImportPath}}{{end}}"}
+	var out bytes.Buffer
+	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, slices.Concat(list, s.flags, args)...)
+	cmd.Stdout = &out
+	_ = gotool.Run(ctx, cmd)
+	return strings.Fields(out.String())
 }
 
 // packageCounter shows the progress of go build -v, which prints one line for each package.

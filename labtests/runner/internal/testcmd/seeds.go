@@ -54,6 +54,9 @@ func (o *options) defineSeeds(flags *flag.FlagSet) {
 // noteFlag records a flag of the command line.
 func (o *options) noteFlag(f *flag.Flag) {
 	o.given[f.Name] = true
+	if slices.Contains([]string{"lab", "impl", "root", "cargo-feature"}, f.Name) {
+		o.raftFlags = append(o.raftFlags, "-"+f.Name, f.Value.String())
+	}
 	switch value := f.Value.String(); f.Name {
 	case "race", "virtual":
 		if value == "true" {

@@ -1,0 +1,126 @@
+package checkcmd
+
+import (
+	"cmp"
+	"regexp"
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/lab/conformance/rig"
+
+	"pontoon.dev/labrun/internal/passes"
+)
+
+// counterparts lists, for a rule of the scenarios, the findings of labrun explain that are about the same rule
+// of Raft under another ID. It only orders the findings.
+var counterparts = map[string]string{
+	"random-timeouts":       "same-timeouts split-votes",
+	"needs-majority":        "vote-majority",
+	"majority-elects":       "votes-unused",
+	"heartbeats":            "no-heartbeats timer-early",
+	"steps-down":            "higher-term candidate-follows",
+	"steps-down-on-reply":   "higher-term",
+	"current-votes":         "stale-replies vote-majority",
+	"up-to-date-only":       "up-to-date-log",
+	"up-to-date-wins":       "vote-refused",
+	"timer-resets":          "timer-reset timer-held",
+	"few-requests":          "many-rpcs",
+	"start-results":         "start-index start-term",
+	"commit-needs-majority": "commit-majority",
+	"majority-commits":      "commit-stalled",
+	"commits-own-term":      "commit-current-term",
+	"backs-up":              "refused-again left-behind",
+	"backs-up-quickly":      "slow-backup",
+	"replaces-conflicts":    "conflict-replaced consistency-check log-matching",
+	"verified-only":         "commit-verified ack-verified",
+	"rejects-old-terms":     "older-term",
+	"keeps-matching":        "keep-matching ack-kept commit-forward",
+	"late-replies":          "stale-replies commit-majority",
+	"resets-progress":       "commit-majority",
+	"persists-term":         "durable-answer term-falls",
+	"persists-vote":         "durable-answer one-vote",
+	"persists-log":          "durable-log",
+	"saves-snapshot":        "log-not-compacted",
+	"saves-installed":       "durable-log",
+	"votes-with-snapshot":   "last-log-wrong",
+	"installs-snapshot":     "snapshot-not-delivered snapshot-index",
+	"discards-conflicting":  "install-tail",
+	"retains-matching":      "install-tail ack-kept",
+	"ignores-old-snapshots": "install-forward",
+	"term-increases":        "term-falls",
+	"apply-in-order":        "apply-order",
+	"apply-once":            "apply-order",
+	"snapshot-advances":     "install-forward apply-order",
+	"calls-return":          "call-stuck lock-held",
+}
+
+// evidence is what a failed test has that a finding can have too.
+type evidence struct {
+	part   conformance.Part
+	rules  []string // IDs of labrun explain
+	places []string // such as raft.go:12, from the explanation
+	ending []string // the places in the failure's message, such as that of a panic
+}
+
+func evidenceOf(run *passes.Run, part conformance.Part) evidence {
+	return evidence{part: part, rules: run.Rules, places: placesIn(run.Explained...), ending: placesIn(run.Failure.Text)}
+}
+
+// innermostPlace matches the place of an action, and not those of its callers.
+var innermostPlace = regexp.MustCompile(`(go )?\bat\s+(?:\S*/)?([\w.-]+\.\w+):(\d+(?:,\d+)*)`)
+
+func placesIn(lines ...string) (places []string) {
+	for _, m := range innermostPlace.FindAllStringSubmatch(strings.Join(lines, " "), -1) {
+		if isCaller := m[1] != ""; isCaller {
+			continue
+		}
+		for number := range strings.SplitSeq(m[3], ",") {
+			places = append(places, m[2]+":"+number)
+		}
+	}
+	return places
+}
+
+func overlap(a, b []string) bool {
+	return slices.ContainsFunc(a, func(s string) bool { return slices.Contains(b, s) })
+}
+
+func (e evidence) hasRule(rule *RuleRecord) bool {
+	return rule != nil && overlap(e.rules, append(strings.Fields(counterparts[rule.ID]), rule.ID))
+}
+
+// relation is what a finding has in common with a failed test. A lower value is a closer relation.
+type relation int
+
+const (
+	sameCrash relation = iota
+	sameRule
+	sameInvariant // many bugs violate each invariant
+	sameLine
+	unrelated
+	unrelatedAdvice
+)
+
+func (f *Finding) crashed() bool { return f.Violated != nil && f.Violated.ID == rig.NoCrash.ID }
+
+func (e evidence) relation(f *Finding) relation {
+	switch {
+	case f.crashed() && overlap(e.ending, placesIn(f.Seen)):
+		return sameCrash
+	case e.hasRule(f.Tested):
+		return sameRule
+	case f.advice:
+		return unrelatedAdvice
+	case e.hasRule(f.Violated):
+		return sameInvariant
+	case overlap(e.places, placesIn(f.Lines...)):
+		return sameLine
+	}
+	return unrelated
+}
+
+// rank puts the findings with the closest relation first. Among equals, the more basic scenario stays first.
+func (e evidence) rank(findings []*Finding) {
+	slices.SortStableFunc(findings, func(a, b *Finding) int { return cmp.Compare(e.relation(a), e.relation(b)) })
+}
