@@ -163,6 +163,11 @@ func (r *replica) applyChange(entry *core.Entry) {
 		r.fail(err)
 		return
 	}
+	before, err := r.core.Members()
+	if err != nil {
+		r.fail(err)
+		return
+	}
 	step, err := r.core.ApplyChange(r.now(), true)
 	isCurrent := err == nil // otherwise the leader's snapshot has replaced the entry
 	if !isCurrent && err != core.ErrOutOfRange {
@@ -174,6 +179,7 @@ func (r *replica) applyChange(entry *core.Entry) {
 		r.fail(err)
 		return
 	}
+	r.takeover.noteChange(r.state.ID, before.Voters, members.Voters)
 	r.addresses.apply(entry.Index, change.Context, &members)
 	r.updateMembers()
 	r.proposals.calls.Applied(entry.Index, entry.Term, nil, ErrSuperseded)

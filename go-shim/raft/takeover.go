@@ -25,6 +25,7 @@ type takeover struct {
 	isRunning  bool        // a goroutine looks for a better leader
 
 	steppedDownAt time.Duration // when this server last stopped being the leader
+	hasLostVote   bool
 }
 
 // obstacle returns why this server would serve badly as leader, or "".
@@ -38,8 +39,8 @@ func (r *replica) obstacle() string {
 		return "its log is nearly full"
 	case r.proposals.isDraining:
 		return "it is shutting down"
-	case r.isKnownNonVoter():
-		return "it is not a voter"
+	case r.takeover.hasLostVote:
+		return "it was removed or demoted"
 	case r.applier.restoring > 0 || r.applier.applied < r.snapshots.announced:
 		return "it is downloading or restoring a snapshot"
 	case r.savingFor() > r.electionTimeout || r.applyingFor() > lagTimeouts*r.electionTimeout:
@@ -50,14 +51,14 @@ func (r *replica) obstacle() string {
 	return ""
 }
 
-// isKnownNonVoter reports whether this server is not a voter, and has no committed entry left to apply that
-// could make it one. A leader whose FSM is behind has not applied the change, and must be told.
-func (r *replica) isKnownNonVoter() bool {
-	members, err := r.core.Members()
-	if err != nil || slices.Contains(members.Voters, r.state.ID) {
-		return false
+// noteChange records whether a membership change has taken this server's vote. A leader whose FSM is
+// behind has not applied that change, and must be told. A new learner may just be late with its promotion.
+func (t *takeover) noteChange(self uint64, before, after []uint64) {
+	if slices.Contains(after, self) {
+		t.hasLostVote = false
+	} else if slices.Contains(before, self) {
+		t.hasLostVote = true
 	}
-	return slices.Contains(members.Removed, r.state.ID) || r.applier.applied >= r.state.CommitIndex
 }
 
 // isUnfitLeader reports whether this server leads and cannot serve. It also returns the index that a

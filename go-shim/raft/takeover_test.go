@@ -227,6 +227,31 @@ func TestHungLeaderPassesOverAServerThatHasLostItsVote(t *testing.T) {
 	}
 }
 
+func TestShutdownWaitsForAVoterThatHasNotAppliedItsPromotion(t *testing.T) {
+	runBulk(t, bulkOptions{configure: func(config *raft.Config) { config.Join = true }}, func(c *bulk) {
+		const promoted = 4
+		leader, first, second := c.roles()
+		c.fsms[promoted], c.dirs[promoted] = &bulkState{id: promoted}, c.TempDir()
+		c.Start(promoted)
+		learner := voter(promoted)
+		learner.Learner = true
+		c.must(c.Nodes[leader].AddServer(context.Background(), learner))
+		time.Sleep(3 * time.Second)
+		c.fsms[first].applyTime.Store(int64(time.Minute))
+		c.fsms[second].applyTime.Store(int64(time.Minute))
+		c.write(leader, 1, 1)
+		time.Sleep(750 * time.Millisecond)
+		c.Network.SetLink(leader, promoted, rafttest.Link{Delay: 20 * time.Millisecond})
+		c.must(c.Nodes[leader].AddServer(context.Background(), voter(promoted)))
+		c.Network.SetLink(leader, promoted, rafttest.Link{Delay: time.Millisecond}) // the question overtakes the entry
+		began := time.Now()
+		c.must(c.Nodes[leader].Shutdown(context.Background()))
+		if c.Leader() != c.Nodes[promoted] || time.Since(began) > 500*time.Millisecond {
+			c.Errorf("server %d leads after %v", c.Leader().State().ID, time.Since(began))
+		}
+	})
+}
+
 func TestShutdownDoesNotSpendItsTimeOnASilentVoter(t *testing.T) {
 	for applyTime, limit := range map[time.Duration]time.Duration{0: 150 * time.Millisecond, time.Minute: 500 * time.Millisecond} {
 		runBulk(t, bulkOptions{}, func(c *bulk) {
