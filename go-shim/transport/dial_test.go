@@ -120,6 +120,30 @@ func TestNewAnswerWins(t *testing.T) {
 	})
 }
 
+// Another cluster's server may have taken the IP address, with the same ID and a valid certificate.
+func TestConnectionToALastAddressEndsIfDNSLaterExcludesIt(t *testing.T) {
+	for _, fault := range []answer{dnsIsDown, nameIsGone} {
+		for ips, want := range map[string]string{"192.0.2.3": "192.0.2.3", "192.0.2.3 192.0.2.2": "192.0.2.2"} {
+			withDNS(t, func(r *resolving) {
+				a := r.start(1, "a", "192.0.2.1")
+				r.start(2, "b", "192.0.2.2")
+				r.start(2, "b", "192.0.2.3")
+				r.expect(a, serverB, "192.0.2.2", 0)
+				time.Sleep(time.Minute)
+				r.dns.Store(fault)
+				group := a.Group(1)
+				group.SetAddress(serverB.id, serverB.address)
+				time.Sleep(time.Minute)
+				r.dns.Store(answer{ips: ips})
+				time.Sleep(fault.after + 5*time.Second)
+				if got := <-sendTo2(group, []byte("x")); string(got.reply) != want {
+					t.Errorf("DNS %v, then %s: got %q, %v", fault, ips, got.reply, got.err)
+				}
+			})
+		}
+	}
+}
+
 // Package cluster decides by such replies which servers join, and which member a new server replaces.
 func TestRequestWithoutAnIDDoesNotFollowAStaleAnswer(t *testing.T) {
 	withDNS(t, func(r *resolving) {

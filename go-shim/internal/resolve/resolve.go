@@ -62,6 +62,8 @@ type history struct {
 	answer  []string // of the latest lookup that succeeded
 	failure error    // of the latest lookup
 	worked  string   // where the server last replied
+
+	answeredAt time.Time
 }
 
 // lookup is shared by the calls that need it.
@@ -106,7 +108,11 @@ func (d *Dialer) Dial(ctx context.Context, address string, allowed Fallback) (ne
 	case UnlessNameIsGone:
 		timing.slow = stalledLookup
 	}
-	return d.race(ctx, current, fallbacks, timing)
+	conn, err := d.race(ctx, current, fallbacks, timing)
+	if err != nil {
+		return nil, err
+	}
+	return d.watchUnlessConfirmed(address, n, conn), nil
 }
 
 // HasName reports whether an address is HOST:PORT with a host that needs a lookup.
@@ -179,5 +185,6 @@ func (d *Dialer) runLookup(address string, n *name, l *lookup) {
 		l.err = &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	} else {
 		n.answer = l.answer
+		n.answeredAt = time.Now()
 	}
 }
