@@ -267,6 +267,7 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, from *sender, withCh
 			}
 			continue
 		}
+		slot.hasRequests.Store(true)
 		select {
 		case room <- struct{}{}:
 		case <-broken:

@@ -40,9 +40,19 @@ type connSlot struct {
 	set  *connSet
 	conn net.Conn
 	used atomic.Int64 // when bytes last arrived, in Unix nanoseconds
+
+	hasRequests atomic.Bool // it has carried more than pings
 }
 
-// add adds a connection. If the set is full, it closes the one that has been idle longest, so that
+// isIdlerThan decides which of two connections is closed first. Pings keep an unused connection recent.
+func (slot *connSlot) isIdlerThan(other *connSlot) bool {
+	if slot.hasRequests.Load() != other.hasRequests.Load() {
+		return !slot.hasRequests.Load()
+	}
+	return slot.used.Load() < other.used.Load()
+}
+
+// add adds a connection. If the set is full, it closes the idlest one, so that
 // idle connections cannot lock a member out.
 func (s *connSet) add(conn net.Conn) *connSlot {
 	s.mu.Lock()
@@ -50,7 +60,7 @@ func (s *connSet) add(conn net.Conn) *connSlot {
 	if len(s.conns) >= s.max {
 		var idlest *connSlot
 		for slot := range s.conns {
-			if idlest == nil || slot.used.Load() < idlest.used.Load() {
+			if idlest == nil || slot.isIdlerThan(idlest) {
 				idlest = slot
 			}
 		}

@@ -57,6 +57,25 @@ func TestIdleConnectionsAreBoundedAndDoNotLockMembersOut(t *testing.T) {
 	}
 }
 
+func TestConnectionsWithoutRequestsDoNotDisplaceARequest(t *testing.T) {
+	var limits connLimits
+	limits.init(descriptorsMax())
+	synctest.Test(t, func(t *testing.T) {
+		l := &link{}
+		one := linkedPair(t, l, func(request []byte) ([]byte, error) {
+			time.Sleep(time.Second)
+			return request, nil
+		})
+		result := sendTo2(one, []byte("x"))
+		time.Sleep(100 * time.Millisecond)
+		openIdle(t, l, limits.requests.max+10, greeting{purpose: forRequests, from: 9, to: 2}.encode())
+		if err := (<-result).err; err != nil {
+			t.Error(err)
+		}
+		time.Sleep(time.Second) // the handler returns
+	})
+}
+
 func TestConnSetClosesTheIdlestConnection(t *testing.T) {
 	set := connSet{max: 2}
 	var slots []*connSlot
