@@ -73,9 +73,19 @@ func (m packedModule) write(created time.Time) error {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
-	versions := append(strings.Fields(string(listed)), m.version)
+	versions := append(slices.DeleteFunc(strings.Fields(string(listed)), m.isOutrankedBy), m.version)
 	semver.Sort(versions)
 	return replaceFile(list, []byte(strings.Join(slices.Compact(versions), "\n")+"\n"))
+}
+
+// isOutrankedBy reports whether go get would take another version for the latest. That version leaves the
+// list, and a go.mod can still name it.
+func (m packedModule) isOutrankedBy(other string) bool {
+	isRelease, isOtherRelease := semver.Prerelease(m.version) == "", semver.Prerelease(other) == ""
+	if isRelease != isOtherRelease {
+		return isOtherRelease
+	}
+	return semver.Compare(other, m.version) > 0
 }
 
 // replaceFile writes a file so that an interrupted build leaves the old contents.

@@ -93,8 +93,24 @@ func TestOtherContentsGetAnotherVersionAndKeepTheEarlierOnes(t *testing.T) {
 	files := proxyFiles(t, o)
 	for _, version := range []string{committed, otherPlatform, edited, withoutGit} {
 		const dir = "pontoon.dev/go-shim/@v/"
-		if files[dir+version+".zip"] == nil || !strings.Contains(string(files[dir+"list"]), version) {
+		if files[dir+version+".zip"] == nil || files[dir+version+".info"] == nil {
 			t.Errorf("%s is gone", version)
+		}
+	}
+}
+
+func TestLatestIsTheLastBuild(t *testing.T) {
+	o := smallClone(t)
+	for _, step := range [][2]string{
+		{"v0.1.0", "v0.1.0"},
+		{"v0.1.5-dev.2", "v0.1.5-dev.2"},
+		{"v0.1.5-dev.1", "v0.1.5-dev.1"},
+		{"v0.1.5", "v0.1.5-dev.1\nv0.1.5"},
+	} {
+		o.version = step[0]
+		must(t, publishModules(o))
+		if list := string(proxyFiles(t, o)["pontoon.dev/go-shim/@v/list"]); list != step[1]+"\n" {
+			t.Errorf("after %s, the list is %q", o.version, list)
 		}
 	}
 }
