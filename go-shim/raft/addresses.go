@@ -10,7 +10,8 @@ import (
 
 // Addresser is an optional interface of a Transport that needs to know the servers' addresses. The
 // node calls SetAddress for the other members when it starts and whenever an address changes,
-// before it sends to them. An empty address tells the transport to forget that server.
+// before it sends to them. An empty address tells the transport to forget that server. The transport should
+// still reply to that server's requests, because a leader that removes itself waits for those replies.
 //
 // After SetAddress, every Send to that server must go to the new address. The leader relies on this
 // to test an address before it accepts a membership change: it sets the address, sends one request,
