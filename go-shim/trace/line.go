@@ -45,6 +45,8 @@ const (
 	// LineAssign marks an assignment in the service that runs on top of Raft. The Name field is the
 	// assignment's left-hand side. If the goroutine was applying a log entry that it had received
 	// from applyCh, the Value field is that entry's index. Otherwise it is 0.
+	//
+	// In Raft, it marks a line that overwrote log entries in place.
 	LineAssign
 	// LineHold reports a lock that has kept another goroutine waiting for a second or more. It
 	// marks the source line at which the holder acquired the lock.

@@ -267,6 +267,7 @@ func (e *lineEditor) editLoop(s *ast.ForStmt) {
 func (e *lineEditor) editWrite(s ast.Stmt, targets []ast.Expr) {
 	targets = slices.DeleteFunc(slices.Clone(targets), isIdent)
 	if e.raft {
+		e.markOverwrite(s)
 		if targets = append(targets, indirectTargets(s)...); len(targets) > 0 {
 			e.put(s.Pos(), "%s; ", linesCall("Before", e.pointerRoot(targets[0], s)))
 			e.put(s.End(), "; %s", linesCall("After", e.pointerRoot(targets[0], s)))
@@ -295,7 +296,8 @@ func (e *lineEditor) editCondition(s *ast.IfStmt) {
 
 var storingMethod = regexp.MustCompile(`^(Store|Add|Swap|CompareAndSwap|[Ss]et)$`)
 
-// indirectTargets returns the fields that n passes by address, or on which it calls a method such as Store.
+// indirectTargets returns the fields that n passes by address, or on which it calls a method such as Store,
+// and the slices into which it copies.
 func indirectTargets(n ast.Node) (targets []ast.Expr) {
 	add := func(x ast.Expr) {
 		if _, ok := ast.Unparen(x).(*ast.SelectorExpr); ok {
@@ -313,6 +315,10 @@ func indirectTargets(n ast.Node) (targets []ast.Expr) {
 		case *ast.CallExpr:
 			if method, ok := n.Fun.(*ast.SelectorExpr); ok && storingMethod.MatchString(method.Sel.Name) {
 				add(method.X)
+			}
+			if slice := copyTarget(n); slice != nil {
+				// The destination may be a local name for the log.
+				targets = append(targets, &ast.IndexExpr{X: slice})
 			}
 		}
 		return true

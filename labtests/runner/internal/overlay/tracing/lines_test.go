@@ -25,6 +25,7 @@ type box[T any] struct{ v T }
 type Raft struct {
 	status, kind, lastApplied int
 	seen                      map[int]int
+	log                       []struct{ Term int }
 	applyCh                   chan ApplyMsg
 }
 
@@ -45,6 +46,7 @@ func (rf *Raft) Vote(args *ApplyMsg, reply *flag) {
 	}
 	if args.CommandIndex > 7 {
 		rf.kind = 1
+		copy(rf.log, rf.log[1:])
 	}
 }
 
@@ -77,6 +79,7 @@ func TestLineEditsCompile(t *testing.T) {
 			"rf.lastApplied++ {pontoonlines.Before(rf); ", "}; pontoonlines.Before(rf)\n", "pontoonlines.Before(rf); if rf.lastApplied++; pontoonlines.Condition(",
 			"pontoonlines.Deliver(rf.applyCh, ApplyMsg{", `RoleField("kind")`,
 			"if pontoonlines.Guard(( args.CommandIndex < rf.lastApplied", "if args.CommandIndex > 7 {",
+			"copy(rf.log, rf.log[1:]); pontoonlines.After(rf)", `Assign("rf.log")`,
 		},
 		false: {`pontoonlines.Assign("rf.seen[0]"); rf.seen[0]++`, `Assign("b.v")`},
 	} {
