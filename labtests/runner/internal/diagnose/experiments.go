@@ -153,14 +153,20 @@ func (t *Tracer) onDelays(run *passes.Run, s subject, announce func()) string {
 	}
 	slices.Sort(points)
 	used, runs := time.Duration(0), 0
-	r := findRace(points, run.Seed, func(points []uint32, seed uint64) (failed, stop bool) {
+	try := func(points []uint32, seed uint64) (failed, stop bool) {
 		other, found := t.attempt(t.experiments.Once, run.Test, seed, rule != "", protocol.DelaysEnv+"="+strings.Trim(fmt.Sprint(points), "[]"))
 		used, runs = used+other.CPU, runs+1
 		failed = rule == "" && failsAlike(run, other) || slices.ContainsFunc(found, func(f explain.Finding) bool { return f.Rule.ID == rule })
 		return failed, used > experimentCPU || runs == 1 && used > experimentCPU/leastRaceRuns || t.ctx.Err() != nil
-	})
+	}
+	r := findRace(points, run.Seed, try)
 	if r == nil {
 		return ""
+	}
+	used = min(used, experimentCPU/2) // the isolation needs half as many runs as the confirmation
+	if !r.isolated(s.delays, try) {
+		return fmt.Sprintf("Experiment: this needed labrun's delays of goroutines, which a busy machine can cause too. "+
+			"With them %d of %d seeds %s, and without them none. No single line was isolated.", r.failed, r.seeds, outcome)
 	}
 	var places []string
 	for _, point := range r.points {

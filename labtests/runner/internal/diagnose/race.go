@@ -1,15 +1,17 @@
 package diagnose
 
 import (
+	"maps"
 	"math/rand/v2"
 	"slices"
+	"strings"
 )
 
 // A run without one of its delays is a different run from then on, so one replay proves nothing. The search
 // therefore tries other seeds, with delays only at chosen scheduling points.
 const (
 	maxMisses = 24 // runs in a row that do not reduce the points
-	maxPoints = 4  // that are worth naming
+	maxPoints = 4  // among which one is worth isolating
 	// confirmations is how many seeds must fail with the delays while none fails without. If the delays made no
 	// difference, that would happen in fewer than one of a hundred searches.
 	confirmations = 7
@@ -19,7 +21,8 @@ const (
 // race is the result of a search.
 type race struct {
 	points        []uint32
-	failed, seeds int // with delays at the points; none of those seeds failed without
+	first         uint64 // of the seeds
+	failed, seeds int    // with delays at the points; none of those seeds failed without
 }
 
 // trial runs a test with delays only at some points. Stop is true once the search has used its time.
@@ -53,8 +56,11 @@ func findRace(points []uint32, seed uint64, try trial) *race {
 			points, misses, reduced = half, -1, true
 		}
 	}
-	r := &race{points: points}
-	for len(points) <= maxPoints && r.seeds < maxPairs {
+	if len(points) > maxPoints && !reduced {
+		return nil // no other seed has failed
+	}
+	r := &race{points: points, first: seed + 1}
+	for r.seeds < maxPairs {
 		seed++
 		with, _ := try(points, seed)
 		without, stop := try(nil, seed)
@@ -68,4 +74,30 @@ func findRace(points []uint32, seed uint64, try trial) *race {
 		}
 	}
 	return nil
+}
+
+// isolated reports whether the race is at its points and nowhere else: they are in one function, and the same seeds
+// pass with delays in all other functions. A failure that only needs a late message can be provoked at many places,
+// none of which is at fault. Places has an entry such as "raft.go:12 Start" for each point.
+func (r *race) isolated(places map[uint32]string, try trial) bool {
+	function := functionOf(places[r.points[0]])
+	isOutside := func(point uint32) bool { return functionOf(places[point]) != function }
+	if len(r.points) > maxPoints || slices.ContainsFunc(r.points, isOutside) {
+		return false
+	}
+	others := slices.DeleteFunc(slices.Sorted(maps.Keys(places)), func(point uint32) bool { return !isOutside(point) })
+	for i := range uint64(r.seeds) {
+		failed, stop := try(others, r.first+i)
+		if failed || stop {
+			return false
+		}
+	}
+	return true
+}
+
+// functionOf returns the function of a place. A function literal counts as a part of the function around it.
+func functionOf(place string) string {
+	_, function, _ := strings.Cut(place, " ")
+	function, _, _ = strings.Cut(function, ".")
+	return function
 }

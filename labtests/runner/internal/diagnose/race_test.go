@@ -30,3 +30,24 @@ func TestRaceSearchProvesNothingWhenItsTimeIsUsed(t *testing.T) {
 		t.Errorf("got %+v after %d runs", r, runs)
 	}
 }
+
+func TestLineIsNamedOnlyIfIsolated(t *testing.T) {
+	places := map[uint32]string{1: "raft.go:1 Start", 2: "raft.go:2 Start", 3: "raft.go:9 send"}
+	for name, c := range map[string]struct {
+		found, failing []uint32
+		stop, want     bool
+	}{
+		"one function":         {found: []uint32{1}, failing: []uint32{1, 2}, want: true},
+		"any delay does it":    {found: []uint32{1}, failing: []uint32{1, 3}},
+		"a bystander was left": {found: []uint32{1, 3}, failing: []uint32{1}},
+		"no time for the rest": {found: []uint32{1}, failing: []uint32{1}, stop: true},
+	} {
+		try := func(points []uint32, _ uint64) (bool, bool) {
+			return slices.ContainsFunc(points, func(p uint32) bool { return slices.Contains(c.failing, p) }), c.stop
+		}
+		r := &race{points: c.found, seeds: confirmations}
+		if got := r.isolated(places, try); got != c.want {
+			t.Errorf("%s: got %v", name, got)
+		}
+	}
+}
