@@ -92,21 +92,27 @@ func concurrentStarts(c *rig.Cluster) {
 	}
 }
 
-// stream starts n bursts of commands at short intervals, and expects all servers to apply the last one.
-func stream(c *rig.Cluster, leader *rig.Server, n, burst int, interval time.Duration) {
+// stream starts n bursts of commands at short intervals, and returns the last command.
+func stream(c *rig.Cluster, leader *rig.Server, n, burst int, interval time.Duration) *rig.Command {
 	var last *rig.Command
 	for range n {
 		last = start(c, leader, burst)[burst-1]
 		c.Sleep(interval)
 	}
-	expectApplied(c, leader, last, c.Servers...)
+	return last
 }
 
 func commandsInFlight(c *rig.Cluster) {
 	leader, _ := running(c, c.Servers...)
 	c.Test("A round trip takes 24 ms, and %v starts a command every 5 ms.", leader)
+	usual := c.Latency
 	c.Latency = 12 * time.Millisecond
-	stream(c, leader, 16, 1, 5*time.Millisecond)
+	last := stream(c, leader, 16, 1, 5*time.Millisecond)
+	if !c.Within(time.Second, func() bool { return last.AppliedBy != nil }) {
+		c.Step("The network is fast again.") // a Raft may ignore replies that take this long
+		c.Latency = usual
+	}
+	expectApplied(c, leader, last, c.Servers...)
 }
 
 func slowService(c *rig.Cluster) {
@@ -115,5 +121,5 @@ func slowService(c *rig.Cluster) {
 	for _, s := range c.Servers {
 		s.ServiceDelay = 10 * time.Millisecond
 	}
-	stream(c, leader, 6, 3, 8*time.Millisecond)
+	expectApplied(c, leader, stream(c, leader, 6, 3, 8*time.Millisecond), c.Servers...)
 }

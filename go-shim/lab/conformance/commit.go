@@ -135,7 +135,7 @@ func figure8(c *rig.Cluster) {
 	}
 
 	// Applying it is safe if s1 has also replicated a no-op. Then s3 cannot win.
-	c.Step("(d) %v has applied that entry. %v asks %v for its vote.", old.AppliedBy, s3, s2)
+	c.Expose("(d) %v has applied that entry. %v asks %v for its vote.", old.AppliedBy, s3, s2)
 	if favor(c, timerLimit, rig.Pass, s3, s2) {
 		expose(c, s2, s3)
 	}

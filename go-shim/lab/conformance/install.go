@@ -135,7 +135,7 @@ func entriesAfterConflictingSnapshot(c *rig.Cluster) {
 	if c.Within(2*heartbeat, func() bool { return !isSaved() }) {
 		return
 	}
-	c.Step("%v asks %v for its vote, and no other server can win.", f.deposed, f.voter)
+	c.Expose("%v asks %v for its vote, and no other server can win.", f.deposed, f.voter)
 	c.Expect(favor(c, electionLimit, rig.Pass, f.deposed, f.voter),
 		"%v installed the snapshot, but kept stale entries after index %d: its persister still had %v (index %d, term %d). It then was not elected within %v.",
 		f.deposed, index, marked, marked.Index, marked.Term, electionLimit)

@@ -70,7 +70,7 @@ func outdatedAppendUncommitted(c *rig.Cluster) {
 	c.IsolateAll()
 	repeat(c, outdated)
 
-	c.Step("%v starts. %v commits the commands, which three of five servers have acknowledged.", late, leader)
+	c.Expose("%v starts. %v commits the commands, which three of five servers have acknowledged.", late, leader)
 	c.Connect(leader, late)
 	c.Boot(late)
 	c.Require(applies(c, last, leader), "a command of the set-up was not applied")

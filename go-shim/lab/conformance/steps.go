@@ -187,7 +187,7 @@ func expectAgreement(c *rig.Cluster, servers ...*rig.Server) {
 // expose has a majority commit a new command without the others. If they have lost a
 // committed entry, the new one takes its index, which violates an invariant.
 func expose(c *rig.Cluster, servers ...*rig.Server) {
-	c.Step("Only %s are connected, and are given a new command.", names(servers...))
+	c.Expose("Only %s are connected, and are given a new command.", names(servers...))
 	ok := agree(c, servers...)
 	c.ExpectProgress(ok, "%s did not all apply a new command within %v. %s", names(servers...), electionLimit, c.States())
 }

@@ -109,9 +109,20 @@ func (c *Cluster) violate(invariant *Rule, format string, args ...any) {
 // Step adds a sentence to the run's journal that describes what the scenario does next. The
 // arguments are as for fmt.Sprintf.
 func (c *Cluster) Step(format string, args ...any) {
+	c.step(Record{Text: fmt.Sprintf(format, args...)})
+}
+
+// Expose is like [Cluster.Step], for a step that only brings to light what an earlier one did. A finding shows
+// the lines of that earlier step.
+func (c *Cluster) Expose(format string, args ...any) {
+	c.step(Record{Text: fmt.Sprintf(format, args...), Exposes: true})
+}
+
+func (c *Cluster) step(r Record) {
 	c.stopIfEnded()
 	c.sinceProgress = 0
-	c.record(Record{Kind: c.phase, Text: fmt.Sprintf(format, args...)})
+	r.Kind = c.phase
+	c.record(r)
 }
 
 // Test is like [Cluster.Step], but also marks the end of the scenario's set-up and the start of the

@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// labelTimeout is how long a request waits for its sender's GetState.
+	// labelTimeout is how long after a request its sender's GetState still describes it.
 	labelTimeout = 30 * time.Millisecond
 	// stormSize is the number of handled requests without progress that ends a scenario.
 	stormSize = 6000
@@ -46,15 +46,7 @@ func (c *Cluster) exchange(sender *incarnation, r *Request, args, reply any) boo
 		c.violate(validRPC, "The arguments that %v passed to %s cannot be sent: %v.", sender, r.method, err)
 		return false
 	}
-	labelled := c.label(sender, r)
-	w := way{r.From, r.To}
-	c.requests[w] = append(c.requests[w], r)
-	c.wake()
-	c.unlocked(func() { time.Sleep(c.Latency) })
-	action := c.links[w].request
-	if action == VotesOnly && labelled && (!r.ByLeader || r.Term < r.To.Term) {
-		action = Pass
-	}
+	action := c.travel(sender, r)
 	if !c.cross(r, action) {
 		return false
 	}
@@ -63,7 +55,7 @@ func (c *Cluster) exchange(sender *incarnation, r *Request, args, reply any) boo
 		return false
 	}
 	c.unlocked(func() { time.Sleep(c.Latency) })
-	if !c.cross(r, c.links[w].reply) || sender.crashed() {
+	if !c.cross(r, c.links[way{r.From, r.To}].reply) || sender.crashed() {
 		return false
 	}
 	if _, err := c.codec.transfer(result, reply); err != nil {
@@ -73,18 +65,42 @@ func (c *Cluster) exchange(sender *incarnation, r *Request, args, reply any) boo
 	return true
 }
 
-// label sets the request's Term and ByLeader, and reports whether GetState returned in time.
-func (c *Cluster) label(sender *incarnation, r *Request) (fresh bool) {
-	observed, timeout := sender.observe(), time.NewTimer(labelTimeout)
-	defer timeout.Stop()
+// travel takes a request to its link, and returns what the link does with it. On an open link it does not wait for
+// the sender's GetState, because a Raft may hold its lock until the reply arrives.
+func (c *Cluster) travel(sender *incarnation, r *Request) Action {
+	w := way{r.From, r.To}
+	isOpen := func() bool { return r.From == r.To || c.links[w].request == Pass }
+	observed, deadline := sender.observe(), r.Sent.Add(labelTimeout)
+	arrival := r.Sent.Add(c.Latency)
+	labelled := c.label(r, observed, arrival)
+	if !labelled && !isOpen() {
+		labelled = c.label(r, observed, deadline)
+	} else if !labelled {
+		c.spawn(func() { c.label(r, observed, deadline) })
+	}
+	c.requests[w] = append(c.requests[w], r)
+	c.wake()
+	c.unlocked(func() { time.Sleep(time.Until(arrival)) })
+	action := c.links[w].request
+	replicates := r.ByLeader && r.Term >= r.To.Term
+	if action == VotesOnly && labelled && !replicates {
+		return Pass
+	}
+	return action
+}
+
+// label sets the request's Term and ByLeader, and reports whether GetState returned before the deadline.
+func (c *Cluster) label(r *Request, observed <-chan struct{}, deadline time.Time) (fresh bool) {
+	timedOut := make(chan struct{}) // not a timer's channel, for the reason in Within
+	defer time.AfterFunc(time.Until(deadline), func() { close(timedOut) }).Stop()
 	c.unlocked(func() {
 		select {
 		case <-observed:
 			fresh = true
-		case <-timeout.C:
+		case <-timedOut:
 		}
 	})
-	r.Term, r.ByLeader = sender.Term, sender.Leads
+	r.Term, r.ByLeader = r.From.Term, r.From.Leads
 	return fresh
 }
 

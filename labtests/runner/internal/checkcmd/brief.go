@@ -90,7 +90,17 @@ func (f *Finding) briefFields() [][]string {
 	if f.advice {
 		heading = "advice: " + heading
 	}
-	fields := [][]string{wrapped("  - ", heading+": "+rule.Text), wrapped("    saw: ", f.Seen)}
+	seen := f.Seen
+	if gaveUp.MatchString(seen) {
+		seen = strings.SplitAfter(seen, ". ")[0] // the state of every server follows
+	}
+	if f.needsDelay {
+		heading = "with labrun's delays, " + heading
+	}
+	fields := [][]string{wrapped("  - ", heading+": "+rule.Text), wrapped("    saw: ", seen)}
+	if f.keyLine != "" && !f.crashed() { // the observation has the line of a crash
+		fields = append(fields, wrapped("    ran: ", f.keyLine))
+	}
 	return fields
 }
 

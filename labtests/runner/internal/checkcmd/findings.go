@@ -22,15 +22,18 @@ type Finding struct {
 	Steps    []Step      `json:"steps"`
 	Seen     string      `json:"seen"`
 	Details  []string    `json:"details,omitempty"`
-	Lines    []string    `json:"lines,omitempty"` // the Raft's last lines before Seen, or its locks that were held
+	Lines    []string    `json:"lines,omitempty"` // the Raft's lines in the step under test, or its held locks
 	Also     []string    `json:"also,omitempty"`  // other scenarios with this finding
 	Replay   string      `json:"replay,omitempty"`
 	Page     string      `json:"page,omitempty"`
 	Trace    string      `json:"trace,omitempty"`
 	Log      string      `json:"log,omitempty"`
 
-	shown  *result
-	advice bool
+	shown      *result
+	advice     bool
+	keyLine    string // the one of Lines that a short report shows
+	delayed    bool   // labrun delayed a goroutine in the run
+	needsDelay bool   // the scenario passed without such delays
 }
 
 // RuleRecord is a rule in a report.

@@ -14,6 +14,7 @@ import (
 
 	"pontoon.dev/labrun/internal/diagnose"
 	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/explain/source"
 	"pontoon.dev/labrun/internal/passes"
 )
 
@@ -59,6 +60,9 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 		} else {
 			f.Page = page
 		}
+	}
+	for _, f := range findings {
+		r.noteDelays(ctx, f)
 	}
 }
 
@@ -112,7 +116,8 @@ func (f *Finding) readLines() (*trace.Trace, explain.Finding, error) {
 	}
 	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))
 	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
-	found.Lines = explain.LinesBefore(recorded, at)
+	found.Lines, f.keyLine = source.OfStep(recorded, at, f.stepUnderTest())
+	f.delayed = slices.ContainsFunc(recorded.Lines, func(l trace.Line) bool { return l.Kind == trace.LineDelay })
 	f.Lines = found.Lines.Lines
 	return recorded, found, nil
 }

@@ -43,7 +43,9 @@ func (r *runner) runInSeries(ctx context.Context, scenarios []*conformance.Scena
 }
 
 // series runs scenarios in one process. If one of them ends the process, the rest have no result.
-func (r *runner) series(ctx context.Context, scenarios []*conformance.Scenario, seed uint64) (results []*result, notes []string) {
+func (r *runner) series(
+	ctx context.Context, scenarios []*conformance.Scenario, seed uint64, settings ...string,
+) (results []*result, notes []string) {
 	dir, err := os.MkdirTemp(r.binary.Work, "series-")
 	if err != nil {
 		return nil, nil // each run reports that it cannot start
@@ -53,7 +55,8 @@ func (r *runner) series(ctx context.Context, scenarios []*conformance.Scenario, 
 	for _, s := range scenarios {
 		names = append(names, s.Name)
 	}
-	outcome := r.start(ctx, dir, strings.Join(names, " "), append(virtual.Seed(seed), trace.DirEnv+"=")...)
+	settings = slices.Concat(settings, virtual.Seed(seed), []string{trace.DirEnv + "="})
+	outcome := r.start(ctx, dir, strings.Join(names, " "), settings...)
 	journals := map[string][]rig.Record{}
 	for _, record := range readJournal(dir) {
 		journals[record.Scenario] = append(journals[record.Scenario], record)

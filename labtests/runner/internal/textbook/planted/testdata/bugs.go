@@ -43,6 +43,9 @@ func (rf *Raft) call(peer int, method string, args, reply interface{}) bool {
 		defer rf.calls.Unlock()
 	}
 	switch {
+	case bug("ignores-slow-replies"): // which is correct
+		sent := time.Now()
+		return rf.peers[peer].Call(method, args, reply) && time.Since(sent) < 20*time.Millisecond
 	case bug("unknown-method"):
 		method += "2"
 	case bug("arguments-by-value") && method == "Raft.RequestVote":
@@ -165,3 +168,24 @@ func (rf *Raft) lateTerm(term *int) {
 }
 
 func quit(index int) { log.Fatalf("cannot take a snapshot at index %d", index) }
+
+// askUnderLock is correct, although it holds the lock while it waits a moment for a vote.
+func (rf *Raft) askUnderLock(peer int, args RequestVoteArgs, votes *int) {
+	replies := make(chan RequestVoteReply, 1)
+	go func() {
+		var reply RequestVoteReply
+		if rf.call(peer, "Raft.RequestVote", &args, &reply) {
+			replies <- reply
+		}
+	}()
+	select {
+	case reply := <-replies:
+		if reply.Granted {
+			*votes++
+		}
+	case <-time.After(12 * time.Millisecond):
+	}
+	if rf.role == candidate && *votes > len(rf.peers)/2 {
+		rf.lead()
+	}
+}

@@ -1,0 +1,188 @@
+package source
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+	"time"
+
+	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/finding"
+)
+
+const (
+	maxStepLines = 10 // from the step under test and its consequences
+	maxLastLines = 3  // right before the fault showed
+)
+
+// Step is the part of a scenario of labrun check that tests a rule.
+type Step struct {
+	From, To time.Duration // what follows To only brings a fault to light
+	Servers  []int         // that the step or the finding names, the most important first; nil is all
+	Waited   bool          // the fault is that nothing happened, so the last lines say nothing
+}
+
+// OfStep describes the locks that were stuck when a scenario failed at an event, or else what the servers did in
+// the step under test. The second result is a row for a short report: the lock, or a line that removed entries
+// because of a request. It is "" otherwise, because any other single line would be a guess.
+func OfStep(t *trace.Trace, at int, step Step) (finding.Section, string) {
+	if f, stuck := Locks(t); stuck {
+		return f.Lines, strings.Join(f.Lines.Lines[:min(2, len(f.Lines.Lines))], "; ")
+	}
+	s := newSelection(t)
+	first := ""
+	for _, i := range s.stepLines(at, step) {
+		if len(s.chosen) == maxStepLines {
+			break
+		}
+		s.add(i, !changesLog(&t.Lines[i]))
+		if len(s.chosen) == 1 && t.Lines[i].At <= step.To && s.removesEntries(i) {
+			first = s.rows()[0]
+		}
+	}
+	needsLast := !step.Waited || len(s.chosen) == 0
+	s.addEarlierCuts(step)
+	if covers(t, at) && needsLast {
+		s.addLast(at, step)
+	}
+	return finding.Section{Title: `Your lines in the step under test ("<" means "called from"):`, Lines: s.rows()}, first
+}
+
+func (step Step) names(server int) bool {
+	return step.Servers == nil || slices.Contains(step.Servers, server)
+}
+
+// changesLog reports whether a line sets the log or the index of its snapshot.
+func changesLog(l *trace.Line) bool {
+	if l.Kind == trace.LineAssign {
+		return true // it overwrites entries
+	}
+	return l.Field == trace.StateLogLength || l.Field == trace.StateLogIndex || l.Field == trace.StateSnapshot
+}
+
+// records reports whether a line belongs to an event of a kind.
+func (s *selection) records(l *trace.Line, kind trace.Kind) bool {
+	return ofEvent(s.Trace, l) && s.Events[l.Before].Kind == kind
+}
+
+// isAction reports whether a line is something that a Raft did, other than returning from GetState or Kill.
+func (s *selection) isAction(l *trace.Line) bool {
+	switch l.Kind {
+	case trace.LineWrite, trace.LineAssign, trace.LineEnd:
+		return true
+	case trace.LineInitial:
+		return l.At > 0 && (l.Field == trace.StateTerm || l.Field == trace.StateVote || changesLog(l))
+	case trace.LineGuard:
+		return l.Age == 0 // the others are recorded at the failure, and not when they ran
+	}
+	if s.records(l, trace.State) || s.records(l, trace.Enter) {
+		return false
+	}
+	return ofEvent(s.Trace, l) && !strings.HasSuffix(l.Stack, " Kill")
+}
+
+// path identifies a line together with the branch that it took.
+func path(l *trace.Line) string {
+	if l.Kind != trace.LineGuard {
+		return l.Stack
+	}
+	result, _, _ := strings.Cut(l.Text, ",")
+	return l.Stack + " " + result
+}
+
+// routine says how little a line tells about a step, from 0 to 3. IsNew is true if the set-up never ran it.
+func (s *selection) routine(i int, isNew bool) int {
+	l := &s.Lines[i]
+	switch {
+	case l.Kind == trace.LineInitial:
+		return 2 // less than the lines that restore the state afterwards
+	case changesLog(l) && (isNew || s.cutsLog(i)):
+		return 0
+	case s.records(l, trace.Save):
+		return 2 // it repeats the write before it
+	case changesLog(l), isNew:
+		return 1
+	case l.Kind == trace.LineWrite:
+		return 2
+	}
+	return 3
+}
+
+func (s *selection) cutsLog(i int) bool {
+	w := s.write(i)
+	return w != nil && w.Fell()
+}
+
+// removesEntries reports whether a line truncates or overwrites the log while it handles an RPC.
+func (s *selection) removesEntries(i int) bool {
+	l := &s.Lines[i]
+	if l.Call == 0 || !changesLog(l) {
+		return false
+	}
+	return l.Kind == trace.LineAssign || s.cutsLog(i)
+}
+
+// stepLines returns the positions of the lines from the step to an event, the most telling first. Of equals the
+// earliest comes first, because a server that is stuck repeats itself.
+func (s *selection) stepLines(at int, step Step) (positions []int) {
+	const aside = 2 // added for a line after the step, and for one of another server
+	inSetUp, cost := map[string]bool{}, map[int]int{}
+	for i := range s.Lines {
+		l := &s.Lines[i]
+		switch {
+		case l.Before > at || !s.isAction(l):
+		case l.At < step.From:
+			inSetUp[path(l)] = true
+		default:
+			positions = append(positions, i)
+			cost[i] = s.routine(i, !inSetUp[path(l)]) + aside*Rank(l.At > step.To) + aside*Rank(!step.names(l.Server))
+		}
+	}
+	serverRank := func(i int) int { return Rank(slices.Index(step.Servers, s.Lines[i].Server) != 0) }
+	slices.SortStableFunc(positions, func(a, b int) int { return cmp.Or(cost[a]-cost[b], serverRank(a)-serverRank(b)) })
+	return positions
+}
+
+// addEarlierCuts chooses the last line of the set-up that shortened the log of each of the step's servers, together
+// with the writes that completed it. A snapshot that went wrong there may show only in the step.
+func (s *selection) addEarlierCuts(step Step) {
+	cuts := map[int]time.Duration{} // by server
+	for i := range s.Lines {
+		l := &s.Lines[i]
+		if l.At < step.From && changesLog(l) && s.cutsLog(i) {
+			cuts[l.Server] = l.At
+		}
+	}
+	for i := range s.Lines {
+		l := &s.Lines[i]
+		at, wasCut := cuts[l.Server]
+		if wasCut && l.At == at && changesLog(l) && step.names(l.Server) {
+			s.add(i, true)
+		}
+	}
+}
+
+// addLast chooses the last lines of the step's servers before an event, the last commit of the first of them, and
+// the line that ended the process.
+func (s *selection) addLast(at int, step Step) {
+	last := &selection{Trace: s.Trace, recorded: s.recorded, chosen: map[act]int{}}
+	for i := len(s.Lines) - 1; i >= 0 && len(last.chosen) < maxLastLines; i-- {
+		l := &s.Lines[i]
+		isRecent := l.Before <= at && s.isAction(l) && step.names(l.Server)
+		if isRecent || l.Kind == trace.LineEnd {
+			last.add(i, true)
+		}
+	}
+	for i, l := range slices.Backward(s.Lines) {
+		commits := l.Kind == trace.LineWrite && l.Field == trace.StateCommit
+		inStep := step.From <= l.At && l.Before <= at
+		if commits && inStep && slices.Index(step.Servers, l.Server) == 0 {
+			last.add(i, false)
+			break
+		}
+	}
+	for key, i := range last.chosen {
+		key.object += " last" // the same line may also have run in the step
+		s.chosen[key] = i
+	}
+}
