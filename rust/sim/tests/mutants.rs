@@ -58,6 +58,9 @@ fn bugs_are_noticed_and_boiled_down() {
     put_back("remembers-leader").expect("there is such a mutant");
     let replayed = pontoon_sim::run_plan(include_str!("regressions/transfer-target-stays-sticky.json"));
     assert!(replayed.unwrap().1.is_some(), "the stored plan misses its bug");
+    put_back("data-replaces-heartbeats").expect("there is such a mutant");
+    let replayed = pontoon_sim::run_plan(include_str!("regressions/queued-entries-replace-heartbeats.json"));
+    assert!(replayed.unwrap().1.is_some(), "the stored plan misses its bug");
     // These only delay the repair of a loss, on a best-effort and on an ordered transport.
     for name in ["backs-off-at-once", "distrusts-order"] {
         put_back(name).expect("there is such a mutant");

@@ -117,6 +117,21 @@ impl Follower {
         }
     }
 
+    /// The prevLogIndex of a heartbeat to send along with `request`, if one is needed. Data that waits
+    /// behind other data may arrive too late to replace a heartbeat (rule 92).
+    pub(crate) fn extra_heartbeat(&self, config: &Config, now_ms: u64, request: Request) -> Option<Index> {
+        let Follower { progress, pace, .. } = self;
+        let may_wait = progress.inflight() > 0 && progress.flow.is_measured(config);
+        if !may_wait || !pace.lacks_heartbeat(config, now_ms) {
+            return None;
+        }
+        match request {
+            Request::Entries { .. } => Some(progress.match_index),
+            Request::Chunk => Some(0),
+            Request::Heartbeat { .. } => None,
+        }
+    }
+
     fn may_send_chunk(&self, config: &Config, now_ms: u64) -> bool {
         let heartbeats = match config.snapshots_by_reference {
             true => SNAPSHOT_RETRY_HEARTBEATS,

@@ -22,6 +22,8 @@ struct Timed {
 pub(crate) struct Pace {
     /// When the last request was sent; `None` before the first.
     pub(super) sent_ms: Option<u64>,
+    /// When the last request without data was sent.
+    heartbeat_sent_ms: u64,
     /// When entries or a snapshot chunk were last sent; `None` if they are known to be lost or
     /// were rejected.
     data_sent_ms: Option<u64>,
@@ -49,6 +51,7 @@ impl Pace {
     pub(crate) fn new(now_ms: u64) -> Pace {
         Pace {
             sent_ms: None,
+            heartbeat_sent_ms: 0,
             data_sent_ms: None,
             data_seq: 0,
             data_losses: 0,
@@ -106,6 +109,11 @@ impl Pace {
         self.is_data_failing() || flow.transit_ms(config) > 0 && !self.may_resend(config, flow, now_ms, 1)
     }
 
+    /// Whether a heartbeat interval has passed with neither an empty request nor a reply.
+    pub(super) fn lacks_heartbeat(&self, config: &Config, now_ms: u64) -> bool {
+        now_ms >= self.heartbeat_sent_ms.max(self.replied_ms) + config.heartbeat_interval_ms
+    }
+
     fn is_data_failing(&self) -> bool {
         self.data_losses > RETRIES_MAX
     }
@@ -117,6 +125,8 @@ impl Pace {
         self.timed.get_or_insert(Timed { seq, sent_ms: now_ms });
         if has_data {
             (self.data_sent_ms, self.data_seq) = (Some(now_ms), seq);
+        } else {
+            self.heartbeat_sent_ms = now_ms;
         }
     }
 

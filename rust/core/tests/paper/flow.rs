@@ -1,4 +1,4 @@
-//! Flow control by bytes in the service profile, rules 80 to 85.
+//! Flow control by bytes in the service profile, rules 80 to 85 and 92.
 
 use pontoon_core::*;
 
@@ -264,4 +264,36 @@ fn rule_84_snapshot_chunks_are_pipelined() {
     server.hears(holds(1, first[2].1, 1, 2).by(3));
     server.hears(holds(1, next[0].1, 1, 2).by(3));
     assert_eq!(offsets(&chunks(&mut server)), [2, 4, 6]);
+}
+
+fn is_heartbeat(message: &Message) -> bool {
+    matches!(message, Message::AppendEntries(m) if m.entries.is_empty())
+}
+
+#[test]
+fn rule_92_heartbeats_continue_while_entries_queue() {
+    let mut server = leader();
+    for _ in 0..25 {
+        server.proposes("a");
+        server.waits(20).is_acked_by(2);
+    }
+    let (heartbeats, entries): (Vec<_>, Vec<_>) = server.sent_to(3).into_iter().partition(is_heartbeat);
+    assert_eq!((heartbeats.len(), entries.len()), (3, 25));
+
+    let mut tick_driven = leader();
+    tick_driven.raft.set_tick_driven(true);
+    for _ in 0..3 {
+        tick_driven.waits(100).proposes("a");
+    }
+    assert!(!tick_driven.sent_to(3).iter().any(is_heartbeat));
+}
+
+#[test]
+fn rule_92_heartbeats_continue_while_chunks_queue() {
+    let tune = |c: &mut Config| (c.coalesce_ms, c.snapshot_chunk_bytes) = (20, 1);
+    let mut server = server().service().tune(tune).lead();
+    server.is_acked_by(2).snapshots(1, &"x".repeat(60)).waits(150).sent();
+    wait(&mut server, 480);
+    let (heartbeats, chunks): (Vec<_>, Vec<_>) = server.sent_to(3).into_iter().partition(is_heartbeat);
+    assert_eq!((heartbeats.len(), chunks.len()), (3, 24));
 }

@@ -1,5 +1,5 @@
 //! A healthy cluster on links that are slow, change, are silent or lose long messages: the leader
-//! must use them without sending its data many times, and repair a loss soon (rules 80 to 85).
+//! must use them without sending its data many times, and repair a loss soon (rules 80 to 85 and 92).
 
 use pontoon_core::{Delivery, Index};
 use rand::Rng;
@@ -15,7 +15,7 @@ use crate::invariant::{Property, name};
 
 const PROPERTY: Property = Property {
     name: "flow control",
-    section: "rules 80 to 85",
+    section: "rules 80 to 85 and 92",
 };
 
 /// The size of a burst.
@@ -57,7 +57,7 @@ impl Scenario {
         // The core measures no rate for a tick-driven host, so a burst may depose its leader.
         // It also remembers only the latest request to each follower, and so not the oldest.
         let is_tick_driven = self.plan.setup.service.is_tick_driven;
-        if case == 9 || is_tick_driven && matches!(case, 3..=5 | 8) {
+        if is_tick_driven && matches!(case, 3..=5 | 8 | 9) {
             return;
         }
         // Snapshots would replace entries, and reordered requests are sent again.
@@ -94,6 +94,7 @@ impl Scenario {
             7 => self.wrongly_ordered(cluster, pair),
             8 if rng.random() => self.missing_report(cluster, pair),
             8 => self.very_slow_link(cluster, pair),
+            9 => self.trickle_behind_long_entry(cluster, pair),
             _ if is_tick_driven => self.lost_entry(cluster, pair, Delivery::Ordered, &mut rng),
             _ => {
                 // Once the network has reported a loss, it goes on doing so.
@@ -191,6 +192,28 @@ impl Scenario {
                 }));
             cluster.check(checked);
         }
+    }
+
+    /// Short entries keep following one that takes longer than any election timeout. Heartbeats have a
+    /// connection of their own, so the leader stays (rule 92).
+    fn trickle_behind_long_entry(&mut self, cluster: &mut Cluster, pair: Pair) {
+        const US_PER_KIB: u64 = 12 * MS;
+        let entry_us = 2 * self.plan.setup.election_ms.1 * MS;
+        declare(cluster, pair.leader, Delivery::Reported);
+        self.network.heartbeats_overtake = true;
+        self.shape_links(cluster, (US_PER_KIB, self.plan.setup.latency_us.1));
+        let Some(probe) = self.propose_padded(cluster, (entry_us * 1024 / US_PER_KIB) as usize) else {
+            return;
+        };
+        let arrives_us = cluster.now_us + entry_us;
+        while cluster.violation.is_none() && cluster.now_us < arrives_us {
+            self.propose_probe(cluster);
+            cluster.run(self, cluster.now_us + self.plan.setup.heartbeat_ms * MS / 2, u64::MAX);
+            cluster.check(PROPERTY.require(self.still_led(cluster, probe), || {
+                format!("{} is deposed while a long entry is in flight", name(pair.leader))
+            }));
+        }
+        self.drain_link(cluster, pair.link());
     }
 
     fn shape_links(&mut self, cluster: &mut Cluster, (us_per_kib, latency_us): (u64, u64)) {

@@ -59,7 +59,7 @@ impl Raft {
         pace.due_ms(&self.config, progress, self.log.last_index(), self.commit_for(position))
     }
 
-    /// Sends one request to every follower for which one is due, in order of ID.
+    /// Sends a request to every follower for which one is due, in order of ID.
     pub(crate) fn replicate(&mut self) {
         for position in 0..self.peers.len() {
             let RoleState::Leader(leader) = &self.role else {
@@ -72,7 +72,6 @@ impl Raft {
     }
 
     fn replicate_to(&mut self, position: usize) {
-        let seq = self.next_seq();
         let commit = self.commit_for(position);
         let (config, now_ms) = (&self.config, self.now_ms);
         let follower = self.role.follower(position);
@@ -81,7 +80,17 @@ impl Raft {
         (progress.flow.delivery, progress.flow.is_tick_driven) = (self.delivery, self.is_tick_driven);
         follower.detect_lost_entries(config, now_ms);
         follower.plan_snapshot(config, now_ms, self.log.base_index(), &self.snapshot);
-        let message = match follower.next_request(config, now_ms, self.log.last_index(), commit) {
+        let request = follower.next_request(config, now_ms, self.log.last_index(), commit);
+        // The heartbeat goes first, so that its reply does not suggest that this data is lost.
+        if let Some(prev) = follower.extra_heartbeat(config, now_ms, request) {
+            self.send_request(position, Request::Heartbeat { prev });
+        }
+        self.send_request(position, request);
+    }
+
+    fn send_request(&mut self, position: usize, request: Request) {
+        let seq = self.next_seq();
+        let message = match request {
             Request::Entries { prev } => self.append_entries(position, seq, prev, true),
             Request::Heartbeat { prev } => self.append_entries(position, seq, prev, false),
             Request::Chunk => self.install_snapshot(position, seq),
