@@ -145,6 +145,7 @@ mutants! {
     CommitsRemovalAlone = "commits-removal-alone", "rule 90: a leader shows a removal that only it knows of";
     DropsTimeoutNow = "drops-timeout-now", "rule 91: a successor with an unapplied change forgets TimeoutNow";
     AbandonsHandover = "abandons-handover", "rule 91: an election that a change interrupts is not continued";
+    ResumesCancelledTransfer = "resumes-cancelled-transfer", "rule 91: a target acts late on the TimeoutNow of a leader that stays";
     DataReplacesHeartbeats = "data-replaces-heartbeats", "rule 92: data that waits on a slow link postpones the heartbeats";
 }
 

@@ -202,6 +202,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("commits-removal-alone", "removal::rule_90_a_removed_leader_can_be_switched_off"),
     ("drops-timeout-now", "handover::rule_91_a_successor_campaigns_when_it_has_applied_the_change"),
     ("abandons-handover", "handover::rule_91_an_interrupted_election_continues_in_its_term"),
+    ("resumes-cancelled-transfer", "handover::rule_91_a_cancelled_transfer_does_not_depose_the_leader_later"),
     ("data-replaces-heartbeats", "flow::rule_92_heartbeats_continue_while_entries_queue"),
 ];
 

@@ -3,6 +3,7 @@
 //! A server cannot campaign with a committed membership change that it has not applied (rule 20), and
 //! may even learn of that commit from the replies to its vote requests. A leader that has stepped down
 //! does not ask again, so the successor remembers the request until it has applied the change (rule 91).
+//! A leader that stays repeats the request for as long as it wants the transfer, so its target waits for that.
 
 use super::state::Raft;
 use crate::message::{Ballot, Message, TimeoutNow, TimeoutNowReply};
@@ -55,7 +56,7 @@ impl Raft {
             return;
         }
         let has_campaigned = self.hard_state.voted_for == Some(self.config.id);
-        if self.hard_state.term == handover.term {
+        if self.hard_state.term == handover.term && self.is_leaving(handover.leader) {
             self.take_over();
         } else if self.hard_state.term == handover.term + 1 && has_campaigned {
             // The votes are counted again, with the new members.
@@ -65,6 +66,14 @@ impl Raft {
                 self.elect_alone(self.pending.hard_state);
             }
         }
+    }
+
+    /// Whether `leader` has lost its vote, or loses it by the next change in the log. It may have
+    /// stepped down before this server learns that the change is committed.
+    fn is_leaving(&self, leader: NodeId) -> bool {
+        let change = self.log.changes_after(self.delivered).next();
+        let next = change.and_then(|change| self.members().after(change).ok());
+        !next.as_ref().unwrap_or(self.members()).is_voter(leader)
     }
 
     /// A leader that remains a voter sends new entries only after it has abandoned the transfer.

@@ -1,9 +1,10 @@
 //! A leadership transfer to a server that has a membership change to apply (rule 91).
 
-use pontoon_core::{Change, Message, NodeId, Standing};
+use pontoon_core::{Change, Message, NodeId, Role, Standing};
 use pontoon_testhost::apply;
 
 use crate::kit::trio::Trio;
+use crate::kit::*;
 
 /// Commits the removal of a server. Only the leader applies it.
 fn remove(trio: &mut Trio, leader: usize, removed: usize) {
@@ -47,7 +48,7 @@ fn rule_91_an_interrupted_election_continues_in_its_term() {
 }
 
 #[test]
-fn an_abandoned_transfer_does_not_depose_the_leader_later() {
+fn rule_91_a_cancelled_transfer_does_not_depose_the_leader_later() {
     for has_new_entry in [false, true] {
         let (mut trio, [leader, target, removed]) = Trio::bootstrapped(0);
         remove(&mut trio, leader, removed);
@@ -59,11 +60,36 @@ fn an_abandoned_transfer_does_not_depose_the_leader_later() {
         }
         if has_new_entry {
             trio.propose();
-        } else {
-            trio.run(1000);
         }
         trio.applies = true;
         trio.run(100);
         assert_eq!(trio.leader(), Some(leader));
+    }
+}
+
+#[test]
+fn a_leader_that_stays_asks_a_slow_target_again() {
+    let (mut trio, [leader, target, removed]) = Trio::bootstrapped(0);
+    remove(&mut trio, leader, removed);
+    trio.run(20);
+    let now_ms = trio.now_ms;
+    trio.raft(leader).transfer(now_ms, target as NodeId + 1).unwrap();
+    trio.run(20);
+    assert_eq!(trio.leader(), Some(leader));
+    trio.applies = true;
+    trio.run(100); // a heartbeat interval
+    assert_eq!(trio.leader(), Some(target));
+}
+
+#[test]
+fn a_successor_need_not_know_that_the_leaders_removal_is_committed() {
+    for (delay_ms, role) in [(10, Role::Candidate), (5000, Role::Follower)] {
+        let mut server = server().service().start();
+        server.receives(append(1).by(2).entries("1:- 1:+4 1:!2").commit(2));
+        server.receives(take_over(1).by(2));
+        assert_eq!(server.role(), Role::Follower);
+        server.now_ms += delay_ms;
+        server.work();
+        assert_eq!(server.role(), role, "applied after {delay_ms} ms");
     }
 }

@@ -136,7 +136,7 @@ fn rule_20_a_server_applies_changes_before_it_stands() {
     assert_eq!(server.role(), Role::Follower, "it has not applied the change");
     server.work();
     assert_eq!(server.members(), "voters 1 2 3 4");
-    assert_eq!(server.role(), Role::Candidate, "rule 91");
+    assert_eq!(server.role(), Role::Follower, "the leader stays, and can ask again");
     server.sent();
     server.times_out();
     assert_eq!(server.role(), Role::PreCandidate);

@@ -53,13 +53,17 @@ impl Cluster {
     /// The host has applied a membership change, and accepts it or not.
     pub(crate) fn apply_change(&mut self, scenario: &mut Scenario, at: usize, accepted: bool) {
         self.oracle.settled(at);
-        let is_voter = self.input(at, |raft, now_ms| {
-            let members = raft.apply_change(now_ms, accepted);
-            members.is_some_and(|members| members.is_voter(at as NodeId + 1))
-        });
+        let handover = self.servers[at].handover;
+        let members = self.input(at, |raft, now_ms| raft.apply_change(now_ms, accepted).cloned());
+        let is_voter = |id: NodeId| members.as_ref().is_some_and(|members| members.is_voter(id));
         let server = &self.servers[at];
-        if let Some(handover) = server.handover.filter(|_| is_voter) {
-            self.check(handover.check_applied(at, &server.status, server.watch.called_ms, server.watch.timeout_ms));
+        if let Some(handover) = handover.filter(|_| is_voter(at as NodeId + 1)) {
+            let checked = if is_voter(handover.leader) && !handover.has_campaigned {
+                handover.check_waits(at, &server.status)
+            } else {
+                handover.check_applied(at, &server.status, server.watch.called_ms, server.watch.timeout_ms)
+            };
+            self.check(checked);
         }
         self.loop_round(scenario, at);
     }

@@ -403,6 +403,7 @@ impl Cluster {
         let server = &mut self.servers[at];
         if is_accepted && matches!(&envelope.message, Message::TimeoutNow(m) if m.term == server.status.term) {
             server.handover = Some(transfer::Handover::new(
+                envelope.from,
                 &server.status,
                 server.clock.read_ms(self.now_us),
             ));

@@ -36,15 +36,17 @@ pub(crate) fn check_over(server: usize, transferee: Option<NodeId>, since_ms: u6
 /// A server has received TimeoutNow, and nothing has overtaken that request.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Handover {
+    pub(crate) leader: NodeId,
     term: Term,
     last_index: Index,
     asked_ms: u64,
-    has_campaigned: bool,
+    pub(crate) has_campaigned: bool,
 }
 
 impl Handover {
-    pub(crate) fn new(status: &Status, asked_ms: u64) -> Handover {
+    pub(crate) fn new(leader: NodeId, status: &Status, asked_ms: u64) -> Handover {
         Handover {
+            leader,
             term: status.term,
             last_index: status.last_index,
             asked_ms,
@@ -61,7 +63,17 @@ impl Handover {
         (is_open && status.last_index == self.last_index).then_some(self)
     }
 
-    /// The server has applied a change, and is a voter. It must not wait for its timer (rule 91).
+    /// The server has applied a change, and the leader is still a voter. That leader may have cancelled
+    /// the transfer, so the server must wait to be asked again (rule 91).
+    pub(crate) fn check_waits(self, server: usize, status: &Status) -> Checked {
+        let may_remove_leader = status.delivered_index < status.last_index;
+        PROPERTY.require(may_remove_leader || status.term == self.term, || {
+            format!("{} campaigns on an old request of a leader that stays", name(server))
+        })
+    }
+
+    /// The server has applied a change, and is a voter that no leader will ask again. It must not wait
+    /// for its timer (rule 91).
     pub(crate) fn check_applied(self, server: usize, status: &Status, now_ms: u64, timeout_ms: u64) -> Checked {
         let is_due = status.delivered_index == status.commit_index && now_ms < self.asked_ms + timeout_ms;
         PROPERTY.require(!is_due || status.role != Role::Follower, || {
