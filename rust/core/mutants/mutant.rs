@@ -147,6 +147,7 @@ mutants! {
     AbandonsHandover = "abandons-handover", "rule 91: an election that a change interrupts is not continued";
     ResumesCancelledTransfer = "resumes-cancelled-transfer", "rule 91: a target acts late on the TimeoutNow of a leader that stays";
     DataReplacesHeartbeats = "data-replaces-heartbeats", "rule 92: data that waits on a slow link postpones the heartbeats";
+    ResendsShortEntries = "resends-short-entries", "rule 81: on a slow link, entries too short to measure its rate are sent twice";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -204,6 +204,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("abandons-handover", "handover::rule_91_an_interrupted_election_continues_in_its_term"),
     ("resumes-cancelled-transfer", "handover::rule_91_a_cancelled_transfer_does_not_depose_the_leader_later"),
     ("data-replaces-heartbeats", "flow::rule_92_heartbeats_continue_while_entries_queue"),
+    ("resends-short-entries", "flow::rule_81_short_entries_get_the_time_that_an_earlier_one_took"),
 ];
 
 #[test]

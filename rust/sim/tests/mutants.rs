@@ -55,12 +55,24 @@ fn bugs_are_noticed_and_boiled_down() {
             "{name}: 12 faults are left or more"
         );
     }
-    put_back("remembers-leader").expect("there is such a mutant");
-    let replayed = pontoon_sim::run_plan(include_str!("regressions/transfer-target-stays-sticky.json"));
-    assert!(replayed.unwrap().1.is_some(), "the stored plan misses its bug");
-    put_back("data-replaces-heartbeats").expect("there is such a mutant");
-    let replayed = pontoon_sim::run_plan(include_str!("regressions/queued-entries-replace-heartbeats.json"));
-    assert!(replayed.unwrap().1.is_some(), "the stored plan misses its bug");
+    for (name, plan) in [
+        (
+            "remembers-leader",
+            include_str!("regressions/transfer-target-stays-sticky.json"),
+        ),
+        (
+            "data-replaces-heartbeats",
+            include_str!("regressions/queued-entries-replace-heartbeats.json"),
+        ),
+        (
+            "resends-short-entries",
+            include_str!("regressions/short-entries-are-sent-twice.json"),
+        ),
+    ] {
+        put_back(name).expect("there is such a mutant");
+        let (_, violation) = pontoon_sim::run_plan(plan).unwrap();
+        assert!(violation.is_some(), "the stored plan misses {name}");
+    }
     // These only delay the repair of a loss, on a best-effort and on an ordered transport.
     for name in ["backs-off-at-once", "distrusts-order"] {
         put_back(name).expect("there is such a mutant");

@@ -62,7 +62,8 @@
 //! A copy of data that is merely slow delays everything behind it, so the leader resends late. How late
 //! depends on the transport's [`Delivery`]. With best effort, it adds twice the time that the data needs
 //! at the measured rate to the timeout. For a request above 64 KiB, or one that was already resent, it
-//! adds at least a second per MiB, and up to 16 times as much after further copies.
+//! adds at least a second per MiB, and up to 16 times as much after further copies. For requests below
+//! 4 KiB, it adds at least the unloaded round trip, or 125 ms per KiB if that is less.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -277,7 +278,17 @@ impl Flow {
         // A low rate may only reflect the delay of a short request, so it says nothing about long ones.
         let sampled = self.bytes.min(2 * self.sample_bytes);
         let rest_ms = 2000 * (self.bytes - sampled) / self.bytes_per_s.max(BYTES_PER_S_INITIAL);
-        least_ms.max(2000 * sampled / self.bytes_per_s + rest_ms.min(UNSAMPLED_MS_MAX))
+        let by_rate_ms = 2000 * sampled / self.bytes_per_s + rest_ms.min(UNSAMPLED_MS_MAX);
+        least_ms.max(by_rate_ms).max(self.short_request_ms(longest))
+    }
+
+    /// Short requests never lower the measured rate, so they get the time that an earlier request took,
+    /// as far as a slow link can explain it (rule 81).
+    fn short_request_ms(&self, bytes: u64) -> u64 {
+        if bytes >= REQUEST_BYTES_MIN {
+            return 0;
+        }
+        self.unloaded_ms.min(2000 * bytes / BYTES_PER_S_MIN)
     }
 
     /// Records a request with data.

@@ -82,6 +82,26 @@ fn rule_81_the_timeout_follows_bytes_and_rate() {
 }
 
 #[test]
+fn rule_81_short_entries_get_the_time_that_an_earlier_one_took() {
+    // Resends happen in place of a heartbeat, every 150 ms.
+    for (first_ms, second_bytes, resent_ms) in [(10, 3500, 300), (400, 3500, 600), (400, 100, 300)] {
+        let mut server = leader();
+        server.proposes(&"x".repeat(3500));
+        let first = with_entries(&mut server).remove(0);
+        wait(&mut server, first_ms);
+        acknowledge(&mut server, &first);
+        server.sent();
+        server.proposes(&"x".repeat(second_bytes));
+        assert_eq!(with_entries(&mut server).len(), 1);
+        assert_eq!(
+            ms_until_resent(&mut server),
+            resent_ms,
+            "{second_bytes} bytes, after {first_ms} ms"
+        );
+    }
+}
+
+#[test]
 fn rule_81_further_copies_of_a_long_entry_wait_longer() {
     let mut server = leader();
     server.proposes(&"x".repeat(1 << 20));

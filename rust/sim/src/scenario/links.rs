@@ -91,6 +91,7 @@ impl Scenario {
             7 => self.wrongly_ordered(cluster, pair),
             8 if rng.random() => self.missing_report(cluster, pair),
             8 => self.very_slow_link(cluster, pair),
+            9 if rng.random() => self.short_entries_on_slow_link(cluster, pair),
             9 => self.trickle_behind_long_entry(cluster, pair),
             _ if is_tick_driven => self.lost_entry(cluster, pair, Delivery::Ordered, &mut rng),
             _ => {
@@ -229,6 +230,27 @@ impl Scenario {
             }));
         }
         self.drain_link(cluster, pair.link());
+    }
+
+    /// Entries that are too short to measure a rate cross a slow link one by one. Only the first may be
+    /// sent more than once (rule 81).
+    fn short_entries_on_slow_link(&mut self, cluster: &mut Cluster, pair: Pair) {
+        const ENTRY_BYTES: u64 = 3500;
+        // The link must be what takes time, and not the hosts.
+        let setup = &mut self.plan.setup;
+        [setup.write_us, setup.done_us, setup.wake_us, setup.late_us] = [(0, 0); 4];
+        self.network.heartbeats_overtake = true;
+        self.shape_links(cluster, (US_PER_KIB_MAX, self.plan.setup.latency_us.1));
+        for _ in 0..2 {
+            self.network.traffic[pair.link()].bytes = 0;
+            self.propose_padded(cluster, ENTRY_BYTES as usize);
+            cluster.run(self, cluster.now_us + self.plan.setup.election_ms.1 * MS, u64::MAX);
+            self.drain_link(cluster, pair.link());
+        }
+        let sends = self.network.traffic[pair.link()].bytes / ENTRY_BYTES;
+        cluster.check(PROPERTY.require(sends <= 1, || {
+            format!("{} gets a short entry {sends} times", name(pair.follower))
+        }));
     }
 
     fn shape_links(&mut self, cluster: &mut Cluster, (us_per_kib, latency_us): (u64, u64)) {
