@@ -24,11 +24,13 @@ impl Scenario {
     /// A leader must be found, a command committed, and applied by every member; and the
     /// operator must have what it wants.
     pub(super) fn recover(&mut self, cluster: &mut Cluster) {
-        self.serves(cluster, |scenario, cluster, Probe { index, .. }| {
+        self.serves(cluster, |scenario, cluster, Probe { at: leader, index, .. }| {
+            // A leader is the last to apply its own removal (rule 90), and steps down only then.
+            let leader_stays = cluster.oracle.members().voters >> leader & 1 == 1;
             let mut members = scenario.members(cluster);
             let is_served =
                 |at: usize| scenario.services[at].applied >= index && cluster.members(at) == cluster.oracle.members();
-            members.all(is_served) && scenario.is_as_wished(cluster)
+            leader_stays && members.all(is_served) && scenario.is_as_wished(cluster)
         });
     }
 
