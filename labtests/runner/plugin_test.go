@@ -101,7 +101,7 @@ func TestPluginFromTheSkeleton(t *testing.T) {
 	w.expect(2, `cargo could not build the Rust Raft in .*my raft(?s:.*)--> src/lib.rs:\d+`, "test", "3A")
 
 	w.edit("lib.rs", "broken", "")
-	w.expect(1, `What to check: Does tick start an election`, "test", "3A", "-run", "InitialElection")
+	w.expect(1, `No server asked for votes`, "test", "3A", "-run", "InitialElection")
 	// The assertion checks that the run has its own copy of cargo's library.
 	w.edit("lib.rs", "host.now() + Duration", `static FIRST: std::sync::OnceLock<Duration> = std::sync::OnceLock::new();
 	assert!(!std::env::var("PONTOON_LAB_LIBRARY").unwrap().contains("skeleton"));

@@ -70,7 +70,9 @@ func (c reportCase) run(t *testing.T) {
 			t.Errorf("want %s", want)
 		}
 	}
-	checkAdvice(t, out)
+	if strings.Contains(out, "?") {
+		t.Error("the report asks a question")
+	}
 	t.Log(words + out)
 }
 
@@ -83,7 +85,7 @@ func TestServiceBugsAreNamed(t *testing.T) {
 			"kvraft1/server.go", "	kv.data[put.Key] = ", "if put.Version == 7 {\nreturn rpc.PutReply{Err: rpc.OK}\n}\nkv.data[put.Key] = "},
 			"kvraft -run Basic4B", []string{`Cause: .*\(write-lost\)`, `put.Version = 7, at kvraft1/server.go`, `same way on Pontoon's Raft`, `!apply-order`}, true},
 		{"Submit outlives its term", 2025, []string{rsm, "100 * time.Millisecond", "time.Hour"},
-			"rsm -run LeaderPartition4A", []string{`\(call-pending\)`, `entry was truncated`, `at rsm/rsm.go:\d+ Submit \(select\)`}, false},
+			"rsm -run LeaderPartition4A", []string{`\(call-pending\)`, `its log ended before that index`, `at rsm/rsm.go:\d+ Submit \(select\)`}, false},
 		{"the applier blocks on a Raft with no-ops", 2025, []string{
 			"raft1/election.go", "	rf.role = leader\n", "rf.role = leader\nrf.log = append(rf.log, Entry{Term: rf.currentTerm})\n",
 			rsm, "caller <- result", "caller <- result\ncaller <- result\ncaller <- result"},
@@ -98,7 +100,7 @@ func TestServiceBugsAreNamed(t *testing.T) {
 		{"the rebalancing uses the order of a map", 2023, []string{ctrler, "sort.Ints(gids)", "_ = sort.Ints"},
 			"shardctrler -run Multi", []string{`Cause: .*\(replicas-differ\)`, `in configs\[\d+\].Shards`, `over the map c.Groups, at shardctrler/server.go`}, false},
 		{"a snapshot lacks the data", 2023, []string{"kvraft/server.go", "{kv.applied, kv.data, kv.sessions}", "{kv.applied, map[string]string{}, kv.sessions}"},
-			"kvraft -run SnapshotRecover3B", []string{`Cause: .*\(replicas-differ\)`, `in data\["`, `Does the snapshot hold this field`}, false},
+			"kvraft -run SnapshotRecover3B", []string{`Cause: .*\(replicas-differ\)`, `in data\["`, `had (restarted|received a snapshot) at`}, false},
 		{"Query returns another configuration", 2023, []string{ctrler, "num := op.Num", "num := op.Num\nif num == 1 { num = 2 }"},
 			"shardctrler -run Basic", []string{`\(config-wrong\)`, `Query\(1\) returned configuration 2`}, false},
 	} {
@@ -113,7 +115,7 @@ func TestRaftBugsAreTracedBackwards(t *testing.T) {
 		{"the leader does not count itself", 2023, []string{appends, "match[rf.me] = rf.lastIndex()", ""},
 			"-run TestFailAgree", []string{`\(commit-stalled\)`, "last finds `index <= rf.commitIndex.* with index = 1", `matchIndex\[\d\] = 0`}, false},
 		{"ApplyMsg has commitIndex", 2023, []string{raft, "CommandIndex: rf.lastApplied", "CommandIndex: rf.commitIndex"},
-			"-run TestFailAgree", []string{`so the message's index is wrong`, `!misplaced|stored an entry`}, false},
+			"-run TestFailAgree", []string{`next command in order, and Start returned index`, `!misplaced|stored an entry`}, false},
 		{"heartbeats have a placeholder", 2023, []string{
 			appends, "	go func() {", "if len(args.Entries) == 0 { args.Entries = []Entry{{Term: -1}} }\ngo func() {",
 			appends, "	if prev < rf.base { //", "if len(entries) == 1 && entries[0].Term < 0 { entries = nil }\nif prev < rf.base { //",

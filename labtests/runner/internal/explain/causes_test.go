@@ -75,7 +75,7 @@ type raftCause struct {
 }
 
 var raftCauses = []raftCause{
-	{"last-log-wrong", "lastLogTerm 0, as if its log were empty", printedRun{script: oneApplied + "400 1>2 ask t2 i1/0 : no t2" + failed}, []printedRun{
+	{"last-log-wrong", "asked for votes with lastLogIndex 1 and lastLogTerm 0", printedRun{script: oneApplied + "400 1>2 ask t2 i1/0 : no t2" + failed}, []printedRun{
 		{script: oneApplied + "400 1>2 ask t2 i1/1 : no t2" + failed},
 		{script: oneApplied + "400 1>2 ask t2 i1/0 : no t3" + failed},                            // rejected for its term
 		{script: oneApplied + "400 1>2 ask t1 i0/0 : no t1" + failed},                            // built before the entry arrived
@@ -85,9 +85,8 @@ var raftCauses = []raftCause{
 		{behindSnapshot + outOfRangeFailure, inApplier},
 		{behindSnapshot + outOfRangeFailure, inSender + "6.5840/labrpc.(*Service).dispatch(0x1)\n\t/lab/src/labrpc/labrpc.go:496 +0x1\n"},
 	}},
-	{"panic", "Does Make set lastApplied", printedRun{compacted + ownSnapshot + restarts + outOfRangeFailure, inSender}, []printedRun{
+	{"panic", "Snapshot(1) had been called on it at 0.0230 s", printedRun{compacted + ownSnapshot + restarts + outOfRangeFailure, inSender}, []printedRun{
 		{compacted + restarts + outOfRangeFailure, inSender},
-		{compacted + ownSnapshot + restarts + "30 1 receive i2" + outOfRangeFailure, inSender},
 	}},
 	{"left-behind", "7 sent the snapshot up to index 1", printedRun{script: compacted + "23 0>2 append t1 i1/1 c1 : yes t1" + repeated(7, resends) + "\n2000 0 state t1" + failed}, scripts(
 		replace(compacted, "22 0 propose ok t1 i2", "")+repeated(7, resends)+"\n2000 0 state t1"+failed, // as a heartbeat
@@ -96,13 +95,13 @@ var raftCauses = []raftCause{
 	{"refused-again", "took or was sent a snapshot up to index 1", printedRun{script: compacted + repeated(7, resends+"\n"+rejectsEnd) + failed}, scripts(
 		compacted+ownSnapshot+repeated(7, rejectsEnd)+"\n2000 0>1 append t1 i1/1 e1/1 : yes t1"+failed, compacted+repeated(7, rejectsEnd)+failed,
 	)},
-	{"refused-again", "persisted, and restored in Make", printedRun{script: compacted + ownSnapshot + restarts + repeated(7, rejectsEnd) + failed}, scripts(
-		compacted + ownSnapshot + repeated(7, rejectsEnd) + failed,
+	{"refused-again", "Snapshot(1) had been called on server 0", printedRun{script: compacted + ownSnapshot + restarts + repeated(7, rejectsEnd) + failed}, scripts(
+		replace(compacted, "Snapshot i1", "Snapshot i2") + repeated(7, rejectsEnd) + failed,
 	)},
-	{"refused-again", "Every log matches at index 0", printedRun{script: newLeader + repeated(7, "T 1>0 append t2 e1/2 : no t2") + failed}, scripts(
+	{"refused-again", "prevLogIndex 0 and prevLogTerm 0", printedRun{script: newLeader + repeated(7, "T 1>0 append t2 e1/2 : no t2") + failed}, scripts(
 		newLeader + repeated(7, "T 1>0 append t2 i1/2 : no t2") + failed,
 	)},
-	{"apply-stalled", "knew that index 2 was committed",
+	{"apply-stalled", "accepted a request with leaderCommit 2",
 		printedRun{script: compacted + ownSnapshot + restarts + "30 0>1 append t1 i1/1 e1/1 : yes t1\n31 0 receive i2\n31 0>1 append t1 i2/1 c2 : yes t1\n1400 1 state t1" + failed},
 		[]printedRun{{script: compacted + ownSnapshot + restarts + "30 0>1 append t1 i1/1 c1 : yes t1\n1400 1 state t1" + failed}}},
 }
@@ -111,12 +110,12 @@ func TestRaftCausesAreNamed(t *testing.T) {
 	for _, ex := range slices.Concat(raftCauses, refinedCauses) {
 		t.Run(ex.rule+"/"+ex.want, func(t *testing.T) {
 			found := WithOutput(parse(t, ex.breaks.script), ex.breaks.output)
-			if len(found) == 0 || found[0].Rule.ID != ex.rule || !strings.Contains(found[0].Rule.Title+found[0].Because+found[0].Rule.Check, ex.want) {
-				t.Errorf("got %+v", found)
+			if len(found) == 0 || found[0].Rule.ID != ex.rule || !strings.Contains(found[0].Rule.Title+found[0].Because, ex.want) {
+				t.Errorf("got %q", Brief(parse(t, ex.breaks.script), found, View{}, 13))
 			}
 			for i, near := range ex.near {
 				for _, f := range WithOutput(parse(t, near.script), near.output) {
-					if strings.Contains(f.Rule.Title+f.Because+f.Rule.Check, ex.want) || f.Rule.ID == ex.rule && slices.Contains(decisive, ex.rule) {
+					if strings.Contains(f.Rule.Title+f.Because, ex.want) || f.Rule.ID == ex.rule && slices.Contains(decisive, ex.rule) {
 						t.Errorf("near miss %d: %s: %s", i, f.Rule.ID, f.Because)
 					}
 				}

@@ -35,15 +35,15 @@ func TestClaimsStayWithinTheRecord(t *testing.T) {
 		"commitIndex starts at 1":             {replace(exclusive, "10 0>1", "0 0 set commit 1\n10 0>1") + idle, "(commit-stalled)", "!did not tell"},
 		"commitIndex starts at 1, and moves":  {exclusive + "22 0 set commit 2" + idle, "(commit-unannounced)"},
 		"lastApplied starts at 1":             {exclusive + "22 1 set commit 2\n22 1 set applied 1\n22 0 receive i1\n22 0>1 append t1 i1/1 c2 : yes t1\n1400 1 state t1" + failed, "(apply-stalled)", "!moved without a delivery"},
-		"a restart loses the snapshot":        {compacted + "23 1 set base 0" + outvoted, "had acknowledged a log", "only base = 0", "!voter's log reaches", "!compare lastLogTerm"},
-		"the snapshot is not recorded":        {replace(compacted, "20 1 set base 4\n", "") + outvoted, "may have lost its log", "!voter's log reaches"},
-		"a restart keeps the snapshot":        {compacted + "23 1 set base 4" + outvoted, "voter's log reaches", "compare lastLogTerm"},
-		"a variable falls before a panic":     {seen + "20 1 set applied 9\n29 1 enter Snapshot i8 l1\n29 1 set applied 8\n29 1 leave Snapshot l1\n30 0>1 #9 append t1 i2/1\n30 0>1 #9 handle" + panics, "applied fell", "What to check: Compare prevLogIndex", "!stale value"},
-		"nextIndex falls before a panic":      {seen + "15 0 set next 1 p1\n20 0>1 append t1 : no t1\n21 0 set next 0 p1" + panics, "nextIndex fell to 0 at raft.go:21", "!Which value"},
-		"a panic long after the last action":  {seen + "20 0>1 append t1 : no t1\n900 2 state t1" + panics, "(panic), at 0.9000 s", "Before that, at 0.0200 s"},
+		"a restart loses the snapshot":        {compacted + "23 1 set base 0" + outvoted, "had acknowledged index 6", "only base = 0", "!voter's log"},
+		"the snapshot is not recorded":        {replace(compacted, "20 1 set base 4\n", "") + outvoted, "had restarted at 0.0230 s", "!lost", "!voter's log"},
+		"a restart keeps the snapshot":        {compacted + "23 1 set base 4" + outvoted, "had acknowledged index 6", "!had only"},
+		"a variable falls before a panic":     {seen + "20 1 set applied 9\n29 1 enter Snapshot i8 l1\n29 1 set applied 8\n29 1 leave Snapshot l1\n30 0>1 #9 append t1 i2/1\n30 0>1 #9 handle" + panics, "applied fell", "prevLogIndex 2 is below the snapshot's index 8"},
+		"nextIndex falls before a panic":      {seen + "15 0 set next 1 p1\n20 0>1 append t1 : no t1\n21 0 set next 0 p1" + panics, "sets next[1] from 1 to 0, at raft.go:21"},
+		"a panic long after the last action":  {seen + "20 0>1 append t1 : no t1\n900 2 state t1" + panics, "(panic), at 0.9000 s", "Before the end, at 0.0200 s"},
 		"a panic long after the first start":  {"servers 3\n900 2 state t0\n- failure panic: no luck", "(process-ends), at 0.9000 s", "!was started"},
-		"each server is a candidate one time": {"servers 3\n10 0>1 ask t1 : no t1\n10 1>2 ask t1 : no t1\n10 2>0 ask t1 : no t1\n5000 0 state t1" + failsWith("expected one leader, got none"), "No server started a second election", "!granting a vote"},
-		"a higher term is ignored":            {seen + "1500 1>2 ask t5 : no t1\n1700 2>1 ask t2 : no t5" + failed, "What to check: Adopt a higher term"},
+		"each server is a candidate one time": {"servers 3\n10 0>1 ask t1 : no t1\n10 1>2 ask t1 : no t1\n10 2>0 ask t1 : no t1\n5000 0 state t1" + failsWith("expected one leader, got none"), "server 2 asked for votes once"},
+		"a higher term is ignored":            {seen + "1500 1>2 ask t5 : no t1\n1700 2>1 ask t2 : no t5" + failed, "It then asked for votes in term 2."},
 	} {
 		wantPassages(t, name, short(parse(t, test[0]), 30), test[1:]...)
 	}

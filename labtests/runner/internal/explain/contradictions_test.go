@@ -75,42 +75,33 @@ func (r record) restarted() bool {
 	})
 }
 
-// claims has passages of headlines and questions, each with what the recorded state must show for it to stand.
+// claims has passages of findings, each with what the recorded state must show for it to stand.
 var claims = map[string]func(r record) bool{
-	`did not commit it.*Server (\d+), leader.* had index (\d+)`:  func(r record) bool { return r.last(r.numbers[0], trace.StateCommit) < r.numbers[1] },
-	`did not tell.*Server (\d+), leader.* committed index (\d+)`: func(r record) bool { return r.last(r.numbers[0], trace.StateCommit) >= r.numbers[1] },
-	`A leader committed an entry (?:that no|of an).*Server (\d+), leader of term \d+, \D+ (\d+)`: func(r record) bool {
+	`stayed below it.*Server (\d+) received acknowledgements of index (\d+)`: record.commitBelow,
+	`did not follow leaderCommit.*Server (\d+) \D+ leaderCommit (\d+)`:       record.commitBelow,
+	`did not tell.*Server (\d+) committed index (\d+)`:                       func(r record) bool { return !r.commitBelow() },
+	`A leader committed an entry.*server (\d+) sent leaderCommit (\d+)`: func(r record) bool {
 		return slices.Max(r.values(int(r.numbers[0]), r.At, trace.StateCommit)) >= r.numbers[1]
 	},
-	`Server (\d+) knew that.* up to index (\d+).*Is the applier woken`: func(r record) bool { return r.last(r.numbers[0], trace.StateCommit) > r.numbers[1] },
-	`did not follow leaderCommit.*Server (\d+) knew that index (\d+)`:  func(r record) bool { return r.last(r.numbers[0], trace.StateCommit) < r.numbers[1] },
-	`truncated the log|were lost in a restart`:                         func(r record) bool { return r.fell(trace.StateLogLength, trace.StateLogIndex) },
-	`term went down|term was not restored`:                             func(r record) bool { return r.fell(trace.StateTerm) },
-	`commitIndex went down|commitIndex fell`:                           func(r record) bool { return r.fell(trace.StateCommit) },
-	`had currentTerm = \d+ instead of`:                                 func(r record) bool { return r.fell(trace.StateTerm) },
-	`lastApplied fell`:                                                 func(r record) bool { return r.fell(trace.StateApplied) },
-	`No server started an election`: func(r record) bool {
-		return !r.has(func(l trace.Line) bool { return l.Field == trace.StateRole && l.Value == int64(trace.Candidate) })
+	`truncated the log|were lost in a restart`: func(r record) bool {
+		return r.fell(trace.StateLogLength, trace.StateLogIndex)
 	},
+	`term went down|had currentTerm = \d+ instead of`: func(r record) bool { return r.fell(trace.StateTerm) },
+	`commitIndex went down|commitIndex fell`:          func(r record) bool { return r.fell(trace.StateCommit) },
+	`lastApplied fell`:                                func(r record) bool { return r.fell(trace.StateApplied) },
 	`did not act as leader.*Server (\d+) had the votes`: func(r record) bool {
 		return !r.has(func(l trace.Line) bool {
-			return int64(l.Server) == r.numbers[0] && l.Field == trace.StateRole && l.Value == int64(trace.Leader) && l.At == r.Events[r.At].At
+			leads := l.Field == trace.StateRole && l.Value == int64(trace.Leader)
+			return leads && int64(l.Server) == r.numbers[0] && l.At == r.Events[r.At].At
 		})
 	},
-	`denied votes.*Server (\d+) denied.*(?:Is votedFor cleared when|value of an earlier term)`: func(r record) bool {
-		votes := r.values(int(r.numbers[0]), r.At, trace.StateVote)
-		return votes[len(votes)-1] >= 0
-	},
-	`Does Make set lastApplied`: func(r record) bool {
-		return slices.ContainsFunc(r.Servers, func(id int) bool {
-			return r.last(int64(id), trace.StateApplied) < r.last(int64(id), trace.StateSnapshot)
-		})
-	},
-	`restored in Make|Does Make read|survive a restart`: record.restarted,
-	`Give the channel a buffer`:                         func(r record) bool { return r.has(func(l trace.Line) bool { return l.Text == "chan send" }) },
-	// The recorded variables always answer these.
-	`resent unchanged.*Does every rejection lower nextIndex|Is the receiver of applyCh blocked|can a late reply lower it|%!`: func(record) bool { return false },
+	`restarted|After (?:a|its) restart`: record.restarted,
+	// Questions, guesses, states that a message only suggests, and broken formats.
+	`\?|probably|may have|voted for itself|knew that|%!`: func(record) bool { return false },
 }
+
+// commitBelow reports whether the last commitIndex of the captured server is below the captured index.
+func (r record) commitBelow() bool { return r.last(r.numbers[0], trace.StateCommit) < r.numbers[1] }
 
 var compiled = sync.OnceValue(func() map[string]*regexp.Regexp {
 	all := map[string]*regexp.Regexp{}
@@ -120,13 +111,13 @@ var compiled = sync.OnceValue(func() map[string]*regexp.Regexp {
 	return all
 })
 
-// contradictions returns the passages of the findings that the recorded lines of their trace contradict or answer.
+// contradictions returns the passages of the findings that the recorded lines of their trace contradict.
 func contradictions(t *trace.Trace, found []explain.Finding) (all []string) {
 	if !slices.ContainsFunc(t.Lines, func(l trace.Line) bool { return l.Field == trace.StateCommit }) {
 		return nil
 	}
 	for _, f := range found {
-		text := f.Rule.Title + ". " + f.Because + " " + f.Rule.Check
+		text := f.Rule.Title + ". " + f.Because
 		for _, quote := range quotes {
 			for _, m := range quote.FindAllStringSubmatch(text, -1) {
 				if !(record{Trace: t, Finding: f}).wrote(m[1], m[2], m[3]) {
@@ -166,14 +157,14 @@ func TestContradictionsAreDetected(t *testing.T) {
 	}
 	run := &trace.Trace{Events: []trace.Event{{Kind: trace.Make}}, Lines: []trace.Line{write(trace.StateTerm, "currentTerm", 1), write(trace.StateCommit, "commitIndex", 2)}}
 	for text, contradicted := range map[string]bool{
-		"The leader did not commit it. Server 0, leader of term 1, knew that 2 followers had index 2.": true,
-		"The leader did not commit it. Server 0, leader of term 1, knew that 2 followers had index 3.": false,
-		"It did not tell its followers. Server 0, leader of term 1, committed index 3.":                true,
-		"commitIndex did not follow leaderCommit. Server 0 knew that index 2 was committed.":           true,
-		"Server 0 had commitIndex = 2 (set at raft.go:7 step).":                                        false,
-		"Server 0 had commitIndex = 1 (set at raft.go:7 step).":                                        true,
-		"Server 0 had commitIndex = 2 (set at raft.go:8 step).":                                        true,
-		"commitIndex fell from 3 to 2 at raft.go:7 step.":                                              true,
+		"leaderCommit stayed below it. Server 0 received acknowledgements of index 2.":              true,
+		"leaderCommit stayed below it. Server 0 received acknowledgements of index 3.":              false,
+		"It did not tell its followers. Server 0 committed index 3.":                                true,
+		"commitIndex did not follow leaderCommit. Server 0 accepted a request with leaderCommit 2.": true,
+		"Server 0 had commitIndex = 2 (set at raft.go:7 step).":                                     false,
+		"Server 0 had commitIndex = 1 (set at raft.go:7 step).":                                     true,
+		"Server 0 had commitIndex = 2 (set at raft.go:8 step).":                                     true,
+		"commitIndex fell from 3 to 2 at raft.go:7 step.":                                           true,
 		"Is it restored in Make?": true,
 	} {
 		if got := contradictions(run, []explain.Finding{{Because: text, Servers: []int{0}}}); len(got) > 0 != contradicted {

@@ -1,13 +1,16 @@
 package explain
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 
 	"pontoon.dev/labrun/internal/checkout"
+	"pontoon.dev/labrun/internal/explain/finding"
 )
 
 const (
@@ -63,5 +66,19 @@ func table(b *strings.Builder, rules []Rule) {
 			where = fmt.Sprintf(" ([%s](%s))", strings.TrimSuffix(filepath.Base(page), ".md"), page)
 		}
 		fmt.Fprintf(b, "| `%s` | %s%s |\n", r.ID, r.Title, where)
+	}
+}
+
+func TestGuideHasTheCausesOfEveryFinding(t *testing.T) {
+	root, err := checkout.Find("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for _, rule := range slices.Concat(Rules()) {
+		page := cmp.Or(rule.Read, finding.PageOthers)
+		text, err := os.ReadFile(filepath.Join(root, page))
+		if err != nil || !strings.Contains(string(text), "`"+rule.ID+"`") {
+			t.Errorf("%s does not mention %s (%v)", page, rule.ID, err)
+		}
 	}
 }

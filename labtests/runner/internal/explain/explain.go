@@ -48,7 +48,7 @@ func With(t *trace.Trace, o Options) []Finding {
 			found = slices.DeleteFunc(found, func(f Finding) bool { return !f.Fatal && !hints.IsOfService(f) })
 		}
 		for _, f := range withLocks(&run, path.Explain(found), path.Waited) {
-			answer(run, &f)
+			addHistory(run, &f)
 			all = append(all, f)
 		}
 	}
@@ -68,14 +68,14 @@ func withLocks(r *model.Run, found []Finding, waited bool) []Finding {
 	}
 	symptom := model.SymptomOf(r.Failure())
 	// Only a test that waited in vain was blocked by the lock. Another goroutine may have been about to release it.
-	blocked := waited || !r.Service && symptom == model.NoProgress
-	waited = blocked || !r.Service && symptom == model.OtherSymptom
+	blocked := waited || (!r.Service && symptom == model.NoProgress)
+	waited = blocked || (!r.Service && symptom == model.OtherSymptom)
 	f.Blocks, stuck = f.Blocks && blocked, stuck && blocked
 	if i := slices.IndexFunc(found, func(f Finding) bool { return f.Rule.ID == hints.CallStuck.ID }); i >= 0 && waited {
 		f.Because += " " + found[i].Because
 		found = slices.Delete(found, i, i+1)
 	}
-	if waited && (len(found) == 0 || !found[0].Fatal && (stuck || !report.IsCause(found[0]))) {
+	if waited && lockComesFirst(found, stuck) {
 		return slices.Insert(found, 0, *f)
 	}
 	if len(found) > 0 && slices.ContainsFunc(found[0].Lines.Lines, source.WaitsForLock) {
@@ -86,6 +86,17 @@ func withLocks(r *model.Run, found []Finding, waited bool) []Finding {
 		return slices.Insert(found, at, *f)
 	}
 	return append(found, *f)
+}
+
+// lockComesFirst reports whether a held lock outranks the other findings of a test that waited in vain.
+func lockComesFirst(found []Finding, stuck bool) bool {
+	switch {
+	case len(found) == 0:
+		return true
+	case found[0].Fatal:
+		return false
+	}
+	return stuck || !report.IsCause(found[0])
 }
 
 // checkGroup is Of for one test and the servers of one group.
@@ -195,7 +206,7 @@ func weakness(f Finding) int { return max(2*source.Rank(f.Harmless), source.Rank
 
 // OfService reports whether a finding is about the service on top of Raft, or about one of its locks.
 func OfService(f Finding) bool {
-	return f.Rule.Read == finding.PageServices || f.Rule.ID == source.LockHeld.ID && source.InService(f)
+	return f.Rule.Read == finding.PageServices || (f.Rule.Is(source.LockHeld) && source.InService(f))
 }
 
 // The types that callers need.

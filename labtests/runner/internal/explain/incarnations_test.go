@@ -78,9 +78,9 @@ func TestObservationsDoNotJoinIncarnations(t *testing.T) {
 		"the entry is delivered again":            {installed + "\n24 1 receive i11\n25 1 receive i10" + expected("12"), "", ignored},
 		"both incarnations got the snapshot": {installed + restart + "40 1 receive snap i9\n41 1 receive i10" + expected("1"),
 			"(snapshot-not-delivered), at 0.0400 s", "at 0.0220 s"},
-		"the leader still leads":          {lagging + "42 0>1 append t1 i10/1 : yes t1" + negative, "Server 0, the leader, had a snapshot", "Before its restart"},
-		"the leader has restarted":        {lagging + "30 0 kill\n31 0 make\n" + asks + negative, "(panic)", "the leader, had"},
-		"a snapshot precedes the restart": {lagging + "30 0 kill\n31 0 make\n" + asks + negative, "Before its restart it had a snapshot up to index 9", "It has a snapshot"},
+		"the leader still leads":          {lagging + "42 0>1 append t1 i10/1 : yes t1" + negative, "last acknowledgement from server 2", "restart"},
+		"the leader has restarted":        {lagging + "30 0 kill\n31 0 make\n" + asks + negative, "(panic)", "last acknowledgement"},
+		"a snapshot precedes the restart": {lagging + "30 0 kill\n31 0 make\n" + asks + negative, "Snapshot(9) had been called on it at 0.0210 s", "It has a snapshot"},
 	} {
 		var b strings.Builder
 		recorded := parse(t, test.script)

@@ -28,7 +28,7 @@ func TestIndexes(t *testing.T) {
 			33 1 receive i2
 			33 1 receive i3`, "", ""},
 		{"it commits too early", from0 + `
-			31 0>1 append t1 i1/1 e1/1 c2 : yes t1`, "commit-majority", "leaderCommit 3."},
+			31 0>1 append t1 i1/1 e1/1 c2 : yes t1`, "commit-majority", "leaderCommit 2 (meaning index 3)."},
 		{"the commit index counts from 1", strings.ReplaceAll(from0, "c-1", "c0") + `
 			31 0>1 append t1 i1/1 e1/1 c2 : yes t1
 			32 0>1 append t1 i2/1 c3 : yes t1`, "", ""},
@@ -62,7 +62,7 @@ func TestIndexes(t *testing.T) {
 			21 0>1 append t1 i0/1 e1/1 c0 : yes t1
 			22 1 receive i1
 			30 0 propose ok t1 i2
-			31 0>1 append t1 i1/1 e1/1 c2`, "commit-majority", "leaderCommit 3."},
+			31 0>1 append t1 i1/1 e1/1 c2`, "commit-majority", "leaderCommit 2 (meaning index 3)."},
 		{"only lastLogIndex counts from 0", `
 			servers 3
 			10 0>1 ask t1 i-1 : yes t1
@@ -71,7 +71,7 @@ func TestIndexes(t *testing.T) {
 			21 0>1 append t1 e2/1 : yes t1
 			21 0>2 append t1 e1/1 : yes t1
 			30 0>1 ask t2 i1/1 : yes t2
-			40 2>1 ask t3 i0/1 : yes t3`, "up-to-date-log", "lastLogIndex 1 and"},
+			40 2>1 ask t3 i0/1 : yes t3`, "up-to-date-log", "lastLogIndex 0 (meaning index 1) and"},
 		{"only leaderCommit counts from 0", `
 			servers 3
 			10 0>1 ask t1 : yes t1

@@ -29,7 +29,7 @@ type violations struct {
 }
 
 func (b *violations) update(e model.Step) {
-	if e.Kind == trace.Propose && e.Flag || e.Kind == trace.Receive {
+	if e.AcceptsCommand() || e.Kind == trace.Receive {
 		b.highest = max(b.highest, e.Index)
 	}
 }
@@ -40,28 +40,19 @@ func (b *violations) add(e model.Step, f Finding) {
 
 // rank orders the first violation of each rule by its relation to the failure, and adds the hints.
 func rank(c *model.Cluster, first []Finding, violations violations, path *service.Path) []Finding {
-	c.Symptom, c.WorkedAt = model.SymptomOf(c.Failure()), c.Terms.LastWorked()
-	c.Diverged = slices.ContainsFunc(violations.all[rules.StateMachineSafety.ID], func(b violation) bool { return path.Precedes(b.Step) })
-	// A service sees Raft only through Start and applyCh. If those worked, only what it received can matter.
-	raftWorks := c.Service && !c.Diverged && (!c.ProcessEnded() || c.PanicInService())
-	if raftWorks && path.Waited && c.Stalled() {
-		c.Symptom, raftWorks = model.NoProgress, false
+	raftWorks := classifyFailure(c, violations, path)
+	harm := newHarm(c, violations)
+	isTied := func(b violation) bool {
+		if raftWorks {
+			return reachedService(c, b, path)
+		}
+		return fitsSymptom(c, b) && harm.isPossible(b)
 	}
-	c.Terms.Symptom, c.Terms.WorkedAt = c.Symptom, c.WorkedAt
-	var observed, causes, later, untied []Finding
-	if c.Symptom != model.WrongResult && c.Symptom != model.StateTooLarge && c.Symptom != model.WallTimeout && !c.Output.Survived {
-		observed = hints.Run(c, hints.Fatal, nil)
-	}
-	mayCause := possibleCauses(c, violations)
+	observed := hints.Run(c, hints.Fatal(c), nil)
+	var causes, later, untied []Finding
 	for _, f := range first {
 		all := violations.all[f.Rule.ID]
-		tied := slices.IndexFunc(all, func(b violation) bool {
-			if raftWorks {
-				return reachedService(c, b, path)
-			}
-			return fitsSymptom(c, b) && mayCause(b)
-		})
-		switch {
+		switch tied := slices.IndexFunc(all, isTied); {
 		case len(observed) > 0 && f.At >= observed[0].At:
 			later = append(later, f)
 		case len(observed) > 0 || tied < 0:
@@ -71,22 +62,50 @@ func rank(c *model.Cluster, first []Finding, violations violations, path *servic
 			causes = append(causes, all[tied].Finding)
 		}
 	}
-	inOrder(causes)
-	// These two violations show only after their consequences.
-	causeFirst(c, causes, rules.KeepMatching, func(m *trace.Message, reach uint64) bool { return decode.LastCovered(m) < reach })
-	causeFirst(c, causes, rules.AppendOnce, func(m *trace.Message, reach uint64) bool { return m.Entries > 0 && m.Index < reach })
 	if len(causes) > 0 {
+		orderCauses(c, causes)
 		return slices.Concat(causes, hints.Run(c, hints.Supporting, nil), untied)
 	}
-	var present, past []Finding
-	for _, f := range hints.Run(c, hints.ForSymptom(c, raftWorks), observed) {
-		if f.Harmless = hints.IsOver(c, f); f.Harmless {
+	present, past := splitByRecovery(c, hints.Run(c, hints.ForSymptom(c, raftWorks), observed))
+	return slices.Concat(present, later, past, untied)
+}
+
+// classifyFailure sets the cluster's fields about the failure. A service sees Raft only through Start and applyCh.
+// RaftWorks is true if those worked, so that only what the service received can matter.
+func classifyFailure(c *model.Cluster, violations violations, path *service.Path) (raftWorks bool) {
+	c.Symptom = model.SymptomOf(c.Failure())
+	c.WorkedAt = c.Terms.LastWorked()
+	c.Diverged = slices.ContainsFunc(violations.all[rules.StateMachineSafety.ID], func(b violation) bool {
+		return path.Precedes(b.Step)
+	})
+	raftWorks = c.Service && !c.Diverged && (!c.ProcessEnded() || c.PanicInService())
+	if raftWorks && path.Waited && c.Stalled() {
+		c.Symptom, raftWorks = model.NoProgress, false
+	}
+	c.Terms.Symptom, c.Terms.WorkedAt = c.Symptom, c.WorkedAt
+	return raftWorks
+}
+
+// orderCauses puts the earliest first, except for two violations that show only after their consequences.
+func orderCauses(c *model.Cluster, causes []Finding) {
+	endsEarly := func(m *trace.Message, reach uint64) bool { return decode.LastCovered(m) < reach }
+	overlaps := func(m *trace.Message, reach uint64) bool { return m.Entries > 0 && m.Index < reach }
+	inOrder(causes)
+	causeFirst(c, causes, rules.KeepMatching, endsEarly)
+	causeFirst(c, causes, rules.AppendOnce, overlaps)
+}
+
+// splitByRecovery separates the observations that still held at the failure from those that were over.
+func splitByRecovery(c *model.Cluster, observed []Finding) (present, past []Finding) {
+	for _, f := range observed {
+		f.Harmless = hints.IsOver(c, f)
+		if f.Harmless {
 			past = append(past, f)
 		} else {
 			present = append(present, f)
 		}
 	}
-	return slices.Concat(present, later, past, untied)
+	return present, past
 }
 
 // reachedService reports whether a violation gave a service something wrong on the path to the failure.
@@ -95,7 +114,10 @@ func reachedService(c *model.Cluster, b violation, path *service.Path) bool {
 	case model.StateTooLarge, model.TooSlow, model.TooManyRPCs, model.WallTimeout:
 		return false
 	}
-	if !b.Rule.Is(rules.ApplyOrder, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied) || b.Rule.Is(rules.ApplyOrder) && b.Index == 0 {
+	if !b.Rule.Is(rules.ApplyOrder, rules.InstallForward, rules.SnapshotIndex, rules.SnapshotApplied) {
+		return false
+	}
+	if b.Rule.Is(rules.ApplyOrder) && b.Index == 0 {
 		return false
 	}
 	repeated := repeatsEntry(c, b.Step)
@@ -106,54 +128,76 @@ func reachedService(c *model.Cluster, b violation, path *service.Path) bool {
 	return path.Contains(b.Step, decode.Owner(b.Event), b.highest, b.Rule.Is(rules.ApplyOrder), repeated)
 }
 
-// possibleCauses returns a function that reports whether a violation can have had an effect on the test.
-func possibleCauses(c *model.Cluster, violations violations) func(b violation) bool {
-	how := c.Ending()
+// harm has the facts that decide whether a violation can have had an effect on the test.
+type harm struct {
+	*model.Cluster
+	noticed func(violation) bool // see noticedByServer
+	split   map[uint64]bool      // terms whose two leaders may have done harm
+	twice   map[uint64]bool      // those of them in which a server was seen to vote twice
+	ended   bool                 // the process ended, and no two servers had applied different commands
+	endedOn int                  // the server that was active then
+	inRaft  bool                 // a wrong state of Raft can explain that end
+}
+
+func newHarm(c *model.Cluster, violations violations) *harm {
 	last, known := c.LastAction()
-	ended := known && c.ProcessEnded() && len(violations.all[rules.StateMachineSafety.ID]) == 0
-	inRaft := !c.PanicInService() && !model.IsNil.MatchString(c.Trace.Events[c.FailedAt].Text)
-	noticed := noticedByServer(c, violations, how)
-	split := map[uint64]bool{} // terms whose two leaders may have done harm
+	h := &harm{
+		Cluster: c, split: map[uint64]bool{}, twice: map[uint64]bool{},
+		noticed: noticedByServer(c, violations, c.Ending()),
+		ended:   known && c.ProcessEnded() && len(violations.all[rules.StateMachineSafety.ID]) == 0,
+		endedOn: last.Server,
+		inRaft:  !c.PanicInService() && !model.IsNil.MatchString(c.Trace.Events[c.FailedAt].Text),
+	}
 	rivals := harmfulRivals(c)
 	for _, b := range violations.all[rules.ElectionSafety.ID] {
-		if _, term, _ := c.ShowsLeader(b.Step); rivals(term) || noticed(b) {
-			split[term] = true
+		if _, term, _ := c.ShowsLeader(b.Step); rivals(term) || h.noticed(b) {
+			h.split[term] = true
 		}
 	}
-	twice := map[uint64]bool{} // those of them in which a server was seen to vote twice
 	for _, b := range violations.all[rules.OneVote.ID] {
-		if term, _, _ := concerns(c, b.Step); split[term] {
-			twice[term] = true
+		if term, _, _ := concerns(c, b.Step); h.split[term] {
+			h.twice[term] = true
 		}
 	}
-	return func(b violation) bool {
-		term, _, _ := concerns(c, b.Step)
-		switch b.Rule.ID {
-		case rules.ElectionSafety.ID:
-			if !split[term] {
-				return false
-			}
-		case rules.OneVote.ID: // does harm if both candidates lead
-			if len(split) == 0 || len(twice) > 0 && !twice[term] {
-				return false
-			}
-		case rules.UpToDateLog.ID: // does harm if the candidate leads thereafter
-			candidate := b.Peer
-			if k := c.Calls[model.MessageID(b.Step)]; k != nil {
-				candidate = k.From
-			}
-			if r := c.Leaders[term]; r == nil || r.Leader != candidate || r.Pos < b.Pos {
-				return false
-			}
-		}
-		if (c.EndedElsewhere || ended && inRaft && b.Rule.Is(rules.NoNoop, rules.StartTerm)) && !noticed(b) {
-			return false // Raft does not read Start's results, and one group does not see another's log
-		}
-		// The same mistake may have been made again where the process ended. Otherwise a server that
-		// has applied later commands since then has a correct log again.
-		return !ended || noticed(b) || inRaft && slices.Contains(b.Servers, last.Server) ||
-			slices.ContainsFunc(b.Servers, func(id int) bool { return c.Server(id).Delivered <= b.highest })
+	return h
+}
+
+func (h *harm) isPossible(b violation) bool {
+	switch {
+	case h.leftElectionUnchanged(b):
+		return false
+	case h.noticed(b):
+		return true
+	case h.EndedElsewhere:
+		return false // one group does not see another's log
+	case !h.ended:
+		return true
+	case h.inRaft && b.Rule.Is(rules.NoNoop, rules.StartTerm):
+		return false // Raft does not read Start's results
+	case h.inRaft && slices.Contains(b.Servers, h.endedOn):
+		return true // the same mistake may have been made again there
 	}
+	// A server that has applied later commands since then has a correct log again.
+	return slices.ContainsFunc(b.Servers, func(id int) bool { return h.Server(id).Delivered <= b.highest })
+}
+
+// leftElectionUnchanged reports whether b is a violation in an election that produced no harmful leader.
+func (h *harm) leftElectionUnchanged(b violation) bool {
+	term, _, _ := concerns(h.Cluster, b.Step)
+	switch b.Rule.ID {
+	case rules.ElectionSafety.ID:
+		return !h.split[term]
+	case rules.OneVote.ID: // does harm if both candidates lead
+		return len(h.split) == 0 || (len(h.twice) > 0 && !h.twice[term])
+	case rules.UpToDateLog.ID: // does harm if the candidate leads thereafter
+		candidate := b.Peer
+		if k := h.Calls[model.MessageID(b.Step)]; k != nil {
+			candidate = k.From
+		}
+		r := h.Led(candidate, term)
+		return r == nil || r.Pos < b.Pos
+	}
+	return false
 }
 
 // subject matches the terms and indexes in a fatal error message.
@@ -209,7 +253,7 @@ func harmfulRivals(c *model.Cluster) func(term uint64) bool {
 	took, both := map[uint64]int{}, map[uint64]bool{} // by term: the latest server that took a command
 	for e := range c.Steps {
 		if other, taken := took[e.Term]; e.Kind == trace.Propose && e.Flag {
-			took[e.Term], both[e.Term] = e.Server, both[e.Term] || taken && other != e.Server
+			took[e.Term], both[e.Term] = e.Server, both[e.Term] || (taken && other != e.Server)
 		}
 	}
 	latest := slices.Max(slices.AppendSeq([]uint64{0}, maps.Keys(c.Leaders)))
@@ -245,8 +289,8 @@ func causeFirst(c *model.Cluster, led []Finding, cause Rule, may func(m *trace.M
 func firstAccepted(c *model.Cluster, kind func(m *trace.Message, reach uint64) bool) map[int]int {
 	reach, since := map[int]uint64{}, map[int]int{}
 	for e := range c.Steps {
-		k := c.Calls[model.MessageID(e)]
-		if e.Kind != trace.Reply || k == nil || !decode.FromLeader(k.Request) || k.HasReply() && !k.Reply.OK {
+		k := c.CallAt(e, trace.Reply)
+		if !k.OfLeader() || (k.HasReply() && k.Rejected()) {
 			continue
 		}
 		if _, was := since[k.To]; !was && kind(k.Request, reach[k.To]) {
@@ -273,20 +317,24 @@ func fitsSymptom(c *model.Cluster, b violation) bool {
 	case model.WrongResult:
 		return c.Diverged
 	case model.NoProgress:
-		if b.Rule.Is(rules.CommitCurrentTerm) || b.Rule.Is(rules.ApplyOrder) && repeatsEntry(c, b.Step) {
-			return false
-		}
-		if b.Rule.Is(rules.OlderTerm, rules.TermFalls) && b.Pos < c.WorkedAt && !superseded(c, b) {
-			return false
-		}
-		if b.Rule.Is(rules.NoNoop) { // the test waits at the index that Start returned, so only a different index matters
-			first := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]
-			return first.Event != nil && first.Text == b.Text
-		}
-		return b.Rule.Is(rules.StartIndex) || !recovered(c, b)
+		return mayBlockProgress(c, b)
 	}
 	// A fault of terms or votes is over once its servers have applied newer commands without a conflict.
 	return c.Diverged || c.Ending() != model.Reported || !b.Rule.Is(rules.OlderTerm, rules.TermFalls, rules.CommitCurrentTerm, rules.UpToDateLog) || !recovered(c, b)
+}
+
+// mayBlockProgress reports whether a violation can be why the test waited in vain.
+func mayBlockProgress(c *model.Cluster, b violation) bool {
+	switch {
+	case b.Rule.Is(rules.CommitCurrentTerm), b.Rule.Is(rules.ApplyOrder) && repeatsEntry(c, b.Step):
+		return false
+	case b.Rule.Is(rules.OlderTerm, rules.TermFalls) && b.Pos < c.WorkedAt && !superseded(c, b):
+		return false
+	case b.Rule.Is(rules.NoNoop): // the test waits at the index that Start returned, so only a different index matters
+		first := c.FirstApplied[model.ApplyKey{Kind: trace.Receive, Index: b.Index - 1}]
+		return first.Event != nil && first.Text == b.Text
+	}
+	return b.Rule.Is(rules.StartIndex) || !recovered(c, b)
 }
 
 // superseded reports whether a term later than that of a violation already had a leader.

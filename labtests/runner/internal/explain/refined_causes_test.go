@@ -112,7 +112,7 @@ func scripts(all ...string) []printedRun {
 // refinedCauses tell apart faults that have the same effect.
 var refinedCauses = []raftCause{
 	{"append-once", "snapshot up to index 3", printedRun{script: reapplies("i3", 4) + failed}, scripts(reapplies("i0", 4) + failed)},
-	{"commit-stalled", "1 of its 2 followers had index 2", printedRun{script: needsAll + failed}, nil},
+	{"commit-stalled", "index 2 from 1 of its 2 followers", printedRun{script: needsAll + failed}, nil},
 	{"extra-entries", "they end at index 2", printedRun{script: replace(shifted, "22 1 receive i1 d2 =<nil>", "") + failed}, scripts(
 		replace(shifted, "e2/1", "e1/1")+failed,
 		replace(shifted, "20 0 propose", "19 0>1 append t1 e1/1 : yes t1\n20 0 propose")+failed, // it has a no-op
@@ -125,16 +125,16 @@ var refinedCauses = []raftCause{
 		newLeader + "500 1 enter Start l1\n500 1 propose ok t2 i2 l1" + failsWith("term changed too often"),
 	)},
 	{"start-term", "never asked for votes in term 2", printedRun{script: seen + "20 0 propose ok t2 i1\n1500 0 state t1 leader" + failsWith("term changed too often")}, nil},
-	{"apply-committed", "had just won its election", printedRun{script: threeEntries + "400 0>1 ask t2 i3/1 : yes t2\n400 0 receive i1" + failed}, scripts(
+	{"apply-committed", "had received a vote at 0.4000 s", printedRun{script: threeEntries + "400 0>1 ask t2 i3/1 : yes t2\n400 0 receive i1" + failed}, scripts(
 		threeEntries + "400 0>1 ask t2 i3/1 : yes t2\n400 0>1 append t2 : yes t2\n401 0 propose ok t2 i4\n402 0 receive i4" + failed,
 	)},
-	{"apply-committed", "Does Start itself advance", printedRun{script: seen + "20 0 enter Start l1\n20 0 receive i1\n20 0 propose ok t1 i1 l1" + failed}, nil},
+	{"apply-committed", "No successful reply had reached it since Start", printedRun{script: seen + "20 0 enter Start l1\n20 0 receive i1\n20 0 propose ok t1 i1 l1" + failed}, nil},
 	{"keep-matching", "shrank from 126 to 106 bytes", printedRun{shrinks + outOfRangeFailure, inApplier}, scripts(
 		replace(shrinks, "l106", "l124")+outOfRangeFailure,
 		replace(shrinks, "22 1 save", "22 1 enter Snapshot i1 l1\n22 1 save")+outOfRangeFailure,
 		replace(shrinks, "e1/1", "e3/1")+outOfRangeFailure,
 	)},
-	{"snapshot-index", "up to index 9 (0.0300 s), and delivered it with SnapshotIndex 8", printedRun{script: sentSnapshot + "i8" + failed}, scripts(
+	{"snapshot-index", "up to index 9 (0.0300 s), and then delivered one with SnapshotIndex 8", printedRun{script: sentSnapshot + "i8" + failed}, scripts(
 		sentSnapshot+"i9"+failed, sentSnapshot+"i4"+failed,
 	)},
 	{"snapshot-index", "belongs to another index", printedRun{script: sentSnapshot + "i4" + failsWith("server 1 snapshot doesn't match m.SnapshotIndex")}, nil},
@@ -156,7 +156,7 @@ var refinedCauses = []raftCause{
 		forked+"500 1>0 append t2 c1 : yes t2"+replace(appliesOld, "d1 =x", "d2 =y")+failed,
 		forked+"500 1>0 append t2 e1/2 c1 : yes t2"+appliesOld+failed,
 	)},
-	{"vote-refused", "longer but older", printedRun{script: longerLog + failed}, scripts(
+	{"vote-refused", "newer but shorter", printedRun{script: longerLog + failed}, scripts(
 		replace(longerLog, "2000 1>0", "500 1>0 append? t2 : yes t2\n2000 1>0") + failed, // it may have entries of term 2
 	)},
 	{"log-not-compacted", "persisted no snapshot", printedRun{script: replace(grows, "SAVE", "") + tooLarge}, scripts(
@@ -171,7 +171,7 @@ var refinedCauses = []raftCause{
 	{"log-not-compacted", "at least 450 ever since", printedRun{script: replace(grows, "SAVE", "20 0 save l450 snap i0/80\n20 0 receive i50") + tooLarge}, scripts(
 		replace(grows, "SAVE", "20 0 save l90 snap i0/80\n20 0 receive i50") + tooLarge,
 	)},
-	{"term-falls", "in the same order", printedRun{script: replace(forgetsTerm, "SAVE", "21 1 save l90") + failed}, scripts(
+	{"term-falls", "persisted its state (0.0210 s) and then restarted", printedRun{script: replace(forgetsTerm, "SAVE", "21 1 save l90") + failed}, scripts(
 		replace(forgetsTerm, "SAVE", "")+failed,
 		replace(forgetsTerm, "SAVE", "", "31 1 make", "30 1 save l90\n31 1 make")+failed, // too late to count
 		replace(forgetsTerm, "SAVE", "30 1 save l90")+failed,                             // at the instant of the kill

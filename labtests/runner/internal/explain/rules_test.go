@@ -94,7 +94,7 @@ func TestEachRule(t *testing.T) {
 		if !covered[rule.ID] {
 			t.Errorf("there is no example of %s", rule.ID)
 		}
-		for what, text := range map[string]string{"Title": rule.Title, "Section": rule.Section, "Says": rule.Says, "Check": rule.Check} {
+		for what, text := range map[string]string{"Title": rule.Title, "Section": rule.Section, "Says": rule.Says} {
 			if text == "" {
 				t.Errorf("%s has no %s", rule.ID, what)
 			}

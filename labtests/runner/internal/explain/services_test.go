@@ -69,12 +69,12 @@ func TestWhyThereWasNoLeader(t *testing.T) {
 	for what, test := range map[string]struct{ script, want string }{
 		"stopped":     {"1010 0 kill" + takesOver, "until then, and was stopped at 1.0100 s. Server 1 timed out first, at 2.0000 s. Server 1 is leader of term 2, and reached a majority at 3.0000 s."},
 		"ended":       {"1010 0 died disk full" + takesOver, "and stopped with an error at 1.0100 s: disk full."},
-		"killed":      {takesOver + "\n5000 0 make t1 i0", "Its last event is at 1.0000 s, so it was killed or its machine went down. It restarted at 5.0000 s."},
-		"gone":        {takesOver, "Its last event is at 1.0000 s, so it was killed or its machine went down."},
-		"slow disk":   {takesOver + "\n3500 0 persist t1 p0", "and was writing to its disk until 3.5000 s, for 2.5s: the disk was slow."},
-		"stands":      {takesOver + "\n3500 0 role follower t2", "and did nothing until 3.5000 s, for 2.5s: its process or its machine was frozen."},
-		"cut off":     {"1500 0 alive leader t1\n2000 0 role follower t1" + takesOver, "and stepped down at 2.0000 s, because it had no contact with a majority: the network was partitioned."},
-		"no majority": {"1010 0 kill\n1011 2 kill\n2000 1 timeout t1\n2000 1 role pre-candidate t1\n3000 1 timeout t1", "Apart from the leader, only server 1 ran, and an election needs 2 of 3 voters. The recording ends without a leader."},
+		"killed":      {takesOver + "\n5000 0 make t1 i0", "Its last event is at 1.0000 s, with no record of a shutdown. It restarted at 5.0000 s."},
+		"gone":        {takesOver, "Its last event is at 1.0000 s, with no record of a shutdown."},
+		"slow disk":   {takesOver + "\n3500 0 persist t1 p0", "and recorded nothing until a write to its disk ended at 3.5000 s, after 2.5s."},
+		"stands":      {takesOver + "\n3500 0 role follower t2", "and recorded nothing until 3.5000 s, for 2.5s."},
+		"cut off":     {"1500 0 alive leader t1\n2000 0 role follower t1" + takesOver, "and stepped down at 2.0000 s, in the same term."},
+		"no majority": {"1010 0 kill\n1011 2 kill\n2000 1 timeout t1\n2000 1 role pre-candidate t1\n3000 1 timeout t1", "Apart from the leader, only server 1 recorded events, and an election needs 2 of 3 voters. The recording ends without a leader."},
 	} {
 		found := Of(parse(t, serves+hears(100, 1000)+test.script))
 		if last := len(found) - 1; last < 0 || found[last].Rule.ID != "leader-lost" || !strings.Contains(found[last].Because, test.want) {

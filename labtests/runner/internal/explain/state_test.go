@@ -48,30 +48,30 @@ var (
 	wonInVain   = "servers 3\n0 0 set term 1\n0 0 set role 1\n10 0>1 ask t1 : yes t1\nSTATE\n900 1 state t1" + failed
 )
 
-// stateCases are runs whose messages are the same, and whose recorded state decides the headline or the question.
+// stateCases are runs whose messages are the same, and whose recorded state decides the headline or its facts.
 var stateCases = []struct{ script, state, rule, want, absent string }{
 	{unannounced, "21 0 set commit 1", "commit-unannounced", "commit = 1 (set at raft.go:21 step)", "did not commit"},
 	{unannounced, "21 0 receive i1", "commit-unannounced", "Its last one had leaderCommit 0", "did not commit"},
-	{unannounced, "0 0 set commit 0\n21 0 set match 0 p1", "commit-stalled", "matchIndex is below what the follower acknowledged", "count itself"},
-	{unannounced, "0 0 set commit 0\n21 0 set match 1 p1", "commit-stalled", "Does the leader count itself?", "Is matchIndex"},
-	{unannounced, "0 0 set commit 0\n21 0 set match 1 p1\n25 0 set match 0 p1", "commit-stalled", "match[1] fell from 1 to 0 at raft.go:25", "count itself"},
-	{unapplied, "", "apply-stalled", "commitIndex did not follow leaderCommit", "applier"},
-	{unapplied, "30 1 set commit 0", "apply-stalled", "commit fell from 1 to 0 at raft.go:30 step (0.0300 s), without a restart", "applier"},
-	{unapplied, "25 1 set base 1\n30 1 set commit 0", "apply-stalled", "Is a position in the slice used as a log index?", "applier"},
-	{unapplied, "30 1 set commit 2", "apply-stalled", "Is the applier woken after that write", "receiver"},
-	{unapplied, "30 1 set commit 2\n30 1 set applied 2", "apply-stalled", "lastApplied moved without a delivery", "woken"},
-	{unapplied, "30 1 set commit 2\n30 1 blocked chan send (nil chan)", "apply-stalled", "That channel is nil", "woken"},
+	{unannounced, "0 0 set commit 0\n21 0 set match 0 p1", "commit-stalled", "match[1] = 0 (set at raft.go:21", "fell"},
+	{unannounced, "0 0 set commit 0\n21 0 set match 1 p1", "commit-stalled", "match[1] = 1 (set at raft.go:21", "fell"},
+	{unannounced, "0 0 set commit 0\n21 0 set match 1 p1\n25 0 set match 0 p1", "commit-stalled", "match[1] fell from 1 to 0 at raft.go:25", ""},
+	{unapplied, "", "apply-stalled", "commitIndex did not follow leaderCommit", "without a delivery"},
+	{unapplied, "30 1 set commit 0", "apply-stalled", "commit fell from 1 to 0 at raft.go:30 step (0.0300 s), without a restart", "without a delivery"},
+	{unapplied, "25 1 set base 1\n30 1 set commit 0", "apply-stalled", "That is below base = 1", "without a delivery"},
+	{unapplied, "30 1 set commit 2", "apply-stalled", "commit = 2 (set at raft.go:30 step), applied = 1", "did not follow"},
+	{unapplied, "30 1 set commit 2\n30 1 set applied 2", "apply-stalled", "lastApplied moved without a delivery", "did not follow"},
+	{unapplied, "30 1 set commit 2\n30 1 blocked chan send (nil chan)", "apply-stalled", "(chan send (nil chan))", "did not follow"},
 	{unapplied, "30 1 set commit 2\n30 1 set applied 0\n31 1 receive i1", "apply-order", "applied fell from 1 to 0 at raft.go:30", "goroutine"},
-	{unapplied, "30 1 set log 1", "apply-stalled", "entries that its log does not have", "heartbeat"},
-	{seen + "20 0>1 append t1 e3/1 : yes t1\n21 0 receive i1\nSTATE\n31 0 receive i3", "21 0 set applied 1\n30 0 set applied 3", "apply-order", "applied moved from 1 to 3 at raft.go:30 step. Is each entry that this line passes", "advance by one"},
+	{unapplied, "30 1 set log 1", "apply-stalled", "log ended before the entries", "heartbeat"},
+	{seen + "20 0>1 append t1 e3/1 : yes t1\n21 0 receive i1\nSTATE\n31 0 receive i3", "21 0 set applied 1\n30 0 set applied 3", "apply-order", "applied moved from 1 to 3 at raft.go:30 step.", ""},
 	{overtakenRequest, "22 1 set log 2 #1", "keep-matching", "log fell from 3 to 2 at raft.go:22", "so the entry was gone"},
 	{overtakenRequest, "", "ack-kept", "It had log = 3", "truncated"},
-	{rejectedOften, "", "refused-again", "These rejections did not change nextIndex", "every rejection"},
-	{rejectedOften, "1300 1 set next 1 p0\n1400 1 set next 2 p0", "refused-again", "Does another line set it back?", "every rejection"},
-	{deniedVotes, "10 1 set vote 0", "vote-refused", "votedFor still has the value of an earlier term", "lastLogIndex compared"},
-	{deniedVotes, "10 1 set vote 0\n11 1 set vote -1", "vote-refused", "Is an equal log accepted", "Is votedFor cleared"},
+	{rejectedOften, "", "refused-again", "It did not change in that time", "in between"},
+	{rejectedOften, "1300 1 set next 1 p0\n1400 1 set next 2 p0", "refused-again", "It changed in between", "did not change"},
+	{deniedVotes, "10 1 set vote 0", "vote-refused", "vote had not changed since 0.0100 s", ""},
+	{deniedVotes, "10 1 set vote 0\n11 1 set vote -1", "vote-refused", "vote = -1", "not changed"},
 	{wonInVain, "10 0 set role 2", "votes-unused", "A new leader sent no heartbeats", "did not act as leader"},
-	{wonInVain, "", "votes-unused", "count its own vote", "heartbeats"},
+	{wonInVain, "", "votes-unused", "did not act as leader", "heartbeats"},
 	{votesTwice, "10 2 set term 1\n10 2 set vote 0\n20 2 set vote -1", "one-vote", "vote changed from 0 to -1 at raft.go:20", "persisted before"},
 	{votesTwice, "10 2 set vote 0\n20 2 kill\n21 2 make\n21 2 set vote -1\n22 2 set vote 0", "one-vote", "It restarted in between", "instead of"},
 	{votesTwice, "10 2 set vote 0\n20 2 kill\n21 2 make\n21 2 set vote -1", "one-vote", "server 2 had vote = -1 instead of 0", "cleared only"},
@@ -89,8 +89,8 @@ var stateCases = []struct{ script, state, rule, want, absent string }{
 	{healthy, "20 1 set commit 25\n30 1 set commit 15 Snapshot", "", "", "fell"},
 	{healthy, "10 1 set base 0\n20 1 set commit 25\n30 1 set commit 10 InstallSnapshot\n30 1 set base 10", "state-falls", "commit fell from 25 to 10", ""},
 	// Many correct Rafts leave the senders of late votes blocked.
-	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote", "apply-stalled", "Is the applier woken after that write", "was waiting"},
-	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote\n31 1 blocked chan send", "apply-stalled", "waiting at raft.go:31", "woken"},
+	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote", "apply-stalled", "commit = 2 (set at raft.go:30 step), applied = 1", "was waiting"},
+	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote\n31 1 blocked chan send", "apply-stalled", "waiting at raft.go:31", "did not follow"},
 	// A request that arrives at the instant of a restart clears the vote.
 	{"servers 3\n10 0>2 ask t1 : yes t1\nSTATE\n30 1>2 ask t2 : yes t2\n40 0>2 ask t2 : yes t2", "10 2 set vote 0\n20 2 kill\n21 2 make\n21 2 set vote 0\n21 0>2 #9 ask t2\n21 0>2 #9 handle\n21 2 set vote -1\n21 0>2 #9 no t2", "one-vote", "", "instead of"},
 }
@@ -101,21 +101,18 @@ func TestRecordedStateOutranksMessages(t *testing.T) {
 		if len(found) > 0 {
 			first = found[0]
 		}
-		text := first.Rule.Title + ". " + first.Because + " " + first.Rule.Check
+		text := first.Rule.Title + ". " + first.Because
 		if first.Rule.ID != c.rule || !strings.Contains(text, c.want) || c.absent != "" && strings.Contains(text, c.absent) {
 			t.Errorf("with %q: want %s with %q and without %q, got %s: %s", c.state, c.rule, c.want, c.absent, first.Rule.ID, text)
 		}
 	}
 }
 
-func TestQuestionsNeedTheirPremise(t *testing.T) {
+func TestRestartIsMentionedOnlyIfItHappened(t *testing.T) {
 	const differ = seen + "20 0 receive i1 d1 =x\nRESTART\n40 1 receive i1 d2 =y"
-	for restart, asked := range map[string]bool{"": false, "21 1 kill\n22 1 make": true} {
+	for restart, want := range map[string]string{"": "!restart", "21 1 kill\n22 1 make": "had restarted at 0.0220 s"} {
 		found := Of(parse(t, replace(differ, "RESTART", restart)))
-		f := found[len(found)-1]
-		if strings.Contains(f.Rule.Check, "survive a restart") != asked || strings.Contains(f.Because, "Server 1 had restarted at 0.0220 s") != asked {
-			t.Errorf("with %q: %s %s", restart, f.Because, f.Rule.Check)
-		}
+		wantPassages(t, restart, found[len(found)-1].Because, want)
 	}
 }
 

@@ -45,11 +45,11 @@ func TestHeadlineIsTheCauseOfThisFailure(t *testing.T) {
 	)
 	for name, test := range map[string]struct{ script, want, absent string }{
 		"a later term had a leader": {unusedVotes + lateReply + failed, "A reply from server 1 for only index 1 arrived late", "votes-unused"},
-		"the test ignores a repeat": {reapplied + "1500 1>2 ask t5 : no t1\n1700 2>1 ask t2 : no t5" + failed, "Cause: A server ignored a higher term", ""},
+		"the test ignores a repeat": {reapplied + "1500 1>2 ask t5 : no t1\n1700 2>1 ask t2 : no t5" + failed, "Cause: A server asked for votes in a term no higher", ""},
 		"only a harmless finding":   {reapplied + failed, "No explanation found.", "Cause:"},
-		"the log is too large":      {reapplied + "23 0 enter Snapshot i1 l1\n23 0 leave Snapshot l1\n100 0>1 ask t2 : yes t2" + failsWith("Log size too large"), "Observation: The persisted log kept growing", "leader-stands"},
+		"the log is too large":      {reapplied + "23 0 enter Snapshot i1 l1\n23 0 leave Snapshot l1\n100 0>1 ask t2 : yes t2" + failsWith("Log size too large"), "Observation: The persisted state stayed large", "leader-stands"},
 		"no election at all":        {seen + "20 2>1 append t2 : yes t2" + failed, "never asked for votes in that term", "vote count"},
-		"a negative index":          {seen + panics, "The index is negative. Which value is too low", "snapshot"},
+		"a negative index":          {seen + panics, "guide backing-up", "snapshot"},
 		"a snapshot was only sent":  {seen + "29 0>1 install t1 i9/1 : yes t1\n" + panics, "guide snapshot-meets-append", "nextIndex"},
 		"an index below a snapshot": {seen + "29 1 enter Snapshot i9 l7\n29 1 leave Snapshot l7\n" + panics, "guide snapshot-meets-append", "nextIndex"},
 	} {

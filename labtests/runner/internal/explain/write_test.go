@@ -35,8 +35,6 @@ Cause: A stale AppendEntries truncated the log (keep-matching), at 0.0220 s.
 
   What happened: Server 1 truncated its log from index 3 on, after a request from server 0. Both entries at
   that index have term 1, so there was no conflict.
-  What to check: Does AppendEntries truncate only at the first entry that has the same index and a different
-  term?
 
           time  server 0                                        server 1
       0.0000 s  is started
@@ -63,8 +61,9 @@ Cause: A stale AppendEntries truncated the log (keep-matching), at 0.0220 s.
       0.0210 s                                                  replies to 0's AppendEntries: accepted, term 1
 ==>   0.0220 s                                                  truncates index 3 (term 1) because of 0
 
-Rule: A follower deletes entries only if one of them conflicts with a new entry.
-See §5.3, Figure 2 (AppendEntries 3) of the paper, and run: labrun guide outdated-append
+Rule: A follower deletes entries only if one of them conflicts with a new entry. See §5.3, Figure 2
+(AppendEntries 3) of the paper.
+Usual causes: labrun guide outdated-append
 
 Also found:
   2.3000 s An uncommitted entry was applied (apply-committed): Server 1 applied index 1, but its commitIndex

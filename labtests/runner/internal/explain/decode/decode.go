@@ -106,9 +106,14 @@ func (d *Decoded) TermsOnly() (events []trace.Event, changed bool) {
 // such an entry, so it says nothing about any log.
 func (d *Decoded) dropPlaceholders() {
 	for _, k := range d.rpcs {
-		if m := d.Message(k.sent); m.Known && m.Type == trace.AppendEntries && m.Entries == 1 && int64(m.EntriesTerm) < 1 && int64(m.Term) > 0 {
+		if m := d.Message(k.sent); isPlaceholder(m) {
 			m = d.edit(k.sent)
 			m.Entries, m.EntriesTerm = 0, 0
 		}
 	}
+}
+
+func isPlaceholder(m *trace.Message) bool {
+	ofLeader := m.Known && m.Type == trace.AppendEntries && int64(m.Term) > 0
+	return ofLeader && m.Entries == 1 && int64(m.EntriesTerm) < 1
 }

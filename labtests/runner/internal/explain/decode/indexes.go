@@ -27,7 +27,7 @@ func (i Indexes) Note() string {
 	}
 	switch {
 	case len(fields) > 0:
-		return " (This Raft counts " + strings.Join(fields, ", ") + " from 0; this text counts from 1.)"
+		return " (This Raft counts " + strings.Join(fields, ", ") + " from 0. Other indexes here count from 1.)"
 	case i.exclusive:
 		return " (This Raft's leaderCommit is 1 for an empty log; it is read as the first index that is not committed.)"
 	}

@@ -34,7 +34,7 @@ func Readable(m *trace.Message) bool {
 	if m == nil || !m.Known || m.Type == trace.Other || IsExtension(m) {
 		return false
 	}
-	if m.Term >= Implausible || m.Index >= Implausible || m.LogTerm >= Implausible || m.Commit >= Implausible || m.EntriesTerm >= Implausible || m.Entries < 0 {
+	if max(m.Term, m.Index, m.LogTerm, m.Commit, m.EntriesTerm) >= Implausible || m.Entries < 0 {
 		return false
 	}
 	// A pre-vote follows other rules.

@@ -3,7 +3,10 @@ package finding
 
 import (
 	"cmp"
+	"path/filepath"
 	"slices"
+	"strings"
+	"time"
 )
 
 // Rule is something that Raft or a service must do. Programs may read its ID, which keeps its meaning.
@@ -12,7 +15,6 @@ type Rule struct {
 	Title   string // states what went wrong
 	Section string // of the paper: "§5.2, Figure 3"
 	Says    string // the rule in a sentence or two
-	Check   string // what to check in the code; a finding may have a more specific text
 	Read    string // a page under docs/, or ""
 }
 
@@ -33,6 +35,9 @@ type Finding struct {
 	Sections []Section // further evidence, printed after Because
 	Lines    Section   // the lines of the code under test that did it, printed last
 	Brief    []string  // the rows of lines that a short report shows, the most important first
+
+	// Time is when a recorded line did what the title says. It is 0 if the event at At did.
+	Time time.Duration
 
 	Suspicion bool // it is an observation, and not a proven violation
 	Fatal     bool // it reports the panic or the exit that ended the process
@@ -60,10 +65,10 @@ func (f Finding) Moved(place func(at int) int) Finding {
 // Adjustment is an argument of a report that adapts the rule's texts to one finding.
 type Adjustment func(*Rule)
 
-// Retitle replaces the title and what the reader is told to check.
-func Retitle(title, check string) Adjustment {
-	return func(r *Rule) { r.Title, r.Check = title, check }
-}
+// Retitle replaces the title, unless the new one is empty.
+func Retitle(title string) Adjustment { return func(r *Rule) { r.Title = cmp.Or(title, r.Title) } }
 
-// Advice replaces what the reader is told to check, unless the text is empty.
-func Advice(text string) Adjustment { return func(r *Rule) { r.Check = cmp.Or(text, r.Check) } }
+// Guide returns the command that prints the usual causes of a rule's findings.
+func (r Rule) Guide() string {
+	return "labrun guide " + strings.TrimSuffix(filepath.Base(cmp.Or(r.Read, PageOthers)), ".md")
+}

@@ -12,4 +12,5 @@ const (
 	PageServices  = "docs/guide/services.md"
 	PageNoop      = "docs/guide/no-op.md"
 	PageApplies   = "docs/guide/applych.md"
+	PageOthers    = "docs/guide/other-findings.md" // for the rules without a page of their own
 )

@@ -6,10 +6,10 @@ import (
 	"maps"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
-	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
@@ -19,14 +19,12 @@ import (
 var (
 	Panic = finding.Rule{
 		ID: "panic", Title: "An index was out of range", Section: "§7, Figure 2 (AppendEntries 2)",
-		Says:  "An index is checked against both ends of the log before it is used.",
-		Check: "Look at the line that the panic names.",
-		Read:  finding.PageSnapshots,
+		Says: "An index is checked against both ends of the log before it is used.",
+		Read: finding.PageSnapshots,
 	}
 	ProcessEnds = finding.Rule{
 		ID: "process-ends", Title: "The code panicked or exited", Section: "Figure 2 (Rules for Servers)",
-		Says:  "A panic, log.Fatal or os.Exit ends the process, with all servers in it.",
-		Check: "Which condition led to the line that ended the process?",
+		Says: "A panic, log.Fatal or os.Exit ends the process, with all servers in it.",
 	}
 )
 
@@ -37,49 +35,115 @@ func isIndexPanic(c *model.Cluster) bool {
 // The message of a shared library's failure names the server and the call.
 var negativeIndex, ofLibrary = regexp.MustCompile(`\[:?-\d+`), regexp.MustCompile(`^panic: \S+\.(so|dylib) `)
 
+// indexPanic is what was recorded about an index that was out of range.
+type indexPanic struct {
+	last                model.Action
+	negative, inHandler bool
+	// The variables of the server. Next is the lowest nextIndex for a negative index, and otherwise the highest.
+	log, snapshot, commit, applied, next *model.Write
+}
+
 // findPanic reports an index that was out of range. With onlyCompacted, a snapshot must explain it.
 func findPanic(c *model.Cluster, report model.Report, onlyCompacted bool) {
 	last, known := c.LastAction()
 	if !known || !isIndexPanic(c) {
 		return
 	}
-	negative, inHandler := negativeIndex.MatchString(c.Failure()+c.Output.PanicText), last.Kind == trace.Handle
-	if g, printed := c.Output.Panicking(); printed {
-		inHandler = g.HandlesRPC()
-	}
-	value := func(field trace.StateField, peer ...int) *model.Write {
-		return c.Value(last.Server, field, c.FailedAt, peer...)
-	}
-	snapshot, applied, next := value(trace.StateSnapshot), value(trace.StateApplied), (*model.Write)(nil)
-	for id := range c.Size {
-		if w := value(trace.StateNext, id); w != nil && id != last.Server && !inHandler && (next == nil || negative == (w.Value < next.Value)) {
-			next = w // the lowest for a negative index, and otherwise the highest
-		}
-	}
-	inSnapshot := func(w *model.Write, by int64) bool { return w == nil || snapshot == nil || w.Value < snapshot.Value+by } // as far as is known
-	fact, advice := has(value(trace.StateLogLength), snapshot, value(trace.StateCommit), applied, next), "The index is past the end. Which value is too high at the line that the panic names?"
-	if negative {
-		advice = "The index is negative. Which value is too low at the line that the panic names?"
-	}
-	switch k, lag := c.Calls[model.MessageID(last.Step)], laggingFollower(c); {
-	case negative && last.Snapshot.Event != nil && last.Idle.Event != nil && inSnapshot(applied, 0):
-		fact, advice = has(applied, snapshot), "Does Make set lastApplied and commitIndex to lastIncludedIndex? "+advice
-	case negative && !inHandler && lag != "" && inSnapshot(next, 1):
-		fact, advice = cmp.Or(has(next, snapshot), lag), "Before each AppendEntries, under the same lock: is nextIndex at or below lastIncludedIndex? Then send InstallSnapshot. "+advice
-	case k != nil && decode.FromLeader(k.Request) && k.Request.Type == trace.AppendEntries && last.Snapshot.Event != nil && k.Request.Index < last.Snapshot.Index:
-		fact = fmt.Sprintf(" prevLogIndex %d is inside that snapshot. Such a request is valid, and the code must expect it.", k.Request.Index)
-		advice = "Compare prevLogIndex with lastIncludedIndex before the line that the panic names is reached."
-	case onlyCompacted:
+	p := newIndexPanic(c, last)
+	state, compacted := p.insideSnapshot(c)
+	if onlyCompacted && !compacted {
 		return
-	case negative && next.Below(1) && next.Fell():
-		advice = "The index is negative, and nextIndex fell to " + next.Text + " " + next.Place() + ". What stops that line at the start of the log?"
 	}
-	report(last.Step, activeServers(last), last.Evidence(), "%s%s", describeEnd(c, last), fact, finding.Adjustment(func(r *finding.Rule) {
-		r.Check = advice
-		if !c.Compacted(c.FailedAt) && last.Snapshot.Event == nil && last.Installed.Event == nil {
-			r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", finding.PageBackingUp
+	if state == "" {
+		state = has(p.operands(c)...)
+	}
+	report(last.Step, activeServers(last), last.Evidence(), "%s%s%s", describeEnd(c), state, describePast(c, last),
+		finding.Adjustment(func(r *finding.Rule) {
+			if !c.Compacted(c.FailedAt) && last.Snapshot.Event == nil && last.Installed.Event == nil {
+				r.Section, r.Read = "§5.3, Figure 2 (AppendEntries 2)", finding.PageBackingUp
+			}
+		}))
+}
+
+func newIndexPanic(c *model.Cluster, last model.Action) indexPanic {
+	value := func(field trace.StateField) *model.Write { return c.Value(last.Server, field, c.FailedAt) }
+	p := indexPanic{
+		last:      last,
+		negative:  negativeIndex.MatchString(c.Failure() + c.Output.PanicText),
+		inHandler: last.Kind == trace.Handle,
+		log:       value(trace.StateLogLength), snapshot: value(trace.StateSnapshot),
+		commit: value(trace.StateCommit), applied: value(trace.StateApplied),
+	}
+	if g, printed := c.Output.Panicking(); printed {
+		p.inHandler = g.HandlesRPC()
+	}
+	p.next = p.extreme(c, trace.StateNext)
+	return p
+}
+
+// extreme returns the element of nextIndex or matchIndex that is furthest in the direction of the bad index.
+func (p indexPanic) extreme(c *model.Cluster, field trace.StateField) (found *model.Write) {
+	if p.inHandler {
+		return nil // a follower uses neither
+	}
+	for id := range c.Size {
+		switch w := c.Value(p.last.Server, field, c.FailedAt, id); {
+		case w == nil || id == p.last.Server:
+		case found == nil || p.negative == (w.Value < found.Value):
+			found = w
 		}
-	}))
+	}
+	return found
+}
+
+// badIndex matches the index in the runtime's message.
+var badIndex = regexp.MustCompile(`out of range \[:*(-?\d+)`)
+
+// operands returns the log, its snapshot, and the variables that point at the bad index or next to it.
+// The trace does not show which variable the line read, so it returns all if none points there.
+func (p indexPanic) operands(c *model.Cluster) []*model.Write {
+	indexes := []*model.Write{p.commit, p.applied, p.next}
+	if m := badIndex.FindStringSubmatch(c.Output.PanicText + c.Failure()); m != nil {
+		bad, _ := strconv.ParseInt(m[1], 10, 64) // the runtime prints an int
+		near := slices.DeleteFunc([]*model.Write{p.commit, p.applied, p.next, p.extreme(c, trace.StateMatch)},
+			func(w *model.Write) bool { return !p.pointsAt(w, bad) })
+		if len(near) > 0 {
+			indexes = near
+		}
+	}
+	if p.snapshot.AtLeast(1) || c.Compacted(c.FailedAt) {
+		indexes = append(indexes, p.snapshot)
+	}
+	return append(indexes, p.log)
+}
+
+// pointsAt reports whether a variable leads to a position in the slice, with or without the snapshot's offset.
+// The margin allows for the next or the previous entry, and for a log without a dummy entry.
+func (p indexPanic) pointsAt(w *model.Write, position int64) bool {
+	if w == nil {
+		return false
+	}
+	isNear := func(value int64) bool { return value-2 <= position && position <= value+1 }
+	return isNear(w.Value) || (p.snapshot != nil && isNear(w.Value-p.snapshot.Value))
+}
+
+// insideSnapshot reports whether an index that the server was working with can be inside its snapshot, and
+// describes that index.
+func (p indexPanic) insideSnapshot(c *model.Cluster) (text string, inside bool) {
+	mayBeBelow := func(w *model.Write, by int64) bool {
+		return w == nil || p.snapshot == nil || w.Value < p.snapshot.Value+by
+	}
+	hasSnapshot := p.last.Snapshot.Event != nil
+	switch k, lag := c.Calls[model.MessageID(p.last.Step)], laggingFollower(c); {
+	case p.negative && hasSnapshot && p.last.Idle.Event != nil && mayBeBelow(p.applied, 0):
+		return has(p.applied, p.snapshot, p.log), true
+	case p.negative && !p.inHandler && lag != "" && mayBeBelow(p.next, 1):
+		return cmp.Or(has(p.next, p.snapshot), lag), true
+	case hasSnapshot && k.OfLeader() && k.Is(trace.AppendEntries) && k.Request.Index < p.last.Snapshot.Index:
+		return has(p.snapshot) + fmt.Sprintf(" The last request's prevLogIndex %v is below the snapshot's index %d.",
+			c.AsSent(k.Sent).Index, p.last.Snapshot.Index), true
+	}
+	return "", false
 }
 
 // laggingFollower describes a follower whose latest acknowledgement is inside the leader's snapshot, if there is one.
@@ -90,15 +154,16 @@ func laggingFollower(c *model.Cluster) string {
 		case r == nil || e.Server != r.Leader:
 		case e.Kind == trace.Make && e.Pos > r.Pos:
 			return "" // it has restarted as a follower
-		case e.Kind == trace.Enter && e.Text == "Snapshot":
+		case e.Enters("Snapshot"):
 			snapshot = e.Index
-		case e.Kind == trace.Return && e.Flag && k != nil && k.Request.Term == r.Term && k.Acknowledged() > 0:
+		case e.GetsReply() && sentBy(r, k) && k.Acknowledged() > 0:
 			acked[k.To] = k.Acknowledged()
 		}
 	}
 	for _, id := range slices.Sorted(maps.Keys(acked)) {
 		if acked[id] < snapshot {
-			return fmt.Sprintf(" Server %d, the leader, had a snapshot up to index %d. The last acknowledgement from server %d was for index %d.", r.Leader, snapshot, id, acked[id])
+			return fmt.Sprintf(" Snapshot(%d) had been called on server %d. Its last acknowledgement from server %d was for index %d.",
+				snapshot, r.Leader, id, acked[id])
 		}
 	}
 	return ""
@@ -106,22 +171,21 @@ func laggingFollower(c *model.Cluster) string {
 
 func findExit(c *model.Cluster, report model.Report) {
 	if c.Output.Survived {
-		report(c.EventAt(c.FailedAt), nil, nil, "A server's process ended with %q%s. The test went on without that server, and then failed.", c.Output.PanicText, panicPlace(c))
+		report(c.EventAt(c.FailedAt), nil, nil,
+			"A server's process ended with %q%s. The test went on without that server, and then failed.",
+			c.Output.PanicText, panicPlace(c))
 		return
 	}
 	last, known := c.LastAction()
-	if !c.ProcessEnded() || c.EndedElsewhere || known && isIndexPanic(c) {
+	if !c.ProcessEnded() || c.EndedElsewhere || (known && isIndexPanic(c)) {
 		return
 	}
 	if !known || ofLibrary.MatchString(c.Failure()) {
-		report(c.EventAt(c.FailedAt), nil, nil, "The test ended with %q%s.", cmp.Or(c.Output.PanicText, c.Failure()), panicPlace(c))
+		report(c.EventAt(c.FailedAt), nil, nil,
+			"The test ended with %q%s.", cmp.Or(c.Output.PanicText, c.Failure()), panicPlace(c))
 		return
 	}
-	report(last.Step, activeServers(last), last.Evidence(), "%s", describeEnd(c, last), finding.Adjustment(func(r *finding.Rule) {
-		if model.IsNil.MatchString(c.Failure()) {
-			r.Check += " Look for a field that is set after the goroutines start, a map that was never made, or the reply of a failed call."
-		}
-	}))
+	report(last.Step, activeServers(last), last.Evidence(), "%s%s", describeEnd(c), describePast(c, last))
 }
 
 func panicPlace(c *model.Cluster) string {
@@ -135,42 +199,36 @@ func panicPlace(c *model.Cluster) string {
 
 var longValue = regexp.MustCompile(`[^,:;]{160,}`)
 
-// describeEnd says how the process ended, and what is known of the server that was active last.
-func describeEnd(c *model.Cluster, last model.Action) string {
-	action := "was started"
-	switch k := c.Calls[model.MessageID(last.Step)]; {
-	case last.Kind == trace.Enter:
-		action = "was in " + phrase.MethodCall(last.Event)
-	case last.Kind == trace.Receive:
-		action = "delivered on " + phrase.Event(last.Event, nil)
-	case k == nil:
-	case last.Kind == trace.Handle && k.From < 0:
-		action = "began to handle a client's " + phrase.RequestFields(k.Request)
-	case last.Kind == trace.Handle:
-		action = fmt.Sprintf("began to handle server %d's %s", k.From, phrase.RequestFields(k.Request))
-	default:
-		action = fmt.Sprintf("received server %d's reply to its %s", k.To, phrase.RequestFields(k.Request))
-	}
+// describeEnd says how and where the process ended.
+func describeEnd(c *model.Cluster) string {
 	end := "The test ended with"
 	if c.Ending() == model.Exited {
 		end = "The process exited, and the last line of its output was"
 	}
-	text := fmt.Sprintf("%s %q%s", end, longValue.ReplaceAllStringFunc(cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text), phrase.Shorten), panicPlace(c))
+	message := cmp.Or(c.Output.PanicText, c.Trace.Events[c.FailedAt].Text)
+	text := fmt.Sprintf("%s %q%s", end, longValue.ReplaceAllStringFunc(message, phrase.Shorten), panicPlace(c))
 	if l := c.Culprit(); l != nil {
 		text += fmt.Sprintf(", on server %d at %s", l.Server, phrase.Clock(l.At))
-	} else if last.Kind == trace.Make && last.Restarted.Event == nil && c.BeforeFailure(last.Pos) > model.Instant {
-		return text + "." // nothing ties the end to that server
 	}
-	text += fmt.Sprintf(". Before that, at %s, server %d %s.", c.When(last.Pos), last.Server, action)
+	return text + "."
+}
+
+// describePast says what is known of the server that was active last.
+func describePast(c *model.Cluster, last model.Action) string {
+	onlyStarted := last.Kind == trace.Make && last.Restarted.Event == nil
+	if onlyStarted && c.Culprit() == nil && c.BeforeFailure(last.Pos) > model.Instant {
+		return "" // nothing ties the end to that server
+	}
+	text := fmt.Sprintf(" Before the end, at %s, server %d %s.", c.When(last.Pos), last.Server, describeAction(c, last))
 	if last.Installed.Event != nil {
-		text += fmt.Sprintf(" It had been sent a snapshot at %s.", c.When(last.Installed.Pos))
+		text += fmt.Sprintf(" It had received an InstallSnapshot at %s.", c.When(last.Installed.Pos))
 	}
-	if last.Snapshot.Event != nil && last.Snapshot.Pos != last.Pos && last.Snapshot.Index > 0 {
-		has := "It has"
-		if last.Restarted.Event != nil && last.Restarted.Pos > last.Snapshot.Pos { // the restart may have lost it
-			has = "Before its restart it had"
-		}
-		text += fmt.Sprintf(" %s a snapshot up to index %d (%s).", has, last.Snapshot.Index, c.When(last.Snapshot.Pos))
+	switch s := last.Snapshot; {
+	case s.Event == nil || s.Pos == last.Pos || s.Index == 0:
+	case s.DeliversSnapshot():
+		text += fmt.Sprintf(" It had delivered a snapshot up to index %d at %s.", s.Index, c.When(s.Pos))
+	default:
+		text += fmt.Sprintf(" %s had been called on it at %s.", phrase.MethodCall(s.Event), c.When(s.Pos))
 	}
 	if last.Idle.Event != nil && last.Idle.Pos != last.Pos {
 		text += fmt.Sprintf(" It had applied nothing since its restart at %s.", c.When(last.Idle.Pos))
@@ -178,6 +236,28 @@ func describeEnd(c *model.Cluster, last model.Action) string {
 		text += fmt.Sprintf(" It had restarted at %s.", c.When(last.Restarted.Pos))
 	}
 	return text
+}
+
+func describeAction(c *model.Cluster, last model.Action) string {
+	k := c.Calls[model.MessageID(last.Step)]
+	switch {
+	case last.Kind == trace.Enter:
+		return "was in " + phrase.MethodCall(last.Event)
+	case last.Kind == trace.Receive:
+		return "delivered on " + phrase.Event(c.EventAt(last.Pos).Event, nil)
+	case last.Kind == trace.Make:
+		return "was started"
+	case k == nil:
+		return "was working on an RPC"
+	}
+	switch request := phrase.RequestFields(c.Decoded.Message(k.Sent - c.Begin)); {
+	case last.Kind != trace.Handle:
+		return fmt.Sprintf("received server %d's reply to its %s", k.To, request)
+	case k.From < 0:
+		return "began to handle a client's " + request
+	default:
+		return fmt.Sprintf("began to handle server %d's %s", k.From, request)
+	}
 }
 
 // activeServers adds the sender of a reply that arrived last: its own goroutines may not have run yet.

@@ -19,9 +19,8 @@ import (
 
 var CallStuck = finding.Rule{
 	ID: "call-stuck", Title: "A call into Raft never returned", Section: "Figure 2 (and the labs' interface)",
-	Says:  "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. The lock is not held while sending on applyCh.",
-	Check: "Look for a deadlock: a return without Unlock, a lock taken twice, or a lock held during an RPC or a send on applyCh.",
-	Read:  finding.PageApplies,
+	Says: "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. The lock is not held while sending on applyCh.",
+	Read: finding.PageApplies,
 }
 
 // virtualLimit matches the failure of a test that hung. Its trace ends with the last event, which may be much earlier.
@@ -46,7 +45,9 @@ func pendingCalls(c *model.Cluster) map[int]model.Step {
 		limit, _ = time.ParseDuration(m[1])
 	}
 	for _, e := range slices.SortedFunc(maps.Values(open), func(a, b model.Step) int { return a.Pos - b.Pos }) {
-		if other := stuck[e.Server]; max(c.BeforeFailure(e.Pos), limit-e.At) > model.MaxStall && (other.Event == nil || blocksReceiver(e) && !blocksReceiver(other)) {
+		other := stuck[e.Server]
+		preferred := other.Event == nil || (blocksReceiver(e) && !blocksReceiver(other))
+		if preferred && max(c.BeforeFailure(e.Pos), limit-e.At) > model.MaxStall {
 			stuck[e.Server] = e
 		}
 	}
@@ -65,23 +66,25 @@ func findStuckCalls(c *model.Cluster, report model.Report) {
 		for id := range c.Size {
 			if call := stuck[id]; call.Event != nil && blocksReceiver(call) == receiver {
 				where := source.Blocked(&c.Run, id, "\n"+call.Text+"\n")
-				report(call, []int{id}, nil, "On server %d, %s was called at %s and had not returned when the test failed.%s",
-					id, phrase.MethodCall(call.Event), c.When(call.Pos), where, finding.Advice(source.WaitAdvice(where)))
+				report(call, []int{id}, nil,
+					"On server %d, %s was called at %s and had not returned when the test failed.%s",
+					id, phrase.MethodCall(call.Event), c.When(call.Pos), where)
 			}
 		}
 	}
 }
 
 var applyStalled = finding.Rule{
-	ID: "apply-stalled", Title: "Committed entries were not applied", Section: "§5.3, Figure 2 (All Servers: lastApplied)",
-	Says:  "Committed entries are sent on applyCh promptly, without holding the lock.",
-	Check: "Is the applier woken whenever commitIndex advances, on followers too? Is the receiver of applyCh blocked?",
-	Read:  finding.PageApplies,
+	ID: "apply-stalled", Title: "Committed entries were not applied",
+	Section: "§5.3, Figure 2 (All Servers: lastApplied)",
+	Says:    "Committed entries are sent on applyCh promptly, without holding the lock.",
+	Read:    finding.PageApplies,
 }
 
 // backlog is how far applyCh lags behind a server's commit index.
 type backlog struct {
 	commit, received uint64
+	learned          model.Step // the first event that showed commit
 	since            model.Step // when the lag began, or the latest delivery
 }
 
@@ -94,11 +97,14 @@ func backlogs(c *model.Cluster) map[int]backlog {
 		if p.commit <= p.received && commit > p.received {
 			p.since = e
 		}
-		p.commit = max(p.commit, commit)
+		if commit > p.commit {
+			p.commit, p.learned = commit, e
+		}
 		all[id] = p
 	}
 	for e, k := range c.History {
-		if e.Kind == trace.Enter && e.Text == "Snapshot" || e.Kind == trace.Receive && (e.Flag || c.HiddenSnapshots) {
+		mayHideSnapshot := e.Kind == trace.Receive && c.HiddenSnapshots
+		if e.Enters("Snapshot") || e.DeliversSnapshot() || mayHideSnapshot {
 			saved[e.Server] = max(saved[e.Server], e.Index)
 		}
 		switch {
@@ -112,9 +118,9 @@ func backlogs(c *model.Cluster) map[int]backlog {
 			all[e.Server] = p
 		case e.Kind == trace.Commit:
 			knows(e, e.Server, e.Index)
-		case e.Kind == trace.Send && decode.FromLeader(e.Message) && e.Message.Type == trace.AppendEntries:
+		case e.SendsAppend():
 			knows(e, e.Server, e.Message.Commit)
-		case e.Kind == trace.Reply && k != nil && k.HasReply() && k.ReceiverAlive() && k.Request.Type == trace.AppendEntries && k.Reply.OK:
+		case e.Kind == trace.Reply && k.AcceptedAppend() && k.ReceiverAlive():
 			knows(e, k.To, min(k.Request.Commit, decode.LastCovered(k.Request)))
 		}
 	}
@@ -122,44 +128,61 @@ func backlogs(c *model.Cluster) map[int]backlog {
 }
 
 func findStalledApply(c *model.Cluster, report model.Report) {
-	if len(c.FirstApplied) == 0 && c.Symptom != model.NoProgress || c.HasNoOps() {
-		return // applyCh may not be recorded, or its indexes are not those of the messages
+	mayBeUnrecorded := len(c.FirstApplied) == 0 && c.Symptom != model.NoProgress
+	if mayBeUnrecorded || c.HasNoOps() { // with no-ops, the indexes on applyCh are not those of the messages
+		return
 	}
 	behind, stuck := backlogs(c), pendingCalls(c)
 	for id := range c.Size {
-		if p := behind[id]; stuck[id].Event == nil && p.commit > p.received && p.since.Event != nil && c.BeforeFailure(p.since.Pos) > model.MaxStall {
-			fact, adjust := whyNotApplied(c, id, p)
+		if p := behind[id]; stuck[id].Event == nil && p.isOverdue(c) {
+			state, title := applierState(c, id, p)
 			report(p.since, []int{id}, nil,
-				"Server %d knew that index %d was committed, but applied only up to index %d. It applied nothing after %s, %v before the failure.%s",
-				id, p.commit, p.received, c.When(p.since.Pos), ms(c.BeforeFailure(p.since.Pos)), fact, adjust)
+				"Server %d %s (%s), but applied nothing beyond index %d. "+
+					"It applied nothing after %s, %v before the failure.%s",
+				id, p.describeCommit(c), c.When(p.learned.Pos), p.received, c.When(p.since.Pos), ms(c.BeforeFailure(p.since.Pos)),
+				state, finding.Retitle(title))
 		}
 	}
 }
 
-// whyNotApplied finds the first step from leaderCommit to applyCh that the recorded state shows to be missing.
-func whyNotApplied(c *model.Cluster, id int, p backlog) (string, finding.Adjustment) {
-	commit, applied := c.Value(id, trace.StateCommit, c.FailedAt), c.Value(id, trace.StateApplied, c.FailedAt)
-	state, blocked := has(commit, applied), cmp.Or(source.Blocked(&c.Run, id, "(nil chan)"), source.Blocked(&c.Run, id, "chan send"))
-	behind, passed := c.Indexes.Plain() && commit.Below(p.commit) && commit.Below(p.received+1), applied.AtLeast(max(p.commit, c.Indexes.Commit(p.commit)))
-	switch fell, check := Fall(&c.Run, commit, c.FailedAt); {
-	case fell != "" && (behind || !c.Indexes.Plain()):
-		return fell, finding.Retitle("commitIndex went down, so committed entries were not applied", check)
-	case behind && c.LogBelow(id, c.FailedAt, p.commit):
-		return has(c.Value(id, trace.StateLogLength, c.FailedAt), commit), finding.Retitle("A follower accepted requests for entries that its log does not have", "Does AppendEntries reply with success only after it has checked prevLogIndex and stored the entries?")
-	case behind:
-		return state, finding.Retitle("commitIndex did not follow leaderCommit", "Does every accepted AppendEntries, also a heartbeat, set commitIndex to min(leaderCommit, index of the last new entry)?")
-	case blocked != "":
-		return state + blocked, finding.Advice(cmp.Or(source.WaitAdvice(blocked), "Which goroutine should receive from that channel, and what is it waiting for?"))
-	case passed && len(c.FirstApplied) == 0:
-		return state, finding.Advice("lastApplied moved without a delivery. Does Make store applyCh? Is every entry sent on it, with CommandValid set?")
-	case passed:
-		return state, finding.Advice("lastApplied moved without a delivery. Is every entry up to it sent on applyCh, with CommandValid set?")
-	case applied.Below(p.received) && c.Indexes.Plain():
-		return state, finding.Advice("lastApplied is behind what the service has. Is it set to the snapshot's index, in Make and when a snapshot is installed?")
-	case commit != nil:
-		return state, finding.Advice("Is the applier woken after that write of commitIndex? Does its loop include the entry at commitIndex?")
+func (p backlog) isOverdue(c *model.Cluster) bool {
+	return p.commit > p.received && p.since.Event != nil && c.BeforeFailure(p.since.Pos) > model.MaxStall
+}
+
+func (p backlog) describeCommit(c *model.Cluster) string {
+	switch p.learned.Kind {
+	case trace.Send:
+		return fmt.Sprintf("sent leaderCommit %v", c.AsSent(p.learned.Pos).Commit)
+	case trace.Reply:
+		return fmt.Sprintf("accepted a request with leaderCommit %v",
+			c.AsSent(c.CallAt(p.learned, trace.Reply).Sent).Commit)
 	}
-	return state, finding.Advice("")
+	return fmt.Sprintf("committed index %d", p.commit)
+}
+
+// applierState describes a server's recorded state at the failure. The title names the first step from
+// leaderCommit to applyCh that this state shows to be missing, if any.
+func applierState(c *model.Cluster, id int, p backlog) (state, title string) {
+	commit, applied := c.Value(id, trace.StateCommit, c.FailedAt), c.Value(id, trace.StateApplied, c.FailedAt)
+	behind := c.Indexes.Plain() && commit.Below(p.received+1)
+	blocked := cmp.Or(source.Blocked(&c.Run, id, "(nil chan)"), source.Blocked(&c.Run, id, "chan send"))
+	switch fell := Fall(&c.Run, commit, c.FailedAt); {
+	case fell != "" && (behind || !c.Indexes.Plain()):
+		return fell, "commitIndex went down, and committed entries were not applied"
+	case behind && c.LogBelow(id, c.FailedAt, p.commit):
+		return hadAt(c, c.FailedAt, c.Value(id, trace.StateLogLength, c.FailedAt), commit),
+			"A server's log ended before the entries that leaderCommit covered"
+	case behind:
+		title, blocked = "commitIndex did not follow leaderCommit", ""
+	case blocked == "" && applied.AtLeast(max(p.commit, c.Indexes.Commit(p.commit))):
+		title = "lastApplied moved without a delivery on applyCh"
+	}
+	return hadAt(c, c.FailedAt, commit, applied) + blocked, title
+}
+
+// hadAt is like has, for values that were read at another event than the finding's.
+func hadAt(c *model.Cluster, at int, values ...*model.Write) string {
+	return strings.Replace(has(values...), " Server", " At "+c.When(at)+", server", 1)
 }
 
 // has lists those variables of one server that were recorded, as a sentence.
@@ -175,10 +198,10 @@ func has(values ...*model.Write) string {
 }
 
 var killedDelivers = finding.Rule{
-	ID: "killed-delivers", Title: "A killed server still sent on applyCh", Section: "Figure 2 (and the labs' interface)",
-	Says:  "After Kill, a server's goroutines stop. The test counts its deliveries for the restarted server.",
-	Check: "Does the applier check killed() before each send on applyCh?",
-	Read:  finding.PageApplies,
+	ID: "killed-delivers", Title: "A killed server still sent on applyCh",
+	Section: "Figure 2 (and the labs' interface)",
+	Says:    "After Kill, a server's goroutines stop. The test counts its deliveries for the restarted server.",
+	Read:    finding.PageApplies,
 }
 
 // findLateDelivery needs a failure about a delivery, shortly after one by a replaced instance.
@@ -188,7 +211,9 @@ func findLateDelivery(c *model.Cluster, report model.Report) {
 		if e.Kind == trace.Make {
 			started[e.Server] = e.Pos
 		} else if e.Kind == trace.LateReceive && c.Symptom == model.OutOfOrder && c.BeforeFailure(e.Pos) <= model.Instant {
-			report(e, []int{e.Server}, []int{started[e.Server]}, "Server %d was restarted at %s. Its killed instance delivered index %d after that, just before the test failed.",
+			report(e, []int{e.Server}, []int{started[e.Server]},
+				"Server %d was restarted at %s. Its killed instance delivered index %d after that, "+
+					"just before the test failed.",
 				e.Server, c.When(started[e.Server]), e.Index)
 		}
 	}

@@ -1,7 +1,6 @@
 package hints
 
 import (
-	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -18,16 +17,15 @@ import (
 
 var splitVotes = finding.Rule{
 	ID: "split-votes", Title: "Elections kept ending in split votes", Section: "§5.2 (randomized election timeouts)",
-	Says:  "Election timeouts come from a range wide enough that one server usually starts well before the others.",
-	Check: "Is the random range of the election timeout wide enough?",
-	Read:  finding.PageTimers,
+	Says: "Election timeouts come from a range wide enough that one server usually starts well before the others.",
+	Read: finding.PageTimers,
 }
 
 var sameTimeouts = finding.Rule{
-	ID: "same-timeouts", Title: "Servers kept starting elections at the same moment", Section: "§5.2 (randomized election timeouts)",
-	Says:  "Each server chooses a new random timeout for every election.",
-	Check: "Is the timeout random, and chosen again for each election? Do all servers use the same seed?",
-	Read:  finding.PageTimers,
+	ID: "same-timeouts", Title: "Servers kept starting elections at the same moment",
+	Section: "§5.2 (randomized election timeouts)",
+	Says:    "Each server chooses a new random timeout for every election.",
+	Read:    finding.PageTimers,
 }
 
 const (
@@ -78,10 +76,9 @@ func findSplitVotes(c *model.Cluster, report model.Report, simultaneous bool) {
 }
 
 var noLeader = finding.Rule{
-	ID: "no-leader", Title: "No leader was elected for a long time", Section: "§5.2, §5.6",
-	Says:  "A connected majority elects a leader within a few election timeouts.",
-	Check: "Check the election timer, and the conditions for granting a vote.",
-	Read:  finding.PageTimers,
+	ID: "no-leader", Title: "No leader's request arrived for a long time", Section: "§5.2, §5.6",
+	Says: "A connected majority elects a leader within a few election timeouts.",
+	Read: finding.PageTimers,
 }
 
 // leaderless is a period in which a majority was connected, but no leader's request arrived anywhere.
@@ -101,7 +98,7 @@ func longestLeaderless(c *model.Cluster) leaderless {
 		changes := e.Kind == trace.Make || e.Kind == trace.Kill || e.Kind == trace.Link
 		k := c.Calls[model.MessageID(e)]
 		// If the server is a separate process, only its reply shows that the request arrived.
-		reached := e.Kind == trace.Handle || k != nil && e.Kind == trace.Reply && k.Handled < 0
+		reached := e.Kind == trace.Handle || (k != nil && e.Kind == trace.Reply && k.Handled < 0)
 		contact := reached && k != nil && decode.FromLeader(k.Request)
 		if open {
 			now.to, now.length = e, e.At-now.from.At
@@ -119,72 +116,78 @@ func longestLeaderless(c *model.Cluster) leaderless {
 
 func findLeader(c *model.Cluster, report model.Report) {
 	neverAsked := c.LeaderRequests+c.VoteRequests == 0
-	if c.OpaqueVotes || c.Opaque && !neverAsked || neverAsked && c.Symptom != model.NoProgress {
-		return
+	switch l := longestLeaderless(c); {
+	case c.OpaqueVotes || l.length < model.MaxElectionTime:
+	case neverAsked && c.Symptom == model.NoProgress:
+		report(l.from, l.servers, nil,
+			"No server ever sent a RequestVote, although %s were running and connected for %s.%s",
+			phrase.ServerList(l.servers), ms(l.length), l.state(c), finding.Retitle("No server asked for votes"))
+	case !neverAsked && !c.Opaque:
+		reportLeaderless(c, report, l)
 	}
-	l := longestLeaderless(c)
-	if l.length < model.MaxElectionTime {
-		return
-	}
-	term, blocked := c.Value(l.servers[0], trace.StateTerm, l.to.Pos), source.Blocked(&c.Run, l.servers[0], "(nil chan)")
-	campaigned := term != nil && term.Old != nil && term.Before > l.from.Pos && term.Call == 0
-	silent := finding.Retitle("No server started an election", cmp.Or(source.WaitAdvice(blocked), "Does Make start a goroutine that begins an election when no leader has sent anything for a while?"))
-	if campaigned {
-		silent = finding.Retitle("A server started elections, but sent no RequestVote", "What keeps the candidate from sending its requests after it has increased its term?")
-	}
-	if neverAsked {
-		report(l.from, l.servers, nil, "No server ever sent a RequestVote, although %s were running and connected for %s.%s", phrase.ServerList(l.servers), ms(l.length), has(term)+blocked, silent)
-		return
-	}
-	tries, reasons := map[int]int{}, map[string]int{}
-	var evidence []int
+}
+
+// state describes one server at the end of the period.
+func (l leaderless) state(c *model.Cluster) string {
+	id, at := l.servers[0], l.to.Pos
+	return hadAt(c, at, c.Value(id, trace.StateRole, at), c.Value(id, trace.StateTerm, at)) +
+		source.Blocked(&c.Run, id, "(nil chan)")
+}
+
+// maxCandidacies bounds the elections that are shown as evidence.
+const maxCandidacies = 6
+
+func reportLeaderless(c *model.Cluster, report model.Report, l leaderless) {
+	tries := map[int]int{}
+	var starts []int
 	var asked []*model.Call
 	for _, one := range c.Candidacies() {
-		if one.Start.Pos < l.from.Pos || one.Start.Pos > l.to.Pos {
-			continue
+		if l.from.Pos <= one.Start.Pos && one.Start.Pos <= l.to.Pos {
+			tries[one.Server]++
+			starts = append(starts, one.Start.Pos)
+			asked = append(asked, one.Requests...)
 		}
-		tries[one.Server]++
-		if len(evidence) < 6 {
-			evidence = append(evidence, one.Start.Pos)
-		}
-		for _, k := range one.Requests {
-			reasons[voteOutcome(c, k)]++
-		}
-		asked = append(asked, one.Requests...)
 	}
-	if c.RepliesDelayed(asked) {
-		return
+	if !c.RepliesDelayed(asked) {
+		report(l.from, l.servers, starts[:min(len(starts), maxCandidacies)],
+			"For %s, from %s on, no server received a request from a leader, although %s were running and connected. "+
+				"%s",
+			ms(l.length), c.When(l.from.Pos), phrase.ServerList(l.servers), l.describeTries(c, tries, asked))
 	}
-	var who []string
+}
+
+func (l leaderless) describeTries(c *model.Cluster, tries map[int]int, asked []*model.Call) string {
+	var candidates []string
 	for _, id := range l.servers {
 		if tries[id] > 0 {
-			who = append(who, fmt.Sprintf("server %d started an election %s", id, phrase.Times(tries[id])))
+			candidates = append(candidates, fmt.Sprintf("server %d asked for votes %s", id, phrase.Times(tries[id])))
 		}
 	}
-	because, check := "None of them sent a RequestVote."+has(c.Value(l.servers[0], trace.StateRole, l.to.Pos), term)+blocked, "Does the election timer run again after every change of role?"
-	if len(who) > 0 {
-		because, check = "In that time, "+strings.Join(who, ", ")+". Of their vote requests, "+byFrequency(reasons)+".", "Check the conditions for granting a vote. Does the timer of every server fire, also of the one with the newest log?"
+	if len(candidates) == 0 {
+		return "None of them asked for votes in a new term." + l.state(c)
 	}
-	if len(who) == len(l.servers) && slices.Max(slices.Collect(maps.Values(tries))) == 1 {
-		check = "No server started a second election. What keeps a candidate from starting one when its timer fires again?"
+	outcomes := map[string]int{}
+	for _, k := range asked {
+		if slices.Contains(l.servers, k.From) {
+			outcomes[voteOutcome(k)]++
+		}
 	}
-	report(l.from, l.servers, evidence, "For %s, from %s on, no server received a request from a leader, although %s were running and connected. %s",
-		ms(l.length), c.When(l.from.Pos), phrase.ServerList(l.servers), because, finding.Advice(check))
+	return "In that time, " + strings.Join(candidates, ", ") + ". Of their requests, " + byFrequency(outcomes) + "."
 }
 
 // voteOutcome describes the outcome of a RequestVote.
-func voteOutcome(c *model.Cluster, k *model.Call) string {
+func voteOutcome(k *model.Call) string {
 	switch {
 	case k.Handled < 0 && k.Reply == nil:
-		return "were lost"
-	case k.Reply == nil || k.Returned < 0:
+		return "did not arrive"
+	case k.Reply == nil || !k.Arrived:
 		return "got no reply"
 	case k.Granted():
 		return "were granted"
 	case k.Reply.Term > k.Request.Term:
-		return "were rejected because of a higher term"
-	case decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}.Less(k.Tail):
-		return "were rejected because of a newer log"
+		return "were rejected with a higher term"
+	case decode.LastEntry(k.Request).Less(k.Tail):
+		return "were rejected by a server that had shown a newer entry"
 	}
 	return "were rejected"
 }

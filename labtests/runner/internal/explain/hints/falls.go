@@ -11,16 +11,15 @@ import (
 
 var stateFalls = finding.Rule{
 	ID: "state-falls", Title: "A variable that may only increase went down", Section: "Figure 2 (State)",
-	Says:  "While a server runs, its currentTerm, commitIndex, lastApplied and snapshot index only increase.",
-	Check: "Assign only a higher value.",
+	Says: "While a server runs, its currentTerm, commitIndex, lastApplied and snapshot index only increase.",
 }
 
 func findFalls(c *model.Cluster, report model.Report) {
 	for _, field := range []trace.StateField{trace.StateTerm, trace.StateSnapshot, trace.StateApplied, trace.StateCommit} {
 		for id := range c.Size {
 			w := c.Value(id, field, c.FailedAt)
-			if fact, check := Fall(&c.Run, w, c.FailedAt); fact != "" {
-				report(c.EventAt(max(c.Begin, w.Find((*model.Write).Fell).Before-1)), []int{id}, nil, "%s", fact[1:], finding.Advice(check))
+			if fact := Fall(&c.Run, w, c.FailedAt); fact != "" {
+				report(c.EventAt(max(c.Begin, w.Find((*model.Write).Fell).Before-1)), []int{id}, nil, "%s", fact[1:])
 			}
 		}
 	}
@@ -28,19 +27,36 @@ func findFalls(c *model.Cluster, report model.Report) {
 
 // Fall describes the last decrease of the variable whose value at an event is w, if the variable has not
 // recovered or the decrease is recent. Otherwise it returns "".
-func Fall(r *model.Run, w *model.Write, at int) (fact, check string) {
+func Fall(r *model.Run, w *model.Write, at int) string {
 	fall := w.Find((*model.Write).Fell)
-	if fall == nil || w.Value >= fall.From.Value && r.Trace.Events[at].At-fall.At > model.Instant {
-		return "", ""
+	if fall == nil || mayBeRebased(r, fall) {
+		return ""
 	}
-	fact = fmt.Sprintf(" On server %d, %s fell from %s to %s %s (%s), without a restart. It may never fall.", w.Server, w.Name, fall.From.Text, fall.Text, fall.Place(), phrase.Clock(fall.At))
-	switch snapshot := r.Value(w.Server, trace.StateSnapshot, fall.Before); {
-	case w.Field == trace.StateTerm || w.Field == trace.StateSnapshot:
-	case model.Compacts.MatchString(fall.Stack) && (snapshot == nil && fall.Call == 0 ||
-		snapshot != nil && (fall.Value < snapshot.Value || snapshot.From != nil && fall.From.Value-fall.Value == snapshot.Value-snapshot.From.Value)):
-		return "", "" // this Raft may count from the end of its snapshot
-	case snapshot != nil && fall.Value < snapshot.Value:
-		return fact, fmt.Sprintf("The new value is inside the snapshot, which ends at index %d. Is a position in the slice used as a log index?", snapshot.Value)
+	if recovered := w.Value >= fall.From.Value; recovered && r.Trace.Events[at].At-fall.At > model.Instant {
+		return ""
 	}
-	return fact, "Does that line run with a stale value? Assign only a higher one."
+	text := fmt.Sprintf(" On server %d, %s fell from %s to %s %s (%s), without a restart.",
+		w.Server, w.Name, fall.From.Text, fall.Text, fall.Place(), phrase.Clock(fall.At))
+	if snapshot := r.Value(w.Server, trace.StateSnapshot, fall.Before); isLogIndex(w) && snapshot != nil && fall.Value < snapshot.Value {
+		text += fmt.Sprintf(" That is below %s = %s.", snapshot.Name, snapshot.Text)
+	}
+	return text
+}
+
+func isLogIndex(w *model.Write) bool {
+	return w.Field != trace.StateTerm && w.Field != trace.StateSnapshot
+}
+
+// mayBeRebased reports whether a fall fits a Raft that counts from the end of its snapshot.
+func mayBeRebased(r *model.Run, fall *model.Write) bool {
+	switch snapshot := r.Value(fall.Server, trace.StateSnapshot, fall.Before); {
+	case !isLogIndex(fall) || !model.Compacts.MatchString(fall.Stack):
+		return false
+	case snapshot == nil:
+		return fall.Call == 0 // in the server's own Snapshot
+	case fall.Value < snapshot.Value:
+		return true
+	default:
+		return snapshot.From != nil && fall.From.Value-fall.Value == snapshot.Value-snapshot.From.Value
+	}
 }

@@ -25,8 +25,10 @@ func with(find func(*model.Cluster, model.Report, bool), option bool) func(*mode
 }
 
 var (
-	// Fatal explain the end of a test by themselves. Earlier violations are listed after them.
-	Fatal = []Hint{{CallStuck, findStuckCalls}, {startsBehind, with(findMissingSnapshot, true)}, {killedDelivers, findLateDelivery}, {extraEntries, findFatalEntries}, {Panic, with(findPanic, true)}}
+	fatal = []Hint{
+		{CallStuck, findStuckCalls}, {startsBehind, with(findMissingSnapshot, true)}, {killedDelivers, findLateDelivery},
+		{extraEntries, findFatalEntries}, {Panic, with(findPanic, true)},
+	}
 	// Supporting are listed even if a violation is the cause.
 	Supporting = []Hint{{extraEntries, findExtraEntries}, {manyRPCs, findStorm}}
 	// ForServices apply to a cluster that runs outside any test.
@@ -35,14 +37,26 @@ var (
 	general = []Hint{
 		{CallStuck, findStuckCalls}, {extraEntries, findExtraEntries}, {Panic, with(findPanic, false)}, {ProcessEnds, findExit},
 		{rejectedAgain, findRepeats}, {lastLogWrong, findWrongLastLog}, {voteRefused, findRefusedVotes}, {votesUnused, findUnusedVotes},
-		{leaderCampaigns, with(findElectionUnderLeader, true)}, {startsBehind, with(findMissingSnapshot, false)}, {sameTimeouts, with(findSplitVotes, true)},
+		{leaderCampaigns, findLeaderCampaign}, {startsBehind, with(findMissingSnapshot, false)}, {sameTimeouts, with(findSplitVotes, true)},
 		{slowBackup, findSlowBackup}, {timerHeld, findHeldTimer}, {timerEarly, findEarlyTimer}, {splitVotes, with(findSplitVotes, false)},
-		{noHeartbeats, with(findElectionUnderLeader, false)}, {noLeader, findLeader}, {manyRPCs, findTraffic}, {commitStalled, with(findStalledCommit, false)},
-		{commitUnannounced, with(findStalledCommit, true)}, {leftBehind, findLeftBehind}, {applyStalled, findStalledApply}, {manyRPCs, findStorm}, {stateFalls, findFalls},
+		{noHeartbeats, findSilentLeader}, {noLeader, findLeader}, {manyRPCs, findTraffic}, {commitStalled, findStalledCommit},
+		{commitUnannounced, findUnannouncedCommit}, {leftBehind, findLeftBehind}, {applyStalled, findStalledApply}, {manyRPCs, findStorm}, {stateFalls, findFalls},
 	}
 	// ofElections need only the terms of requests.
 	ofElections = []finding.Rule{votesUnused, leaderCampaigns, sameTimeouts, timerHeld, timerEarly, splitVotes, noHeartbeats, noLeader}
 )
+
+// Fatal returns the hints that explain the end of a test by themselves. Earlier violations are listed after them.
+func Fatal(c *model.Cluster) []Hint {
+	switch c.Symptom {
+	case model.WrongResult, model.StateTooLarge, model.WallTimeout:
+		return nil
+	}
+	if c.Output.Survived {
+		return nil
+	}
+	return fatal
+}
 
 // only returns the general hints of some rules.
 func only(rules ...finding.Rule) []Hint {
@@ -51,7 +65,7 @@ func only(rules ...finding.Rule) []Hint {
 
 // Rules returns the rules of all hints.
 func Rules() (all []finding.Rule) {
-	for _, hint := range slices.Concat(general, Fatal) {
+	for _, hint := range slices.Concat(general, fatal) {
 		if !hint.Rule.Is(all...) {
 			all = append(all, hint.Rule)
 		}

@@ -16,9 +16,8 @@ import (
 
 var LeaderLost = finding.Rule{
 	ID: "leader-lost", Title: "The cluster had no leader", Section: "§5.2",
-	Says:  "A service makes progress only while a leader can reach a majority of the voters.",
-	Check: "Check the old leader's process, disk and network at that time.",
-	Read:  finding.PageTimers,
+	Says: "A service makes progress only while a leader can reach a majority of the voters.",
+	Read: finding.PageTimers,
 }
 
 // maxIdle is longer than a running server goes without an event: see trace.Alive.
@@ -34,7 +33,8 @@ func findLostLeader(c *model.Cluster, report model.Report) {
 	var others []string
 	for _, other := range c.OutageTracker.Outages {
 		if other.From.Pos != o.From.Pos {
-			others = append(others, fmt.Sprintf("from %s on for %v", c.When(other.From.Pos), phrase.Round(other.Length())))
+			others = append(others, fmt.Sprintf("from %s on for %v",
+				c.When(other.From.Pos), phrase.Round(other.Length())))
 		}
 	}
 	if n := len(others); n > 0 {
@@ -44,7 +44,9 @@ func findLostLeader(c *model.Cluster, report model.Report) {
 	if o.After.Term > 0 {
 		servers = append(servers, o.After.Leader)
 	}
-	report(o.From, servers, append(evidence, at, o.To.Pos), "For %v, from %s on, no leader reached a majority of the voters. Server %d was leader of term %d until then%s. %s",
+	report(o.From, servers, append(evidence, at, o.To.Pos),
+		"For %v, from %s on, no leader reached a majority of the voters. "+
+			"Server %d was leader of term %d until then%s. %s",
 		phrase.Round(o.Length()), c.When(o.From.Pos), o.Before.Leader, o.Before.Term, why, then)
 }
 
@@ -58,7 +60,8 @@ func leaderOutcome(c *model.Cluster, o model.Outage) (why string, at int) {
 		return ", and is not in the recording", -1
 	}
 	for e := range c.Run.Steps {
-		if e.Server != id || e.Kind != trace.Make && e.Kind != trace.Kill && e.Kind != trace.Failure && !decode.IsInternal(e.Kind) {
+		ofProcess := e.Kind == trace.Make || e.Kind == trace.Kill || e.Kind == trace.Failure
+		if e.Server != id || !(ofProcess || decode.IsInternal(e.Kind)) {
 			continue
 		}
 		if e.Pos <= o.From.Pos || before.Event == nil {
@@ -69,24 +72,29 @@ func leaderOutcome(c *model.Cluster, o model.Outage) (why string, at int) {
 		case e.Kind == trace.Kill:
 			return ", and was stopped at " + c.When(e.Pos), e.Pos
 		case e.Kind == trace.Failure:
-			return fmt.Sprintf(", and stopped with an error at %s: %s", c.When(e.Pos), strings.TrimSuffix(phrase.Sentence(e.Text), ".")), e.Pos
+			return fmt.Sprintf(", and stopped with an error at %s: %s",
+				c.When(e.Pos), strings.TrimSuffix(phrase.Sentence(e.Text), ".")), e.Pos
 		case e.Kind == trace.Make:
-			return fmt.Sprintf(". Its last event is at %s, so it was killed or its machine went down. It restarted at %s", c.When(before.Pos), c.When(e.Pos)), e.Pos
+			return fmt.Sprintf(". Its last event is at %s, with no record of a shutdown. It restarted at %s",
+				c.When(before.Pos), c.When(e.Pos)), e.Pos
 		case e.At-before.At > maxIdle && e.Kind == trace.Persist:
-			return fmt.Sprintf(", and was writing to its disk until %s, for %v: the disk was slow", c.When(e.Pos), phrase.Round(e.At-before.At)), e.Pos
+			return fmt.Sprintf(", and recorded nothing until a write to its disk ended at %s, after %v",
+				c.When(e.Pos), phrase.Round(e.At-before.At)), e.Pos
 		case e.At-before.At > maxIdle:
-			return fmt.Sprintf(", and did nothing until %s, for %v: its process or its machine was frozen", c.When(e.Pos), phrase.Round(e.At-before.At)), e.Pos
+			return fmt.Sprintf(", and recorded nothing until %s, for %v",
+				c.When(e.Pos), phrase.Round(e.At-before.At)), e.Pos
 		case e.Kind == trace.RoleChange && e.Term == o.Before.Term:
-			return fmt.Sprintf(", and stepped down at %s, because it had no contact with a majority: the network was partitioned", c.When(e.Pos)), e.Pos
+			return fmt.Sprintf(", and stepped down at %s, in the same term", c.When(e.Pos)), e.Pos
 		case e.Kind == trace.RoleChange:
-			return fmt.Sprintf(". It ran until it saw term %d at %s, but its messages did not arrive: the network was partitioned", e.Term, c.When(e.Pos)), e.Pos
+			return fmt.Sprintf(". It ran until it saw term %d at %s, but no majority recorded its messages",
+				e.Term, c.When(e.Pos)), e.Pos
 		}
 		before = e
 	}
 	if last := c.Trace.Events[c.End-1].At; last-before.At > maxIdle {
-		return fmt.Sprintf(". Its last event is at %s, so it was killed or its machine went down", c.When(before.Pos)), before.Pos
+		return fmt.Sprintf(". Its last event is at %s, with no record of a shutdown", c.When(before.Pos)), before.Pos
 	}
-	return ", and kept running, but its messages did not arrive: the network was partitioned", before.Pos
+	return ", and kept running, but no majority recorded its messages", before.Pos
 }
 
 // describeElections says what the other servers did during an outage, and which events show it.
@@ -114,7 +122,8 @@ func describeElections(c *model.Cluster, o model.Outage) (then string, evidence 
 		parts = append(parts, fmt.Sprintf("Server %d timed out first, at %s.", missed.Server, c.When(missed.Pos)))
 	}
 	if !o.Quorum.Agrees(func(id int) bool { return ran[id] || c.Unrecorded(id) }) {
-		parts = append(parts, fmt.Sprintf("Apart from the leader, only %s ran, and an election needs %s.", phrase.ServerList(model.SortedIDs(ran)), o.Quorum))
+		parts = append(parts, fmt.Sprintf("Apart from the leader, only %s recorded events, and an election needs %s.",
+			phrase.ServerList(model.SortedIDs(ran)), o.Quorum))
 	}
 	delete(campaignedAt, o.After.Term)
 	if len(campaignedAt) > 0 {
@@ -123,7 +132,8 @@ func describeElections(c *model.Cluster, o model.Outage) (then string, evidence 
 	if o.After.Term == 0 {
 		return strings.Join(append(parts, "The recording ends without a leader."), " "), evidence
 	}
-	return strings.Join(append(parts, fmt.Sprintf("Server %d is leader of term %d, and reached a majority at %s.", o.After.Leader, o.After.Term, c.When(o.To.Pos))), " "), evidence
+	return strings.Join(append(parts, fmt.Sprintf("Server %d is leader of term %d, and reached a majority at %s.",
+		o.After.Leader, o.After.Term, c.When(o.To.Pos))), " "), evidence
 }
 
 // maxShown bounds the events of one kind that a finding shows.

@@ -13,9 +13,8 @@ import (
 
 var manyRPCs = finding.Rule{
 	ID: "many-rpcs", Title: "Too many RPCs were sent", Section: "§5.2, §5.3",
-	Says:  "A leader sends heartbeats at a fixed interval, and entries only when a follower needs them.",
-	Check: "Check the heartbeat interval. Does a loop resend without waiting? Does nextIndex advance after a success?",
-	Read:  finding.PageBackingUp,
+	Says: "A leader sends heartbeats at a fixed interval, and entries only when a follower needs them.",
+	Read: finding.PageBackingUp,
 }
 
 // A storm is this many identical requests within this time. In virtual time it may never end.
@@ -35,9 +34,10 @@ func findStorm(c *model.Cluster, report model.Report) {
 			first[link], count[link] = e, 0
 		}
 		if count[link]++; count[link] == stormRequests {
-			report(first[link], link[:], []int{e.Pos}, "Server %d sent server %d the same %s %d times in %v, from %s on.%s",
+			report(first[link], link[:], []int{e.Pos},
+				"Server %d sent server %d the same %s %d times in %v, from %s on.%s",
 				e.Server, e.Peer, phrase.RequestName(e.Message), stormRequests, (e.At - first[link].At).Round(time.Microsecond), c.When(first[link].Pos),
-				has(c.Value(e.Server, trace.StateNext, e.Pos, e.Peer)), finding.Advice("Does a loop resend without waiting? Does the reply to this request change nextIndex?"))
+				has(c.Value(e.Server, trace.StateNext, e.Pos, e.Peer)))
 			return
 		}
 	}
@@ -51,14 +51,14 @@ func findTraffic(c *model.Cluster, report model.Report) {
 		}
 	}
 	if c.Symptom == model.TooManyRPCs && len(counts) > 0 {
-		report(c.EventAt(c.FailedAt), nil, nil, "The requests in %v were: %s.", ms(c.BeforeFailure(c.Begin)), byFrequency(counts))
+		report(c.EventAt(c.FailedAt), nil, nil,
+			"The requests in %v were: %s.", ms(c.BeforeFailure(c.Begin)), byFrequency(counts))
 	}
 }
 
 var slowReplication = finding.Rule{
-	ID: "slow-replication", Title: "New commands waited for the next heartbeat", Section: "§5.3",
-	Says:  "A leader sends a new entry as soon as it has appended it.",
-	Check: "Does Start trigger an AppendEntries immediately?",
+	ID: "slow-replication", Title: "New commands were sent long after Start returned", Section: "§5.3",
+	Says: "A leader sends a new entry as soon as it has appended it.",
 }
 
 // slowSend is a delay between Start and AppendEntries that makes the speed tests fail.
@@ -71,12 +71,14 @@ func findSlowReplication(c *model.Cluster, report model.Report) {
 		switch {
 		case e.Kind == trace.Propose && e.Flag:
 			waiting = e
-		case waiting.Event != nil && e.Kind == trace.Send && e.Server == waiting.Server && decode.FromLeader(e.Message) && decode.LastCovered(e.Message) >= waiting.Index:
+		case waiting.Event != nil && e.SendsAsLeader() && e.Server == waiting.Server && decode.LastCovered(e.Message) >= waiting.Index:
 			delays = append(delays, e.At-waiting.At)
 			start, send, waiting = waiting, e, model.Step{}
 		}
 	}
 	if slices.Sort(delays); len(delays) > 0 && delays[len(delays)/2] >= slowSend {
-		report(send, []int{send.Server}, []int{start.Pos}, "The leader sent a new entry %v after Start returned (median of %d commands).", delays[len(delays)/2].Round(time.Millisecond), len(delays))
+		report(send, []int{send.Server}, []int{start.Pos},
+			"The leader sent a new entry %v after Start returned (median of %d commands).",
+			delays[len(delays)/2].Round(time.Millisecond), len(delays))
 	}
 }

@@ -23,6 +23,7 @@ type Call struct {
 	SeenTerm    uint64 // the highest term it had been seen in
 	SeenTermAt  int
 	Tail        decode.Position
+	TailAt      int
 	TailVersion int
 }
 

@@ -92,6 +92,7 @@ func (c *Cluster) TrackCall(e Step) {
 			k.ToIncarnation = to.Incarnation
 		}
 		k.SeenTerm, k.SeenTermAt, k.Alone, k.Tail, k.TailVersion = to.SeenTerm, to.SeenTermAt, to.Busy == 0, to.Tail, to.TailVersion
+		k.TailAt = to.TailAt
 		k.Overtaken = k.Sent < to.latestSent
 	case trace.Reply:
 		k.Replied, k.Reply = e.Pos, e.Message
@@ -116,8 +117,7 @@ func (c *Cluster) unreadable(k *Call) {
 // Steps yields the events of the whole test, without the requests and replies of killed instances.
 func (c *Cluster) Steps(yield func(Step) bool) {
 	for e := range c.Run.Steps {
-		k := c.Calls[MessageID(e)]
-		if over := k != nil && (e.Kind == trace.Send && k.sentAfterKill || e.Kind == trace.Return && k.returnedAfterKill); !over && !yield(e) {
+		if !c.ofKilledInstance(e) && !yield(e) {
 			return
 		}
 	}
@@ -219,8 +219,17 @@ func (c *Cluster) ShowsLeader(e Step) (server int, term uint64, shows bool) {
 // History yields the Steps before the failure, each with its call if it is a message.
 func (c *Cluster) History(yield func(Step, *Call) bool) {
 	for e := range c.Steps {
-		if c.Failed() && e.Pos >= c.FailedAt || !yield(e, c.Calls[MessageID(e)]) {
+		if (c.Failed() && e.Pos >= c.FailedAt) || !yield(e, c.Calls[MessageID(e)]) {
 			return
 		}
 	}
+}
+
+// ofKilledInstance reports whether a killed instance sends a request or receives a reply at e.
+func (c *Cluster) ofKilledInstance(e Step) bool {
+	if k := c.CallAt(e, trace.Send); k != nil {
+		return k.sentAfterKill
+	}
+	k := c.CallAt(e, trace.Return)
+	return k != nil && k.returnedAfterKill
 }

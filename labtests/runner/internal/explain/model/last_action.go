@@ -40,86 +40,138 @@ func (r *Run) Culprit() *trace.Line {
 // still running. For a panic in a service it considers only what reaches the service.
 // It also works on a run with several groups.
 func (c *Cluster) LastAction() (Action, bool) {
-	type server struct {
-		group uint16
-		id    int
+	a := &activities{
+		Cluster: c, service: c.PanicInService(), culprit: c.Culprit(), end: EndOf(c.Trace),
+		open: map[activity]Step{}, past: map[member]*Action{}, installs: map[uint64]bool{},
 	}
-	type activity struct {
-		server
-		kind   trace.Kind
-		number uint64
-	}
-	open, past, installs := map[activity]Step{}, map[server]*Action{}, map[uint64]bool{}
-	var last, own Step
-	service, culprit, end := c.PanicInService(), c.Culprit(), EndOf(c.Trace)
 	for e := range c.History {
-		at := server{e.Group, decode.Owner(e.Event)}
-		first := past[at] == nil
-		// A panic in a method that the test called has no server, because the test's cleanup runs first.
-		if culprit == nil && end >= 0 && e.Kind == trace.Enter && strings.HasSuffix(c.Trace.Lines[end].Stack, " "+e.Text) ||
-			culprit != nil && at == (server{culprit.Group, culprit.Server}) && culprit.Call != 0 && MessageID(e) == culprit.Call && (e.Kind == trace.Handle || e.Kind == trace.Return && e.Flag) {
-			own = e
-		}
-		if e.Kind == trace.Send && e.Message != nil && e.Message.Type == trace.InstallSnapshot {
-			installs[e.Message.ID] = true
-		}
-		if first && e.Kind != trace.Make || culprit != nil && at != (server{culprit.Group, culprit.Server}) {
-			continue
-		} else if first {
-			past[at] = &Action{Server: at.id}
-		}
-		p := past[at]
-		if (e.Kind == trace.Enter && strings.HasSuffix(e.Text, "Snapshot") || e.Kind == trace.Receive && e.Flag) && (p.Snapshot.Event == nil || p.Snapshot.Index < e.Index) {
-			p.Snapshot = e
-		}
-		switch e.Kind {
-		case trace.Handle:
-			if installs[MessageID(e)] {
-				p.Installed = e
-			}
-			if !service || e.Server == trace.None {
-				open[activity{at, trace.Handle, MessageID(e)}] = e
-			}
-		case trace.Reply:
-			delete(open, activity{at, trace.Handle, MessageID(e)})
-		case trace.Enter:
-			if !service {
-				open[activity{at, trace.Enter, e.Last}] = e
-			}
-		case trace.Leave, trace.Propose, trace.State:
-			delete(open, activity{at, trace.Enter, e.Last})
-		case trace.Kill: // the test's cleanup runs after a panic in a method that it called
-			cleanup := c.BeforeFailure(e.Pos) <= Instant
-			maps.DeleteFunc(open, func(a activity, _ Step) bool { return a.server == at && !(cleanup && a.kind == trace.Enter) })
-		case trace.Make:
-			if last = e; !first {
-				p.Restarted, p.Idle, p.Installed = e, e, Step{}
-			}
-		case trace.Return:
-			if e.Flag && !service {
-				last = e
-			}
-		case trace.Receive:
-			if !e.Flag {
-				p.Idle = Step{}
-			}
-			if service {
-				last = e
-			}
-		}
+		a.see(e)
 	}
-	for _, e := range slices.SortedFunc(maps.Values(open), func(a, b Step) int { return a.Pos - b.Pos }) {
-		if last.Event == nil || e.Pos > last.Pos || e.At == last.At && !service {
-			last = e
-		}
-	}
-	if own.Event != nil && last.Event != nil && past[server{own.Group, decode.Owner(own.Event)}] != nil {
-		last = own
-	}
+	last := a.choose()
 	if last.Event == nil || c.EndedElsewhere {
 		return Action{}, false
 	}
-	action := *past[server{last.Group, decode.Owner(last.Event)}]
+	action := *a.past[memberAt(last)]
 	action.Step = last
 	return action, true
+}
+
+// member is a server of a group.
+type member struct {
+	group uint16
+	id    int
+}
+
+func memberAt(e Step) member { return member{e.Group, decode.Owner(e.Event)} }
+
+// activity is a call of a handler or of a method.
+type activity struct {
+	member
+	kind   trace.Kind
+	number uint64
+}
+
+// activities gathers what the servers were doing when the process ended.
+type activities struct {
+	*Cluster
+	service  bool // it ended in the service
+	culprit  *trace.Line
+	end      int // see EndOf
+	open     map[activity]Step
+	past     map[member]*Action
+	installs map[uint64]bool // the IDs of InstallSnapshot calls
+	input    Step            // the last start, reply or delivery
+	fatal    Step            // the event that the goroutine which ended the process was working on
+}
+
+func (a *activities) see(e Step) {
+	if e.Sends(trace.InstallSnapshot) {
+		a.installs[e.Message.ID] = true
+	}
+	at := memberAt(e)
+	if a.culprit != nil && at != (member{a.culprit.Group, a.culprit.Server}) {
+		return
+	}
+	if a.ledToEnd(e) {
+		a.fatal = e
+	}
+	switch p := a.past[at]; {
+	case p != nil:
+		p.remember(e, a.installs[MessageID(e)])
+		a.track(e)
+	case e.Kind == trace.Make:
+		a.past[at], a.input = &Action{Server: at.id}, e
+	}
+}
+
+// ledToEnd reports whether the line that ended the process belongs to e's RPC or method.
+func (a *activities) ledToEnd(e Step) bool {
+	if a.culprit == nil {
+		// A panic in a method that the test called has no server, because the test's cleanup runs first.
+		return a.end >= 0 && e.Kind == trace.Enter && strings.HasSuffix(a.Trace.Lines[a.end].Stack, " "+e.Text)
+	}
+	arrives := e.Kind == trace.Handle || e.GetsReply()
+	return arrives && a.culprit.Call != 0 && MessageID(e) == a.culprit.Call
+}
+
+// remember updates the past of a server that has been started before.
+func (a *Action) remember(e Step, ofInstall bool) {
+	switch {
+	case e.EntersCompaction(), e.DeliversSnapshot():
+		if a.Snapshot.Event == nil || a.Snapshot.Index < e.Index {
+			a.Snapshot = e
+		}
+	case e.Kind == trace.Handle && ofInstall:
+		a.Installed = e
+	case e.Kind == trace.Make:
+		a.Restarted, a.Idle, a.Installed = e, e, Step{}
+	case e.DeliversCommand():
+		a.Idle = Step{}
+	}
+}
+
+// track updates the calls in progress and the last input.
+func (a *activities) track(e Step) {
+	at := memberAt(e)
+	handler, method := activity{at, trace.Handle, MessageID(e)}, activity{at, trace.Enter, e.Last}
+	switch {
+	case e.Kind == trace.Reply:
+		delete(a.open, handler)
+	case e.Kind == trace.Leave, e.Kind == trace.Propose, e.Kind == trace.State:
+		delete(a.open, method)
+	case e.Kind == trace.Kill: // the test's cleanup runs after a panic in a method that it called
+		cleanup := a.BeforeFailure(e.Pos) <= Instant
+		maps.DeleteFunc(a.open, func(o activity, _ Step) bool { return o.member == at && !(cleanup && o.kind == trace.Enter) })
+	case !a.reachesEndedCode(e):
+	case e.Kind == trace.Handle:
+		a.open[handler] = e
+	case e.Kind == trace.Enter:
+		a.open[method] = e
+	default:
+		a.input = e
+	}
+}
+
+// reachesEndedCode reports whether e is an input of the layer that ended the process: Raft or the service.
+func (a *activities) reachesEndedCode(e Step) bool {
+	switch {
+	case e.Kind == trace.Make, e.Kind == trace.Handle && e.Server == trace.None:
+		return true
+	case a.service:
+		return e.Kind == trace.Receive
+	}
+	return e.Kind == trace.Handle || e.Kind == trace.Enter || e.GetsReply()
+}
+
+func (a *activities) choose() Step {
+	if a.fatal.Event != nil && a.past[memberAt(a.fatal)] != nil {
+		return a.fatal
+	}
+	last := a.input // a server with an open call has at least been started
+	for _, e := range slices.SortedFunc(maps.Values(a.open), func(a, b Step) int { return a.Pos - b.Pos }) {
+		if e.Pos > last.Pos || (e.At == last.At && !a.service) {
+			last = e
+		}
+	}
+	return last
 }

@@ -31,8 +31,11 @@ func (l *links) Update(e Step) {
 }
 
 // Connected reports whether a and b run and reach each other.
-func (l *links) Connected(a, b int) bool {
-	return l.up[a] && l.up[b] && (a == b || l.changed[[2]int{a, b}] != l.initial && l.changed[[2]int{b, a}] != l.initial)
+func (l *links) Connected(a, b int) bool { return l.reaches(a, b) && l.reaches(b, a) }
+
+// reaches reports whether a server runs and its link to another is open.
+func (l *links) reaches(from, to int) bool {
+	return l.up[from] && (from == to || l.changed[[2]int{from, to}] != l.initial)
 }
 
 // reachesMajority reports whether a server and those connected to it are a majority.

@@ -49,7 +49,7 @@ func Record(t *trace.Trace) *Recorded {
 			v := r.VariableOf(l)
 			old := r.Last(v, l.Before)
 			w := &Write{l, i, old, old}
-			if old != nil && v.Field != trace.StateLogLength && old.Before == l.Before && old.At == l.At && old.Call == l.Call {
+			if old != nil && v.Field != trace.StateLogLength && sameSection(old.Line, l) {
 				w.From, old.From = old.From, nil
 			}
 			r.Writes[v] = append(r.Writes[v], w)
@@ -134,4 +134,9 @@ func (r *Run) LogBelow(server, at int, index uint64) bool {
 		return log.AtLeast(0) && log.Value+1 < int64(index)
 	}
 	return log.Below(index) && !r.Compacted(at)
+}
+
+// sameSection reports whether two writes can belong to one critical section.
+func sameSection(a, b *trace.Line) bool {
+	return a.Before == b.Before && a.At == b.At && a.Call == b.Call
 }

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"iter"
 	"regexp"
 	"slices"
@@ -122,65 +123,95 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 	r.Decoded, r.Recorded = decode.Messages(events), Record(t)
 	r.Indexes = decode.IndexesOf(r.Decoded.Events)
 	r.Events = r.Indexes.Normalize(r.Decoded.Events)
-	made := map[int]bool{}
-	var named, received, delivered, snapshots bool
-	heartbeats := map[uint64]uint64{} // their terms, by call ID
-	for at := begin; at < end; at++ {
-		e := &r.Events[at-begin]
-		switch e.Kind {
-		case trace.Run:
-			r.Size = max(r.Size, SmallInt(e.Index))
-		case trace.Make:
-			made[e.Server], r.Group = true, e.Group
-		case trace.TestStart:
-			named = raftTests.MatchString(e.Text)
-		case trace.Receive:
-			received = true
-			delivered = delivered || e.Flag
-		case trace.Enter:
-			snapshots = snapshots || e.Text == "Snapshot"
-		case trace.Snapshot, trace.Install:
-			snapshots = true
-		case trace.Member:
-			r.Dynamic = true
-		}
-		if e.Server == trace.None && r.FailedAt < 0 && (e.Kind == trace.Failure || e.Kind == trace.TestEnd && !e.Flag) {
-			r.FailedAt = at
-		}
-		if decode.IsInternal(e.Kind) {
-			r.SelfReports[e.Server] = true
-		}
-		if m := e.Message; m != nil && e.Kind == trace.Send {
-			snapshots = snapshots || m.Type == trace.InstallSnapshot
-			if r.PreVotes = r.PreVotes || m.Type == trace.PreVote; m.Type == trace.RequestVote && m.Term > 0 {
-				r.Campaigns[decode.ServerTerm{Server: e.Server, Term: m.Term}] = true
-			}
-			r.Clients = r.Clients || !decode.IsRaft(m) && e.Server == trace.None
-			if m.Known && m.Type == trace.AppendEntries && m.Entries == 0 && m.Term > 0 {
-				heartbeats[m.ID] = m.Term
-			}
-		} else if m != nil && e.Kind == trace.Reply && m.Known && m.Term == heartbeats[m.ID] && m.Term > 0 {
-			r.ChecksHeartbeats, r.AcceptsHeartbeats = r.ChecksHeartbeats || !m.OK, r.AcceptsHeartbeats || m.OK
-		}
-	}
 	r.Service = slices.ContainsFunc(events, showsService)
-	r.NoSnapshots = named && received && !r.Clients && !delivered && !snapshots
-	if r.HiddenSnapshots = r.Clients && !delivered && len(r.SelfReports) == 0; r.HiddenSnapshots {
+	r.surveyEvents()
+	r.surveyHeartbeats()
+	r.surveySnapshots()
+	if r.HiddenSnapshots {
 		r.Events = decode.UnmaskSnapshots(r.Events)
 	}
 	if r.Dynamic {
 		r.measureService()
-		return r
+	} else {
+		r.measureLab()
 	}
-	if r.Size == 0 {
-		r.Size = len(made)
+	return r
+}
+
+// surveyEvents sets the fields that a single event decides.
+func (r *Run) surveyEvents() {
+	for at := r.Begin; at < r.End; at++ {
+		switch e, _ := r.StepAt(at); {
+		case e.Kind == trace.Run:
+			r.Size = max(r.Size, SmallInt(e.Index))
+		case e.Kind == trace.Make:
+			r.Group = e.Group
+		case e.FailsTest() && !r.Failed():
+			r.FailedAt = at
+		case decode.IsInternal(e.Kind):
+			r.SelfReports[e.Server] = true
+			r.Dynamic = r.Dynamic || e.Kind == trace.Member
+		case e.Sends(trace.PreVote):
+			r.PreVotes = true
+		case e.Sends(trace.RequestVote) && e.Message.Term > 0:
+			r.Campaigns[decode.ServerTerm{Server: e.Server, Term: e.Message.Term}] = true
+		case sentByClient(e.Event):
+			r.Clients = true
+		}
 	}
+}
+
+// surveyHeartbeats learns how followers reply to the heartbeats of their own term.
+func (r *Run) surveyHeartbeats() {
+	terms := map[uint64]uint64{} // of heartbeats, by call ID
+	for e := range r.Steps {
+		switch m := e.Message; {
+		case m == nil || !m.Known || m.Term == 0:
+		case e.Sends(trace.AppendEntries) && m.Entries == 0:
+			terms[m.ID] = m.Term
+		case e.Kind != trace.Reply || m.Term != terms[m.ID]:
+		case m.OK:
+			r.AcceptsHeartbeats = true
+		default:
+			r.ChecksHeartbeats = true
+		}
+	}
+}
+
+// surveySnapshots decides whether the test has snapshots, and whether the trace shows them.
+func (r *Run) surveySnapshots() {
+	var named, received, delivered, taken bool
+	for e := range r.Steps {
+		switch {
+		case e.Kind == trace.TestStart:
+			named = raftTests.MatchString(e.Text)
+		case e.DeliversCommand():
+			received = true
+		case e.DeliversSnapshot():
+			delivered = true
+		case e.Enters("Snapshot"), e.Kind == trace.Snapshot, e.Kind == trace.Install, e.Sends(trace.InstallSnapshot):
+			taken = true
+		}
+	}
+	ofEarlyPart := named && !r.Clients
+	r.NoSnapshots = ofEarlyPart && received && !delivered && !taken
+	r.HiddenSnapshots = r.Clients && !delivered && len(r.SelfReports) == 0
+}
+
+// measureLab finds the size of a lab's cluster, if the trace does not state it.
+func (r *Run) measureLab() {
+	made := map[int]bool{}
+	for i := range r.Events {
+		if e := &r.Events[i]; e.Kind == trace.Make {
+			made[e.Server] = true
+		}
+	}
+	r.Size = cmp.Or(r.Size, len(made))
 	for id := range made {
 		if id >= r.Size || id < 0 { // unexpected IDs, so the size is unknown
 			r.Size = 0
 		}
 	}
-	return r
 }
 
 // measureService finds the size of a service, and whether its recordings cover it from the start.

@@ -24,22 +24,44 @@ func (c *Cluster) Stalled() bool {
 		case e.Kind == trace.Receive && accepted[key] > 0:
 			unanswered = slices.DeleteFunc(unanswered, func(at int) bool { return at <= accepted[key] })
 			contact = e.Pos
-		case e.Kind == trace.Reply && k != nil && (decode.FromLeader(k.Request) || decode.IsRaft(k.Request) && !decode.Readable(k.Request)):
+		case e.Kind == trace.Reply && k != nil && mayBeOfLeader(k.Request):
 			contact, term = e.Pos, max(term, k.Request.Term)
 		}
 	}
 	if net.Majority() == nil {
 		return false
 	}
-	return c.Size > 1 && c.BeforeFailure(contact) > Overdue || slices.ContainsFunc(unanswered, func(at int) bool {
-		return c.BeforeFailure(at) > Overdue && (len(unanswered) > 2 && at == unanswered[0] && c.Trace.Events[unanswered[len(unanswered)-1]].Term > c.Trace.Events[at].Term || c.Trace.Events[at].Term == term)
-	})
+	leaderless := c.Size > 1 && c.BeforeFailure(contact) > Overdue
+	return leaderless || c.hasOverdueCommand(unanswered, term)
+}
+
+func mayBeOfLeader(m *trace.Message) bool {
+	return decode.FromLeader(m) || (decode.IsRaft(m) && !decode.Readable(m))
+}
+
+// hasOverdueCommand takes the positions of the Starts that were not delivered. A command of an earlier term may
+// rightly be lost, unless further ones were lost in later terms too.
+func (c *Cluster) hasOverdueCommand(starts []int, latestTerm uint64) bool {
+	for i, at := range starts {
+		term := c.EventAt(at).Term
+		beginsSeries := i == 0 && len(starts) > 2 && c.EventAt(starts[len(starts)-1]).Term > term
+		if c.BeforeFailure(at) > Overdue && (term == latestTerm || beginsSeries) {
+			return true
+		}
+	}
+	return false
 }
 
 // Compacted reports whether any server can have had a snapshot before an event.
 func (r *Run) Compacted(at int) bool {
 	return slices.ContainsFunc(r.Trace.Events[:at], func(e trace.Event) bool {
-		return e.Kind == trace.Enter && e.Text == "Snapshot" || e.Kind == trace.Save && e.LogTerm > 0 || e.Kind == trace.Snapshot || e.Kind == trace.Install
+		switch e.Kind {
+		case trace.Enter:
+			return e.Text == "Snapshot"
+		case trace.Save:
+			return e.LogTerm > 0
+		}
+		return e.Kind == trace.Snapshot || e.Kind == trace.Install
 	})
 }
 
@@ -48,6 +70,10 @@ func HasService(t *trace.Trace) bool { return slices.ContainsFunc(t.Events, show
 
 // showsService reports whether an event is a clerk's, or has a struct for a command. Raft's own tests pass numbers and words.
 func showsService(e trace.Event) bool {
-	return e.Kind == trace.Invoke || e.Kind == trace.Send && e.Message != nil && !decode.IsRaft(e.Message) && e.Server == trace.None ||
-		e.Kind == trace.Propose && strings.HasPrefix(e.Text, "{")
+	startsStruct := e.Kind == trace.Propose && strings.HasPrefix(e.Text, "{")
+	return e.Kind == trace.Invoke || sentByClient(&e) || startsStruct
+}
+
+func sentByClient(e *trace.Event) bool {
+	return e.Kind == trace.Send && e.Server == trace.None && e.Message != nil && !decode.IsRaft(e.Message)
 }

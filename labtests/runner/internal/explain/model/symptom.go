@@ -6,7 +6,6 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
-	"pontoon.dev/labrun/internal/explain/decode"
 )
 
 // Symptom is the kind of failure that a test reports. It limits which findings can be the cause.
@@ -69,7 +68,7 @@ func (c *Cluster) LastWorked() int {
 		switch net.Update(e); {
 		case e.Kind == trace.Receive && e.Index > highest:
 			last, highest = e.Pos, e.Index
-		case e.Kind == trace.Reply && k != nil && k.HasReply() && decode.FromLeader(k.Request) && k.Reply.Term == k.Request.Term:
+		case e.Kind == trace.Reply && k.OfLeader() && k.HasReply() && k.Reply.Term == k.Request.Term:
 			if r := c.Leaders[k.Request.Term]; r != nil && e.At-c.Trace.Events[r.Pos].At >= Overdue && net.reachesMajority(r.Leader) {
 				last = e.Pos
 			}
@@ -130,5 +129,6 @@ func (r *Run) PanicInService() bool {
 	if g, printed := r.Output.Panicking(); printed && g.Frames[0].OfService() {
 		return true
 	}
-	return strings.Contains(r.EndedAt(), "/") || inService.MatchString(text) || r.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
+	inClerk := r.Clients && strings.HasPrefix(text, "panic: ") && !strings.Contains(text, ".go:")
+	return inClerk || strings.Contains(r.EndedAt(), "/") || inService.MatchString(text)
 }

@@ -88,7 +88,8 @@ func (c *Cluster) updateHarness(e Step) {
 // propose records a leader's own entry. It is the log's last, unless a request is being handled.
 func (s *Server) propose(e Step) {
 	own := decode.Position{Term: e.Term, Index: e.Index}
-	if s.Up && s.Busy == 0 && e.Term == s.SeenTerm && e.Term > s.LeaderTerm && s.Tail.Less(own) {
+	unchallenged := s.Busy == 0 && e.Term == s.SeenTerm && e.Term > s.LeaderTerm
+	if s.Up && unchallenged && s.Tail.Less(own) {
 		s.Tail, s.TailTerm, s.TailAt, s.TailCall, s.Shorter = own, e.Term, e.Pos, nil, nil
 	}
 }
@@ -190,30 +191,9 @@ func (c *Cluster) updateMessage(e Step) {
 			from.observeSentTerm(k.Request.Term, k.Sent)
 		}
 		to.Open = append(to.Open, k)
-		if !decode.IsRaft(k.Request) || decode.IsExtension(k.Request) || k.Request.Type == trace.RequestVote {
-			return
+		if k.mayChangeLog() {
+			to.beginChange(k)
 		}
-		to.Busy++
-		for _, other := range to.Open {
-			if other != k {
-				other.Followed = true
-				k.duringUnreadable = k.duringUnreadable || decode.UnreadableChange(other.Request)
-			}
-		}
-		if decode.FromLeader(k.Request) {
-			to.LeaderTerm, to.latestSent = max(to.LeaderTerm, k.Request.Term), max(to.latestSent, k.Sent)
-		}
-		to.CommitReceived = max(to.CommitReceived, k.Commits())
-		if k.Request.Type == trace.InstallSnapshot {
-			to.Installed = max(to.Installed, k.Request.Index)
-		}
-		stale := decode.Readable(k.Request) && k.Request.Term < to.SeenTerm // so it is rejected
-		if !decode.Readable(k.Request) || k.Request.Term != to.TailTerm && !stale {
-			to.previousTail = previousTail{k, to.Tail, to.TailTerm, to.TailCall}
-			to.Tail, to.TailTerm = decode.Position{}, 0
-			to.TailVersion++
-		}
-		k.TailVersion = to.TailVersion
 	case trace.Reply:
 		c.updateReply(k, to, e)
 	case trace.Return:
@@ -236,9 +216,34 @@ func (r *Leadership) RecordTerms(m *trace.Message, at int) {
 	}
 }
 
+// beginChange notes that s begins to handle a request that may change its log.
+func (s *Server) beginChange(k *Call) {
+	s.Busy++
+	for _, other := range s.Open {
+		if other != k {
+			other.Followed = true
+			k.duringUnreadable = k.duringUnreadable || decode.UnreadableChange(other.Request)
+		}
+	}
+	if k.OfLeader() {
+		s.LeaderTerm, s.latestSent = max(s.LeaderTerm, k.Request.Term), max(s.latestSent, k.Sent)
+	}
+	s.CommitReceived = max(s.CommitReceived, k.Commits())
+	if k.Is(trace.InstallSnapshot) {
+		s.Installed = max(s.Installed, k.Request.Index)
+	}
+	ofNewLeader := k.Request.Term != s.TailTerm && k.Request.Term >= s.SeenTerm
+	if ofNewLeader || !decode.Readable(k.Request) {
+		s.previousTail = previousTail{k, s.Tail, s.TailTerm, s.TailCall}
+		s.Tail, s.TailTerm = decode.Position{}, 0
+		s.TailVersion++
+	}
+	k.TailVersion = s.TailVersion
+}
+
 func (c *Cluster) updateReply(k *Call, to *Server, e Step) {
 	to.Open = slices.DeleteFunc(to.Open, func(other *Call) bool { return other == k })
-	if decode.IsRaft(k.Request) && !decode.IsExtension(k.Request) && k.Request.Type != trace.RequestVote && to.Busy > 0 && k.Handled > to.StartedAt {
+	if k.mayChangeLog() && to.Busy > 0 && k.Handled > to.StartedAt {
 		to.Busy--
 	}
 	to.LatestCommit = max(to.LatestCommit, k.Commits())
@@ -248,39 +253,58 @@ func (c *Cluster) updateReply(k *Call, to *Server, e Step) {
 	if !k.HasReply() {
 		return
 	}
-	if k.ReceiverAlive() {
-		to.observeTerm(k.Reply.Term, e.Pos)
-	}
-	// A rejected request truncates at most the entries from prevLogIndex on.
-	if d := to.previousTail; d.by == k && k.Request.Type == trace.AppendEntries && !k.Reply.OK && k.ReceiverAlive() && k.TailVersion == to.TailVersion && d.tail.Index < k.Request.Index {
-		to.Tail, to.TailTerm, to.TailCall = d.tail, d.tailTerm, d.tailCall
-	}
-	if m := k.Request; m.Type == trace.AppendEntries && k.Reply.OK && k.ReceiverAlive() && k.TailVersion == to.TailVersion && m.Term == to.TailTerm && decode.LastCovered(m) < to.Tail.Index {
-		to.Shorter = k
-	}
-	index := k.Acknowledged()
-	if index == 0 {
+	c.recordAck(k)
+	if !k.ReceiverAlive() {
 		return
 	}
-	if r := c.Leaders[k.Request.Term]; r != nil && r.Leader == k.From && k.To != k.From && index > r.Acked[to.ID] {
-		r.Acked[to.ID], r.AckAt[to.ID] = index, e.Pos
-		if c.Majority() > 0 {
-			agreed := c.MajorityAcked(r)
-			c.HighestAcked = max(c.HighestAcked, agreed)
-			// The leader may have committed that index without announcing it.
-			c.Server(k.From).observeLeaderCommit(agreed)
+	to.observeTerm(k.Reply.Term, e.Pos)
+	// A snapshot may come in chunks, so its reply says nothing about the log.
+	if k.Is(trace.AppendEntries) && k.TailVersion == to.TailVersion {
+		c.updateTail(k, to)
+	}
+}
+
+// recordAck notes how far a reply lets its leader assume that the follower's log matches.
+func (c *Cluster) recordAck(k *Call) {
+	r, index := c.Led(k.From, k.Request.Term), k.Acknowledged()
+	if r == nil || k.To == k.From || index <= r.Acked[k.To] {
+		return
+	}
+	r.Acked[k.To], r.AckAt[k.To] = index, k.Replied
+	if c.Majority() > 0 {
+		agreed := c.MajorityAcked(r)
+		c.HighestAcked = max(c.HighestAcked, agreed)
+		// The leader may have committed that index without announcing it.
+		c.Server(k.From).observeLeaderCommit(agreed)
+	}
+}
+
+// updateTail notes what the reply to an AppendEntries shows about the end of the follower's log.
+func (c *Cluster) updateTail(k *Call, to *Server) {
+	m, tail := k.Request, decode.LastEntry(k.Request)
+	if k.Rejected() {
+		// A rejected request truncates at most the entries from prevLogIndex on.
+		if d := to.previousTail; d.by == k && d.tail.Index < m.Index {
+			to.Tail, to.TailTerm, to.TailCall = d.tail, d.tailTerm, d.tailCall
 		}
+		return
 	}
-	m := k.Request
-	if m.Type != trace.AppendEntries || !c.Verified(k) || k.Reply.Index > 0 && k.Reply.Index < decode.LastCovered(m) {
-		return // a snapshot may come in chunks, and a success may cover only some of the entries
+	if m.Term == to.TailTerm && tail.Index < to.Tail.Index {
+		to.Shorter = k
 	}
-	tail := decode.Position{Term: m.LogTerm, Index: decode.LastCovered(m)}
-	if m.Entries > 0 {
-		tail.Term = m.EntriesTerm
+	if c.provesTail(k, to) && (to.TailTerm != m.Term || to.Tail.Less(tail)) {
+		to.Tail, to.TailTerm, to.TailAt, to.TailCall, to.Shorter = tail, m.Term, k.Replied, k, nil
+	}
+}
+
+// provesTail reports whether a follower must have the last entry of a request that it has just accepted.
+func (c *Cluster) provesTail(k *Call, to *Server) bool {
+	switch {
+	case k.Acknowledged() == 0 || !c.Verified(k):
+		return false
+	case 0 < k.Reply.Index && k.Reply.Index < decode.LastCovered(k.Request): // it accepted only some entries
+		return false
 	}
 	// A request of a later term may have taken effect after this one, even if it arrived first.
-	if k.ReceiverAlive() && k.TailVersion == to.TailVersion && m.Term >= to.LeaderTerm && !k.duringUnreadable && (to.TailTerm != m.Term || to.Tail.Less(tail)) {
-		to.Tail, to.TailTerm, to.TailAt, to.TailCall, to.Shorter = tail, m.Term, e.Pos, k, nil
-	}
+	return k.Request.Term >= to.LeaderTerm && !k.duringUnreadable
 }

@@ -36,7 +36,8 @@ func Event(e *trace.Event, sent *trace.Message) string {
 		if e.Term == 0 && e.Index == 0 && e.LogTerm == 0 && e.Last == 0 {
 			return "is started"
 		}
-		return fmt.Sprintf("is started with term %d, a log up to index %d (term %d), snapshot up to %d", e.Term, e.Index, e.LogTerm, e.Last)
+		return fmt.Sprintf("is started with term %d, a log up to index %d (term %d), snapshot up to %d",
+			e.Term, e.Index, e.LogTerm, e.Last)
 	case trace.Resume:
 		return fmt.Sprintf("is %s in term %d, with a log up to index %d, as this file begins", e.Role, e.Term, e.Index)
 	case trace.Kill:
@@ -57,15 +58,15 @@ func Event(e *trace.Event, sent *trace.Message) string {
 		if e.Flag {
 			return fmt.Sprintf("GetState: leader of term %d", e.Term)
 		}
-		return fmt.Sprintf("GetState: term %d, not the leader", e.Term)
+		return fmt.Sprintf("GetState: term %d, not the leader", int64(e.Term))
 	case trace.Receive:
 		if e.Flag && e.Index == 0 {
 			return strings.TrimSpace("applyCh: a snapshot " + e.Text)
 		}
 		if e.Flag {
-			return strings.TrimSpace(fmt.Sprintf("applyCh: a snapshot up to index %d %s", e.Index, e.Text))
+			return strings.TrimSpace(fmt.Sprintf("applyCh: a snapshot up to index %d %s", int64(e.Index), e.Text))
 		}
-		return fmt.Sprintf("applyCh: index %d, %s", e.Index, Command(e))
+		return fmt.Sprintf("applyCh: index %d, %s", int64(e.Index), Command(e))
 	case trace.LateReceive:
 		return fmt.Sprintf("applyCh of its killed instance: index %d", e.Index)
 	case trace.Invoke:
@@ -113,7 +114,8 @@ func internalEvent(e *trace.Event) string {
 		if e.Peer == e.Server {
 			return fmt.Sprintf("votes for itself in term %d", e.Term)
 		}
-		return fmt.Sprintf("votes for %d in term %d (lastLogIndex %d, lastLogTerm %d)", e.Peer, e.Term, e.Index, e.LogTerm)
+		return fmt.Sprintf("votes for %d in term %d (lastLogIndex %d, lastLogTerm %d)",
+			e.Peer, e.Term, e.Index, e.LogTerm)
 	case trace.Append:
 		if e.Peer == e.Server {
 			return fmt.Sprintf("appends %s of its own term %d", Span(e.Index, e.Last), e.LogTerm)
@@ -160,7 +162,8 @@ func messageEvent(e *trace.Event, sent *trace.Message) string {
 	case trace.Handle:
 		return fmt.Sprintf("begins to handle %s from %s", name, sender(e))
 	case trace.Reply:
-		return fmt.Sprintf("replies to %s's %s: %s", sender(e), strings.TrimPrefix(name, "a "), replyFields(e.Message, sent))
+		return fmt.Sprintf("replies to %s's %s: %s",
+			sender(e), strings.TrimPrefix(name, "a "), replyFields(e.Message, sent))
 	case trace.Return:
 		if e.Flag {
 			return fmt.Sprintf("receives %d's reply to %s", e.Peer, name+term)
@@ -204,15 +207,18 @@ func RequestFields(m *trace.Message) string {
 	}
 	switch m.Type {
 	case trace.RequestVote, trace.PreVote:
-		return fmt.Sprintf("%s, term %d, lastLogIndex %d, lastLogTerm %d", name, m.Term, int64(m.Index), int64(m.LogTerm))
+		return fmt.Sprintf("%s, term %d, lastLogIndex %d, lastLogTerm %d",
+			name, m.Term, int64(m.Index), int64(m.LogTerm))
 	case trace.InstallSnapshot:
-		return fmt.Sprintf("%s, term %d, lastIncludedIndex %d, lastIncludedTerm %d", name, m.Term, m.Index, m.LogTerm)
+		return fmt.Sprintf("%s, term %d, lastIncludedIndex %d, lastIncludedTerm %d",
+			name, m.Term, int64(m.Index), int64(m.LogTerm))
 	case trace.AppendEntries:
 		entries := ""
 		if m.Entries > 0 {
 			entries = fmt.Sprintf(", %s (last term %d)", Span(m.Index+1, decode.LastCovered(m)), int64(m.EntriesTerm))
 		}
-		return fmt.Sprintf("%s, term %d, prevLogIndex %d, prevLogTerm %d%s, leaderCommit %d", name, m.Term, int64(m.Index), int64(m.LogTerm), entries, int64(m.Commit))
+		return fmt.Sprintf("%s, term %d, prevLogIndex %d, prevLogTerm %d%s, leaderCommit %d",
+			name, m.Term, int64(m.Index), int64(m.LogTerm), entries, int64(m.Commit))
 	}
 	return name
 }
@@ -237,7 +243,7 @@ func replyFields(m, sent *trace.Message) string {
 	if m.OK && m.Index > 0 {
 		answer += fmt.Sprintf(", up to %d", m.Index)
 	}
-	return fmt.Sprintf("%s, term %d", answer, m.Term)
+	return fmt.Sprintf("%s, term %d", answer, int64(m.Term))
 }
 
 // MemberFlags names a set of membership flags.

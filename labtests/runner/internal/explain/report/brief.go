@@ -17,60 +17,138 @@ type part struct {
 	most     int // lines
 }
 
+// summary collects the parts of a short report.
+type summary struct {
+	t     *trace.Trace
+	view  View
+	parts []part
+}
+
+// The priorities of the parts. The student's further lines come after these.
+const (
+	forHeadline = iota
+	forFacts
+	forResults // of experiments, the other findings and the page of the guide
+	forBestLine
+	forRule
+	forLines
+	forSections
+)
+
 // Brief returns a report of at most so many lines: the headline, the student's lines that matter most, the
-// results of experiments, and the names of the other findings.
+// broken rule, the results of experiments, and the names of the other findings.
 func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
-	var parts []part
-	add := func(priority, most int, write func(w *writer)) {
-		var text strings.Builder
-		w := newWriter(&text, t, v)
-		write(w)
-		if _ = w.Flush(); text.Len() > 0 { // a builder does not fail
-			parts = append(parts, part{strings.Split(strings.TrimRight(text.String(), "\n"), "\n"), priority, most})
-		}
-	}
-	add(2, 3, func(w *writer) { w.unchecked(v) })
+	s := &summary{t: t, view: v}
+	s.add(forResults, 3, func(w *writer) { w.unchecked(v) })
 	if len(found) == 0 || found[0].Harmless {
-		add(0, 4, func(w *writer) { w.nothing(len(found) > 0, v.RaftCleared) })
-		if i := slices.IndexFunc(found, func(f finding.Finding) bool { return f.Suspicion && len(f.Brief) > 0 }); i >= 0 {
-			add(3, 5, func(w *writer) { w.wrap("  ", found[i].Lines.Title); w.rows("    ", found[i].Brief) })
-		}
+		s.addNothing(found)
 	} else {
-		f, listed := found[0], strings.Contains(found[0].Because, "operation below") || strings.Contains(found[0].Because, "operations below")
+		s.addHeadline(found[0])
 		found = found[1:]
-		add(0, 2, func(w *writer) { w.wrap("", fmt.Sprintf("%s, at %s.", Headline(t, f), when(t, f))) })
-		add(1, 7, func(w *writer) { w.wrap("  ", f.Because) })
-		for _, section := range f.Sections[:min(len(f.Sections), 1)] {
-			rows := slices.DeleteFunc(slices.Clone(section.Lines), func(row string) bool { return strings.HasPrefix(row, " ") || slices.Contains(f.Brief, row) })
-			if listed {
-				add(1, 4, func(w *writer) { w.rows("    ", rows) })
-			} else if f.Brief == nil || section.Title == "" || f.Lines.Title == "" || strings.HasPrefix(f.Lines.Title, "Your lines behind") {
-				add(5, 3, func(w *writer) { w.rows("    ", rows[max(0, len(rows)-3):]) })
-			}
-		}
-		for i, row := range f.Brief {
-			rejects := !listed && strings.Contains(row, " finds `")
-			if listed { // the last operation has the wrong result, so its lines come first
-				i = 3 * (len(f.Brief) - 1 - i)
-			}
-			add(3+source.Rank(!rejects)*(1+3*(i/3)), 3, func(w *writer) { w.rows("    ", []string{row}) })
-		}
-		add(2, 2, func(w *writer) { w.wrap("  ", "What to check: "+f.Rule.Check) })
 	}
 	if rows := source.Misuses(t).Lines; len(rows) > 0 {
-		add(4, 2, func(w *writer) { w.wrap("", "labgob or gob complained at "+rows[0]) })
+		s.addText(forLines, 2, "", "labgob or gob complained at "+rows[0])
 	}
 	for _, fact := range v.Facts {
-		add(2, 3, func(w *writer) { w.wrap("", fact) })
+		s.addText(forFacts, 3, "", fact)
 	}
+	s.addNames(found)
+	return fit(s.parts, room)
+}
+
+func (s *summary) add(priority, most int, write func(w *writer)) {
+	var text strings.Builder
+	w := newWriter(&text, s.t, s.view)
+	write(w)
+	_ = w.Flush() // a builder does not fail
+	if text.Len() > 0 {
+		s.parts = append(s.parts, part{strings.Split(strings.TrimRight(text.String(), "\n"), "\n"), priority, most})
+	}
+}
+
+func (s *summary) addText(priority, most int, indent, text string) {
+	s.add(priority, most, func(w *writer) { w.wrap(indent, text) })
+}
+
+func (s *summary) addRows(priority, most int, rows ...string) {
+	s.add(priority, most, func(w *writer) { w.rows("    ", rows) })
+}
+
+func (s *summary) addNothing(untied []finding.Finding) {
+	s.add(forHeadline, 4, func(w *writer) { w.nothing(len(untied) > 0, s.view.RaftCleared) })
+	if i := slices.IndexFunc(untied, func(f finding.Finding) bool { return f.Suspicion && len(f.Brief) > 0 }); i >= 0 {
+		s.add(forBestLine, 5, func(w *writer) {
+			w.wrap("  ", untied[i].Lines.Title)
+			w.rows("    ", untied[i].Brief)
+		})
+	}
+}
+
+func (s *summary) addHeadline(f finding.Finding) {
+	s.addText(forHeadline, 2, "", fmt.Sprintf("%s, at %s.", Headline(s.t, f), when(s.t, f)))
+	s.addText(forFacts, 7, "  ", f.Because)
+	if delay := source.Delay(s.t, f.At); delay != "" && isAboutTiming(f) {
+		s.addText(forFacts, 1, "  ", delay)
+	}
+	if strings.Contains(f.Because, "operation below") || strings.Contains(f.Because, "operations below") {
+		s.addOperations(f)
+	} else {
+		s.addLines(f)
+	}
+	s.add(forRule, 2, func(w *writer) { w.rule("  ", f) })
+	s.add(forResults, 1, func(w *writer) { w.guide("  ", f) })
+}
+
+// isAboutTiming reports whether one of labrun's own delays can produce a finding in correct code.
+func isAboutTiming(f finding.Finding) bool {
+	return f.Suspicion && strings.HasSuffix(f.Rule.Read, finding.PageTimers)
+}
+
+// addOperations lists the operations that a finding announces. The last has the wrong result, so its lines come first.
+func (s *summary) addOperations(f finding.Finding) {
+	s.addRows(forFacts, 4, outline(f)...)
+	for i, row := range f.Brief {
+		s.addRows(forBestLine+2*(len(f.Brief)-1-i), 3, row)
+	}
+}
+
+func (s *summary) addLines(f finding.Finding) {
+	if rows := outline(f); len(rows) > 0 && sectionAddsToLines(f) {
+		s.addRows(forSections, 3, rows[max(0, len(rows)-3):]...)
+	}
+	for i, row := range f.Brief {
+		priority := forLines + 2*(i/3)
+		if strings.Contains(row, " finds `") { // a condition with its operands
+			priority = forBestLine
+		}
+		s.addRows(priority, 3, row)
+	}
+}
+
+// sectionAddsToLines is false if the finding has chosen its own lines from its first section.
+func sectionAddsToLines(f finding.Finding) bool {
+	chosen := f.Brief != nil && f.Lines.Title != "" && !strings.HasPrefix(f.Lines.Title, "Your lines behind")
+	return !chosen || f.Sections[0].Title == ""
+}
+
+// outline returns the unindented rows of a finding's first section that are not among its lines.
+func outline(f finding.Finding) []string {
+	if len(f.Sections) == 0 {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(f.Sections[0].Lines), func(row string) bool {
+		return strings.HasPrefix(row, " ") || slices.Contains(f.Brief, row)
+	})
+}
+
+func (s *summary) addNames(found []finding.Finding) {
 	var names []string
 	for _, f := range found {
 		names = append(names, f.Rule.ID)
 	}
 	if names != nil {
-		add(2, 1, func(w *writer) { w.wrap("", "Also found: "+strings.Join(names, ", ")+".") })
+		s.addText(forResults, 1, "", "Also found: "+strings.Join(names, ", ")+".")
 	}
-	return fit(parts, room)
 }
 
 // fit joins as many parts as there is room for. It truncates a part only to that part's own limit.

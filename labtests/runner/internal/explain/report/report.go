@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -62,7 +61,8 @@ type View struct {
 // IsCause reports whether f may be called the cause of a failure: a proven violation that is tied to
 // it, a lock that can never be released, or the panic or exit that ended the test.
 func IsCause(f finding.Finding) bool {
-	return (!f.Suspicion || f.Blocks) && !f.Harmless || f.Rule.Is(hints.Panic, hints.ProcessEnds)
+	proven := !f.Suspicion || f.Blocks
+	return (proven && !f.Harmless) || f.Rule.Is(hints.Panic, hints.ProcessEnds)
 }
 
 // Headline returns the line that names a finding as the result of t, without its time.
@@ -84,7 +84,7 @@ func when(t *trace.Trace, f finding.Finding) string {
 	if n := slices.IndexFunc(t.Events[f.At:], func(e trace.Event) bool { return e.Kind == trace.Failure }); n >= 0 && f.Rule.Is(hints.Panic, hints.ProcessEnds) {
 		return failureTime(t, f.At+n)
 	}
-	return phrase.Clock(t.Events[f.At].At)
+	return phrase.Clock(cmp.Or(f.Time, t.Events[f.At].At))
 }
 
 // failureTime prefers the line that ended the process, because its Failure has only the time of the previous event.
@@ -193,7 +193,7 @@ func (w *writer) nothing(violations, raftCleared bool) {
 	}
 	w.wrap("", text)
 	if failure != "" && w.raftWorks() {
-		w.wrap("", "Raft applied the last command that it accepted, so look at the service and its clerk first.")
+		w.wrap("", "Raft applied the last command that it accepted.")
 	} else if failure != "" && !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }) {
 		w.line("A trace shows only what the test provoked. To test the rules one at a time, run: labrun check")
 	}
@@ -201,7 +201,13 @@ func (w *writer) nothing(violations, raftCleared bool) {
 
 // showsRaft reports whether an event shows that a Raft server ran.
 func showsRaft(e trace.Event) bool {
-	return decode.IsStart(e.Kind) || decode.IsInternal(e.Kind) || e.Kind == trace.State || e.Kind == trace.Propose || e.Kind == trace.Send && e.Message != nil && decode.IsRaft(e.Message)
+	switch e.Kind {
+	case trace.State, trace.Propose:
+		return true
+	case trace.Send:
+		return e.Message != nil && decode.IsRaft(e.Message)
+	}
+	return decode.IsStart(e.Kind) || decode.IsInternal(e.Kind)
 }
 
 // raftWorks reports whether the test is of a service, and Raft applied the last command that Start accepted.
@@ -240,14 +246,11 @@ func (w *writer) finding(f finding.Finding, v View, sound bool) {
 	if sound && f.Rule.ID == hints.LeaderLost.ID && w.rules == allRules {
 		w.line("No rule of Raft was violated.")
 	} else if sound && f.Rule.Read == finding.PageServices && slices.ContainsFunc(w.t.Events, showsRaft) {
-		w.line("The trace shows no violation of %s, so look at the service and its clerk first.", w.rules)
+		w.line("The trace shows no violation of %s.", w.rules)
 	}
 	w.line("")
 	w.wrap("  ", "What happened: "+f.Because)
-	if w.sections("  ", f.Sections...); len(f.Sections) > 0 {
-		w.line("")
-	}
-	w.wrap("  ", "What to check: "+f.Rule.Check)
+	w.sections("  ", f.Sections...)
 	w.line("")
 	w.events(f, v)
 	if delay := source.Delay(w.t, f.At); delay != "" {
@@ -258,15 +261,19 @@ func (w *writer) finding(f finding.Finding, v View, sound bool) {
 		w.section("  ", f.Lines)
 		w.line("")
 	}
-	if f.Rule.ID == hints.ProcessEnds.ID {
-		return // the paper has nothing to say about it
+	w.rule("", f)
+	w.guide("", f)
+}
+
+// rule states the rule that a finding breaks. An observation breaks none.
+func (w *writer) rule(indent string, f finding.Finding) {
+	if !f.Suspicion {
+		w.wrap(indent, fmt.Sprintf("Rule: %s See %s of the paper.", f.Rule.Says, f.Rule.Section))
 	}
-	w.wrap("", "Rule: "+f.Rule.Says)
-	if f.Rule.Read != "" {
-		w.line("See %s of the paper, and run: labrun guide %s", f.Rule.Section, strings.TrimSuffix(filepath.Base(f.Rule.Read), ".md"))
-	} else {
-		w.line("See %s of the paper.", f.Rule.Section)
-	}
+}
+
+func (w *writer) guide(indent string, f finding.Finding) {
+	w.wrap(indent, "Usual causes: "+f.Rule.Guide())
 }
 
 // others writes the remaining findings briefly, under a heading for each kind.

@@ -1,6 +1,8 @@
 package rules
 
 import (
+	"fmt"
+
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
 	"pontoon.dev/labrun/internal/explain/finding"
@@ -12,36 +14,75 @@ import (
 // records nothing itself. They report only where the commands do differ.
 
 var entriesMisplaced = finding.Rule{
-	ID: "entries-misplaced", Title: "A follower stored an entry at the wrong index", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
-	Says:  "A follower stores the entries of a request at prevLogIndex + 1, prevLogIndex + 2 and so on.",
-	Check: "Is the position at which AppendEntries compares, truncates and appends off by one? Does it account for the dummy entry? Does it subtract the snapshot's index?",
-	Read:  finding.PageOutdated,
+	ID: "entries-misplaced", Title: "A follower applied a command at the wrong index",
+	Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
+	Says:    "A follower stores the entries of a request at prevLogIndex + 1, prevLogIndex + 2 and so on.",
+	Read:    finding.PageOutdated,
 }
+
+// divergences finds the deliveries that differ from an earlier one, with the entries that their server was last sent.
+type divergences struct {
+	*model.Cluster
+	started     map[placed]bool
+	twice       map[int]duplicate
+	mislabelled bool
+	latest      map[int]*model.Call // by server
+}
+
+func newDivergences(c *model.Cluster) *divergences {
+	return &divergences{c, startedAt(c), duplicates(c), len(wrongIndexes(c)) > 0, map[int]*model.Call{}}
+}
+
+// see takes each event. For such a delivery it returns the earlier one and the request. Otherwise k is nil.
+func (d *divergences) see(e model.Step) (before model.Step, k *model.Call) {
+	if k := d.CallAt(e, trace.Handle); k.OfCurrentLeader() && k.Request.Entries > 0 {
+		d.latest[k.To] = k
+	}
+	before, differs := d.AppliedOther(e)
+	switch k = d.latest[e.Server]; {
+	case !differs || e.Kind != trace.Receive:
+	case d.SelfReports[e.Server]: // its own events show more
+	case d.mislabelled || d.isRepeat(e): // see ApplyOrder and AppendOnce
+	case k != nil && !k.Rejected():
+		return before, k
+	}
+	return before, nil
+}
+
+func (d *divergences) isRepeat(e model.Step) bool { return d.twice[e.Pos].start.Event != nil }
+
+// isInPlace reports whether Start returned a delivery's index for its command.
+func (d *divergences) isInPlace(e model.Step) bool { return d.started[placed{e.Index, e.Text}] }
 
 // watchMisplaced finds a follower that applies a command of the latest request that it has
 // accepted at an index that Start never returned for it.
 func watchMisplaced(c *model.Cluster, report model.Report) Watcher {
-	started, twice, mislabelled := startedAt(c), duplicates(c), len(wrongIndexes(c)) > 0
-	latest, starts := map[int]*model.Call{}, map[string]model.Step{}
+	d, starts := newDivergences(c), map[string]model.Step{}
 	return func(e model.Step) {
-		if e.Kind == trace.Propose && e.Flag {
+		if e.AcceptsCommand() {
 			starts[e.Text] = e
 		}
-		if k := c.Calls[model.MessageID(e)]; e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Term >= k.SeenTerm && k.Request.Entries > 0 {
-			latest[k.To] = k
-		}
-		before, differs := c.AppliedOther(e)
-		k, start := latest[e.Server], starts[e.Text]
-		if !differs || mislabelled || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK ||
-			start.Event == nil || started[placed{e.Index, e.Text}] || twice[e.Pos].start.Event != nil {
+		before, k := d.see(e)
+		if k == nil || d.isInPlace(e) || !d.isInPlace(before) {
 			return
 		}
-		if k.Request.Index < start.Index && start.Index <= decode.LastCovered(k.Request) && started[placed{e.Index, before.Text}] {
+		if start := starts[e.Text]; start.Event != nil && k.Carries(start.Index) {
 			report(e, []int{k.To, k.From}, []int{start.Pos, k.Sent, k.Handled, before.Pos},
-				"Server %d received %s from server %d (%s), and applied %s at index %d. Start returned index %d for that command.",
-				k.To, phrase.Span(k.Request.Index+1, decode.LastCovered(k.Request)), k.From, c.When(k.Handled), phrase.Command(e.Event), e.Index, start.Index)
+				"Server %d received %s from server %d (%s), and applied %s at index %d. "+
+					"Start returned index %d for that command.",
+				k.To, carried(k), k.From, c.When(k.Handled), phrase.Command(e.Event), e.Index, start.Index)
 		}
 	}
+}
+
+// carried names the indexes of a request's entries.
+func carried(k *model.Call) string {
+	return phrase.Span(k.Request.Index+1, decode.LastCovered(k.Request))
+}
+
+// seesAllInput reports whether a server's log is known only from requests, all of which can be read.
+func seesAllInput(c *model.Cluster, id int) bool {
+	return !c.SelfReports[id] && !c.Opaque && !c.OpaqueSnapshots
 }
 
 // watchUnverified finds a follower that applies an old entry of its own because of a
@@ -69,7 +110,7 @@ func watchUnverified(c *model.Cluster, report model.Report) Watcher {
 				latest[k.To] = k
 			}
 		}
-		if e.Kind != trace.Receive || e.Flag || c.SelfReports[e.Server] || c.Opaque || c.OpaqueSnapshots {
+		if !e.DeliversCommand() || !seesAllInput(c, e.Server) {
 			return
 		}
 		s := c.Server(e.Server)
@@ -95,14 +136,15 @@ func watchUnverified(c *model.Cluster, report model.Report) Watcher {
 }
 
 func reportUnverified(c *model.Cluster, report model.Report, e, applied model.Step, k *model.Call) {
-	const because = "Server %d applied its own old entry %s at index %d, after %s from server %d with leaderCommit %d. "
-	servers, evidence := []int{k.To, k.From}, []int{k.Sent, k.Handled, k.Replied, applied.Pos}
-	if k.HasReply() && !k.Reply.OK {
-		report(e, servers, evidence, because+"It rejected that request, so its log does not match the leader's.",
-			k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit,
-			finding.Retitle("A follower used the leaderCommit of a request that it rejected", "Does AppendEntries update commitIndex only after the prevLogIndex check has passed and the entries are stored?"))
-		return
+	title := "A follower applied an entry beyond what its leader's request covered"
+	outcome := fmt.Sprintf("That request covered only up to index %d.", decode.LastCovered(k.Request))
+	if k.HasReply() && k.Rejected() {
+		title = "A follower applied an entry after the leaderCommit of a request that it rejected"
+		outcome = "It rejected that request."
 	}
-	report(e, servers, evidence, because+"That request covered only up to index %d.",
-		k.To, phrase.Command(applied.Event), e.Index, phrase.Request(k.Request), k.From, k.Request.Commit, decode.LastCovered(k.Request))
+	report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled, k.Replied, applied.Pos},
+		"Server %d applied %s at index %d (%s), after %s from server %d with leaderCommit %v. "+
+			"%s Server %d applied another command there.",
+		k.To, phrase.Command(applied.Event), e.Index, c.When(applied.Pos), phrase.Request(k.Request), k.From,
+		c.AsSent(k.Sent).Commit, outcome, k.From, finding.Retitle(title))
 }

@@ -12,10 +12,9 @@ import (
 )
 
 var AppendOnce = finding.Rule{
-	ID: "append-once", Title: "An entry was appended twice", Section: "§5.3, Figure 2 (AppendEntries 4)",
-	Says:  "A follower appends only the entries that are not already in its log.",
-	Check: "Does AppendEntries skip the entries that the log already has?",
-	Read:  finding.PageOutdated,
+	ID: "append-once", Title: "A command was applied at two indexes", Section: "§5.3, Figure 2 (AppendEntries 4)",
+	Says: "A follower appends only the entries that are not already in its log.",
+	Read: finding.PageOutdated,
 }
 
 func watchDuplicates(c *model.Cluster, report model.Report) Watcher {
@@ -30,12 +29,14 @@ func watchDuplicates(c *model.Cluster, report model.Report) Watcher {
 		}
 		fact, adjust := "", func(*finding.Rule) {}
 		if snapshot := max(taken[e.Server], c.Server(e.Server).Installed); snapshot >= d.before.Index {
-			fact, adjust = fmt.Sprintf(" The server took or was sent a snapshot up to index %d.", snapshot), func(r *finding.Rule) {
-				r.Check, r.Read = "Do Snapshot and InstallSnapshot keep exactly the entries after the snapshot's index? "+r.Check, finding.PageSnapshots
+			fact, adjust = fmt.Sprintf(" The server took or was sent a snapshot up to index %d.",
+				snapshot), func(r *finding.Rule) {
+				r.Read = finding.PageSnapshots
 			}
 		}
 		report(e, []int{e.Server, d.start.Server}, []int{d.start.Pos, d.before.Pos},
-			"Server %d applied %s at index %d, and before that at index %d (%s). Start received the command only once (server %d, %s).%s",
+			"Server %d applied %s at index %d, and before that at index %d (%s). "+
+				"Start received the command only once (server %d, %s).%s",
 			e.Server, phrase.Command(e.Event), e.Index, d.before.Index, c.When(d.before.Pos), d.start.Server, c.When(d.start.Pos), fact, finding.Adjustment(adjust))
 	}
 }

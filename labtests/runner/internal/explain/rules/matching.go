@@ -24,10 +24,10 @@ func describeEntry(j *model.Log, index uint64) string {
 }
 
 var ConflictReplaced = finding.Rule{
-	ID: "conflict-replaced", Title: "A follower kept a conflicting entry", Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
-	Says:  "A follower that accepts an AppendEntries replaces its conflicting entries with the leader's.",
-	Check: "Does AppendEntries delete a conflicting entry and all entries after it? Does it use leaderCommit only after that?",
-	Read:  finding.PageOutdated,
+	ID: "conflict-replaced", Title: "A follower kept a conflicting entry",
+	Section: "§5.3, Figure 2 (AppendEntries 3 and 4)",
+	Says:    "A follower that accepts an AppendEntries replaces its conflicting entries with the leader's.",
+	Read:    finding.PageOutdated,
 }
 
 func checkConflict(c *model.Cluster, report model.Report, e model.Step) {
@@ -36,16 +36,17 @@ func checkConflict(c *model.Cluster, report model.Report, e model.Step) {
 		k := s.Accepting(func(m *trace.Message) bool { return m.Index < prev })
 		if log := leaderLog(c, s, e.Peer); k != nil && log != nil && decode.Differ(log.Term(prev), s.Log.Term(prev)) {
 			report(e, []int{s.ID, k.From}, []int{k.Sent, k.Handled},
-				"Server %d received entries from index %d on from server %d. It kept its entry of term %d at index %d, where the leader's has term %d, and appended index %d.",
+				"Server %d received entries from index %d on from server %d. "+
+					"It kept its entry of term %d at index %d, where the leader's has term %d, and appended index %d.",
 				s.ID, k.Request.Index+1, k.From, s.Log.Term(prev), prev, log.Term(prev), e.Index)
 		}
 	}
 	k := c.RepliedBy(e)
-	if k == nil || k.Request.Type != trace.AppendEntries || !k.Reply.OK || k.Request.Entries == 0 || !c.SelfReports[k.To] {
+	if !k.AcceptedAppend() || k.Request.Entries == 0 || !c.SelfReports[k.To] {
 		return
 	}
 	to, m, end := c.Server(k.To), k.Request, decode.LastCovered(k.Request)
-	if to.Term != m.Term || end <= to.Log.Base || end <= to.Commit && to.Log.Term(end) == 0 {
+	if to.Term != m.Term || end <= to.Log.Base || (end <= to.Commit && to.Log.Term(end) == 0) {
 		return
 	}
 	if end > to.Log.Last() || decode.Differ(to.Log.Term(end), m.EntriesTerm) {
@@ -74,44 +75,36 @@ func startedAt(c *model.Cluster) map[placed]bool {
 
 // watchKept finds a server that was sent the entry which others apply, and applies another one instead.
 func watchKept(c *model.Cluster, report model.Report) Watcher {
-	taken := map[decode.Position]model.Step{} // the accepted calls of Start
-	latest := map[int]*model.Call{}           // by server: the latest entries that it was sent
-	twice, started, mislabelled := duplicates(c), startedAt(c), len(wrongIndexes(c)) > 0
+	d, starts := newDivergences(c), map[decode.Position]model.Step{}
 	return func(e model.Step) {
-		k := c.Calls[model.MessageID(e)]
-		switch {
-		case e.Kind == trace.Propose && e.Flag:
-			taken[decode.Position{Term: e.Term, Index: e.Index}] = e
-		case e.Kind == trace.Handle && k != nil && decode.FromLeader(k.Request) && k.Request.Term >= k.SeenTerm && k.Request.Entries > 0:
-			latest[k.To] = k
+		if e.AcceptsCommand() {
+			starts[decode.Position{Term: e.Term, Index: e.Index}] = e
 		}
-		k = latest[e.Server]
-		before, differs := c.AppliedOther(e)
-		if !differs || mislabelled || e.Kind != trace.Receive || c.SelfReports[e.Server] || k == nil || k.Reply != nil && !k.Reply.OK {
+		before, k := d.see(e)
+		if k == nil || d.isRepeat(before) || !k.Carries(e.Index) {
 			return
 		}
-		if twice[e.Pos].start.Event != nil || twice[before.Pos].start.Event != nil {
-			return // see AppendOnce
+		if e.Text != "" && !d.isInPlace(e) {
+			return // see entriesMisplaced
 		}
-		if e.Text != "" && !started[placed{e.Index, e.Text}] {
-			return // no leader had this command at this index, so it was stored at a wrong one
+		start := starts[decode.Position{Term: k.Request.Term, Index: e.Index}]
+		senderStarted := start.Event != nil && start.Server == k.From && start.Pos < k.Sent && start.Text == before.Text
+		if senderStarted || c.Server(k.From).Delivered >= e.Index {
+			report(e, []int{e.Server, k.From}, []int{k.Sent, k.Handled, before.Pos},
+				"Server %d received %s from server %d in term %d (%s). At index %d, server %d had applied %s. "+
+					"Server %d applied %s instead.",
+				e.Server, carried(k), k.From, k.Request.Term, c.When(k.Handled),
+				e.Index, before.Server, phrase.Command(before.Event), e.Server, phrase.Command(e.Event),
+				finding.Retitle("A follower was sent its leader's entry, but applied a conflicting one"))
 		}
-		m, theirs := k.Request, taken[decode.Position{Term: k.Request.Term, Index: e.Index}]
-		own := theirs.Event != nil && theirs.Server == k.From && theirs.Pos < k.Sent && theirs.Text == before.Text
-		if m.Index >= e.Index || e.Index > decode.LastCovered(m) || !own && c.Server(k.From).Delivered < e.Index {
-			return
-		}
-		report(e, []int{e.Server, k.From}, []int{k.Sent, k.Handled, before.Pos},
-			"Server %d received %s from server %d, leader of term %d (%s). The leader's command at index %d is %s, which server %d applied. Server %d applied %s instead.",
-			e.Server, phrase.Span(m.Index+1, decode.LastCovered(m)), k.From, m.Term, c.When(k.Handled), e.Index, phrase.Command(before.Event), before.Server, e.Server, phrase.Command(e.Event))
 	}
 }
 
 var ackVerified = finding.Rule{
-	ID: "ack-verified", Title: "A follower acknowledged more than the request covered", Section: "§5.3, Figure 2 (matchIndex)",
-	Says:  "A successful reply covers only prevLogIndex and the entries of the request.",
-	Check: "Is matchIndex computed as prevLogIndex plus the number of entries in that request?",
-	Read:  finding.PageOutdated,
+	ID: "ack-verified", Title: "A follower acknowledged more than the request covered",
+	Section: "§5.3, Figure 2 (matchIndex)",
+	Says:    "A successful reply covers only prevLogIndex and the entries of the request.",
+	Read:    finding.PageOutdated,
 }
 
 func checkAck(c *model.Cluster, report model.Report, e model.Step) {
@@ -128,10 +121,10 @@ func checkAck(c *model.Cluster, report model.Report, e model.Step) {
 }
 
 var AckKept = finding.Rule{
-	ID: "ack-kept", Title: "A follower rejected entries that it had acknowledged", Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
-	Says:  "A follower replies with success only if it has the entry at prevLogIndex and all entries of the request.",
-	Check: "Does AppendEntries store all entries before it replies with success? Does it check prevLogIndex for heartbeats too? Does it accept a matching request even if its own log is longer?",
-	Read:  finding.PageOutdated,
+	ID: "ack-kept", Title: "A follower rejected entries that it had acknowledged",
+	Section: "§5.3, Figure 2 (AppendEntries 2 to 4)",
+	Says:    "A follower replies with success only if it has the entry at prevLogIndex and all entries of the request.",
+	Read:    finding.PageOutdated,
 }
 
 // checkAckKept covers the rejections that no shorter request explains; KeepMatching covers the others.
@@ -141,22 +134,22 @@ func checkAckKept(c *model.Cluster, report model.Report, e model.Step) {
 		return
 	}
 	to := c.Server(k.To)
-	if to.TailCall == nil || (to.TailAt < to.StartedAt || to.Shorter != nil) && !c.LogKept(k.To, to.TailAt, e.Pos) {
+	mayHaveShrunk := (to.TailAt < to.StartedAt || to.Shorter != nil) && !c.LogKept(k.To, to.TailAt, e.Pos)
+	if to.TailCall == nil || mayHaveShrunk {
 		return
 	}
-	fact := "No request in between could truncate its log."
+	fact := "It accepted no shorter request in between."
 	if log := c.Value(k.To, trace.StateLogLength, e.Pos); log != nil {
 		fact = fmt.Sprintf("It had %v.", log)
 	}
 	report(e, []int{k.To, k.From}, []int{to.TailCall.Sent, to.TailCall.Handled, to.TailAt, k.Sent, k.Handled},
-		"Server %d accepted %s from server %d up to index %d (%s), and then rejected prevLogIndex %d. %s",
-		k.To, phrase.Request(to.TailCall.Request), k.From, k.Tail.Index, c.When(to.TailAt), k.Request.Index, fact)
+		"Server %d accepted %s from server %d up to index %d (%s), and then rejected %s. %s",
+		k.To, phrase.Request(to.TailCall.Request), k.From, k.Tail.Index, c.When(to.TailAt), c.LogFields(k), fact)
 }
 
 var LogMatching = finding.Rule{
 	ID: "log-matching", Title: "Two logs differ at the same index and term", Section: "§5.3, Figure 3 (Log Matching)",
-	Says:  "If two logs have an entry with the same index and term, they are identical up to that index.",
-	Check: "Check the prevLogIndex test, and the position at which new entries are stored.",
+	Says: "If two logs have an entry with the same index and term, they are identical up to that index.",
 }
 
 // knownEntry is what some log holds at an index and term.
@@ -180,14 +173,16 @@ func watchLogMatching(c *model.Cluster, report model.Report) Watcher {
 				at.Index, at.Term, old.server, c.When(old.at), e.Server)
 		case decode.Differ(old.before, before):
 			report(e, []int{e.Server, old.server}, []int{old.at},
-				"Server %d (%s) and server %d have the same entry at index %d, of term %d. The entries before it have terms %d and %d.",
-				old.server, c.When(old.at), e.Server, at.Index, at.Term, old.before, before)
+				"Server %d (%s) and server %d both stored or sent index %d with term %d. "+
+					"They gave the entry before it the terms %d and %d.",
+				old.server, c.When(old.at), e.Server, at.Index, at.Term, old.before, before,
+				unlessRecorded(e.Kind != trace.Send, "An entry was sent with two different values of prevLogTerm"))
 		}
 		old.digest, old.before = cmp.Or(old.digest, digest), cmp.Or(old.before, before)
 	}
 	return func(e model.Step) {
 		s := c.Server(e.Server)
-		if e.Kind == trace.Append && s.Up && e.LogTerm > 0 && e.Index > 0 && e.Last >= e.Index && e.Last-e.Index < model.MaxEntries {
+		if c.Reports(e, trace.Append) && hasPlausibleEntries(e) {
 			before := s.Log.Term(e.Index - 1)
 			for index := e.Index; index <= e.Last; index++ {
 				digest := uint64(0)
@@ -201,8 +196,13 @@ func watchLogMatching(c *model.Cluster, report model.Report) Watcher {
 		if e.Kind == trace.Apply && s.Up && e.LogTerm > 0 { // an Append has only the digest of its last entry
 			meet(e, decode.Position{Term: e.LogTerm, Index: e.Index}, e.Digest, 0)
 		}
-		if e.Kind == trace.Send && decode.FromLeader(e.Message) && e.Message.Type == trace.AppendEntries && e.Message.Entries == 1 && e.Message.EntriesTerm > 0 {
+		if e.SendsAppend() && e.Message.Entries == 1 && e.Message.EntriesTerm > 0 {
 			meet(e, decode.Position{Term: e.Message.EntriesTerm, Index: decode.LastCovered(e.Message)}, 0, e.Message.LogTerm)
 		}
 	}
+}
+
+// hasPlausibleEntries reports whether an Append has a term and a valid range of indexes.
+func hasPlausibleEntries(e model.Step) bool {
+	return e.LogTerm > 0 && 0 < e.Index && e.Index <= e.Last && e.Last-e.Index < model.MaxEntries
 }

@@ -12,8 +12,7 @@ import (
 
 var SelfCheck = finding.Rule{
 	ID: "self-check", Title: "A server stopped because an internal check failed", Section: "Figure 3",
-	Says:  "A server that finds its own state invalid stops.",
-	Check: "Read the server's error message, and the request that it was handling.",
+	Says: "A server that finds its own state invalid stops.",
 }
 
 func checkSelf(c *model.Cluster, report model.Report, e model.Step) {
@@ -24,17 +23,18 @@ func checkSelf(c *model.Cluster, report model.Report, e model.Step) {
 	servers, evidence := []int{s.ID}, []int{s.RoleAt}
 	for _, k := range s.Open {
 		if decode.Readable(k.Request) {
-			doing = fmt.Sprintf(" It was handling %s from server %d in term %d.", phrase.Request(k.Request), k.From, k.Request.Term)
+			doing = fmt.Sprintf(" It was handling %s from server %d in term %d.",
+				phrase.Request(k.Request), k.From, k.Request.Term)
 			servers, evidence = append(servers, k.From), append(evidence, k.Sent, k.Handled)
 		}
 	}
-	report(e, servers, evidence, "Server %d, %s in term %d, stopped with an error: %s%s", s.ID, s.Role, s.Term, phrase.Sentence(e.Text), doing)
+	report(e, servers, evidence,
+		"Server %d, %s in term %d, stopped with an error: %s%s", s.ID, s.Role, s.Term, phrase.Sentence(e.Text), doing)
 }
 
 var sameMembers = finding.Rule{
 	ID: "same-members", Title: "Servers disagree about the membership", Section: "§6",
-	Says:  "At any given index, all servers have the same membership.",
-	Check: "Is the membership restored from both the snapshot and the log?",
+	Says: "At any given index, all servers have the same membership.",
 }
 
 func watchMembers(c *model.Cluster, report model.Report) Watcher {

@@ -12,39 +12,38 @@ import (
 
 var SnapshotApplied = finding.Rule{
 	ID: "snapshot-applied", Title: "A snapshot covered entries that were not applied", Section: "§7",
-	Says:  "A server's own snapshot covers only entries that it has applied.",
-	Check: "Does the service pass its last applied index to Snapshot?",
-	Read:  finding.PageSnapshots,
+	Says: "A server's own snapshot covers only entries that it has applied.",
+	Read: finding.PageSnapshots,
 }
 
 func checkSnapshot(c *model.Cluster, report model.Report, e model.Step) {
 	s := c.Server(e.Server)
 	if e.Kind == trace.Snapshot && s.Up && e.Index > max(s.Applied, s.Installing) {
-		report(e, []int{s.ID}, nil, "Server %d took a snapshot up to index %d, but had applied only up to index %d.", s.ID, e.Index, s.Applied)
+		report(e, []int{s.ID}, nil,
+			"Server %d took a snapshot up to index %d, but had applied only up to index %d.", s.ID, e.Index, s.Applied)
 	}
 }
 
 var InstallForward = finding.Rule{
 	ID: "install-forward", Title: "A stale snapshot was installed", Section: "§7, Figure 13",
-	Says:  "A server ignores a snapshot that ends before its commitIndex or lastApplied.",
-	Check: "Does InstallSnapshot compare lastIncludedIndex with commitIndex?",
-	Read:  finding.PageSnapshots,
+	Says: "A server ignores a snapshot that ends before its commitIndex or lastApplied.",
+	Read: finding.PageSnapshots,
 }
 
 func checkInstall(c *model.Cluster, report model.Report, e model.Step) {
 	s := c.Server(e.Server)
 	if e.Kind == trace.Install && s.Up && e.Index < max(s.Commit, s.Applied) {
 		report(e, []int{s.ID, e.Peer}, nil,
-			"Server %d installed server %d's snapshot up to index %d. Its commitIndex was %d and its lastApplied was %d.",
+			"Server %d installed server %d's snapshot up to index %d. "+
+				"Its commitIndex was %d and its lastApplied was %d.",
 			s.ID, e.Peer, e.Index, s.Commit, s.Applied)
 	}
 }
 
 var installTail = finding.Rule{
 	ID: "install-tail", Title: "The entries after a snapshot were handled wrongly", Section: "§7, Figure 13 (6 and 7)",
-	Says:  "If the log has the snapshot's last entry, the entries after it are kept. Otherwise the whole log is discarded.",
-	Check: "Does InstallSnapshot compare lastIncludedTerm with the term of the entry at lastIncludedIndex?",
-	Read:  finding.PageSnapshots,
+	Says: "If the log has the snapshot's last entry, the entries after it are kept. Otherwise the whole log is discarded.",
+	Read: finding.PageSnapshots,
 }
 
 func checkInstallTail(c *model.Cluster, report model.Report, e model.Step) {
@@ -57,20 +56,21 @@ func checkInstallTail(c *model.Cluster, report model.Report, e model.Step) {
 	switch agrees := s.Log.Term(e.Index) == e.LogTerm; {
 	case cut && agrees && e.LogTerm > 0:
 		report(e, []int{s.ID, e.Peer}, []int{before.Pos},
-			"Server %d installed server %d's snapshot up to index %d. Its log matched at that index, but it discarded %s.",
+			"Server %d installed server %d's snapshot up to index %d. "+
+				"Its log matched at that index, but it discarded %s.",
 			s.ID, e.Peer, e.Index, phrase.Span(before.Index, before.Last))
 	case e.Index < s.Log.Last() && decode.Differ(s.Log.Term(e.Index), e.LogTerm):
 		report(e, []int{s.ID, e.Peer}, nil,
-			"Server %d installed server %d's snapshot with lastIncludedIndex %d and lastIncludedTerm %d. Its own entry there has term %d, but it kept its log up to index %d.",
+			"Server %d installed server %d's snapshot with lastIncludedIndex %d and lastIncludedTerm %d. "+
+				"Its own entry there has term %d, but it kept its log up to index %d.",
 			s.ID, e.Peer, e.Index, e.LogTerm, s.Log.Term(e.Index), s.Log.Last())
 	}
 }
 
 var SnapshotIndex = finding.Rule{
 	ID: "snapshot-index", Title: "A snapshot was delivered with the wrong index", Section: "§7, Figure 13 (8)",
-	Says:  "The SnapshotIndex of an ApplyMsg is the lastIncludedIndex of the snapshot in it.",
-	Check: "Do Snapshot, SnapshotIndex and SnapshotTerm of the ApplyMsg come from the same request? Does the leader send the index that belongs to its data?",
-	Read:  finding.PageSnapshots,
+	Says: "The SnapshotIndex of an ApplyMsg is the lastIncludedIndex of the snapshot in it.",
+	Read: finding.PageSnapshots,
 }
 
 var indexMismatch = regexp.MustCompile(`SnapshotIndex|snapshot of index \d+ as one of`)
@@ -89,14 +89,26 @@ func watchSnapshotIndex(c *model.Cluster, report model.Report) Watcher {
 			delete(sent, e.Server)
 		}
 		k := sent[e.Server]
-		if e.Kind != trace.Receive || !e.Flag || k == nil || k.Request.Index == e.Index || len(taken) == 0 || c.HiddenSnapshots || c.Clients && e.Index == 0 {
+		if !e.DeliversSnapshot() || k == nil || k.Request.Index == e.Index {
 			return
 		}
-		const because = "Server %d received a snapshot up to index %d (%s), and delivered it with SnapshotIndex %d. "
-		if c.FailedAt > e.Pos && c.BeforeFailure(e.Pos) == 0 && indexMismatch.MatchString(c.Failure()) {
-			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled}, because+"The test found that the data belongs to another index.", k.To, k.Request.Index, c.When(k.Handled), e.Index)
-		} else if !taken[e.Index] && e.Text != trace.NoData {
-			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled}, because+"Snapshot was never called with that index.", k.To, k.Request.Index, c.When(k.Handled), e.Index)
+		if proof := disproveSnapshotIndex(c, e, taken); proof != "" {
+			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+				"Server %d received a snapshot up to index %d (%s), and then delivered one with SnapshotIndex %d. %s",
+				k.To, k.Request.Index, c.When(k.Handled), c.IndexOf(e), proof)
 		}
 	}
+}
+
+// disproveSnapshotIndex returns the fact which shows that a delivered snapshot has the wrong index, or "".
+func disproveSnapshotIndex(c *model.Cluster, e model.Step, taken map[uint64]bool) string {
+	switch {
+	case len(taken) == 0 || c.HiddenSnapshots: // the calls of Snapshot are not recorded
+	case c.Clients && e.Index == 0: // the service's ApplyMsg has no such field
+	case c.FailedAt > e.Pos && c.BeforeFailure(e.Pos) == 0 && indexMismatch.MatchString(c.Failure()):
+		return "The test found that the data belongs to another index."
+	case !taken[e.Index] && e.Text != trace.NoData:
+		return "Snapshot had not been called with that index."
+	}
+	return ""
 }

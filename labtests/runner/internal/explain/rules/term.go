@@ -1,6 +1,7 @@
 package rules
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -12,10 +13,10 @@ import (
 )
 
 var ElectionSafety = finding.Rule{
-	ID: "election-safety", Title: "Two servers were leader in the same term", Section: "§5.2, Figure 3 (Election Safety)",
-	Says:  "At most one server is leader in a term.",
-	Check: "Check votedFor and the vote count. Does a leader step down when it adopts a higher term?",
-	Read:  finding.PageIsolated,
+	ID: "election-safety", Title: "Two servers were leader in the same term",
+	Section: "§5.2, Figure 3 (Election Safety)",
+	Says:    "At most one server is leader in a term.",
+	Read:    finding.PageIsolated,
 }
 
 func checkElectionSafety(c *model.Cluster, report model.Report, e model.Step) {
@@ -24,57 +25,74 @@ func checkElectionSafety(c *model.Cluster, report model.Report, e model.Step) {
 		return
 	}
 	if r := c.Leaders[term]; r != nil && r.Leader != leader {
+		bothSaidSo := e.Kind != trace.Send && c.EventAt(r.Pos).Kind != trace.Send
 		report(e, []int{leader, r.Leader}, []int{r.Pos},
-			"Server %d was leader of term %d (%s), and so was server %d.",
-			r.Leader, term, c.When(r.Pos), leader)
+			"Server %d %s (%s). Server %d then %s.",
+			r.Leader, c.ShowedLeadership(r.Pos, term), c.When(r.Pos), leader, c.ShowedLeadership(e.Pos, term),
+			unlessRecorded(bothSaidSo, "Two servers acted as leader in the same term"))
 	}
 }
 
 var OlderTerm = finding.Rule{
-	ID: "older-term", Title: "A request from an older term was accepted", Section: "§5.1, Figure 2 (RequestVote 1, AppendEntries 1)",
-	Says:  "A server rejects every request whose term is lower than currentTerm.",
-	Check: "Does every handler first compare the request's term with currentTerm, and reject a lower one?",
-	Read:  finding.PageIsolated,
+	ID: "older-term", Title: "A request from an older term was accepted",
+	Section: "§5.1, Figure 2 (RequestVote 1, AppendEntries 1)",
+	Says:    "A server rejects every request whose term is lower than currentTerm.",
+	Read:    finding.PageIsolated,
 }
 
-func checkOlderTerm(c *model.Cluster, report model.Report, e model.Step) {
+// checkStaleTimerReset finds a reset of the timer while the only request in progress is from an older term.
+func checkStaleTimerReset(c *model.Cluster, report model.Report, e model.Step) {
 	s := c.Server(e.Server)
-	if e.Kind == trace.TimerReset && s.Up && e.Peer >= 0 && e.Peer != s.ID && len(s.Open) == 1 {
-		// The only request in progress is from an older term.
-		if k := s.Open[0]; k.From == e.Peer && decode.FromLeader(k.Request) && k.Request.Term < s.Term && s.RoleAt < k.Handled {
-			report(e, []int{s.ID, e.Peer}, []int{s.RoleAt, k.Sent, k.Handled},
-				"Server %d was in term %d (since %s), but reset its election timer for %s from server %d in term %d.",
-				s.ID, s.Term, c.When(s.RoleAt), phrase.Request(k.Request), e.Peer, k.Request.Term)
-		}
+	if !c.Reports(e, trace.TimerReset) || !e.CausedByPeer() || len(s.Open) != 1 {
+		return
 	}
-	switch {
-	case e.Kind == trace.Vote && s.Up && e.Term < s.Term:
+	k := s.Open[0]
+	arrivedStale := k.Request.Term < s.Term && s.RoleAt < k.Handled
+	if k.From == e.Peer && k.OfLeader() && arrivedStale {
+		report(e, []int{s.ID, e.Peer}, []int{s.RoleAt, k.Sent, k.Handled},
+			"Server %d was in term %d (since %s), but reset its election timer for %s from server %d in term %d.",
+			s.ID, s.Term, c.When(s.RoleAt), phrase.Request(k.Request), e.Peer, k.Request.Term)
+	}
+}
+
+// checkStaleChange finds a self-reporting server that votes or appends for a server of an older term.
+func checkStaleChange(c *model.Cluster, report model.Report, e model.Step) {
+	switch s := c.Server(e.Server); {
+	case c.Reports(e, trace.Vote) && e.Term < s.Term:
 		report(e, []int{e.Server, e.Peer}, []int{s.RoleAt},
 			"Server %d was in term %d, but voted for server %d in term %d.", e.Server, s.Term, e.Peer, e.Term)
-	case e.Kind == trace.Append && s.Up && e.Peer >= 0 && e.Peer != e.Server:
+	case c.Reports(e, trace.Append) && e.CausedByPeer():
 		// The event has the server's own term, so compare the sender with that term's leader.
-		if r := c.Leaders[s.Term]; r != nil && r.LogKnown && r.Leader != e.Peer && c.SelfReports[e.Peer] && c.Server(e.Peer).Term < s.Term {
+		r, sender := c.Leaders[s.Term], c.Server(e.Peer)
+		anotherLeads := r != nil && r.LogKnown && r.Leader != sender.ID
+		if anotherLeads && c.SelfReports[sender.ID] && sender.Term < s.Term {
 			report(e, []int{e.Server, e.Peer}, []int{r.Pos},
-				"Server %d was in term %d, whose leader is server %d. It accepted entries from server %d, which was in term %d.",
-				e.Server, s.Term, r.Leader, e.Peer, c.Server(e.Peer).Term)
+				"Server %d was in term %d, whose leader is server %d. "+
+					"It accepted entries from server %d, which was in term %d.",
+				e.Server, s.Term, r.Leader, sender.ID, sender.Term)
 		}
 	}
+}
+
+// checkStaleSuccess finds a successful reply to a request from an older term.
+func checkStaleSuccess(c *model.Cluster, report model.Report, e model.Step) {
 	k := c.RepliedBy(e)
 	if k == nil || k.Request.Term >= k.SeenTerm || k.SeenTermAt < c.Server(k.To).StartedAt {
 		return // TermFalls covers a term that was lost in a restart
 	}
-	if k.Reply.OK && k.Request.Type != trace.InstallSnapshot {
+	if k.Reply.OK && !k.Is(trace.InstallSnapshot) {
 		report(e, []int{k.To, k.From}, []int{k.SeenTermAt, k.Sent},
-			"Server %d was in term %d (%s), but accepted %s from server %d in term %d.",
-			k.To, k.SeenTerm, c.When(k.SeenTermAt), phrase.Request(k.Request), k.From, k.Request.Term)
+			"Server %d %s (%s), but then accepted %s from server %d in term %d.",
+			k.To, c.ShowedTerm(k.SeenTermAt, k.SeenTerm), c.When(k.SeenTermAt),
+			phrase.Request(k.Request), k.From, k.Request.Term)
 	}
 }
 
 var higherTerm = finding.Rule{
-	ID: "higher-term", Title: "A server ignored a higher term", Section: "§5.1, Figure 2 (Rules for Servers, All Servers)",
-	Says:  "A server that sees a higher term in a request or a reply adopts it and becomes a follower.",
-	Check: "Do you compare the term of every request and every reply with currentTerm, before any other check?",
-	Read:  finding.PageIsolated,
+	ID: "higher-term", Title: "A server ignored a higher term",
+	Section: "§5.1, Figure 2 (Rules for Servers, All Servers)",
+	Says:    "A server that sees a higher term in a request or a reply adopts it and becomes a follower.",
+	Read:    finding.PageIsolated,
 }
 
 // Some Rafts discard late replies, or read a reply only when its whole round has returned. So only prompt
@@ -100,7 +118,8 @@ func (t *higherTermReplies) enough(c *model.Cluster, now time.Duration) bool {
 	})
 }
 
-func watchHigherTerm(c *model.Cluster, report model.Report) Watcher {
+// watchHigherReplies finds a server that still claims to lead long after several replies with a higher term.
+func watchHigherReplies(c *model.Cluster, report model.Report) Watcher {
 	type office struct {
 		server, incarnation int
 		term                uint64
@@ -125,7 +144,7 @@ func watchHigherTerm(c *model.Cluster, report model.Report) Watcher {
 				t.calls, t.inFlight = append(t.calls, k), slices.Clone(inFlight[k.From])
 			}
 		}
-		if s := c.Server(e.Server); (e.Kind == trace.State || e.Kind == trace.Propose) && e.Flag && s.Up {
+		if s := c.Server(e.Server); e.ClaimsLeadership() && s.Up {
 			if t := learned[office{s.ID, s.Incarnation, e.Term}]; t.enough(c, c.CallBegan(e, 0)) {
 				k := t.calls[0]
 				report(e, []int{k.From, k.To}, []int{k.Replied, k.Returned},
@@ -133,15 +152,19 @@ func watchHigherTerm(c *model.Cluster, report model.Report) Watcher {
 					e.Server, e.Term, k.To, k.Reply.Term, c.When(k.Returned))
 			}
 		}
-		k := c.RepliedBy(e)
-		if k == nil || !c.SelfReports[k.To] {
-			return
-		}
-		if s := c.Server(k.To); s.Term < k.Request.Term {
-			report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
-				"Server %d, %s in term %d, replied to %s from server %d in term %d, and stayed in its old term.",
-				k.To, s.Role, s.Term, phrase.Request(k.Request), k.From, k.Request.Term)
-		}
+	}
+}
+
+// checkTermAdopted checks the term of a self-reporting server when it replies.
+func checkTermAdopted(c *model.Cluster, report model.Report, e model.Step) {
+	k := c.RepliedBy(e)
+	if k == nil || !c.SelfReports[k.To] {
+		return
+	}
+	if s := c.Server(k.To); s.Term < k.Request.Term {
+		report(e, []int{k.To, k.From}, []int{k.Sent, k.Handled},
+			"Server %d, %s in term %d, replied to %s from server %d in term %d, and stayed in its old term.",
+			k.To, s.Role, s.Term, phrase.Request(k.Request), k.From, k.Request.Term)
 	}
 }
 
@@ -154,29 +177,42 @@ func watchIgnoredTerm(c *model.Cluster, report model.Report) Watcher {
 	contact := map[int]time.Duration{} // with a leader, which allows ignoring candidates (thesis §4.2.3)
 	campaigned := map[decode.ServerTerm]bool{}
 	return func(e model.Step) {
-		if k := c.RepliedBy(e); k != nil && decode.FromLeader(k.Request) {
+		switch k := c.RepliedBy(e); {
+		case k == nil:
+		case k.OfLeader():
 			contact[k.To], contact[k.From] = e.At, e.At
-		} else if k != nil && !k.Reply.OK && k.Reply.Term > 0 && k.Reply.Term < k.Request.Term && !c.SelfReports[k.To] && e.At-contact[k.To] > model.MaxSilence {
+		case rejectedWithLowerTerm(k) && !c.SelfReports[k.To] && e.At-contact[k.To] > model.MaxSilence:
 			rejected[k.To] = k
 		}
 		k := c.SentBy(e)
-		if k == nil || k.Request.Type != trace.RequestVote || campaigned[decode.ServerTerm{Server: k.From, Term: k.Request.Term}] {
+		if !k.Is(trace.RequestVote) || campaigned[k.Sender()] {
 			return
 		}
-		campaigned[decode.ServerTerm{Server: k.From, Term: k.Request.Term}] = true
-		if old := rejected[k.From]; old != nil && old.ToIncarnation == k.FromIncarnation && old.Reply.Term < k.Request.Term && k.Request.Term <= old.Request.Term && e.At-c.Trace.Events[old.Replied].At > decode.TermLag {
+		campaigned[k.Sender()] = true
+		if old := rejected[k.From]; old != nil && staysBehind(k, old) && c.Elapsed(old.Replied, e) > decode.TermLag {
 			report(e, []int{k.From, old.From}, []int{old.Sent, old.Replied},
-				"Server %d rejected a RequestVote of term %d and replied with the lower term %d (%s). It then started an election in term %d, so it had not adopted the higher term.",
+				"Server %d rejected a RequestVote of term %d and replied with the lower term %d (%s). "+
+					"It then asked for votes in term %d.",
 				k.From, old.Request.Term, old.Reply.Term, c.When(old.Replied), k.Request.Term,
-				finding.Advice("Adopt a higher term at the start of RequestVote, before any condition that rejects the vote."))
+				finding.Retitle("A server asked for votes in a term no higher than one that it had received"))
 		}
 	}
 }
 
+func rejectedWithLowerTerm(k *model.Call) bool {
+	return k.Rejected() && 0 < k.Reply.Term && k.Reply.Term < k.Request.Term
+}
+
+// staysBehind reports whether the instance that rejected a request campaigns in a new term that does not pass it.
+func staysBehind(campaign, rejected *model.Call) bool {
+	term := campaign.Request.Term
+	return rejected.ToIncarnation == campaign.FromIncarnation && rejected.Reply.Term < term && term <= rejected.Request.Term
+}
+
 var candidateFollows = finding.Rule{
-	ID: "candidate-follows", Title: "A candidate ignored the leader of its term", Section: "§5.2, Figure 2 (Candidates)",
-	Says:  "A candidate that receives a request from the leader of its term becomes a follower.",
-	Check: "Does AppendEntries make a candidate a follower when the terms are equal?",
+	ID: "candidate-follows", Title: "A candidate ignored the leader of its term",
+	Section: "§5.2, Figure 2 (Candidates)",
+	Says:    "A candidate that receives a request from the leader of its term becomes a follower.",
 }
 
 func checkCandidate(c *model.Cluster, report model.Report, e model.Step) {
@@ -187,56 +223,87 @@ func checkCandidate(c *model.Cluster, report model.Report, e model.Step) {
 	s := c.Server(k.To)
 	if s.Role == trace.Candidate && s.Term == k.Request.Term && s.RoleAt < k.Handled {
 		report(e, []int{k.To, k.From}, []int{s.RoleAt, k.Sent, k.Handled},
-			"Server %d, candidate in term %d, replied to %s from server %d, the leader of that term, and stayed a candidate.",
+			"Server %d, candidate in term %d, replied to %s from server %d, the leader of that term, "+
+				"and stayed a candidate.",
 			k.To, s.Term, phrase.Request(k.Request), k.From)
 	}
 }
 
 var TermFalls = finding.Rule{
 	ID: "term-falls", Title: "A server's term went down", Section: "§5.1, Figure 2 (currentTerm is persistent)",
-	Says:  "currentTerm only increases, also across a restart.",
-	Check: "Is currentTerm only ever set to a higher term? Is it persisted after every change, before a message is sent, and restored in Make?",
+	Says: "currentTerm only increases, also across a restart.",
 }
 
-func watchTermFalls(c *model.Cluster, report model.Report) Watcher {
-	fell := func(e model.Step, id int, to, from uint64, at int) {
-		s, why := c.Server(id), ""
-		if own := c.Value(id, trace.StateTerm, e.Pos); own.AtLeast(from) && own.Find((*model.Write).Fell) == nil {
-			report(e, []int{id}, []int{at}, "Server %d reported term %d, but had %v.", id, to, own, finding.Retitle("A server reported a term below its currentTerm", "Is the term of every request, reply and GetState taken from currentTerm?"))
-			return
-		} else if at < s.StartedAt || e.Kind == trace.Make {
-			why = " It restarted in between."
-			if save, saved := savedAfter(c, id, at); saved {
-				report(e, []int{id}, []int{at, save.Pos, s.StartedAt}, "Server %d was in term %d (%s), and persisted its state after that (%s). After a restart, it was in term %d.",
-					id, from, c.When(at), c.When(save.Pos), to, finding.Retitle("The persisted term was not restored",
-						"Does readPersist decode the same fields, in the same order, as persist encodes? Does Make overwrite currentTerm after readPersist?"))
-				return
-			}
-		}
-		report(e, []int{id}, []int{at}, "Server %d was in term %d (%s), and later in term %d.%s", id, from, c.When(at), to, why)
+// termPair is a term that a server shows, and one that it showed earlier. The zero value compares nothing.
+type termPair struct {
+	now, earlier uint64
+	earlierAt    int
+}
+
+func checkTermFalls(c *model.Cluster, report model.Report, e model.Step) {
+	if p := comparableTerms(c, e); p.now < p.earlier {
+		reportTermFall(c, report, e, p)
 	}
-	return func(e model.Step) {
-		s := c.Server(e.Server)
-		switch {
-		case e.Kind == trace.Make && c.SelfReports[s.ID] && s.StartedAt >= 0 && e.Term < max(s.Durable.Term, s.SentTerm):
-			fell(e, s.ID, e.Term, max(s.Durable.Term, s.SentTerm), max(s.Durable.At, s.SentTermAt))
-		case e.Kind == trace.RoleChange && s.Up && e.Term < s.Term:
-			fell(e, s.ID, e.Term, s.Term, s.RoleAt)
-		case e.Kind == trace.State && s.Up && !c.SelfReports[s.ID] && e.Term > 0:
-			seenTerm, seenTermAt := s.SeenTerm, s.SeenTermAt
-			if began, ok := s.Entered[e.Last]; ok {
-				seenTerm, seenTermAt = began.SeenTerm, began.SeenTermAt
-			}
-			if e.Term < seenTerm && c.Trace.Events[seenTermAt].At < c.CallBegan(e, time.Second) {
-				fell(e, s.ID, e.Term, seenTerm, seenTermAt)
-			}
+}
+
+// comparableTerms returns the term that e shows, if it certainly is later than the server's highest one.
+func comparableTerms(c *model.Cluster, e model.Step) termPair {
+	switch s := c.Server(e.Server); {
+	case e.Kind == trace.Make && c.SelfReports[s.ID] && s.StartedAt >= 0:
+		if s.SentTerm > s.Durable.Term {
+			return termPair{e.Term, s.SentTerm, s.SentTermAt}
 		}
-		k := c.RepliedBy(e)
-		if k != nil && k.Reply.Term > 0 && k.Reply.Term < k.SeenTerm && (k.Reply.Term != k.Request.Term || k.Reply.OK && k.SeenTermAt < c.Server(k.To).StartedAt) {
-			fell(e, k.To, k.Reply.Term, k.SeenTerm, k.SeenTermAt)
-		}
-		if k := c.SentBy(e); k != nil && k.Request.Type == trace.RequestVote && s.SeenTermAt >= 0 && s.SeenTermAt < s.StartedAt && k.Request.Term < s.SeenTerm {
-			fell(e, s.ID, k.Request.Term, s.SeenTerm, s.SeenTermAt)
+		return termPair{e.Term, s.Durable.Term, s.Durable.At}
+	case c.Reports(e, trace.RoleChange):
+		return termPair{e.Term, s.Term, s.RoleAt}
+	case c.Reports(e, trace.State) && !c.SelfReports[s.ID] && e.Term > 0:
+		return termsOfGetState(c, s, e)
+	case c.SentBy(e).Is(trace.RequestVote) && 0 <= s.SeenTermAt && s.SeenTermAt < s.StartedAt:
+		return termPair{e.Message.Term, s.SeenTerm, s.SeenTermAt} // without a restart, it may only be sent late
+	}
+	if k := c.RepliedBy(e); k != nil && replyShowsTerm(c, k) {
+		return termPair{k.Reply.Term, k.SeenTerm, k.SeenTermAt}
+	}
+	return termPair{}
+}
+
+// termsOfGetState compares the result only with what the server had shown before the call.
+func termsOfGetState(c *model.Cluster, s *model.Server, e model.Step) termPair {
+	p := termPair{e.Term, s.SeenTerm, s.SeenTermAt}
+	if began, ok := s.Entered[e.Last]; ok {
+		p = termPair{e.Term, began.SeenTerm, began.SeenTermAt}
+	}
+	if p.earlier == 0 || c.EventAt(p.earlierAt).At >= c.CallBegan(e, time.Second) {
+		return termPair{}
+	}
+	return p
+}
+
+// replyShowsTerm is false for a reply that leaves its term unset, or may only echo the request's.
+func replyShowsTerm(c *model.Cluster, k *model.Call) bool {
+	acceptedAfterRestart := k.Reply.OK && k.SeenTermAt < c.Server(k.To).StartedAt
+	return k.Reply.Term > 0 && (k.Reply.Term != k.Request.Term || acceptedAfterRestart)
+}
+
+func reportTermFall(c *model.Cluster, report model.Report, e model.Step, p termPair) {
+	s := c.Server(decode.Owner(e.Event))
+	own := c.Value(s.ID, trace.StateTerm, e.Pos)
+	evidence := []int{p.earlierAt}
+	if own.AtLeast(p.earlier) && own.Find((*model.Write).Fell) == nil {
+		report(e, []int{s.ID}, evidence, "Server %d %s, but had %v.", s.ID, c.ShowedTerm(e.Pos, p.now), own,
+			finding.Retitle("A server reported a term below its currentTerm"))
+		return
+	}
+	between := ""
+	if p.earlierAt < s.StartedAt || e.Kind == trace.Make {
+		between = " It restarted in between."
+		if save, saved := savedAfter(c, s.ID, p.earlierAt); saved {
+			between = fmt.Sprintf(" In between, it persisted its state (%s) and then restarted.", c.When(save.Pos))
+			evidence = append(evidence, save.Pos, s.StartedAt)
 		}
 	}
+	fallRecorded := own.Below(p.earlier) && c.Value(s.ID, trace.StateTerm, p.earlierAt).AtLeast(p.earlier)
+	report(e, []int{s.ID}, evidence, "Server %d %s (%s), and later %s.%s",
+		s.ID, c.ShowedTerm(p.earlierAt, p.earlier), c.When(p.earlierAt), c.ShowedTerm(e.Pos, p.now), between,
+		unlessRecorded(fallRecorded || c.SelfReports[s.ID], "A server reported a lower term than before"))
 }

@@ -8,10 +8,10 @@ import (
 )
 
 var timerReset = finding.Rule{
-	ID: "timer-reset", Title: "The election timer was reset for the wrong reason", Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
-	Says:  "A follower resets its election timer only when it grants a vote or receives a request from the current leader.",
-	Check: "Is the timer reset before the request has been checked?",
-	Read:  finding.PageTimers,
+	ID: "timer-reset", Title: "The election timer was reset for the wrong reason",
+	Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
+	Says:    "A follower resets its election timer only when it grants a vote or receives a request from the current leader.",
+	Read:    finding.PageTimers,
 }
 
 func watchTimer(c *model.Cluster, report model.Report) Watcher {
@@ -24,7 +24,8 @@ func watchTimer(c *model.Cluster, report model.Report) Watcher {
 			delete(waits, e.Server)
 			if e.Kind != trace.Vote || e.Peer != reset.Peer {
 				report(reset, []int{e.Server, reset.Peer}, nil,
-					"Server %d reset its election timer for a request from server %d. That server was not the leader of term %d and did not get a vote.",
+					"Server %d reset its election timer for a request from server %d. "+
+						"That server was not the leader of term %d and did not get a vote.",
 					e.Server, reset.Peer, c.Server(e.Server).Term)
 			}
 		}

@@ -2,7 +2,7 @@ package rules
 
 import (
 	"fmt"
-	"strings"
+	"slices"
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/decode"
@@ -12,10 +12,10 @@ import (
 )
 
 var OneVote = finding.Rule{
-	ID: "one-vote", Title: "A server voted twice in one term", Section: "§5.2, Figure 2 (RequestVote 2; votedFor is persistent)",
-	Says:  "A server votes for at most one candidate in a term, also across a restart.",
-	Check: "Is votedFor cleared only when the term increases? Is it checked in RequestVote, and persisted before the reply?",
-	Read:  finding.PageVotes,
+	ID: "one-vote", Title: "A server voted twice in one term",
+	Section: "§5.2, Figure 2 (RequestVote 2; votedFor is persistent)",
+	Says:    "A server votes once in a term, also across a restart. A candidate's vote is for itself.",
+	Read:    finding.PageVotes,
 }
 
 // ballot is a vote and the event that shows it. A crash may lose a vote that no other server has seen.
@@ -26,7 +26,7 @@ type ballot struct {
 
 // delivered reports whether another server has seen the vote, so that it must have been durable.
 func (b ballot) delivered(voter int) bool {
-	return b.call != nil && (b.call.Arrived || b.to == voter && b.call.Handled >= 0)
+	return b.call != nil && (b.call.Arrived || (b.to == voter && b.call.Handled >= 0))
 }
 
 func watchOneVote(c *model.Cluster, report model.Report) Watcher {
@@ -36,36 +36,19 @@ func watchOneVote(c *model.Cluster, report model.Report) Watcher {
 		now := ballot{to, e.Pos, s.Incarnation, reported}
 		if d := s.Disk; d.Kept && d.Term == term && d.Vote != to {
 			report(e, []int{voter, d.Vote, to}, []int{d.VoteAt, s.StartedAt},
-				"Server %d had persisted its vote for %s in term %d (%s). After a restart, it voted for %s in the same term.",
+				"Server %d had persisted its vote for %s in term %d (%s). "+
+					"After a restart, it voted for %s in the same term.",
 				voter, itself(voter, d.Vote), term, c.When(d.VoteAt), itself(voter, to))
 			return
 		}
 		key := decode.ServerTerm{Server: voter, Term: term}
 		before, voted := cast[key]
-		if !voted || before.incarnation != now.incarnation && !before.delivered(voter) || before.to == to && !before.delivered(voter) {
-			cast[key] = now
-			return
-		}
-		if before.to == to || knowsLeader(c, voter, to, term) {
-			return
-		}
-		why, check, recorded := "", "", c.Value(voter, trace.StateVote, e.Pos)
-		// The write that replaced the first vote.
-		changed := recorded.Find(func(w *model.Write) bool {
-			return w.Old != nil && w.Old.Value == int64(before.to) && c.Value(voter, trace.StateTerm, w.Old.Before).AtLeast(term)
-		})
 		switch {
-		case before.incarnation != now.incarnation:
-			why, check = " It restarted in between.", "Is votedFor persisted before the reply, and restored in Make?"
-		case changed != nil:
-			why = fmt.Sprintf(" In that term, %s changed from %s to %s %s.", changed.Name, changed.Old.Text, changed.Text, changed.Place())
-			check = "Does that line check the term and the earlier vote? votedFor may be cleared only when the term increases."
-		case recorded != nil:
-			why, check = fmt.Sprintf(" It had %v.", recorded), "Is votedFor set for every vote, also for the server's own? Does RequestVote check it?"
+		case !voted || now.replaces(before, voter):
+			cast[key] = now
+		case before.to != to && !knowsLeader(c, voter, to, term):
+			reportSecondVote(c, report, e, key, before, now)
 		}
-		report(e, []int{voter, before.to, to}, []int{before.at},
-			"Server %d voted for %s in term %d (%s), and then for %s in the same term.%s",
-			voter, itself(voter, before.to), term, c.When(before.at), itself(voter, to), why, finding.Advice(check))
 	}
 	return func(e model.Step) {
 		if e.Kind == trace.Vote && c.Server(e.Server).Up && e.Peer >= 0 {
@@ -78,6 +61,55 @@ func watchOneVote(c *model.Cluster, report model.Report) Watcher {
 			vote(e, k.To, k.From, k.Request.Term, k)
 		}
 	}
+}
+
+// replaces reports whether b stands in for an earlier vote that no other server has seen.
+func (b ballot) replaces(earlier ballot, voter int) bool {
+	return !earlier.delivered(voter) && (earlier.incarnation != b.incarnation || earlier.to == b.to)
+}
+
+// isCampaign reports whether the trace shows only a RequestVote, and not the vote that goes with it.
+func (b ballot) isCampaign(voter int) bool { return b.call != nil && b.to == voter }
+
+func (b ballot) describe(voter int) string {
+	switch {
+	case b.isCampaign(voter):
+		return "asked for votes"
+	case b.call != nil:
+		return fmt.Sprintf("granted server %d its vote", b.to)
+	}
+	return "voted for " + itself(voter, b.to)
+}
+
+func reportSecondVote(c *model.Cluster, report model.Report, e model.Step, in decode.ServerTerm, first, second ballot) {
+	voter, title := in.Server, ""
+	if first.isCampaign(voter) || second.isCampaign(voter) {
+		title = "A server both asked for votes and granted its vote in one term"
+	}
+	between := " It restarted in between."
+	if first.incarnation == second.incarnation {
+		between = describeVotedFor(c, e, in, first.to)
+	}
+	report(e, []int{voter, first.to, second.to}, []int{first.at},
+		"Server %d %s in term %d (%s), and then %s in the same term.%s",
+		voter, first.describe(voter), in.Term, c.When(first.at), second.describe(voter), between, finding.Retitle(title))
+}
+
+// describeVotedFor describes the write that replaced a vote for a candidate, or else the recorded vote at e.
+func describeVotedFor(c *model.Cluster, e model.Step, in decode.ServerTerm, candidate int) string {
+	recorded := c.Value(in.Server, trace.StateVote, e.Pos)
+	w := recorded.Find(func(w *model.Write) bool {
+		replacesVote := w.Old != nil && w.Old.Value == int64(candidate)
+		return replacesVote && c.Value(in.Server, trace.StateTerm, w.Old.Before).AtLeast(in.Term)
+	})
+	switch {
+	case w != nil:
+		return fmt.Sprintf(" At %s, %s changed from %s to %s %s.",
+			phrase.Clock(w.At), w.Name, w.Old.Text, w.Text, w.Place())
+	case recorded != nil:
+		return fmt.Sprintf(" It had %v.", recorded)
+	}
+	return ""
 }
 
 // knowsLeader reports whether a voter has received a request from the leader of a term. That election
@@ -95,53 +127,66 @@ func itself(server, other int) string {
 }
 
 var UpToDateLog = finding.Rule{
-	ID: "up-to-date-log", Title: "A candidate with an outdated log got a vote", Section: "§5.4.1, Figure 2 (RequestVote 2)",
-	Says:  "A server votes only for a candidate whose log is at least as up to date as its own.",
-	Check: "Does RequestVote compare lastLogTerm first, and lastLogIndex only if the terms are equal?",
-	Read:  finding.PageVotes,
+	ID: "up-to-date-log", Title: "A RequestVote with an outdated last entry was granted",
+	Section: "§5.4.1, Figure 2 (RequestVote 2)",
+	Says:    "A server votes only for a candidate whose log is at least as up to date as its own.",
+	Read:    finding.PageVotes,
 }
 
-func checkUpToDate(c *model.Cluster, report model.Report, e model.Step) {
-	const because = "Server %d voted for server %d in term %d. The candidate had lastLogIndex %d and lastLogTerm %d. The voter's log %s index %d of term %d, which is more up to date."
-	s := c.Server(e.Server)
-	if e.Kind == trace.Vote && s.Up && e.Peer >= 0 && e.Peer != e.Server {
-		theirs, ours := decode.Position{Term: e.LogTerm, Index: e.Index}, decode.Position{Term: s.Log.LastTerm(), Index: s.Log.Last()}
-		if theirs.Less(ours) {
-			report(e, []int{e.Server, e.Peer}, nil, because,
-				e.Server, e.Peer, e.Term, theirs.Index, theirs.Term, "ends at", ours.Index, ours.Term)
-		}
+// checkVoteCast compares the candidate's last entry with the log of a self-reporting voter.
+func checkVoteCast(c *model.Cluster, report model.Report, e model.Step) {
+	if !c.Reports(e, trace.Vote) || !e.CausedByPeer() {
+		return
 	}
+	log := &c.Server(e.Server).Log
+	theirs := decode.Position{Term: e.LogTerm, Index: e.Index}
+	if theirs.Less(decode.Position{Term: log.LastTerm(), Index: log.Last()}) {
+		report(e, []int{e.Server, e.Peer}, nil,
+			"Server %d voted for server %d in term %d. The request had lastLogIndex %d and lastLogTerm %d. "+
+				"The voter's log ends at index %d of term %d, which is more up to date.",
+			e.Server, e.Peer, e.Term, theirs.Index, theirs.Term, log.Last(), log.LastTerm())
+	}
+}
+
+// checkVoteGranted compares a granted RequestVote with the last entry that the voter has shown.
+func checkVoteGranted(c *model.Cluster, report model.Report, e model.Step) {
 	k := c.RepliedBy(e)
 	if k == nil || !k.Granted() || knowsLeader(c, k.To, k.From, k.Request.Term) {
 		return
 	}
-	theirs, voter := decode.Position{Term: k.Request.LogTerm, Index: k.Request.Index}, c.Server(k.To)
-	if k.TailVersion == voter.TailVersion && theirs.Less(k.Tail) {
-		text, check, past := because, "", strings.Replace(because, "The voter's log %s", "The voter had acknowledged a log that %s", 1)
-		if log := c.Value(k.To, trace.StateLogLength, e.Pos); c.LogBelow(k.To, e.Pos, k.Tail.Index) {
-			text, check = past+" But it had only "+log.String()+".", "Why did the voter lose those entries?"
-		} else if was, is := c.Value(k.To, trace.StateSnapshot, voter.TailAt), c.Value(k.To, trace.StateSnapshot, e.Pos); was.AtLeast(1) && is.Below(uint64(was.Value)) {
-			text, check = past+" But it had only "+is.String()+".", "Why did the voter lose its snapshot's index?"
-		} else if voter.TailAt < voter.StartedAt && (log == nil || is == nil && c.Compacted(e.Pos)) {
-			text = past + " The voter restarted in between, so it may have lost its log."
-		}
-		report(e, []int{k.To, k.From}, []int{voter.TailAt, k.Sent}, text,
-			k.To, k.From, k.Request.Term, theirs.Index, theirs.Term, "reaches at least", k.Tail.Index, k.Tail.Term, finding.Advice(check))
+	voter := c.Server(k.To)
+	if k.TailVersion == voter.TailVersion && decode.LastEntry(k.Request).Less(k.Tail) {
+		report(e, []int{k.To, k.From}, []int{voter.TailAt, k.Sent},
+			"Server %d granted server %d its vote in term %d. The request had %s. "+
+				"The voter had %s, which is more up to date.%s",
+			k.To, k.From, k.Request.Term, c.LogFields(k), c.ShowedEntry(k.TailAt, k.Tail),
+			describeVoterLoss(c, voter, k)+c.SnapshotBehind(k))
 	}
 }
 
+// describeVoterLoss describes the recorded state of a voter that no longer has what it showed, or returns "".
+func describeVoterLoss(c *model.Cluster, voter *model.Server, k *model.Call) string {
+	was, is := c.Value(k.To, trace.StateSnapshot, voter.TailAt), c.Value(k.To, trace.StateSnapshot, k.Replied)
+	switch {
+	case c.LogBelow(k.To, k.Replied, k.Tail.Index):
+		return fmt.Sprintf(" But it had only %v.", c.Value(k.To, trace.StateLogLength, k.Replied))
+	case was.AtLeast(1) && is.Below(uint64(was.Value)):
+		return fmt.Sprintf(" But it had only %v.", is)
+	}
+	return ""
+}
+
 var staleVotes = finding.Rule{
-	ID: "stale-replies", Title: "A vote from an older term was counted", Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
-	Says:  "A candidate counts only votes for its current term.",
-	Check: "After the RPC returns, do you check that currentTerm still equals the term of the request?",
-	Read:  finding.PageVotes,
+	ID: "stale-replies", Title: "A server acted as leader without a majority, after a late vote from an older term",
+	Section: "§5.2, Figure 2 (Rules for Servers, Candidates)",
+	Says:    "A candidate counts only votes for its current term.",
+	Read:    finding.PageVotes,
 }
 
 var voteMajority = finding.Rule{
-	ID: "vote-majority", Title: "A server became leader without a majority", Section: "§5.2, Figure 2 (Candidates)",
-	Says:  "A candidate becomes leader only with the votes of more than half of all servers.",
-	Check: "Is the vote count reset for each election? Is it compared with more than half of all servers?",
-	Read:  finding.PageVotes,
+	ID: "vote-majority", Title: "A server acted as leader without a majority", Section: "§5.2, Figure 2 (Candidates)",
+	Says: "A candidate becomes leader only with the votes of more than half of all servers.",
+	Read: finding.PageVotes,
 }
 
 // watchTally counts votes. With stale it reports majorities that need votes of earlier terms, and otherwise
@@ -169,35 +214,22 @@ func tally(c *model.Cluster, report model.Report, stale bool) Watcher {
 		checked[at] = true
 		grant(leader, leader, term)
 		have, q := votes[at], c.Quorum(c.Server(leader))
-		if !q.Known() || c.OpaqueVotes || c.VoteRequests == 0 && !c.AllSelfReport() && !c.Dynamic || q.Agrees(func(id int) bool { return have[id] || c.Unrecorded(id) }) {
+		if !q.Known() || !seesAllVotes(c) || q.Agrees(func(id int) bool { return have[id] || c.Unrecorded(id) }) {
 			return
 		}
-		// A server that also voted in this term was counted twice.
-		evidence, old, counted := []int{}, map[int]bool{}, len(have)
-		for _, k := range late[leader] {
-			if k.Request.Term < term && c.Server(leader).SeenTerm == term && k.Returned > c.Server(leader).SeenTermAt {
-				old[k.To] = true
-				counted++
-				evidence = append(evidence, k.Replied, k.Returned)
-			}
-		}
-		switch fromOld := len(old) > 0 && counted >= c.Majority(); {
-		case stale && fromOld:
-			report(e, append(model.SortedIDs(old), leader), evidence,
-				"Server %d became leader of term %d with the votes of only %s. A vote from %s in an earlier term arrived late and was probably counted. An election needs %s.",
-				leader, term, phrase.ServerList(model.SortedIDs(have)), phrase.ServerList(model.SortedIDs(old)), q)
-		case !stale && !fromOld && !c.SelfReports[leader] && c.NeverCampaigned(leader, term):
-			report(e, []int{leader}, nil, "Server %d acted as leader of term %d, but never asked for votes in that term.", leader, term,
-				finding.Retitle("A server acted as leader without an election", "Can a goroutine from an earlier term still send AppendEntries with the new currentTerm? Check the role and the term under the lock before each send."))
-		case !stale && !fromOld:
-			report(e, append(model.SortedIDs(have), leader), nil,
-				"Server %d became leader of term %d with the votes of only %s. An election needs %s.",
-				leader, term, phrase.ServerList(model.SortedIDs(have)), q)
+		// A server that also voted in this term counts twice.
+		old := arrivedInTerm(c, late[leader], at)
+		oldSuffice := len(old) > 0 && len(have)+len(old) >= c.Majority()
+		switch {
+		case stale && oldSuffice:
+			reportLateVotes(c, report, e, at, have, old)
+		case !stale && !oldSuffice:
+			reportMinority(c, report, e, at, have)
 		}
 	}
 	return func(e model.Step) {
 		// The Vote event may be in a rotated file that is gone.
-		if (e.Kind == trace.Vote || e.Kind == trace.Persist && c.Dynamic) && e.Peer >= 0 {
+		if (e.Kind == trace.Vote || (e.Kind == trace.Persist && c.Dynamic)) && e.Peer >= 0 {
 			grant(e.Server, e.Peer, e.Term)
 		}
 		switch k := c.Calls[model.MessageID(e)]; {
@@ -211,4 +243,49 @@ func tally(c *model.Cluster, report model.Report, stale bool) Watcher {
 			check(e, leader, term)
 		}
 	}
+}
+
+// seesAllVotes reports whether the trace has every vote, as a reply or as the voter's own event.
+func seesAllVotes(c *model.Cluster) bool {
+	return !c.OpaqueVotes && (c.VoteRequests > 0 || c.AllSelfReport() || c.Dynamic)
+}
+
+// arrivedInTerm returns the votes of older terms that reached a candidate in its current term.
+func arrivedInTerm(c *model.Cluster, late []*model.Call, in decode.ServerTerm) []*model.Call {
+	s := c.Server(in.Server)
+	return slices.DeleteFunc(slices.Clone(late), func(k *model.Call) bool {
+		return k.Request.Term >= in.Term || s.SeenTerm != in.Term || k.Returned <= s.SeenTermAt
+	})
+}
+
+func describeTally(c *model.Cluster, e model.Step, in decode.ServerTerm, voters map[int]bool) string {
+	granted := "No other server"
+	if others := slices.DeleteFunc(model.SortedIDs(voters), func(id int) bool { return id == in.Server }); len(others) > 0 {
+		granted = "Of the others, only " + phrase.ServerList(others)
+	}
+	return fmt.Sprintf("Server %d %s. %s had granted it a vote in that term. An election needs %s.",
+		in.Server, c.ShowedLeadership(e.Pos, in.Term), granted, c.Quorum(c.Server(in.Server)))
+}
+
+func reportLateVotes(
+	c *model.Cluster, report model.Report, e model.Step, in decode.ServerTerm, voters map[int]bool, late []*model.Call,
+) {
+	servers := []int{in.Server}
+	var evidence []int
+	for _, k := range late {
+		servers = append(servers, k.To)
+		evidence = append(evidence, k.Replied, k.Returned)
+	}
+	last := late[len(late)-1]
+	report(e, servers, evidence, "%s Server %d's vote for term %d had arrived at %s.",
+		describeTally(c, e, in, voters), last.To, last.Request.Term, c.When(last.Returned))
+}
+
+func reportMinority(c *model.Cluster, report model.Report, e model.Step, in decode.ServerTerm, voters map[int]bool) {
+	if !c.SelfReports[in.Server] && c.NeverCampaigned(in.Server, in.Term) {
+		report(e, []int{in.Server}, nil, "Server %d %s, but never asked for votes in that term.",
+			in.Server, c.ShowedLeadership(e.Pos, in.Term), finding.Retitle("A server acted as leader without an election"))
+		return
+	}
+	report(e, model.SortedIDs(voters), nil, "%s", describeTally(c, e, in, voters))
 }

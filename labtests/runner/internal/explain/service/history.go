@@ -53,7 +53,8 @@ func (c *contradiction) explain() {
 		c.Servers, c.Group = []int{k.server}, k.group
 	}
 	write := c.classify()
-	proof := fmt.Sprintf("No order of the %d operations below fits their results, whether or not the other writes to key %q took effect.", len(c.ops), c.last.Key)
+	proof := fmt.Sprintf("No order of the %d operations below fits their results, whether or not the other writes to key %q took effect.",
+		len(c.ops), c.last.Key)
 	if len(c.ops) == 1 {
 		proof = fmt.Sprintf("No order of the writes to key %q explains the result of the operation below.", c.last.Key)
 	}
@@ -94,7 +95,6 @@ func (c *contradiction) classify() *trace.Operation {
 	for _, op := range c.ops {
 		if op.Err == errVersion && len(c.execution(op, c.At).requests) > 1 {
 			c.add("%s returned ErrVersion after its request was sent more than once.", phrase.Operation(op))
-			c.Rule.Check = "If a resent Put gets ErrVersion, an earlier copy may have been executed. Does the clerk then return ErrMaybe, also after ErrWrongLeader? Does it do so after a move to another group?"
 			return nil
 		}
 	}
@@ -120,7 +120,6 @@ func (c *contradiction) classify() *trace.Operation {
 	}
 	if own := c.last.Value; own != "" && strings.Contains(output, own) && occurrences(writes, own) == 1 {
 		c.add("The result of %s contains the value that it appends.", phrase.Operation(c.last.Operation))
-		c.Rule.Check = "Does Append return the value from before the append, also for a duplicate request? Is a duplicate executed again?"
 		return nil
 	}
 	for _, w := range slices.Backward(c.ops) {
@@ -151,7 +150,7 @@ func (c *contradiction) classify() *trace.Operation {
 // unstored returns an acknowledged Put with a version that the service's state shows to be lost, and explains it.
 func (c *contradiction) unstored() *trace.Operation {
 	for _, w := range slices.Backward(c.history) {
-		if !w.Versioned || w.Method != "Put" || w.Err != errOK || w.Returned < 0 || w.Returned > c.last.Invoked {
+		if !w.Versioned || w.Method != "Put" || w.Err != errOK || !c.precedesLast(w) {
 			continue
 		}
 		seen := c.last.OutputVersion
@@ -174,8 +173,9 @@ func (c *contradiction) unstored() *trace.Operation {
 
 // mustShow reports whether w was acknowledged before the last operation began, and no Put that fits the result can have replaced it.
 func (c *contradiction) mustShow(w *trace.Operation) bool {
-	return w.Returned >= 0 && w.Returned < c.last.Invoked && cmp.Or(w.Err, errOK) == errOK && !slices.ContainsFunc(c.history, func(put *trace.Operation) bool {
-		return put.Method == "Put" && put.Invoked < c.At && (put.Returned < 0 || put.Returned > w.Invoked) && strings.HasPrefix(c.last.Output, put.Value)
+	return c.precedesLast(w) && cmp.Or(w.Err, errOK) == errOK && !slices.ContainsFunc(c.history, func(put *trace.Operation) bool {
+		mayFollow := put.Invoked < c.At && (put.Returned < 0 || put.Returned > w.Invoked)
+		return put.Method == "Put" && mayFollow && strings.HasPrefix(c.last.Output, put.Value)
 	})
 }
 
@@ -194,14 +194,11 @@ func (c *contradiction) explainTwice(w execution) {
 	}
 	first, last := w.entries[0], w.entries[len(w.entries)-1]
 	switch {
-	case len(w.entries) == 1:
-		c.Rule.Check = "Does a snapshot contain this write while its entry is applied again? Does a shard? Check the index passed to Snapshot, and copy maps before sharing them."
+	case len(w.entries) == 1: // there are no copies to compare
 	case w.requests[0].text != w.last.text:
 		c.add("The clerk sent it as {%s}, and later as {%s}.", w.requests[0].text, w.last.text)
-		c.Rule.Check = "Does the clerk keep the same sequence number when it retries a request?"
 	case first.Group != last.Group:
-		c.add("Two groups have it in their logs.")
-		c.Rule.Check = "Does the duplicate table move with the shard? When tables are merged, does the higher sequence number win? Does a group reject a write for a shard that it has given away?"
+		c.add("Two groups applied an entry with these arguments.")
 	}
 }
 
@@ -210,26 +207,20 @@ func (c *contradiction) explainMissing(w execution, skipped bool) {
 	c.Rule = writeLost
 	read := c.last.last
 	if !w.abandoned() && c.followStored(w) {
-		c.Rule.Check = "Why does that entry skip or replace the write? Can a new request be taken for a duplicate? Is a shard copied after its last write, and installed only once?"
 		return
 	}
 	switch {
 	case w.abandoned():
 		c.add("The clerk returned from that write without a successful reply.")
-		c.Rule.Check = "Does the clerk retry until a server replies OK? A timeout or a lost reply is not a success."
-	case read == nil || c.Size == 0:
-	case len(w.entries) == 0:
-		c.Rule.Check = "Does the handler wait until its own command is applied at the index that Start returned? Can it take a new request for a duplicate?"
+	case read == nil || c.Size == 0 || len(w.entries) == 0:
 	case w.entries[len(w.entries)-1].Group != read.group:
-		c.add("Its shard moved to another group in between.")
-		c.Rule.Check = "Does the old group stop accepting writes before it sends the shard, and send it only after it has received it? Is a shard installed once for each configuration? Is the configuration in the snapshot?"
+		c.add("One group applied its entry, and another replied to the last operation.")
 	case c.appliedBefore(read.replied) < w.entries[0].Index:
 		c.Rule = staleRead
 		c.add("When it replied, %s had applied only up to index %d.", c.name(read.member), c.appliedBefore(read.replied))
 	case len(c.last.entries) > 1 && !skipped:
 		c.Rule = staleRead
 		c.add("A Get with these arguments is in the log %s.", phrase.Times(len(c.last.entries)))
-		c.Rule.Check = "Does a duplicate Get return a value too? Read the value again, or keep the first result in the duplicate table."
 	case slices.ContainsFunc(c.replica(c.At), func(e model.Step) bool { return e.Pos > w.entries[0].Pos && (e.Flag || e.Kind == trace.Make) }):
 		// It was restored, and the comparison of the replicas shows what it lost.
 	case !skipped && (len(c.last.entries) == 0 || c.appliedBefore(read.sent) < w.entries[0].Index):
@@ -257,4 +248,9 @@ func (c *contradiction) appliedBefore(until int) uint64 {
 		return last.Index
 	}
 	return slices.MaxFunc(steps, func(a, b model.Step) int { return cmp.Compare(a.Index, b.Index) }).Index
+}
+
+// precedesLast reports whether op returned before the last operation began.
+func (c *contradiction) precedesLast(op *trace.Operation) bool {
+	return op.Returned >= 0 && op.Returned < c.last.Invoked
 }

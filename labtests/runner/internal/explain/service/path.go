@@ -51,7 +51,7 @@ func (p *Path) Precedes(e model.Step) bool {
 // until then. The delivery is of a command or else of a snapshot, and may repeat an earlier one.
 func (p *Path) Contains(e model.Step, server int, highest uint64, command, repeated bool) bool {
 	t, c := p.test, p.contradiction
-	if t == nil || c != nil && e.At > t.Trace.Events[c.At].At {
+	if t == nil || (c != nil && e.At > t.Trace.Events[c.At].At) {
 		return false
 	}
 	if t.Ending() == model.Crashed && t.Trace.Events[t.FailedAt].At-e.At <= model.Instant {
@@ -60,15 +60,47 @@ func (p *Path) Contains(e model.Step, server int, highest uint64, command, repea
 	// If the replicas were compared, they show whether it had an effect.
 	if slices.ContainsFunc(t.linesOf(trace.LineStored), func(l trace.Line) bool { return l.Name != "" }) {
 		return slices.ContainsFunc(p.differences, func(d difference) bool {
-			return d.Group == e.Group && (d.Server == server || d.Peer == server) && e.At <= d.seen.At+model.TestWait &&
-				int64(e.Index)-1 <= d.Value && d.Value <= int64(highest)+1 && (d.restored.Event == nil || !repeated)
+			return d.involves(member{e.Group, server}) && d.mayFollow(e, highest, repeated)
 		})
 	}
-	if c == nil {
-		return command && !p.Waited && len(t.operations) == 0 && (!t.Clients || !repeated)
+	return command && p.mayFollowCommand(e, member{e.Group, server}, repeated)
+}
+
+// mayFollow reports whether the time and the index of a difference fit a wrong delivery.
+func (d difference) mayFollow(e model.Step, highest uint64, repeated bool) bool {
+	if repeated && d.restored.Event != nil {
+		return false // the restore explains it better
 	}
-	read := c.last.last
-	return command && (read == nil || read.member == member{e.Group, server}) && (!repeated || c.Rule.ID == appliedTwice.ID && hasKey(e.Text, c.last.Operation))
+	return e.At <= d.seen.At+model.TestWait && int64(e.Index)-1 <= d.Value && d.Value <= int64(highest)+1
+}
+
+// mayFollowCommand is Contains for a command, if the replicas were not compared.
+func (p *Path) mayFollowCommand(e model.Step, to member, repeated bool) bool {
+	switch t, c := p.test, p.contradiction; {
+	case c == nil && (p.Waited || len(t.operations) > 0):
+		return false // no result was wrong
+	case c == nil:
+		return !t.Clients || !repeated // a service with clerks detects duplicates
+	case c.last.last != nil && c.last.last.member != to:
+		return false // another server gave the wrong result
+	case repeated:
+		return c.Rule.Is(appliedTwice) && hasKey(e.Text, c.last.Operation)
+	}
+	return true
+}
+
+// failedOnResult reports whether the test failed because it checked the result of an operation.
+// Measured is true if it failed on a limit.
+func (p *Path) failedOnResult(measured bool) bool {
+	switch t, c := p.test, p.contradiction; {
+	case model.SymptomOf(t.Failure()) == model.WrongResult:
+		return true
+	case t.Ending() != model.Reported:
+		return false
+	case c != nil && t.BeforeFailure(c.At) <= model.Instant:
+		return true
+	}
+	return !p.Waited && !measured && ofClerk.MatchString(p.test.Failure())
 }
 
 // Explain adds the findings about the service to those about its Raft. The first wrong step of a failed
@@ -80,7 +112,7 @@ func (p *Path) Explain(raft []finding.Finding) []finding.Finding {
 	}
 	symptom := model.SymptomOf(t.Failure())
 	measured := symptom == model.StateTooLarge || symptom == model.TooSlow || symptom == model.TooManyRPCs
-	checked := symptom == model.WrongResult || !p.Waited && !measured && t.Ending() == model.Reported && ofClerk.MatchString(t.Failure())
+	checked := p.failedOnResult(measured)
 	var tied, others []finding.Finding
 	add := func(f *finding.Finding, onPath bool) {
 		if f == nil {
@@ -93,12 +125,12 @@ func (p *Path) Explain(raft []finding.Finding) []finding.Finding {
 		}
 	}
 	c := p.contradiction
-	checked = checked || c != nil && t.Ending() == model.Reported && t.BeforeFailure(c.At) <= model.Instant
 	if f, op := t.valueChanged(); f != nil {
 		// A test that repeats an operation until it succeeds waits for ever.
 		sameKey := c != nil && c.last.Key == op.Key && op.Invoked < c.At
 		f.Suspicion = f.Suspicion || !sameKey
-		add(f, !measured && (sameKey || c == nil || !checked) && t.Ending() != model.Crashed)
+		otherKeyFailed := checked && c != nil && !sameKey
+		add(f, !measured && !otherKeyFailed && t.Ending() != model.Crashed)
 	}
 	differs := t.stateDiffers(c)
 	if differs != nil && !differs.Suspicion {

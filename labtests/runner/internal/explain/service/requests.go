@@ -1,6 +1,7 @@
 package service
 
 import (
+	"cmp"
 	"fmt"
 	"regexp"
 	"slices"
@@ -141,27 +142,56 @@ func (t *test) execution(op *trace.Operation, until int) execution {
 	}
 	for _, k := range t.requests {
 		if k.sent > op.Invoked && k.sent < end && hasArguments(k.text, op) {
-			if x.requests = append(x.requests, k); x.last == nil || k.returned < end && (k.returned > x.last.returned || x.last.returned > end) {
-				x.last = k
-			}
+			x.addRequest(k, end)
 		}
 	}
-	x.answered = slices.ContainsFunc(x.requests, func(k *request) bool {
-		return k.arrived && k.returned < end && !notExecuted.MatchString(k.reply) && (op.Value != "" || k.text == x.last.text || k.method != x.last.method)
-	})
+	x.answered = slices.ContainsFunc(x.requests, func(k *request) bool { return k.mayHaveSucceeded(end) && x.mayOwn(k) })
 	if op.Value == "" && x.last != nil { // only the IDs distinguish it from the operations of other clerks
-		x.requests, until = slices.DeleteFunc(x.requests, func(k *request) bool { return k.text != x.last.text }), end
-		x.shared = len(fields(x.last.text)) < 2 && slices.ContainsFunc(t.operations, func(other trace.Operation) bool {
-			return other.Invoked != op.Invoked && other.Key == op.Key && other.Value == "" && other.Invoked < end && (other.Returned < 0 || other.Returned > op.Invoked)
-		})
+		until = end
+		x.requests = slices.DeleteFunc(x.requests, func(k *request) bool { return k.text != x.last.text })
+		x.shared = len(fields(x.last.text)) < 2 && t.hasConcurrentRead(op, end)
 	}
 	for e := range t.Between(op.Invoked, until) {
-		if e.Kind == trace.Receive && !x.shared && hasArguments(e.Text, op) && (op.Value != "" || x.last != nil && carries(e.Text, x.last.text)) &&
-			!slices.ContainsFunc(x.entries, func(other model.Step) bool { return other.Group == e.Group && other.Index == e.Index }) {
+		if e.Kind == trace.Receive && x.isItsCommand(e.Text) && !x.hasEntry(e) {
 			x.entries = append(x.entries, e)
 		}
 	}
 	return x
+}
+
+func (x *execution) addRequest(k *request, end int) {
+	x.requests = append(x.requests, k)
+	x.last = cmp.Or(x.last, k)
+	if k.returned < end && (k.returned > x.last.returned || x.last.returned > end) {
+		x.last = k
+	}
+}
+
+func (k *request) mayHaveSucceeded(by int) bool {
+	return k.arrived && k.returned < by && !notExecuted.MatchString(k.reply)
+}
+
+// mayOwn is false for another clerk's read of the same key.
+func (x execution) mayOwn(k *request) bool {
+	return x.Value != "" || k.text == x.last.text || k.method != x.last.method
+}
+
+func (t *test) hasConcurrentRead(op *trace.Operation, end int) bool {
+	return slices.ContainsFunc(t.operations, func(other trace.Operation) bool {
+		overlaps := other.Invoked < end && (other.Returned < 0 || other.Returned > op.Invoked)
+		return overlaps && other.Invoked != op.Invoked && other.Key == op.Key && other.Value == ""
+	})
+}
+
+func (x execution) isItsCommand(text string) bool {
+	if x.shared || !hasArguments(text, x.Operation) {
+		return false
+	}
+	return x.Value != "" || (x.last != nil && carries(text, x.last.text))
+}
+
+func (x execution) hasEntry(e model.Step) bool {
+	return slices.ContainsFunc(x.entries, func(o model.Step) bool { return o.Group == e.Group && o.Index == e.Index })
 }
 
 // abandoned reports whether the clerk returned although each of its requests was not executed or got no reply.
@@ -171,18 +201,22 @@ func (x execution) abandoned() bool {
 
 // describe returns the lines about one operation.
 func (t *test) describe(x execution) []string {
-	lines := []string{fmt.Sprintf("%s, called at %s, had not returned.", phrase.Operation(x.Operation), t.When(x.Invoked))}
+	lines := []string{fmt.Sprintf("%s, called at %s, had not returned.",
+		phrase.Operation(x.Operation), t.When(x.Invoked))}
 	if x.Returned >= 0 {
-		lines[0] = fmt.Sprintf("%s, from %s to %s, returned%s.", phrase.Operation(x.Operation), t.When(x.Invoked), t.When(x.Returned), phrase.Result(x.Operation))
+		lines[0] = fmt.Sprintf("%s, from %s to %s, returned%s.",
+			phrase.Operation(x.Operation), t.When(x.Invoked), t.When(x.Returned), phrase.Result(x.Operation))
 	}
 	if sent := 0; x.last != nil {
 		for _, k := range x.requests {
 			sent += k.count
 		}
-		lines = append(lines, fmt.Sprintf("  A request with these arguments was sent %s. The last one, to %s, got %s.", phrase.Times(sent), t.name(x.last.member), x.last.outcome()))
+		lines = append(lines, fmt.Sprintf("  A request with these arguments was sent %s. The last one, to %s, got %s.",
+			phrase.Times(sent), t.name(x.last.member), x.last.outcome()))
 	}
 	for _, e := range x.entries[:min(len(x.entries), maxShown)] {
-		lines = append(lines, fmt.Sprintf("  Log index %d%s, applied at %s: %s", e.Index, t.ofGroup(e.Group), t.When(e.Pos), e.Text))
+		lines = append(lines, fmt.Sprintf("  Log index %d%s, applied at %s: %s",
+			e.Index, t.ofGroup(e.Group), t.When(e.Pos), e.Text))
 	}
 	if x.shared {
 		lines = append(lines, "  Other clerks sent the same request at that time, so its own requests and entries are not known.")

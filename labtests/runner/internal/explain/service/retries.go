@@ -31,7 +31,7 @@ type retries struct {
 
 func (r *retries) add(k *request) {
 	r.last, r.count = k, r.count+k.count
-	if k.fromLeader() || k.arrived && !r.reachedLeader() {
+	if k.fromLeader() || (k.arrived && !r.reachedLeader()) {
 		r.answered = k
 	}
 }
@@ -59,7 +59,7 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 	for _, k := range t.requests {
 		key := k.method + k.text
 		waiting := slices.ContainsFunc(pending, func(op trace.Operation) bool { return k.sent > op.Invoked && hasArguments(k.text, &op) })
-		if !waiting && (k.arrived && !rejection.MatchString(k.reply) || finalError.MatchString(k.reply) || ofOperation(k)) {
+		if !waiting && (k.isSettled() || ofOperation(k)) {
 			delete(byText, key)
 		} else if k.arrived || waiting {
 			byText[key] = cmp.Or(byText[key], &retries{first: k})
@@ -68,7 +68,7 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 	}
 	var stuck []*retries
 	for _, r := range byText {
-		if r.count >= model.MaxRejections && t.BeforeFailure(r.first.sent) >= model.TestWait/2 && t.BeforeFailure(r.shown().sent) <= model.TestWait/2 && (all || r.reachedLeader()) {
+		if t.lastedUntilFailure(r) && (all || r.reachedLeader()) {
 			stuck = append(stuck, r)
 		}
 	}
@@ -84,29 +84,42 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 	if a := stuck[0].answered; a != nil {
 		outcome = fmt.Sprintf(". At %s, it got %s", t.When(a.returned), a.outcome())
 	}
-	rule := requestRepeated
 	for _, l := range slices.Backward(t.linesOf(trace.LineGuard)) {
 		if place, _, _ := strings.Cut(l.Stack, " < "); t.byID[l.Call] == k && k.arrived {
 			outcome += fmt.Sprintf(". Just before that reply, at %s, `%s` was %s", place, l.Name, l.Text)
-			rule.Check = strings.TrimPrefix(rule.Check, "Which condition produces this reply? ")
 			break
 		}
 	}
 	return &finding.Finding{
-		Rule: rule, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group, Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
-		Because: fmt.Sprintf("%s was retried for %v%s.", k.method, (t.BeforeFailure(stuck[0].first.sent) - t.BeforeFailure(k.sent)).Round(time.Second), outcome),
+		Rule: requestRepeated, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group, Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
+		Because: fmt.Sprintf("%s was retried for %v%s.",
+			k.method, (t.BeforeFailure(stuck[0].first.sent) - t.BeforeFailure(k.sent)).Round(time.Second), outcome),
 	}
 }
 
 func (t *test) describeRetries(r *retries) string {
-	text := fmt.Sprintf("%s {%s}, sent %s from %s on.", r.first.method, r.first.text, phrase.Times(r.count), t.When(r.first.sent))
+	text := fmt.Sprintf("%s {%s}, sent %s from %s on.",
+		r.first.method, r.first.text, phrase.Times(r.count), t.When(r.first.sent))
 	if k := r.answered; k != nil {
 		text += fmt.Sprintf(" At %s, %s sent %s.", t.When(k.replied), t.name(k.member), k.outcome())
 	}
 	if k := r.last; !k.arrived {
-		text += fmt.Sprintf(" The last attempt, to %s at %s, had no reply when the test failed.", t.name(k.member), t.When(k.sent))
+		text += fmt.Sprintf(" The last attempt, to %s at %s, had no reply when the test failed.",
+			t.name(k.member), t.When(k.sent))
 	}
 	return text
 }
 
 func (k *request) fromLeader() bool { return k.arrived && !leaderless.MatchString(k.reply) }
+
+// isSettled reports whether a request got a reply after which a clerk does not retry.
+func (k *request) isSettled() bool {
+	succeeded := k.arrived && !rejection.MatchString(k.reply)
+	return succeeded || finalError.MatchString(k.reply)
+}
+
+// lastedUntilFailure reports whether many retries began long before the failure, and went on until shortly before it.
+func (t *test) lastedUntilFailure(r *retries) bool {
+	const long = model.TestWait / 2
+	return r.count >= model.MaxRejections && t.BeforeFailure(r.first.sent) >= long && t.BeforeFailure(r.shown().sent) <= long
+}

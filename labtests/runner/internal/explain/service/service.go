@@ -11,53 +11,40 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-func rule(id, title, says, check string) finding.Rule {
-	return finding.Rule{ID: id, Title: title, Says: says, Check: check, Section: "§8", Read: finding.PageServices}
+func rule(id, title, says string) finding.Rule {
+	return finding.Rule{ID: id, Title: title, Says: says, Section: "§8", Read: finding.PageServices}
 }
 
 var (
 	notLinearizable = rule("not-linearizable", "The clerks' operations cannot be linearized",
-		"Each operation takes effect at one moment between its call and its return.",
-		"Does the handler reply with the result of its own entry? Does the applier execute the operation as the lab defines it?")
-	appliedTwice = rule("applied-twice", "A request was executed twice",
-		"A service executes each request once, even if it is in the log several times.",
-		"Does the service check for duplicates when it executes a request, and not only when it arrives? Is every executed request entered in the duplicate table?")
-	writeLost = rule("write-lost", "An acknowledged write was lost",
-		"A write that was acknowledged is visible to every later Get.",
-		"Can the service skip this command and still reply OK, for example as a false duplicate? Can a later command overwrite newer data?")
-	putNotReplacing = rule("put-not-replacing", "A Put did not replace the old value",
-		"A Put replaces the value of its key. Only an Append adds to it.",
-		"Does the applier treat Put and Append differently? Does the operation's type reach the log?")
+		"Each operation takes effect at one moment between its call and its return.")
+	appliedTwice = rule("applied-twice", "One write appears twice in a result",
+		"A service executes each request once, even if it is in the log several times.")
+	writeLost = rule("write-lost", "An acknowledged write is missing from a later result",
+		"A write that was acknowledged is visible to every later Get.")
+	putNotReplacing = rule("put-not-replacing", "A result has other text before the value of a Put",
+		"A Put replaces the value of its key. Only an Append adds to it.")
 	staleRead = rule("stale-read", "A Get returned a stale value",
-		"A Get sees every write that was acknowledged before it began.",
-		"Does Get go through the log? Does the service read the value when it applies that entry, and not before?")
-	getAbandoned = rule("get-abandoned", "The clerk gave up on a Get",
-		"A clerk retries a request until a server replies with success.",
-		"Does Get keep trying all servers in a loop? A lost reply or ErrWrongLeader does not mean that the key is missing.")
+		"A Get sees every write that was acknowledged before it began.")
+	getAbandoned = rule("get-abandoned", "A Get returned without a successful reply",
+		"A clerk retries a request until a server replies with success.")
 	handlerStuck = rule("handler-stuck", "An RPC handler never replied",
-		"A handler replies when the index that Start returned is applied, whatever command is there.",
-		"Can the entry be applied before the handler starts to wait for it? Does every path of the applier wake the handler, also for a duplicate or another command?")
+		"A handler replies when the index that Start returned is applied, whatever command is there.")
 	callPending = rule("call-pending", "A call into the service never returned",
-		"A call that waits for a log entry also returns if the server loses its leadership or is killed.",
-		"What wakes this call if its entry is applied before it waits, if another command takes the index, if the term changes, or if applyCh is closed?")
+		"A call that waits for a log entry also returns if the server loses its leadership or is killed.")
 	applierStuck = rule("applier-stuck", "The service stopped receiving from applyCh",
-		"The goroutine that applies entries never waits for a handler, because that may have given up.",
-		"What ends this wait? Does that depend on a later entry?")
+		"The goroutine that applies entries never waits for a handler, because that may have given up.")
 	replicasDiffer = rule("replicas-differ", "The replicas of the service have different states",
-		"The state of a service depends only on the commands that it has applied.",
-		"Does this entry use the order of a map, the time, a random number, or the server's role? Does it change a map or slice that the log or an earlier configuration shares?")
+		"The state of a service depends only on the commands that it has applied.")
 	valueChanged = rule("value-changed", "A value of an operation changed between two steps",
-		"An operation's arguments reach the log unchanged, and its result reaches the caller unchanged.",
-		"Is every field copied at this step? Is each reply decoded into a new struct?")
+		"An operation's arguments reach the log unchanged, and its result reaches the caller unchanged.")
 	configWrong = rule("config-wrong", "The shard controller returned a wrong configuration",
-		"Query returns the requested configuration, or the latest one, and a configuration never changes.",
-		"Is the configuration looked up by the requested number, also for a duplicate? Does Query go through the log? Does a new configuration copy the maps of the old one?")
+		"Query returns the requested configuration, or the latest one, and a configuration never changes.")
 	requestRepeated = rule("request-repeated", "The same request was retried until the test ended",
-		"A request to a connected majority succeeds after a few retries.",
-		"Which condition produces this reply? What should make the request succeed? Does every group reach the latest configuration, and accept a transfer that it has already completed?")
+		"A request to a connected majority succeeds after a few retries.")
 	serviceFault = rule("service-fault", "The trace shows a wrong result, and no fault of Raft that explains it",
-		"If Raft delivers the same commands in the same order to every server, a wrong result comes from the service or its clerk.",
-		"Check duplicate detection, the contents of snapshots, and how a reply is matched to its request.")
+		"If Raft delivers the same commands in the same order to every server, "+
+			"a wrong result comes from the service or its clerk.")
 )
 
 // Violations are proven by the clerks' history. Observations are not violations.
@@ -84,8 +71,8 @@ func (t *test) unexplained(gaveUp bool) *finding.Finding {
 	switch {
 	case odd >= 0:
 		op := &t.operations[odd]
-		f.At, f.Because = op.Returned, fmt.Sprintf("%s returned the error %q. A clerk returns only OK, ErrNoKey, ErrVersion or ErrMaybe.", phrase.Operation(op), op.Err)
-		f.Rule.Check = "Does the handler set Err on every path? Does the clerk retry after every other error?"
+		f.At, f.Because = op.Returned, fmt.Sprintf("%s returned the error %q. A clerk returns only OK, ErrNoKey, ErrVersion or ErrMaybe.",
+			phrase.Operation(op), op.Err)
 	case len(t.operations) == 0:
 		f.Because = "The trace has no operations of a clerk, so their results were not checked."
 	case gaveUp:

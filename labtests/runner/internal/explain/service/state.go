@@ -38,9 +38,11 @@ func (t *test) differences() (all []difference) {
 		var peerRestored model.Step
 		started, peerDone := map[int]bool{}, false
 		for e := range t.Between(t.Begin, t.FailedAt) {
-			if e.Group != l.Group || e.Server != l.Server && e.Server != l.Peer {
+			if e.Group != l.Group || (e.Server != l.Server && e.Server != l.Peer) {
 				continue
 			}
+			// If a server is compared with itself, the peer is its incarnation before the restart.
+			ofPeer := e.Server == l.Peer && (l.Peer != l.Server || restores[e.Server].Event == nil)
 			switch index := int64(e.Index); {
 			case e.Kind == trace.Make && started[e.Server], e.Kind == trace.Receive && e.Flag:
 				if restores[e.Server] = e; e.Server == l.Server {
@@ -51,7 +53,7 @@ func (t *test) differences() (all []difference) {
 			case e.Kind != trace.Receive:
 			case index == l.Value && e.Server == l.Server:
 				d.entry, d.seen = e, e
-			case index == l.Value+1 && e.Server == l.Peer && !peerDone && (l.Peer != l.Server || restores[e.Server].Event == nil):
+			case index == l.Value+1 && ofPeer && !peerDone:
 				peerRestored, peerDone = restores[e.Server], true
 			case index == l.Value+1 && e.Server == l.Server:
 				d.seen = e
@@ -83,9 +85,7 @@ func (t *test) stateDiffers(c *contradiction) *finding.Finding {
 		if c == nil {
 			return len(t.operations) == 0 && t.Ending() == model.Reported && !Waited(t.Failure()) && ofConfiguration.MatchString(d.Name)
 		}
-		read := c.last.last
-		return read != nil && d.seen.Pos < c.At && d.Group == read.group && (d.Server == read.server || d.Peer == read.server) &&
-			(strings.Contains(d.Name, keyLabel(c.last.Key)) || c.Rule.ID == appliedTwice.ID && d.restored.Event != nil)
+		return c.isExplainedBy(d)
 	})
 	d := all[max(tied, 0)]
 	own, other, _ := strings.Cut(d.Text, "\n")
@@ -97,6 +97,7 @@ func (t *test) stateDiffers(c *contradiction) *finding.Finding {
 	f.Because = fmt.Sprintf("After index %d, %s had %s in %s, but %s %s.", d.Value, t.name(m), own, d.Name, peer, other)
 	f.Lines.Title = `Your lines for that entry ("<" means "called from"):`
 	if r := d.restored; r.Event != nil {
+		f.At = max(f.At, r.Pos) // a state that was restored cannot differ any earlier
 		what := "restarted"
 		if r.Kind == trace.Receive {
 			what = "received a snapshot"
@@ -104,8 +105,7 @@ func (t *test) stateDiffers(c *contradiction) *finding.Finding {
 		f.Because += fmt.Sprintf(" Server %d had %s at %s.", r.Server, what, t.When(r.Pos))
 		f.Context = []int{r.Pos}
 	}
-	if d.entry.Event == nil || d.restored.Event != nil && d.restored.Server != d.Server {
-		f.Rule.Check = "Does the snapshot hold this field, with exported names, as it was at the snapshot's index? Is it restored at the start, and when applyCh delivers a snapshot?"
+	if d.entry.Event == nil || (d.restored.Event != nil && d.restored.Server != d.Server) {
 		f.Lines = finding.Section{Title: `The service's last lines about snapshots ("<" means "called from"):`, Lines: source.AboutSnapshots(t.Trace, d.seen.Pos)}
 	} else {
 		f.At, f.Because = d.entry.Pos, f.Because+" The command is "+d.entry.Text+"."
@@ -117,10 +117,26 @@ func (t *test) stateDiffers(c *contradiction) *finding.Finding {
 	}
 	for _, more := range all {
 		if more.Name != d.Name {
-			f.Sections = append(f.Sections, finding.Section{Lines: []string{fmt.Sprintf("%s differs too, after index %d.", more.Name, more.Value)}})
+			f.Sections = append(f.Sections, finding.Section{Lines: []string{fmt.Sprintf("%s differs too, after index %d.",
+				more.Name, more.Value)}})
 		}
 	}
 	return f
+}
+
+// involves reports whether a server is one of the two replicas.
+func (d difference) involves(m member) bool {
+	return d.Group == m.group && (d.Server == m.server || d.Peer == m.server)
+}
+
+// isExplainedBy reports whether a difference can have led to the wrong result.
+func (c *contradiction) isExplainedBy(d difference) bool {
+	read := c.last.last
+	if read == nil || d.seen.Pos >= c.At || !d.involves(read.member) {
+		return false
+	}
+	forgotRequest := c.Rule.Is(appliedTwice) && d.restored.Event != nil
+	return forgotRequest || strings.Contains(d.Name, keyLabel(c.last.Key))
 }
 
 // lastField matches the last name in the path of an element.
@@ -135,7 +151,7 @@ func (t *test) wrongConfig() *finding.Finding {
 		return nil
 	}
 	l := all[0]
-	f := &finding.Finding{Rule: configWrong, At: min(max(l.Before-1, t.Begin), t.FailedAt), Suspicion: true, Because: l.Text}
+	f := &finding.Finding{Rule: configWrong, At: min(max(l.Before-1, t.Begin), t.FailedAt), Time: l.At, Suspicion: true, Because: l.Text}
 	if k := t.byID[l.Call]; k != nil && k.replied > 0 {
 		f.At, f.Servers, f.Group, f.Context = k.replied, []int{k.server}, k.group, []int{k.sent}
 		f.Because += fmt.Sprintf(" The request was {%s}, to %s.", k.text, t.name(k.member))
@@ -195,12 +211,16 @@ func (c *contradiction) followStored(w execution) bool {
 			continue
 		}
 		written := slices.ContainsFunc(c.history, func(op *trace.Operation) bool { return op.Value != "" && hasArguments(e.Text, op) })
-		if moved := l.Group != held.Group || l.Name != held.Name; written && !moved || l.Text == held.Text {
+		moved := l.Group != held.Group || l.Name != held.Name
+		// A group may delete a shard that it has handed over, unless it then replies for that key.
+		servedHere := c.last.last != nil && c.last.last.group == l.Group && !moved
+		if (written && !moved) || l.Text == held.Text {
 			held = l
-		} else if read := c.last.last; !written && (l.Text != "nothing" || read != nil && read.group == l.Group && !moved) {
-			c.add("After index %d%s, %s was %s. Index %d%s, which is not a write to that key, set %s to %s.",
+		} else if !written && (l.Text != "nothing" || servedHere) {
+			c.add("After index %d%s, %s was %s. Index %d%s, whose command matches no write to that key, set %s to %s.",
 				held.Value, c.ofGroup(held.Group), held.Name, held.Text, l.Value, c.ofGroup(l.Group), l.Name, l.Text)
-			c.Sections = append(c.Sections, finding.Section{Lines: []string{fmt.Sprintf("The command at index %d is %s.", l.Value, phrase.Command(e.Event))}})
+			c.Sections = append(c.Sections, finding.Section{Lines: []string{fmt.Sprintf("The command at index %d is %s.",
+				l.Value, phrase.Command(e.Event))}})
 			c.Brief, c.Evidence = source.OfEntry(c.Trace, e.Pos, func(l *trace.Line) bool { return l.Kind == trace.LineAssign }), append(c.Evidence, e.Pos)
 			return true
 		}

@@ -27,44 +27,77 @@ type wait struct {
 }
 
 // waits returns the calls that the test or a clerk was still waiting for, oldest first.
-func (t *test) waits() (all []*wait) {
-	latest := map[string]*request{} // a caller that has sent its request again is not waiting for this handler
+func (t *test) waits() []*wait {
+	awaited := t.awaitedRequests()
+	if pending := t.linesOf(trace.LinePending); len(pending) > 0 {
+		return t.recordedWaits(pending, awaited)
+	}
+	return t.unansweredRequests(awaited)
+}
+
+// awaitedRequests returns the requests that were being handled, and that their callers had not sent again.
+func (t *test) awaitedRequests() map[*request]bool {
+	latest, awaited := map[string]*request{}, map[*request]bool{}
 	for _, k := range t.requests {
 		latest[k.text] = k
 	}
-	awaited := func(k *request) bool {
-		return k.handled > 0 && k.replied == 0 && k.returned == 0 && latest[k.text] == k
+	for _, k := range latest {
+		awaited[k] = k.inHandler() && k.returned == 0
 	}
-	recorded := false
-	for _, l := range t.Trace.Lines {
-		recorded = recorded || l.Kind == trace.LinePending
-		w := &wait{member: member{l.Group, l.Server}, function: l.Name, stack: l.Stack, state: l.Text, age: l.Age}
-		if l.Kind != trace.LinePending || l.Name == "" || !strings.Contains(l.Stack, "/") || 0 < l.Age && l.Age < longWait {
+	return awaited
+}
+
+func (k *request) inHandler() bool { return k.handled > 0 && k.replied == 0 }
+
+// recordedWaits is waits for a trace that has the lines at which goroutines waited.
+func (t *test) recordedWaits(pending []trace.Line, awaited map[*request]bool) (all []*wait) {
+	clerksRetry := t.Clients && len(t.operations) > 0
+	isAbandoned := func(k *request) bool { return !awaited[k] || (clerksRetry && t.lostItsServer(k)) }
+	for _, l := range pending {
+		k := t.handledAt(l)
+		if !isLongCall(l) || (k != nil && isAbandoned(k)) {
 			continue
 		}
-		if k := t.byID[l.Call]; k != nil && k.handled > 0 && k.replied == 0 && l.Server == k.server && l.Text != trace.HolderInRPC {
-			if w.request = k; !awaited(k) || t.Clients && len(t.operations) > 0 && t.killedAfter(k.member, k.handled).Event != nil {
-				continue
-			}
-		}
-		if i := slices.IndexFunc(all, func(other *wait) bool { return other.stack == w.stack && other.member == w.member }); i >= 0 {
+		w := &wait{member: member{l.Group, l.Server}, function: l.Name, stack: l.Stack, state: l.Text, age: l.Age, request: k}
+		if i := slices.IndexFunc(all, func(o *wait) bool { return o.stack == w.stack && o.member == w.member }); i >= 0 {
 			all[i].alike++
 			continue
 		}
 		for e := range t.Between(t.Begin, t.FailedAt) {
-			if e.Kind == trace.Propose && e.Flag && w.member == memberOf(e) && int64(e.Index) == l.Value && e.At <= l.At-l.Age {
+			if e.AcceptsCommand() && w.member == memberOf(e) && int64(e.Index) == l.Value && e.At <= l.At-l.Age {
 				w.start = e
 			}
 		}
 		all = append(all, w)
 	}
+	return all
+}
+
+// isLongCall reports whether a waiting goroutine is in a call into the service that is not known to be recent.
+func isLongCall(l trace.Line) bool {
+	recent := 0 < l.Age && l.Age < longWait
+	return l.Name != "" && strings.Contains(l.Stack, "/") && !recent
+}
+
+// handledAt returns the request whose handler waits at a line, or nil.
+func (t *test) handledAt(l trace.Line) *request {
+	if k := t.byID[l.Call]; k != nil && k.inHandler() && l.Server == k.server && l.Text != trace.HolderInRPC {
+		return k
+	}
+	return nil
+}
+
+func (t *test) lostItsServer(k *request) bool { return t.killedAfter(k.member, k.handled).Event != nil }
+
+// unansweredRequests is waits for a trace without lines.
+func (t *test) unansweredRequests(awaited map[*request]bool) (all []*wait) {
 	for _, k := range t.requests {
-		if recorded || !awaited(k) || t.BeforeFailure(k.handled) < longWait || len(all) == maxShown || t.killedAfter(k.member, k.handled).Event != nil {
+		if !awaited[k] || t.BeforeFailure(k.handled) < longWait || len(all) == maxShown || t.lostItsServer(k) {
 			continue
 		}
 		w := &wait{member: k.member, function: k.method, age: t.BeforeFailure(k.handled), request: k}
 		w.start = t.first(k.handled, func(e model.Step) bool {
-			return e.Kind == trace.Propose && e.Flag && memberOf(e) == k.member && carries(e.Text, k.text)
+			return e.AcceptsCommand() && memberOf(e) == k.member && carries(e.Text, k.text)
 		})
 		all = append(all, w)
 	}
@@ -90,47 +123,59 @@ func (t *test) killedAfter(m member, from int) model.Step {
 	})
 }
 
-// outcome says what became of the log entry of a call, and returns what to check and the event that shows it.
-func (t *test) outcome(w *wait) (text, check string, shown model.Step) {
+// outcome says what became of the log entry of a call, and returns the event that shows it.
+func (t *test) outcome(w *wait) (text string, shown model.Step) {
 	s := w.start
-	delivers := func(e model.Step) bool {
-		return e.Kind == trace.Receive && !e.Flag && e.Group == s.Group && e.Index == s.Index
+	next := func(matches func(model.Step) bool) model.Step {
+		return t.first(s.Pos, func(e model.Step) bool { return memberOf(e) == w.member && matches(e) })
 	}
-	if e := t.killedAfter(w.member, s.Pos); e.Event != nil {
-		return fmt.Sprintf("The server was killed at %s.", t.When(e.Pos)), "What wakes this call when its server is killed and applyCh is closed?", e
+	killed := t.killedAfter(w.member, s.Pos)
+	entry := next(func(e model.Step) bool { return e.DeliversCommand() && e.Index == s.Index })
+	snapshot := next(func(e model.Step) bool { return e.DeliversSnapshot() && e.Index >= s.Index })
+	switch {
+	case killed.Event != nil:
+		return fmt.Sprintf("The server was killed at %s.", t.When(killed.Pos)), killed
+	case entry.Event != nil && entry.Text == s.Text:
+		return fmt.Sprintf("The service received that entry from applyCh at %s.", t.When(entry.Pos)), entry
+	case entry.Event != nil:
+		return fmt.Sprintf("At %s the service received another command at that index.", t.When(entry.Pos)), entry
+	case snapshot.Event != nil:
+		return fmt.Sprintf("At %s the service received a snapshot up to index %d instead.",
+			t.When(snapshot.Pos), snapshot.Index), snapshot
 	}
-	if e := t.first(s.Pos, func(e model.Step) bool { return delivers(e) && e.Server == s.Server }); e.Event != nil && e.Text == s.Text {
-		return fmt.Sprintf("The service received that entry from applyCh at %s.", t.When(e.Pos)),
-			"Can the entry be applied before the call starts to wait for it? Does every path of the applier wake the call, also for a duplicate?", e
-	} else if e.Event != nil {
-		return fmt.Sprintf("At %s the service received another command at that index.", t.When(e.Pos)), "What wakes this call if another command takes its index?", e
-	}
-	if e := t.first(s.Pos, func(e model.Step) bool {
-		return e.Kind == trace.Receive && e.Flag && memberOf(e) == w.member && e.Index >= s.Index
-	}); e.Event != nil {
-		return fmt.Sprintf("At %s the service received a snapshot up to index %d instead.", t.When(e.Pos), e.Index), "What wakes this call if a snapshot covers its index?", e
-	}
+	return t.undelivered(s)
+}
+
+// undelivered is outcome for a Start whose index never reached the service.
+func (t *test) undelivered(s model.Step) (text string, shown model.Step) {
 	newer := map[uint64]uint64{} // terms of other leaders' requests, by ID
-	deposed := t.first(s.Pos, func(e model.Step) bool {
-		if m := e.Message; e.Kind == trace.Send && m != nil && m.Type == trace.AppendEntries && m.Term > s.Term && e.Group == s.Group && e.Peer == s.Server {
-			newer[m.ID] = m.Term
+	reply := t.first(s.Pos, func(e model.Step) bool {
+		if e.Sends(trace.AppendEntries) && e.Message.Term > s.Term && (member{e.Group, e.Peer}) == memberOf(s) {
+			newer[e.Message.ID] = e.Message.Term
 		}
 		return e.Kind == trace.Reply && newer[model.MessageID(e)] > 0
 	})
-	if deposed.Event == nil {
-		return "That index never arrived on its applyCh.", "Does this call give up after a timeout, or when the term changes?", s
+	text = "That index never arrived on its applyCh."
+	if reply.Event == nil {
+		return text, s
 	}
-	text = fmt.Sprintf("That index never arrived on its applyCh: at %s it followed the leader of term %d", t.When(deposed.Pos), newer[deposed.Message.ID])
+	text += fmt.Sprintf(" At %s the server replied to an AppendEntries of term %d.",
+		t.When(reply.Pos), newer[reply.Message.ID])
 	own := *t.Run
-	if own.Group = s.Group; own.LogBelow(s.Server, t.FailedAt, s.Index) {
-		text += ", and the entry was truncated"
+	own.Group = s.Group
+	if own.LogBelow(s.Server, t.FailedAt, s.Index) {
+		text += " At the failure, its log ended before that index."
 	}
-	return text + ".", "What wakes this call when the term changes?", deposed
+	return text, reply
 }
 
 // isRetrying reports whether a call is a clerk's that keeps sending requests.
 func (w *wait) isRetrying() bool {
-	return w.request == nil && w.start.Event == nil && (w.server < 0 || w.state == trace.HolderInRPC) && !strings.HasPrefix(w.state, "sync.")
+	inServer := w.request != nil || w.start.Event != nil
+	if inServer || strings.HasPrefix(w.state, "sync.") {
+		return false
+	}
+	return w.server < 0 || w.state == trace.HolderInRPC
 }
 
 func (t *test) describeWait(w *wait) string {
@@ -173,22 +218,19 @@ func (t *test) pendingCalls() (f *finding.Finding, blocked bool) {
 		if f.Lines.Lines = append(f.Lines.Lines, t.describeWait(other)); other.start.Event == nil {
 			continue
 		}
-		outcome, check, shown := t.outcome(other)
+		outcome, shown := t.outcome(other)
 		outcome = fmt.Sprintf("Start returned index %d in term %d. %s", other.start.Index, other.start.Term, outcome)
 		if i > 0 {
 			f.Lines.Lines = append(f.Lines.Lines, "  "+outcome)
 			continue
 		}
-		f.Because, f.Rule.Check, f.At, f.Context = f.Because+" "+outcome, check, shown.Pos, append(f.Context, w.start.Pos)
+		f.Because += " " + outcome
+		f.At, f.Context = shown.Pos, append(f.Context, w.start.Pos)
 		if shown.Kind == trace.Receive {
 			f.Brief = append([]string{t.describeWait(w)}, t.unusualLines(shown)...)
 			f.Sections = []finding.Section{{Title: "What the service did with that entry:", Lines: source.OfEntry(t.Trace, shown.Pos, nil)}}
 		}
 	}
-	if w.stack != "" && w.start.Event == nil && w.request != nil {
-		f.Rule.Check = "What ends its wait at that line?"
-	}
-	f.Rule.Check = cmp.Or(source.WaitAdvice(w.state), f.Rule.Check)
 	return f, !w.isRetrying()
 }
 
@@ -204,13 +246,13 @@ func (t *test) stuckApplier() *finding.Finding {
 					f.At = e.Pos
 				}
 			}
-			f.Because = fmt.Sprintf("On %s, the service received index %d at %s, and was still applying it %v later.", t.name(m), l.Value, t.When(f.At), l.Age.Round(time.Second/10))
-			f.Lines = finding.Section{Title: `Where it was ("<" means "called from"):`, Lines: []string{fmt.Sprintf("the applier waits at %s (%s)", l.Stack, l.Text)}}
-			if f.Rule.Check = cmp.Or(source.WaitAdvice(l.Text), f.Rule.Check); l.Text == "chan send" {
-				f.Rule.Check = "Can the receiver of this send be gone? Give the channel a buffer, or use select with a default."
-			}
+			f.Because = fmt.Sprintf("On %s, the service received index %d at %s, and was still applying it %v later.",
+				t.name(m), l.Value, t.When(f.At), l.Age.Round(time.Second/10))
+			f.Lines = finding.Section{Title: `Where it was ("<" means "called from"):`, Lines: []string{fmt.Sprintf("the applier waits at %s (%s)",
+				l.Stack, l.Text)}}
 			if f.Because += " Its command is " + t.Trace.Events[f.At].Text + "."; t.Trace.Events[f.At].Flag {
-				f.Because = fmt.Sprintf("On %s, the service received a snapshot at %s, and was still installing it %v later.", t.name(m), t.When(f.At), l.Age.Round(time.Second/10))
+				f.Because = fmt.Sprintf("On %s, the service received a snapshot at %s, and was still installing it %v later.",
+					t.name(m), t.When(f.At), l.Age.Round(time.Second/10))
 			}
 			return f
 		}

@@ -20,8 +20,7 @@ func OfEntry(t *trace.Trace, at int, wanted func(*trace.Line) bool) []string {
 	s, e := newSelection(t), &t.Events[at]
 	for i := range t.Lines {
 		l := &t.Lines[i]
-		applies := l.Kind == trace.LineAssign || l.Kind == trace.LineGuard || l.Kind == trace.LineRange
-		if applies && l.Before > at && l.Group == e.Group && l.Server == e.Server && l.Value == int64(e.Index) && l.Call == 0 && (wanted == nil || wanted(l)) {
+		if l.Before > at && applies(l, e) && (wanted == nil || wanted(l)) {
 			s.add(i, false)
 		}
 	}
@@ -64,7 +63,11 @@ func (s *selection) brief(f *finding.Finding) []string {
 		own.addEnd()
 	}
 	maps.DeleteFunc(own.chosen, func(_ act, i int) bool {
-		return s.Lines[i].Kind == trace.LineWrite && !slices.Contains(fields, s.Lines[i].Field) || s.Lines[i].Kind == trace.LineGuard && f.Fatal && !ofService(&s.Lines[i])
+		l := &s.Lines[i]
+		if l.Kind == trace.LineWrite {
+			return !slices.Contains(fields, l.Field)
+		}
+		return f.Fatal && isRaftGuard(l)
 	})
 	for key, i := range s.chosen {
 		if l := &s.Lines[i]; l.Kind == trace.LineWrite && slices.Contains(fields, l.Field) && !slices.Contains(own.positions(), i) {
@@ -82,8 +85,11 @@ func (s *selection) brief(f *finding.Finding) []string {
 func commitGuards(t *trace.Trace, f *finding.Finding) (rows []string) {
 	leader := decode.Owner(&t.Events[f.At])
 	for i := range t.Lines {
-		if l := &t.Lines[i]; l.Kind == trace.LineGuard && !ofService(l) && l.Call == 0 && l.Server == leader && l.Group == f.Group && l.At-l.Age >= t.Events[f.At].At {
-			rows = append(rows, fmt.Sprintf("%s: server %d last %s, at %s", phrase.Clock(l.At-l.Age), leader, describeGuard(l), l.Stack))
+		l := &t.Lines[i]
+		onLeader := l.Server == leader && l.Group == f.Group
+		if onLeader && isRaftGuard(l) && l.Call == 0 && l.At-l.Age >= t.Events[f.At].At {
+			rows = append(rows, fmt.Sprintf("%s: server %d last %s, at %s",
+				phrase.Clock(l.At-l.Age), leader, describeGuard(l), l.Stack))
 		}
 	}
 	return rows[max(0, len(rows)-2):]
@@ -95,11 +101,31 @@ var lateVote = regexp.MustCompile(`(?i)^chan send\n.* \S*(vote|elect|campaign|ca
 // Blocked describes a goroutine of a server's Raft that waited at the failure in a state or a method, or returns "".
 func Blocked(r *model.Run, server int, state string) string {
 	for _, l := range r.Trace.Lines {
-		if l.Kind == trace.LinePending && l.Server == server && !ofService(&l) && strings.Contains(l.Text+"\n"+l.Name+"\n", state) && (l.Name != "" || !lateVote.MatchString(l.Text+"\n"+l.Stack)) {
-			return fmt.Sprintf(" At the failure, a goroutine of server %d was waiting at %s (%s).", server, l.Stack, l.Text)
+		if l.Server == server && isRaftWait(&l) && strings.Contains(l.Text+"\n"+l.Name+"\n", state) {
+			return fmt.Sprintf(" At the failure, a goroutine of server %d was waiting at %s (%s).",
+				server, l.Stack, l.Text)
 		}
 	}
 	return ""
 }
 
 func describeGuard(l *trace.Line) string { return "finds `" + l.Name + "` " + l.Text }
+
+func isRaftGuard(l *trace.Line) bool { return l.Kind == trace.LineGuard && !ofService(l) }
+
+// isRaftWait reports whether a goroutine of Raft waited at a line, other than for the receiver of a late vote.
+func isRaftWait(l *trace.Line) bool {
+	if l.Kind != trace.LinePending || ofService(l) {
+		return false
+	}
+	return l.Name != "" || !lateVote.MatchString(l.Text+"\n"+l.Stack)
+}
+
+// applies reports whether a service ran a line for the entry of a delivery.
+func applies(l *trace.Line, delivery *trace.Event) bool {
+	switch l.Kind {
+	case trace.LineAssign, trace.LineGuard, trace.LineRange:
+		return l.Group == delivery.Group && l.Server == delivery.Server && l.Value == int64(delivery.Index) && l.Call == 0
+	}
+	return false
+}

@@ -42,18 +42,21 @@ func LongestHold(t *trace.Trace) finding.Section {
 		return finding.Section{}
 	}
 	h := slices.MaxFunc(ended, func(a, b *hold) int { return cmp.Compare(a.released.Age, b.released.Age) })
-	return finding.Section{Title: fmt.Sprintf("A lock was held for %v:", h.released.Age.Round(time.Millisecond)), Lines: h.describe(t)}
+	return finding.Section{Title: fmt.Sprintf("A lock was held for %v:",
+		h.released.Age.Round(time.Millisecond)), Lines: h.describe(t)}
 }
 
-var delayPrint = regexp.MustCompile(`^labrun delays a goroutine for up to (\S+) (.*)`)
+var delayPrint = regexp.MustCompile(`^labrun delays a goroutine for up to (\S+) `)
 
 // Delay describes the longest of labrun's delays that reach into the second before an event, or returns "".
+// It names no line, because only an experiment can show that a delay mattered.
 func Delay(t *trace.Trace, at int) (text string) {
 	longest, until := time.Duration(0), t.Events[at].At
 	for _, p := range t.Prints {
 		if m := delayPrint.FindStringSubmatch(p.Text); m != nil && p.At <= until {
 			if d, _ := time.ParseDuration(m[1]); d > longest && p.At+d >= until-model.MaxStall {
-				longest, text = d, fmt.Sprintf("From %s on, labrun delayed a goroutine for up to %v %s, as a busy machine may.", phrase.Clock(p.At), d, m[2])
+				longest, text = d, fmt.Sprintf("From %s on, labrun delayed a goroutine for up to %v, as a busy machine may.",
+					phrase.Clock(p.At), d)
 			}
 		}
 	}

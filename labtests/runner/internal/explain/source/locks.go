@@ -16,10 +16,10 @@ import (
 
 // LockHeld is the observation that a lock was held until the test failed.
 var LockHeld = finding.Rule{
-	ID: "lock-held", Title: "Goroutines waited for a lock that was not released", Section: "Figure 2 (and the labs' interface)",
-	Says:  "A lock is released on every path, is not taken twice, and is not held during an RPC or a send on a channel.",
-	Check: "Does every path from that line reach an Unlock before it returns, blocks or locks again?",
-	Read:  finding.PageApplies,
+	ID: "lock-held", Title: "Goroutines waited for a lock that was not released",
+	Section: "Figure 2 (and the labs' interface)",
+	Says:    "A lock is released on every path, is not taken twice, and is not held during an RPC or a send on a channel.",
+	Read:    finding.PageApplies,
 }
 
 // The limits of the holds, and of the waiting lines of each, that are shown.
@@ -112,16 +112,14 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 		}
 	}
 	first := held[0]
-	f = &finding.Finding{Rule: LockHeld, At: end, Group: first.Group, Suspicion: true, Lines: section}
-	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.", phrase.Clock(first.taken()), subject(t, first.Line), model.Innermost(first.Line))
+	f = &finding.Finding{Rule: LockHeld, At: end, Time: first.taken(), Group: first.Group, Suspicion: true, Lines: section}
+	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.",
+		phrase.Clock(first.taken()), subject(t, first.Line), model.Innermost(first.Line))
 	f.Blocks = first.again != nil || first.Text == trace.HolderEnded
 	if first.kept != nil {
-		f.Because, f.Rule.Check = f.Because+" It returned without unlocking, at "+model.Innermost(first.kept)+".", "Unlock before that return, or use defer."
-	} else if first.again != nil {
-		f.Rule.Check = "A mutex cannot be taken twice. Unlock before the second Lock, or call a function that does not lock."
-	} else if first.Name != "" {
-		f.Because += fmt.Sprintf(" Its holder was then at %s (%s).", first.Name, first.Text)
-		f.Rule.Check = cmp.Or(WaitAdvice(first.Text), "Can the lock be released before that wait?")
+		f.Because += " It returned without unlocking, at " + model.Innermost(first.kept) + "."
+	} else if first.again == nil && first.Name != "" {
+		f.Because += fmt.Sprintf(" At %s, its holder was at %s (%s).", phrase.Clock(first.At), first.Name, first.Text)
 	}
 	if first.again != nil {
 		f.Because += " The same goroutine locked it a second time, at " + model.Innermost(first.again) + "."
@@ -137,16 +135,6 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 
 // WaitsForLock reports whether a text has the state of a goroutine that waits for a mutex.
 func WaitsForLock(text string) bool { return strings.Contains(text, "Mutex.") }
-
-// WaitAdvice returns what to check if a text has the state of a goroutine that waits for a mutex or on a nil channel, or "".
-func WaitAdvice(text string) string {
-	if WaitsForLock(text) {
-		return "What is the holder of that lock waiting for? Do all goroutines take their locks in the same order?"
-	} else if strings.Contains(text, "(nil chan)") {
-		return "That channel is nil, so the wait never ends. Is it made and stored before this line runs? A missing element of a map is nil too."
-	}
-	return ""
-}
 
 // InService reports whether the first lock of a finding of Locks was taken by a service.
 func InService(f finding.Finding) bool {

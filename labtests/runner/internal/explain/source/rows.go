@@ -22,7 +22,7 @@ func (s *selection) rows() (rows []string) {
 		for order = order[1:]; len(order) > 0 && trace.LineWrite <= l.Kind && l.Kind <= trace.LineAssign; order = order[1:] {
 			next := &s.Lines[order[0]]
 			nextFile, number, nextRest := split(next.Stack)
-			if next.Kind != l.Kind || next.Server != l.Server || next.Group != l.Group || next.At != l.At || nextFile != file || nextRest != rest {
+			if !sameStep(l, next) || nextFile != file || nextRest != rest {
 				break
 			}
 			objects, numbers = append(objects, s.object(order[0])), append(numbers, number)
@@ -80,7 +80,8 @@ func (s *selection) object(i int) string {
 	case e.Kind == trace.Receive || e.Kind == trace.LateReceive:
 		return "receives " + entry(e) + " from applyCh"
 	case e.Kind == trace.Send && e.Message != nil:
-		return strings.TrimSuffix(fmt.Sprintf("calls %s on server %d", e.Message.Method, e.Peer), fmt.Sprint(" on server ", trace.None))
+		return strings.TrimSuffix(fmt.Sprintf("calls %s on server %d",
+			e.Message.Method, e.Peer), fmt.Sprint(" on server ", trace.None))
 	case e.Kind == trace.Reply && e.Server != trace.None:
 		return fmt.Sprintf("replies to server %d", e.Server)
 	case e.Kind == trace.Reply:
@@ -107,4 +108,9 @@ func (s *selection) write(i int) *model.Write {
 		return all[at]
 	}
 	return nil
+}
+
+// sameStep reports whether one server ran two lines of one kind at the same time.
+func sameStep(a, b *trace.Line) bool {
+	return a.Kind == b.Kind && a.Server == b.Server && a.Group == b.Group && a.At == b.At
 }

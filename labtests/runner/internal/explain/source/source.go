@@ -61,9 +61,7 @@ func Attach(t *trace.Trace, found []finding.Finding) {
 		f.Lines = finding.Section{Title: title + ` ("<" means "called from"):`, Lines: s.rows()}
 		if f.Rule.ID == "commit-stalled" {
 			f.Brief = commitGuards(t, f)
-			if f.Lines.Lines = append(f.Lines.Lines, f.Brief...); f.Brief != nil {
-				f.Rule.Check = strings.TrimSuffix(f.Rule.Check, " Does it run after each reply?")
-			}
+			f.Lines.Lines = append(f.Lines.Lines, f.Brief...)
 		}
 		if len(f.Brief) == 0 {
 			f.Brief = s.brief(f)
@@ -132,7 +130,7 @@ func (s *selection) add(i int, anyServer bool) {
 		key.object += " shrinks"
 	}
 	for other := range s.chosen {
-		if other == key || anyServer && other == (act{key.kind, other.server, key.stack, key.object}) {
+		if other == key || (anyServer && other == act{key.kind, other.server, key.stack, key.object}) {
 			return
 		}
 	}
@@ -155,7 +153,7 @@ func (s *selection) addSnapshots(at int) bool {
 	before := len(s.chosen)
 	for i := len(s.Lines) - 1; i >= 0 && len(s.chosen) < before+maxRecent/2; i-- {
 		l := &s.Lines[i]
-		if l.Before <= at && ofService(l) && (l.Kind == trace.LineAssign && aboutSnapshots.MatchString(l.Stack) || l.Kind == trace.LineCall && ofEvent(s.Trace, l) && s.Events[l.Before].Text == "Snapshot") {
+		if l.Before <= at && ofService(l) && s.isAboutSnapshots(l) {
 			s.add(i, true)
 		}
 	}
@@ -167,41 +165,19 @@ func ofEvent(t *trace.Trace, l *trace.Line) bool {
 	return l.Kind <= trace.LineDelivery && l.Before < len(t.Events)
 }
 
+// isAboutSnapshots reports whether a line calls Snapshot, or assigns in a function that is named after snapshots.
+func (s *selection) isAboutSnapshots(l *trace.Line) bool {
+	if l.Kind == trace.LineAssign {
+		return aboutSnapshots.MatchString(l.Stack)
+	}
+	return l.Kind == trace.LineCall && ofEvent(s.Trace, l) && s.Events[l.Before].Text == "Snapshot"
+}
+
 // addEvent chooses the lines of one event: of its whole RPC, of its call of a method, or of its delivery.
 func (s *selection) addEvent(at int) {
-	e, id := &s.Events[at], uint64(0)
-	server, begin, end := decode.Owner(e), at, at // the server works on it between these events
-	if e.Message != nil {
-		id, server, end = e.Message.ID, e.Peer, -1
-	}
-	for i := range s.Events {
-		other := &s.Events[i]
-		switch ofCall := id != 0 && other.Message != nil && other.Message.ID == id; {
-		case ofCall && other.Kind == trace.Handle:
-			begin = i
-		case ofCall && other.Kind == trace.Reply:
-			end = i
-		case id == 0 && e.Last != 0 && i < at && other.Kind == trace.Enter && other.Last == e.Last && other.Server == e.Server && other.Group == e.Group &&
-			(e.Kind == trace.Propose || e.Kind == trace.Leave):
-			begin = i
-		}
-	}
+	w := workOn(s.Trace, at)
 	for i := range s.Lines {
-		l := &s.Lines[i]
-		own, soon := l.Server == server && l.Group == e.Group, l.At-s.Events[max(at, end)].At <= model.MaxStall
-		var wanted bool
-		switch {
-		case ofEvent(s.Trace, l):
-			kind := s.Events[l.Before].Kind
-			wanted = l.Before == at && kind != trace.State || l.Before == begin || id != 0 && l.Call == id && (kind == trace.Send || kind == trace.Reply)
-		case l.Kind == trace.LineWrite: // an event loop may do a handler's work
-			wanted = id != 0 && l.Call == id && soon || own && l.Call == 0 && begin < l.Before && l.Before <= end && s.Events[end].At-s.Events[begin].At <= model.Instant
-		case l.Kind == trace.LineGuard:
-			wanted = id != 0 && l.Call == id
-		case l.Kind == trace.LineAssign:
-			wanted = soon && (id != 0 && l.Call == id || e.Kind == trace.Receive && own && l.Before > at && l.Value == int64(e.Index))
-		}
-		if wanted {
+		if l := &s.Lines[i]; w.includes(l) {
 			s.add(i, l.Kind != trace.LineWrite)
 		}
 	}
@@ -218,8 +194,10 @@ func (s *selection) addEnd() {
 	if at := failedAt(s.Trace); at < len(s.Events) {
 		failure = s.Events[at].Text
 	}
+	words := strings.Fields(strings.ReplaceAll(failure, ";", " "))
+	isFatal := func(m *trace.Message) bool { return m.ID == call || (call == 0 && slices.Contains(words, m.Method)) }
 	for at, e := range slices.Backward(s.Events) {
-		if m := e.Message; e.Kind == trace.Send && m != nil && (m.ID == call || call == 0 && m.Method != "" && slices.Contains(strings.Fields(strings.ReplaceAll(failure, ";", " ")), m.Method)) {
+		if e.Kind == trace.Send && e.Message != nil && isFatal(e.Message) {
 			s.addEvent(at)
 			return
 		}
@@ -255,7 +233,7 @@ func (s *selection) addState(f *finding.Finding, at int) (any bool) {
 			case electoral && w.Field > trace.StateLogIndex, !electoral && w.Field == trace.StateVote && !strings.Contains(f.Rule.Says, "vote"):
 			case w.Kind == trace.LineInitial && !restarted, w.Peer != trace.None && len(servers) > 1 && !slices.Contains(servers, w.Peer):
 			default:
-				s.add(w.Pos, n > 0 && (n > 1 || w.Field <= trace.StateVote && !electoral))
+				s.add(w.Pos, n > 0 && (n > 1 || (w.Field <= trace.StateVote && !electoral)))
 				if any = true; truncation(w) != nil && (!f.Suspicion || f.Fatal) {
 					s.add(truncation(w).Pos, n > 1)
 				}

@@ -56,7 +56,7 @@ func members(t *trace.Trace, at int) (all []member, killed map[member]bool) {
 // failedAt returns the position of the test's failure, or the number of events.
 func failedAt(t *trace.Trace) int {
 	for at := range t.Events {
-		if e := &t.Events[at]; e.Server == trace.None && (e.Kind == trace.Failure || e.Kind == trace.TestEnd && !e.Flag) {
+		if e := (model.Step{Pos: at, Event: &t.Events[at]}); e.FailsTest() {
 			return at
 		}
 	}

@@ -29,7 +29,7 @@ function tellStory(run, view, go) {
       const f = findings[0], p = verdict.append("p");
       p.append("b").text((f.cause ? "✕ Cause: " : f.maybe ? "Observation: " : f.harmless ? "Violation, not tied to the failure: " : "✕ Violation: ") + f.title);
       p.append("span").attr("class", "muted").text(" " + f.section + " ");
-      p.append("span").text(f.because + " " + (f.check ? "What to check: " + f.check + " " : ""));
+      p.append("span").text(f.because + " " + (f.check ? "Usual causes: " + f.check + " " : ""));
       p.append("button").attr("type", "button").attr("class", "link").text("see it at " + clock(run.time[f.at])).on("click", () => go(f.at, true));
     }
     if (failed.length) {
