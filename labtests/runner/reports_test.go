@@ -116,6 +116,8 @@ func TestRaftBugsAreTracedBackwards(t *testing.T) {
 			"-run TestFailAgree", []string{`\(commit-stalled\)`, "last finds `index <= rf.commitIndex.* with index = 1", `matchIndex\[\d\] = 0`}, false},
 		{"ApplyMsg has commitIndex", 2023, []string{raft, "CommandIndex: rf.lastApplied", "CommandIndex: rf.commitIndex"},
 			"-run TestFailAgree", []string{`next command in order, and Start returned index`, `!misplaced|stored an entry`}, false},
+		{"ApplyMsg has the whole entry", 2023, []string{raft, "rf.base].Command", "rf.base]"},
+			"-run BasicAgree", []string{`\(command-changed\)`, `Start\(100\) returned index 1`, `index, at raft.go:\d+`}, false},
 		{"heartbeats have a placeholder", 2023, []string{
 			appends, "	go func() {", "if len(args.Entries) == 0 { args.Entries = []Entry{{Term: -1}} }\ngo func() {",
 			appends, "	if prev < rf.base { //", "if len(entries) == 1 && entries[0].Term < 0 { entries = nil }\nif prev < rf.base { //",

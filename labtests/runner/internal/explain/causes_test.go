@@ -125,7 +125,7 @@ func TestRaftCausesAreNamed(t *testing.T) {
 }
 
 // decisive are the rules that their near misses must not produce in any wording.
-var decisive = []string{"last-log-wrong", "apply-stalled"}
+var decisive = []string{"command-changed", "last-log-wrong", "apply-stalled"}
 
 func TestOutputIsParsed(t *testing.T) {
 	printed := "my log mentions panic: no\n" + stack("boom [recovered]", "kvraft.(*Clerk).Get", "kvraft/client.go:9", "kvraft.TestBasic.func1", "kvraft/test_test.go:5") +

@@ -16,7 +16,7 @@ import (
 )
 
 // Of returns the findings of t, at most one for each rule and test. The first is the headline.
-// Violations that are tied to the failure come first, earliest first, because one causes others.
+// A panic comes first, then the violations that are tied to the failure, earliest first, because one causes others.
 // Then come observations, and last the violations that are not tied to the failure.
 func Of(t *trace.Trace) []Finding { return With(t, Options{}) }
 

@@ -165,14 +165,14 @@ func TestTheEndComesFirst(t *testing.T) {
 	for script, want := range map[string]string{
 		twice + handles + outside:                                 "panic one-vote-",
 		twice + exits:                                             "process-ends one-vote-",
-		twice + both + handles + outside:                          "one-vote election-safety",
+		twice + both + handles + outside:                          "panic one-vote election-safety",
 		twice + both + snapshot + handles + outside:               "panic one-vote- election-safety-",
 		twice + failed:                                            "one-vote-",
 		twice + both + failed:                                     "one-vote election-safety",
-		twice + behind + handles + outside:                        "older-term one-vote-",
-		twice + behind + isNil:                                    "older-term one-vote-",
+		twice + behind + handles + outside:                        "panic older-term one-vote-",
+		twice + behind + isNil:                                    "process-ends older-term one-vote-",
 		twice + behind + later + isNil:                            "process-ends one-vote- older-term-",
-		twice + behind + later + handles + outside:                "older-term one-vote-", // it may have done so again
+		twice + behind + later + handles + outside:                "panic older-term one-vote-", // it may have done so again
 		twice + "\n20 0 enter Start l7\n1900 1 state t2" + failed: "call-stuck one-vote-",
 		// Who stops because of an impossible state tells of an effect.
 		twice + both + next + failed:                               "one-vote- election-safety-",

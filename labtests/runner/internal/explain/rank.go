@@ -50,6 +50,7 @@ func rank(c *model.Cluster, first []Finding, violations violations, path *servic
 	}
 	observed := hints.Run(c, hints.Fatal(c), nil)
 	var causes, later, untied []Finding
+	named := false // the code has itself stopped because of one of the causes
 	for _, f := range first {
 		all := violations.all[f.Rule.ID]
 		switch tied := slices.IndexFunc(all, isTied); {
@@ -60,14 +61,28 @@ func rank(c *model.Cluster, first []Finding, violations violations, path *servic
 			untied = append(untied, f)
 		default:
 			causes = append(causes, all[tied].Finding)
+			named = named || f.Rule.Is(rules.SelfCheck) || harm.noticed(all[tied])
 		}
 	}
-	if len(causes) > 0 {
-		orderCauses(c, causes)
-		return slices.Concat(causes, hints.Run(c, hints.Supporting, nil), untied)
+	if len(causes) == 0 {
+		present, past := splitByRecovery(c, hints.Run(c, hints.ForSymptom(c, raftWorks), observed))
+		return panicFirst(c, slices.Concat(present, later, past, untied))
 	}
-	present, past := splitByRecovery(c, hints.Run(c, hints.ForSymptom(c, raftWorks), observed))
-	return slices.Concat(present, later, past, untied)
+	orderCauses(c, causes)
+	found := slices.Concat(causes, hints.Run(c, hints.Supporting, nil), untied)
+	if named {
+		return found
+	}
+	return panicFirst(c, found)
+}
+
+// panicFirst makes a panic the headline. The trace cannot show whether an earlier finding led to it.
+func panicFirst(c *model.Cluster, found []Finding) []Finding {
+	for _, end := range hints.Run(c, hints.ForPanic(c), nil) {
+		found = slices.DeleteFunc(found, func(f Finding) bool { return f.Rule.Is(end.Rule) })
+		found = slices.Insert(found, 0, end)
+	}
+	return found
 }
 
 // classifyFailure sets the cluster's fields about the failure. A service sees Raft only through Start and applyCh.

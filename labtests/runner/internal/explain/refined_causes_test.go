@@ -68,10 +68,11 @@ const (
 		31 0>1 append t1 i1/1 e1/1 c1 : yes t1
 		2000 0>1 append t1 i2/1 c1 : yes t1
 	`
-	grows        = seen + "15 0 save l500\n20 0 enter Snapshot i49 l1\nSAVE\n20 0 leave Snapshot l1\n30 0 save l2100"
-	tooLarge     = "\n- failure Log size too large\n- end fail"
-	forgetsTerm  = seen + "19 0>1 ask t8 : yes t8\n20 0>1 append t8 : yes t8\nSAVE\n30 1 kill\n31 1 make\n900 1>2 ask t1 L2 : no t1"
-	silentLeader = "servers 3\n10 0>1 ask t1 : yes t1\n300 0 state t1 leader\n"
+	deliversEntry = seen + "20 0 propose ok t1 i1 =x\n21 0>1 append t1 e1/1 : yes t1\n22 0 receive i1 ={Term:1}"
+	grows         = seen + "15 0 save l500\n20 0 enter Snapshot i49 l1\nSAVE\n20 0 leave Snapshot l1\n30 0 save l2100"
+	tooLarge      = "\n- failure Log size too large\n- end fail"
+	forgetsTerm   = seen + "19 0>1 ask t8 : yes t8\n20 0>1 append t8 : yes t8\nSAVE\n30 1 kill\n31 1 make\n900 1>2 ask t1 L2 : no t1"
+	silentLeader  = "servers 3\n10 0>1 ask t1 : yes t1\n300 0 state t1 leader\n"
 	// Start appends on a follower too.
 	appendsAsFollower = "servers 3\n1 0 propose\n1 1 propose\n2 0 propose\n2 1 propose\n10 0>1 ask t1 i2/1 : yes t1\n20 0 propose ok t1 i3\n"
 	sentSnapshot      = seen + "20 0>2 append t1 e9/1 : yes t1\n21 0 enter Snapshot i4 l1\n21 0 leave Snapshot l1\n22 0 enter Snapshot i9 l2\n22 0 leave Snapshot l2\n30 0>1 install t1 i9/1 : yes t1\n30 1 receive snap "
@@ -111,13 +112,17 @@ func scripts(all ...string) []printedRun {
 
 // refinedCauses tell apart faults that have the same effect.
 var refinedCauses = []raftCause{
+	{"command-changed", "delivered {Term:1} at that index", printedRun{script: deliversEntry + failed}, scripts(
+		replace(deliversEntry, "{Term:1}", "x")+failed,
+		replace(deliversEntry, "22 0", "22 1>2 ask t2 i1/1 : yes t2\n22 1>0 append t2 e1/2 : yes t2\n22 0")+failed,
+	)},
 	{"append-once", "snapshot up to index 3", printedRun{script: reapplies("i3", 4) + failed}, scripts(reapplies("i0", 4) + failed)},
 	{"commit-stalled", "index 2 from 1 of its 2 followers", printedRun{script: needsAll + failed}, nil},
 	{"extra-entries", "they end at index 2", printedRun{script: replace(shifted, "22 1 receive i1 d2 =<nil>", "") + failed}, scripts(
 		replace(shifted, "e2/1", "e1/1")+failed,
 		replace(shifted, "20 0 propose", "19 0>1 append t1 e1/1 : yes t1\n20 0 propose")+failed, // it has a no-op
 	)},
-	{"extra-entries", "they end at index 4", printedRun{script: appendsAsFollower + "21 0>1 append t1 i2/1 e2/1 : yes t1" + outOfRangeFailure}, nil},
+	{"extra-entries", "they end at index 4", printedRun{script: appendsAsFollower + "21 0>1 append t1 i2/1 e2/1 : yes t1" + failed}, nil},
 	{"no-noop", "too high by 2, which is how often", printedRun{script: appendsAsFollower + failsWith("got index 3 but expected 1")}, scripts(
 		replace(appendsAsFollower, "i3", "i2") + failsWith("got index 2 but expected 1"),
 	)},
@@ -129,7 +134,7 @@ var refinedCauses = []raftCause{
 		threeEntries + "400 0>1 ask t2 i3/1 : yes t2\n400 0>1 append t2 : yes t2\n401 0 propose ok t2 i4\n402 0 receive i4" + failed,
 	)},
 	{"apply-committed", "No successful reply had reached it since Start", printedRun{script: seen + "20 0 enter Start l1\n20 0 receive i1\n20 0 propose ok t1 i1 l1" + failed}, nil},
-	{"keep-matching", "shrank from 126 to 106 bytes", printedRun{shrinks + outOfRangeFailure, inApplier}, scripts(
+	{"keep-matching", "shrank from 126 to 106 bytes", printedRun{script: shrinks + failed}, scripts(
 		replace(shrinks, "l106", "l124")+outOfRangeFailure,
 		replace(shrinks, "22 1 save", "22 1 enter Snapshot i1 l1\n22 1 save")+outOfRangeFailure,
 		replace(shrinks, "e1/1", "e3/1")+outOfRangeFailure,

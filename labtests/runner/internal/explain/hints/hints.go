@@ -6,6 +6,7 @@
 package hints
 
 import (
+	"regexp"
 	"slices"
 	"time"
 
@@ -36,6 +37,7 @@ var (
 	// general apply if no violation is tied to the failure. The more specific ones come first.
 	general = []Hint{
 		{CallStuck, findStuckCalls}, {extraEntries, findExtraEntries}, {Panic, with(findPanic, false)}, {ProcessEnds, findExit},
+		{commandChanged, findChangedCommand},
 		{rejectedAgain, findRepeats}, {lastLogWrong, findWrongLastLog}, {voteRefused, findRefusedVotes}, {votesUnused, findUnusedVotes},
 		{leaderCampaigns, findLeaderCampaign}, {startsBehind, with(findMissingSnapshot, false)}, {sameTimeouts, with(findSplitVotes, true)},
 		{slowBackup, findSlowBackup}, {timerHeld, findHeldTimer}, {timerEarly, findEarlyTimer}, {splitVotes, with(findSplitVotes, false)},
@@ -56,6 +58,17 @@ func Fatal(c *model.Cluster) []Hint {
 		return nil
 	}
 	return fatal
+}
+
+// stoppedWaiting matches the panics with which Go ends a test that hangs.
+var stoppedWaiting = regexp.MustCompile(`test timed out|all goroutines`)
+
+// ForPanic returns the hints that report a panic of the code under test, or nil if there was none.
+func ForPanic(c *model.Cluster) []Hint {
+	if c.Ending() != model.Crashed || stoppedWaiting.MatchString(c.Failure()) {
+		return nil
+	}
+	return only(Panic, ProcessEnds)
 }
 
 // only returns the general hints of some rules.
@@ -113,6 +126,11 @@ func Run(c *model.Cluster, hints []Hint, found []finding.Finding) []finding.Find
 		}))
 	}
 	return found
+}
+
+// IsFatal reports whether an observation is of a kind that can end a test by itself.
+func IsFatal(f finding.Finding) bool {
+	return slices.ContainsFunc(fatal, func(h Hint) bool { return h.Rule.Is(f.Rule) })
 }
 
 // IsOfService reports whether an observation can be about a service whose Raft is correct.

@@ -7,6 +7,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain/finding"
+	"pontoon.dev/labrun/internal/explain/hints"
 	"pontoon.dev/labrun/internal/explain/source"
 )
 
@@ -44,7 +45,7 @@ func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 		s.addNothing(found)
 	} else {
 		s.addHeadline(found[0])
-		found = found[1:]
+		found = s.addBeforePanic(found[0], found[1:])
 	}
 	if rows := source.Misuses(t).Lines; len(rows) > 0 {
 		s.addText(forLines, 2, "", "labgob or gob complained at "+rows[0])
@@ -98,6 +99,19 @@ func (s *summary) addHeadline(f finding.Finding) {
 	s.add(forRule, 2, func(w *writer) { w.rule("  ", f) })
 	s.add(forResults, 1, func(w *writer) { w.guide("  ", f) })
 }
+
+// addBeforePanic states the finding that would be the headline without the panic, and returns the rest.
+func (s *summary) addBeforePanic(headline finding.Finding, others []finding.Finding) []finding.Finding {
+	if !headline.Fatal || len(others) == 0 || !mayCausePanic(others[0]) {
+		return others
+	}
+	f := others[0]
+	s.addText(forFacts, 2, "", fmt.Sprintf("Also found, at %s: %s (%s).", when(s.t, f), f.Rule.Title, f.Rule.ID))
+	s.addText(forBestLine, 3, "  ", f.Because)
+	return others[1:]
+}
+
+func mayCausePanic(f finding.Finding) bool { return !f.Harmless && (!f.Suspicion || hints.IsFatal(f)) }
 
 // isAboutTiming reports whether one of labrun's own delays can produce a finding in correct code.
 func isAboutTiming(f finding.Finding) bool {

@@ -62,3 +62,13 @@ func Delay(t *trace.Trace, at int) (text string) {
 	}
 	return text
 }
+
+// DeliveredAt returns a clause with the line that sent the delivery at a position on applyCh, or "".
+func DeliveredAt(t *trace.Trace, at int) string {
+	for i := range t.Lines {
+		if l := &t.Lines[i]; l.Kind == trace.LineDelivery && l.Before == at && l.Stack != "" {
+			return ", at " + model.Innermost(l)
+		}
+	}
+	return ""
+}
