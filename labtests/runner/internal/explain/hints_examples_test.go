@@ -4,8 +4,8 @@ import "strings"
 
 var suspicions = []example{
 	{"same-timeouts", "seen", rivals(4, 2), rivals(2, 2)},
-	{"split-votes", "seen", rivals(4, 40), rivals(2, 40)},
-	{"split-votes", "seen: those who ask are heard", rivals(4, 40), strings.ReplaceAll(rivals(4, 40), "handle", "lost")},
+	{"same-timeouts", "seen: only if the candidates begin together", rivals(4, 2), rivals(4, 40)},
+	{"same-timeouts", "seen: the requests arrive", rivals(4, 2), strings.ReplaceAll(rivals(4, 2), "handle", "lost")},
 	{"no-leader", "seen",
 		seen + `
 		100 1>2 ask t2 i0/0 : no t5
@@ -187,20 +187,6 @@ var suspicions = []example{
 		600 1>2 ask t3 : yes t3
 		700 1>2 ask t4 : yes t4` + failed},
 	{"timer-early", "seen", hasty(50), hasty(290)},
-	{"leader-stands", "seen",
-		seen + `
-		100 0>1 ask t2 : yes t2` + failed,
-		seen + `
-		50 0>1 append t1 : no t2
-		100 0>1 ask t3 : yes t3` + failed},
-	{"leader-stands", "seen, of one that lives",
-		seen + `
-		100 0>1 ask t2 : yes t2` + failed,
-		seen + `
-		20 0 kill
-		21 0 make
-		22 0>1 append t1 L1 // of its last life
-		100 0>1 ask t2 L2 : yes t2` + failed},
 	{"starts-behind", "seen",
 		seen + `
 		20 0>1 append t1 e2/1 : yes t1
@@ -276,8 +262,8 @@ var suspicions = []example{
 		1000 0>2 append t1 i1/1 : no t1
 		1400 0>2 append t1 i1/1 : no t1
 		1900 0>2 append t1 i0/0 e1/1 : yes t1` + failed},
-	{"split-votes", "seen: shortly before the failure", rivals(4, 40),
-		strings.TrimSuffix(rivals(4, 40), "- failure expected one leader, got none\n- end fail") + "12000 1 state t9" + failed},
+	{"same-timeouts", "seen: shortly before the failure", rivals(4, 2),
+		strings.TrimSuffix(rivals(4, 2), "- failure expected one leader, got none\n- end fail") + "12000 1 state t9" + failed},
 	{"same-timeouts", "seen: more often than not", rivals(4, 2),
 		strings.TrimSuffix(rivals(4, 2), "- failure expected one leader, got none\n- end fail") + apart(5) + failed},
 	{"no-leader", "seen: unless the network holds answers back",

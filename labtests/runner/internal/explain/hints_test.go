@@ -99,12 +99,12 @@ func TestSlowBackupHasItsPlace(t *testing.T) {
 	done := "\n2500 1>0 append t9 i0/0 e1/9 : yes t9\n2500 1>2 append t9 i0/0 e1/9 : yes t9"
 	overtaken := "\n2155 1>0 #99 append t9 i36/1\n2156 1>0 append t9 i34/1 : no t9\n2157 1>0 #99 handle\n2157 1>0 #99 no t9"
 	for script, want := range map[string]string{
-		split + back(0, 2) + overtaken + failed:                  "slow-backup split-votes",
-		split + back(0, 2) + failed:                              "slow-backup split-votes",
-		split + back(0, 2) + done + failed:                       "split-votes",
-		split + back(0) + failed:                                 "slow-backup split-votes",
+		split + back(0, 2) + overtaken + failed:                  "slow-backup",
+		split + back(0, 2) + failed:                              "slow-backup",
+		split + back(0, 2) + done + failed:                       "",
+		split + back(0) + failed:                                 "slow-backup",
 		split + backEvery(200, 0) + failed:                       "slow-backup left-behind", // a test may wait for all servers
-		split + back(0, 2) + "\n9000 1 state t9 leader" + failed: "no-leader split-votes",
+		split + back(0, 2) + "\n9000 1 state t9 leader" + failed: "no-leader",
 		seen + back(0) + failed:                                  "slow-backup",
 	} {
 		var got []string

@@ -143,9 +143,6 @@ var refinedCauses = []raftCause{
 		sentSnapshot+"i9"+failed, sentSnapshot+"i4"+failed,
 	)},
 	{"snapshot-index", "belongs to another index", printedRun{script: sentSnapshot + "i4" + failsWith("server 1 snapshot doesn't match m.SnapshotIndex")}, nil},
-	{"killed-delivers", "killed instance delivered index 4", printedRun{script: seen + restarts + "26 1 late i4" + failsWith("server 1 apply out of order 4")}, scripts(
-		seen+restarts+"26 1 late i4"+failed, seen+restarts+"26 1 late i4\n900 1 state t1"+failsWith("server 1 apply out of order 4"),
-	)},
 	{"no-heartbeats", "sent it nothing for 358ms", printedRun{script: silentLeader + "368 1>2 ask t2 : yes t2\n369 1 state t2 leader" + failsWith("servers disagree on term")}, scripts(
 		silentLeader + "300 0>1 append t1 : yes t1\n368 1>2 ask t2 : yes t2" + failsWith("servers disagree on term"),
 	)},

@@ -5,6 +5,8 @@ import (
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/hints"
+	"pontoon.dev/labrun/internal/explain/model"
 )
 
 const (
@@ -78,16 +80,6 @@ var stateCases = []struct{ script, state, rule, want, absent string }{
 	{seen + "STATE\n100 1>2 ask t5\n200 0>1 append t1 : no t3", "100 1 set term 5", "term-falls", "reported a term below its currentTerm", "went down"},
 	{seen + "20 0 propose ok t1 i1\nSTATE\n21 0>1 append t1 e1/1 c1" + failed, "0 0 set commit 0", "commit-majority", "above its commitIndex", "leader committed"},
 	{seen + "20 0 propose ok t1 i1\nSTATE\n21 0>1 append t1 e1/1 c1" + failed, "20 0 set match 1 p2\n20 0 set commit 1", "commit-majority", "match[2] = 1 (set at raft.go:20 step), but server 2", ""},
-	{healthy, "20 1 set applied 3\n30 1 set applied 2", "state-falls", "applied fell from 3 to 2", ""},
-	{healthy, "20 1 set applied 3\n25 1 kill\n30 1 make\n30 1 set applied 0", "", "", "fell"},
-	// A value that one critical section sets and replaces was never the server's state.
-	{healthy, "10 1 set commit 1\n30 1 set commit 9\n30 1 set commit 2", "", "", "fell"},
-	{healthy, "10 1 set commit 3\n40 1 set commit 0\n40 1 set commit 3", "", "", "fell"},
-	{healthy, "10 1 set commit 3\n30 1 set commit 9\n30 1 set commit 2", "state-falls", "commit fell from 3 to 2", ""},
-	// This Raft counts from the end of its snapshot.
-	{healthy, "10 1 set base 0\n20 1 set commit 25\n30 1 set commit 15 Snapshot\n30 1 set base 10", "", "", "fell"},
-	{healthy, "20 1 set commit 25\n30 1 set commit 15 Snapshot", "", "", "fell"},
-	{healthy, "10 1 set base 0\n20 1 set commit 25\n30 1 set commit 10 InstallSnapshot\n30 1 set base 10", "state-falls", "commit fell from 25 to 10", ""},
 	// Many correct Rafts leave the senders of late votes blocked.
 	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote", "apply-stalled", "commit = 2 (set at raft.go:30 step), applied = 1", "was waiting"},
 	{unapplied, "30 1 set commit 2\n30 1 blocked chan send askForVote\n31 1 blocked chan send", "apply-stalled", "waiting at raft.go:31", "did not follow"},
@@ -105,6 +97,25 @@ func TestRecordedStateOutranksMessages(t *testing.T) {
 		if first.Rule.ID != c.rule || !strings.Contains(text, c.want) || c.absent != "" && strings.Contains(text, c.absent) {
 			t.Errorf("with %q: want %s with %q and without %q, got %s: %s", c.state, c.rule, c.want, c.absent, first.Rule.ID, text)
 		}
+	}
+}
+
+func TestOnlyRealFallsAreDescribed(t *testing.T) {
+	const counted = "10 1 set base 0\n20 1 set commit 25\n"
+	for state, want := range map[string]string{
+		"20 1 set commit 3\n30 1 set commit 2":                       "fell from 3 to 2",
+		"20 1 set commit 3\n25 1 kill\n30 1 make\n30 1 set commit 0": "!fell",
+		// A value that one critical section sets and replaces was never the server's state.
+		"10 1 set commit 1\n30 1 set commit 9\n30 1 set commit 2": "!fell",
+		"10 1 set commit 3\n40 1 set commit 0\n40 1 set commit 3": "!fell",
+		"10 1 set commit 3\n30 1 set commit 9\n30 1 set commit 2": "fell from 3 to 2",
+		// This Raft counts from the end of its snapshot.
+		counted + "30 1 set commit 15 Snapshot\n30 1 set base 10":        "!fell",
+		"20 1 set commit 25\n30 1 set commit 15 Snapshot":                "!fell",
+		counted + "30 1 set commit 10 InstallSnapshot\n30 1 set base 10": "fell from 25 to 10",
+	} {
+		r := model.Runs(parse(t, replace(healthy, "STATE", state)))[0]
+		wantPassages(t, state, hints.Fall(&r, r.Value(1, trace.StateCommit, r.FailedAt), r.FailedAt), want)
 	}
 }
 

@@ -21,9 +21,6 @@ var symptomExamples = []example{
 		seen + "1500 1>2 ask t5 : no t1 // Term is set before the update\n1700 2>1 ask t6 : no t6"},
 	{"timer-early", "while its log is being repaired",
 		seen + repair + "350 1>2 ask t2 : yes t2" + failed, seen + repair + "700 1>2 ask t2 : yes t2" + failed},
-	{"leader-stands", "unless it lost its majority",
-		seen + "700 0>1 append t1 : yes t1\n1000 0>1 ask t2 : yes t2" + failed,
-		seen + "700 0>1 #1 append t1\n1000 0>1 ask t2 : yes t2" + failed},
 }
 
 const repair = "100 0>1 append t1 i9/1 : no t1\n200 0>1 append t1 i8/1 : no t1\n300 0>1 append t1 i7/1 : no t1\n"
@@ -47,7 +44,7 @@ func TestHeadlineIsTheCauseOfThisFailure(t *testing.T) {
 		"a later term had a leader": {unusedVotes + lateReply + failed, "A reply from server 1 for only index 1 arrived late", "votes-unused"},
 		"the test ignores a repeat": {reapplied + "1500 1>2 ask t5 : no t1\n1700 2>1 ask t2 : no t5" + failed, "Cause: A server asked for votes in a term no higher", ""},
 		"only a harmless finding":   {reapplied + failed, "No explanation found.", "Cause:"},
-		"the log is too large":      {reapplied + "23 0 enter Snapshot i1 l1\n23 0 leave Snapshot l1\n100 0>1 ask t2 : yes t2" + failsWith("Log size too large"), "Observation: The persisted state stayed large", "leader-stands"},
+		"the log is too large":      {reapplied + "23 0 enter Snapshot i1 l1\n23 0 leave Snapshot l1\n100 0>1 ask t2 : yes t2" + failsWith("Log size too large"), "Observation: The persisted state stayed large", "Cause:"},
 		"no election at all":        {seen + "20 2>1 append t2 : yes t2" + failed, "never asked for votes in that term", "vote count"},
 		"a negative index":          {seen + panics, "guide backing-up", "snapshot"},
 		"a snapshot was only sent":  {seen + "29 0>1 install t1 i9/1 : yes t1\n" + panics, "guide snapshot-meets-append", "nextIndex"},

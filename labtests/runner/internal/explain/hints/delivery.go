@@ -196,25 +196,3 @@ func has(values ...*model.Write) string {
 	}
 	return fmt.Sprintf(" Server %d had %s.", values[0].Server, strings.Join(texts, ", "))
 }
-
-var killedDelivers = finding.Rule{
-	ID: "killed-delivers", Title: "A killed server still sent on applyCh",
-	Section: "Figure 2 (and the labs' interface)",
-	Says:    "After Kill, a server's goroutines stop. The test counts its deliveries for the restarted server.",
-	Read:    finding.PageApplies,
-}
-
-// findLateDelivery needs a failure about a delivery, shortly after one by a replaced instance.
-func findLateDelivery(c *model.Cluster, report model.Report) {
-	started := map[int]int{}
-	for e := range c.History {
-		if e.Kind == trace.Make {
-			started[e.Server] = e.Pos
-		} else if e.Kind == trace.LateReceive && c.Symptom == model.OutOfOrder && c.BeforeFailure(e.Pos) <= model.Instant {
-			report(e, []int{e.Server}, []int{started[e.Server]},
-				"Server %d was restarted at %s. Its killed instance delivered index %d after that, "+
-					"just before the test failed.",
-				e.Server, c.When(started[e.Server]), e.Index)
-		}
-	}
-}

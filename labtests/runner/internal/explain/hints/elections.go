@@ -1,6 +1,7 @@
 package hints
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,14 +16,8 @@ import (
 	"pontoon.dev/labrun/internal/explain/source"
 )
 
-var splitVotes = finding.Rule{
-	ID: "split-votes", Title: "Elections kept ending in split votes", Section: "§5.2 (randomized election timeouts)",
-	Says: "Election timeouts come from a range wide enough that one server usually starts well before the others.",
-	Read: finding.PageTimers,
-}
-
 var sameTimeouts = finding.Rule{
-	ID: "same-timeouts", Title: "Servers kept starting elections at the same moment",
+	ID: "same-timeouts", Title: "Servers kept asking for votes at the same moment",
 	Section: "§5.2 (randomized election timeouts)",
 	Says:    "Each server chooses a new random timeout for every election.",
 	Read:    finding.PageTimers,
@@ -33,45 +28,70 @@ const (
 	together        = 5 * time.Millisecond // how close candidates with the same timeout begin
 )
 
-// findSplitVotes finds recent terms in a row with several candidates and no leader. With simultaneous,
-// the candidates must begin together, and so must most recent rivals: some do by chance.
-func findSplitVotes(c *model.Cluster, report model.Report, simultaneous bool) {
-	byTerm := map[uint64][]*model.Candidacy{}
+// election has the candidates of one term whose requests arrived, in order of time.
+type election []*model.Candidacy
+
+func (e election) isSimultaneous() bool { return len(e) > 1 && e[1].Start.At-e[0].Start.At <= together }
+
+// elections returns the elections in the order of their terms.
+func elections(c *model.Cluster) []election {
+	byTerm := map[uint64]election{}
 	for _, one := range c.Candidacies() {
-		if slices.ContainsFunc(one.Requests, func(k *model.Call) bool { return k.Handled >= 0 }) { // it is not isolated
+		if slices.ContainsFunc(one.Requests, func(k *model.Call) bool { return k.Handled >= 0 }) {
 			byTerm[one.Term] = append(byTerm[one.Term], one)
 		}
 	}
-	var series, found [][]*model.Candidacy
-	balance := 0 // recent rivals that began together, less those that did not
-	for _, term := range slices.Sorted(maps.Keys(byTerm)) {
-		rivals := byTerm[term]
-		atOnce := len(rivals) > 1 && rivals[1].Start.At-rivals[0].Start.At <= together
-		if recent := len(rivals) > 1 && c.IsRecent(rivals[0].Start); recent && atOnce {
-			balance++
-		} else if recent {
-			balance--
-		}
-		if len(rivals) < 2 || c.HadLeader(term) || simultaneous && !atOnce {
+	return slices.SortedFunc(maps.Values(byTerm), func(a, b election) int { return cmp.Compare(a[0].Term, b[0].Term) })
+}
+
+// failedTogether returns the last recent series of simultaneous elections without a leader, or nil.
+func failedTogether(c *model.Cluster, all []election) (found []election) {
+	var series []election
+	for _, e := range all {
+		if !e.isSimultaneous() || c.HadLeader(e[0].Term) {
 			series = nil
-		} else if series = append(series, rivals); len(series) >= failedElections && c.IsRecent(rivals[0].Start) {
+			continue
+		}
+		series = append(series, e)
+		if len(series) >= failedElections && c.IsRecent(e[0].Start) {
 			found = series
 		}
 	}
-	if found == nil || simultaneous && balance <= 0 {
+	return found
+}
+
+// mostlySimultaneous reports whether most recent rivals began together. Some do so by chance.
+func mostlySimultaneous(c *model.Cluster, all []election) bool {
+	balance := 0
+	for _, e := range all {
+		switch {
+		case len(e) < 2 || !c.IsRecent(e[0].Start):
+		case e.isSimultaneous():
+			balance++
+		default:
+			balance--
+		}
+	}
+	return balance > 0
+}
+
+func findSameTimeouts(c *model.Cluster, report model.Report) {
+	all := elections(c)
+	found := failedTogether(c, all)
+	if found == nil || !mostlySimultaneous(c, all) {
 		return
 	}
 	var servers, evidence []int
 	var requests []*model.Call
 	for _, one := range slices.Concat(found[:failedElections]...) {
-		servers, evidence, requests = append(servers, one.Server), append(evidence, one.Start.Pos), append(requests, one.Requests...)
-	}
-	text := "In %d elections in a row, from term %d on, several servers were candidates and none became leader."
-	if simultaneous {
-		text += fmt.Sprintf(" Each time, two of them started within %v of each other.", together)
+		servers = append(servers, one.Server)
+		evidence = append(evidence, one.Start.Pos)
+		requests = append(requests, one.Requests...)
 	}
 	if !c.RepliesDelayed(requests) {
-		report(found[0][0].Start, servers, evidence, text, len(found), found[0][0].Term)
+		report(found[0][0].Start, servers, evidence,
+			"In %d elections in a row, from term %d on, several servers asked for votes and none acted as leader. "+
+				"Each time, two of them asked within %v of each other.", len(found), found[0][0].Term, together)
 	}
 }
 

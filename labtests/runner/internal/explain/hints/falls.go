@@ -4,26 +4,9 @@ import (
 	"fmt"
 
 	"pontoon.dev/go-shim/trace"
-	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/model"
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
-
-var stateFalls = finding.Rule{
-	ID: "state-falls", Title: "A variable that may only increase went down", Section: "Figure 2 (State)",
-	Says: "While a server runs, its currentTerm, commitIndex, lastApplied and snapshot index only increase.",
-}
-
-func findFalls(c *model.Cluster, report model.Report) {
-	for _, field := range []trace.StateField{trace.StateTerm, trace.StateSnapshot, trace.StateApplied, trace.StateCommit} {
-		for id := range c.Size {
-			w := c.Value(id, field, c.FailedAt)
-			if fact := Fall(&c.Run, w, c.FailedAt); fact != "" {
-				report(c.EventAt(max(c.Begin, w.Find((*model.Write).Fell).Before-1)), []int{id}, nil, "%s", fact[1:])
-			}
-		}
-	}
-}
 
 // Fall describes the last decrease of the variable whose value at an event is w, if the variable has not
 // recovered or the decrease is recent. Otherwise it returns "".

@@ -19,13 +19,6 @@ var noHeartbeats = finding.Rule{
 	Read:    finding.PageTimers,
 }
 
-var leaderCampaigns = finding.Rule{
-	ID: "leader-stands", Title: "The winner of an election asked for votes again",
-	Section: "§5.2, Figure 2 (Rules for Servers)",
-	Says:    "Only followers and candidates start elections.",
-	Read:    finding.PageTimers,
-}
-
 // heartbeatGap is longer than a heartbeat interval, and shorter than most election timeouts.
 const heartbeatGap = 250 * time.Millisecond
 
@@ -33,10 +26,9 @@ const heartbeatGap = 250 * time.Millisecond
 type tenure struct {
 	*model.Leadership
 	won model.Step
-	// By follower: the last request, the last reply, and the last request or change of its connection.
-	sent    map[int]*model.Call
-	replied map[int]time.Duration
-	since   map[int]time.Duration
+	// By follower: the last request, and the last request or change of its connection.
+	sent  map[int]*model.Call
+	since map[int]time.Duration
 }
 
 // winners finds the event at which each leader had won.
@@ -61,7 +53,7 @@ func (w *winners) see(c *model.Cluster, e model.Step, k *model.Call) *tenure {
 		return nil
 	}
 	w.latest = r.Term
-	return &tenure{r, e, map[int]*model.Call{}, map[int]time.Duration{}, map[int]time.Duration{}}
+	return &tenure{r, e, map[int]*model.Call{}, map[int]time.Duration{}}
 }
 
 // update records an event, and reports whether the tenure goes on after it.
@@ -74,7 +66,6 @@ func (t *tenure) update(e model.Step, k *model.Call) bool {
 	case e.Kind == trace.Handle:
 		return k.Request.Term <= t.Term
 	case e.GetsReply():
-		t.replied[k.To] = e.At
 		return k.Reply == nil || k.Reply.Term <= t.Term
 	case e.SendsAsLeader():
 		t.since[k.To], t.sent[k.To] = e.At, k
@@ -89,8 +80,8 @@ func (t *tenure) isChallengedBy(e model.Step, k *model.Call) bool {
 	return e.Sends(trace.RequestVote) && decode.Readable(k.Request) && k.Request.Term > t.Term && !k.SenderUncertain
 }
 
-// eachChallenge visits each such RequestVote during a tenure, from the leader or a server that is connected to it.
-func eachChallenge(c *model.Cluster, visit func(t *tenure, e model.Step)) {
+// findSilentLeader finds a connected follower that asks for votes after its leader has long sent it nothing.
+func findSilentLeader(c *model.Cluster, report model.Report) {
 	if c.Opaque || c.OpaqueVotes || c.OpaqueSnapshots {
 		return
 	}
@@ -102,52 +93,23 @@ func eachChallenge(c *model.Cluster, visit func(t *tenure, e model.Step)) {
 		if t == nil {
 			continue
 		}
-		if t.isChallengedBy(e, k) && net.Connected(t.Leader, e.Server) {
-			visit(t, e)
-		}
-		if goesOn := t.update(e, k); !goesOn {
+		goesOn := t.update(e, k)
+		switch {
+		case !goesOn:
 			t = nil
+		case t.isChallengedBy(e, k) && net.Connected(t.Leader, e.Server) && e.Pos >= c.WorkedAt:
+			t.checkSilence(c, report, e)
 		}
 	}
 }
 
-// hasQuorum reports whether a majority has replied recently. Otherwise a leader may step down (CheckQuorum).
-func (t *tenure) hasQuorum(c *model.Cluster, now time.Duration) bool {
-	servers := 1
-	for _, at := range t.replied {
-		if now-at <= 2*heartbeatGap {
-			servers++
-		}
-	}
-	return servers >= c.Majority()
-}
-
-func findLeaderCampaign(c *model.Cluster, report model.Report) {
-	eachChallenge(c, func(t *tenure, e model.Step) {
-		if e.Server != t.Leader || len(t.sent) == 0 || !t.hasQuorum(c, e.At) || !c.IsRecent(e) {
-			return
-		}
-		down, title := t.steppedDown(c, e), ""
-		if down != "" {
-			title = "A leader stepped down without having received a higher term"
-		}
-		report(e, []int{t.Leader}, []int{t.Pos},
-			"Server %d %s (%s). It asked for votes in term %d without having received a higher term.%s",
-			t.Leader, c.ShowedLeadership(t.Pos, t.Term), c.When(t.Pos), e.Message.Term, down, finding.Retitle(title))
-	})
-}
-
-func findSilentLeader(c *model.Cluster, report model.Report) {
-	eachChallenge(c, func(t *tenure, e model.Step) {
-		gap := e.At - max(t.since[e.Server], t.won.At)
-		if e.Server == t.Leader || e.Pos < c.WorkedAt || gap <= heartbeatGap {
-			return
-		}
+func (t *tenure) checkSilence(c *model.Cluster, report model.Report, e model.Step) {
+	if gap := e.At - max(t.since[e.Server], t.won.At); gap > heartbeatGap {
 		report(e, []int{t.Leader, e.Server}, []int{t.won.Pos},
 			"Server %d had won term %d and was connected to server %d, but sent it nothing for %v. "+
 				"That server then asked for votes in term %d.%s",
 			t.Leader, t.Term, e.Server, ms(gap), e.Message.Term, cmp.Or(t.steppedDown(c, e), t.pendingRequest(c, e)))
-	})
+	}
 }
 
 // pendingRequest describes the last request to e's server if it has not returned, or returns "".

@@ -27,7 +27,7 @@ func with(find func(*model.Cluster, model.Report, bool), option bool) func(*mode
 
 var (
 	fatal = []Hint{
-		{CallStuck, findStuckCalls}, {startsBehind, with(findMissingSnapshot, true)}, {killedDelivers, findLateDelivery},
+		{CallStuck, findStuckCalls}, {startsBehind, with(findMissingSnapshot, true)},
 		{extraEntries, findFatalEntries}, {Panic, with(findPanic, true)},
 	}
 	// Supporting are listed even if a violation is the cause.
@@ -36,16 +36,31 @@ var (
 	ForServices = []Hint{{LeaderLost, findLostLeader}}
 	// general apply if no violation is tied to the failure. The more specific ones come first.
 	general = []Hint{
-		{CallStuck, findStuckCalls}, {extraEntries, findExtraEntries}, {Panic, with(findPanic, false)}, {ProcessEnds, findExit},
+		{CallStuck, findStuckCalls},
+		{extraEntries, findExtraEntries},
+		{Panic, with(findPanic, false)},
+		{ProcessEnds, findExit},
 		{commandChanged, findChangedCommand},
-		{rejectedAgain, findRepeats}, {lastLogWrong, findWrongLastLog}, {voteRefused, findRefusedVotes}, {votesUnused, findUnusedVotes},
-		{leaderCampaigns, findLeaderCampaign}, {startsBehind, with(findMissingSnapshot, false)}, {sameTimeouts, with(findSplitVotes, true)},
-		{slowBackup, findSlowBackup}, {timerHeld, findHeldTimer}, {timerEarly, findEarlyTimer}, {splitVotes, with(findSplitVotes, false)},
-		{noHeartbeats, findSilentLeader}, {noLeader, findLeader}, {manyRPCs, findTraffic}, {commitStalled, findStalledCommit},
-		{commitUnannounced, findUnannouncedCommit}, {leftBehind, findLeftBehind}, {applyStalled, findStalledApply}, {manyRPCs, findStorm}, {stateFalls, findFalls},
+		{rejectedAgain, findRepeats},
+		{lastLogWrong, findWrongLastLog},
+		{voteRefused, findRefusedVotes},
+		{votesUnused, findUnusedVotes},
+		{startsBehind, with(findMissingSnapshot, false)},
+		{sameTimeouts, findSameTimeouts},
+		{slowBackup, findSlowBackup},
+		{timerHeld, findHeldTimer},
+		{timerEarly, findEarlyTimer},
+		{noHeartbeats, findSilentLeader},
+		{noLeader, findLeader},
+		{manyRPCs, findTraffic},
+		{commitStalled, findStalledCommit},
+		{commitUnannounced, findUnannouncedCommit},
+		{leftBehind, findLeftBehind},
+		{applyStalled, findStalledApply},
+		{manyRPCs, findStorm},
 	}
 	// ofElections need only the terms of requests.
-	ofElections = []finding.Rule{votesUnused, leaderCampaigns, sameTimeouts, timerHeld, timerEarly, splitVotes, noHeartbeats, noLeader}
+	ofElections = []finding.Rule{votesUnused, sameTimeouts, timerHeld, timerEarly, noHeartbeats, noLeader}
 )
 
 // Fatal returns the hints that explain the end of a test by themselves. Earlier violations are listed after them.
@@ -99,7 +114,7 @@ func ForSymptom(c *model.Cluster, raftWorks bool) []Hint {
 	case c.Symptom == model.TooSlow:
 		return []Hint{{slowReplication, findSlowReplication}}
 	case c.Symptom == model.OutOfOrder:
-		return append(only(startsBehind, stateFalls), Hint{snapshotNotDelivered, findIgnoredSnapshot})
+		return append(only(startsBehind), Hint{snapshotNotDelivered, findIgnoredSnapshot})
 	case c.Symptom == model.WallTimeout:
 		return only(CallStuck, manyRPCs) // a longer timeout would not help
 	case c.Symptom == model.WrongResult:
@@ -140,7 +155,7 @@ func IsOfService(f finding.Finding) bool { return f.Rule.ID == logNotCompacted.I
 func IsOver(c *model.Cluster, f finding.Finding) bool {
 	r := latestLeader(c)
 	return r != nil && r.Pos > slices.Max(append(f.Context, f.At)) && c.BeforeFailure(r.Pos) > model.Overdue &&
-		f.Rule.Is(lastLogWrong, voteRefused, sameTimeouts, splitVotes)
+		f.Rule.Is(lastLogWrong, voteRefused, sameTimeouts)
 }
 
 // latestLeader returns the leader of the highest term before the failure, or nil.
