@@ -128,8 +128,8 @@ func findHeldTimer(c *model.Cluster, report model.Report) {
 	}
 	report(w.from, []int{w.server}, evidence,
 		"From %s on, server %d got no request from a current leader and granted no vote for %v, "+
-			"but asked for no votes.%s It rejected %d requests in that time.",
-		c.When(w.from.Pos), w.server, ms(w.length()), compared, len(w.rejected))
+			"but asked for no votes. It rejected %d requests in that time.%s",
+		c.When(w.from.Pos), w.server, ms(w.length()), len(w.rejected), compared)
 }
 
 // shortestTimeout is below every election timeout that works with the labs' heartbeat rate.

@@ -29,7 +29,8 @@ type summary struct {
 const (
 	forHeadline = iota
 	forFacts
-	forResults // of experiments, the other findings and the page of the guide
+	forNames // of the unchecked rules, the other findings and the page of the guide
+	forCondition
 	forBestLine
 	forRule
 	forLines
@@ -40,7 +41,7 @@ const (
 // broken rule, the results of experiments, and the names of the other findings.
 func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 	s := &summary{t: t, view: v}
-	s.add(forResults, 3, func(w *writer) { w.unchecked(v) })
+	s.add(forNames, 3, func(w *writer) { w.unchecked(v) })
 	if len(found) == 0 || found[0].Harmless {
 		s.addNothing(found)
 	} else {
@@ -97,7 +98,7 @@ func (s *summary) addHeadline(f finding.Finding) {
 		s.addLines(f)
 	}
 	s.add(forRule, 2, func(w *writer) { w.rule("  ", f) })
-	s.add(forResults, 1, func(w *writer) { w.guide("  ", f) })
+	s.add(forNames, 1, func(w *writer) { w.guide("  ", f) })
 }
 
 // addBeforePanic states the finding that would be the headline without the panic, and returns the rest.
@@ -107,7 +108,7 @@ func (s *summary) addBeforePanic(headline finding.Finding, others []finding.Find
 	}
 	f := others[0]
 	s.addText(forFacts, 2, "", fmt.Sprintf("Also found, at %s: %s (%s).", when(s.t, f), f.Rule.Title, f.Rule.ID))
-	s.addText(forBestLine, 3, "  ", f.Because)
+	s.addText(forCondition, 3, "  ", f.Because)
 	return others[1:]
 }
 
@@ -130,9 +131,17 @@ func (s *summary) addLines(f finding.Finding) {
 	if rows := outline(f); len(rows) > 0 && sectionAddsToLines(f) {
 		s.addRows(forSections, 3, rows[max(0, len(rows)-3):]...)
 	}
+	lastWrite := -1
+	for i, row := range f.Brief {
+		if strings.Contains(row, " sets ") {
+			lastWrite = i
+		}
+	}
 	for i, row := range f.Brief {
 		priority := forLines + 2*(i/3)
 		if strings.Contains(row, " finds `") { // a condition with its operands
+			priority = forCondition
+		} else if i == lastWrite {
 			priority = forBestLine
 		}
 		s.addRows(priority, 3, row)
@@ -161,7 +170,7 @@ func (s *summary) addNames(found []finding.Finding) {
 		names = append(names, f.Rule.ID)
 	}
 	if names != nil {
-		s.addText(forResults, 1, "", "Also found: "+strings.Join(names, ", ")+".")
+		s.addText(forNames, 1, "", "Also found: "+strings.Join(names, ", ")+".")
 	}
 }
 
