@@ -15,13 +15,19 @@ func TestMessagesAreReportedAsMessages(t *testing.T) {
 	)
 	for name, test := range map[string][]string{
 		"a candidate grants a vote": {"servers 3\n10 1>2 ask t1\n11 0>1 ask t1 : yes t1",
-			"Server 1 asked for votes in term 1", "granted server 0 its vote", "!voted ", "Rule: ", "labrun guide votes"},
+			"Server 1 asked for votes in term 1", "granted server 0 its vote", "!voted ", "Rule (§5.2): ", "labrun guide votes"},
 		"a request names a shorter log": {acked + restarted + asksShort, "(durable-log)", "lastLogIndex 2", "!lost"},
 		"the shorter log was recorded": {acked + "20 1 set log 6\n" + restarted + "31 1 set log 3\n" + asksShort,
 			"entries were lost in a restart", "log = 3 instead of 6"},
 		"a reply has a lower term": {seen + "100 1>2 ask t5\n200 0>1 append t1 : no t3",
 			"sent a RequestVote with term 5", "later replied with term 3", "!was in term", "!went down"},
-		"an observation breaks no rule": {needsAll + failed, "Observation:", "!Rule:", "labrun guide other-findings"},
+		"the entry comes from another server's snapshot": {
+			acked + "21 0 enter Snapshot i2 l1\n22 0>1 install t1 i2/1 : yes t1\n" + restarted + asksShort,
+			"in server 0's InstallSnapshot (0.0220 s). Snapshot(2) had been called on server 0"},
+		"rejections use up the wall-clock timeout": {
+			newLeader + repeated(7, "T 1>0 append t2 i1/2 : no t2") + failsWith("it did not end within 15s of wall time"),
+			"(refused-again)"},
+		"an observation breaks no rule": {needsAll + failed, "Observation:", "!Rule", "labrun guide other-findings"},
 	} {
 		wantPassages(t, name, short(parse(t, test[0]), 13), append(test[1:], "!?")...)
 	}

@@ -135,7 +135,8 @@ func newDocument(t *trace.Trace, findings []explain.Finding, title string, limit
 	d.fill(t.Events, kept)
 	d.Arrows = newArrows(t.Events, kept, place)
 	for _, f := range findings {
-		s := shownFinding{ID: f.Rule.ID, Title: f.Rule.Title, Section: f.Rule.Section, Says: f.Rule.Says, Check: f.Rule.Guide(), Read: f.Rule.Read,
+		s := shownFinding{ID: f.Rule.ID, Title: f.Rule.Title, Section: f.Rule.Section, Says: f.Rule.Says,
+			Check: f.Rule.Guide(), Read: f.Rule.Read,
 			At: place[f.At], Servers: slices.Clone(f.Servers), Because: f.Because, Maybe: f.Suspicion, Harmless: f.Harmless, Cause: f.Suspicion && explain.IsCause(f)}
 		for _, section := range append(slices.Clip(f.Sections), f.Lines) {
 			if len(section.Lines) > 0 {

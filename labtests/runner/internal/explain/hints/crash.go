@@ -162,7 +162,8 @@ func laggingFollower(c *model.Cluster) string {
 	}
 	for _, id := range slices.Sorted(maps.Keys(acked)) {
 		if acked[id] < snapshot {
-			return fmt.Sprintf(" Snapshot(%d) had been called on server %d. Its last acknowledgement from server %d was for index %d.",
+			return fmt.Sprintf(
+				" Snapshot(%d) had been called on server %d. Its last acknowledgement from server %d was for index %d.",
 				snapshot, r.Leader, id, acked[id])
 		}
 	}

@@ -19,7 +19,8 @@ import (
 
 var CallStuck = finding.Rule{
 	ID: "call-stuck", Title: "A call into Raft never returned", Section: "Figure 2 (and the labs' interface)",
-	Says: "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. The lock is not held while sending on applyCh.",
+	Says: "Start, GetState, Snapshot and Kill hold Raft's lock only briefly. " +
+		"The lock is not held while sending on applyCh.",
 	Read: finding.PageApplies,
 }
 
@@ -139,7 +140,8 @@ func findStalledApply(c *model.Cluster, report model.Report) {
 			report(p.since, []int{id}, nil,
 				"Server %d %s (%s), but applied nothing beyond index %d. "+
 					"It applied nothing after %s, %v before the failure.%s",
-				id, p.describeCommit(c), c.When(p.learned.Pos), p.received, c.When(p.since.Pos), ms(c.BeforeFailure(p.since.Pos)),
+				id, p.describeCommit(c), c.When(p.learned.Pos), p.received, c.When(p.since.Pos),
+				ms(c.BeforeFailure(p.since.Pos)),
 				state, finding.Retitle(title))
 		}
 	}

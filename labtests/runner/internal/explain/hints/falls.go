@@ -20,7 +20,8 @@ func Fall(r *model.Run, w *model.Write, at int) string {
 	}
 	text := fmt.Sprintf(" On server %d, %s fell from %s to %s %s (%s), without a restart.",
 		w.Server, w.Name, fall.From.Text, fall.Text, fall.Place(), phrase.Clock(fall.At))
-	if snapshot := r.Value(w.Server, trace.StateSnapshot, fall.Before); isLogIndex(w) && snapshot != nil && fall.Value < snapshot.Value {
+	snapshot := r.Value(w.Server, trace.StateSnapshot, fall.Before)
+	if isLogIndex(w) && snapshot != nil && fall.Value < snapshot.Value {
 		text += fmt.Sprintf(" That is below %s = %s.", snapshot.Name, snapshot.Text)
 	}
 	return text

@@ -116,7 +116,7 @@ func ForSymptom(c *model.Cluster, raftWorks bool) []Hint {
 	case c.Symptom == model.OutOfOrder:
 		return append(only(startsBehind), Hint{snapshotNotDelivered, findIgnoredSnapshot})
 	case c.Symptom == model.WallTimeout:
-		return only(CallStuck, manyRPCs) // a longer timeout would not help
+		return only(CallStuck, rejectedAgain, manyRPCs) // a longer timeout would not help
 	case c.Symptom == model.WrongResult:
 		return nil
 	case raftWorks:

@@ -64,9 +64,10 @@ func describeErasure(c *model.Cluster, id, until int) (text string) {
 }
 
 var snapshotNotDelivered = finding.Rule{
-	ID: "snapshot-not-delivered", Title: "The test did not accept the entry after a delivered snapshot", Section: "§7, Figure 13 (8)",
-	Says: "The service resets its state from a snapshot before it gets the entries after it.",
-	Read: finding.PageSnapshots,
+	ID: "snapshot-not-delivered", Title: "The test did not accept the entry after a delivered snapshot",
+	Section: "§7, Figure 13 (8)",
+	Says:    "The service resets its state from a snapshot before it gets the entries after it.",
+	Read:    finding.PageSnapshots,
 }
 
 var expectedIndex = regexp.MustCompile(`server (\d+) apply out of order, expected index (\d+), got (\d+)`)

@@ -139,7 +139,8 @@ const shortestTimeout = 140 * time.Millisecond
 func findEarlyTimer(c *model.Cluster, report model.Report) {
 	all, limit, compared := waits(c), shortestTimeout, ""
 	if seen := timeouts(all, func(w *wait) bool { return w.cause == nil }); len(seen) >= minTimeouts && slices.Min(seen) > limit {
-		limit, compared = max(limit, slices.Min(seen)/2), fmt.Sprintf(" Waits that began without a request took at least %v.",
+		limit = max(limit, slices.Min(seen)/2)
+		compared = fmt.Sprintf(" Waits that began without a request took at least %v.",
 			ms(slices.Min(seen)))
 	}
 	early := slices.DeleteFunc(all, func(w *wait) bool { // within a millisecond, the election may have begun first

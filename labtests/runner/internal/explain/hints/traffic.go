@@ -71,7 +71,8 @@ func findSlowReplication(c *model.Cluster, report model.Report) {
 		switch {
 		case e.Kind == trace.Propose && e.Flag:
 			waiting = e
-		case waiting.Event != nil && e.SendsAsLeader() && e.Server == waiting.Server && decode.LastCovered(e.Message) >= waiting.Index:
+		case waiting.Event == nil || e.Server != waiting.Server:
+		case e.SendsAsLeader() && decode.LastCovered(e.Message) >= waiting.Index:
 			delays = append(delays, e.At-waiting.At)
 			start, send, waiting = waiting, e, model.Step{}
 		}

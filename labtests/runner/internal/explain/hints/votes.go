@@ -30,7 +30,8 @@ func findWrongLastLog(c *model.Cluster, report model.Report) {
 			report(e, []int{k.From, k.To}, []int{l.applied.Pos, k.Replied},
 				"Server %d had applied index %d (%s). In term %d it asked for votes with %s. "+
 					"Server %d rejected the request.%s",
-				k.From, l.applied.Index, c.When(l.applied.Pos), k.Request.Term, c.LogFields(k), k.To, c.SnapshotBehind(k))
+				k.From, l.applied.Index, c.When(l.applied.Pos), k.Request.Term, c.LogFields(k), k.To,
+				c.SnapshotBehind(k))
 			return
 		}
 	}
@@ -234,7 +235,8 @@ func findUnusedVotes(c *model.Cluster, report model.Report) {
 		u.leaveTerm(id, c.Trace.Events[c.FailedAt].At)
 	}
 	n := len(u.unused)
-	if beyondChance := n >= enoughWon || u.longest >= heartbeatGap; beyondChance && u.unused[n-1].Returned >= c.WorkedAt {
+	beyondChance := n >= enoughWon || u.longest >= heartbeatGap
+	if beyondChance && u.unused[n-1].Returned >= c.WorkedAt {
 		reportUnusedVotes(c, report, u.unused[n-1], n)
 	}
 }

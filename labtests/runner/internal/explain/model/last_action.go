@@ -141,7 +141,9 @@ func (a *activities) track(e Step) {
 		delete(a.open, method)
 	case e.Kind == trace.Kill: // the test's cleanup runs after a panic in a method that it called
 		cleanup := a.BeforeFailure(e.Pos) <= Instant
-		maps.DeleteFunc(a.open, func(o activity, _ Step) bool { return o.member == at && !(cleanup && o.kind == trace.Enter) })
+		maps.DeleteFunc(a.open, func(o activity, _ Step) bool {
+			return o.member == at && !(cleanup && o.kind == trace.Enter)
+		})
 	case !a.reachesEndedCode(e):
 	case e.Kind == trace.Handle:
 		a.open[handler] = e

@@ -1,6 +1,7 @@
 package model
 
 import (
+	"cmp"
 	"fmt"
 
 	"pontoon.dev/go-shim/trace"
@@ -95,35 +96,45 @@ func (r *Run) ShowedEntry(at int, entry decode.Position) string {
 	return fmt.Sprintf(format, entry.Index, entry.Term, r.When(at))
 }
 
-// SnapshotBehind describes the writes of the snapshot at whose index a request refers to its sender's log.
-// It looks past restarts, which only read those values back. It returns "" if there is no such snapshot.
-func (r *Run) SnapshotBehind(k *Call) string {
-	sent := r.AsSent(k.Sent)
+// SnapshotBehind says where the snapshot was made at whose index a request refers to its sender's log.
+// It returns "" if there is no such snapshot.
+func (c *Cluster) SnapshotBehind(k *Call) string {
+	for e := range c.Between(c.Begin, k.Sent) {
+		switch install := c.CallAt(e, trace.Handle); {
+		case decode.Owner(e.Event) != k.From:
+		case e.Enters("Snapshot") && e.Index == k.Request.Index:
+			called := fmt.Sprintf(" Snapshot(%d) had been called on server %d at %s.", e.Index, e.Server, c.When(e.Pos))
+			return cmp.Or(c.snapshotWrites(k), called)
+		case install.Is(trace.InstallSnapshot) && c.nameSameEntry(install, k):
+			return fmt.Sprintf(" Server %d had received that index and term in server %d's InstallSnapshot (%s).%s",
+				k.From, install.From, c.When(e.Pos), c.SnapshotBehind(install))
+		}
+	}
+	return c.snapshotWrites(k)
+}
+
+func (r *Run) nameSameEntry(a, b *Call) bool {
+	return a.Request.Index == b.Request.Index && r.AsSent(a.Sent).LogTerm == r.AsSent(b.Sent).LogTerm
+}
+
+// snapshotWrites describes the recorded writes of such a snapshot, or returns "". It looks past restarts, which only
+// read those values back.
+func (r *Run) snapshotWrites(k *Call) string {
 	var taken *Write
 	for at := k.Sent; at >= 0; at, _ = r.Recorded.Started(r.Group, k.From, at) {
 		w := r.Value(k.From, trace.StateSnapshot, at)
-		if !w.AtLeast(1) || w.Value != sent.Index.Value {
+		if !w.AtLeast(1) || w.Value != r.AsSent(k.Sent).Index.Value {
 			break
 		}
 		taken = w
 	}
 	if taken == nil {
-		return r.snapshotCall(k)
+		return ""
 	}
-	text := fmt.Sprintf(" At %s, server %d had set %s = %s %s",
-		phrase.Clock(taken.At), k.From, taken.Name, taken.Text, taken.Place())
+	text := fmt.Sprintf(" At %s, server %d had set %s = %s at %s",
+		phrase.Clock(taken.At), k.From, taken.Name, taken.Text, cmp.Or(taken.Stack, "an unknown line"))
 	if log := r.Value(k.From, trace.StateLogLength, taken.Before); log != nil && log.At == taken.At {
 		text += fmt.Sprintf(", and %s = %s %s", log.Name, log.Text, log.Place())
 	}
 	return text + "."
-}
-
-// snapshotCall is SnapshotBehind for a run without recorded lines.
-func (r *Run) snapshotCall(k *Call) string {
-	for e := range r.Between(r.Begin, k.Sent) {
-		if e.Enters("Snapshot") && e.Server == k.From && e.Index == k.Request.Index {
-			return fmt.Sprintf(" Snapshot(%d) had been called on server %d at %s.", e.Index, e.Server, r.When(e.Pos))
-		}
-	}
-	return ""
 }

@@ -2,6 +2,7 @@ package report
 
 import (
 	"fmt"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -49,7 +50,7 @@ func Brief(t *trace.Trace, found []finding.Finding, v View, room int) []string {
 		found = s.addBeforePanic(found[0], found[1:])
 	}
 	if rows := source.Misuses(t).Lines; len(rows) > 0 {
-		s.addText(forLines, 2, "", "labgob or gob complained at "+rows[0])
+		s.addText(forCondition, 2, "", "labgob or gob complained at "+rows[0])
 	}
 	for _, fact := range v.Facts {
 		s.addText(forFacts, 3, "", fact)
@@ -86,6 +87,9 @@ func (s *summary) addNothing(untied []finding.Finding) {
 	}
 }
 
+// mainSection matches the first of a rule's references to the paper.
+var mainSection = regexp.MustCompile(`§[\d.]+|Figure \d+`)
+
 func (s *summary) addHeadline(f finding.Finding) {
 	s.addText(forHeadline, 2, "", fmt.Sprintf("%s, at %s.", Headline(s.t, f), when(s.t, f)))
 	s.addText(forFacts, 7, "  ", f.Because)
@@ -97,8 +101,10 @@ func (s *summary) addHeadline(f finding.Finding) {
 	} else {
 		s.addLines(f)
 	}
-	s.add(forRule, 2, func(w *writer) { w.rule("  ", f) })
-	s.add(forNames, 1, func(w *writer) { w.guide("  ", f) })
+	if !f.Suspicion {
+		s.addText(forRule, 2, "  ", fmt.Sprintf("Rule (%s): %s", mainSection.FindString(f.Rule.Section), f.Rule.Says))
+	}
+	s.addText(forNames, 1, "  ", "Usual causes: "+f.Rule.Guide())
 }
 
 // addBeforePanic states the finding that would be the headline without the panic, and returns the rest.

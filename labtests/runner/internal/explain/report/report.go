@@ -261,19 +261,10 @@ func (w *writer) finding(f finding.Finding, v View, sound bool) {
 		w.section("  ", f.Lines)
 		w.line("")
 	}
-	w.rule("", f)
-	w.guide("", f)
-}
-
-// rule states the rule that a finding breaks. An observation breaks none.
-func (w *writer) rule(indent string, f finding.Finding) {
-	if !f.Suspicion {
-		w.wrap(indent, fmt.Sprintf("Rule: %s See %s of the paper.", f.Rule.Says, f.Rule.Section))
+	if !f.Suspicion { // an observation breaks no rule
+		w.wrap("", fmt.Sprintf("Rule: %s See %s of the paper.", f.Rule.Says, f.Rule.Section))
 	}
-}
-
-func (w *writer) guide(indent string, f finding.Finding) {
-	w.wrap(indent, "Usual causes: "+f.Rule.Guide())
+	w.line("Usual causes: %s", f.Rule.Guide())
 }
 
 // others writes the remaining findings briefly, under a heading for each kind.

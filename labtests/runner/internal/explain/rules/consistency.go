@@ -77,7 +77,7 @@ func watchMismatchedCommit(c *model.Cluster, report model.Report) Watcher {
 				"Server %d received %s, and applied index %d. Only that request's leaderCommit covered the index. "+
 					"Earlier, the server had %s.",
 				k.To, describeAppend(c, k), e.Index, c.ShowedEntry(k.TailAt, k.Tail),
-				finding.Retitle("A follower applied an entry after an AppendEntries that contradicted an earlier entry"))
+				finding.Retitle("A follower applied an entry after a request that contradicted an earlier entry"))
 		}
 	}
 }
@@ -189,7 +189,7 @@ func raiseReach(c *model.Cluster, reach map[int]uint64, e model.Step) {
 		switch {
 		case e.Kind == trace.Send:
 			raise(k.From, decode.LastCovered(k.Request)) // its own log
-		case k.Request.Type == trace.InstallSnapshot, k.Request.Index <= reach[k.To]: // a request cannot justify its own prevLogIndex
+		case k.Request.Type == trace.InstallSnapshot, k.Request.Index <= reach[k.To]: // k cannot justify itself
 			raise(k.To, decode.LastCarried(k.Request))
 			extendReach(c, reach, k.To)
 		}

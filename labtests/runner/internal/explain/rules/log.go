@@ -115,7 +115,8 @@ func reportShrinking(c *model.Cluster, report model.Report, k *model.Call, befor
 		"Server %d had acknowledged index %d to server %d in term %d (%s). "+
 			"While it handled a request from the same leader that ended at index %d, "+
 			"its persisted state shrank from %d to %d bytes.",
-		s.ID, s.Tail.Index, k.From, k.Request.Term, c.When(s.TailAt), decode.LastCovered(k.Request), before.Last, e.Last,
+		s.ID, s.Tail.Index, k.From, k.Request.Term, c.When(s.TailAt), decode.LastCovered(k.Request), before.Last,
+		e.Last,
 		unlessRecorded(logShrank(c, s.ID, k.Handled, e.Pos), "The persisted state shrank during a stale AppendEntries"))
 }
 
@@ -164,7 +165,8 @@ func checkKeepMatching(c *model.Cluster, report model.Report, e model.Step) {
 			"Server %d acknowledged index %d to server %d in term %d (%s). "+
 				"Later it rejected prevLogIndex %v from the same leader. "+
 				"In between, it accepted a request that ended at index %d.",
-			k.To, k.Tail.Index, k.From, k.Request.Term, c.When(to.TailAt), c.AsSent(k.Sent).Index, decode.LastCovered(old.Request),
+			k.To, k.Tail.Index, k.From, k.Request.Term, c.When(to.TailAt), c.AsSent(k.Sent).Index,
+			decode.LastCovered(old.Request),
 			unlessRecorded(logShrank(c, k.To, old.Handled, old.Replied),
 				"After a stale AppendEntries, a follower rejected an entry that it had acknowledged"))
 	}

@@ -42,7 +42,8 @@ func checkInstall(c *model.Cluster, report model.Report, e model.Step) {
 
 var installTail = finding.Rule{
 	ID: "install-tail", Title: "The entries after a snapshot were handled wrongly", Section: "§7, Figure 13 (6 and 7)",
-	Says: "If the log has the snapshot's last entry, the entries after it are kept. Otherwise the whole log is discarded.",
+	Says: "If the log has the snapshot's last entry, the entries after it are kept. " +
+		"Otherwise the whole log is discarded.",
 	Read: finding.PageSnapshots,
 }
 

@@ -10,7 +10,8 @@ import (
 
 var StartIndex = finding.Rule{
 	ID: "start-index", Title: "Start returned a wrong index", Section: "§5.3 (and the labs' interface)",
-	Says: "On a leader, Start appends the command and returns its index, counted from 1. On other servers it returns false.",
+	Says: "On a leader, Start appends the command and returns its index, counted from 1. " +
+		"On other servers it returns false.",
 }
 
 func watchStart(c *model.Cluster, report model.Report) Watcher {
@@ -47,7 +48,8 @@ func watchStart(c *model.Cluster, report model.Report) Watcher {
 
 var NoNoop = finding.Rule{
 	ID: "no-noop", Title: "The first command did not get index 1", Section: "§8 (and the labs' tests)",
-	Says: "The labs require the first command at index 1 and a command at every index, so a leader must not append a no-op.",
+	Says: "The labs require the first command at index 1 and a command at every index, " +
+		"so a leader must not append a no-op.",
 	Read: finding.PageNoop,
 }
 
@@ -62,7 +64,9 @@ func watchNoop(c *model.Cluster, report model.Report) Watcher {
 			rejected[e.Server]++
 		case e.Index != lowest || lowest == 1 || c.Dynamic:
 		case rejected[e.Server] == lowest-1:
-			report(e, []int{e.Server}, nil, because+" That is too high by %d, which is how often Start had returned false on that server.", e.Index, e.Server, e.Term, lowest-1)
+			report(e, []int{e.Server}, nil,
+				because+" That is too high by %d, which is how often Start had returned false on that server.",
+				e.Index, e.Server, e.Term, lowest-1)
 		default:
 			report(e, []int{e.Server}, nil, because, e.Index, e.Server, e.Term)
 		}
@@ -72,7 +76,8 @@ func watchNoop(c *model.Cluster, report model.Report) Watcher {
 var StartTerm = finding.Rule{
 	ID: "start-term", Title: "Start's result contradicts the server's messages or GetState",
 	Section: "§5.2 (and the labs' interface)",
-	Says:    "Start returns the command's index, currentTerm and whether the server is the leader. GetState returns the same term.",
+	Says: "Start returns the command's index, currentTerm and whether the server is the leader. " +
+		"GetState returns the same term.",
 }
 
 func checkStartTerm(c *model.Cluster, report model.Report, e model.Step) {
@@ -88,9 +93,11 @@ func checkStartTerm(c *model.Cluster, report model.Report, e model.Step) {
 		term = raw
 	}
 	if entered && e.Term < began.SeenTerm && c.CallBegan(e, 0)-c.EventAt(began.SeenTermAt).At > model.Instant {
-		report(e, []int{s.ID}, []int{began.SeenTermAt}, because+", before that call.", s.ID, term, c.ShowedTerm(began.SeenTermAt, began.SeenTerm), c.When(began.SeenTermAt))
+		report(e, []int{s.ID}, []int{began.SeenTermAt}, because+", before that call.", s.ID, term,
+			c.ShowedTerm(began.SeenTermAt, began.SeenTerm), c.When(began.SeenTermAt))
 	} else if c.NeverCampaigned(s.ID, e.Term) {
-		report(e, []int{s.ID}, []int{s.SeenTermAt}, because+", and it never asked for votes in term %[2]d.", s.ID, term, c.ShowedTerm(s.SeenTermAt, s.SeenTerm), c.When(s.SeenTermAt))
+		report(e, []int{s.ID}, []int{s.SeenTermAt}, because+", and it never asked for votes in term %[2]d.", s.ID,
+			term, c.ShowedTerm(s.SeenTermAt, s.SeenTerm), c.When(s.SeenTermAt))
 	}
 }
 

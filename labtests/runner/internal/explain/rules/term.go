@@ -206,7 +206,8 @@ func rejectedWithLowerTerm(k *model.Call) bool {
 // staysBehind reports whether the instance that rejected a request campaigns in a new term that does not pass it.
 func staysBehind(campaign, rejected *model.Call) bool {
 	term := campaign.Request.Term
-	return rejected.ToIncarnation == campaign.FromIncarnation && rejected.Reply.Term < term && term <= rejected.Request.Term
+	sameInstance := rejected.ToIncarnation == campaign.FromIncarnation
+	return sameInstance && rejected.Reply.Term < term && term <= rejected.Request.Term
 }
 
 var candidateFollows = finding.Rule{

@@ -10,8 +10,9 @@ import (
 var timerReset = finding.Rule{
 	ID: "timer-reset", Title: "The election timer was reset for the wrong reason",
 	Section: "§5.2, Figure 2 (Rules for Servers, Followers)",
-	Says:    "A follower resets its election timer only when it grants a vote or receives a request from the current leader.",
-	Read:    finding.PageTimers,
+	Says: "A follower resets its election timer only when it grants a vote " +
+		"or receives a request from the current leader.",
+	Read: finding.PageTimers,
 }
 
 func watchTimer(c *model.Cluster, report model.Report) Watcher {

@@ -92,7 +92,8 @@ func reportSecondVote(c *model.Cluster, report model.Report, e model.Step, in de
 	}
 	report(e, []int{voter, first.to, second.to}, []int{first.at},
 		"Server %d %s in term %d (%s), and then %s in the same term.%s",
-		voter, first.describe(voter), in.Term, c.When(first.at), second.describe(voter), between, finding.Retitle(title))
+		voter, first.describe(voter), in.Term, c.When(first.at), second.describe(voter), between,
+		finding.Retitle(title))
 }
 
 // describeVotedFor describes the write that replaced a vote for a candidate, or else the recorded vote at e.
@@ -260,7 +261,8 @@ func arrivedInTerm(c *model.Cluster, late []*model.Call, in decode.ServerTerm) [
 
 func describeTally(c *model.Cluster, e model.Step, in decode.ServerTerm, voters map[int]bool) string {
 	granted := "No other server"
-	if others := slices.DeleteFunc(model.SortedIDs(voters), func(id int) bool { return id == in.Server }); len(others) > 0 {
+	others := slices.DeleteFunc(model.SortedIDs(voters), func(id int) bool { return id == in.Server })
+	if len(others) > 0 {
 		granted = "Of the others, only " + phrase.ServerList(others)
 	}
 	return fmt.Sprintf("Server %d %s. %s had granted it a vote in that term. An election needs %s.",
@@ -284,7 +286,8 @@ func reportLateVotes(
 func reportMinority(c *model.Cluster, report model.Report, e model.Step, in decode.ServerTerm, voters map[int]bool) {
 	if !c.SelfReports[in.Server] && c.NeverCampaigned(in.Server, in.Term) {
 		report(e, []int{in.Server}, nil, "Server %d %s, but never asked for votes in that term.",
-			in.Server, c.ShowedLeadership(e.Pos, in.Term), finding.Retitle("A server acted as leader without an election"))
+			in.Server, c.ShowedLeadership(e.Pos, in.Term),
+			finding.Retitle("A server acted as leader without an election"))
 		return
 	}
 	report(e, model.SortedIDs(voters), nil, "%s", describeTally(c, e, in, voters))

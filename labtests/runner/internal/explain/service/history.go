@@ -53,7 +53,9 @@ func (c *contradiction) explain() {
 		c.Servers, c.Group = []int{k.server}, k.group
 	}
 	write := c.classify()
-	proof := fmt.Sprintf("No order of the %d operations below fits their results, whether or not the other writes to key %q took effect.",
+	proof := fmt.Sprintf(
+		"No order of the %d operations below fits their results, "+
+			"whether or not the other writes to key %q took effect.",
 		len(c.ops), c.last.Key)
 	if len(c.ops) == 1 {
 		proof = fmt.Sprintf("No order of the writes to key %q explains the result of the operation below.", c.last.Key)
@@ -173,7 +175,8 @@ func (c *contradiction) unstored() *trace.Operation {
 
 // mustShow reports whether w was acknowledged before the last operation began, and no Put that fits the result can have replaced it.
 func (c *contradiction) mustShow(w *trace.Operation) bool {
-	return c.precedesLast(w) && cmp.Or(w.Err, errOK) == errOK && !slices.ContainsFunc(c.history, func(put *trace.Operation) bool {
+	acknowledged := c.precedesLast(w) && cmp.Or(w.Err, errOK) == errOK
+	return acknowledged && !slices.ContainsFunc(c.history, func(put *trace.Operation) bool {
 		mayFollow := put.Invoked < c.At && (put.Returned < 0 || put.Returned > w.Invoked)
 		return put.Method == "Put" && mayFollow && strings.HasPrefix(c.last.Output, put.Value)
 	})

@@ -145,7 +145,8 @@ func (t *test) execution(op *trace.Operation, until int) execution {
 			x.addRequest(k, end)
 		}
 	}
-	x.answered = slices.ContainsFunc(x.requests, func(k *request) bool { return k.mayHaveSucceeded(end) && x.mayOwn(k) })
+	x.answered = slices.ContainsFunc(x.requests,
+		func(k *request) bool { return k.mayHaveSucceeded(end) && x.mayOwn(k) })
 	if op.Value == "" && x.last != nil { // only the IDs distinguish it from the operations of other clerks
 		until = end
 		x.requests = slices.DeleteFunc(x.requests, func(k *request) bool { return k.text != x.last.text })

@@ -91,7 +91,8 @@ func (t *test) repeatedRequests(all bool) *finding.Finding {
 		}
 	}
 	return &finding.Finding{
-		Rule: requestRepeated, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group, Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
+		Rule: requestRepeated, At: max(k.sent, k.replied), Servers: []int{k.server}, Group: k.group,
+		Context: []int{k.sent}, Suspicion: true, Sections: []finding.Section{section},
 		Because: fmt.Sprintf("%s was retried for %v%s.",
 			k.method, (t.BeforeFailure(stuck[0].first.sent) - t.BeforeFailure(k.sent)).Round(time.Second), outcome),
 	}
@@ -121,5 +122,6 @@ func (k *request) isSettled() bool {
 // lastedUntilFailure reports whether many retries began long before the failure, and went on until shortly before it.
 func (t *test) lastedUntilFailure(r *retries) bool {
 	const long = model.TestWait / 2
-	return r.count >= model.MaxRejections && t.BeforeFailure(r.first.sent) >= long && t.BeforeFailure(r.shown().sent) <= long
+	beganEarly := t.BeforeFailure(r.first.sent) >= long
+	return r.count >= model.MaxRejections && beganEarly && t.BeforeFailure(r.shown().sent) <= long
 }

@@ -71,7 +71,8 @@ func (t *test) unexplained(gaveUp bool) *finding.Finding {
 	switch {
 	case odd >= 0:
 		op := &t.operations[odd]
-		f.At, f.Because = op.Returned, fmt.Sprintf("%s returned the error %q. A clerk returns only OK, ErrNoKey, ErrVersion or ErrMaybe.",
+		f.At, f.Because = op.Returned, fmt.Sprintf(
+			"%s returned the error %q. A clerk returns only OK, ErrNoKey, ErrVersion or ErrMaybe.",
 			phrase.Operation(op), op.Err)
 	case len(t.operations) == 0:
 		f.Because = "The trace has no operations of a clerk, so their results were not checked."

@@ -117,7 +117,8 @@ func (t *test) stateDiffers(c *contradiction) *finding.Finding {
 	}
 	for _, more := range all {
 		if more.Name != d.Name {
-			f.Sections = append(f.Sections, finding.Section{Lines: []string{fmt.Sprintf("%s differs too, after index %d.",
+			f.Sections = append(f.Sections, finding.Section{Lines: []string{fmt.Sprintf(
+				"%s differs too, after index %d.",
 				more.Name, more.Value)}})
 		}
 	}
@@ -151,7 +152,9 @@ func (t *test) wrongConfig() *finding.Finding {
 		return nil
 	}
 	l := all[0]
-	f := &finding.Finding{Rule: configWrong, At: min(max(l.Before-1, t.Begin), t.FailedAt), Time: l.At, Suspicion: true, Because: l.Text}
+	f := &finding.Finding{
+		Rule: configWrong, At: min(max(l.Before-1, t.Begin), t.FailedAt), Time: l.At, Suspicion: true, Because: l.Text,
+	}
 	if k := t.byID[l.Call]; k != nil && k.replied > 0 {
 		f.At, f.Servers, f.Group, f.Context = k.replied, []int{k.server}, k.group, []int{k.sent}
 		f.Because += fmt.Sprintf(" The request was {%s}, to %s.", k.text, t.name(k.member))
@@ -219,7 +222,8 @@ func (c *contradiction) followStored(w execution) bool {
 		} else if !written && (l.Text != "nothing" || servedHere) {
 			c.add("After index %d%s, %s was %s. Index %d%s, whose command matches no write to that key, set %s to %s.",
 				held.Value, c.ofGroup(held.Group), held.Name, held.Text, l.Value, c.ofGroup(l.Group), l.Name, l.Text)
-			c.Sections = append(c.Sections, finding.Section{Lines: []string{fmt.Sprintf("The command at index %d is %s.",
+			c.Sections = append(c.Sections, finding.Section{Lines: []string{fmt.Sprintf(
+				"The command at index %d is %s.",
 				l.Value, phrase.Command(e.Event))}})
 			c.Brief, c.Evidence = source.OfEntry(c.Trace, e.Pos, func(l *trace.Line) bool { return l.Kind == trace.LineAssign }), append(c.Evidence, e.Pos)
 			return true

@@ -58,8 +58,11 @@ func (t *test) recordedWaits(pending []trace.Line, awaited map[*request]bool) (a
 		if !isLongCall(l) || (k != nil && isAbandoned(k)) {
 			continue
 		}
-		w := &wait{member: member{l.Group, l.Server}, function: l.Name, stack: l.Stack, state: l.Text, age: l.Age, request: k}
-		if i := slices.IndexFunc(all, func(o *wait) bool { return o.stack == w.stack && o.member == w.member }); i >= 0 {
+		w := &wait{
+			member: member{l.Group, l.Server}, function: l.Name, stack: l.Stack, state: l.Text, age: l.Age, request: k,
+		}
+		if i := slices.IndexFunc(all,
+			func(o *wait) bool { return o.stack == w.stack && o.member == w.member }); i >= 0 {
 			all[i].alike++
 			continue
 		}
@@ -248,10 +251,12 @@ func (t *test) stuckApplier() *finding.Finding {
 			}
 			f.Because = fmt.Sprintf("On %s, the service received index %d at %s, and was still applying it %v later.",
 				t.name(m), l.Value, t.When(f.At), l.Age.Round(time.Second/10))
-			f.Lines = finding.Section{Title: `Where it was ("<" means "called from"):`, Lines: []string{fmt.Sprintf("the applier waits at %s (%s)",
+			f.Lines = finding.Section{Title: `Where it was ("<" means "called from"):`, Lines: []string{fmt.Sprintf(
+				"the applier waits at %s (%s)",
 				l.Stack, l.Text)}}
 			if f.Because += " Its command is " + t.Trace.Events[f.At].Text + "."; t.Trace.Events[f.At].Flag {
-				f.Because = fmt.Sprintf("On %s, the service received a snapshot at %s, and was still installing it %v later.",
+				f.Because = fmt.Sprintf(
+					"On %s, the service received a snapshot at %s, and was still installing it %v later.",
 					t.name(m), t.When(f.At), l.Age.Round(time.Second/10))
 			}
 			return f

@@ -125,7 +125,8 @@ func isRaftWait(l *trace.Line) bool {
 func applies(l *trace.Line, delivery *trace.Event) bool {
 	switch l.Kind {
 	case trace.LineAssign, trace.LineGuard, trace.LineRange:
-		return l.Group == delivery.Group && l.Server == delivery.Server && l.Value == int64(delivery.Index) && l.Call == 0
+		onServer := l.Group == delivery.Group && l.Server == delivery.Server
+		return onServer && l.Value == int64(delivery.Index) && l.Call == 0
 	}
 	return false
 }

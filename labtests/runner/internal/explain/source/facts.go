@@ -55,7 +55,8 @@ func Delay(t *trace.Trace, at int) (text string) {
 	for _, p := range t.Prints {
 		if m := delayPrint.FindStringSubmatch(p.Text); m != nil && p.At <= until {
 			if d, _ := time.ParseDuration(m[1]); d > longest && p.At+d >= until-model.MaxStall {
-				longest, text = d, fmt.Sprintf("From %s on, labrun delayed a goroutine for up to %v, as a busy machine may.",
+				longest = d
+				text = fmt.Sprintf("From %s on, labrun delayed a goroutine for up to %v, as a busy machine may.",
 					phrase.Clock(p.At), d)
 			}
 		}

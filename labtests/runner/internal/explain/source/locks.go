@@ -18,8 +18,9 @@ import (
 var LockHeld = finding.Rule{
 	ID: "lock-held", Title: "Goroutines waited for a lock that was not released",
 	Section: "Figure 2 (and the labs' interface)",
-	Says:    "A lock is released on every path, is not taken twice, and is not held during an RPC or a send on a channel.",
-	Read:    finding.PageApplies,
+	Says: "A lock is released on every path, is not taken twice, and is not held during an RPC " +
+		"or a send on a channel.",
+	Read: finding.PageApplies,
 }
 
 // The limits of the holds, and of the waiting lines of each, that are shown.
@@ -112,7 +113,9 @@ func Locks(t *trace.Trace) (f *finding.Finding, stuck bool) {
 		}
 	}
 	first := held[0]
-	f = &finding.Finding{Rule: LockHeld, At: end, Time: first.taken(), Group: first.Group, Suspicion: true, Lines: section}
+	f = &finding.Finding{
+		Rule: LockHeld, At: end, Time: first.taken(), Group: first.Group, Suspicion: true, Lines: section,
+	}
 	f.Because = fmt.Sprintf("At %s, %s took a lock at %s, and had not released it when the test failed.",
 		phrase.Clock(first.taken()), subject(t, first.Line), model.Innermost(first.Line))
 	f.Blocks = first.again != nil || first.Text == trace.HolderEnded
