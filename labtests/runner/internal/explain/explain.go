@@ -229,6 +229,4 @@ var (
 	Brief     = report.Brief
 
 	Waited = service.Waited
-
-	LinesBefore = source.Before
 )

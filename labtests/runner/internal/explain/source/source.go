@@ -75,14 +75,6 @@ func covers(t *trace.Trace, at int) bool {
 	return n > 0 && (t.Lines[n-1].Kind != trace.LinesFull || at < t.Lines[n-1].Before)
 }
 
-// Before describes the locks that were stuck when the test failed, or else the last lines before an event.
-func Before(t *trace.Trace, at int) finding.Section {
-	if f, stuck := Locks(t); stuck {
-		return f.Lines
-	}
-	return recent(t, at)
-}
-
 // recent returns the last different lines that ran before an event, and those that last shortened a log.
 func recent(t *trace.Trace, at int) finding.Section {
 	s := newSelection(t)
