@@ -135,7 +135,7 @@ func (rf *Raft) killed() bool {
 	if planted("forgets-vote") {
 		defer func() { rf.votedFor = -1 }()
 	}
-`, "TestManyElections2A", `one-vote.*In that term, votedFor changed from \d to -1 at election.go:\d+ RequestVote.func`},
+`, "TestManyElections2A", `one-vote.*At [\d.]+ s, votedFor changed from \d to -1 at election.go:\d+ RequestVote.func`},
 	{"rejects-vote", "	reply.Term = rf.currentTerm\n", `	reply.Term = rf.currentTerm
 	if planted("rejects-vote") && args.LastLogIndex <= rf.lastIndex() {
 		return
