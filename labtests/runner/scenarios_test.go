@@ -20,7 +20,7 @@ func TestScenariosFollowAFailureOnce(t *testing.T) {
 	if err := json.Unmarshal([]byte(document), &results); err != nil || code != 1 {
 		t.Fatalf("exit code %d, %v\n%s", code, err, screen)
 	}
-	const summary, finding = "Experiment: labrun check", "- first-election tests: A connected majority elects"
+	const summary, finding = "Experiment: labrun check", "- first-election failed. Rule: A connected majority elects"
 	if strings.Count(screen, summary) != 1 || !strings.Contains(screen, finding) {
 		t.Errorf("the screen does not show the finding once:\n%s", screen)
 	}

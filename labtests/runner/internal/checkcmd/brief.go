@@ -12,7 +12,8 @@ import (
 const (
 	// maxShown is how many findings labrun test shows on the screen.
 	maxShown = 2
-	// maxFieldLines is the most room for one field of such a finding.
+	// Such a finding has up to maxFields fields, of up to maxFieldLines lines each.
+	maxFields     = 3
 	maxFieldLines = 2
 )
 
@@ -40,68 +41,66 @@ func (e *experiment) summary() string {
 	return prefix + "has no finding in " + plural(e.planned, "scenario") + "."
 }
 
-// shown returns the findings for the screen. Unrelated advice is shown only if there is nothing else.
+// shown returns the findings for the screen.
 func (e *experiment) shown() (shown []*Finding) {
-	for _, f := range e.findings[:min(len(e.findings), maxShown)] {
-		if e.failure.relation(f) != unrelatedAdvice || e.failure.relation(e.findings[0]) == unrelatedAdvice {
-			shown = append(shown, f)
+	for _, f := range e.findings {
+		switch {
+		case len(shown) == 0:
+		case len(shown) == maxShown:
+			return shown
+		case f.crashed() && f.Seen == shown[0].Seen:
+			continue // it would read the same
+		case e.failure.relation(f) == unrelatedAdvice && !shown[0].advice:
+			continue
 		}
+		shown = append(shown, f)
 	}
 	return shown
 }
 
-// Brief implements passes.Checked. The first finding gets room for its rule and its observation, then the second.
-// Their other fields get what is left.
+// Brief implements passes.Checked. Each finding gets room for its first field before any gets it for the next.
 func (e *experiment) Brief(room int) []string {
-	const essential = 2 // fields
 	shown := e.shown()
 	chosen := make([][]string, len(shown))
 	room-- // for the summary
-	add := func(i int, lines []string) {
-		if len(lines) <= room {
-			chosen[i] = append(chosen[i], lines...)
-			room -= len(lines)
-		}
-	}
-	for i, f := range shown {
-		fields := f.briefFields()
-		if room > 0 {
-			add(i, shorten(fields[0], room))
-		}
-		if room > 0 {
-			add(i, shorten(fields[1], room))
-		}
-	}
-	for i, f := range shown {
-		for _, field := range f.briefFields()[essential:] {
-			add(i, shorten(field, maxFieldLines))
+	for field := range maxFields {
+		for i, f := range shown {
+			if fields := f.briefFields(); room > 0 && field < len(fields) {
+				lines := shorten(fields[field], room)
+				chosen[i] = append(chosen[i], lines...)
+				room -= len(lines)
+			}
 		}
 	}
 	return append([]string{e.summary()}, slices.Concat(chosen...)...)
 }
 
-// briefFields returns the wrapped fields of a finding: its rule, its observation, and then optional ones.
+// briefFields returns the wrapped fields of a finding: its rule, its observation, and perhaps a line.
 func (f *Finding) briefFields() [][]string {
 	rule := cmp.Or(f.Tested, f.Violated, ruleRecord(f.shown.scenario.Rule))
-	heading := f.Scenario + " tests"
-	if f.Tested == nil && f.Violated != nil {
-		heading = "the set-up of " + f.Scenario + " violates"
-	}
-	if f.advice {
-		heading = "advice: " + heading
-	}
 	seen := f.Seen
 	if gaveUp.MatchString(seen) {
 		seen = strings.SplitAfter(seen, ". ")[0] // the state of every server follows
 	}
-	if f.needsDelay {
-		heading = "with labrun's delays, " + heading
-	}
-	fields := [][]string{wrapped("  - ", heading+": "+rule.Text), wrapped("    saw: ", seen)}
+	fields := [][]string{wrapped("  - ", f.briefHeading()+". Rule: "+rule.Text), wrapped("    saw: ", seen)}
 	if f.keyLine != "" && !f.crashed() { // the observation has the line of a crash
 		fields = append(fields, wrapped("    ran: ", f.keyLine))
 	}
 	return fields
+}
+
+func (f *Finding) briefHeading() string {
+	heading := f.Scenario + " failed"
+	if f.Tested == nil {
+		heading += " in its set-up"
+	}
+	if f.needsDelay {
+		heading += " with labrun's delays"
+	}
+	if f.advice {
+		heading += " (only advice)"
+	}
+	return heading
 }
 
 func wrapped(prefix, text string) []string {

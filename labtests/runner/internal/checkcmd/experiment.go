@@ -17,8 +17,8 @@ import (
 
 // The scenarios may add 15 s of CPU time to labrun test. What these limits leave is for reading the last trace.
 const (
-	searchCPU = 11 * time.Second        // for the compilation and the scenarios
-	replayCPU = 2500 * time.Millisecond // for recording the lines of the findings
+	searchCPU = 10 * time.Second // for the compilation and the scenarios
+	replayCPU = 2 * time.Second  // for recording the lines of the findings
 	// scenarioCPU ends one run, so that it leaves time for the others.
 	scenarioCPU = time.Second
 	// experimentWall ends the experiment for a Raft that waits for I/O, which uses no CPU time.

@@ -29,7 +29,7 @@ func TestExperimentShowsRelatedFindingsFirst(t *testing.T) {
 	raft := buggyRaft(t)
 	for _, c := range []struct{ bugs, test, rule, want string }{
 		{"votes-twice+counts-late-votes+commits-old-term", "TestBackup2B", "commit-current-term",
-			`has \d findings, which need not be the cause.* - figure-8 tests: .* saw: .* - two-candidates tests`},
+			`has \d findings, which need not be the cause.* - figure-8 failed.* saw: .* - two-candidates failed`},
 		{"commits-old-term", "TestReElection2A", "", `has no finding in \d\d`},
 		{"no-elections", "TestReElection2A", "", `left out 2A, because no server sends a request`},
 		{"exits-in-make", "TestReElection2A", "", `did not run: .*the log file exists`},

@@ -21,6 +21,9 @@ import (
 // mostEvents limits the part of a trace that a page is made from.
 const mostEvents = 150_000
 
+// quietEvents limits it for labrun test, which needs only the step under test and has little time.
+const quietEvents = 30_000
+
 // record repeats the run of each finding with tracing, and keeps its log, trace and timeline
 // page. Tracing only these runs keeps the others cheap.
 func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes.Keeper) {
@@ -43,7 +46,7 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 				return numbers.ReplaceAllString(o.Text, "") == numbers.ReplaceAllString(f.Seen, "")
 			})
 		})
-		if i < 0 || ctx.Err() != nil {
+		if i < 0 || ctx.Err() != nil || r.budget.spent() {
 			continue
 		}
 		f.Log, f.Trace = repeated[i].run.Log, repeated[i].run.Trace
@@ -51,7 +54,7 @@ func (r *runner) record(ctx context.Context, findings []*Finding, keeper *passes
 			continue
 		}
 		if r.quiet {
-			_, _, _ = f.readLines() // the finding stands without them
+			_, _, _ = f.readLines(quietEvents) // the finding stands without them
 			continue
 		}
 		page := strings.TrimSuffix(f.Trace, trace.Extension) + "-" + f.ID + ".html"
@@ -97,7 +100,7 @@ func keepTrace(dir string, keeper *passes.Keeper, run *passes.Run) string {
 // writePage writes the timeline with this finding alone. The rules of labrun explain are not
 // applied, because they assume the lab's network, which never repeats a request.
 func (f *Finding) writePage(path, raft string) error {
-	recorded, found, err := f.readLines()
+	recorded, found, err := f.readLines(mostEvents)
 	if err != nil {
 		return err
 	}
@@ -105,18 +108,20 @@ func (f *Finding) writePage(path, raft string) error {
 }
 
 // readLines sets the finding's lines from its trace. It returns the trace, and the finding in the terms of the trace.
-func (f *Finding) readLines() (*trace.Trace, explain.Finding, error) {
-	recorded, _, err := trace.ReadFirst(f.Trace, mostEvents)
+func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
+	recorded, more, err := trace.ReadFirst(f.Trace, events)
 	if err != nil {
 		return nil, explain.Finding{}, err
 	}
 	at := slices.IndexFunc(recorded.Events, func(e trace.Event) bool { return e.Kind == trace.Failure && e.Text == f.Seen })
+	step := f.stepUnderTest()
 	if at < 0 {
+		step.Waited = step.Waited || more // the lines before the fault were not read
 		at = len(recorded.Events) - 1
 	}
 	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))
 	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
-	found.Lines, f.keyLine = source.OfStep(recorded, at, f.stepUnderTest())
+	found.Lines, f.keyLine = source.OfStep(recorded, at, step)
 	f.delayed = slices.ContainsFunc(recorded.Lines, func(l trace.Line) bool { return l.Kind == trace.LineDelay })
 	f.Lines = found.Lines.Lines
 	return recorded, found, nil

@@ -15,44 +15,45 @@ import (
 // counterparts lists, for a rule of the scenarios, the findings of labrun explain that are about the same rule
 // of Raft under another ID. It only orders the findings.
 var counterparts = map[string]string{
-	"random-timeouts":       "same-timeouts split-votes",
-	"needs-majority":        "vote-majority",
-	"majority-elects":       "votes-unused",
-	"heartbeats":            "no-heartbeats timer-early",
-	"steps-down":            "higher-term candidate-follows",
-	"steps-down-on-reply":   "higher-term",
-	"current-votes":         "stale-replies vote-majority",
-	"up-to-date-only":       "up-to-date-log",
-	"up-to-date-wins":       "vote-refused",
-	"timer-resets":          "timer-reset timer-held",
-	"few-requests":          "many-rpcs",
-	"start-results":         "start-index start-term",
-	"commit-needs-majority": "commit-majority",
-	"majority-commits":      "commit-stalled",
-	"commits-own-term":      "commit-current-term",
-	"backs-up":              "refused-again left-behind",
-	"backs-up-quickly":      "slow-backup",
-	"replaces-conflicts":    "conflict-replaced consistency-check log-matching",
-	"verified-only":         "commit-verified ack-verified",
-	"rejects-old-terms":     "older-term",
-	"keeps-matching":        "keep-matching ack-kept commit-forward",
-	"late-replies":          "stale-replies commit-majority",
-	"resets-progress":       "commit-majority",
-	"persists-term":         "durable-answer term-falls",
-	"persists-vote":         "durable-answer one-vote",
-	"persists-log":          "durable-log",
-	"saves-snapshot":        "log-not-compacted",
-	"saves-installed":       "durable-log",
-	"votes-with-snapshot":   "last-log-wrong",
-	"installs-snapshot":     "snapshot-not-delivered snapshot-index",
-	"discards-conflicting":  "install-tail",
-	"retains-matching":      "install-tail ack-kept",
-	"ignores-old-snapshots": "install-forward",
-	"term-increases":        "term-falls",
-	"apply-in-order":        "apply-order",
-	"apply-once":            "apply-order",
-	"snapshot-advances":     "install-forward apply-order",
-	"calls-return":          "call-stuck lock-held",
+	"random-timeouts":        "same-timeouts split-votes",
+	"needs-majority":         "vote-majority",
+	"majority-elects":        "votes-unused",
+	"heartbeats":             "no-heartbeats timer-early",
+	"steps-down":             "higher-term candidate-follows",
+	"steps-down-on-reply":    "higher-term",
+	"current-votes":          "stale-replies vote-majority",
+	"up-to-date-only":        "up-to-date-log",
+	"up-to-date-wins":        "vote-refused",
+	"timer-resets":           "timer-reset timer-held",
+	"few-requests":           "many-rpcs",
+	"start-results":          "start-index start-term",
+	"commit-needs-majority":  "commit-majority",
+	"majority-commits":       "commit-stalled",
+	"commits-own-term":       "commit-current-term",
+	"backs-up":               "refused-again left-behind",
+	"backs-up-quickly":       "slow-backup",
+	"replaces-conflicts":     "conflict-replaced consistency-check log-matching",
+	"verified-only":          "commit-verified ack-verified",
+	"rejects-old-terms":      "older-term",
+	"keeps-matching":         "keep-matching ack-kept commit-forward",
+	"late-replies":           "stale-replies commit-majority",
+	"resets-progress":        "commit-majority",
+	"persists-term":          "durable-answer term-falls",
+	"persists-vote":          "durable-answer one-vote",
+	"persists-log":           "durable-log",
+	"saves-snapshot":         "log-not-compacted",
+	"restarts-from-snapshot": "durable-log",
+	"saves-installed":        "durable-log",
+	"votes-with-snapshot":    "last-log-wrong",
+	"installs-snapshot":      "snapshot-not-delivered snapshot-index",
+	"discards-conflicting":   "install-tail",
+	"retains-matching":       "install-tail ack-kept",
+	"ignores-old-snapshots":  "install-forward",
+	"term-increases":         "term-falls",
+	"apply-in-order":         "apply-order",
+	"apply-once":             "apply-order",
+	"snapshot-advances":      "install-forward apply-order",
+	"calls-return":           "call-stuck lock-held",
 }
 
 // evidence is what a failed test has that a finding can have too.
@@ -120,7 +121,10 @@ func (e evidence) relation(f *Finding) relation {
 	return unrelated
 }
 
-// rank puts the findings with the closest relation first. Among equals, the more basic scenario stays first.
+// rank puts the findings with the closest relation first. Among equals, the failed test's part comes first.
 func (e evidence) rank(findings []*Finding) {
-	slices.SortStableFunc(findings, func(a, b *Finding) int { return cmp.Compare(e.relation(a), e.relation(b)) })
+	slices.SortStableFunc(findings, func(a, b *Finding) int {
+		nearer := distance(a.shown.scenario.Part, e.part) - distance(b.shown.scenario.Part, e.part)
+		return cmp.Or(cmp.Compare(e.relation(a), e.relation(b)), nearer)
+	})
 }
