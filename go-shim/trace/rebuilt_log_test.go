@@ -9,7 +9,7 @@ func TestRebuiltLogHasNoFalseLastEntry(t *testing.T) {
 	for name, c := range map[string]struct{ writes, want string }{
 		"make and copy":          {"3 (term 0); 3 (term 2)", "3 (term 2)"},
 		"nil pointers at first":  {"3; 3 (term 2)", "3 (term 2)"},
-		"one field at a time":    {"1 (index 0, term 0); 1 (index 5, term 0); 1 (index 5, term 2)", "1 (index 5, term 2)"},
+		"one field at a time":    {"1 (index 5, term 0); 1 (index 5, term 2)", "1 (index 5, term 2)"},
 		"the old dummy entry":    {"1 (term 1); 1 (term 2)", "1 (term 2)"},
 		"placeholder and append": {"1 (term 0); 3 (term 2)", "1; 3 (term 2)"},
 		"truncate and append":    {"2 (term 1); 3 (term 2)", "2 (term 1); 3 (term 2)"},

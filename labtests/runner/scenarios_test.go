@@ -14,7 +14,7 @@ func (l *lab) ownRaft(args ...string) (code int, stdout, stderr string) {
 
 func TestScenariosFollowAFailureOnce(t *testing.T) {
 	t.Parallel()
-	l := textbookLab(t, 2023, "go rf.askForVote(peer, args, &votes)", "go rf.askForVote(peer, args, new(int)); _ = votes")
+	l := textbookLab(t, 2023, "args, &votes)", "args, new(int))")
 	code, document, screen := l.ownRaft("2A", "-seed", "1", "-json", "-")
 	var results struct{ Runs []struct{ Log string } }
 	if err := json.Unmarshal([]byte(document), &results); err != nil || code != 1 {

@@ -30,7 +30,8 @@ func (e *experiment) summary() string {
 	case missing >= 0:
 		return fmt.Sprintf(prefix+"left out %s, because %s.", e.parts[missing].Part, e.parts[missing].Reason)
 	case faults > 0:
-		return prefix + "has " + plural(faults, "finding") + ", which need not be the cause. The full report has the steps."
+		return prefix + "has " + plural(faults, "finding") +
+			", which need not be the cause. The full report has the steps."
 	case e.cutShort && e.tested == 0:
 		return prefix + "reached its time limit here before any scenario had a result."
 	case e.cutShort:

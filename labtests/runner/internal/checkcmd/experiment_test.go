@@ -83,8 +83,8 @@ func TestRelationOfAFinding(t *testing.T) {
 		}
 	}
 	for id := range counterparts {
-		isTested := slices.ContainsFunc(conformance.Scenarios, func(s *conformance.Scenario) bool { return s.Rule.ID == id })
-		if !isTested && !slices.Contains(rig.Invariants, invariant(id)) {
+		tests := func(s *conformance.Scenario) bool { return s.Rule.ID == id }
+		if !slices.ContainsFunc(conformance.Scenarios, tests) && !slices.Contains(rig.Invariants, invariant(id)) {
 			t.Errorf("the scenarios have no rule %s", id)
 		}
 	}

@@ -104,7 +104,8 @@ func (f *Finding) writePage(path, raft string) error {
 	if err != nil {
 		return err
 	}
-	return diagnose.WritePage(path, recorded, []explain.Finding{found}, fmt.Sprintf("scenario %s, %s", f.Scenario, raft))
+	title := fmt.Sprintf("scenario %s, %s", f.Scenario, raft)
+	return diagnose.WritePage(path, recorded, []explain.Finding{found}, title)
 }
 
 // readLines sets the finding's lines from its trace. It returns the trace, and the finding in the terms of the trace.

@@ -9,6 +9,7 @@ import (
 	"pontoon.dev/go-shim/lab/conformance"
 	"pontoon.dev/go-shim/lab/conformance/rig"
 
+	"pontoon.dev/labrun/internal/explain/source"
 	"pontoon.dev/labrun/internal/passes"
 )
 
@@ -65,7 +66,10 @@ type evidence struct {
 }
 
 func evidenceOf(run *passes.Run, part conformance.Part) evidence {
-	return evidence{part: part, rules: run.Rules, places: placesIn(run.Explained...), ending: placesIn(run.Failure.Text)}
+	return evidence{
+		part: part, rules: run.Rules,
+		places: placesIn(run.Explained...), ending: placesIn(run.Failure.Text),
+	}
 }
 
 // innermostPlace matches the place of an action, and not those of its callers.
@@ -121,10 +125,12 @@ func (e evidence) relation(f *Finding) relation {
 	return unrelated
 }
 
-// rank puts the findings with the closest relation first. Among equals, the failed test's part comes first.
+// rank puts the findings with the closest relation first. Among equals, a step under test says more than a
+// set-up, and the failed test's part more than another.
 func (e evidence) rank(findings []*Finding) {
 	slices.SortStableFunc(findings, func(a, b *Finding) int {
+		inSetUp := source.Rank(a.Tested == nil) - source.Rank(b.Tested == nil)
 		nearer := distance(a.shown.scenario.Part, e.part) - distance(b.shown.scenario.Part, e.part)
-		return cmp.Or(cmp.Compare(e.relation(a), e.relation(b)), nearer)
+		return cmp.Or(cmp.Compare(e.relation(a), e.relation(b)), inSetUp, nearer)
 	})
 }

@@ -11,7 +11,7 @@ func TestLinesShowTheStepUnderTest(t *testing.T) {
 	for _, c := range []struct{ bug, scenario, want string }{
 		{"overwrites-in-place", "^entries-after-conflict$", `server ACCUSED assigns to rf.log.* merge`},
 		{"always-truncates", "^outdated-append$", `sets len\(log\) from 5 to \d .* AppendEntries`},
-		{"install-keeps-conflicting", "entries-after-conflicting", `server ACCUSED sets .*len\(log\).* InstallSnapshot`},
+		{"install-keeps-conflicting", "after-conflicting", `server ACCUSED sets .*len\(log\).* InstallSnapshot`},
 		{"term-or-index-lower", "candidate-newer-log", `finds .* RequestVote`},
 		{"term-not-saved", "term-from-heartbeat", `server ACCUSED starts with currentTerm = 0`},
 		{"keeps-match", "^ack-of-earlier-term", `server ACCUSED sets .*commitIndex`},

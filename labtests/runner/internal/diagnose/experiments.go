@@ -165,8 +165,9 @@ func (t *Tracer) onDelays(run *passes.Run, s subject, announce func()) string {
 	}
 	used = min(used, experimentCPU/2) // the isolation needs half as many runs as the confirmation
 	if !r.isolated(s.delays, try) {
-		return fmt.Sprintf("Experiment: this needed labrun's delays of goroutines, which a busy machine can cause too. "+
-			"With them %d of %d seeds %s, and without them none. No single line was isolated.", r.failed, r.seeds, outcome)
+		const fact = "Experiment: this needed labrun's delays of goroutines, which a busy machine can cause too. " +
+			"With them %d of %d seeds %s, and without them none. No single line was isolated."
+		return fmt.Sprintf(fact, r.failed, r.seeds, outcome)
 	}
 	var places []string
 	for _, point := range r.points {

@@ -108,6 +108,6 @@ func (r *Run) fullReport() []string {
 func (r *Report) suggestCheck(text *strings.Builder) {
 	searched := r.Job.Count >= manyPasses && len(r.Runs) == r.Job.total()
 	if r.Job.Checker != nil && searched && r.Failed() == 0 {
-		fmt.Fprintf(text, "no run failed; to look for bugs that these tests rarely show, run: %s\n", r.Job.Checker.Command)
+		fmt.Fprintln(text, "no run failed; to look for bugs that these tests rarely show, run:", r.Job.Checker.Command)
 	}
 }

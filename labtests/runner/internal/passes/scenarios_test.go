@@ -43,7 +43,8 @@ func TestScenariosRunOnceAfterAllTests(t *testing.T) {
 			case "Pass":
 				o.Verdict = virtual.Pass
 			case "Race":
-				o.Output = []byte("==================\nWARNING: DATA RACE\nRead at 0x1 by goroutine 7:\n==================\n")
+				const rule = "==================\n"
+				o.Output = []byte(rule + "WARNING: DATA RACE\nRead at 0x1 by goroutine 7:\n" + rule)
 			default:
 				o.Output = []byte("    config.go:1: no leader\n")
 			}

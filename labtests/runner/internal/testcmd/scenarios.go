@@ -50,7 +50,8 @@ func (s *session) checker(ctx context.Context) *passes.Checker {
 	return &passes.Checker{
 		Command: CommandLine(slices.Concat([]string{os.Args[0], "check"}, s.raftFlags)),
 		Run: func(failed []*passes.Run) passes.Checked {
-			return s.scenarios(ctx, FailedRaft{Tree: s.tree, Runs: failed, Flags: s.raftFlags, Compile: s.compileExperiment})
+			raft := FailedRaft{Tree: s.tree, Runs: failed, Flags: s.raftFlags, Compile: s.compileExperiment}
+			return s.scenarios(ctx, raft)
 		},
 	}
 }

@@ -45,7 +45,8 @@ func OfStep(t *trace.Trace, at int, step Step) (finding.Section, string) {
 	if covers(t, at) && needsLast {
 		s.addLast(at, step)
 	}
-	return finding.Section{Title: `Your lines in the step under test ("<" means "called from"):`, Lines: s.rows()}, first
+	const title = `Your lines in the step under test ("<" means "called from"):`
+	return finding.Section{Title: title, Lines: s.rows()}, first
 }
 
 func (step Step) names(server int) bool {
