@@ -16,7 +16,7 @@ import (
 // counterparts lists, for a rule of the scenarios, the findings of labrun explain that are about the same rule
 // of Raft under another ID. It only orders the findings.
 var counterparts = map[string]string{
-	"random-timeouts":        "same-timeouts split-votes",
+	"random-timeouts":        "same-timeouts",
 	"needs-majority":         "vote-majority",
 	"majority-elects":        "votes-unused",
 	"heartbeats":             "no-heartbeats timer-early",
