@@ -120,7 +120,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("silent-after-failure", "flow::rule_83_heartbeats_continue_while_entries_fail"),
     ("retries-every-round-trip", "flow::rule_83_failing_entries_are_retried_once_per_heartbeat"),
     ("one-chunk-at-a-time", "flow::rule_84_snapshot_chunks_are_pipelined"),
-    ("ignores-delivery", "long_lines::rule_85_the_time_to_repair_a_loss_does_not_depend_on_its_size"),
+    ("ignores-delivery", "long_lines::rule_85_data_that_is_only_slow_is_sent_once"),
     ("compact-under-transfer", "snapshots::the_log_after_a_snapshot_under_way_is_kept"),
     ("noop-in-lab", "traps::rule_57_commands_have_consecutive_indexes_from_1"),
     ("only-latest-answer", "long_lines::a_conflicting_log_is_repaired"),
