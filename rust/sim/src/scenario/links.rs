@@ -146,7 +146,8 @@ impl Scenario {
             .trace
             .say(|| format!("heartbeats overtake: {heartbeats_overtake}; change: {change:?}"));
         self.shape_links(cluster, before);
-        if !heartbeats_overtake {
+        let may_rate_fall = heartbeats_overtake && is_declared;
+        if !may_rate_fall {
             // The links had no limit until now. For a leader that has measured them, the rate has just fallen.
             self.crash_for(cluster, pair.leader, 0);
             self.recover(cluster);
