@@ -56,6 +56,9 @@ const takesOver = `
 var services = []example{
 	{"vote-majority", "of a service: new and old voters", elects(1, 4), elects(2, 4)},
 	{"commit-majority", "of a service: learners do not count", stores(3, 4), stores(1)},
+	{"commit-verified", "of a service: a follower may commit before its leader, once a majority has the entry",
+		replace(stores(3), "0 commit leader", "3 commit follower"),
+		replace(stores(1), "0 commit leader", "1 commit follower")},
 	{"same-members", "as two servers tell",
 		serves + "20 0 members i1 1 1 1 4\n21 1 members i1 1 1 1 1",
 		serves + "20 0 members i1 1 1 1 4\n21 1 members i1 1 1 1 4\n22 1 members i2 1 1 1 1\n23 2 kill\n24 2 make t1 i0\n24 2 members i1 1 1 1 1"},

@@ -32,6 +32,10 @@ type CommittedEntry struct {
 
 // recordCommit records the commits of a self-reporting leader. It runs after the rules.
 func (c *Cluster) recordCommit(s *Server, e Step) {
+	if c.Dynamic && e.Index <= s.Log.Last() {
+		// A follower may learn of a commit that its leader never records, and pass it on as the next leader.
+		c.HighestCommitted = max(c.HighestCommitted, e.Index)
+	}
 	if e.Role != trace.Leader || e.Index > s.Log.Last() || e.Index-min(e.Index, e.Last) > MaxEntries {
 		return
 	}

@@ -182,7 +182,7 @@ func checkCommitVerified(c *model.Cluster, report model.Report, e model.Step) {
 	if !followerCommits(c, e) || !c.AllSelfReport() || s.Restored(e) {
 		return
 	}
-	if e.Index > c.HighestCommitted && e.Index > c.HighestSnapshot {
+	if e.Index > c.HighestCommitted && e.Index > c.HighestSnapshot && !mayPrecedeLeader(c, s, e.Index) {
 		report(e, []int{s.ID}, nil,
 			"Server %d, a follower, committed index %d. No leader had committed past index %d.",
 			s.ID, e.Index, c.HighestCommitted)
@@ -194,6 +194,29 @@ func checkCommitVerified(c *model.Cluster, report model.Report, e model.Step) {
 				"The entry that server %d committed there (%s) has term %d.",
 			s.ID, s.Log.Term(e.Index), e.Index, done.Server, c.When(done.Pos), done.Term)
 	}
+}
+
+// mayPrecedeLeader reports whether the leader of a service's follower is entitled to commit an index. Such a leader
+// announces the commit of a removal before it advances its own commit index.
+func mayPrecedeLeader(c *model.Cluster, follower *model.Server, index uint64) bool {
+	r := c.Leaders[follower.Term]
+	if !c.Dynamic || r == nil {
+		return false
+	}
+	leader := c.Server(r.Leader)
+	log := &leader.Log
+	if r.LogKnown {
+		log = &r.Log // the leader may have been deposed since
+	}
+	if decode.Differ(log.Term(index), follower.Log.Term(index)) {
+		return false
+	}
+	for decode.Differ(log.Term(index), r.Term) {
+		index++ // replicas count only for an entry of the leader's own term
+	}
+	commit := model.Step{Event: &trace.Event{Server: leader.ID, Index: index, LogTerm: r.Term}}
+	have := holders(c, leader, commit)
+	return index <= log.Last() && c.Quorum(leader).Agrees(func(id int) bool { return slices.Contains(have, id) })
 }
 
 var commitForward = finding.Rule{
