@@ -11,19 +11,23 @@ use pontoon_sim::{report, run_seeds};
 
 /// Where the hunt begins for the mutants that few seeds detect. This only saves time, because the
 /// other seeds are tried next. `pontoon-sim --mutants` prints the current ones.
-const FIRST_SEEDS: [(&str, u64); 13] = [
-    ("snapshots-first-entry", 423),
+const FIRST_SEEDS: [(&str, u64); 17] = [
+    ("snapshots-first-entry", 487),
+    ("resumes-cancelled-transfer", 386),
     ("discard-matching-log", 385),
     ("tells-too-late", 317),
     ("lease-outlives-members", 298),
     ("rejected-with-leader", 207),
     ("leaves-at-once", 172),
+    ("resends-short-entries", 150),
     ("compact-under-transfer", 137),
     ("lease-from-answer", 112),
+    ("silent-after-failure", 104),
     ("finalizes-during-change", 99),
     ("stands-unapplied", 94),
     ("unlimited-copies", 92),
     ("ignores-reordering", 92),
+    ("data-replaces-heartbeats", 73),
     ("change-never-ends", 72),
 ];
 
@@ -59,10 +63,6 @@ fn bugs_are_noticed_and_boiled_down() {
         (
             "remembers-leader",
             include_str!("regressions/transfer-target-stays-sticky.json"),
-        ),
-        (
-            "data-replaces-heartbeats",
-            include_str!("regressions/queued-entries-replace-heartbeats.json"),
         ),
         (
             "resends-short-entries",

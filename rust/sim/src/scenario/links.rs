@@ -236,7 +236,9 @@ impl Scenario {
     /// Entries that are too short to measure a rate cross a slow link one by one. Only the first may be
     /// sent more than once (rule 81).
     fn short_entries_on_slow_link(&mut self, cluster: &mut Cluster, pair: Pair) {
-        const ENTRY_BYTES: u64 = 3500;
+        // The reply just misses the first timeout. More or longer copies would add up to a sample of the rate.
+        let entry_us = 3 * self.plan.setup.heartbeat_ms * MS + 2 * self.plan.setup.latency_us.1;
+        let entry_bytes = (entry_us * 1024 / US_PER_KIB_MAX).clamp(300, 1900);
         // The link must be what takes time, and not the hosts.
         let setup = &mut self.plan.setup;
         [setup.write_us, setup.done_us, setup.wake_us, setup.late_us] = [(0, 0); 4];
@@ -244,11 +246,11 @@ impl Scenario {
         self.shape_links(cluster, (US_PER_KIB_MAX, self.plan.setup.latency_us.1));
         for _ in 0..2 {
             self.network.traffic[pair.link()].bytes = 0;
-            self.propose_padded(cluster, ENTRY_BYTES as usize);
+            self.propose_padded(cluster, entry_bytes as usize);
             cluster.run(self, cluster.now_us + self.plan.setup.election_ms.1 * MS, u64::MAX);
             self.drain_link(cluster, pair.link());
         }
-        let sends = self.network.traffic[pair.link()].bytes / ENTRY_BYTES;
+        let sends = self.network.traffic[pair.link()].bytes / entry_bytes;
         cluster.check(PROPERTY.require(sends <= 1, || {
             format!("{} gets a short entry {sends} times", name(pair.follower))
         }));
