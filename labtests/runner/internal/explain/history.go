@@ -11,6 +11,7 @@ import (
 	"pontoon.dev/labrun/internal/explain/finding"
 	"pontoon.dev/labrun/internal/explain/hints"
 	"pontoon.dev/labrun/internal/explain/model"
+	"pontoon.dev/labrun/internal/explain/rules"
 	"pontoon.dev/labrun/internal/explain/source"
 )
 
@@ -23,7 +24,7 @@ func addHistory(r model.Run, f *Finding) {
 	}
 	ofRaft := f.Rule.Read != finding.PageServices && !(f.Fatal && r.PanicInService())
 	for _, id := range f.Servers {
-		if started, restart := r.Recorded.Started(f.Group, id, until+1); restart {
+		if started, restart := r.Recorded.Started(f.Group, id, until+1); restart && restartMatters(f, started) {
 			f.Because += describeRestart(&r, f, id, started, ofRaft)
 		}
 		if ofRaft && !strings.Contains(f.Because, " fell from ") {
@@ -35,9 +36,14 @@ func addHistory(r model.Run, f *Finding) {
 	}
 }
 
+// restartMatters is false for a restart before both votes of a server that voted twice.
+func restartMatters(f *Finding, started int) bool {
+	return !f.Rule.Is(rules.OneVote) || slices.ContainsFunc(f.Evidence, func(at int) bool { return at < started })
+}
+
 // describeRestart returns "" if the finding already mentions the restart.
 func describeRestart(r *model.Run, f *Finding, id, started int, ofRaft bool) string {
-	switch lost := lostInRestart(r, id, started); {
+	switch lost := lostInRestart(r, id, started, f.At); {
 	case ofRaft && lost != "" && !strings.Contains(f.Because, "After its restart"):
 		return fmt.Sprintf(" After its restart at %s, server %d had %s.", r.When(started), id, lost)
 	case id != decode.Owner(r.EventAt(f.At).Event) || strings.Contains(f.Because, "start"):
@@ -65,16 +71,22 @@ func describeFall(r *model.Run, rule Rule, id, at int) string {
 var persistent = []trace.StateField{trace.StateTerm, trace.StateVote, trace.StateLogLength, trace.StateSnapshot}
 
 // lostInRestart compares a server's persistent variables before a restart with those at its first call after it.
-func lostInRestart(r *model.Run, id, started int) string {
+// It leaves out the vote of a term that the server had left before the event at a position.
+func lostInRestart(r *model.Run, id, started, at int) string {
 	first, called := firstCall(r, id, started)
 	if !called {
 		return ""
 	}
+	term := r.Value(id, trace.StateTerm, started)
+	leftTerm := term.AtLeast(0) && r.Value(id, trace.StateTerm, at).AtLeast(uint64(term.Value)+1)
 	var lost []string
 	for _, field := range persistent {
 		was, is := r.Value(id, field, started), r.Value(id, field, first)
 		lower := was.AtLeast(0) && is.Below(uint64(was.Value))
-		if lower && (field != trace.StateVote || is.Value < 0) {
+		if field == trace.StateVote {
+			lower = lower && is.Value < 0 && !leftTerm
+		}
+		if lower {
 			lost = append(lost, fmt.Sprintf("%s = %s instead of %s", is.Name, is.Text, was.Text))
 		}
 	}

@@ -42,11 +42,12 @@ func (b *violations) add(e model.Step, f Finding) {
 func rank(c *model.Cluster, first []Finding, violations violations, path *service.Path) []Finding {
 	raftWorks := classifyFailure(c, violations, path)
 	harm := newHarm(c, violations)
+	conflict := firstConflict(c, violations)
 	isTied := func(b violation) bool {
 		if raftWorks {
 			return reachedService(c, b, path)
 		}
-		return fitsSymptom(c, b) && harm.isPossible(b)
+		return fitsSymptom(c, b) && harm.isPossible(b) && conflict.mayFollowFrom(b)
 	}
 	observed := hints.Run(c, hints.Fatal(c), nil)
 	var causes, later, untied []Finding

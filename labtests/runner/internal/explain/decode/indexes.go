@@ -14,11 +14,16 @@ import (
 type Indexes struct {
 	prev, lastLog, commit, snapshot uint64 // what to add to each field: 0 or 1
 	exclusive                       bool   // leaderCommit is the first index that is not committed
+	lastLogAssumed                  bool   // no message shows that lastLogIndex counts from 0
 	Misfit                          string // a field that fits no convention; indexes are then not read
 }
 
 // Note returns a sentence for findings whose indexes differ from those in the messages, or "".
 func (i Indexes) Note() string {
+	if i.lastLogAssumed {
+		i.lastLog, i.lastLogAssumed = 0, false
+		return i.Note() + " (labrun assumes that lastLogIndex counts from 0; the messages leave that open.)"
+	}
 	var fields []string
 	for at, add := range []uint64{i.prev, i.lastLog, i.commit, i.snapshot} {
 		if add > 0 {
@@ -146,9 +151,11 @@ func IndexesOf(events []trace.Event) (i Indexes) {
 	case !reachesStart && (i.prev == 1 || s.negativeCommit), i.prev == 1 && s.negativeCommit:
 		return Indexes{Misfit: "leaderCommit"}
 	}
-	// In doubt lastLogIndex is raised, which cannot make a vote look wrong.
-	if _, from1 := s.lastLog.compare(s.started); ownEntry || s.lastLog.zero || from1 == 0 && (i.prev == 1 || s.lastLog.negative && !s.prev.negative) {
+	switch {
+	case ownEntry, s.lastLog.zero:
 		i.lastLog = 1
+	case s.lastLogMayCountFrom0(i.prev == 1): // raising it cannot make a vote look wrong
+		i.lastLog, i.lastLogAssumed = 1, true
 	}
 	switch from1 := s.allSaved(0); {
 	case s.allSaved(1) && (i.prev == 1 || !from1):
@@ -157,6 +164,14 @@ func IndexesOf(events []trace.Event) (i Indexes) {
 		return Indexes{Misfit: "lastIncludedIndex"}
 	}
 	return i
+}
+
+// lastLogMayCountFrom0 is false if every candidate's log was empty, because -1 may only mark an empty log.
+func (s *indexEvidence) lastLogMayCountFrom0(prevDoes bool) bool {
+	if _, from1 := s.lastLog.compare(s.started); from1 > 0 || len(s.lastLog.highest) == 0 {
+		return false
+	}
+	return prevDoes || (s.lastLog.negative && !s.prev.negative)
 }
 
 // allSaved reports whether a service took each snapshot that was sent, after add is added to its index.

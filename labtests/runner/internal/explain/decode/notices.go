@@ -85,7 +85,7 @@ func unreadReason(kind trace.Type, m *trace.Message) string {
 		}
 	}
 	if others == "" && m.Entries == 0 { // -fields has nothing to map
-		return fmt.Sprintf("labrun did not find %s, and it has no other fields.", fieldNames(missing))
+		return fmt.Sprintf("labrun did not find a separate field for %s.", fieldNames(missing))
 	}
 	if others != "" {
 		others = " among " + others

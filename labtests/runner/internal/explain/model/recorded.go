@@ -106,6 +106,13 @@ func (w *Write) Find(matches func(*Write) bool) *Write {
 // Fell reports whether the critical section that ended with w lowered a positive value. For a log, each write counts.
 func (w *Write) Fell() bool { return w.From != nil && w.From.Value > max(w.Value, 0) }
 
+// KnowsOld reports whether Old is certainly what w replaced. A vote in a nested struct may have been cleared in
+// between by setting a pointer to nil, which is not recorded.
+func (w *Write) KnowsOld() bool {
+	nestedVote := w.Field == trace.StateVote && strings.Contains(w.Name, ".")
+	return w.Old != nil && !nestedVote
+}
+
 // Place returns the source line of w, with a preposition.
 func (w *Write) Place() string { return "at " + cmp.Or(Innermost(w.Line), "an unknown line") }
 

@@ -88,7 +88,7 @@ func reportSecondVote(c *model.Cluster, report model.Report, e model.Step, in de
 	}
 	between := " It restarted in between."
 	if first.incarnation == second.incarnation {
-		between = describeVotedFor(c, e, in, first.to)
+		between = describeVotedFor(c, e, in, first)
 	}
 	report(e, []int{voter, first.to, second.to}, []int{first.at},
 		"Server %d %s in term %d (%s), and then %s in the same term.%s",
@@ -96,12 +96,15 @@ func reportSecondVote(c *model.Cluster, report model.Report, e model.Step, in de
 		finding.Retitle(title))
 }
 
-// describeVotedFor describes the write that replaced a vote for a candidate, or else the recorded vote at e.
-func describeVotedFor(c *model.Cluster, e model.Step, in decode.ServerTerm, candidate int) string {
+// describeVotedFor describes the write that replaced the first vote, or else the recorded vote at e.
+func describeVotedFor(c *model.Cluster, e model.Step, in decode.ServerTerm, first ballot) string {
 	recorded := c.Value(in.Server, trace.StateVote, e.Pos)
 	w := recorded.Find(func(w *model.Write) bool {
-		replacesVote := w.Old != nil && w.Old.Value == int64(candidate)
-		return replacesVote && c.Value(in.Server, trace.StateTerm, w.Old.Before).AtLeast(in.Term)
+		if !w.KnowsOld() || w.Old.Value != int64(first.to) {
+			return false
+		}
+		// A vote for the same candidate as in an earlier term changes no value, so it has no write of its own.
+		return w.Before > first.at || c.Value(in.Server, trace.StateTerm, w.Old.Before).AtLeast(in.Term)
 	})
 	switch {
 	case w != nil:

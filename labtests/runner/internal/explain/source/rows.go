@@ -12,9 +12,11 @@ import (
 	"pontoon.dev/labrun/internal/explain/phrase"
 )
 
-// rows describes the chosen lines in order of time. Adjacent writes of one function share a row.
-func (s *selection) rows() (rows []string) {
-	order := s.positions()
+// rows describes the chosen lines in order of time.
+func (s *selection) rows() []string { return s.rowsOf(s.positions()) }
+
+// rowsOf describes the lines at some positions. Adjacent writes of one function share a row.
+func (s *selection) rowsOf(order []int) (rows []string) {
 	for len(order) > 0 {
 		l := &s.Lines[order[0]]
 		file, number, rest := split(l.Stack)
@@ -66,8 +68,8 @@ func (s *selection) object(i int) string {
 	case l.Kind == trace.LineGuard:
 		return describeGuard(l)
 	case l.Kind == trace.LineWrite || l.Kind == trace.LineInitial:
-		if before := s.write(i).Old; before != nil {
-			was, _, _ := strings.Cut(before.Text, " (")
+		if w := s.write(i); w.KnowsOld() {
+			was, _, _ := strings.Cut(w.Old.Text, " (")
 			return l.Name + " from " + was + " to " + l.Text
 		}
 		return l.Name + " = " + l.Text

@@ -41,12 +41,13 @@ func OfStep(t *trace.Trace, at int, step Step) (finding.Section, string) {
 		}
 	}
 	needsLast := !step.Waited || len(s.chosen) == 0
+	s.addDeepestCuts(at, step)
 	s.addEarlierCuts(step)
 	if covers(t, at) && needsLast {
 		s.addLast(at, step)
 	}
 	const title = `Your lines in the step under test ("<" means "called from"):`
-	return finding.Section{Title: title, Lines: s.rows()}, first
+	return finding.Section{Title: title, Lines: s.rowsOf(s.inRunOrder())}, first
 }
 
 func (step Step) names(server int) bool {
@@ -74,7 +75,7 @@ func (s *selection) isAction(l *trace.Line) bool {
 	case trace.LineInitial:
 		return l.At > 0 && (l.Field == trace.StateTerm || l.Field == trace.StateVote || changesLog(l))
 	case trace.LineGuard:
-		return l.Age == 0 // the others are recorded at the failure, and not when they ran
+		return l.Call != 0 // it decided a reply; the others are recorded only at the failure
 	}
 	if s.records(l, trace.State) || s.records(l, trace.Enter) {
 		return false
@@ -142,6 +143,24 @@ func (s *selection) stepLines(at int, step Step) (positions []int) {
 	serverRank := func(i int) int { return Rank(slices.Index(step.Servers, s.Lines[i].Server) != 0) }
 	slices.SortStableFunc(positions, func(a, b int) int { return cmp.Or(cost[a]-cost[b], serverRank(a)-serverRank(b)) })
 	return positions
+}
+
+// addDeepestCuts chooses the truncation in the step that left each of its servers with the shortest log.
+func (s *selection) addDeepestCuts(at int, step Step) {
+	for i := range s.Lines {
+		l := &s.Lines[i]
+		inStep := step.From <= l.At && l.At <= step.To && l.Before <= at
+		if !inStep || !step.names(l.Server) {
+			continue
+		}
+		if w := s.write(i); w == nil || truncation(w) != w {
+			continue
+		}
+		key := act{server: l.Server, object: "deepest cut"}
+		if other, found := s.chosen[key]; !found || l.Value < s.Lines[other].Value {
+			s.chosen[key] = i
+		}
+	}
 }
 
 // addEarlierCuts chooses the last line of the set-up that shortened the log of each of the step's servers, together
