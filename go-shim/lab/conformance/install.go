@@ -137,7 +137,9 @@ func entriesAfterConflictingSnapshot(c *rig.Cluster) {
 	}
 	c.Expose("%v asks %v for its vote, and no other server can win.", f.deposed, f.voter)
 	c.Expect(favor(c, electionLimit, rig.Pass, f.deposed, f.voter),
-		"%v installed the snapshot, but kept stale entries after index %d: its persister still had %v (index %d, term %d). It then was not elected within %v.",
+		"%v installed the snapshot, but kept stale entries after index %d: "+
+			"its persister still had %v (index %d, term %d). "+
+			"Such entries make a log look outdated, which would explain why it won no election within %v.",
 		f.deposed, index, marked, marked.Index, marked.Term, electionLimit)
 }
 
