@@ -46,7 +46,8 @@ func (o *Overlay) AddConformance(year int) error {
 		}
 	}
 	if len(names) != 4 {
-		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the lab's parameters: restore it", labrpc.Dir)
+		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the lab's parameters: restore it to\n"+
+			"  func (e *ClientEnd) Call(svcMeth string, args interface{}, reply interface{}) bool", labrpc.Dir)
 	}
 	const entry = rewrite.Prefix + "entry"
 	p.Import(file, p.Offset(p.Syntax[file].Name.End()), entry, conformancePackage)
