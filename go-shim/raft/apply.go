@@ -142,6 +142,11 @@ func (n *Node) restore(stored *core.Snapshot) error {
 		}
 		data = state
 		err = n.locked(func(r *replica) error {
+			members, err := r.core.Members()
+			if err != nil {
+				return err
+			}
+			r.takeover.noteChange(r.state.ID, nil, members.Voters) // the snapshot may hold a promotion
 			r.addresses.restore(stored.Index, addresses, snapshotData(stored.Data))
 			r.updateMembers()
 			r.schedule()

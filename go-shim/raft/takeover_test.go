@@ -227,6 +227,32 @@ func TestHungLeaderPassesOverAServerThatHasLostItsVote(t *testing.T) {
 	}
 }
 
+func TestHungLeaderChoosesAVoterThatWasPromotedAgainInASnapshot(t *testing.T) {
+	runBulk(t, bulkOptions{}, func(c *bulk) {
+		leader, promoted, other := c.roles()
+		c.must(c.Nodes[leader].DemoteServer(context.Background(), promoted))
+		time.Sleep(time.Second)
+		demotion := c.Nodes[leader].State().LastIndex
+		c.Network.Filter(func(_, to uint64, _ []byte) bool {
+			return to != promoted || c.Nodes[leader].State().LastIndex == demotion
+		})
+		c.must(c.Nodes[leader].AddServer(context.Background(), voter(promoted)))
+		time.Sleep(5 * time.Second)
+		c.write(leader, 300, 20<<10) // a snapshot replaces the promotion
+		time.Sleep(5 * time.Second)
+		c.Network.Filter(func(uint64, uint64, []byte) bool { return true })
+		time.Sleep(time.Minute)
+
+		c.fsms[leader].applyTime.Store(int64(time.Minute))
+		c.fsms[other].applyTime.Store(int64(time.Minute))
+		c.Nodes[leader].Start([]byte{0})
+		time.Sleep(40 * time.Second)
+		if id := c.Leader().State().ID; id != promoted {
+			c.Errorf("the hung server %d leads, and not server %d", id, promoted)
+		}
+	})
+}
+
 func TestShutdownWaitsForAVoterThatHasNotAppliedItsPromotion(t *testing.T) {
 	runBulk(t, bulkOptions{configure: func(config *raft.Config) { config.Join = true }}, func(c *bulk) {
 		const promoted = 4
