@@ -267,7 +267,7 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, from *sender, withCh
 			}
 			continue
 		}
-		slot.hasRequests.Store(true)
+		slot.inFlight.Add(1)
 		select {
 		case room <- struct{}{}:
 		case <-broken:
@@ -280,6 +280,7 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, from *sender, withCh
 		t.start(func() {
 			stack.Grow()
 			defer func() { <-room }()
+			defer slot.inFlight.Add(-1)
 			reply, err := handle(peer, request.body, previous, turn)
 			select {
 			case replies <- frame{number: request.number, failed: err != nil, body: reply}:

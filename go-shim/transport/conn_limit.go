@@ -41,13 +41,14 @@ type connSlot struct {
 	conn net.Conn
 	used atomic.Int64 // when bytes last arrived, in Unix nanoseconds
 
-	hasRequests atomic.Bool // it has carried more than pings
+	inFlight atomic.Int32 // requests that wait for their handler's reply
 }
 
 // isIdlerThan decides which of two connections is closed first. Pings keep an unused connection recent.
 func (slot *connSlot) isIdlerThan(other *connSlot) bool {
-	if slot.hasRequests.Load() != other.hasRequests.Load() {
-		return !slot.hasRequests.Load()
+	isBusy, isOtherBusy := slot.inFlight.Load() > 0, other.inFlight.Load() > 0
+	if isBusy != isOtherBusy {
+		return isOtherBusy
 	}
 	return slot.used.Load() < other.used.Load()
 }

@@ -76,6 +76,25 @@ func TestConnectionsWithoutRequestsDoNotDisplaceARequest(t *testing.T) {
 	})
 }
 
+func TestNewConnectionsDisplaceIdleOnesAndNotEachOther(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit = 8
+		t.Cleanup(func() { time.Sleep(time.Second) }) // the link delivers its last bytes
+		l := &link{alter: func(bool, []byte) { time.Sleep(5 * time.Millisecond) }}
+		server := listenOn(t, l, Options{ID: 2})
+		server.limits.requests.max = limit
+		server.Group(1).Serve(handlerFunc(echo))
+		for id := range uint64(limit) {
+			<-sendTo2(connectTo(listenOn(t, &link{}, Options{ID: 10 + id}), l, 2), []byte("x"))
+		}
+		first := sendTo2(connectTo(listenOn(t, &link{}, Options{ID: 1}), l, 2), []byte("x"))
+		second := sendTo2(connectTo(listenOn(t, &link{}, Options{ID: 3}), l, 2), []byte("x"))
+		if err := errors.Join((<-first).err, (<-second).err); err != nil {
+			t.Error(err)
+		}
+	})
+}
+
 func TestConnSetClosesTheIdlestConnection(t *testing.T) {
 	set := connSet{max: 2}
 	var slots []*connSlot
