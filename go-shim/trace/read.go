@@ -125,7 +125,7 @@ func read(paths []string, most int, beyond error, detailed int) (*Trace, bool, e
 		for i := range t.Prints {
 			t.Prints[i].At = max(0, t.Prints[i].At-time.Duration(t.Begin.UnixNano()))
 		}
-		t.Lines = joinLogWrites(parts[0].lines)
+		t.Lines = parts[0].lines
 		for i := range t.Lines {
 			t.Lines[i].At = max(0, t.Lines[i].At-time.Duration(t.Begin.UnixNano()))
 		}

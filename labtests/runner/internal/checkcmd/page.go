@@ -16,6 +16,7 @@ import (
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/explain/source"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/tracefile"
 )
 
 // mostEvents limits the part of a trace that a page is made from.
@@ -110,7 +111,7 @@ func (f *Finding) writePage(path, raft string) error {
 
 // readLines sets the finding's lines from its trace. It returns the trace, and the finding in the terms of the trace.
 func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
-	recorded, more, err := trace.ReadFirst(f.Trace, events)
+	recorded, more, err := tracefile.ReadFirst(f.Trace, events)
 	if err != nil {
 		return nil, explain.Finding{}, err
 	}

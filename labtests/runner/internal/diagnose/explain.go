@@ -10,6 +10,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/tracefile"
 )
 
 // briefLines is the room for an explanation on the screen. With the test's message and the files, a failure
@@ -32,7 +33,7 @@ type reading struct {
 func (t *Tracer) read(path string, first *trace.Trace, o explain.Options) (*reading, error) {
 	if first == nil {
 		var err error
-		if first, _, err = trace.ReadFirst(path, t.most); err != nil {
+		if first, _, err = tracefile.ReadFirst(path, t.most); err != nil {
 			return nil, err
 		}
 	}
@@ -42,7 +43,7 @@ func (t *Tracer) read(path string, first *trace.Trace, o explain.Options) (*read
 	}
 	until := first.Events[len(first.Events)-1].At.Seconds()
 	head.part, head.note = "the beginning", fmt.Sprintf("The trace is long, so Raft's rules were checked only up to %.4f s. To check all of it: labrun explain %s", until, path)
-	last, err := trace.ReadLast(path, t.most/2)
+	last, err := tracefile.ReadLast(path, t.most/2)
 	if err != nil {
 		return head, nil // it has more events than labrun reads
 	}
@@ -60,7 +61,7 @@ func (t *Tracer) read(path string, first *trace.Trace, o explain.Options) (*read
 
 // explain looks for what went wrong in a failed run's trace.
 func (t *Tracer) explain(run *passes.Run) {
-	recorded, _, err := trace.ReadFirst(run.Trace, t.most)
+	recorded, _, err := tracefile.ReadFirst(run.Trace, t.most)
 	if err != nil {
 		run.Explained = []string{fmt.Sprintf("its trace could not be read: %v", err)}
 		return

@@ -11,6 +11,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/seeds"
+	"pontoon.dev/labrun/internal/tracefile"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -53,7 +54,7 @@ func (t *Tracer) replay(run *passes.Run, first *trace.Trace) *trace.Trace {
 	if len(files) != 1 || trace.Trim(files[0]) != nil || trace.AddFailure(files[0], run.Failure.Text, t.end(run)) != nil {
 		return first
 	}
-	second, _, err := trace.ReadFirst(files[0], t.most)
+	second, _, err := tracefile.ReadFirst(files[0], t.most)
 	if err != nil || seeds.Difference(first, second) != "" || os.Rename(files[0], run.Trace) != nil {
 		return first
 	}

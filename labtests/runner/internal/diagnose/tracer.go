@@ -12,6 +12,7 @@ import (
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/tracefile"
 )
 
 // Tracer records each run in a directory of its own, and keeps those of failed
@@ -163,7 +164,7 @@ func (t *Tracer) unnoticed(run *passes.Run, dir string) bool {
 	if t.passed == 0 || t.ctx.Err() != nil {
 		return false
 	}
-	recorded, more, err := trace.ReadFirst(dir, t.passed)
+	recorded, more, err := tracefile.ReadFirst(dir, t.passed)
 	if err != nil {
 		run.Unread = map[string]string{"trace": fmt.Sprintf("No rule of Raft was checked in %s: its trace could not be read: %v.", run.Test, err)}
 		return false

@@ -16,6 +16,7 @@ import (
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/rustlib"
+	"pontoon.dev/labrun/internal/tracefile"
 )
 
 // service is the test of go-shim in which a service of real cores records itself, whose
@@ -68,7 +69,7 @@ func (s *service) run(t *testing.T, from, to int, mutant string) []string {
 // broken reads traces, and returns the rules that are broken.
 func broken(t *testing.T, paths ...string) (rules []string, text string) {
 	t.Helper()
-	recorded, err := trace.Read(paths...)
+	recorded, err := tracefile.Read(paths...)
 	if err != nil {
 		t.Fatal(err)
 	}

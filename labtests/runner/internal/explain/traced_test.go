@@ -23,6 +23,7 @@ import (
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/rustlib"
 	textbookraft "pontoon.dev/labrun/internal/textbook"
+	"pontoon.dev/labrun/internal/tracefile"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -124,7 +125,7 @@ func (c *traced) once(test string, settings ...string) outcome {
 			c.t.Fatal(err)
 		}
 	}
-	if o.trace, err = trace.Read(dir); err != nil {
+	if o.trace, err = tracefile.Read(dir); err != nil {
 		c.t.Fatalf("%s (%s) left no trace: %v\n%s", test, o.How(), err, o.Output)
 	}
 	o.found = explain.Of(o.trace)

@@ -18,6 +18,7 @@ import (
 	"pontoon.dev/labrun/internal/diagnose"
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/tracefile"
 )
 
 // options is what labrun explain was asked for.
@@ -123,9 +124,9 @@ func readTrace(paths []string) (*trace.Trace, error) {
 		return nil, err
 	}
 	if len(paths) > 1 {
-		return trace.Read(paths...)
+		return tracefile.Read(paths...)
 	}
-	t, more, err := trace.ReadFirst(paths[0], maxEvents)
+	t, more, err := tracefile.ReadFirst(paths[0], maxEvents)
 	if more {
 		fmt.Fprintf(os.Stderr, "labrun: the trace is too long; only its first %d events are read\n", len(t.Events))
 	}
@@ -146,7 +147,7 @@ func checkOneTest(files []string, where string) error {
 	}
 	var tests []string
 	for _, file := range files {
-		t, _, err := trace.ReadFirst(file, beginsWithin)
+		t, _, err := tracefile.ReadFirst(file, beginsWithin)
 		if err != nil {
 			return err
 		}

@@ -14,6 +14,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 	"pontoon.dev/labrun/internal/explain"
+	"pontoon.dev/labrun/internal/tracefile"
 )
 
 // The names of the recordings.
@@ -44,7 +45,7 @@ func Load(t testing.TB, name string) (*trace.Trace, []explain.Finding) {
 	must(err)
 	path := filepath.Join(t.TempDir(), name+trace.Extension)
 	must(os.WriteFile(path, data, 0o600))
-	run, err := trace.Read(path)
+	run, err := tracefile.Read(path)
 	must(err)
 	return run, explain.Of(run)
 }

@@ -1,8 +1,10 @@
-package trace
+package tracefile
 
 import (
 	"strings"
 	"testing"
+
+	"pontoon.dev/go-shim/trace"
 )
 
 func TestRebuiltLogHasNoFalseLastEntry(t *testing.T) {
@@ -16,14 +18,14 @@ func TestRebuiltLogHasNoFalseLastEntry(t *testing.T) {
 		"the term is lost":       {"1 (term 0); event; 2 (term 2)", "1 (term 0); 2 (term 2)"},
 		"saved too early":        {"1 (term 0); event; 1 (term 2)", "1 (term 0); 1 (term 2)"},
 	} {
-		var lines []Line
+		var lines []trace.Line
 		events := 0
 		for _, text := range strings.Split(c.writes, "; ") {
 			if text == "event" {
 				events++
 				continue
 			}
-			lines = append(lines, Line{Kind: LineWrite, Field: StateLogLength, Before: events, Text: text})
+			lines = append(lines, trace.Line{Kind: trace.LineWrite, Field: trace.StateLogLength, Before: events, Text: text})
 		}
 		var texts []string
 		for _, l := range joinLogWrites(lines) {

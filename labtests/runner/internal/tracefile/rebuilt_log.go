@@ -1,28 +1,30 @@
-package trace
+package tracefile
 
 import (
 	"slices"
 	"strings"
+
+	"pontoon.dev/go-shim/trace"
 )
 
 // joinLogWrites removes the last entries that a log had only while it was being rebuilt, as between make and copy.
 // They would read as a lost term. The steps of one rebuild have no event between them.
-func joinLogWrites(lines []Line) []Line {
+func joinLogWrites(lines []trace.Line) []trace.Line {
 	kept := lines[:0]
 	latest := -1 // the position in kept of the latest write of a log
 	for _, l := range lines {
-		if !l.writesLog() {
+		if !writesLog(l) {
 			kept = append(kept, l)
 			continue
 		}
-		if latest >= 0 && kept[latest].step() == l.step() {
+		if latest >= 0 && step(kept[latest]) == step(l) {
 			earlier := &kept[latest]
-			if earlier.logLength() == l.logLength() { // l fills in the last entry
+			if logLength(*earlier) == logLength(l) { // l fills in the last entry
 				earlier.Value, earlier.Text = l.Value, l.Text
 				continue
 			}
 			if strings.HasSuffix(earlier.Text, "term 0)") { // a placeholder, to which l appends
-				earlier.Text = earlier.logLength()
+				earlier.Text = logLength(*earlier)
 			}
 		}
 		latest = len(kept)
@@ -31,12 +33,12 @@ func joinLogWrites(lines []Line) []Line {
 	return slices.Clip(kept)
 }
 
-func (l *Line) writesLog() bool {
-	return l.Kind == LineWrite && (l.Field == StateLogLength || l.Field == StateLogIndex)
+func writesLog(l trace.Line) bool {
+	return l.Kind == trace.LineWrite && (l.Field == trace.StateLogLength || l.Field == trace.StateLogIndex)
 }
 
 // logLength returns the part of a log's Text before its last entry.
-func (l *Line) logLength() string {
+func logLength(l trace.Line) string {
 	length, _, _ := strings.Cut(l.Text, " ")
 	return length
 }
@@ -47,4 +49,4 @@ type serverStep struct {
 	server, before int
 }
 
-func (l *Line) step() serverStep { return serverStep{l.Group, l.Server, l.Before} }
+func step(l trace.Line) serverStep { return serverStep{l.Group, l.Server, l.Before} }
