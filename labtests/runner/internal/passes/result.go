@@ -115,10 +115,8 @@ func (v *view) explain(text *strings.Builder, run *Run, whole bool) {
 		v.job.Keeper.addReport(run)
 	}
 	var rest strings.Builder
-	// The exit status adds nothing to a hang, and less than the scenarios to an explanation.
-	omitExit := run.Hung() || (run.checked != nil && run.Cause != "")
 	for _, reason := range []string{run.Reason, run.Blame} {
-		if reason != "" && !(omitExit && strings.HasPrefix(reason, virtual.Exited)) {
+		if reason != "" && !(run.Hung() && strings.HasPrefix(reason, virtual.Exited)) {
 			fmt.Fprintf(&rest, "    labrun: %s: %s\n", run.Test, reason)
 		}
 	}

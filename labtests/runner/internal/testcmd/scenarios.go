@@ -36,6 +36,8 @@ func (s *session) wantsScenarios() bool {
 		return false // a service is tried on Pontoon's Raft instead
 	case s.impl == replace.Pontoon && s.cargoFeature == "":
 		return false // it passes all of them
+	case s.json != "":
+		return false // a script waits for the document, perhaps with a time limit, and gets nothing from them
 	case s.trace == traceOff, s.debug, s.verify, s.cpuProfile != "":
 		return false // the user wants something other than an explanation
 	}
