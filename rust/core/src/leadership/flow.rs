@@ -62,8 +62,9 @@
 //! A copy of data that is merely slow delays everything behind it, so the leader resends late. How late
 //! depends on the transport's [`Delivery`]. With best effort, it adds twice the time that the data needs
 //! at the measured rate to the timeout. For a request above 64 KiB, or one that was already resent, it
-//! adds at least a second per MiB, and up to 16 times as much after further copies. For requests below
-//! 4 KiB, it adds at least the unloaded round trip, or 125 ms per KiB if that is less.
+//! adds at least a second per MiB, and up to 16 times as much after further copies. Once a copy has proved
+//! needless, and until one is needed, a request below 4 KiB gets at least the unloaded round trip, or
+//! 125 ms per KiB if that is less.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -160,6 +161,8 @@ pub(crate) struct Flow {
     is_order_disproved: bool,
     /// Whether a request has had its reply after the timeout for a missing report.
     is_slow: bool,
+    /// Whether the data that was last resent had only been slow.
+    was_copy_needless: bool,
     /// Oldest first.
     sent: VecDeque<Sent>,
     /// The sum of their bytes.
@@ -196,6 +199,7 @@ impl Flow {
             overtaken_seq: None,
             is_order_disproved: false,
             is_slow: false,
+            was_copy_needless: false,
             sent: VecDeque::new(),
             bytes: 0,
             delivered_bytes: 0,
@@ -282,10 +286,10 @@ impl Flow {
         least_ms.max(by_rate_ms).max(self.short_request_ms(longest))
     }
 
-    /// Short requests never lower the measured rate, so they get the time that an earlier request took,
-    /// as far as a slow link can explain it (rule 81).
+    /// Short requests never lower the measured rate. After a needless copy, they therefore get the time
+    /// that an earlier request took, as far as a slow link can explain it (rule 81).
     fn short_request_ms(&self, bytes: u64) -> u64 {
-        if bytes >= REQUEST_BYTES_MIN {
+        if bytes >= REQUEST_BYTES_MIN || !self.was_copy_needless {
             return 0;
         }
         self.unloaded_ms.min(2000 * bytes / BYTES_PER_S_MIN)
@@ -333,6 +337,7 @@ impl Flow {
             return false;
         };
         self.overtaken = 0;
+        self.judge_copies(position);
         let start = self.sent[position].covers.start;
         for _ in 0..position {
             let earlier = self.remove_oldest();
@@ -347,6 +352,17 @@ impl Flow {
             && now_ms > request.sent_ms + self.missing_report_ms(config, &request);
         self.measure(config, now_ms, &request);
         true
+    }
+
+    /// If the request at `position` was sent more than once, its reply shows whether that was needed.
+    fn judge_copies(&mut self, position: usize) {
+        let start = self.sent[position].covers.start;
+        let is_same_data = |other: &Sent| other.covers.contains(&start);
+        if self.sent.range(position + 1..).any(is_same_data) {
+            self.was_copy_needless = true;
+        } else if self.sent.range(..position).any(is_same_data) {
+            self.was_copy_needless = false;
+        }
     }
 
     /// On an ordered transport, the reply to request `seq` shows that earlier data has left the link

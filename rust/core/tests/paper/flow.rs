@@ -81,23 +81,40 @@ fn rule_81_the_timeout_follows_bytes_and_rate() {
     }
 }
 
+/// A leader whose last short entry was acknowledged after 400 ms, and has no copy in flight.
+fn after_late_reply(was_resent: bool) -> Server {
+    let mut server = leader();
+    server.proposes(&"x".repeat(1900));
+    let first = with_entries(&mut server).remove(0);
+    let mut copies = Vec::new();
+    for _ in 0..40 {
+        wait(&mut server, 10);
+        for message in server.sent_to(3) {
+            match message {
+                Message::AppendEntries(m) if !m.entries.is_empty() => copies.push(m),
+                Message::AppendEntries(m) if was_resent => acknowledge(&mut server, &m),
+                _ => {}
+            }
+        }
+    }
+    assert_eq!(copies.len(), usize::from(was_resent));
+    acknowledge(&mut server, &first);
+    for copy in copies {
+        wait(&mut server, 400);
+        acknowledge(&mut server, &copy);
+    }
+    server.sent();
+    server
+}
+
 #[test]
 fn rule_81_short_entries_get_the_time_that_an_earlier_one_took() {
     // Resends happen in place of a heartbeat, every 150 ms.
-    for (first_ms, second_bytes, resent_ms) in [(10, 3500, 300), (400, 3500, 600), (400, 100, 300)] {
-        let mut server = leader();
-        server.proposes(&"x".repeat(3500));
-        let first = with_entries(&mut server).remove(0);
-        wait(&mut server, first_ms);
-        acknowledge(&mut server, &first);
-        server.sent();
-        server.proposes(&"x".repeat(second_bytes));
+    for (was_resent, bytes, resent_ms) in [(false, 3500, 300), (true, 3500, 600), (true, 100, 300)] {
+        let mut server = after_late_reply(was_resent);
+        server.proposes(&"x".repeat(bytes));
         assert_eq!(with_entries(&mut server).len(), 1);
-        assert_eq!(
-            ms_until_resent(&mut server),
-            resent_ms,
-            "{second_bytes} bytes, after {first_ms} ms"
-        );
+        assert_eq!(ms_until_resent(&mut server), resent_ms, "{bytes} bytes, {was_resent}");
     }
 }
 
