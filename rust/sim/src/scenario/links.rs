@@ -72,11 +72,14 @@ impl Scenario {
             self.crash_for(cluster, leader, 0);
         }
         self.recover(cluster);
-        let Some(pair) = self.start_counting(cluster) else {
+        let Some(leader) = self.leading(cluster) else { return };
+        let Some(follower) = self.members(cluster).find(|at| *at != leader) else {
             return;
         };
+        let pair = Pair { leader, follower };
+        self.network.traffic.fill(Traffic::default());
         if is_tick_driven {
-            declare(cluster, pair.leader, Delivery::Ordered); // as the adapter does
+            declare(cluster, leader, Delivery::Ordered); // as the adapter does
         }
         match case {
             0 => self.silent_follower(cluster, pair),
@@ -105,19 +108,11 @@ impl Scenario {
         self.recover(cluster);
     }
 
-    /// Picks the leader and a follower, and resets the counts of traffic.
-    fn start_counting(&mut self, cluster: &Cluster) -> Option<Pair> {
-        let leader = self.leading(cluster)?;
-        let follower = self.members(cluster).find(|at| *at != leader)?;
-        self.network.traffic.fill(Traffic::default());
-        Some(Pair { leader, follower })
-    }
-
     /// Every byte is sent about once, the link is kept busy, and the leader stays (rules 81, 82 and 85).
     fn burst_on_slow_links(
         &mut self,
         cluster: &mut Cluster,
-        mut pair: Pair,
+        pair: Pair,
         mut change: Option<Change>,
         rng: &mut SmallRng,
     ) {
@@ -126,7 +121,14 @@ impl Scenario {
         // A fall of the rate would delay heartbeats that queue, and a shorter round trip would reorder them.
         let heartbeats_overtake = rng.random() || matches!(change, Some(Change::RateFalls | Change::RoundTripShrinks));
         // Without a guarantee, a leader cannot tell a fall of the rate from a loss.
-        let is_declared = rng.random() || change == Some(Change::RateFalls);
+        if rng.random() || change == Some(Change::RateFalls) {
+            let delivery = if heartbeats_overtake {
+                Delivery::Reported
+            } else {
+                Delivery::Ordered
+            };
+            declare(cluster, pair.leader, delivery);
+        }
         // Where heartbeats wait behind entries, one entry must arrive well within an election timeout.
         let longest_us = setup.election_ms.0 * MS / if heartbeats_overtake { 1 } else { 4 };
         let entry_us = between(rng, (MS, longest_us));
@@ -146,24 +148,6 @@ impl Scenario {
             .trace
             .say(|| format!("heartbeats overtake: {heartbeats_overtake}; change: {change:?}"));
         self.shape_links(cluster, before);
-        let may_rate_fall = heartbeats_overtake && is_declared;
-        if !may_rate_fall {
-            // The links had no limit until now. For a leader that has measured them, the rate has just fallen.
-            self.crash_for(cluster, pair.leader, 0);
-            self.recover(cluster);
-            let Some(elected) = self.start_counting(cluster) else {
-                return;
-            };
-            pair = elected;
-        }
-        if is_declared {
-            let delivery = if heartbeats_overtake {
-                Delivery::Reported
-            } else {
-                Delivery::Ordered
-            };
-            declare(cluster, pair.leader, delivery);
-        }
         let count = BURST_BYTES / entry_bytes;
         let burst = (0..count).map(|_| self.propose_padded(cluster, entry_bytes as usize));
         let Some(probe) = burst.last().flatten() else { return };
