@@ -158,12 +158,23 @@ const (
 
 // shortOutput returns the first lines of the summary of a failed run's output.
 func (r *Run) shortOutput(room int) (lines []string) {
-	for _, line := range r.Failure.Lines[:min(len(r.Failure.Lines), max(room, leastOutput))] {
+	for _, line := range r.firstLines(max(room, leastOutput)) {
 		// The explanation says which of the goroutines matter.
 		if r.Cause != "" && r.Seed != 0 && (line == virtual.Locked || r.Hung() && len(lines) > 0 && strings.HasPrefix(lines[len(lines)-1], "panic: ")) {
 			break
 		}
 		lines = append(lines, cut(line, maxWidth))
+	}
+	return lines
+}
+
+// firstLines returns up to n lines of the summary. The test's message replaces the last if it would be left out.
+func (r *Run) firstLines(n int) []string {
+	all := r.Failure.Lines
+	lines := slices.Clone(all[:min(len(all), n)])
+	message := slices.IndexFunc(all, func(line string) bool { return strings.Contains(line, r.Failure.Text) })
+	if message >= n {
+		lines[n-1] = all[message]
 	}
 	return lines
 }

@@ -139,3 +139,12 @@ func TestExperimentsAreAnnouncedOnce(t *testing.T) {
 		t.Errorf("standard error has %q", &s.err)
 	}
 }
+
+func TestShortOutputKeepsTheTestsMessage(t *testing.T) {
+	var run Run
+	run.Failure.Text = "apply error"
+	run.Failure.Lines = []string{"Test (2C)", "a print", "another", "a third", "12:00:00 apply error"}
+	if got := strings.Join(run.shortOutput(3), "; "); got != "Test (2C); a print; 12:00:00 apply error" {
+		t.Error(got)
+	}
+}
