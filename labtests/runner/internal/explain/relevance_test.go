@@ -108,3 +108,31 @@ func TestNestedVoteHasNoOldValue(t *testing.T) {
 	wantPassages(t, "step", stepRows(recorded), "sets vote.For = 1")
 	wantPassages(t, "finding", short(recorded, 30), "vote.For = 1", "!from 0")
 }
+
+func TestRequestsAreCountedByTheirReplies(t *testing.T) {
+	text := written(t, seen+`
+		20 0>1 append t1 e1/1 : yes t1
+		22 0>1 append t1 i1/1 c1 : yes t1
+		600 0>2 append t1 i1/1 : no t1
+		900 0>2 #1 append t1 i1/1
+		1900 0>2 append t1 c1 : yes t1`+failed)
+	wantPassages(t, "left-behind", text, "1 were rejected", "1 got no reply", "1 were accepted without entries")
+}
+
+func TestStalledApplyAfterARestartSaysNothingAboutEarlierDeliveries(t *testing.T) {
+	text := written(t, seen+`
+		20 0>1 append t1 e1/1 : yes t1
+		21 0 receive i1
+		22 0>1 append t1 i1/1 c1 : yes t1
+		23 1 receive i1
+		30 1 kill
+		31 1 make
+		40 0>1 append t1 i1/1 c1 : yes t1
+		1900 1 state t1`+failed)
+	wantPassages(t, "apply-stalled", text, "but has applied nothing since its restart", "!beyond index")
+}
+
+func TestOneServerThatDisagreesWithItselfIsNotTwo(t *testing.T) {
+	text := written(t, "servers 3\n20 1 receive i1 d1 =x\n30 1 kill\n31 1 make\n40 1 receive i1 d2 =y")
+	wantPassages(t, "divergence", text, "A server applied different commands", "!Two servers applied")
+}

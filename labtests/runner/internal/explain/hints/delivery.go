@@ -87,12 +87,15 @@ type backlog struct {
 	commit, received uint64
 	learned          model.Step // the first event that showed commit
 	since            model.Step // when the lag began, or the latest delivery
+	restarted        bool
+	delivered        bool // since the server started
 }
 
 // backlogs returns the backlog of each server at the failure.
 func backlogs(c *model.Cluster) map[int]backlog {
 	all := map[int]backlog{}
 	saved := map[int]uint64{} // how far a restarted service may get its state from a snapshot
+	hasRun := map[int]bool{}
 	knows := func(e model.Step, id int, commit uint64) {
 		p := all[id]
 		if p.commit <= p.received && commit > p.received {
@@ -110,12 +113,14 @@ func backlogs(c *model.Cluster) map[int]backlog {
 		}
 		switch {
 		case e.Kind == trace.Make:
-			all[e.Server] = backlog{received: saved[e.Server]}
+			all[e.Server] = backlog{received: saved[e.Server], restarted: hasRun[e.Server]}
+			hasRun[e.Server] = true
 		case e.Kind == trace.Kill:
 			delete(all, e.Server)
+			hasRun[e.Server] = true
 		case e.Kind == trace.Receive:
 			p := all[e.Server]
-			p.received, p.since = max(p.received, e.Index), e
+			p.received, p.since, p.delivered = max(p.received, e.Index), e, true
 			all[e.Server] = p
 		case e.Kind == trace.Commit:
 			knows(e, e.Server, e.Index)
@@ -138,9 +143,9 @@ func findStalledApply(c *model.Cluster, report model.Report) {
 		if p := behind[id]; stuck[id].Event == nil && p.isOverdue(c) {
 			state, title := applierState(c, id, p)
 			report(p.since, []int{id}, nil,
-				"Server %d %s (%s), but applied nothing beyond index %d. "+
+				"Server %d %s (%s), but %s. "+
 					"It applied nothing after %s, %v before the failure.%s",
-				id, p.describeCommit(c), c.When(p.learned.Pos), p.received, c.When(p.since.Pos),
+				id, p.describeCommit(c), c.When(p.learned.Pos), p.describeApplied(), c.When(p.since.Pos),
 				ms(c.BeforeFailure(p.since.Pos)),
 				state, finding.Retitle(title))
 		}
@@ -149,6 +154,16 @@ func findStalledApply(c *model.Cluster, report model.Report) {
 
 func (p backlog) isOverdue(c *model.Cluster) bool {
 	return p.commit > p.received && p.since.Event != nil && c.BeforeFailure(p.since.Pos) > model.MaxStall
+}
+
+func (p backlog) describeApplied() string {
+	switch {
+	case !p.restarted:
+		return fmt.Sprintf("applied nothing beyond index %d", p.received)
+	case !p.delivered:
+		return "has applied nothing since its restart"
+	}
+	return fmt.Sprintf("has applied nothing beyond index %d since its restart", p.received)
 }
 
 func (p backlog) describeCommit(c *model.Cluster) string {

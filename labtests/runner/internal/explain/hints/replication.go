@@ -226,10 +226,12 @@ func describeExchange(k *model.Call) string {
 	switch {
 	case k.Request.Type == trace.InstallSnapshot:
 		return fmt.Sprintf("sent the snapshot up to index %d", k.Request.Index)
-	case k.HasReply() && !k.Reply.OK:
+	case !k.HasReply():
+		return "got no reply"
+	case !k.Reply.OK:
 		return "were rejected"
 	}
-	return "had no entries"
+	return "were accepted without entries"
 }
 
 var extraEntries = finding.Rule{

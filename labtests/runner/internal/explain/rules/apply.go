@@ -29,6 +29,13 @@ func checkStateMachines(c *model.Cluster, report model.Report, e model.Step) {
 	if one == other { // their texts are not recorded
 		one, other = "one command", "another"
 	}
+	if before.Server == e.Server {
+		report(e, []int{e.Server}, []int{before.Pos},
+			"At index %d, server %d applied %s (%s), and later %s.",
+			e.Index, e.Server, one, c.When(before.Pos), other,
+			finding.Retitle("A server applied different commands at the same index"))
+		return
+	}
 	report(e, []int{e.Server, before.Server}, []int{before.Pos},
 		"At index %d, server %d applied %s (%s), but server %d applied %s.",
 		e.Index, before.Server, one, c.When(before.Pos), e.Server, other)
