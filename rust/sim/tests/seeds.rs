@@ -45,6 +45,14 @@ fn a_sudden_fall_of_the_rate_costs_an_election_or_copies() {
     }
 }
 
+/// A leader that runs 0.1.0 lacks rule 78. `docs/upgrades.md` therefore rules this change out.
+#[test]
+fn a_majority_that_an_old_leader_promoted_before_its_admission_elects_no_leader() {
+    let plan = include_str!("limits/old-leader-promotes-unadmitted-majority.json");
+    let violation = run_plan(plan).unwrap().1.expect("the plan reaches the limit");
+    assert_eq!(violation.property, "liveness");
+}
+
 #[test]
 fn a_stored_plan_replays_its_seed() {
     for seed in [0, 3] {
