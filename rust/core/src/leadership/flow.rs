@@ -63,8 +63,8 @@
 //! depends on the transport's [`Delivery`]. With best effort, it adds twice the time that the data needs
 //! at the measured rate to the timeout. For a request above 64 KiB, or one that was already resent, it
 //! adds at least a second per MiB, and up to 16 times as much after further copies. Once a copy has proved
-//! needless, and until one is needed, a request below 4 KiB gets at least the unloaded round trip, or
-//! 125 ms per KiB if that is less.
+//! needless, and until one overtakes its original, a request below 4 KiB gets at least the unloaded round
+//! trip, or 125 ms per KiB if that is less.
 
 use std::collections::VecDeque;
 use std::ops::Range;
@@ -337,7 +337,9 @@ impl Flow {
             return false;
         };
         self.overtaken = 0;
-        self.judge_copies(position);
+        if reaches.is_some() {
+            self.judge_copies(position);
+        }
         let start = self.sent[position].covers.start;
         for _ in 0..position {
             let earlier = self.remove_oldest();
@@ -354,7 +356,7 @@ impl Flow {
         true
     }
 
-    /// If the request at `position` was sent more than once, its reply shows whether that was needed.
+    /// If the request at `position` was sent more than once, its success shows whether that was needed.
     fn judge_copies(&mut self, position: usize) {
         let start = self.sent[position].covers.start;
         let is_same_data = |other: &Sent| other.covers.contains(&start);

@@ -108,6 +108,29 @@ fn after_late_reply(was_resent: bool) -> Server {
 }
 
 #[test]
+fn rule_81_a_rejection_does_not_make_a_copy_needless() {
+    let mut server = leader();
+    for _ in 0..3 {
+        server.proposes(&"x".repeat(600));
+    }
+    let requests = with_entries(&mut server);
+    assert_eq!(requests.len(), 3);
+    wait(&mut server, 400);
+    // The first request is lost, so the follower rejects the other two.
+    for request in &requests[1..] {
+        server.hears(conflict(1, request.seq, 1, 1).by(3));
+    }
+    let copy = with_entries(&mut server).remove(0);
+    assert_eq!(copy.entries.len(), 3);
+    wait(&mut server, 400);
+    acknowledge(&mut server, &copy);
+    server.sent();
+    server.proposes(&"x".repeat(3500));
+    assert_eq!(with_entries(&mut server).len(), 1);
+    assert_eq!(ms_until_resent(&mut server), 300);
+}
+
+#[test]
 fn rule_81_short_entries_get_the_time_that_an_earlier_one_took() {
     // Resends happen in place of a heartbeat, every 150 ms.
     for (was_resent, bytes, resent_ms) in [(false, 3500, 300), (true, 3500, 600), (true, 100, 300)] {
