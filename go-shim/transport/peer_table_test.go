@@ -54,6 +54,12 @@ var peerTable = `
 	roots=mc,hookClients=c                 c/mc          c/mc      c/mc
 	roots=m,clients=c,clientCertificate=c  c/m           c/m       m/m
 	roots=m,clients=c,clientCertificate=m  m/m           c/m       m/m
+	roots=m,clients=c,second=c             m/m           c/m       m/m
+	roots=m,hookClients=c,second=c         c/m           c/m       c/m
+	roots=m,hookClients=c,second=c,choose  c/m           c/m       c/m
+	roots=m,hookClients=mc,second=c        m/m           mc/m      mc/m
+	roots=m,hookClients=c,second=x         /m            c/m       c/m
+	roots=m,hookRoots=c,second=c           c/m           c/m       c/m
 `
 
 // pki has the authorities of the table.
@@ -106,6 +112,18 @@ func present(config *tls.Config, certificate tls.Certificate) {
 	}
 }
 
+// presentSupported sets a callback that chooses by the authorities that the server names.
+func presentSupported(config *tls.Config) {
+	config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+		for _, certificate := range config.Certificates {
+			if request.SupportsCertificate(&certificate) == nil {
+				return &certificate, nil
+			}
+		}
+		return &tls.Certificate{}, nil
+	}
+}
+
 func (p *pki) server(settings string) *tls.Config {
 	config := &tls.Config{Certificates: []tls.Certificate{p.certificates["ma"]}}
 	chosen := config.Clone()
@@ -129,6 +147,10 @@ func (p *pki) server(settings string) *tls.Config {
 			chosen.RootCAs, config.GetConfigForClient = p.pool(letters), hook
 		case "clientCertificate":
 			present(config, p.certificates[letters+"a"])
+		case "second":
+			config.Certificates = append(config.Certificates, p.certificates[letters+"a"])
+		case "choose":
+			presentSupported(config)
 		default:
 			p.must(errors.New(setting))
 		}

@@ -32,11 +32,15 @@ func requireClientCertificate(base, hooked *tls.Config) *tls.Config {
 	roots, clients := base.RootCAs, cmp.Or(chosen.ClientCAs, chosen.RootCAs, base.ClientCAs)
 	required := []*x509.CertPool{roots}
 	if clients != nil && !clients.Equal(roots) {
-		own := ownClientChain(base, clients)
-		settings := trustSettings{
-			clientCAs:  classifyPool(clients, own),
-			isFromHook: hooked != nil && cmp.Or(hooked.ClientCAs, hooked.RootCAs) != nil,
+		isFromHook := hooked != nil && cmp.Or(hooked.ClientCAs, hooked.RootCAs) != nil
+		var own []*x509.Certificate
+		if isFromHook {
+			own = clientChainFor(base, clients) // the handshake always names that pool, so the peers choose by it
 		}
+		if len(own) == 0 {
+			own = ownClientChain(base, clients)
+		}
+		settings := trustSettings{clientCAs: classifyPool(clients, own), isFromHook: isFromHook}
 		if settings.clientCAs == poolOwn && classifyPool(chosen.RootCAs, own) == poolOwn {
 			roots = chosen.RootCAs // the hook may have reloaded the cluster's authorities
 		}
@@ -160,6 +164,20 @@ func ownClientChain(base *tls.Config, clients *x509.CertPool) []*x509.Certificat
 	}
 	for i := range base.Certificates {
 		if chain := parseChain(&base.Certificates[i]); len(chain) > 0 && allowsClients(chain[0]) {
+			return chain
+		}
+	}
+	return nil
+}
+
+// clientChainFor returns the certificate that this server has for one that names the authorities of pool, or nil.
+func clientChainFor(base *tls.Config, pool *x509.CertPool) []*x509.Certificate {
+	if base.GetClientCertificate != nil {
+		return askForClientChain(base, pool)
+	}
+	for i := range base.Certificates {
+		chain := parseChain(&base.Certificates[i])
+		if classifyPool(pool, chain) == poolOwn && allowsClients(chain[0]) {
 			return chain
 		}
 	}
