@@ -148,9 +148,7 @@ func (t *TCP) checkCertificate() (time.Time, error) {
 func (t *TCP) watchCredentials() {
 	if ignoresClientCAs(t.credentials.Load().config) {
 		t.options.Logger.Warn("transport: ClientCAs is ignored, because this server's own certificate does not chain to it: " +
-			"if it lists the allowed servers, add this one. " +
-			"If it is for a second certificate, always return that one from GetClientCertificate. " +
-			"If it is for another port, pass a copy of the configuration without it")
+			"if it lists the allowed servers, add this one. If it is for another port, pass a copy of the configuration without it")
 	}
 	ticker := time.NewTicker(reloadInterval)
 	defer ticker.Stop()

@@ -28,38 +28,39 @@ var tableRelease = flag.String("release", "now", "the column of peerTable to che
 // authority (x), or from m with another server's name (n). "h:" precedes the result with Options.Host,
 // if that differs in more than letting n connect.
 var peerTable = `
-	settings                               now           332d137c  542ceaf8
-	roots=m                                m/m           m/m       m/m
-	roots=m,clients=m                      m/m           m/m       m/m
-	roots=m,clients=c                      m/m           c/m       m/m
-	roots=m,clients=mc                     m/m           mc/m      m/m
-	roots=m,clients=                       m/m           /m        m/m
-	roots=mc                               mc/mc         mc/mc     mc/mc
-	roots=mc,clients=m                     m/mc          m/mc      mc/mc
-	roots=c,clients=m                      m/c           m/c       c/c
-	roots=c,clients=x                      c/c           x/c       c/c
-	roots=m,skip                           m/mn          m/mcxn    m/mcxn,h:m/m
-	roots=m,skip,verify=mcx                m/mn          m/mcxn    m/mcxn,h:m/m
-	roots=m,skip,clients=c                 m/mn          c/mcxn    m/mcxn,h:m/m
-	roots=c,skip                           c/mcxn,h:c/c  c/mcxn    c/mcxn,h:c/c
-	roots=,skip,clients=m                  m/mn          m/mcxn    /mcxn,h:/
-	roots=,skip,clients=mc,verify=mc       mc/mcn        mc/mcn    /mcn,h:/
-	roots=mc,verify=m                      m/m           m/m       m/m
-	roots=m,hookClients=c                  /m            c/m       c/m
-	roots=m,hookClients=mc                 m/m           mc/m      mc/m
-	roots=mc,hookClients=m                 m/mc          m/mc      m/mc
-	roots=m,hookRoots=mc                   mc/m          mc/m      mc/m
-	roots=m,hookRoots=c                    /m            c/m       c/m
-	roots=m,hookRoots=mx,hookClients=c     /m            c/m       c/m
-	roots=mc,hookClients=c                 c/mc          c/mc      c/mc
-	roots=m,clients=c,clientCertificate=c  c/m           c/m       m/m
-	roots=m,clients=c,clientCertificate=m  m/m           c/m       m/m
-	roots=m,clients=c,second=c             m/m           c/m       m/m
-	roots=m,hookClients=c,second=c         c/m           c/m       c/m
-	roots=m,hookClients=c,second=c,choose  c/m           c/m       c/m
-	roots=m,hookClients=mc,second=c        m/m           mc/m      mc/m
-	roots=m,hookClients=c,second=x         /m            c/m       c/m
-	roots=m,hookRoots=c,second=c           c/m           c/m       c/m
+	settings                                       now           332d137c  542ceaf8
+	roots=m                                        m/m           m/m       m/m
+	roots=m,clients=m                              m/m           m/m       m/m
+	roots=m,clients=c                              m/m           c/m       m/m
+	roots=m,clients=mc                             m/m           mc/m      m/m
+	roots=m,clients=                               m/m           /m        m/m
+	roots=mc                                       mc/mc         mc/mc     mc/mc
+	roots=mc,clients=m                             m/mc          m/mc      mc/mc
+	roots=c,clients=m                              m/c           m/c       c/c
+	roots=c,clients=x                              c/c           x/c       c/c
+	roots=m,skip                                   m/mn          m/mcxn    m/mcxn,h:m/m
+	roots=m,skip,verify=mcx                        m/mn          m/mcxn    m/mcxn,h:m/m
+	roots=m,skip,clients=c                         m/mn          c/mcxn    m/mcxn,h:m/m
+	roots=c,skip                                   c/mcxn,h:c/c  c/mcxn    c/mcxn,h:c/c
+	roots=,skip,clients=m                          m/mn          m/mcxn    /mcxn,h:/
+	roots=,skip,clients=mc,verify=mc               mc/mcn        mc/mcn    /mcn,h:/
+	roots=mc,verify=m                              m/m           m/m       m/m
+	roots=m,hookClients=c                          /m            c/m       c/m
+	roots=m,hookClients=mc                         m/m           mc/m      mc/m
+	roots=mc,hookClients=m                         m/mc          m/mc      m/mc
+	roots=m,hookRoots=mc                           mc/m          mc/m      mc/m
+	roots=m,hookRoots=c                            /m            c/m       c/m
+	roots=m,hookRoots=mx,hookClients=c             /m            c/m       c/m
+	roots=mc,hookClients=c                         c/mc          c/mc      c/mc
+	roots=m,clients=c,clientCertificate=c          c/m           c/m       m/m
+	roots=m,clients=c,clientCertificate=m          m/m           c/m       m/m
+	roots=m,clients=c,second=c                     m/m           c/m       m/m
+	roots=m,hookClients=c,second=c                 c/m           c/m       c/m
+	roots=m,hookClients=c,second=c,choose          c/m           c/m       c/m
+	roots=m,hookClients=mc,second=c                m/m           mc/m      mc/m
+	roots=m,hookClients=c,second=x                 /m            c/m       c/m
+	roots=m,hookRoots=c,second=c                   c/m           c/m       c/m
+	roots=mcx,hookRoots=c,hookClients=cx,second=c  cx/mcx        cx/mcx    cx/mcx
 `
 
 // pki has the authorities of the table.

@@ -21,28 +21,30 @@ func serverConfig(base *tls.Config) *tls.Config {
 				return nil, err
 			}
 		}
-		return requireClientCertificate(base, chosen), nil
+		return requireClientCertificate(base, chosen, hello.ServerName), nil
 	}
 	return config
 }
 
 // requireClientCertificate returns a copy of the result of base's hook, or of base if that is nil.
-func requireClientCertificate(base, hooked *tls.Config) *tls.Config {
+func requireClientCertificate(base, hooked *tls.Config, serverName string) *tls.Config {
 	chosen := cmp.Or(hooked, base)
 	roots, clients := base.RootCAs, cmp.Or(chosen.ClientCAs, chosen.RootCAs, base.ClientCAs)
 	required := []*x509.CertPool{roots}
 	if clients != nil && !clients.Equal(roots) {
-		isFromHook := hooked != nil && cmp.Or(hooked.ClientCAs, hooked.RootCAs) != nil
-		var own []*x509.Certificate
-		if isFromHook {
-			own = clientChainFor(base, clients) // the handshake always names that pool, so the peers choose by it
+		own := ownClientChain(base, clients)
+		settings := trustSettings{
+			clientCAs:  classifyPool(clients, own),
+			isFromHook: hooked != nil && cmp.Or(hooked.ClientCAs, hooked.RootCAs) != nil,
 		}
-		if len(own) == 0 {
-			own = ownClientChain(base, clients)
-		}
-		settings := trustSettings{clientCAs: classifyPool(clients, own), isFromHook: isFromHook}
 		if settings.clientCAs == poolOwn && classifyPool(chosen.RootCAs, own) == poolOwn {
 			roots = chosen.RootCAs // the hook may have reloaded the cluster's authorities
+		}
+		if settings.isFromHook && isMemberName(base, serverName) {
+			// The handshake always names a hook's pool, so the members choose their certificate by it.
+			if chain := clientChainFor(base, clients); classifyPool(clients, chain) == poolOwn {
+				own, settings.clientCAs = chain, poolOwn
+			}
 		}
 		settings.rootCAs = classifyPool(roots, own)
 		required = decideClientTrust(settings).pools(roots, clients)
@@ -56,9 +58,22 @@ func requireClientCertificate(base, hooked *tls.Config) *tls.Config {
 	return config
 }
 
+// isMemberName reports whether the other members can ask for this server by that name. For any other name,
+// a hook's result is meant for other clients.
+func isMemberName(base *tls.Config, serverName string) bool {
+	chain := parseChain(&base.Certificates[0])
+	if len(chain) == 0 {
+		return false
+	}
+	if serverName == "" {
+		return len(chain[0].IPAddresses) > 0 // TLS sends no name for an IP address
+	}
+	return chain[0].VerifyHostname(serverName) == nil
+}
+
 // ignoresClientCAs reports whether a configuration has a pool for clients that decides nothing.
 func ignoresClientCAs(base *tls.Config) bool {
-	return base.ClientCAs != nil && !base.ClientCAs.Equal(requireClientCertificate(base, nil).ClientCAs)
+	return base.ClientCAs != nil && !base.ClientCAs.Equal(requireClientCertificate(base, nil, "").ClientCAs)
 }
 
 // clientConfig returns the TLS configuration for a connection to the server that has a name.

@@ -7,6 +7,8 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
+	"io"
+	"net"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
@@ -106,6 +108,39 @@ func TestTrustSettingsTakeEffect(t *testing.T) {
 				}
 			})
 		})
+	}
+}
+
+func TestSecondCertificateCountsOnlyUnderAMemberName(t *testing.T) {
+	members, customers := must(NewAuthority("members")), must(NewAuthority("customers"))
+	listener := must(net.Listen("tcp", "127.0.0.1:0"))
+	defer listener.Close()
+	issue := func(authority *Authority, host string) *tls.Config {
+		dir := t.TempDir()
+		return must(LoadTLS(must(dir, authority.WriteHost(dir, host))))
+	}
+	for _, c := range []struct {
+		host, dialed string
+		isAccepted   bool
+	}{
+		{"a", "a", true},
+		{"a", "api", false},
+		{"a", "10.0.0.1", false},
+		{"10.0.0.1", "10.0.0.1", true},
+		{"10.0.0.1", "api", false},
+	} {
+		server, https, client := issue(members, c.host), issue(customers, "api"), issue(customers, "b")
+		server.Certificates = append(server.Certificates, https.Certificates...)
+		server.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) { return https, nil }
+		client.ServerName, client.InsecureSkipVerify = c.dialed, true
+		far := must(net.Dial("tcp", listener.Addr().String()))
+		near := must(listener.Accept())
+		go func() { _, _ = io.Copy(io.Discard, tls.Client(far, client)) }()
+		if err := tls.Server(near, serverConfig(server)).Handshake(); (err == nil) != c.isAccepted {
+			t.Errorf("%+v: got %v", c, err)
+		}
+		near.Close()
+		far.Close()
 	}
 }
 
