@@ -27,11 +27,12 @@ PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
 LIST = for target in $(1); do awk -F':.*\#\# ' -v t=$$target 'NF > 1 && $$1 == t {printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
 help: ## list the common targets
-	@$(call LIST,test-2A test-2B test-2C test-2D test-all install serve compare bench check clean)
-	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout. make help-all lists every target and variable.\n\n'
+	@$(call LIST,test-2A test-2B test-2C test-2D test-all build install serve compare bench check clean)
+	@printf '\nLAB=/path/to/checkout runs the lab tests of your checkout, RACE=1 with the race detector, VIRTUAL=1 in virtual time.\n'
+	@printf 'make help-all lists every target and variable.\n\n'
 	@echo "Pontoon's own tests:"
 	@$(call LIST,test-quick test)
-	@printf '  %-13s %s\n' .ci/run 'before a merge: also linters, the library with -race, compatibility, installation and every year'
+	@printf '  %-13s %s\n' .ci/run 'a script, before a merge: also linters, the library with -race, compatibility, installation and every year'
 	@$(call LIST,test-release)
 
 help-all: ## list every target
@@ -101,7 +102,7 @@ compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a 
 	@"$(LABRUN)" compare -root "$(CURDIR)" $(if $(LAB),-lab "$(LAB)") $(if $(IMPL),-impl "$(IMPL)")
 
 comma := ,
-bench: tools labrun ## benchmark Pontoon against other Rafts or another checkout: a table and target/bench.html (QUICK=1 IMPL=pontoon,etcd,PATH AGAINST=/other/checkout ONLY=regexp REPEATS=n MARKDOWN=1)
+bench: tools labrun ## benchmark Pontoon against other Rafts or another checkout: a table and target/bench.html (QUICK=1 IMPL=pontoon,etcd,/my/raft AGAINST=/other/checkout ONLY=regexp REPEATS=n MARKDOWN=1)
 	@"$(LABRUN)" bench -root "$(CURDIR)" $(if $(MARKDOWN),-markdown) $(if $(QUICK),-quick) $(if $(ONLY),-only '$(value ONLY)') $(if $(REPEATS),-repeats $(REPEATS)) $(if $(LAB),-lab "$(LAB)") \
 	  $(if $(IMPL)$(AGAINST),-impl "$(or $(IMPL),pontoon)$(if $(AGAINST),$(comma)$(AGAINST))") -html "$(TARGET)/bench.html" -json "$(TARGET)/bench.json"
 
