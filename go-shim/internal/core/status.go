@@ -34,7 +34,7 @@ const (
 
 // Error is the library's general sentence about the status.
 func (s Status) Error() string {
-	return C.GoString(C.pontoon_status_text(C.PontoonStatus(s)))
+	return C.GoString(C.pontoon_status_text(C.int32_t(s)))
 }
 
 // Error is a status with the library's sentence about this one failure.
