@@ -165,6 +165,7 @@ func TestContradictionsAreDetected(t *testing.T) {
 		"Server 0 had commitIndex = 1 (set at raft.go:7 step).":                                     true,
 		"Server 0 had commitIndex = 2 (set at raft.go:8 step).":                                     true,
 		"commitIndex fell from 3 to 2 at raft.go:7 step.":                                           true,
+
 		"Is it restored in Make?": true,
 	} {
 		if got := contradictions(run, []explain.Finding{{Because: text, Servers: []int{0}}}); len(got) > 0 != contradicted {

@@ -132,11 +132,11 @@ fn a_lost_piece_is_repeated() {
     server.snapshots(2, "0123456789");
     server.is_acked_by(3).sent();
     server.waits(3 * 150);
-    let pieces = server
+    let last_chunk = server
         .sent_to(3)
         .into_iter()
-        .filter(|m| matches!(m, Message::InstallSnapshot(_)));
-    let Some(Message::InstallSnapshot(again)) = pieces.last() else {
+        .rfind(|m| matches!(m, Message::InstallSnapshot(_)));
+    let Some(Message::InstallSnapshot(again)) = last_chunk else {
         panic!("no piece in three heartbeats")
     };
     assert_eq!(again.offset, 0);
