@@ -38,5 +38,6 @@ if [ "$purpose" = release ]; then
 fi
 mkdir -p "$out"
 for name in libpontoon.a "$shared"; do
-  [ "$out/$name" -nt "$built/$name" ] || BINUTILS=$binutils rust/ffi/pack.sh "$built/$name" "$out/$name"
+  [[ $out/$name -nt $built/$name && $out/$name -nt rust/ffi/pack.sh ]] ||
+    BINUTILS=$binutils rust/ffi/pack.sh "$built/$name" "$out/$name"
 done

@@ -16,7 +16,10 @@ fi
 if [ -n "$symbols" ]; then
   # shellcheck disable=SC2086 # a word for each symbol
   "${tools}ld" -r --gc-sections $symbols -o "$work/all.o" "$in"
-  "${tools}objcopy" --strip-debug -R .llvmbc -R .llvmcmd -w --keep-global-symbol='pontoon_*' "$work/all.o" "$work/pontoon.o"
+  # ld leaves the undefined symbols of the code that it dropped, and makes the weak ones strong. A shared library
+  # that embeds this one would require them all. Rust's functions keep their names, for profiles and backtraces.
+  "${tools}objcopy" --strip-unneeded -R .llvmbc -R .llvmcmd -w -K '_ZN*' -K '_R*' --keep-global-symbol='pontoon_*' \
+    "$work/all.o" "$work/pontoon.o"
   "${tools}ar" crsD "$work/library" "$work/pontoon.o"
 elif ! "${tools}strip" -S -o "$work/library" "$in" 2>"$work/log"; then
   echo "${out##*/} keeps its debug information: $(tail -n 1 "$work/log")" >&2

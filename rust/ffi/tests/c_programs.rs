@@ -4,12 +4,11 @@
 
 mod common;
 
-use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 use std::sync::OnceLock;
 
-use common::{cc, cxx, include_dir, is_installed, run, scratch, source};
+use common::{cc, cxx, has_cxx, include_dir, is_installed, not_checked, run, scratch, source};
 
 const PROGRAMS: [&str; 10] = [
     "ownership",
@@ -38,21 +37,20 @@ fn library_dir() -> &'static Path {
     })
 }
 
-/// Reports a check that was skipped because a tool is missing. With `CI=true` that is a failure.
-/// It writes to stderr directly, because the test harness captures `eprintln!`.
-fn not_checked(what: &str) {
-    assert!(
-        std::env::var("CI").as_deref() != Ok("true"),
-        "CI=true, and a tool is missing. Not checked: {what}"
-    );
-    let mut stderr = std::io::stderr();
-    let _ = writeln!(stderr, "NOT CHECKED: {what}");
+/// The static library as make build packs it. It also links faster, and valgrind has less to read.
+fn packed_archive() -> &'static Path {
+    static ARCHIVE: OnceLock<PathBuf> = OnceLock::new();
+    ARCHIVE.get_or_init(|| {
+        let archive = scratch("packed").join("libpontoon.a");
+        run(Command::new(Path::new(env!("CARGO_MANIFEST_DIR")).join("pack.sh"))
+            .arg(library_dir().join("libpontoon.a"))
+            .arg(&archive));
+        archive
+    })
 }
 
 fn link_static(compile: &mut Command) -> &mut Command {
-    compile
-        .arg(library_dir().join("libpontoon.a"))
-        .args(["-lpthread", "-ldl", "-lm"])
+    compile.arg(packed_archive()).args(["-lpthread", "-ldl", "-lm"])
 }
 
 /// Compiles a program against the static library.
@@ -90,6 +88,10 @@ fn every_c_standard() {
 
 #[test]
 fn cplusplus() {
+    if !has_cxx() {
+        not_checked("the C programs as C++; install g++");
+        return;
+    }
     for program in PROGRAMS {
         let mut compile = cxx();
         compile.args(["-std=c++17", "-x", "c++"]);
@@ -120,6 +122,24 @@ fn the_shared_library() {
     std::fs::remove_file(linked).unwrap();
     for (program, binary) in PROGRAMS.iter().zip(binaries) {
         check_ok(program, &run(&mut Command::new(binary)));
+    }
+}
+
+/// A user's shared library, such as an extension of another language, can contain the released archive.
+#[test]
+fn a_shared_library_embeds_the_packed_archive() {
+    let dir = scratch("embedded");
+    let (main, binary) = (dir.join("main.c"), dir.join("main"));
+    let library = dir.join(format!("libuser{}", std::env::consts::DLL_SUFFIX));
+    std::fs::write(&main, "int embedded(void);\nint main(void) { return embedded(); }\n").unwrap();
+    for program in ["store", "panic"] {
+        let mut compile = cc();
+        compile
+            .args(["-shared", "-fPIC", "-Dmain=embedded", "-o"])
+            .arg(&library);
+        run(link_static(compile.arg(source(&format!("{program}.c")))));
+        run(cc().arg(&main).arg(&library).arg("-o").arg(&binary));
+        check_ok(program, &run(&mut Command::new(&binary)));
     }
 }
 
@@ -205,7 +225,8 @@ fn the_three_node_example_restarts_from_disk() {
     let (binary, data) = (scratch("programs").join("three_nodes"), scratch("three_nodes"));
     let mut compile = cc();
     compile.arg("-std=c99").arg(crate_dir.join("examples/three_nodes.c"));
-    run(link_static(compile.arg("-o").arg(&binary)));
+    compile.arg(library_dir().join("libpontoon.a")); // as cargo builds it
+    run(compile.args(["-lpthread", "-ldl", "-lm", "-o"]).arg(&binary));
     std::fs::remove_dir_all(&data).unwrap();
     for (word, state) in [("hello", "hello"), ("world", "hello world")] {
         let output = run(Command::new(&binary).arg(&data).arg(word));

@@ -138,6 +138,10 @@ fn c_sees_what_rust_has() {
     ] {
         let mut compile = compiler();
         if standard == "-std=c++17" {
+            if !common::has_cxx() {
+                common::not_checked("the struct layouts in C++; install g++");
+                continue;
+            }
             compile.args(["-x", "c++"]);
         }
         let binary = dir.join(format!("layout{standard}"));

@@ -2,6 +2,7 @@
 #![allow(dead_code, reason = "not every test binary uses all of it")]
 
 use std::ffi::OsStr;
+use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
@@ -74,4 +75,19 @@ pub fn is_installed(program: impl AsRef<OsStr>) -> bool {
         .arg("--version")
         .output()
         .is_ok_and(|output| output.status.success())
+}
+
+pub fn has_cxx() -> bool {
+    is_installed(cxx().get_program())
+}
+
+/// Reports a check that was skipped because a tool is missing. With `CI=true` that is a failure.
+/// It writes to stderr directly, because the test harness captures `eprintln!`.
+pub fn not_checked(what: &str) {
+    assert!(
+        std::env::var("CI").as_deref() != Ok("true"),
+        "CI=true, and a tool is missing. Not checked: {what}"
+    );
+    let mut stderr = std::io::stderr();
+    let _ = writeln!(stderr, "NOT CHECKED: {what}");
 }
