@@ -14,11 +14,22 @@ import (
 
 // detach enables the student's files and removes labrun's. It reports whether it changed anything.
 func detach(tree *labtree.Tree) (changed bool, err error) {
-	if changed, err = restoreDaemons(tree); err != nil {
-		return changed, err
+	// A checkout can have several Rafts, and the user need not be in the one that was attached.
+	trees := []*labtree.Tree{tree}
+	if usual, err := labtree.Open(tree.Src); err == nil {
+		trees = append(trees, usual)
+	}
+	dirs := markedDirs(tree.Src)
+	for _, t := range trees {
+		dirs = append(dirs, t.Dirs()...)
+		restored, err := restoreDaemons(t)
+		changed = changed || restored
+		if err != nil {
+			return changed, err
+		}
 	}
 	var files []string
-	for _, dir := range tree.Dirs() {
+	for _, dir := range dirs {
 		names, err := labtree.GoFiles(dir)
 		if err != nil {
 			return changed, err
@@ -39,6 +50,40 @@ func detach(tree *labtree.Tree) (changed bool, err error) {
 	}
 	removed, err := removeShimCopy(filepath.Join(tree.Src, shimDir))
 	return changed || removed, err
+}
+
+// markedDirs returns the directories below src that have a file which attach wrote or disabled.
+// It leaves out the copy of go-shim, and other checkouts inside this one.
+func markedDirs(src string) []string {
+	var dirs []string
+	_ = filepath.WalkDir(src, func(path string, entry fs.DirEntry, err error) error {
+		if err != nil || path == src || entry.Type().IsRegular() {
+			return nil // attach cannot have changed a directory that is not readable
+		}
+		if entry.IsDir() && isForeign(path) {
+			return fs.SkipDir
+		}
+		names, _ := labtree.GoFiles(path) // this follows a symbolic link
+		if slices.ContainsFunc(names, func(name string) bool { return isMarked(filepath.Join(path, name)) }) {
+			dirs = append(dirs, path)
+		}
+		return nil
+	})
+	return dirs
+}
+
+// isForeign reports whether dir holds no packages of the checkout around it.
+func isForeign(dir string) bool {
+	if name := filepath.Base(dir); name == shimDir || name == ".git" {
+		return true
+	}
+	_, err := os.Stat(filepath.Join(dir, "labrpc"))
+	return err == nil
+}
+
+func isMarked(path string) bool {
+	text, _ := os.ReadFile(path)
+	return disabledMark.Match(text) || generatedMark.Match(text)
 }
 
 // removeGenerated removes a file if labrun generated it. If it was edited since, it is
