@@ -140,3 +140,41 @@ func TestKeptGroupsHaveTheMethodsOfAConfiguration(t *testing.T) {
 		t.Errorf("%v\n%s", err, out)
 	}
 }
+
+func TestBorrowedHelpersKeepTheirInitialization(t *testing.T) {
+	t.Parallel()
+	for name, c := range map[string]struct {
+		setup            string
+		copied, reported bool
+	}{
+		"init":                  {setup: "func init() { level = 7 }", copied: true},
+		"through a function":    {setup: "func init() { load() }\nfunc load() { level = 7 }", copied: true},
+		"discarded call":        {setup: "var _ = load()\nfunc load() bool { level = 7; return true }", copied: true},
+		"needed by another":     {setup: "var base int\nfunc init() { base = 7 }\nfunc init() { level = base }", copied: true},
+		"of another variable":   {setup: "var other int\nfunc init() { other = 7 }"},
+		"with Raft's internals": {setup: "func init() { level = 7 + new(Raft).votes }", reported: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			tree := testlab.Write(t, 2023, false)
+			testlab.Put(t, filepath.Join(tree.Dir, "log.go"), "package raft\nvar level int\nfunc verbose() bool { return level > 0 }\n")
+			testlab.Put(t, filepath.Join(tree.Dir, "setup.go"), "package raft\n"+c.setup+"\n")
+			add(t, tree.Dir, "config.go", "func used() bool { return verbose() }")
+			files := plan(t, tree).plan.Tested
+
+			want := ""
+			if c.copied {
+				want = "package raft " + c.setup
+			}
+			if got := files.Texts["pontoon_setup.go"]; !slices.Equal(strings.Fields(got), strings.Fields(want)) {
+				t.Errorf("copied %q, want %q", got, want)
+			}
+			if !strings.Contains(files.Texts["pontoon_log.go"], "func verbose") {
+				t.Error("the helper is missing")
+			}
+			if strings.Contains(strings.Join(files.Broken, " "), "setup.go:2") != c.reported {
+				t.Errorf("the notes are %q", files.Broken)
+			}
+		})
+	}
+}

@@ -29,34 +29,49 @@ func (f *sorter) borrow(harness, candidates []string) {
 		lenders = f.lenders(slices.Concat(harness, candidates))
 		for _, l := range lenders {
 			if l.lent = l.methods("Config"); l.lent != nil {
-				f.Texts[l.copy], f.Added = l.copied(), append(f.Added, l.copy)
+				f.addCopy(l)
 			}
 		}
 	}
+	if lenders == nil {
+		if f.missing(harness, candidates) == "" {
+			return
+		}
+		lenders = f.lenders(slices.Concat(harness, candidates))
+		if f.Texts["util.go"] == utilText {
+			// The student's Debug may be a function.
+			f.Texts["util.go"] = "package " + f.Name + "\n"
+		}
+	}
+	if !f.borrowMissing(lenders, harness, candidates) {
+		f.Texts, f.Added = own, nil
+		return
+	}
+	f.borrowInits(lenders, harness, candidates)
+}
+
+// borrowMissing copies declarations until no name is missing. It reports whether the lenders had them all.
+func (f *sorter) borrowMissing(lenders []*lender, harness, candidates []string) bool {
 	seen := map[string]bool{}
 	for {
 		name := f.missing(harness, candidates)
 		if name == "" {
-			return
-		}
-		if lenders == nil {
-			lenders = f.lenders(slices.Concat(harness, candidates))
-			if f.Texts["util.go"] == utilText {
-				// The student's Debug may be a function.
-				f.Texts["util.go"] = "package " + f.Name + "\n"
-				continue
-			}
+			return true
 		}
 		i := slices.IndexFunc(lenders, func(l *lender) bool { return l.lend(name) })
 		if i < 0 || seen[name] {
-			f.Texts, f.Added = own, nil
-			return
+			return false
 		}
 		seen[name] = true
-		f.Texts[lenders[i].copy] = lenders[i].copied()
-		if !slices.Contains(f.Added, lenders[i].copy) {
-			f.Added = append(f.Added, lenders[i].copy)
-		}
+		f.addCopy(lenders[i])
+	}
+}
+
+// addCopy adds or updates the file with the declarations that l has lent.
+func (f *sorter) addCopy(l *lender) {
+	f.Texts[l.copy] = l.copied()
+	if !slices.Contains(f.Added, l.copy) {
+		f.Added = append(f.Added, l.copy)
 	}
 }
 
@@ -196,7 +211,9 @@ func declares(spec ast.Spec, name string) bool {
 func (l *lender) copied() string {
 	uses := map[string]bool{}
 	var body strings.Builder
-	for _, loan := range l.lent {
+	// Variables are initialized, and init functions run, in the order of the source.
+	byPosition := func(a, b loan) int { return int(a.node.Pos() - b.node.Pos()) }
+	for _, loan := range slices.SortedFunc(slices.Values(l.lent), byPosition) {
 		from, to := l.set.Position(loan.node.Pos()), l.set.Position(loan.node.End())
 		fmt.Fprintf(&body, "\n%s%s\n", loan.word, l.text[from.Offset:to.Offset])
 		ast.Inspect(loan.node, func(n ast.Node) bool {

@@ -60,7 +60,7 @@ func (f *sorter) sort(harness, student []string) error {
 	}
 	f.borrow(append(f.labs(candidates), wantedName), candidates)
 	delete(f.Texts, wantedName)
-	f.Broken = f.reaching(f.Kept)
+	f.Broken = append(f.Broken, f.reaching(f.Kept)...)
 	broken, err := f.checkTests(candidates, len(harness) == 0)
 	if err != nil {
 		return err

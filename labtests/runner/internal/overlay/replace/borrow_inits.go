@@ -1,0 +1,137 @@
+package replace
+
+import (
+	"fmt"
+	"go/ast"
+	"maps"
+	"regexp"
+	"slices"
+)
+
+// initializer is code that runs at the start although nothing names it: a func init, or var _ = f().
+type initializer struct {
+	loan
+	from  *lender
+	names map[string]bool // that it uses, also through the student's functions
+}
+
+// borrowInits copies each initializer that uses a borrowed variable or type, which it may set or register.
+func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
+	waiting := initializers(lenders)
+	for {
+		borrowed := borrowedState(lenders) // a copied initializer can add to it
+		i := slices.IndexFunc(waiting, func(in initializer) bool {
+			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] })
+		})
+		if i < 0 {
+			return
+		}
+		next := waiting[i]
+		waiting = slices.Delete(waiting, i, i+1)
+		if !f.tryInit(next, lenders, harness, candidates) {
+			at := next.from.set.Position(next.node.Pos())
+			f.Broken = append(f.Broken, fmt.Sprintf("the initialization at %s:%d is left out, because it does not compile "+
+				"with the replacement for package %s: set up your helpers in an init function of their own", at.Filename, at.Line, f.Name))
+		}
+	}
+}
+
+var anyError = regexp.MustCompile(``)
+
+// tryInit copies an initializer with the declarations that it needs. If they do not compile, it changes nothing.
+func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates []string) bool {
+	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
+	lent := map[*lender][]loan{}
+	for _, l := range lenders {
+		lent[l] = l.lent
+	}
+	brokenFiles := len(f.complaints(harness, candidates, anyError))
+
+	in.from.lent = append(in.from.lent, in.loan)
+	f.addCopy(in.from)
+	if f.borrowMissing(lenders, harness, candidates) && len(f.complaints(harness, candidates, anyError)) <= brokenFiles {
+		return true
+	}
+	f.Texts, f.Added = texts, added
+	for _, l := range lenders {
+		l.lent = lent[l]
+	}
+	return false
+}
+
+// borrowedState returns the names of the variables and types that were lent.
+func borrowedState(lenders []*lender) []string {
+	var names []string
+	for _, l := range lenders {
+		for _, loan := range l.lent {
+			switch spec := loan.node.(type) {
+			case *ast.TypeSpec:
+				names = append(names, spec.Name.Name)
+			case *ast.ValueSpec:
+				for _, name := range spec.Names {
+					names = append(names, name.Name)
+				}
+			}
+		}
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == "_" })
+}
+
+// initializers returns the lenders' initializers, in the order of the source.
+func initializers(lenders []*lender) []initializer {
+	var all []initializer
+	functions := map[string][]ast.Node{} // and methods, by name
+	for _, l := range lenders {
+		for _, decl := range l.file.Decls {
+			if fn, ok := decl.(*ast.FuncDecl); ok && !isInit(fn) {
+				functions[fn.Name.Name] = append(functions[fn.Name.Name], fn)
+			}
+			for _, loan := range initsIn(decl) {
+				all = append(all, initializer{loan, l, map[string]bool{}})
+			}
+		}
+	}
+	for _, in := range all {
+		addUsedNames(in.names, in.node, functions)
+	}
+	return all
+}
+
+func isInit(fn *ast.FuncDecl) bool { return fn.Recv == nil && fn.Name.Name == "init" }
+
+func initsIn(decl ast.Decl) (inits []loan) {
+	switch decl := decl.(type) {
+	case *ast.FuncDecl:
+		if isInit(decl) {
+			inits = append(inits, loan{"", decl})
+		}
+	case *ast.GenDecl:
+		for _, spec := range decl.Specs {
+			if value, ok := spec.(*ast.ValueSpec); ok && isDiscardedCall(value) {
+				inits = append(inits, loan{decl.Tok.String() + " ", spec})
+			}
+		}
+	}
+	return inits
+}
+
+// isDiscardedCall reports whether spec has the form _ = f(). With a type, it would only assert an interface.
+func isDiscardedCall(spec *ast.ValueSpec) bool {
+	if len(spec.Names) != 1 || len(spec.Values) != 1 || spec.Type != nil {
+		return false
+	}
+	_, isCall := spec.Values[0].(*ast.CallExpr)
+	return isCall && spec.Names[0].Name == "_"
+}
+
+// addUsedNames adds the identifiers in node, and in the functions that it names.
+func addUsedNames(names map[string]bool, node ast.Node, functions map[string][]ast.Node) {
+	for n := range ast.Preorder(node) {
+		if ident, ok := n.(*ast.Ident); ok && !names[ident.Name] {
+			names[ident.Name] = true
+			for _, fn := range functions[ident.Name] {
+				addUsedNames(names, fn, functions)
+			}
+		}
+	}
+}
