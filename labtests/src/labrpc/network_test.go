@@ -1,3 +1,7 @@
+// The tag keeps this file out of a run in which the course's files replace the bundled ones.
+
+//go:build selftest
+
 //go:debug asynctimerchan=0
 
 package labrpc

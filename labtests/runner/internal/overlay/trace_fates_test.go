@@ -132,12 +132,12 @@ func TestSchedule2A(t *testing.T) {
 `
 
 // scripted is the trace of the schedule, in a tree whose labrpc has in its
-// server.go what change makes of it.
+// labrpc.go what change makes of it.
 func scripted(t *testing.T, change func(server string) string) (*Overlay, tracedTest) {
 	t.Helper()
 	tree := testlab.Write(t, 2023, false)
 	testlab.Put(t, filepath.Join(tree.Raft, "test_test.go"), schedule)
-	file := filepath.Join(tree.Src, "labrpc", "server.go")
+	file := filepath.Join(tree.Src, "labrpc", "labrpc.go")
 	text, err := os.ReadFile(file)
 	if err != nil {
 		t.Fatal(err)
