@@ -5,6 +5,8 @@ import (
 	"maps"
 	"slices"
 	"strings"
+
+	"pontoon.dev/labrun/internal/overlay/replace"
 )
 
 // Describe says in one clause what becomes of the tree's files.
@@ -62,4 +64,9 @@ func (o *Overlay) RaftMentions(name string) bool {
 		})
 	}
 	return found
+}
+
+// IgnoresRaftFile reports whether Pontoon's adapter replaces a raft.go with other contents.
+func (o *Overlay) IgnoresRaftFile() bool {
+	return o.plan.RaftFiles != nil && replace.IgnoresRaftFile(o.plan.RaftFiles)
 }

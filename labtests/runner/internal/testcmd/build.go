@@ -99,6 +99,7 @@ func (s *session) announce() {
 	if s.verbose {
 		fmt.Fprintf(os.Stderr, "labrun: %s; %s.\n", s.overlay.Tree.Describe(), s.overlay.Describe())
 	}
+	s.announceIgnoredRaft()
 	if s.tree.NoGoMod {
 		fmt.Fprintf(os.Stderr, "labrun: go.mod is missing: assuming module %s.\n", s.tree.Module)
 	}
@@ -168,7 +169,11 @@ func (s *session) load(ctx context.Context) error {
 		fmt.Fprintf(os.Stderr, "labrun: in %s: %s\n", s.overlay.Dir, strings.Join(settings, " "))
 	}
 	var err error
-	if s.pkg, err = s.overlay.Verify(ctx, s.goPath, s.env, s.flags); err != nil || !s.tree.Processes() || s.tree.MapReduce() || s.oneProcess {
+	s.pkg, err = s.overlay.Verify(ctx, s.goPath, s.env, s.flags)
+	if err != nil && ctx.Err() == nil && s.hasForeignImports() {
+		return fmt.Errorf("the harness in %s is of %d, but %s", displayPath(s.tree.Raft), s.tree.Year, otherYearAdvice)
+	}
+	if err != nil || !s.tree.Processes() || s.tree.MapReduce() || s.oneProcess {
 		return err
 	}
 	return s.buildDaemons(ctx)

@@ -47,6 +47,9 @@ func (s *session) compileFailed(ctx context.Context, err error, what, dir, outpu
 	if generated != nil {
 		output += fmt.Sprintf("\nlabrun: the errors in %s are in code that labrun generates, not in yours.", strings.Join(generated, " and "))
 	}
+	if s.hasErrorsInBundledLab(output) {
+		output += "\nlabrun: " + otherYearAdvice
+	}
 	if s.names != nil {
 		output = s.names.Replace(output)
 	}
