@@ -6,7 +6,6 @@ export CARGO ?= cargo
 export GO    ?= go
 TARGET := $(CURDIR)/target
 LABRUN := $(TARGET)/labrun
-SHIMLIB := go-shim/internal/core/lib/libpontoon.a
 
 # zsh and fish pass on the ~ of PREFIX=~/bin.
 home = $(patsubst ~/%,$(HOME)/%,$(1))
@@ -39,11 +38,13 @@ help-all: ## list every target
 	@awk -F':.*## ' '/^## /{print "\n" substr($$0, 4)} /^[a-zA-Z0-9_-]+:.*## /{printf "  %-17s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 
 tools:
+	@[ -x rust/ffi/tools.sh ] || { echo "The scripts are not executable: use git clone, or unpack the archive with unzip or tar." >&2; exit 2; }
 	@rust/ffi/tools.sh
 
 build: shimlib labrun ## build libpontoon (target/release, and for Go programs) and labrun (target/labrun)
 
-labrun: $(if $(shell command -v $(CARGO) 2>/dev/null),shimlib) ## build labrun, a single file that needs only Go to run
+HAS_RUST := $(shell CARGO="$(CARGO)" GO="$(GO)" bash rust/ffi/tools.sh rust 2>/dev/null && echo yes)
+labrun: $(if $(HAS_RUST),shimlib) ## build labrun, a single file that needs only Go to run
 	@labtests/runner/build.sh "$(TARGET)"
 
 BINDIR = # not from the environment
@@ -139,7 +140,7 @@ pictures: tools labrun ## redraw the pictures in docs with a headless Chromium (
 
 clean: ## remove the build products
 	$(CARGO) clean --quiet
-	rm -f $(dir $(SHIMLIB))*.a
+	rm -f go-shim/internal/core/lib/{*.a,hash.go,pontoon_musl.h}
 
 # make test, make check and the other gates. A copy of the source without .ci still builds.
 -include .ci/gates.mk

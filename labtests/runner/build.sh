@@ -5,7 +5,10 @@ set -euo pipefail
 cd "$(dirname "$0")/../.."
 target=${1:?usage: build.sh TARGET_DIR}
 rust/ffi/tools.sh go
-[ -d "$target/lib" ] || echo "Rust is missing, so this labrun does not contain Pontoon's Raft. Testing your own Raft does not need it."
+if ! rust/ffi/tools.sh rust 2>&1 && [ -d "$target/lib" ]; then
+  echo "This labrun contains Pontoon's Raft as it was last built."
+fi
+[ -d "$target/lib" ] || echo "This labrun does not contain Pontoon's Raft. Testing your own Raft does not need it."
 
 version=
 [ ! -e .git ] || version=$(git describe --exclude '*' --always --dirty 2>/dev/null) || true

@@ -9,6 +9,10 @@ fail() {
   exit 2
 }
 
+oldest_rust() { sed -n 's/^rust-version = "\(.*\)"$/\1/p' Cargo.toml; }
+rust_host() { "${CARGO:-cargo}" -vV | sed -n 's/^host: //p'; }
+rust_is_for_musl() { [[ $(rust_host) == *-musl ]]; }
+
 # use_platform OS-ARCH sets:
 #   os, arch  Go's names
 #   triple    Rust's name

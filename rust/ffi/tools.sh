@@ -1,24 +1,83 @@
 #!/bin/bash
-# tools.sh [go]: checks for Go and, without the argument, for the tools that Pontoon's library needs.
+# tools.sh [go|rust]: checks the tools that Pontoon's library needs, or only the named one.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 go=${GO:-go} install_go="install Go 1.25 or later from https://go.dev/dl"
 command -v "$go" >/dev/null || { echo "Go is missing: $install_go, so that go is on PATH." >&2; exit 2; }
 . rust/ffi/platform.sh
+instead_of_musl="build a static binary on a system with glibc, which also runs on Alpine (docs/install.md)"
 
-# In labrun's module, Go 1.21 to 1.24 download a newer toolchain if GOTOOLCHAIN allows it.
-version=$(cd labtests/runner && GO111MODULE=on "$go" env GOVERSION) || version=$(GOTOOLCHAIN=local "$go" env GOVERSION)
-minor='^go1\.([0-9]+)'
-if [[ ${version:-go1.0} =~ $minor ]]; then
-  [ "${BASH_REMATCH[1]}" -ge 21 ] || fail "${version:-Go} is too old: $install_go."
-  [ "${BASH_REMATCH[1]}" -ge 25 ] || fail "$version is too old: $install_go, or set GOTOOLCHAIN=auto to let go download it."
-fi
-[ "${1:-}" != go ] || exit 0
+check_go() {
+  local version minor='^go1\.([0-9]+)'
+  # In labrun's module, Go 1.21 to 1.24 download a newer toolchain if GOTOOLCHAIN allows it.
+  version=$(cd labtests/runner && GO111MODULE=on "$go" env GOVERSION) || version=$(GOTOOLCHAIN=local "$go" env GOVERSION)
+  if [[ ${version:-go1.0} =~ $minor ]]; then
+    [ "${BASH_REMATCH[1]}" -ge 21 ] || fail "${version:-Go} is too old: $install_go."
+    [ "${BASH_REMATCH[1]}" -ge 25 ] || fail "$version is too old: $install_go, or set GOTOOLCHAIN=auto to let go download it."
+  fi
+}
 
-use_platform "$host"
-command -v "${CARGO:-cargo}" >/dev/null || fail "Rust is missing: install it from https://rustup.rs, so that cargo is on PATH."
-command -v "${cc%% *}" >/dev/null || fail "A C compiler is missing: install gcc or clang (Go's cgo calls $cc)."
-[ "$("$go" env CGO_ENABLED)" = 1 ] || fail "cgo is disabled: unset CGO_ENABLED or set it to 1."
+check_rust() {
+  local cargo rustc version oldest minor='^[a-z]+ 1\.([0-9]+)'
+  oldest=$(oldest_rust)
+  cargo=$(command -v "${CARGO:-cargo}") || fail "Rust is missing: install it from https://rustup.rs, so that cargo is on PATH."
+  # A distribution's cargo can have another version than its rustc.
+  rustc=${RUSTC:-$(dirname "$cargo")/rustc}
+  version=$("$rustc" -V 2>/dev/null || "$cargo" -V 2>/dev/null) ||
+    fail "Rust does not start: run cargo -V to see why, or rustup default stable to install a toolchain."
+  if [[ $version =~ $minor ]] && [ "${BASH_REMATCH[1]}" -lt "${oldest#1.}" ]; then
+    fail "Rust 1.${BASH_REMATCH[1]} is too old: install $oldest or later from https://rustup.rs."
+  fi
+  if rust_is_for_musl && links_statically "$rustc"; then
+    fail "This Rust is for musl, where it cannot build Pontoon's shared library: $instead_of_musl."
+  fi
+}
+
+# links_statically RUSTC succeeds if that is the compiler's default, and no setting turns it off.
+links_statically() {
+  [[ $("$1" --print cfg 2>/dev/null) == *crt-static* ]] &&
+    [[ $(env && cat {"${CARGO_HOME:-$HOME/.cargo}",.cargo}/config* 2>/dev/null) != *-crt-static* ]]
+}
+
+# preprocesses HEADER succeeds if the C compiler accepts the header, with the flags that cgo would add.
+preprocesses() {
+  # xargs splits at spaces outside quotes, as go does.
+  echo "$cc $("$go" env CGO_CPPFLAGS CGO_CFLAGS) -E -x c -include $1 /dev/null" | xargs env >/dev/null 2>&1
+}
+
+check_cgo() {
+  local wanted
+  command -v "${cc%% *}" >/dev/null || fail "A C compiler is missing: install gcc or clang (Go's cgo calls $cc)."
+  if [ "$("$go" env CGO_ENABLED)" != 1 ]; then
+    wanted=$("$go" env GOOS GOARCH | paste -s -d - -)
+    [ "$wanted" = "$host" ] ||
+      fail "GOOS and GOARCH select $wanted, but make builds for $host: unset them, or see \"Cross-compile\" in docs/install.md."
+    fail "cgo is disabled: unset CGO_ENABLED or set it to 1."
+  fi
+  if ! preprocesses stdlib.h; then
+    # go has the last word, because it may read unusual flags differently.
+    "$go" build runtime/cgo 2>/dev/null ||
+      fail "The C compiler $cc cannot read stdlib.h: install libc6-dev or glibc-devel, or on macOS run xcode-select --install."
+  elif ! preprocesses go-shim/internal/core/lib/libc.h && ! rust_is_for_musl; then
+    fail "The C compiler $cc is for musl, but Pontoon's library needs glibc: $instead_of_musl."
+  fi
+}
+
 # For example, a Go for Intel Macs that runs on Apple silicon.
-rust=$("${CARGO:-cargo}" -vV | sed -n 's/^host: //p')
-[ "${rust%%-*}" = "${triple%%-*}" ] || fail "Go is for $host, but Rust is for $rust: install both for the same architecture."
+check_architecture() {
+  local rust
+  rust=$(rust_host)
+  [ "${rust%%-*}" = "${triple%%-*}" ] || fail "Go is for $host, but Rust is for $rust: install both for the same architecture."
+}
+
+case ${1:-} in
+  go) check_go ;;
+  rust) check_rust ;;
+  *)
+    check_go
+    use_platform "$host"
+    check_rust
+    check_cgo
+    check_architecture
+    ;;
+esac

@@ -18,7 +18,7 @@
 // module zips drop symbolic links; make header updates both. With the build tag
 // pontoon_external no library is named, and CGO_LDFLAGS has to give the
 // absolute path of a libpontoon.a (followed by -lm -ldl -lpthread) or of a
-// libpontoon.so. Go's caches do not notice a changed library: pass
+// libpontoon.so. Go's caches do not notice a change of that library: pass
 // -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=<hash of it>".
 //
 // The build tag pontoon_none leaves the library out, and with it cgo: for programs

@@ -51,6 +51,15 @@ func TestBuildConstraintsSelectLibrary(t *testing.T) {
 	}
 }
 
+func TestBuildWithoutCgoPrintsOnlyTheRemedy(t *testing.T) {
+	cmd := exec.Command("go", "build", "-tags=", ".")
+	cmd.Env = append(cmd.Environ(), "CGO_ENABLED=0")
+	out, err := cmd.CombinedOutput()
+	if err == nil || strings.Count(string(out), ".go:") != 1 || !strings.Contains(string(out), "set CC to a cross compiler") {
+		t.Errorf("%v\n%s", err, out)
+	}
+}
+
 func TestMissingLibraryIsNamedBeforeLinking(t *testing.T) {
 	source, err := os.ReadFile("lib/lib.go")
 	if err != nil {

@@ -1,3 +1,5 @@
+//go:build cgo || pontoon_none
+
 package core
 
 import (

@@ -28,5 +28,7 @@ package lib
 #else
 #error "Pontoon's library for this platform is missing. In a Pontoon checkout, run make build. For a module from git, use a release tag that has this platform, or run pontoon-lib. In a committed copy, check whether a .gitignore with *.a has dropped it. See docs/install.md."
 #endif
+
+#include "libc.h"
 */
 import "C"

@@ -63,6 +63,9 @@ func moduleFiles(o options, dir string) (contents, error) {
 	if dir != "go-shim" {
 		return files, nil
 	}
+	// These describe the checkout's own build of the library. Outside a clone, git does not list them as ignored.
+	delete(files, "internal/core/lib/hash.go")
+	delete(files, "internal/core/lib/pontoon_musl.h")
 	for _, platform := range o.platforms {
 		library, err := os.ReadFile(filepath.Join(o.libraries, platform, "libpontoon.a"))
 		if err != nil {

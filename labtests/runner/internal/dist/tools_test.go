@@ -1,0 +1,62 @@
+package main
+
+import (
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"strings"
+	"testing"
+)
+
+// fakeRust returns a setting of PATH with a Rust that can only describe itself.
+func fakeRust(t *testing.T, version, host, cfg string) string {
+	dir := t.TempDir()
+	script := fmt.Sprintf("#!/bin/sh\ncase $1 in -V) echo rustc %s;; -vV) echo host: %s;; *) echo %s;; esac\n", version, host, cfg)
+	for _, name := range []string{"cargo", "rustc"} {
+		if err := os.WriteFile(filepath.Join(dir, name), []byte(script), 0o777); err != nil {
+			t.Fatal(err)
+		}
+	}
+	return "PATH=" + dir + string(filepath.ListSeparator) + os.Getenv("PATH")
+}
+
+func inRepository(env []string, args ...string) (string, error) {
+	cmd := exec.Command(args[0], args[1:]...)
+	cmd.Dir = "../../../.."
+	cmd.Env = append(cmd.Environ(), "MAKEFLAGS=", "CARGO=cargo", "RUSTC=")
+	cmd.Env = append(cmd.Env, env...)
+	out, err := cmd.CombinedOutput()
+	return string(out), err
+}
+
+func TestUnusableRustIsNamedAndDoesNotBlockInstall(t *testing.T) {
+	const gnu, musl = "x86_64-unknown-linux-gnu", "x86_64-unknown-linux-musl"
+	for _, c := range []struct{ version, host, cfg, flags, message string }{
+		{version: "1.63.0", host: gnu, message: "Rust 1.63 is too old: install 1.89"},
+		{version: "1.88.1", host: gnu, message: "Rust 1.88 is too old"},
+		{version: "1.89.0", host: gnu},
+		{version: "1.100.0-nightly", host: gnu},
+		{version: "1.95.0", host: musl, cfg: "crt-static", message: "is for musl"},
+		{version: "1.95.0", host: musl, cfg: "crt-static", flags: "-Ctarget-feature=-crt-static"},
+		{version: "1.95.0", host: "x86_64-alpine-linux-musl"},
+	} {
+		env := []string{fakeRust(t, c.version, c.host, c.cfg), "RUSTFLAGS=" + c.flags, "CARGO_HOME=" + t.TempDir()}
+		isUsable := c.message == ""
+		out, err := inRepository(env, "bash", "rust/ffi/tools.sh", "rust")
+		if (err == nil) != isUsable || !strings.Contains(out, c.message) {
+			t.Errorf("%+v: %v: %s", c, err, out)
+		}
+		out, err = inRepository(env, "make", "--dry-run", "install")
+		if err != nil || strings.Contains(out, "shimlib.sh") != isUsable {
+			t.Errorf("%+v: make install: %v: %s", c, err, out)
+		}
+	}
+}
+
+func TestCrossBuildWithMakeNamesItsCause(t *testing.T) {
+	out, err := inRepository([]string{"GOOS=linux", "GOARCH=riscv64", "CGO_ENABLED=0"}, "bash", "rust/ffi/tools.sh")
+	if err == nil || !strings.Contains(out, "GOOS and GOARCH select linux-riscv64") {
+		t.Errorf("%v: %s", err, out)
+	}
+}
