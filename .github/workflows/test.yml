@@ -26,6 +26,25 @@ jobs:
           cache: false
       - run: .ci/run
 
+  newest-debian:
+    if: github.event_name == 'push' || github.event_name == 'pull_request'
+    runs-on: ubuntu-latest
+    container: debian:sid-slim
+    timeout-minutes: 60
+    steps:
+      - name: Install only what the README names
+        run: |
+          apt-get update
+          apt-get install -y --no-install-recommends golang-go cargo gcc libc6-dev make git ca-certificates
+      - uses: actions/checkout@v5
+      - name: Run the README's commands as an ordinary user
+        env:
+          CI: "" # CI=true makes a missing tool a failure
+        run: |
+          useradd --create-home user
+          chown -R user .
+          runuser -u user -- make test-2A test test-c23
+
   macos:
     if: github.event_name == 'push' || github.event_name == 'pull_request'
     runs-on: macos-latest
