@@ -1,9 +1,11 @@
 # The steps of Pontoon's own tests, and which of them run in parallel. The top-level Makefile includes this file.
 
-.PHONY: test-quick quick-rust quick-go test test-release test-race race-shim race-lab pointer-checks
+.PHONY: test-quick quick-rust quick-go test test-release test-race race-shim race-lab pointer-checks go-library
 .PHONY: test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv
 .PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-compat test-upgrade
-.PHONY: test-install test-go-versions test-platforms check check-rust check-go
+.PHONY: test-install test-go-versions test-oldest test-c23 test-clean-system test-platforms check check-rust check-go
+
+include .ci/sample.mk
 
 ## Pontoon's own tests
 # Every step has a short part, for make test, and a long one, LONG=1, for make test-long. Three steps run side by side,
@@ -11,33 +13,39 @@
 LONG  ?=
 SHARED = $(MAKE) --no-print-directory -j3 $(if $(filter output-sync,$(.FEATURES)),-Oline)
 # make check runs vet. In go test it would analyse every dependency again, for each set of build flags.
-GOTEST = test -vet=off -ldflags "-X pontoon.dev/go-shim/internal/core.LibHash=$$(cksum <$(SHIMLIB) | tr -cd 0-9)"
+GOTEST = test -vet=off
 # These mostly compile and link, which takes less time with fewer garbage collections. The tests of the library keep
 # Go's default, because some of them measure memory, and so do the benchmarks.
 test-labrun test-lab test-fixtures test-pages test-compat test-install test-go-versions etcd: export GOGC ?= 400
 
 # The bundled labs accept a history that they cannot check in a second, as the course's do. Pontoon's own tests must not.
 test-quick test-lab race-lab test-fixtures test-2026: export PONTOON_COMPLETE_CHECKS = 1
-RUSTTEST = MAKEFLAGS= RUSTC_WRAPPER="$${RUSTC_WRAPPER-$(CURDIR)/.ci/rustc-tests}" nice $(CARGO) test --workspace --quiet
+RUSTTEST = MAKEFLAGS= RUSTC_WRAPPER="$${RUSTC_WRAPPER-$(CURDIR)/.ci/rustc-tests}" .ci/try nice $(CARGO) test --workspace --quiet --no-fail-fast
 
 test-quick: tools labrun ## after an edit: the core's paper tests, the C ABI, the shim's packages, and parts 2A to 2D in virtual time
 	@$(SHARED) quick-rust quick-go
 	@"$(LABRUN)" test -root "$(CURDIR)" -part all
 quick-rust:
-	$(RUSTTEST) --test paper --test header --test layout --test c_programs
+	@$(RUSTTEST) --test paper --test header --test layout --test c_programs
 quick-go:
 	$(GO) -C go-shim $(GOTEST) ./...
 
-test: tools ## before a commit: each part of the product once
+test: tools ## before a commit: each part of the product once; FULL=1 adds the longest tests and searches
 	@echo "Three steps run at a time. A command's output appears when it ends."
-	@rm -rf "$(PASSED)" && mkdir -p "$(PASSED)"
-	@$(SHARED) LONG= $(STEPS_OF_TEST:%=passed-%); .ci/summary $$? $$SECONDS "$(PASSED)" $(STEPS_OF_TEST)
+	@rm -rf "$(RESULTS)" && mkdir -p "$(RESULTS)"
+	@export SAMPLE=$(if $(filter-out 0,$(FULL)),,1); $(SHARED) -k LONG= $(STEPS_OF_TEST:%=ended-%); \
+	  .ci/summary $$? $$SECONDS "$(RESULTS)" $(STEPS_OF_TEST)
 
-# A step that has passed leaves a file in PASSED, for the summary.
-STEPS_OF_TEST = test-rust test-shim test-labrun test-lab
-PASSED = $(TARGET)/passed
-$(STEPS_OF_TEST:%=passed-%): passed-%: %
-	@touch "$(PASSED)/$*"
+# For the summary, a step lists its failed commands in RESULTS, and leaves a file there when it has run them all.
+STEPS_OF_TEST = test-rust test-shim test-lab test-labrun
+RESULTS = $(TARGET)/results
+$(STEPS_OF_TEST:%=ended-%): export FAILED_COMMANDS = $(RESULTS)/$@.failed
+$(STEPS_OF_TEST:%=ended-%): ended-%: %
+	@touch "$(RESULTS)/$*"
+
+# Steps that start together would each compile Go's standard library.
+go-library: tools
+	@GOGC=400 $(GO) build testing net/http log/slog encoding/gob go/types
 
 test-release: ## before a release: every suite
 	@.ci/run release
@@ -70,20 +78,18 @@ test-beside: test-rust
 	nice $(GO) -C go-shim/etcd/suite test -vet=off .
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
-	$(RUSTTEST) $(if $(LONG),--features mutants --test mutants --test golden)
+	@$(RUSTTEST) $(if $(LONG),--features mutants --test mutants --test golden) -- $(SLOW_RUST:%=--skip %)
 
 test-go: test-shim test-labrun ## go-shim, the lab trees' harnesses, labrun; LONG=1: with -race, cgo's strictest checks, every year's adapter, the tools
 
-# make test-compat runs the table of slow servers.
-SEARCHES = $$($(GO) -C go-shim/operatorsearch list ./... | grep -v '/slow$$')
-test-shim: shimlib
+test-shim: shimlib go-library
 ifeq ($(LONG),)
-	$(GO) -C go-shim $(GOTEST) ./...
-	$(GO) -C go-shim/pontoon-kv $(GOTEST) -parallel 4 ./...
-	nice $(GO) -C go-shim/metrics $(GOTEST) ./...
-	nice $(GO) -C go-shim/operatorsearch $(GOTEST) $(SEARCHES)
-	nice $(GO) -C go-shim/example/bolt $(GOTEST) .
-	nice $(GO) -C go-shim/etcd $(GOTEST) .
+	@.ci/try $(GO) -C go-shim $(GOTEST) $(call skip,$(SLOW_SHIM)) ./...
+	@.ci/try $(GO) -C go-shim/pontoon-kv $(GOTEST) $(call skip,$(SLOW_KV)) -parallel 4 ./...
+	@.ci/try nice $(GO) -C go-shim/metrics $(GOTEST) ./...
+	@.ci/try nice $(GO) -C go-shim/operatorsearch $(GOTEST) $(SEARCHES)
+	@.ci/try nice $(GO) -C go-shim/example/bolt $(GOTEST) .
+	@.ci/try nice $(GO) -C go-shim/etcd $(GOTEST) .
 else
 	@$(MAKE) --no-print-directory -j1 race-shim pointer-checks
 	nice $(GO) -C go-shim/operatorsearch $(GOTEST) ./finite ./peers -run NoViolation -seeds 150
@@ -91,19 +97,21 @@ else
 	nice $(GO) -C labtests/bench $(GOTEST) .
 endif
 
-test-labrun: shimlib
+test-labrun: shimlib go-library
 ifeq ($(LONG),)
-	nice $(GO) -C labtests/runner test -vet=off -short ./...
-	$(call TREES,)
+	@.ci/try nice $(GO) -C labtests/runner test -vet=off -short ./...
+	@$(call TREES,)
 else
 	nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m ./benchreport/... ./internal/...
 	for letters in A-D E-K L-R ^A-R; do nice $(GO) -C labtests/runner test -vet=off -count=1 -timeout=40m -run "^Test[$$letters]" . || exit; done
 	nice $(GO) -C labtests/runner test -vet=off -count=1 -race ./internal/passes
-	$(call TREES,-race)
+	@$(call TREES,-race)
 endif
-TREES = export PONTOON_COMPLETE_CHECKS=1 && nice $(GO) -C labtests/src test -vet=off $(1) ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg && \
-  nice $(GO) -C labtests/src test -vet=off $(1) -run Harness ./raft ./raft1 ./kvraft && \
-  $(GO) -C labtests/src test -vet=off $(1) -count=1 -run InitialElection ./raft ./raft1
+HARNESSES = ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg
+TREES = export PONTOON_COMPLETE_CHECKS=1 && \
+  .ci/try nice $(GO) -C labtests/src $(GOTEST) $(1) -tags=selftest $(call skip,$(SLOW_HARNESS)) $(HARNESSES) && \
+  .ci/try nice $(GO) -C labtests/src $(GOTEST) $(1) -tags=selftest -run Harness ./raft ./raft1 ./kvraft && \
+  .ci/try $(GO) -C labtests/src $(GOTEST) $(1) -run InitialElection ./raft ./raft1
 
 test-lab: tools labrun ## the bundled lab tests on Pontoon in virtual time; LONG=1: in real time, and with -race
 	@.ci/test-lab "$(LABRUN)" $(if $(LONG),long)
@@ -157,6 +165,15 @@ test-install: build ## install from a git URL, a release tag and make dist, and 
 
 test-go-versions: shimlib ## run part 2A with Go 1.24 (which downloads 1.25), 1.26 and 1.27
 	@.ci/test-go-versions
+
+test-oldest: ## build with the oldest Rust and Go that the README names, and run part 2A (needs rustup or micromamba)
+	@.ci/test-oldest
+
+test-c23: shimlib ## compile the cgo packages, the headers and the C programs as C23 (needs GCC 15 or clang 19)
+	@.ci/test-c23
+
+test-clean-system: ## run make test-2A and make test as an ordinary user of a minimal Debian unstable (needs sudo and debootstrap)
+	@.ci/test-clean-system
 
 test-platforms: build ## link the tests for each other platform whose toolchain is installed (or PLATFORMS), and run Linux's under qemu
 	@.ci/test-platforms $(PLATFORMS)

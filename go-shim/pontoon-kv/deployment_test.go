@@ -106,9 +106,7 @@ func TestSystemdAcceptsTheUnit(t *testing.T) {
 	o, err := parseOptions(strings.Fields(strings.NewReplacer("\\", "", "%H", "a").Replace(command[2])))
 	c.must(err)
 	c.must(o.check())
-	if _, err := exec.LookPath("systemd-analyze"); err != nil {
-		t.Skip("systemd-analyze is not installed, so only the flags were checked")
-	}
+	tool(t, "systemd-analyze")
 	program, err := os.Executable()
 	c.must(err)
 	path := filepath.Join(t.TempDir(), "pontoon-kv.service")

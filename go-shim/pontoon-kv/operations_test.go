@@ -38,6 +38,7 @@ func stepsOf(t *testing.T, document string) (steps []step) {
 // TestOperationsGuide runs all commands of walkthrough.md in one shell and compares their output,
 // in which "…" matches any text. It changes only the loopback address, to keep the ports free.
 func TestOperationsGuide(t *testing.T) {
+	tool(t, "curl")
 	t.Parallel()
 	document, err := os.ReadFile("../../docs/walkthrough.md")
 	if err != nil {
