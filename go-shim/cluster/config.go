@@ -36,6 +36,7 @@ type Config struct {
 
 	// TLSDir is a directory with the files that transport.LoadTLS reads. The certificate must name the
 	// host of Address. Every holder of a certificate of the same authority can join the cluster.
+	// To use a tls.Config instead, leave TLSDir empty and set transport.Options.PeerTLS in Configure.
 	TLSDir string
 	// InsecurePlainText disables TLS. Any host that reaches the port can then read and change all data.
 	InsecurePlainText bool

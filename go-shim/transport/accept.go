@@ -158,7 +158,7 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 	conn := raw
 	var secure *tls.Conn
 	if own := t.credentials.Load(); own != nil {
-		secure = tls.Server(raw, serverConfig(own.config))
+		secure = tls.Server(raw, own.policy.serverConfig())
 		if err := secure.Handshake(); err != nil {
 			return err
 		}

@@ -180,7 +180,7 @@ func renameToNew(from, to string) error {
 }
 
 // LoadTLS reads a server's certificate, its key and its authority's certificate from a directory,
-// for Options.TLS.
+// for Options.PeerTLS.
 func LoadTLS(folder string) (*tls.Config, error) {
 	own, ownErr := textfile.ReadKeyPair(filepath.Join(folder, "server.crt"), filepath.Join(folder, "server.key"))
 	pool, poolErr := textfile.ReadAuthorities(filepath.Join(folder, "authority.crt"))

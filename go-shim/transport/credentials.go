@@ -25,6 +25,7 @@ const (
 // credentials are a server's TLS configuration. They are replaced as a whole.
 type credentials struct {
 	config *tls.Config
+	policy tlsPolicy
 	// namesID is true if the certificate is for a server ID.
 	namesID bool
 	// expiry is when the certificate or its authority expires. It is zero if a hook of the
@@ -56,22 +57,34 @@ func (o *Options) newCredentials(config *tls.Config) (*credentials, error) {
 	if err != nil {
 		return nil, fmt.Errorf("%w: TLS has no certificate of %s: %w", ErrOptions, o.name(), err)
 	}
-	c := &credentials{config: config, namesID: namesID(chain[0])}
+	return credentialsOf(config, chain), nil
+}
+
+// credentialsOf returns the credentials for a configuration in which chain is this server's certificate.
+func credentialsOf(config *tls.Config, chain []*x509.Certificate) *credentials {
+	c := &credentials{config: config, policy: peerTLS{config}, namesID: namesID(chain[0])}
 	if config.GetClientCertificate == nil {
 		c.expiry, c.invalid = chainExpiry(chain, config.RootCAs)
 	}
-	return c, nil
+	return c
 }
 
 func (o *Options) name() string { return cmp.Or(o.Host, fmt.Sprint("server ", o.ID)) }
 
 func (o *Options) verifyOwn(certificate *x509.Certificate) error {
 	if o.Host == "" {
-		return certificate.VerifyHostname(ServerName(o.ID))
+		return o.verifyOwnName(certificate)
 	}
 	allows := func(usage x509.ExtKeyUsage) bool { return slices.Contains(certificate.ExtKeyUsage, usage) }
 	if allows(x509.ExtKeyUsageServerAuth) != allows(x509.ExtKeyUsageClientAuth) && !allows(x509.ExtKeyUsageAny) {
 		return errors.New("its extended key usage must allow both server and client authentication")
+	}
+	return o.verifyOwnName(certificate)
+}
+
+func (o *Options) verifyOwnName(certificate *x509.Certificate) error {
+	if o.Host == "" {
+		return certificate.VerifyHostname(ServerName(o.ID))
 	}
 	if namesID(certificate) {
 		return nil
@@ -104,8 +117,10 @@ func chainExpiry(chain []*x509.Certificate, roots *x509.CertPool) (time.Time, er
 // load reads the credentials that the options name. They are nil for plain text.
 func (o *Options) load() (*credentials, error) {
 	switch {
+	case o.PeerTLS != nil:
+		return o.peerCredentials()
 	case o.TLS != nil:
-		return o.newCredentials(o.TLS)
+		return o.sharedCredentials()
 	case o.TLSDir == "":
 		return nil, nil
 	}
@@ -122,7 +137,7 @@ func (o *Options) load() (*credentials, error) {
 // was not trusted before and has not been used yet. It implements raft.CertificateChecker.
 //
 // The time is zero if there is no fixed certificate to check: TLS is disabled, or the callback
-// Options.TLS.GetClientCertificate chooses the certificate.
+// GetClientCertificate of the TLS configuration chooses the certificate.
 func (g *Group) CheckCertificate() (expiry time.Time, err error) { return g.tcp.checkCertificate() }
 
 func (t *TCP) checkCertificate() (time.Time, error) {
@@ -146,9 +161,8 @@ func (t *TCP) checkCertificate() (time.Time, error) {
 
 // watchCredentials reloads Options.TLSDir and logs a certificate near expiry, until Close.
 func (t *TCP) watchCredentials() {
-	if ignoresClientCAs(t.credentials.Load().config) {
-		t.options.Logger.Warn("transport: ClientCAs is ignored, because this server's own certificate does not chain to it: " +
-			"if it lists the allowed servers, add this one. If it is for another port, pass a copy of the configuration without it")
+	if shared, ok := t.credentials.Load().policy.(*sharedTLS); ok {
+		shared.start(t.options.Logger)
 	}
 	ticker := time.NewTicker(reloadInterval)
 	defer ticker.Stop()

@@ -215,7 +215,11 @@ func (p *pki) reached(settings string) string {
 
 func TestWhichPeersAreTrusted(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(peerTable), "\n")
-	column := slices.Index(strings.Fields(lines[0]), *tableRelease)
+	release := *tableRelease
+	if release == "d06df2b4" {
+		release = "now" // the rules of Options.TLS stay as they are in that release
+	}
+	column := slices.Index(strings.Fields(lines[0]), release)
 	if column < 0 {
 		t.Fatalf("the table has no column for release %s", *tableRelease)
 	}

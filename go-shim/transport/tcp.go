@@ -23,20 +23,31 @@ type Options struct {
 	Address string
 	// Listener, if not nil, is used in place of Address.
 	Listener net.Listener
-	// TLS configures mutual TLS. Put this server's certificate in its Certificates field, and the
-	// cluster's certificate authorities in RootCAs. The certificate must be valid for the name
-	// ServerName(ID), and for both client and server authentication. An Authority issues such
-	// certificates. The transport sets ServerName, and always requires TLS 1.3 and a verified client
-	// certificate. The callbacks work as crypto/tls documents.
+	// PeerTLS configures mutual TLS for the cluster alone, so do not share it with another port. Its pools and
+	// callbacks mean what crypto/tls says. It needs RootCAs, and ClientCAs defaults to that. If a result of
+	// GetConfigForClient has neither pool, those of PeerTLS apply. The transport sets ServerName, and always
+	// requires TLS 1.3 and a verified client certificate.
 	//
-	// The configuration may be shared with another port, provided that RootCAs has no other authorities.
-	// If this server's own certificate chains to RootCAs,
-	// a peer's must too, in both directions, and InsecureSkipVerify skips only the check of the name.
-	// ClientCAs counts only if this server's own client certificate chains to it, or RootCAs is empty.
-	// A pool for clients that GetConfigForClient returns always counts.
+	// This server's certificate must be valid for the name ServerName(ID), or for Host, and for both client
+	// and server authentication. An Authority issues such certificates. Listen rejects InsecureSkipVerify without
+	// VerifyConnection or VerifyPeerCertificate, and it rejects TLS, TLSDir or InsecurePlainText beside PeerTLS.
+	PeerTLS *tls.Config
+	// TLS is like PeerTLS, for a configuration that may be shared with another port. This server's certificate
+	// must be the first in Certificates. If it chains to RootCAs, InsecureSkipVerify skips only the check of
+	// the name. This server's own client certificate decides which clients get in:
+	//
+	//   - ClientCAs is ignored until that certificate has chained to it, unless RootCAs is empty. Meanwhile every
+	//     certificate that chains to RootCAs gets in. Until GetClientCertificate first succeeds, the transport
+	//     goes by Certificates. A pool for clients that GetConfigForClient returns is never ignored.
+	//   - A client must also chain to RootCAs, unless that certificate chains only to the pool for clients. Then
+	//     every certificate of that pool gets in. A renewal can bring this about, and so can a second certificate
+	//     for the pool that GetConfigForClient returns for the name or IP address that the members use.
+	//
+	// Deprecated: TLS guesses which pools are meant for the cluster, so it can admit certificates that
+	// crypto/tls rejects with the same configuration. It keeps working. Use PeerTLS or TLSDir.
 	TLS *tls.Config
 	// TLSDir is a directory with the certificate and key files that LoadTLS reads. Set it instead of
-	// the TLS field. The files are read again every second, so a renewed certificate or authority
+	// PeerTLS. The files are read again every second, so a renewed certificate or authority
 	// needs no restart. Invalid files are logged and not used. Established connections stay open.
 	TLSDir string
 	// ExpiryWarning sets how early the transport warns that its certificate will expire. Once less
@@ -175,9 +186,15 @@ var ErrOptions = errors.New("transport: bad options")
 // Listen starts a TCP transport that accepts connections from other servers. Next, call TCP.Group
 // and Group.Serve for each local node. Until then, incoming requests for that node are dropped.
 func Listen(options Options) (*TCP, error) {
-	switch hasTLS := options.TLS != nil || options.TLSDir != ""; {
+	switch hasTLS := options.PeerTLS != nil || options.TLS != nil || options.TLSDir != ""; {
+	case options.PeerTLS != nil && options.TLS != nil:
+		return nil, fmt.Errorf("%w: both PeerTLS and TLS are set", ErrOptions)
+	case options.PeerTLS != nil && options.TLSDir != "":
+		return nil, fmt.Errorf("%w: both PeerTLS and TLSDir are set", ErrOptions)
+	case options.PeerTLS != nil && options.InsecurePlainText:
+		return nil, fmt.Errorf("%w: both PeerTLS and InsecurePlainText are set", ErrOptions)
 	case !hasTLS && !options.InsecurePlainText:
-		return nil, fmt.Errorf("%w: TLS is nil: give a certificate in TLS or TLSDir, or set InsecurePlainText", ErrOptions)
+		return nil, fmt.Errorf("%w: TLS is nil: give a certificate in TLSDir or PeerTLS, or set InsecurePlainText", ErrOptions)
 	case hasTLS && options.InsecurePlainText:
 		return nil, fmt.Errorf("%w: both TLS and InsecurePlainText are set", ErrOptions)
 	case options.TLS != nil && options.TLSDir != "":

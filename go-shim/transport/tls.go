@@ -102,7 +102,7 @@ func (t *TCP) connectAs(ctx context.Context, address, name string, fallback reso
 	}
 	ctx, cancel := context.WithTimeout(ctx, handshakeTimeout)
 	defer cancel()
-	secure := tls.Client(conn, clientConfig(own.config, name, t.options.Host != ""))
+	secure := tls.Client(conn, own.policy.clientConfig(name))
 	if err := secure.HandshakeContext(ctx); err != nil {
 		conn.Close()
 		return nil, fmt.Errorf("transport: %s: %w", address, err)

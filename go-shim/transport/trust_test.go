@@ -136,7 +136,7 @@ func TestSecondCertificateCountsOnlyUnderAMemberName(t *testing.T) {
 		far := must(net.Dial("tcp", listener.Addr().String()))
 		near := must(listener.Accept())
 		go func() { _, _ = io.Copy(io.Discard, tls.Client(far, client)) }()
-		if err := tls.Server(near, serverConfig(server)).Handshake(); (err == nil) != c.isAccepted {
+		if err := tls.Server(near, (&sharedTLS{base: server, host: c.host}).serverConfig()).Handshake(); (err == nil) != c.isAccepted {
 			t.Errorf("%+v: got %v", c, err)
 		}
 		near.Close()

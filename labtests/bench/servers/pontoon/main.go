@@ -23,6 +23,7 @@ func start(o *kv.Options) ([]kv.Group, error) {
 	if err != nil {
 		return nil, err
 	}
+	//lint:ignore SA1019 This server is also built on releases that lack PeerTLS.
 	options := transport.Options{ID: o.ID, Address: o.Address(), TLS: secure}
 	// This server is also built on checkouts that lack the field.
 	if field := reflect.ValueOf(&options).Elem().FieldByName("DownAfter"); field.IsValid() {

@@ -1,0 +1,126 @@
+package transport
+
+import (
+	"bytes"
+	"cmp"
+	"crypto/tls"
+	"crypto/x509"
+	"errors"
+	"fmt"
+)
+
+// tlsPolicy derives the configuration of each connection from the user's.
+type tlsPolicy interface {
+	// serverConfig is for an accepted connection.
+	serverConfig() *tls.Config
+	// clientConfig is for a connection to the server that has a name.
+	clientConfig(name string) *tls.Config
+}
+
+// peerTLS is the policy of Options.PeerTLS and Options.TLSDir. It leaves all verification to crypto/tls.
+type peerTLS struct{ base *tls.Config }
+
+func (p peerTLS) serverConfig() *tls.Config {
+	return afterHook(p.base, func(_ *tls.ClientHelloInfo, hooked *tls.Config) *tls.Config {
+		chosen := cmp.Or(hooked, p.base)
+		// The pool is never nil, which would stand for the system's authorities.
+		return requireClientCertificate(chosen, cmp.Or(poolForClients(chosen), poolForClients(p.base)))
+	})
+}
+
+func (p peerTLS) clientConfig(name string) *tls.Config {
+	config := p.base.Clone()
+	config.MinVersion = tls.VersionTLS13
+	config.ServerName = name
+	return config
+}
+
+// afterHook returns a configuration that uses the result of finish for each client. The argument hooked is
+// the result of base.GetConfigForClient, or nil.
+func afterHook(base *tls.Config, finish func(hello *tls.ClientHelloInfo, hooked *tls.Config) *tls.Config) *tls.Config {
+	config := base.Clone()
+	config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (hooked *tls.Config, err error) {
+		if base.GetConfigForClient != nil {
+			if hooked, err = base.GetConfigForClient(hello); err != nil {
+				return nil, err
+			}
+		}
+		return finish(hello, hooked), nil
+	}
+	return config
+}
+
+func poolForClients(config *tls.Config) *x509.CertPool {
+	return cmp.Or(config.ClientCAs, config.RootCAs)
+}
+
+// requireClientCertificate returns a copy of config that requires TLS 1.3 and a certificate that chains to pool.
+func requireClientCertificate(config *tls.Config, pool *x509.CertPool) *tls.Config {
+	config = config.Clone()
+	config.MinVersion = tls.VersionTLS13
+	config.ClientAuth = tls.RequireAndVerifyClientCert
+	config.ClientCAs = pool
+	return config
+}
+
+func hasVerifier(config *tls.Config) bool {
+	return config.VerifyPeerCertificate != nil || config.VerifyConnection != nil
+}
+
+// choosesServerCertificate reports whether a callback may supply the certificate for accepted connections.
+func choosesServerCertificate(config *tls.Config) bool {
+	return config.GetCertificate != nil || config.GetConfigForClient != nil
+}
+
+// checkPeerTLS rejects a configuration that would verify no server, or with which no connection can work.
+func checkPeerTLS(config *tls.Config) error {
+	hasCallbacks := choosesServerCertificate(config) && config.GetClientCertificate != nil
+	switch {
+	case config.RootCAs == nil:
+		return errors.New("needs the cluster's authority in RootCAs")
+	case config.InsecureSkipVerify && !hasVerifier(config):
+		return errors.New("has InsecureSkipVerify, so it would trust every server: clear that, or set VerifyConnection")
+	case config.MaxVersion != 0 && config.MaxVersion < tls.VersionTLS13:
+		return errors.New("has a MaxVersion below TLS 1.3, which the transport requires")
+	case len(config.Certificates) == 0 && !hasCallbacks:
+		return errors.New("needs this server's certificate in Certificates, or both GetCertificate and GetClientCertificate")
+	}
+	return nil
+}
+
+// peerCredentials checks Options.PeerTLS.
+func (o *Options) peerCredentials() (*credentials, error) {
+	config := o.PeerTLS
+	if err := checkPeerTLS(config); err != nil {
+		return nil, fmt.Errorf("%w: PeerTLS %w", ErrOptions, err)
+	}
+	chain, err := o.findOwnChain(config)
+	switch {
+	case chain != nil:
+		return credentialsOf(config, chain), nil
+	case choosesServerCertificate(config):
+		return &credentials{config: config, policy: peerTLS{config}}, nil
+	default:
+		return nil, fmt.Errorf("%w: PeerTLS has no certificate of %s: %w", ErrOptions, o.name(), err)
+	}
+}
+
+// findOwnChain returns the first of config.Certificates that is for this server, or the faults of all.
+func (o *Options) findOwnChain(config *tls.Config) ([]*x509.Certificate, error) {
+	verify := o.verifyOwnName
+	if len(config.Certificates) == 1 && config.GetClientCertificate == nil {
+		verify = o.verifyOwn // this certificate serves both roles
+	}
+	var faults []error
+	for _, certificate := range config.Certificates {
+		chain, err := x509.ParseCertificates(bytes.Join(certificate.Certificate, nil))
+		if len(chain) == 0 {
+			faults = append(faults, cmp.Or(err, errors.New("a certificate is empty")))
+		} else if err := verify(chain[0]); err != nil {
+			faults = append(faults, err)
+		} else {
+			return chain, nil
+		}
+	}
+	return nil, errors.Join(faults...)
+}
