@@ -205,7 +205,7 @@ impl Raft {
         let mut peers = members.members();
         peers.retain(|id| *id != self.config.id);
         if self.is_leader() {
-            self.notify_removed(&peers);
+            self.notify_removed(&peers, index);
         }
         if let RoleState::Leader(Leadership { followers, reads, .. }) = &mut self.role {
             reads.end_lease();

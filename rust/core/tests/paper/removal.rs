@@ -164,3 +164,17 @@ fn rule_90_a_read_waits_for_a_held_commit() {
     trio.settle(|_| false);
     assert_eq!(trio.raft(leader).take_reads()[0].index, Some(index));
 }
+
+#[test]
+fn a_removed_server_gets_the_change_that_flow_control_has_held_back() {
+    let service = crate::kit::server().service();
+    let mut leader = service.tune(|config| config.max_inflight = 1).lead();
+    leader.is_acked_by(2).is_acked_by(3).sent();
+    leader.raft.propose(leader.now_ms, "fills the window".into()).unwrap();
+    leader.waits(10).is_acked_by(2).sent();
+    let index = leader.changes("!3").index;
+    leader.waits(10).sent();
+    let last = leader.is_acked_by(2).append_to(3);
+    assert_eq!((last.prev_log_index, last.entries.len()), (index - 1, 1));
+    assert_eq!(last.leader_commit, index);
+}

@@ -11,6 +11,9 @@ use crate::{Index, NodeId};
 /// to catch up a follower that lacks little, and cheap if the follower is down.
 const INACTIVE_FOLLOWER_BYTES: usize = 4 << 10;
 
+/// Limit of the requests with entries that a server gets when it is removed.
+const FINAL_REQUESTS_MAX: usize = 16;
+
 impl Raft {
     /// Limits how many bytes of entries and snapshot chunks a leader has in flight to each follower.
     /// The default is 16 MiB, and 0 means no limit. An entry's size is measured by
@@ -169,16 +172,34 @@ impl Raft {
         message
     }
 
-    /// Sends a final AppendEntries to each peer that is not in `members`. A removed server that
-    /// has the change in its log learns from it that the change is committed. Replies are ignored.
-    pub(crate) fn notify_removed(&mut self, members: &[NodeId]) {
+    /// Sends a final AppendEntries to each peer that is not in `members`, from which it learns that
+    /// the change at `index` is committed. Replies are ignored.
+    pub(crate) fn notify_removed(&mut self, members: &[NodeId], index: Index) {
         for position in 0..self.peers.len() {
-            let peer = self.peers[position];
-            if !members.contains(&peer) {
-                let seq = self.next_seq();
-                let prev = self.role.follower(position).progress.next_index - 1;
-                let message = self.append_entries(position, seq, prev, false);
-                self.send(peer, seq, message);
+            if !members.contains(&self.peers[position]) {
+                self.send_final_requests(position, index);
+            }
+        }
+    }
+
+    /// Includes the entries up to `index` that flow control has held back, because no later request will.
+    fn send_final_requests(&mut self, position: usize, index: Index) {
+        let Follower { progress, pace, .. } = self.role.follower(position);
+        let mut prev = progress.next_index - 1;
+        let takes_entries = pace.is_active(&self.config, self.now_ms) && !self.is_tick_driven;
+        if !takes_entries || !(self.log.base_index()..index).contains(&prev) {
+            return self.send_request(position, Request::Heartbeat { prev });
+        }
+        for _ in 0..FINAL_REQUESTS_MAX {
+            let seq = self.next_seq();
+            let mut request = self.append_entries(position, seq, prev, false);
+            if let Message::AppendEntries(AppendEntries { entries, .. }) = &mut request {
+                *entries = self.log.slice(prev + 1, index, self.config.max_append_bytes).0;
+                prev += entries.len() as Index;
+            }
+            self.send(self.peers[position], seq, request);
+            if prev == index {
+                return;
             }
         }
     }
