@@ -12,6 +12,7 @@ import (
 // node calls SetAddress for the other members when it starts and whenever an address changes,
 // before it sends to them. An empty address tells the transport to forget that server. The transport should
 // still reply to that server's requests, because a leader that removes itself waits for those replies.
+// It should also deliver the requests that it has accepted, because the last one tells the server of its removal.
 //
 // After SetAddress, every Send to that server must go to the new address. The leader relies on this
 // to test an address before it accepts a membership change: it sets the address, sends one request,
@@ -34,6 +35,21 @@ func (b book) ids() []uint64 {
 	}
 	slices.Sort(ids)
 	return ids
+}
+
+// takeEmpty moves the servers without an address into the result.
+func (b book) takeEmpty() (empty book) {
+	for id, address := range b {
+		if address != "" {
+			continue
+		}
+		if empty == nil {
+			empty = book{}
+		}
+		empty[id] = ""
+		delete(b, id)
+	}
+	return empty
 }
 
 func (b book) encode() (to []byte) {

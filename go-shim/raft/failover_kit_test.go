@@ -36,6 +36,25 @@ func newTCPCluster(t *testing.T, config raft.Config, addresses map[uint64]string
 	return c
 }
 
+// newGrowingCluster starts server 1 as the only member.
+func newGrowingCluster(t *testing.T, listen func(id uint64) net.Listener) *tcpCluster {
+	c, first := newTCPCluster(t, raft.Config{Join: true}, nil, nil), listen(1)
+	c.stores[1] = &storage.Memory{}
+	c.must(raft.Bootstrap(c.stores[1], raft.Member{ID: 1, Address: first.Addr().String()}))
+	c.listen = func(uint64) net.Listener { return first }
+	c.start(1)
+	c.listen = listen
+	c.settle()
+	return c
+}
+
+// startEmpty starts a server that is not a member yet.
+func (c *tcpCluster) startEmpty(id uint64, isLearner bool) raft.Member {
+	c.stores[id] = &storage.Memory{}
+	c.start(id)
+	return raft.Member{ID: id, Address: c.tcps[id].Address(), Learner: isLearner}
+}
+
 func (c *tcpCluster) must(err error) {
 	c.Helper()
 	if err != nil {

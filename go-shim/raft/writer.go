@@ -75,12 +75,14 @@ func (n *Node) writeBatch(b *batch) {
 }
 
 // sendAndSave sends the early requests, saves the change, and then releases the messages that
-// depend on it.
+// depend on it. The transport forgets a removed server last, because the batch has its final request.
 func (n *Node) sendAndSave(b *batch) error {
-	n.setAddresses(b.addresses)
 	if b.work == nil {
+		n.setAddresses(b.addresses)
 		return nil
 	}
+	removed := b.addresses.takeEmpty()
+	n.setAddresses(b.addresses)
 	n.send(b.work.Early, b.sender)
 	b.isUnsent.Store(false)
 	if b.change != nil {
@@ -89,6 +91,7 @@ func (n *Node) sendAndSave(b *batch) error {
 		}
 	}
 	n.send(b.work.Messages, b.sender)
+	n.setAddresses(removed)
 	for i := range b.work.Messages {
 		if m := &b.work.Messages[i]; m.IsReply {
 			b.replies = append(b.replies, reply{m.Ticket, clone(m.Data)})

@@ -17,6 +17,8 @@ type Group struct {
 
 	mu    sync.Mutex
 	peers map[uint64]*remote
+	// heartbeats has the latest empty AppendEntries to each server, unless entries have followed it.
+	heartbeats map[uint64][]byte
 }
 
 // Group returns a new raft.Transport for one node. The argument is a number that you choose for the
@@ -24,7 +26,7 @@ type Group struct {
 // of t. Use the same number on all servers of a cluster, and a different number for each cluster
 // that shares t.
 func (t *TCP) Group(number uint64) *Group {
-	return &Group{tcp: t, number: number, peers: map[uint64]*remote{}}
+	return &Group{tcp: t, number: number, peers: map[uint64]*remote{}, heartbeats: map[uint64][]byte{}}
 }
 
 // Serve registers peer, usually the local raft.Node, to handle the requests that other servers send
@@ -40,6 +42,9 @@ func (g *Group) Serve(peer Peer) {
 }
 
 // SetAddress sets the address of server id. Requests to a server without an address are lost.
+//
+// An empty address makes the group forget the server. Its requests in progress may then fail, but the
+// transport still tries for 10 seconds to deliver them, so that a removed server learns of its removal.
 func (g *Group) SetAddress(id uint64, address string) {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -54,9 +59,16 @@ func (g *Group) SetAddress(id uint64, address string) {
 	} else {
 		g.peers[id] = g.tcp.find(place{id, address}, g.number)
 	}
-	if old != nil {
-		g.tcp.leave(old, g.number)
+	heartbeat := g.heartbeats[id]
+	delete(g.heartbeats, id)
+	if old == nil {
+		return
 	}
+	isRemoval := address == "" && g.tcp.isOtherServer(old)
+	if isRemoval && heartbeat != nil {
+		old.long.repeat(g.number, heartbeat) // it may have overtaken the entry whose commit it announces
+	}
+	g.tcp.leave(old, g.number, isRemoval)
 }
 
 func (g *Group) peer(id uint64) *remote {
@@ -69,11 +81,19 @@ func (g *Group) peer(id uint64) *remote {
 // done callback with the reply, or with an error if the request or the reply is lost. It implements
 // raft.Transport.
 func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err error)) {
-	peer := g.peer(to)
+	kind := classifyRequest(request)
+	g.mu.Lock()
+	peer := g.peers[to]
+	if kind == dataRequest {
+		delete(g.heartbeats, to)
+	} else if kind == heartbeatRequest && peer != nil {
+		g.heartbeats[to] = request
+	}
+	g.mu.Unlock()
 	switch {
 	case peer == nil:
 		go done(nil, errNoAddress)
-	case !hasData(request):
+	case kind != dataRequest:
 		peer.short.send(g.number, request, done)
 	default:
 		peer.long.send(g.number, request, done)
@@ -88,17 +108,34 @@ func (g *Group) Send(to uint64, request []byte, done func(reply []byte, err erro
 // raft.Transport.
 func (g *Group) ReportsLosses(self any) bool { return self == g }
 
-// hasData reports whether a request belongs on the connection for data. All entries and snapshot
-// chunks share it, because a follower rejects a request that overtakes an earlier one.
-func hasData(request []byte) bool {
+type requestKind int
+
+const (
+	// dataRequest belongs on the connection for data. All entries and snapshot chunks share it, because a
+	// follower rejects a request that overtakes an earlier one.
+	dataRequest requestKind = iota
+	heartbeatRequest
+	otherRequest
+)
+
+func classifyRequest(request []byte) requestKind {
 	if len(request) > 0 && request[0] == wire.Announcement { // see README.md
-		return false
+		return otherRequest
 	}
 	if len(request) >= longRequest {
-		return true
+		return dataRequest
 	}
 	info, err := core.Describe(request)
-	return err == nil && (info.Entries > 0 || core.MessageKind(info.Kind) == core.InstallSnapshot)
+	switch kind := core.MessageKind(info.Kind); {
+	case err != nil:
+		return otherRequest
+	case info.Entries > 0, kind == core.InstallSnapshot:
+		return dataRequest
+	case kind == core.AppendEntries:
+		return heartbeatRequest
+	default:
+		return otherRequest
+	}
 }
 
 // FetchSnapshot downloads a snapshot file from the server with the given ID. The reader returns the

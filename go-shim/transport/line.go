@@ -30,6 +30,7 @@ var (
 	errQueueFull = fmt.Errorf("%w: too many requests wait for the connection", ErrUnreachable)
 	errHungUp    = fmt.Errorf("%w: it has closed the connection, and its log may say why", ErrUnreachable)
 	errSilent    = fmt.Errorf("%w: its connection has fallen silent: %w", ErrUnreachable, os.ErrDeadlineExceeded)
+	errForgotten = fmt.Errorf("%w: its address was removed: %w", ErrUnreachable, net.ErrClosed)
 	errNoAddress = fmt.Errorf("%w: %w", ErrUnreachable, transporterr.ErrNoAddress)
 )
 
@@ -43,14 +44,15 @@ type line struct {
 	silentRounds atomic.Int64
 	reads        atomic.Uint64 // that have returned bytes
 
-	mu        sync.Mutex
-	closed    bool
-	frames    chan frame // of the present connection; nil if there is none, and nobody makes one
-	rest      time.Duration
-	notBefore time.Time
-	failure   error // why the latest connection ended
-	number    uint32
-	waiting   map[uint32]awaited
+	mu         sync.Mutex
+	closed     bool
+	isDraining bool       // it closes when no request waits
+	frames     chan frame // of the present connection; nil if there is none, and nobody makes one
+	rest       time.Duration
+	notBefore  time.Time
+	failure    error // why the latest connection ended
+	number     uint32
+	waiting    map[uint32]awaited
 
 	conn         net.Conn      // nil until the handshake is sent
 	roundTrip    time.Duration // from then to the first frame
@@ -101,7 +103,7 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 
 // open starts a connection unless there is one. mu is held.
 func (l *line) open() error {
-	if l.closed {
+	if l.closed || l.isDraining {
 		return ErrUnreachable
 	}
 	if l.frames == nil && time.Now().Before(l.notBefore) {
@@ -144,6 +146,7 @@ func (l *line) run(frames <-chan frame) {
 	l.frames, l.conn, l.isDropped = nil, nil, false
 	l.waiting, l.waitingBytes = map[uint32]awaited{}, 0
 	l.silentRounds.Store(0)
+	l.closeIfDrained()
 	l.mu.Unlock()
 	for _, request := range waiting {
 		go request.done(nil, failure) // as with a reply
@@ -197,6 +200,7 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 		l.waitingBytes -= request.bytes
 		delete(l.waiting, number)
 		l.rest = 0
+		l.closeIfDrained()
 		l.mu.Unlock()
 		switch {
 		case done == nil:
@@ -250,9 +254,55 @@ func (l *line) isIdle() bool {
 	return len(l.waiting) == 0
 }
 
+func ignoreReply([]byte, error) {}
+
+// repeat sends a copy of a request behind all others, if the line is in use.
+func (l *line) repeat(group uint64, request []byte) {
+	l.mu.Lock()
+	isInUse := l.frames != nil
+	l.mu.Unlock()
+	if isInUse {
+		l.send(group, request, ignoreReply)
+	}
+}
+
+// drain closes the line when its requests have their replies, or after a timeout. Their senders do not wait for that.
+func (l *line) drain() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.isDraining = true
+	l.closeIfDrained()
+	if l.closed {
+		return
+	}
+	for number, request := range l.waiting {
+		go request.done(nil, errForgotten)
+		l.waiting[number] = awaited{ignoreReply, request.bytes}
+	}
+	l.transport.start(func() {
+		select {
+		case <-l.stop:
+		case <-l.transport.ctx.Done():
+		case <-time.After(silence):
+		}
+		l.close()
+	})
+}
+
+// closeIfDrained needs mu.
+func (l *line) closeIfDrained() {
+	if l.isDraining && len(l.waiting) == 0 {
+		l.closeLocked()
+	}
+}
+
 func (l *line) close() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
+	l.closeLocked()
+}
+
+func (l *line) closeLocked() {
 	if !l.closed {
 		l.closed = true
 		close(l.stop)

@@ -256,12 +256,18 @@ func (t *TCP) find(at place, group uint64) *remote {
 }
 
 // leave tells that one group less has the address. mu is held.
-func (t *TCP) leave(r *remote, group uint64) {
+func (t *TCP) leave(r *remote, group uint64, isRemoval bool) {
 	if r.groups[group]--; r.groups[group] == 0 {
 		delete(r.groups, group)
 	}
-	if len(r.groups) == 0 {
-		delete(t.remotes, r.place)
+	if len(r.groups) > 0 {
+		return
+	}
+	delete(t.remotes, r.place)
+	if isRemoval {
+		r.short.drain()
+		r.long.drain()
+	} else {
 		r.short.close()
 		r.long.close()
 	}
