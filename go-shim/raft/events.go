@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"log/slog"
 	"slices"
+	"sync/atomic"
 
 	"pontoon.dev/go-shim/internal/core"
 )
@@ -85,6 +86,7 @@ type events struct {
 	subscribers map[chan Event]func() bool // each with the function that detaches it from its context
 	leader      leadership
 	members     []Member
+	voters      atomic.Pointer[voterSet] // of members; the transport reads it without the lock
 }
 
 // leadership is a leader and its term. The zero value means that no leader is known.
@@ -154,6 +156,7 @@ func (r *replica) updateMembers() {
 		return
 	}
 	r.events.members = members
+	r.events.voters.Store(votersAmong(members, r.addresses.self))
 	r.publish(MembersChanged)
 	if !r.isFixed {
 		r.logLater(slog.LevelInfo, "raft: members changed", "members", members)

@@ -182,7 +182,11 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 	case forRequests:
 		if hello.name == probeName {
 			conn.SetDeadline(time.Now().Add(handshakeTimeout))
-			conn.Write([]byte{0})
+			reply := []byte{0}
+			if t.limits.requests.isFull() {
+				reply[0] = probeFull
+			}
+			conn.Write(reply)
 			return nil
 		}
 		from := t.noteIncoming(hello.from)

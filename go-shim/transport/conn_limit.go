@@ -81,6 +81,12 @@ func (s *connSet) tryAdd(conn net.Conn) *connSlot {
 	return s.insert(conn)
 }
 
+func (s *connSet) isFull() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return len(s.conns) >= s.max
+}
+
 func (s *connSet) insert(conn net.Conn) *connSlot {
 	if s.conns == nil {
 		s.conns = map[*connSlot]bool{}

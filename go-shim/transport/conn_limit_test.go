@@ -133,3 +133,37 @@ func TestFailedRequestNamesTheCause(t *testing.T) {
 		}
 	})
 }
+
+func TestIdlePeersOfAFullServerWaitForRoom(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const limit, peers = 8, 10
+		l := &link{}
+		server := listenOn(t, l, Options{ID: 2})
+		set := &server.limits.requests
+		set.max = limit
+		server.Group(1).Serve(handlerFunc(echo))
+		var groups []*Group
+		for id := range uint64(peers) {
+			groups = append(groups, connectTo(listenOn(t, &link{}, Options{ID: 10 + id}), l, 2))
+			groups[id].Serve(handlerFunc(echo))
+		}
+		time.Sleep(5 * time.Second)
+		before := l.dials.Load()
+		time.Sleep(50 * time.Second)
+		if dials := l.dials.Load() - before; dials > 0 {
+			t.Errorf("idle peers have made %d connections", dials)
+		}
+		for _, group := range groups {
+			if err := (<-sendTo2(group, []byte("x"))).err; err != nil {
+				t.Error(err)
+			}
+		}
+		set.mu.Lock()
+		set.max = 2 * peers
+		set.mu.Unlock()
+		time.Sleep(2 * fullInterval)
+		if !set.isFull() {
+			t.Error("the peers have not connected again")
+		}
+	})
+}

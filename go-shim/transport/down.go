@@ -17,6 +17,8 @@ type downReporter interface{ ReportDown(id uint64) }
 const (
 	// probeName is the name in the handshake of a connection that only asks for one byte.
 	probeName = "probe"
+	// probeFull is that byte if the server is at its limit of connections. Before 0.1.6 it is always 0.
+	probeFull = 1
 	// probesMax is how often a dying process may still accept a connection.
 	probesMax = 3
 )
@@ -41,10 +43,11 @@ func (t *TCP) noteConnected(r *remote, conn net.Conn, seen []byte) {
 	r.isDirect = len(seen) > 0 && bytes.Equal(seen, encodePort(conn.LocalAddr()))
 }
 
-func (t *TCP) noteDisconnected(r *remote) {
+func (t *TCP) noteDisconnected(r *remote, cause error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r.connections--
+	r.mayBeFull = r.mayBeFull || isClosedByPeer(cause)
 	t.checkSoon(r)
 }
 
@@ -84,7 +87,7 @@ func (t *TCP) noteIncomingEnded(id uint64) {
 func (t *TCP) isSuspect(r *remote) bool {
 	isInUse := r.id != anyServer && len(r.groups) > 0 && t.ctx.Err() == nil
 	isDisconnected := r.connections == 0 && t.incoming[r.id] == nil
-	return isInUse && isDisconnected && r.isDirect
+	return isInUse && isDisconnected && r.isDirect && !t.isBetweenLearners(r)
 }
 
 // checkSoon finds out whether a suspect server is down. mu is held.
@@ -102,7 +105,7 @@ func (t *TCP) checkSoon(r *remote) {
 			t.mu.Unlock()
 			if !isDue {
 				return
-			} else if t.isDown(r.place) {
+			} else if t.isDown(r) {
 				t.reportDown(r)
 			}
 		}
@@ -113,6 +116,9 @@ func (t *TCP) checkSoon(r *remote) {
 // not made yet. mu is held.
 func (t *TCP) connectToOthers(suspect *remote) {
 	for _, r := range t.remotes {
+		if r.isFull() || t.isBetweenLearners(r) {
+			continue
+		}
 		for group := range r.groups {
 			if r != suspect && r.id != anyServer && suspect.groups[group] > 0 {
 				r.short.connect()
@@ -124,26 +130,39 @@ func (t *TCP) connectToOthers(suspect *remote) {
 }
 
 // isDown reports whether a server's address refuses connections.
-func (t *TCP) isDown(at place) bool {
-	err := t.probe(at)
+func (t *TCP) isDown(r *remote) bool {
+	err := t.probe(r)
 	for count := 1; count < probesMax && isClosedByPeer(err); count++ {
-		err = t.probe(at)
+		err = t.probe(r)
 	}
 	return errors.Is(err, syscall.ECONNREFUSED)
 }
 
-func (t *TCP) probe(at place) error {
+// probe tests whether a server replies on a new connection, and records whether it has room for more.
+func (t *TCP) probe(r *remote) error {
+	reply, err := t.sendProbe(r.place)
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	r.mayBeFull, r.fullUntil = false, time.Time{}
+	if reply == probeFull {
+		r.mayBeFull, r.fullUntil = true, time.Now().Add(fullInterval)
+	}
+	return err
+}
+
+func (t *TCP) sendProbe(at place) (byte, error) {
 	conn, err := t.dial(t.ctx, at, greeting{purpose: forRequests, name: probeName})
 	if err != nil {
-		return err
+		return 0, err
 	}
 	defer t.drop(conn)
 	if !t.keep(conn) {
-		return net.ErrClosed
+		return 0, net.ErrClosed
 	}
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
-	_, err = conn.Read(make([]byte, 1))
-	return err
+	var reply [1]byte
+	_, err = io.ReadFull(conn, reply[:])
+	return reply[0], err
 }
 
 func isClosedByPeer(err error) bool {

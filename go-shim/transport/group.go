@@ -6,6 +6,7 @@ import (
 	"sync"
 
 	"pontoon.dev/go-shim/internal/core"
+	"pontoon.dev/go-shim/internal/standby"
 	"pontoon.dev/go-shim/internal/wire"
 )
 
@@ -36,9 +37,11 @@ func (g *Group) Serve(peer Peer) {
 	defer g.tcp.mu.Unlock()
 	if peer == nil {
 		delete(g.tcp.served, g.number)
+		delete(g.tcp.isNeeded, g.number)
 		return
 	}
 	g.tcp.served[g.number] = peer
+	g.tcp.isNeeded[g.number] = standby.Of(peer)
 }
 
 // SetAddress sets the address of server id. Requests to a server without an address are lost.

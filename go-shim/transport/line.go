@@ -42,6 +42,7 @@ type line struct {
 	watch     watchdog
 	// silentRounds counts the rounds of keepConnections since a byte arrived, or a connection began or ended.
 	silentRounds atomic.Int64
+	unusedRounds atomic.Int64  // likewise, since the latest request
 	reads        atomic.Uint64 // that have returned bytes
 
 	mu         sync.Mutex
@@ -89,6 +90,7 @@ func (l *line) queue(request frame, done func(reply []byte, err error)) error {
 	if len(l.waiting) == 0 {
 		l.watch.reset()
 	}
+	l.unusedRounds.Store(0)
 	l.number = max(l.number+1, 1) // 0 is the ID of no request
 	request.number = uint64(l.number)
 	select {
@@ -181,7 +183,7 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 		if err != nil {
 			l.transport.logCorrupt(conn, err)
 			if !isFirst {
-				l.transport.noteDisconnected(l.to)
+				l.transport.noteDisconnected(l.to, err)
 			}
 			return err
 		}

@@ -32,7 +32,7 @@ func (t *TCP) countSilence() map[uint64][]downReporter {
 		hasReplied := r.isHeard.Swap(false)
 		if hasReplied || hasSentRequest[r.id] {
 			r.silentRounds = 0
-			r.isWatched = t.isOtherServer(r)
+			r.isWatched = t.isOtherServer(r) && !t.isBetweenLearners(r)
 			continue
 		}
 		if !r.isWatched {

@@ -102,7 +102,8 @@ type Peer interface {
 // A process keeps two connections to each other server of the groups that it serves: one for entries and
 // other large requests, and one for the rest, so that heartbeats do not wait behind data. Snapshots have
 // connections of their own. If it knows more servers than a quarter of its limit of connections for requests
-// (see below), it connects only to those that it sends to.
+// (see below), it connects only to those that it sends to. Two learners keep no connection, and an idle
+// connection that a server has closed at its limit stays closed until there is room or a request needs it.
 //
 // Each new connection looks the server's name up. If that fails or takes over 100 ms, the transport also
 // tries the last address that worked. It remembers that address only in memory.
@@ -141,9 +142,10 @@ type TCP struct {
 
 	mu       sync.Mutex
 	remotes  map[place]*remote
-	served   map[uint64]Peer    // by group
-	conns    map[net.Conn]bool  // accepted ones, and those for snapshots and probes
-	incoming map[uint64]*sender // by ID, the servers that have connections for requests to this one
+	served   map[uint64]Peer                 // by group
+	isNeeded map[uint64]func(id uint64) bool // by group, the result of standby.Of
+	conns    map[net.Conn]bool               // accepted ones, and those for snapshots and probes
+	incoming map[uint64]*sender              // by ID, the servers that have connections for requests to this one
 }
 
 // place is where a server is.
@@ -169,6 +171,8 @@ type remote struct {
 	isProbing              bool           // whether a new connection does better than a silent one
 	isWatched              bool           // the server has sent something since it was last reported as silent
 	silentRounds           int            // of reportSilentServers
+	mayBeFull              bool           // the server has ended a connection, and no probe has found room there since
+	fullUntil              time.Time      // when to ask again, after a probe has found no room
 }
 
 // sender is a server that has connected to this one.
@@ -222,6 +226,7 @@ func Listen(options Options) (*TCP, error) {
 		listener: listener,
 		remotes:  map[place]*remote{},
 		served:   map[uint64]Peer{},
+		isNeeded: map[uint64]func(uint64) bool{},
 		conns:    map[net.Conn]bool{},
 		incoming: map[uint64]*sender{},
 	}

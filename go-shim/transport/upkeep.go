@@ -16,6 +16,8 @@ const (
 	pingTimeout = 500 * time.Millisecond
 	// bulkBytes is the amount of data in flight whose transfer can explain a silence.
 	bulkBytes = 4 << 10
+	// fullInterval is how often a server at its limit of connections is asked whether it has room again.
+	fullInterval = time.Minute
 )
 
 // upkeep is what a connection needs.
@@ -115,12 +117,17 @@ func (t *TCP) keepConnections() {
 func (t *TCP) keepConnection(l *line) {
 	l.silentRounds.Add(1)
 	r, state := l.to, l.state()
+	isUnused := time.Duration(l.unusedRounds.Add(1))*upkeepRound >= silence && state.requests == 0
+	if isUnused && state.conn != nil && t.isBetweenLearners(r) {
+		l.drop(state.conn)
+		return
+	}
 	switch decideUpkeep(state) {
 	case openConnection:
 		isTurn := l == r.short || r.connections > 0 // one line is enough to find out that a server is back
 		isLinkFree := !r.long.isDialing()           // on a very slow link, two handshakes would both time out
 		if isTurn && isLinkFree && t.shouldStayConnected(r) {
-			l.connect()
+			t.connectIfRoom(l)
 		}
 	case sendPing:
 		l.ping()
@@ -134,15 +141,49 @@ func (t *TCP) keepConnection(l *line) {
 	}
 }
 
+// connectIfRoom opens an idle connection, unless that could displace another server's, which would then do
+// the same. mu is held.
+func (t *TCP) connectIfRoom(l *line) {
+	r := l.to
+	if !r.mayBeFull {
+		l.connect()
+		return
+	}
+	if r.isProbing || r.isFull() {
+		return
+	}
+	r.isProbing = true
+	t.start(func() {
+		_ = t.probe(r) // it records whether there is room
+		t.mu.Lock()
+		defer t.mu.Unlock()
+		r.isProbing = false
+	})
+}
+
+// isFull needs TCP.mu.
+func (r *remote) isFull() bool { return r.mayBeFull && time.Now().Before(r.fullUntil) }
+
+// isBetweenLearners reports whether, in every group that they share, neither this server nor r can become
+// the leader. mu is held.
+func (t *TCP) isBetweenLearners(r *remote) bool {
+	for group := range r.groups {
+		if isNeeded := t.isNeeded[group]; isNeeded == nil || isNeeded(r.id) {
+			return false
+		}
+	}
+	return true
+}
+
 func (t *TCP) isOtherServer(r *remote) bool {
 	isAnyServer := r.id == anyServer && t.options.Host != ""
 	return !isAnyServer && r.id != t.options.ID
 }
 
-// shouldStayConnected is true for a server of a group that is served here, unless there are so many
-// servers that their idle connections could displace others. mu is held.
+// shouldStayConnected is true for a server of a group that is served here, unless both are learners, or
+// there are so many servers that their idle connections could displace others. mu is held.
 func (t *TCP) shouldStayConnected(r *remote) bool {
-	if len(t.remotes) > t.limits.requests.max/4 {
+	if len(t.remotes) > t.limits.requests.max/4 || t.isBetweenLearners(r) {
 		return false
 	}
 	for group := range r.groups {
@@ -162,7 +203,7 @@ func (t *TCP) replaceIfDead(l *line, before lineState) {
 		defer t.mu.Unlock()
 		r.isProbing = false
 	}()
-	if t.probe(r.place) != nil {
+	if t.probe(r) != nil {
 		t.pause(redialMax)
 		return
 	}
