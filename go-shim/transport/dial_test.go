@@ -178,3 +178,47 @@ func TestOwnNameOnLoopbackIsLoggedIfAPeerIsElsewhere(t *testing.T) {
 		})
 	}
 }
+
+func TestSlowAnswerWinsShortlyAfterAnother(t *testing.T) {
+	for _, delay := range []time.Duration{200 * time.Millisecond, 3 * time.Second} {
+		withDNS(t, func(r *resolving) {
+			a := r.start(1, "a", "192.0.2.1")
+			r.start(2, "b", "192.0.2.2")
+			r.start(2, "b", "192.0.2.3")
+			r.expect(a, serverB, "192.0.2.2", 0)
+			for _, ip := range []string{"192.0.2.3", "192.0.2.2", "192.0.2.3"} {
+				r.dns.Store(answer{ips: ip, after: delay})
+				group := a.Group(2) // not served, so only requests connect
+				group.SetAddress(serverB.id, serverB.address)
+				<-sendTo2(group, []byte("x"))
+				time.Sleep(delay)
+				r.expect(a, serverB, ip, 100*time.Millisecond)
+				group.SetAddress(serverB.id, "")
+				time.Sleep(delay)
+			}
+		})
+	}
+}
+
+func TestSlowRotatingAnswersDoNotEndEveryConnection(t *testing.T) {
+	withDNS(t, func(r *resolving) {
+		a, ips := r.start(1, "a", "192.0.2.1"), []string{"192.0.2.2", "192.0.2.3", "192.0.2.4"}
+		for _, ip := range ips {
+			r.start(2, "b", ip)
+		}
+		var lookups, dials atomic.Int64
+		a.resolver.Lookup = func(context.Context, string) ([]string, error) {
+			time.Sleep(200 * time.Millisecond)
+			return []string{ips[lookups.Add(1)%3]}, nil
+		}
+		a.resolver.Connect = func(ctx context.Context, address string) (net.Conn, error) {
+			dials.Add(1)
+			return a.connectInTime(ctx, address)
+		}
+		a.Group(1).SetAddress(serverB.id, serverB.address)
+		time.Sleep(time.Minute)
+		if dials.Load() < 2 || dials.Load() > 4 {
+			r.Errorf("%d connections", dials.Load())
+		}
+	})
+}

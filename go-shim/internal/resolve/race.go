@@ -38,7 +38,7 @@ type attempt struct {
 }
 
 // race returns the first connection to an address from the lookup or, if that is slow or fails, from fallbacks.
-func (d *Dialer) race(ctx context.Context, l *lookup, fallbacks func() []string, t timing) (net.Conn, error) {
+func (d *Dialer) race(ctx context.Context, l *lookup, fallbacks func() []string, t timing) (attempt, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	a := attempts{connect: d.Connect, results: make(chan attempt), failures: map[string]error{}}
@@ -58,22 +58,27 @@ func (d *Dialer) race(ctx context.Context, l *lookup, fallbacks func() []string,
 		case <-slow:
 			wanted = fallbacks()
 		case result := <-a.results:
+			isExcluded := answered == nil && !slices.Contains(wanted, result.address)
+			if result.err == nil && !isExcluded {
+				return result, nil
+			}
 			if result.err == nil {
-				return result.conn, nil
+				result.conn.Close()
+				continue
 			}
 			a.failures[result.address] = result.err
 		case <-next:
 		case <-giveUp:
-			return nil, a.failure(wanted, errSlowLookup)
+			return attempt{}, a.failure(wanted, errSlowLookup)
 		case <-ctx.Done():
-			return nil, ctx.Err()
+			return attempt{}, ctx.Err()
 		}
 		switch {
 		case a.startNext(ctx, wanted):
 			next = time.After(headStart)
 		case !a.haveFailed(wanted): // an attempt is in progress
 		case answered == nil:
-			return nil, a.failure(wanted, lookupErr)
+			return attempt{}, a.failure(wanted, lookupErr)
 		case len(wanted) > 0 && giveUp == nil:
 			giveUp = time.After(t.grace)
 		}

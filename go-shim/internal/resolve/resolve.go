@@ -63,7 +63,8 @@ type history struct {
 	failure error    // of the latest lookup
 	worked  string   // where the server last replied
 
-	answeredAt time.Time
+	recent  [][]string // the latest answers, the oldest first
+	changes int        // how many answers in a row have dropped an address of the one before
 }
 
 // lookup is shared by the calls that need it.
@@ -85,12 +86,15 @@ func (h history) fallbacks(allowed Fallback) []string {
 		return h.answer
 	case h.failure == nil && !slices.Contains(h.answer, h.worked):
 		return h.answer // the server has moved
+	case !slices.Contains(h.answer, h.worked):
+		return append(slices.Clone(h.answer), h.worked)
 	default:
 		return append([]string{h.worked}, h.answer...)
 	}
 }
 
-// Dial connects to an address. Every call asks DNS, and a prompt answer replaces all earlier ones.
+// Dial connects to an address. Every call asks DNS, and its answer replaces all earlier ones. If that
+// comes late and excludes the connection's IP address, the connection is closed.
 func (d *Dialer) Dial(ctx context.Context, address string, allowed Fallback) (net.Conn, error) {
 	if !HasName(address) {
 		return d.Connect(ctx, address)
@@ -108,11 +112,11 @@ func (d *Dialer) Dial(ctx context.Context, address string, allowed Fallback) (ne
 	case UnlessNameIsGone:
 		timing.slow = stalledLookup
 	}
-	conn, err := d.race(ctx, current, fallbacks, timing)
+	made, err := d.race(ctx, current, fallbacks, timing)
 	if err != nil {
 		return nil, err
 	}
-	return d.watchUnlessConfirmed(address, n, conn), nil
+	return d.watchUnlessConfirmed(address, n, current, made), nil
 }
 
 // HasName reports whether an address is HOST:PORT with a host that needs a lookup.
@@ -184,7 +188,6 @@ func (d *Dialer) runLookup(address string, n *name, l *lookup) {
 	if err != nil {
 		l.err = &net.OpError{Op: "dial", Net: "tcp", Err: err}
 	} else {
-		n.answer = l.answer
-		n.answeredAt = time.Now()
+		n.addAnswer(l.answer)
 	}
 }
