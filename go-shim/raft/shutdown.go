@@ -50,20 +50,24 @@ func (n *Node) resign(ctx context.Context) error {
 		return err
 	}
 	var targets []uint64
+	var saveTime time.Duration
 	search := handover{isLeaving: true}
 	err = n.locked(func(r *replica) (err error) {
 		targets, err = r.transferTargets()
 		search.index = r.state.CommitIndex
+		saveTime = r.counters.SaveTime / time.Duration(max(r.counters.Saves, 1))
 		return err
 	})
 	if len(targets) == 0 {
 		return err
 	}
-	limit := n.replica.electionTimeoutMin // a voter with a longer round trip could not stay the leader
-	if deadline, ok := ctx.Deadline(); ok {
-		limit = min(limit, time.Until(deadline)/2) // the transfer needs time too
-	}
-	successors := n.findSuccessors(ctx, targets, search, limit)
+	successors := n.findSuccessors(ctx, targets, search, func(roundTrip time.Duration) searchTime {
+		limit := n.replica.electionTimeoutMin // a voter with a longer round trip could not stay the leader
+		if deadline, ok := ctx.Deadline(); ok {
+			return decideSearchTime(limit, time.Until(deadline), roundTrip+saveTime)
+		}
+		return searchTime{limit, limit}
+	})
 	if len(successors) == 0 {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w: no other voter replies", ErrNotTransferred))
 	}
@@ -85,6 +89,18 @@ func (n *Node) resign(ctx context.Context) error {
 		return fmt.Errorf("%w: this server stepped down, but no other became leader within an election timeout", ErrNotTransferred)
 	}
 	return err
+}
+
+// decideSearchTime decides how much of the time that is left goes to the choice of a successor, because any
+// successor is better than none. The argument step is the time of one round trip and one Save.
+func decideSearchTime(limit, left, step time.Duration) searchTime {
+	spare := left - 3*step // for the request to campaign, the votes and the new leader's first entry
+	// A distant voter needs two more round trips after its reply. One as near as the first always gets its turn.
+	replies := min(limit, max(spare/3, step/16))
+	if left < limit {
+		return searchTime{replies: replies, catchUp: replies / 4} // the voters' disks may be slower than this one
+	}
+	return searchTime{replies, replies}
 }
 
 // transferTargets returns the reachable voters, the most up-to-date first. It returns none and no

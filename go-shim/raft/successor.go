@@ -58,7 +58,7 @@ func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterR
 	best := ranked[0]
 	canServeNow := best.readiness == voterIdle && best.applied >= h.index
 	if !canServeNow && !h.isOutOfTime {
-		if slices.ContainsFunc(ranked, func(v voterReport) bool { return v.readiness == voterPending }) {
+		if slices.ContainsFunc(ranked, isPending) {
 			return keepAsking, nil // the healthy voter may be the distant one
 		}
 		if h.isLeaving && best.readiness == voterIdle {
@@ -77,9 +77,20 @@ func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterR
 	return transferNow, ranked
 }
 
-// findSuccessors asks the voters until decideSuccessor has decided, and returns its choice. The time runs
-// out when limit has passed since the first reply.
-func (n *Node) findSuccessors(ctx context.Context, voters []uint64, h handover, limit time.Duration) []voterReport {
+// searchTime is how long a search for a successor may continue after the first reply.
+type searchTime struct {
+	replies time.Duration // while a voter has not replied
+	catchUp time.Duration // otherwise
+}
+
+func isPending(v voterReport) bool { return v.readiness == voterPending }
+
+// findSuccessors asks the voters until decideSuccessor has decided, and returns its choice. It calls limit
+// with the time that the first reply took.
+func (n *Node) findSuccessors(
+	ctx context.Context, voters []uint64, h handover, limit func(roundTrip time.Duration) searchTime,
+) []voterReport {
+	began := time.Now()
 	var askers sync.WaitGroup
 	defer askers.Wait()
 	ctx, cancel := context.WithCancel(ctx)
@@ -94,16 +105,20 @@ func (n *Node) findSuccessors(ctx context.Context, voters []uint64, h handover, 
 			n.pollVoter(ctx, id, replies)
 		}()
 	}
-	var timeout <-chan time.Time
+	var timeout, catchUpTimeout <-chan time.Time
 	for {
 		if step, successors := decideSuccessor(reports, h); step != keepAsking {
 			return successors
+		}
+		if !slices.ContainsFunc(reports, isPending) {
+			timeout = catchUpTimeout
 		}
 		select {
 		case report := <-replies:
 			reports[slices.Index(voters, report.id)] = report
 			if timeout == nil && report.readiness != voterSilent {
-				timeout = time.After(limit)
+				allowed := limit(time.Since(began))
+				timeout, catchUpTimeout = time.After(allowed.replies), time.After(allowed.catchUp)
 			}
 		case <-timeout:
 			h.isOutOfTime = true

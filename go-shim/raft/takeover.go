@@ -103,7 +103,8 @@ func (n *Node) stepDown() {
 		voters, err = r.transferTargets()
 		return err
 	})
-	successors := n.findSuccessors(r.ctx, voters, handover{index: index}, r.electionTimeout)
+	limit := func(time.Duration) searchTime { return searchTime{r.electionTimeout, r.electionTimeout} }
+	successors := n.findSuccessors(r.ctx, voters, handover{index: index}, limit)
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	r.takeover.isRunning = false

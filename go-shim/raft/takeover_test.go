@@ -5,6 +5,7 @@ package raft_test
 import (
 	"context"
 	"errors"
+	"slices"
 	"testing"
 	"time"
 
@@ -292,5 +293,25 @@ func TestShutdownDoesNotSpendItsTimeOnASilentVoter(t *testing.T) {
 				c.Errorf("with an Apply of %v: %v after %v", applyTime, err, time.Since(began))
 			}
 		})
+	}
+}
+
+func TestShutdownHandsOverToDistantVotersWithinAShortDeadline(t *testing.T) {
+	for _, delay := range []time.Duration{1, 25, 50, 75} {
+		for _, isOneSilent := range []bool{false, true} {
+			runBulk(t, bulkOptions{}, func(c *bulk) {
+				leader, first, second := c.roles()
+				c.fsms[first].applyTime.Store(int64(20 * time.Millisecond))
+				c.fsms[second].applyTime.Store(int64(20 * time.Millisecond))
+				c.Network.SetLinks(rafttest.Link{Delay: delay * time.Millisecond})
+				c.Network.Isolate(first, isOneSilent)
+				c.Nodes[leader].ProposeAll(c.Context(), slices.Repeat([][]byte{{1}}, 40))
+				ctx, cancel := context.WithTimeout(c.Context(), 500*time.Millisecond)
+				defer cancel()
+				if err := c.Nodes[leader].Shutdown(ctx); err != nil {
+					c.Errorf("with a delay of %d ms and a silent voter %v: %v", delay, isOneSilent, err)
+				}
+			})
+		}
 	}
 }
