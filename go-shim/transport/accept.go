@@ -252,6 +252,7 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, from *sender, withCh
 	}
 	t.start(func() { sendReceipts(slot, room, stop, replies) })
 	r := newFrameReader(requestReader{conn, slot, from}, withChecksum)
+	source, _, _ := net.SplitHostPort(fmt.Sprint(conn.RemoteAddr()))
 	turns := map[uint64]chan struct{}{} // of each group's latest request
 	defer func() {                      // a dead leader's last request must not follow the report that it is down
 		for _, turn := range turns {
@@ -286,6 +287,9 @@ func (t *TCP) answerRequests(conn net.Conn, slot *connSlot, from *sender, withCh
 			defer func() { <-room }()
 			defer slot.inFlight.Add(-1)
 			reply, err := handle(peer, request.body, previous, turn)
+			if err == nil {
+				from.noteSource(request.group, source)
+			}
 			select {
 			case replies <- frame{number: request.number, failed: err != nil, body: reply}:
 			case <-stop:

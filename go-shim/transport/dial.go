@@ -13,17 +13,22 @@ import (
 	"pontoon.dev/go-shim/internal/resolve"
 )
 
-// dial connects to a server, verifies its certificate, and sends the handshake.
-func (t *TCP) dial(ctx context.Context, at place, hello greeting) (net.Conn, error) {
+// dial connects to a server, verifies its certificate, and sends the handshake. If detour is not empty, the
+// connection goes there instead of to the server's name.
+func (t *TCP) dial(ctx context.Context, r *remote, detour string, hello greeting) (net.Conn, error) {
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 	defer context.AfterFunc(t.ctx, cancel)()
-	conn, err := t.connectTo(ctx, at, decideFallback(at, hello))
-	if errors.As(err, new(*tls.CertificateVerificationError)) && at.id != anyServer {
+	at, began := r.place, time.Now()
+	conn, err := t.connectTo(ctx, at, route{detour, decideFallback(at, hello)})
+	if errors.As(err, new(*tls.CertificateVerificationError)) && at.id != anyServer && detour == "" {
 		t.logRejectedServer(at, err)
 	}
 	if err != nil {
 		return nil, err
+	}
+	if detour == "" {
+		r.dialTime.Store(int64(time.Since(began)))
 	}
 	hello.from, hello.to = t.options.ID, at.id
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
@@ -76,12 +81,21 @@ func decideFallback(at place, hello greeting) resolve.Fallback {
 	}
 }
 
+// route says how a connection finds its IP address.
+type route struct {
+	detour   string // if not empty, it replaces the name
+	fallback resolve.Fallback
+}
+
 // openSocket makes a TCP connection. The time of a lookup does not count toward its timeout.
-func (t *TCP) openSocket(ctx context.Context, address string, fallback resolve.Fallback) (net.Conn, error) {
+func (t *TCP) openSocket(ctx context.Context, address string, via route) (net.Conn, error) {
+	if via.detour != "" {
+		return t.connectInTime(ctx, via.detour)
+	}
 	if t.resolver.Lookup == nil {
 		return t.connectInTime(ctx, address)
 	}
-	return t.resolver.Dial(ctx, address, fallback)
+	return t.resolver.Dial(ctx, address, via.fallback)
 }
 
 func (t *TCP) connectInTime(ctx context.Context, address string) (net.Conn, error) {

@@ -2,6 +2,7 @@ package transport
 
 import (
 	"bytes"
+	"context"
 	"encoding/binary"
 	"errors"
 	"io"
@@ -36,9 +37,11 @@ func encodePort(address net.Addr) []byte {
 
 // noteConnected follows the first frame of a connection to r, whose body is the source port that r sees.
 func (t *TCP) noteConnected(r *remote, conn net.Conn, seen []byte) {
-	t.resolver.NoteReply(r.address, conn)
 	t.mu.Lock()
 	defer t.mu.Unlock()
+	if !r.detour.isInUse {
+		t.resolver.NoteReply(r.address, conn)
+	}
 	r.connections++
 	r.isDirect = len(seen) > 0 && bytes.Equal(seen, encodePort(conn.LocalAddr()))
 }
@@ -140,7 +143,7 @@ func (t *TCP) isDown(r *remote) bool {
 
 // probe tests whether a server replies on a new connection, and records whether it has room for more.
 func (t *TCP) probe(r *remote) error {
-	reply, err := t.sendProbe(r.place)
+	reply, err := t.sendProbe(t.ctx, r, t.detourTo(r))
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	r.mayBeFull, r.fullUntil = false, time.Time{}
@@ -150,8 +153,8 @@ func (t *TCP) probe(r *remote) error {
 	return err
 }
 
-func (t *TCP) sendProbe(at place) (byte, error) {
-	conn, err := t.dial(t.ctx, at, greeting{purpose: forRequests, name: probeName})
+func (t *TCP) sendProbe(ctx context.Context, r *remote, detour string) (byte, error) {
+	conn, err := t.dial(ctx, r, detour, greeting{purpose: forRequests, name: probeName})
 	if err != nil {
 		return 0, err
 	}
@@ -160,6 +163,7 @@ func (t *TCP) sendProbe(at place) (byte, error) {
 		return 0, net.ErrClosed
 	}
 	conn.SetDeadline(time.Now().Add(handshakeTimeout))
+	defer context.AfterFunc(ctx, func() { conn.Close() })()
 	var reply [1]byte
 	_, err = io.ReadFull(conn, reply[:])
 	return reply[0], err

@@ -148,7 +148,7 @@ func (g *Group) FetchSnapshot(ctx context.Context, from uint64, name string, off
 	if peer == nil {
 		return nil, ErrUnreachable
 	}
-	conn, err := g.tcp.dial(ctx, peer.place, greeting{purpose: forSnapshot, group: g.number, name: name, offset: offset})
+	conn, err := g.tcp.dial(ctx, peer, g.tcp.detourTo(peer), greeting{purpose: forSnapshot, group: g.number, name: name, offset: offset})
 	if err != nil {
 		return nil, err
 	}

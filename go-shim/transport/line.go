@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"io"
@@ -59,6 +60,10 @@ type line struct {
 	roundTrip    time.Duration // from then to the first frame
 	waitingBytes int
 	isDropped    bool // keepConnections has closed conn
+
+	cancelDial  context.CancelFunc // of the latest attempt
+	tryingSince time.Time          // the first attempt since the server has last replied, or zero
+	hasEnded    bool               // a connection or an attempt has ended
 }
 
 // awaited is a request that has no reply yet.
@@ -114,7 +119,15 @@ func (l *line) open() error {
 	if l.frames == nil {
 		frames := make(chan frame, queueLength)
 		l.frames = frames
-		l.transport.start(func() { l.run(frames) })
+		if l.tryingSince.IsZero() {
+			l.tryingSince = time.Now()
+		}
+		ctx, cancel := context.WithCancel(l.transport.ctx)
+		l.cancelDial = cancel
+		l.transport.start(func() {
+			defer cancel()
+			l.run(ctx, frames)
+		})
 	}
 	return nil
 }
@@ -126,9 +139,9 @@ func (l *line) connect() {
 	_ = l.open() // that request will report the failure
 }
 
-// run makes the connection and uses it until it breaks.
-func (l *line) run(frames <-chan frame) {
-	conn, err := l.transport.dial(l.transport.ctx, l.to.place, greeting{purpose: forRequests, name: checksumOffer})
+// run makes the connection and uses it until it breaks. The context covers only the dial.
+func (l *line) run(ctx context.Context, frames <-chan frame) {
+	conn, err := l.transport.dial(ctx, l.to, l.transport.detourTo(l.to), greeting{purpose: forRequests, name: checksumOffer})
 	if err == nil {
 		err = l.use(conn, frames)
 	}
@@ -141,10 +154,12 @@ func (l *line) run(frames <-chan frame) {
 	switch {
 	case l.isDropped: // the next connection is likely to work
 		failure = errSilent
+	case conn == nil && ctx.Err() != nil: // the next attempt takes another route
 	case len(waiting) > 0: // an attempt that no request needed must not delay one
 		l.rest = min(max(2*l.rest, redial), redialMax)
 		l.notBefore, l.failure = time.Now().Add(l.rest), failure
 	}
+	l.hasEnded = true
 	l.frames, l.conn, l.isDropped = nil, nil, false
 	l.waiting, l.waitingBytes = map[uint32]awaited{}, 0
 	l.silentRounds.Store(0)
@@ -196,6 +211,7 @@ func (l *line) use(conn net.Conn, frames <-chan frame) error {
 		l.mu.Lock()
 		if isFirst {
 			l.roundTrip = time.Since(began)
+			l.tryingSince = time.Time{}
 		}
 		request := l.waiting[number]
 		done := request.done

@@ -106,7 +106,8 @@ type Peer interface {
 // connection that a server has closed at its limit stays closed until there is room or a request needs it.
 //
 // Each new connection looks the server's name up. If that fails or takes over 100 ms, the transport also
-// tries the last address that worked. It remembers that address only in memory.
+// tries the last address that worked. It remembers that address only in memory. While a server does not reply
+// at its name, the last resort is the IP address from which it sends its requests, with the same checks.
 //
 // A connection gets a ping after a second of silence. It is replaced after about two seconds if a new one
 // gets a reply, and otherwise closed after 10 seconds. Connecting and the handshake may take 5 seconds each.
@@ -123,7 +124,8 @@ type Peer interface {
 // rejected. A new connection of the other two kinds replaces the one that has been idle longest.
 //
 // Goroutines: one that accepts connections, up to three that watch them and the certificate, two or three
-// for each connection, and one for each request that is being handled. Close stops them all.
+// for each connection, up to four that probe a server, and one for each request that is being handled.
+// Close stops them all.
 type TCP struct {
 	options  Options
 	listener net.Listener
@@ -161,9 +163,11 @@ const anyServer = 0
 type remote struct {
 	place
 	short, long *line
-	isHeard     atomic.Bool // a reply or a part of a snapshot has arrived in this round of reportSilentServers
+	isHeard     atomic.Bool  // a reply or a part of a snapshot has arrived in this round of reportSilentServers
+	dialTime    atomic.Int64 // how long the latest connection to the name took
 
 	// TCP.mu guards these.
+	detour                 detour
 	groups                 map[uint64]int // how many Groups of each number have the address
 	connections            int            // of the lines, once the server has sent something
 	isDirect               bool           // the latest connection had no proxy; false with a version before 0.1.3
@@ -179,6 +183,7 @@ type remote struct {
 type sender struct {
 	connections int         // TCP.mu guards it
 	isHeard     atomic.Bool // as in remote
+	sources     sync.Map    // by group, the IP address of the latest request that it has accepted
 }
 
 // longRequest is the length from which a request counts as data without being decoded.
@@ -269,6 +274,10 @@ func (t *TCP) leave(r *remote, group uint64, isRemoval bool) {
 		return
 	}
 	delete(t.remotes, r.place)
+	if r.detour.end != nil {
+		r.detour.isInUse = false // its connections are closed below
+		r.detour.end()
+	}
 	if isRemoval {
 		r.short.drain()
 		r.long.drain()

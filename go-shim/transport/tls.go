@@ -13,7 +13,6 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/internal/dialer"
-	"pontoon.dev/go-shim/internal/resolve"
 )
 
 // verifyClient checks that an accepted connection has the certificate of server id, or one that
@@ -72,15 +71,15 @@ func validName(certificate *x509.Certificate, host string) string {
 
 // connectTo opens a connection, and leaves the verification of names to crypto/tls. That must know the server's
 // name beforehand, so a certificate with another valid name takes a second attempt, once.
-func (t *TCP) connectTo(ctx context.Context, at place, fallback resolve.Fallback) (net.Conn, error) {
+func (t *TCP) connectTo(ctx context.Context, at place, via route) (net.Conn, error) {
 	if t.options.Host == "" {
-		return t.connectAs(ctx, at.address, ServerName(at.id), fallback)
+		return t.connectAs(ctx, at.address, ServerName(at.id), via)
 	}
 	address, isAnyHost := strings.CutPrefix(at.address, dialer.AnyHost)
 	host, _, _ := net.SplitHostPort(address)
 	known, _ := t.names.Load(at.address)
 	name, _ := known.(string)
-	conn, err := t.connectAs(ctx, address, cmp.Or(name, host), fallback)
+	conn, err := t.connectAs(ctx, address, cmp.Or(name, host), via)
 	if mismatch := (x509.HostnameError{}); errors.As(err, &mismatch) {
 		if isAnyHost {
 			host = ""
@@ -88,14 +87,14 @@ func (t *TCP) connectTo(ctx context.Context, at place, fallback resolve.Fallback
 		name = validName(mismatch.Certificate, host)
 		t.names.Store(at.address, name)
 		if name != "" {
-			return t.connectAs(ctx, address, name, fallback)
+			return t.connectAs(ctx, address, name, via)
 		}
 	}
 	return conn, err
 }
 
-func (t *TCP) connectAs(ctx context.Context, address, name string, fallback resolve.Fallback) (net.Conn, error) {
-	conn, err := t.openSocket(ctx, address, fallback)
+func (t *TCP) connectAs(ctx context.Context, address, name string, via route) (net.Conn, error) {
+	conn, err := t.openSocket(ctx, address, via)
 	own := t.credentials.Load()
 	if err != nil || own == nil {
 		return conn, err

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"context"
 	"net"
 	"time"
 )
@@ -90,13 +91,16 @@ func (t *TCP) everyRound(interval time.Duration, f func()) {
 }
 
 // pause waits, and reports whether the transport is still open.
-func (t *TCP) pause(d time.Duration) bool {
+func (t *TCP) pause(d time.Duration) bool { return sleep(t.ctx, d) }
+
+// sleep waits, and returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	timer := time.NewTimer(d)
 	defer timer.Stop()
 	select {
 	case <-timer.C:
 		return true
-	case <-t.ctx.Done():
+	case <-ctx.Done():
 		return false
 	}
 }
@@ -109,6 +113,7 @@ func (t *TCP) keepConnections() {
 		if t.isOtherServer(r) {
 			t.keepConnection(r.short)
 			t.keepConnection(r.long)
+			t.keepDetour(r)
 		}
 	}
 }

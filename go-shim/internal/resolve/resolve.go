@@ -135,6 +135,14 @@ func (d *Dialer) NoteReply(address string, conn net.Conn) {
 	}
 }
 
+// LeadsTo reports whether the latest answer for an address begins with target, an IP address and port.
+func (d *Dialer) LeadsTo(address, target string) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	n := d.names[address]
+	return n != nil && slices.Index(n.answer, target) == 0
+}
+
 // startLookup starts a lookup for an address, unless one is in progress.
 func (d *Dialer) startLookup(address string) (*name, *lookup) {
 	d.mu.Lock()
