@@ -25,7 +25,7 @@ type Options struct {
 	Listener net.Listener
 	// PeerTLS configures mutual TLS for the cluster alone, so do not share it with another port. Its pools and
 	// callbacks mean what crypto/tls says. It needs RootCAs, and ClientCAs defaults to that. If a result of
-	// GetConfigForClient has neither pool, those of PeerTLS apply. The transport sets ServerName, and always
+	// GetConfigForClient has neither pool, PeerTLS supplies them. The transport sets ServerName, and always
 	// requires TLS 1.3 and a verified client certificate.
 	//
 	// This server's certificate must be valid for the name ServerName(ID), or for Host, and for both client
