@@ -61,6 +61,7 @@ type Cluster struct {
 
 	mu       sync.Mutex
 	finished bool
+	label    string // of the current step
 	logs     []*Log // of each server's latest service
 	maxIndex int
 }

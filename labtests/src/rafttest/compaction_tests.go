@@ -12,54 +12,57 @@ const MAXLOGSIZE = 2000
 // of the time, so that it needs a snapshot to catch up.
 func Snapshots(disconnect bool, crash bool) func(c *Cluster) {
 	return func(c *Cluster) {
-		scenario := []phase{{name: "all servers agree", commit: random(1)}, {name: "one leads", elect: leaderA}}
-		leader, follower := leaderA.plus(0), leaderA.plus(1)
-		for cycle := 0; cycle < 10; cycle++ {
-			scenario = append(scenario, fallBehind(follower, leader, disconnect, crash)...)
-			scenario = append(scenario, fallBehind(leader, follower, disconnect, crash)...)
-			scenario = append(scenario, fallBehind(follower, leader, disconnect, crash)...)
+		c.step("all servers agree")
+		c.commitRandom(1)
+		leader, followers := c.findLeader()
+		for round := 0; round < 30; round++ {
+			absent, present := followers[0], leader
+			if round%3 == 1 {
+				absent, present = present, absent
+			}
+			c.compactWithout(absent, present, disconnect, crash)
+			if disconnect || crash {
+				leader, followers = c.findLeader()
+			}
 		}
-		c.play(scenario)
 	}
 }
 
-// fallBehind returns the phases in which the log is compacted while a server is absent.
-func fallBehind(absent, present servers, disconnect, crash bool) []phase {
-	phases := []phase{{
-		name:  "the log grows and is compacted",
-		offer: aboutAnInterval(), offerTo: present, commit: random(1), check: checkCompacted,
-	}}
+// compactWithout has the log compacted while a server is absent, and then brings that server back.
+func (c *Cluster) compactWithout(absent, present int, disconnect, crash bool) {
+	if disconnect {
+		c.step("a server is isolated, and the others agree")
+		c.isolate(absent)
+		c.commitRandom(1)
+	}
 	if crash {
-		phases = surround(phases,
-			phase{name: "a server crashes", crash: absent},
-			phase{name: "the server restarts and needs a snapshot", restart: absent})
+		c.step("a server crashes, and the others agree")
+		c.crash(absent)
+		c.commitRandom(1)
+	}
+
+	c.step("the log grows and is compacted")
+	c.offerRandom(present, aboutAnInterval())
+	c.commitRandom(1)
+	c.checkCompacted()
+
+	if crash {
+		c.step("the crashed server restarts, and may need a snapshot")
+		c.restart(absent)
+		c.commitRandom(1)
 	}
 	if disconnect {
-		phases = surround(phases,
-			phase{name: "a server is isolated", disconnect: absent},
-			phase{name: "the server returns and needs a snapshot", connect: absent})
+		c.step("the isolated server returns, and may need a snapshot")
+		c.reconnect(absent)
+		c.commitRandom(1)
 	}
-	if disconnect || crash {
-		phases = append(phases, phase{name: "one leads", elect: leaderA})
-	}
-	return phases
 }
 
-// surround puts phases between a fault and its repair, and demands agreement after both.
-func surround(phases []phase, fault, repair phase) []phase {
-	fault.commit = random(1)
-	repair.commit = random(1)
-	return append(append([]phase{fault}, phases...), repair)
-}
+// aboutAnInterval returns a varying number of commands, so that rounds and snapshots drift apart.
+func aboutAnInterval() int { return SnapShotInterval/2 + rand.Intn(SnapShotInterval) }
 
-// aboutAnInterval varies the number of commands, so that phases and snapshots drift apart.
-func aboutAnInterval() commands {
-	some := random(0)
-	some.count = func() int { return SnapShotInterval/2 + rand.Intn(SnapShotInterval) }
-	return some
-}
-
-func checkCompacted(c *Cluster) {
+func (c *Cluster) checkCompacted() {
+	c.t.Helper()
 	if size := c.LogSize(); size >= MAXLOGSIZE {
 		c.Fatalf("a Raft state of %d bytes is too large; the limit is %d", size, MAXLOGSIZE)
 	}
@@ -73,26 +76,33 @@ func (c *Cluster) crashAll() {
 
 // SnapshotAllCrash: after all servers have crashed, the log goes on where it was.
 func SnapshotAllCrash(c *Cluster) {
-	round := phase{name: "all servers crash after some commands", commit: aboutAnInterval(), check: checkIndexSurvives}
-	c.play([]phase{{name: "all servers agree", commit: random(1)}, round, round, round, round, round})
-}
+	c.step("all servers agree")
+	c.commitRandom(1)
+	for round := 0; round < 5; round++ {
+		c.step("the log grows and is compacted")
+		c.commitRandom(aboutAnInterval())
+		before := c.commit(rand.Int())
 
-// checkIndexSurvives demands that indexes keep growing across a crash of all servers.
-func checkIndexSurvives(c *Cluster) {
-	before := c.One(rand.Int(), c.N, true)
-	c.crashAll()
-	after := c.One(rand.Int(), c.N, true)
-	if after <= before {
-		c.Fatalf("after the restart a command got index %d, before it %d", after, before)
+		c.step("all servers crash and restart, and the indexes keep growing")
+		c.crashAll()
+		after := c.commit(rand.Int())
+		if after <= before {
+			c.Fatalf("after the restart a command got index %d, before it %d", after, before)
+		}
 	}
 }
 
 // SnapshotInit: a Raft that saves without its snapshot after one restart has lost
 // it at the next.
 func SnapshotInit(c *Cluster) {
-	c.play([]phase{
-		{name: "all servers take a snapshot", commit: random(SnapShotInterval + 2)},
-		{name: "they restart and save again", crash: everyServer, restart: everyServer, commit: random(1)},
-		{name: "they restart from that state", crash: everyServer, restart: everyServer, commit: random(1)},
-	})
+	c.step("all servers commit enough commands for a snapshot")
+	c.commitRandom(SnapShotInterval + 2)
+
+	c.step("all servers restart from the snapshot, and save their state again")
+	c.crashAll()
+	c.commitRandom(1)
+
+	c.step("all servers restart from that state")
+	c.crashAll()
+	c.commitRandom(1)
 }

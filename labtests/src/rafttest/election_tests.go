@@ -30,15 +30,29 @@ func InitialElection(c *Cluster) {
 
 // ReElection: leaders lose the network, and the others elect another while they have a majority.
 func ReElection(c *Cluster) {
-	c.play([]phase{
-		{name: "the first leader is isolated", elect: leaderA, disconnect: leaderA.plus(0)},
-		{name: "another is elected, and the first returns", elect: leaderB, connect: leaderA.plus(0)},
-		{name: "one server alone elects no leader", elect: leaderB, disconnect: leaderB.plus(0, 1),
-			pause: 2 * ElectionTimeout, check: (*Cluster).checkNoLeader},
-		{name: "a second server returns", connect: leaderB.plus(1)},
-		{name: "the two elect a leader, and the third returns", elect: leaderA, connect: leaderB.plus(0)},
-		{name: "all three have one leader", elect: leaderA},
-	})
+	c.step("the servers elect a first leader")
+	first, _ := c.findLeader()
+
+	c.step("the leader is isolated, and the others elect a new one")
+	c.isolate(first)
+	c.CheckOneLeader()
+
+	c.step("the first leader returns, and one server leads")
+	c.reconnect(first)
+	current, others := c.findLeader()
+
+	c.step("one server alone elects no leader")
+	c.isolate(current, others[0])
+	time.Sleep(2 * ElectionTimeout)
+	c.checkNoLeader()
+
+	c.step("a second server returns, and the two elect a leader")
+	c.reconnect(others[0])
+	c.CheckOneLeader()
+
+	c.step("the third server returns, and one server leads")
+	c.reconnect(current)
+	c.CheckOneLeader()
 }
 
 // ManyElections: up to three of seven servers are away, again and again.

@@ -8,9 +8,9 @@ import (
 // A chance is a probability in thousandths.
 type chance int
 
-const always chance = 1000
+const percent chance = 10
 
-func (p chance) occurs() bool { return p == always || chance(rand.Intn(int(always))) < p }
+func (p chance) occurs() bool { return chance(rand.Intn(int(100*percent))) < p }
 
 // below returns a random number of whole milliseconds.
 func below(limit time.Duration) time.Duration {
@@ -19,26 +19,26 @@ func below(limit time.Duration) time.Duration {
 
 // An outage is a way to take servers out of the cluster. Beginning or ending one twice has no effect.
 type outage struct {
-	spares       func(server int) bool // reports whether the server is unaffected now
+	isUnaffected func(server int) bool
 	inject, heal func(server int)
 }
 
 func (c *Cluster) crashes() outage {
-	return outage{spares: func(server int) bool { return c.Raft(server) != nil }, inject: c.Crash, heal: c.Restart}
+	return outage{isUnaffected: func(server int) bool { return c.Raft(server) != nil }, inject: c.Crash, heal: c.Restart}
 }
 
 func (c *Cluster) partitions() outage {
-	return outage{spares: c.Connected, inject: c.Disconnect, heal: c.Connect}
+	return outage{isUnaffected: c.Connected, inject: c.Disconnect, heal: c.Connect}
 }
 
 func (o outage) begin(server int) {
-	if o.spares(server) {
+	if o.isUnaffected(server) {
 		o.inject(server)
 	}
 }
 
 func (o outage) end(server int) {
-	if !o.spares(server) {
+	if !o.isUnaffected(server) {
 		o.heal(server)
 	}
 }

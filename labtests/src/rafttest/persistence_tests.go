@@ -9,91 +9,122 @@ import (
 
 // Persist1: servers restart, all of them and one by one.
 func Persist1(c *Cluster) {
-	leader, follower := leaderA.plus(0), leaderA.plus(1)
-	c.play([]phase{
-		{name: "all servers agree", commit: values(11)},
-		{name: "all servers restart", restartAll: true, commit: values(12)},
-		{name: "the leader restarts", elect: leaderA, leave: leader, restart: leader, commit: values(13)},
-		{name: "the leader misses a command", elect: leaderA, leave: leader, commit: values(14)},
-		{name: "it restarts and catches up", restart: leader, check: func(c *Cluster) { c.wait(4, c.N, -1) }},
-		{name: "a follower misses a command", elect: leaderA, leave: follower, commit: values(15)},
-		{name: "the follower restarts", restart: follower, commit: values(16)},
-	})
+	c.step("all servers agree")
+	c.commit(11)
+
+	c.step("all servers restart")
+	c.RestartAll()
+	c.commit(12)
+	leader, _ := c.findLeader()
+
+	c.step("the leader restarts")
+	c.takeAway(leader)
+	c.restart(leader)
+	c.commit(13)
+	leader, _ = c.findLeader()
+
+	c.step("the others commit a command without the leader")
+	c.takeAway(leader)
+	c.commit(14)
+
+	c.step("that leader restarts and catches up")
+	c.restart(leader)
+	c.wait(4, c.N, -1)
+	_, followers := c.findLeader()
+
+	c.step("a follower misses a command")
+	c.takeAway(followers[0])
+	c.commit(15)
+
+	c.step("the follower restarts and catches up")
+	c.restart(followers[0])
+	c.commit(16)
 }
 
 // Persist2: a majority goes away, and those that were away before restart.
 func Persist2(c *Cluster) {
-	stale := leaderA.plus(1, 2)
-	var scenario []phase
-	for _, base := range []int{11, 14, 17, 20, 23} {
-		scenario = append(scenario, []phase{
-			{name: "all servers agree", commit: values(base)},
-			{name: "two followers miss a command", elect: leaderA, leave: stale, commit: values(base + 1)},
-			{name: "they restart alone", leave: leaderA.plus(0, 3, 4), restart: stale, pause: ElectionTimeout},
-			{name: "a server with that command restarts", restart: leaderA.plus(3), commit: values(base + 2)},
-			{name: "the last two return", rejoin: leaderA.plus(4, 0)},
-		}...)
+	for _, command := range []int{11, 14, 17, 20, 23} {
+		c.step("all servers agree")
+		c.commit(command)
+		leader, followers := c.findLeader()
+		stale, current := followers[:2], followers[2:]
+
+		c.step("two followers miss a command")
+		c.takeAway(stale...)
+		c.commit(command + 1)
+
+		c.step("those two restart alone, and then a server that has the command joins them")
+		c.takeAway(leader, current[0], current[1])
+		c.restart(stale...)
+		time.Sleep(ElectionTimeout)
+		c.restart(current[0])
+		c.commit(command + 2)
+
+		c.bringBack(current[1], leader)
 	}
-	c.play(append(scenario, phase{name: "all servers agree", commit: values(1000)}))
+	c.step("all servers agree at the end")
+	c.commit(1000)
 }
 
 // Persist3: a leader restarts into the company of a server that has missed something.
 func Persist3(c *Cluster) {
-	leader, current, stale := leaderA.plus(0), leaderA.plus(1), leaderA.plus(2)
-	c.play([]phase{
-		{name: "all servers agree", commit: values(101)},
-		{name: "a follower misses a command", elect: leaderA, disconnect: stale, commit: values(102)},
-		{name: "the others crash, and the leader restarts beside that follower",
-			crash: leader.and(current), connect: stale, restart: leader, commit: values(103)},
-		{name: "the other follower restarts", restart: current, commit: values(104)},
-	})
+	c.step("all servers agree")
+	c.commit(101)
+	leader, followers := c.findLeader()
+	current, stale := followers[0], followers[1]
+
+	c.step("a follower misses a command")
+	c.isolate(stale)
+	c.commit(102)
+
+	c.step("the others crash, and the leader restarts beside that follower")
+	c.crash(leader, current)
+	c.reconnect(stale)
+	c.restart(leader)
+	c.commit(103)
+
+	c.step("the other follower restarts")
+	c.restart(current)
+	c.commit(104)
 }
 
-// A leaderHunt takes leaders away before they can commit, again and again. Afterwards all servers
-// must agree, on the network as it is then.
-type leaderHunt struct {
-	outage      outage // what happens to a leader
-	strikes     chance // that it happens in a round
-	command     func() int
-	reorderFrom int // the round from which replies are delayed for long; 0 means never
-}
+const figure8Rounds = 1000
 
-func (h leaderHunt) run(c *Cluster) {
-	const rounds = 1000
-	c.One(h.command(), 1, true)
-	for round := 1; round <= rounds; round++ {
-		h.round(c)
-		if round == h.reorderFrom {
-			c.SetLongReordering(true)
+// Figure8: the situation of the Raft paper's Figure 8, from random leader crashes.
+// An entry of an earlier term is not committed for being on a majority.
+func Figure8(c *Cluster) {
+	c.step("a first command is committed")
+	c.One(rand.Int(), 1, true)
+
+	c.step("leaders crash soon after they accept a command")
+	crashes := c.crashes()
+	for round := 1; round <= figure8Rounds; round++ {
+		leader, found := c.offerToAll(rand.Int).last(crashes.isUnaffected)
+		time.Sleep(timeToReplicate())
+		if found {
+			crashes.begin(leader.server)
 		}
+		c.recoverOneIfNoMajority(crashes)
 	}
-	c.forEach(h.outage.end)
-	c.One(h.command(), c.N, true)
+
+	c.step("the crashed servers restart, and all servers agree")
+	c.forEach(crashes.end)
+	c.commitRandom(1)
 }
 
-func (h leaderHunt) round(c *Cluster) {
-	target, found := c.offerToAll(h.command).last(h.outage.spares)
-	time.Sleep(reign())
-	if found && h.strikes.occurs() {
-		h.outage.begin(target.server)
-	}
-	if c.countOnline() <= c.N/2 {
-		h.outage.end(rand.Intn(c.N))
-	}
-}
-
-// reign is how long a leader is left alone: mostly too short to commit, and sometimes enough for an election.
-func reign() time.Duration {
-	if chance(100).occurs() {
+// timeToReplicate is how long a leader is left alone: mostly too short to commit, and sometimes enough for an election.
+func timeToReplicate() time.Duration {
+	if (10 * percent).occurs() {
 		return below(ElectionTimeout / 2)
 	}
 	return below(13 * time.Millisecond)
 }
 
-// Figure8: the situation of the Raft paper's Figure 8, from random leader crashes.
-// An entry of an earlier term is not committed for being on a majority.
-func Figure8(c *Cluster) {
-	leaderHunt{outage: c.crashes(), command: rand.Int, strikes: always}.run(c)
+// recoverOneIfNoMajority ends the outage of a random server, which may be one that has none.
+func (c *Cluster) recoverOneIfNoMajority(o outage) {
+	if c.countOnline() <= c.N/2 {
+		o.end(rand.Intn(c.N))
+	}
 }
 
 // UnreliableAgree: commands are committed although messages are lost.
@@ -113,13 +144,29 @@ func UnreliableAgree(c *Cluster) {
 // Figure8Unreliable is Figure8 with messages that are lost, late and out of order
 // instead of crashes.
 func Figure8Unreliable(c *Cluster) {
-	const distinctCommands = 10000
-	leaderHunt{
-		outage:      c.partitions(),
-		command:     func() int { return rand.Int() % distinctCommands },
-		strikes:     500,
-		reorderFrom: 200,
-	}.run(c)
+	const roundsBeforeReordering = 200
+	smallCommand := func() int { return rand.Int() % 10000 }
+
+	c.step("a first command is committed")
+	c.One(smallCommand(), 1, true)
+
+	c.step("leaders are isolated soon after they accept a command")
+	partitions := c.partitions()
+	for round := 1; round <= figure8Rounds; round++ {
+		leader, found := c.offerToAll(smallCommand).last(partitions.isUnaffected)
+		time.Sleep(timeToReplicate())
+		if found && (50 * percent).occurs() {
+			partitions.begin(leader.server)
+		}
+		c.recoverOneIfNoMajority(partitions)
+		if round == roundsBeforeReordering {
+			c.SetLongReordering(true)
+		}
+	}
+
+	c.step("all servers are connected and agree, although messages are still lost and delayed")
+	c.forEach(partitions.end)
+	c.commit(smallCommand())
 }
 
 // Churn: clients go on while servers come and go, and what they saw committed
@@ -134,7 +181,11 @@ func Churn(c *Cluster) {
 		c.Connect(server)
 	}
 	// A round is mostly long enough to elect a leader, but too short to settle.
-	c.randomFaults(20, ElectionTimeout*7/10, []randomFault{{200, c.Disconnect}, {500, revive}, {200, crashes.begin}})
+	c.randomFaults(20, ElectionTimeout*7/10, []randomFault{
+		{20 * percent, c.Disconnect},
+		{50 * percent, revive},
+		{20 * percent, crashes.begin},
+	})
 
 	time.Sleep(ElectionTimeout)
 	c.SetReliable(true)

@@ -63,62 +63,85 @@ func RPCBytes(c *Cluster) {
 	}
 }
 
-// uncommitted checks that no server has applied an index.
-func uncommitted(index int) func(*Cluster) {
-	return func(c *Cluster) { c.checkNoAgreement(index) }
-}
-
-// withoutOne begins three scenarios: all servers agree, and then all but one do, before and after
-// an election timeout.
-func withoutOne(isolated servers, before, after commands) []phase {
-	return []phase{
-		{name: "all servers agree", commit: values(101), firstTry: true},
-		{name: "one server is isolated", elect: leaderA, disconnect: isolated, commit: before, firstTry: true},
-		{name: "the others still agree later", pause: ElectionTimeout, commit: after, firstTry: true},
-	}
-}
-
 // FollowerFailure: followers go one after the other, until the leader is alone.
 func FollowerFailure(c *Cluster) {
-	c.play(append(withoutOne(leaderA.plus(1), values(102), values(103)), phase{
-		name:  "the leader alone accepts a command, but does not commit it",
-		elect: leaderB, disconnect: leaderB.plus(1, 2),
-		offer: values(104), offerTo: leaderB.plus(0), acceptAt: []int{4},
-		pause: 2 * ElectionTimeout, check: uncommitted(4),
-	}))
+	c.step("all servers agree")
+	c.commitFirstTry(101)
+	_, followers := c.findLeader()
+
+	c.step("a follower is isolated, and the others keep agreeing")
+	c.isolate(followers[0])
+	c.commitFirstTry(102)
+	time.Sleep(ElectionTimeout)
+	c.commitFirstTry(103)
+	leader, followers := c.findLeader()
+
+	c.step("the leader alone accepts a command, but does not commit it")
+	c.isolate(followers...)
+	c.mustStart(leader, 104, 4)
+	time.Sleep(2 * ElectionTimeout)
+	c.checkNoAgreement(4)
 }
 
 // LeaderFailure: leaders go one after the other, until there is no majority.
 func LeaderFailure(c *Cluster) {
-	c.play(append(withoutOne(leaderA.plus(0), values(102), values(103)), phase{
-		name:  "the second leader is isolated too, so nothing is committed",
-		elect: leaderB, disconnect: leaderB.plus(0),
-		offer: values(104), offerTo: everyServer,
-		pause: 2 * ElectionTimeout, check: uncommitted(4),
-	}))
+	c.step("all servers agree")
+	c.commitFirstTry(101)
+	first, _ := c.findLeader()
+
+	c.step("the leader is isolated, and the others keep agreeing")
+	c.isolate(first)
+	c.commitFirstTry(102)
+	time.Sleep(ElectionTimeout)
+	c.commitFirstTry(103)
+	second, _ := c.findLeader()
+
+	c.step("the second leader is isolated too, so nothing is committed")
+	c.isolate(second)
+	c.forEach(func(server int) { c.offer(server, 104) })
+	time.Sleep(2 * ElectionTimeout)
+	c.checkNoAgreement(4)
 }
 
 // FailAgree: a follower comes back and gets what it has missed.
 func FailAgree(c *Cluster) {
-	follower := leaderA.plus(1)
-	c.play(append(withoutOne(follower, values(102, 103), values(104, 105)),
-		phase{name: "the follower returns and catches up", connect: follower, commit: values(106)},
-		phase{name: "all still agree later", pause: ElectionTimeout, commit: values(107)},
-	))
+	c.step("all servers agree")
+	c.commitFirstTry(101)
+	_, followers := c.findLeader()
+
+	c.step("a follower is isolated, and the others keep agreeing")
+	c.isolate(followers[0])
+	c.commitFirstTry(102, 103)
+	time.Sleep(ElectionTimeout)
+	c.commitFirstTry(104, 105)
+
+	c.step("the follower returns and catches up")
+	c.reconnect(followers[0])
+	c.commit(106)
+
+	c.step("all servers still agree later")
+	time.Sleep(ElectionTimeout)
+	c.commit(107)
 }
 
 // FailNoAgree: three of five servers are away, and nothing is committed until they are back.
 func FailNoAgree(c *Cluster) {
-	majority := leaderA.plus(1, 2, 3)
-	c.play([]phase{
-		{name: "all servers agree", commit: values(10), firstTry: true},
-		{name: "a leader with a minority commits nothing", elect: leaderA, disconnect: majority,
-			offer: values(20), offerTo: leaderA.plus(0), acceptAt: []int{2},
-			pause: 2 * ElectionTimeout, check: uncommitted(2)},
-		{name: "the majority returns", connect: majority},
-		{name: "the next leader may or may not have the uncommitted command", elect: leaderB,
-			offer: values(30), offerTo: leaderB.plus(0), acceptAt: []int{2, 3}, commit: values(1000)},
-	})
+	c.step("all servers agree")
+	c.commitFirstTry(10)
+	leader, followers := c.findLeader()
+	majority := followers[:3]
+
+	c.step("a leader with a minority accepts a command, but does not commit it")
+	c.isolate(majority...)
+	c.mustStart(leader, 20, 2)
+	time.Sleep(2 * ElectionTimeout)
+	c.checkNoAgreement(2)
+
+	c.step("the majority returns, and all servers agree")
+	c.reconnect(majority...)
+	leader, _ = c.findLeader()
+	c.mustStart(leader, 30, 2, 3) // it may or may not have the uncommitted command
+	c.commit(1000)
 }
 
 // ConcurrentStarts: commands that are started at once are all committed.
@@ -187,33 +210,62 @@ func (c *Cluster) concurrentStarts(n int) bool {
 
 // Rejoin: a leader comes back with commands that were never committed.
 func Rejoin(c *Cluster) {
-	first, second := leaderA.plus(0), leaderB.plus(0)
-	c.play([]phase{
-		{name: "all servers agree", commit: values(101)},
-		{name: "an isolated leader collects commands while the others go on", elect: leaderA, disconnect: first,
-			offer: values(102, 103, 104), offerTo: first, commit: values(103)},
-		{name: "it returns in place of the second leader", elect: leaderB, disconnect: second, connect: first,
-			commit: values(104)},
-		{name: "the second leader returns", connect: second, commit: values(105)},
-	})
+	c.step("all servers agree")
+	c.commit(101)
+	first, _ := c.findLeader()
+
+	c.step("the isolated leader collects commands, while the others commit their own")
+	c.isolate(first)
+	c.offer(first, 102, 103, 104)
+	c.commit(103)
+	second, _ := c.findLeader()
+
+	c.step("the first leader returns in place of the second")
+	c.isolate(second)
+	c.reconnect(first)
+	c.commit(104)
+
+	c.step("the second leader returns")
+	c.reconnect(second)
+	c.commit(105)
 }
 
 // Backup: logs differ in many entries, and a leader finds out where in few RPCs.
 func Backup(c *Cluster) {
-	many := random(50)
-	pair, trio := leaderA.plus(0, 1), leaderA.plus(2, 3, 4)
-	witness := trio.firstOtherThan(leaderB)
-	c.play([]phase{
-		{name: "all servers agree", commit: random(1)},
-		{name: "a pair collects entries that it cannot commit", elect: leaderA, disconnect: trio,
-			offer: many, offerTo: leaderA.plus(0), pause: ElectionTimeout / 2},
-		{name: "the other three commit different entries", disconnect: pair, connect: trio, commit: many},
-		{name: "two of those collect entries that they cannot commit", elect: leaderB, disconnect: witness,
-			offer: many, offerTo: leaderB.plus(0), pause: ElectionTimeout / 2},
-		{name: "the third repairs the logs of the first pair", disconnect: everyServer, connect: pair.and(witness),
-			commit: many},
-		{name: "all logs are repaired", connect: everyServer, commit: random(1)},
-	})
+	const many = 50
+
+	c.step("all servers agree")
+	c.commitRandom(1)
+	first, followers := c.findLeader()
+	partner, trio := followers[0], followers[1:]
+
+	c.step("the leader and one follower collect entries that they cannot commit")
+	c.isolate(trio...)
+	c.offerRandom(first, many)
+	time.Sleep(ElectionTimeout / 2)
+
+	c.step("the other three commit different entries")
+	c.isolate(first, partner)
+	c.reconnect(trio...)
+	c.commitRandom(many)
+	second, _ := c.findLeader()
+	witness := trio[0]
+	if witness == second {
+		witness = trio[1]
+	}
+
+	c.step("two of those three collect entries that they cannot commit")
+	c.isolate(witness)
+	c.offerRandom(second, many)
+	time.Sleep(ElectionTimeout / 2)
+
+	c.step("the third repairs the logs of the first leader and its follower")
+	c.only(first, partner, witness)
+	c.commitRandom(many)
+
+	c.step("all servers return, and all logs are repaired")
+	c.connectAll()
+	c.commitRandom(1)
 }
 
 // Count: elections, agreement and idle servers take few RPCs.

@@ -23,31 +23,34 @@ func SnapshotRPC(s Store) {
 	for len(filler) < 50 {
 		filler = append(filler, strconv.Itoa(len(filler)))
 	}
-	for _, stage := range []struct {
-		majority, minority []int
-		compacted          []string // keys to write first, so many that the log must be compacted
-		write, read        string
-	}{
-		{majority: []int{0, 1, 2}, write: "a", read: "a"},
-		{majority: []int{0, 1}, minority: []int{2}, compacted: filler, write: "b"},
-		{majority: []int{0, 2}, minority: []int{1}, write: "c d", read: "a b 1 49"},
-		{majority: []int{0, 1, 2}, write: "e", read: "c e 1"},
-	} {
-		s.Partition(stage.majority, stage.minority)
-		put, expect := s.Client(stage.majority)
-		if stage.compacted != nil {
-			withValues(put, stage.compacted)
-			time.Sleep(ElectionTimeout)
-		}
-		withValues(put, strings.Fields(stage.write))
-		withValues(expect, strings.Fields(stage.read))
-		if stage.compacted != nil {
-			s.CheckSizes()
-		}
+	// connect returns the operations of a new client of the majority.
+	connect := func(majority []int, minority ...int) (put, expect func(key, value string)) {
+		s.Partition(majority, minority)
+		return s.Client(majority)
 	}
+
+	put, expect := connect([]int{0, 1, 2})
+	withValues(put, "a")
+	withValues(expect, "a")
+
+	// Server 2 misses so many keys that the others must compact their logs.
+	put, _ = connect([]int{0, 1}, 2)
+	withValues(put, filler...)
+	time.Sleep(ElectionTimeout)
+	withValues(put, "b")
+	s.CheckSizes()
+
+	// The majority now needs server 2, which can catch up only from a snapshot.
+	put, expect = connect([]int{0, 2}, 1)
+	withValues(put, "c", "d")
+	withValues(expect, "a", "b", "1", "49")
+
+	put, expect = connect([]int{0, 1, 2})
+	withValues(put, "e")
+	withValues(expect, "c", "e", "1")
 }
 
-func withValues(do func(key, value string), keys []string) {
+func withValues(do func(key, value string), keys ...string) {
 	for _, key := range keys {
 		do(key, strings.ToUpper(key))
 	}

@@ -46,7 +46,7 @@ func (r *recorder) Start(command interface{}) (int, int, bool) {
 	return r.index, 3, true
 }
 
-func TestPhasesRunInOrderAroundTheLeader(t *testing.T) {
+func TestStepsRunInOrderAroundTheLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r := &recorder{away: map[int]bool{}}
 		r.cluster = NewCluster(t, 3, r)
@@ -56,4 +56,21 @@ func TestPhasesRunInOrderAroundTheLeader(t *testing.T) {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	})
+}
+
+func TestRaftWithoutElectionsFailsInTheFirstStep(t *testing.T) {
+	for want, test := range map[string]func(*Cluster){
+		"the servers elect a first leader": ReElection,
+		"all servers agree":                Backup,
+		"a first command is committed":     Figure8,
+	} {
+		var cluster *Cluster
+		said, _ := verdict(t, func(c *Cluster) {
+			cluster = c
+			test(c)
+		})
+		if said == "" || cluster.label != want {
+			t.Errorf("failed with %q in step %q, want step %q", said, cluster.label, want)
+		}
+	}
 }
