@@ -61,6 +61,30 @@ func TestCheckInEachYear(t *testing.T) {
 	}
 }
 
+// The persister is in another package since 2025, and a crash stops goroutines since 2026.
+func TestCheckCrashesAndPausesInEachLayout(t *testing.T) {
+	t.Parallel()
+	for _, year := range []int{2021, 2025, 2026} {
+		t.Run(fmt.Sprint(year), func(t *testing.T) {
+			const lead = "go rf.heartbeats(rf.currentTerm)\n"
+			l := textbookLab(t, year, lead, lead+`go func() {
+				for _, leads := rf.GetState(); leads; _, leads = rf.GetState() {
+					rf.mu.Lock()
+					rf.send((rf.me+1)%n, func() {})
+					rf.mu.Unlock()
+					time.Sleep(heartbeatInterval)
+				}
+			}()
+			`)
+			l.editRaft("snapshot.go", "rf.dropUpTo(index, term, args.Data)", "rf.store.save(nil, args.Data)\nrf.dropUpTo(index, term, args.Data)")
+			code, out, words := l.check("-run", "deposed-before-lock|each-save-of-install")
+			if code != 1 || !strings.Contains(out, "rechecks-after-lock") || !strings.Contains(out, "saves-atomically") {
+				t.Errorf("exit code %d\n%s%s", code, out, words)
+			}
+		})
+	}
+}
+
 func TestCheckPassesPontoon(t *testing.T) {
 	t.Parallel()
 	code, out, words := newLab(t, 2026, nil).check("all", "-impl", "pontoon")

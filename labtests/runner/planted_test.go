@@ -38,6 +38,9 @@ var races = []struct{ bug, test string }{
 func (l *lab) editRaft(file, old, new string) {
 	l.t.Helper()
 	path := filepath.Join(l.dir, "src", "raft", file)
+	if _, err := os.Stat(path); err != nil {
+		path = filepath.Join(l.dir, "src", "raft1", file) // since 2025
+	}
 	text, err := os.ReadFile(path)
 	if err != nil || !strings.Contains(string(text), old) {
 		l.t.Fatalf("%s does not contain %q (%v)", file, old, err)

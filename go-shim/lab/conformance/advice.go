@@ -10,6 +10,9 @@ import (
 var (
 	timerResets = &rig.Rule{ID: "timer-resets", Source: "Figure 2, followers", Guide: "timers", Advice: true,
 		Text: "Only a granted vote or a request of the current leader resets the election timer. Other resets delay elections."}
+	timerRestarts = &rig.Rule{ID: "timer-restarts", Source: "Figures 2 and 13", Guide: "timers", Advice: true,
+		Text: "A granted vote and every request of the current leader, including a snapshot, reset the election timer. " +
+			"Otherwise a server deposes a working leader."}
 	stepsDownOnReply = &rig.Rule{ID: "steps-down-on-reply", Source: "§5.1", Advice: true,
 		Text: "A rejection carries the higher term, and makes a deposed leader step down."}
 	keepsOwnVote = &rig.Rule{ID: "keeps-own-vote", Source: "§5.2, Figure 2", Guide: "votes", Advice: true,
@@ -27,6 +30,9 @@ var (
 	unlockedApply = &rig.Rule{ID: "unlocked-apply", Source: "the lab", Guide: "applych", Advice: true,
 		Text: "Start does not wait for the reader of applyCh. That can deadlock with snapshots and services."}
 )
+
+// SideAdvice lists the advice that a scenario can give besides testing its own rule.
+var SideAdvice = []*rig.Rule{timerResets, timerRestarts, keepsOwnVote}
 
 var electionAdvice = []experiment{
 	{"deposed-heartbeats", timerResets, 3, deposedHeartbeats},

@@ -11,6 +11,7 @@
 package conformance
 
 import (
+	"cmp"
 	"slices"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
@@ -48,11 +49,31 @@ func (s *Scenario) NeedsKill() bool { return s.Rule == stopsAfterKill }
 
 // Scenarios lists all scenarios that test a rule, ordered by the part of the lab. Within a part
 // they go from basic to subtle.
-var Scenarios = slices.Concat(
+var Scenarios = byPart(slices.Concat(singles, sweeps))
+
+func byPart(all []*Scenario) []*Scenario {
+	slices.SortStableFunc(all, func(a, b *Scenario) int { return cmp.Compare(a.Part, b.Part) })
+	return all
+}
+
+// Slots lists the probes and the scenarios in the order of their slots of virtual time. A slot is a part of the
+// seed, so a new scenario goes to the end, and the replay commands of the others keep their meaning.
+var Slots = slices.Concat(Probes, singles, sweeps)
+
+// singles each try one position.
+var singles = slices.Concat(
 	in(Elections, electionScenarios, voteScenarios, electionAdvice),
 	in(Log, applyScenarios, commitScenarios, restrictionScenarios, repairScenarios, lateMessageScenarios, logAdvice),
 	in(Persistence, persistenceScenarios),
 	in(Snapshots, snapshotScenarios, installScenarios),
+)
+
+// sweeps try all positions of an index, a term, a crash or a pause.
+var sweeps = slices.Concat(
+	in(Elections, electionRequests, electionPauses),
+	in(Log, logReplies, logPauses),
+	in(Persistence, persistenceCrashes),
+	in(Snapshots, indexSweeps, snapshotRequests, snapshotReplies, snapshotCrashes, snapshotPauses),
 )
 
 // Extends reports whether s is a harder variant of the given scenario. If the Raft violates the

@@ -32,7 +32,7 @@ func Run(t *testing.T, impl string, constructor any, year int, condInstall bool)
 	if year >= 2026 {
 		lab.NewProcess = simulateProcesses()
 	}
-	all, names := slices.Concat(conformance.Probes, conformance.Scenarios), strings.Fields(os.Getenv(rig.ScenariosEnv))
+	all, names := conformance.Slots, strings.Fields(os.Getenv(rig.ScenariosEnv))
 	var slots []int
 	for slot, scenario := range all {
 		if slices.Contains(names, scenario.Name) {
@@ -93,6 +93,22 @@ func Call(clientEnd any, method string, args, reply any) (ok, ours bool) {
 		return c.Call(clientEnd, method, args, reply)
 	}
 	return false, false
+}
+
+// Saved lets the running scenario crash a server after a save. The labrun tool defers a call in each method
+// of the lab's Persister that saves.
+func Saved(persister any) {
+	if c := cluster.Load(); c != nil {
+		c.Saved(persister)
+	}
+}
+
+// Locking lets the running scenario hold the calling goroutine. The labrun tool inserts a call before each
+// statement that takes a lock of a Raft.
+func Locking(raft any) {
+	if c := cluster.Load(); c != nil {
+		c.Locking(raft)
+	}
 }
 
 // tracer presents the rig's network to package hook as a labrpc network. Each end is its own name.

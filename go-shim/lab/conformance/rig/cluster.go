@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 )
 
@@ -21,6 +22,10 @@ type Cluster struct {
 	constructor *constructor
 	tracer      Tracer
 	journal     func(Record)
+
+	// The Raft's goroutines read these at each save and lock, without the mutex.
+	trap  atomic.Pointer[saveTrap]
+	pause atomic.Pointer[Pause]
 
 	mu       sync.Mutex
 	changed  chan struct{} // wakes the scenario
@@ -127,10 +132,11 @@ func (c *Cluster) step(r Record) {
 
 // Test is like [Cluster.Step], but also marks the end of the scenario's set-up and the start of the
 // actual test. A violation of an invariant is blamed on the scenario's rule only if it happens
-// after this call, so call Test before performing the step that it describes.
+// after this call, so call Test before performing the step that it describes. A scenario that tries
+// several positions calls it for each.
 func (c *Cluster) Test(format string, args ...any) {
 	c.phase = Tested
-	c.Step(format, args...)
+	c.step(Record{Text: fmt.Sprintf(format, args...), Begins: true})
 }
 
 // Require checks a precondition of the scenario. If ok is false, it ends the scenario as
@@ -150,6 +156,13 @@ func (c *Cluster) Expect(ok bool, format string, args ...any) {
 		c.end(Failed, fmt.Sprintf(format, args...))
 	}
 	c.stopIfEnded()
+}
+
+// Advise reports a deviation from a rule that is only advice, unless ok is true. The scenario continues.
+func (c *Cluster) Advise(advice *Rule, ok bool, format string, args ...any) {
+	if !ok {
+		c.report(advice, format, args...)
+	}
 }
 
 // Eventually checks that something happens in time. The callback should wait for the event, and

@@ -27,6 +27,7 @@ type Record struct {
 	At        time.Duration // the time since the start of the scenario
 	Text      string
 	Invariant string // if Kind is Violated, the ID of the violated [Rule]
+	Begins    bool   // the step begins the test, or the next position of a sweep
 	Exposes   bool   // the step only brings to light what an earlier step did
 }
 

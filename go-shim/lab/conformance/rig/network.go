@@ -38,6 +38,8 @@ type Request struct {
 	method string
 	args   any       // a copy
 	gate   chan bool // not nil while the request or its reply is held
+
+	holdReply bool // whatever its link does with replies
 }
 
 // way is the direction of requests. Their replies belong to the same way.
@@ -125,6 +127,14 @@ func (c *Cluster) Release(held ...*Request) { open(held, true) }
 // [Hold].
 func (c *Cluster) Lose(held ...*Request) { open(held, false) }
 
+// HoldReply delivers a request that the network has been holding back, and holds its reply instead. It
+// reports whether the handler has returned.
+func (c *Cluster) HoldReply(r *Request) bool {
+	r.holdReply = true
+	c.Release(r)
+	return c.Within(time.Second, func() bool { return r.gate != nil })
+}
+
 func open(held []*Request, deliver bool) {
 	for _, r := range held {
 		r.gate <- deliver
@@ -134,15 +144,20 @@ func open(held []*Request, deliver bool) {
 
 // Repeat delivers a duplicate of an earlier request to its destination, and drops the reply to the
 // duplicate.
-func (c *Cluster) Repeat(r *Request) {
+func (c *Cluster) Repeat(r *Request) { c.Deliver(r) }
+
+// Deliver is like [Cluster.Repeat], but shows the reply to the scenario.
+func (c *Cluster) Deliver(r *Request) Reply {
+	var reply Reply
 	done := false
 	c.spawn(func() {
 		repeated := *r
 		var lost func()
 		repeated.method, lost = c.tracer.Repeat(r.end, r.method, r.args)
-		c.handle(&repeated)
+		reply.value = c.handle(&repeated)
 		lost()
 		done = true
 	})
 	c.Within(time.Second, func() bool { return done })
+	return reply
 }

@@ -26,6 +26,7 @@ func (c *Cluster) Call(clientEnd any, method string, args, reply any) (ok, ours 
 	c.mu.Lock()
 	e, ours := c.ends[clientEnd]
 	if ours {
+		c.beforeEncoding(e.owner, method, args)
 		r := &Request{From: e.owner.Server, To: e.to, Sent: time.Now(), end: clientEnd, method: method}
 		if ok = c.exchange(e.owner, r, args, reply); !ok {
 			c.fail(e.owner, r)
@@ -55,7 +56,11 @@ func (c *Cluster) exchange(sender *incarnation, r *Request, args, reply any) boo
 		return false
 	}
 	c.unlocked(func() { time.Sleep(c.Latency) })
-	if !c.cross(r, c.links[way{r.From, r.To}].reply) || sender.crashed() {
+	action = c.links[way{r.From, r.To}].reply
+	if r.holdReply {
+		action = Hold
+	}
+	if !c.cross(r, action) || sender.crashed() {
 		return false
 	}
 	if _, err := c.codec.transfer(result, reply); err != nil {

@@ -102,6 +102,7 @@ func (c *Cluster) boot(s *Server) {
 			c.started = true
 			c.record(Record{Kind: Started})
 		}
+		c.crashIfDue(s)
 		in.monitor()
 	})
 	c.await(func() bool { return in.known || in.crashed() })
@@ -166,7 +167,7 @@ func (in *incarnation) call(method string, f func()) {
 		defer c.mu.Unlock()
 		switch {
 		case returned || in.crashed():
-		case in.resume != nil || time.Since(in.resumed) < callTimeout:
+		case in.isPaused() || time.Since(in.resumed) < callTimeout:
 			watchdog.Reset(callTimeout) // the labs allow a Raft to wait for its service
 		case in.lastCall == "":
 			c.violate(CallsReturn, "%s on %v did not return within %v.", method, in, callTimeout)

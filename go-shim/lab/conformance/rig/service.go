@@ -216,6 +216,12 @@ func (c *Cluster) Snapshot(index int, servers ...*Server) {
 	}
 }
 
+// GoSnapshot is like [Cluster.Snapshot], but does not wait for the Raft's Snapshot method to return.
+func (c *Cluster) GoSnapshot(index int, s *Server) {
+	in := s.current
+	c.spawn(func() { in.snapshot(index) })
+}
+
 func (in *incarnation) snapshot(index int) {
 	in.c.unlocked(func() { <-in.made })
 	if raft, ok := in.raft.(snapshotter); ok {

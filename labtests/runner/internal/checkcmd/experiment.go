@@ -23,6 +23,8 @@ const (
 	scenarioCPU = time.Second
 	// experimentWall ends the experiment for a Raft that waits for I/O, which uses no CPU time.
 	experimentWall = 2 * time.Minute
+	// experimentSeeds is less than the default of labrun check, because the user is waiting for a report.
+	experimentSeeds = 2
 	// maxReplayed is how many findings get their lines.
 	maxReplayed = 6
 )
@@ -139,7 +141,7 @@ func nearestFirst(scenarios []*conformance.Scenario, failed conformance.Part) (g
 	return groups
 }
 
-// search runs the scenarios with the default seeds until the budget is spent. Each gets its first seed before
+// search runs the scenarios with the first seeds until the budget is spent. Each gets its first seed before
 // any gets its second, and one that has shown a fault gets no further seed.
 func (r *runner) search(ctx context.Context, groups [][]*conformance.Scenario) (results []*result) {
 	isSettled := func(s *conformance.Scenario) bool {
@@ -147,7 +149,7 @@ func (r *runner) search(ctx context.Context, groups [][]*conformance.Scenario) (
 			return len(earlier.observations) > 0 || earlier.unfinished != ""
 		})
 	}
-	for seed := uint64(1); seed <= defaultCount; seed++ {
+	for seed := uint64(1); seed <= experimentSeeds; seed++ {
 		for _, group := range groups {
 			results = append(results, r.searchSeed(ctx, slices.DeleteFunc(slices.Clone(group), isSettled), seed)...)
 		}

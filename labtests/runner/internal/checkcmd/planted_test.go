@@ -115,7 +115,7 @@ var detects = map[string]string{
 	"heartbeat-keeps-timer":    "idle-leader",
 	"keeps-vote":               "leader-isolated split-vote",
 	"one-call-at-a-time":       "vote-request-hangs heartbeat-hangs",
-	"leader-stays":             "higher-term-request",
+	"leader-stays":             "higher-term-request heartbeat-terms-at-leader",
 	"candidate-stays":          "candidate-meets-leader",
 	"ticker-ends":              "deposed-leader-timeout",
 	"heartbeats-once":          "second-leadership",
@@ -194,6 +194,39 @@ var detects = map[string]string{
 	"installs-old-snapshot":     "outdated-install outdated-install-after-snapshot",
 	"snapshot-overtakes":        "install-behind-commands",
 	"old-snapshot-call":         "outdated-snapshot-call",
+
+	"votes-in-old-term":          "vote-request-terms",
+	"any-candidate-deposes":      "vote-request-terms-at-leader",
+	"leader-votes":               "rival-asks-leader",
+	"candidate-keeps-term":       "heartbeat-terms",
+	"installs-from-old-term":     "snapshot-terms",
+	"snapshot-keeps-role":        "snapshot-terms-at-leader",
+	"vote-reply-lowers-term":     "vote-reply-terms",
+	"append-reply-lowers-term":   "append-reply-terms",
+	"snapshot-reply-lowers-term": "snapshot-reply-terms",
+
+	"installs-applied":      "install-at-each-index install-at-each-index-slow-service",
+	"snapshot-at-base":      "snapshot-at-each-index snapshot-of-installed-index",
+	"keeps-covered-entries": "append-around-snapshot",
+	"sends-snapshot-early":  "short-log-after-snapshot short-log-at-snapshot conflict-after-snapshot",
+	"sends-snapshot-late":   "short-log-before-snapshot",
+	"hint-enters-snapshot":  "conflict-at-snapshot",
+	"sends-no-snapshot":     "conflict-before-snapshot",
+	"reply-reads-log":       "compaction-overtakes-rejection compaction-overtakes-ack",
+	"matches-own-snapshot":  "compaction-overtakes-install",
+
+	"erases-before-save":            "each-save-of-append each-save-of-election each-save-of-conflict",
+	"saves-state-first":             "each-save-of-snapshot each-save-of-install",
+	"saves-before-reading-snapshot": "each-save-of-restart",
+
+	"sender-does-not-recheck":          "deposed-before-lock",
+	"heartbeat-after-unlock":           "deposed-before-lock",
+	"append-term-read-late":            "deposed-before-lock",
+	"append-index-read-early":          "deposed-before-lock",
+	"snapshot-sender-does-not-recheck": "deposed-before-sending-snapshot",
+	"reads-log-after-relock":           "compacted-before-lock",
+	"campaigns-later":                  "heartbeat-before-lock",
+	"entries-alias-log":                "deposed-before-encoding",
 }
 
 func named(names ...string) []*conformance.Scenario {

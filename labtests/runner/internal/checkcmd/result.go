@@ -112,8 +112,9 @@ func (r *result) uneventful() bool {
 
 // invariant returns the invariant with an ID. With -root, the scenarios may be newer than labrun.
 func invariant(id string) *rig.Rule {
-	if i := slices.IndexFunc(rig.Invariants, func(rule *rig.Rule) bool { return rule.ID == id }); i >= 0 {
-		return rig.Invariants[i]
+	rules := slices.Concat(rig.Invariants, conformance.SideAdvice)
+	if i := slices.IndexFunc(rules, func(rule *rig.Rule) bool { return rule.ID == id }); i >= 0 {
+		return rules[i]
 	}
 	return &rig.Rule{ID: id, Source: "a newer labrun"}
 }

@@ -49,11 +49,12 @@ func (o *Overlay) AddConformance(year int) error {
 		return fmt.Errorf("package labrpc in %s has no method ClientEnd.Call with the lab's parameters: restore it to\n"+
 			"  func (e *ClientEnd) Call(svcMeth string, args interface{}, reply interface{}) bool", labrpc.Dir)
 	}
-	const entry = rewrite.Prefix + "entry"
-	p.Import(file, p.Offset(p.Syntax[file].Name.End()), entry, conformancePackage)
-	p.Insert(file, p.Offset(call.Body.Lbrace)+1, fmt.Sprintf(" if ok, ours := %s.Call(%s); ours { return ok };", entry, strings.Join(names, ", ")))
-	if year >= 2025 {
-		o.muteAnnotations()
+	p.Import(file, p.Offset(p.Syntax[file].Name.End()), entryName, conformancePackage)
+	p.Insert(file, p.Offset(call.Body.Lbrace)+1, fmt.Sprintf(" if ok, ours := %s.Call(%s); ours { return ok };", entryName, strings.Join(names, ", ")))
+	reportSavesAndLocks(o.plan.Tested)
+	if tester := o.tester(year); tester != nil {
+		reportSavesAndLocks(tester)
+		muteAnnotations(tester)
 	}
 
 	if _, constructor := o.plan.Tested.Parse().Function("", "Make"); constructor == nil {
@@ -62,19 +63,27 @@ func (o *Overlay) AddConformance(year int) error {
 	return o.Add(virtual.EntryName, fmt.Sprintf(conformanceEntry, o.Name, conformancePackage, o.Raft.Label(), year, rewrite.BoolExpr(o.Tree.CondInstall)))
 }
 
-// muteAnnotations empties the functions by which a Raft annotates the tester's visualization.
-// They need a running tester, and the scenarios have none.
-func (o *Overlay) muteAnnotations() {
+// tester returns the package of the harness, which exists since 2025, or nil.
+func (o *Overlay) tester(year int) *rewrite.Files {
+	if year < 2025 {
+		return nil
+	}
 	dir := filepath.Join(o.Tree.Src, o.Tree.Directory("tester1"))
 	i := slices.IndexFunc(o.plan.Others, func(f *rewrite.Files) bool { return f.Dir == dir })
 	if i < 0 {
 		tester, err := rewrite.KeepAll(dir, "tester")
 		if err != nil {
-			return // go reports a missing package
+			return nil // go reports a missing package
 		}
 		i, o.plan.Others = len(o.plan.Others), append(o.plan.Others, tester)
 	}
-	p := o.plan.Others[i].Parse()
+	return o.plan.Others[i]
+}
+
+// muteAnnotations empties the functions by which a Raft annotates the tester's visualization.
+// They need a running tester, and the scenarios have none.
+func muteAnnotations(tester *rewrite.Files) {
+	p := tester.Parse()
 	p.EachFunction(func(file string, fn *ast.FuncDecl) {
 		if fn.Recv != nil || !fn.Name.IsExported() || !strings.Contains(fn.Name.Name, "Annotat") {
 			return

@@ -62,6 +62,8 @@ func (rf *Raft) shape(peer int, args *AppendEntriesArgs) {
 	case bug("gives-up", "commits-own-last", "acks-own-last") && rf.silent[peer],
 		bug("waits-for-command") && rf.termAt(rf.lastIndex()) != rf.currentTerm:
 		args.Entries = nil
+	case bug("entries-alias-log"):
+		args.Entries = rf.log[args.PrevLogIndex+1-rf.base:]
 	case bug("resends-all"):
 		args.PrevLogIndex, args.PrevLogTerm, args.Entries = 0, 0, rf.from(1)
 	}
@@ -188,4 +190,27 @@ func (rf *Raft) askUnderLock(peer int, args RequestVoteArgs, votes *int) {
 	if rf.role == candidate && *votes > len(rf.peers)/2 {
 		rf.lead()
 	}
+}
+
+// adoptIf compares the term of a reply with the term of its request, instead of the current one.
+func (rf *Raft) adoptIf(name string, requestTerm, replyTerm int) {
+	if bug(name) && replyTerm > requestTerm {
+		rf.role, rf.currentTerm = follower, replyTerm
+	}
+}
+
+// later runs f in a new goroutine, with the lock.
+func (rf *Raft) later(f func()) {
+	go func() {
+		rf.mu.Lock()
+		defer rf.mu.Unlock()
+		f()
+	}()
+}
+
+// holdIdleLock is harmless, because only its other calls wait for that lock.
+func (rf *Raft) holdIdleLock() {
+	rf.calls.Lock()
+	defer rf.calls.Unlock()
+	<-rf.done
 }

@@ -1,0 +1,45 @@
+package rig
+
+import "reflect"
+
+// A few checks read one field of a message. They are left out for a Raft that has another name for it.
+
+// Method returns the name of the RPC, such as "Raft.AppendEntries".
+func (r *Request) Method() string { return r.method }
+
+// TermField returns the field Term of the request's arguments, if they have one.
+func (r *Request) TermField() (term int, known bool) {
+	switch f := messageField(r.args, "Term"); {
+	case f.CanInt():
+		return int(f.Int()), true
+	case f.CanUint():
+		return int(f.Uint()), true
+	}
+	return 0, false
+}
+
+// Reply is what the handler of an RPC replied.
+type Reply struct{ value any }
+
+// Granted returns the field VoteGranted or Granted of the reply, if it has one.
+func (r Reply) Granted() (granted, known bool) {
+	f := messageField(r.value, "VoteGranted", "Granted")
+	if f.Kind() != reflect.Bool {
+		return false, false
+	}
+	return f.Bool(), true
+}
+
+func messageField(message any, names ...string) reflect.Value {
+	v := reflect.Indirect(reflect.ValueOf(message))
+	if v.Kind() != reflect.Struct {
+		return reflect.Value{}
+	}
+	for _, name := range names {
+		if f, found := v.Type().FieldByName(name); found {
+			value, _ := v.FieldByIndexErr(f.Index) // the zero Value if an embedded pointer is nil
+			return value
+		}
+	}
+	return reflect.Value{}
+}
