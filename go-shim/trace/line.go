@@ -88,7 +88,8 @@ const (
 	LineRange
 	// LineDiffer reports that the service's state after the log index Value was not the same on Server and
 	// on Peer. Peer may be an earlier incarnation of Server. Name is the first element that differs, and
-	// Text has its two values, each on a line. It is recorded when the test fails.
+	// Text has its two values, each on a line. It is recorded when the test fails. Age is how long ago
+	// the states were compared, or 0 if that is unknown.
 	LineDiffer
 	// LineStored reports that the entry with the index Value changed the element Name of the service's
 	// state to Text. The element is stored under a key that a clerk has used. A LineStored without a Name

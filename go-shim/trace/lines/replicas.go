@@ -6,6 +6,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"pontoon.dev/go-shim/trace"
 )
@@ -62,6 +63,7 @@ type found struct {
 	difference
 	server, peer *Server
 	index        int64
+	at           time.Time // of the comparison
 }
 
 // Write notes that the calling goroutine writes a field of a service, named as "Type.field". The labrun tool
@@ -217,7 +219,7 @@ func (r *replicas) compare(index int64, now, first *state) {
 			unreplicated[p.field] = true
 		default:
 			d.fields = append(d.fields, p.field)
-			differences = append(differences, found{d, now.server, first.server, index})
+			differences = append(differences, found{d, now.server, first.server, index, time.Now()})
 		}
 	}
 }
@@ -255,6 +257,7 @@ func reportReplicas() {
 	for _, f := range differences[:min(len(differences), maxDifferences)] {
 		l := f.server.line(trace.LineDiffer, "")
 		l.Peer, l.Value, l.Name, l.Text = f.peer.id, f.index, f.path, f.one+"\n"+f.other
+		l.Age = max(time.Since(f.at), time.Nanosecond) // 0 means unknown
 		record(l)
 	}
 	for _, group := range sortedKeys(groups) {

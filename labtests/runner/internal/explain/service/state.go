@@ -58,7 +58,7 @@ func (t *test) differences() (all []difference) {
 			case index == l.Value+1 && e.Server == l.Server:
 				d.seen = e
 			}
-			if d.seen.Event != nil && int64(d.seen.Index) > l.Value {
+			if d.isComplete() {
 				break
 			}
 		}
@@ -70,6 +70,15 @@ func (t *test) differences() (all []difference) {
 		}
 	}
 	return all
+}
+
+// isComplete reports whether seen is the delivery at which the states were compared. A replica may have received
+// that index before a restart too, when its state was still right. Older traces lack the time of the comparison.
+func (d difference) isComplete() bool {
+	if d.seen.Event == nil || int64(d.seen.Index) <= d.Value {
+		return false
+	}
+	return d.Age == 0 || d.seen.At >= d.At-d.Age
 }
 
 var ofConfiguration = regexp.MustCompile(`(?i)conf|cfg|shards\b`)
