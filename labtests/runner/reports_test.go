@@ -2,6 +2,7 @@ package main
 
 import (
 	"errors"
+	"fmt"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -9,6 +10,7 @@ import (
 	"testing"
 
 	"pontoon.dev/labrun/internal/fixture"
+	"pontoon.dev/labrun/internal/textbook"
 )
 
 // servicesLab is a checkout of 2023 or 2025 with the textbook Raft and plain services.
@@ -33,6 +35,16 @@ func servicesLab(t *testing.T, year int) *workspace {
 	}
 	w.dir = src
 	return w
+}
+
+// lineOf returns the number of the first line of a source file that contains a text.
+func lineOf(t *testing.T, source, text string) int {
+	t.Helper()
+	before, _, found := strings.Cut(source, text)
+	if !found {
+		t.Fatalf("no line contains %q", text)
+	}
+	return strings.Count(before, "\n") + 1
 }
 
 // reportCase is a bug, and what labrun must print about it.
@@ -95,6 +107,8 @@ func TestServiceBugsAreNamed(t *testing.T) {
 			rsm, "func (r *RSM) Submit", "func next(applyCh chan raftapi.ApplyMsg) raftapi.ApplyMsg {\nm := <-applyCh\nreturn m\n}\n\nfunc (r *RSM) Submit",
 			rsm, "if caller != nil {", "if caller != nil && m.CommandIndex != 5 {"},
 			"rsm -run Basic4A", []string{`\(call-pending\)`, `!applier-stuck`}, false},
+		{"a restart omits Restore", 2025, []string{rsm, "		sm.Restore(snapshot)\n", ""},
+			"rsm -run TestSnapshot4C", []string{`\(replicas-differ\)`, `had restarted at`, `!restarted later`}, false},
 		{"the clerk drops the value", 2025, []string{"kvraft1/client.go", "Value: value, ", ""},
 			"kvraft -run Basic4B", []string{`\(value-changed\)`, `its request has no such value`, `kvraft1/client.go:\d+ Put`}, false},
 		{"the rebalancing uses the order of a map", 2023, []string{ctrler, "sort.Ints(gids)", "_ = sort.Ints"},
@@ -111,6 +125,7 @@ func TestServiceBugsAreNamed(t *testing.T) {
 func TestRaftBugsAreTracedBackwards(t *testing.T) {
 	t.Parallel()
 	const raft, appends, start = "raft/raft.go", "raft/append.go", "	return rf.lastIndex(), rf.currentTerm, true"
+	startLine := lineOf(t, textbook.Classic()["raft.go"], start)
 	for _, c := range []reportCase{
 		{"the leader does not count itself", 2023, []string{appends, "match[rf.me] = rf.lastIndex()", ""},
 			"-run TestFailAgree", []string{`\(commit-stalled\)`, "last finds `index <= rf.commitIndex.* with index = 1", `matchIndex\[\d\] = 0`}, false},
@@ -137,8 +152,10 @@ func TestRaftBugsAreTracedBackwards(t *testing.T) {
 			"-run BasicAgree -trace off", []string{`not ended after 2m\d+s of virtual time, and its call into your code has not returned`}, false},
 		{"a rejected request is resent immediately", 2023, []string{appends, "		rf.persist()\n		return", "return"},
 			"-run Persist12C", []string{`Cause: .*\(durable-log\)`, `Also found: .*many-rpcs`}, false},
+		{"a passing run breaks a rule", 2023, []string{raft, start, "return rf.lastIndex(), rf.currentTerm + 1, true"},
+			"-run BasicAgree -count 2", []string{`in 2 runs that passed.* at raft.go:\d+ Start for more:`}, false},
 		{"Start reads its index after unlocking", 2023, []string{raft, start, "rf.mu.Unlock()\nrf.mu.Lock()\n" + start},
-			"-run ConcurrentStarts -failfast", []string{`this is a race. With labrun's delays only at raft.go:14[01] Start`}, false},
+			"-run ConcurrentStarts -failfast", []string{fmt.Sprintf(`this is a race. With labrun's delays only at raft.go:(%d|%d) Start`, startLine, startLine+1)}, false},
 	} {
 		t.Run(c.name, c.run)
 	}

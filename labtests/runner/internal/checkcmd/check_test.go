@@ -90,6 +90,13 @@ func TestReports(t *testing.T) {
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
 		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
+		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
+		// The lines show the sender of a bad snapshot and a sort in place.
+		{"sends-no-snapshot", "-run install-prefix", 1, false, `lines: .* calls Raft.InstallSnapshot on server \d, at `},
+		{"sorts-match-index", "-run three-commands-five", 1, false, `sets matchIndex[^:]*, at append.go:[\d,]+ advanceCommit`},
+		// A stuck lock that harms nothing does not displace them.
+		{"idle-lock+installs-applied", "-run install-at-each-index-slow", 1, false, `lines: .* on applyCh`},
+		{"idle-lock+term-or-index-lower", "-run candidate-newer", 1, false, `lines: .* finds .* RequestVote.* takes a lock`},
 		// A server with the longest timeout never wins against one with an equal log.
 		{"timeout-by-id", "-count 3 -run conflict", 0, true, `0 findings`},
 		// A rule selects its scenarios.

@@ -17,16 +17,23 @@ var (
 	gaveUp = regexp.MustCompile(` within \d| while the servers handled `)
 )
 
-// stepUnderTest returns the step at which the scenario began its test. For a finding of the set-up, it is the last one.
+// stepUnderTest returns the step at which the scenario began its test, or the latest position of a sweep.
+// For a finding of the set-up, it is the last one.
 func (f *Finding) stepUnderTest() source.Step {
 	step := source.Step{To: math.MaxInt64, Waited: gaveUp.MatchString(f.Seen)}
+	if f.Violated != nil {
+		step.Blocked = f.Violated.ID == rig.CallsReturn.ID
+		step.Acted = !step.Blocked && f.Violated.ID != rig.Progress.ID
+	}
 	steps := f.shown.steps[:len(f.Steps)]
 	if len(steps) == 0 {
 		return step
 	}
-	tested := slices.IndexFunc(steps, func(r rig.Record) bool { return r.Kind == rig.Tested })
-	if tested < 0 {
-		tested = len(steps) - 1
+	tested := len(steps) - 1
+	for i, r := range steps {
+		if r.Begins {
+			tested = i
+		}
 	}
 	step.From = steps[tested].At
 	if exposing := slices.IndexFunc(steps[tested:], func(r rig.Record) bool { return r.Exposes }); exposing > 0 {

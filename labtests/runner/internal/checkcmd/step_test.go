@@ -50,3 +50,15 @@ func TestFindingSaysThatItNeededDelays(t *testing.T) {
 		}
 	}
 }
+
+func TestLinesShowTheWriteOfALateReply(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=counts-late-acks", "-run", "late-ack-of-earlier-term")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := printed(report)
+	late := regexp.MustCompile(`delayed replies of S(\d) arrive`).FindStringSubmatch(text)
+	if late == nil || !strings.Contains(text, "matchIndex["+late[1]+"] from") {
+		t.Error(text)
+	}
+}

@@ -84,6 +84,21 @@ func (t *Tracer) explain(run *passes.Run) {
 	}
 }
 
+// locateViolation finds the lines behind the rule that a passing run broke.
+func (t *Tracer) locateViolation(run *passes.Run) {
+	recorded, _, err := tracefile.ReadFirst(run.Trace, t.most)
+	if err != nil {
+		return // the finding stands without them
+	}
+	if found := explain.Of(t.replay(run, recorded)); len(found) > 0 && !found[0].Suspicion {
+		run.Finding = sentence(found[0])
+		run.FindingLines = found[0].Brief
+		if len(run.FindingLines) == 0 {
+			run.FindingLines = found[0].Lines.Lines
+		}
+	}
+}
+
 // writePage writes the timeline of a run next to its trace.
 func (t *Tracer) writePage(run *passes.Run, r *reading) {
 	title := strings.TrimSuffix(fmt.Sprintf("%s, pass %d, %s, %s", run.Test, run.Pass, t.title, r.part), ", ")

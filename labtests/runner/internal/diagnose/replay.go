@@ -21,13 +21,13 @@ const withLines = trace.LinesEnv + "=1"
 // maxReplayCPU limits how long the user waits for a replay. The command that repeats a run records its lines too.
 const maxReplayCPU = 20 * time.Second
 
-// Replaying returns a function that runs tests like once, and lets the tracer repeat a failed
-// run to record its lines. Runs that pass then pay nothing for them.
+// Replaying returns a function that runs tests like once, and lets the tracer repeat a run that failed
+// or broke a rule, to record its lines. The other runs then pay nothing for them.
 func (t *Tracer) Replaying(once seeds.Once) seeds.Once {
 	return func(ctx context.Context, test string, settings ...string) virtual.Outcome {
 		outcome := once(ctx, test, settings...)
 		at := slices.IndexFunc(settings, func(s string) bool { return strings.HasPrefix(s, trace.DirEnv+"=") })
-		if at >= 0 && outcome.Verdict == virtual.Fail && !outcome.Late && outcome.CPU <= maxReplayCPU && t.lines == InReplay {
+		if at >= 0 && !outcome.Late && outcome.CPU <= maxReplayCPU && t.lines == InReplay {
 			settings := slices.Clone(settings)
 			t.replays.Store(strings.TrimPrefix(settings[at], trace.DirEnv+"="), func(dir string) {
 				once(ctx, test, append(settings, trace.DirEnv+"="+dir, withLines)...)
@@ -37,7 +37,7 @@ func (t *Tracer) Replaying(once seeds.Once) seeds.Once {
 	}
 }
 
-// replay repeats a failed run with lines. If that records the same events, its trace replaces the
+// replay repeats a run with lines. If that records the same events, its trace replaces the
 // kept one and is returned. Otherwise the result is the first trace.
 func (t *Tracer) replay(run *passes.Run, first *trace.Trace) *trace.Trace {
 	repeat, found := t.replays.Load(filepath.Join(t.recording, run.Base()))
@@ -51,7 +51,10 @@ func (t *Tracer) replay(run *passes.Run, first *trace.Trace) *trace.Trace {
 	defer os.RemoveAll(dir)
 	repeat.(func(string))(dir)
 	files, _ := filepath.Glob(filepath.Join(dir, "*"+trace.Extension)) // the pattern is valid
-	if len(files) != 1 || trace.Trim(files[0]) != nil || trace.AddFailure(files[0], run.Failure.Text, t.end(run)) != nil {
+	if len(files) != 1 || trace.Trim(files[0]) != nil {
+		return first
+	}
+	if run.Failed() && trace.AddFailure(files[0], run.Failure.Text, t.end(run)) != nil {
 		return first
 	}
 	second, _, err := tracefile.ReadFirst(files[0], t.most)

@@ -28,7 +28,7 @@ type Tracer struct {
 	title     string
 	fields    string // trace.FieldsEnv
 	lines     Lines
-	replays   sync.Map // functions that repeat a failed run into a directory, by the run's directory
+	replays   sync.Map // functions that repeat a run into a directory, by the run's directory
 	pages     atomic.Int32
 	known     sync.Map // rules that broke in tests that passed, by ID
 
@@ -72,7 +72,7 @@ type Lines int
 
 const (
 	Never    Lines = iota
-	InReplay       // when a failed run that the report shows is repeated: see Replaying
+	InReplay       // when a run that the report shows is repeated: see Replaying
 	Always
 )
 
@@ -110,7 +110,11 @@ func (t *Tracer) End(run *passes.Run) {
 	defer t.replays.Delete(dir)
 	earlier := run.Finding // of an abandoned attempt
 	files, err := filepath.Glob(filepath.Join(dir, "*"+trace.Extension))
-	if err != nil || len(files) == 0 || !run.Failed() && !t.unnoticed(run, dir) && !t.all {
+	if err != nil || len(files) == 0 {
+		return
+	}
+	brokeNewRule := !run.Failed() && t.unnoticed(run, dir)
+	if !run.Failed() && !brokeNewRule && !t.all {
 		return
 	}
 	for _, file := range files {
@@ -138,6 +142,9 @@ func (t *Tracer) End(run *passes.Run) {
 	}
 	if earlierTrace == "" || earlier == "" || run.Failed() {
 		run.Trace = path
+	}
+	if brokeNewRule {
+		t.locateViolation(run)
 	}
 	if !run.Failed() {
 		return

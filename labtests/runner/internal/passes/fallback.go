@@ -64,6 +64,7 @@ func (e *engine) again(run *Run, attempt func(settings []string) virtual.Outcome
 		first.Verdict = virtual.Skip
 		e.Tracer.End(&first)
 		run.Finding, run.Trace = first.Finding, first.Trace
+		run.FindingLines = first.FindingLines
 	}
 	run.restarted = time.Now()
 	run.Outcome = attempt(e.traceSettings(run))

@@ -158,7 +158,11 @@ func (r *Report) unnoticed(text *strings.Builder) {
 	}
 	fmt.Fprintf(text, "a rule of Raft was broken in %s that passed; the same bug can fail a test in another run:\n", plural(n, "run"))
 	for _, run := range first(shown, mostUnnoticed) {
-		fmt.Fprintf(text, "  %s, pass %d: %s\n    for more: labrun explain %s\n", run.Test, run.Pass, run.Finding, run.Trace)
+		fmt.Fprintf(text, "  %s, pass %d: %s\n", run.Test, run.Pass, run.Finding)
+		for _, line := range run.FindingLines {
+			fmt.Fprintf(text, "      %s\n", line)
+		}
+		fmt.Fprintf(text, "    for more: labrun explain %s\n", run.Trace)
 		run.repeat(text)
 	}
 }

@@ -86,6 +86,8 @@ type Run struct {
 	Trace   string          // path of its trace, if kept
 	Page    string          // path of the page of its trace
 	Finding string          // what the trace shows, in one sentence
+	// FindingLines are the lines of the code behind the Finding of a run that passed.
+	FindingLines []string
 	// Cause is the headline of Explained. Failures with the same Cause are explained once.
 	Cause string
 	// Explained is the short explanation for the screen, and Report the full one for -v and the log.

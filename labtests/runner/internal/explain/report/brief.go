@@ -78,7 +78,7 @@ func (s *summary) addRows(priority, most int, rows ...string) {
 }
 
 func (s *summary) addNothing(untied []finding.Finding) {
-	s.add(forHeadline, 4, func(w *writer) { w.nothing(len(untied) > 0, s.view.RaftCleared) })
+	s.add(forHeadline, 4, func(w *writer) { w.nothing(len(untied) > 0, s.view) })
 	if i := slices.IndexFunc(untied, func(f finding.Finding) bool { return f.Suspicion && len(f.Brief) > 0 }); i >= 0 {
 		s.add(forBestLine, 5, func(w *writer) {
 			w.wrap("  ", untied[i].Lines.Title)

@@ -108,7 +108,7 @@ func WriteView(w io.Writer, t *trace.Trace, f []finding.Finding, v View) error {
 	}
 	out.unchecked(v)
 	if len(f) == 0 || f[0].Harmless {
-		out.nothing(len(f) > 0, v.RaftCleared)
+		out.nothing(len(f) > 0, v)
 		out.sections("", source.LastState(t, model.HasService(t))...)
 		out.others(f)
 	} else {
@@ -169,7 +169,7 @@ func Failure(t *trace.Trace) string {
 }
 
 // nothing reports that there is no cause to name. Violations is true if harmless ones follow.
-func (w *writer) nothing(violations, raftCleared bool) {
+func (w *writer) nothing(violations bool, v View) {
 	if len(w.t.Events) == 0 {
 		w.line("The trace is empty: nothing was recorded.")
 		return
@@ -182,11 +182,11 @@ func (w *writer) nothing(violations, raftCleared bool) {
 	case !slices.ContainsFunc(w.t.Events, showsRaft):
 		w.line("No Raft server ran in this test.")
 		return
-	case raftCleared:
-		w.line("No explanation found.")
+	case v.RaftCleared:
+		w.wrap("", v.noCause())
 		return
 	case failure != "":
-		text = "No explanation found. "
+		text = v.noCause() + " "
 	}
 	if !violations {
 		text += fmt.Sprintf("The trace shows no violation of %s in %s.", w.rules, w.end())
@@ -197,6 +197,15 @@ func (w *writer) nothing(violations, raftCleared bool) {
 	} else if failure != "" && !slices.ContainsFunc(w.t.Events, func(e trace.Event) bool { return decode.IsInternal(e.Kind) }) {
 		w.line("A trace shows only what the test provoked. To test the rules one at a time, run: labrun check")
 	}
+}
+
+// noCause is the headline if no finding fits the failure. In labrun test an experiment may still find the cause,
+// even after the report has been printed.
+func (v View) noCause() string {
+	if v.Embedded {
+		return "The trace alone does not show the cause."
+	}
+	return "No explanation found."
 }
 
 // showsRaft reports whether an event shows that a Raft server ran.

@@ -20,15 +20,30 @@ type Step struct {
 	From, To time.Duration // what follows To only brings a fault to light
 	Servers  []int         // that the step or the finding names, the most important first; nil is all
 	Waited   bool          // the fault is that nothing happened, so the last lines say nothing
+	Blocked  bool          // the fault is that a call did not return, which a stuck lock explains
+	Acted    bool          // the fault is a wrong action, which a stuck lock cannot explain
 }
 
-// OfStep describes the locks that were stuck when a scenario failed at an event, or else what the servers did in
-// the step under test. The second result is a row for a short report: the lock, or a line that removed entries
-// because of a request. It is "" otherwise, because any other single line would be a guess.
+// OfStep describes what the servers did in the step under test of a scenario that failed at an event, and the
+// locks that were stuck if they can matter. The second result is a row for a short report: a line that removed
+// entries because of a request, or the lock. It is "" otherwise, because any other single line would be a guess.
 func OfStep(t *trace.Trace, at int, step Step) (finding.Section, string) {
-	if f, stuck := Locks(t); stuck {
-		return f.Lines, strings.Join(f.Lines.Lines[:min(2, len(f.Lines.Lines))], "; ")
+	section, key := actionsOf(t, at, step)
+	locks, stuck := Locks(t)
+	if !stuck || step.Acted {
+		return section, key
 	}
+	held := locks.Lines.Lines
+	lockKey := strings.Join(held[:min(2, len(held))], "; ")
+	if step.Blocked {
+		return locks.Lines, lockKey
+	}
+	section.Lines = append(section.Lines, held...)
+	return section, cmp.Or(key, lockKey)
+}
+
+// actionsOf is OfStep without the locks.
+func actionsOf(t *trace.Trace, at int, step Step) (finding.Section, string) {
 	s := newSelection(t)
 	first := ""
 	for _, i := range s.stepLines(at, step) {
@@ -45,6 +60,7 @@ func OfStep(t *trace.Trace, at int, step Step) (finding.Section, string) {
 	s.addEarlierCuts(step)
 	if covers(t, at) && needsLast {
 		s.addLast(at, step)
+		s.addCauses(at, step)
 	}
 	const title = `Your lines in the step under test ("<" means "called from"):`
 	return finding.Section{Title: title, Lines: s.rowsOf(s.inRunOrder())}, first
@@ -182,8 +198,7 @@ func (s *selection) addEarlierCuts(step Step) {
 	}
 }
 
-// addLast chooses the last lines of the step's servers before an event, the last commit of the first of them, and
-// the line that ended the process.
+// addLast chooses the last lines of the step's servers before an event, and the line that ended the process.
 func (s *selection) addLast(at int, step Step) {
 	last := &selection{Trace: s.Trace, recorded: s.recorded, chosen: map[act]int{}}
 	for i := len(s.Lines) - 1; i >= 0 && len(last.chosen) < maxLastLines; i-- {
@@ -191,14 +206,6 @@ func (s *selection) addLast(at int, step Step) {
 		isRecent := l.Before <= at && s.isAction(l) && step.names(l.Server)
 		if isRecent || l.Kind == trace.LineEnd {
 			last.add(i, true)
-		}
-	}
-	for i, l := range slices.Backward(s.Lines) {
-		commits := l.Kind == trace.LineWrite && l.Field == trace.StateCommit
-		inStep := step.From <= l.At && l.Before <= at
-		if commits && inStep && slices.Index(step.Servers, l.Server) == 0 {
-			last.add(i, false)
-			break
 		}
 	}
 	for key, i := range last.chosen {

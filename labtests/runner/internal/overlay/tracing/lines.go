@@ -297,7 +297,7 @@ func (e *lineEditor) editCondition(s *ast.IfStmt) {
 var storingMethod = regexp.MustCompile(`^(Store|Add|Swap|CompareAndSwap|[Ss]et)$`)
 
 // indirectTargets returns the fields that n passes by address, or on which it calls a method such as Store,
-// and the slices into which it copies.
+// and the slices into which it copies or which it rearranges.
 func indirectTargets(n ast.Node) (targets []ast.Expr) {
 	add := func(x ast.Expr) {
 		if _, ok := ast.Unparen(x).(*ast.SelectorExpr); ok {
@@ -318,6 +318,9 @@ func indirectTargets(n ast.Node) (targets []ast.Expr) {
 			}
 			if slice := copyTarget(n); slice != nil {
 				// The destination may be a local name for the log.
+				targets = append(targets, &ast.IndexExpr{X: slice})
+			}
+			if slice := rearranged(n); slice != nil {
 				targets = append(targets, &ast.IndexExpr{X: slice})
 			}
 		}

@@ -3,6 +3,7 @@ package tracing
 import (
 	"go/ast"
 	"go/types"
+	"regexp"
 	"strconv"
 	"strings"
 )
@@ -47,6 +48,18 @@ func copyTarget(x ast.Expr) ast.Expr {
 		return call.Args[0]
 	}
 	return nil
+}
+
+// inPlace matches the functions of Go's library that change the elements of their first argument.
+var inPlace = regexp.MustCompile(`^(clear|sort\.(Ints|Sort|Stable|Slice|SliceStable|IntSlice)|` +
+	`slices\.(Sort|SortStable|Reverse|Delete|Insert|Replace|Compact)(Func)?)$`)
+
+// rearranged returns the slice that a call sorts or otherwise changes in place, or nil.
+func rearranged(call *ast.CallExpr) ast.Expr {
+	if len(call.Args) == 0 || !inPlace.MatchString(types.ExprString(call.Fun)) {
+		return nil
+	}
+	return call.Args[0]
 }
 
 // holdsEntries reports whether t is a slice of structs that have a term, or of pointers to them.
