@@ -7,7 +7,6 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"testing"
 
@@ -30,7 +29,7 @@ var (
 	docDiff    = regexp.MustCompile("(?ms)^```diff\n(.*?)^```")
 	docHunk    = regexp.MustCompile(`(?m)^@@.*\n`)
 	docFile    = regexp.MustCompile("`((?:rust|go-shim|labtests|include|docs)/[\\w./-]+)`")
-	docPlace   = regexp.MustCompile(`(?m)^ +(\w+_tests?\.go):(\d+): `) // where a test failed
+	docPlace   = regexp.MustCompile(`\w+\.go:\d+`)
 	makeTarget = regexp.MustCompile(`(?m)^([\w-]+):.*##`)
 	testFunc   = regexp.MustCompile(`(?m)^func (Test\w+)\(`)
 	helpFlag   = regexp.MustCompile(`(?m)^  -([\w-]+)`)
@@ -63,12 +62,8 @@ func (f *facts) check(root, dir, text string) (wrong []string) {
 			say("there is no file %s", m[1])
 		}
 	}
-	for _, m := range docPlace.FindAllStringSubmatch(text, -1) {
-		file, _ := os.ReadFile(filepath.Join(root, "labtests/src/rafttest", m[1]))
-		line, _ := strconv.Atoi(m[2])
-		if lines := strings.Split(string(file), "\n"); line > len(lines) || !strings.Contains(lines[line-1], "c.") {
-			say("no test fails at %s:%s", m[1], m[2])
-		}
+	for _, place := range docPlace.FindAllString(text, -1) {
+		say("%s has a line number, which an edit of that file would outdate: write … for it", place)
 	}
 	for _, m := range docDiff.FindAllStringSubmatch(text, -1) {
 		for _, hunk := range docHunk.Split(m[1], -1) {
@@ -282,7 +277,7 @@ func TestDocuments(t *testing.T) {
 		"`rust/core/src/nothing.rs`":                    "there is no file rust/core/src/nothing.rs",
 		"the mutant `no-such`":                          "`no-such` is neither a mutant nor a rule",
 		"```diff\n-\tbrew()\n+\tpour()\n```\n":          `this is not the textbook Raft, or there more than once: "\tbrew()\n"`,
-		"\n    hard_tests.go:1: no leader":              "no test fails at hard_tests.go:1",
+		"\n    hard_tests.go:1: no leader":              "hard_tests.go:1 has a line number, which an edit of that file would outdate: write … for it",
 		"`make coffee`":                                 "the Makefile has no target coffee",
 		"`labrun brew`":                                 "labrun has no command brew",
 		"\n$ X=1 target/labrun test -virtual -decaf 2A": "labrun test has no flag -decaf",

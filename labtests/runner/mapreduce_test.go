@@ -67,7 +67,9 @@ func TestStudentsMapReduceFailsInTheScriptsWords(t *testing.T) {
 	}
 	l := newLab(t, 2023, change("return false", "return fals"))
 	code, out, words = l.run(nil, "mr", "-impl", "own")
-	if code != cli.ExitUsage || out != "" || !strings.Contains(words, "labrun: mr does not compile as it is") || !strings.Contains(words, filepath.Join(l.dir, "src/mr/coordinator.go:21:9: undefined: fals")) {
+	coordinator := filepath.Join(l.dir, "src/mr/coordinator.go")
+	want := fmt.Sprintf("%s:%d:9: undefined: fals", coordinator, lineOf(t, read(t, coordinator), "return fals"))
+	if code != cli.ExitUsage || out != "" || !strings.Contains(words, "labrun: mr does not compile as it is") || !strings.Contains(words, want) {
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }
