@@ -2,6 +2,7 @@ package conformance
 
 import (
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
 )
@@ -18,21 +19,27 @@ func firstMethod(c *rig.Cluster, from, to *rig.Server) string {
 }
 
 // lastHeartbeat returns a leader's latest AppendEntries to a server. A leader may still be repeating its vote
-// requests, so one with another method is preferred.
+// requests, and may have RPCs of its own that carry no term, so other requests are preferred to those.
 func lastHeartbeat(c *rig.Cluster, leader, to *rig.Server) *rig.Request {
-	var latest *rig.Request
-	requests := c.Requests(leader, to)
-	for i := len(requests) - 1; i >= 0; i-- {
-		switch r := requests[i]; {
-		case !r.ByLeader || hasSnapshot(r):
-		case r.Method() != firstMethod(c, leader, to):
-			return r
-		case latest == nil:
-			latest = r
+	first := firstMethod(c, leader, to)
+	asksForVote := func(r *rig.Request) bool { return r.Method() == first || strings.Contains(r.Method(), "Vote") }
+	requests := except(c.Requests(leader, to), func(r *rig.Request) bool { return !r.ByLeader || hasSnapshot(r) })
+	c.Require(len(requests) > 0, "the leader sent no heartbeat")
+	for _, isUnlikely := range []func(*rig.Request) bool{asksForVote, lacksTerm} {
+		if rest := except(requests, isUnlikely); len(rest) > 0 {
+			requests = rest
 		}
 	}
-	c.Require(latest != nil, "the leader sent no heartbeat")
-	return latest
+	return requests[len(requests)-1]
+}
+
+func lacksTerm(r *rig.Request) bool {
+	_, known := r.TermField()
+	return !known
+}
+
+func except(requests []*rig.Request, isExcluded func(*rig.Request) bool) []*rig.Request {
+	return slices.DeleteFunc(slices.Clone(requests), isExcluded)
 }
 
 // heldSnapshot waits until a leader that has compacted its log sends its snapshot to a server. That request
@@ -77,5 +84,8 @@ func (kind rpcKind) lostRequest(c *rig.Cluster, leader, to *rig.Server) (r *rig.
 		c.Lose(c.Held(leader, to)...)
 	}
 	c.Require(leader.Leads && r.Term == leader.Term, leaderChanged)
+	// A request that was delayed before Call can be of an earlier term than its sender.
+	sent, known := r.TermField()
+	c.Require(!known || sent == r.Term, "a request did not carry its sender's term")
 	return r
 }

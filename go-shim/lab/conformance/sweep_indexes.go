@@ -12,7 +12,7 @@ import (
 var (
 	installsAnywhere = &rig.Rule{ID: "installs-anywhere", Source: "§7, Figure 13", Guide: "snapshot-meets-append",
 		Text: "A leader's snapshot can end at any index of a follower's log, or outside it. " +
-			"The follower's service and its saved snapshot never move backwards."}
+			"The follower's service never moves backwards, and a restart loses nothing."}
 	compactsAnywhere = &rig.Rule{ID: "compacts-anywhere", Source: "the lab", Guide: "snapshot-meets-append",
 		Text: "A service may call Snapshot with any index that it has applied, even if Raft has a snapshot of that index."}
 	backsUpToSnapshot = &rig.Rule{ID: "backs-up-to-snapshot", Source: "§5.3, §7", Guide: "backing-up",
@@ -71,7 +71,9 @@ func installAtEachIndex(slowService bool) func(*rig.Cluster) {
 			c.Test("Snapshot(%d) is called on %v, whose requests still reach %v.", index, leader, s)
 			c.Snapshot(index, leader)
 			awaitSnapshot(c, leader, s)
-			expectSaved(c, saved, s)
+			if s.SavedSnapshot() < saved {
+				break // the restart shows whether that does harm
+			}
 			if slowService && index == committed-1 { // a later snapshot could replace one that is still waiting
 				c.Expose("The service of %v reads applyCh for a moment.", s)
 				s.ResumeService()
@@ -146,7 +148,7 @@ func snapshotOfInstalledIndex(c *rig.Cluster) {
 
 // appendAroundSnapshot moves a follower's snapshot over the prevLogIndex and the entries of old and new requests.
 func appendAroundSnapshot(c *rig.Cluster) {
-	leader, followers, last := filled(c, 1)
+	leader, followers, last := filled(c, 2)
 	s := followers[0]
 	c.Sleep(instant)
 	outdated := c.Requests(leader, s)

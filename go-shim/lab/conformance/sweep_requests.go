@@ -120,6 +120,8 @@ func (kind rpcKind) expectHandled(c *rig.Cluster, r *rig.Request, as role) {
 	case kind == requestVote && as != asCandidate && s.Term < r.Term:
 		// §6 lets a server ignore candidates while it believes that there is a leader. The request may also be a PreVote.
 		c.Require(as == asLeader, "a server did not adopt a higher term")
+	case kind == appendEntries && lacksTerm(r) && s.Term < r.Term:
+		c.Require(false, "a request could not be recognized as a heartbeat")
 	default:
 		c.Expect(s.Term >= r.Term, "%v was still in term %d after a %s of term %d.", s, s.Term, kind, r.Term)
 		c.Expect(!s.Leads, "%v was the leader after a %s of a higher term.", s, kind)
