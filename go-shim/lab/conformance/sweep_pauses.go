@@ -14,7 +14,7 @@ var (
 			"A server's term, role and log can change whenever a goroutine does not hold the lock."}
 	rechecksTimeout = &rig.Rule{ID: "rechecks-timeout", Source: "§5.2", Guide: "timers", Advice: true,
 		Text: "A server checks its timeout and starts the election in one hold of the lock. " +
-			"Otherwise it can depose a leader that it has just voted for or heard from."}
+			"Otherwise it can depose a leader right after granting its vote or receiving its heartbeat."}
 	copiesArguments = &rig.Rule{ID: "copies-arguments", Source: "the lab", Advice: true,
 		Text: "The arguments of an RPC share no memory with the log. " +
 			"Call encodes them without the lock, so it can send entries that a later leader has written."}
@@ -162,8 +162,8 @@ func compactedBeforeLock(c *rig.Cluster) {
 	}
 }
 
-// heartbeatBeforeLock lets a server hear from a leader after its timeout, but before it has acted on that.
-// The server starts empty for each site, and no other server hears from it.
+// heartbeatBeforeLock lets a server receive a heartbeat after its timeout, but before it has acted on that.
+// The server starts empty for each site, and reaches no other server.
 func heartbeatBeforeLock(c *rig.Cluster) {
 	s := c.Servers[0]
 	leader, _ := elected(c, c.Servers[1:]...)

@@ -35,7 +35,7 @@ const (
 )
 
 // atNonLeaders collects the requests of two leaders to a server that is down. That server then starts empty for
-// each position. No other server hears from it, so each position could have been its only start.
+// each position. It reaches no other server, so each position could have been its only start.
 func (kind rpcKind) atNonLeaders(c *rig.Cluster) {
 	s := c.Servers[0]
 	first, others := elected(c, c.Servers[1:]...)

@@ -93,16 +93,16 @@ func TestReports(t *testing.T) {
 		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
 		// The lines show the sender of a bad snapshot and a sort in place.
 		{"sends-no-snapshot", "-run install-prefix", 1, false, `lines: .* calls Raft.InstallSnapshot on server \d, at `},
-		{"sorts-match-index", "-run three-commands-five", 1, false, `sets matchIndex[^:]*, at append.go:[\d,]+ advanceCommit`},
+		{"sorts-match-index", "-count 3 -run commit-needs-majority", 1, false, `sets matchIndex[^:]*, at append.go:[\d,]+ advanceCommit`},
 		// A stuck lock that harms nothing does not displace them.
 		{"idle-lock+installs-applied", "-run install-at-each-index-slow", 1, false, `lines: .* on applyCh`},
 		{"idle-lock+term-or-index-lower", "-run candidate-newer", 1, false, `lines: .* finds .* RequestVote.* takes a lock`},
 		// A server with the longest timeout never wins against one with an equal log.
 		{"timeout-by-id", "-count 3 -run conflict", 0, true, `0 findings`},
 		// A rule selects its scenarios.
-		{"votes-twice", "-run one-vote", 1, false, `in scenario two-candidates .* of 3 scenarios passed`},
+		{"votes-twice", "-run one-vote", 1, false, `in scenario two-candidates .* of 4 scenarios passed`},
 		// What a scenario leaves behind in a series is not a finding of the next.
-		{"counts-servers", "-jobs 1 -run one-vote", 0, true, `3 of 3 scenarios passed`},
+		{"counts-servers", "-jobs 1 -run one-vote", 0, true, `4 of 4 scenarios passed`},
 		{"no-elections", "", 0, false, `^2A \(leader election\) is not written yet: .* FAIL nothing was checked$`},
 		{"no-log", "-run first-election|figure-8", 0, true, `^2B \(log\) is not written yet: [^.]*\. ok 2A: `},
 		{"no-persistence", "-run first-election|restart", 0, true, `^2C \(persistence\) is not written yet: [^.]*\. 2D \(snapshots\) is not written yet: [^.]*\. ok 2A: `},
