@@ -185,20 +185,21 @@ impl Raft {
     /// Includes the entries up to `index` that flow control has held back, because no later request will.
     fn send_final_requests(&mut self, position: usize, index: Index) {
         let Follower { progress, pace, .. } = self.role.follower(position);
-        let mut prev = progress.next_index - 1;
+        let prev = progress.next_index - 1;
         let takes_entries = pace.is_active(&self.config, self.now_ms) && !self.is_tick_driven;
         if !takes_entries || !(self.log.base_index()..index).contains(&prev) {
             return self.send_request(position, Request::Heartbeat { prev });
         }
+        let mut sent = prev;
         for _ in 0..FINAL_REQUESTS_MAX {
             let seq = self.next_seq();
-            let mut request = self.append_entries(position, seq, prev, false);
+            let mut request = self.append_entries(position, seq, sent, false);
             if let Message::AppendEntries(AppendEntries { entries, .. }) = &mut request {
-                *entries = self.log.slice(prev + 1, index, self.config.max_append_bytes).0;
-                prev += entries.len() as Index;
+                *entries = self.log.slice(sent + 1, index, self.config.max_append_bytes).0;
+                sent += entries.len() as Index;
             }
             self.send(self.peers[position], seq, request);
-            if prev == index {
+            if sent == index {
                 return;
             }
         }
