@@ -148,6 +148,8 @@ mutants! {
     ResumesCancelledTransfer = "resumes-cancelled-transfer", "rule 91: a target acts late on the TimeoutNow of a leader that stays";
     DataReplacesHeartbeats = "data-replaces-heartbeats", "rule 92: data that waits on a slow link postpones the heartbeats";
     ResendsShortEntries = "resends-short-entries", "rule 81: on a slow link, entries too short to measure its rate are sent twice";
+    OldReplyResends = "old-reply-resends", "rule 81: a reply that acknowledges nothing new causes a copy of the entries in flight";
+    NoSlowStart = "no-slow-start", "rule 82: one quick reply to a short request allows a very long one";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -205,6 +205,8 @@ const NOTICED: &[(&str, &str)] = &[
     ("resumes-cancelled-transfer", "handover::rule_91_a_cancelled_transfer_does_not_depose_the_leader_later"),
     ("data-replaces-heartbeats", "flow::rule_92_heartbeats_continue_while_entries_queue"),
     ("resends-short-entries", "flow::rule_81_short_entries_get_the_time_that_an_earlier_one_took"),
+    ("old-reply-resends", "flow::rule_81_a_late_reply_causes_no_copy"),
+    ("no-slow-start", "flow::rule_82_requests_at_most_double"),
 ];
 
 #[test]

@@ -36,6 +36,7 @@ pub(crate) fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
     setup.service.keeps_commit &= opening != OldBuildsWithChange;
     setup.service.identities = Some(Identities {
         opening,
+        obeys_manual: true,
         ending: pick(
             rng,
             &[

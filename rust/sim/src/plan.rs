@@ -166,6 +166,9 @@ pub(crate) enum Mistake {
 pub(crate) struct Identities {
     pub(crate) opening: Opening,
     pub(crate) ending: Ending,
+    /// The operator adds no voter during an upgrade, as the manual demands. Only stored plans lack this.
+    #[serde(default)]
+    pub(crate) obeys_manual: bool,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

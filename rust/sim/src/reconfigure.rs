@@ -63,6 +63,7 @@ fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
     if !service.keeps_commit {
         service.tears_batches = false;
         service.identities = Some(Identities {
+            obeys_manual: true,
             opening: Opening::Together,
             ending: Ending::RestartAlone,
         });

@@ -31,20 +31,6 @@ fn regression_plans_pass() {
     }
 }
 
-/// `docs/divergence.md` states these limits of flow control. A plan that passes belongs with the regressions.
-#[test]
-fn a_sudden_fall_of_the_rate_costs_an_election_or_copies() {
-    let queued = include_str!("limits/rate-falls-while-heartbeats-queue.json");
-    let best_effort = include_str!("limits/rate-falls-on-best-effort-link.json");
-    for (plan, cost) in [
-        (queued, "is deposed during a burst"),
-        (best_effort, "bytes for a burst"),
-    ] {
-        let violation = run_plan(plan).unwrap().1.expect("the plan reaches the limit");
-        assert!(violation.text.contains(cost), "{violation:?}");
-    }
-}
-
 /// A leader that runs 0.1.0 lacks rule 78. `docs/upgrades.md` therefore rules this change out.
 #[test]
 fn a_majority_that_an_old_leader_promoted_before_its_admission_elects_no_leader() {

@@ -30,6 +30,9 @@
 //! bytes may only mean that there was little to send. `measure` implements both with one `max` for each
 //! estimate: it first sets the estimates that may fall to zero, so that the sample replaces them.
 //!
+//! A sample raises `request_bytes` to at most twice its own bytes, as in TCP's slow start. A rate limiter
+//! passes its first few KiB without delay, so their rate says nothing about a much longer request.
+//!
 //! The window starts at 64 KiB, or at up to 256 KiB on a link with a long round trip. It admits at least
 //! two requests. A request may always carry 4 KiB or one entry. It may also be longer than the table
 //! says if the link would otherwise be idle because of `max_inflight` or `coalesce_ms`.
@@ -106,6 +109,9 @@ const WINDOW_BYTES_INITIAL_MAX: u64 = 256 << 10;
 
 /// A request may always have this much data.
 const REQUEST_BYTES_MIN: u64 = 4 << 10;
+
+/// A sample allows requests of at most this many times its own bytes (slow start, rule 82).
+const REQUEST_GROWTH_MAX: u64 = 2;
 
 /// The rate that is assumed until a slower or faster one is measured.
 const BYTES_PER_S_INITIAL: u64 = 512 << 10;
@@ -430,7 +436,8 @@ impl Flow {
             (self.bytes_per_s, self.sample_bytes) = (0, bytes);
         }
         self.window_bytes = self.window_bytes.max(carried_in(target_ms)).max(1);
-        self.request_bytes = self.request_bytes.max(carried_in(request_ms)).max(REQUEST_BYTES_MIN);
+        let proven_bytes = carried_in(request_ms).min(REQUEST_GROWTH_MAX * bytes);
+        self.request_bytes = self.request_bytes.max(proven_bytes).max(REQUEST_BYTES_MIN);
         self.bytes_per_s = self.bytes_per_s.max(carried_in(1000)).max(BYTES_PER_S_MIN);
     }
 

@@ -58,6 +58,18 @@ impl Follower {
         }
     }
 
+    /// Records a reply that acknowledges the log up to `index`. The leader's log starts after `base_index`.
+    ///
+    /// The end of a probe sends all later entries again. A reply that acknowledges nothing new therefore
+    /// does not end it while those entries may still arrive (rule 81).
+    pub(crate) fn acknowledged(&mut self, config: &Config, now_ms: u64, index: Index, base_index: Index) {
+        let Follower { progress, pace, .. } = self;
+        let is_new = index > progress.match_index || !matches!(progress.mode, Mode::Probe);
+        if is_new || !pace.withholds_data(config, &progress.flow, now_ms) {
+            progress.acknowledged(index, base_index);
+        }
+    }
+
     /// Falls back to probing if pipelined entries are overdue or known to be lost. Heartbeats do
     /// not postpone that, because reads can cause any number of them (rule 62). Overdue snapshot
     /// chunks are given up too.

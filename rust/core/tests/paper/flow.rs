@@ -151,6 +151,34 @@ fn rule_81_further_copies_of_a_long_entry_wait_longer() {
 }
 
 #[test]
+fn rule_81_a_late_reply_causes_no_copy() {
+    let mut server = leader();
+    server.proposes(&"x".repeat(1 << 20));
+    server.sent();
+    ms_until_resent(&mut server);
+    server.hears(matched(1, 1, 1).by(3));
+    assert_eq!(with_entries(&mut server).len(), 0, "after a reply to a heartbeat");
+    server.hears(installed(1, 1, 1).by(3));
+    assert_eq!(with_entries(&mut server).len(), 0, "after a reply to a snapshot");
+}
+
+#[test]
+fn rule_82_requests_at_most_double() {
+    let mut server = server().service().tune(|c| c.max_inflight = 1).lead();
+    server.is_acked_by(2).is_acked_by(3).sent();
+    for _ in 0..200 {
+        server.raft.propose(server.now_ms, vec![0; 1000].into()).unwrap();
+    }
+    server.work();
+    let lengths = [(); 5].map(|()| {
+        let request = with_entries(&mut server).remove(0);
+        acknowledge(&mut server, &request);
+        request.entries.len()
+    });
+    assert_eq!(lengths, [3, 6, 12, 24, 48]);
+}
+
+#[test]
 fn rule_80_lost_heartbeats_are_no_reason_to_resend_entries() {
     let mut server = leader();
     server.proposes(&"x".repeat(1 << 20));

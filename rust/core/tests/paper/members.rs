@@ -369,3 +369,19 @@ fn rule_73_a_sticky_server_learns_no_commit_of_a_later_term() {
     server.hears(ask(4).by(3).log(3, 3).knows(2, 1));
     assert_eq!((server.commit(), server.term()), (0, 2));
 }
+
+/// The host's late result must not apply the change on top of the snapshot's members.
+#[test]
+fn a_snapshot_ends_the_change_that_is_being_applied() {
+    let mut server = server().service().log("1:+4").committed(1).start();
+    assert!(server.raft.next_apply(usize::MAX).is_some());
+    let members = Membership {
+        removed: vec![4],
+        ..Membership::of(vec![1, 2, 3])
+    };
+    server.receives(install(1, 9, 1, "state").members(members.clone()));
+    let work = server.takes();
+    server.finish(work);
+    server.raft.apply_change(server.now_ms, true);
+    assert_eq!(*server.raft.members(), members);
+}

@@ -106,6 +106,33 @@ impl Scenario {
         }
         self.network.mend();
         self.recover(cluster);
+        // These cases send little, so the leader has not measured a fast link yet.
+        if case <= 2 && !is_tick_driven {
+            self.burst_behind_rate_limiter(cluster);
+            self.network.mend();
+            self.recover(cluster);
+        }
+    }
+
+    /// A rate limiter passes a short burst without delay. The leader must not conclude that it may send
+    /// a long burst in one request, behind which its heartbeats would wait (rule 82).
+    fn burst_behind_rate_limiter(&mut self, cluster: &mut Cluster) {
+        const BUCKET_KIB: u64 = 32;
+        const ENTRY_BYTES: u64 = 15_000;
+        let Some(leader) = self.leading(cluster) else { return };
+        let us_per_kib = self.plan.setup.election_ms.0 * MS / (6 * BUCKET_KIB);
+        declare(cluster, leader, Delivery::Ordered);
+        self.network.bucket_bytes = BUCKET_KIB << 10;
+        self.shape_links(cluster, (us_per_kib, self.plan.setup.latency_us.1));
+        for bytes in [BUCKET_KIB << 10, BURST_BYTES] {
+            let burst = (0..bytes / ENTRY_BYTES).map(|_| self.propose_padded(cluster, ENTRY_BYTES as usize));
+            let Some(probe) = burst.last().flatten() else { return };
+            let takes_us = bytes * us_per_kib / 1024 + self.few_rounds_us();
+            cluster.run(self, cluster.now_us + takes_us, u64::MAX);
+            cluster.check(PROPERTY.require(self.still_led(cluster, probe), || {
+                format!("{} is deposed behind a rate limiter", name(leader))
+            }));
+        }
     }
 
     /// Every byte is sent about once, the link is kept busy, and the leader stays (rules 81, 82 and 85).

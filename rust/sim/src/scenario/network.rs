@@ -48,6 +48,8 @@ pub(super) struct Traffic {
     chunk_arrives_us: u64,
     /// When the link has carried everything that waits for it.
     pub(super) busy_until_us: u64,
+    /// The bytes that were left in its token bucket at that time.
+    tokens: u64,
 }
 
 /// How long a link's queue may be, in election timeouts. It drops further messages.
@@ -57,6 +59,8 @@ pub(crate) struct Network {
     pub(super) traffic: [Traffic; SIDE * SIDE],
     /// Messages without data do not queue for bandwidth, as if they had a connection of their own.
     pub(super) heartbeats_overtake: bool,
+    /// A link saves up unused bandwidth for this many bytes, as a rate limiter does.
+    pub(super) bucket_bytes: u64,
     /// A link that fails every request with data, and reports that to the sender.
     pub(super) fails_data: Option<usize>,
     /// Such a link has failed a request, so reports arrive even after the faults have ended.
@@ -77,6 +81,7 @@ impl Network {
         Network {
             traffic: [Traffic::default(); SIDE * SIDE],
             heartbeats_overtake: false,
+            bucket_bytes: 0,
             fails_data: None,
             has_failed_data: false,
             sent: [0; SIDE * SIDE],
@@ -104,6 +109,7 @@ impl Network {
     pub(crate) fn mend(&mut self) {
         self.cuts = [0; SIDE * SIDE];
         self.weather = Weather::default();
+        self.bucket_bytes = 0;
         self.fails_data = None;
     }
 
@@ -118,10 +124,13 @@ impl Network {
             return Some(0);
         }
         let waits_us = traffic.busy_until_us.saturating_sub(now_us);
+        let saved = now_us.saturating_sub(traffic.busy_until_us) * 1024 / self.weather.us_per_kib;
+        let tokens = self.bucket_bytes.min(traffic.tokens + saved);
         // The extra microsecond keeps messages in order.
-        let takes_us = waits_us + bytes * self.weather.us_per_kib / 1024 + 1;
+        let takes_us = waits_us + bytes.saturating_sub(tokens) * self.weather.us_per_kib / 1024 + 1;
         (waits_us <= queue_us_max).then(|| {
             traffic.busy_until_us = now_us + takes_us;
+            traffic.tokens = tokens.saturating_sub(bytes);
             takes_us
         })
     }

@@ -52,6 +52,16 @@ fn next_change(members: Seats, wish: Wish) -> Option<Change> {
     })
 }
 
+/// The same target membership, except that servers which are not `voters` yet become learners.
+fn without_new_voters(wish: Wish, voters: u32) -> Wish {
+    let kept = wish.voters & voters;
+    Wish {
+        voters: if kept == 0 { voters } else { kept },
+        learners: wish.learners | (wish.voters & !voters),
+        ..wish
+    }
+}
+
 pub(super) fn steps(servers: u32, standing: Standing) -> impl Iterator<Item = (NodeId, Standing)> {
     (1..=32)
         .filter(move |id| servers >> (id - 1) & 1 == 1)
@@ -119,10 +129,14 @@ impl Scenario {
         self.operator.decisions += 1;
         self.watch_admission(cluster);
         let mut rng = dice(self.plan.seed, Purpose::Operator, 0, self.operator.decisions);
-        if let Some(wish) = self.operator.wish
+        if let Some(mut wish) = self.operator.wish
             && let Some(at) = self.leading(cluster)
         {
             let members = cluster.members(at);
+            if self.upgrade_forbids_new_voters(cluster) {
+                wish = without_new_voters(wish, members.voters);
+                self.operator.wish = Some(wish);
+            }
             // An old build accepts changes whose empty voters an upgraded successor would not count.
             let is_old_leader = cluster.has_identities() && !cluster.servers[at].identity.is_enabled;
             let only_caught_up = wish.only_caught_up || is_old_leader;

@@ -18,20 +18,18 @@ impl Raft {
             return;
         }
         let commit = self.commit_for(position);
-        let Follower { progress, pace, .. } = self.role.follower(position);
+        let follower = self.role.follower(position);
         match m.outcome {
             Appended::Success { match_index } => {
-                let is_new = match_index > progress.match_index || !matches!(progress.mode, Mode::Probe);
-                if is_new || !pace.withholds_data(&self.config, &progress.flow, self.now_ms) {
-                    progress.acknowledged(match_index, self.log.base_index());
-                }
-                if commit > progress.commit_sent {
-                    pace.announce_commit(&self.config, self.now_ms);
+                follower.acknowledged(&self.config, self.now_ms, match_index, self.log.base_index());
+                if commit > follower.progress.commit_sent {
+                    follower.pace.announce_commit(&self.config, self.now_ms);
                 }
                 self.confirm_held_commit(position, m.seq, match_index);
                 self.on_match(position);
             }
             Appended::Conflict { hint_index, hint_term } => {
+                let Follower { progress, pace, .. } = follower;
                 let acknowledged = progress.match_index;
                 if progress.rejected(m.seq, hint_index, hint_term, &self.log) {
                     pace.resend_now();
@@ -60,7 +58,8 @@ impl Raft {
         // further since. The transfer of a newer snapshot then follows.
         let has_arrived = matches!(&progress.mode, Mode::Snapshot { snapshot, .. } if snapshot.index <= index);
         let base_index = if has_arrived { 0 } else { self.log.base_index() };
-        progress.acknowledged(index, base_index);
+        let follower = self.role.follower(position);
+        follower.acknowledged(&self.config, self.now_ms, index, base_index);
         self.on_match(position);
         self.on_contact(position, m.seq, 0);
     }

@@ -135,6 +135,14 @@ impl Scenario {
         }
     }
 
+    /// `docs/upgrades.md` allows no new voter from the first upgraded server until the cluster has its ID.
+    pub(in crate::scenario) fn upgrade_forbids_new_voters(&self, cluster: &Cluster) -> bool {
+        let identities = self.plan.setup.service.identities;
+        let has_begun = cluster.is_upgraded && cluster.has_identities();
+        let is_complete = (cluster.servers.iter()).any(|server| server.identity.stored.has_cluster_id);
+        identities.is_some_and(|all| all.obeys_manual) && has_begun && !is_complete
+    }
+
     /// Upgrades the remaining members of a healthy cluster. All must then count.
     pub(in crate::scenario) fn finish_upgrade(&mut self, cluster: &mut Cluster) {
         for at in self.members(cluster) {
