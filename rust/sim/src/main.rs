@@ -4,7 +4,7 @@ use std::ops::Range;
 use std::process::ExitCode;
 use std::time::Instant;
 
-use pontoon_sim::search::{Bounds, search};
+use pontoon_sim::search::{Bounds, ServiceBounds, search_service};
 use pontoon_sim::{report, run_seeds, silence_panics};
 
 const USAGE: &str = "\
@@ -12,7 +12,8 @@ pontoon-sim --seed S [--steps N] [--trace]      replay one seed
 pontoon-sim --seed S --plan                     print its plan as JSON, for tests/regressions
 pontoon-sim --seeds A..B [--jobs J]             run many
 pontoon-sim --search [--servers N --depth D --elections N --proposals N --heartbeats N --crashes N --duplicates N
-            --inflight N --seconds N --service --founders N --changes N --snapshots N --transfers N]
+            --inflight N --seconds N --service --founders N --changes N --snapshots N --transfers N
+            --reads N --wipe --established]
                                                 every order of events within small bounds
 pontoon-sim --mutant NAME --seeds A..B          with a planted bug (needs the feature mutants)
 pontoon-sim --mutants [--mutant NAME] [--seeds A..B] [--jobs J]
@@ -29,6 +30,7 @@ struct Options {
     mutants: bool,
     search: bool,
     bounds: Bounds,
+    service: ServiceBounds,
 }
 
 fn parse(mut args: impl Iterator<Item = String>) -> Result<Options, String> {
@@ -59,6 +61,9 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Options, String> {
             "--changes" => options.bounds.changes = few(&arg, &value()?)?,
             "--snapshots" => options.bounds.snapshots = few(&arg, &value()?)?,
             "--transfers" => options.bounds.transfers = few(&arg, &value()?)?,
+            "--reads" => options.service.reads = few(&arg, &value()?)?,
+            "--wipe" => options.service.wipe = true,
+            "--established" => options.service.established = true,
             "--inflight" => options.bounds.inflight = number(&arg, &value()?)? as usize,
             "--seconds" => options.bounds.seconds_max = number(&arg, &value()?)?,
             "--mutants" => options.mutants = true,
@@ -74,10 +79,22 @@ fn parse(mut args: impl Iterator<Item = String>) -> Result<Options, String> {
     if options.bounds.changes + options.bounds.transfers > 0 && !options.bounds.service {
         return Err("--changes and --transfers need --service".into());
     }
+    check_service(&options.bounds, &options.service)?;
     if options.seeds.is_empty() && !options.search {
         return Err("no seeds were given: use --seed S or --seeds A..B".into());
     }
     Ok(options)
+}
+
+fn check_service(bounds: &Bounds, service: &ServiceBounds) -> Result<(), &'static str> {
+    if !bounds.service && (service.reads > 0 || service.wipe || service.established) {
+        return Err("--reads, --wipe and --established need --service");
+    }
+    let has_fixed_voters = bounds.founders == 0 && bounds.changes == 0;
+    if service.wipe && (bounds.servers < 2 || !has_fixed_voters) {
+        return Err("--wipe needs at least two servers, and does not work with --founders or --changes");
+    }
+    Ok(())
 }
 
 fn number(option: &str, text: &str) -> Result<u64, String> {
@@ -105,7 +122,7 @@ fn main() -> ExitCode {
     match parse(std::env::args().skip(1)) {
         Ok(options) => match put_back(&options) {
             Ok(()) if options.mutants => hunt_mutants(&options),
-            Ok(()) if options.search => run_search(&options.bounds),
+            Ok(()) if options.search => run_search(&options.bounds, &options.service),
             Ok(()) => run(&options),
             Err(text) => {
                 eprintln!("{text}");
@@ -150,9 +167,9 @@ fn run(options: &Options) -> ExitCode {
     ExitCode::FAILURE
 }
 
-fn run_search(bounds: &Bounds) -> ExitCode {
+fn run_search(bounds: &Bounds, service: &ServiceBounds) -> ExitCode {
     let start = Instant::now();
-    let found = search(bounds);
+    let (found, completed) = search_service(bounds, service);
     let end = if found.complete {
         "nothing is left within the bounds"
     } else {
@@ -160,6 +177,13 @@ fn run_search(bounds: &Bounds) -> ExitCode {
     };
     let seconds = start.elapsed().as_secs_f64();
     println!("{bounds:?}");
+    if bounds.service {
+        println!("{service:?}");
+        println!(
+            "states after a served read: {}, after a transfer: {}, after an admission: {}",
+            completed.reads, completed.transfers, completed.admissions
+        );
+    }
     println!("{} states, depth {}, {seconds:.1} s: {end}", found.states, found.depth);
     let Some((violation, lines)) = found.violation else {
         return ExitCode::SUCCESS;

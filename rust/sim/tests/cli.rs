@@ -39,11 +39,13 @@ fn help_prints_the_usage() {
 
 #[test]
 fn what_makes_no_sense_is_told() {
-    let cases: [(&[&str], &str); 5] = [
+    let cases: [(&[&str], &str); 7] = [
         (&[], "no seeds were given"),
         (&["--seed"], "--seed needs a value"),
         (&["--seed", "x"], "--seed takes a number, not x"),
         (&["--seeds", "3"], "--seeds takes A..B, not 3"),
+        (&["--search", "--reads", "1"], "need --service"),
+        (&["--search", "--service", "--wipe", "--servers", "1"], "two servers"),
         (&["--fast"], "unknown option --fast"),
     ];
     for (args, told) in cases {

@@ -2,22 +2,25 @@
 //! to them is boiled down. One test, for a bug is there for the whole process.
 #![cfg(feature = "mutants")]
 
+mod service_bounds;
+
 use std::ops::Range;
 
 use pontoon_core::mutant::ALL;
 use pontoon_sim::mutants::{hunt, put_back};
-use pontoon_sim::search::{Bounds, search};
+use pontoon_sim::search::{Bounds, search, search_service};
 use pontoon_sim::{report, run_seeds};
 
 /// Where the hunt begins for the mutants that few seeds detect. This only saves time, because the
 /// other seeds are tried next. `pontoon-sim --mutants` prints the current ones.
-const FIRST_SEEDS: [(&str, u64); 17] = [
+const FIRST_SEEDS: [(&str, u64); 18] = [
     ("snapshots-first-entry", 487),
     ("resumes-cancelled-transfer", 386),
     ("discard-matching-log", 385),
     ("tells-too-late", 317),
     ("lease-outlives-members", 298),
     ("rejected-with-leader", 207),
+    ("no-slow-start", 173),
     ("leaves-at-once", 172),
     ("resends-short-entries", 150),
     ("compact-under-transfer", 137),
@@ -67,6 +70,14 @@ fn bugs_are_noticed_and_boiled_down() {
         (
             "resends-short-entries",
             include_str!("regressions/short-entries-are-sent-twice.json"),
+        ),
+        (
+            "no-slow-start",
+            include_str!("regressions/rate-falls-while-heartbeats-queue.json"),
+        ),
+        (
+            "old-reply-resends",
+            include_str!("regressions/late-snapshot-reply-resends-entries.json"),
         ),
     ] {
         put_back(name).expect("there is such a mutant");
@@ -138,6 +149,18 @@ fn bugs_are_noticed_and_boiled_down() {
         let found = search(&bounds);
         let (violation, lines) = found.violation.unwrap_or_else(|| panic!("the search misses {name}"));
         assert!(lines.len() < 30, "{name}: {violation}\n{lines:#?}");
+    }
+    for (name, (bounds, service)) in [
+        ("read-unconfirmed", service_bounds::read_during_election()),
+        ("takes-over-behind", service_bounds::transfer_during_command()),
+        ("wiped-server-commits", service_bounds::wipe_during_command()),
+    ] {
+        assert!(pontoon_core::mutant::activate(""));
+        let (found, _) = search_service(&bounds, &service);
+        assert!(found.complete, "without {name}: {found:#?}");
+        put_back(name).expect("there is such a mutant");
+        let (found, _) = search_service(&bounds, &service);
+        assert!(found.violation.is_some(), "the search misses {name}");
     }
     for &(name, _) in ALL {
         let first = FIRST_SEEDS.iter().find(|row| row.0 == name).map_or(0, |row| row.1);

@@ -1,6 +1,8 @@
 //! Every order of events within bounds small enough for each build.
 
-use pontoon_sim::search::{Bounds, search};
+mod service_bounds;
+
+use pontoon_sim::search::{Bounds, Completed, ServiceBounds, search, search_service};
 
 #[test]
 fn small_clusters_hold_in_every_order_of_events() {
@@ -47,6 +49,28 @@ fn members_come_and_go_in_every_order_of_events() {
     for bounds in [exchange, join] {
         holds(&bounds, 200);
     }
+}
+
+#[test]
+fn a_read_is_never_stale() {
+    assert!(service_holds(service_bounds::read_during_election()).reads > 0);
+}
+
+#[test]
+fn a_transfer_is_safe() {
+    assert!(service_holds(service_bounds::transfer_during_command()).transfers > 0);
+}
+
+#[test]
+fn a_wiped_server_counts_only_after_its_admission() {
+    assert!(service_holds(service_bounds::wipe_during_command()).admissions > 0);
+}
+
+/// Two servers are quick. `mutants.rs` runs the same searches with three.
+fn service_holds((bounds, service): (Bounds, ServiceBounds)) -> Completed {
+    let (found, completed) = search_service(&Bounds { servers: 2, ..bounds }, &service);
+    assert!(found.complete, "{found:#?}");
+    completed
 }
 
 fn holds(bounds: &Bounds, states: usize) {

@@ -23,7 +23,7 @@ use crate::queue::Queue;
 use crate::scenario::{Happening, Scenario};
 use crate::trace::Trace;
 use disk::Found;
-pub(crate) use disk::{Contents, Damage};
+pub(crate) use disk::{Contents, Damage, unwrap_carriers};
 pub(crate) use identity::{PROPERTY as IDENTITY, Sender};
 pub(crate) use server::{CrashPoint, Server};
 pub use stats::Stats;

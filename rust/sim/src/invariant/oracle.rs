@@ -162,13 +162,13 @@ impl Oracle {
     pub(crate) fn digest(&self, into: &mut impl Hasher) {
         for view in &self.servers {
             (&view.written, &view.durable, view.changed_from, view.leads).hash(into);
-            (view.leads_visibly, view.required, view.applied).hash(into);
+            (view.leads_visibly, view.required, view.applied, &view.storages).hash(into);
             (view.members, view.settled, view.aware, view.lost_from, view.handover).hash(into);
             for state in [view.hard_state, view.durable_hard_state] {
                 (state.term, state.voted_for).hash(into);
             }
         }
-        (&self.committed, &self.elections, &self.matching).hash(into);
+        (&self.committed, &self.elections, &self.matching, &self.reads).hash(into);
         (self.memberships.known(), self.committed_by).hash(into);
     }
 

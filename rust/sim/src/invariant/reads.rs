@@ -11,7 +11,7 @@ const PROPERTY: Property = Property {
 };
 
 /// Every read that was asked: what was committed then.
-#[derive(Clone, Debug, Default)]
+#[derive(Clone, Debug, Default, Hash)]
 pub(crate) struct Reads {
     committed: Vec<Index>,
 }

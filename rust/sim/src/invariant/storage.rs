@@ -9,7 +9,7 @@ use super::seats::Seats;
 use super::{Link, Shadow};
 
 /// The history of one server's storage.
-#[derive(Clone, Default)]
+#[derive(Clone, Default, Hash)]
 pub(super) struct Storages {
     /// The logs on its former disks.
     former: Vec<Shadow>,

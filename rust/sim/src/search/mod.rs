@@ -9,6 +9,7 @@
 //! does no more than a message that is lost.
 
 mod digest;
+mod service;
 mod step;
 mod world;
 
@@ -16,6 +17,7 @@ use std::collections::HashSet;
 use std::time::Instant;
 
 use crate::invariant::Violation;
+pub use service::{Completed, ServiceBounds};
 use world::World;
 
 /// How far the search goes.
@@ -108,8 +110,27 @@ struct Node {
 
 /// Searches within `bounds`.
 pub fn search(bounds: &Bounds) -> Found {
+    search_service(bounds, &ServiceBounds::default()).0
+}
+
+/// Like [`search`], with further events for which [`Bounds::service`] must be set.
+pub fn search_service(bounds: &Bounds, service: &ServiceBounds) -> (Found, Completed) {
+    let mut completed = Completed::default();
+    let mut root = World::new(bounds, service);
+    let found = match root.establish() {
+        Ok(()) => explore(root, bounds, &mut completed),
+        Err(violation) => Found {
+            states: 0,
+            depth: 0,
+            complete: false,
+            violation: Some((violation, vec!["S1 is elected without any fault".into()])),
+        },
+    };
+    (found, completed)
+}
+
+fn explore(root: World, bounds: &Bounds, completed: &mut Completed) -> Found {
     let begin = Instant::now();
-    let root = World::new(bounds);
     let mut seen = HashSet::from([root.digest()]);
     let mut nodes = vec![Node { parent: 0, event: 0 }];
     let (mut at, mut depth, mut level_end) = (0, 0, 1);
@@ -137,6 +158,7 @@ pub fn search(bounds: &Bounds) -> Found {
                 return found(&nodes, depth + 1, false, Some((violation, lines)));
             }
             if next.is_within(bounds) && seen.insert(next.digest()) {
+                next.count_completed(completed);
                 nodes.push(Node {
                     parent: at as u32,
                     event: event as u16,

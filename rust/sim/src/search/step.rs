@@ -29,6 +29,9 @@ pub(super) enum Step {
     /// The host answers the membership change that it has applied.
     Answer(usize),
     Snapshot(usize),
+    Read(usize),
+    /// The server restarts with an empty disk.
+    Wipe(usize),
     Transfer {
         at: usize,
         to: usize,
@@ -68,9 +71,10 @@ impl World {
     pub(super) fn events(&self, bounds: &Bounds) -> Vec<Step> {
         let mut steps = Vec::new();
         let spent = &self.spent;
+        let has_begun = spent.elections > 0 || self.service.starts_established();
         for (at, node) in self.nodes.iter().enumerate() {
             let leads = node.status.role == Role::Leader;
-            if !leads && spent.elections < bounds.elections && (spent.elections > 0 || at == 0) {
+            if !leads && spent.elections < bounds.elections && (has_begun || at == 0) {
                 steps.push(Step::Elect(at));
             }
             if leads {
@@ -85,7 +89,13 @@ impl World {
             if spent.snapshots < bounds.snapshots && node.snapshot_index() > node.status.snapshot_index {
                 steps.push(Step::Snapshot(at));
             }
-            if spent.crashes < bounds.crashes && spent.elections > 0 {
+            if spent.reads < self.service.reads && node.status.leader.is_some() {
+                steps.push(Step::Read(at));
+            }
+            if self.service.wipe && spent.wiped.is_none() {
+                steps.push(Step::Wipe(at));
+            }
+            if spent.crashes < bounds.crashes && has_begun {
                 steps.push(Step::Crash { at, kept: false });
                 if node.batch.is_some() {
                     steps.push(Step::Crash { at, kept: true });
@@ -129,6 +139,8 @@ impl World {
                 None => format!("{} has no server for a membership change", name(at)),
             },
             Step::Answer(at) => format!("{}'s host has applied the membership change", name(at)),
+            Step::Read(at) => format!("{} is asked for a read", name(at)),
+            Step::Wipe(at) => format!("{} restarts with an empty disk", name(at)),
             Step::Snapshot(at) => format!("{} takes a snapshot", name(at)),
             Step::Transfer { at, to } => format!("{} is asked to transfer leadership to {}", name(at), name(to)),
             Step::Crash { at, kept } => {
@@ -139,7 +151,7 @@ impl World {
                 )
             }
             Step::Deliver { message, again } => {
-                let Envelope { from, to, message } = &*self.network[message];
+                let Envelope { from, to, message } = &self.network[message].envelope;
                 let again = if again { ", and stays in flight" } else { "" };
                 format!("S{from} to S{to}: {message:?}{again}")
             }

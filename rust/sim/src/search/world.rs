@@ -6,23 +6,36 @@ use std::collections::hash_map::DefaultHasher;
 use std::hash::{Hash, Hasher};
 use std::rc::Rc;
 
-use pontoon_core::{Apply, Bytes, Change, Config, Envelope, Index, NodeId, Payload, Profile, Raft, Role, Status};
+use pontoon_core::{
+    Apply, Bytes, Change, Config, Envelope, Index, Label, NodeId, Payload, Profile, Raft, Role, Status,
+};
 use pontoon_testhost::{self as host, Batch, Disk};
 
-use super::Bounds;
 use super::digest::{Numbers, canonical};
+use super::service::Milestones;
 use super::step::{Exchange, Step};
+use super::{Bounds, ServiceBounds};
+use crate::cluster::unwrap_carriers;
 use crate::invariant::seats::Seats;
 use crate::invariant::{Checked, Link, Oracle, Violation};
 use crate::run::guarded;
 use crate::sealed;
 
+/// A message in the network.
+pub(super) struct InFlight {
+    pub(super) envelope: Envelope,
+    label: Label,
+    /// The sender's storage. It serves as the ID of a request, so that the reply names it too.
+    storage_id: u64,
+}
+
 #[derive(Clone)]
 pub(super) struct Node {
-    raft: Raft,
+    pub(super) raft: Raft,
     pub(super) status: Status,
     members: Seats,
     disk: Disk,
+    storage_id: u64,
     /// A batch that is being written.
     pub(super) batch: Option<Batch>,
     /// A membership change is applied, and the host has not answered yet.
@@ -54,14 +67,18 @@ pub(super) struct Spent {
     pub(super) changes: u8,
     pub(super) snapshots: u8,
     pub(super) transfers: u8,
+    pub(super) reads: u8,
+    pub(super) wiped: Option<usize>,
 }
 
 #[derive(Clone)]
 pub(super) struct World {
     bounds: Bounds,
+    pub(super) service: ServiceBounds,
+    pub(super) milestones: Milestones,
     pub(super) nodes: Vec<Rc<Node>>,
-    pub(super) network: Vec<Rc<Envelope>>,
-    oracle: Oracle,
+    pub(super) network: Vec<Rc<InFlight>>,
+    pub(super) oracle: Oracle,
     pub(super) spent: Spent,
     /// A server refused the latest step, which changed nothing.
     is_refused: bool,
@@ -84,14 +101,17 @@ fn config(at: usize, bounds: &Bounds) -> Config {
 }
 
 impl World {
-    pub(super) fn new(bounds: &Bounds) -> World {
+    pub(super) fn new(bounds: &Bounds, service: &ServiceBounds) -> World {
         let node = |at| {
-            let raft = Raft::restore(config(at, bounds), Default::default(), 0).expect("it is in order");
+            let storage_id = at as u64 + 1;
+            let started = Disk::default().start(config(at, bounds), service.wipe.then_some(storage_id), 0);
+            let raft = started.expect("a valid configuration");
             Rc::new(Node {
                 status: raft.status(),
                 members: Seats::of(raft.members()),
                 raft,
                 disk: Disk::default(),
+                storage_id,
                 batch: None,
                 is_changing: false,
                 now_ms: 0,
@@ -101,8 +121,11 @@ impl World {
         let profile = if bounds.service { Profile::Service } else { Profile::Lab };
         let mut oracle = Oracle::new(bounds.servers, profile);
         oracle.found(bounds.founders(), &[]);
+        oracle.has_identities = service.wipe;
         World {
             bounds: *bounds,
+            service: *service,
+            milestones: Milestones::default(),
             nodes: (0..bounds.servers).map(node).collect(),
             network: Vec::new(),
             oracle,
@@ -150,15 +173,15 @@ impl World {
                 self.ask(at, |raft, now_ms| raft.propose(now_ms, command).is_ok())
             }
             Step::Deliver { message, again } => {
-                let envelope = match again {
+                let sent = match again {
                     true => self.network[message].clone(),
                     false => self.network.remove(message),
                 };
                 self.spent.duplicates += u8::from(again);
-                let at = envelope.to as usize - 1;
-                let envelope = Envelope::clone(&envelope);
+                let at = sent.envelope.to as usize - 1;
                 self.input(at, |raft, now_ms| {
-                    raft.receive(now_ms, 0, envelope).expect("a server's message is valid");
+                    raft.receive_labelled(now_ms, sent.storage_id, sent.envelope.clone(), &sent.label)
+                        .expect("a server's message is valid");
                 })
             }
             Step::Finish(at) => {
@@ -185,7 +208,14 @@ impl World {
                 })
             }
             Step::Snapshot(at) => self.snapshot(at),
+            Step::Read(at) => {
+                self.spent.reads += 1;
+                let read = self.oracle.read_begins();
+                self.input(at, |raft, now_ms| raft.read(now_ms, read))
+            }
+            Step::Wipe(at) => self.wipe(at),
             Step::Transfer { at, to } => {
+                self.milestones.transfer_target = Some(to);
                 self.spent.transfers += 1;
                 self.oracle.hands_over(at, self.nodes[at].status.last_index);
                 self.ask(at, |raft, now_ms| raft.transfer(now_ms, to as NodeId + 1).is_ok())
@@ -201,7 +231,7 @@ impl World {
         what.change(at as NodeId + 1, &members.voters, outsider)
     }
 
-    fn node(&mut self, at: usize) -> &mut Node {
+    pub(super) fn node(&mut self, at: usize) -> &mut Node {
         Rc::make_mut(&mut self.nodes[at])
     }
 
@@ -267,14 +297,19 @@ impl World {
                 let status = self.nodes[at].status.clone();
                 let snapshot = batch.persist.as_ref().and_then(|persist| persist.snapshot.as_ref());
                 let seen = snapshot.and_then(|snapshot| sealed::link(&snapshot.data));
-                self.oracle.taken(at, &status, batch.persist.as_ref(), seen)?;
+                let mut plain = batch.persist.clone();
+                if let Some(delta) = plain.as_mut().and_then(|persist| persist.log.as_mut()) {
+                    unwrap_carriers(&mut delta.entries);
+                }
+                self.oracle.taken(at, &status, plain.as_ref(), seen)?;
                 self.advance(at, batch)?;
             } else if let Some(apply) = node.raft.next_apply(usize::MAX) {
                 self.stepped(at)?;
                 self.applied(at, &apply)?;
             } else {
                 self.node(at).text.take();
-                return Ok(());
+                self.watch_admission(at);
+                return self.check_reads(at);
             }
         }
     }
@@ -305,10 +340,7 @@ impl World {
     fn advance(&mut self, at: usize, mut batch: Batch) -> Checked {
         loop {
             match batch.step() {
-                host::Step::SendEarly((outgoing, _)) | host::Step::Send((outgoing, _)) => {
-                    self.oracle.sent(at, &outgoing)?;
-                    self.network.push(Rc::new(outgoing.envelope));
-                }
+                host::Step::SendEarly(packet) | host::Step::Send(packet) => self.send(at, packet)?,
                 host::Step::Write if batch.persist.is_some() => {
                     self.node(at).batch = Some(batch);
                     return Ok(());
@@ -320,6 +352,21 @@ impl World {
         let node = self.node(at);
         node.raft.work_done(node.now_ms);
         self.stepped(at)
+    }
+
+    /// A reply travels on its request's connection, which does not outlast a change of disks.
+    fn send(&mut self, at: usize, (outgoing, label): host::Packet) -> Checked {
+        self.oracle.sent(at, &outgoing)?;
+        let envelope = outgoing.envelope;
+        if envelope.message.is_request() || outgoing.ticket == self.nodes[envelope.to as usize - 1].storage_id {
+            let storage_id = self.nodes[at].storage_id;
+            self.network.push(Rc::new(InFlight {
+                envelope,
+                label,
+                storage_id,
+            }));
+        }
+        Ok(())
     }
 
     /// Makes the waiting batch durable, and returns the rest of it.
@@ -337,15 +384,33 @@ impl World {
             self.write(at)?;
         }
         self.oracle.crashed(at);
+        self.restart(at)
+    }
+
+    fn wipe(&mut self, at: usize) -> Checked {
+        self.spent.wiped = Some(at);
+        self.network
+            .retain(|sent| sent.envelope.message.is_request() || sent.envelope.to != at as NodeId + 1);
+        self.oracle.crashed(at);
+        self.oracle.mounted(at, Default::default(), false);
+        self.node(at).disk = Disk::default();
+        self.node(at).storage_id += self.nodes.len() as u64;
+        self.restart(at)
+    }
+
+    fn restart(&mut self, at: usize) -> Checked {
         let config = config(at, &self.bounds);
+        let storage_id = self.service.wipe.then_some(self.nodes[at].storage_id);
         let node = self.node(at);
         (node.batch, node.is_changing) = (None, false);
-        node.raft = node.disk.start(config, None, 0).expect("a valid disk");
+        node.raft = node.disk.start(config, storage_id, 0).expect("a valid disk");
         node.now_ms = 0;
         node.status = node.raft.status();
         node.members = Seats::of(node.raft.members());
         let (status, members) = (node.status.clone(), node.members);
-        self.oracle.recovered(at, &self.nodes[at].disk.0)?;
+        let mut plain = node.disk.0.clone();
+        unwrap_carriers(&mut plain.entries);
+        self.oracle.recovered(at, &plain)?;
         self.oracle.restarted(at, &status)?;
         self.oracle.takes_effect(at, status.snapshot_index, members)?;
         self.settle(at)
@@ -364,7 +429,7 @@ impl World {
             own,
             written
                 .map(|outgoing| &outgoing.envelope)
-                .chain(self.network.iter().map(|envelope| &**envelope)),
+                .chain(self.network.iter().map(|sent| &sent.envelope)),
         );
         for (at, node) in self.nodes.iter().enumerate() {
             node.text().0.hash(&mut hasher);
@@ -379,7 +444,8 @@ impl World {
                 numbers.digest(&outgoing.envelope).hash(&mut hasher);
             }
         }
-        let mut messages: Vec<u64> = self.network.iter().map(|envelope| numbers.digest(envelope)).collect();
+        let digest = |sent: &Rc<InFlight>| (numbers.digest(&sent.envelope), format!("{:?}", sent.label));
+        let mut messages: Vec<_> = self.network.iter().map(digest).collect();
         messages.sort_unstable();
         messages.hash(&mut hasher);
         hasher.finish()

@@ -12,7 +12,7 @@ use pontoon_core::{HardState, Index, LogDelta, Payload, Persist, Restored, Term}
 use pontoon_store::simulated::Disk as Device;
 use pontoon_store::{Batch, Error, Options, Store};
 
-pub(super) use carriers::unwrap_carriers;
+pub(crate) use carriers::unwrap_carriers;
 pub(crate) use damage::Damage;
 pub(crate) use pontoon_testhost::Disk as Contents;
 
