@@ -1,0 +1,181 @@
+//! The host of one server. The parent module selects the core.
+
+use super::raft::{Apply, Config, Credentials, Index, Label, Payload, Raft, ReceiveError, Restored, Role};
+use super::testhost::{self, Batch, Disk, Step};
+use crate::history::History;
+use crate::server::{Input, Packet, Server, Settings, decode, encode};
+
+struct Host {
+    settings: Settings,
+    raft: Raft,
+    disk: Disk,
+    /// The batch that is being written, and the commit index that is stored with it.
+    batch: Option<(Batch, Index)>,
+    applied_index: Index,
+    /// The state machine's decision on the membership change that it is applying.
+    accepts_change: bool,
+}
+
+/// Starts a server on a disk that either core has written, or on an empty one.
+pub fn start(settings: Settings, disk: Option<&[u8]>, seed: u64, now_ms: u64) -> Box<dyn Server> {
+    let config = Config {
+        read_lease: settings.read_lease,
+        election_timeout_ms_min: settings.election_timeout_ms,
+        election_timeout_ms_max: 2 * settings.election_timeout_ms,
+        heartbeat_interval_ms: 8,
+        max_append_bytes: 40 + seed as usize % 300,
+        snapshot_chunk_bytes: 3,
+        ..Config::service(settings.id, (1..=settings.initial_voters).collect(), seed)
+    };
+    let (hard_state, snapshot, entries, commit_index) = disk.map(decode).unwrap_or_default();
+    let stored = Restored {
+        hard_state,
+        snapshot,
+        entries,
+        commit_index,
+    };
+    let raft = match settings.has_identity {
+        true => Raft::restore_with_identity(config, stored.clone(), seed | 1, now_ms),
+        false => Raft::restore(config, stored.clone(), now_ms),
+    };
+    Box::new(Host {
+        settings,
+        raft: raft.expect("each core starts on the other's disk"),
+        disk: Disk(stored),
+        batch: None,
+        applied_index: 0,
+        accepts_change: true,
+    })
+}
+
+impl Server for Host {
+    fn step(&mut self, now_ms: u64, input: Input, history: &mut History) -> Vec<Packet> {
+        let mut sent = Vec::new();
+        // Every server gets every kind of request, so most are rejected.
+        match input {
+            Input::Tick => self.raft.tick(now_ms),
+            Input::TakeWork => sent = self.take_work(now_ms),
+            Input::FinishWork => sent = self.finish_work(now_ms),
+            Input::Apply => self.apply(now_ms, history),
+            Input::Propose => drop(self.raft.propose(now_ms, encode(now_ms).into())),
+            Input::Read => self.raft.read(now_ms, history.begin_read()),
+            Input::Snapshot => {
+                let state = self.applied_index.to_le_bytes().to_vec();
+                let _ = self.raft.snapshot(now_ms, self.applied_index, state.into());
+            }
+            Input::Transfer(to) => drop(self.raft.transfer(now_ms, to)),
+            Input::ReportDown(id) => self.raft.server_down(now_ms, id),
+            Input::Change(change) => drop(self.raft.propose_change(now_ms, decode(&encode(change)), false)),
+            Input::Receive(packet) => self.receive(now_ms, &packet),
+            Input::ReportLost(packet) => self.raft.undelivered(now_ms, packet.to, packet.request_id),
+        }
+        let status = self.raft.status();
+        if status.role == Role::Leader {
+            history.record_leader(self.settings.id, status.term);
+        }
+        for answer in self.raft.take_reads() {
+            if let Some(index) = answer.index {
+                history.record_read(answer.read, index);
+            }
+        }
+        sent.into_iter().map(pack).collect()
+    }
+
+    fn disk(&self) -> Vec<u8> {
+        let Disk(stored) = &self.disk;
+        encode((
+            stored.hard_state,
+            &stored.snapshot,
+            &stored.entries,
+            stored.commit_index,
+        ))
+    }
+
+    fn applied_index(&self) -> Index {
+        self.applied_index
+    }
+}
+
+impl Host {
+    fn take_work(&mut self, now_ms: u64) -> Vec<testhost::Packet> {
+        let Some(mut batch) = Batch::take(&mut self.raft, now_ms) else {
+            return testhost::take_early(&mut self.raft, now_ms);
+        };
+        let mut sent = Vec::new();
+        while let Step::SendEarly(packet) = batch.step() {
+            sent.push(packet);
+        }
+        self.batch = Some((batch, self.raft.status().commit_index));
+        sent
+    }
+
+    fn finish_work(&mut self, now_ms: u64) -> Vec<testhost::Packet> {
+        let Some((batch, commit_index)) = self.batch.take() else {
+            return Vec::new();
+        };
+        // A server with an identity must manage without a stored commit index (rule 75).
+        if batch.persist.is_some() && !self.settings.has_identity {
+            self.disk.0.commit_index = commit_index;
+        }
+        batch.finish(&mut self.raft, &mut self.disk, now_ms)
+    }
+
+    /// Finishes the membership change in progress, or else takes the next entries.
+    fn apply(&mut self, now_ms: u64, history: &mut History) {
+        if let Some(members) = self.raft.apply_change(now_ms, self.accepts_change) {
+            return history.record_members(self.applied_index, decode(&encode(members)));
+        }
+        match self.raft.next_apply(1000) {
+            Some(Apply::Snapshot(snapshot)) => {
+                assert_eq!(*snapshot.data, snapshot.index.to_le_bytes(), "a snapshot is corrupt");
+                self.applied_index = snapshot.index;
+                history.counts.restores += 1;
+            }
+            Some(Apply::Entries { first_index, entries }) => {
+                assert_eq!(first_index, self.applied_index + 1, "entries are skipped or repeated");
+                for entry in entries {
+                    self.applied_index += 1;
+                    if let Payload::Change(change) = &entry.payload {
+                        let is_unwanted = self.settings.rejects_changes && self.applied_index.is_multiple_of(4);
+                        self.accepts_change = change.is_end() || !is_unwanted;
+                    }
+                    history.record_entry(self.applied_index, encode(entry));
+                }
+            }
+            None => {}
+        }
+    }
+
+    fn receive(&mut self, now_ms: u64, packet: &Packet) {
+        let label = match packet.label.as_deref() {
+            None => Label::Absent,
+            Some([]) => Label::Withheld,
+            Some(bytes) => Label::Present(
+                Credentials::decode(bytes)
+                    .expect("each core reads the other's labels")
+                    .0,
+            ),
+        };
+        let envelope = decode(&packet.envelope);
+        match self.raft.receive_labelled(now_ms, packet.request_id, envelope, &label) {
+            // A reply lacks its label if its sender has dropped the contact meanwhile. It counts as lost.
+            Err(ReceiveError::UnknownSender { .. }) if !packet.is_request => {}
+            result => result.expect("each core accepts the other's messages"),
+        }
+    }
+}
+
+fn pack((outgoing, label): testhost::Packet) -> Packet {
+    let mut credentials = Vec::new();
+    if let Label::Present(present) = &label {
+        present.encode(&mut credentials);
+    }
+    Packet {
+        from: outgoing.envelope.from,
+        to: outgoing.envelope.to,
+        request_id: outgoing.ticket,
+        is_request: outgoing.envelope.message.is_request(),
+        envelope: encode(&outgoing.envelope),
+        label: (label != Label::Absent).then_some(credentials),
+    }
+}
