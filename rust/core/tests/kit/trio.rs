@@ -117,6 +117,14 @@ impl Trio {
         self.raft(from).check_probe(to as NodeId + 1, &reply.envelope, &label)
     }
 
+    /// Loses all messages until server `from` sends one to server `to`, and returns that.
+    pub fn intercept(&mut self, from: usize, to: usize) -> (Envelope, Label) {
+        let link = (from as NodeId + 1, to as NodeId + 1);
+        let sent = (0..1000).flat_map(|_| self.tick(10, |_| true));
+        let mut messages = sent.map(|(m, label)| (m.envelope, label));
+        messages.find(|(m, _)| (m.from, m.to) == link).expect("a message")
+    }
+
     pub fn wipe(&mut self, servers: &[usize]) {
         servers.iter().for_each(|at| self.disks[*at] = Disk::default());
         self.start(servers);

@@ -170,3 +170,14 @@ fn a_follower_installs_the_token() {
     assert_eq!(snapshot.data.to_vec(), b"token");
     assert_eq!(server.applied, [Apply::Snapshot(snapshot)]);
 }
+
+#[test]
+fn rule_37_a_follower_gets_time_to_install_a_transferred_snapshot() {
+    let mut server = leader();
+    server.is_refused_by(3).sent();
+    server.raft.snapshot_sent(server.now_ms, 3);
+    for _ in 0..10 {
+        server.waits(150).is_acked_by(2).is_refused_by(3);
+        assert_eq!(snapshots_to(&mut server, 3), []);
+    }
+}

@@ -97,3 +97,13 @@ fn rule_71_only_a_writing_leader_sends_early() {
     assert_eq!(server.role(), Role::Follower);
     assert_eq!(server.raft.take_early(server.now_ms + 100), []);
 }
+
+#[test]
+fn rule_71_heartbeats_continue_during_a_long_write() {
+    let mut server = server().lead();
+    server.is_acked_by(2).is_acked_by(3);
+    server.raft.propose(server.now_ms, "a".into()).unwrap();
+    server.takes();
+    assert_eq!(server.raft.take_early(server.now_ms + 1).len(), 0);
+    assert_eq!(server.raft.take_early(server.now_ms + 150).len(), 2);
+}

@@ -111,3 +111,13 @@ fn rule_87_the_order_ends_with_the_election_timeout() {
     server.times_out().sent();
     assert!(server.hears(pre_vote(3, 1)).grants());
 }
+
+#[test]
+fn rule_87_a_persistent_rival_causes_few_requests() {
+    let mut server = follower(|_| {});
+    report(&mut server, 2);
+    for _ in 0..100 {
+        server.hears(pre_vote(3, 1));
+    }
+    assert!(server.sent_to(2).len() < 10);
+}

@@ -385,3 +385,30 @@ fn rule_92_heartbeats_continue_while_chunks_queue() {
     let (heartbeats, chunks): (Vec<_>, Vec<_>) = server.sent_to(3).into_iter().partition(is_heartbeat);
     assert_eq!((heartbeats.len(), chunks.len()), (3, 24));
 }
+
+#[test]
+fn rule_81_the_reply_to_an_original_counts_while_its_copy_is_in_flight() {
+    let mut server = leader();
+    let proposal = server.proposes(&"x".repeat(1 << 20));
+    let original = with_entries(&mut server).remove(0);
+    ms_until_resent(&mut server);
+    acknowledge(&mut server, &original);
+    assert_eq!(server.raft.peers()[1].match_index, proposal.index);
+}
+
+#[test]
+fn rule_83_each_entry_gets_three_immediate_retries() {
+    let mut server = leader();
+    for command in ["a", "b"] {
+        server.proposes(command);
+        for _ in 0..3 {
+            let request = with_entries(&mut server).remove(0);
+            server.hears(stale(1, 0).by(3)); // any reply shows that the follower is reachable
+            server.raft.undelivered(server.now_ms, 3, request.seq);
+            server.work();
+        }
+        let request = with_entries(&mut server).remove(0);
+        acknowledge(&mut server, &request);
+    }
+    assert_eq!(server.commit(), 3);
+}

@@ -1,6 +1,6 @@
 //! A leadership transfer to a server that has a membership change to apply (rule 91).
 
-use pontoon_core::{Change, Message, NodeId, Role, Standing};
+use pontoon_core::{Change, Membership, Message, NodeId, Role, Standing};
 use pontoon_testhost::apply;
 
 use crate::kit::trio::Trio;
@@ -92,4 +92,23 @@ fn a_successor_need_not_know_that_the_leaders_removal_is_committed() {
         server.work();
         assert_eq!(server.role(), role, "applied after {delay_ms} ms");
     }
+}
+
+#[test]
+fn rule_91_a_target_does_not_resume_the_election_that_it_lost_to_the_leader() {
+    let mut server = server().service().term(1).voted(1).start();
+    server.receives(append(1).entries("1:- 1:+4").commit(2));
+    server.hears(take_over(1));
+    assert_eq!((server.role(), server.leader()), (Role::Follower, Some(2)));
+}
+
+#[test]
+fn rule_91_a_successor_campaigns_when_its_host_sets_the_members() {
+    let mut server = server().service().tune(|c| c.voters = vec![2, 3]).start();
+    assert_eq!(server.follows(1).hears(take_over(1)).role(), Role::Follower);
+    server
+        .raft
+        .set_members(server.now_ms, Membership::of(vec![1, 3]))
+        .unwrap();
+    assert_eq!((server.role(), server.term()), (Role::Candidate, 2));
 }

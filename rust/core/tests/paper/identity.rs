@@ -3,6 +3,7 @@
 use pontoon_core::{Apply, Change, Entry, NodeId, Payload, Raft, Restored, Role, Standing};
 
 use crate::kit::trio::{Trio, config};
+use crate::kit::{IntoMessage, answer_read};
 
 #[test]
 fn rule_64_a_storage_belongs_to_one_server() {
@@ -189,4 +190,64 @@ fn a_server_that_has_a_leader_is_not_rejected() {
     }
     let identity = trio.identity(follower);
     assert!(identity.conflicts.len() == 2 && !identity.is_rejected, "{identity:?}");
+}
+
+#[test]
+fn an_unchanged_identity_is_not_written_again() {
+    let (mut trio, _) = Trio::new(0);
+    trio.propose();
+    for disk in &trio.disks {
+        assert_eq!(
+            disk.0.entries.last().unwrap().payload,
+            Payload::Command("command".into())
+        );
+    }
+}
+
+#[test]
+fn a_removed_server_is_no_longer_on_record() {
+    let (mut trio, [leader, _, removed]) = Trio::bootstrapped(0);
+    trio.change(&[(removed, Standing::Removed)]);
+    assert_eq!(trio.identity(leader).recorded, trio.raft(leader).members().voters);
+}
+
+#[test]
+fn a_conflict_ends_when_the_right_server_replies_again() {
+    let (mut trio, [leader, follower, _]) = Trio::new(0);
+    let (mut other, _) = Trio::new(100);
+    std::mem::swap(&mut trio.servers[follower], &mut other.servers[follower]);
+    trio.run(300);
+    assert!(!trio.identity(leader).conflicts.is_empty());
+    trio.start(&[follower]);
+    trio.run(300);
+    let conflicts = trio.identity(leader).conflicts;
+    assert!(
+        !conflicts
+            .iter()
+            .any(|conflict| conflict.to_string().contains("replies from"))
+    );
+}
+
+#[test]
+fn rule_65_requests_from_another_cluster_do_not_stop_a_server() {
+    let ((mut trio, _), (mut other, _)) = (Trio::new(0), Trio::new(100));
+    trio.start(&[0]);
+    for from in [1, 2] {
+        let (request, label) = other.intercept(from, 0);
+        trio.raft(0).receive_labelled(other.now_ms, 0, request, &label).unwrap();
+    }
+    let identity = trio.identity(0);
+    assert_eq!((identity.conflicts.len(), identity.is_rejected), (2, false));
+}
+
+#[test]
+#[should_panic(expected = "their histories differ")]
+fn rule_69_a_follower_serves_no_read_from_another_history() {
+    let (mut trio, [leader, follower, _]) = Trio::new(0);
+    let (status, now_ms) = (trio.raft(follower).status(), trio.now_ms);
+    let (mut reply, label) = trio.intercept(leader, follower);
+    reply.message = answer_read(status.term + 1, 1, Some(status.commit_index))
+        .message
+        .into_message();
+    trio.raft(follower).receive_labelled(now_ms, 0, reply, &label).unwrap();
 }

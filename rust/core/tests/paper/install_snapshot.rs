@@ -216,3 +216,26 @@ fn a_snapshot_overtaken_by_a_newer_one_is_never_applied() {
     server.work();
     assert_eq!(server.applied(), "s6");
 }
+
+#[test]
+fn rule_36_a_late_chunk_of_another_snapshot_does_not_abort_the_transfer() {
+    let mut server = server().start();
+    server.hears(install(1, 9, 1, "ab").piece(0));
+    server.hears(install(1, 5, 1, "xy").piece(2));
+    server.hears(install(1, 9, 1, "cd").last_piece(2));
+    assert_eq!(server.applied(), "s9");
+}
+
+#[test]
+fn needs_snapshot_predicts_whether_a_snapshot_is_installed() {
+    for (term, index, last_term) in [(3, 9, 2), (2, 9, 2), (3, 1, 1), (3, 3, 1), (3, 3, 2)] {
+        let mut server = server().snapshot(2, 1, "old").log("1:a").term(3).start();
+        let request = install(term, index, last_term, "new");
+        let is_needed = server.raft.needs_snapshot(&request.message.clone().into_message());
+        let is_installed = server.hears(request).disk.base() == index;
+        assert_eq!(
+            is_needed, is_installed,
+            "index {index} of term {last_term}, sent in term {term}"
+        );
+    }
+}

@@ -201,3 +201,11 @@ fn a_corrupt_restored_state_is_refused() {
     assert!(restore_error(3, None, Some((4, 2)), "1:a").contains("terms fall"));
     assert!(restore_error(3, None, None, "2:a 1:b").contains("terms fall"));
 }
+
+#[test]
+fn the_lab_profile_rejects_the_messages_of_services() {
+    let why = "the lab profile has neither PreVote nor transfers";
+    malformed(ask(9).ballot(Ballot::PreVote), why);
+    malformed(ask(9).ballot(Ballot::TakeOver), why);
+    malformed(take_over(9), why);
+}

@@ -385,3 +385,9 @@ fn a_snapshot_ends_the_change_that_is_being_applied() {
     server.raft.apply_change(server.now_ms, true);
     assert_eq!(*server.raft.members(), members);
 }
+
+#[test]
+fn the_initial_members_need_no_joint_configuration() {
+    let mut server = server().service().of(0).log("1:+1+2+3").committed(1).start();
+    assert_eq!(*server.work().raft.members(), Membership::of(vec![1, 2, 3]));
+}

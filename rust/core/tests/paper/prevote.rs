@@ -158,3 +158,47 @@ fn the_lab_profile_has_neither() {
     server.hears(ask(2)).times_out();
     assert_eq!((server.role(), server.term()), (Role::Candidate, 3));
 }
+
+#[test]
+fn rule_17_a_pre_vote_for_the_current_term_is_rejected() {
+    let mut server = server().service().term(4).start();
+    assert!(!server.hears(ask(4).ballot(Ballot::PreVote)).grants());
+    assert!(server.hears(ask(5).ballot(Ballot::PreVote)).grants());
+}
+
+/// Otherwise it would depose the leader that it has just helped to elect.
+#[test]
+fn a_server_that_votes_gives_up_its_pre_vote() {
+    let mut server = server().service().term(4).start();
+    assert!(server.times_out().hears(ask(4)).grants());
+    server.hears(granted(5).before().by(3));
+    assert_eq!((server.role(), server.term()), (Role::Follower, 4));
+}
+
+#[test]
+fn rule_21_a_leader_whose_ticks_are_always_late_still_steps_down() {
+    let mut server = server().service().lead();
+    for _ in 0..10 {
+        server.now_ms += 250;
+        server.raft.tick(server.now_ms);
+    }
+    assert_ne!(server.role(), Role::Leader);
+}
+
+#[test]
+fn forget_leader_frees_only_a_follower_without_leases() {
+    for read_lease in [false, true] {
+        let mut server = server().service().tune(|c| c.read_lease = read_lease).start();
+        server.follows(1);
+        server.raft.forget_leader(server.now_ms);
+        assert_eq!(server.leader().is_some(), read_lease);
+        assert_eq!(server.hears(ask(2).by(3)).grants(), !read_lease);
+    }
+    let mut candidate = server().service().start();
+    candidate.times_out();
+    for mut server in [candidate, server().service().lead()] {
+        let before = server.raft.status();
+        server.raft.forget_leader(server.now_ms);
+        assert_eq!(server.raft.status(), before);
+    }
+}

@@ -10,6 +10,11 @@ fn recovers(trio: &mut Trio, at: usize) {
     trio.start(&[at]);
     let (last_index, now_ms) = (trio.raft(at).status().last_index, trio.now_ms);
     trio.raft(at).recover(now_ms, 77).unwrap();
+    let status = trio.raft(at).status();
+    assert_eq!(
+        status.term, status.last_term,
+        "the server is in the term of its new entries"
+    );
     trio.run(10);
     trio.start(&[at]);
     assert!(trio.elects() && trio.commit(at) > last_index);
@@ -92,4 +97,11 @@ fn a_recovery_is_a_term_of_changes_whose_last_names_the_server() {
         last_steps.clone_from(&change.steps);
     }
     assert_eq!(last_steps, [(before.id, Standing::Voter)]);
+}
+
+#[test]
+fn a_server_that_waits_to_join_needs_no_recovery() {
+    let mut trio = Trio::stopped(0, Vec::new());
+    trio.start(&[0]);
+    assert!(!trio.raft(0).needs_recovery());
 }

@@ -6,6 +6,7 @@ use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use crate::kit::trio::{Trio, config};
+use crate::kit::{append, server};
 
 type Servers = Group<4>;
 
@@ -177,4 +178,16 @@ fn a_removed_server_gets_the_change_that_flow_control_has_held_back() {
     let last = leader.is_acked_by(2).append_to(3);
     assert_eq!((last.prev_log_index, last.entries.len()), (index - 1, 1));
     assert_eq!(last.leader_commit, index);
+}
+
+#[test]
+fn rule_89_a_removal_that_commits_during_a_write_waits_for_the_next_one() {
+    let mut server = server().service().of(5).start();
+    server.receives(append(1).entries("1:- 1:!5 1:!4").commit(2));
+    let work = server.takes();
+    server.receives(append(1).prev(3, 1).commit(3));
+    server.finish(work);
+    server.apply();
+    assert_eq!(server.raft.members().removed, [5]);
+    assert_eq!(server.work().raft.members().removed, [4, 5]);
 }

@@ -198,3 +198,19 @@ fn only_the_leader_hands_over() {
     let refused = server.raft.transfer(server.now_ms, 3);
     assert_eq!(refused, Err(Refused::NotLeader(NotLeader { leader: Some(2) })));
 }
+
+#[test]
+fn rule_47_a_transfer_expires_without_a_tick() {
+    let mut server = server().service().lead();
+    server.is_acked_by(2).is_acked_by(3);
+    server.raft.transfer(server.now_ms, 2).unwrap();
+    assert!(server.raft.propose(server.now_ms, "a".into()).is_err());
+    assert!(server.raft.propose(server.now_ms + 1000, "a".into()).is_ok());
+}
+
+#[test]
+fn a_leader_ignores_timeout_now() {
+    let mut server = server().service().lead();
+    server.hears(take_over(1));
+    assert_eq!((server.role(), server.term()), (Role::Leader, 1));
+}

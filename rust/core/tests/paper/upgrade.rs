@@ -4,6 +4,8 @@
 use pontoon_core::{Change, Config, IdentityStatus, NodeId, Outgoing, Raft, Role, Standing};
 use pontoon_testhost::Group;
 
+use crate::kit::trio::Trio;
+
 /// Three servers whose disks keep no commit index. Index 0 is server 1.
 struct Cluster {
     group: Group<3>,
@@ -122,4 +124,45 @@ fn rule_78_a_server_takes_the_final_id_only_with_the_roster() {
     assert_eq!((identity.cluster, identity.recorded), (None, vec![1, 2]));
     cluster.run(1000, |_| false);
     assert!(cluster.identity(follower).cluster.is_some());
+}
+
+#[test]
+fn an_empty_server_counts_once_it_has_caught_up_with_an_old_leader() {
+    let mut cluster = Cluster::new(vec![1, 2]);
+    cluster.upgrade(2);
+    let leader = cluster.leader();
+    cluster.change_server_3(leader, Standing::Voter);
+    cluster.run(1000, |_| false);
+    let commit = cluster.raft(2).status().commit_index;
+    cluster.upgrade(0);
+    cluster.group.servers[1] = None;
+    cluster.run(10_000, |_| false);
+    assert!(cluster.raft(2).status().commit_index > commit);
+}
+
+#[test]
+fn rule_78_a_new_cluster_remembers_its_old_member_across_restarts() {
+    let mut cluster = Cluster::new(vec![1, 2, 3]);
+    cluster.group.disks = Default::default();
+    cluster.start(2, None);
+    (0..2).for_each(|at| cluster.upgrade(at));
+    cluster.run(5000, |m| m.envelope.from == 3 && m.envelope.message.is_request());
+    (0..2).for_each(|at| cluster.upgrade(at));
+    cluster.run(5000, |m| involves(m, 2));
+    let leader = cluster.leader();
+    assert_eq!(
+        cluster.identity(leader).cluster,
+        None,
+        "a final ID would exclude server 3"
+    );
+}
+
+#[test]
+fn rule_65_a_cluster_rejects_an_upgraded_server_with_another_history() {
+    let other = Cluster::new(vec![1, 2, 3]);
+    let (mut trio, [leader, follower, _]) = Trio::new(0);
+    trio.disks[follower] = other.group.disks[follower].clone();
+    trio.start(&[follower]);
+    trio.run(500);
+    assert!(!trio.identity(leader).conflicts.is_empty());
 }

@@ -1,0 +1,48 @@
+//! For which servers an empty server waits before its first election (rule 68).
+
+use pontoon_core::Standing;
+
+use crate::kit::entries;
+use crate::kit::trio::{Trio, config};
+
+/// Whether a leader is elected before any server can time out twice.
+fn elects_in_one_round(members: &str, running: &[usize], reports_losses: bool) -> bool {
+    let mut trio = Trio::stopped(0, Vec::new());
+    for disk in &mut trio.disks {
+        disk.0.hard_state.term = 1;
+        disk.0.entries = entries(&format!("1:{members}"));
+    }
+    trio.start(running);
+    for now_ms in 1..2 * config(0, 0).election_timeout_ms_min {
+        let lost = trio.tick(1, |m| !running.contains(&(m.envelope.to as usize - 1)));
+        for (m, _) in lost.iter().filter(|_| reports_losses) {
+            trio.raft(m.envelope.from as usize - 1)
+                .undelivered(now_ms, m.envelope.to, m.ticket);
+        }
+    }
+    trio.leader().is_some()
+}
+
+#[test]
+fn rule_68_only_a_silent_voter_delays_the_first_election() {
+    assert!(elects_in_one_round("+1+2+3", &[0, 1, 2], false), "all reply");
+    assert!(elects_in_one_round("+1+2~3", &[0, 1], false), "a learner is silent");
+    assert!(elects_in_one_round("+1+2+3", &[0, 1], true), "a voter is unreachable");
+    assert!(!elects_in_one_round("+1+2+3", &[0, 1], false), "a voter is silent");
+}
+
+#[test]
+fn rule_68_the_only_initial_voter_starts_no_second_cluster_after_contact_with_the_first() {
+    let mut trio = Trio::stopped(0, vec![1]);
+    trio.applies = true;
+    trio.start(&[0, 1]);
+    trio.run(5000);
+    trio.change(&[(1, Standing::Voter)]);
+    let (pre_vote, label) = trio.intercept(1, 0);
+    trio.wipe(&[0]);
+    let now_ms = trio.now_ms;
+    trio.raft(0).receive_labelled(now_ms, 0, pre_vote, &label).unwrap();
+    trio.servers[1] = None;
+    assert!(trio.identity(0).is_waiting);
+    assert!(!trio.elects());
+}
