@@ -21,7 +21,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 
 .PHONY: help help-all tools build labrun install serve dist release shimlib $(PARTS:%=test-%) test-years
-.PHONY: etcd test-etcd bench-etcd bench-service compare bench mutants sim fuzz sanitize search soak
+.PHONY: etcd test-etcd bench-etcd bench-service compare bench mutants mutate sim fuzz sanitize search soak
 .PHONY: fix header pictures clean
 
 LIST = for target in $(1); do awk -F':.*\#\# ' -v t=$$target 'NF > 1 && $$1 == t {printf "  %-13s %s\n", $$1, $$2}' $(MAKEFILE_LIST); done
@@ -125,6 +125,9 @@ sanitize: tools ## ThreadSanitizer over the C programs with threads, and Address
 
 mutants: tools labrun test-mutants-go ## enable each deliberate bug in turn and report which tests detect it, and how soon (paper, simulator, lab); REPEATS=n seed ranges and lab passes
 	@"$(LABRUN)" mutants -root "$(CURDIR)" -ranges $(or $(REPEATS),1) -passes $(or $(REPEATS),1)
+
+mutate: tools $(if $(findstring go-shim,$(IN)),shimlib) ## list the random mutations that no test detects: IN=rust/core (a crate, package or files) SEED=n COUNT=20 JOBS=n BUDGET=10s ONLY=id,id
+	@.ci/mutate "$(IN)" $(if $(SEED),-seed $(SEED)) $(if $(COUNT),-count $(COUNT)) $(if $(JOBS),-jobs $(JOBS)) $(if $(BUDGET),-budget $(BUDGET)) $(if $(ONLY),-only $(ONLY))
 
 fix: ## format, and rewrite the generated header
 	$(CARGO) fmt --all

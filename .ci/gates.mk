@@ -2,7 +2,7 @@
 
 .PHONY: test-quick quick-rust quick-go test test-release test-race race-shim race-lab pointer-checks go-library
 .PHONY: test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv
-.PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-compat test-upgrade
+.PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-compat test-upgrade test-mixed
 .PHONY: test-install test-go-versions test-oldest test-c23 test-clean-system test-platforms check check-rust check-go
 
 include .ci/sample.mk
@@ -76,6 +76,7 @@ test-beside: test-rust
 	@nice $(MAKE) --no-print-directory test-pages
 	@nice $(MAKE) --no-print-directory etcd
 	nice $(GO) -C go-shim/etcd/suite test -vet=off .
+	nice $(CARGO) test --quiet --locked --manifest-path rust/mutate/Cargo.toml --target-dir target
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
 	@$(RUSTTEST) $(if $(LONG),--features mutants --test mutants --test golden) -- $(SLOW_RUST:%=--skip %)
@@ -160,6 +161,9 @@ test-compat: ## check that the APIs, make targets and flags of every release sti
 test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES=commits selects some)
 	@.ci/test-upgrade $(RELEASES)
 
+test-mixed: tools ## simulate today's core with the last release's, with upgrades and downgrades at restarts (SEEDS=0..2000 RELEASE=commit)
+	@.ci/test-mixed "$(SEEDS)" "$(RELEASE)"
+
 test-install: build ## install from a git URL, a release tag and make dist, and use each outside the checkout; also LIB=static
 	@.ci/test-install
 
@@ -185,6 +189,8 @@ check: tools ## run the linters and check the formatting
 
 check-rust:
 	$(CARGO) fmt --all --check
+	rustfmt --edition 2024 --check rust/mixed/src/main.rs
+	$(CARGO) fmt --manifest-path rust/mutate/Cargo.toml --check
 	$(CARGO) fmt --manifest-path rust/fuzz/Cargo.toml --check
 	$(CARGO) update --workspace --locked --quiet --manifest-path rust/fuzz/Cargo.toml
 	$(CARGO) clippy --workspace --all-targets --all-features --quiet -- -D warnings
