@@ -23,6 +23,10 @@ var crateTests = map[string]string{
 	"rust/ffi":   "-p pontoon-ffi --lib",
 }
 
+// replayTests expect a stored plan of the simulator to take a certain course. Harmless changes of timing
+// make them fail too, so they would inflate the score.
+const replayTests = "--skip stored_plans_reach_their_situation --skip an_old_leader_promoted"
+
 type crate struct {
 	dir    string
 	lister string // the program that rust/mutate builds
@@ -81,7 +85,7 @@ func (c crate) build(ctx context.Context, work string) ([]*test, error) {
 			continue
 		}
 		dir := filepath.Dir(built.Manifest)
-		names, err := output(ctx, dir, built.Executable, "--list", "--format=terse")
+		names, err := output(ctx, dir, built.Executable, strings.Fields("--list --format=terse "+replayTests)...)
 		if err != nil {
 			return nil, err
 		}
