@@ -70,11 +70,14 @@ var singles = slices.Concat(
 
 // sweeps try all positions of an index, a term, a crash or a pause.
 var sweeps = slices.Concat(
-	in(Elections, electionRequests, electionPauses),
+	in(Elections, electionRequests, electionReplies, electionPauses),
 	in(Log, logReplies, logPauses),
 	in(Persistence, persistenceCrashes),
 	in(Snapshots, indexSweeps, snapshotRequests, snapshotReplies, snapshotCrashes, snapshotPauses),
 )
+
+// IsSweep reports whether the scenario is a part of a sweep. Those are long, so they also meet bugs of other rules.
+func (s *Scenario) IsSweep() bool { return slices.Contains(sweeps, s) }
 
 // Extends reports whether s is a harder variant of the given scenario. If the Raft violates the
 // same invariant in both, the labrun tool reports a single bug, under the simpler scenario.

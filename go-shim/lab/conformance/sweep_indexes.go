@@ -23,6 +23,7 @@ var (
 var indexSweeps = []experiment{
 	{"install-at-each-index", installsAnywhere, 3, installAtEachIndex(false)},
 	{"install-at-each-index-slow-service", installsAnywhere, 3, installAtEachIndex(true)},
+	{"installs-out-of-order", installsAnywhere, 3, installsOutOfOrder},
 	{"snapshot-at-each-index", compactsAnywhere, 3, snapshotAtEachIndex},
 	{"snapshot-of-installed-index", compactsAnywhere, 3, snapshotOfInstalledIndex},
 	{"append-around-snapshot", appendMeetsSnapshot, 3, appendAroundSnapshot},
@@ -106,6 +107,29 @@ func expectRecovery(c *rig.Cluster, s *rig.Server) {
 	c.Expose("%v crashes and restarts, and the cluster is given a new command.", s)
 	c.Restart(s)
 	expectAgreement(c, c.Servers...)
+}
+
+// installsOutOfOrder delivers an older snapshot before any entries or commit index have followed the newer one.
+func installsOutOfOrder(c *rig.Cluster) {
+	leader, _ := running(c, c.Servers[:2]...)
+	s := c.Servers[2]
+	older := installSnapshot.lostRequest(c, leader, s)
+	newer := installSnapshot.lostRequest(c, leader, s)
+	if !s.Up() {
+		c.Boot(s)
+	}
+	deliver := func(requests ...*rig.Request) {
+		for _, r := range requests {
+			c.Repeat(r)
+			c.Sleep(instant)
+		}
+	}
+	c.Test("%v has an empty log. It receives the second snapshot twice, and then the first.", s)
+	deliver(newer, newer, older)
+	c.Test("%v crashes and restarts, and receives the first snapshot again.", s)
+	c.Restart(s)
+	deliver(older)
+	expose(c, leader, s)
 }
 
 // snapshotAtEachIndex goes up to the applied index, first with uncommitted entries after it and then without.
@@ -207,8 +231,14 @@ func compactBeforeReplies(c *rig.Cluster, leader, s *rig.Server, index int) {
 	c.Link(leader, s, rig.Drop, rig.Hold)
 	snapshot(c, index, leader)
 	c.Test("The replies of %v arrive. Then only %v and %[1]v are connected, and are given a new command.", s, leader)
+	c.Require(leader.Leads, leaderChanged)
+	term, wasFollowed := leader.Term, leads(leader, s)
 	c.Release(c.Held(leader, s)...)
 	c.Sleep(instant)
+	c.Refresh(leader)
+	if wasFollowed {
+		checkStillLeads(c, leader, term)
+	}
 	expectAgreement(c, leader, s)
 }
 

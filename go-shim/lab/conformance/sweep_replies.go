@@ -9,12 +9,19 @@ import (
 
 // These scenarios deliver each kind of reply with a lower, an equal and a higher term to each role.
 
+var keepsLeading = &rig.Rule{ID: "keeps-leading", Source: "§5.1", Advice: true,
+	Text: "A reply makes a leader step down only if its term is higher than the leader's current term."}
+
 var (
-	logReplies = []experiment{
+	electionReplies = []experiment{{"higher-term-vote-reply", stepsDownOnReply, 3, higherTermVoteReply}}
+	logReplies      = []experiment{
 		{"vote-reply-terms", lateReplies, 3, voteReplyTerms},
 		{"append-reply-terms", lateReplies, 3, appendReplyTerms},
 	}
-	snapshotReplies = []experiment{{"snapshot-reply-terms", lateReplies, 3, snapshotReplyTerms}}
+	snapshotReplies = []experiment{
+		{"snapshot-reply-terms", lateReplies, 3, snapshotReplyTerms},
+		{"higher-term-snapshot-reply", stepsDownOnReply, 3, higherTermSnapshotReply},
+	}
 )
 
 // delayedCalls are calls of one server to a peer that the network holds. A Raft that waits for each reply has
@@ -59,10 +66,18 @@ func (d *delayedCalls) arrive(replies ...*rig.Request) {
 		c.Release(r)
 		c.Sleep(instant)
 		c.Refresh(s)
+		if led && d.terms[r] <= before {
+			checkStillLeads(c, s, before)
+		}
 		if !led && r.Term < before {
 			c.Expect(!s.Leads, "%v became the leader of term %d, in which no server had received its vote request.", s, s.Term)
 		}
 	}
+}
+
+// checkStillLeads is for a leader that reaches a majority, and has just received a reply.
+func checkStillLeads(c *rig.Cluster, s *rig.Server, term int) {
+	c.Advise(keepsLeading, s.Leads || s.Term != term, "%v stopped leading after the reply, but stayed in term %d.", s, term)
 }
 
 // sweep takes the sender, which leads, through all roles. It receives replies in each.
@@ -130,4 +145,32 @@ func leaderReplyTerms(c *rig.Cluster, leader, peer *rig.Server, isWanted func(*r
 		c.Lose(slices.DeleteFunc(c.Held(leader, peer), isWanted)...)
 	}
 	delayCalls(c, leader, peer, c.Held(leader, peer)).sweep()
+}
+
+// A Raft may ignore a reply that took long, so the next two scenarios do not delay theirs.
+
+func higherTermVoteReply(c *rig.Cluster) {
+	s, peer := c.Servers[0], c.Servers[1]
+	c.Step("%v starts alone, and times out several times.", peer)
+	c.Boot(peer)
+	if !campaignsIn(c, peer, peer.Term+4) {
+		return // with PreVote, an isolated server is never a candidate
+	}
+	term := peer.Term
+	c.Test("%v starts. Its vote request reaches %v, which is in term %d, and the reply arrives.", s, peer, term)
+	c.Link(s, peer, rig.Pass, rig.Pass)
+	c.Boot(s)
+	c.Require(c.Within(timerLimit, func() bool { return len(c.Requests(s, peer)) > 0 }), "no server started an election")
+	adopted := c.Within(heartbeat, func() bool { return s.Term >= term })
+	c.Expect(adopted, "%v was still in term %d after the reply.", s, s.Term)
+}
+
+func higherTermSnapshotReply(c *rig.Cluster) {
+	running(c, c.Servers...)
+	s, peer := needsSnapshot(c)
+	c.Step("%v is isolated, and the others elect a leader.", s)
+	settle(c, without(c.Servers, s)...)
+	c.Test("The snapshot of %v reaches %v, which is in term %d, and the reply arrives.", s, peer, peer.Term)
+	c.Link(s, peer, rig.Pass, rig.Pass)
+	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !s.Leads }) }, "%v did not step down", s)
 }

@@ -91,6 +91,7 @@ func TestReports(t *testing.T) {
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
 		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
 		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
+		{"snapshot-reply-deposes", "-run overtakes-install", 0, true, `Advice 1 of 1, .* keeps-leading`},
 		// The lines show the sender of a bad snapshot and a sort in place.
 		{"sends-no-snapshot", "-run install-prefix", 1, false, `lines: .* calls Raft.InstallSnapshot on server \d, at `},
 		{"sorts-match-index", "-count 3 -run commit-needs-majority", 1, false, `sets matchIndex[^:]*, at append.go:[\d,]+ advanceCommit`},

@@ -125,7 +125,7 @@ var detects = map[string]string{
 	"step-down-clears-vote":    "vote-after-stepping-down",
 	"counts-late-votes":        "late-vote late-vote-at-follower",
 	"old-term-resets-timer":    "deposed-heartbeats",
-	"ignores-reply-term":       "higher-term-reply",
+	"ignores-reply-term":       "higher-term-reply higher-term-vote-reply higher-term-snapshot-reply",
 	"fast-heartbeats":          "idle-requests",
 	"ignores-kill":             "killed-server",
 	"denied-vote-resets-timer": "denied-votes",
@@ -206,6 +206,7 @@ var detects = map[string]string{
 	"snapshot-reply-lowers-term": "snapshot-reply-terms",
 
 	"installs-applied":      "install-at-each-index install-at-each-index-slow-service",
+	"install-keeps-commit":  "installs-out-of-order",
 	"snapshot-at-base":      "snapshot-at-each-index snapshot-of-installed-index",
 	"keeps-covered-entries": "append-around-snapshot",
 	"sends-snapshot-early":  "short-log-after-snapshot short-log-at-snapshot conflict-after-snapshot",

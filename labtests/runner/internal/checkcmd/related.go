@@ -50,6 +50,11 @@ var counterparts = map[string]string{
 	"discards-conflicting":   "install-tail",
 	"retains-matching":       "install-tail ack-kept",
 	"ignores-old-snapshots":  "install-forward",
+	"compares-terms":         "higher-term older-term",
+	"installs-anywhere":      "install-forward",
+	"backs-up-to-snapshot":   "refused-again left-behind",
+	"saves-atomically":       "durable-log",
+	"rechecks-after-lock":    "vote-majority",
 	"term-increases":         "term-falls",
 	"apply-in-order":         "apply-order",
 	"apply-once":             "apply-order",
@@ -126,11 +131,12 @@ func (e evidence) relation(f *Finding) relation {
 }
 
 // rank puts the findings with the closest relation first. Among equals, a step under test says more than a
-// set-up, and the failed test's part more than another.
+// set-up, a single position more than a sweep, and the failed test's part more than another.
 func (e evidence) rank(findings []*Finding) {
 	slices.SortStableFunc(findings, func(a, b *Finding) int {
 		inSetUp := source.Rank(a.Tested == nil) - source.Rank(b.Tested == nil)
+		inSweep := source.Rank(a.shown.scenario.IsSweep()) - source.Rank(b.shown.scenario.IsSweep())
 		nearer := distance(a.shown.scenario.Part, e.part) - distance(b.shown.scenario.Part, e.part)
-		return cmp.Or(cmp.Compare(e.relation(a), e.relation(b)), inSetUp, nearer)
+		return cmp.Or(cmp.Compare(e.relation(a), e.relation(b)), inSetUp, inSweep, nearer)
 	})
 }
