@@ -76,3 +76,32 @@ fn reseal(segment: &mut [u8], end: u64, old: Home, new: Home) -> Result<usize, u
     }
     Ok(offset)
 }
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::record::{HEAD_BYTES, PART_BYTES};
+
+    /// A disk may return other bytes for the copy than for the check before it.
+    #[test]
+    fn only_the_expected_record_gets_new_checksums() {
+        let [old, new] = [Format::V1, Format::V2].map(|format| Home {
+            store: 7,
+            segment: 1,
+            format,
+        });
+        let record = |number| {
+            let mut bytes = [0; HEAD_BYTES + PART_BYTES];
+            bytes[HEAD_BYTES + 8] = PART_BYTES as u8;
+            seal(&mut bytes, number, 0, old);
+            bytes
+        };
+        assert_eq!(reseal(&mut record(1), 2, old, new), Ok(HEAD_BYTES + PART_BYTES));
+        assert_eq!(reseal(&mut record(2), 2, old, new), Err(0));
+        for at in 0..HEAD_BYTES + PART_BYTES {
+            let mut corrupt = record(1);
+            corrupt[at] ^= 1;
+            assert_eq!(reseal(&mut corrupt, 2, old, new), Err(0), "byte {at}");
+        }
+    }
+}

@@ -3,9 +3,9 @@
 use pontoon_core::Standing;
 
 use crate::kit::entries;
-use crate::kit::trio::{Trio, config};
+use crate::kit::trio::Trio;
 
-/// Whether a leader is elected before any server can time out twice.
+/// Whether a leader is elected right after the first election timeout.
 fn elects_in_one_round(members: &str, running: &[usize], reports_losses: bool) -> bool {
     let mut trio = Trio::stopped(0, Vec::new());
     for disk in &mut trio.disks {
@@ -13,7 +13,8 @@ fn elects_in_one_round(members: &str, running: &[usize], reports_losses: bool) -
         disk.0.entries = entries(&format!("1:{members}"));
     }
     trio.start(running);
-    for now_ms in 1..2 * config(0, 0).election_timeout_ms_min {
+    let timeout_ms = running.iter().map(|at| trio.raft(*at).deadline_ms()).min().unwrap();
+    for now_ms in 1..timeout_ms + 10 {
         let lost = trio.tick(1, |m| !running.contains(&(m.envelope.to as usize - 1)));
         for (m, _) in lost.iter().filter(|_| reports_losses) {
             trio.raft(m.envelope.from as usize - 1)

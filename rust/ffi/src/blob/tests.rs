@@ -1,4 +1,4 @@
-use pontoon_core::{Bytes, Entry, HardState, Payload};
+use pontoon_core::{Bytes, Change, Entry, HardState, Payload};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -88,6 +88,19 @@ fn dropping_a_prefix_moves_no_more_than_was_ever_appended() {
     assert_eq!(blob.encoded_entries, 20_000, "nothing is encoded again");
     assert!(blob.moved_bytes <= 20_000 * 11, "{} bytes moved", blob.moved_bytes);
     assert_eq!(blob.state().len(), HEADER_BYTES);
+    assert!(blob.image.capacity() < 20_000, "the memory of the log is released");
+}
+
+#[test]
+fn a_snapshot_may_end_at_a_change_whose_commit_is_not_recorded_yet() {
+    let mut blob = Blob::new(ID, &Restored::default());
+    let mut persist = append(1, 3);
+    persist.log.as_mut().unwrap().entries[1].payload = Payload::Change(Change::default().into());
+    blob.apply(&persist);
+    blob.apply(&compact(2));
+    blob.record_commit(3);
+    let restored = decode(ID, blob.state(), blob.snapshot()).unwrap();
+    assert_eq!(restored.entries, append(3, 1).log.unwrap().entries);
 }
 
 #[test]

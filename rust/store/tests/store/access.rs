@@ -171,3 +171,12 @@ fn new_files_get_the_owner_of_the_store() {
     }
     fs::remove_dir_all(directory).unwrap();
 }
+
+#[test]
+fn an_empty_directory_is_not_reported_as_corrupt() {
+    let directory = scratch("empty");
+    fs::create_dir(&directory).unwrap();
+    let error = check(&directory).unwrap_err();
+    fs::remove_dir(directory).unwrap();
+    assert!(error.to_string().contains("it has no store"), "{error}");
+}

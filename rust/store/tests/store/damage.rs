@@ -142,3 +142,26 @@ fn a_later_format_is_named() {
     let error = open(&Disk::with(&files)).err();
     assert_eq!(error, Some(Error::Version { found: 3, known: 2 }));
 }
+
+/// Two attempts to write one record have valid checksums at the same positions.
+#[test]
+fn a_record_that_mixes_two_attempts_is_discarded_and_erased() {
+    const HEAD_BYTES: usize = 40;
+    let (disk, mut model) = (Disk::default(), Model::default());
+    save(&mut open(&disk).unwrap(), &mut model, 1, &entries(1, 1, vec![]));
+    let before = disk.content();
+    let [first, mut mixed] = [1, 2].map(|byte| {
+        let disk = Disk::with(&before);
+        let persist = entries(1, 1, vec![entry(1, vec![byte; 10])]);
+        save(&mut open(&disk).unwrap(), &mut model.clone(), 1, &persist);
+        disk.content()
+    });
+    let start = (0..)
+        .find(|at: &usize| first["log-1"][*at] != before["log-1"][*at])
+        .unwrap();
+    let head = start..start + HEAD_BYTES;
+    mixed.get_mut("log-1").unwrap()[head.clone()].copy_from_slice(&first["log-1"][head]);
+    let disk = Disk::with(&mixed);
+    assert_eq!(Model::of(&open(&disk).unwrap(), 1), Ok(model));
+    assert!(disk.content() == before, "a later torn write could complete the record");
+}

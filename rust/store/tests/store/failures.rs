@@ -208,3 +208,30 @@ fn only_short_records_allocate_blocks_ahead() {
     assert!(written_with(100) > 1 << 20);
     assert!((512 << 10..520 << 10).contains(&written_with(512 << 10)));
 }
+
+#[test]
+fn a_manifest_that_cannot_be_written_does_not_replace_the_old_one() {
+    let faults: [fn(&Disk); 2] = [Disk::fail_sync, |disk| disk.set_full(true)];
+    for fault in faults {
+        let (disk, mut model) = (Disk::default(), Model::default());
+        let mut store = open(&disk).unwrap();
+        save(&mut store, &mut model, 1, &entries(1, 1, vec![entry(1, vec![1; 10])]));
+        fault(&disk);
+        assert!(matches!(store.close(), Err(Error::Io { .. })));
+        disk.set_full(false);
+        disk.cut_power(|| Fate::Lost);
+        assert_eq!(Model::of(&open(&disk).unwrap(), 1), Ok(model));
+    }
+}
+
+/// A crash during that write must not be able to damage older records.
+#[test]
+fn opening_rewrites_only_the_last_record() {
+    let (disk, mut model) = (Disk::default(), Model::default());
+    let mut store = open(&disk).unwrap();
+    save(&mut store, &mut model, 1, &entries(1, 1, vec![entry(1, vec![1; 2000])]));
+    save(&mut store, &mut model, 1, &entries(1, 2, vec![entry(1, vec![2; 10])]));
+    let before = disk.written_bytes();
+    open(&disk).unwrap();
+    assert!((10..2000).contains(&(disk.written_bytes() - before)));
+}
