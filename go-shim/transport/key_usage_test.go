@@ -1,0 +1,30 @@
+//go:build go1.25
+
+package transport
+
+import (
+	"crypto/tls"
+	"crypto/x509"
+	"strings"
+	"testing"
+)
+
+func certificateFor(usage x509.ExtKeyUsage) tls.Certificate {
+	return *sign(sign(nil, "company"), "raft", func(c *x509.Certificate) { c.ExtKeyUsage = []x509.ExtKeyUsage{usage} })
+}
+
+func TestOnlyCertificateMustServeBothRoles(t *testing.T) {
+	options := Options{ID: 1, Host: "a"}
+	config := &tls.Config{Certificates: []tls.Certificate{certificateFor(x509.ExtKeyUsageServerAuth)}}
+	if _, err := options.findOwnChain(config); err == nil || !strings.Contains(err.Error(), "extended key usage") {
+		t.Errorf("got %v, want an error about the key usage", err)
+	}
+}
+
+func TestClientCertificateIsChosenByItsKeyUsage(t *testing.T) {
+	server, client := certificateFor(x509.ExtKeyUsageServerAuth), certificateFor(x509.ExtKeyUsageClientAuth)
+	chain := listedClientChain(&tls.Config{Certificates: []tls.Certificate{server, client}})
+	if len(chain) == 0 || !chain[0].Equal(client.Leaf) {
+		t.Error("the certificate for client authentication is not chosen")
+	}
+}
