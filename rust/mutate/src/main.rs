@@ -67,6 +67,17 @@ impl Visit<'_> for Sites {
         visit::visit_stmt(self, statement);
     }
 
+    /// The last statement of a `let … else` never returns, and the code would not compile without it.
+    fn visit_local_init(&mut self, init: &syn::LocalInit) {
+        visit::visit_local_init(self, init);
+        if let Some((_, otherwise)) = &init.diverge
+            && let Expr::Block(body) = &**otherwise
+            && let Some(last) = body.block.stmts.last()
+        {
+            self.0.retain(|(_, code, _)| *code != last.span().byte_range());
+        }
+    }
+
     fn visit_arm(&mut self, arm: &syn::Arm) {
         if let Some((_, guard)) = &arm.guard {
             self.add_condition("negate", guard);
@@ -106,6 +117,7 @@ fn main() -> Result<(), Box<dyn std::error::Error>> {
 fn lists_each_kind_and_skips_bindings_constants_and_tests() {
     let source = "/// §5
         fn f() { if a && b <= c && d { g()?; return; } if let Some(x) = y && z { x += u || v; } }
+        fn h() { let Some(x) = y else { stop(); }; }
         const C: bool = 1 < 2;
         #[cfg(test)] mod tests { fn t() { g(); } }";
     let mut sites = Sites::default();
