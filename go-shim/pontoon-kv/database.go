@@ -75,7 +75,13 @@ func (d *database) remove(key []byte) bool {
 // each command, or at 256 shards in which nothing is due.
 func (d *database) sweep(commands int) {
 	d.credit += 256 * commands
-	for range d.keys.shards {
+	if !d.keys.isDue(d.now) {
+		// DBSIZE shows which keys were freed, so the position must advance as it would below.
+		d.swept = (d.swept + min(max(d.credit, 0), shardCount)) % shardCount
+		d.credit = min(d.credit, 0)
+		return
+	}
+	for range shardCount {
 		if d.credit <= 0 {
 			return
 		}
@@ -84,7 +90,10 @@ func (d *database) sweep(commands int) {
 			d.credit -= 16 * len(s.slots)
 			d.keys.expire(s, d.now)
 		}
-		d.swept = (d.swept + 1) % len(d.keys.shards)
+		d.swept = (d.swept + 1) % shardCount
+		if d.swept == 0 {
+			d.keys.updateExpiry()
+		}
 	}
 	d.credit = min(d.credit, 0)
 }

@@ -12,6 +12,7 @@ import (
 
 const (
 	shardBits   = 14 // of a key's hash select its shard
+	shardCount  = 1 << shardBits
 	tagBits     = 22 // more of the hash are kept in its index slot
 	offsetBits  = 15
 	addressBits = 64 - tagBits
@@ -36,11 +37,17 @@ type keyspace struct {
 	head     int   // the segment that takes new records
 	sparse   []int // segments that may need compaction
 	count    int
+	expiryBound
 }
 
 // shard is a part of the index. A slot is a hash tag above a record's address, and slots are sorted.
 type shard struct {
-	slots    []uint64
+	slots []uint64
+	expiryBound
+}
+
+// expiryBound is a lower bound on the expiry times of a set of keys.
+type expiryBound struct {
 	earliest int64 // no key expires before this time; 0 if none expires
 }
 
@@ -52,7 +59,7 @@ type segment struct {
 }
 
 func newKeyspace() *keyspace {
-	return &keyspace{shards: make([]shard, 1<<shardBits), segments: []segment{{records: make([]byte, 0, 1<<offsetBits)}}}
+	return &keyspace{shards: make([]shard, shardCount), segments: []segment{{records: make([]byte, 0, 1<<offsetBits)}}}
 }
 
 // position orders keys. It is the same on every server, so a SCAN cursor survives a failover.
@@ -113,16 +120,25 @@ func (k *keyspace) put(key []byte, v value) {
 	}
 	s.slots[at] = tag | k.write(key, v)
 	s.noteExpiry(v.expires)
+	k.noteExpiry(v.expires)
 	k.compact()
 }
 
-func (s *shard) noteExpiry(expires int64) {
-	if expires != 0 && (s.earliest == 0 || expires < s.earliest) {
-		s.earliest = expires
+func (b *expiryBound) noteExpiry(expires int64) {
+	if expires != 0 && (b.earliest == 0 || expires < b.earliest) {
+		b.earliest = expires
 	}
 }
 
-func (s *shard) isDue(now int64) bool { return s.earliest != 0 && s.earliest <= now }
+func (b *expiryBound) isDue(now int64) bool { return b.earliest != 0 && b.earliest <= now }
+
+// updateExpiry raises the keyspace's bound to the lowest bound of its shards.
+func (k *keyspace) updateExpiry() {
+	k.earliest = 0
+	for i := range k.shards {
+		k.noteExpiry(k.shards[i].earliest)
+	}
+}
 
 func (k *keyspace) remove(key []byte) {
 	if s, at, _, ok := k.find(key); ok {
@@ -209,7 +225,7 @@ func (k *keyspace) compact() {
 // Keys that share a position are visited in the same call.
 func (k *keyspace) scan(cursor uint64, count int64, visit func(key []byte, v value)) uint64 {
 	previous := uint64(math.MaxUint64)
-	for i, from := cursor>>tagBits, cursor<<addressBits; i < 1<<shardBits; i, from = i+1, 0 {
+	for i, from := cursor>>tagBits, cursor<<addressBits; i < shardCount; i, from = i+1, 0 {
 		slots := k.shards[i].slots
 		at, _ := slices.BinarySearch(slots, from)
 		for _, slot := range slots[at:] {
