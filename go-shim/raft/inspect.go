@@ -23,7 +23,7 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 	if err != nil {
 		return info, err
 	}
-	machine, err := core.Make(config, stored.core(), 0)
+	machine, err := core.Make(config, withoutCommands(stored.core()), 0)
 	if err != nil {
 		return info, makeError(err)
 	}
@@ -48,6 +48,16 @@ func inspect(storage Storage, id uint64) (hook.StorageInfo, error) {
 	identity, err := machine.Identity()
 	info.Cluster = identity.Cluster
 	return info, err
+}
+
+// withoutCommands empties the commands of a log that is only inspected, so that the core does not copy them.
+func withoutCommands(stored *core.Stored) *core.Stored {
+	for i := range stored.Entries {
+		if entry := &stored.Entries[i]; !entry.Change {
+			entry.Data = nil
+		}
+	}
+	return stored
 }
 
 // isJustRecovered reports whether server id was recovered on this storage, with no membership change since.

@@ -111,6 +111,7 @@ func (s *Stored) core() *core.Stored {
 	}
 	if len(s.Entries) > 0 {
 		stored.EntriesFrom = s.Snapshot.Index + 1
+		stored.Entries = make([]core.Entry, 0, len(s.Entries))
 	}
 	for _, entry := range s.Entries {
 		stored.Entries = append(stored.Entries, core.Entry(entry))

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"time"
@@ -188,6 +189,7 @@ func (g *Group) Load() (raft.Stored, error) {
 		Term: from.Term, HasVote: from.HasVote, VotedFor: from.VotedFor,
 		Snapshot: raft.StoredSnapshot(from.Snapshot), CommitIndex: from.CommitIndex,
 	}
+	stored.Entries = slices.Grow(stored.Entries, len(from.Entries))
 	for i := range from.Entries {
 		stored.Entries = append(stored.Entries, raft.LogEntry(from.Entries[i]))
 	}

@@ -11,6 +11,7 @@ import "C"
 
 import (
 	"runtime"
+	"slices"
 	"unsafe"
 )
 
@@ -52,22 +53,27 @@ func (s *Store) Load(group uint64) (Stored, error) {
 	defer C.pontoon_store_load(s.handle, 0, nil, nil, 0)
 	stored := Stored{
 		Term: uint64(from.term), HasVote: from.has_vote != 0, VotedFor: uint64(from.voted_for), CommitIndex: uint64(from.commit_index),
-		EntriesFrom: uint64(from.entries_from), Entries: appendEntries(nil, from.entries, int(from.entries_len)),
+		EntriesFrom: uint64(from.entries_from),
 	}
+	count := int(from.entries_len)
+	stored.Entries = appendEntries(slices.Grow(stored.Entries, count), from.entries, count)
 	snapshotOf(&stored.Snapshot, &from.snapshot)
-	copies := []*[]byte{&stored.Snapshot.Data, &stored.Snapshot.Members}
 	bytes := len(stored.Snapshot.Data) + len(stored.Snapshot.Members)
 	for i := range stored.Entries {
-		copies = append(copies, &stored.Entries[i].Data)
 		bytes += len(stored.Entries[i].Data)
 	}
 	memory := make([]byte, 0, bytes)
-	for _, view := range copies {
+	own := func(view *[]byte) {
 		if len(*view) > 0 {
 			start := len(memory)
 			memory = append(memory, *view...)
 			*view = memory[start:len(memory):len(memory)]
 		}
+	}
+	own(&stored.Snapshot.Data)
+	own(&stored.Snapshot.Members)
+	for i := range stored.Entries {
+		own(&stored.Entries[i].Data)
 	}
 	return stored, nil
 }
