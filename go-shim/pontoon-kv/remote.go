@@ -101,19 +101,29 @@ func format(result any) string {
 // ask sends one command to a cluster and returns the reply. It follows redirects, and waits for a
 // leader as long as timeout. It repeats only a command that is known not to have been executed.
 func ask(first string, a access, args ...string) (string, error) {
+	var leaderErr error // why the latest redirect could not be followed
 	for at, deadline := first, time.Now().Add(timeout); ; time.Sleep(redirectPause) {
 		r, err := dial(at, a)
-		if err != nil {
-			if at == first || time.Now().After(deadline) {
-				return "", err
+		if err != nil && at == first {
+			return "", err
+		} else if err != nil {
+			leaderErr = fmt.Errorf("%s redirects to the leader at %s: %w", first, at, err)
+			if time.Now().After(deadline) {
+				return "", leaderErr
 			}
-			at = first // the leader that it named is down
+			at = first // another server may become the leader
 			continue
+		} else if at != first {
+			leaderErr = nil
 		}
 		reply, err := r.callWhileAlive(a, args...)
 		r.Close()
 		var rejected redis.Error
-		if !errors.As(err, &rejected) || time.Now().After(deadline) {
+		isRejected, isLate := errors.As(err, &rejected), time.Now().After(deadline)
+		if isLate && leaderErr != nil && strings.HasPrefix(string(rejected), "MOVED ") {
+			return "", leaderErr
+		}
+		if !isRejected || isLate {
 			return reply, err
 		}
 		switch words := strings.Fields(string(rejected)); {

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"io"
 	"net"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 )
@@ -29,5 +31,28 @@ func TestFailedCommandNamesTheLikelyMistake(t *testing.T) {
 			t.Errorf("%+v: got %v", c, err)
 		}
 		listener.Close()
+	}
+}
+
+func TestSendNamesALeaderThatRejectsThePassword(t *testing.T) {
+	t.Parallel()
+	s := newStatefulSet(t, false)
+	s.scale(3)
+	s.await(0, s.Liveness)
+	if output, err := s.tool(0, "init"); err != nil {
+		t.Fatal(output, err)
+	}
+	s.await(1, s.Readiness)
+	s.await(2, s.Readiness)
+	if output, err := s.tool(0, "send", "RAFT", "DEMOTE", s.at(2, 7001)); err != nil { // so that it never leads
+		t.Fatal(output, err)
+	}
+	s.delete(2)
+	s.must(os.WriteFile(filepath.Join(s.secret, "password"), []byte("changed"), 0o600))
+	s.pods[2] = s.create(2)
+	s.await(2, s.Readiness)
+	output, err := s.tool(2, "send", "SET", "a", "1")
+	if err == nil || !strings.Contains(output, "redirects to the leader") || !strings.Contains(output, "WRONGPASS") {
+		t.Errorf("%v: %s", err, output)
 	}
 }
