@@ -2,7 +2,7 @@
 
 .PHONY: test-quick quick-rust quick-go test test-release test-race race-shim race-lab pointer-checks go-library
 .PHONY: test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv
-.PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-compat test-upgrade test-mixed
+.PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-deploy test-compat test-upgrade test-mixed
 .PHONY: test-install test-go-versions test-oldest test-c23 test-clean-system test-platforms check check-rust check-go
 
 include .ci/sample.mk
@@ -152,6 +152,9 @@ test-mutants-go: shimlib ## remove each safety guard of package raft in turn, an
 
 test-redis: tools ## pontoon-kv against redis-server and five real clients, and with -race (needs pip and npm)
 	@.ci/test-redis
+
+test-deploy: tools ## pontoon-kv's alerts, systemd unit and Dockerfile (needs apt-get or promtool, systemd-analyze and sudo)
+	@.ci/test-deploy
 
 test-compat: ## check that the APIs, make targets and flags of every release still hold, and its behavior with slow servers
 	@.ci/compat

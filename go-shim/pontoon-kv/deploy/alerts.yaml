@@ -3,6 +3,25 @@
 groups:
   - name: pontoon-kv
     rules:
+      # The first two rules know a job by the metrics that it had in the last day.
+      - alert: PontoonServerDown
+        expr: up == 0 and on (job) last_over_time(pontoon_raft_healthy[1d])
+        for: 1m
+        annotations:
+          description: >-
+            Prometheus cannot reach the server's -status port. Check that the server runs.
+      - alert: PontoonClusterGone
+        expr: group by (job) (last_over_time(pontoon_raft_healthy[1d])) unless on (job) pontoon_raft_healthy
+        for: 1m
+        annotations:
+          description: >-
+            No server of the cluster reports metrics. If you have deleted the cluster, silence this alert for a day.
+      - alert: PontoonNoMetrics
+        expr: absent(pontoon_raft_healthy)
+        for: 5m
+        annotations:
+          description: >-
+            No server of any cluster reports metrics. Check the servers, and Prometheus's targets.
       - alert: PontoonUnhealthy
         expr: pontoon_raft_healthy == 0
         for: 30s

@@ -34,16 +34,23 @@ spec:
   # With OrderedReady, change the readiness probe to /live, because no server is healthy until a majority runs.
   # A rolling update then no longer waits for each server to catch up.
   podManagementPolicy: Parallel
+  # A rolling update stops the next pod only when DNS caches have dropped the previous one's old address.
+  # CoreDNS keeps it for 30 s.
+  minReadySeconds: 35
   selector: {matchLabels: {app: kv}}
   template:
     metadata: {labels: {app: kv}}
     spec:
-      securityContext: {runAsUser: 1000, fsGroup: 1000}
+      automountServiceAccountToken: false
+      securityContext: {runAsNonRoot: true, runAsUser: 1000, fsGroup: 1000, seccompProfile: {type: RuntimeDefault}}
       topologySpreadConstraints:
         - {maxSkew: 1, topologyKey: kubernetes.io/hostname, whenUnsatisfiable: ScheduleAnyway, labelSelector: {matchLabels: {app: kv}}}
       containers:
         - name: kv
-          image: pontoon-kv:0.1.5 # your image, with pontoon-kv in PATH and as its entry point
+          image: pontoon-kv:0.1.5 # built from the Dockerfile beside this file
+          securityContext: {allowPrivilegeEscalation: false, readOnlyRootFilesystem: true, capabilities: {drop: [ALL]}}
+          # All keys are in memory, so add their size. A CPU limit can pause a leader and cause an election.
+          resources: {requests: {cpu: 100m, memory: 256Mi}}
           env:
             - {name: POD, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
           args:
