@@ -104,6 +104,9 @@ func (s *Server) checkOwnAddress(isOnlyVoter bool) error {
 			return fmt.Errorf("%w: another process already replies at %s: stop it, or give this server an address of its own", ErrWrongAddress, other.Address)
 		case !isOnlyVoter || s.network.isOpen.Load():
 			return nil
+		case portOf(s.tcp.Address()) == portOf(s.config.Address) && isOwnPod(s.config.Address):
+			s.network.isOpen.Store(true)
+			return nil
 		case time.Since(began) >= s.timeouts.absence:
 			return fmt.Errorf("%w: %w: %v: check that the address leads to this machine. To use a copy at another address, recover it first", ErrWrongAddress, errUnreached, other)
 		}
@@ -132,6 +135,7 @@ func (s *Server) start(info hook.StorageInfo, fsm raft.FSM, hasBoundAddress bool
 	s.started, s.storedCommit = time.Now(), s.State().CommitIndex
 	s.network.Serve(s.Node)
 	s.tcp.Group(controlGroup).Serve(handler{s: s})
+	hook.ResumeIfAlone(s.Node)
 	s.running.Add(1)
 	go func() {
 		defer s.running.Done()

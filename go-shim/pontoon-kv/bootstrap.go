@@ -9,6 +9,7 @@ import (
 	"sync"
 
 	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -27,7 +28,9 @@ func (o *options) openWithID(a access) (*server, error) {
 	if err != nil {
 		return nil, err
 	}
-	db, log, link := newDatabase(), disk.Group(datadir.Group), &network{Group: tcp.Group(datadir.Group)}
+	db, link := newDatabase(), &network{Group: tcp.Group(datadir.Group)}
+	log := &startupLog{Group: disk.Group(datadir.Group)}
+	defer log.forget()
 	o.preferJoin(log, a)
 	plan, err := o.planMove(log, link)
 	if err != nil {
@@ -38,6 +41,7 @@ func (o *options) openWithID(a access) (*server, error) {
 		return nil, err
 	}
 	link.Serve(node)
+	hook.ResumeIfAlone(node)
 	s := newServer(node, db, a)
 	s.link, s.shutdown = link, func(ctx context.Context) error { return errors.Join(node.Shutdown(ctx), disk.Close()) }
 	if o.join == "" {

@@ -43,6 +43,10 @@ var (
 	// has contacted the node.
 	Bootstrap func(ctx context.Context, node, config any, address string) error
 
+	// ResumeIfAlone lets a new *raft.Node skip its first election timeout, if it led a cluster without
+	// other members before its restart. It does not block.
+	ResumeIfAlone func(node any)
+
 	// MemberAddress asks a *cluster.Server, which may be nil, for the stored spelling of a member's address.
 	MemberAddress func(ctx context.Context, server any, address string) string
 
