@@ -99,6 +99,11 @@ func (n *Node) Health() error {
 	if r.err != nil {
 		return r.err
 	}
+	for i, fault := range problems {
+		if fault != ErrNoLeader { // callers may compare with ==
+			problems[i] = r.withSlowDisk(fault)
+		}
+	}
 	problems = append(problems, r.snapshots.failure)
 	if certificateErr != nil {
 		problems = append(problems, fmt.Errorf("%w: %w", ErrCertificate, certificateErr))
@@ -202,7 +207,7 @@ func (r *replica) leaderlessError(now time.Duration) error {
 		if slices.ContainsFunc(r.links, func(l link) bool { return errors.Is(l.failure, errNoAddresser) }) {
 			return fmt.Errorf("%w%s: give it a method SetAddress; a wrapper gets one by embedding *transport.Group", ErrNoLeader, silent)
 		}
-		return fmt.Errorf("%w%s: start those servers or repair the network, addresses or certificates; only if a majority is lost for good, %s", ErrNoLeader, silent, recoveryAdvice)
+		return fmt.Errorf("%w%s: start those servers or repair the network, addresses or certificates, or check their disks; only if a majority is lost for good, %s", ErrNoLeader, silent, recoveryAdvice)
 	}
 	if r.state.Role == core.Follower && !slices.Contains(members.Voters, id) {
 		return fmt.Errorf("%w: no leader reaches %s, which has no vote: check the voters, and that it is still a member", ErrNoLeader, r.describe(id))

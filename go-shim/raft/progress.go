@@ -214,7 +214,7 @@ func (r *replica) logFaults(faults []error) {
 			h.found = append(h.found, advice)
 		case !slices.Contains(h.logged, advice):
 			h.logged = append(h.logged, advice)
-			r.logLater(slog.LevelWarn, "raft: this server cannot serve", "reason", fault)
+			r.logLater(slog.LevelWarn, "raft: this server cannot serve", "reason", r.withSlowDisk(fault))
 		}
 	}
 }

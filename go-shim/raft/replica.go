@@ -77,6 +77,7 @@ type replica struct {
 	durable   durableState
 	warnings  configWarnings
 	disk      diskState
+	slowDisk  slowDisk
 	takeover  takeover
 
 	forwarding forwarding

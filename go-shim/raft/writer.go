@@ -124,7 +124,11 @@ func (n *Node) send(messages []core.Message, sender string) {
 			n.announce(to, id, request, sender)
 			continue
 		}
-		n.transport.Send(to, request, func(reply []byte, err error) { n.onResult(to, id, kind, reply, err) })
+		done := func(reply []byte, err error) { n.onResult(to, id, kind, reply, err) }
+		if n.replica.slowDisk.isComparing.Load() {
+			done = n.timed(to, done)
+		}
+		n.transport.Send(to, request, done)
 	}
 }
 
@@ -232,7 +236,9 @@ func (r *replica) acknowledge(b *batch) {
 	isSnapshotNew := b.change != nil && b.change.Snapshot.Index > 0
 	if b.change != nil {
 		r.counters.Saves++
-		r.counters.SaveTime += r.timer.elapsed - r.writer.busySince
+		took := r.timer.elapsed - r.writer.busySince
+		r.counters.SaveTime += took
+		r.noteSave(took, len(b.change.Entries) > 0)
 		if isSnapshotNew {
 			r.snapshotStored(b.change.Snapshot.Index, b.change.Snapshot.Data)
 			r.durable.isCheckpoint = r.durable.isEnabled && isCheckpoint(b.change.Snapshot.Data)

@@ -47,6 +47,9 @@ var (
 	// other members before its restart. It does not block.
 	ResumeIfAlone func(node any)
 
+	// ExplainHealth adds a slow disk to a bare raft.ErrNoLeader from the Health of a *raft.Node.
+	ExplainHealth func(node any, health error) error
+
 	// MemberAddress asks a *cluster.Server, which may be nil, for the stored spelling of a member's address.
 	MemberAddress func(ctx context.Context, server any, address string) string
 
