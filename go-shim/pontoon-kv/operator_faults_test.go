@@ -19,7 +19,7 @@ import (
 
 // wipe empties a server's directory, and starts it with its usual command line.
 func (f *fire) wipe(p *process) {
-	f.settle() // as docs/operations.md demands before each replaced disk
+	f.settle() // as docs/recover.md demands before each replaced disk
 	p.kill()
 	f.must(os.RemoveAll(p.folder))
 	f.start(p)
