@@ -36,8 +36,9 @@ type Options struct {
 	// must be the first in Certificates. If it chains to RootCAs, InsecureSkipVerify skips only the check of
 	// the name. This server's own client certificate decides which clients get in:
 	//
-	//   - ClientCAs is ignored until that certificate has chained to it, unless RootCAs is empty. Meanwhile every
-	//     certificate that chains to RootCAs gets in. Until GetClientCertificate first succeeds, the transport
+	//   - ClientCAs is ignored until that certificate has chained to it, unless RootCAs is empty. It is ignored
+	//     again, with a warning, when GetClientCertificate returns a new one that chains only to RootCAs. Meanwhile
+	//     every certificate that chains to RootCAs gets in. Until that callback first succeeds, the transport
 	//     goes by Certificates. A pool for clients that GetConfigForClient returns is never ignored.
 	//   - A client must also chain to RootCAs, unless that certificate chains only to the pool for clients. Then
 	//     every certificate of that pool gets in. A renewal can bring this about, and so can a second certificate

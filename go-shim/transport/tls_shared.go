@@ -88,9 +88,10 @@ type sharedTLS struct {
 	host string // Options.Host
 
 	mu          sync.Mutex          // not held during the user's callbacks
+	logger      *slog.Logger        // nil until start
 	own         []*x509.Certificate // the latest certificate from GetClientCertificate
 	isOwnByRoot bool                // the callback has returned it for the authorities of RootCAs
-	clients     trust               // the latest decision that enforces base.ClientCAs, or trustRootCAs
+	clients     trust               // the decision in force for base.ClientCAs
 	clientsFor  []*x509.Certificate // the certificate behind that decision
 	servers     trust               // the first decision that verifies servers, or trustUnverified
 }
@@ -105,12 +106,17 @@ func (o *Options) sharedCredentials() (*credentials, error) {
 	return c, nil
 }
 
+const ignoredClientCAs = "transport: ClientCAs is ignored, because this server's own certificate does not chain to it: " +
+	"replace Options.TLS by Options.PeerTLS, which enforces every pool. Leave ClientCAs out if it is for another port"
+
 // start makes the first decisions. Listen does not wait for it, because a callback may block.
 func (s *sharedTLS) start(logger *slog.Logger) {
+	s.mu.Lock()
+	s.logger = logger
+	s.mu.Unlock()
 	s.serverTrust()
 	if s.base.ClientCAs != nil && s.baseClientTrust() == trustRootCAs {
-		logger.Warn("transport: ClientCAs is ignored, because this server's own certificate does not chain to it: " +
-			"replace Options.TLS by Options.PeerTLS, which enforces every pool. Leave ClientCAs out if it is for another port")
+		logger.Warn(ignoredClientCAs)
 	}
 }
 
@@ -155,19 +161,23 @@ func (s *sharedTLS) baseClientTrust() trust {
 	}
 }
 
-// keepClientTrust returns the decision in force. Nothing drops ClientCAs. Only a new certificate drops
-// RootCAs, because the members' new certificates would otherwise be rejected.
+// keepClientTrust returns the decision in force. Only a new certificate that chains to the other pool alone
+// drops a pool, because the members' new certificates would otherwise be rejected.
 func (s *sharedTLS) keepClientTrust(decided trust, own []*x509.Certificate) trust {
+	isInNeitherPool := decided == trustRootCAs && classifyPool(s.base.RootCAs, own) != poolOwn
 	s.mu.Lock()
-	defer s.mu.Unlock()
+	before := s.clients
 	isRenewed := !slices.EqualFunc(own, s.clientsFor, (*x509.Certificate).Equal)
-	switch {
-	case decided == trustRootCAs:
-	case s.clients == trustBothPools && !isRenewed:
-	default:
+	dropsPool := before == trustBothPools || decided == trustRootCAs
+	if !dropsPool || (isRenewed && !isInNeitherPool) {
 		s.clients, s.clientsFor = decided, own
 	}
-	return s.clients
+	after, logger := s.clients, s.logger
+	s.mu.Unlock()
+	if after == trustRootCAs && after != before && logger != nil {
+		logger.Warn(ignoredClientCAs)
+	}
+	return after
 }
 
 // hookedPools returns the pools for a client for which GetConfigForClient has returned one. That one is the first.

@@ -19,13 +19,14 @@ func startShared(config *tls.Config) func(client *tls.Certificate, name string) 
 	}
 }
 
-func TestCallbackNeverDropsClientCAs(t *testing.T) {
+func TestOnlyARenewalDropsClientCAs(t *testing.T) {
 	roots, clients := sign(nil, "roots"), sign(nil, "clients")
 	certificates := map[rune]*tls.Certificate{'r': sign(roots, "raft"), 'c': sign(clients, "raft"), '0': {}}
+	certificates['x'] = sign(sign(nil, "neither"), "raft")
 	// Each step has the callback's result, where ! is an error, and the client that then gets in.
 	for _, c := range []struct{ listed, results, admitted string }{
-		{"r", "c!0rc", "ccccc"},
-		{"rc", "c!0rc", "ccccc"},
+		{"r", "c!0xr!c", "ccccrrc"},
+		{"rc", "c!0xr!c", "ccccrrc"},
 		{"rc", "r!0r", "rrrr"},
 		{"rc", "!c!", "-cc"},
 		{"rc", "!r!", "-rr"},
