@@ -42,7 +42,8 @@ type Options struct {
 	//     goes by Certificates. A pool for clients that GetConfigForClient returns is never ignored.
 	//   - A client must also chain to RootCAs, unless that certificate chains only to the pool for clients. Then
 	//     every certificate of that pool gets in. A renewal can bring this about, and so can a second certificate
-	//     for the pool that GetConfigForClient returns for the name or IP address that the members use.
+	//     for the pool that GetConfigForClient returns for the name or IP address that the members use. It counts as
+	//     a renewal while GetClientCertificate fails for the authorities of RootCAs but succeeds for ClientCAs.
 	//
 	// Deprecated: TLS guesses which pools are meant for the cluster, so it can admit certificates that
 	// crypto/tls rejects with the same configuration. It keeps working. Use PeerTLS or TLSDir.

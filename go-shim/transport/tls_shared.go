@@ -338,8 +338,8 @@ func parseChain(certificate *tls.Certificate) []*x509.Certificate {
 }
 
 // ownClientChain returns the certificate with which this server connects to the others. If a callback
-// chooses by the authorities that a server names, its choice for RootCAs comes first. If it fails, its
-// previous choice stands. isKnown is false if it has never made one.
+// chooses by the authorities that a server names, its choice for RootCAs comes first. If it has none for
+// ClientCAs either, its previous choice stands. isKnown is false if it has never made one.
 func (s *sharedTLS) ownClientChain(clients *x509.CertPool) (chain []*x509.Certificate, isKnown bool) {
 	if s.base.GetClientCertificate == nil {
 		return listedClientChain(s.base), true
@@ -351,7 +351,8 @@ func (s *sharedTLS) ownClientChain(clients *x509.CertPool) (chain []*x509.Certif
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if isByRoot || (len(chain) > 0 && !s.isOwnByRoot) {
+	mayBeRenewal := clients == s.base.ClientCAs // hookedPools finds the certificate for a hook's pool itself
+	if isByRoot || (len(chain) > 0 && (mayBeRenewal || !s.isOwnByRoot)) {
 		s.own, s.isOwnByRoot = chain, isByRoot
 	}
 	if s.own == nil {

@@ -102,3 +102,22 @@ func TestNameThatAClientChoosesDropsNoPool(t *testing.T) {
 		}
 	}
 }
+
+func TestRenewalByACallbackThatSelectsByAuthority(t *testing.T) {
+	old, next := sign(nil, "old"), sign(nil, "next")
+	for name, clients := range map[string]*x509.CertPool{"next": poolOf(next), "both": poolOf(old, next)} {
+		var own atomic.Pointer[tls.Certificate]
+		own.Store(sign(old, "raft"))
+		config := &tls.Config{Certificates: []tls.Certificate{*own.Load()}, RootCAs: poolOf(old), ClientCAs: clients}
+		config.GetClientCertificate = func(request *tls.CertificateRequestInfo) (*tls.Certificate, error) {
+			return own.Load(), request.SupportsCertificate(own.Load())
+		}
+		admits := startShared(config)
+		for step, authority := range []*tls.Certificate{old, next, old} {
+			own.Store(sign(authority, "raft"))
+			if !admits(sign(authority, "raft"), "a") {
+				t.Errorf("ClientCAs has %s, step %d: a member is rejected", name, step)
+			}
+		}
+	}
+}
