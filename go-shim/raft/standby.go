@@ -8,6 +8,7 @@ import (
 
 func init() {
 	standby.Of = func(peer any) func(id uint64) bool {
+		defer func() { _ = recover() }() // an embedded pointer on the way to the node may still be nil
 		if wrapper, ok := peer.(interface{ embeddedNode() *Node }); ok && wrapper.embeddedNode() != nil {
 			return wrapper.embeddedNode().needsConnectionTo
 		}

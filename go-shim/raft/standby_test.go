@@ -10,6 +10,8 @@ import (
 	"time"
 
 	"pontoon.dev/go-shim/internal/simnet"
+	"pontoon.dev/go-shim/internal/standby"
+	"pontoon.dev/go-shim/raft"
 )
 
 func TestOnlyVotersKeepIdleConnections(t *testing.T) {
@@ -43,4 +45,14 @@ func TestOnlyVotersKeepIdleConnections(t *testing.T) {
 			t.Error("a demoted server keeps its connection with a learner")
 		}
 	})
+}
+
+func TestWrapperMayBeServedBeforeItHasANode(t *testing.T) {
+	type store struct{ *raft.Node }
+	type service struct{ *store }
+	for _, wrapper := range []any{&store{}, &service{}} {
+		if standby.Of(wrapper) != nil {
+			t.Errorf("%T has no node, but decides which connections are kept", wrapper)
+		}
+	}
 }
