@@ -64,9 +64,9 @@ func (n *Node) resign(ctx context.Context) error {
 	successors := n.findSuccessors(ctx, targets, search, func(roundTrip time.Duration) searchTime {
 		limit := n.replica.electionTimeoutMin // a voter with a longer round trip could not stay the leader
 		if deadline, ok := ctx.Deadline(); ok {
-			return decideSearchTime(limit, time.Until(deadline), roundTrip+saveTime)
+			return decideSearchTime(limit, time.Until(deadline), roundTrip, saveTime)
 		}
-		return searchTime{limit, limit}
+		return searchTime{limit, limit, limit}
 	})
 	if len(successors) == 0 {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w: no other voter replies", ErrNotTransferred))
@@ -92,15 +92,18 @@ func (n *Node) resign(ctx context.Context) error {
 }
 
 // decideSearchTime decides how much of the time that is left goes to the choice of a successor, because any
-// successor is better than none. The argument step is the time of one round trip and one Save.
-func decideSearchTime(limit, left, step time.Duration) searchTime {
+// successor is better than none.
+func decideSearchTime(limit, left, roundTrip, save time.Duration) searchTime {
+	step := roundTrip + save
 	spare := left - 3*step // for the request to campaign, the votes and the new leader's first entry
 	// A distant voter needs two more round trips after its reply. One as near as the first always gets its turn.
 	replies := min(limit, max(spare/3, step/16))
+	// Avoiding a hung successor is worth the time reserved for saves, which is only an estimate.
+	stalled := max(replies, min(limit, (left+roundTrip)/2, left-3*roundTrip))
 	if left < limit {
-		return searchTime{replies: replies, catchUp: replies / 4} // the voters' disks may be slower than this one
+		return searchTime{replies, replies / 4, stalled} // the voters' disks may be slower than this one
 	}
-	return searchTime{replies, replies}
+	return searchTime{replies, replies, stalled}
 }
 
 // transferTargets returns the reachable voters, the most up-to-date first. It returns none and no

@@ -49,9 +49,7 @@ const (
 // best first. Equal voters keep the order of reports.
 func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterReport) {
 	ranked := slices.Clone(reports)
-	slices.SortStableFunc(ranked, func(a, b voterReport) int {
-		return cmp.Or(cmp.Compare(a.readiness, b.readiness), cmp.Compare(b.applied, a.applied))
-	})
+	slices.SortStableFunc(ranked, compareVoters)
 	if len(ranked) == 0 {
 		return noSuccessor, nil
 	}
@@ -81,6 +79,12 @@ func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterR
 type searchTime struct {
 	replies time.Duration // while a voter has not replied
 	catchUp time.Duration // otherwise
+	stalled time.Duration // replaces both while the best voter has applied nothing since its first reply
+}
+
+// compareVoters orders the better successor first.
+func compareVoters(a, b voterReport) int {
+	return cmp.Or(cmp.Compare(a.readiness, b.readiness), cmp.Compare(b.applied, a.applied))
 }
 
 func isPending(v voterReport) bool { return v.readiness == voterPending }
@@ -105,20 +109,28 @@ func (n *Node) findSuccessors(
 			n.pollVoter(ctx, id, replies)
 		}()
 	}
-	var timeout, catchUpTimeout <-chan time.Time
+	var repliesTimeout, catchUpTimeout, stalledTimeout <-chan time.Time
+	firstApplied := map[uint64]uint64{}
 	for {
 		if step, successors := decideSuccessor(reports, h); step != keepAsking {
 			return successors
 		}
-		if !slices.ContainsFunc(reports, isPending) {
-			timeout = catchUpTimeout
+		timeout := catchUpTimeout
+		if best := slices.MinFunc(reports, compareVoters); best.applied == firstApplied[best.id] {
+			timeout = stalledTimeout
+		} else if slices.ContainsFunc(reports, isPending) {
+			timeout = repliesTimeout
 		}
 		select {
 		case report := <-replies:
 			reports[slices.Index(voters, report.id)] = report
+			if _, hasReplied := firstApplied[report.id]; !hasReplied {
+				firstApplied[report.id] = report.applied
+			}
 			if timeout == nil && report.readiness != voterSilent {
 				allowed := limit(time.Since(began))
-				timeout, catchUpTimeout = time.After(allowed.replies), time.After(allowed.catchUp)
+				repliesTimeout, catchUpTimeout = time.After(allowed.replies), time.After(allowed.catchUp)
+				stalledTimeout = time.After(allowed.stalled)
 			}
 		case <-timeout:
 			h.isOutOfTime = true

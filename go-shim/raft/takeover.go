@@ -103,7 +103,9 @@ func (n *Node) stepDown() {
 		voters, err = r.transferTargets()
 		return err
 	})
-	limit := func(time.Duration) searchTime { return searchTime{r.electionTimeout, r.electionTimeout} }
+	limit := func(time.Duration) searchTime {
+		return searchTime{r.electionTimeout, r.electionTimeout, r.electionTimeout}
+	}
 	successors := n.findSuccessors(r.ctx, voters, handover{index: index}, limit)
 	n.mu.Lock()
 	defer n.mu.Unlock()
