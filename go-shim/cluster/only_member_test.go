@@ -48,3 +48,16 @@ func TestRestartedLeaderWithOtherMembersWaitsForItsElectionTimeout(t *testing.T)
 		}
 	})
 }
+
+func TestOnlyMemberThatListsOtherPeersWaitsForTheirLeader(t *testing.T) {
+	run(t, "ab", func(s *site) {
+		s.start("a")
+		s.must(s.servers["a"].ForceInit(s.ctx()))
+		s.crash("a")
+		s.start("a")
+		time.Sleep(900 * time.Millisecond)
+		if role := s.servers["a"].State().Role; role != raft.Follower {
+			s.Errorf("the server is a %v", role)
+		}
+	})
+}
