@@ -39,7 +39,8 @@ type Options struct {
 	//   - ClientCAs is ignored until that certificate has chained to it, unless RootCAs is empty. It is ignored
 	//     again, with a warning, when GetClientCertificate returns a new one that chains only to RootCAs. Meanwhile
 	//     every certificate that chains to RootCAs gets in. Until that callback first succeeds, the transport
-	//     goes by Certificates. A pool for clients that GetConfigForClient returns is never ignored.
+	//     goes by Certificates, and any of them makes ClientCAs count. A pool for clients that GetConfigForClient
+	//     returns is never ignored, nor are its constraints.
 	//   - A client must also chain to RootCAs, unless that certificate chains only to the pool for clients. Then
 	//     every certificate of that pool gets in. A renewal can bring this about, and so can a second certificate
 	//     for the pool that GetConfigForClient returns for the name or IP address that the members use. It counts as
