@@ -41,7 +41,9 @@ func (o *options) openWithID(a access) (*server, error) {
 		return nil, err
 	}
 	link.Serve(node)
-	hook.ResumeIfAlone(node)
+	if len(o.members) <= 1 && o.join == "" { // otherwise the directory may be a copy from before the others joined
+		hook.ResumeIfAlone(node)
+	}
 	s := newServer(node, db, a)
 	s.link, s.shutdown = link, func(ctx context.Context) error { return errors.Join(node.Shutdown(ctx), disk.Close()) }
 	if o.join == "" {
