@@ -9,7 +9,6 @@ import (
 	"sync"
 
 	"pontoon.dev/go-shim/internal/datadir"
-	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -41,9 +40,6 @@ func (o *options) openWithID(a access) (*server, error) {
 		return nil, err
 	}
 	link.Serve(node)
-	if len(o.members) <= 1 && o.join == "" { // otherwise the directory may be a copy from before the others joined
-		hook.ResumeIfAlone(node)
-	}
 	s := newServer(node, db, a)
 	s.link, s.shutdown = link, func(ctx context.Context) error { return errors.Join(node.Shutdown(ctx), disk.Close()) }
 	if o.join == "" {
