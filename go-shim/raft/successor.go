@@ -79,7 +79,7 @@ func decideSuccessor(reports []voterReport, h handover) (successorStep, []voterR
 type searchTime struct {
 	replies time.Duration // while a voter has not replied
 	catchUp time.Duration // otherwise
-	stalled time.Duration // replaces both while the best voter has applied nothing since its first reply
+	stalled time.Duration // replaces both while the best voter has applied nothing since its previous reply
 }
 
 // compareVoters orders the better successor first.
@@ -110,23 +110,25 @@ func (n *Node) findSuccessors(
 		}()
 	}
 	var repliesTimeout, catchUpTimeout, stalledTimeout <-chan time.Time
-	firstApplied := map[uint64]uint64{}
+	appliedBefore := map[uint64]uint64{}
 	for {
 		if step, successors := decideSuccessor(reports, h); step != keepAsking {
 			return successors
 		}
 		timeout := catchUpTimeout
-		if best := slices.MinFunc(reports, compareVoters); best.applied == firstApplied[best.id] {
+		if best := slices.MinFunc(reports, compareVoters); best.applied == appliedBefore[best.id] {
 			timeout = stalledTimeout
 		} else if slices.ContainsFunc(reports, isPending) {
 			timeout = repliesTimeout
 		}
 		select {
 		case report := <-replies:
-			reports[slices.Index(voters, report.id)] = report
-			if _, hasReplied := firstApplied[report.id]; !hasReplied {
-				firstApplied[report.id] = report.applied
+			latest := &reports[slices.Index(voters, report.id)]
+			appliedBefore[report.id] = latest.applied
+			if isPending(*latest) {
+				appliedBefore[report.id] = report.applied
 			}
+			*latest = report
 			if timeout == nil && report.readiness != voterSilent {
 				allowed := limit(time.Since(began))
 				repliesTimeout, catchUpTimeout = time.After(allowed.replies), time.After(allowed.catchUp)
