@@ -44,7 +44,8 @@ type Options struct {
 	//   - A client must also chain to RootCAs, unless that certificate chains only to the pool for clients. Then
 	//     every certificate of that pool gets in. A renewal can bring this about, and so can a second certificate
 	//     for the pool that GetConfigForClient returns for the name or IP address that the members use. It counts as
-	//     a renewal while GetClientCertificate fails for the authorities of RootCAs but succeeds for ClientCAs.
+	//     a renewal if GetClientCertificate fails for the authorities of RootCAs but succeeds for ClientCAs, and
+	//     lasts until the callback succeeds for RootCAs again.
 	//
 	// Deprecated: TLS guesses which pools are meant for the cluster, so it can admit certificates that
 	// crypto/tls rejects with the same configuration. It keeps working. Use PeerTLS or TLSDir.
