@@ -85,7 +85,7 @@ func Detach(_ context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	changed, err := detach(tree)
+	changed, err := detachAll(tree)
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w; fix that and run labrun detach again", err)

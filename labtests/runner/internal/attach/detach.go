@@ -12,24 +12,27 @@ import (
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
-// detach enables the student's files and removes labrun's. It reports whether it changed anything.
-func detach(tree *labtree.Tree) (changed bool, err error) {
-	// A checkout can have several Rafts, and the user need not be in the one that was attached.
-	trees := []*labtree.Tree{tree}
-	if usual, err := labtree.Open(tree.Src); err == nil {
-		trees = append(trees, usual)
-	}
+// detachAll detaches every Raft of a checkout. They share the copy of go-shim, which any detach removes.
+func detachAll(tree *labtree.Tree) (changed bool, err error) {
 	dirs := markedDirs(tree.Src)
-	for _, t := range trees {
-		dirs = append(dirs, t.Dirs()...)
-		restored, err := restoreDaemons(t)
-		changed = changed || restored
-		if err != nil {
+	if usual, err := labtree.Open(tree.Src); err == nil {
+		dirs = append(dirs, usual.Dirs()...)
+		if changed, err = restoreDaemons(usual); err != nil {
 			return changed, err
 		}
 	}
+	detached, err := detach(tree, dirs...)
+	return changed || detached, err
+}
+
+// detach enables the student's files and removes labrun's, in the tree's packages and in more directories.
+// It reports whether it changed anything.
+func detach(tree *labtree.Tree, more ...string) (changed bool, err error) {
+	if changed, err = restoreDaemons(tree); err != nil {
+		return changed, err
+	}
 	var files []string
-	for _, dir := range dirs {
+	for _, dir := range append(tree.Dirs(), more...) {
 		names, err := labtree.GoFiles(dir)
 		if err != nil {
 			return changed, err
@@ -63,6 +66,9 @@ func markedDirs(src string) []string {
 		if entry.IsDir() && isForeign(path) {
 			return fs.SkipDir
 		}
+		if !entry.IsDir() && leadsToOtherCheckout(src, path) {
+			return nil
+		}
 		names, _ := labtree.GoFiles(path) // this follows a symbolic link
 		if slices.ContainsFunc(names, func(name string) bool { return isMarked(filepath.Join(path, name)) }) {
 			dirs = append(dirs, path)
@@ -79,6 +85,19 @@ func isForeign(dir string) bool {
 	}
 	_, err := os.Stat(filepath.Join(dir, "labrpc"))
 	return err == nil
+}
+
+func leadsToOtherCheckout(src, link string) bool {
+	target, err := filepath.EvalSymlinks(link)
+	if err != nil {
+		return false
+	}
+	for dir := target; dir != src && dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
+		if isForeign(dir) {
+			return true
+		}
+	}
+	return false
 }
 
 func isMarked(path string) bool {

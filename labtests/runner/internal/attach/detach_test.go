@@ -31,7 +31,12 @@ func TestDetachRestoresEveryPackageOfItsCheckoutAndNoOther(t *testing.T) {
 			os.WriteFile(filepath.Join(dir, "raft.go"), disable([]byte(text)), 0o666),
 			os.WriteFile(filepath.Join(dir, labtree.AttachedRaft), stamp("//", []byte(text)), 0o666))
 	}
-	_, err = detach(tree)
+	must(os.Symlink("old/raft", filepath.Join(tree.Src, "reference")))
+
+	_, err = detach(tree) // as attach does first, which leaves another Raft attached
+	_, missing := os.Stat(filepath.Join(tree.Src, "renamed", labtree.AttachedRaft))
+	must(err, missing)
+	_, err = detachAll(tree)
 	must(err)
 	for name, want := range isOurs {
 		own, _ := os.ReadFile(filepath.Join(tree.Src, name, "raft.go"))

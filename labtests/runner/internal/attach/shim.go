@@ -120,6 +120,8 @@ func (c *shimCopy) addLibrary(library rustlib.Library) error {
 	}
 	to := filepath.Join(c.dir, filepath.FromSlash(rustlib.ShimPath(runtime.GOOS, runtime.GOARCH)))
 	c.files[to] = archive
+	// labrun's library may have been built for musl, so only the linker can reject it.
+	c.files[filepath.Join(filepath.Dir(to), "pontoon_musl.h")] = stamp("//", nil)
 	c.files[filepath.Join(filepath.Dir(to), "hash.go")] = stamp("//", fmt.Appendf(nil, "package lib\n\n// Hash identifies the library.\nvar Hash = %q\n", library.Hash))
 	return nil
 }
