@@ -157,7 +157,7 @@ func (f *sorter) lenders(stay []string) []*lender {
 			continue
 		}
 		l := &lender{copy: "pontoon_" + name, text: text, set: token.NewFileSet()}
-		if l.file, err = parser.ParseFile(l.set, name, text, parser.SkipObjectResolution); err == nil && l.file.Name.Name == f.Name {
+		if l.file, err = parser.ParseFile(l.set, name, text, 0); err == nil && l.file.Name.Name == f.Name {
 			all = append(all, l)
 		}
 	}
@@ -216,14 +216,7 @@ func (l *lender) copied() string {
 	for _, loan := range slices.SortedFunc(slices.Values(l.lent), byPosition) {
 		from, to := l.set.Position(loan.node.Pos()), l.set.Position(loan.node.End())
 		fmt.Fprintf(&body, "\n%s%s\n", loan.word, l.text[from.Offset:to.Offset])
-		ast.Inspect(loan.node, func(n ast.Node) bool {
-			if selector, ok := n.(*ast.SelectorExpr); ok {
-				if ident, ok := selector.X.(*ast.Ident); ok {
-					uses[ident.Name] = true
-				}
-			}
-			return true
-		})
+		loan.addQualifiers(uses)
 	}
 	text := "package " + l.file.Name.Name + "\n"
 	rewrite.NameImports(l.file)
@@ -238,4 +231,15 @@ func (l *lender) copied() string {
 		}
 	}
 	return text + body.String()
+}
+
+// addQualifiers adds the x of each x.Name in the declaration, unless its file declares x.
+func (l loan) addQualifiers(names map[string]bool) {
+	for n := range ast.Preorder(l.node) {
+		if selector, ok := n.(*ast.SelectorExpr); ok {
+			if ident, ok := selector.X.(*ast.Ident); ok && ident.Obj == nil {
+				names[ident.Name] = true
+			}
+		}
+	}
 }

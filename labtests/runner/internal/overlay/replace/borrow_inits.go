@@ -30,7 +30,7 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 		waiting = slices.Delete(waiting, i, i+1)
 		if !f.tryInit(next, lenders, harness, candidates) {
 			at := next.from.set.Position(next.node.Pos())
-			f.Broken = append(f.Broken, fmt.Sprintf("the initialization at %s:%d is left out, because it does not compile "+
+			f.Broken = append(f.Broken, fmt.Sprintf("the initialization at %s:%d is left out, because it may not compile "+
 				"with the replacement for package %s: set up your helpers in an init function of their own", at.Filename, at.Line, f.Name))
 		}
 	}
@@ -49,7 +49,12 @@ func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates 
 
 	in.from.lent = append(in.from.lent, in.loan)
 	f.addCopy(in.from)
-	if f.borrowMissing(lenders, harness, candidates) && len(f.complaints(harness, candidates, anyError)) <= brokenFiles {
+	isComplete := f.borrowMissing(lenders, harness, candidates)
+	for isComplete && f.borrowMethods(lenders) {
+		isComplete = f.borrowMissing(lenders, harness, candidates)
+	}
+	usesLower := slices.ContainsFunc(lenders, func(l *lender) bool { return usesLowerPackage(l.lent[len(lent[l]):]) })
+	if isComplete && !usesLower && len(f.complaints(harness, candidates, anyError)) <= brokenFiles {
 		return true
 	}
 	f.Texts, f.Added = texts, added
@@ -57,6 +62,31 @@ func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates 
 		l.lent = lent[l]
 	}
 	return false
+}
+
+// borrowMethods adds the methods that borrowed types have in other files, and reports whether there were any.
+// An imported package may need them, which the type check cannot see.
+func (f *sorter) borrowMethods(lenders []*lender) (added bool) {
+	for _, name := range borrowedState(lenders) {
+		for _, l := range lenders {
+			if methods := l.methods(name); len(methods) > 0 && !slices.Contains(l.lent, methods[0]) {
+				l.lent = append(l.lent, methods...)
+				f.addCopy(l)
+				added = true
+			}
+		}
+	}
+	return added
+}
+
+// usesLowerPackage reports whether declarations use a package that Pontoon may replace too, without the name they need.
+func usesLowerPackage(loans []loan) bool {
+	used := map[string]bool{}
+	for _, loan := range loans {
+		loan.addQualifiers(used)
+	}
+	lower := []string{"raft", "rsm", "kvraft", "kvsrv", "shardmaster", "shardctrler", "shardgrp"}
+	return slices.ContainsFunc(lower, func(name string) bool { return used[name] })
 }
 
 // borrowedState returns the names of the variables and types that were lent.

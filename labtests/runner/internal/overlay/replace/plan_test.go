@@ -47,7 +47,10 @@ func TestPlanOfEmbeddedTrees(t *testing.T) {
 		tree := testlab.Find(t, filepath.Join(testlab.Root(t), "labtests", name))
 		for _, pkg := range append(tree.Packages(), "all") {
 			of := testlab.Part(t, tree, pkg)
-			if o := plan(t, of); len(o.Tested.Hidden) > 0 && of.OfRaft() || len(o.Tested.Broken) > 0 {
+			o := plan(t, of)
+			// go itself leaves out the files with the tag selftest.
+			isBuilt := func(file string) bool { return rewrite.IsBuilt(of.Dir, file) }
+			if slices.ContainsFunc(o.Tested.Hidden, isBuilt) && of.OfRaft() || len(o.Tested.Broken) > 0 {
 				t.Errorf("%s, package %s: hidden %v: %v", name, pkg, o.Tested.Hidden, o.Tested.Broken)
 			}
 		}
