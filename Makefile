@@ -43,7 +43,9 @@ tools:
 
 build: shimlib labrun ## build libpontoon (target/release, and for Go programs) and labrun (target/labrun)
 
-HAS_RUST := $(shell CARGO="$(CARGO)" GO="$(GO)" bash rust/ffi/tools.sh rust 2>/dev/null && echo yes)
+# Before version 4.4, make does not pass the variables of its command line to $(shell).
+RUST_SETTINGS = $(foreach name,CARGO GO PATH RUSTC RUSTFLAGS RUSTUP_TOOLCHAIN,$(if $(filter command,$(origin $(name))),$(name)="$($(name))"))
+HAS_RUST := $(shell $(RUST_SETTINGS) bash rust/ffi/tools.sh rust 2>/dev/null && echo yes)
 labrun: $(if $(HAS_RUST),shimlib) ## build labrun, a single file that needs only Go to run
 	@labtests/runner/build.sh "$(TARGET)"
 

@@ -47,7 +47,7 @@ missing_tool() {
     echo "Rust's standard library is missing (rustup target add $triple)"
   elif [ "${cc##*/}" = zig-cc.sh ] && ! command -v zig >/dev/null; then
     echo "no C compiler (put zig on PATH, or set CC_${os}_$arch)"
-  elif ! command -v "${cc%% *}" >/dev/null; then
+  elif [ ! -x "$cc" ] && ! command -v "${cc%% *}" >/dev/null; then
     echo "no C compiler (install $cc, or set CC_${os}_$arch)"
   fi
 }

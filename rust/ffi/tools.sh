@@ -21,8 +21,9 @@ check_rust() {
   local cargo rustc version oldest minor='^[a-z]+ 1\.([0-9]+)'
   oldest=$(oldest_rust)
   cargo=$(command -v "${CARGO:-cargo}") || fail "Rust is missing: install it from https://rustup.rs, so that cargo is on PATH."
-  # A distribution's cargo can have another version than its rustc.
-  rustc=${RUSTC:-$(dirname "$cargo")/rustc}
+  # cargo runs the rustc on PATH, which can have another version. rustup's cargo runs the one beside it.
+  rustc=${RUSTC:-rustc}
+  [ ! "$cargo" -ef "${cargo%/*}/rustup" ] || rustc=${RUSTC:-${cargo%/*}/rustc}
   version=$("$rustc" -V 2>/dev/null || "$cargo" -V 2>/dev/null) ||
     fail "Rust does not start: run cargo -V to see why, or rustup default stable to install a toolchain."
   if [[ $version =~ $minor ]] && [ "${BASH_REMATCH[1]}" -lt "${oldest#1.}" ]; then
@@ -47,13 +48,12 @@ preprocesses() {
 
 check_cgo() {
   local wanted
-  command -v "${cc%% *}" >/dev/null || fail "A C compiler is missing: install gcc or clang (Go's cgo calls $cc)."
-  if [ "$("$go" env CGO_ENABLED)" != 1 ]; then
-    wanted=$("$go" env GOOS GOARCH | paste -s -d - -)
-    [ "$wanted" = "$host" ] ||
-      fail "GOOS and GOARCH select $wanted, but make builds for $host: unset them, or see \"Cross-compile\" in docs/install.md."
-    fail "cgo is disabled: unset CGO_ENABLED or set it to 1."
+  wanted=$("$go" env GOOS GOARCH | paste -s -d - -)
+  if [ "$wanted" != "$host" ] && [ "$("$go" env CGO_ENABLED)" != 1 ]; then
+    fail "GOOS and GOARCH select $wanted, but make builds for $host: unset them, or see \"Cross-compile\" in docs/install.md."
   fi
+  command -v "${cc%% *}" >/dev/null || fail "A C compiler is missing: install gcc or clang (Go's cgo calls $cc)."
+  [ "$("$go" env CGO_ENABLED)" = 1 ] || fail "cgo is disabled: unset CGO_ENABLED or set it to 1."
   if ! preprocesses stdlib.h; then
     # go has the last word, because it may read unusual flags differently.
     "$go" build runtime/cgo 2>/dev/null ||
