@@ -135,10 +135,6 @@ func (s *Server) start(info hook.StorageInfo, fsm raft.FSM, hasBoundAddress bool
 	s.started, s.storedCommit = time.Now(), s.State().CommitIndex
 	s.network.Serve(s.Node)
 	s.tcp.Group(controlGroup).Serve(handler{s: s})
-	// Other peers may have a leader, if the directory is a copy from before they joined.
-	if len(s.others(s.config.Peers)) == 0 {
-		hook.ResumeIfAlone(s.Node)
-	}
 	s.running.Add(1)
 	go func() {
 		defer s.running.Done()

@@ -3,6 +3,7 @@ package raft
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"pontoon.dev/go-shim/internal/core"
 	"pontoon.dev/go-shim/internal/hook"
@@ -14,7 +15,7 @@ func init() {
 		if err := n.bootstrap(ctx, config.(Config), address); err != nil {
 			return err
 		}
-		n.electOnlyMember(ctx, 1, 1) // the first entry makes the server a voter
+		n.electFirstLeader(ctx)
 		return nil
 	}
 }
@@ -69,4 +70,31 @@ func (r *replica) replaceCore(config core.Config, stored *Stored) error {
 		r.advance(r.core.Tick(r.now()))
 	}
 	return nil
+}
+
+// electFirstLeader makes the only member of a new cluster start its election now. If ctx ends first,
+// the election timeout starts it.
+func (n *Node) electFirstLeader(ctx context.Context) {
+	if err := n.WaitApplied(ctx, 1); err != nil { // the first entry makes the server a voter
+		return
+	}
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	n.replica.skipToElection()
+}
+
+// skipToElection moves the node's clock to the election deadline, because the core has no other way to
+// start an election. The cluster has never had a leader, so no lease depends on this clock.
+func (r *replica) skipToElection() {
+	isBeforeFirstElection := r.state.Role == core.Follower && r.state.Term == 1
+	if r.err != nil || !isBeforeFirstElection || r.timer.deadline == core.NoDeadline {
+		return
+	}
+	skipped := max(time.Duration(r.timer.deadline)*time.Millisecond-time.Since(r.timer.started), 0)
+	r.timer.started = r.timer.started.Add(-skipped)
+	r.timer.armed = core.NoDeadline // the timer was set by the old clock
+	// Work in progress must not appear to have stalled.
+	r.writer.busySince += skipped
+	r.applier.busySince += skipped
+	r.advanceNow(r.core.Tick(r.now()))
 }

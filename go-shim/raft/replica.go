@@ -60,8 +60,6 @@ type replica struct {
 	identity core.Identity // as of its latest change
 	counters Counters
 
-	aloneInTerm uint64 // the stored term, if the node may skip its first election timeout; see only_member.go
-
 	timer     timer
 	writer    writerState
 	early     earlyState
@@ -140,9 +138,6 @@ func (r *replica) load(config *Config, stored *Stored) (*core.Snapshot, error) {
 		r.applier.applied, snapshot = snapshot.Index, nil
 	} else {
 		r.applier.restoring, r.snapshots.loaded = snapshot.Index, r.state.LogBytes
-	}
-	if !config.ReadLease && r.ledAlone(stored) {
-		r.aloneInTerm = stored.Term
 	}
 	r.addresses.propose(1, stored.Entries)
 	r.updateMembers()

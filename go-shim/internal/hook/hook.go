@@ -43,10 +43,6 @@ var (
 	// has contacted the node.
 	Bootstrap func(ctx context.Context, node, config any, address string) error
 
-	// ResumeIfAlone lets a new *raft.Node skip its first election timeout, if it led a cluster without
-	// other members before its restart. It does not block.
-	ResumeIfAlone func(node any)
-
 	// ExplainHealth adds a slow disk to a bare raft.ErrNoLeader from the Health of a *raft.Node.
 	ExplainHealth func(node any, health error) error
 
