@@ -152,6 +152,8 @@ func TestBorrowedHelpersKeepTheirInitialization(t *testing.T) {
 		"discarded call":        {setup: "var _ = load()\nfunc load() bool { level = 7; return true }", copied: true},
 		"needed by another":     {setup: "var base int\nfunc init() { base = 7 }\nfunc init() { level = base }", copied: true},
 		"with a lower package":  {setup: "import \"6.5840/rsm\"; func init() { level = rsm.Level }", reported: true},
+		"with a renamed import": {setup: "import r \"6.5840/rsm\"; func init() { level = r.Level }", reported: true},
+		"after a rejected one":  {setup: "func init() { level = new(Raft).votes }; func init() { level++ }", reported: true},
 		"of another variable":   {setup: "var other int\nfunc init() { other = 7 }"},
 		"with Raft's internals": {setup: "func init() { level = 7 + new(Raft).votes }", reported: true},
 	} {

@@ -4,8 +4,10 @@ import (
 	"fmt"
 	"go/ast"
 	"maps"
+	"path"
 	"regexp"
 	"slices"
+	"strings"
 )
 
 // initializer is code that runs at the start although nothing names it: a func init, or var _ = f().
@@ -16,7 +18,9 @@ type initializer struct {
 }
 
 // borrowInits copies each initializer that uses a borrowed variable or type, which it may set or register.
+// They may depend on each other, so it copies none if one cannot be copied.
 func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
+	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
 	waiting := initializers(lenders)
 	for {
 		borrowed := borrowedState(lenders) // a copied initializer can add to it
@@ -30,17 +34,18 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 		waiting = slices.Delete(waiting, i, i+1)
 		if !f.tryInit(next, lenders, harness, candidates) {
 			at := next.from.set.Position(next.node.Pos())
-			f.Broken = append(f.Broken, fmt.Sprintf("the initialization at %s:%d is left out, because it may not compile "+
+			f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because the one at %s:%d may not compile "+
 				"with the replacement for package %s: set up your helpers in an init function of their own", at.Filename, at.Line, f.Name))
+			f.Texts, f.Added = texts, added
+			return
 		}
 	}
 }
 
 var anyError = regexp.MustCompile(``)
 
-// tryInit copies an initializer with the declarations that it needs. If they do not compile, it changes nothing.
+// tryInit copies an initializer with the declarations that it needs, and reports whether they will compile.
 func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates []string) bool {
-	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
 	lent := map[*lender][]loan{}
 	for _, l := range lenders {
 		lent[l] = l.lent
@@ -53,15 +58,8 @@ func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates 
 	for isComplete && f.borrowMethods(lenders) {
 		isComplete = f.borrowMissing(lenders, harness, candidates)
 	}
-	usesLower := slices.ContainsFunc(lenders, func(l *lender) bool { return usesLowerPackage(l.lent[len(lent[l]):]) })
-	if isComplete && !usesLower && len(f.complaints(harness, candidates, anyError)) <= brokenFiles {
-		return true
-	}
-	f.Texts, f.Added = texts, added
-	for _, l := range lenders {
-		l.lent = lent[l]
-	}
-	return false
+	usesLower := slices.ContainsFunc(lenders, func(l *lender) bool { return l.usesLowerPackage(l.lent[len(lent[l]):]) })
+	return isComplete && !usesLower && len(f.complaints(harness, candidates, anyError)) <= brokenFiles
 }
 
 // borrowMethods adds the methods that borrowed types have in other files, and reports whether there were any.
@@ -80,12 +78,18 @@ func (f *sorter) borrowMethods(lenders []*lender) (added bool) {
 }
 
 // usesLowerPackage reports whether declarations use a package that Pontoon may replace too, without the name they need.
-func usesLowerPackage(loans []loan) bool {
+func (l *lender) usesLowerPackage(loans []loan) bool {
 	used := map[string]bool{}
 	for _, loan := range loans {
 		loan.addQualifiers(used)
 	}
 	lower := []string{"raft", "rsm", "kvraft", "kvsrv", "shardmaster", "shardctrler", "shardgrp"}
+	for _, spec := range l.file.Imports {
+		if spec.Name != nil && used[spec.Name.Name] {
+			dir := path.Base(strings.Trim(spec.Path.Value, `"`))
+			used[strings.TrimSuffix(dir, "1")] = true // raft1 has package raft
+		}
+	}
 	return slices.ContainsFunc(lower, func(name string) bool { return used[name] })
 }
 
