@@ -156,7 +156,7 @@ func (r *replica) updateMembers() {
 		return
 	}
 	r.events.members = members
-	r.events.voters.Store(votersAmong(members, r.addresses.self))
+	r.events.voters.Store(votersAmong(members, r.state.ID))
 	r.publish(MembersChanged)
 	if !r.isFixed {
 		r.logLater(slog.LevelInfo, "raft: members changed", "members", members)
