@@ -124,7 +124,7 @@ func (n *Node) isUnexpectedlyMissing(index uint64, name string) bool {
 	r := n.replica
 	r.refresh()
 	if r.disk.lost != nil {
-		r.snapshots.rescue = snapdir.File{}
+		r.snapshots.forgetRescue()
 		return false
 	}
 	return r.state.SnapshotIndex <= index && name != r.durable.dropped

@@ -87,7 +87,8 @@ func (r *replica) noteLog(cause error, isShort bool) {
 	if (cause == nil) == (d.lost == nil) {
 		return
 	}
-	d.lost, r.snapshots.rescue = nil, snapdir.File{}
+	d.lost = nil
+	r.snapshots.forgetRescue()
 	if cause != nil {
 		d.lost = fmt.Errorf("%w: the log's files have vanished (%v): if they were moved, move them back. Otherwise only memory holds this server's data, so "+
 			"take a backup from it now unless the other servers serve, and then restart it with an empty directory", ErrStorage, cause)
@@ -111,7 +112,7 @@ func (r *replica) noteFile(name string, err error) {
 	case r.disk.missing != "":
 		r.noteCorruptSnapshot(s.stored, err)
 	case s.isCorrupt && errors.Is(s.failure, os.ErrNotExist):
-		s.isCorrupt, s.failure = false, nil
+		s.markIntact()
 	}
 }
 
@@ -129,10 +130,10 @@ func (n *Node) sweep() {
 func (r *replica) neededFiles(files []snapdir.File) []snapdir.File {
 	r.refresh()
 	r.checkDownload()
-	s := &r.snapshots
+	s, download := &r.snapshots, r.downloads.current
 	var leftover snapdir.File // of an earlier process, from which a download may resume
 	for _, file := range files {
-		if s.download == nil && file.Name != "" && file.Index > r.state.CommitIndex {
+		if download == nil && file.Name != "" && file.Index > r.state.CommitIndex {
 			leftover = file
 		}
 	}
@@ -145,9 +146,9 @@ func (r *replica) neededFiles(files []snapdir.File) []snapdir.File {
 		}
 		isPending := s.stored < f.Index && f.Index <= r.state.SnapshotIndex // storage will have it next
 		return !(f.Name == s.name || isPending || f.Index == r.applier.restoring || f == leftover || f.Name == s.rescue.Name ||
-			s.download != nil && f.Name == s.download.file.Ref.Name || s.transferOf(f.Name) != nil)
+			download != nil && f.Name == download.file.Ref.Name || r.uploads.transferOf(f.Name) != nil)
 	})
-	r.disk.isTidy = s.writing == 0 && s.download == nil && len(s.transfers) == 0 &&
+	r.disk.isTidy = s.writing == 0 && download == nil && len(r.uploads.transfers) == 0 &&
 		!slices.ContainsFunc(files, func(f snapdir.File) bool { return f.Name != s.name })
 	return files
 }
@@ -161,7 +162,7 @@ func (n *Node) reclaim() {
 // releaseOldFiles runs when the log is short of space. The log matters more than a follower's transfer.
 func (r *replica) releaseOldFiles() {
 	s := &r.snapshots
-	for to, t := range s.transfers {
+	for to, t := range r.uploads.transfers {
 		if t.name != "" && t.name != s.name {
 			r.abandonTransfer(to, t, "the disk is nearly full")
 		}
@@ -169,5 +170,5 @@ func (r *replica) releaseOldFiles() {
 	if r.now() >= r.durable.holdUntil { // a new file may be what a follower or a backup waits for
 		r.dropRedundantFile()
 	}
-	s.closeUploads(func(name string) bool { return name != s.name })
+	r.uploads.cancel(func(name string) bool { return name != s.name })
 }

@@ -161,8 +161,9 @@ func (d *durableState) replaceMissingFile(fsm FSM, files *snapdir.Dir, stored *S
 func (r *replica) dropRedundantFile() {
 	s, d := &r.snapshots, &r.durable
 	isAhead := max(d.atStart, d.synced, s.writing) > s.stored
-	if d.isEnabled && s.name != "" && s.transferOf(s.name) == nil && (isAhead || s.download != nil && r.applier.applied >= s.stored) {
-		d.isCheckpoint, d.dropped, s.name = true, s.name, ""
+	if d.isEnabled && s.name != "" && r.uploads.transferOf(s.name) == nil && (isAhead || r.downloads.current != nil && r.applier.applied >= s.stored) {
+		d.isCheckpoint, d.dropped = true, s.name
+		s.dropFile()
 	}
 }
 
@@ -194,7 +195,8 @@ func (r *replica) takeSyncTask() uint64 {
 		return 0
 	}
 	if d.synced <= r.state.SnapshotIndex+1 {
-		d.synced, s.needsCheck = applied, true
+		d.synced = applied
+		s.requestCheck()
 		return applied
 	}
 	// A snapshot costs far more than the entries that a follower lacks, so the leader waits a while.
@@ -204,7 +206,7 @@ func (r *replica) takeSyncTask() uint64 {
 		return 0
 	}
 	if r.compact(index, checkpoint) == nil {
-		s.taken = index
+		s.noteTaken(index)
 	}
 	return 0
 }

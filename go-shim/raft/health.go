@@ -146,15 +146,15 @@ func (r *replica) faults() []error {
 	} else if r.awaitsAdmission() {
 		faults = append(faults, fmt.Errorf("%w: wait until it has caught up, and check that the other voters have a majority without it", ErrNotAdmitted))
 	}
-	if r.applier.applied < r.snapshots.announced {
+	if r.applier.applied < r.downloads.announced {
 		advice := "wait for the transfer"
-		if d := r.snapshots.download; d != nil {
+		if d := r.downloads.current; d != nil {
 			advice = fmt.Sprintf("%d of %d bytes have arrived: %s", d.file.Received(), d.file.Ref.Size, advice)
 		}
-		if d, err := r.snapshots.download, r.snapshots.fetchFailure; err != nil && (d == nil || d.hasEnded || !d.isOpen.Load()) {
+		if d, err := r.downloads.current, r.downloads.failure; err != nil && (d == nil || d.hasEnded || !d.isOpen.Load()) {
 			advice = fmt.Sprintf("the last transfer failed (%v): check this server's disk, the leader's address and the network", err)
 		}
-		faults = append(faults, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d: %s", ErrBehind, r.applier.applied, r.snapshots.announced, advice))
+		faults = append(faults, fmt.Errorf("%w: it has applied index %d and needs the snapshot at index %d: %s", ErrBehind, r.applier.applied, r.downloads.announced, advice))
 	}
 	if len(faults) == 0 && r.isService { // each known cause also stops the progress
 		if err := r.progressError(now); err != nil {

@@ -174,9 +174,7 @@ func (r *replica) checkHealth() {
 	r.failStrandedCalls()
 	r.forwarding.joins.expire(r.timer.elapsed - 2*r.electionTimeout)
 	r.checkTransfers()
-	for _, t := range r.snapshots.transfers {
-		t.goal = r.state.LastIndex
-	}
+	r.uploads.setGoals(r.state.LastIndex)
 	r.checkDownload()
 	r.startDiskCheck()
 	r.checkTakeover()

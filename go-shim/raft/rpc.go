@@ -142,7 +142,7 @@ func (r *replica) receive(req *request, fetched *download) (*batch, error) {
 	if err := r.checkIntake(req.message); err != nil {
 		return nil, err
 	}
-	if fetched != nil && fetched != r.snapshots.download { // its file may be gone
+	if fetched != nil && fetched != r.downloads.current { // its file may be gone
 		return nil, errDownloadEnded
 	}
 	rs.lastID++

@@ -3,7 +3,6 @@ package raft
 import (
 	"fmt"
 	"log/slog"
-	"maps"
 	"slices"
 
 	"pontoon.dev/go-shim/internal/core"
@@ -67,13 +66,14 @@ func decideRepair(file snapshotFile) repairStep {
 	}
 }
 
-func (s *snapshotState) useOf(name string) fileUse {
+func (r *replica) useOf(name string) fileUse {
+	s := &r.snapshots
 	switch {
 	case name == s.name && s.isCorrupt:
 		return fileInRepair
 	case name == s.name:
 		return fileStored
-	case s.transferOf(name) != nil:
+	case r.uploads.transferOf(name) != nil:
 		return fileInTransfer
 	default:
 		return fileUnused
@@ -84,12 +84,12 @@ func (s *snapshotState) useOf(name string) fileUse {
 func (n *Node) verifySnapshotSoon(name string, isResumed bool) {
 	_ = n.locked(func(r *replica) error { // a stopped node replaces nothing
 		s := &r.snapshots
-		file := snapshotFile{use: s.useOf(name), isResumed: isResumed, isCheckRunning: s.isVerifying}
+		file := snapshotFile{use: r.useOf(name), isResumed: isResumed, isCheckRunning: s.isVerifying}
 		if s.verified == name {
 			file.checksum = checksumPassed
 		}
 		if decideRepair(file) == verifyFile {
-			s.isVerifying = true
+			s.beginVerifying()
 			n.spawn(func() { n.verifySnapshot(name) })
 		}
 		return nil
@@ -103,23 +103,16 @@ func (n *Node) verifySnapshot(name string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	s := &r.snapshots
-	s.isVerifying = false
+	s.endVerifying(name, err == nil)
 	if err == nil {
-		s.verified = name
 		return
 	}
-	s.verified = ""
-	switch decideRepair(snapshotFile{use: s.useOf(name), checksum: checksumFailed}) {
+	switch decideRepair(snapshotFile{use: r.useOf(name), checksum: checksumFailed}) {
 	case replaceSnapshot:
 		r.noteCorruptSnapshot(s.stored, err)
 	case stopAnnouncing:
-		s.forgetTransfers(name)
+		r.uploads.forgetTransfersOf(name)
 	}
-}
-
-// forgetTransfers keeps a corrupt file from being announced again. Its downloads fail by themselves.
-func (s *snapshotState) forgetTransfers(name string) {
-	maps.DeleteFunc(s.transfers, func(_ uint64, t *transfer) bool { return t.name == name })
 }
 
 // noteCorruptSnapshot reports that the file of the snapshot at index is unusable, and replaces it.
@@ -128,9 +121,8 @@ func (r *replica) noteCorruptSnapshot(index uint64, cause error) {
 	if r.err != nil || s.isCorrupt || index != s.stored {
 		return
 	}
-	s.isCorrupt = true
-	s.failure = fmt.Errorf("%w: %w: %w: check the disk, and keep this server running until it has written a new snapshot, after the next command",
-		ErrSnapshotFailed, ErrCorrupt, cause)
+	s.markCorrupt(fmt.Errorf("%w: %w: %w: check the disk, and keep this server running until it has written a new snapshot, after the next command",
+		ErrSnapshotFailed, ErrCorrupt, cause))
 	r.logLater(slog.LevelError, "raft: the snapshot file is corrupt and will be replaced", "index", index, "error", cause)
 	r.checkSnapshotSoon()
 	r.extendLogForSnapshot()

@@ -62,9 +62,9 @@ func (n *Node) announce(to, id uint64, message []byte, sender string) {
 		n.mu.Lock()
 		defer n.mu.Unlock()
 		r := n.replica
-		isCurrent := r.err == nil && r.snapshots.transfers[to] == t && t.id == id
+		isCurrent := r.err == nil && r.uploads.transfers[to] == t && t.id == id
 		if isCurrent && isOffer && err != nil {
-			delete(r.snapshots.transfers, to)
+			r.uploads.forgetTransfer(to)
 			r.deferUntilFile(to, id)
 			return
 		}
@@ -76,7 +76,7 @@ func (n *Node) announce(to, id uint64, message []byte, sender string) {
 
 // beginTransfer returns the transfer whose request is to be sent, or nil if the term has ended.
 func (r *replica) beginTransfer(to, id uint64, message []byte) *transfer {
-	s := &r.snapshots
+	s := &r.uploads
 	info, _ := core.Describe(message) // the core wrote it
 	if r.refresh(); r.state.Role != core.Leader || r.state.Term != info.Term {
 		return nil
@@ -99,20 +99,10 @@ func (r *replica) beginTransfer(to, id uint64, message []byte) *transfer {
 		if previous != nil && previous.name != "" && previous.name == name {
 			t.logBytes, t.appended = previous.logBytes, previous.appended
 		}
-		s.transfers[to] = t
+		s.setTransfer(to, t)
 	}
 	t.id, t.activeAt = id, r.timer.elapsed
 	return t
-}
-
-// transferOf returns a transfer of the file with this name, or nil.
-func (s *snapshotState) transferOf(name string) *transfer {
-	for _, t := range s.transfers {
-		if t.name == name && name != "" {
-			return t
-		}
-	}
-	return nil
 }
 
 // finishAnnouncement follows the result of a transfer's request, which the core already has.
@@ -139,7 +129,7 @@ func (r *replica) peer(id uint64) (core.Peer, bool) {
 
 // checkTransfers ends the transfers that have succeeded, and gives up those that cannot.
 func (r *replica) checkTransfers() {
-	for to, t := range r.snapshots.transfers {
+	for to, t := range r.uploads.transfers {
 		peer, isMember := r.peer(to)
 		if peer.Active {
 			t.activeAt = r.timer.elapsed
@@ -160,9 +150,10 @@ func (r *replica) checkTransfers() {
 
 // endTransfer forgets a transfer, and stops the uploads of a file that no other follower needs.
 func (r *replica) endTransfer(to uint64, t *transfer) {
-	s := &r.snapshots
-	if delete(s.transfers, to); s.transferOf(t.name) == nil {
-		s.closeUploads(func(name string) bool { return name == t.name })
+	s := &r.uploads
+	s.forgetTransfer(to)
+	if s.transferOf(t.name) == nil {
+		s.cancel(func(name string) bool { return name == t.name })
 	}
 	r.checkDiskSoon()
 }
@@ -178,8 +169,8 @@ func (r *replica) abandonTransfer(to uint64, t *transfer, reason string) {
 // keepEntriesForTransfers precedes each compaction. It sets how many entries stay in memory.
 func (r *replica) keepEntriesForTransfers() error {
 	r.checkTransfers()
-	tail := r.snapshots.tailBytes
-	for _, t := range r.snapshots.transfers {
+	tail := r.uploads.tailBytes
+	for _, t := range r.uploads.transfers {
 		tail = max(tail, sum(t.logBytes, r.allowance(t)))
 	}
 	return r.core.SetLogTail(tail)

@@ -3,11 +3,71 @@ package raft
 import (
 	"context"
 	"io"
+	"maps"
 	"os"
 	"sync/atomic"
 
 	"pontoon.dev/go-shim/internal/snapdir"
 )
+
+// uploadState is the sender's side of the snapshot transfers. Only its methods write its fields.
+type uploadState struct {
+	transfers map[uint64]*transfer // by follower
+	open      map[*upload]bool
+	tailBytes uint64 // Config.LogTailBytes, or its default
+}
+
+func newUploadState(tailBytes uint64) uploadState {
+	return uploadState{transfers: map[uint64]*transfer{}, open: map[*upload]bool{}, tailBytes: tailBytes}
+}
+
+// transferOf returns a transfer of the file with this name, or nil.
+func (s *uploadState) transferOf(name string) *transfer {
+	for _, t := range s.transfers {
+		if t.name == name && name != "" {
+			return t
+		}
+	}
+	return nil
+}
+
+func (s *uploadState) setTransfer(to uint64, t *transfer) { s.transfers[to] = t }
+
+func (s *uploadState) forgetTransfer(to uint64) { delete(s.transfers, to) }
+
+// forgetTransfersOf keeps a corrupt file from being announced again. Its downloads fail by themselves.
+func (s *uploadState) forgetTransfersOf(name string) {
+	maps.DeleteFunc(s.transfers, func(_ uint64, t *transfer) bool { return t.name == name })
+}
+
+func (s *uploadState) forgetAllTransfers() { clear(s.transfers) }
+
+// setGoals sets the index that a follower must reach for its transfer to end.
+func (s *uploadState) setGoals(lastIndex uint64) {
+	for _, t := range s.transfers {
+		t.goal = lastIndex
+	}
+}
+
+// add registers an upload, which then reports its progress to the transfers of its file.
+func (s *uploadState) add(u *upload) {
+	if t := s.transferOf(u.name); t != nil {
+		u.sent = t.sent
+	}
+	s.open[u] = true
+}
+
+func (s *uploadState) remove(u *upload) { delete(s.open, u) }
+
+// cancel stops the uploads of the files that isUnwanted names.
+func (s *uploadState) cancel(isUnwanted func(name string) bool) {
+	for u := range s.open {
+		if isUnwanted(u.name) {
+			u.cancel()
+			s.remove(u)
+		}
+	}
+}
 
 // upload is a snapshot file that another server is downloading. An open file uses disk space even
 // after it was removed, so the node can close it.
@@ -41,11 +101,7 @@ func (n *Node) OpenSnapshot(name string, offset int64) (io.ReadCloser, error) {
 	u := &upload{node: n, name: name, file: file, offset: uint64(offset), sent: new(atomic.Uint64), cancel: cancel}
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	s := &n.replica.snapshots
-	if t := s.transferOf(name); t != nil {
-		u.sent = t.sent
-	}
-	s.uploads[u] = true
+	n.replica.uploads.add(u)
 	return u, nil
 }
 
@@ -64,16 +120,6 @@ func (u *upload) Close() error {
 	u.cancel()
 	u.node.mu.Lock()
 	defer u.node.mu.Unlock()
-	delete(u.node.replica.snapshots.uploads, u)
+	u.node.replica.uploads.remove(u)
 	return nil
-}
-
-// closeUploads stops the uploads of the files that isUnwanted names.
-func (s *snapshotState) closeUploads(isUnwanted func(name string) bool) {
-	for u := range s.uploads {
-		if isUnwanted(u.name) {
-			u.cancel()
-			delete(s.uploads, u)
-		}
-	}
 }

@@ -41,7 +41,7 @@ func (r *replica) obstacle() string {
 		return "it is shutting down"
 	case r.takeover.hasLostVote:
 		return "it was removed or demoted"
-	case r.applier.restoring > 0 || r.applier.applied < r.snapshots.announced:
+	case r.applier.restoring > 0 || r.applier.applied < r.downloads.announced:
 		return "it is downloading or restoring a snapshot"
 	case r.savingFor() > r.electionTimeout || r.applyingFor() > lagTimeouts*r.electionTimeout:
 		return "it is stalled"

@@ -135,7 +135,7 @@ func (r *replica) tick(now uint64) {
 	if r.proposals.window.fire(now) {
 		r.writer.isUrgent = true
 	}
-	if r.snapshots.retry.fire(now) {
+	if r.snapshots.endPause(now) {
 		r.checkSnapshotSoon()
 	}
 	if r.reads.retry.fire(now) {

@@ -1,0 +1,108 @@
+package raft
+
+import "pontoon.dev/go-shim/internal/snapdir"
+
+// localSnapshots tracks the snapshots that this server writes and stores. All fields but stored are
+// for snapshot files only. Any code may read the fields, but only the methods in this file write them.
+type localSnapshots struct {
+	files *snapdir.Dir // nil unless snapshots are files
+
+	// The snapshot in storage:
+	stored      uint64 // its index
+	name        string // of its file; empty if it has none
+	isCorrupt   bool   // that file is corrupt or missing
+	isVerifying bool   // a file is being checked
+	verified    string // the name of the file that passed the latest check
+
+	// The next snapshot:
+	needsCheck bool         // it may have become due
+	requested  uint64       // TakeSnapshot waits for a snapshot that includes this index
+	writing    uint64       // index of the snapshot file that is being written, or 0
+	taken      uint64       // index of the latest snapshot file that this node wrote
+	rescue     snapdir.File // a file for Backup that is not stored, because the log has vanished
+	failure    error        // why the latest snapshot failed, while one is needed
+	retry      alarm        // the end of the pause after a failure
+
+	// For the log's limit:
+	carried uint64 // what the log gained during the latest Restore, or any smaller size of it since
+	loaded  uint64 // the size of the log at the start, until the next snapshot
+}
+
+// isBusy reports whether a snapshot is in progress. That lasts until storage has it: until then
+// the core still reports the size of the log from before the snapshot.
+func (s *localSnapshots) isBusy() bool { return s.writing > 0 || s.stored < s.taken }
+
+// setStored records the snapshot that storage has.
+func (s *localSnapshots) setStored(index uint64, data []byte) {
+	s.stored, s.name = index, ""
+	if s.files == nil {
+		return
+	}
+	if ref := fileOf(data); ref != nil {
+		s.name = ref.Name
+		s.files.NoteSize(ref.Size)
+	}
+}
+
+// replaceStored records a newer snapshot in storage, after which the log has logBytes.
+func (s *localSnapshots) replaceStored(index uint64, data []byte, logBytes uint64) {
+	s.setStored(index, data)
+	s.markIntact()
+	if s.files != nil {
+		s.carried = min(s.carried, logBytes)
+		s.loaded = 0
+	}
+}
+
+// dropFile notes that the stored snapshot no longer needs its file, because a DurableFSM has the state.
+func (s *localSnapshots) dropFile() { s.name = "" }
+
+func (s *localSnapshots) markCorrupt(failure error) { s.isCorrupt, s.failure = true, failure }
+
+func (s *localSnapshots) markIntact() { s.isCorrupt, s.failure = false, nil }
+
+func (s *localSnapshots) beginVerifying() { s.isVerifying = true }
+
+func (s *localSnapshots) endVerifying(name string, hasPassed bool) {
+	s.isVerifying, s.verified = false, ""
+	if hasPassed {
+		s.verified = name
+	}
+}
+
+// requestCheck notes that a snapshot may have become due. The applier checks that next.
+func (s *localSnapshots) requestCheck() { s.needsCheck = true }
+
+func (s *localSnapshots) beginCheck() { s.needsCheck = false }
+
+// request asks for a new snapshot that includes index.
+func (s *localSnapshots) request(index uint64) { s.requested = max(s.requested, index, s.stored+1) }
+
+func (s *localSnapshots) beginWriting(index uint64) { s.writing, s.requested = index, 0 }
+
+func (s *localSnapshots) endWriting() { s.writing = 0 }
+
+// noteTaken notes that the core has a snapshot or a checkpoint at index, which storage gets next.
+func (s *localSnapshots) noteTaken(index uint64) { s.taken = index }
+
+func (s *localSnapshots) keepRescue(file snapdir.File) { s.rescue = file }
+
+func (s *localSnapshots) forgetRescue() { s.rescue = snapdir.File{} }
+
+func (s *localSnapshots) noteFailure(failure error) { s.failure = failure }
+
+func (s *localSnapshots) forgetFailure() { s.failure = nil }
+
+// pauseUntil keeps snapshots that are not requested from starting before the alarm.
+func (s *localSnapshots) pauseUntil(end alarm) { s.retry = end }
+
+// endPause ends the pause if it is over at now, and reports whether it did.
+func (s *localSnapshots) endPause(now uint64) bool { return s.retry.fire(now) }
+
+// noteLoaded notes the size of the log when the FSM begins to restore the stored snapshot at the start.
+func (s *localSnapshots) noteLoaded(logBytes uint64) { s.loaded = logBytes }
+
+// noteRestored notes the size of the log when the FSM has restored a snapshot.
+func (s *localSnapshots) noteRestored(logBytes uint64) {
+	s.carried = logBytes - min(s.loaded, logBytes)
+}
