@@ -82,6 +82,35 @@ func TestLostWritesFailTheRun(t *testing.T) {
 	}
 }
 
+// recorder keeps the keys that it is asked to write.
+type recorder struct {
+	client
+	keys []string
+}
+
+func (r *recorder) put(_ time.Time, key, _ string) error {
+	r.keys = append(r.keys, key)
+	return nil
+}
+
+func TestMemoryRowGivesEverySystemTheSameWrites(t *testing.T) {
+	_, scenarios, err := plan(mustParse(t, "-only ^(write|read|memory) service"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	if first := scenarios[len(scenarios)-1].rows[0].name; first != "memory" {
+		t.Errorf("the cluster of the memory row first runs %s", first)
+	}
+	a, b := &recorder{}, &recorder{}
+	if err := writeDistinctKeys(t.Context(), []*worker{{client: a}, {client: b}}, 2); err != nil {
+		t.Fatal(err)
+	}
+	want := []string{keyName(0), keyName(1), keyName(2), keyName(3)}
+	if got := append(a.keys, b.keys...); !slices.Equal(got, want) {
+		t.Errorf("the writes are %q, want %q", got, want)
+	}
+}
+
 func TestCrashedServerIsReported(t *testing.T) {
 	s := &system{program: "sh", dial: dialMinimal, args: func(*cluster, *member) []string { return []string{"-c", "echo no disk; exit 3"} }}
 	c, err := startCluster(t.Context(), s, defaultShape(1, 1), t.TempDir())

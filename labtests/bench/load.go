@@ -47,35 +47,46 @@ func (w *worker) randomKey() string {
 	return keyName(rand.IntN(loadKeys/w.groupCount)*w.groupCount + w.groups[rand.IntN(len(w.groups))])
 }
 
-// load runs a closed loop of clients against the leaders. Each server gets clients in proportion to
-// the groups that it leads.
-func (c *cluster) load(ctx context.Context, clients int, op operation, duration time.Duration) (metrics, error) {
+// connect returns workers for the leaders, and the leader of the first group. Each server gets clients
+// in proportion to the groups that it leads. The caller disconnects the workers, also after an error.
+func (c *cluster) connect(ctx context.Context, clients int) (workers []*worker, first *member, err error) {
 	leaders, err := c.leaders(ctx)
 	if err != nil {
-		return nil, err
+		return nil, nil, err
 	}
 	led := map[*member][]int{}
 	for group, leader := range leaders {
 		led[leader] = append(led[leader], group)
 	}
-	workers := make([]*worker, clients)
-	for i := range workers {
+	for i := range clients {
 		leader := leaders[i*c.groups/clients]
 		conn, err := c.dial(leader.address)
 		if err != nil {
-			return nil, err
+			return workers, nil, err
 		}
-		defer conn.close()
-		workers[i] = &worker{conn, led[leader], c.groups}
+		workers = append(workers, &worker{conn, led[leader], c.groups})
 	}
-	if err := workers[0].checkWrite(); err != nil {
+	return workers, leaders[0], workers[0].checkWrite()
+}
+
+func disconnect(workers []*worker) {
+	for _, w := range workers {
+		w.close()
+	}
+}
+
+// load runs a closed loop of clients against the leaders.
+func (c *cluster) load(ctx context.Context, clients int, op operation, duration time.Duration) (metrics, error) {
+	workers, leader, err := c.connect(ctx, clients)
+	defer disconnect(workers)
+	if err != nil {
 		return nil, err
 	}
 	if _, err := closedLoop(ctx, workers, op, duration/5); err != nil {
 		return nil, err
 	}
 	var latencies []time.Duration
-	elapsed, cpu, err := c.observe(leaders[0], func() (err error) {
+	elapsed, cpu, err := c.observe(leader, func() (err error) {
 		latencies, err = closedLoop(ctx, workers, op, duration)
 		return err
 	})

@@ -59,17 +59,16 @@ var (
 
 func allScenarios(o *options) []scenario {
 	if o.suite == "etcd" {
-		return []scenario{singleGroup(o, etcdServer, "servers1/", 1), singleGroup(o, etcdServer, "servers3/", 3)}
+		return append(singleGroup(o, etcdServer, "servers1/", 1), singleGroup(o, etcdServer, "servers3/", 3)...)
 	}
-	all := []scenario{
-		singleGroup(o, oneGroup, "", 3),
+	all := append(singleGroup(o, oneGroup, "", 3), []scenario{
 		{defaultShape(3, 16), manyGroups, []row{loadRow(o, "groups16/write", 256, write)}},
 		{shape{servers: 3, groups: 1000, heartbeat: time.Second, election: 4 * time.Second}, manyGroups, []row{
 			{"groups1000/idle", func(ctx context.Context, c *cluster) (metrics, error) { return c.idle(ctx, o.duration) }},
 			loadRow(o, "groups1000/write", 256, write),
 			failoverRow(o, "groups1000/failover"),
 		}},
-	}
+	}...)
 	all = append(all, silentScenarios(o)...)
 	all = append(all, linkScenarios(o)...)
 	for _, count := range o.keys {
@@ -80,21 +79,18 @@ func allScenarios(o *options) []scenario {
 	return all
 }
 
-func singleGroup(o *options, section benchreport.Section, prefix string, servers int) scenario {
-	rows := []row{
+func singleGroup(o *options, section benchreport.Section, prefix string, servers int) []scenario {
+	loads := []row{
 		loadRow(o, prefix+"write", 1, write),
 		loadRow(o, prefix+"write", 64, write),
 		loadRow(o, prefix+"write", 256, write),
 		loadRow(o, prefix+"read", 64, read),
-		{prefix + "memory", func(_ context.Context, c *cluster) (metrics, error) {
-			used, err := c.usage()
-			return metrics{benchreport.PeakMemory.Key: used.peakMB}, err
-		}},
 	}
+	others := []row{{prefix + "memory", memoryAfterWrites}}
 	if servers >= 3 {
-		rows = append(rows, failoverRow(o, prefix+"failover"))
+		others = append(others, failoverRow(o, prefix+"failover"))
 	}
-	return scenario{defaultShape(servers, 1), section, rows}
+	return []scenario{{defaultShape(servers, 1), section, loads}, {defaultShape(servers, 1), section, others}}
 }
 
 func failoverRow(o *options, name string) row {
