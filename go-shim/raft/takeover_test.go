@@ -317,19 +317,23 @@ func TestShutdownHandsOverToDistantVotersWithinAShortDeadline(t *testing.T) {
 }
 
 func TestShutdownWithAShortDeadlinePassesOverAVoterThatHasJustHung(t *testing.T) {
-	runBulk(t, bulkOptions{}, func(c *bulk) {
-		leader, hung, healthy := c.roles()
-		c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond})
-		c.fsms[healthy].applyTime.Store(int64(5 * time.Millisecond))
-		c.Nodes[leader].ProposeAll(c.Context(), slices.Repeat([][]byte{{1}}, 30))
-		c.write(leader, 2, 1)
-		c.fsms[hung].applyTime.Store(int64(time.Minute))
-		c.write(leader, 2, 1)
-		ctx, cancel := context.WithTimeout(c.Context(), 500*time.Millisecond)
-		defer cancel()
-		c.must(c.Nodes[leader].Shutdown(ctx))
-		if c.Leader() != c.Nodes[healthy] {
-			c.Error("the hung voter leads")
-		}
-	})
+	// With a slow Apply, the voter finishes one more command during the search, and hangs in the next.
+	for _, lastApply := range []time.Duration{time.Minute, 8 * time.Millisecond} {
+		runBulk(t, bulkOptions{}, func(c *bulk) {
+			leader, hung, healthy := c.roles()
+			c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond})
+			c.fsms[healthy].applyTime.Store(int64(5 * time.Millisecond))
+			c.Nodes[leader].ProposeAll(c.Context(), slices.Repeat([][]byte{{1}}, 30))
+			c.write(leader, 2, 1)
+			c.fsms[hung].applyTime.Store(int64(lastApply))
+			c.write(leader, 2, 1)
+			c.fsms[hung].applyTime.Store(int64(time.Minute))
+			ctx, cancel := context.WithTimeout(c.Context(), 500*time.Millisecond)
+			defer cancel()
+			c.must(c.Nodes[leader].Shutdown(ctx))
+			if c.Leader() != c.Nodes[healthy] {
+				c.Errorf("the hung voter leads, after an Apply of %v", lastApply)
+			}
+		})
+	}
 }
