@@ -248,7 +248,7 @@ func TestProgramsOwnMsgSnapIsInstalled(t *testing.T) {
 				t.Errorf("server 3 applied %d of %d entries", w.programs[3].applied, written)
 			}
 			m.from, m.to = 3, 1
-			_ = w.programs[1].Step(m.wire())
+			w.must(w.programs[1].Step(m.wire()))
 			if w.settle(); w.programs[1].soft.RaftState != StateLeader {
 				t.Error("a MsgSnap from a follower deposed the leader")
 			}

@@ -209,6 +209,9 @@ func (w *world) round() (busy bool) {
 	return busy
 }
 
+// stepErrors are the only errors that a message from another server may cause, on either Raft.
+var stepErrors = []error{ErrProposalDropped, ErrStepPeerNotFound, raft.ErrProposalDropped, raft.ErrStepPeerNotFound}
+
 func (w *world) deliver(wire Message) {
 	m := fields(wire)
 	to, status := w.programs[m.to], SnapshotFinish
@@ -218,7 +221,9 @@ func (w *world) deliver(wire Message) {
 	} else {
 		received, err := overNetwork(wire)
 		w.must(err)
-		_ = to.Step(received) // a forwarded proposal may be dropped
+		if err := to.Step(received); err != nil && !slices.Contains(stepErrors, err) {
+			w.Errorf("%v from %d to %d: %v", m.typ, m.from, m.to, err)
+		}
 		if m.typ == pb.MsgHeartbeat && w.host.bundlesHeartbeats {
 			w.deliver(message{typ: pb.MsgHeartbeatResp, from: m.to, to: m.from, context: m.context}.wire())
 		}

@@ -71,6 +71,9 @@ func (rn *RawNode) stepMessage(m *message) error {
 	} else if err != nil {
 		rn.config.Logger.Warningf("%x: dropping a %v from %x: %v", rn.config.ID, m.typ, m.from, err)
 	}
+	if len(m.context) == 0 && rn.isIrrelevant(m) { // the program made it, and may stop on any error
+		return nil
+	}
 	return err
 }
 

@@ -7,10 +7,42 @@ import (
 	"math"
 	"slices"
 
+	pb "go.etcd.io/raft/v3/raftpb"
+
 	"pontoon.dev/go-shim/internal/core"
 )
 
 // A program may pass Step a message of its own making, which has no message of the core in its Context.
+
+// isIrrelevant reports whether raft/v3 ignores a message because its term is stale, or because it is meant
+// for a server in another role. Dropping such a message is not an error.
+func (rn *RawNode) isIrrelevant(m *message) bool {
+	grantsPreVote := m.typ == pb.MsgPreVoteResp && !m.reject // its term has not begun yet
+	switch {
+	case m.term != 0 && m.term < rn.state.Term:
+		return true
+	case m.term > rn.state.Term && !grantsPreVote:
+		return false
+	}
+	switch role := rn.state.Role; m.typ {
+	case pb.MsgVote, pb.MsgPreVote:
+		return false
+	case pb.MsgApp, pb.MsgHeartbeat, pb.MsgSnap:
+		return role == core.Leader
+	case pb.MsgAppResp:
+		return role != core.Leader
+	case pb.MsgVoteResp:
+		return role != core.Candidate
+	case pb.MsgPreVoteResp:
+		return role != core.PreCandidate
+	case pb.MsgReadIndex:
+		return !rn.state.HasLeader
+	case pb.MsgReadIndexResp:
+		return role != core.Follower
+	default:
+		return true // an unknown type
+	}
+}
 
 // resume makes a leader contact a follower again without waiting for a tick, if replication to it is
 // paused or incomplete. It starts a read whose result is discarded, because that sends a round of heartbeats.
