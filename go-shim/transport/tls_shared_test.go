@@ -87,17 +87,22 @@ func TestConstraintsCountInASharedConfiguration(t *testing.T) {
 func TestNameThatAClientChoosesDropsNoPool(t *testing.T) {
 	members, others := sign(nil, "members"), sign(nil, "others")
 	second := sign(others, "web")
-	for _, isForMembersToo := range []bool{false, true} {
+	// The hook has the others' pool for name b. The members ask for name a.
+	for forMembers, pool := range map[string]*x509.CertPool{"no": nil, "their own": poolOf(members), "the same": poolOf(others)} {
 		config := &tls.Config{Certificates: []tls.Certificate{*sign(members, "raft"), *second}, RootCAs: poolOf(members)}
 		config.GetConfigForClient = func(hello *tls.ClientHelloInfo) (*tls.Config, error) {
-			if hello.ServerName == "a" && !isForMembersToo {
+			switch {
+			case hello.ServerName != "a":
+				return &tls.Config{Certificates: config.Certificates, ClientCAs: poolOf(others)}, nil
+			case pool == nil:
 				return nil, nil
+			default:
+				return &tls.Config{Certificates: config.Certificates, ClientCAs: pool}, nil
 			}
-			return &tls.Config{Certificates: config.Certificates, ClientCAs: poolOf(others)}, nil
 		}
 		for _, name := range []string{"a", "b"} {
-			if got := startShared(config)(second, name); got != isForMembersToo {
-				t.Errorf("the members get the hook's pool: %v; admitted under the name %s: %v", isForMembersToo, name, got)
+			if got := startShared(config)(second, name); got != (forMembers == "the same") {
+				t.Errorf("the members get %s pool; admitted under the name %s: %v", forMembers, name, got)
 			}
 		}
 	}
