@@ -3,12 +3,17 @@
 package cluster_test
 
 import (
+	"context"
 	"fmt"
+	"net"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/dialer"
+	"pontoon.dev/go-shim/internal/simnet"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
 )
@@ -131,6 +136,53 @@ func TestDirectoryThatReturnsEarlyStaysTheMember(t *testing.T) {
 		s.settle("abc")
 		if now := s.servers["c"].State().ID; now != id {
 			s.Errorf("the ID has changed from %d to %d", id, now)
+		}
+	})
+}
+
+func TestDirectoryThatReturnsBeforeItsSuccessorHasTheDataStaysTheMember(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.network = simnet.New(func(_, _ string) simnet.Link {
+			return simnet.Link{Delay: time.Millisecond, BytesPerSecond: 20 << 10}
+		})
+		s.create("abc")
+		large := strings.Repeat("x", 200<<10) // ten seconds of a link
+		_, err := s.servers["a"].Propose(s.ctx(), []byte(large))
+		s.must(err)
+		s.written = append(s.written, large)
+		s.settle("abc")
+		s.crash("c")
+		s.copyDir("c", "old")
+		s.wipe("c")
+		s.start("c")
+		time.Sleep(6 * time.Second)
+		if got := s.voters("a"); got != "Cabc" {
+			s.Fatalf("the members are %q, want a learner beside the voter", got)
+		}
+		s.crash("c")
+		s.copyDir("old", "c")
+		s.start("c")
+		s.settle("abc")
+	})
+}
+
+func TestHealthyClusterOpensNoConnections(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		var dials atomic.Int32
+		s.tuneTransport(func(options *transport.Options) {
+			listener := options.Listener.(dialer.Listener)
+			dial := listener.Dial
+			listener.Dial = func(ctx context.Context, network, to string) (net.Conn, error) {
+				dials.Add(1)
+				return dial(ctx, network, to)
+			}
+			options.Listener = listener
+		})
+		s.create("abc")
+		time.Sleep(5 * time.Second)
+		dials.Store(0)
+		if time.Sleep(20 * time.Second); dials.Load() > 0 {
+			s.Errorf("%d connections in 20 s", dials.Load())
 		}
 	})
 }
