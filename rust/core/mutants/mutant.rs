@@ -150,6 +150,7 @@ mutants! {
     ResendsShortEntries = "resends-short-entries", "rule 81: on a slow link, entries too short to measure its rate are sent twice";
     OldReplyResends = "old-reply-resends", "rule 81: a reply that acknowledges nothing new causes a copy of the entries in flight";
     NoSlowStart = "no-slow-start", "rule 82: one quick reply to a short request allows a very long one";
+    WithholdsRemoval = "withholds-removal", "rule 93: a removed server whose window is full never gets the change";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

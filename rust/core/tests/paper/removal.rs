@@ -1,12 +1,13 @@
-//! A server can be switched off as soon as any server shows its removal (rules 89 and 90).
+//! A server can be switched off as soon as any server shows its removal (rules 89 and 90), and learns
+//! of it from the leader (rule 93).
 
-use pontoon_core::{Change, Config, Message, NodeId, Raft, Role, Standing};
+use pontoon_core::{Change, Config, Index, Message, NodeId, Raft, Role, Standing};
 use pontoon_testhost::{Batch, Group, Packet, Step, apply};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
 use crate::kit::trio::{Trio, config};
-use crate::kit::{append, server};
+use crate::kit::{Server, append, server};
 
 type Servers = Group<4>;
 
@@ -167,20 +168,6 @@ fn rule_90_a_read_waits_for_a_held_commit() {
 }
 
 #[test]
-fn a_removed_server_gets_the_change_that_flow_control_has_held_back() {
-    let service = crate::kit::server().service();
-    let mut leader = service.tune(|config| config.max_inflight = 1).lead();
-    leader.is_acked_by(2).is_acked_by(3).sent();
-    leader.raft.propose(leader.now_ms, "fills the window".into()).unwrap();
-    leader.waits(10).is_acked_by(2).sent();
-    let index = leader.changes("!3").index;
-    leader.waits(10).sent();
-    let last = leader.is_acked_by(2).append_to(3);
-    assert_eq!((last.prev_log_index, last.entries.len()), (index - 1, 1));
-    assert_eq!(last.leader_commit, index);
-}
-
-#[test]
 fn rule_89_a_removal_that_commits_during_a_write_waits_for_the_next_one() {
     let mut server = server().service().of(5).start();
     server.receives(append(1).entries("1:- 1:!5 1:!4").commit(2));
@@ -190,4 +177,59 @@ fn rule_89_a_removal_that_commits_during_a_write_waits_for_the_next_one() {
     server.apply();
     assert_eq!(server.raft.members().removed, [5]);
     assert_eq!(server.work().raft.members().removed, [4, 5]);
+}
+
+/// A leader whose window to server 3 is full with entry 2, and that has `held` further entries for it.
+fn leader_with_a_full_window(held: usize) -> Server {
+    let tune = |config: &mut Config| (config.max_inflight, config.max_append_bytes) = (1, 1);
+    let mut leader = server().service().tune(tune).lead();
+    leader.is_acked_by(2).is_acked_by(3);
+    for _ in 0..=held {
+        leader.proposes("a");
+        leader.waits(10).is_acked_by(2);
+    }
+    leader
+}
+
+/// Removes server 3. Returns the index of the change, and the last index of each final request.
+fn final_requests(leader: &mut Server) -> (Index, Vec<Index>) {
+    let index = leader.changes("!3").index;
+    leader.waits(10).sent();
+    let mut next = None;
+    let last_index = |message| {
+        let Message::AppendEntries(m) = message else {
+            panic!("{message:?}");
+        };
+        let last = m.prev_log_index + m.entries.len() as Index;
+        assert!(next.replace(last).is_none_or(|next| next == m.prev_log_index), "a gap");
+        assert_eq!(m.leader_commit, index);
+        last
+    };
+    let requests = leader.is_acked_by(2).sent_to(3);
+    (index, requests.into_iter().map(last_index).collect())
+}
+
+#[test]
+fn rule_93_a_removed_server_gets_the_entries_that_flow_control_has_held_back() {
+    for held in [0, 3, 15] {
+        let (index, requests) = final_requests(&mut leader_with_a_full_window(held));
+        assert_eq!(requests, Vec::from_iter(3..=index), "{held} held entries");
+    }
+}
+
+#[test]
+fn rule_93_a_removed_server_gets_at_most_16_requests() {
+    let (_, requests) = final_requests(&mut leader_with_a_full_window(20));
+    assert_eq!(requests, Vec::from_iter(3..3 + 16));
+}
+
+#[test]
+fn rule_93_a_silent_server_and_the_follower_of_a_tick_driven_host_get_no_entries() {
+    let mut leader = leader_with_a_full_window(0);
+    (0..5).for_each(|_| _ = leader.waits(150).is_acked_by(2));
+    assert_eq!(final_requests(&mut leader).1, [2]);
+
+    let mut leader = leader_with_a_full_window(0);
+    leader.raft.set_tick_driven(true);
+    assert_eq!(final_requests(&mut leader).1, [2]);
 }

@@ -115,6 +115,11 @@ impl Cluster {
         raft.map_or(Seats::default(), |raft| Seats::of(raft.members()))
     }
 
+    /// Whether `follower` has replied to `leader` within that leader's election timeout.
+    pub(crate) fn has_recent_reply(&self, leader: usize, follower: usize) -> bool {
+        self.servers[leader].watch.hears(follower)
+    }
+
     /// A client reads through this server; `read` is the number of the read.
     pub(crate) fn read(&mut self, scenario: &mut Scenario, at: usize, read: u64) {
         self.input(at, |raft, now_ms| raft.read(now_ms, read));

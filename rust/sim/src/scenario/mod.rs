@@ -9,6 +9,7 @@ mod operator;
 mod phases;
 mod reconfigure;
 mod recovery;
+mod removal;
 mod service;
 mod storage;
 mod troubles;

@@ -86,6 +86,9 @@ impl Scenario {
         if let (None, Some(identities)) = (&cluster.violation, identities) {
             self.finish(cluster, identities.ending);
         }
+        if cluster.violation.is_none() && is_scripted && identities.is_none() {
+            self.remove_with_full_window(cluster);
+        }
     }
 
     /// The cluster begins: its members stand in the configuration, or in a first entry on

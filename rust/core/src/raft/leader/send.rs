@@ -182,7 +182,8 @@ impl Raft {
         }
     }
 
-    /// Includes the entries up to `index` that flow control has held back, because no later request will.
+    /// Includes the entries up to `index` that flow control has held back, because no later request
+    /// will (rule 93).
     fn send_final_requests(&mut self, position: usize, index: Index) {
         let Follower { progress, pace, .. } = self.role.follower(position);
         let prev = progress.next_index - 1;

@@ -1,0 +1,55 @@
+//! A server that is removed while its window is full still learns of its removal (rule 93).
+
+use pontoon_core::{Change, Index, Standing};
+
+use super::Scenario;
+use super::network::Network;
+use super::operator::steps;
+use crate::cluster::Cluster;
+use crate::invariant::{liveness, name};
+
+impl Scenario {
+    /// Loses the replies of a follower in an idle cluster, and removes it. The run ends with this, because
+    /// the operator does not expect the change.
+    pub(super) fn remove_with_full_window(&mut self, cluster: &mut Cluster) {
+        let voters = cluster.oracle.members().voters;
+        let Some(leader) = self.leading(cluster) else { return };
+        let is_dispensable = |at: &usize| *at != leader && (voters.count_ones() > 2 || voters >> at & 1 == 0);
+        let follower = self.members(cluster).find(is_dispensable);
+        let Some(follower) = follower.filter(|_| !self.plan.setup.service.is_tick_driven) else {
+            return;
+        };
+        // The last requests are sent only once, so they must not be reordered or name compacted entries.
+        let setup = &mut self.plan.setup;
+        (setup.latency_us.0, setup.apply_us) = (setup.latency_us.1, (0, 0));
+        for service in &mut self.services {
+            service.snapshot_due = Index::MAX;
+        }
+        cluster
+            .trace
+            .say(|| format!("the replies of {} are lost from now on", name(follower)));
+        self.network.cut(1 << Network::link(follower, leader), 1);
+        if let Some(raft) = &mut cluster.servers[leader].raft {
+            raft.set_max_inflight_bytes(1);
+        }
+        self.propose_probe(cluster);
+        cluster.run(self, cluster.now_us + self.round_us(), u64::MAX);
+        let change = Change::new(steps(1 << follower, Standing::Removed).collect());
+        if cluster.propose_change(self, leader, change, false).is_err() {
+            return;
+        }
+        let knows = |cluster: &Cluster, at: usize| cluster.members(at).removed >> follower & 1 == 1;
+        let bound_us = cluster.now_us + self.few_rounds_us();
+        while cluster.violation.is_none() && cluster.now_us < bound_us && !knows(cluster, leader) {
+            cluster.run(self, bound_us, cluster.stats.steps + 1);
+        }
+        // A server that has been silent for an election timeout may be down, and gets no entries.
+        if !knows(cluster, leader) || !cluster.has_recent_reply(leader, follower) {
+            return;
+        }
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+        cluster.check(liveness::require(knows(cluster, follower), || {
+            format!("{} does not learn of its removal (rule 93)", name(follower))
+        }));
+    }
+}
