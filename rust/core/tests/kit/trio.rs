@@ -100,7 +100,12 @@ impl Trio {
 
     /// Has a server compact all that is committed.
     pub fn snapshot(&mut self, at: usize) {
-        let (index, now_ms) = (self.commit(at), self.now_ms);
+        let index = self.commit(at);
+        self.snapshot_up_to(at, index);
+    }
+
+    pub fn snapshot_up_to(&mut self, at: usize, index: Index) {
+        let now_ms = self.now_ms;
         while self.raft(at).next_apply(usize::MAX).is_some() {}
         self.raft(at).snapshot(now_ms, index, "state".into()).unwrap();
         self.run(10);

@@ -121,3 +121,21 @@ fn rule_87_a_persistent_rival_causes_few_requests() {
     }
     assert!(server.sent_to(2).len() < 10);
 }
+
+#[test]
+fn rule_86_a_learner_only_forgets_its_leader() {
+    let mut server = follower(|config| config.voters = vec![2, 3]);
+    let deadline_ms = server.raft.deadline_ms();
+    report(&mut server, 2);
+    assert_eq!((server.role(), server.leader()), (Role::Follower, None));
+    assert_eq!((server.raft.deadline_ms(), server.sent()), (deadline_ms, vec![]));
+}
+
+#[test]
+fn rule_87_the_order_applies_only_to_pre_votes_for_the_next_term() {
+    for request in [ask(5), ask(5).ballot(Ballot::TakeOver), ask(6).ballot(Ballot::PreVote)] {
+        let mut server = follower(|_| {});
+        report(&mut server, 2);
+        assert!(server.hears(request.clone().log(1, 4).by(3)).grants(), "{request:?}");
+    }
+}

@@ -1,6 +1,6 @@
 //! A leadership transfer to a server that has a membership change to apply (rule 91).
 
-use pontoon_core::{Change, Membership, Message, NodeId, Role, Standing};
+use pontoon_core::{Ballot, Change, Membership, Message, NodeId, Role, Standing};
 use pontoon_testhost::apply;
 
 use crate::kit::trio::Trio;
@@ -111,4 +111,54 @@ fn rule_91_a_successor_campaigns_when_its_host_sets_the_members() {
         .set_members(server.now_ms, Membership::of(vec![1, 3]))
         .unwrap();
     assert_eq!((server.role(), server.term()), (Role::Candidate, 2));
+}
+
+/// A server that led before its vote was durable could crash, and then lead the same term again.
+#[test]
+fn rule_16_a_successor_that_is_left_alone_leads_as_soon_as_its_vote_is_durable() {
+    for finished_steps in 0..3 {
+        let mut server = server().service().of(2).start();
+        server.follows(1).receives(take_over(1));
+        let mut write = (finished_steps >= 1).then(|| server.takes());
+        if let Some(write) = write.take_if(|_| finished_steps == 2) {
+            server.finish(write);
+        }
+        server.raft.set_members(server.now_ms, Membership::of(vec![1])).unwrap();
+        let is_durable = server.persisted_vote() == (2, Some(1));
+        assert_eq!(
+            server.role() == Role::Leader,
+            is_durable,
+            "after {finished_steps} steps"
+        );
+        if let Some(write) = write {
+            server.finish(write);
+        }
+        assert_eq!((server.work().role(), server.term()), (Role::Leader, 2));
+    }
+}
+
+#[test]
+fn rule_91_a_request_is_good_only_for_the_next_term_and_an_own_election() {
+    for term in [2, 3] {
+        let mut server = server().service().start();
+        server.receives(append(1).entries("1:- 1:!2").commit(2));
+        server.receives(take_over(1));
+        server.hears(ask(term).log(2, 1).ballot(Ballot::TakeOver).by(3));
+        assert_eq!(server.raft.members().removed, [2]);
+        assert_eq!(
+            (server.role(), server.persisted_vote()),
+            (Role::Follower, (term, Some(3)))
+        );
+    }
+}
+
+#[test]
+fn rule_91_new_entries_end_the_request_only_of_a_leader_that_stays() {
+    for (removed, role) in [(2, Role::Candidate), (3, Role::Follower)] {
+        let mut server = server().service().start();
+        server.receives(append(1).entries(&format!("1:- 1:!{removed}")).commit(2));
+        server.receives(take_over(1));
+        server.hears(append(1).prev(2, 1).entries("1:a").commit(2));
+        assert_eq!(server.role(), role, "without server {removed}");
+    }
 }

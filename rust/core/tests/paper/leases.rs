@@ -89,3 +89,11 @@ fn a_request_without_a_time_gets_its_number_back() {
     let reply = trio.work(1).remove(0).0.envelope.message;
     assert!(matches!(reply, Message::AppendEntriesReply(m) if m.seq == 4711));
 }
+
+#[test]
+fn rule_88_replies_that_repeat_their_promise_keep_the_lease() {
+    let mut trio = cluster(3000, true);
+    trio.settle(|_| false);
+    trio.run(500);
+    assert_eq!(lease_ms(&mut trio), 2700 - 500);
+}

@@ -336,3 +336,29 @@ fn rule_82_the_window_follows_a_rate_that_falls_and_rises() {
     line.catch_up();
     assert_eq!(line.entries, 20_000);
 }
+
+/// The leader drains the link to measure its round trip, once in 16 targets of about 450 ms.
+#[test]
+fn rule_82_a_saturated_link_runs_empty_every_few_seconds() {
+    let mut line = Line::idle(100, Delivery::Reported);
+    line.bytes_per_ms = 1000;
+    line.propose(3000, 16 << 10);
+    line.run(5_000);
+    let (mut drains, mut idle_ms) = (0, 0);
+    for _ in 0..30_000 {
+        line.run(1);
+        idle_ms = if line.queue.is_empty() { idle_ms + 1 } else { 0 };
+        drains += usize::from(idle_ms == line.one_way_ms);
+    }
+    assert!((3..=5).contains(&drains), "{drains} drains in 30 s");
+}
+
+#[test]
+fn rule_82_a_stream_below_the_rate_of_its_link_never_waits() {
+    let mut line = Line::idle(100, Delivery::Reported);
+    for sent in 1..=1500 {
+        line.propose(1, 1000);
+        line.run(10);
+        assert_eq!(line.entries, sent, "at {} ms", line.now_ms);
+    }
+}

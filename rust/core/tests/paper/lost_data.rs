@@ -1,13 +1,13 @@
 //! Rolled-back and replaced storage, and servers without identity (rules 74 to 78).
 
-use pontoon_core::{Change, Envelope, Label, Message, NodeId, Refused, Standing};
+use pontoon_core::{Change, Envelope, Label, Message, NodeId, Probed, Refused, Standing};
 
 use crate::kit::trio::{Trio, config};
 use crate::kit::{append, server};
 
-/// Two servers are rolled back, go on without the third, and compact their logs beyond its end.
-/// Returns the third, which is stopped and has entries that the others lack.
-fn compacted_after_rollback() -> (Trio, [usize; 3]) {
+/// Two servers are rolled back, and go on without the third until their logs are longer.
+/// The third is stopped, and has committed entries that the others lack.
+fn diverged_after_rollback() -> (Trio, [usize; 3]) {
     let (mut trio, [first, second, survivor]) = Trio::bootstrapped(0);
     let copies = trio.disks.clone();
     trio.propose();
@@ -20,6 +20,12 @@ fn compacted_after_rollback() -> (Trio, [usize; 3]) {
     trio.start(&[first, second]);
     trio.run(10_000);
     (0..5).for_each(|_| _ = trio.propose());
+    (trio, [first, second, survivor])
+}
+
+/// The same, after the two have compacted their logs.
+fn compacted_after_rollback() -> (Trio, [usize; 3]) {
+    let (mut trio, [first, second, survivor]) = diverged_after_rollback();
     trio.snapshot(first);
     trio.snapshot(second);
     (trio, [first, second, survivor])
@@ -52,6 +58,21 @@ fn rule_74_the_terms_survive_restarts_and_transfers() {
     let _ = trio.raft(leader).transfer(now_ms, behind as NodeId + 1);
     trio.run(1000);
     assert_eq!(trio.leader(), Some(behind));
+    trio.start(&[survivor]);
+    trio.run(5000);
+}
+
+/// The first snapshot moves the stored identity to the end of the log, where the second one leaves it.
+#[test]
+#[should_panic(expected = "their histories differ")]
+fn rule_74_the_terms_of_consecutive_snapshots_survive_a_restart() {
+    let (mut trio, [first, second, survivor]) = diverged_after_rollback();
+    for at in [first, second] {
+        trio.snapshot_up_to(at, 3);
+        trio.snapshot(at);
+    }
+    trio.start(&[first, second]);
+    trio.run(10_000);
     trio.start(&[survivor]);
     trio.run(5000);
 }
@@ -174,6 +195,40 @@ fn rule_77_a_first_storage_must_name_the_initial_members() {
     trio.run(5000);
     let conflicts = trio.identity(2).conflicts;
     assert!(conflicts[0].to_string().contains("different members") && trio.commit(2) == 1);
+}
+
+#[test]
+fn rule_77_a_server_that_joined_empty_knows_the_initial_members() {
+    let mut trio = Trio::stopped(0, Vec::new());
+    trio.bootstrap(0, &[1]);
+    trio.start(&[0, 1]);
+    trio.run(5000);
+    trio.change(&[(1, Standing::Voter)]);
+    trio.bootstrap(2, &[2, 3]);
+    trio.start(&[2]);
+    for from in [0, 1] {
+        let probed = trio.probe(from, 2, 2);
+        let is_rejected = matches!(&probed, Probed::Rejected(why) if why.contains("different members"));
+        assert!(is_rejected, "server {}: {probed:?}", from + 1);
+    }
+}
+
+/// A delayed request of a leader without identity has added an entry, so the first one cannot be discarded.
+#[test]
+fn rule_77_a_replaced_storage_with_other_members_and_further_entries_is_rejected() {
+    let (mut trio, [leader, replaced, _]) = Trio::bootstrapped(0);
+    let (from, to, now_ms) = (leader as NodeId + 1, replaced as NodeId + 1, trio.now_ms);
+    trio.bootstrap(replaced, &[from, to]);
+    trio.start(&[replaced]);
+    let message = Message::AppendEntries(append(2).prev(1, 1).entries("2:-").commit(3).message);
+    let request = Envelope { from, to, message };
+    trio.raft(replaced)
+        .receive_labelled(now_ms, 0, request, &Label::Absent)
+        .unwrap();
+    trio.run(1000);
+    assert_eq!((trio.commit(replaced), trio.commit(leader)), (2, 3));
+    let conflicts = trio.identity(replaced).conflicts;
+    assert!(conflicts[0].to_string().contains("different members"), "{conflicts:?}");
 }
 
 #[test]

@@ -6,6 +6,7 @@
 #[path = "../kit/mod.rs"]
 mod kit;
 
+mod admission;
 mod append_entries;
 mod by_reference;
 mod early;
@@ -18,6 +19,7 @@ mod handover;
 mod identity;
 mod install_snapshot;
 mod joint;
+mod labels;
 mod leaders;
 mod learners;
 mod leases;
@@ -42,5 +44,6 @@ mod snapshots;
 mod state;
 mod stored_snapshot;
 mod transfer;
+mod transitions;
 mod traps;
 mod upgrade;

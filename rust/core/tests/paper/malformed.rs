@@ -209,3 +209,39 @@ fn the_lab_profile_rejects_the_messages_of_services() {
     malformed(ask(9).ballot(Ballot::TakeOver), why);
     malformed(take_over(9), why);
 }
+
+#[test]
+fn a_service_rejects_impossible_messages_too() {
+    let mut server = server().service().log("1:a 2:b").start();
+    let why = ReceiveError::Malformed;
+    let no_voters = why("a snapshot without voters");
+    refused_by(&mut server, install(9, 5, 3, "s"), no_voters);
+    refused_by(
+        &mut server,
+        install(9, 5, 3, "s").members(Membership::default()),
+        no_voters,
+    );
+    refused_by(&mut server, ask(9).knows(3, 10), why("an entry of a future term"));
+    refused_by(&mut server, answer_read(2, 1, Some(HUGE)), why("index out of range"));
+    let not_sent = why("replies to a request that was not sent yet");
+    refused_by(&mut server, granted(3), not_sent);
+    refused_by(&mut server, granted(4).before(), not_sent);
+    refused_by(&mut server, refused(0), why("term out of range"));
+
+    let carrier = Change::from_bytes(include_bytes!("identity-v1.entry")).unwrap();
+    let mut request = append(9).entries("9:-");
+    request.message.entries[0].payload = Payload::Change(carrier.into());
+    refused_by(&mut server, request, why("an entry holds a storage's identity"));
+}
+
+#[test]
+fn the_limits_of_a_configuration_depend_on_its_profile() {
+    assert!(config_error(|c| c.read_lease = true).contains("read_lease is for the service profile"));
+    assert!(config_error(|c| c.coalesce_ms = (1 << 40) + 1).contains("nanoseconds"));
+    assert_eq!(config_error(|c| c.election_timeout_ms_max = 1 << 40), "");
+    for voters in [vec![], vec![2, 3]] {
+        let mut restored = Restored::default();
+        (restored.hard_state.term, restored.hard_state.voted_for) = (1, Some(9));
+        assert!(Raft::restore(Config::service(1, voters, 7), restored, 0).is_ok());
+    }
+}

@@ -1,8 +1,8 @@
 //! The end of an upgrade from a version without identities, while the servers disagree about the
 //! members or the roster (rule 78).
 
-use pontoon_core::{Change, Config, IdentityStatus, NodeId, Outgoing, Raft, Role, Standing};
-use pontoon_testhost::Group;
+use pontoon_core::{Ballot, Change, Config, IdentityStatus, Message, NodeId, Outgoing, Raft, Role, Standing};
+use pontoon_testhost::{Batch, Group, Packet, Step};
 
 use crate::kit::trio::Trio;
 
@@ -47,6 +47,13 @@ impl Cluster {
         for _ in 0..duration_ms / 10 {
             self.group.tick(10, &is_lost);
         }
+    }
+
+    /// Returns the receiver, whose work is left for later.
+    fn deliver(&mut self, (Outgoing { envelope, .. }, label): Packet) -> usize {
+        let (at, now_ms) = (envelope.to as usize - 1, self.group.now_ms);
+        self.raft(at).receive_labelled(now_ms, 0, envelope, &label).unwrap();
+        at
     }
 
     fn raft(&mut self, at: usize) -> &mut Raft {
@@ -124,6 +131,32 @@ fn rule_78_a_server_takes_the_final_id_only_with_the_roster() {
     assert_eq!((identity.cluster, identity.recorded), (None, vec![1, 2]));
     cluster.run(1000, |_| false);
     assert!(cluster.identity(follower).cluster.is_some());
+}
+
+/// The followers commit the leader's first entry while the leader still writes it.
+#[test]
+fn rule_78_the_id_is_not_final_before_the_leader_has_stored_it() {
+    let mut cluster = Cluster::new(vec![1, 2, 3]);
+    (0..3).for_each(|at| cluster.upgrade(at));
+    let is_vote =
+        |m: &Outgoing| matches!(&m.envelope.message, Message::RequestVoteReply(m) if m.ballot == Ballot::Vote);
+    let mut rounds = (0..500).map(|_| cluster.group.tick(10, is_vote));
+    let votes = rounds.find(|votes| !votes.is_empty()).expect("an election");
+    votes.into_iter().for_each(|vote| _ = cluster.deliver(vote));
+    let (leader, now_ms) = (cluster.leader(), cluster.group.now_ms);
+    let mut batch = Batch::take(cluster.raft(leader), now_ms).unwrap();
+    while let Step::SendEarly(request) = batch.step() {
+        let follower = cluster.deliver(request);
+        for reply in cluster.group.work(follower) {
+            cluster.deliver(reply);
+        }
+    }
+    let status = cluster.raft(leader).status();
+    assert!(status.commit_index > status.stable_index, "{status:?}");
+    assert_eq!(cluster.identity(leader).cluster, None);
+    let Group { servers, disks, .. } = &mut cluster.group;
+    batch.finish(servers[leader].as_mut().unwrap(), &mut disks[leader], now_ms);
+    assert!(cluster.identity(leader).cluster.is_some());
 }
 
 #[test]
