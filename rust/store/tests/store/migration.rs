@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use pontoon_store::Error;
 use pontoon_store::simulated::{Disk, Fate};
+use pontoon_store::{Error, File, Folder};
 use rand::rngs::SmallRng;
 use rand::{Rng, SeedableRng};
 
@@ -86,6 +86,61 @@ fn repeated_kills_and_power_cuts_lose_nothing() {
             }
         }
         assert_migrates(&disk, &format!("seed {seed}"));
+    }
+}
+
+/// A store whose old version was killed after a rename of the manifest. The durable manifest still names
+/// a segment that the new one does not.
+fn with_unsynced_manifest(original: &BTreeMap<String, Vec<u8>>) -> Disk {
+    const FIRST_FILE: usize = 48;
+    let (mut durable, latest) = (original.clone(), &original["manifest"]);
+    let mut earlier = latest[..latest.len() - 8].to_vec();
+    earlier[FIRST_FILE] = 1;
+    earlier.extend(pontoon_core::digest(0, &earlier).to_le_bytes());
+    durable.insert("manifest".into(), earlier);
+    durable.insert("log-1".into(), original[&format!("log-{}", latest[FIRST_FILE])].clone());
+    let disk = Disk::with(&durable);
+    let new = disk.create("manifest.new").unwrap();
+    new.write_at(0, latest).and_then(|()| new.sync()).unwrap();
+    disk.rename("manifest.new", "manifest").unwrap();
+    disk
+}
+
+#[test]
+fn a_power_cut_loses_nothing_although_the_old_manifest_was_not_durable() {
+    let (original, mut rng) = (in_use(files("v1-closed")), SmallRng::seed_from_u64(1));
+    for operations in 0.. {
+        for way in 0..6 {
+            let disk = with_unsynced_manifest(&original);
+            disk.stop_after(operations);
+            if open(&disk).is_ok() {
+                return assert!(operations > 10, "the migration has only {operations} steps");
+            }
+            cut_power(&disk, way, &mut rng);
+            assert_migrates(&disk, &format!("step {operations}, way {way}"));
+        }
+    }
+}
+
+/// The free segments are removed first.
+#[test]
+fn a_migration_needs_space_for_one_copy_of_the_log() {
+    let segment_bytes = |files: BTreeMap<String, Vec<u8>>| -> usize {
+        let segments = files.iter().filter(|(name, _)| name.starts_with("log-"));
+        segments.map(|(_, bytes)| bytes.len()).sum()
+    };
+    for name in FIXTURES {
+        let original = files(name);
+        let allowed = segment_bytes(original.clone()).max(2 * segment_bytes(in_use(original.clone())));
+        for operations in 0.. {
+            let disk = Disk::with(&original);
+            disk.stop_after(operations);
+            let (is_done, used) = (open(&disk).is_ok(), segment_bytes(disk.content()));
+            assert!(used <= allowed, "{name}, step {operations}: {used} of {allowed} bytes");
+            if is_done {
+                break;
+            }
+        }
     }
 }
 
