@@ -77,6 +77,7 @@ test-beside: test-rust
 	@nice $(MAKE) --no-print-directory etcd
 	nice $(GO) -C go-shim/etcd/suite test -vet=off .
 	nice $(CARGO) test --quiet --locked --manifest-path rust/mutate/Cargo.toml --target-dir target
+	nice $(CARGO) clippy --quiet --locked --all-targets --manifest-path rust/mutate/Cargo.toml --target-dir target -- -D warnings
 
 test-rust: tools ## core, simulator, C ABI with C programs (valgrind, sanitizers); LONG=1: check that deliberate bugs are detected
 	@$(RUSTTEST) $(if $(LONG),--features mutants --test mutants --test golden) -- $(SLOW_RUST:%=--skip %)
