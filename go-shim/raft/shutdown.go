@@ -100,10 +100,13 @@ func decideSearchTime(limit, left, roundTrip, save time.Duration) searchTime {
 	replies := min(limit, max(spare/3, step/16))
 	// Avoiding a hung successor is worth the time reserved for saves, which is only an estimate.
 	stalled := max(replies, min(limit, (left+roundTrip)/2, left-3*roundTrip))
-	if left < limit {
-		return searchTime{replies, replies / 4, stalled} // the voters' disks may be slower than this one
+	if left >= limit {
+		return searchTime{replies, replies, stalled}
 	}
-	return searchTime{replies, replies, stalled}
+	// The voters' disks may be slower than this one, so the transfer gets four times its estimate. Half of
+	// the rest goes to the search, because a voter that is applying entries may still hang.
+	catchUp := min(stalled, (left-4*3*step)/2)
+	return searchTime{replies, max(catchUp, replies/4), stalled}
 }
 
 // transferTargets returns the reachable voters, the most up-to-date first. It returns none and no

@@ -337,3 +337,24 @@ func TestShutdownWithAShortDeadlinePassesOverAVoterThatHasJustHung(t *testing.T)
 		})
 	}
 }
+
+func TestShutdownWithAShortDeadlinePassesOverAVoterThatHangsDuringTheSearch(t *testing.T) {
+	for hangsAfter := time.Duration(0); hangsAfter <= 25*time.Millisecond; hangsAfter += 5 * time.Millisecond {
+		runBulk(t, bulkOptions{}, func(c *bulk) {
+			leader, hung, healthy := c.roles()
+			c.Network.SetLinks(rafttest.Link{Delay: time.Millisecond})
+			c.fsms[healthy].applyTime.Store(int64(5 * time.Millisecond))
+			c.Nodes[leader].ProposeAll(c.Context(), slices.Repeat([][]byte{{1}}, 30))
+			c.write(leader, 2, 1)
+			c.fsms[hung].applyTime.Store(int64(8 * time.Millisecond))
+			c.write(leader, 8, 1)
+			time.AfterFunc(hangsAfter, func() { c.fsms[hung].applyTime.Store(int64(time.Minute)) })
+			ctx, cancel := context.WithTimeout(c.Context(), 500*time.Millisecond)
+			defer cancel()
+			c.must(c.Nodes[leader].Shutdown(ctx))
+			if c.Leader() != c.Nodes[healthy] {
+				c.Errorf("the voter that hung after %v leads", hangsAfter)
+			}
+		})
+	}
+}
