@@ -244,6 +244,13 @@ impl Flow {
         }
     }
 
+    /// How much data a removed server may still get: one window, within the configured `limit` unless
+    /// that is 0 (rule 93).
+    pub(crate) fn final_bytes(&self, limit: usize) -> usize {
+        let limit = if limit == 0 { usize::MAX } else { limit };
+        self.window_bytes.min(limit as u64).max(REQUEST_BYTES_MIN) as usize
+    }
+
     /// Whether data is in flight that is given up only on evidence or after its transit time.
     pub(crate) fn expects_reply(&self, config: &Config) -> bool {
         !self.sent.is_empty() && (self.is_measured(config) || self.delivery != Delivery::BestEffort)

@@ -224,6 +224,19 @@ fn rule_93_a_removed_server_gets_at_most_16_requests() {
 }
 
 #[test]
+fn rule_93_a_removed_server_gets_at_most_one_more_window() {
+    for (held_bytes, limit, is_sent) in [(8 << 10, 0, true), (8 << 10, 6 << 10, false), (512 << 10, 0, false)] {
+        let mut leader = leader_with_a_full_window(0);
+        leader.raft.set_max_inflight_bytes(limit);
+        leader.proposes(&"a".repeat(held_bytes));
+        leader.waits(10).is_acked_by(2);
+        let (index, requests) = final_requests(&mut leader);
+        let expected = if is_sent { Vec::from_iter(3..=index) } else { vec![2] };
+        assert_eq!(requests, expected, "{held_bytes} bytes, with a limit of {limit}");
+    }
+}
+
+#[test]
 fn rule_93_a_silent_server_and_the_follower_of_a_tick_driven_host_get_no_entries() {
     let mut leader = leader_with_a_full_window(0);
     (0..5).for_each(|_| _ = leader.waits(150).is_acked_by(2));

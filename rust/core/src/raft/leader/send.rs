@@ -183,12 +183,15 @@ impl Raft {
     }
 
     /// Includes the entries up to `index` that flow control has held back, because no later request
-    /// will (rule 93).
+    /// will. If they are more than another window, they would hold up all that shares the link (rule 93).
     fn send_final_requests(&mut self, position: usize, index: Index) {
         let Follower { progress, pace, .. } = self.role.follower(position);
         let prev = progress.next_index - 1;
         let takes_entries = pace.is_active(&self.config, self.now_ms) && !self.is_tick_driven;
-        if !takes_entries || !(self.log.base_index()..index).contains(&prev) {
+        let max_bytes = progress.flow.final_bytes(self.max_inflight_bytes);
+        let can_complete =
+            (self.log.base_index()..index).contains(&prev) && self.log.count_within(index, max_bytes) >= index - prev;
+        if !takes_entries || !can_complete {
             return self.send_request(position, Request::Heartbeat { prev });
         }
         let mut sent = prev;
