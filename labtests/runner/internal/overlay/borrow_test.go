@@ -181,3 +181,35 @@ func TestBorrowedHelpersKeepTheirInitialization(t *testing.T) {
 		})
 	}
 }
+
+// An init function may create a log file, and fail if it cannot. Tests that never log must not depend on that.
+func TestInitializationOfDisabledCodeIsLeftOut(t *testing.T) {
+	t.Parallel()
+	for body, isCopied := range map[string]bool{
+		"if off { level++ }":                        false,
+		"if verbosity > 0 && set { level++ }":       false,
+		"if off { count() }":                        false,
+		"if set || !off { return }; level++":        false,
+		"if !off { level++ }":                       true,
+		"if off || set { count() }":                 true,
+		"if off { println() } else { level++ }":     true,
+		"if set && !off { return }; level++":        true,
+		"if level > 0 && off { println(); return }": true,
+	} {
+		t.Run(body, func(t *testing.T) {
+			t.Parallel()
+			tree := testlab.Write(t, 2023, false)
+			const state = "const off, verbosity = false, 0\nvar level int\nvar set bool\nfunc count() { level++ }\n"
+			testlab.Put(t, filepath.Join(tree.Dir, "log.go"), "package raft\n"+state+"func note() { "+body+" }\n")
+			testlab.Put(t, filepath.Join(tree.Dir, "setup.go"), "package raft\nfunc init() { level = 7 }\n")
+			add(t, tree.Dir, "config.go", "func used() { note() }")
+			texts := plan(t, tree).plan.Tested.Texts
+			if !strings.Contains(texts["pontoon_log.go"], "func note") {
+				t.Error("the helper is missing")
+			}
+			if got := texts["pontoon_setup.go"]; (got != "") != isCopied {
+				t.Errorf("copied %q", got)
+			}
+		})
+	}
+}

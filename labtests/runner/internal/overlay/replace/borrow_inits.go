@@ -18,14 +18,15 @@ type initializer struct {
 }
 
 // borrowInits copies each initializer that uses a borrowed variable or type, which it may set or register.
-// They may depend on each other, so it copies none if one cannot be copied.
+// They may depend on each other, so it copies none if one cannot be copied. A use in disabled code does not
+// count, because an initializer may have side effects, such as truncating a debug log.
 func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
-	waiting := initializers(lenders)
-	for {
+	for waiting := initializers(lenders); len(waiting) > 0; {
 		borrowed := borrowedState(lenders) // a copied initializer can add to it
+		live := f.liveNames(harness, candidates)
 		i := slices.IndexFunc(waiting, func(in initializer) bool {
-			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] })
+			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] && live[name] })
 		})
 		if i < 0 {
 			return
