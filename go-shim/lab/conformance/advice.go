@@ -27,6 +27,8 @@ var (
 		Text: "A leader backs up by more than one entry for each rejection. The tests with an unreliable network can time out otherwise."}
 	catchesUpIdle = &rig.Rule{ID: "catches-up-idle", Source: "§5.3", Advice: true,
 		Text: "A leader brings a follower up to date without waiting for a new command."}
+	compactsAllApplied = &rig.Rule{ID: "compacts-all-applied", Source: "the lab", Advice: true,
+		Text: "Snapshot also takes effect for the last index that was applied. A service with one client passes no other, so its log would keep growing."}
 	unlockedApply = &rig.Rule{ID: "unlocked-apply", Source: "the lab", Guide: "applych", Advice: true,
 		Text: "Start does not wait for the reader of applyCh. That can deadlock with snapshots and services."}
 )
@@ -93,8 +95,18 @@ func voteAfterSteppingDown(c *rig.Cluster) {
 }
 
 func idleRequests(c *rig.Cluster) {
-	const most = 60 // the limit of the lab's test that counts RPCs
 	elected(c, c.Servers...)
+	expectFewRequests(c)
+}
+
+func idleRequestsAfterCommand(c *rig.Cluster) {
+	running(c, c.Servers...)
+	c.Sleep(heartbeat)
+	expectFewRequests(c)
+}
+
+func expectFewRequests(c *rig.Cluster) {
+	const most = 60 // the limit of the lab's test that counts RPCs
 	count := func() (n int) {
 		for _, from := range c.Servers {
 			for _, to := range c.Servers {
@@ -182,12 +194,33 @@ func idleCatchUp(c *rig.Cluster) {
 	appoint(c, rig.VotesOnly, current, behind)
 	c.Test("Only %v and %v are connected. No command is started.", current, behind)
 	c.Connect(current, behind)
-	term := current.Term
+	expectCatchUp(c, current, behind, last)
+}
+
+func idleInstall(c *rig.Cluster) {
+	leader, _, empty, index := compacted(c, 0)
+	c.Test("%v starts with an empty log, and all servers are connected. No command is started.", empty)
+	c.Connect(c.Servers...)
+	c.Boot(empty)
+	expectCatchUp(c, leader, empty, index)
+}
+
+// expectCatchUp expects a follower's service to reach an index, provided that the leader stays.
+func expectCatchUp(c *rig.Cluster, leader, follower *rig.Server, index int) {
+	term := leader.Term
 	c.Eventually(func() bool {
-		ok := c.Within(commitLimit, func() bool { return behind.Applied >= last })
-		c.Require(ok || current.Term == term, leaderChanged)
+		ok := c.Within(commitLimit, func() bool { return follower.Applied >= index })
+		c.Require(ok || leader.Term == term, leaderChanged)
 		return ok
-	}, "%v did not apply index %d", behind, last)
+	}, "%v did not apply index %d", follower, index)
+}
+
+func snapshotOfAppliedIndex(c *rig.Cluster) {
+	_, _, last := filled(c, 2)
+	durableSnapshot(c, last-1, c.Servers...)
+	c.Test("The services take another snapshot, of all that they have applied.")
+	snapshot(c, last, c.Servers...)
+	expectSaved(c, last, c.Servers...)
 }
 
 func pausedService(c *rig.Cluster) {

@@ -16,6 +16,8 @@ var (
 		Text: "When a leader commits an entry of its own term, all earlier entries are committed too."}
 	commitsOwnTerm = &rig.Rule{ID: "commits-own-term", Source: "§5.4.2, Figure 8", Guide: "figure-8",
 		Text: "A leader never commits an entry of an earlier term by counting replicas."}
+	followsLeaderCommit = &rig.Rule{ID: "follows-leader-commit", Source: "Figure 2, AppendEntries 5",
+		Text: "A follower commits only up to leaderCommit, even if the request has further entries."}
 )
 
 var commitScenarios = []experiment{
@@ -87,6 +89,27 @@ func electedWithUncommitted(c *rig.Cluster) {
 	appoint(c, rig.VotesOnly, leader, voter)
 	c.IsolateAll()
 	expectUncommitted(c, commands, "it had only won an election, and no other server had acknowledged that entry")
+}
+
+// commitBeyondLeader sends a follower a new commit index together with uncommitted entries.
+//
+//	leader    1 1 1 1    its commit index is 2
+//	follower  1
+//	others    1 1
+func commitBeyondLeader(c *rig.Cluster) {
+	leader, followers := running(c, c.Servers...)
+	follower := followers[0]
+	c.Step("%v is isolated, and the others commit another command.", follower)
+	c.Connect(without(c.Servers, follower)...)
+	committed := commit(c, leader, 1, leader)
+	c.Step("%v is isolated, and appends two commands.", leader)
+	c.IsolateAll()
+	commands := start(c, leader, 2)
+	c.Sleep(instant)
+	c.Require(firstApplied(commands) == nil, "an isolated leader committed a command")
+	c.Test("%v reaches only %v, and sends it those commands and the commit index %d.", leader, follower, committed)
+	c.Link(leader, follower, rig.Pass, rig.Pass)
+	expectUncommitted(c, commands, "at most two of five servers had received it")
 }
 
 // unacknowledged replicates n commands to all followers, but the leader does not learn that.

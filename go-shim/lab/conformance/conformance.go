@@ -49,7 +49,7 @@ func (s *Scenario) NeedsKill() bool { return s.Rule == stopsAfterKill }
 
 // Scenarios lists all scenarios that test a rule, ordered by the part of the lab. Within a part
 // they go from basic to subtle.
-var Scenarios = byPart(slices.Concat(singles, sweeps))
+var Scenarios = byPart(slices.Concat(singles, laterSingles, sweeps))
 
 func byPart(all []*Scenario) []*Scenario {
 	slices.SortStableFunc(all, func(a, b *Scenario) int { return cmp.Compare(a.Part, b.Part) })
@@ -58,7 +58,7 @@ func byPart(all []*Scenario) []*Scenario {
 
 // Slots lists the probes and the scenarios in the order of their slots of virtual time. A slot is a part of the
 // seed, so a new scenario goes to the end, and the replay commands of the others keep their meaning.
-var Slots = slices.Concat(Probes, singles, sweeps)
+var Slots = slices.Concat(Probes, singles, sweeps, laterSingles)
 
 // singles each try one position.
 var singles = slices.Concat(
@@ -74,6 +74,18 @@ var sweeps = slices.Concat(
 	in(Log, logReplies, logPauses),
 	in(Persistence, persistenceCrashes),
 	in(Snapshots, indexSweeps, snapshotRequests, snapshotReplies, snapshotCrashes, snapshotPauses),
+)
+
+// laterSingles each try one position too, but their slots follow those of the sweeps.
+var laterSingles = slices.Concat(
+	in(Log, []experiment{
+		{"commit-beyond-leader", followsLeaderCommit, 5, commitBeyondLeader},
+		{"idle-requests-after-command", fewRequests, 3, idleRequestsAfterCommand},
+	}),
+	in(Snapshots, []experiment{
+		{"idle-install", catchesUpIdle, 3, idleInstall},
+		{"snapshot-of-applied-index", compactsAllApplied, 3, snapshotOfAppliedIndex},
+	}),
 )
 
 // IsSweep reports whether the scenario is a part of a sweep. Those are long, so they also meet bugs of other rules.

@@ -50,11 +50,14 @@ func probePersistence(c *rig.Cluster) {
 func probeSnapshots(c *rig.Cluster) {
 	leader, current, behind, last := lagging(c, 3)
 	size := len(leader.SavedState())
+	isCompacted := func() bool { return leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size }
 	c.Test("%v and %v take a snapshot, and %v is connected again.", leader, current, behind)
-	snapshot(c, last, leader, current)
-	if c.Within(time.Second, func() bool { return leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size }) {
-		return
+	for _, index := range []int{last, last - 1} { // a Raft may ignore a snapshot of its last applied index
+		snapshot(c, index, leader, current)
+		if c.Within(time.Second, isCompacted) {
+			return
+		}
 	}
 	agree(c, c.Servers...) // a Raft can fail at that for any reason, so it is no sign
-	c.Expect(behind.Installed > 0 || leader.SavedSnapshot() > 0 || len(leader.SavedState()) < size, "Snapshot saves nothing, and no server installs a snapshot")
+	c.Expect(behind.Installed > 0 || isCompacted(), "Snapshot saves nothing, and no server installs a snapshot")
 }

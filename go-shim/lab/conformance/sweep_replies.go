@@ -10,7 +10,7 @@ import (
 // These scenarios deliver each kind of reply with a lower, an equal and a higher term to each role.
 
 var keepsLeading = &rig.Rule{ID: "keeps-leading", Source: "§5.1", Advice: true,
-	Text: "A reply makes a leader step down only if its term is higher than the leader's current term."}
+	Text: "A reply or a vote request makes a leader step down only if its term is higher than the leader's current term."}
 
 var (
 	electionReplies = []experiment{{"higher-term-vote-reply", stepsDownOnReply, 3, higherTermVoteReply}}

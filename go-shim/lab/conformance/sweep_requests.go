@@ -171,8 +171,8 @@ func (kind rpcKind) atLeader(c *rig.Cluster) {
 	kind.expectHandled(c, r, asLeader)
 }
 
-// rivalAsksLeader is the only request that a leader can receive in its own term. It expects only the invariant
-// that a term has one leader.
+// rivalAsksLeader is the only request that a leader can receive in its own term. Its only finding is a second
+// leader in that term.
 func rivalAsksLeader(c *rig.Cluster) {
 	winner, loser, voter := rivals(c, rig.Hold)
 	c.Step("%v starts and elects %v.", voter, winner)
@@ -180,6 +180,8 @@ func rivalAsksLeader(c *rig.Cluster) {
 	wins(c, winner, voter, rig.Pass)
 	c.Require(loser.Term == winner.Term, "the second candidate timed out too early")
 	c.Test("%v, the leader of term %d, receives the vote request of %v for that term.", winner, winner.Term, loser)
+	term := winner.Term
 	c.Release(c.Held(loser, winner)...)
 	c.Sleep(2 * instant)
+	c.Advise(keepsLeading, winner.Leads || winner.Term != term, "%v stopped leading after the request, but stayed in term %d.", winner, term)
 }

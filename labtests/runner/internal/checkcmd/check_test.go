@@ -92,6 +92,9 @@ func TestReports(t *testing.T) {
 		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
 		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
 		{"snapshot-reply-deposes", "-run overtakes-install", 0, true, `Advice 1 of 1, .* keeps-leading`},
+		{"any-candidate-deposes", "-run rival-asks", 0, true, `Advice 1 of 1, .* stopped leading after the request.* keeps-leading`},
+		// A Raft that ignores only some calls of Snapshot has written that part.
+		{"ignores-applied-index", "-run snapshot-of-applied", 0, true, `Advice 1 of 1, .* tests: compacts-all-applied`},
 		// The lines show the sender of a bad snapshot and a sort in place.
 		{"sends-no-snapshot", "-run install-prefix", 1, false, `lines: .* calls Raft.InstallSnapshot on server \d, at `},
 		{"sorts-match-index", "-count 3 -run commit-needs-majority", 1, false, `sets matchIndex[^:]*, at append.go:[\d,]+ advanceCommit`},

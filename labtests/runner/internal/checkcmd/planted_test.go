@@ -161,6 +161,8 @@ var detects = map[string]string{
 	"skips-term-check":       "longer-conflicting-log",
 	"overwrites-in-place":    "entries-after-conflict",
 	"commits-own-last":       "commit-beyond-request",
+	"commits-whole-request":  "commit-beyond-leader",
+	"keeps-resending":        "idle-requests-after-command",
 	"acks-own-last":          "ack-beyond-request ack-of-heartbeat",
 	"accepts-old-term":       "deposed-leader-sends",
 	"always-truncates":       "outdated-append outdated-append-uncommitted",
@@ -193,6 +195,8 @@ var detects = map[string]string{
 	"install-discards-all":      "entries-after-matching-snapshot",
 	"installs-old-snapshot":     "outdated-install outdated-install-after-snapshot",
 	"snapshot-overtakes":        "install-behind-commands",
+	"install-wakes-no-applier":  "idle-install",
+	"ignores-applied-index":     "snapshot-of-applied-index",
 	"old-snapshot-call":         "outdated-snapshot-call",
 
 	"votes-in-old-term":          "vote-request-terms",
