@@ -21,10 +21,11 @@ func (r *Request) TermField() (term int, known bool) {
 // Reply is what the handler of an RPC replied.
 type Reply struct{ value any }
 
-// Granted returns the field VoteGranted or Granted of the reply, if it has one.
+// Granted returns the field VoteGranted or Granted of the reply, if it has one. An empty reply says nothing,
+// because a Raft may send its vote in an RPC of its own.
 func (r Reply) Granted() (granted, known bool) {
 	f := messageField(r.value, "VoteGranted", "Granted")
-	if f.Kind() != reflect.Bool {
+	if f.Kind() != reflect.Bool || reflect.Indirect(reflect.ValueOf(r.value)).IsZero() {
 		return false, false
 	}
 	return f.Bool(), true

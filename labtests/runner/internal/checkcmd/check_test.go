@@ -86,6 +86,8 @@ func TestReports(t *testing.T) {
 		// A bug that every set-up meets is one finding.
 		{"applies-twice", "-run copies", 1, false, `delivered index 1 on applyCh when its service was already at index 1\. violates: apply-once`},
 		{"snapshot-overtakes", "-run behind-commands|snapshot-call", 1, false, `tests: snapshot-in-order: .* also in: outdated-snapshot-call`},
+		// An empty reply is not a denied vote.
+		{"one-way-votes", "-run vote-request-terms$", 0, true, `1 of 1 scenario passed`},
 		// A set-up that is not reached is no finding.
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},

@@ -11,7 +11,8 @@ import (
 	"time"
 )
 
-// planted are the bugs that are switched on. The name "pre-vote" is not a bug: it adds PreVote to the Raft.
+// planted are the bugs that are switched on. Two names are not bugs: "pre-vote" adds PreVote to the Raft,
+// and with "one-way-votes" a vote travels in an RPC of its own.
 var planted = strings.Split(os.Getenv("BUG"), "+")
 
 // servers counts the calls of Make in this process.
@@ -35,6 +36,7 @@ type extra struct {
 	calls  sync.Mutex
 	silent [15]bool // the last call to the peer failed
 	hasLed bool
+	voters map[[2]int]bool // by term and server
 }
 
 func (rf *Raft) call(peer int, method string, args, reply interface{}) bool {
@@ -213,4 +215,39 @@ func (rf *Raft) holdIdleLock() {
 	rf.calls.Lock()
 	defer rf.calls.Unlock()
 	<-rf.done
+}
+
+// Ballot is a reply to RequestVote that travels as a request.
+type Ballot struct {
+	Election, Voter int
+	Reply           RequestVoteReply
+}
+
+func (rf *Raft) sendVote(args *RequestVoteArgs, reply *RequestVoteReply) {
+	go rf.call(args.Candidate, "Raft.CountVote", &Ballot{args.Term, rf.me, *reply}, &RequestVoteReply{})
+}
+
+// CountVote receives what sendVote sends.
+func (rf *Raft) CountVote(ballot *Ballot, _ *RequestVoteReply) {
+	rf.mu.Lock()
+	defer rf.mu.Unlock()
+	if !rf.killed() && ballot.Reply.Term > rf.currentTerm {
+		rf.becomeFollower(ballot.Reply.Term)
+	}
+	if rf.killed() || rf.role != candidate || ballot.Election != rf.currentTerm || !ballot.Reply.Granted {
+		return
+	}
+	if rf.voters == nil {
+		rf.voters = map[[2]int]bool{}
+	}
+	rf.voters[[2]int{rf.currentTerm, ballot.Voter}] = true
+	votes := 1
+	for peer := range rf.peers {
+		if rf.voters[[2]int{rf.currentTerm, peer}] {
+			votes++
+		}
+	}
+	if votes > len(rf.peers)/2 {
+		rf.lead()
+	}
 }
