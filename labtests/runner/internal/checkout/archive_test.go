@@ -76,3 +76,21 @@ func TestDamagedArchive(t *testing.T) {
 		}
 	}
 }
+
+func TestOlderCheckoutUsesTheBundledScenarios(t *testing.T) {
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	t.Setenv("HOME", t.TempDir())
+	defer func(old []byte) { archive = old }(archive)
+	archive = archiveOf(t, "text", newestScenarios)
+	current, err := Find("")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if root, err := WithScenarios(current); err != nil || root != current {
+		t.Errorf("this checkout is replaced by %s: %v", root, err)
+	}
+	root, err := WithScenarios(t.TempDir())
+	if _, missing := os.Stat(filepath.Join(root, newestScenarios)); err != nil || missing != nil {
+		t.Errorf("an older checkout gets %s: %v, %v", root, err, missing)
+	}
+}

@@ -12,6 +12,9 @@ import (
 // errNone means that no checkout was named or found.
 var errNone = errors.New("no Pontoon checkout (with go-shim and labtests in it) above the working directory: set -root or PONTOON_ROOT to one")
 
+// newestScenarios is a file of the scenarios that release 0.1.5 does not have.
+const newestScenarios = "go-shim/lab/conformance/rig/pauses.go"
+
 // Files returns the real path of a directory with go-shim and labtests in it: the
 // Pontoon checkout that Find finds, else the copy that is bundled with labrun.
 func Files(given string) (string, error) {
@@ -20,6 +23,16 @@ func Files(given string) (string, error) {
 		return unpacked(archive)
 	}
 	return root, err
+}
+
+// WithScenarios returns root, unless it is of a release that lacks some of this labrun's scenarios. It then
+// returns the copy that is bundled with labrun, if there is one.
+func WithScenarios(root string) (string, error) {
+	_, err := os.Stat(filepath.Join(root, newestScenarios))
+	if errors.Is(err, os.ErrNotExist) && len(archive) > 0 {
+		return unpacked(archive)
+	}
+	return root, nil
 }
 
 // Find returns the real path of the Pontoon checkout: given, or $PONTOON_ROOT,

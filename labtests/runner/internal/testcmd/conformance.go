@@ -85,8 +85,15 @@ func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
 			_ = os.RemoveAll(work)
 		}
 	}()
+	root, err := checkout.WithScenarios(subject.root)
+	if err != nil {
+		return nil, err
+	}
+	if root != subject.root {
+		fmt.Fprintf(os.Stderr, "labrun: the scenarios use labrun's own copy of Pontoon, because %s is an older release\n", subject.root)
+	}
 	s := &session{options: subject.options, work: work}
-	if err := s.begin(ctx, subject.root, subject.Tree); err != nil {
+	if err := s.begin(ctx, root, subject.Tree); err != nil {
 		return nil, err
 	}
 	b = &Binary{Label: s.base.Raft.Label(), Seeded: true, Traced: !s.attached}
