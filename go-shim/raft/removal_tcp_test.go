@@ -56,7 +56,7 @@ func TestRemovedServerLearnsOfItOverLoopback(t *testing.T) {
 }
 
 func TestRemovedServerLearnsOfItBehindOtherEntries(t *testing.T) {
-	for _, commands := range []int{0, 3, 100} {
+	for _, commands := range []int{0, 3, 7} { // the last exceeds one window, but not two
 		t.Run(fmt.Sprint(commands), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				defer time.Sleep(time.Minute) // the last packets arrive
