@@ -14,15 +14,27 @@ import (
 
 // detachAll detaches every Raft of a checkout. They share the copy of go-shim, which any detach removes.
 func detachAll(tree *labtree.Tree) (changed bool, err error) {
-	dirs := markedDirs(tree.Src)
+	var dirs []string
 	if usual, err := labtree.Open(tree.Src); err == nil {
-		dirs = append(dirs, usual.Dirs()...)
+		dirs = usual.Dirs()
 		if changed, err = restoreDaemons(usual); err != nil {
 			return changed, err
 		}
 	}
 	detached, err := detach(tree, dirs...)
-	return changed || detached, err
+	changed = changed || detached
+	if err != nil {
+		return changed, err
+	}
+	// What remains may be a backup, which need not be writable.
+	for _, dir := range markedDirs(tree.Src) {
+		restored, err := restoreFiles(dir)
+		if err != nil {
+			warn("%s is still attached: %v", dir, err)
+		}
+		changed = changed || restored
+	}
+	return changed, nil
 }
 
 // detach enables the student's files and removes labrun's, in the tree's packages and in more directories.
@@ -31,8 +43,19 @@ func detach(tree *labtree.Tree, more ...string) (changed bool, err error) {
 	if changed, err = restoreDaemons(tree); err != nil {
 		return changed, err
 	}
+	restored, err := restoreFiles(append(tree.Dirs(), more...)...)
+	changed = changed || restored
+	if err != nil {
+		return changed, err
+	}
+	removed, err := removeShimCopy(filepath.Join(tree.Src, shimDir))
+	return changed || removed, err
+}
+
+// restoreFiles enables the student's files in some directories, and removes labrun's.
+func restoreFiles(dirs ...string) (changed bool, err error) {
 	var files []string
-	for _, dir := range append(tree.Dirs(), more...) {
+	for _, dir := range dirs {
 		names, err := labtree.GoFiles(dir)
 		if err != nil {
 			return changed, err
@@ -51,8 +74,7 @@ func detach(tree *labtree.Tree, more ...string) (changed bool, err error) {
 			changed = changed || did
 		}
 	}
-	removed, err := removeShimCopy(filepath.Join(tree.Src, shimDir))
-	return changed || removed, err
+	return changed, nil
 }
 
 // markedDirs returns the directories below src that have a file which attach wrote or disabled.

@@ -33,6 +33,12 @@ func TestDetachRestoresEveryPackageOfItsCheckoutAndNoOther(t *testing.T) {
 	}
 	must(os.Symlink("old/raft", filepath.Join(tree.Src, "reference")))
 
+	// A copy that cannot be restored must not keep the lab attached.
+	backup := filepath.Join(tree.Src, "raft.bak")
+	must(os.Mkdir(backup, 0o777),
+		os.WriteFile(filepath.Join(backup, "raft.go"), disable([]byte(text)), 0o666),
+		os.Symlink("loop.go", filepath.Join(backup, "loop.go")))
+
 	_, err = detach(tree) // as attach does first, which leaves another Raft attached
 	_, missing := os.Stat(filepath.Join(tree.Src, "renamed", labtree.AttachedRaft))
 	must(err, missing)
