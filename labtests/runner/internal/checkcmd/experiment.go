@@ -23,8 +23,6 @@ const (
 	scenarioCPU = time.Second
 	// experimentWall ends the experiment for a Raft that waits for I/O, which uses no CPU time.
 	experimentWall = 2 * time.Minute
-	// experimentSeeds is less than the default of labrun check, because the user is waiting for a report.
-	experimentSeeds = 2
 	// maxReplayed is how many findings get their lines.
 	maxReplayed = 6
 )
@@ -142,16 +140,20 @@ func nearestFirst(scenarios []*conformance.Scenario, failed conformance.Part) (g
 }
 
 // search runs the scenarios with the first seeds until the budget is spent. Each gets its first seed before
-// any gets its second, and one that has shown a fault gets no further seed.
+// any gets its second, and one that has shown a fault gets no further seed. Nor does a sweep, which takes
+// longer and depends less on the schedule.
 func (r *runner) search(ctx context.Context, groups [][]*conformance.Scenario) (results []*result) {
 	isSettled := func(s *conformance.Scenario) bool {
 		return slices.ContainsFunc(resultsOf(s, results), func(earlier *result) bool {
 			return len(earlier.observations) > 0 || earlier.unfinished != ""
 		})
 	}
-	for seed := uint64(1); seed <= experimentSeeds; seed++ {
+	for seed := uint64(1); seed <= defaultCount; seed++ {
 		for _, group := range groups {
-			results = append(results, r.searchSeed(ctx, slices.DeleteFunc(slices.Clone(group), isSettled), seed)...)
+			rest := slices.DeleteFunc(slices.Clone(group), func(s *conformance.Scenario) bool {
+				return isSettled(s) || (seed > 1 && s.IsSweep())
+			})
+			results = append(results, r.searchSeed(ctx, rest, seed)...)
 		}
 	}
 	return results

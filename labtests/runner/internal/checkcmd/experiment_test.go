@@ -54,6 +54,17 @@ func TestExperimentEndsWithItsBudget(t *testing.T) {
 	}
 }
 
+func TestExperimentGivesSinglePositionsTheSeedsOfCheck(t *testing.T) {
+	r := buggyRaft(t).with("BUG=", 1)
+	scenarios := named("two-candidates", "vote-request-terms")
+	results := r.search(t.Context(), [][]*conformance.Scenario{scenarios})
+	for i, want := range []int{defaultCount, 1} {
+		if got := len(resultsOf(scenarios[i], results)); got != want {
+			t.Errorf("%s has %d runs, want %d", scenarios[i].Name, got, want)
+		}
+	}
+}
+
 func TestFailedPartRunsFirst(t *testing.T) {
 	var order []byte
 	for _, group := range nearestFirst(conformance.Scenarios, conformance.Persistence) {
