@@ -99,7 +99,7 @@ func idleRequests(c *rig.Cluster) {
 	expectFewRequests(c)
 }
 
-func idleRequestsAfterCommand(c *rig.Cluster) {
+func requestsAfterCommand(c *rig.Cluster) {
 	running(c, c.Servers...)
 	c.Sleep(heartbeat)
 	expectFewRequests(c)

@@ -80,7 +80,7 @@ var sweeps = slices.Concat(
 var laterSingles = slices.Concat(
 	in(Log, []experiment{
 		{"commit-beyond-leader", followsLeaderCommit, 5, commitBeyondLeader},
-		{"idle-requests-after-command", fewRequests, 3, idleRequestsAfterCommand},
+		{"requests-after-command", fewRequests, 3, requestsAfterCommand},
 	}),
 	in(Snapshots, []experiment{
 		{"idle-install", catchesUpIdle, 3, idleInstall},

@@ -22,7 +22,7 @@ var (
 
 var indexSweeps = []experiment{
 	{"install-at-each-index", installsAnywhere, 3, installAtEachIndex(false)},
-	{"install-at-each-index-slow-service", installsAnywhere, 3, installAtEachIndex(true)},
+	{"install-at-each-index-paused", installsAnywhere, 3, installAtEachIndex(true)},
 	{"installs-out-of-order", installsAnywhere, 3, installsOutOfOrder},
 	{"snapshot-at-each-index", compactsAnywhere, 3, snapshotAtEachIndex},
 	{"snapshot-of-installed-index", compactsAnywhere, 3, snapshotOfInstalledIndex},

@@ -162,7 +162,7 @@ var detects = map[string]string{
 	"overwrites-in-place":    "entries-after-conflict",
 	"commits-own-last":       "commit-beyond-request",
 	"commits-whole-request":  "commit-beyond-leader",
-	"keeps-resending":        "idle-requests-after-command",
+	"keeps-resending":        "requests-after-command",
 	"acks-own-last":          "ack-beyond-request ack-of-heartbeat",
 	"accepts-old-term":       "deposed-leader-sends",
 	"always-truncates":       "outdated-append outdated-append-uncommitted",
@@ -209,7 +209,7 @@ var detects = map[string]string{
 	"append-reply-lowers-term":   "append-reply-terms",
 	"snapshot-reply-lowers-term": "snapshot-reply-terms",
 
-	"installs-applied":      "install-at-each-index install-at-each-index-slow-service",
+	"installs-applied":      "install-at-each-index install-at-each-index-paused",
 	"install-keeps-commit":  "installs-out-of-order",
 	"snapshot-at-base":      "snapshot-at-each-index snapshot-of-installed-index",
 	"keeps-covered-entries": "append-around-snapshot",
