@@ -61,6 +61,27 @@ func TestDirectoryThatNeverJoinedMayChangeItsAddress(t *testing.T) {
 }
 
 // A machine is cloned with its configuration, which listens on all interfaces.
+// The reply to the leader's probe stores the server's ID, and the next start draws another.
+func TestServerThatWasOnlyProbedStartsAgain(t *testing.T) {
+	run(t, "a", func(s *site) {
+		s.create("a")
+		s.peers = "b"
+		s.start("b")
+		leader := s.servers["a"]
+		s.lists["a"].delay.Store(int64(4 * time.Second)) // the change does not take effect meanwhile
+		go leader.Propose(s.Context(), []byte(time.Now().Format(time.RFC3339Nano)))
+		time.Sleep(100 * time.Millisecond)
+		last := leader.State().LastIndex
+		go leader.AddServer(s.Context(), raft.Member{ID: s.servers["b"].State().ID, Address: address("b"), Learner: true})
+		time.Sleep(time.Second)
+		if added, term := leader.State().LastIndex-last, s.servers["b"].State().Term; added != 1 || term != 0 {
+			s.Fatalf("the leader has added %d entries, and the new server is in term %d", added, term)
+		}
+		s.crash("b")
+		s.start("b")
+	})
+}
+
 func TestCloneWithTheSameAddressTakesNoPart(t *testing.T) {
 	run(t, "abc", func(s *site) {
 		s.create("abc")

@@ -9,6 +9,8 @@ import (
 	"sync"
 	"testing"
 	"time"
+
+	"pontoon.dev/go-shim/raft"
 )
 
 func TestConcurrentRemovesEachGetTheResult(t *testing.T) {
@@ -53,4 +55,22 @@ func TestRemoveOutlastsAnotherCallersContext(t *testing.T) {
 			}
 		})
 	}
+}
+
+// The caller may switch the server off, which would cost an election timeout while it leads.
+func TestRemoveSucceedsOnlyWhenTheRemovedLeaderHasSteppedDown(t *testing.T) {
+	run(t, "abc", func(s *site) {
+		s.create("abc")
+		leader, ctx := s.servers["a"], s.ctx()
+		var calls sync.WaitGroup
+		for ; s.voters("a") == "abc" && ctx.Err() == nil; time.Sleep(500 * time.Microsecond) {
+			calls.Go(func() {
+				if leader.Remove(ctx, address("a")) == nil && leader.State().Role == raft.Leader {
+					s.Error("Remove has returned while the server leads")
+				}
+			})
+		}
+		s.down.Store("a", true) // it keeps leading, because it gets no replies
+		calls.Wait()
+	})
 }
