@@ -412,3 +412,19 @@ fn rule_83_each_entry_gets_three_immediate_retries() {
     }
     assert_eq!(server.commit(), 3);
 }
+
+/// Each entry takes 2 s on the link, and the timeout for one is 2.6 s.
+#[test]
+fn rule_85_a_reply_restarts_the_timeout_of_the_data_behind_it() {
+    let mut server = leader();
+    server.raft.set_delivery(Delivery::Reported);
+    for _ in 0..2 {
+        server.proposes(&"x".repeat(32 << 10));
+    }
+    let first = with_entries(&mut server).remove(0);
+    wait(&mut server, 2000);
+    acknowledge(&mut server, &first);
+    server.sent();
+    let got_ms = ms_until_resent(&mut server);
+    assert!((2600..3000).contains(&got_ms), "{got_ms} ms");
+}

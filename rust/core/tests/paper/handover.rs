@@ -162,3 +162,20 @@ fn rule_91_new_entries_end_the_request_only_of_a_leader_that_stays() {
         assert_eq!(server.role(), role, "without server {removed}");
     }
 }
+
+#[test]
+fn rule_91_a_successor_that_has_led_and_stepped_down_does_not_campaign_in_that_term_again() {
+    let mut server = server().service().start();
+    let mut vote = granted(2);
+    vote.message.ballot = Ballot::TakeOver;
+    server.follows(1).hears(take_over(1)).hears(vote);
+    assert_eq!(server.role(), Role::Leader);
+    server.is_acked_by(2).is_acked_by(3);
+    for voters in [vec![3], vec![1, 3]] {
+        server.raft.set_members(server.now_ms, Membership::of(voters)).unwrap();
+        if server.work().role() == Role::Leader {
+            server.is_acked_by(3);
+        }
+        assert_eq!((server.role(), server.term()), (Role::Follower, 2));
+    }
+}

@@ -251,3 +251,13 @@ fn rule_69_a_follower_serves_no_read_from_another_history() {
         .into_message();
     trio.raft(follower).receive_labelled(now_ms, 0, reply, &label).unwrap();
 }
+
+#[test]
+fn an_only_member_stores_its_cluster_id_without_a_further_write() {
+    let mut trio = Trio::stopped(0, vec![1]);
+    trio.start(&[0]);
+    trio.run(5000);
+    let cluster = trio.identity(0).cluster;
+    trio.start(&[0]);
+    assert!(cluster.is_some() && trio.identity(0).cluster == cluster);
+}
