@@ -103,9 +103,9 @@ func decideSearchTime(limit, left, roundTrip, save time.Duration) searchTime {
 	if left >= limit {
 		return searchTime{replies, replies, stalled}
 	}
-	// The voters' disks may be slower than this one, so the transfer gets four times its estimate. Half of
-	// the rest goes to the search, because a voter that is applying entries may still hang.
-	catchUp := min(stalled, (left-4*3*step)/2)
+	// A voter that is applying entries may still hang, so the search gets all the time that the transfer can
+	// spare. That allows for one more round trip, and for voters whose disks are four times as slow as this one.
+	catchUp := min(stalled, left-3*(roundTrip+4*save)-roundTrip)
 	return searchTime{replies, max(catchUp, replies/4), stalled}
 }
 

@@ -358,3 +358,28 @@ func TestShutdownWithAShortDeadlinePassesOverAVoterThatHangsDuringTheSearch(t *t
 		})
 	}
 }
+
+func TestShutdownWithAShortDeadlineSpendsNoReserveOnAKnownRoundTrip(t *testing.T) {
+	for _, delay := range []time.Duration{15 * time.Millisecond, 20 * time.Millisecond} {
+		for hangsAfter := time.Duration(0); hangsAfter <= 60*time.Millisecond; hangsAfter += 10 * time.Millisecond {
+			runBulk(t, bulkOptions{}, func(c *bulk) {
+				leader, hung, healthy := c.roles()
+				c.Network.SetLinks(rafttest.Link{Delay: delay})
+				c.fsms[healthy].applyTime.Store(int64(5 * time.Millisecond))
+				c.fsms[hung].applyTime.Store(int64(4 * time.Millisecond))
+				for range 32 {
+					_, _, err := c.Nodes[leader].Start([]byte{1})
+					c.must(err)
+					time.Sleep(time.Millisecond)
+				}
+				time.AfterFunc(2*delay+hangsAfter, func() { c.fsms[hung].applyTime.Store(int64(time.Minute)) })
+				ctx, cancel := context.WithTimeout(c.Context(), 500*time.Millisecond)
+				defer cancel()
+				c.must(c.Nodes[leader].Shutdown(ctx))
+				if c.Leader() != c.Nodes[healthy] {
+					c.Errorf("with a delay of %v, the voter that hung after %v leads", delay, hangsAfter)
+				}
+			})
+		}
+	}
+}
