@@ -185,30 +185,43 @@ func TestBorrowedHelpersKeepTheirInitialization(t *testing.T) {
 // An init function may create a log file, and fail if it cannot. Tests that never log must not depend on that.
 func TestInitializationOfDisabledCodeIsLeftOut(t *testing.T) {
 	t.Parallel()
-	for body, isCopied := range map[string]bool{
-		"if off { level++ }":                        false,
-		"if verbosity > 0 && set { level++ }":       false,
-		"if off { count() }":                        false,
-		"if set || !off { return }; level++":        false,
-		"if !off { level++ }":                       true,
-		"if off || set { count() }":                 true,
-		"if off { println() } else { level++ }":     true,
-		"if set && !off { return }; level++":        true,
-		"if level > 0 && off { println(); return }": true,
+	const state = `package raft
+const off, verbosity = false, 0
+var level int
+var set bool
+type counter struct{}
+func (counter) add() { level++ }
+func count() { level++ }
+`
+	const plain, withFile = "func init() { level = 7 }", `import "os"; func init() { os.Create("log"); level = 7 }`
+	for body, copied := range map[string][]string{
+		"if off { level++ }":                    nil,
+		"if verbosity > 0 && set { level++ }":   nil,
+		"if off { count() }":                    nil,
+		"if off { counter{}.add() }":            nil,
+		"if set || !off { return }; level++":    nil,
+		"if off || set { count() }":             {plain},
+		"if set && !off { return }; level++":    {plain},
+		"if !off { level++ }":                   {plain, withFile},
+		"counter{}.add()":                       {plain, withFile},
+		"if off { println() } else { level++ }": {plain, withFile},
+		"if level > 0 && off { println() }":     {plain, withFile},
+		"goto end; return; end: level++":        {plain, withFile},
 	} {
 		t.Run(body, func(t *testing.T) {
 			t.Parallel()
 			tree := testlab.Write(t, 2023, false)
-			const state = "const off, verbosity = false, 0\nvar level int\nvar set bool\nfunc count() { level++ }\n"
-			testlab.Put(t, filepath.Join(tree.Dir, "log.go"), "package raft\n"+state+"func note() { "+body+" }\n")
-			testlab.Put(t, filepath.Join(tree.Dir, "setup.go"), "package raft\nfunc init() { level = 7 }\n")
+			testlab.Put(t, filepath.Join(tree.Dir, "log.go"), state+"func note() { "+body+" }\n")
 			add(t, tree.Dir, "config.go", "func used() { note() }")
-			texts := plan(t, tree).plan.Tested.Texts
-			if !strings.Contains(texts["pontoon_log.go"], "func note") {
-				t.Error("the helper is missing")
-			}
-			if got := texts["pontoon_setup.go"]; (got != "") != isCopied {
-				t.Errorf("copied %q", got)
+			for _, setup := range []string{plain, withFile} {
+				testlab.Put(t, filepath.Join(tree.Dir, "setup.go"), "package raft\n"+setup+"\n")
+				texts := plan(t, tree).plan.Tested.Texts
+				if !strings.Contains(texts["pontoon_log.go"], "func note") {
+					t.Error("the helper is missing")
+				}
+				if got := texts["pontoon_setup.go"]; (got != "") != slices.Contains(copied, setup) {
+					t.Errorf("of %q, this is copied: %q", setup, got)
+				}
 			}
 		})
 	}

@@ -17,15 +17,25 @@ type initializer struct {
 	names map[string]bool // that it uses, also through the student's functions
 }
 
+// changesFiles reports whether the initializer names one of the functions of package os that do.
+func (in initializer) changesFiles() bool {
+	functions := []string{"Create", "OpenFile", "WriteFile", "Truncate", "Mkdir", "MkdirAll", "Remove", "RemoveAll", "Rename"}
+	return in.names["os"] && slices.ContainsFunc(functions, func(name string) bool { return in.names[name] })
+}
+
 // borrowInits copies each initializer that uses a borrowed variable or type, which it may set or register.
 // They may depend on each other, so it copies none if one cannot be copied. A use in disabled code does not
-// count, because an initializer may have side effects, such as truncating a debug log.
+// count. For an initializer that changes files, such as a debug log, neither does a use that may be disabled.
 func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
 	for waiting := initializers(lenders); len(waiting) > 0; {
 		borrowed := borrowedState(lenders) // a copied initializer can add to it
-		live := f.liveNames(harness, candidates)
+		mayRun, doesRun := f.liveNames(harness, candidates, false), f.liveNames(harness, candidates, true)
 		i := slices.IndexFunc(waiting, func(in initializer) bool {
+			live := mayRun
+			if in.changesFiles() {
+				live = doesRun
+			}
 			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] && live[name] })
 		})
 		if i < 0 {

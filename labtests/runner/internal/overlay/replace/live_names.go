@@ -1,28 +1,39 @@
 package replace
 
 import (
+	"cmp"
 	"go/ast"
 	"go/constant"
 	"go/token"
 	"go/types"
 	"maps"
 	"slices"
+
+	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
 // liveCode collects the names that code may use when it runs.
 type liveCode struct {
-	info    *types.Info
-	names   map[string]bool
-	helpers map[string]*ast.FuncDecl // the borrowed functions, which run only if live code names them
+	info  *types.Info
+	names map[string]bool
+	// helpers has the borrowed functions by name, and the borrowed methods by their type's name. They run only
+	// if live code has that name.
+	helpers map[string][]*ast.FuncDecl
+
+	skipsGuards bool // in a helper, every condition counts as a switch that is off
+	isInHelper  bool
 }
 
 // liveNames returns the names that the package uses, except in code that a constant such as Debug disables.
-func (f *sorter) liveNames(harness, candidates []string) map[string]bool {
+// With skipsGuards, it also leaves out what the borrowed helpers use only under some condition.
+func (f *sorter) liveNames(harness, candidates []string, skipsGuards bool) map[string]bool {
 	set, files := f.parseResult(harness, candidates)
 	live := liveCode{
 		info:    &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}},
 		names:   map[string]bool{},
-		helpers: map[string]*ast.FuncDecl{},
+		helpers: map[string][]*ast.FuncDecl{},
+
+		skipsGuards: skipsGuards,
 	}
 	config := types.Config{Importer: noImports{}, Error: func(error) {}}
 	_, _ = config.Check(f.Name, set, slices.Collect(maps.Values(files)), live.info) // the constants are known despite errors
@@ -30,8 +41,9 @@ func (f *sorter) liveNames(harness, candidates []string) map[string]bool {
 	for name, file := range files {
 		for _, decl := range file.Decls {
 			fn, isFunction := decl.(*ast.FuncDecl)
-			if isFunction && fn.Recv == nil && !isInit(fn) && slices.Contains(f.Added, name) {
-				live.helpers[fn.Name.Name] = fn
+			if isFunction && !isInit(fn) && slices.Contains(f.Added, name) {
+				key := cmp.Or(rewrite.ReceiverOf(fn), fn.Name.Name)
+				live.helpers[key] = append(live.helpers[key], fn)
 			} else {
 				roots = append(roots, decl)
 			}
@@ -61,7 +73,7 @@ func (c *liveCode) add(root ast.Node) {
 		case *ast.BlockStmt:
 			for _, statement := range node.List {
 				c.add(statement)
-				if c.alwaysReturns(statement) {
+				if c.alwaysReturns(statement) && !slices.ContainsFunc(node.List, isLabeled) {
 					break
 				}
 			}
@@ -76,15 +88,26 @@ func (c *liveCode) addName(ident *ast.Ident) {
 		return
 	}
 	c.names[ident.Name] = true
-	if fn := c.helpers[ident.Name]; fn != nil {
+	wasInHelper := c.isInHelper
+	c.isInHelper = true
+	for _, fn := range c.helpers[ident.Name] {
 		c.add(fn)
 	}
+	c.isInHelper = wasInHelper
 }
 
-// isAlways reports whether constants give a condition this value.
+func isLabeled(statement ast.Stmt) bool {
+	_, ok := statement.(*ast.LabeledStmt)
+	return ok
+}
+
+// isAlways reports whether a condition counts as having this value.
 func (c *liveCode) isAlways(value bool, condition ast.Expr) bool {
 	if known := c.info.Types[condition].Value; known != nil {
 		return known.Kind() == constant.Bool && constant.BoolVal(known) == value
+	}
+	if c.skipsGuards && c.isInHelper {
+		return true
 	}
 	decidedByOne := map[bool]token.Token{false: token.LAND, true: token.LOR}[value]
 	both, ok := ast.Unparen(condition).(*ast.BinaryExpr)
