@@ -31,6 +31,8 @@ func detachAll(tree *labtree.Tree) (changed bool, err error) {
 		restored, err := restoreFiles(dir)
 		if err != nil {
 			warn("%s is still attached: %v", dir, err)
+		} else if restored {
+			warn("%s had files of labrun attach too, and is restored", dir)
 		}
 		changed = changed || restored
 	}

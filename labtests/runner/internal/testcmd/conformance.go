@@ -90,6 +90,9 @@ func (subject *Subject) Compile(ctx context.Context) (b *Binary, err error) {
 		return nil, err
 	}
 	if root != subject.root {
+		if subject.options.cargoFeature != "" {
+			return nil, fmt.Errorf("-cargo-feature: %s is an older release than this labrun: use its own target/labrun", subject.root)
+		}
 		fmt.Fprintf(os.Stderr, "labrun: the scenarios use labrun's own copy of Pontoon, because %s is an older release\n", subject.root)
 	}
 	s := &session{options: subject.options, work: work}
