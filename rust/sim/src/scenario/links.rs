@@ -27,6 +27,9 @@ const UNMEASURED_BYTES: u64 = 64 << 10;
 /// The slowest link: a little above the lowest rate that a leader's timeouts assume.
 const US_PER_KIB_MAX: u64 = 60 * MS;
 
+/// How many short entries may be needed until two are adjacent in the log.
+const SHORT_ENTRIES_MAX: usize = 8;
+
 /// What happens to the links in the middle of a burst.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Change {
@@ -255,11 +258,20 @@ impl Scenario {
         [setup.write_us, setup.done_us, setup.wake_us, setup.late_us] = [(0, 0); 4];
         self.network.heartbeats_overtake = true;
         self.shape_links(cluster, (US_PER_KIB_MAX, self.plan.setup.latency_us.1));
-        for _ in 0..2 {
+        // A client's delayed command may come between two entries. Its quick reply rightly lowers the leader's
+        // estimate, so the next entry is a first one again.
+        let mut previous = None;
+        for _ in 0..SHORT_ENTRIES_MAX {
             self.network.traffic[pair.link()].bytes = 0;
-            self.propose_padded(cluster, entry_bytes as usize);
+            let index = self
+                .propose_padded(cluster, entry_bytes as usize)
+                .map(|probe| probe.index);
             cluster.run(self, cluster.now_us + self.plan.setup.election_ms.1 * MS, u64::MAX);
             self.drain_link(cluster, pair.link());
+            if index == previous.map(|previous| previous + 1) {
+                break;
+            }
+            previous = index;
         }
         let sends = self.network.traffic[pair.link()].bytes / entry_bytes;
         cluster.check(PROPERTY.require(sends <= 1, || {
