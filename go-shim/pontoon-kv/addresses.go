@@ -116,6 +116,12 @@ func (o *options) planMove(log raft.Storage, link *network) (plan move, err erro
 		slog.Warn("pontoon-kv: ignoring the addresses in -bootstrap that differ from the stored ones. To move a cluster, at least half of "+
 			"the members must have new addresses, and this server's entry must equal its -address", "ignored", changed, "address", o.address)
 	}
+	// The log may have a new address that the node has yet to apply.
+	for _, old := range differing(membersIn(lines), stored) {
+		now, _ := findMember(stored, old.ID)
+		link.moved.Store(old, link.current(now.ID, now.Address))
+		plan.outdated = append(plan.outdated, old)
+	}
 	if !isMove {
 		return plan, nil
 	}
@@ -128,17 +134,22 @@ func (o *options) writeMoveFile(lines []string) error {
 	return errors.Join(err, datadir.Sync(o.moveFile()), datadir.Sync(string(o.data)))
 }
 
+// membersIn returns the members at the old addresses that the lines of the move file have.
+func membersIn(lines []string) (members []raft.Member) {
+	for _, line := range lines {
+		var m raft.Member
+		if _, err := fmt.Sscanf(line, "%d=%s", &m.ID, &m.Address); err == nil && !slices.Contains(members, m) {
+			members = append(members, m)
+		}
+	}
+	return members
+}
+
 // vacated returns this server and the listed members of a move at their old addresses. Only the lines
 // of the move file have those once the log has the new ones.
 func (o *options) vacated(stored []raft.Member, lines []string) []raft.Member {
 	own, _ := findMember(stored, o.id)
-	known := []raft.Member{own}
-	for _, line := range lines {
-		var m raft.Member
-		if _, err := fmt.Sscanf(line, "%d=%s", &m.ID, &m.Address); err == nil && !slices.Contains(known, m) {
-			known = append(known, m)
-		}
-	}
+	known := append([]raft.Member{own}, slices.DeleteFunc(membersIn(lines), func(m raft.Member) bool { return m == own })...)
 	return differing(known, append([]raft.Member{{ID: o.id, Address: o.address}}, o.members...))
 }
 
