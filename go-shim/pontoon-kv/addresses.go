@@ -26,6 +26,18 @@ type network struct {
 	// only, if set, has the members that this server may contact and show. It is set from a start at a
 	// new address until there is a leader, because the directory may be a copy of a running member's.
 	only atomic.Pointer[[]raft.Member]
+
+	// The log at the start may have moves that the node has yet to apply.
+	superseded map[raft.Member]string // from a member at an old address to its address in that log
+	lastIndex  uint64                 // of that log
+}
+
+// shown returns the address at which to show a member, or "", when the node has applied an index.
+func (n *network) shown(m raft.Member, applied uint64) string {
+	if next, ok := n.superseded[raft.Member{ID: m.ID, Address: m.Address}]; ok && applied < n.lastIndex {
+		return n.current(m.ID, next)
+	}
+	return n.current(m.ID, m.Address)
 }
 
 // current returns the address at which to contact and show a member, or "".
@@ -106,6 +118,10 @@ func (o *options) planMove(log raft.Storage, link *network) (plan move, err erro
 		link.moved.Store(old, listed.Address)
 		plan.outdated, lines = append(plan.outdated, old), append(lines, line)
 	}
+	link.superseded, link.lastIndex = map[raft.Member]string{}, info.LastIndex
+	for _, old := range differing(membersIn(lines), stored) {
+		link.superseded[old] = info.Addresses[old.ID]
+	}
 	plan.vacated = o.vacated(stored, lines)
 	if slices.Contains(lines, copyMark) {
 		slog.Warn(copyWarning, "file", o.moveFile())
@@ -115,12 +131,6 @@ func (o *options) planMove(log raft.Storage, link *network) (plan move, err erro
 	if len(plan.outdated) == 0 && len(changed) > 0 {
 		slog.Warn("pontoon-kv: ignoring the addresses in -bootstrap that differ from the stored ones. To move a cluster, at least half of "+
 			"the members must have new addresses, and this server's entry must equal its -address", "ignored", changed, "address", o.address)
-	}
-	// The log may have a new address that the node has yet to apply.
-	for _, old := range differing(membersIn(lines), stored) {
-		now, _ := findMember(stored, old.ID)
-		link.moved.Store(old, link.current(now.ID, now.Address))
-		plan.outdated = append(plan.outdated, old)
 	}
 	if !isMove {
 		return plan, nil

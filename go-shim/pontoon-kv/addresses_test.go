@@ -16,13 +16,17 @@ func TestOldAddressStaysHiddenWhenTheLogHasTheNewOne(t *testing.T) {
 	if err := raft.Bootstrap(log, members...); err != nil {
 		t.Fatal(err)
 	}
-	if err := o.writeMoveFile([]string{"1=old:1,old:2", copyMark}); err != nil {
+	if err := o.writeMoveFile([]string{"1=old:1,old:2"}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := o.planMove(log, link); err != nil {
 		t.Fatal(err)
 	}
-	if got := link.current(1, "old:1,old:2"); got != members[0].Address {
+	old := raft.Member{ID: 1, Address: "old:1,old:2"}
+	if got := link.shown(old, 0); got != members[0].Address {
 		t.Errorf("server 1 is shown at %q", got)
+	}
+	if shown, dialed := link.shown(old, 2), link.current(1, old.Address); shown != old.Address || dialed != old.Address {
+		t.Errorf("after a later move back, server 1 is shown at %q and dialed at %q", shown, dialed)
 	}
 }

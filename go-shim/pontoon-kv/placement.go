@@ -61,8 +61,9 @@ func (s *server) isLocated(limit time.Duration) bool {
 // shownMembers returns the members that clients may be sent to. A new server shows none until it is a
 // member itself: the log that it replays may name the cluster that this one was recovered from.
 func (s *server) shownMembers() []raft.Member {
+	state := s.node.State() // first, so that the members are at least as recent
 	members, _ := s.node.Members()
-	if _, ok := findMember(members, s.node.State().ID); ok {
+	if _, ok := findMember(members, state.ID); ok {
 		s.wasMember.Store(true)
 	}
 	if !s.wasMember.Load() || !s.isLocated(0) {
@@ -70,7 +71,7 @@ func (s *server) shownMembers() []raft.Member {
 	}
 	for i, m := range members {
 		if s.link != nil {
-			members[i].Address = s.link.current(m.ID, m.Address)
+			members[i].Address = s.link.shown(m, state.AppliedIndex)
 		}
 	}
 	return slices.DeleteFunc(members, func(m raft.Member) bool { return address.Clients(m.Address) == "" })
