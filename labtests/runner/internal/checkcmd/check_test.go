@@ -101,7 +101,7 @@ func TestReports(t *testing.T) {
 		{"sends-no-snapshot", "-run install-prefix", 1, false, `lines: .* calls Raft.InstallSnapshot on server \d, at `},
 		{"sorts-match-index", "-count 3 -run commit-needs-majority", 1, false, `sets matchIndex[^:]*, at append.go:[\d,]+ advanceCommit`},
 		// A stuck lock that harms nothing does not displace them.
-		{"idle-lock+installs-applied", "-run install-at-each-index-slow", 1, false, `lines: .* on applyCh`},
+		{"idle-lock+installs-applied", "-run install-at-each-index-paused", 1, false, `lines: .* on applyCh`},
 		{"idle-lock+term-or-index-lower", "-run candidate-newer", 1, false, `lines: .* finds .* RequestVote.* takes a lock`},
 		// A server with the longest timeout never wins against one with an equal log.
 		{"timeout-by-id", "-count 3 -run conflict", 0, true, `0 findings`},
