@@ -191,12 +191,15 @@ var level int
 var set bool
 type counter struct{}
 func (counter) add() { level++ }
+var tracer *counter
 func count() { level++ }
 `
 	const plain, withFile = "func init() { level = 7 }", `import "os"; func init() { os.Create("log"); level = 7 }`
 	for body, copied := range map[string][]string{
 		"if off { level++ }":                    nil,
 		"if verbosity > 0 && set { level++ }":   nil,
+		"if off { tracer.add() }":               nil,
+		"tracer.add()":                          {plain, withFile},
 		"if off { count() }":                    nil,
 		"if off { counter{}.add() }":            nil,
 		"if set || !off { return }; level++":    nil,

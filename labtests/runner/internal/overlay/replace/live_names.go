@@ -16,9 +16,8 @@ import (
 type liveCode struct {
 	info  *types.Info
 	names map[string]bool
-	// helpers has the borrowed functions by name, and the borrowed methods by their type's name. They run only
-	// if live code has that name.
-	helpers map[string][]*ast.FuncDecl
+	// helpers has the borrowed declarations that matter only if live code names them, by that name.
+	helpers map[string][]ast.Node
 
 	skipsGuards bool // in a helper, every condition counts as a switch that is off
 	isInHelper  bool
@@ -31,7 +30,7 @@ func (f *sorter) liveNames(harness, candidates []string, skipsGuards bool) map[s
 	live := liveCode{
 		info:    &types.Info{Types: map[ast.Expr]types.TypeAndValue{}, Defs: map[*ast.Ident]types.Object{}},
 		names:   map[string]bool{},
-		helpers: map[string][]*ast.FuncDecl{},
+		helpers: map[string][]ast.Node{},
 
 		skipsGuards: skipsGuards,
 	}
@@ -40,12 +39,13 @@ func (f *sorter) liveNames(harness, candidates []string, skipsGuards bool) map[s
 	var roots []ast.Decl
 	for name, file := range files {
 		for _, decl := range file.Decls {
-			fn, isFunction := decl.(*ast.FuncDecl)
-			if isFunction && !isInit(fn) && slices.Contains(f.Added, name) {
-				key := cmp.Or(rewrite.ReceiverOf(fn), fn.Name.Name)
-				live.helpers[key] = append(live.helpers[key], fn)
-			} else {
+			keys := inertNames(decl)
+			if len(keys) == 0 || !slices.Contains(f.Added, name) {
 				roots = append(roots, decl)
+				continue
+			}
+			for _, key := range keys {
+				live.helpers[key] = append(live.helpers[key], decl)
 			}
 		}
 	}
@@ -53,6 +53,31 @@ func (f *sorter) liveNames(harness, candidates []string, skipsGuards bool) map[s
 		live.add(decl)
 	}
 	return live.names
+}
+
+// inertNames returns the names of a declaration that runs no code at the start. A method goes by its type's name.
+func inertNames(decl ast.Decl) (names []string) {
+	switch decl := decl.(type) {
+	case *ast.FuncDecl:
+		if !isInit(decl) {
+			names = append(names, cmp.Or(rewrite.ReceiverOf(decl), decl.Name.Name))
+		}
+	case *ast.GenDecl:
+		for _, spec := range decl.Specs {
+			switch spec := spec.(type) {
+			case *ast.TypeSpec:
+				names = append(names, spec.Name.Name)
+			case *ast.ValueSpec:
+				if len(spec.Values) > 0 {
+					return nil
+				}
+				for _, name := range spec.Names {
+					names = append(names, name.Name)
+				}
+			}
+		}
+	}
+	return names
 }
 
 func (c *liveCode) add(root ast.Node) {
@@ -90,8 +115,8 @@ func (c *liveCode) addName(ident *ast.Ident) {
 	c.names[ident.Name] = true
 	wasInHelper := c.isInHelper
 	c.isInHelper = true
-	for _, fn := range c.helpers[ident.Name] {
-		c.add(fn)
+	for _, decl := range c.helpers[ident.Name] {
+		c.add(decl)
 	}
 	c.isInHelper = wasInHelper
 }
