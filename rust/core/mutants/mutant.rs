@@ -151,6 +151,7 @@ mutants! {
     OldReplyResends = "old-reply-resends", "rule 81: a reply that acknowledges nothing new causes a copy of the entries in flight";
     NoSlowStart = "no-slow-start", "rule 82: one quick reply to a short request allows a very long one";
     WithholdsRemoval = "withholds-removal", "rule 93: a removed server whose window is full never gets the change";
+    CompactsAfterInstall = "compacts-after-install", "rule 94: the entries that a follower needs after a snapshot are compacted";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

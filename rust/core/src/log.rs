@@ -97,6 +97,12 @@ impl Log {
         (self.cloned(skip, end), total)
     }
 
+    /// The cost of the entries after `index` that the log still has.
+    pub(crate) fn cost_after(&self, index: Index) -> usize {
+        let skip = index.saturating_sub(self.base_index) as usize;
+        self.entries.iter().skip(skip).map(|entry| entry.payload.cost()).sum()
+    }
+
     /// How many entries that end with `to` cost at most `max_bytes` together.
     pub(crate) fn count_within(&self, to: Index, max_bytes: usize) -> Index {
         let mut left = Some(max_bytes);

@@ -79,6 +79,10 @@ fn bugs_are_noticed_and_boiled_down() {
             "old-reply-resends",
             include_str!("regressions/late-snapshot-reply-resends-entries.json"),
         ),
+        (
+            "compacts-after-install",
+            include_str!("regressions/snapshots-outrun-follower-after-install.json"),
+        ),
     ] {
         put_back(name).expect("there is such a mutant");
         let (_, violation) = pontoon_sim::run_plan(plan).unwrap();

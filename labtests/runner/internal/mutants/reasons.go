@@ -107,4 +107,5 @@ var reasons = map[string]map[string]string{"lab": {
 	"ignores-inflight-bytes":      "the lab profile sets no limit of bytes in flight",
 	"early-entries-unwritten":     syncedDisk,
 	"compact-under-transfer":      "the next snapshot brings what was compacted: " + slowOnly,
+	"compacts-after-install":      "the next snapshot brings what was compacted: " + slowOnly,
 }}

@@ -5,11 +5,16 @@ use super::progress::{Mode, Progress};
 use crate::Index;
 use crate::config::Config;
 use crate::entry::Snapshot;
+use crate::log::Log;
 
 /// Heartbeat intervals after which an unacknowledged snapshot chunk is sent again.
 const CHUNK_RETRY_HEARTBEATS: u64 = 3;
 /// The same for a snapshot that the host has transferred out of band.
 const SNAPSHOT_RETRY_HEARTBEATS: u64 = 20;
+/// Election timeouts without a reply after which the leader keeps no entries for a follower.
+const SILENCE_TIMEOUTS: u64 = 4;
+/// The most by which a follower's backlog may grow after it has installed a snapshot.
+const BACKLOG_GROWTH_BYTES_MAX: usize = 1 << 20;
 
 /// The kind of request that a follower gets next.
 #[derive(Clone, Copy, Debug)]
@@ -28,6 +33,9 @@ pub(crate) struct Follower {
     pub(crate) progress: Progress,
     pub(crate) pace: Pace,
     catch_up: CatchUp,
+    /// How many bytes of compacted entries the leader keeps for it. This is 0 except between the end
+    /// of a snapshot transfer and the moment when it has caught up (rule 94).
+    backlog_bytes_max: usize,
 }
 
 /// Thesis §4.2.1: a learner receives the log in rounds, each up to the last index at the start
@@ -55,6 +63,7 @@ impl Follower {
                 started_ms: now_ms,
                 was_last_short: false,
             },
+            backlog_bytes_max: 0,
         }
     }
 
@@ -68,6 +77,33 @@ impl Follower {
         if is_new || !pace.withholds_data(config, &progress.flow, now_ms) {
             progress.acknowledged(index, base_index);
         }
+    }
+
+    /// Follows an acknowledgement. If that has ended a snapshot transfer, the follower may fetch the later
+    /// entries for as long as it does not fall much further behind (rule 94).
+    pub(crate) fn limit_backlog(&mut self, was_in_transfer: bool, log: &Log, commit: Index) {
+        if self.progress.match_index >= commit {
+            self.backlog_bytes_max = 0;
+        } else if was_in_transfer && self.progress.is_replicating() {
+            // Even on a fast link, the backlog grows during the first round trips.
+            let bytes = log.cost_after(self.progress.match_index);
+            self.backlog_bytes_max = bytes + bytes.min(BACKLOG_GROWTH_BYTES_MAX);
+        }
+    }
+
+    /// The index after which the leader keeps its entries for this follower, if any, when a new
+    /// snapshot covers the log up to `covered` (rules 37 and 94).
+    pub(crate) fn keeps_log_after(&self, config: &Config, now_ms: u64, log: &Log, covered: Index) -> Option<Index> {
+        let Follower { progress, pace, .. } = self;
+        if !pace.replied_within(SILENCE_TIMEOUTS * config.election_timeout_ms_max, now_ms) {
+            return None;
+        }
+        if let Mode::Snapshot { snapshot, .. } = &progress.mode {
+            return Some(snapshot.index);
+        }
+        // A part of the backlog would not spare the follower another snapshot.
+        let oldest = covered - log.count_within(covered, self.backlog_bytes_max);
+        (progress.match_index >= oldest).then_some(progress.match_index)
     }
 
     /// Falls back to probing if pipelined entries are overdue or known to be lost. Heartbeats do

@@ -6,7 +6,7 @@ use crate::bytes::Bytes;
 use crate::config::Profile;
 use crate::entry::Snapshot;
 use crate::event::Event;
-use crate::leadership::{Follower, Mode};
+use crate::leadership::Follower;
 use crate::message::{InstallSnapshot, InstallSnapshotReply, Message};
 use crate::{Index, NodeId, Term};
 
@@ -71,9 +71,10 @@ impl Raft {
         self.pending.is_snapshot_new = true;
         self.events.record(|_| Event::Snapshot { index, log_term: term });
         // The log keeps a tail for followers that are slightly behind (rule 70), and the entries
-        // that follow a snapshot in transfer (rule 37).
+        // that follow a snapshot in transfer (rule 37) or just installed (rule 94).
         let tail_entries = self.log.count_within(index, self.log_tail_bytes);
-        self.log.compact((index - tail_entries).min(self.oldest_transfer()));
+        self.log
+            .compact((index - tail_entries).min(self.compaction_limit(index)));
         Ok(())
     }
 
@@ -88,17 +89,13 @@ impl Raft {
         self.log_tail_bytes = bytes;
     }
 
-    /// Last index of the oldest snapshot that is being sent to a follower that still replies.
-    fn oldest_transfer(&self) -> Index {
+    /// How far the followers allow the log to be compacted, given a new snapshot up to `covered`.
+    fn compaction_limit(&self, covered: Index) -> Index {
         let RoleState::Leader(leader) = &self.role else {
-            return Index::MAX;
+            return covered;
         };
-        let timeout_ms = 4 * self.config.election_timeout_ms_max;
-        let transfer = |Follower { progress, pace, .. }: &Follower| match &progress.mode {
-            Mode::Snapshot { snapshot, .. } if pace.replied_within(timeout_ms, self.now_ms) => Some(snapshot.index),
-            _ => None,
-        };
-        leader.followers.iter().filter_map(transfer).min().unwrap_or(Index::MAX)
+        let limit = |follower: &Follower| follower.keeps_log_after(&self.config, self.now_ms, &self.log, covered);
+        leader.followers.iter().filter_map(limit).min().unwrap_or(covered)
     }
 
     /// A snapshot within the commit index is ignored: the state machine never moves back (rule 34).

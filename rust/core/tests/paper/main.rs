@@ -8,6 +8,7 @@ mod kit;
 
 mod admission;
 mod append_entries;
+mod backlog;
 mod by_reference;
 mod early;
 mod elections;

@@ -1,7 +1,7 @@
 //! A healthy cluster on links that are slow, change, are silent or lose long messages: the leader
 //! must use them without sending its data many times, and repair a loss soon (rules 80 to 85 and 92).
 
-use pontoon_core::{Delivery, Index};
+use pontoon_core::Delivery;
 use rand::Rng;
 use rand::rngs::SmallRng;
 
@@ -64,11 +64,7 @@ impl Scenario {
             return;
         }
         // Snapshots would replace entries, and reordered requests are sent again.
-        let setup = &mut self.plan.setup;
-        (setup.snapshot_every, setup.latency_us.0) = ((0, 0), setup.latency_us.1);
-        for service in &mut self.services {
-            service.snapshot_due = Index::MAX;
-        }
+        self.stop_snapshots_and_reordering();
         cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
         // Such a host has declared the order all along, and its leader may have seen that disproved.
         if let Some(leader) = self.leading(cluster).filter(|_| is_tick_driven && case == 6) {

@@ -1,6 +1,7 @@
 //! A cluster in trouble: clients call, the plan's faults strike, and in the
 //! end everything is mended and has to work.
 
+mod backlog;
 mod clients;
 mod limp;
 mod links;

@@ -1,6 +1,6 @@
 //! A run from beginning to end: trouble, recovery, quiet, and the bill.
 
-use pontoon_core::Profile;
+use pontoon_core::{Index, Profile};
 
 use super::storage::initial_disk;
 use super::{Happening, Scenario};
@@ -87,6 +87,9 @@ impl Scenario {
             self.finish(cluster, identities.ending);
         }
         if cluster.violation.is_none() && is_scripted && identities.is_none() {
+            self.compact_after_install(cluster);
+        }
+        if cluster.violation.is_none() && is_scripted && identities.is_none() {
             self.remove_with_full_window(cluster);
         }
     }
@@ -115,6 +118,22 @@ impl Scenario {
     pub(super) fn members(&self, cluster: &Cluster) -> impl Iterator<Item = usize> + use<> {
         let members = cluster.oracle.members().members();
         (0..self.plan.setup.servers).filter(move |at| members >> at & 1 == 1)
+    }
+
+    /// A member without which `leader` still commits.
+    pub(super) fn dispensable_follower(&self, cluster: &Cluster, leader: usize) -> Option<usize> {
+        let voters = cluster.oracle.members().voters;
+        let is_dispensable = |at: &usize| *at != leader && (voters.count_ones() > 2 || voters >> at & 1 == 0);
+        self.members(cluster).find(is_dispensable)
+    }
+
+    /// From now on, services take a snapshot only on request, and all messages have the same latency.
+    pub(super) fn stop_snapshots_and_reordering(&mut self) {
+        let setup = &mut self.plan.setup;
+        (setup.snapshot_every, setup.latency_us.0) = ((0, 0), setup.latency_us.1);
+        for service in &mut self.services {
+            service.snapshot_due = Index::MAX;
+        }
     }
 
     /// Simulated time of a message and its answer, and all that goes with them.

@@ -1,6 +1,6 @@
 //! A server that is removed while its window is full still learns of its removal (rule 93).
 
-use pontoon_core::{Change, Index, Standing};
+use pontoon_core::{Change, Standing};
 
 use super::Scenario;
 use super::network::Network;
@@ -12,19 +12,14 @@ impl Scenario {
     /// Loses the replies of a follower in an idle cluster, and removes it. The run ends with this, because
     /// the operator does not expect the change.
     pub(super) fn remove_with_full_window(&mut self, cluster: &mut Cluster) {
-        let voters = cluster.oracle.members().voters;
         let Some(leader) = self.leading(cluster) else { return };
-        let is_dispensable = |at: &usize| *at != leader && (voters.count_ones() > 2 || voters >> at & 1 == 0);
-        let follower = self.members(cluster).find(is_dispensable);
+        let follower = self.dispensable_follower(cluster, leader);
         let Some(follower) = follower.filter(|_| !self.plan.setup.service.is_tick_driven) else {
             return;
         };
         // The last requests are sent only once, so they must not be reordered or name compacted entries.
-        let setup = &mut self.plan.setup;
-        (setup.latency_us.0, setup.apply_us) = (setup.latency_us.1, (0, 0));
-        for service in &mut self.services {
-            service.snapshot_due = Index::MAX;
-        }
+        self.stop_snapshots_and_reordering();
+        self.plan.setup.apply_us = (0, 0);
         cluster
             .trace
             .say(|| format!("the replies of {} are lost from now on", name(follower)));

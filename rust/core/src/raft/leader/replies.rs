@@ -4,7 +4,7 @@ use crate::leadership::{Follower, Mode};
 use crate::message::{AppendEntriesReply, Appended, InstallSnapshotReply};
 use crate::raft::promise;
 use crate::raft::state::{Raft, RoleState};
-use crate::{NodeId, Term};
+use crate::{Index, NodeId, Term};
 
 impl Raft {
     pub(crate) fn on_append_entries_reply(&mut self, position: usize, mut m: AppendEntriesReply) {
@@ -18,10 +18,10 @@ impl Raft {
             return;
         }
         let commit = self.commit_for(position);
-        let follower = self.role.follower(position);
         match m.outcome {
             Appended::Success { match_index } => {
-                follower.acknowledged(&self.config, self.now_ms, match_index, self.log.base_index());
+                self.record_match(position, match_index, self.log.base_index());
+                let follower = self.role.follower(position);
                 if commit > follower.progress.commit_sent {
                     follower.pace.announce_commit(&self.config, self.now_ms);
                 }
@@ -29,7 +29,7 @@ impl Raft {
                 self.on_match(position);
             }
             Appended::Conflict { hint_index, hint_term } => {
-                let Follower { progress, pace, .. } = follower;
+                let Follower { progress, pace, .. } = self.role.follower(position);
                 let acknowledged = progress.match_index;
                 if progress.rejected(m.seq, hint_index, hint_term, &self.log) {
                     pace.resend_now();
@@ -58,8 +58,7 @@ impl Raft {
         // further since. The transfer of a newer snapshot then follows.
         let has_arrived = matches!(&progress.mode, Mode::Snapshot { snapshot, .. } if snapshot.index <= index);
         let base_index = if has_arrived { 0 } else { self.log.base_index() };
-        let follower = self.role.follower(position);
-        follower.acknowledged(&self.config, self.now_ms, index, base_index);
+        self.record_match(position, index, base_index);
         self.on_match(position);
         self.on_contact(position, m.seq, 0);
     }
@@ -74,6 +73,14 @@ impl Raft {
             pace.replied(&self.config, &progress.flow, self.now_ms, seq, had_data);
         }
         counts
+    }
+
+    /// Records that the follower has the log up to `index`. From `base_index` on, that ends a snapshot transfer.
+    fn record_match(&mut self, position: usize, index: Index, base_index: Index) {
+        let follower = self.role.follower(position);
+        let was_in_transfer = matches!(follower.progress.mode, Mode::Snapshot { .. });
+        follower.acknowledged(&self.config, self.now_ms, index, base_index);
+        follower.limit_backlog(was_in_transfer, &self.log, self.commit);
     }
 
     /// The follower's match index may have advanced.

@@ -1,0 +1,75 @@
+//! A follower that has installed a snapshot gets the later entries, although the leader compacts them (rule 94).
+
+use pontoon_core::{Index, NodeId};
+
+use super::Scenario;
+use super::network::Network;
+use crate::cluster::Cluster;
+use crate::invariant::{liveness, name};
+
+/// Enough entries for several requests.
+const BACKLOG_ENTRIES: usize = 8;
+/// Longer than a limited tail of the log.
+const ENTRY_BYTES: usize = 4000;
+
+impl Scenario {
+    /// Makes a follower of an idle cluster miss a snapshot and some later entries. The leader takes
+    /// another snapshot as soon as it learns that the first is installed.
+    pub(super) fn compact_after_install(&mut self, cluster: &mut Cluster) {
+        let Some(leader) = self.leading(cluster) else { return };
+        let Some(follower) = self.dispensable_follower(cluster, leader) else {
+            return;
+        };
+        self.stop_snapshots_and_reordering();
+        if let Some(raft) = &mut cluster.servers[leader].raft {
+            raft.set_max_inflight_bytes(1);
+        }
+        cluster
+            .trace
+            .say(|| format!("{} misses a snapshot and later entries", name(follower)));
+        self.network.cut(1 << Network::link(leader, follower), 1);
+        let Some(missed) = self.propose_padded(cluster, ENTRY_BYTES) else {
+            return;
+        };
+        self.step_until(cluster, |scenario, _| scenario.services[leader].applied >= missed.index);
+        self.take_snapshot(cluster, leader);
+        let backlog = (0..BACKLOG_ENTRIES).map(|_| self.propose_padded(cluster, ENTRY_BYTES));
+        let last = backlog.last().flatten().unwrap_or(missed);
+        self.step_until(cluster, |scenario, _| scenario.services[leader].applied >= last.index);
+        self.network.mend();
+        self.step_until(cluster, |_, cluster| {
+            match_index(cluster, leader, follower) >= Some(missed.index)
+        });
+
+        let snapshot_index = |cluster: &Cluster| cluster.status(follower).map(|status| status.snapshot_index);
+        let installed = snapshot_index(cluster);
+        self.take_snapshot(cluster, leader);
+        self.recover(cluster);
+        // A new leader knows nothing of the first transfer.
+        if self.still_led(cluster, missed) {
+            cluster.check(liveness::require(snapshot_index(cluster) == installed, || {
+                format!("{} needs a second snapshot (rule 94)", name(follower))
+            }));
+        }
+        cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+    }
+
+    fn take_snapshot(&mut self, cluster: &mut Cluster, at: usize) {
+        self.freeze(cluster, at);
+        self.step_until(cluster, |scenario, _| scenario.services[at].frozen.is_none());
+    }
+
+    /// Runs single events until `is_done`, for at most the time of a recovery.
+    fn step_until(&mut self, cluster: &mut Cluster, is_done: impl Fn(&Scenario, &Cluster) -> bool) {
+        let bound_us = cluster.now_us + self.recovery_us(cluster);
+        while cluster.violation.is_none() && cluster.now_us < bound_us && !is_done(self, cluster) {
+            cluster.run(self, bound_us, cluster.stats.steps + 1);
+        }
+    }
+}
+
+fn match_index(cluster: &Cluster, leader: usize, follower: usize) -> Option<Index> {
+    let peers = cluster.servers[leader].raft.as_ref()?.peers();
+    let peer = peers.iter().find(|peer| peer.id == follower as NodeId + 1)?;
+    Some(peer.match_index)
+}
