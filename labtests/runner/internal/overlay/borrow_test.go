@@ -229,3 +229,26 @@ func count() { level++ }
 		})
 	}
 }
+
+func TestInitDoesNotEnableALoggerWithoutItsSetup(t *testing.T) {
+	t.Parallel()
+	for setup, copied := range map[string]bool{
+		`func init() { out = os.Stderr }`:           true,
+		`func init() { out, _ = os.Create("log") }`: false,
+		`func calledByMake() { out = os.Stderr }`:   false,
+	} {
+		tree := testlab.Write(t, 2023, false)
+		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
+import "os"
+var verbose bool
+var out *os.File
+func init() { verbose = true }
+func note() { if verbose { println(out.Name()) } }
+`+setup)
+		add(t, tree.Dir, "config.go", "func used() { note() }")
+		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]
+		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") != copied {
+			t.Errorf("with %q, this is copied:\n%s", setup, got)
+		}
+	}
+}

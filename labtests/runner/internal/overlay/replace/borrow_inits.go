@@ -3,6 +3,7 @@ package replace
 import (
 	"fmt"
 	"go/ast"
+	"go/token"
 	"maps"
 	"path"
 	"regexp"
@@ -28,7 +29,9 @@ func (in initializer) changesFiles() bool {
 // count. For an initializer that changes files, such as a debug log, neither does a use that may be disabled.
 func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
-	for waiting := initializers(lenders); len(waiting) > 0; {
+	waiting := initializers(lenders)
+	total := len(waiting)
+	for len(waiting) > 0 {
 		borrowed := borrowedState(lenders) // a copied initializer can add to it
 		mayRun, doesRun := f.liveNames(harness, candidates, false), f.liveNames(harness, candidates, true)
 		i := slices.IndexFunc(waiting, func(in initializer) bool {
@@ -39,7 +42,7 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] && live[name] })
 		})
 		if i < 0 {
-			return
+			break
 		}
 		next := waiting[i]
 		waiting = slices.Delete(waiting, i, i+1)
@@ -49,6 +52,51 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 				"with the replacement for package %s: set up your helpers in an init function of their own", at.Filename, at.Line, f.Name))
 			f.Texts, f.Added = texts, added
 			return
+		}
+	}
+	if len(waiting) == total {
+		return
+	}
+	// A copied initializer may enable code whose other setup is left out.
+	if name := withoutSetup(lenders, waiting, f.liveNames(harness, candidates, false)); name != "" {
+		f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because the code that sets up %s does not run "+
+			"with the replacement for package %s: set it up where you declare it", name, f.Name))
+		f.Texts, f.Added = texts, added
+	}
+}
+
+// withoutSetup returns a live borrowed name that a skipped initializer uses or only replaced code assigns, or "".
+func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool) string {
+	inSource, inCopy := map[string]bool{}, map[string]bool{}
+	for _, l := range lenders {
+		addAssigned(inSource, l.file)
+		for _, loan := range l.lent {
+			addAssigned(inCopy, loan.node)
+		}
+	}
+	for _, name := range borrowedState(lenders) {
+		isSkipped := slices.ContainsFunc(skipped, func(in initializer) bool { return in.names[name] })
+		if live[name] && (isSkipped || inSource[name] && !inCopy[name]) {
+			return name
+		}
+	}
+	return ""
+}
+
+// addAssigned adds the variables that node assigns with =, also in a declaration.
+func addAssigned(names map[string]bool, node ast.Node) {
+	for n := range ast.Preorder(node) {
+		switch n := n.(type) {
+		case *ast.AssignStmt:
+			for _, target := range n.Lhs {
+				if ident, ok := target.(*ast.Ident); ok && n.Tok == token.ASSIGN {
+					names[ident.Name] = true
+				}
+			}
+		case *ast.ValueSpec:
+			for _, ident := range n.Names {
+				names[ident.Name] = names[ident.Name] || len(n.Values) > 0
+			}
 		}
 	}
 }
