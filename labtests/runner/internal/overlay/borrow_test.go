@@ -192,6 +192,7 @@ var set bool
 type counter struct{}
 func (counter) add() { level++ }
 var tracer *counter
+var preset = &counter{}
 func count() { level++ }
 `
 	const plain, withFile = "func init() { level = 7 }", `import "os"; func init() { os.Create("log"); level = 7 }`
@@ -199,6 +200,8 @@ func count() { level++ }
 		"if off { level++ }":                    nil,
 		"if verbosity > 0 && set { level++ }":   nil,
 		"if off { tracer.add() }":               nil,
+		"if off { preset.add() }":               nil,
+		"preset.add()":                          {plain, withFile},
 		"tracer.add()":                          {plain, withFile},
 		"if off { count() }":                    nil,
 		"if off { counter{}.add() }":            nil,
@@ -208,7 +211,7 @@ func count() { level++ }
 		"if !off { level++ }":                   {plain, withFile},
 		"counter{}.add()":                       {plain, withFile},
 		"if off { println() } else { level++ }": {plain, withFile},
-		"if level > 0 && off { println() }":     {plain, withFile},
+		"if level > 0 && off { println() }":     {plain},
 		"goto end; return; end: level++":        {plain, withFile},
 	} {
 		t.Run(body, func(t *testing.T) {

@@ -68,7 +68,7 @@ func inertNames(decl ast.Decl) (names []string) {
 			case *ast.TypeSpec:
 				names = append(names, spec.Name.Name)
 			case *ast.ValueSpec:
-				if len(spec.Values) > 0 {
+				if hasCall(spec) {
 					return nil
 				}
 				for _, name := range spec.Names {
@@ -78,6 +78,15 @@ func inertNames(decl ast.Decl) (names []string) {
 		}
 	}
 	return names
+}
+
+func hasCall(node ast.Node) bool {
+	for n := range ast.Preorder(node) {
+		if _, ok := n.(*ast.CallExpr); ok {
+			return true
+		}
+	}
+	return false
 }
 
 func (c *liveCode) add(root ast.Node) {
@@ -91,7 +100,9 @@ func (c *liveCode) add(root ast.Node) {
 		case *ast.IfStmt:
 			if c.isAlways(false, node.Cond) {
 				c.add(node.Init)
-				c.add(node.Cond)
+				if isSwitch := c.skipsGuards && c.isInHelper && !hasCall(node.Cond); !isSwitch {
+					c.add(node.Cond)
+				}
 				c.add(node.Else)
 				return false
 			}
