@@ -209,7 +209,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("resends-short-entries", "flow::rule_81_short_entries_get_the_time_that_an_earlier_one_took"),
     ("old-reply-resends", "flow::rule_81_a_late_reply_causes_no_copy"),
     ("no-slow-start", "flow::rule_82_requests_at_most_double"),
-    ("compacts-after-install", "backlog::rule_94_a_follower_catches_up_after_one_snapshot"),
+    ("compacts-after-install", "backlog::rule_94_a_follower_catches_up_after_two_snapshots"),
     ("withholds-removal", "removal::rule_93_a_removed_server_gets_the_entries_that_flow_control_has_held_back"),
 ];
 

@@ -1,5 +1,6 @@
 //! What a leader knows of one follower, and which request it sends to it next.
 
+use super::backlog::Backlog;
 use super::pace::Pace;
 use super::progress::{Mode, Progress};
 use crate::Index;
@@ -13,8 +14,6 @@ const CHUNK_RETRY_HEARTBEATS: u64 = 3;
 const SNAPSHOT_RETRY_HEARTBEATS: u64 = 20;
 /// Election timeouts without a reply after which the leader keeps no entries for a follower.
 const SILENCE_TIMEOUTS: u64 = 4;
-/// The most by which a follower's backlog may grow after it has installed a snapshot.
-const BACKLOG_GROWTH_BYTES_MAX: usize = 1 << 20;
 
 /// The kind of request that a follower gets next.
 #[derive(Clone, Copy, Debug)]
@@ -33,9 +32,8 @@ pub(crate) struct Follower {
     pub(crate) progress: Progress,
     pub(crate) pace: Pace,
     catch_up: CatchUp,
-    /// How many bytes of compacted entries the leader keeps for it. This is 0 except between the end
-    /// of a snapshot transfer and the moment when it has caught up (rule 94).
-    backlog_bytes_max: usize,
+    /// Set from the end of a snapshot transfer until the follower has caught up.
+    backlog: Option<Backlog>,
 }
 
 /// Thesis §4.2.1: a learner receives the log in rounds, each up to the last index at the start
@@ -63,7 +61,7 @@ impl Follower {
                 started_ms: now_ms,
                 was_last_short: false,
             },
-            backlog_bytes_max: 0,
+            backlog: None,
         }
     }
 
@@ -79,16 +77,14 @@ impl Follower {
         }
     }
 
-    /// Follows an acknowledgement. If that has ended a snapshot transfer, the follower may fetch the later
-    /// entries for as long as it does not fall much further behind (rule 94).
-    pub(crate) fn limit_backlog(&mut self, was_in_transfer: bool, log: &Log, commit: Index) {
-        if self.progress.match_index >= commit {
-            self.backlog_bytes_max = 0;
-        } else if was_in_transfer && self.progress.is_replicating() {
-            // Even on a fast link, the backlog grows during the first round trips.
+    /// Updates the backlog after an acknowledgement, which may have ended a snapshot transfer (rule 94).
+    pub(crate) fn track_backlog(&mut self, was_in_transfer: bool, log: &Log, commit: Index) {
+        if was_in_transfer && self.progress.is_replicating() {
             let bytes = log.cost_after(self.progress.match_index);
-            self.backlog_bytes_max = bytes + bytes.min(BACKLOG_GROWTH_BYTES_MAX);
+            self.backlog = Some(Backlog::new(log.last_index(), bytes, self.backlog));
         }
+        self.backlog
+            .take_if(|backlog| backlog.is_cleared(&self.progress, commit));
     }
 
     /// The index after which the leader keeps its entries for this follower, if any, when a new
@@ -102,7 +98,7 @@ impl Follower {
             return Some(snapshot.index);
         }
         // A part of the backlog would not spare the follower another snapshot.
-        let oldest = covered - log.count_within(covered, self.backlog_bytes_max);
+        let oldest = covered - log.count_within(covered, self.backlog?.kept_bytes_max());
         (progress.match_index >= oldest).then_some(progress.match_index)
     }
 

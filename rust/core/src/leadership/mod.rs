@@ -1,5 +1,6 @@
 //! The state that only a leader has. The code that acts on it is in `raft/leader`.
 
+mod backlog;
 mod flow;
 mod follower;
 mod pace;

@@ -1,9 +1,11 @@
-//! A follower that has installed a snapshot gets the later entries, although the leader compacts them (rule 94).
+//! A follower that has installed two snapshots gets the later entries, although the leader compacts them (rule 94).
 
 use pontoon_core::{Index, NodeId};
 
 use super::Scenario;
+use super::links::has_entry;
 use super::network::Network;
+use super::recovery::Probe;
 use crate::cluster::Cluster;
 use crate::invariant::{liveness, name};
 
@@ -13,8 +15,8 @@ const BACKLOG_ENTRIES: usize = 8;
 const ENTRY_BYTES: usize = 4000;
 
 impl Scenario {
-    /// Makes a follower of an idle cluster miss a snapshot and some later entries. The leader takes
-    /// another snapshot as soon as it learns that the first is installed.
+    /// Makes a follower of an idle cluster install two snapshots without catching up. The leader takes
+    /// a third as soon as it learns that the second is installed.
     pub(super) fn compact_after_install(&mut self, cluster: &mut Cluster) {
         let Some(leader) = self.leading(cluster) else { return };
         let Some(follower) = self.dispensable_follower(cluster, leader) else {
@@ -24,34 +26,42 @@ impl Scenario {
         if let Some(raft) = &mut cluster.servers[leader].raft {
             raft.set_max_inflight_bytes(1);
         }
-        cluster
-            .trace
-            .say(|| format!("{} misses a snapshot and later entries", name(follower)));
-        self.network.cut(1 << Network::link(leader, follower), 1);
-        let Some(missed) = self.propose_padded(cluster, ENTRY_BYTES) else {
-            return;
-        };
-        self.step_until(cluster, |scenario, _| scenario.services[leader].applied >= missed.index);
-        self.take_snapshot(cluster, leader);
-        let backlog = (0..BACKLOG_ENTRIES).map(|_| self.propose_padded(cluster, ENTRY_BYTES));
-        let last = backlog.last().flatten().unwrap_or(missed);
-        self.step_until(cluster, |scenario, _| scenario.services[leader].applied >= last.index);
-        self.network.mend();
-        self.step_until(cluster, |_, cluster| {
-            match_index(cluster, leader, follower) >= Some(missed.index)
-        });
+        let current_term = |cluster: &Cluster| cluster.status(leader).map(|status| status.term);
+        let term = current_term(cluster);
+        let mut backlog: Option<Probe> = None;
+        let mut has_caught_up = false;
+        for _ in 0..2 {
+            cluster
+                .trace
+                .say(|| format!("{} misses a snapshot and later entries", name(follower)));
+            self.network.cut(1 << Network::link(leader, follower), 1);
+            cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+            has_caught_up = backlog.is_some_and(|last| has_entry(cluster, follower, last));
+            let missed = self.apply_entries(cluster, leader, 1).map(|probe| probe.index);
+            self.take_snapshot(cluster, leader);
+            backlog = self.apply_entries(cluster, leader, BACKLOG_ENTRIES);
+            self.network.mend();
+            self.step_until(cluster, |_, cluster| match_index(cluster, leader, follower) >= missed);
+        }
 
         let snapshot_index = |cluster: &Cluster| cluster.status(follower).map(|status| status.snapshot_index);
         let installed = snapshot_index(cluster);
         self.take_snapshot(cluster, leader);
         self.recover(cluster);
-        // A new leader knows nothing of the first transfer.
-        if self.still_led(cluster, missed) {
+        // A new leader knows nothing of the earlier transfers.
+        if !has_caught_up && current_term(cluster) == term {
             cluster.check(liveness::require(snapshot_index(cluster) == installed, || {
-                format!("{} needs a second snapshot (rule 94)", name(follower))
+                format!("{} needs a third snapshot (rule 94)", name(follower))
             }));
         }
         cluster.run(self, cluster.now_us + self.few_rounds_us(), u64::MAX);
+    }
+
+    /// Proposes `count` commands, waits until `leader` has applied them, and returns the last.
+    fn apply_entries(&mut self, cluster: &mut Cluster, leader: usize, count: usize) -> Option<Probe> {
+        let last = (0..count).map(|_| self.propose_padded(cluster, ENTRY_BYTES)).last()??;
+        self.step_until(cluster, |scenario, _| scenario.services[leader].applied >= last.index);
+        Some(last)
     }
 
     fn take_snapshot(&mut self, cluster: &mut Cluster, at: usize) {

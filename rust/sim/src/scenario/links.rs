@@ -472,7 +472,7 @@ fn declare(cluster: &mut Cluster, at: usize, delivery: Delivery) {
     }
 }
 
-fn has_entry(cluster: &Cluster, at: usize, probe: Probe) -> bool {
+pub(super) fn has_entry(cluster: &Cluster, at: usize, probe: Probe) -> bool {
     cluster
         .status(at)
         .is_some_and(|status| status.last_index >= probe.index)

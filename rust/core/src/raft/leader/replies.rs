@@ -80,7 +80,7 @@ impl Raft {
         let follower = self.role.follower(position);
         let was_in_transfer = matches!(follower.progress.mode, Mode::Snapshot { .. });
         follower.acknowledged(&self.config, self.now_ms, index, base_index);
-        follower.limit_backlog(was_in_transfer, &self.log, self.commit);
+        follower.track_backlog(was_in_transfer, &self.log, self.commit);
     }
 
     /// The follower's match index may have advanced.
