@@ -133,7 +133,7 @@ impl Follower {
             progress.begin_snapshot(snapshot.clone());
             pace.resend_now();
         } else {
-            progress.probe(base_index + 1);
+            progress.skip_compacted(base_index);
         }
     }
 

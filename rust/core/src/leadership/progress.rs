@@ -249,6 +249,15 @@ impl Progress {
         self.position_learned();
     }
 
+    /// Probes at the start of the leader's log, after `base_index`. Probes in flight still count, because a
+    /// follower that rejects one lacks the later entries too, and a round trip can take many compactions (rule 61).
+    pub(crate) fn skip_compacted(&mut self, base_index: Index) {
+        match self.mode {
+            Mode::Probe if !self.has_rejected => self.next_index = base_index + 1,
+            _ => self.probe(base_index + 1),
+        }
+    }
+
     /// Starts sending `snapshot`.
     pub(crate) fn begin_snapshot(&mut self, snapshot: Snapshot) {
         self.mode = Mode::Snapshot {

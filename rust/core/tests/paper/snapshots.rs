@@ -186,3 +186,17 @@ fn a_transfer_goes_on_with_its_own_snapshot() {
         (2, 4, "4567".into())
     );
 }
+
+/// A rejection starts an out-of-band transfer even if the leader compacts in every round trip. §7; rules 37 and 61
+#[test]
+fn a_compaction_does_not_make_a_rejection_stale() {
+    let mut server = server().tune(|c| c.snapshots_by_reference = true).term(1).lead();
+    server.is_acked_by(2).proposes("a");
+    server.is_acked_by(2).snapshots(1, "a").sent();
+    let probe = server.waits(150).append_to(3);
+    assert_eq!(probe.prev_log_index, 1);
+    server.proposes("b");
+    server.is_acked_by(2).snapshots(2, "ab").waits(150).sent();
+    server.hears(conflict(2, probe.seq, 0, 0).by(3));
+    assert_eq!(server.piece_to(3).last_included_index, 2);
+}
