@@ -61,10 +61,11 @@ func (n *Node) resign(ctx context.Context) error {
 	if len(targets) == 0 {
 		return err
 	}
-	successors := n.findSuccessors(ctx, targets, search, func(roundTrip time.Duration) searchTime {
+	began := time.Now()
+	successors := n.findSuccessors(ctx, targets, search, func(trips roundTrips) searchTime {
 		limit := n.replica.electionTimeoutMin // a voter with a longer round trip could not stay the leader
 		if deadline, ok := ctx.Deadline(); ok {
-			return decideSearchTime(limit, time.Until(deadline), roundTrip, saveTime)
+			return decideSearchTime(limit, deadline.Sub(began), trips, saveTime)
 		}
 		return searchTime{limit, limit, limit}
 	})
@@ -91,9 +92,14 @@ func (n *Node) resign(ctx context.Context) error {
 	return err
 }
 
-// decideSearchTime decides how much of the time that is left goes to the choice of a successor, because any
+// slowDiskFactor is how many times as long as on this server a save may take on another voter.
+const slowDiskFactor = 4
+
+// decideSearchTime decides how much of the total time goes to the choice of a successor, because any
 // successor is better than none.
-func decideSearchTime(limit, left, roundTrip, save time.Duration) searchTime {
+func decideSearchTime(limit, total time.Duration, trips roundTrips, save time.Duration) searchTime {
+	roundTrip := trips.shortest
+	left := total - roundTrip
 	step := roundTrip + save
 	spare := left - 3*step // for the request to campaign, the votes and the new leader's first entry
 	// A distant voter needs two more round trips after its reply. One as near as the first always gets its turn.
@@ -104,9 +110,23 @@ func decideSearchTime(limit, left, roundTrip, save time.Duration) searchTime {
 		return searchTime{replies, replies, stalled}
 	}
 	// A voter that is applying entries may still hang, so the search gets all the time that the transfer can
-	// spare. That allows for one more round trip, and for voters whose disks are four times as slow as this one.
-	catchUp := min(stalled, left-3*(roundTrip+4*save)-roundTrip)
-	return searchTime{replies, max(catchUp, replies/4), stalled}
+	// spare. That allows for one more round trip, and for slow disks.
+	catchUp := min(stalled, left-3*(roundTrip+slowDiskFactor*save)-roundTrip)
+	// With every voter's round trip known, most of that extra round trip can go to another round of replies.
+	rounds := min(limit, total/2, timeForRounds(total, trips.longest, save)-roundTrip)
+	return searchTime{replies, max(catchUp, replies/4, rounds), max(stalled, rounds)}
+}
+
+// timeForRounds returns the duration of the whole rounds of replies that fit before a transfer. A part of a
+// round would only delay the transfer. It returns 0 if the round trip is unknown or no second round fits.
+func timeForRounds(total, roundTrip, save time.Duration) time.Duration {
+	margin := roundTrip / 4                                  // for jitter, and for the pauses between the rounds
+	transfer := 2*roundTrip + 4*slowDiskFactor*save + margin // three saves, after one that may be in progress
+	rounds := (total - transfer - margin).Truncate(roundTrip)
+	if roundTrip == 0 || rounds < 2*roundTrip {
+		return 0
+	}
+	return rounds + margin
 }
 
 // transferTargets returns the reachable voters, the most up-to-date first. It returns none and no

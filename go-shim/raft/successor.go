@@ -82,6 +82,12 @@ type searchTime struct {
 	stalled time.Duration // replaces both while the best voter has applied nothing since its previous reply
 }
 
+// roundTrips is how long the voters' first replies took.
+type roundTrips struct {
+	shortest time.Duration
+	longest  time.Duration // 0 until the last pending voter replies
+}
+
 // compareVoters orders the better successor first.
 func compareVoters(a, b voterReport) int {
 	return cmp.Or(cmp.Compare(a.readiness, b.readiness), cmp.Compare(b.applied, a.applied))
@@ -90,9 +96,9 @@ func compareVoters(a, b voterReport) int {
 func isPending(v voterReport) bool { return v.readiness == voterPending }
 
 // findSuccessors asks the voters until decideSuccessor has decided, and returns its choice. It calls limit
-// with the time that the first reply took.
+// at each voter's first reply.
 func (n *Node) findSuccessors(
-	ctx context.Context, voters []uint64, h handover, limit func(roundTrip time.Duration) searchTime,
+	ctx context.Context, voters []uint64, h handover, limit func(roundTrips) searchTime,
 ) []voterReport {
 	began := time.Now()
 	var askers sync.WaitGroup
@@ -110,6 +116,7 @@ func (n *Node) findSuccessors(
 		}()
 	}
 	var repliesTimeout, catchUpTimeout, stalledTimeout <-chan time.Time
+	var trips roundTrips
 	appliedBefore := map[uint64]uint64{}
 	for {
 		if step, successors := decideSuccessor(reports, h); step != keepAsking {
@@ -125,15 +132,24 @@ func (n *Node) findSuccessors(
 		case report := <-replies:
 			latest := &reports[slices.Index(voters, report.id)]
 			appliedBefore[report.id] = latest.applied
-			if isPending(*latest) {
+			isFirst := isPending(*latest)
+			if isFirst {
 				appliedBefore[report.id] = report.applied
 			}
 			*latest = report
-			if timeout == nil && report.readiness != voterSilent {
-				allowed := limit(time.Since(began))
-				repliesTimeout, catchUpTimeout = time.After(allowed.replies), time.After(allowed.catchUp)
-				stalledTimeout = time.After(allowed.stalled)
+			if !isFirst || report.readiness == voterSilent {
+				continue
 			}
+			elapsed := time.Since(began)
+			if timeout == nil {
+				trips.shortest = elapsed
+			}
+			if !slices.ContainsFunc(reports, isPending) {
+				trips.longest = elapsed
+			}
+			allowed, used := limit(trips), elapsed-trips.shortest
+			repliesTimeout, catchUpTimeout = time.After(allowed.replies-used), time.After(allowed.catchUp-used)
+			stalledTimeout = time.After(allowed.stalled - used)
 		case <-timeout:
 			h.isOutOfTime = true
 		case <-ctx.Done():

@@ -103,7 +103,7 @@ func (n *Node) stepDown() {
 		voters, err = r.transferTargets()
 		return err
 	})
-	limit := func(time.Duration) searchTime {
+	limit := func(roundTrips) searchTime {
 		return searchTime{r.electionTimeout, r.electionTimeout, r.electionTimeout}
 	}
 	successors := n.findSuccessors(r.ctx, voters, handover{index: index}, limit)

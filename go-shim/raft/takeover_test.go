@@ -383,3 +383,34 @@ func TestShutdownWithAShortDeadlineSpendsNoReserveOnAKnownRoundTrip(t *testing.T
 		}
 	}
 }
+
+func TestShutdownWithADeadlineOfFewRoundTripsPassesOverAVoterThatHangs(t *testing.T) {
+	const ms = time.Millisecond
+	for _, test := range []struct{ deadline, roundTrip, hangsAfter time.Duration }{
+		{300 * ms, 40 * ms, 100 * ms},
+		{700 * ms, 100 * ms, 100 * ms},
+	} {
+		runBulk(t, bulkOptions{}, func(c *bulk) {
+			leader, hung, healthy := c.roles()
+			hung, healthy = min(hung, healthy), max(hung, healthy) // a tie goes to the lower ID
+			// The odd durations keep events from coinciding, which would leave the FSMs' batches to chance.
+			c.Network.SetLinks(rafttest.Link{Delay: test.roundTrip/2 + 137})
+			c.fsms[healthy].applyTime.Store(int64(5 * ms))
+			c.fsms[hung].applyTime.Store(int64(4 * ms))
+			for range 32 {
+				_, _, err := c.Nodes[leader].Start([]byte{1})
+				c.must(err)
+				time.Sleep(ms + 1709)
+			}
+			c.write(leader, 1, 1)
+			time.AfterFunc(test.hangsAfter, func() { c.fsms[hung].applyTime.Store(int64(time.Minute)) })
+			ctx, cancel := context.WithTimeout(c.Context(), test.deadline)
+			defer cancel()
+			c.must(c.Nodes[leader].Shutdown(ctx))
+			if c.Leader() != c.Nodes[healthy] {
+				c.Errorf("with a deadline of %v and a round trip of %v, the voter that hung after %v leads",
+					test.deadline, test.roundTrip, test.hangsAfter)
+			}
+		})
+	}
+}
