@@ -89,16 +89,42 @@ func addAssigned(names map[string]bool, node ast.Node) {
 		switch n := n.(type) {
 		case *ast.AssignStmt:
 			for _, target := range n.Lhs {
-				if ident, ok := target.(*ast.Ident); ok && n.Tok == token.ASSIGN {
+				if ident, ok := rootOf(target).(*ast.Ident); ok && n.Tok == token.ASSIGN {
 					names[ident.Name] = true
 				}
 			}
 		case *ast.ValueSpec:
 			for _, ident := range n.Names {
-				names[ident.Name] = names[ident.Name] || len(n.Values) > 0
+				names[ident.Name] = names[ident.Name] || slices.ContainsFunc(n.Values, isSetUp)
 			}
 		}
 	}
+}
+
+// rootOf returns the variable that a field or an element belongs to.
+func rootOf(target ast.Expr) ast.Expr {
+	switch target := target.(type) {
+	case *ast.SelectorExpr:
+		return rootOf(target.X)
+	case *ast.IndexExpr:
+		return rootOf(target.X)
+	}
+	return target
+}
+
+// isSetUp reports whether an initial value is more than nil or an empty container.
+func isSetUp(value ast.Expr) bool {
+	switch value := value.(type) {
+	case *ast.Ident:
+		return !slices.Contains([]string{"nil", "make", "new"}, value.Name)
+	case *ast.CallExpr:
+		return isSetUp(value.Fun)
+	case *ast.UnaryExpr:
+		return isSetUp(value.X)
+	case *ast.CompositeLit:
+		return len(value.Elts) > 0
+	}
+	return true
 }
 
 var anyError = regexp.MustCompile(``)
