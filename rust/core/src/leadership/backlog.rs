@@ -1,7 +1,7 @@
 //! The entries that a follower still lacks when it has installed a snapshot (rule 94).
 //!
 //! If the leader compacts them, the follower gets another snapshot. That is the faster way if the
-//! first transfer was merely delayed. If the next transfer leaves a backlog too, snapshots do not
+//! first transfer was merely delayed. If the next transfer leaves a similar backlog, snapshots do not
 //! close the gap, and the leader keeps the entries.
 
 use super::progress::Progress;
@@ -21,8 +21,8 @@ pub(super) struct Backlog {
 impl Backlog {
     /// `previous` is the backlog of the transfer before, unless the follower has caught up since.
     pub(super) fn new(last_index: Index, bytes: usize, previous: Option<Backlog>) -> Backlog {
-        // A much longer backlog than before comes from a delay, which another transfer may not have.
-        let is_kept = previous.is_some_and(|previous| bytes <= 2 * previous.bytes);
+        // If the two differ much, a transfer was delayed, and the next one may not be.
+        let is_kept = previous.is_some_and(|previous| (previous.bytes / 2..=2 * previous.bytes).contains(&bytes));
         Backlog {
             last_index,
             bytes,

@@ -116,8 +116,15 @@ fn rule_94_no_entries_are_kept_after_the_follower_has_caught_up() {
 
 /// After a delayed transfer, another snapshot is faster than the backlog. §7; rule 94
 #[test]
-fn rule_94_a_first_or_much_longer_backlog_is_replaced_by_a_snapshot() {
-    for (backlogs, is_replaced) in [(&[4][..], true), (&[2, 4], false), (&[2, 5], true), (&[2, 5, 5], false)] {
+fn rule_94_a_first_or_very_different_backlog_is_replaced_by_a_snapshot() {
+    for (backlogs, is_replaced) in [
+        (&[4][..], true),
+        (&[2, 4], false),
+        (&[2, 5], true),
+        (&[4, 2], false),
+        (&[5, 2], true),
+        (&[2, 5, 5], false),
+    ] {
         let mut server = leader(false);
         for backlog in backlogs {
             installs(&mut server, *backlog, "a");
