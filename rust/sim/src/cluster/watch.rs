@@ -152,7 +152,10 @@ impl Watch {
         let expected = votes::check_asked(at, self.profile, m, (before, after), hears_leader)?;
         let is_bound = self.read_lease && m.ballot != Ballot::TakeOver;
         let is_failing_over = deadline_ms == Some(self.failover_until_ms) && self.called_ms < self.failover_until_ms;
+        // The request can reveal a committed membership change, which ends the campaign (rule 20).
+        let is_outdated = after.commit_index > before.commit_index && after.role == Role::Follower;
         let is_rival = is_failing_over
+            && !is_outdated
             && (before.role, m.ballot) == (Role::PreCandidate, Ballot::PreVote)
             && m.term == before.term + 1;
         let outranks = is_rival && failover::comes_first(at, before, from, m);
