@@ -121,3 +121,18 @@ fn a_new_storage_joins_only_with_the_roster() {
         );
     }
 }
+
+/// A leader without identity sent the heartbeat before the upgrade, and had not learned the commit index yet.
+#[test]
+fn a_new_storage_can_still_join_after_it_has_rejected_an_old_leaders_heartbeat() {
+    let mut raft = start(0, Wiped);
+    let message = append(6).prev(13, 2).message.into_message();
+    let request = Envelope {
+        from: 2,
+        to: 1,
+        message,
+    };
+    raft.receive_labelled(0, 0, request, &Label::Absent).unwrap();
+    let member = reply_to_probe(&start(0, Joining), &mut start(1, Member));
+    assert_eq!(accepted(&raft, &member), "rvl");
+}

@@ -8,7 +8,7 @@
 
 use super::{Conflict, Credentials, Identity, IdentityState, Label, Record};
 use crate::leadership::{Leadership, Progress};
-use crate::message::{AppendEntriesReply, Appended, Envelope, Message};
+use crate::message::{AppendEntries, AppendEntriesReply, Appended, Envelope, Message};
 use crate::raft::promise;
 use crate::raft::state::{Raft, RoleState};
 use crate::raft::validate::ReceiveError;
@@ -258,7 +258,7 @@ impl Raft {
         }
         self.check_history(from, &message, sender);
         let leader_commit = match &message {
-            Message::AppendEntries(m) if is_from_leader => Some(m.leader_commit),
+            Message::AppendEntries(m) if is_from_leader && self.has_previous_entry(m) => Some(m.leader_commit),
             _ => None,
         };
         let snapshot_index = self.snapshot.index;
@@ -271,6 +271,12 @@ impl Raft {
             self.edit_identity(|own, _| own.is_blank = false);
         }
         self.review_trust();
+    }
+
+    /// Whether this server will accept a leader's request. If not, it is behind even if it has reached the
+    /// leader's commit index, which can be 0 after a restart.
+    fn has_previous_entry(&self, m: &AppendEntries) -> bool {
+        m.prev_log_index <= self.commit || self.log.term(m.prev_log_index) == Some(m.prev_log_term)
     }
 
     /// Takes the cluster ID from the current leader, and the roster from any member.
