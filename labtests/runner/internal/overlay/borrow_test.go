@@ -236,21 +236,25 @@ func count() { level++ }
 func TestInitDoesNotEnableALoggerWithoutItsSetup(t *testing.T) {
 	t.Parallel()
 	for setup, copied := range map[string]bool{
-		`func init() { out = os.Stderr }`:                true,
-		`func init() { out, _ = os.Create("log") }`:      false,
-		`func calledByMake() { out = os.Stderr }`:        false,
-		`func calledByMake() { files[0] = os.Stderr }`:   false,
-		`func calledByMake() { debug.file = os.Stderr }`: false,
+		`func init() { out = os.Stderr }`:                             true,
+		`func init() { out, _ = os.Create("log") }`:                   false,
+		`func calledByMake() { out = os.Stderr }`:                     false,
+		`func calledByMake() { files[0] = os.Stderr }`:                false,
+		`func calledByMake() { debug.file = os.Stderr }`:              false,
+		`func calledByMake() { open(&out) }; func open(**os.File) {}`: false,
+		`func calledByMake() { println(verbose, width, console) }`:    true,
 	} {
 		tree := testlab.Write(t, 2023, false)
 		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
 import "os"
 var verbose bool
+var width = 80
+var console = os.NewFile(2, "")
 var out *os.File = nil
 var files = map[int]*os.File{}
 var debug struct{ file *os.File }
 func init() { verbose = true }
-func note() { if verbose { println(out.Name(), files[0].Name(), debug.file.Name()) } }
+func note() { if verbose { println(width, console, out.Name(), files[0].Name(), debug.file.Name()) } }
 `+setup)
 		add(t, tree.Dir, "config.go", "func used() { note() }")
 		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]

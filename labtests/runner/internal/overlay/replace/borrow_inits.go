@@ -59,72 +59,71 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 	}
 	// A copied initializer may enable code whose other setup is left out.
 	if name := withoutSetup(lenders, waiting, f.liveNames(harness, candidates, false)); name != "" {
-		f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because the code that sets up %s does not run "+
+		f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because code that may set up %s does not run "+
 			"with the replacement for package %s: set it up where you declare it", name, f.Name))
 		f.Texts, f.Added = texts, added
 	}
 }
 
-// withoutSetup returns a live borrowed name that a skipped initializer uses or only replaced code assigns, or "".
+// withoutSetup returns a live borrowed name whose setup may be left out, or "". Any use of a variable in
+// code that is not copied may be setup, unless an initializer uses it and copied code assigns it as a whole.
 func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool) string {
-	inSource, inCopy := map[string]bool{}, map[string]bool{}
+	variables, assigned, leftOut := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, l := range lenders {
-		addAssigned(inSource, l.file)
+		copied := map[ast.Node]bool{}
 		for _, loan := range l.lent {
-			addAssigned(inCopy, loan.node)
+			copied[loan.node] = true
+			addAssigned(assigned, loan.node)
+			if spec, ok := loan.node.(*ast.ValueSpec); ok && !slices.ContainsFunc(spec.Values, needsNoSetup) {
+				for _, name := range spec.Names {
+					variables[name.Name] = true
+				}
+			}
 		}
+		ast.Inspect(l.file, func(n ast.Node) bool {
+			if ident, ok := n.(*ast.Ident); ok {
+				leftOut[ident.Name] = true
+			}
+			return !copied[n]
+		})
 	}
+	all := initializers(lenders)
 	for _, name := range borrowedState(lenders) {
-		isSkipped := slices.ContainsFunc(skipped, func(in initializer) bool { return in.names[name] })
-		if live[name] && (isSkipped || inSource[name] && !inCopy[name]) {
+		usesName := func(in initializer) bool { return in.names[name] }
+		isSetUp := assigned[name] && slices.ContainsFunc(all, usesName)
+		mayLackSetup := variables[name] && leftOut[name] && !isSetUp
+		if live[name] && (mayLackSetup || slices.ContainsFunc(skipped, usesName)) {
 			return name
 		}
 	}
 	return ""
 }
 
-// addAssigned adds the variables that node assigns with =, also in a declaration.
+// needsNoSetup recognizes an initial value such as 1, true or log.New(…).
+func needsNoSetup(value ast.Expr) bool {
+	switch value := value.(type) {
+	case *ast.BasicLit:
+		return true
+	case *ast.Ident:
+		return value.Name == "true" || value.Name == "false"
+	case *ast.CallExpr:
+		_, isQualified := value.Fun.(*ast.SelectorExpr)
+		return isQualified
+	}
+	return false
+}
+
+// addAssigned adds the variables that node assigns as a whole with =.
 func addAssigned(names map[string]bool, node ast.Node) {
 	for n := range ast.Preorder(node) {
-		switch n := n.(type) {
-		case *ast.AssignStmt:
-			for _, target := range n.Lhs {
-				if ident, ok := rootOf(target).(*ast.Ident); ok && n.Tok == token.ASSIGN {
+		if assignment, ok := n.(*ast.AssignStmt); ok && assignment.Tok == token.ASSIGN {
+			for _, target := range assignment.Lhs {
+				if ident, ok := target.(*ast.Ident); ok {
 					names[ident.Name] = true
 				}
 			}
-		case *ast.ValueSpec:
-			for _, ident := range n.Names {
-				names[ident.Name] = names[ident.Name] || slices.ContainsFunc(n.Values, isSetUp)
-			}
 		}
 	}
-}
-
-// rootOf returns the variable that a field or an element belongs to.
-func rootOf(target ast.Expr) ast.Expr {
-	switch target := target.(type) {
-	case *ast.SelectorExpr:
-		return rootOf(target.X)
-	case *ast.IndexExpr:
-		return rootOf(target.X)
-	}
-	return target
-}
-
-// isSetUp reports whether an initial value is more than nil or an empty container.
-func isSetUp(value ast.Expr) bool {
-	switch value := value.(type) {
-	case *ast.Ident:
-		return !slices.Contains([]string{"nil", "make", "new"}, value.Name)
-	case *ast.CallExpr:
-		return isSetUp(value.Fun)
-	case *ast.UnaryExpr:
-		return isSetUp(value.X)
-	case *ast.CompositeLit:
-		return len(value.Elts) > 0
-	}
-	return true
 }
 
 var anyError = regexp.MustCompile(``)
