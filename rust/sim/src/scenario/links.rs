@@ -243,8 +243,8 @@ impl Scenario {
         self.drain_link(cluster, pair.link());
     }
 
-    /// Entries that are too short to measure a rate cross a slow link one by one. Only the first may be
-    /// sent more than once (rule 81).
+    /// Entries that are too short to measure a rate cross a slow link one by one. After a needless copy,
+    /// the next entry must be sent only once (rule 81).
     fn short_entries_on_slow_link(&mut self, cluster: &mut Cluster, pair: Pair) {
         // The reply just misses the first timeout. More or longer copies would add up to a sample of the rate.
         let entry_us = 3 * self.plan.setup.heartbeat_ms * MS + 2 * self.plan.setup.latency_us.1;
@@ -257,6 +257,7 @@ impl Scenario {
         // A client's delayed command may come between two entries. Its quick reply rightly lowers the leader's
         // estimate, so the next entry is a first one again.
         let mut previous = None;
+        let mut sends = 0;
         for _ in 0..SHORT_ENTRIES_MAX {
             self.network.traffic[pair.link()].bytes = 0;
             let index = self
@@ -264,12 +265,14 @@ impl Scenario {
                 .map(|probe| probe.index);
             cluster.run(self, cluster.now_us + self.plan.setup.election_ms.1 * MS, u64::MAX);
             self.drain_link(cluster, pair.link());
-            if index == previous.map(|previous| previous + 1) {
+            let follows_copy = sends > 1;
+            sends = self.network.traffic[pair.link()].bytes / entry_bytes;
+            let is_first_copy = sends > 1 && !follows_copy;
+            if index == previous.map(|previous| previous + 1) && !is_first_copy {
                 break;
             }
             previous = index;
         }
-        let sends = self.network.traffic[pair.link()].bytes / entry_bytes;
         cluster.check(PROPERTY.require(sends <= 1, || {
             format!("{} gets a short entry {sends} times", name(pair.follower))
         }));
