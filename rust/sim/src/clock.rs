@@ -43,6 +43,11 @@ impl Clock {
         Some(now_us.max(self.since_us + after_us))
     }
 
+    /// The simulated time in which this clock advances by `ms`.
+    pub(crate) fn duration_us(&self, ms: u64) -> u64 {
+        (1000 * ms * TRUE_RATE).div_ceil(self.rate)
+    }
+
     /// From now on it gains `ppm` microseconds a second (loses, if negative).
     pub(crate) fn set_rate(&mut self, now_us: u64, ppm: i64) {
         self.base_us = self.read_us(now_us);

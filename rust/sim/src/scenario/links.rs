@@ -313,7 +313,7 @@ impl Scenario {
         } else {
             0
         };
-        let allowed_us = self.few_rounds_us() + timeout_ms * MS;
+        let allowed_us = self.few_rounds_us() + cluster.servers[pair.leader].clock.duration_us(timeout_ms);
         cluster.run(self, cluster.now_us + allowed_us, u64::MAX);
         let (sent, follower) = (self.network.traffic[pair.link()].bytes, name(pair.follower));
         let checked = PROPERTY
@@ -363,8 +363,8 @@ impl Scenario {
         }
         self.network.mend();
         let Some(oldest) = oldest else { return };
-        let allowed_us =
-            self.plan.setup.election_ms.1 * MS + OLDEST_BYTES * 1000 * MS / (16 << 10) + self.few_rounds_us();
+        let timeout_ms = self.plan.setup.election_ms.1 + OLDEST_BYTES * 1000 / (16 << 10);
+        let allowed_us = self.few_rounds_us() + cluster.servers[pair.leader].clock.duration_us(timeout_ms);
         cluster.run(self, cluster.now_us + allowed_us, u64::MAX);
         let is_repaired = has_entry(cluster, pair.follower, oldest) || !self.still_led(cluster, oldest);
         cluster.check(PROPERTY.require(is_repaired, || {
