@@ -236,9 +236,13 @@ func count() { level++ }
 func TestInitDoesNotEnableALoggerWithoutItsSetup(t *testing.T) {
 	t.Parallel()
 	for setup, copied := range map[string]bool{
-		`func init() { out = os.Stderr }`:                             true,
-		`func init() { out, _ = os.Create("log") }`:                   false,
-		`func calledByMake() { out = os.Stderr }`:                     false,
+		`func init() { out = os.Stderr }`:                                                              true,
+		`func init() { out, _ = os.Create("log") }`:                                                    false,
+		`func calledByMake() { out = os.Stderr }`:                                                      false,
+		`func init() { files = make(map[int]*os.File) }; func calledByMake() { files[0] = os.Stderr }`: false,
+		`func init() { out = &os.File{} }; func calledByMake() { out.Sync() }`:                         false,
+		`func init() { out = os.Stderr }; func calledByMake() { out.Sync() }`:                          true,
+
 		`func calledByMake() { files[0] = os.Stderr }`:                false,
 		`func calledByMake() { debug.file = os.Stderr }`:              false,
 		`func calledByMake() { open(&out) }; func open(**os.File) {}`: false,

@@ -60,7 +60,7 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 	// A copied initializer may enable code whose other setup is left out.
 	if name := withoutSetup(lenders, waiting, f.liveNames(harness, candidates, false)); name != "" {
 		f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because code that may set up %s does not run "+
-			"with the replacement for package %s: set it up where you declare it", name, f.Name))
+			"with the replacement for package %s: initialize your helpers' variables where you declare them", name, f.Name))
 		f.Texts, f.Added = texts, added
 	}
 }
@@ -113,10 +113,25 @@ func needsNoSetup(value ast.Expr) bool {
 	return false
 }
 
-// addAssigned adds the variables that node assigns as a whole with =.
+// isContainer recognizes a new map, slice or struct, which other code may still have to fill.
+func isContainer(value ast.Expr) bool {
+	switch value := value.(type) {
+	case *ast.CompositeLit:
+		return true
+	case *ast.UnaryExpr:
+		return isContainer(value.X)
+	case *ast.CallExpr:
+		function, ok := value.Fun.(*ast.Ident)
+		return ok && (function.Name == "make" || function.Name == "new")
+	}
+	return false
+}
+
+// addAssigned adds the variables that node assigns as a whole with =, unless the value is a container.
 func addAssigned(names map[string]bool, node ast.Node) {
 	for n := range ast.Preorder(node) {
-		if assignment, ok := n.(*ast.AssignStmt); ok && assignment.Tok == token.ASSIGN {
+		assignment, ok := n.(*ast.AssignStmt)
+		if ok && assignment.Tok == token.ASSIGN && !slices.ContainsFunc(assignment.Rhs, isContainer) {
 			for _, target := range assignment.Lhs {
 				if ident, ok := target.(*ast.Ident); ok {
 					names[ident.Name] = true
