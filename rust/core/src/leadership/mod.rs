@@ -9,7 +9,7 @@ mod reads;
 
 pub use flow::Delivery;
 pub(crate) use follower::{Follower, Request};
-pub(crate) use progress::{Mode, Progress};
+pub(crate) use progress::Mode;
 pub(crate) use reads::{Acks, ReadRound, Reader, Reads};
 
 use crate::membership::Membership;

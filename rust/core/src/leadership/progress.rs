@@ -83,6 +83,15 @@ impl Progress {
         }
     }
 
+    /// Forgets the follower's position. The number of the latest request stays, so that the replies
+    /// in flight become stale once the position is known again.
+    pub(crate) fn reset(&mut self, last_index: Index) {
+        *self = Progress {
+            last_seq: self.last_seq,
+            ..Progress::new(last_index)
+        };
+    }
+
     pub(crate) fn is_replicating(&self) -> bool {
         matches!(self.mode, Mode::Replicate)
     }

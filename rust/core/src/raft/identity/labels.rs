@@ -7,7 +7,7 @@
 //! on record as unlabelled gets only labelled requests, which excludes it if it cannot read them.
 
 use super::{Conflict, Credentials, Identity, IdentityState, Label, Record};
-use crate::leadership::{Leadership, Progress};
+use crate::leadership::Leadership;
 use crate::message::{AppendEntries, AppendEntriesReply, Appended, Envelope, Message};
 use crate::raft::promise;
 use crate::raft::state::{Raft, RoleState};
@@ -354,7 +354,7 @@ impl Raft {
         // What one storage promised says nothing about another.
         match &mut self.role {
             RoleState::Leader(Leadership { followers, .. }) if is_replaced && has_replied => {
-                followers[position].progress = Progress::new(self.log.last_index());
+                followers[position].progress.reset(self.log.last_index());
             }
             RoleState::Candidate { votes, .. } if is_replaced => votes[position].granted = None,
             _ => {}
