@@ -267,3 +267,35 @@ func note() { if verbose { println(width, console, out.Name(), files[0].Name(), 
 		}
 	}
 }
+
+// The value's expression does not show whether Make still has to fill it, but the variable's type does.
+func TestInitDoesNotEnableALoggerThatMakeMayFill(t *testing.T) {
+	t.Parallel()
+	for declaration, copied := range map[string]bool{
+		"out int":              true,
+		"out func()":           true,
+		"out *os.File":         true,
+		"out map[int]*os.File": false,
+		"out []*os.File":       false,
+		"out *loggers":         false,
+		"out loggers":          false,
+		"out any":              false,
+		"out = loggers{}":      false,
+	} {
+		tree := testlab.Write(t, 2023, false)
+		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
+import "os"
+type loggers struct{ file *os.File }
+func create[T any](value T) T { return value }
+func init() { verbose, out = true, create(out) }
+func note() { if verbose { create(out) } }
+func calledByMake() { create(out) }
+var verbose bool
+var `+declaration)
+		add(t, tree.Dir, "config.go", "func used() { note() }")
+		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]
+		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") != copied {
+			t.Errorf("with var %s, this is copied:\n%s", declaration, got)
+		}
+	}
+}

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"go/ast"
 	"go/token"
+	"go/types"
 	"maps"
 	"path"
 	"regexp"
@@ -66,9 +67,11 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 }
 
 // withoutSetup returns a live borrowed name whose setup may be left out, or "". Any use of a variable in
-// code that is not copied may be setup, unless an initializer uses it and copied code assigns it as a whole.
+// code that is not copied may be setup, unless an initializer uses it and copied code assigns it as a whole,
+// and it has no parts to fill.
 func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool) string {
-	variables, assigned, leftOut := map[string]bool{}, map[string]bool{}, map[string]bool{}
+	variables := map[string]*ast.ValueSpec{}
+	assigned, leftOut := map[string]bool{}, map[string]bool{}
 	for _, l := range lenders {
 		copied := map[ast.Node]bool{}
 		for _, loan := range l.lent {
@@ -76,7 +79,7 @@ func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool
 			addAssigned(assigned, loan.node)
 			if spec, ok := loan.node.(*ast.ValueSpec); ok && !slices.ContainsFunc(spec.Values, needsNoSetup) {
 				for _, name := range spec.Names {
-					variables[name.Name] = true
+					variables[name.Name] = spec
 				}
 			}
 		}
@@ -90,8 +93,9 @@ func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool
 	all := initializers(lenders)
 	for _, name := range borrowedState(lenders) {
 		usesName := func(in initializer) bool { return in.names[name] }
-		isSetUp := assigned[name] && slices.ContainsFunc(all, usesName)
-		mayLackSetup := variables[name] && leftOut[name] && !isSetUp
+		spec, isVariable := variables[name]
+		isAssigned := assigned[name] && slices.ContainsFunc(all, usesName)
+		mayLackSetup := isVariable && leftOut[name] && (!isAssigned || mayHaveParts(spec.Type))
 		if live[name] && (mayLackSetup || slices.ContainsFunc(skipped, usesName)) {
 			return name
 		}
@@ -111,6 +115,20 @@ func needsNoSetup(value ast.Expr) bool {
 		return isQualified
 	}
 	return false
+}
+
+// mayHaveParts reports whether the student's code may fill a variable of this type, which is nil if it is inferred.
+// Basic types, functions and imported types such as *log.Logger count as complete once they are assigned.
+func mayHaveParts(declared ast.Expr) bool {
+	switch declared := declared.(type) {
+	case *ast.FuncType, *ast.SelectorExpr:
+		return false
+	case *ast.StarExpr:
+		return mayHaveParts(declared.X)
+	case *ast.Ident:
+		return types.Universe.Lookup(declared.Name) == nil || declared.Name == "any"
+	}
+	return true
 }
 
 // isContainer recognizes a new map, slice or struct, which other code may still have to fill.
