@@ -8,7 +8,9 @@ import (
 	"io"
 	"log/slog"
 	"net"
+	"slices"
 	"strings"
+	"sync"
 	"syscall"
 	"time"
 
@@ -106,10 +108,31 @@ func (t *TCP) accept() {
 
 var errOtherServer = errors.New("it looks for server")
 
-// rejection is a reason that is logged once in this minute.
-type rejection struct {
-	reason string
-	minute int64
+// recentReasonsMax bounds the memory of recentReasons, because a reason can differ with each connection.
+const recentReasonsMax = 64
+
+// recentReasons holds the reasons for rejections that have been logged in the current minute.
+type recentReasons struct {
+	mu      sync.Mutex
+	minute  int64
+	reasons []string
+}
+
+// add records a reason, and reports whether it is new.
+func (r *recentReasons) add(reason string) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if minute := time.Now().Unix() / 60; minute != r.minute {
+		r.minute, r.reasons = minute, nil
+	}
+	if slices.Contains(r.reasons, reason) {
+		return false
+	}
+	if len(r.reasons) == recentReasonsMax {
+		r.reasons = slices.Delete(r.reasons, 0, 1)
+	}
+	r.reasons = append(r.reasons, reason)
+	return true
 }
 
 // rejectionLevel keeps routine rejections out of the log: a probe that only opens the port, a request
@@ -120,7 +143,7 @@ func (t *TCP) rejectionLevel(err error) slog.Level {
 	if err == io.EOF || errors.Is(err, syscall.ECONNRESET) || t.options.Host != "" && isRoutine {
 		return slog.LevelDebug
 	}
-	if now := (rejection{err.Error(), time.Now().Unix() / 60}); t.rejected.Swap(now) == now {
+	if !t.rejected.add(err.Error()) {
 		return slog.LevelDebug
 	}
 	return slog.LevelWarn

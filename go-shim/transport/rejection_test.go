@@ -11,6 +11,7 @@ import (
 	"syscall"
 	"testing"
 	"testing/synctest"
+	"time"
 )
 
 func TestRepeatedRejectionIsLoggedAsOneWarning(t *testing.T) {
@@ -53,4 +54,34 @@ func TestRoutineRejectionIsNotAWarning(t *testing.T) {
 			t.Errorf("%+v has the level %v", c, got)
 		}
 	}
+}
+
+func TestAlternatingRejectionsWarnOnceAMinute(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var tcp TCP
+		for range 2 {
+			for _, want := range []slog.Level{slog.LevelWarn, slog.LevelDebug} {
+				for serial := range 3 {
+					if got := tcp.rejectionLevel(fmt.Errorf("certificate %d is revoked", serial)); got != want {
+						t.Errorf("certificate %d has level %v, want %v", serial, got, want)
+					}
+				}
+			}
+			time.Sleep(time.Minute) // virtual time
+		}
+	})
+}
+
+func TestManyReasonsAreAllLoggedInBoundedMemory(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var recent recentReasons
+		for port := range 3 * recentReasonsMax {
+			if reason := fmt.Sprint(port); !recent.add(reason) || recent.add(reason) {
+				t.Fatalf("reason %d is not new exactly once", port)
+			}
+		}
+		if len(recent.reasons) > recentReasonsMax {
+			t.Errorf("%d reasons are kept", len(recent.reasons))
+		}
+	})
 }

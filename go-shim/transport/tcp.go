@@ -141,9 +141,9 @@ type TCP struct {
 	limits   connLimits
 	// credentials are nil for plain text.
 	credentials     atomic.Pointer[credentials]
-	names           sync.Map     // by address, the name in a certificate that did not have the host
-	rejected        atomic.Value // the latest rejection
-	rejectedServers sync.Map     // by place, the minute in which its certificate was last logged
+	names           sync.Map // by address, the name in a certificate that did not have the host
+	rejected        recentReasons
+	rejectedServers sync.Map // by place, the minute in which its certificate was last logged
 	loopbackCheck   sync.Once
 
 	mu       sync.Mutex
