@@ -240,6 +240,7 @@ func TestInitDoesNotEnableALoggerWithoutItsSetup(t *testing.T) {
 		`func init() { out, _ = os.Create("log") }`:                                                    false,
 		`func calledByMake() { out = os.Stderr }`:                                                      false,
 		`func init() { files = make(map[int]*os.File) }; func calledByMake() { files[0] = os.Stderr }`: false,
+		`func init() { if !verbose { out = os.Stdout } }; func calledByMake() { out = os.Stderr }`:     false,
 		`func init() { out = &os.File{} }; func calledByMake() { out.Sync() }`:                         false,
 		`func init() { out = os.Stderr }; func calledByMake() { out.Sync() }`:                          true,
 

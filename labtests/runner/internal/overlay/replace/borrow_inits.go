@@ -67,11 +67,11 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 }
 
 // withoutSetup returns a live borrowed name whose setup may be left out, or "". Any use of a variable in
-// code that is not copied may be setup, unless an initializer uses it and copied code assigns it as a whole,
+// code that is not copied may be setup, unless an initializer uses it and only copied code assigns it as a whole,
 // and it has no parts to fill.
 func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool) string {
 	variables := map[string]*ast.ValueSpec{}
-	assigned, leftOut := map[string]bool{}, map[string]bool{}
+	assigned, reassigned, leftOut := map[string]bool{}, map[string]bool{}, map[string]bool{}
 	for _, l := range lenders {
 		copied := map[ast.Node]bool{}
 		for _, loan := range l.lent {
@@ -87,6 +87,9 @@ func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool
 			if ident, ok := n.(*ast.Ident); ok {
 				leftOut[ident.Name] = true
 			}
+			if _, ok := n.(*ast.AssignStmt); ok {
+				addAssigned(reassigned, n)
+			}
 			return !copied[n]
 		})
 	}
@@ -94,7 +97,7 @@ func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool
 	for _, name := range borrowedState(lenders) {
 		usesName := func(in initializer) bool { return in.names[name] }
 		spec, isVariable := variables[name]
-		isAssigned := assigned[name] && slices.ContainsFunc(all, usesName)
+		isAssigned := assigned[name] && !reassigned[name] && slices.ContainsFunc(all, usesName)
 		mayLackSetup := isVariable && leftOut[name] && (!isAssigned || mayHaveParts(spec.Type))
 		if live[name] && (mayLackSetup || slices.ContainsFunc(skipped, usesName)) {
 			return name
