@@ -273,26 +273,34 @@ func note() { if verbose { println(width, console, out.Name(), files[0].Name(), 
 func TestInitDoesNotEnableALoggerThatMakeMayFill(t *testing.T) {
 	t.Parallel()
 	for declaration, copied := range map[string]bool{
-		"out int":              true,
-		"out func()":           true,
-		"out *os.File":         true,
-		"out map[int]*os.File": false,
-		"out []*os.File":       false,
-		"out *loggers":         false,
-		"out loggers":          false,
-		"out any":              false,
-		"out = loggers{}":      false,
+		"out int":                   true,
+		"out level; type level int": true,
+		"out *loggers; func always() { out.print() }": true,
+		"out loggers; func always() { out.print() }":  false,
+		"out cycle; type cycle *cycle":                false,
+		"out func()":                                  true,
+		"out *os.File":                                true,
+		"out map[int]*os.File":                        false,
+		"out []*os.File":                              false,
+		"out *loggers":                                false,
+		"out loggers":                                 false,
+		"out any":                                     false,
+		"out = loggers{}":                             false,
 	} {
 		tree := testlab.Write(t, 2023, false)
 		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
 import "os"
 type loggers struct{ file *os.File }
+func (*loggers) print() {}
 func create[T any](value T) T { return value }
 func init() { verbose, out = true, create(out) }
 func note() { if verbose { create(out) } }
 func calledByMake() { create(out) }
 var verbose bool
 var `+declaration)
+		if strings.Contains(declaration, "always") {
+			add(t, tree.Dir, "config.go", "func alsoUsed() { always() }")
+		}
 		add(t, tree.Dir, "config.go", "func used() { note() }")
 		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]
 		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") != copied {

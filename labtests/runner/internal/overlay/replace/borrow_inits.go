@@ -3,8 +3,6 @@ package replace
 import (
 	"fmt"
 	"go/ast"
-	"go/token"
-	"go/types"
 	"maps"
 	"path"
 	"regexp"
@@ -32,6 +30,10 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
 	waiting := initializers(lenders)
 	total := len(waiting)
+	if total == 0 {
+		return
+	}
+	alwaysUsed := f.liveNames(harness, candidates, true) // before the initializers add their own uses
 	for len(waiting) > 0 {
 		borrowed := borrowedState(lenders) // a copied initializer can add to it
 		mayRun, doesRun := f.liveNames(harness, candidates, false), f.liveNames(harness, candidates, true)
@@ -59,106 +61,10 @@ func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
 		return
 	}
 	// A copied initializer may enable code whose other setup is left out.
-	if name := withoutSetup(lenders, waiting, f.liveNames(harness, candidates, false)); name != "" {
+	if name := withoutSetup(lenders, waiting, f.liveNames(harness, candidates, false), alwaysUsed); name != "" {
 		f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because code that may set up %s does not run "+
 			"with the replacement for package %s: initialize your helpers' variables where you declare them", name, f.Name))
 		f.Texts, f.Added = texts, added
-	}
-}
-
-// withoutSetup returns a live borrowed name whose setup may be left out, or "". Any use of a variable in
-// code that is not copied may be setup, unless an initializer uses it and only copied code assigns it as a whole,
-// and it has no parts to fill.
-func withoutSetup(lenders []*lender, skipped []initializer, live map[string]bool) string {
-	variables := map[string]*ast.ValueSpec{}
-	assigned, reassigned, leftOut := map[string]bool{}, map[string]bool{}, map[string]bool{}
-	for _, l := range lenders {
-		copied := map[ast.Node]bool{}
-		for _, loan := range l.lent {
-			copied[loan.node] = true
-			addAssigned(assigned, loan.node)
-			if spec, ok := loan.node.(*ast.ValueSpec); ok && !slices.ContainsFunc(spec.Values, needsNoSetup) {
-				for _, name := range spec.Names {
-					variables[name.Name] = spec
-				}
-			}
-		}
-		ast.Inspect(l.file, func(n ast.Node) bool {
-			if ident, ok := n.(*ast.Ident); ok {
-				leftOut[ident.Name] = true
-			}
-			if _, ok := n.(*ast.AssignStmt); ok {
-				addAssigned(reassigned, n)
-			}
-			return !copied[n]
-		})
-	}
-	all := initializers(lenders)
-	for _, name := range borrowedState(lenders) {
-		usesName := func(in initializer) bool { return in.names[name] }
-		spec, isVariable := variables[name]
-		isAssigned := assigned[name] && !reassigned[name] && slices.ContainsFunc(all, usesName)
-		mayLackSetup := isVariable && leftOut[name] && (!isAssigned || mayHaveParts(spec.Type))
-		if live[name] && (mayLackSetup || slices.ContainsFunc(skipped, usesName)) {
-			return name
-		}
-	}
-	return ""
-}
-
-// needsNoSetup recognizes an initial value such as 1, true or log.New(…).
-func needsNoSetup(value ast.Expr) bool {
-	switch value := value.(type) {
-	case *ast.BasicLit:
-		return true
-	case *ast.Ident:
-		return value.Name == "true" || value.Name == "false"
-	case *ast.CallExpr:
-		_, isQualified := value.Fun.(*ast.SelectorExpr)
-		return isQualified
-	}
-	return false
-}
-
-// mayHaveParts reports whether the student's code may fill a variable of this type, which is nil if it is inferred.
-// Basic types, functions and imported types such as *log.Logger count as complete once they are assigned.
-func mayHaveParts(declared ast.Expr) bool {
-	switch declared := declared.(type) {
-	case *ast.FuncType, *ast.SelectorExpr:
-		return false
-	case *ast.StarExpr:
-		return mayHaveParts(declared.X)
-	case *ast.Ident:
-		return types.Universe.Lookup(declared.Name) == nil || declared.Name == "any"
-	}
-	return true
-}
-
-// isContainer recognizes a new map, slice or struct, which other code may still have to fill.
-func isContainer(value ast.Expr) bool {
-	switch value := value.(type) {
-	case *ast.CompositeLit:
-		return true
-	case *ast.UnaryExpr:
-		return isContainer(value.X)
-	case *ast.CallExpr:
-		function, ok := value.Fun.(*ast.Ident)
-		return ok && (function.Name == "make" || function.Name == "new")
-	}
-	return false
-}
-
-// addAssigned adds the variables that node assigns as a whole with =, unless the value is a container.
-func addAssigned(names map[string]bool, node ast.Node) {
-	for n := range ast.Preorder(node) {
-		assignment, ok := n.(*ast.AssignStmt)
-		if ok && assignment.Tok == token.ASSIGN && !slices.ContainsFunc(assignment.Rhs, isContainer) {
-			for _, target := range assignment.Lhs {
-				if ident, ok := target.(*ast.Ident); ok {
-					names[ident.Name] = true
-				}
-			}
-		}
 	}
 }
 

@@ -1,0 +1,146 @@
+package replace
+
+import (
+	"go/ast"
+	"go/token"
+	"go/types"
+	"slices"
+)
+
+// withoutSetup returns a borrowed name that code in mayRun uses and whose setup may be left out, or "".
+// The tests use the names in alwaysUsed unconditionally.
+func withoutSetup(lenders []*lender, skipped []initializer, mayRun, alwaysUsed map[string]bool) string {
+	uses, all := findVariableUses(lenders), initializers(lenders)
+	for _, name := range borrowedState(lenders) {
+		usesName := func(in initializer) bool { return in.names[name] }
+		mayLackSetup := uses.mayLackSetup(name, slices.ContainsFunc(all, usesName), alwaysUsed[name])
+		if mayRun[name] && (mayLackSetup || slices.ContainsFunc(skipped, usesName)) {
+			return name
+		}
+	}
+	return ""
+}
+
+// variableUses records, by name, what the student's code does with the borrowed variables.
+type variableUses struct {
+	variables   map[string]*ast.ValueSpec // whose initial value may need setup
+	definitions map[string]ast.Expr       // of the borrowed types
+	assigned    map[string]bool           // by copied code
+	reassigned  map[string]bool           // by code that is left out
+	leftOut     map[string]bool           // named by code that is left out
+}
+
+func findVariableUses(lenders []*lender) variableUses {
+	u := variableUses{map[string]*ast.ValueSpec{}, map[string]ast.Expr{}, map[string]bool{}, map[string]bool{}, map[string]bool{}}
+	for _, l := range lenders {
+		copied := map[ast.Node]bool{}
+		for _, loan := range l.lent {
+			copied[loan.node] = true
+			u.addCopied(loan.node)
+		}
+		ast.Inspect(l.file, func(n ast.Node) bool {
+			switch n := n.(type) {
+			case *ast.Ident:
+				u.leftOut[n.Name] = true
+			case *ast.AssignStmt:
+				addAssigned(u.reassigned, n)
+			}
+			return !copied[n]
+		})
+	}
+	return u
+}
+
+func (u variableUses) addCopied(node ast.Node) {
+	addAssigned(u.assigned, node)
+	switch spec := node.(type) {
+	case *ast.TypeSpec:
+		u.definitions[spec.Name.Name] = spec.Type
+	case *ast.ValueSpec:
+		if !slices.ContainsFunc(spec.Values, needsNoSetup) {
+			for _, name := range spec.Names {
+				u.variables[name.Name] = spec
+			}
+		}
+	}
+}
+
+// mayLackSetup decides whether a variable may depend on code that is left out, such as the student's Make.
+func (u variableUses) mayLackSetup(name string, isUsedByInit, isAlwaysUsed bool) bool {
+	spec, isVariable := u.variables[name]
+	switch {
+	case !isVariable || !u.leftOut[name]:
+		return false
+	case !isUsedByInit || !u.assigned[name] || u.reassigned[name]:
+		return true
+	case isAlwaysUsed && startsAsNilPointer(spec): // the tests would panic without the initializer
+		return false
+	}
+	return u.mayHaveParts(spec.Type)
+}
+
+func startsAsNilPointer(spec *ast.ValueSpec) bool {
+	_, isPointer := spec.Type.(*ast.StarExpr)
+	return isPointer && len(spec.Values) == 0
+}
+
+// needsNoSetup recognizes an initial value such as 1, true or log.New(…).
+func needsNoSetup(value ast.Expr) bool {
+	switch value := value.(type) {
+	case *ast.BasicLit:
+		return true
+	case *ast.Ident:
+		return value.Name == "true" || value.Name == "false"
+	case *ast.CallExpr:
+		_, isQualified := value.Fun.(*ast.SelectorExpr)
+		return isQualified
+	}
+	return false
+}
+
+// mayHaveParts reports whether the student's code may fill a variable of this type, which is nil if it is inferred.
+// Basic types, functions and imported types such as *log.Logger count as complete once they are assigned.
+func (u variableUses) mayHaveParts(declared ast.Expr) bool {
+	switch declared := declared.(type) {
+	case *ast.FuncType, *ast.SelectorExpr:
+		return false
+	case *ast.StarExpr:
+		return u.mayHaveParts(declared.X)
+	case *ast.Ident:
+		return !isBasicType(declared) && !isBasicType(u.definitions[declared.Name])
+	}
+	return true
+}
+
+func isBasicType(declared ast.Expr) bool {
+	ident, ok := declared.(*ast.Ident)
+	return ok && ident.Name != "any" && types.Universe.Lookup(ident.Name) != nil
+}
+
+// isContainer recognizes a new map, slice or struct, which other code may still have to fill.
+func isContainer(value ast.Expr) bool {
+	switch value := value.(type) {
+	case *ast.CompositeLit:
+		return true
+	case *ast.UnaryExpr:
+		return isContainer(value.X)
+	case *ast.CallExpr:
+		function, ok := value.Fun.(*ast.Ident)
+		return ok && (function.Name == "make" || function.Name == "new")
+	}
+	return false
+}
+
+// addAssigned adds the variables that node assigns as a whole with =, unless the value is a container.
+func addAssigned(names map[string]bool, node ast.Node) {
+	for n := range ast.Preorder(node) {
+		assignment, ok := n.(*ast.AssignStmt)
+		if ok && assignment.Tok == token.ASSIGN && !slices.ContainsFunc(assignment.Rhs, isContainer) {
+			for _, target := range assignment.Lhs {
+				if ident, ok := target.(*ast.Ident); ok {
+					names[ident.Name] = true
+				}
+			}
+		}
+	}
+}
