@@ -308,3 +308,30 @@ var `+declaration)
 		}
 	}
 }
+
+// A method that works on a nil pointer needs no init, and with one it may use a field that only Make sets.
+func TestInitDoesNotEnableALoggerThatWorksWhileNil(t *testing.T) {
+	t.Parallel()
+	for body, copied := range map[string]bool{
+		"l.write()":                         true,
+		"if l.isOn { l.write() }":           true,
+		"if verbose { l.write() }":          false,
+		"if l == nil { return }; l.write()": false,
+	} {
+		tree := testlab.Write(t, 2023, false)
+		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
+type logger struct{ isOn bool; write func() }
+var verbose bool
+var out *logger
+func newLogger() *logger { return &logger{} }
+func init() { verbose, out = true, newLogger() }
+func calledByMake() { out.write = func() {} }
+func note() { out.print() }
+func (l *logger) print() { `+body+" }")
+		add(t, tree.Dir, "config.go", "func used() { note() }")
+		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]
+		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") != copied {
+			t.Errorf("with %q, this is copied:\n%s", body, got)
+		}
+	}
+}

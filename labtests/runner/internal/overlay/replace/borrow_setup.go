@@ -28,10 +28,18 @@ type variableUses struct {
 	assigned    map[string]bool           // by copied code
 	reassigned  map[string]bool           // by code that is left out
 	leftOut     map[string]bool           // named by code that is left out
+	acceptsNil  map[string]bool           // types with a method that may work on a nil pointer
 }
 
 func findVariableUses(lenders []*lender) variableUses {
-	u := variableUses{map[string]*ast.ValueSpec{}, map[string]ast.Expr{}, map[string]bool{}, map[string]bool{}, map[string]bool{}}
+	u := variableUses{
+		variables:   map[string]*ast.ValueSpec{},
+		definitions: map[string]ast.Expr{},
+		assigned:    map[string]bool{},
+		reassigned:  map[string]bool{},
+		leftOut:     map[string]bool{},
+		acceptsNil:  map[string]bool{},
+	}
 	for _, l := range lenders {
 		copied := map[ast.Node]bool{}
 		for _, loan := range l.lent {
@@ -54,6 +62,10 @@ func findVariableUses(lenders []*lender) variableUses {
 func (u variableUses) addCopied(node ast.Node) {
 	addAssigned(u.assigned, node)
 	switch spec := node.(type) {
+	case *ast.FuncDecl:
+		if startsWithGuard(spec) {
+			u.acceptsNil[types.ExprString(spec.Recv.List[0].Type)] = true
+		}
 	case *ast.TypeSpec:
 		u.definitions[spec.Name.Name] = spec.Type
 	case *ast.ValueSpec:
@@ -73,15 +85,41 @@ func (u variableUses) mayLackSetup(name string, isUsedByInit, isAlwaysUsed bool)
 		return false
 	case !isUsedByInit || !u.assigned[name] || u.reassigned[name]:
 		return true
-	case isAlwaysUsed && startsAsNilPointer(spec): // the tests would panic without the initializer
+	case isAlwaysUsed && u.panicsWithoutInit(spec):
 		return false
 	}
 	return u.mayHaveParts(spec.Type)
 }
 
-func startsAsNilPointer(spec *ast.ValueSpec) bool {
+// startsWithGuard recognizes a method that starts with a condition that selects nothing from its receiver.
+func startsWithGuard(fn *ast.FuncDecl) bool {
+	if fn.Recv.NumFields() == 0 || len(fn.Recv.List[0].Names) == 0 || fn.Body == nil || len(fn.Body.List) == 0 {
+		return false
+	}
+	guard, ok := fn.Body.List[0].(*ast.IfStmt)
+	if !ok {
+		return false
+	}
+	receiver, condition := fn.Recv.List[0].Names[0].Name, guard.Cond
+	for n := range ast.Preorder(condition) {
+		switch n := n.(type) {
+		case *ast.SelectorExpr:
+			if types.ExprString(n.X) == receiver {
+				return false
+			}
+		case *ast.Ident:
+			if n.Name == receiver { // as in l == nil || !l.on
+				return true
+			}
+		}
+	}
+	return true
+}
+
+// panicsWithoutInit reports whether a variable starts as a nil pointer that its methods do not expect.
+func (u variableUses) panicsWithoutInit(spec *ast.ValueSpec) bool {
 	_, isPointer := spec.Type.(*ast.StarExpr)
-	return isPointer && len(spec.Values) == 0
+	return isPointer && len(spec.Values) == 0 && !u.acceptsNil[types.ExprString(spec.Type)]
 }
 
 // needsNoSetup recognizes an initial value such as 1, true or log.New(…).
