@@ -244,6 +244,10 @@ func TestInitDoesNotEnableALoggerWithoutItsSetup(t *testing.T) {
 		`func init() { out = &os.File{} }; func calledByMake() { out.Sync() }`:                         false,
 		`func init() { out = os.Stderr }; func calledByMake() { out.Sync() }`:                          true,
 
+		`func init() { out = wrap(nil) }; func wrap(f *os.File) *os.File { return f }; func calledByMake() { out.Sync() }`: false,
+		`func init() { if !verbose { open() } }; func open() { out = os.Stderr }; func calledByMake() { open() }`:          false,
+		`func init() { open() }; func open() { out = os.Stderr }; func calledByMake() { note() }`:                          true,
+
 		`func calledByMake() { files[0] = os.Stderr }`:                false,
 		`func calledByMake() { debug.file = os.Stderr }`:              false,
 		`func calledByMake() { open(&out) }; func open(**os.File) {}`: false,

@@ -11,6 +11,9 @@ import (
 // The tests use the names in alwaysUsed unconditionally.
 func withoutSetup(lenders []*lender, skipped []initializer, mayRun, alwaysUsed map[string]bool) string {
 	uses, all := findVariableUses(lenders), initializers(lenders)
+	for _, in := range all {
+		uses.addSharedSetup(lenders, in)
+	}
 	for _, name := range borrowedState(lenders) {
 		usesName := func(in initializer) bool { return in.names[name] }
 		mayLackSetup := uses.mayLackSetup(name, slices.ContainsFunc(all, usesName), alwaysUsed[name])
@@ -77,11 +80,23 @@ func (u variableUses) addCopied(node ast.Node) {
 	}
 }
 
+// addSharedSetup records the assignments of functions that both an initializer and left-out code call,
+// because the initializer's call may be conditional.
+func (u variableUses) addSharedSetup(lenders []*lender, in initializer) {
+	for _, l := range lenders {
+		for _, loan := range l.lent {
+			if fn, ok := loan.node.(*ast.FuncDecl); ok && !isInit(fn) && in.names[fn.Name.Name] && u.leftOut[fn.Name.Name] {
+				addAssigned(u.reassigned, fn)
+			}
+		}
+	}
+}
+
 // mayLackSetup decides whether a variable may depend on code that is left out, such as the student's Make.
 func (u variableUses) mayLackSetup(name string, isUsedByInit, isAlwaysUsed bool) bool {
 	spec, isVariable := u.variables[name]
 	switch {
-	case !isVariable || !u.leftOut[name]:
+	case !isVariable || !u.leftOut[name] && !u.reassigned[name]:
 		return false
 	case !isUsedByInit || !u.assigned[name] || u.reassigned[name]:
 		return true
@@ -155,7 +170,7 @@ func isBasicType(declared ast.Expr) bool {
 	return ok && ident.Name != "any" && types.Universe.Lookup(ident.Name) != nil
 }
 
-// isContainer recognizes a new map, slice or struct, which other code may still have to fill.
+// isContainer recognizes a new map, slice or struct, or log.New(nil, …), which other code may still have to fill.
 func isContainer(value ast.Expr) bool {
 	switch value := value.(type) {
 	case *ast.CompositeLit:
@@ -163,8 +178,9 @@ func isContainer(value ast.Expr) bool {
 	case *ast.UnaryExpr:
 		return isContainer(value.X)
 	case *ast.CallExpr:
-		function, ok := value.Fun.(*ast.Ident)
-		return ok && (function.Name == "make" || function.Name == "new")
+		function := types.ExprString(value.Fun)
+		wrapsNil := len(value.Args) > 0 && types.ExprString(value.Args[0]) == "nil"
+		return function == "make" || function == "new" || wrapsNil
 	}
 	return false
 }
