@@ -241,6 +241,7 @@ func TestInitDoesNotEnableALoggerWithoutItsSetup(t *testing.T) {
 		`func calledByMake() { out = os.Stderr }`:                                                      false,
 		`func init() { files = make(map[int]*os.File) }; func calledByMake() { files[0] = os.Stderr }`: false,
 		`func init() { if !verbose { out = os.Stdout } }; func calledByMake() { out = os.Stderr }`:     false,
+		`func init() { if !verbose { out = os.Stdout } }; func calledByMake() { out = &os.File{} }`:    false,
 		`func init() { out = &os.File{} }; func calledByMake() { out.Sync() }`:                         false,
 		`func init() { out = os.Stderr }; func calledByMake() { out.Sync() }`:                          true,
 
@@ -321,6 +322,13 @@ func TestInitDoesNotEnableALoggerThatWorksWhileNil(t *testing.T) {
 		"if l.isOn { l.write() }":           true,
 		"if verbose { l.write() }":          false,
 		"if l == nil { return }; l.write()": false,
+
+		"println(); if verbose { l.write() }":       false,
+		"if l.isEnabled() { l.write() }":            false,
+		"if verbose && l.isOn { l.write() }":        false,
+		"if l.isOn && verbose { l.write() }":        true,
+		"switch { case verbose: l.write() }":        false,
+		"println(l.isOn); if verbose { l.write() }": true,
 	} {
 		tree := testlab.Write(t, 2023, false)
 		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
@@ -331,6 +339,7 @@ func newLogger() *logger { return &logger{} }
 func init() { verbose, out = true, newLogger() }
 func calledByMake() { out.write = func() {} }
 func note() { out.print() }
+func (l *logger) isEnabled() bool { return verbose }
 func (l *logger) print() { `+body+" }")
 		add(t, tree.Dir, "config.go", "func used() { note() }")
 		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]

@@ -28,7 +28,7 @@ func withoutSetup(lenders []*lender, skipped []initializer, mayRun, alwaysUsed m
 type variableUses struct {
 	variables   map[string]*ast.ValueSpec // whose initial value may need setup
 	definitions map[string]ast.Expr       // of the borrowed types
-	assigned    map[string]bool           // by copied code
+	assigned    map[string]bool           // by copied code, with a value that is not a container
 	reassigned  map[string]bool           // by code that is left out
 	leftOut     map[string]bool           // named by code that is left out
 	acceptsNil  map[string]bool           // types with a method that may work on a nil pointer
@@ -54,7 +54,7 @@ func findVariableUses(lenders []*lender) variableUses {
 			case *ast.Ident:
 				u.leftOut[n.Name] = true
 			case *ast.AssignStmt:
-				addAssigned(u.reassigned, n)
+				addTargets(u.reassigned, n)
 			}
 			return !copied[n]
 		})
@@ -63,10 +63,14 @@ func findVariableUses(lenders []*lender) variableUses {
 }
 
 func (u variableUses) addCopied(node ast.Node) {
-	addAssigned(u.assigned, node)
+	for _, assignment := range assignments(node) {
+		if !slices.ContainsFunc(assignment.Rhs, isContainer) {
+			addTargets(u.assigned, assignment)
+		}
+	}
 	switch spec := node.(type) {
 	case *ast.FuncDecl:
-		if startsWithGuard(spec) {
+		if branchesBeforeFieldAccess(spec) {
 			u.acceptsNil[types.ExprString(spec.Recv.List[0].Type)] = true
 		}
 	case *ast.TypeSpec:
@@ -86,7 +90,7 @@ func (u variableUses) addSharedSetup(lenders []*lender, in initializer) {
 	for _, l := range lenders {
 		for _, loan := range l.lent {
 			if fn, ok := loan.node.(*ast.FuncDecl); ok && !isInit(fn) && in.names[fn.Name.Name] && u.leftOut[fn.Name.Name] {
-				addAssigned(u.reassigned, fn)
+				addTargets(u.reassigned, assignments(fn)...)
 			}
 		}
 	}
@@ -106,29 +110,29 @@ func (u variableUses) mayLackSetup(name string, isUsedByInit, isAlwaysUsed bool)
 	return u.mayHaveParts(spec.Type)
 }
 
-// startsWithGuard recognizes a method that starts with a condition that selects nothing from its receiver.
-func startsWithGuard(fn *ast.FuncDecl) bool {
-	if fn.Recv.NumFields() == 0 || len(fn.Recv.List[0].Names) == 0 || fn.Body == nil || len(fn.Body.List) == 0 {
+// branchesBeforeFieldAccess reports whether a method may skip its first access to a field of its receiver.
+func branchesBeforeFieldAccess(fn *ast.FuncDecl) bool {
+	if fn.Recv.NumFields() == 0 || len(fn.Recv.List[0].Names) == 0 || fn.Body == nil {
 		return false
 	}
-	guard, ok := fn.Body.List[0].(*ast.IfStmt)
-	if !ok {
-		return false
-	}
-	receiver, condition := fn.Recv.List[0].Names[0].Name, guard.Cond
-	for n := range ast.Preorder(condition) {
+	receiver := fn.Recv.List[0].Names[0].Name
+	isCalled, isConditional := map[ast.Node]bool{}, map[ast.Node]bool{}
+	for n := range ast.Preorder(fn.Body) {
+		if _, isBlock := n.(*ast.BlockStmt); isBlock && n != fn.Body || isConditional[n] {
+			return true
+		}
 		switch n := n.(type) {
+		case *ast.CallExpr:
+			isCalled[n.Fun] = true
+		case *ast.BinaryExpr:
+			isConditional[n.Y] = n.Op == token.LAND || n.Op == token.LOR
 		case *ast.SelectorExpr:
-			if types.ExprString(n.X) == receiver {
+			if types.ExprString(n.X) == receiver && !isCalled[n] {
 				return false
-			}
-		case *ast.Ident:
-			if n.Name == receiver { // as in l == nil || !l.on
-				return true
 			}
 		}
 	}
-	return true
+	return false
 }
 
 // panicsWithoutInit reports whether a variable starts as a nil pointer that its methods do not expect.
@@ -185,15 +189,22 @@ func isContainer(value ast.Expr) bool {
 	return false
 }
 
-// addAssigned adds the variables that node assigns as a whole with =, unless the value is a container.
-func addAssigned(names map[string]bool, node ast.Node) {
+func assignments(node ast.Node) []*ast.AssignStmt {
+	var found []*ast.AssignStmt
 	for n := range ast.Preorder(node) {
-		assignment, ok := n.(*ast.AssignStmt)
-		if ok && assignment.Tok == token.ASSIGN && !slices.ContainsFunc(assignment.Rhs, isContainer) {
-			for _, target := range assignment.Lhs {
-				if ident, ok := target.(*ast.Ident); ok {
-					names[ident.Name] = true
-				}
+		if assignment, ok := n.(*ast.AssignStmt); ok {
+			found = append(found, assignment)
+		}
+	}
+	return found
+}
+
+// addTargets adds the variables that the statements assign as a whole with =.
+func addTargets(names map[string]bool, statements ...*ast.AssignStmt) {
+	for _, assignment := range statements {
+		for _, target := range assignment.Lhs {
+			if ident, ok := target.(*ast.Ident); ok && assignment.Tok == token.ASSIGN {
+				names[ident.Name] = true
 			}
 		}
 	}
