@@ -314,6 +314,33 @@ var `+declaration)
 	}
 }
 
+func TestInitOfAGuardedLoggerIsCopiedIfMakeOnlyLogs(t *testing.T) {
+	t.Parallel()
+	const withParameter = "func note() { printTo(out) }; func printTo(l *logger) { if verbose { l.write() } }; "
+	const withMethod = "func note() { out.print() }; func (l *logger) print() { if verbose { l.write() } }; "
+	for code, copied := range map[string]bool{
+		withParameter + "func calledByMake() { out.open() }":           false,
+		withMethod + "func calledByMake() { out.print() }":             true,
+		withMethod + "func calledByMake() { out.open(); out.print() }": false,
+		withMethod + "func calledByMake() { l := out; l.open() }":      false,
+	} {
+		tree := testlab.Write(t, 2023, false)
+		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
+type logger struct{ write func() }
+var verbose bool
+var out *logger
+func newLogger() *logger { return &logger{} }
+func init() { verbose, out = true, newLogger() }
+func (l *logger) open() { l.write = func() {} }
+`+code)
+		add(t, tree.Dir, "config.go", "func used() { note() }")
+		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]
+		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") != copied {
+			t.Errorf("with %q, this is copied:\n%s", code, got)
+		}
+	}
+}
+
 // A method that works on a nil pointer needs no init, and with one it may use a field that only Make sets.
 func TestInitDoesNotEnableALoggerThatWorksWhileNil(t *testing.T) {
 	t.Parallel()

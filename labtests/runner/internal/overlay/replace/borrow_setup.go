@@ -10,7 +10,7 @@ import (
 // withoutSetup returns a borrowed name that code in mayRun uses and whose setup may be left out, or "".
 // The tests use the names in alwaysUsed unconditionally.
 func withoutSetup(lenders []*lender, skipped []initializer, mayRun, alwaysUsed map[string]bool) string {
-	uses, all := findVariableUses(lenders), initializers(lenders)
+	uses, all := findVariableUses(lenders, callsOf(lenders, alwaysUsed)), initializers(lenders)
 	for _, in := range all {
 		uses.addSharedSetup(lenders, in)
 	}
@@ -31,10 +31,11 @@ type variableUses struct {
 	assigned    map[string]bool           // by copied code, with a value that is not a container
 	reassigned  map[string]bool           // by code that is left out
 	leftOut     map[string]bool           // named by code that is left out
-	acceptsNil  map[string]bool           // types with a method that may work on a nil pointer
+	acceptsNil  map[string]bool           // types for which a method or function may accept a nil pointer
+	mayBeFilled map[string]bool           // used by left-out code, other than in a method call that the tests also make
 }
 
-func findVariableUses(lenders []*lender) variableUses {
+func findVariableUses(lenders []*lender, testCalls map[string]bool) variableUses {
 	u := variableUses{
 		variables:   map[string]*ast.ValueSpec{},
 		definitions: map[string]ast.Expr{},
@@ -42,7 +43,9 @@ func findVariableUses(lenders []*lender) variableUses {
 		reassigned:  map[string]bool{},
 		leftOut:     map[string]bool{},
 		acceptsNil:  map[string]bool{},
+		mayBeFilled: map[string]bool{},
 	}
+	isSharedCall := map[ast.Expr]bool{} // by the call's receiver
 	for _, l := range lenders {
 		copied := map[ast.Node]bool{}
 		for _, loan := range l.lent {
@@ -51,8 +54,13 @@ func findVariableUses(lenders []*lender) variableUses {
 		}
 		ast.Inspect(l.file, func(n ast.Node) bool {
 			switch n := n.(type) {
+			case *ast.CallExpr:
+				if method, ok := n.Fun.(*ast.SelectorExpr); ok {
+					isSharedCall[method.X] = testCalls[types.ExprString(method)]
+				}
 			case *ast.Ident:
 				u.leftOut[n.Name] = true
+				u.mayBeFilled[n.Name] = u.mayBeFilled[n.Name] || !isSharedCall[n]
 			case *ast.AssignStmt:
 				addTargets(u.reassigned, n)
 			}
@@ -60,6 +68,24 @@ func findVariableUses(lenders []*lender) variableUses {
 		})
 	}
 	return u
+}
+
+// callsOf returns what the named borrowed functions call, such as "logger.Print".
+func callsOf(lenders []*lender, functions map[string]bool) map[string]bool {
+	calls := map[string]bool{}
+	for _, l := range lenders {
+		for _, loan := range l.lent {
+			if fn, ok := loan.node.(*ast.FuncDecl); !ok || isInit(fn) || !functions[fn.Name.Name] {
+				continue
+			}
+			for n := range ast.Preorder(loan.node) {
+				if call, ok := n.(*ast.CallExpr); ok {
+					calls[types.ExprString(call.Fun)] = true
+				}
+			}
+		}
+	}
+	return calls
 }
 
 func (u variableUses) addCopied(node ast.Node) {
@@ -70,9 +96,8 @@ func (u variableUses) addCopied(node ast.Node) {
 	}
 	switch spec := node.(type) {
 	case *ast.FuncDecl:
-		if branchesBeforeFieldAccess(spec) {
-			u.acceptsNil[types.ExprString(spec.Recv.List[0].Type)] = true
-		}
+		u.addGuardedTypes(spec.Recv, spec.Body)
+		u.addGuardedTypes(spec.Type.Params, spec.Body)
 	case *ast.TypeSpec:
 		u.definitions[spec.Name.Name] = spec.Type
 	case *ast.ValueSpec:
@@ -104,21 +129,31 @@ func (u variableUses) mayLackSetup(name string, isUsedByInit, isAlwaysUsed bool)
 		return false
 	case !isUsedByInit || !u.assigned[name] || u.reassigned[name]:
 		return true
-	case isAlwaysUsed && u.panicsWithoutInit(spec):
+	case isAlwaysUsed && u.isSaferWithInit(name, spec):
 		return false
 	}
 	return u.mayHaveParts(spec.Type)
 }
 
-// branchesBeforeFieldAccess reports whether a method may skip its first access to a field of its receiver.
-func branchesBeforeFieldAccess(fn *ast.FuncDecl) bool {
-	if fn.Recv.NumFields() == 0 || len(fn.Recv.List[0].Names) == 0 || fn.Body == nil {
-		return false
+// addGuardedTypes records the types of the parameters, or of the receiver, for which body may accept nil.
+func (u variableUses) addGuardedTypes(parameters *ast.FieldList, body *ast.BlockStmt) {
+	if parameters == nil || body == nil {
+		return
 	}
-	receiver := fn.Recv.List[0].Names[0].Name
+	for _, parameter := range parameters.List {
+		for _, name := range parameter.Names {
+			if branchesBeforeFieldAccess(body, name.Name) {
+				u.acceptsNil[types.ExprString(parameter.Type)] = true
+			}
+		}
+	}
+}
+
+// branchesBeforeFieldAccess reports whether body may skip its first access to a field of a variable.
+func branchesBeforeFieldAccess(body *ast.BlockStmt, variable string) bool {
 	isCalled, isConditional := map[ast.Node]bool{}, map[ast.Node]bool{}
-	for n := range ast.Preorder(fn.Body) {
-		if _, isBlock := n.(*ast.BlockStmt); isBlock && n != fn.Body || isConditional[n] {
+	for n := range ast.Preorder(body) {
+		if _, isBlock := n.(*ast.BlockStmt); isBlock && n != body || isConditional[n] {
 			return true
 		}
 		switch n := n.(type) {
@@ -127,7 +162,7 @@ func branchesBeforeFieldAccess(fn *ast.FuncDecl) bool {
 		case *ast.BinaryExpr:
 			isConditional[n.Y] = n.Op == token.LAND || n.Op == token.LOR
 		case *ast.SelectorExpr:
-			if types.ExprString(n.X) == receiver && !isCalled[n] {
+			if types.ExprString(n.X) == variable && !isCalled[n] {
 				return false
 			}
 		}
@@ -135,10 +170,11 @@ func branchesBeforeFieldAccess(fn *ast.FuncDecl) bool {
 	return false
 }
 
-// panicsWithoutInit reports whether a variable starts as a nil pointer that its methods do not expect.
-func (u variableUses) panicsWithoutInit(spec *ast.ValueSpec) bool {
+// isSaferWithInit recognizes a nil pointer that panics without its initializer, or through which left-out code only logs.
+func (u variableUses) isSaferWithInit(name string, spec *ast.ValueSpec) bool {
 	_, isPointer := spec.Type.(*ast.StarExpr)
-	return isPointer && len(spec.Values) == 0 && !u.acceptsNil[types.ExprString(spec.Type)]
+	startsNil := isPointer && len(spec.Values) == 0
+	return startsNil && (!u.acceptsNil[types.ExprString(spec.Type)] || !u.mayBeFilled[name])
 }
 
 // needsNoSetup recognizes an initial value such as 1, true or log.New(…).
