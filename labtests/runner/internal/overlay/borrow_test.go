@@ -314,15 +314,16 @@ var `+declaration)
 	}
 }
 
-func TestInitOfAGuardedLoggerIsCopiedIfMakeOnlyLogs(t *testing.T) {
+// Even a call that the tests also make may set the logger up.
+func TestInitDoesNotEnableAGuardedLoggerThatMakeUses(t *testing.T) {
 	t.Parallel()
 	const withParameter = "func note() { printTo(out) }; func printTo(l *logger) { if verbose { l.write() } }; "
 	const withMethod = "func note() { out.print() }; func (l *logger) print() { if verbose { l.write() } }; "
-	for code, copied := range map[string]bool{
-		withParameter + "func calledByMake() { out.open() }":           false,
-		withMethod + "func calledByMake() { out.print() }":             true,
-		withMethod + "func calledByMake() { out.open(); out.print() }": false,
-		withMethod + "func calledByMake() { l := out; l.open() }":      false,
+	for _, code := range []string{
+		withParameter + "func calledByMake() { out.open() }",
+		withMethod + "func calledByMake() { out.print() }",
+		withMethod + "func calledByMake() { out.open(); out.print() }",
+		withMethod + "func calledByMake() { l := out; l.open() }",
 	} {
 		tree := testlab.Write(t, 2023, false)
 		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
@@ -335,7 +336,7 @@ func (l *logger) open() { l.write = func() {} }
 `+code)
 		add(t, tree.Dir, "config.go", "func used() { note() }")
 		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]
-		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") != copied {
+		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") {
 			t.Errorf("with %q, this is copied:\n%s", code, got)
 		}
 	}

@@ -10,7 +10,7 @@ import (
 // withoutSetup returns a borrowed name that code in mayRun uses and whose setup may be left out, or "".
 // The tests use the names in alwaysUsed unconditionally.
 func withoutSetup(lenders []*lender, skipped []initializer, mayRun, alwaysUsed map[string]bool) string {
-	uses, all := findVariableUses(lenders, callsOf(lenders, alwaysUsed)), initializers(lenders)
+	uses, all := findVariableUses(lenders), initializers(lenders)
 	for _, in := range all {
 		uses.addSharedSetup(lenders, in)
 	}
@@ -32,10 +32,9 @@ type variableUses struct {
 	reassigned  map[string]bool           // by code that is left out
 	leftOut     map[string]bool           // named by code that is left out
 	acceptsNil  map[string]bool           // types for which a method or function may accept a nil pointer
-	mayBeFilled map[string]bool           // used by left-out code, other than in a method call that the tests also make
 }
 
-func findVariableUses(lenders []*lender, testCalls map[string]bool) variableUses {
+func findVariableUses(lenders []*lender) variableUses {
 	u := variableUses{
 		variables:   map[string]*ast.ValueSpec{},
 		definitions: map[string]ast.Expr{},
@@ -43,9 +42,7 @@ func findVariableUses(lenders []*lender, testCalls map[string]bool) variableUses
 		reassigned:  map[string]bool{},
 		leftOut:     map[string]bool{},
 		acceptsNil:  map[string]bool{},
-		mayBeFilled: map[string]bool{},
 	}
-	isSharedCall := map[ast.Expr]bool{} // by the call's receiver
 	for _, l := range lenders {
 		copied := map[ast.Node]bool{}
 		for _, loan := range l.lent {
@@ -54,13 +51,8 @@ func findVariableUses(lenders []*lender, testCalls map[string]bool) variableUses
 		}
 		ast.Inspect(l.file, func(n ast.Node) bool {
 			switch n := n.(type) {
-			case *ast.CallExpr:
-				if method, ok := n.Fun.(*ast.SelectorExpr); ok {
-					isSharedCall[method.X] = testCalls[types.ExprString(method)]
-				}
 			case *ast.Ident:
 				u.leftOut[n.Name] = true
-				u.mayBeFilled[n.Name] = u.mayBeFilled[n.Name] || !isSharedCall[n]
 			case *ast.AssignStmt:
 				addTargets(u.reassigned, n)
 			}
@@ -68,24 +60,6 @@ func findVariableUses(lenders []*lender, testCalls map[string]bool) variableUses
 		})
 	}
 	return u
-}
-
-// callsOf returns what the named borrowed functions call, such as "logger.Print".
-func callsOf(lenders []*lender, functions map[string]bool) map[string]bool {
-	calls := map[string]bool{}
-	for _, l := range lenders {
-		for _, loan := range l.lent {
-			if fn, ok := loan.node.(*ast.FuncDecl); !ok || isInit(fn) || !functions[fn.Name.Name] {
-				continue
-			}
-			for n := range ast.Preorder(loan.node) {
-				if call, ok := n.(*ast.CallExpr); ok {
-					calls[types.ExprString(call.Fun)] = true
-				}
-			}
-		}
-	}
-	return calls
 }
 
 func (u variableUses) addCopied(node ast.Node) {
@@ -129,7 +103,7 @@ func (u variableUses) mayLackSetup(name string, isUsedByInit, isAlwaysUsed bool)
 		return false
 	case !isUsedByInit || !u.assigned[name] || u.reassigned[name]:
 		return true
-	case isAlwaysUsed && u.isSaferWithInit(name, spec):
+	case isAlwaysUsed && u.panicsWithoutInit(spec):
 		return false
 	}
 	return u.mayHaveParts(spec.Type)
@@ -170,11 +144,10 @@ func branchesBeforeFieldAccess(body *ast.BlockStmt, variable string) bool {
 	return false
 }
 
-// isSaferWithInit recognizes a nil pointer that panics without its initializer, or through which left-out code only logs.
-func (u variableUses) isSaferWithInit(name string, spec *ast.ValueSpec) bool {
+// panicsWithoutInit reports whether a variable starts as a nil pointer that the copied code does not expect.
+func (u variableUses) panicsWithoutInit(spec *ast.ValueSpec) bool {
 	_, isPointer := spec.Type.(*ast.StarExpr)
-	startsNil := isPointer && len(spec.Values) == 0
-	return startsNil && (!u.acceptsNil[types.ExprString(spec.Type)] || !u.mayBeFilled[name])
+	return isPointer && len(spec.Values) == 0 && !u.acceptsNil[types.ExprString(spec.Type)]
 }
 
 // needsNoSetup recognizes an initial value such as 1, true or log.New(…).
