@@ -376,3 +376,24 @@ func (l *logger) print() { `+body+" }")
 		}
 	}
 }
+
+func TestInitDoesNotEnableALoggerWhoseDirectoryMakeCreates(t *testing.T) {
+	t.Parallel()
+	for setup, copied := range map[string]bool{
+		`func calledByMake() { note() }`:                     true,
+		`func calledByMake() { os.MkdirAll("logs", 0o755) }`: false,
+	} {
+		tree := testlab.Write(t, 2023, false)
+		testlab.Put(t, filepath.Join(tree.Dir, "log.go"), `package raft
+import "os"
+var verbose bool
+func init() { verbose = true }
+func note() { if verbose { os.Create("logs/raft") } }
+`+setup)
+		add(t, tree.Dir, "config.go", "func used() { note() }")
+		got := plan(t, tree).plan.Tested.Texts["pontoon_log.go"]
+		if !strings.Contains(got, "func note") || strings.Contains(got, "func init") != copied {
+			t.Errorf("with %q, this is copied:\n%s", setup, got)
+		}
+	}
+}

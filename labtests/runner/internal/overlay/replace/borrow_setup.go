@@ -7,7 +7,7 @@ import (
 	"slices"
 )
 
-// withoutSetup returns a borrowed name that code in mayRun uses and whose setup may be left out, or "".
+// withoutSetup names something that code in mayRun uses and whose setup may be left out, or returns "".
 // The tests use the names in alwaysUsed unconditionally.
 func withoutSetup(lenders []*lender, skipped []initializer, mayRun, alwaysUsed map[string]bool) string {
 	uses, all := findVariableUses(lenders), initializers(lenders)
@@ -20,6 +20,9 @@ func withoutSetup(lenders []*lender, skipped []initializer, mayRun, alwaysUsed m
 		if mayRun[name] && (mayLackSetup || slices.ContainsFunc(skipped, usesName)) {
 			return name
 		}
+	}
+	if uses.mayLackDirectory(mayRun) {
+		return "a directory"
 	}
 	return ""
 }
@@ -107,6 +110,13 @@ func (u variableUses) mayLackSetup(name string, isUsedByInit, isAlwaysUsed bool)
 		return false
 	}
 	return u.mayHaveParts(spec.Type)
+}
+
+// mayLackDirectory reports whether code in mayRun writes a file, while only left-out code creates a directory.
+func (u variableUses) mayLackDirectory(mayRun map[string]bool) bool {
+	createsDirectory := func(names map[string]bool) bool { return names["Mkdir"] || names["MkdirAll"] }
+	writesFile := mayRun["Create"] || mayRun["OpenFile"] || mayRun["WriteFile"]
+	return writesFile && createsDirectory(u.leftOut) && !createsDirectory(mayRun)
 }
 
 // addGuardedTypes records the types of the parameters, or of the receiver, for which body may accept nil.
