@@ -18,7 +18,7 @@ import (
 
 // attach replaces Raft and the named packages. If the result does not compile, it
 // leaves the checkout detached.
-func attach(ctx context.Context, root string, tree *labtree.Tree, packages []string) error {
+func attach(ctx context.Context, root string, tree *labtree.Tree, packages []string, keepInit bool) error {
 	if tree.NoGoMod {
 		fix := "restore go.mod"
 		if tree.Year < 2021 { // these years came without one
@@ -40,7 +40,7 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 	if _, err := detach(tree); err != nil { // plan for the student's files, not for an earlier attach
 		return err
 	}
-	plan, err := replace.NewReplacement(tree, packages)
+	plan, err := replace.NewReplacement(tree, packages, keepInit)
 	if err != nil {
 		return err
 	}
@@ -56,6 +56,9 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 			return fmt.Errorf("%w\nlabrun could not undo its changes (%v): fix that and run labrun detach", err, failed)
 		}
 		return fmt.Errorf("Pontoon is not attached: %w", err)
+	}
+	if len(plan.SkippedInits) > 0 {
+		warn("%s.", replace.InitNotice(plan.SkippedInits, keepInit, "attach"))
 	}
 	return nil
 }

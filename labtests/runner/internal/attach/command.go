@@ -44,6 +44,7 @@ func Attach(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("labrun attach", flag.ContinueOnError)
 	lab := flags.String("lab", "", labHelp)
 	root := flags.String("root", "", "Pontoon checkout (default as in labrun test)")
+	keepInit := flags.Bool("keep-init", false, "run the init functions of your helpers that stay in a replaced package")
 	packages, err := cli.ParseMixed(flags, attachHelp, args)
 	if err != nil {
 		return err
@@ -59,7 +60,7 @@ func Attach(ctx context.Context, args []string) error {
 	if *root, err = checkout.Files(*root); err != nil {
 		return err
 	}
-	if err := attach(ctx, *root, tree, packages); err != nil {
+	if err := attach(ctx, *root, tree, packages, *keepInit); err != nil {
 		return err
 	}
 	fmt.Printf("Pontoon is attached to %s (%s). To run the first Raft part:\n    %s\n", tree.Src, tree.Edition(), testCommand(tree))

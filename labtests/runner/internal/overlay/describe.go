@@ -70,3 +70,6 @@ func (o *Overlay) RaftMentions(name string) bool {
 func (o *Overlay) IgnoresRaftFile() bool {
 	return o.plan.RaftFiles != nil && replace.IgnoresRaftFile(o.plan.RaftFiles)
 }
+
+// SkippedInits returns the position of each init function that is left out although it uses a helper that stays.
+func (o *Overlay) SkippedInits() []string { return o.plan.SkippedInits() }

@@ -47,13 +47,14 @@ type Options struct {
 	Trace bool         // a trace is recorded, where $PONTOON_TRACE says
 
 	OneProcess bool // servers that are processes will run in the process of the tests: see JoinProcesses
+	KeepInit   bool // the student's helpers in a replaced package keep their init functions
 
 	Patched map[string]string // files of Shim or of Go, by their paths, and what stands there instead
 }
 
 // New decides about the files of a tree. It writes nothing yet.
 func New(tree *labtree.Tree, options Options) (*Overlay, error) {
-	plan, err := replace.Plan(tree, options.Raft, options.Keep)
+	plan, err := replace.Plan(tree, options.Raft, options.Keep, options.KeepInit)
 	if err != nil {
 		return nil, err
 	}

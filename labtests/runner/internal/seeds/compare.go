@@ -38,7 +38,7 @@ func Twice(once Once, work string) Once {
 		if second.Verdict == virtual.Stopped {
 			return second
 		}
-		first.Diverged = compareFiles(traceDir(settings), dir)
+		first.Diverged = compareFiles(TraceDir(settings), dir)
 		if first.Diverged == "" && (first.Verdict != second.Verdict || first.Ended && first.Clock != second.Clock) {
 			first.Diverged = fmt.Sprintf("the first run ended with %s after %v, the second with %s after %v", first.How(), first.Clock, second.How(), second.Clock)
 		}
@@ -46,7 +46,8 @@ func Twice(once Once, work string) Once {
 	}
 }
 
-func traceDir(settings []string) string {
+// TraceDir returns the directory in which a run with these settings records its trace, or "".
+func TraceDir(settings []string) string {
 	for _, setting := range settings {
 		if dir, found := strings.CutPrefix(setting, trace.DirEnv+"="); found {
 			return dir

@@ -39,6 +39,7 @@ func (s *session) begin(ctx context.Context, root string, tree *labtree.Tree) er
 		build.Default.BuildTags = append(build.Default.BuildTags, "race")
 	}
 	s.tree, s.base = tree, overlay.Options{Shim: shim, Work: s.work, Raft: raft, Keep: s.kept(), Patched: patched, OneProcess: s.oneProcess}
+	s.base.KeepInit = s.keepInit
 	if s.overlay, err = overlay.New(tree, s.base); err != nil {
 		return err
 	}
@@ -105,6 +106,9 @@ func (s *session) announce() {
 	}
 	for _, why := range s.overlay.Broken {
 		fmt.Fprintf(os.Stderr, "labrun: %s.\n", why)
+	}
+	if skipped := s.overlay.SkippedInits(); len(skipped) > 0 && s.hasInitFlag() {
+		fmt.Fprintf(os.Stderr, "labrun: %s.\n", replace.InitNotice(skipped, s.keepInit, "test"))
 	}
 }
 

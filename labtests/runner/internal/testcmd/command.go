@@ -39,6 +39,9 @@ type session struct {
 	seeds    *passes.Seeds     // nil if the runs have none
 	debugger []string          // the command of -debug
 	names    *strings.Replacer // of files in a copy of the tree: the user's; nil if there is none
+
+	instruments instruments   // of the last compilation
+	inits       *initFallback // nil if no test can fall back to the student's init functions
 }
 
 // Command runs labrun test without the scenarios of labrun check.
@@ -129,7 +132,7 @@ func (s *session) runTests(ctx context.Context, root string, tree *labtree.Tree)
 		return err
 	}
 	if s.plain() {
-		return s.runPlain(ctx)
+		return s.runPlainWithInitFallback(ctx, root)
 	}
 	return s.runPasses(ctx)
 }

@@ -113,6 +113,7 @@ func (s *session) compileWith(ctx context.Context, i instruments) (*virtual.Prog
 		return nil, err
 	}
 	s.overlay, s.real, s.goRoot = planned, !i.virtual, ""
+	s.instruments = i
 	if i.entry {
 		if err := s.addFiles(i.seeds); err != nil {
 			return nil, err

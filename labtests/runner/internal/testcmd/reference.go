@@ -35,6 +35,6 @@ func (s *session) reference(ctx context.Context) func() once {
 		if err != nil {
 			return nil
 		}
-		return program.Once
+		return other.addInitFallback(program)
 	})
 }

@@ -64,10 +64,11 @@ func (s *session) runPasses(ctx context.Context) (err error) {
 		}
 		defer func() { err = cmp.Or(s.mergeProfiles(program.Profiles), err) }()
 	}
+	once := s.addInitFallback(program)
 	if s.real {
 		s.obstacle = "" // set by an attempt to compile for virtual time
 	} else if !s.virtual {
-		s.fallback = s.inRealTime(program)
+		s.fallback = s.inits.wrapRealTime(s.inRealTime(program))
 	}
 	switch {
 	case s.verify && !s.overlay.Trace:
@@ -75,7 +76,7 @@ func (s *session) runPasses(ctx context.Context) (err error) {
 	case s.strict && !s.overlay.Trace:
 		return errors.New("-strict checks traces, and tracing is off")
 	case s.verify:
-		return s.runJob(ctx, seeds.Twice(program.Once, s.work))
+		return s.runJob(ctx, seeds.Twice(once, s.work))
 	case s.debug:
 		if s.gdb {
 			fmt.Fprintln(os.Stderr, "labrun: starting gdb. Set breakpoints, as in: break src/lib.rs:80, and then type: run")
@@ -84,7 +85,7 @@ func (s *session) runPasses(ctx context.Context) (err error) {
 		}
 		ctx = context.WithoutCancel(ctx) // Ctrl-C belongs to the debugger
 	}
-	return s.runJob(ctx, program.Once)
+	return s.runJob(ctx, once)
 }
 
 // once runs a test once, with settings added to its environment.

@@ -58,7 +58,7 @@ func (o *options) noteFlag(f *flag.Flag) {
 		o.raftFlags = append(o.raftFlags, "-"+f.Name, f.Value.String())
 	}
 	switch value := f.Value.String(); f.Name {
-	case "race", "virtual":
+	case "race", "virtual", "keep-init":
 		if value == "true" {
 			o.repeated = append(o.repeated, "-"+f.Name)
 		}

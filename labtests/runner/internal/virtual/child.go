@@ -96,6 +96,9 @@ const (
 // Seed returns the settings for a run with a seed. The program needs gopatch.Seeds.
 func Seed(seed uint64) []string { return []string{fmt.Sprint(protocol.SeedEnv, "=", seed), oneThread} }
 
+// IsSeed reports whether a setting is the one that selects a seed.
+func IsSeed(setting string) bool { return strings.HasPrefix(setting, protocol.SeedEnv+"=") }
+
 // stopGrace is how long a test's process may take to end when the whole run is
 // stopped. At the limit of its own time it may take longer, to print its stacks.
 const stopGrace = time.Second

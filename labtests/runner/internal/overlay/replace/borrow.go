@@ -111,16 +111,6 @@ func (f *sorter) reaching(harness []string) []string {
 // files and of what was borrowed. The candidates are there, and not asked. Of what does not
 // parse go will speak, if it gets to see it.
 func (f *sorter) complaints(harness, candidates []string, match *regexp.Regexp) map[string]error {
-	set, files := f.parseResult(harness, candidates)
-	bad := typeErrors(set, nil, files, match.MatchString)
-	maps.DeleteFunc(bad, func(name string, _ error) bool {
-		return !slices.Contains(harness, name) && !slices.Contains(f.Added, name)
-	})
-	return bad
-}
-
-// parseResult parses the package as it would be compiled now. It leaves out the files that do not parse.
-func (f *sorter) parseResult(harness, candidates []string) (*token.FileSet, map[string]*ast.File) {
 	set := token.NewFileSet()
 	files := map[string]*ast.File{}
 	for _, name := range slices.Concat(harness, candidates, slices.Collect(maps.Keys(f.Texts))) {
@@ -132,7 +122,11 @@ func (f *sorter) parseResult(harness, candidates []string) (*token.FileSet, map[
 			files[name] = file
 		}
 	}
-	return set, files
+	bad := typeErrors(set, nil, files, match.MatchString)
+	maps.DeleteFunc(bad, func(name string, _ error) bool {
+		return !slices.Contains(harness, name) && !slices.Contains(f.Added, name)
+	})
+	return bad
 }
 
 // lender is a file that others stand in for.

@@ -5,6 +5,7 @@ import (
 	"go/ast"
 	"maps"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
@@ -17,61 +18,48 @@ type initializer struct {
 	names map[string]bool // that it uses, also through the student's functions
 }
 
-// changesFiles reports whether the initializer names one of the functions of package os that do.
-func (in initializer) changesFiles() bool {
-	functions := []string{"Create", "OpenFile", "WriteFile", "Truncate", "Mkdir", "MkdirAll", "Remove", "RemoveAll", "Rename"}
-	return in.names["os"] && slices.ContainsFunc(functions, func(name string) bool { return in.names[name] })
+// position returns the initializer's directory, file and line, such as raft/util.go:30.
+func (in initializer) position(dir string) string {
+	at := in.from.set.Position(in.node.Pos())
+	return fmt.Sprintf("%s/%s:%d", filepath.Base(dir), at.Filename, at.Line)
 }
 
-// borrowInits copies each initializer that uses a borrowed variable or type, which it may set or register.
-// They may depend on each other, so it copies none if one cannot be copied. A use in disabled code does not
-// count. For an initializer that changes files, such as a debug log, neither does a use that may be disabled.
+// borrowInits finds each initializer that uses a borrowed variable or type, which it may set or register.
+// With keepInit it copies those that will compile. It lists the others in SkippedInits.
 func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
-	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
 	waiting := initializers(lenders)
-	total := len(waiting)
-	if total == 0 {
-		return
-	}
-	alwaysUsed := f.liveNames(harness, candidates, true) // before the initializers add their own uses
-	for len(waiting) > 0 {
+	for {
 		borrowed := borrowedState(lenders) // a copied initializer can add to it
-		mayRun, doesRun := f.liveNames(harness, candidates, false), f.liveNames(harness, candidates, true)
 		i := slices.IndexFunc(waiting, func(in initializer) bool {
-			live := mayRun
-			if in.changesFiles() {
-				live = doesRun
-			}
-			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] && live[name] })
+			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] })
 		})
 		if i < 0 {
-			break
+			return
 		}
 		next := waiting[i]
 		waiting = slices.Delete(waiting, i, i+1)
-		if !f.tryInit(next, lenders, harness, candidates) {
-			at := next.from.set.Position(next.node.Pos())
-			f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because the one at %s:%d may not compile "+
-				"with the replacement for package %s: set up your helpers in an init function of their own", at.Filename, at.Line, f.Name))
-			f.Texts, f.Added = texts, added
-			return
+		isCopied := f.keepInit && f.tryInit(next, lenders, harness, candidates)
+		if !isCopied {
+			f.SkippedInits = append(f.SkippedInits, next.position(f.Dir))
 		}
 	}
-	if len(waiting) == total {
-		return
+}
+
+// InitNotice explains why the init functions at these positions are left out by a command of labrun.
+func InitNotice(positions []string, keepInit bool, command string) string {
+	skipped := "your init code at " + strings.Join(positions, ", ") + " is left out with the code that is replaced"
+	if keepInit {
+		return skipped + ", because it may not compile there: set up your helpers in an init function of their own"
 	}
-	// A copied initializer may enable code whose other setup is left out.
-	if name := withoutSetup(lenders, waiting, f.liveNames(harness, candidates, false), alwaysUsed); name != "" {
-		f.Broken = append(f.Broken, fmt.Sprintf("your init functions are left out, because code that may set up %s does not run "+
-			"with the replacement for package %s: initialize your helpers' variables where you declare them", name, f.Name))
-		f.Texts, f.Added = texts, added
-	}
+	return skipped + ": to run it, use labrun " + command + " -keep-init"
 }
 
 var anyError = regexp.MustCompile(``)
 
-// tryInit copies an initializer with the declarations that it needs, and reports whether they will compile.
+// tryInit copies an initializer with the declarations that it needs. If they may not compile, it changes
+// nothing and returns false.
 func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates []string) bool {
+	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
 	lent := map[*lender][]loan{}
 	for _, l := range lenders {
 		lent[l] = l.lent
@@ -85,7 +73,14 @@ func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates 
 		isComplete = f.borrowMissing(lenders, harness, candidates)
 	}
 	usesLower := slices.ContainsFunc(lenders, func(l *lender) bool { return l.usesLowerPackage(l.lent[len(lent[l]):]) })
-	return isComplete && !usesLower && len(f.complaints(harness, candidates, anyError)) <= brokenFiles
+	if isComplete && !usesLower && len(f.complaints(harness, candidates, anyError)) <= brokenFiles {
+		return true
+	}
+	f.Texts, f.Added = texts, added
+	for l, loans := range lent {
+		l.lent = loans
+	}
+	return false
 }
 
 // borrowMethods adds the methods that borrowed types have in other files, and reports whether there were any.

@@ -36,7 +36,7 @@ func TestOwnRaftOfBundledLabsIsTheSkeleton(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		p, err := Plan(tree, raft, nil)
+		p, err := Plan(tree, raft, nil, false)
 		if err != nil {
 			t.Fatal(err)
 		}

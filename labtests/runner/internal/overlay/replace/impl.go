@@ -141,11 +141,11 @@ func (r Raft) Label() string {
 
 // plan puts the Raft into the tree's package raft, below a service with wishes that names
 // what is wanted.
-func (r Raft) plan(tree *labtree.Tree, wishes []wish, wanted []string) (*rewrite.Files, error) {
+func (r Raft) plan(tree *labtree.Tree, wishes []wish, wanted []string, keepInit bool) (*rewrite.Files, error) {
 	if r.own {
 		return keepOwnRaft(tree)
 	}
-	f := &sorter{&rewrite.Files{Dir: tree.Raft, Name: "raft", Texts: maps.Clone(r.texts)}, wanted}
+	f := &sorter{&rewrite.Files{Dir: tree.Raft, Name: "raft", Texts: maps.Clone(r.texts)}, wanted, keepInit}
 	if r.texts == nil {
 		adapter, err := r.adapter(tree, wishes)
 		if err != nil {

@@ -12,17 +12,18 @@ import (
 // sorter divides the files of a package with replacements into kept and hidden ones.
 type sorter struct {
 	*rewrite.Files
-	wanted []string // the names in this package that kept packages above use
+	wanted   []string // the names in this package that kept packages above use
+	keepInit bool     // borrowed declarations keep their init functions
 }
 
 // standIn puts Pontoon's files into the package to test in the place of the student's. Kept
 // packages above name what is wanted.
-func standIn(tree *labtree.Tree, keep, wanted []string) (*rewrite.Files, error) {
+func standIn(tree *labtree.Tree, keep, wanted []string, keepInit bool) (*rewrite.Files, error) {
 	texts, err := standIns(tree, keep)
 	if err != nil {
 		return nil, err
 	}
-	f := &sorter{&rewrite.Files{Dir: tree.Dir, Name: tree.Package, Texts: texts}, wanted}
+	f := &sorter{&rewrite.Files{Dir: tree.Dir, Name: tree.Package, Texts: texts}, wanted, keepInit}
 	return f.Files, f.sort(tree.Harness, tree.Student())
 }
 
@@ -60,7 +61,7 @@ func (f *sorter) sort(harness, student []string) error {
 	}
 	f.borrow(append(f.labs(candidates), wantedName), candidates)
 	delete(f.Texts, wantedName)
-	f.Broken = append(f.Broken, f.reaching(f.Kept)...)
+	f.Broken = f.reaching(f.Kept)
 	broken, err := f.checkTests(candidates, len(harness) == 0)
 	if err != nil {
 		return err

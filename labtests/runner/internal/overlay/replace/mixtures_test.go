@@ -80,7 +80,7 @@ func TestWishesOfAService(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		o, err := Plan(tree, raft, []string{"kvraft"})
+		o, err := Plan(tree, raft, []string{"kvraft"}, false)
 		switch {
 		case c.missing != "":
 			if err == nil || !strings.Contains(err.Error(), c.missing) || !strings.Contains(err.Error(), "leave out -keep") {
@@ -103,7 +103,7 @@ func TestServicesThatIgnoreSnapshots(t *testing.T) {
 		"if m.SnapshotValid { continue }":                                  false,
 		"kv.hand(m)":                                                       false, // nobody knows
 	} {
-		o, err := Plan(testlab.Service(t, 2022, uses), Raft{}, []string{"kvraft"})
+		o, err := Plan(testlab.Service(t, 2022, uses), Raft{}, []string{"kvraft"}, false)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -136,7 +136,7 @@ type ApplyMsg struct {
 func (rf *Raft) TakeSnapshot(index int, data []byte) {}
 func (rf *Raft) Compact(data []byte, index int)      {}
 `)
-		o, err := Plan(tree, Raft{}, []string{"kvraft"})
+		o, err := Plan(tree, Raft{}, []string{"kvraft"}, false)
 		if err != nil {
 			t.Errorf("%s: %v", uses, err)
 		} else if text := strings.Join(strings.Fields(o.RaftFiles.Texts["raft.go"]), " "); !strings.Contains(text, granted) {

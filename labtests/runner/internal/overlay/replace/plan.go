@@ -13,10 +13,11 @@ import (
 )
 
 // Plan decides about the files of the package to test and of those below it. Raft goes into package
-// raft, and Pontoon's services into the packages above it that keep does not name.
-func Plan(tree *labtree.Tree, raft Raft, keep []string) (*rewrite.Plan, error) {
+// raft, and Pontoon's services into the packages above it that keep does not name. With keepInit,
+// the student's declarations that stay in a replaced package keep their init functions.
+func Plan(tree *labtree.Tree, raft Raft, keep []string, keepInit bool) (*rewrite.Plan, error) {
 	own := *tree
-	o := &planner{&rewrite.Plan{Tree: &own}, raft, keep}
+	o := &planner{&rewrite.Plan{Tree: &own}, raft, keep, keepInit}
 	if err := o.stack(tree); err != nil {
 		return nil, err
 	}
@@ -39,8 +40,9 @@ func Plan(tree *labtree.Tree, raft Raft, keep []string) (*rewrite.Plan, error) {
 // planner builds a plan.
 type planner struct {
 	*rewrite.Plan
-	raft Raft
-	keep []string
+	raft     Raft
+	keep     []string
+	keepInit bool
 }
 
 // stack decides about the package to test, then about those of the students' that its files
@@ -97,7 +99,7 @@ func (o *planner) stack(tree *labtree.Tree, more ...*labtree.Tree) error {
 	for i, t := range trees {
 		var err error
 		if t.OfRaft() {
-			o.RaftFiles, err = o.raft.plan(tree, wishes, wanted[t.Dir])
+			o.RaftFiles, err = o.raft.plan(tree, wishes, wanted[t.Dir], o.keepInit)
 			o.Below[i] = o.RaftFiles
 		} else if wanted[t.Dir] != nil {
 			o.Below[i], err = o.planService(t, wanted[t.Dir])
@@ -149,7 +151,7 @@ func (o *planner) planService(tree *labtree.Tree, wanted []string) (*rewrite.Fil
 	if o.raft.own || slices.ContainsFunc(o.keep, tree.Named) {
 		return rewrite.KeepAll(tree.Dir, tree.Package)
 	}
-	return standIn(tree, o.keep, wanted)
+	return standIn(tree, o.keep, wanted, o.keepInit)
 }
 
 // daemonImports returns what the servers' programs import.

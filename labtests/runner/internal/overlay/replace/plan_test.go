@@ -13,7 +13,7 @@ import (
 
 func plan(t *testing.T, tree *labtree.Tree, keep ...string) *rewrite.Plan {
 	t.Helper()
-	o, err := Plan(tree, Raft{}, keep)
+	o, err := Plan(tree, Raft{}, keep, false)
 	if err != nil {
 		t.Fatal(err)
 	}

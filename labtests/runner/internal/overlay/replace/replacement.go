@@ -16,6 +16,8 @@ type Replacement struct {
 	Replaced []ReplacedPackage
 	Kept     []string // directories of the student's packages that stay
 	Notes    []string // one for each file that does not compile with Pontoon
+
+	SkippedInits []string // see rewrite.Files
 }
 
 // ReplacedPackage is a package that Pontoon implements.
@@ -41,9 +43,9 @@ func CheckReplaceable(tree *labtree.Tree, names []string) error {
 }
 
 // NewReplacement plans Pontoon in place of Raft and of the named packages. Its Raft gets
-// what the other packages use of it, as far as Pontoon has that.
-func NewReplacement(tree *labtree.Tree, names []string) (*Replacement, error) {
-	o := &planner{Plan: &rewrite.Plan{Tree: tree}, raft: Raft{partial: true}}
+// what the other packages use of it, as far as Pontoon has that. For keepInit, see Plan.
+func NewReplacement(tree *labtree.Tree, names []string, keepInit bool) (*Replacement, error) {
+	o := &planner{Plan: &rewrite.Plan{Tree: tree}, raft: Raft{partial: true}, keepInit: keepInit}
 	services := tree.Services()
 	for _, t := range services {
 		if !slices.ContainsFunc(names, t.Named) {
@@ -53,7 +55,7 @@ func NewReplacement(tree *labtree.Tree, names []string) (*Replacement, error) {
 	if err := o.stack(tree, services...); err != nil {
 		return nil, err
 	}
-	r := &Replacement{}
+	r := &Replacement{SkippedInits: o.SkippedInits()}
 	for _, f := range o.Packages() {
 		if f.Own {
 			r.Kept = append(r.Kept, f.Dir)

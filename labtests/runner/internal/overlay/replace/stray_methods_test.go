@@ -48,7 +48,7 @@ func TestStudentMethodsInHarnessFilesAreLeftOut(t *testing.T) {
 		if strings.Count(got, "\n") != strings.Count(text, "\n") {
 			t.Errorf("%s: the line numbers have changed", name)
 		}
-		attached, err := NewReplacement(tree, nil)
+		attached, err := NewReplacement(tree, nil, false)
 		if err != nil || !slices.Contains(attached.Replaced[0].Disabled, name) {
 			t.Errorf("labrun attach would not disable %s: %v", name, err)
 		}

@@ -24,6 +24,9 @@ type Files struct {
 
 	Harness []string // the lab's own files, if this is package raft
 
+	// SkippedInits has the position of each init function that is left out although it uses a declaration that stays.
+	SkippedInits []string
+
 	Texts map[string]string // the files that replace or extend the tree's, and the new texts of kept files
 	Added []string          // the names in Texts that extend them
 
