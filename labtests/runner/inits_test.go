@@ -4,6 +4,8 @@ import (
 	"errors"
 	"strings"
 	"testing"
+
+	"pontoon.dev/labrun/internal/cli"
 )
 
 const (
@@ -14,12 +16,12 @@ var isVerbose func() bool
 func init() { isVerbose = func() bool { return false } }
 func note(t *testing.T) { isVerbose() }
 `
-	// The helper fails the test without its init function, and does not panic.
+	// The helper fails the test without its init function, with which it shares no variable.
 	needsValue = `package raft
-import "testing"
-var limit int
-func init() { limit = 7 }
-func note(t *testing.T) { if limit != 7 { t.Fatal("no limit") } }
+import ("log"; "testing")
+
+func init() { log.SetPrefix("raft") }
+func note(t *testing.T) { if log.Prefix() == "" { t.Fatal("no prefix") } }
 `
 	// The init function enables a log whose file only the student's Make creates.
 	failsWithInit = `package raft
@@ -98,6 +100,9 @@ func TestAttachRunsInitOnlyWithTheFlag(t *testing.T) {
 		l := labWithHelper(t, helper)
 		if _, words := l.must(args...); strings.Contains(words, "note.go:4") != (helper == failsWithInit) {
 			t.Errorf("labrun %v printed %q", args, words)
+		}
+		if code, _, words := l.in(".", nil, "test", "-keep-init"); code != cli.ExitUsage || !strings.Contains(words, "labrun attach -keep-init") {
+			t.Errorf("labrun test -keep-init: exit code %d\n%s", code, words)
 		}
 		if code, output := l.shell("cd src/raft && go test -run Note"); code != 0 {
 			t.Errorf("after labrun %v: exit code %d\n%s", args, code, output)

@@ -57,8 +57,8 @@ func attach(ctx context.Context, root string, tree *labtree.Tree, packages []str
 		}
 		return fmt.Errorf("Pontoon is not attached: %w", err)
 	}
-	if len(plan.SkippedInits) > 0 {
-		warn("%s.", replace.InitNotice(plan.SkippedInits, keepInit, "attach"))
+	for _, notice := range plan.Inits.Notices("attach") {
+		warn("%s.", notice)
 	}
 	return nil
 }

@@ -44,7 +44,7 @@ func Attach(ctx context.Context, args []string) error {
 	flags := flag.NewFlagSet("labrun attach", flag.ContinueOnError)
 	lab := flags.String("lab", "", labHelp)
 	root := flags.String("root", "", "Pontoon checkout (default as in labrun test)")
-	keepInit := flags.Bool("keep-init", false, "run the init functions of your helpers that stay in a replaced package")
+	keepInit := flags.Bool("keep-init", false, "run the init functions of a replaced package whose helpers stay")
 	packages, err := cli.ParseMixed(flags, attachHelp, args)
 	if err != nil {
 		return err

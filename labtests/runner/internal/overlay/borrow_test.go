@@ -153,7 +153,7 @@ func TestBorrowedHelpersKeepTheirInitialization(t *testing.T) {
 		"needed by another":     {setup: "var base int\nfunc init() { base = 7 }\nfunc init() { level = base }", copied: true},
 		"with a lower package":  {setup: "import \"6.5840/rsm\"; func init() { level = rsm.Level }", reported: true},
 		"with a renamed import": {setup: "import r \"6.5840/rsm\"; func init() { level = r.Level }", reported: true},
-		"of another variable":   {setup: "var other int\nfunc init() { other = 7 }"},
+		"of another variable":   {setup: "var other int\nfunc init() { other = 7 }", copied: true},
 		"with Raft's internals": {setup: "func init() { level = 7 + new(Raft).votes }", reported: true},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -166,8 +166,8 @@ func TestBorrowedHelpersKeepTheirInitialization(t *testing.T) {
 			if text := byDefault.plan.Tested.Texts["pontoon_setup.go"]; text != "" {
 				t.Errorf("copied %q by default", text)
 			}
-			if skipped := byDefault.SkippedInits(); (len(skipped) > 0) != (c.copied || c.reported) {
-				t.Errorf("by default, the skipped functions are %q", skipped)
+			if inits := byDefault.Inits(); (len(inits.Skipped) > 0) != c.copied || (len(inits.Rejected) > 0) != c.reported {
+				t.Errorf("by default, these are left out: %+v", inits)
 			}
 			files := planWith(t, tree, Options{KeepInit: true}).plan.Tested
 
@@ -181,8 +181,8 @@ func TestBorrowedHelpersKeepTheirInitialization(t *testing.T) {
 			if !strings.Contains(files.Texts["pontoon_log.go"], "func verbose") {
 				t.Error("the helper is missing")
 			}
-			if slices.Contains(files.SkippedInits, "raft/setup.go:2") != c.reported {
-				t.Errorf("the skipped functions are %q", files.SkippedInits)
+			if slices.Contains(files.Inits.Rejected, "raft/setup.go:2") != c.reported {
+				t.Errorf("the rejected functions are %q", files.Inits.Rejected)
 			}
 		})
 	}
@@ -200,7 +200,7 @@ func init() { level = 7 }
 	add(t, tree.Dir, "config.go", "func used() int { return level }")
 	files := planWith(t, tree, Options{KeepInit: true}).plan.Tested
 	text := files.Texts["pontoon_log.go"]
-	if !strings.Contains(text, "level = 7") || strings.Contains(text, "votes") || !slices.Equal(files.SkippedInits, []string{"raft/log.go:4"}) {
-		t.Errorf("skipped %q, and copied:\n%s", files.SkippedInits, text)
+	if !strings.Contains(text, "level = 7") || strings.Contains(text, "votes") || !slices.Equal(files.Inits.Rejected, []string{"raft/log.go:4"}) {
+		t.Errorf("rejected %q, and copied:\n%s", files.Inits.Rejected, text)
 	}
 }

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pontoon.dev/labrun/internal/overlay/replace"
+	"pontoon.dev/labrun/internal/overlay/rewrite"
 )
 
 // Describe says in one clause what becomes of the tree's files.
@@ -71,5 +72,5 @@ func (o *Overlay) IgnoresRaftFile() bool {
 	return o.plan.RaftFiles != nil && replace.IgnoresRaftFile(o.plan.RaftFiles)
 }
 
-// SkippedInits returns the position of each init function that is left out although it uses a helper that stays.
-func (o *Overlay) SkippedInits() []string { return o.plan.SkippedInits() }
+// Inits returns the student's init functions that are left out although helpers of their package stay.
+func (o *Overlay) Inits() rewrite.Inits { return o.plan.Inits() }

@@ -107,8 +107,10 @@ func (s *session) announce() {
 	for _, why := range s.overlay.Broken {
 		fmt.Fprintf(os.Stderr, "labrun: %s.\n", why)
 	}
-	if skipped := s.overlay.SkippedInits(); len(skipped) > 0 && s.hasInitFlag() {
-		fmt.Fprintf(os.Stderr, "labrun: %s.\n", replace.InitNotice(skipped, s.keepInit, "test"))
+	if s.hasInitFlag() {
+		for _, notice := range s.overlay.Inits().Notices("test") {
+			fmt.Fprintf(os.Stderr, "labrun: %s.\n", notice)
+		}
 	}
 }
 

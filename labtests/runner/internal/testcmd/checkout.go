@@ -50,6 +50,8 @@ func (o *options) open(root string) (*labtree.Tree, error) {
 		return nil, err
 	case tree.Attached && chosen:
 		return nil, fmt.Errorf("Pontoon is attached to %s: run labrun detach before you choose a Raft with -impl, -keep, -lib or -cargo-feature", tree.Src)
+	case tree.Attached && o.keepInit:
+		return nil, fmt.Errorf("Pontoon is attached to %s: run labrun attach -keep-init, and leave the flag out here", tree.Src)
 	case tree.Attached:
 		o.impl, o.attached = replace.Pontoon, true
 	case !chosen && o.stands != "" && labtree.HasRaft(o.stands) && !tree.Uses(o.stands) && !labtree.Within(o.stands, tree.Raft):

@@ -40,7 +40,7 @@ type initFallback struct {
 func (s *session) hasInitFlag() bool { return s.given != nil }
 
 func (s *session) mayNeedInits() bool {
-	return !s.keepInit && !s.debug && len(s.overlay.SkippedInits()) > 0
+	return !s.debug && len(s.overlay.Inits().Skipped) > 0
 }
 
 // addInitFallback returns the function that runs a test of the session's program.

@@ -71,7 +71,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.lab, "lab", "", "lab checkout: its root, its src, or src/raft (default the checkout of the working directory, else the bundled lab)")
 	flags.StringVar(&o.part, "part", "", "the same as PART")
 	flags.StringVar(&o.keep, "keep", "", "comma-separated packages to keep, such as kvraft or shardctrler,shardkv; Pontoon replaces the packages below them")
-	flags.BoolVar(&o.keepInit, "keep-init", false, "always run the init functions of your helpers that stay in a replaced package (default only for a test that fails without them)")
+	flags.BoolVar(&o.keepInit, "keep-init", false, "run the init functions of a replaced package whose helpers stay (default only for a test that fails without them)")
 	flags.StringVar(&o.impl, "impl", "", "the Raft to test: own, pontoon, etcd, hashicorp, tikv, the directory of a package raft, a Cargo project, or a shared library that implements pontoon_lab.h (default own; in a project of labrun new, its Raft; pontoon in the bundled lab and with -keep, -lib or -cargo-feature)")
 	flags.StringVar(&o.run, "run", "", "run only tests whose names match this regular expression")
 	flags.IntVar(&o.count, "count", 1, "run each test this many times")

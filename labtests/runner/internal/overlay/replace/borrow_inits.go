@@ -11,75 +11,69 @@ import (
 	"strings"
 )
 
-// initializer is code that runs at the start although nothing names it: a func init, or var _ = f().
-type initializer struct {
-	loan
-	from  *lender
-	names map[string]bool // that it uses, also through the student's functions
-}
-
-// position returns the initializer's directory, file and line, such as raft/util.go:30.
-func (in initializer) position(dir string) string {
-	at := in.from.set.Position(in.node.Pos())
-	return fmt.Sprintf("%s/%s:%d", filepath.Base(dir), at.Filename, at.Line)
-}
-
-// borrowInits finds each initializer that uses a borrowed variable or type, which it may set or register.
-// With keepInit it copies those that will compile. It lists the others in SkippedInits.
+// borrowInits decides about the initializers of a package that has lent declarations, which any of them may
+// set up. With keepInit it copies those that will compile. It lists the others.
 func (f *sorter) borrowInits(lenders []*lender, harness, candidates []string) {
-	waiting := initializers(lenders)
-	for {
-		borrowed := borrowedState(lenders) // a copied initializer can add to it
-		i := slices.IndexFunc(waiting, func(in initializer) bool {
-			return slices.ContainsFunc(borrowed, func(name string) bool { return in.names[name] })
-		})
-		if i < 0 {
-			return
-		}
-		next := waiting[i]
-		waiting = slices.Delete(waiting, i, i+1)
-		isCopied := f.keepInit && f.tryInit(next, lenders, harness, candidates)
-		if !isCopied {
-			f.SkippedInits = append(f.SkippedInits, next.position(f.Dir))
+	if !slices.ContainsFunc(lenders, func(l *lender) bool { return len(l.lent) > 0 }) {
+		return
+	}
+	if !f.keepInit {
+		defer f.checkpoint(lenders)()
+	}
+	for _, l := range lenders {
+		for _, initializer := range l.initializers() {
+			at := l.set.Position(initializer.node.Pos())
+			position := fmt.Sprintf("%s/%s:%d", filepath.Base(f.Dir), at.Filename, at.Line)
+			isCopied := f.tryInit(l, initializer, lenders, harness, candidates)
+			switch {
+			case !isCopied:
+				f.Inits.Rejected = append(f.Inits.Rejected, position)
+			case !f.keepInit:
+				f.Inits.Skipped = append(f.Inits.Skipped, position)
+			}
 		}
 	}
 }
 
-// InitNotice explains why the init functions at these positions are left out by a command of labrun.
-func InitNotice(positions []string, keepInit bool, command string) string {
-	skipped := "your init code at " + strings.Join(positions, ", ") + " is left out with the code that is replaced"
-	if keepInit {
-		return skipped + ", because it may not compile there: set up your helpers in an init function of their own"
+// checkpoint returns a function that undoes all later borrowing.
+func (f *sorter) checkpoint(lenders []*lender) (undo func()) {
+	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
+	lent := loansOf(lenders)
+	return func() {
+		f.Texts, f.Added = texts, added
+		for l, loans := range lent {
+			l.lent = loans
+		}
 	}
-	return skipped + ": to run it, use labrun " + command + " -keep-init"
+}
+
+func loansOf(lenders []*lender) map[*lender][]loan {
+	lent := map[*lender][]loan{}
+	for _, l := range lenders {
+		lent[l] = l.lent
+	}
+	return lent
 }
 
 var anyError = regexp.MustCompile(``)
 
 // tryInit copies an initializer with the declarations that it needs. If they may not compile, it changes
 // nothing and returns false.
-func (f *sorter) tryInit(in initializer, lenders []*lender, harness, candidates []string) bool {
-	texts, added := maps.Clone(f.Texts), slices.Clone(f.Added)
-	lent := map[*lender][]loan{}
-	for _, l := range lenders {
-		lent[l] = l.lent
-	}
+func (f *sorter) tryInit(from *lender, initializer loan, lenders []*lender, harness, candidates []string) bool {
+	undo, before := f.checkpoint(lenders), loansOf(lenders)
 	brokenFiles := len(f.complaints(harness, candidates, anyError))
 
-	in.from.lent = append(in.from.lent, in.loan)
-	f.addCopy(in.from)
+	from.lent = append(from.lent, initializer)
+	f.addCopy(from)
 	isComplete := f.borrowMissing(lenders, harness, candidates)
 	for isComplete && f.borrowMethods(lenders) {
 		isComplete = f.borrowMissing(lenders, harness, candidates)
 	}
-	usesLower := slices.ContainsFunc(lenders, func(l *lender) bool { return l.usesLowerPackage(l.lent[len(lent[l]):]) })
+	usesLower := slices.ContainsFunc(lenders, func(l *lender) bool { return l.usesLowerPackage(l.lent[len(before[l]):]) })
 	if isComplete && !usesLower && len(f.complaints(harness, candidates, anyError)) <= brokenFiles {
 		return true
 	}
-	f.Texts, f.Added = texts, added
-	for l, loans := range lent {
-		l.lent = loans
-	}
+	undo()
 	return false
 }
 
@@ -132,42 +126,23 @@ func borrowedState(lenders []*lender) []string {
 	return slices.DeleteFunc(names, func(name string) bool { return name == "_" })
 }
 
-// initializers returns the lenders' initializers, in the order of the source.
-func initializers(lenders []*lender) []initializer {
-	var all []initializer
-	functions := map[string][]ast.Node{} // and methods, by name
-	for _, l := range lenders {
-		for _, decl := range l.file.Decls {
-			if fn, ok := decl.(*ast.FuncDecl); ok && !isInit(fn) {
-				functions[fn.Name.Name] = append(functions[fn.Name.Name], fn)
+// initializers returns the code that runs at the start although nothing names it: each func init and var _ = f().
+func (l *lender) initializers() (all []loan) {
+	for _, decl := range l.file.Decls {
+		switch decl := decl.(type) {
+		case *ast.FuncDecl:
+			if decl.Recv == nil && decl.Name.Name == "init" {
+				all = append(all, loan{"", decl})
 			}
-			for _, loan := range initsIn(decl) {
-				all = append(all, initializer{loan, l, map[string]bool{}})
+		case *ast.GenDecl:
+			for _, spec := range decl.Specs {
+				if value, ok := spec.(*ast.ValueSpec); ok && isDiscardedCall(value) {
+					all = append(all, loan{decl.Tok.String() + " ", spec})
+				}
 			}
 		}
-	}
-	for _, in := range all {
-		addUsedNames(in.names, in.node, functions)
 	}
 	return all
-}
-
-func isInit(fn *ast.FuncDecl) bool { return fn.Recv == nil && fn.Name.Name == "init" }
-
-func initsIn(decl ast.Decl) (inits []loan) {
-	switch decl := decl.(type) {
-	case *ast.FuncDecl:
-		if isInit(decl) {
-			inits = append(inits, loan{"", decl})
-		}
-	case *ast.GenDecl:
-		for _, spec := range decl.Specs {
-			if value, ok := spec.(*ast.ValueSpec); ok && isDiscardedCall(value) {
-				inits = append(inits, loan{decl.Tok.String() + " ", spec})
-			}
-		}
-	}
-	return inits
 }
 
 // isDiscardedCall reports whether spec has the form _ = f(). With a type, it would only assert an interface.
@@ -177,16 +152,4 @@ func isDiscardedCall(spec *ast.ValueSpec) bool {
 	}
 	_, isCall := spec.Values[0].(*ast.CallExpr)
 	return isCall && spec.Names[0].Name == "_"
-}
-
-// addUsedNames adds the identifiers in node, and in the functions that it names.
-func addUsedNames(names map[string]bool, node ast.Node, functions map[string][]ast.Node) {
-	for n := range ast.Preorder(node) {
-		if ident, ok := n.(*ast.Ident); ok && !names[ident.Name] {
-			names[ident.Name] = true
-			for _, fn := range functions[ident.Name] {
-				addUsedNames(names, fn, functions)
-			}
-		}
-	}
 }

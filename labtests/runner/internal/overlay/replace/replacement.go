@@ -16,8 +16,7 @@ type Replacement struct {
 	Replaced []ReplacedPackage
 	Kept     []string // directories of the student's packages that stay
 	Notes    []string // one for each file that does not compile with Pontoon
-
-	SkippedInits []string // see rewrite.Files
+	Inits    rewrite.Inits
 }
 
 // ReplacedPackage is a package that Pontoon implements.
@@ -55,7 +54,7 @@ func NewReplacement(tree *labtree.Tree, names []string, keepInit bool) (*Replace
 	if err := o.stack(tree, services...); err != nil {
 		return nil, err
 	}
-	r := &Replacement{SkippedInits: o.SkippedInits()}
+	r := &Replacement{Inits: o.Inits()}
 	for _, f := range o.Packages() {
 		if f.Own {
 			r.Kept = append(r.Kept, f.Dir)

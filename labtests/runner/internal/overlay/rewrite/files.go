@@ -20,12 +20,10 @@ type Files struct {
 	Kept   []string // the tree's files that are compiled
 	Hidden []string // the tree's files that are left out
 	Broken []string // a message for each file that does not compile with the replacement
+	Inits  Inits    // that are left out
 	Own    bool     // no file is replaced
 
 	Harness []string // the lab's own files, if this is package raft
-
-	// SkippedInits has the position of each init function that is left out although it uses a declaration that stays.
-	SkippedInits []string
 
 	Texts map[string]string // the files that replace or extend the tree's, and the new texts of kept files
 	Added []string          // the names in Texts that extend them

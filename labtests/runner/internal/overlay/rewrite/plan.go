@@ -31,15 +31,6 @@ func (p *Plan) Packages() []*Files {
 	return append(all, p.Others...)
 }
 
-// SkippedInits returns the SkippedInits of the package to test and of those below it.
-func (p *Plan) SkippedInits() []string {
-	var positions []string
-	for _, f := range p.TestedAndBelow() {
-		positions = append(positions, f.SkippedInits...)
-	}
-	return positions
-}
-
 // Labrpc returns the tree's package labrpc, and adds it to the plan.
 func (p *Plan) Labrpc() (*Files, error) {
 	if p.labrpc == nil {
