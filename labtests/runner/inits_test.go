@@ -109,3 +109,88 @@ func TestAttachRunsInitOnlyWithTheFlag(t *testing.T) {
 		}
 	}
 }
+
+// The mutex that the init function enables orders the accesses.
+func TestInitDoesNotHideADataRace(t *testing.T) {
+	t.Parallel()
+	l := labWithHelper(t, `package raft
+import ("sync"; "testing")
+var logLock *sync.Mutex
+func init() { logLock = new(sync.Mutex) }
+func logged(f func()) { if logLock != nil { logLock.Lock(); defer logLock.Unlock() }; f() }
+func note(t *testing.T) {
+	count, done := 0, make(chan bool)
+	go func() { logged(func() { count++ }); close(done) }()
+	logged(func() { count++ })
+	<-done
+}
+`)
+	if code, out, words := l.run(nil, "-run", "Note", "-race", "-v"); code != 1 || !strings.Contains(out, "DATA RACE") {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+}
+
+func TestPlainGoTestKeepsTheFailureOfAnotherTest(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 2023, func(dir string) error {
+		return errors.Join(
+			put("note.go", needsInit)(dir),
+			put("rare.go", "package raft\nimport \"os\"\nfunc isFirstRun() bool { return os.Mkdir(os.Getenv(\"FIRST_RUN\"), 0o777) == nil }\n")(dir),
+			put("test_test.go", "\nfunc TestNoteRare2A(t *testing.T) { if isFirstRun() { t.Fatal(`a rare bug`) } }\n")(dir),
+			put("test_test.go", "func TestNote2A(t *testing.T) { note(t) }\n")(dir))
+	})
+	code, out, words := l.run([]string{"FIRST_RUN=" + t.TempDir() + "/ran"}, "-real", "-run", "Note")
+	if code != 1 || !strings.Contains(out, "a rare bug") {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+}
+
+// Virtual time cannot run the goroutine that the init function starts.
+func TestInitWithAGoroutineIsJudgedInRealTime(t *testing.T) {
+	t.Parallel()
+	const helper = `package raft
+import "testing"
+var requests chan chan bool
+func init() { requests = make(chan chan bool); go func() { for done := range requests { done <- true } }() }
+func flush() bool { if requests == nil { return false }; done := make(chan bool); requests <- done; return <-done }
+`
+	failing := labWithHelper(t, helper+`func note(t *testing.T) { flush(); t.Fatal("the real bug") }`)
+	for _, args := range [][]string{{"-run", "Note"}, {"-run", "Note", "-virtual"}} {
+		code, out, words := failing.run(nil, args...)
+		if code != 1 || !strings.Contains(out, "the real bug") || !strings.Contains(out, " -seed ") || !strings.Contains(words, "did not help") {
+			t.Errorf("%v: exit code %d\n%s%s", args, code, out, words)
+		}
+	}
+	passing := labWithHelper(t, helper+`func note(t *testing.T) { if !flush() { t.Fatal("no logger") } }`)
+	if code, out, words := passing.run(nil, "-run", "Note"); code != 0 || !strings.Contains(words, usesInits) {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+}
+
+// After one run with the init function, the test would pass without it.
+func TestInitThatCreatesADirectoryIsAdded(t *testing.T) {
+	t.Parallel()
+	l := labWithHelper(t, `package raft
+import ("os"; "testing")
+func init() { os.MkdirAll(os.Getenv("LOGS"), 0o777) }
+func note(t *testing.T) { if _, err := os.Stat(os.Getenv("LOGS")); err != nil { t.Fatal(err) } }
+`)
+	for _, mode := range []string{"-virtual", "-real"} {
+		if code, out, words := l.run([]string{"LOGS=" + t.TempDir() + "/logs"}, mode, "-run", "Note"); code != 0 {
+			t.Errorf("%s: exit code %d\n%s%s", mode, code, out, words)
+		}
+	}
+}
+
+// labrun reads the output of go test through a pipe, which a process that the test leaves behind keeps open.
+func TestPlainGoTestWithInitMayLeaveAProcessBehind(t *testing.T) {
+	t.Parallel()
+	l := labWithHelper(t, `package raft
+import ("os"; "os/exec"; "testing")
+func init() {}
+func note(t *testing.T) { server := exec.Command("sleep", "600"); server.Stdout = os.Stdout; server.Start() }
+`)
+	if code, out, words := l.run(nil, "-real", "-run", "Note"); code != 0 {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+}

@@ -155,7 +155,7 @@ func inside(tree *labtree.Tree, dir string) bool {
 }
 
 // runPlain is the lab's own go test, with its output and its exit code.
-func (s *session) runPlain(ctx context.Context) error {
+func (s *session) runPlain(ctx context.Context, stdout *os.File) error {
 	if err := s.load(ctx); err != nil {
 		return err
 	}
@@ -180,7 +180,7 @@ func (s *session) runPlain(ctx context.Context) error {
 	}
 	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, args...)
 	stderr := &buildFilter{out: os.Stderr}
-	cmd.Stdout, cmd.Stderr = os.Stdout, stderr
+	cmd.Stdout, cmd.Stderr = stdout, stderr
 	err := gotool.Run(ctx, cmd)
 	if err != nil && stderr.errors.Len() > 0 {
 		return s.compileFailed(ctx, err, "package "+s.overlay.Name, s.overlay.Dir, stderr.errors.String())

@@ -2,13 +2,12 @@ package testcmd
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"sync"
+	"sync/atomic"
 
 	"pontoon.dev/go-shim/trace"
 
@@ -16,24 +15,21 @@ import (
 	"pontoon.dev/labrun/internal/virtual"
 )
 
-// The student's helpers that stay in a replaced package may need their init functions. But those can also
-// enable a logger that only the student's Make sets up, and the source does not show which is the case.
-// So a test runs without them, and gets them only if an experiment shows that it fails for that reason.
-
-// confirmations is how often a failure must recur without the init functions. A bug that fails some runs
-// could otherwise pass with them by chance.
-const confirmations = 5
-
 // initFallback runs each test with or without the student's init functions.
+//
+// The helpers that stay in a replaced package may need them. But they can also enable a logger that only
+// the student's Make sets up, and the source does not show which is the case. So a test runs without
+// them, and gets them only if an experiment shows that it fails for that reason.
 type initFallback struct {
 	session *session
-	program *virtual.Program // without them
+	program *virtual.Program // without the init functions
 
 	build                sync.Once
 	with, withInRealTime once // nil if they do not compile
 
-	trials sync.Map // by test, the *sync.Once of its experiment
-	needed sync.Map // has the tests that need them
+	experiments sync.Map    // by test, a *sync.Once
+	needed      sync.Map    // has the tests that need the init functions
+	hasRealBug  atomic.Bool // a test fails with and without them
 }
 
 // hasInitFlag is false for labrun check, which has no -keep-init and does not run the checkout's tests.
@@ -73,26 +69,47 @@ func (f *initFallback) wrap(without once, with *once) once {
 			return (*with)(ctx, test, settings...)
 		}
 		outcome := without(ctx, test, settings...)
-		if !mayLackInit(outcome) {
+		if !mayLackInit(outcome, f.hasRealBug.Load()) {
 			return outcome
 		}
 		var notes []string
-		trial, _ := f.trials.LoadOrStore(test, new(sync.Once))
-		trial.(*sync.Once).Do(func() {
-			f.build.Do(func() { f.compile(ctx) })
-			if *with != nil && needsInits(ctx, outcome, attempts(without, settings), attempts(*with, settings)) {
-				f.needed.Store(test, true)
-				notes = []string{test + " runs with your init functions, because it fails without them"}
-			}
+		experiment, _ := f.experiments.LoadOrStore(test, new(sync.Once))
+		experiment.(*sync.Once).Do(func() {
+			notes = f.experiment(ctx, outcome, slices.ContainsFunc(settings, virtual.IsSeed), without, with)
 		})
-		if !f.isNeededBy(test) {
-			return outcome
+		if f.isNeededBy(test) {
+			removeTraces(seeds.TraceDir(settings))
+			outcome = (*with)(ctx, test, settings...)
 		}
-		removeTraces(seeds.TraceDir(settings))
-		outcome = (*with)(ctx, test, settings...)
 		outcome.Notes = append(notes, outcome.Notes...)
 		return outcome
 	}
+}
+
+// experiment decides whether a failed test needs the init functions. It returns a note if they have run.
+// They run last, because they can leave files behind that change the result without them.
+func (f *initFallback) experiment(ctx context.Context, failure virtual.Outcome, hasSeed bool, without once, with *once) []string {
+	test := failure.Test
+	if !alwaysFails(ctx, failure, hasSeed, without) {
+		return nil
+	}
+	f.build.Do(func() { f.compile(ctx) })
+	if *with == nil {
+		return nil
+	}
+	outcome := (*with)(ctx, test, attemptSettings(hasSeed, 1)...)
+	if outcome.Obstacle != "" && !f.session.virtual {
+		outcome = f.withInRealTime(ctx, test, trace.DirEnv+"=")
+	}
+	switch {
+	case ctx.Err() != nil:
+		return nil
+	case progress(outcome) <= progress(failure):
+		f.hasRealBug.Store(true)
+		return []string{test + " ran once more with your init functions, which did not help"}
+	}
+	f.needed.Store(test, true)
+	return []string{fmt.Sprintf("%s runs with your init functions, because without them it fails with %q", test, failure.Why())}
 }
 
 // compile builds the session's program again, with the init functions.
@@ -105,56 +122,6 @@ func (f *initFallback) compile(ctx context.Context) {
 	}
 	program.Profiles = f.program.Profiles
 	f.with, f.withInRealTime = program.Once, other.inRealTime(program)
-}
-
-// attempt runs a test for an experiment. Attempts with different numbers have different schedules.
-type attempt func(ctx context.Context, test string, number uint64) virtual.Outcome
-
-// attempts returns attempts that record no trace. They have seeds if the failed run with these settings had one.
-func attempts(run once, settings []string) attempt {
-	hasSeed := slices.ContainsFunc(settings, virtual.IsSeed)
-	return func(ctx context.Context, test string, number uint64) virtual.Outcome {
-		own := []string{trace.DirEnv + "="}
-		if hasSeed {
-			own = append(own, virtual.Seed(number)...)
-		}
-		return run(ctx, test, own...)
-	}
-}
-
-// mayLackInit reports whether an outcome deserves an experiment.
-func mayLackInit(o virtual.Outcome) bool {
-	switch {
-	case o.Obstacle != "", o.Overrun != nil:
-		return false // labrun may be the cause, and repeats the run itself
-	case o.Late:
-		return false // each attempt could take the whole timeout
-	}
-	return o.Verdict == virtual.Fail
-}
-
-// needsInits decides whether a failure comes from leaving out the init functions.
-func needsInits(ctx context.Context, failure virtual.Outcome, without, with attempt) bool {
-	if progress(with(ctx, failure.Test, 1)) <= progress(failure) {
-		return false
-	}
-	for number := range uint64(confirmations) {
-		if progress(without(ctx, failure.Test, 1+number)) > progress(failure) {
-			return false
-		}
-	}
-	return ctx.Err() == nil
-}
-
-// progress orders outcomes: a crash or a hang, a failed check of the test, and no failure.
-func progress(o virtual.Outcome) int {
-	switch {
-	case o.Verdict == virtual.Pass, o.Verdict == virtual.Skip, o.Obstacle != "":
-		return 2
-	case o.Ended:
-		return 1
-	}
-	return 0
 }
 
 // removeTraces deletes what an abandoned run has recorded in dir, which may be "".
@@ -185,47 +152,4 @@ func (s *session) compileVariant(ctx context.Context, o options, i instruments, 
 	}
 	program, err := other.compileWith(ctx, i)
 	return other, program, err
-}
-
-// runPlainWithInitFallback runs the lab's own go test, and runs it again if a test needs the init functions.
-func (s *session) runPlainWithInitFallback(ctx context.Context, root string) error {
-	err := s.runPlain(ctx)
-	var exit *exec.ExitError
-	if !errors.As(err, &exit) || ctx.Err() != nil || !s.mayNeedInits() {
-		return err
-	}
-	test := s.findTestThatNeedsInits(ctx)
-	if test == "" {
-		return err
-	}
-	fmt.Fprintf(os.Stderr, "labrun: go test now runs with your init functions, because %s fails without them.\n", test)
-	s.keepInit = true
-	if err := s.begin(ctx, root, s.tree); err != nil {
-		return err
-	}
-	return s.runPlain(ctx)
-}
-
-// findTestThatNeedsInits runs the tests in virtual time up to the first failure. It returns that test if
-// it needs the init functions, and otherwise "".
-func (s *session) findTestThatNeedsInits(ctx context.Context) string {
-	ctx, cancel := context.WithTimeout(ctx, referenceTimeout)
-	defer cancel()
-	o := *s.options
-	o.race = false
-	other, program, err := s.compileVariant(ctx, o, instruments{virtual: true, entry: true}, s.tree.Processes())
-	if err != nil {
-		return ""
-	}
-	run := other.addInitFallback(program)
-	for _, test := range s.sel.Names {
-		outcome := run(ctx, test)
-		if other.inits.isNeededBy(test) {
-			return test
-		}
-		if mayLackInit(outcome) || ctx.Err() != nil {
-			break
-		}
-	}
-	return ""
 }
