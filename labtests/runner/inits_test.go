@@ -194,3 +194,41 @@ func note(t *testing.T) { server := exec.Command("sleep", "600"); server.Stdout 
 		t.Errorf("exit code %d\n%s%s", code, out, words)
 	}
 }
+
+// The first run fails before it reaches the helper, which needs its init function.
+func TestInitDoesNotHideAnEarlierFailure(t *testing.T) {
+	t.Parallel()
+	for name, failure := range map[string]string{
+		"check": `t.Fatal("a rare bug")`,
+		"exit":  `log.Fatal("a rare bug")`,
+		"panic": `go panic("a rare bug"); select {}`,
+	} {
+		t.Run(name, func(t *testing.T) {
+			helper := strings.NewReplacer(
+				`import "testing"`, `import ("log"; "os"; "testing")`,
+				`{ isVerbose() }`, `{ if os.Mkdir(os.Getenv("FIRST_RUN"), 0o777) == nil { `+failure+` }; log.Print(isVerbose()) }`,
+			).Replace(needsInit)
+			l := labWithHelper(t, helper)
+			for _, mode := range []string{"-virtual", "-real"} {
+				code, out, words := l.run([]string{"FIRST_RUN=" + t.TempDir() + "/ran"}, mode, "-run", "Note")
+				if code != 1 || !strings.Contains(out, "a rare bug") {
+					t.Errorf("%s: exit code %d\n%s%s", mode, code, out, words)
+				}
+			}
+		})
+	}
+}
+
+// go test names no test if the process ends outside of the test's own failure.
+func TestPlainGoTestAddsInitAfterACrashThatNamesNoTest(t *testing.T) {
+	t.Parallel()
+	for _, use := range []string{
+		`done := make(chan bool); go func() { done <- isVerbose() }(); log.Print(<-done)`,
+		`if isVerbose == nil { log.Fatal("no logger") }`,
+	} {
+		helper := strings.NewReplacer(`import "testing"`, `import ("log"; "testing")`, `{ isVerbose() }`, "{ "+use+" }").Replace(needsInit)
+		if code, out, words := labWithHelper(t, helper).run(nil, "-real", "-run", "Note"); code != 0 {
+			t.Errorf("%s: exit code %d\n%s%s", use, code, out, words)
+		}
+	}
+}

@@ -3,10 +3,12 @@ package testcmd
 import (
 	"bytes"
 	"context"
+	"regexp"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
 
+	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -35,18 +37,35 @@ func mayLackInit(o virtual.Outcome, hasRealBug bool) bool {
 	return true
 }
 
-// alwaysFails reports whether further runs of a failed test get no further than it did.
-func alwaysFails(ctx context.Context, failure virtual.Outcome, hasSeed bool, run once) bool {
+// alwaysFails reports whether further runs of a failed test fail with the same symptom.
+func alwaysFails(ctx context.Context, first virtual.Outcome, hasSeed bool, run once) bool {
 	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
 	defer cancel()
 	for attempt := range uint64(confirmations) {
-		outcome := run(ctx, failure.Test, attemptSettings(hasSeed, 1+attempt)...)
-		if ctx.Err() != nil || outcome.Obstacle != "" || progress(outcome) > progress(failure) {
+		outcome := run(ctx, first.Test, attemptSettings(hasSeed, 1+attempt)...)
+		if ctx.Err() != nil || outcome.Verdict != virtual.Fail || symptom(outcome) != symptom(first) {
 			return false
 		}
 	}
 	return true
 }
+
+var (
+	sourcePosition = regexp.MustCompile(`^\S+\.go:\d+: | at \S+\.go:\d+.*`)
+	number         = regexp.MustCompile(`0x[0-9a-f]+|\d+`)
+)
+
+// symptom returns a failure's message without its numbers, which can differ between runs.
+func symptom(o virtual.Outcome) string {
+	return withoutNumbers(message(o))
+}
+
+// message returns a failure in one line, without its position.
+func message(o virtual.Outcome) string {
+	return sourcePosition.ReplaceAllString(failure.Fold(&o, "").Text, "")
+}
+
+func withoutNumbers(text string) string { return number.ReplaceAllString(text, "") }
 
 // attemptSettings returns the settings of a run that records no trace.
 func attemptSettings(hasSeed bool, seed uint64) []string {

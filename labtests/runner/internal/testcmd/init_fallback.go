@@ -27,10 +27,12 @@ type initFallback struct {
 	build                sync.Once
 	with, withInRealTime once // nil if they do not compile
 
-	experiments sync.Map    // by test, a *sync.Once
-	needed      sync.Map    // has the tests that need the init functions
+	experiments sync.Map    // by symptomOfTest, a *sync.Once
+	needed      sync.Map    // by test that needs the init functions, its symptom without them
 	hasRealBug  atomic.Bool // a test fails with and without them
 }
+
+type symptomOfTest struct{ test, symptom string }
 
 // hasInitFlag is false for labrun check, which has no -keep-init and does not run the checkout's tests.
 func (s *session) hasInitFlag() bool { return s.given != nil }
@@ -57,15 +59,17 @@ func (f *initFallback) wrapRealTime(without once) once {
 	return f.wrap(without, &f.withInRealTime)
 }
 
-func (f *initFallback) isNeededBy(test string) bool {
-	_, isNeeded := f.needed.Load(test)
-	return isNeeded
+// symptomWithout reports whether a test is known to need the init functions, and how it fails without them.
+func (f *initFallback) symptomWithout(test string) (symptom string, isNeeded bool) {
+	stored, isNeeded := f.needed.Load(test)
+	symptom, _ = stored.(string)
+	return symptom, isNeeded
 }
 
 // wrap runs a test by without, unless it needs the init functions. The first experiment sets *with.
 func (f *initFallback) wrap(without once, with *once) once {
 	return func(ctx context.Context, test string, settings ...string) virtual.Outcome {
-		if f.isNeededBy(test) {
+		if _, isNeeded := f.symptomWithout(test); isNeeded {
 			return (*with)(ctx, test, settings...)
 		}
 		outcome := without(ctx, test, settings...)
@@ -73,11 +77,11 @@ func (f *initFallback) wrap(without once, with *once) once {
 			return outcome
 		}
 		var notes []string
-		experiment, _ := f.experiments.LoadOrStore(test, new(sync.Once))
+		experiment, _ := f.experiments.LoadOrStore(symptomOfTest{test, symptom(outcome)}, new(sync.Once))
 		experiment.(*sync.Once).Do(func() {
 			notes = f.experiment(ctx, outcome, slices.ContainsFunc(settings, virtual.IsSeed), without, with)
 		})
-		if f.isNeededBy(test) {
+		if explained, isNeeded := f.symptomWithout(test); isNeeded && explained == symptom(outcome) {
 			removeTraces(seeds.TraceDir(settings))
 			outcome = (*with)(ctx, test, settings...)
 		}
@@ -108,8 +112,8 @@ func (f *initFallback) experiment(ctx context.Context, failure virtual.Outcome, 
 		f.hasRealBug.Store(true)
 		return []string{test + " ran once more with your init functions, which did not help"}
 	}
-	f.needed.Store(test, true)
-	return []string{fmt.Sprintf("%s runs with your init functions, because without them it fails with %q", test, failure.Why())}
+	f.needed.Store(test, symptom(failure))
+	return []string{fmt.Sprintf("%s runs with your init functions, because without them it fails with %q", test, message(failure))}
 }
 
 // compile builds the session's program again, with the init functions.

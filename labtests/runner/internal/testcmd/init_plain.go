@@ -9,6 +9,7 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
+	"strings"
 	"time"
 
 	"pontoon.dev/labrun/internal/virtual"
@@ -20,9 +21,9 @@ func (s *session) runPlainWithInitFallback(ctx context.Context, root string) err
 	if !s.mayNeedInits() {
 		return s.runPlain(ctx, os.Stdout)
 	}
-	failed, err := s.runPlainAndListFailures(ctx)
+	output, err := s.runPlainAndRecord(ctx)
 	var exit *exec.ExitError
-	if !errors.As(err, &exit) || ctx.Err() != nil || !s.failuresNeedInits(ctx, failed) {
+	if !errors.As(err, &exit) || ctx.Err() != nil || !s.failuresNeedInits(ctx, output) {
 		return err
 	}
 	fmt.Fprintln(os.Stderr, "labrun: go test starts again, with your init functions.")
@@ -33,16 +34,16 @@ func (s *session) runPlainWithInitFallback(ctx context.Context, root string) err
 	return s.runPlain(ctx, os.Stdout)
 }
 
-// runPlainAndListFailures is runPlain, and also returns the names of the failed tests.
+// runPlainAndRecord is runPlain, and also records the failures in its output.
 // It makes its own pipe, because package exec fails a command whose test has left a process behind with one.
-func (s *session) runPlainAndListFailures(ctx context.Context) ([]string, error) {
+func (s *session) runPlainAndRecord(ctx context.Context) (*plainOutput, error) {
 	reader, writer, err := os.Pipe()
 	if err != nil {
 		return nil, err
 	}
 	defer reader.Close()
-	var failed failedTests
-	out := io.MultiWriter(&failed, os.Stdout)
+	output := &plainOutput{}
+	out := io.MultiWriter(output, os.Stdout)
 	copied := make(chan struct{})
 	go func() {
 		defer close(copied)
@@ -60,12 +61,13 @@ func (s *session) runPlainAndListFailures(ctx context.Context) ([]string, error)
 	_ = reader.SetReadDeadline(time.Now().Add(time.Second))
 	rest, _ := io.ReadAll(reader)
 	_, _ = out.Write(rest)
-	return failed.names, err
+	return output, err
 }
 
-// failuresNeedInits runs the failed tests in virtual time, and reports whether they all need the init functions.
-// After a crash in another goroutine, go test names no test. The first test that fails here then decides.
-func (s *session) failuresNeedInits(ctx context.Context, failed []string) bool {
+// failuresNeedInits runs the failed tests in virtual time, and reports whether they all need the init functions
+// and have failed in the same way under go test. After a crash in another goroutine, go test names no test.
+// The first test that fails here then decides.
+func (s *session) failuresNeedInits(ctx context.Context, output *plainOutput) bool {
 	ctx, cancel := context.WithTimeout(ctx, referenceTimeout)
 	defer cancel()
 	o := *s.options
@@ -74,21 +76,23 @@ func (s *session) failuresNeedInits(ctx context.Context, failed []string) bool {
 	if err != nil {
 		return false
 	}
-	run := other.addInitFallback(program)
+	run, printed := other.addInitFallback(program), withoutNumbers(string(output.end))
 	try := func(test string) (passesWithout, needsInits bool) {
 		outcome := run(ctx, test)
 		for _, note := range outcome.Notes {
 			fmt.Fprintln(os.Stderr, "labrun:", note)
 		}
-		needsInits = other.inits.isNeededBy(test)
-		return !needsInits && outcome.Verdict != virtual.Fail && ctx.Err() == nil, needsInits
+		if symptom, isNeeded := other.inits.symptomWithout(test); isNeeded {
+			return false, strings.Contains(printed, symptom)
+		}
+		return outcome.Verdict != virtual.Fail && ctx.Err() == nil, false
 	}
-	for _, test := range failed {
+	for _, test := range output.failed {
 		if _, needsInits := try(test); !needsInits {
 			return false
 		}
 	}
-	if len(failed) > 0 {
+	if len(output.failed) > 0 {
 		return true
 	}
 	for _, test := range s.sel.Names {
@@ -99,23 +103,24 @@ func (s *session) failuresNeedInits(ctx context.Context, failed []string) bool {
 	return false
 }
 
-// failedTests is a writer that finds the names of the failed tests in the output of go test.
-type failedTests struct {
-	names []string
-	tail  []byte // of the output so far, in which a line may have begun
+// plainOutput is a writer for the output of go test.
+type plainOutput struct {
+	failed []string // the names of the failed tests
+	end    []byte   // the last bytes
 }
 
 // failLine may follow output that lacks a newline.
 var failLine = regexp.MustCompile(`--- FAIL: (Test[^\s/]*) \(`)
 
-func (f *failedTests) Write(p []byte) (int, error) {
-	const maxLineBytes = 512
-	text := slices.Concat(f.tail, p)
-	for _, match := range failLine.FindAllSubmatch(text, -1) {
-		if name := string(match[1]); !slices.Contains(f.names, name) {
-			f.names = append(f.names, name)
+func (o *plainOutput) Write(p []byte) (int, error) {
+	const maxLineBytes, maxEndBytes = 512, 1 << 20
+	lineStart := max(0, len(o.end)-maxLineBytes) // a line may have begun in an earlier write
+	o.end = append(o.end, p...)
+	for _, match := range failLine.FindAllSubmatch(o.end[lineStart:], -1) {
+		if name := string(match[1]); !slices.Contains(o.failed, name) {
+			o.failed = append(o.failed, name)
 		}
 	}
-	f.tail = text[max(0, len(text)-maxLineBytes):]
+	o.end = o.end[max(0, len(o.end)-maxEndBytes):]
 	return len(p), nil
 }

@@ -20,7 +20,7 @@ func (i Inits) Notices(command string) []string {
 			strings.Join(i.Skipped, ", "), command))
 	}
 	if len(i.Rejected) > 0 {
-		notices = append(notices, fmt.Sprintf("your init code at %s cannot run, because it uses code that is replaced: "+
+		notices = append(notices, fmt.Sprintf("your init code at %s is left out, because it may not compile without your replaced code: "+
 			"if it sets up a helper, do that in a separate init function", strings.Join(i.Rejected, ", ")))
 	}
 	return notices
