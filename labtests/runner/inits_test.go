@@ -34,7 +34,7 @@ func note(t *testing.T) {
 	if _, err := os.OpenFile("raft.log", os.O_WRONLY, 0); err != nil { panic(err) }
 }
 `
-	usesInits = "runs with your init functions"
+	usesInits = "needs your init functions"
 )
 
 // labWithHelper returns a checkout whose test TestNote2A calls a helper in one of the student's files.
@@ -199,18 +199,20 @@ func note(t *testing.T) { server := exec.Command("sleep", "600"); server.Stdout 
 func TestInitDoesNotHideAnEarlierFailure(t *testing.T) {
 	t.Parallel()
 	for name, failure := range map[string]string{
-		"check": `t.Fatal("a rare bug")`,
-		"exit":  `log.Fatal("a rare bug")`,
-		"panic": `go panic("a rare bug"); select {}`,
+		"check":       `t.Fatal("a rare bug")`,
+		"exit":        `log.Fatal("a rare bug")`,
+		"panic":       `go panic("a rare bug"); select {}`,
+		"nil":         `log.Print("a rare bug"); var pointer *int; println(*pointer)`,
+		"after a log": `t.Log("starting"); t.Fatal("a rare bug")`,
 	} {
 		t.Run(name, func(t *testing.T) {
 			helper := strings.NewReplacer(
 				`import "testing"`, `import ("log"; "os"; "testing")`,
-				`{ isVerbose() }`, `{ if os.Mkdir(os.Getenv("FIRST_RUN"), 0o777) == nil { `+failure+` }; log.Print(isVerbose()) }`,
+				`{ isVerbose() }`, `{ if os.Mkdir(os.Getenv("FIRST_RUN"), 0o777) == nil { `+failure+" }\nt.Log(`starting`); log.Print(isVerbose()) }",
 			).Replace(needsInit)
 			l := labWithHelper(t, helper)
 			for _, mode := range []string{"-virtual", "-real"} {
-				code, out, words := l.run([]string{"FIRST_RUN=" + t.TempDir() + "/ran"}, mode, "-run", "Note")
+				code, out, words := l.run([]string{"FIRST_RUN=" + t.TempDir() + "/ran"}, mode, "-run", "Note", "-v")
 				if code != 1 || !strings.Contains(out, "a rare bug") {
 					t.Errorf("%s: exit code %d\n%s%s", mode, code, out, words)
 				}
@@ -223,7 +225,7 @@ func TestInitDoesNotHideAnEarlierFailure(t *testing.T) {
 func TestPlainGoTestAddsInitAfterACrashThatNamesNoTest(t *testing.T) {
 	t.Parallel()
 	for _, use := range []string{
-		`done := make(chan bool); go func() { done <- isVerbose() }(); log.Print(<-done)`,
+		`t.Log("starting"); done := make(chan bool); go func() { done <- isVerbose() }(); log.Print(<-done)`,
 		`if isVerbose == nil { log.Fatal("no logger") }`,
 	} {
 		helper := strings.NewReplacer(`import "testing"`, `import ("log"; "testing")`, `{ isVerbose() }`, "{ "+use+" }").Replace(needsInit)

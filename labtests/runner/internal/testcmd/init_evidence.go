@@ -3,12 +3,10 @@ package testcmd
 import (
 	"bytes"
 	"context"
-	"regexp"
 	"time"
 
 	"pontoon.dev/go-shim/trace"
 
-	"pontoon.dev/labrun/internal/passes/failure"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -37,35 +35,25 @@ func mayLackInit(o virtual.Outcome, hasRealBug bool) bool {
 	return true
 }
 
-// alwaysFails reports whether further runs of a failed test fail with the same symptom.
-func alwaysFails(ctx context.Context, first virtual.Outcome, hasSeed bool, run once) bool {
+// alwaysFails reports whether further runs of a failed test fail with the same message, and one of them at
+// the same position. The others may reach another use of the same helper first.
+func (f *initFallback) alwaysFails(ctx context.Context, test string, first symptom, hasSeed bool, run once) bool {
 	ctx, cancel := context.WithTimeout(ctx, confirmationTimeout)
 	defer cancel()
+	hasSamePosition := false
 	for attempt := range uint64(confirmations) {
-		outcome := run(ctx, first.Test, attemptSettings(hasSeed, 1+attempt)...)
-		if ctx.Err() != nil || outcome.Verdict != virtual.Fail || symptom(outcome) != symptom(first) {
+		outcome := run(ctx, test, attemptSettings(hasSeed, 1+attempt)...)
+		if ctx.Err() != nil || outcome.Verdict != virtual.Fail {
 			return false
 		}
+		next := symptomOf(outcome, f.goRoot)
+		if !next.hasMessageOf(first) {
+			return false
+		}
+		hasSamePosition = hasSamePosition || next.position == first.position
 	}
-	return true
+	return hasSamePosition
 }
-
-var (
-	sourcePosition = regexp.MustCompile(`^\S+\.go:\d+: | at \S+\.go:\d+.*`)
-	number         = regexp.MustCompile(`0x[0-9a-f]+|\d+`)
-)
-
-// symptom returns a failure's message without its numbers, which can differ between runs.
-func symptom(o virtual.Outcome) string {
-	return withoutNumbers(message(o))
-}
-
-// message returns a failure in one line, without its position.
-func message(o virtual.Outcome) string {
-	return sourcePosition.ReplaceAllString(failure.Fold(&o, "").Text, "")
-}
-
-func withoutNumbers(text string) string { return number.ReplaceAllString(text, "") }
 
 // attemptSettings returns the settings of a run that records no trace.
 func attemptSettings(hasSeed bool, seed uint64) []string {

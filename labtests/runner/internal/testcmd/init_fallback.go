@@ -1,6 +1,7 @@
 package testcmd
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"os"
@@ -11,6 +12,7 @@ import (
 
 	"pontoon.dev/go-shim/trace"
 
+	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/seeds"
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -23,6 +25,7 @@ import (
 type initFallback struct {
 	session *session
 	program *virtual.Program // without the init functions
+	goRoot  string
 
 	build                sync.Once
 	with, withInRealTime once // nil if they do not compile
@@ -32,7 +35,7 @@ type initFallback struct {
 	hasRealBug  atomic.Bool // a test fails with and without them
 }
 
-type symptomOfTest struct{ test, symptom string }
+type symptomOfTest struct{ test, message, position string }
 
 // hasInitFlag is false for labrun check, which has no -keep-init and does not run the checkout's tests.
 func (s *session) hasInitFlag() bool { return s.given != nil }
@@ -46,7 +49,7 @@ func (s *session) addInitFallback(program *virtual.Program) once {
 	if !s.mayNeedInits() {
 		return program.Once
 	}
-	f := &initFallback{session: s, program: program}
+	f := &initFallback{session: s, program: program, goRoot: cmp.Or(s.goRoot, gotool.Root(s.goPath))}
 	s.inits = f
 	return f.wrap(program.Once, &f.with)
 }
@@ -60,10 +63,10 @@ func (f *initFallback) wrapRealTime(without once) once {
 }
 
 // symptomWithout reports whether a test is known to need the init functions, and how it fails without them.
-func (f *initFallback) symptomWithout(test string) (symptom string, isNeeded bool) {
+func (f *initFallback) symptomWithout(test string) (without symptom, isNeeded bool) {
 	stored, isNeeded := f.needed.Load(test)
-	symptom, _ = stored.(string)
-	return symptom, isNeeded
+	without, _ = stored.(symptom)
+	return without, isNeeded
 }
 
 // wrap runs a test by without, unless it needs the init functions. The first experiment sets *with.
@@ -77,11 +80,12 @@ func (f *initFallback) wrap(without once, with *once) once {
 			return outcome
 		}
 		var notes []string
-		experiment, _ := f.experiments.LoadOrStore(symptomOfTest{test, symptom(outcome)}, new(sync.Once))
+		seen := symptomOf(outcome, f.goRoot)
+		experiment, _ := f.experiments.LoadOrStore(symptomOfTest{test, withoutNumbers(seen.message), seen.position}, new(sync.Once))
 		experiment.(*sync.Once).Do(func() {
 			notes = f.experiment(ctx, outcome, slices.ContainsFunc(settings, virtual.IsSeed), without, with)
 		})
-		if explained, isNeeded := f.symptomWithout(test); isNeeded && explained == symptom(outcome) {
+		if explained, isNeeded := f.symptomWithout(test); isNeeded && seen.hasMessageOf(explained) {
 			removeTraces(seeds.TraceDir(settings))
 			outcome = (*with)(ctx, test, settings...)
 		}
@@ -93,8 +97,8 @@ func (f *initFallback) wrap(without once, with *once) once {
 // experiment decides whether a failed test needs the init functions. It returns a note if they have run.
 // They run last, because they can leave files behind that change the result without them.
 func (f *initFallback) experiment(ctx context.Context, failure virtual.Outcome, hasSeed bool, without once, with *once) []string {
-	test := failure.Test
-	if !alwaysFails(ctx, failure, hasSeed, without) {
+	test, seen := failure.Test, symptomOf(failure, f.goRoot)
+	if !f.alwaysFails(ctx, test, seen, hasSeed, without) {
 		return nil
 	}
 	f.build.Do(func() { f.compile(ctx) })
@@ -112,8 +116,8 @@ func (f *initFallback) experiment(ctx context.Context, failure virtual.Outcome, 
 		f.hasRealBug.Store(true)
 		return []string{test + " ran once more with your init functions, which did not help"}
 	}
-	f.needed.Store(test, symptom(failure))
-	return []string{fmt.Sprintf("%s runs with your init functions, because without them it fails with %q", test, message(failure))}
+	f.needed.Store(test, seen)
+	return []string{fmt.Sprintf("%s needs your init functions: without them it fails with %q", test, seen.message)}
 }
 
 // compile builds the session's program again, with the init functions.

@@ -9,7 +9,6 @@ import (
 	"os/exec"
 	"regexp"
 	"slices"
-	"strings"
 	"time"
 
 	"pontoon.dev/labrun/internal/virtual"
@@ -76,14 +75,14 @@ func (s *session) failuresNeedInits(ctx context.Context, output *plainOutput) bo
 	if err != nil {
 		return false
 	}
-	run, printed := other.addInitFallback(program), withoutNumbers(string(output.end))
+	run := other.addInitFallback(program)
 	try := func(test string) (passesWithout, needsInits bool) {
 		outcome := run(ctx, test)
 		for _, note := range outcome.Notes {
 			fmt.Fprintln(os.Stderr, "labrun:", note)
 		}
-		if symptom, isNeeded := other.inits.symptomWithout(test); isNeeded {
-			return false, strings.Contains(printed, symptom)
+		if seen, isNeeded := other.inits.symptomWithout(test); isNeeded {
+			return false, seen.occursIn(string(output.end))
 		}
 		return outcome.Verdict != virtual.Fail && ctx.Err() == nil, false
 	}
