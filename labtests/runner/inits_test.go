@@ -234,3 +234,17 @@ func TestPlainGoTestAddsInitAfterACrashThatNamesNoTest(t *testing.T) {
 		}
 	}
 }
+
+// The experiment after plain go test runs without -race, so it does not have this init function.
+func TestInitOnlyForTheRaceDetectorKeepsTheFailure(t *testing.T) {
+	t.Parallel()
+	l := newLab(t, 2023, func(dir string) error {
+		return errors.Join(
+			put("note.go", "package raft\nfunc note() {}\n")(dir),
+			put("race.go", "//go:build race\n\npackage raft\nfunc init() {}\n")(dir),
+			put("test_test.go", "\nfunc TestNote2A(t *testing.T) { note(); t.Fatal(`the real bug`) }\n")(dir))
+	})
+	if code, out, words := l.run(nil, "-real", "-race", "-run", "Note"); code != 1 || !strings.Contains(out, "the real bug") {
+		t.Errorf("exit code %d\n%s%s", code, out, words)
+	}
+}

@@ -72,7 +72,7 @@ func (s *session) failuresNeedInits(ctx context.Context, output *plainOutput) bo
 	o := *s.options
 	o.race = false
 	other, program, err := s.compileVariant(ctx, o, instruments{virtual: true, entry: true}, s.tree.Processes())
-	if err != nil {
+	if err != nil || !other.mayNeedInits() { // the tag race may have selected their files
 		return false
 	}
 	run := other.addInitFallback(program)
