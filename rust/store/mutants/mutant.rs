@@ -13,10 +13,12 @@ pub(crate) enum Mutant {
     KeepsTornTail,
     ForgetsVotes,
     TrustsWhatItFinds,
+    TrustsPageCache,
+    KeepsFailedBlocks,
 }
 
 /// Name and meaning of every mutant, in the order of the variants.
-pub const ALL: [(&str, &str); 7] = [
+pub const ALL: [(&str, &str); 9] = [
     ("store-trusts-records", "rule 8: a record's digest is not checked"),
     ("store-never-syncs", "rule 7: a write counts as durable without a sync"),
     (
@@ -38,6 +40,14 @@ pub const ALL: [(&str, &str); 7] = [
     (
         "store-trusts-what-it-finds",
         "rule 7: after a failed sync, what a restart finds counts as durable",
+    ),
+    (
+        "store-trusts-page-cache",
+        "rule 7: a restart continues a file in the cached pages of a failed sync",
+    ),
+    (
+        "store-keeps-failed-blocks",
+        "rule 7: the blocks that a failed write has allocated are used again",
     ),
 ];
 

@@ -29,6 +29,19 @@ pub(crate) fn sync_found(file: &impl File, from: u64, to: u64) -> io::Result<()>
     }
 }
 
+pub(crate) fn evict(file: &impl File) -> io::Result<()> {
+    match on(Mutant::TrustsPageCache) {
+        true => Ok(()),
+        false => right::evict(file),
+    }
+}
+
+pub(crate) fn free_failed_blocks(file: &impl File, from: u64, to: u64) {
+    if !on(Mutant::KeepsFailedBlocks) {
+        right::free_failed_blocks(file, from, to);
+    }
+}
+
 pub(crate) fn sync_folder(folder: &impl Folder) -> io::Result<()> {
     match on(Mutant::FolderNotSynced) {
         true => Ok(()),

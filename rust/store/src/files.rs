@@ -44,6 +44,17 @@ pub trait File {
     fn write_at(&self, offset: u64, bytes: &[u8]) -> io::Result<()>;
     /// Makes all earlier writes durable.
     fn sync(&self) -> io::Result<()>;
+    /// Syncs the file and drops its cached pages, so that later reads and writes start from the disk's
+    /// content. Only a failed sync is an error: a cache that cannot be dropped stays. The default does
+    /// nothing.
+    fn evict(&self) -> io::Result<()> {
+        Ok(())
+    }
+    /// Frees the blocks and the cached pages between two offsets, whose content is not needed. The file
+    /// keeps its length. The default does nothing.
+    fn deallocate(&self, _from: u64, _to: u64) -> io::Result<()> {
+        Ok(())
+    }
 }
 
 /// A directory of the file system, which is locked against other users of the store until this
@@ -255,5 +266,20 @@ impl File for fs::File {
 
     fn sync(&self) -> io::Result<()> {
         self.sync_data()
+    }
+
+    #[cfg(target_os = "linux")]
+    fn evict(&self) -> io::Result<()> {
+        // Linux drops only clean pages. A failed sync leaves them clean too.
+        let synced = self.sync_data();
+        let _ = rustix::fs::fadvise(self, 0, None, rustix::fs::Advice::DontNeed);
+        synced
+    }
+
+    #[cfg(target_os = "linux")]
+    fn deallocate(&self, from: u64, to: u64) -> io::Result<()> {
+        use rustix::fs::{FallocateFlags, fallocate};
+        let mode = FallocateFlags::PUNCH_HOLE | FallocateFlags::KEEP_SIZE;
+        Ok(fallocate(self, mode, from, to.saturating_sub(from))?)
     }
 }

@@ -114,6 +114,27 @@
 //! This assumes that a power cut leaves each sector that was being written either old or new, and
 //! changes no other sector.
 //!
+//! # After a failed write
+//!
+//! A failed write ends the store, but the page cache outlives the process. Linux marks the pages as clean,
+//! so it shows bytes that the disk lacks. On ext4 it can also lose later writes to the same pages:
+//!
+//! 1. New blocks are allocated as an *unwritten* extent, which reads as zeros. `mpage_process_folio` in
+//!    `fs/ext4/inode.c` clears that flag in the cached buffers before it writes them.
+//! 2. If the write fails, `ext4_end_io_end` in `fs/ext4/page-io.c` leaves the extent unwritten.
+//! 3. `mpage_add_bh_to_extent` takes later writes to those buffers for overwrites, which need no change of
+//!    the extent. Their syncs succeed, and the blocks still read as zeros once the cache is gone.
+//!
+//! Only the cached buffers are wrong, so it is enough to drop them. The store does that in two ways:
+//!
+//! - [`Store::open`] syncs and [evicts](File::evict) every segment before it reads it, and removes the
+//!   free ones. But `mapping_evict_folio` in `mm/truncate.c` skips pages that another process has mapped.
+//! - A failed save [deallocates](File::deallocate) its new blocks, which drops mapped pages too. But the
+//!   process may be killed before that.
+//!
+//! For systems that cannot evict, `open` also writes and syncs the last record again. A manifest needs none
+//! of this, because it gets its name only after a successful sync.
+//!
 //! # Space
 //!
 //! A segment is released when no group needs it or any earlier segment. Its file is reused, so that the

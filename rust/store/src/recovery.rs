@@ -25,6 +25,20 @@ pub(crate) struct Log<F> {
     pub(crate) remains_end: usize,
 }
 
+/// Makes later reads of these segments come from the disk. It returns the first failed sync, which a
+/// reader may ignore: a read-only file system can reject every sync.
+pub(crate) fn evict<'a>(folder: &impl Folder, segments: impl IntoIterator<Item = &'a SegmentAt>) -> Result<(), Error> {
+    let mut result = Ok(());
+    for name in segments.into_iter().map(|segment| segment.file_name()) {
+        // `read` reports a segment that cannot be opened.
+        if let Ok(file) = folder.open(&name) {
+            let evicted = rules::evict(&file).map_err(Error::io("sync", path(folder, &name)));
+            result = result.and(evicted);
+        }
+    }
+    result
+}
+
 /// Reads all records, and refuses what is damaged. Changes nothing.
 pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::File>, Error> {
     let mut log = Log {

@@ -51,6 +51,7 @@ pub struct GroupReport {
 /// store.
 pub fn check(folder: impl AsRef<Path>) -> Result<Report, Error> {
     let (directory, manifest) = open_to_read(folder.as_ref())?;
+    let _ = recovery::evict(&directory, &manifest.segments);
     let log = recovery::read(&directory, &manifest)?;
     Ok(Report {
         folder: directory.name(),

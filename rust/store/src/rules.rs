@@ -26,6 +26,21 @@ pub(crate) fn sync_found(file: &impl File, from: u64, to: u64) -> io::Result<()>
     sync(file)
 }
 
+/// After a failed sync, the page cache can show bytes that the disk lacks, and can hide later writes
+/// from the disk. So a file of an earlier process is evicted before it is used.
+pub(crate) fn evict(file: &impl File) -> io::Result<()> {
+    file.evict()
+}
+
+/// The blocks that a failed write has allocated are freed. Unlike eviction, this also drops the pages
+/// that another process has mapped.
+pub(crate) fn free_failed_blocks(file: &impl File, from: u64, to: u64) {
+    if from < to {
+        // If this fails too, the next open still evicts the file.
+        let _ = file.deallocate(from, to);
+    }
+}
+
 /// A new file, or a new name, is durable only once its folder is synced.
 pub(crate) fn sync_folder(folder: &impl Folder) -> io::Result<()> {
     folder.sync()

@@ -4,6 +4,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 use std::io;
+use std::ops::Range;
 use std::rc::Rc;
 
 use crate::files::{File, Folder};
@@ -45,6 +46,7 @@ struct Medium {
     delays_syncs: bool,
     syncing: Option<Syncing>,
     written_bytes: usize,
+    is_cache_pinned: bool,
 }
 
 /// A sync that is under way.
@@ -59,6 +61,10 @@ struct Content {
     seen: Vec<u8>,
     durable: Vec<u8>,
     unsynced: Vec<Change>,
+    /// The file has blocks up to this offset.
+    allocated: usize,
+    /// The blocks of a failed allocation. The disk has zeros there, whatever is written and synced.
+    unwritten: Range<usize>,
 }
 
 #[derive(Clone, Debug)]
@@ -73,6 +79,8 @@ enum Fault {
     Stop { operations: u64 },
     /// The next sync fails. Programs go on to see what did not reach the disk.
     Sync,
+    /// Like `Sync`, and the new blocks stay unwritten.
+    Allocation,
     /// No write succeeds.
     Full,
 }
@@ -88,7 +96,8 @@ impl Disk {
             medium.files.push(Content {
                 seen: bytes.clone(),
                 durable: bytes.clone(),
-                unsynced: Vec::new(),
+                allocated: bytes.len(),
+                ..Content::default()
             });
         }
         medium.durable_names = medium.names.clone();
@@ -116,6 +125,18 @@ impl Disk {
     /// Makes the next sync of a file fail.
     pub fn fail_sync(&self) {
         self.0.borrow_mut().fault = Some(Fault::Sync);
+    }
+
+    /// Makes the next sync of a file fail as on ext4. Later writes to the blocks that it should have
+    /// allocated are readable and their syncs succeed, but they never become durable. That lasts until
+    /// the file is evicted, the blocks are deallocated, or the power is cut.
+    pub fn fail_allocation(&self) {
+        self.0.borrow_mut().fault = Some(Fault::Allocation);
+    }
+
+    /// From now on, [`File::evict`] drops no page, as if another process had mapped every file.
+    pub fn pin_cache(&self) {
+        self.0.borrow_mut().is_cache_pinned = true;
     }
 
     /// Makes every write fail for lack of space, or ends that fault.
@@ -161,6 +182,7 @@ impl Disk {
         let medium = &mut *medium;
         (medium.fault, medium.syncing) = (None, None);
         for file in &mut medium.files {
+            file.allocated = file.written_end();
             for change in std::mem::take(&mut file.unsynced) {
                 if let Change::Length(bytes) = change {
                     file.durable.resize(bytes, 0);
@@ -177,7 +199,7 @@ impl Disk {
                     }
                 }
             }
-            file.seen.clone_from(&file.durable);
+            file.drop_cache();
         }
         let all: Vec<String> = medium
             .names
@@ -208,7 +230,7 @@ impl Disk {
             Some(Fault::Stop { operations: 0 }) => return Err(io::Error::other("the simulated machine has crashed")),
             Some(Fault::Full) => return Err(io::ErrorKind::StorageFull.into()),
             Some(Fault::Stop { operations }) => *operations -= 1,
-            Some(Fault::Sync) | None => {}
+            Some(Fault::Sync | Fault::Allocation) | None => {}
         }
         let result = change(&mut medium);
         match medium.fault {
@@ -241,7 +263,21 @@ impl Medium {
 }
 
 impl Content {
+    /// The offset up to which the file has blocks after its next sync.
+    fn written_end(&self) -> usize {
+        self.unsynced.iter().fold(self.allocated, |end, change| match change {
+            Change::Write { offset, bytes } => end.max(offset + bytes.len()),
+            Change::Length(bytes) => end.min(*bytes),
+        })
+    }
+
+    fn drop_cache(&mut self) {
+        clear(&mut self.durable, std::mem::take(&mut self.unwritten));
+        self.seen.clone_from(&self.durable);
+    }
+
     fn sync(&mut self) {
+        self.allocated = self.written_end();
         for change in std::mem::take(&mut self.unsynced) {
             match change {
                 Change::Length(bytes) => self.durable.resize(bytes, 0),
@@ -262,6 +298,14 @@ impl Change {
         let sectors = sectors.map(move |(nth, sector)| (offset + nth * SECTOR_BYTES, sector));
         sectors.filter(|(at, sector)| before.get(*at..at + sector.len()) != Some(sector))
     }
+}
+
+fn clear(bytes: &mut [u8], range: Range<usize>) {
+    bytes
+        .iter_mut()
+        .take(range.end)
+        .skip(range.start)
+        .for_each(|byte| *byte = 0);
 }
 
 fn put(to: &mut Vec<u8>, offset: usize, bytes: &[u8]) {
@@ -358,13 +402,37 @@ impl File for OpenFile {
         self.disk
             .change(|medium| medium.syncing = Some(Syncing::File(self.file)))?;
         let mut medium = self.disk.0.borrow_mut();
-        if let Some(Fault::Sync) = medium.fault {
+        if let Some(fault @ (Fault::Sync | Fault::Allocation)) = medium.fault {
             (medium.fault, medium.syncing) = (None, None);
-            medium.files[self.file].unsynced.clear();
+            let file = &mut medium.files[self.file];
+            if matches!(fault, Fault::Allocation) && file.unwritten.is_empty() {
+                file.unwritten = file.allocated..file.written_end();
+            }
+            file.unsynced.clear();
             return Err(io::Error::other("simulated disk failure"));
         }
         if !medium.delays_syncs {
             medium.end_sync();
+        }
+        Ok(())
+    }
+
+    fn evict(&self) -> io::Result<()> {
+        let is_clean = || self.disk.0.borrow().files[self.file].unsynced.is_empty();
+        let synced = if is_clean() { Ok(()) } else { self.sync() };
+        self.disk.end_sync();
+        if is_clean() && !self.disk.0.borrow().is_cache_pinned {
+            self.disk.0.borrow_mut().files[self.file].drop_cache();
+        }
+        synced
+    }
+
+    fn deallocate(&self, from: u64, to: u64) -> io::Result<()> {
+        let to = to.min(self.bytes()?);
+        self.write_at(from.min(to), &vec![0; to.saturating_sub(from) as usize])?;
+        let file = &mut self.disk.0.borrow_mut().files[self.file];
+        if from as usize <= file.unwritten.start && file.unwritten.end <= to as usize {
+            file.unwritten = 0..0;
         }
         Ok(())
     }

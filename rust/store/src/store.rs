@@ -305,6 +305,7 @@ impl<F: Folder> Store<F> {
             // The system may keep in memory what it could not write, and show it to whoever
             // opens the store next. Nobody was told that the record is durable: erase it.
             let _ = active.file.write_at(offset, &[0; HEAD_BYTES]);
+            rules::free_failed_blocks(&active.file, self.prepared, written);
             return Err(Error::io("write", path(&self.folder, &active.at.file_name()))(error));
         }
         self.prepared = self.prepared.max(written);

@@ -14,11 +14,13 @@ mod damage;
 mod failures;
 #[path = "store/kit.rs"]
 mod kit;
+#[path = "store/page_cache.rs"]
+mod page_cache;
 #[path = "store/processes.rs"]
 mod processes;
 
 /// The bug, and the tests that notice it.
-const NOTICED: [(&str, &str); 7] = [
+const NOTICED: [(&str, &str); 9] = [
     (
         "store-trusts-records",
         "damage::every_byte_flipped_or_zeroed_is_refused_or_cuts_the_last_record",
@@ -43,6 +45,14 @@ const NOTICED: [(&str, &str); 7] = [
     (
         "store-trusts-what-it-finds",
         "failures::a_sync_that_fails_while_opening_is_made_up_for",
+    ),
+    (
+        "store-trusts-page-cache",
+        "page_cache::writes_survive_a_failed_sync_that_the_writer_did_not_see",
+    ),
+    (
+        "store-keeps-failed-blocks",
+        "page_cache::writes_survive_a_failed_sync_whose_pages_cannot_be_evicted",
     ),
 ];
 

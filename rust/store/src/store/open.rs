@@ -47,6 +47,8 @@ impl Store {
     /// The same errors as [`Store::open`].
     pub fn open_read_only(folder: impl AsRef<Path>) -> Result<Store, Error> {
         let (directory, manifest) = open_to_read(folder.as_ref())?;
+        // The manifest fixes the records of the other segments, so a writer finds the same ones or fails.
+        let _ = recovery::evict(&directory, manifest.segments.last());
         let log = recovery::read(&directory, &manifest)?;
         Ok(Store {
             is_read_only: true,
@@ -89,7 +91,11 @@ impl<F: Folder> Store<F> {
     /// # Errors
     /// As for [`Store::open`].
     pub fn open_in(folder: F, options: Options) -> Result<Store<F>, Error> {
-        let manifest = match Manifest::read(&folder)? {
+        let found = Manifest::read(&folder)?;
+        if let Some(manifest) = &found {
+            recovery::evict(&folder, &manifest.segments)?;
+        }
+        let manifest = match found {
             Some(manifest) if manifest.format == Format::CURRENT => manifest,
             Some(old) => migration::migrate(&folder, &old)?,
             None => {

@@ -50,6 +50,7 @@ fn a_sync_that_fails_while_opening_is_made_up_for() {
     batch.persist(1, &entries(1, 2, vec![entry(1, vec![2; 10])]), 0);
     store.save(&mut batch).expect_err("the process ends");
     disk.set_full(false);
+    disk.pin_cache();
     disk.fail_sync();
     open(&disk).map(drop).expect_err("the sync fails");
     let found = Model::of(&open(&disk).expect("the disk works again"), 1);

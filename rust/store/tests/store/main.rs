@@ -8,4 +8,5 @@ mod failures;
 mod fixtures;
 mod kit;
 mod migration;
+mod page_cache;
 mod processes;
