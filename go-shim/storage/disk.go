@@ -3,6 +3,7 @@ package storage
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 	"os"
 	"path/filepath"
 	"slices"
@@ -54,14 +55,25 @@ type batch struct {
 func newBatch() *batch { return &batch{done: make(chan struct{})} }
 
 // Open opens the log in a directory, and creates the directory if it does not exist. A write that a
-// crash interrupted is discarded. Any other corruption is an ErrDamaged.
+// crash interrupted is discarded. So is a corrupt end of a log that was not closed, which looks the
+// same. Open logs a warning to slog.Default if it finds the remains of either.
+// Any other corruption is an ErrDamaged.
 //
 // A log in the older on-disk format 1 is migrated to format 2. That needs free space for a second
 // copy of the log, and older versions of Pontoon cannot open the result.
 //
 // The files are accessible only to the user who owns them. If root opens another user's log, new
 // files belong to that user.
-func Open(folder string) (*Disk, error) { return open(folder, core.OpenStore) }
+func Open(folder string) (*Disk, error) {
+	d, err := open(folder, core.OpenStore)
+	if err != nil {
+		return nil, err
+	}
+	if warning := d.store.DiscardedEnd(); warning != "" {
+		slog.Warn("storage: " + warning)
+	}
+	return d, nil
+}
 
 // OpenReadOnly opens an existing log so that Group.Load can read it. The log must not be open for
 // writing at the same time. OpenReadOnly needs no write access and changes no file: an older format
@@ -84,7 +96,7 @@ func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, er
 
 // Check verifies the log in a directory, which must not be open. It returns a summary with one line
 // for the whole log and one for each group, that is, for each node that stores its state there. It
-// changes nothing and needs no write access.
+// changes nothing and needs no write access. A last line warns of an end that Open would discard.
 func Check(folder string) (string, error) {
 	report, err := core.CheckStore(folder)
 	return report, openError(err)

@@ -61,6 +61,7 @@ type storeMethods interface {
 	Save(saves []Save) error
 	Drop(group uint64) error
 	CheckFiles() error
+	DiscardedEnd() string
 	Close() error
 }
 

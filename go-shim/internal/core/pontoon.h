@@ -1349,8 +1349,9 @@ PontoonStatus pontoon_recover_with_context(PontoonNode node,
 // path of its directory, which is created if necessary. Only their owner can access the files.
 // While the store is open, no process can open it a second time.
 //
-// If a crash interrupted the last write, that write is discarded. Any other corruption makes the
-// call fail, and nothing is changed.
+// If a crash interrupted the last write, that write is discarded. So is a corrupt end of the log
+// after a crash: see pontoon_store_discarded_end. Any other corruption makes the call fail, and
+// nothing is changed.
 //
 // A store in the older file format (format 1) is converted to the current one (format 2). That
 // needs free space for a second copy of the log, and older libraries cannot open the result.
@@ -1428,6 +1429,17 @@ PontoonStatus pontoon_store_check_files(PontoonStore store,
                                         char *error,
                                         size_t error_len);
 
+// Writes a warning to `text` if opening the store found unreadable data at the end of the log, and
+// otherwise an empty string. That data is an interrupted write, or saved changes that the disk has
+// corrupted, so log the warning. On failure `text` gets an error message. At most `text_len` bytes
+// are written, including the final NUL.
+//
+// Errors: BAD_HANDLE, PANIC.
+PONTOON_MUST_USE
+PontoonStatus pontoon_store_discarded_end(PontoonStore store,
+                                          char *text,
+                                          size_t text_len);
+
 // Closes a store, after its calls in other threads have returned. No data is lost if a program
 // exits without this call. The store is closed even if the call fails.
 //
@@ -1436,6 +1448,7 @@ PontoonStatus pontoon_store_close(PontoonStore store, char *error, size_t error_
 
 // Verifies the store in the directory `folder`, which must not be open, and writes a summary to
 // `report`: one line for the store and one for each node's state, or on failure an error message.
+// A last line has the warning of pontoon_store_discarded_end, if there is one.
 // At most `report_len` bytes are written, including the final NUL. Unless `needed` is NULL,
 // `*needed` is set to the required report_len. The store is not changed.
 //

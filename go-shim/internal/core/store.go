@@ -111,6 +111,15 @@ func (s *Store) CheckFiles() error {
 	})
 }
 
+// DiscardedEnd describes the unreadable end of the log that opening the store has found, or returns "".
+func (s *Store) DiscardedEnd() string {
+	text := make([]byte, 8<<10) // it includes a path
+	if C.pontoon_store_discarded_end(s.handle, (*C.char)(pointer(text)), C.size_t(len(text))) != C.PONTOON_OK {
+		return ""
+	}
+	return cString(text)
+}
+
 // Close closes the store, also if it fails.
 func (s *Store) Close() error {
 	return said(func(text *C.char, size C.size_t) C.PontoonStatus {

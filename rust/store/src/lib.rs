@@ -108,8 +108,12 @@
 //! Every record is synced before the next one is written. So only the last one can be incomplete, and
 //! [`Store::open`] discards it. Any other fault is corruption, and the store is rejected: a bad record
 //! that is followed by another one, a segment that is missing or short, or fewer records than the
-//! manifest lists. Corruption of the very last record looks like an incomplete write, unless the store
-//! was closed after it.
+//! manifest lists.
+//!
+//! Corruption that reaches the header of the last record looks like an incomplete write too, however many
+//! synced records it covers, unless the store was closed or began a segment after them. They are discarded.
+//! [`Store::discarded_end`] reports that, unless the rest of the file looks unused: it has only zeros, or,
+//! once files are being reused, it has no valid header and only zeros up to the next multiple of 4096 bytes.
 //!
 //! This assumes that a power cut leaves each sector that was being written either old or new, and
 //! changes no other sector.
@@ -144,6 +148,7 @@
 #![forbid(unsafe_code)]
 
 mod batch;
+mod discarded;
 mod error;
 mod files;
 mod format;
@@ -164,8 +169,9 @@ mod store;
 pub mod mutant;
 
 pub use batch::{Batch, Kind};
+pub use discarded::DiscardedEnd;
 pub use error::Error;
 pub use files::{Directory, File, Folder};
 pub use format::Format;
-pub use report::{GroupReport, Report, check};
+pub use report::{GroupReport, Report, check, check_with_end};
 pub use store::{Options, Store};

@@ -3,6 +3,7 @@
 //! Each segment is copied to a new file with new checksums. One rename of the manifest then
 //! switches from the old files to the new ones, so a crash leaves one complete store or the other.
 
+use crate::discarded::DiscardedEnd;
 use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::format::Format;
@@ -10,10 +11,13 @@ use crate::manifest::{self, Manifest, SegmentAt, path};
 use crate::record::{Head, Home, seal};
 use crate::{recovery, rules};
 
-/// Migrates the store and returns its new manifest. The caller removes the old segments.
-pub(crate) fn migrate(folder: &impl Folder, old: &Manifest) -> Result<Manifest, Error> {
+/// Migrates the store and returns its new manifest, and the end of the log that it did not copy.
+/// The caller removes the old segments.
+pub(crate) fn migrate(folder: &impl Folder, old: &Manifest) -> Result<(Manifest, Option<DiscardedEnd>), Error> {
     // A corrupt store is rejected before anything changes.
-    let next = recovery::read(folder, old)?.next;
+    let recovery::Log {
+        next, discarded_end, ..
+    } = recovery::read(folder, old)?;
     // A manifest that is not durable yet could give way to one that names the unused files.
     rules::sync_folder(folder).map_err(Error::io("sync", folder.name()))?;
     manifest::remove_unused(folder, &old.segments)?;
@@ -31,7 +35,7 @@ pub(crate) fn migrate(folder: &impl Folder, old: &Manifest) -> Result<Manifest, 
         return Err(error);
     }
     new.write(folder)?;
-    Ok(new)
+    Ok((new, discarded_end))
 }
 
 /// Writes the segments of `new` and makes them durable.

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use crate::discarded::{DiscardedEnd, has_remains};
 use crate::error::Error;
 use crate::files::{File, Folder};
 use crate::group::{Group, Place};
@@ -23,6 +24,7 @@ pub(crate) struct Log<F> {
     /// Where the rest of that file begins to be zeros. Before that is an unfinished record,
     /// or what the file held before.
     pub(crate) remains_end: usize,
+    pub(crate) discarded_end: Option<DiscardedEnd>,
 }
 
 /// Makes later reads of these segments come from the disk. It returns the first failed sync, which a
@@ -51,6 +53,7 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
         end: 0,
         last: 0,
         remains_end: 0,
+        discarded_end: None,
     };
     let mut segments = manifest.segments.iter().peekable();
     while let Some(segment) = segments.next() {
@@ -58,6 +61,16 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
         let home = manifest.home(segment);
         log.scan(&bytes, home);
         log.files.push(file);
+        // No file is reused before the first segment is released.
+        let may_be_reused = manifest.segments[0].first > 1;
+        let has_more = segments.peek().is_none() && log.remains_end > log.end;
+        if has_more && has_remains(&bytes, log.end, home, may_be_reused) {
+            log.discarded_end = Some(DiscardedEnd {
+                file: path(folder, &segment.file_name()),
+                offset: log.end as u64,
+                record: log.next,
+            });
+        }
         let promised = segments.peek().map_or(manifest.durable + 1, |after| after.first);
         let what = if !rules::is_complete(log.next, promised) {
             format!(

@@ -5,6 +5,7 @@ use std::path::Path;
 
 use pontoon_core::{HardState, Index, Term};
 
+use crate::discarded::DiscardedEnd;
 use crate::error::Error;
 use crate::files::Folder;
 use crate::group::Group;
@@ -50,10 +51,18 @@ pub struct GroupReport {
 /// The same errors as [`Store::open`](crate::Store::open), such as [`Error::Damaged`] for a corrupt
 /// store.
 pub fn check(folder: impl AsRef<Path>) -> Result<Report, Error> {
+    check_with_end(folder).map(|(report, _)| report)
+}
+
+/// Like [`check`], but also returns the unreadable end of the log that opening the store would discard.
+///
+/// # Errors
+/// As for [`check`].
+pub fn check_with_end(folder: impl AsRef<Path>) -> Result<(Report, Option<DiscardedEnd>), Error> {
     let (directory, manifest) = open_to_read(folder.as_ref())?;
     let _ = recovery::evict(&directory, &manifest.segments);
     let log = recovery::read(&directory, &manifest)?;
-    Ok(Report {
+    let report = Report {
         folder: directory.name(),
         segments: manifest.segments.len(),
         bytes: manifest.segments.iter().map(|segment| segment.bytes).sum(),
@@ -63,7 +72,8 @@ pub fn check(folder: impl AsRef<Path>) -> Result<Report, Error> {
             .iter()
             .map(|(&group, state)| GroupReport::new(group, state))
             .collect(),
-    })
+    };
+    Ok((report, log.discarded_end))
 }
 
 impl GroupReport {

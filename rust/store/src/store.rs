@@ -8,6 +8,7 @@ use std::io::ErrorKind;
 use pontoon_core::{Bytes, Change, Entry, Index, Membership, Payload, Restored, Snapshot, Term};
 
 use crate::batch::{Batch, Kind};
+use crate::discarded::DiscardedEnd;
 use crate::error::Error;
 use crate::files::{Directory, File, Folder};
 use crate::format::Format;
@@ -18,7 +19,7 @@ use crate::{recovery, rules};
 pub(crate) use open::open_to_read;
 
 /// Whole pages are written, so that the system need not read them first.
-const PAGE_BYTES: u64 = 4096;
+pub(crate) const PAGE_BYTES: u64 = 4096;
 /// A new file gets its blocks in steps of this size, together with a record.
 const STEP_BYTES: u64 = 1 << 20;
 /// A record of this length allocates only its own blocks. Allocating ahead makes later syncs cheaper,
@@ -68,6 +69,7 @@ pub struct Store<F: Folder = Directory> {
     prepared: u64,
     /// The first failed write.
     failure: Option<Error>,
+    discarded_end: Option<DiscardedEnd>,
 }
 
 impl<F: Folder> Store<F> {
@@ -121,6 +123,13 @@ impl<F: Folder> Store<F> {
     #[must_use]
     pub fn last_record(&self) -> u64 {
         self.next - 1
+    }
+
+    /// Returns the unreadable end of the log that opening the store has discarded, or has skipped if the
+    /// store is read-only. Log it, because it may be the only sign that the disk has corrupted saved data.
+    #[must_use]
+    pub fn discarded_end(&self) -> Option<&DiscardedEnd> {
+        self.discarded_end.as_ref()
     }
 
     /// Reads a part and checks it once more.
@@ -224,7 +233,7 @@ impl<F: Folder> Store<F> {
 
     /// Closes the store, and marks its last record as completely written. Skipping this call loses no
     /// data, but weakens the detection of corruption: without the mark, the next open takes a corrupt
-    /// last record for a write that a crash interrupted, and discards it instead of returning an error.
+    /// end of the log for a write that a crash interrupted, and discards it instead of returning an error.
     ///
     /// # Errors
     /// [`Error::Io`].

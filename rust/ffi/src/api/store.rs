@@ -18,8 +18,9 @@ use crate::raw;
 /// path of its directory, which is created if necessary. Only their owner can access the files.
 /// While the store is open, no process can open it a second time.
 ///
-/// If a crash interrupted the last write, that write is discarded. Any other corruption makes the
-/// call fail, and nothing is changed.
+/// If a crash interrupted the last write, that write is discarded. So is a corrupt end of the log
+/// after a crash: see pontoon_store_discarded_end. Any other corruption makes the call fail, and
+/// nothing is changed.
 ///
 /// A store in the older file format (format 1) is converted to the current one (format 2). That
 /// needs free space for a second copy of the log, and older libraries cannot open the result.
@@ -176,6 +177,30 @@ pub unsafe extern "C" fn pontoon_store_check_files(
     unsafe { told(result, error, error_len) }
 }
 
+/// Writes a warning to `text` if opening the store found unreadable data at the end of the log, and
+/// otherwise an empty string. That data is an interrupted write, or saved changes that the disk has
+/// corrupted, so log the warning. On failure `text` gets an error message. At most `text_len` bytes
+/// are written, including the final NUL.
+///
+/// Errors: BAD_HANDLE, PANIC.
+#[unsafe(no_mangle)]
+#[must_use]
+pub unsafe extern "C" fn pontoon_store_discarded_end(
+    store: PontoonStore,
+    text: *mut c_char,
+    text_len: usize,
+) -> PontoonStatus {
+    let describe = |durable: &mut durable::Durable| {
+        let warning = durable.store.discarded_end().map(ToString::to_string);
+        // SAFETY: `text` is NULL or `text_len` bytes there are writable.
+        unsafe { write_text(&warning.unwrap_or_default(), text, text_len) };
+        Ok(())
+    };
+    let result = caught(|| with_store(store, describe));
+    // SAFETY: as above.
+    unsafe { told(result, text, text_len) }
+}
+
 /// Closes a store, after its calls in other threads have returned. No data is lost if a program
 /// exits without this call. The store is closed even if the call fails.
 ///
@@ -193,6 +218,7 @@ pub unsafe extern "C" fn pontoon_store_close(
 
 /// Verifies the store in the directory `folder`, which must not be open, and writes a summary to
 /// `report`: one line for the store and one for each node's state, or on failure an error message.
+/// A last line has the warning of pontoon_store_discarded_end, if there is one.
 /// At most `report_len` bytes are written, including the final NUL. Unless `needed` is NULL,
 /// `*needed` is set to the required report_len. The store is not changed.
 ///
@@ -208,7 +234,10 @@ pub unsafe extern "C" fn pontoon_store_check(
     let result = caught(|| {
         // SAFETY: the caller's string ends with a NUL.
         let folder = unsafe { read_path(folder)? };
-        let text = pontoon_store::check(folder)?.to_string();
+        let text = match pontoon_store::check_with_end(folder)? {
+            (summary, Some(end)) => format!("{summary}Warning: {end}.\n"),
+            (summary, None) => summary.to_string(),
+        };
         // SAFETY: `report` is NULL or `report_len` bytes there are writable.
         unsafe { write_text(&text, report, report_len) };
         if !needed.is_null() {

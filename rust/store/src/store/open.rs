@@ -95,8 +95,8 @@ impl<F: Folder> Store<F> {
         if let Some(manifest) = &found {
             recovery::evict(&folder, &manifest.segments)?;
         }
-        let manifest = match found {
-            Some(manifest) if manifest.format == Format::CURRENT => manifest,
+        let (manifest, not_migrated) = match found {
+            Some(manifest) if manifest.format == Format::CURRENT => (manifest, None),
             Some(old) => migration::migrate(&folder, &old)?,
             None => {
                 let new = Manifest {
@@ -104,10 +104,11 @@ impl<F: Folder> Store<F> {
                     ..Manifest::default()
                 };
                 new.write(&folder)?;
-                new
+                (new, None)
             }
         };
-        let log = recovery::read(&folder, &manifest)?;
+        let mut log = recovery::read(&folder, &manifest)?;
+        log.discarded_end = log.discarded_end.or(not_migrated);
         let (last, remains_end) = (log.last as u64, log.remains_end as u64);
         let mut store = Store::new(folder, &manifest, log, options);
         store.settle(last, remains_end)?;
@@ -130,6 +131,7 @@ impl<F: Folder> Store<F> {
             end: log.end as u64,
             prepared: log.end as u64,
             failure: None,
+            discarded_end: log.discarded_end,
         }
     }
 

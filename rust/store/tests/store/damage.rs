@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use pontoon_store::Error;
 use pontoon_store::simulated::Disk;
+use pontoon_store::{Error, Options, Store};
 
 use crate::kit::*;
 
@@ -164,4 +164,65 @@ fn a_record_that_mixes_two_attempts_is_discarded_and_erased() {
     let disk = Disk::with(&mixed);
     assert_eq!(Model::of(&open(&disk).unwrap(), 1), Ok(model));
     assert!(disk.content() == before, "a later torn write could complete the record");
+}
+
+/// The records have many lengths, so that the log ends at many offsets, in new and in reused files.
+#[test]
+fn a_corrupt_last_block_is_reported_and_an_intact_log_is_not() {
+    let (disk, mut model) = (Disk::default(), Model::default());
+    let mut store = Store::open_in(
+        disk.clone(),
+        Options {
+            segment_bytes: 4 * 4096,
+        },
+    )
+    .unwrap();
+    let (mut most_lost, mut unreported) = (0, 0);
+    for index in 1..=400 {
+        let before = disk.content();
+        save(
+            &mut store,
+            &mut model,
+            1,
+            &snapshot(1, index, vec![7; index as usize % 90]),
+        );
+        let files = disk.content();
+        assert_eq!(
+            open(&Disk::with(&files)).unwrap().discarded_end(),
+            None,
+            "record {index}"
+        );
+
+        let header = [&b"PNTNREC2"[..], &index.to_le_bytes()].concat();
+        let (name, bytes) = files
+            .iter()
+            .find(|(name, bytes)| before.get(*name) != Some(bytes))
+            .unwrap();
+        let block = bytes.windows(16).position(|window| window == header).unwrap() / 4096 * 4096;
+        for fill in [0, 0xa5] {
+            let mut files = files.clone();
+            files.get_mut(name).unwrap()[block..][..4096].fill(fill);
+            let corrupt = Disk::with(&files);
+            let found = open(&corrupt).expect("it looks like a crash");
+            most_lost = most_lost.max(index - found.last_record());
+            if let Some(end) = found.discarded_end() {
+                assert_eq!(
+                    (&end.file, end.record),
+                    (&format!("disk/{name}"), found.last_record() + 1)
+                );
+            } else {
+                assert!(
+                    bytes[block..].starts_with(b"PNTNREC2"),
+                    "record {index} is cut, but not reported"
+                );
+                assert!(fill == 0 || index > 50, "garbage in a new file is not reported");
+                unreported += 1;
+            }
+            assert_eq!(open(&corrupt).unwrap().discarded_end(), None, "it was erased");
+        }
+    }
+    assert!(
+        most_lost > 15 && unreported < 300,
+        "{most_lost} lost, {unreported} unreported"
+    );
 }
