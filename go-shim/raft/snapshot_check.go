@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 
 	"pontoon.dev/go-shim/internal/snapdir"
+	"pontoon.dev/go-shim/internal/volume"
 )
 
 // CheckSnapshot verifies the snapshot file that a stopped server would load at its next start, and
@@ -40,6 +41,7 @@ func CheckSnapshot(storage Storage, snapshotDir string) (path string, err error)
 	if err != nil {
 		return "", err
 	}
+	volume.Of(snapshotDir).Evict(snapshot.file)
 	return snapshot.file.Name(), snapshot.close()
 }
 

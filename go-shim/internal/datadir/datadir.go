@@ -13,6 +13,7 @@ import (
 
 	"pontoon.dev/go-shim/internal/snapdir"
 	"pontoon.dev/go-shim/internal/textfile"
+	"pontoon.dev/go-shim/internal/volume"
 )
 
 // NewID returns nine random digits as the ID of an empty directory. A leader rejects an ID that is taken,
@@ -142,14 +143,31 @@ func (d Dir) SetDurable() error { return d.writeLine(d.fsmFile(), "durable") }
 
 func (d Dir) fsmFile() string { return filepath.Join(string(d), "fsm") }
 
+// writeLine writes a file unless the disk has its text already.
 func (d Dir) writeLine(path, text string) error {
-	if known, err := readLine(path); known == text || err != nil {
+	isSynced := reload(path) == nil
+	known, err := readLine(path)
+	if err != nil {
 		return err
 	}
-	if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+	if known != text || !isSynced {
+		if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
+			return err
+		}
+		if err := Sync(path); err != nil {
+			return err
+		}
+	}
+	return Sync(string(d))
+}
+
+func reload(path string) error {
+	file, err := os.Open(path)
+	if err != nil {
 		return err
 	}
-	return errors.Join(Sync(path), Sync(string(d)))
+	defer file.Close()
+	return volume.Reload(file)
 }
 
 // Sync makes a file, or the entries of a directory, durable.

@@ -32,6 +32,8 @@ type file struct {
 	info   os.FileInfo
 	synced int64 // the length of the prefix that is durable
 	intact int64 // the length of the prefix that the next sync makes durable
+
+	hasLostData bool // a sync has failed since the last eviction
 }
 
 // New returns a disk for a directory, which need not exist yet.
@@ -148,7 +150,7 @@ func (d *Disk) Sync(f *os.File) error {
 	switch {
 	case fails:
 		if state != nil {
-			state.intact = state.synced
+			state.intact, state.hasLostData = state.synced, true
 		}
 		return &os.PathError{Op: "sync", Path: f.Name(), Err: syscall.EIO}
 	case state != nil:
@@ -161,6 +163,21 @@ func (d *Disk) Sync(f *os.File) error {
 		}
 	}
 	return nil
+}
+
+// Evict implements volume.Volume. From the first byte that a failed sync has lost, the file then has zeros.
+func (d *Disk) Evict(f *os.File) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	info, err := f.Stat()
+	if err != nil {
+		return
+	}
+	if state := d.find(info); state != nil && state.hasLostData {
+		os.Truncate(f.Name(), state.intact)
+		os.Truncate(f.Name(), info.Size())
+		state.intact, state.hasLostData = info.Size(), false
+	}
 }
 
 // IsDurable reports whether a file of the directory would survive a power failure, whole and with

@@ -7,6 +7,8 @@ import (
 	"io"
 	"os"
 	"sync/atomic"
+
+	"pontoon.dev/go-shim/internal/volume"
 )
 
 // Download is a snapshot file that another server sends, in any number of attempts.
@@ -46,6 +48,10 @@ func (d *Download) Run(ctx context.Context, open func(offset int64) (io.ReadClos
 	if err == nil && (w.size != d.Ref.Size || !bytes.Equal(w.digest.Sum(nil), d.Ref.Digest)) {
 		w.err = fmt.Errorf("snapshot %s is corrupt", d.Ref.Name)
 	}
+	if err != nil && w.err == nil && w.unsynced > 0 {
+		// The next attempt does not read these bytes, and Linux may forget a failed writeback of a closed file.
+		w.err = volume.Of(d.dir.Path).Sync(w.file)
+	}
 	d.had = content{}
 	switch {
 	case w.err != nil:
@@ -63,15 +69,25 @@ func (d *Download) resume(w *writer) error {
 	size, err := w.file.Seek(0, io.SeekEnd)
 	if err == nil && d.had.digest != nil && d.had.size == uint64(size) {
 		w.content = d.had
-	} else if err == nil {
-		defer context.AfterFunc(w.ctx, func() { w.file.Close() })()
-		size, err = io.Copy(w.digest, io.NewSectionReader(w.file, 0, size))
-		w.size = uint64(size)
+	} else if err == nil && size > 0 {
+		err = w.readExisting(size)
 	}
 	if w.ctx.Err() == nil {
 		w.err = err
 	}
 	d.received.Store(w.size)
+	return err
+}
+
+// readExisting hashes the bytes that the file has on the disk, so that the digest exposes any that a
+// failed sync has lost.
+func (w *writer) readExisting(size int64) error {
+	defer context.AfterFunc(w.ctx, func() { w.file.Close() })()
+	if err := volume.Reload(w.file); err != nil {
+		return err
+	}
+	size, err := io.Copy(w.digest, io.NewSectionReader(w.file, 0, size))
+	w.size = uint64(size)
 	return err
 }
 

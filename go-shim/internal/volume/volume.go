@@ -1,6 +1,6 @@
 // Package volume is the part of a file system that can run out of space or fail: writes, syncs and
-// the free space. Package raft uses it for snapshot files, so that tests can simulate a finite disk
-// under real files.
+// the free space. Snapshots and small files are written through it, so that tests can simulate a
+// finite or failing disk under real files.
 package volume
 
 import (
@@ -15,6 +15,8 @@ type Volume interface {
 	Write(file *os.File, b []byte) (int, error)
 	// Sync makes a file or a directory durable.
 	Sync(file *os.File) error
+	// Evict drops the clean pages of a file from the page cache, if the system can.
+	Evict(file *os.File)
 	// Space returns how many bytes this process may still write, and the size of the file system.
 	Space(dir string) (free, total int64, err error)
 }
@@ -38,6 +40,14 @@ func Of(dir string) Volume {
 			return system{}
 		}
 	}
+}
+
+// Reload makes later reads of a file come from the disk. It is for a file that an earlier process may have
+// failed to sync: Linux keeps showing such pages, and no later sync writes them.
+func Reload(file *os.File) error {
+	disk := Of(file.Name())
+	defer disk.Evict(file)
+	return disk.Sync(file)
 }
 
 type system struct{}

@@ -1,0 +1,31 @@
+package datadir
+
+import (
+	"os"
+	"testing"
+
+	"pontoon.dev/go-shim/internal/simdisk"
+	"pontoon.dev/go-shim/internal/volume"
+)
+
+func TestIDOfAnInterruptedStartBecomesDurable(t *testing.T) {
+	for _, hasFailedSync := range []bool{false, true} {
+		dir := Dir(t.TempDir())
+		disk := simdisk.New(string(dir), 1<<20)
+		defer volume.Mount(string(dir), disk)()
+		file, err := os.Create(dir.IDFile())
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer file.Close()
+		disk.Write(file, []byte("7"))
+		if hasFailedSync {
+			disk.FailSync(1)
+			disk.Sync(file)
+		}
+		err = dir.SetID(7)
+		if id, _ := dir.ID(); err != nil || id != 7 || !disk.IsDurable("id") {
+			t.Errorf("failed sync %t: SetID returns %v, the ID is %d, durable %t", hasFailedSync, err, id, disk.IsDurable("id"))
+		}
+	}
+}
