@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"os"
@@ -13,7 +12,8 @@ import (
 	"sync/atomic"
 	"time"
 
-	"pontoon.dev/go-shim/internal/datadir"
+	"pontoon.dev/go-shim/internal/atomicfile"
+	"pontoon.dev/go-shim/internal/owner"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/transport"
@@ -140,8 +140,7 @@ func (o *options) planMove(log raft.Storage, link *network) (plan move, err erro
 
 func (o *options) writeMoveFile(lines []string) error {
 	slices.Sort(lines)
-	err := os.WriteFile(o.moveFile(), []byte(strings.Join(slices.Compact(lines), "\n")+"\n"), 0o600)
-	return errors.Join(err, datadir.Sync(o.moveFile()), datadir.Sync(string(o.data)))
+	return atomicfile.Write(o.moveFile(), []byte(strings.Join(slices.Compact(lines), "\n")+"\n"), owner.Prepare)
 }
 
 // membersIn returns the members at the old addresses that the lines of the move file have.

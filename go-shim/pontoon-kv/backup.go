@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/internal/atomicfile"
 	"pontoon.dev/go-shim/internal/datadir"
 	"pontoon.dev/go-shim/raft"
 )
@@ -27,6 +28,9 @@ func backupCommand(args []string) error {
 	at, path := args[0], args[1]
 	if path == "-" {
 		info, err = fetchBackup(context.Background(), at, a, os.Stdout)
+		if err == nil {
+			err = syncOutput(os.Stdout)
+		}
 	} else {
 		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 		defer stop()
@@ -116,7 +120,19 @@ func writeNewFile(path string, write func(io.Writer) error) error {
 			return err
 		}
 	}
+	os.Remove(file.Name()) // before the sync, so that a power cut does not bring it back
 	return datadir.Sync(filepath.Dir(path))
+}
+
+// syncOutput makes standard output durable if it is redirected to a file.
+func syncOutput(output *os.File) error {
+	if info, err := output.Stat(); err != nil || !info.Mode().IsRegular() {
+		return nil
+	}
+	if err := output.Sync(); !atomicfile.IsUnsyncable(err) {
+		return err
+	}
+	return nil
 }
 
 // openInput opens a file, or standard input for "-".

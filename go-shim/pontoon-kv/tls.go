@@ -14,6 +14,7 @@ import (
 	"sync"
 	"time"
 
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/internal/owner"
 	"pontoon.dev/go-shim/internal/textfile"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
@@ -126,7 +127,6 @@ func isFirstID(dir, next string) bool {
 
 // certificates writes a directory for each host or server ID below the authority's directory.
 func certificates(dir string, servers ...string) error {
-	paths := []string{filepath.Join(dir, "authority.crt"), filepath.Join(dir, "authority.key")}
 	hosts := make([]string, len(servers))
 	for i, name := range servers {
 		hosts[i] = strings.TrimSpace(name)
@@ -135,15 +135,21 @@ func certificates(dir string, servers ...string) error {
 		} else if !address.IsHost(hosts[i]) {
 			return fmt.Errorf("%q is not a server ID or a host without a port, as in: pontoon-kv certificates DIR a.example b.example 10.0.0.3", name)
 		}
-		for _, file := range []string{"", "authority.crt", "server.crt", "server.key"} {
-			paths = append(paths, filepath.Join(dir, strings.TrimSpace(name), file))
+	}
+	authority, err := transport.OpenAuthority(dir, "pontoon-kv")
+	if err != nil {
+		return err
+	}
+	for i, host := range hosts {
+		hostDir := filepath.Join(dir, strings.TrimSpace(servers[i]))
+		if err := owner.MkdirAll(hostDir); err != nil {
+			return err
+		}
+		if err := authority.WriteHost(hostDir, host); err != nil {
+			return err
 		}
 	}
-	return owner.Keep(paths, func() error {
-		authority, err := transport.OpenAuthority(dir, "pontoon-kv")
-		for i := 0; i < len(hosts) && err == nil; i++ {
-			err = authority.WriteHost(filepath.Join(dir, strings.TrimSpace(servers[i])), hosts[i])
-		}
-		return err
-	})
+	return nil
 }
+
+func init() { hook.PrepareCertificateFile = owner.Prepare }

@@ -11,15 +11,14 @@ import (
 	"crypto/x509"
 	"crypto/x509/pkix"
 	"encoding/pem"
-	"errors"
 	"fmt"
 	"math/big"
 	"net"
 	"os"
 	"path/filepath"
-	"syscall"
 	"time"
 
+	"pontoon.dev/go-shim/internal/atomicfile"
 	"pontoon.dev/go-shim/internal/textfile"
 )
 
@@ -33,23 +32,19 @@ type Authority struct {
 // OpenAuthority reads a cluster's certificate authority from the files authority.crt and
 // authority.key in a directory. If neither file exists, it creates a new authority for the named
 // cluster and writes both. If only one exists, it returns an error: it never overwrites a file.
+//
+// The files are durable when it returns. After a crash, the next call finishes or repeats the creation.
 func OpenAuthority(folder, cluster string) (*Authority, error) {
-	certificate, key := filepath.Join(folder, "authority.crt"), filepath.Join(folder, "authority.key")
-	if _, err := os.Stat(certificate); errors.Is(err, os.ErrNotExist) {
-		if exists(key) {
-			return nil, fmt.Errorf("transport: %s is missing, but its key exists: copy authority.crt back from a server's directory, or use an empty directory for a new authority", certificate)
-		}
-		a, err := NewAuthority(cluster)
-		if err != nil {
-			return nil, err
-		}
-		if err := writePair(folder, "authority", a.certificate.Raw, a.key, renameToNew); err != nil {
-			return nil, fmt.Errorf("transport: creating an authority: %w", err)
-		}
-		return a, nil
+	files := pairIn(folder, "authority")
+	if err := files.ensureAuthority(cluster); err != nil {
+		return nil, fmt.Errorf("transport: %w", err)
 	}
-	pair, err := textfile.ReadKeyPair(certificate, key)
+	pair, err := textfile.ReadKeyPair(files.certificate, files.key)
 	if err != nil {
+		return nil, fmt.Errorf("transport: %w", err)
+	}
+	// An authority must outlast the certificates that it issues, and its creator may have crashed before this sync.
+	if err := atomicfile.Sync(files.certificate, files.key, files.dir()); err != nil {
 		return nil, fmt.Errorf("transport: %w", err)
 	}
 	parsed, err := x509.ParseCertificate(pair.Certificate[0])
@@ -86,6 +81,9 @@ func certificate(name string, years int) *x509.Certificate {
 //
 // If authority.crt already contains this authority's certificate, WriteServer leaves that file
 // unchanged. So while you replace an authority, you can list both the old and the new one in it.
+//
+// The files are durable when it returns. A crash during the call can leave a key and a certificate that do
+// not match: call it again.
 func (a *Authority) WriteServer(folder string, id uint64) error {
 	return a.WriteHost(folder, ServerName(id))
 }
@@ -109,16 +107,21 @@ func (a *Authority) WriteHost(folder, host string) error {
 	if err != nil {
 		return err
 	}
-	trusted := filepath.Join(folder, "authority.crt")
-	if !a.isIn(trusted) {
-		if exists(filepath.Join(folder, "authority.key")) {
-			return fmt.Errorf("transport: %s holds another authority: write the server's files to another directory", folder)
-		}
-		if err := writePEM(trusted, "CERTIFICATE", a.certificate.Raw, os.Rename); err != nil {
-			return err
-		}
+	if err := atomicfile.MkdirAll(folder, os.Mkdir); err != nil {
+		return err
 	}
-	return writePair(folder, "server", der, key, os.Rename)
+	switch trusted := pairIn(folder, "authority"); {
+	case a.isIn(trusted.certificate):
+		err = atomicfile.Sync(trusted.certificate) // an operator may just have edited it
+	case exists(trusted.key):
+		err = fmt.Errorf("transport: %s holds another authority: write the server's files to another directory", folder)
+	default:
+		err = replaceCertificate(trusted.certificate, a.certificate.Raw)
+	}
+	if err != nil {
+		return err
+	}
+	return pairIn(folder, "server").replace(der, key)
 }
 
 // isIn reports whether a PEM file contains the authority's certificate.
@@ -130,53 +133,6 @@ func (a *Authority) isIn(path string) bool {
 		}
 	}
 	return false
-}
-
-// exists reports whether path may exist. A link counts even if its target is missing.
-func exists(path string) bool {
-	_, err := os.Lstat(path)
-	return !errors.Is(err, os.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)
-}
-
-// writePair writes a key and then its certificate, so that a certificate always has a key.
-func writePair(dir, name string, certificate []byte, key crypto.PrivateKey, publish func(from, to string) error) error {
-	secret, err := x509.MarshalPKCS8PrivateKey(key)
-	if err != nil {
-		return err
-	}
-	if err := writePEM(filepath.Join(dir, name+".key"), "PRIVATE KEY", secret, publish); err != nil {
-		return err
-	}
-	return writePEM(filepath.Join(dir, name+".crt"), "CERTIFICATE", certificate, publish)
-}
-
-// writePEM writes a private temporary file and gives it its name with publish, so that a running
-// server never reads half of it.
-func writePEM(path, kind string, der []byte, publish func(from, to string) error) error {
-	dir := filepath.Dir(path)
-	if err := os.MkdirAll(dir, 0o700); err != nil {
-		return err
-	}
-	file, err := os.CreateTemp(dir, ".new-*")
-	if err != nil {
-		return err
-	}
-	defer os.Remove(file.Name())
-	if err := errors.Join(pem.Encode(file, &pem.Block{Type: kind, Bytes: der}), file.Sync(), file.Close()); err != nil {
-		return err
-	}
-	return publish(file.Name(), path)
-}
-
-// renameToNew is os.Rename, but fails if the target exists. It needs no hard links, which the
-// file systems of removable drives lack.
-func renameToNew(from, to string) error {
-	placeholder, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
-	if err != nil {
-		return err
-	}
-	placeholder.Close()
-	return os.Rename(from, to)
 }
 
 // LoadTLS reads a server's certificate, its key and its authority's certificate from a directory,

@@ -7,26 +7,19 @@ import (
 	"os"
 	"path/filepath"
 	"syscall"
+
+	"pontoon.dev/go-shim/internal/atomicfile"
 )
 
-// Keep calls write, which creates or replaces files and directories at some of the paths. If the
-// process is root, a replaced file then has its former owner, group and mode, and a new one has the
-// owner and group of its directory. A directory must be listed before its files.
-func Keep(paths []string, write func() error) error {
+// Prepare is called before a staged file is renamed to path, in the same directory. If the
+// process is root, it gets the owner, group and mode of the file that it replaces, or else the owner
+// and group of the directory.
+func Prepare(staged, path string) error {
 	if os.Geteuid() != 0 {
-		return write()
+		return nil
 	}
-	before := map[string]fs.FileInfo{}
-	for _, path := range paths {
-		if info, err := os.Stat(path); err == nil {
-			before[path] = info
-		}
-	}
-	err := write()
-	for _, path := range paths {
-		err = errors.Join(err, adopt(path, before[path]))
-	}
-	return err
+	former, _ := os.Stat(path) // nil if there is none
+	return adopt(staged, former)
 }
 
 // Inherit gives a new directory and all below it to the owner of the directory that contains it, if
@@ -43,16 +36,24 @@ func Inherit(dir string) error {
 	})
 }
 
-// MkdirAll creates a private directory and its missing parents, which Keep gives to the owner of the
-// directory that exists.
-func MkdirAll(dir string) error {
-	var missing []string
-	for path := filepath.Clean(dir); path != filepath.Dir(path); path = filepath.Dir(path) {
-		if _, err := os.Lstat(path); errors.Is(err, os.ErrNotExist) {
-			missing = append([]string{path}, missing...)
-		}
+// MkdirAll durably creates a private directory and its missing parents. If the process is root, they get
+// the owner of the directory that exists.
+func MkdirAll(dir string) error { return atomicfile.MkdirAll(dir, mkdir) }
+
+// mkdir gives a directory its name only when it has its owner, which a run after a crash would not correct.
+func mkdir(path string, mode os.FileMode) error {
+	if os.Geteuid() != 0 {
+		return os.Mkdir(path, mode)
 	}
-	return Keep(missing, func() error { return os.MkdirAll(dir, 0o700) })
+	staged, err := os.MkdirTemp(filepath.Dir(path), ".new-")
+	if err != nil {
+		return err
+	}
+	defer os.Remove(staged)
+	if err := adopt(staged, nil); err != nil {
+		return err
+	}
+	return os.Rename(staged, path)
 }
 
 // adopt gives path the owner and mode of former, or without one the owner of its directory.
@@ -66,7 +67,7 @@ func adopt(path string, former fs.FileInfo) error {
 	}
 	defer file.Close()
 	now, err := file.Stat()
-	if err != nil || former != nil && os.SameFile(former, now) && former.ModTime().Equal(now.ModTime()) {
+	if err != nil {
 		return err
 	}
 	model := former
@@ -75,7 +76,7 @@ func adopt(path string, former fs.FileInfo) error {
 			return err
 		}
 	} else if former.Mode() != now.Mode() {
-		if err := file.Chmod(former.Mode()); err != nil {
+		if err := errors.Join(file.Chmod(former.Mode()), file.Sync()); err != nil {
 			return err
 		}
 	}

@@ -1,0 +1,96 @@
+// Package atomicfile writes small files so that a crash leaves their old or their new content. A file is
+// staged under a temporary name, and renamed only after a successful sync.
+package atomicfile
+
+import (
+	"errors"
+	"os"
+	"path/filepath"
+	"strings"
+	"syscall"
+
+	"pontoon.dev/go-shim/internal/volume"
+)
+
+const stagedPrefix = ".new-"
+
+// Stage writes and syncs a private temporary file in dir, and returns its path.
+func Stage(dir string, content []byte) (string, error) {
+	file, err := os.CreateTemp(dir, stagedPrefix)
+	if err != nil {
+		return "", err
+	}
+	disk := volume.Of(dir)
+	_, err = disk.Write(file, content)
+	if err = errors.Join(err, disk.Sync(file), file.Close()); err != nil {
+		os.Remove(file.Name())
+		return "", err
+	}
+	return file.Name(), nil
+}
+
+// Staged returns the paths of the temporary files in dir. After a crash they may be incomplete.
+func Staged(dir string) (paths []string) {
+	entries, _ := os.ReadDir(dir)
+	for _, entry := range entries {
+		if strings.HasPrefix(entry.Name(), stagedPrefix) {
+			paths = append(paths, filepath.Join(dir, entry.Name()))
+		}
+	}
+	return paths
+}
+
+// Write creates or replaces a private file, durably. It calls prepare before the rename.
+func Write(path string, content []byte, prepare func(staged, path string) error) error {
+	staged, err := Stage(filepath.Dir(path), content)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(staged)
+	if err := prepare(staged, path); err != nil {
+		return err
+	}
+	if err := os.Rename(staged, path); err != nil {
+		return err
+	}
+	return Sync(filepath.Dir(path))
+}
+
+// MkdirAll creates a private directory and its missing parents with mkdir, and makes their names durable.
+func MkdirAll(dir string, mkdir func(path string, mode os.FileMode) error) error {
+	dir = filepath.Clean(dir)
+	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && filepath.Dir(dir) != dir {
+		if err := MkdirAll(filepath.Dir(dir), mkdir); err != nil {
+			return err
+		}
+		if err := mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+			return err
+		}
+	}
+	// An existing directory may come from a process that crashed before this sync.
+	return Sync(filepath.Join(dir, ".."))
+}
+
+// Sync makes files, or the entries of directories, durable. It skips those that cannot be synced at all.
+func Sync(paths ...string) error {
+	for _, path := range paths {
+		if info, err := os.Stat(path); err == nil && info.Mode()&os.ModeNamedPipe != 0 {
+			continue // a key may come from a pipe, which would wait for another writer
+		}
+		file, err := os.Open(path)
+		if err == nil {
+			err = volume.Of(path).Sync(file)
+			file.Close()
+		}
+		if err != nil && !IsUnsyncable(err) {
+			return err
+		}
+	}
+	return nil
+}
+
+// IsUnsyncable reports whether an error says that a sync is not allowed or not implemented, as for the
+// directories of some network file systems. EROFS does not count, because ext4 returns it after a failed write.
+func IsUnsyncable(err error) bool {
+	return errors.Is(err, os.ErrPermission) || errors.Is(err, errors.ErrUnsupported) || errors.Is(err, syscall.EINVAL)
+}

@@ -1,0 +1,183 @@
+package transport
+
+import (
+	"crypto"
+	"crypto/x509"
+	"encoding/pem"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"syscall"
+
+	"pontoon.dev/go-shim/internal/atomicfile"
+	"pontoon.dev/go-shim/internal/hook"
+	"pontoon.dev/go-shim/internal/textfile"
+)
+
+// pairFiles has the paths of a certificate and of its private key, which are in one directory.
+type pairFiles struct{ certificate, key string }
+
+func pairIn(dir, name string) pairFiles {
+	return pairFiles{filepath.Join(dir, name+".crt"), filepath.Join(dir, name+".key")}
+}
+
+func (p pairFiles) dir() string { return filepath.Dir(p.key) }
+
+func (p pairFiles) remove() {
+	os.Remove(p.key)
+	os.Remove(p.certificate)
+}
+
+// ensureAuthority creates an authority unless p has one, or finishes a creation that was interrupted.
+//
+// An authority exists from the moment that its key has its name, and that key is never replaced. By then
+// the certificate is durable under a temporary name, where any later call finds it.
+func (p pairFiles) ensureAuthority(cluster string) error {
+	if !isUnwritten(p.certificate) {
+		return nil
+	}
+	if isUnwritten(p.key) && !exists(p.certificate) {
+		// With ErrExist, a concurrent call was faster.
+		if err := p.createAuthorityKey(cluster); err != nil && !errors.Is(err, os.ErrExist) {
+			return fmt.Errorf("creating an authority: %w", err)
+		}
+	}
+	if err := p.publishStagedCertificate(); err != nil {
+		return fmt.Errorf("creating an authority: %w", err)
+	}
+	if !exists(p.certificate) {
+		return fmt.Errorf("%s is missing, but its key exists: copy authority.crt back from a server's directory, "+
+			"or use an empty directory for a new authority", p.certificate)
+	}
+	return nil
+}
+
+// createAuthorityKey writes the key of a new authority, and leaves its certificate staged.
+func (p pairFiles) createAuthorityKey(cluster string) error {
+	a, err := NewAuthority(cluster)
+	if err != nil {
+		return err
+	}
+	if err := atomicfile.MkdirAll(p.dir(), os.Mkdir); err != nil {
+		return err
+	}
+	if isPlaceholder(p.key) {
+		os.Remove(p.key)
+	}
+	staged, err := p.stage(a.certificate.Raw, a.key)
+	if err != nil {
+		return err
+	}
+	if err = atomicfile.Sync(p.dir()); err == nil {
+		err = renameToNew(staged.key, p.key)
+	}
+	if err != nil {
+		staged.remove()
+	}
+	return err
+}
+
+// publishStagedCertificate renames the staged certificate that matches the key, if there is one.
+func (p pairFiles) publishStagedCertificate() error {
+	for _, staged := range atomicfile.Staged(p.dir()) {
+		if _, err := textfile.ReadKeyPair(staged, p.key); err != nil {
+			continue
+		}
+		if err := atomicfile.Sync(p.dir()); err != nil { // so that a certificate always has a key
+			return err
+		}
+		// With ErrNotExist, a concurrent call has renamed it.
+		if err := os.Rename(staged, p.certificate); !errors.Is(err, os.ErrNotExist) {
+			return err
+		}
+	}
+	return nil
+}
+
+// replace writes both files durably. Their renames follow each other directly, because the files do
+// not match in between.
+func (p pairFiles) replace(certificate []byte, key crypto.PrivateKey) error {
+	staged, err := p.stage(certificate, key)
+	if err != nil {
+		return err
+	}
+	defer staged.remove()
+	if err := os.Rename(staged.key, p.key); err != nil {
+		return err
+	}
+	if err := os.Rename(staged.certificate, p.certificate); err != nil {
+		return err
+	}
+	return atomicfile.Sync(p.dir())
+}
+
+// stage writes both files under temporary names.
+func (p pairFiles) stage(certificate []byte, key crypto.PrivateKey) (staged pairFiles, err error) {
+	secret, err := x509.MarshalPKCS8PrivateKey(key)
+	if err != nil {
+		return staged, err
+	}
+	if staged.certificate, err = stagePEM(p.certificate, "CERTIFICATE", certificate); err != nil {
+		return staged, err
+	}
+	if staged.key, err = stagePEM(p.key, "PRIVATE KEY", secret); err != nil {
+		os.Remove(staged.certificate)
+	}
+	return staged, err
+}
+
+// replaceCertificate writes a certificate without a key. The caller syncs the directory.
+func replaceCertificate(path string, der []byte) error {
+	staged, err := stagePEM(path, "CERTIFICATE", der)
+	if err != nil {
+		return err
+	}
+	defer os.Remove(staged)
+	return os.Rename(staged, path)
+}
+
+// stagePEM writes the temporary file that will become path, so that a running server never reads half of it.
+func stagePEM(path, kind string, der []byte) (string, error) {
+	staged, err := atomicfile.Stage(filepath.Dir(path), pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der}))
+	if err != nil {
+		return "", err
+	}
+	if err := hook.PrepareCertificateFile(staged, path); err != nil {
+		os.Remove(staged)
+		return "", err
+	}
+	return staged, nil
+}
+
+// renameToNew is os.Rename, but fails if the target exists. The file systems of removable drives lack
+// hard links, so there it reserves the name with an empty placeholder.
+func renameToNew(from, to string) error {
+	if os.Link(from, to) == nil {
+		os.Remove(from)
+		return nil
+	}
+	placeholder, err := os.OpenFile(to, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	placeholder.Close()
+	return os.Rename(from, to)
+}
+
+// isPlaceholder reports whether path is an empty file beside a staged one, as an interrupted renameToNew leaves it.
+func isPlaceholder(path string) bool {
+	if len(atomicfile.Staged(filepath.Dir(path))) == 0 {
+		return false
+	}
+	info, err := os.Lstat(path)
+	return err == nil && info.Mode().IsRegular() && info.Size() == 0
+}
+
+func isUnwritten(path string) bool { return !exists(path) || isPlaceholder(path) }
+
+// exists reports whether path may exist. A link counts even if its target is missing.
+func exists(path string) bool {
+	_, err := os.Lstat(path)
+	return !errors.Is(err, os.ErrNotExist) && !errors.Is(err, syscall.ENOTDIR)
+}
