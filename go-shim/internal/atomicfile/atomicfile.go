@@ -3,6 +3,7 @@
 package atomicfile
 
 import (
+	"bytes"
 	"errors"
 	"os"
 	"path/filepath"
@@ -42,6 +43,9 @@ func Staged(dir string) (paths []string) {
 
 // Write creates or replaces a private file, durably. It calls prepare before the rename.
 func Write(path string, content []byte, prepare func(staged, path string) error) error {
+	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, content) {
+		return Sync(path, filepath.Dir(path)) // this works on a full disk too
+	}
 	staged, err := Stage(filepath.Dir(path), content)
 	if err != nil {
 		return err

@@ -11,6 +11,7 @@ import (
 	"strconv"
 	"strings"
 
+	"pontoon.dev/go-shim/internal/atomicfile"
 	"pontoon.dev/go-shim/internal/snapdir"
 	"pontoon.dev/go-shim/internal/textfile"
 	"pontoon.dev/go-shim/internal/volume"
@@ -158,7 +159,7 @@ func (d Dir) writeLine(path, text string) error {
 			return err
 		}
 	}
-	return Sync(string(d))
+	return atomicfile.Sync(string(d))
 }
 
 func reload(path string) error {
@@ -167,7 +168,10 @@ func reload(path string) error {
 		return err
 	}
 	defer file.Close()
-	return volume.Reload(file)
+	if err := volume.Reload(file); !atomicfile.IsUnsyncable(err) {
+		return err
+	}
+	return nil
 }
 
 // Sync makes a file, or the entries of a directory, durable.
