@@ -180,9 +180,11 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 	raw.SetDeadline(time.Now().Add(handshakeTimeout))
 	conn := raw
 	var secure *tls.Conn
+	var ownNamesID bool
 	if own := t.credentials.Load(); own != nil {
-		secure = tls.Server(raw, own.policy.serverConfig())
-		if err := secure.Handshake(); err != nil {
+		var err error
+		secure, ownNamesID, err = t.acceptTLS(raw, own)
+		if err != nil {
 			return err
 		}
 		conn = secure
@@ -195,7 +197,7 @@ func (t *TCP) answer(raw net.Conn, handshake *connSlot) error {
 	case hello.to != t.options.ID && (hello.to != anyServer || t.options.Host == ""):
 		return fmt.Errorf("%w %d, and this is server %d", errOtherServer, hello.to, t.options.ID)
 	case secure != nil:
-		if err := t.verifyClient(secure, hello.from); err != nil {
+		if err := t.verifyClient(secure, hello.from, ownNamesID); err != nil {
 			return err
 		}
 	}

@@ -3,9 +3,11 @@
 package transport
 
 import (
+	"crypto/tls"
 	"errors"
 	"path/filepath"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -50,18 +52,20 @@ func TestCertificateMustNameTheDialedHost(t *testing.T) {
 	}
 }
 
-// Server b has an address for host a, and none for any other host.
+// admissions are the clients of server b, which has an address for host a, and none for any other host.
+var admissions = []struct {
+	own, client string // the names in the certificates
+	isAccepted  bool
+}{
+	{ServerName(2), ServerName(7), true},
+	{ServerName(2), "a", true},
+	{ServerName(2), "laptop", false},
+	{"b", ServerName(7), true},
+	{"b", "laptop", true},
+}
+
 func TestServerWithAnIDCertificateAcceptsOnlyServers(t *testing.T) {
-	for _, c := range []struct {
-		own, client string
-		isAccepted  bool
-	}{
-		{ServerName(2), ServerName(7), true},
-		{ServerName(2), "a", true},
-		{ServerName(2), "laptop", false},
-		{"b", ServerName(7), true},
-		{"b", "laptop", true},
-	} {
+	for _, c := range admissions {
 		synctest.Test(t, func(t *testing.T) {
 			a, network := must(NewAuthority("test")), simnet.New(func(_, _ string) simnet.Link { return simnet.Link{} })
 			start := func(id uint64, name, at string) *Group {
@@ -86,5 +90,58 @@ func TestListenRejectsTheCertificateOfAnotherHost(t *testing.T) {
 	_, err := Listen(Options{ID: 1, Host: "a", TLSDir: must(dir, must(NewAuthority("test")).WriteHost(dir, "b"))})
 	if !errors.Is(err, ErrOptions) || !strings.Contains(err.Error(), "no certificate of a") {
 		t.Errorf("got %v", err)
+	}
+}
+
+// certificateCallbacks are the ways in which a PeerTLS can supply a renewable certificate to clients.
+var certificateCallbacks = map[string]func(config *tls.Config, current func() *tls.Certificate){
+	"GetCertificate": func(config *tls.Config, current func() *tls.Certificate) {
+		config.GetCertificate = func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current(), nil }
+	},
+	"GetConfigForClient": func(config *tls.Config, current func() *tls.Certificate) {
+		config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return &tls.Config{Certificates: []tls.Certificate{*current()}}, nil
+		}
+	},
+	"both": func(config *tls.Config, current func() *tls.Certificate) {
+		get := func(*tls.ClientHelloInfo) (*tls.Certificate, error) { return current(), nil }
+		config.GetConfigForClient = func(*tls.ClientHelloInfo) (*tls.Config, error) {
+			return &tls.Config{GetCertificate: get}, nil
+		}
+	},
+}
+
+func TestIDCertificateFromACallbackAcceptsOnlyServers(t *testing.T) {
+	for callback, install := range certificateCallbacks {
+		synctest.Test(t, func(t *testing.T) {
+			a, network := must(NewAuthority("test")), simnet.New(func(_, _ string) simnet.Link { return simnet.Link{} })
+			issue := func(name string) *tls.Config {
+				dir := t.TempDir()
+				return must(LoadTLS(must(dir, a.WriteHost(dir, name))))
+			}
+			var own atomic.Pointer[tls.Certificate]
+			config := &tls.Config{RootCAs: issue("b").RootCAs}
+			config.GetClientCertificate = func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return own.Load(), nil }
+			config.SetSessionTicketKeys([][32]byte{{1}})
+			install(config, own.Load)
+			server := must(Listen(Options{ID: 2, Host: "b", PeerTLS: config, Listener: must(network.Listen("b:1"))}))
+			t.Cleanup(func() { server.Close(); time.Sleep(time.Minute) })
+			server.Group(1).Serve(handlerFunc(echo))
+			server.Group(1).SetAddress(1, "a:1")
+			for _, c := range admissions {
+				own.Store(&issue(c.own).Certificates[0])
+				config := issue(c.client)
+				config.ClientSessionCache = tls.NewLRUClientSessionCache(0)
+				for _, session := range []string{"new", "resumed"} {
+					client := must(Listen(Options{ID: 1, Host: c.client, PeerTLS: config, Listener: must(network.Listen("c:1"))}))
+					group := client.Group(1)
+					group.SetAddress(2, "b:1")
+					if err := (<-sendTo2(group, []byte("x"))).err; (err == nil) != c.isAccepted {
+						t.Errorf("%s, %s session, %+v: got %v", callback, session, c, err)
+					}
+					client.Close()
+				}
+			}
+		})
 	}
 }

@@ -17,13 +17,13 @@ import (
 
 // verifyClient checks that an accepted connection has the certificate of server id, or one that
 // Options.Host admits.
-func (t *TCP) verifyClient(conn *tls.Conn, id uint64) error {
+func (t *TCP) verifyClient(conn *tls.Conn, id uint64, ownNamesID bool) error {
 	chains := conn.ConnectionState().VerifiedChains
 	if len(chains) == 0 {
 		return errors.New("it has no verified certificate")
 	}
 	if t.options.Host != "" {
-		return t.verifyClientHost(chains[0][0])
+		return t.verifyClientHost(chains[0][0], ownNamesID)
 	}
 	if err := chains[0][0].VerifyHostname(ServerName(id)); err != nil {
 		return fmt.Errorf("it says that it is server %d: %w", id, err)
@@ -33,8 +33,8 @@ func (t *TCP) verifyClient(conn *tls.Conn, id uint64) error {
 
 // verifyClientHost keeps out the other clients of an authority that was chosen when certificates had
 // to name a server ID. It admits the known servers' hosts, so that they can switch one at a time.
-func (t *TCP) verifyClientHost(certificate *x509.Certificate) error {
-	if !t.credentials.Load().namesID || namesID(certificate) {
+func (t *TCP) verifyClientHost(certificate *x509.Certificate, ownNamesID bool) error {
+	if !ownNamesID || namesID(certificate) {
 		return nil
 	}
 	t.mu.Lock()

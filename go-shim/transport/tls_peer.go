@@ -111,6 +111,11 @@ func (o *Options) findOwnChain(config *tls.Config) ([]*x509.Certificate, error) 
 	if len(config.Certificates) == 1 && config.GetClientCertificate == nil {
 		verify = o.verifyOwn // this certificate serves both roles
 	}
+	return findChain(config, verify)
+}
+
+// findChain returns the first of config.Certificates that verify accepts, or the faults of all.
+func findChain(config *tls.Config, verify func(*x509.Certificate) error) ([]*x509.Certificate, error) {
 	var faults []error
 	for _, certificate := range config.Certificates {
 		chain, err := x509.ParseCertificates(bytes.Join(certificate.Certificate, nil))
