@@ -25,7 +25,7 @@ type Config struct {
 	// starts. Server.Address returns it. In Peers, the same text as here stands for this server.
 	Address string
 	// Listen is the address to listen on, such as ":7001" for all interfaces. The default is Address.
-	// If Address has port 0, Listen must too.
+	// If Address has port 0, Listen must too. If the two differ, Open sets transport.Options.DialSourceAddress.
 	Listen string
 	// Peers are the addresses of the servers, including this one. Each must lead to a single server.
 	// An empty server needs one of them to be a running member.
@@ -63,6 +63,10 @@ func (c *Config) settings() (node raft.Config, network transport.Options, err er
 	if portOf(c.Address) == anyPort && portOf(network.Address) != anyPort {
 		return node, network, fmt.Errorf("%w: the address to listen on, %q, must have port 0, because Address has",
 			raft.ErrConfig, network.Address)
+	}
+	if network.Address != c.Address {
+		// The peers probably listen alike, and then wait to be reached even if they run an earlier release.
+		network.DialSourceAddress = true
 	}
 	node.Logger = cmp.Or(node.Logger, slog.Default())
 	network.Logger = cmp.Or(network.Logger, node.Logger)

@@ -36,6 +36,8 @@ type resolving struct {
 	dns       atomic.Value // an answer
 	dropped   atomic.Value // the IP address to which nothing gets through
 	logs      logLines
+
+	dialsSource bool // Options.DialSourceAddress of the servers that start next
 }
 
 func withDNS(t *testing.T, test func(r *resolving)) {
@@ -57,7 +59,10 @@ func (r *resolving) start(id uint64, host, ip string) *TCP {
 		return strings.Fields(a.ips), a.err
 	}
 	must(dir, r.authority.WriteHost(dir, host))
-	tcp := must(Listen(Options{ID: id, Host: host, Address: host + ":1", Listener: listener, TLSDir: dir, Logger: r.logs.logger()}))
+	tcp := must(Listen(Options{
+		ID: id, Host: host, Address: host + ":1", Listener: listener, TLSDir: dir, Logger: r.logs.logger(),
+		DialSourceAddress: r.dialsSource,
+	}))
 	tcp.Group(1).Serve(handlerFunc(func([]byte) ([]byte, error) { return []byte(ip), nil }))
 	r.Cleanup(func() { tcp.Close() })
 	return tcp
