@@ -5,7 +5,7 @@
 //		Raft:    raft.Config{ID: 1, Voters: []uint64{1, 2, 3}},
 //		Machine: machine, // Apply, Snapshot, Restore
 //		Storage: storage, Transport: transport,
-//		MaxStateBytes: 1 << 20,
+//		MaxStateBytes: 1 << 20, UniqueClientIDs: true,
 //	})
 //	client, err := r.Open(ctx)                             // a session
 //	answer, err := r.SubmitOnce(ctx, client, 1, command)
@@ -25,8 +25,13 @@
 // Reads need no session, because executing a read twice does no harm. A read through Submit is
 // linearizable.
 //
-// A log entry opens each session, and its index becomes the client ID, so IDs are never reused. A
-// command whose session no longer exists is rejected, because it might have been executed before.
+// A log entry opens each session, and its index determines the client ID, so a cluster never reuses
+// an ID. A command whose session no longer exists is rejected, because it might have been executed
+// before.
+//
+// raft.Restore and raft.Recover start a new cluster, which reuses the lost indexes. Set
+// Config.UniqueClientIDs, or make every client discard its ID before the new cluster serves.
+// Otherwise two clients can share a session, and commands are acknowledged without being executed.
 //
 // Memory is bounded: there are at most Config.MaxSessions sessions, and opening one more evicts the
 // session whose latest command is the oldest in the log. The limit is stored in the entry that

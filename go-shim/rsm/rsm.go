@@ -49,6 +49,15 @@ type Config struct {
 	// MaxSessions limits the number of open sessions; 0 means 10,000. Each session takes about 200
 	// bytes, plus the result of its latest command.
 	MaxSessions int
+	// UniqueClientIDs makes a client ID valid only in the cluster that issued it. Set it in every new
+	// service. Without it, a cluster from raft.Restore or raft.Recover issues the IDs of lost sessions
+	// again. A client that kept running can then get another client's result for a command that was
+	// never executed. With it, that cluster returns ErrNoSession for all earlier IDs.
+	//
+	// Set it on all servers. It does not change the log or the snapshots, but servers with and without
+	// it return ErrNoSession for each other's IDs, so changing it ends all sessions. The IDs have 53
+	// bits, and fit a float64. It needs raft.ProfileService, and a Log with the method raft.Node.Identity.
+	UniqueClientIDs bool
 }
 
 // DefaultMaxSessions is the limit on open client sessions if Config.MaxSessions is 0.
@@ -91,11 +100,17 @@ func Start(config Config) (*RSM, *raft.Node, error) {
 
 // New creates an RSM for a Raft node that the caller creates itself, whereas Start creates both.
 // The caller must make that node deliver its committed entries to the RSM. New uses only these
-// fields of config: Machine, MaxStateBytes, MaxSessions and Raft.SnapshotDir.
+// fields of config: Machine, MaxStateBytes, MaxSessions, UniqueClientIDs and Raft.SnapshotDir.
+//
+// If MaxStateBytes is 0, the RSM uses log only to submit commands, so log may point to a struct whose
+// embedded node is set later. The program example/sessions does that with package cluster.
 func New(log Log, config Config) (*RSM, error) {
 	r, err := newRSM(config)
 	if err != nil {
 		return nil, err
+	}
+	if _, ok := log.(identified); config.UniqueClientIDs && !ok {
+		return nil, fmt.Errorf("%w: UniqueClientIDs needs the node's method Identity, which %T lacks", ErrConfig, log)
 	}
 	r.log = log
 	close(r.ready)

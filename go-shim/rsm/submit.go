@@ -33,6 +33,11 @@ func (r *RSM) SubmitOnce(ctx context.Context, client, serial uint64, body []byte
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
+	mask, err := r.mask(ctx)
+	if err != nil {
+		return nil, err
+	}
+	client ^= mask
 	// An answer in the table is committed, whoever leads now. A missing session
 	// says nothing: this server may be behind.
 	execute, answer, err := r.look(client, serial)
@@ -62,14 +67,25 @@ func (r *RSM) Open(ctx context.Context) (client uint64, err error) {
 	if err != nil {
 		return 0, err
 	}
-	client, _ = binary.Uvarint(answer)
-	return client, nil
+	mask, err := r.mask(ctx)
+	if err != nil {
+		return 0, err
+	}
+	index, _ := binary.Uvarint(answer)
+	if r.config.UniqueClientIDs && index >= maskedBit {
+		return 0, fmt.Errorf("%w: UniqueClientIDs needs log indexes below 2^52, and this one is %d", ErrConfig, index)
+	}
+	return index ^ mask, nil
 }
 
 // End closes the session that Open created for a client. It is not an error if the session does not
 // exist.
 func (r *RSM) End(ctx context.Context, client uint64) error {
-	_, err := r.submit(ctx, command{kind: end, client: client})
+	mask, err := r.mask(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = r.submit(ctx, command{kind: end, client: client ^ mask})
 	return err
 }
 
