@@ -217,11 +217,20 @@ func (r *replica) appendQueued() {
 			p.calls.AddAll(first.Index, first.Term, q.calls[next:after])
 			r.record(step)
 		}
-		if next = after; err != nil && r.err == nil {
-			call := q.calls[next]
-			p.calls.Refuse(call, r.rejection(err))
-			next++
+		next = after
+		if err == nil || r.err != nil {
+			continue
 		}
+		rejected := []*pending.Call{q.calls[next]}
+		if err == core.ErrNotLeader {
+			// A transfer may time out before the next command, which would then overtake the resent ones.
+			rejected = q.calls[next:]
+		}
+		reason := r.rejection(err)
+		for _, call := range rejected {
+			p.calls.Refuse(call, reason)
+		}
+		next += len(rejected)
 	}
 	q.reset()
 }

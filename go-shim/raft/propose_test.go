@@ -102,3 +102,32 @@ func TestProposeWhereItCannot(t *testing.T) {
 		}
 	})
 }
+
+// endingTransfer is a leader whose leadership transfer times out after it has rejected one command.
+type endingTransfer struct {
+	*fake
+	hasEnded bool
+}
+
+func (m *endingTransfer) StartAll(now uint64, commands []byte, ends []uint, next int) (core.Started, int, core.Step, error) {
+	if m.hasEnded {
+		return m.fake.StartAll(now, commands, ends, next)
+	}
+	m.hasEnded = true
+	return core.Started{}, next, core.Step{}, core.ErrNotLeader
+}
+
+func TestProposeAllKeepsItsOrderWhenATransferTimesOut(t *testing.T) {
+	onFake(t, func(n *Node, machine *fake, _ *host) {
+		n.mu.Lock()
+		n.replica.core = &endingTransfer{fake: machine}
+		n.replica.forwards = true
+		n.mu.Unlock()
+		results, errs := n.ProposeAll(context.Background(), make([][]byte, 3))
+		for i, result := range results {
+			if result.Index != uint64(i+1) {
+				t.Errorf("command %d has index %d; errors: %v", i, result.Index, errs)
+			}
+		}
+	})
+}
