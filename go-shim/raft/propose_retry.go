@@ -52,7 +52,7 @@ func (n *Node) resendRejected(ctx context.Context, commands [][]byte, results []
 	deadline := time.Now().Add(searchTime)
 	var turnover <-chan struct{}
 	var call resendState
-	for backoff := time.Duration(0); ; backoff = min(2*backoff+time.Millisecond, r.heartbeat/2) {
+	for backoff := time.Duration(0); ; backoff = r.nextBackoff(backoff) {
 		call.maySearch = n.mayForward() && time.Now().Before(deadline)
 		positions, overload := selectResends(commands, errs, &call)
 		if len(positions) == 0 {
@@ -76,6 +76,11 @@ func (n *Node) resendRejected(ctx context.Context, commands [][]byte, results []
 			deadline = time.Now().Add(searchTime)
 		}
 	}
+}
+
+// nextBackoff returns the pause before an attempt, given the previous pause. It needs no lock.
+func (r *replica) nextBackoff(previous time.Duration) time.Duration {
+	return min(2*previous+time.Millisecond, r.heartbeat/2)
 }
 
 // selectResends returns the positions of the commands to resend, and the reason if they must wait for

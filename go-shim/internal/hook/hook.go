@@ -1,5 +1,5 @@
-// Package hook gives package cluster the parts of package raft that are not public API. Package raft
-// imports it and sets the functions, so its own types appear here as any.
+// Package hook gives package cluster and pontoon-kv the parts of package raft that are not public API.
+// Package raft imports it and sets the functions, so its own types appear here as any.
 package hook
 
 import (
@@ -34,7 +34,20 @@ type StorageInfo struct {
 	IsOnlyVoter bool
 }
 
+// HeadedCommand is a command whose first bytes are chosen when its position in the log is fixed.
+type HeadedCommand struct {
+	// Term is the term in which the server must lead.
+	Term uint64
+	// Head returns the bytes before Body, or an error that rejects the command. It is called at most once, after
+	// any wait for room, and in the order of the log. The node is locked meanwhile, so Head must not call it.
+	Head func() ([]byte, error)
+	Body []byte
+}
+
 var (
+	// ProposeHeaded is like the Propose of a *raft.Node, but never forwards. It returns the FSM's result.
+	ProposeHeaded func(ctx context.Context, node any, command HeadedCommand) (any, error)
+
 	// Inspect describes a raft.Storage. It takes the server's ID from the storage, or else from id.
 	Inspect func(storage any, id uint64) (StorageInfo, error)
 
