@@ -100,6 +100,8 @@
 //     cluster that reaches it first.
 //   - A request that fails with ErrNoMajority may already have added its new server as a learner.
 //
+// README.md lists the states that the operator avoids, and the unguarded plans that enter them.
+//
 // # Not covered
 //
 // The search does not cover Config.Voters, corrupt file contents, clusters that mix versions of

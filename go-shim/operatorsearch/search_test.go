@@ -9,6 +9,8 @@ import (
 
 func TestSearchFindsNoViolation(t *testing.T) { model.Raft().Search(t, 300) }
 
+func TestUnguardedSearchIsSafe(t *testing.T) { model.Raft().Unguarded().Search(t, 100) }
+
 // regressions are shrunk plans that once violated a property.
 var regressions = map[string]string{
 	"two clusters name one empty server":           "2 disk bytes 55; other-cluster 4 0 9 0; join 5 6 2 0; join 7 0 4 0; restore 6 3 3 0; recover 2 3 8 17; join 3 4 3 1; snapshot 7 1 8 0; wipe 3 2 9 26",

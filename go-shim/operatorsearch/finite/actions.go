@@ -106,10 +106,13 @@ func (w *world) awaitDownload(h *host) {
 	})
 }
 
+// mayLoseServer reports whether the operator may take a server away. With guards, the others must be a majority.
+func (w *world) mayLoseServer() bool { return w.members >= 3 || w.isUnguarded }
+
 // lag makes a server miss so much that it needs a snapshot.
 func (w *world) lag(s search.Step) {
 	server := w.pick(s.Who)
-	if server == nil || w.members < 3 {
+	if server == nil || !w.mayLoseServer() {
 		return
 	}
 	w.Note("isolate %v until the others have discarded their log", server)
@@ -123,10 +126,10 @@ func (w *world) lag(s search.Step) {
 	time.Sleep(w.timeout / 2)
 }
 
-// wipe replaces a disk, in a cluster that survives that.
+// wipe replaces a disk.
 func (w *world) wipe(s search.Step) {
 	server := w.pick(s.Who)
-	if server == nil || w.members < 3 {
+	if server == nil || !w.mayLoseServer() {
 		return
 	}
 	w.outgrow()
@@ -210,22 +213,28 @@ func (w *world) restart(s search.Step) {
 // rollingRestart restarts each server as soon as the one before it is healthy. In a settled cluster
 // that has a majority without one server, writes hardly pause.
 func (w *world) rollingRestart(s search.Step) {
-	if w.members < 3 {
+	if !w.mayLoseServer() {
 		return
 	}
 	w.outgrow()
-	if !w.settle() {
+	if !w.isUnguarded && !w.settle() {
 		return
 	}
 	w.locked(func() { w.longestPause, w.lastWrite = 0, time.Now() })
 	for i := range w.members {
 		server := w.hosts[(s.Who+i)%w.members].server.Load()
+		if server == nil {
+			return // it has failed to start
+		}
 		w.disturb(func() {
 			server.shutDown()
 			time.Sleep(time.Duration(s.How) * w.timeout)
 			w.Note("start %v", server)
 			server.start()
 		})
+		if w.isUnguarded {
+			continue
+		}
 		next := server.server.Load()
 		if next == nil || !search.Eventually(w.workLimit(), w.timeout/10, next.canServe) {
 			return // settle reports it

@@ -21,7 +21,7 @@
 //     could serve, a busy server does not stay the leader, and a rolling restart pauses the writes for at
 //     most two election timeouts.
 //  4. The FSM's contract is true. Only Apply overlaps the function that Save returns, no call follows
-//     Stopped, and all servers reach the same states.
+//     Stopped, and all servers reach the same states. No applied command is lost or applied again at another index.
 //
 // # Exceptions
 //

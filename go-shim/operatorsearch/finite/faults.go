@@ -1,6 +1,7 @@
 package finite
 
 import (
+	"context"
 	"os"
 	"slices"
 	"time"
@@ -87,7 +88,9 @@ func (w *world) vanish(s search.Step) {
 		return d.storedFile() != "" && !slices.Contains(d.files(), d.storedFile())
 	}
 	server.wanted.Add(1)
-	_, err := server.node.TakeSnapshot(w.ctx)
+	ctx, cancel := context.WithTimeout(w.ctx, w.workLimit())
+	defer cancel()
+	_, err := server.node.TakeSnapshot(ctx)
 	withLog := s.Which%2 == 1
 	w.Note("take a snapshot at %v (%v), and remove its directory; with the log: %v", server, err, withLog)
 	w.Count("check 3: vanished files")

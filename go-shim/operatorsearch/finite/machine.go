@@ -100,8 +100,9 @@ func (m *machine) Apply(entry raft.Entry) any {
 
 func (m *machine) apply(entry raft.Entry) {
 	w, id := m.server.world, binary.BigEndian.Uint64(entry.Command)
-	var next state
+	var previous, next state
 	m.locked(func() {
+		previous = m.state
 		next = state{entry.Index, m.state.Bytes + int64(len(entry.Command)), m.state.Hash*31 + id}
 		m.state = next
 	})
@@ -109,10 +110,13 @@ func (m *machine) apply(entry raft.Entry) {
 	defer w.mu.Unlock()
 	if known, ok := w.states[entry.Index]; ok && known != next {
 		w.Violate(contract, "two servers have different states", "%v has %v, another had %v", m.server, next, known)
+	} else if !ok && previous.Hash != w.states[w.lastApplied].Hash {
+		w.Violate(contract, "an applied command is lost", "%v continues from %v, not from index %d", m.server, previous, w.lastApplied)
 	} else if first, ok := w.indexes[id]; ok && first != entry.Index {
-		w.Violate(progress, "a command is applied twice", "at the indexes %d and %d", first, entry.Index)
+		w.Violate(contract, "a command is applied twice", "at the indexes %d and %d", first, entry.Index)
 	}
 	w.states[entry.Index], w.indexes[id] = next, entry.Index
+	w.lastApplied = max(w.lastApplied, entry.Index)
 }
 
 // parts is the number of reads or writes of a snapshot. The time that it takes is spread over them.

@@ -34,6 +34,7 @@ const (
 type setup struct {
 	size                  int
 	isDurable             bool
+	isUnguarded           bool // see search.Plan
 	stateBytes            int64
 	bytesPerSecond        int // of each link
 	saveTime, restoreTime time.Duration
@@ -71,6 +72,7 @@ func mode(library library) search.Mode {
 			s := setup{
 				size: p.Number(0), isDurable: p.Setup[1] == "durable", stateBytes: int64(p.Number(2)) << 10, bytesPerSecond: p.Number(3) << 10,
 				saveTime: seconds(4), restoreTime: seconds(5), timeout: seconds(6), seed: uint64(p.Number(7)),
+				isUnguarded: p.IsUnguarded,
 			}
 			return search.Simulate(t, func(o *search.Outcome, root string) { newWorld(s, library, o, root).run(p.Steps) })
 		},

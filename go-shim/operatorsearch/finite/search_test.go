@@ -4,6 +4,8 @@ import "testing"
 
 func TestSearchFindsNoViolation(t *testing.T) { mode(pontoon).Search(t, 20) }
 
+func TestUnguardedSearchIsSafe(t *testing.T) { mode(pontoon).Unguarded().Search(t, 10) }
+
 // regressions are shrunk plans that once violated a property.
 var regressions = map[string]string{
 	"long entries on a very slow link": "3 durable 768 3 120 120 10 43; join 6 1 2 0; surge 7 0 13 0",

@@ -43,6 +43,7 @@ type world struct {
 	owedBytes    int64     // written besides the steady load, since the cluster last settled
 	stalls       time.Duration
 	states       map[uint64]state  // after the command at each index
+	lastApplied  uint64            // the highest of these indexes
 	indexes      map[uint64]uint64 // by command ID
 }
 
@@ -50,6 +51,9 @@ func newWorld(s setup, library library, o *search.Outcome, root string) *world {
 	w := &world{
 		setup: s, Outcome: o, library: library, root: root, random: rand.New(rand.NewPCG(s.seed, 0)), members: s.size,
 		states: map[uint64]state{0: {}}, indexes: map[uint64]uint64{},
+	}
+	if s.isUnguarded {
+		o.CheckOnly(contract)
 	}
 	w.network = simnet.New(w.link)
 	for i := range w.hosts {
@@ -107,7 +111,8 @@ func (w *world) run(steps []search.Step) {
 // perform runs a step, and reports whether the plan can go on.
 func (w *world) perform(s search.Step) bool {
 	a := actions[slices.IndexFunc(actions, func(a action) bool { return a.name == s.Action })]
-	if a.traits&calm != 0 && !w.isSettled && !w.settle() {
+	needsCalm := a.traits&calm != 0 && !w.isUnguarded
+	if needsCalm && !w.isSettled && !w.settle() {
 		return false
 	}
 	before := len(w.Transcript())

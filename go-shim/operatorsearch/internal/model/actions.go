@@ -24,7 +24,7 @@ func (w *world) crashOne(s step) {
 	if h == nil || h.server == nil {
 		return
 	}
-	if s.How%4 == 3 && !h.server.diskHangs {
+	if s.How%4 == 3 && (w.isUnguarded || !h.server.diskHangs) {
 		w.identify(h.server)
 		w.Note("shut down %v", h)
 		within(5*w.timeout, h.server.shutdown)

@@ -86,11 +86,11 @@ func (w *peersWorld) remove(s step) {
 	h, at := w.pickHost(s.Who), w.pickHost(s.Which).server
 	isForced, address := s.How == 7 && w.leader() != nil && w.leader().isLeader(), h.spell(h.dir.spelling)
 	if isForced {
-		at = w.leader()
+		at = w.recipient()
 	} else if s.How == 4 {
 		address = h.spell(1 - h.dir.spelling)
 	}
-	if at == nil || at.host.isCopy() != h.isCopy() {
+	if at == nil || (at.host.isCopy() != h.isCopy() && !w.isUnguarded) {
 		return
 	}
 	for _, c := range w.clusters { // an empty server may join any of them meanwhile
@@ -123,7 +123,7 @@ func (w *peersWorld) remove(s step) {
 }
 
 func (w *peersWorld) transfer(s step) {
-	leader, to := w.leader(), w.pickHost(s.Who)
+	leader, to := w.recipient(), w.pickHost(s.Who)
 	if leader == nil || !leader.isLeader() || leader.dir.cluster == nil {
 		return
 	}

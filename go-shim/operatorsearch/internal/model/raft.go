@@ -71,6 +71,7 @@ func raftMode(library raftLibrary) search.Mode {
 				seed := uint64(p.Number(3)) // of election timeouts and links
 				w := &raftWorld{library: library, random: rand.New(rand.NewPCG(seed, 0)), network: rafttest.NewNetwork(seed), applicants: map[applicant]bool{}}
 				w.world = &world{Outcome: o, timing: raftTiming, driver: w, size: p.Number(0), storage: p.Setup[1], snapshots: p.Setup[2], root: root, licenses: math.MaxInt}
+				w.setGuards(p)
 				w.bootstrap()
 				w.run(w.actions(), p.Steps, 0)
 			})
@@ -102,6 +103,9 @@ func (w *raftWorld) bootstrap() {
 
 func (w *raftWorld) prepare(s step, a action) {
 	w.tryRecoveries()
+	if w.isUnguarded {
+		return
+	}
 	if a.isRequest && s.Which%4 != 3 && w.isSettled && !slices.ContainsFunc(w.clusters, func(c *cluster) bool { return c.isServing }) {
 		w.perform(step{}, action{name: "repair", do: w.repair}) // few requests should be wasted on a cluster without a leader
 	}

@@ -66,7 +66,7 @@ func (w *raftWorld) startOne(s step) {
 
 // writeInBackground starts writes that the next step may interrupt.
 func (w *raftWorld) writeInBackground(s step) {
-	if leader := w.leader(); leader != nil {
+	if leader := w.recipient(); leader != nil {
 		w.Note("start %d writes at %v", 1+s.How, leader.host)
 		for range 1 + s.How {
 			leader.node.Start([]byte(w.newWrite()))

@@ -173,7 +173,11 @@ func (w *raftWorld) restore(s step) {
 
 func (w *raftWorld) recover(s step) {
 	h := w.pickHost(s.Who)
-	if h == nil || h.dir.isDamaged || h.dir.owner != h.id {
+	if h == nil {
+		return
+	}
+	isIntact := !h.dir.isDamaged && h.dir.owner == h.id
+	if !isIntact && !w.isUnguarded {
 		return
 	}
 	to := w.pickPlace(h, s.How)
@@ -184,8 +188,10 @@ func (w *raftWorld) recover(s step) {
 	if to != h {
 		dir = dir.copy(true)
 	}
-	must(w.open(dir))
-	err := w.library.recoverAt(w.config(h.id, dir), dir, to.address)
+	err := w.open(dir)
+	if err == nil {
+		err = w.library.recoverAt(w.config(h.id, dir), dir, to.address)
+	}
 	w.Note("recover the directory of %v at %s, and start it: %v", h, to.address, result(err))
 	if err != nil {
 		if len(writes) > 0 {

@@ -45,7 +45,7 @@ type reached struct {
 
 // send makes a request in the background, so that the next step can interrupt it.
 func (w *raftWorld) send(r request) {
-	leader := w.leader()
+	leader := w.recipient()
 	if leader == nil {
 		return
 	}
@@ -143,7 +143,9 @@ func (w *raftWorld) joinThrough(s step) {
 		return
 	}
 	c, via := w.identify(leader), raft.Member{ID: h.id, Address: h.address}
-	if w.identify(h.server) != c || !slices.ContainsFunc(leader.members(), func(m raft.Member) bool { return h.server.isMember(c, m) }) {
+	isListed := slices.ContainsFunc(leader.members(), func(m raft.Member) bool { return h.server.isMember(c, m) })
+	isMember := w.identify(h.server) == c && isListed
+	if !isMember && !w.isUnguarded {
 		return
 	}
 	joiner := w.freeHost()

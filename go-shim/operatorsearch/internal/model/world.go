@@ -84,6 +84,8 @@ type world struct {
 	snapshots string // one of snapshotForms
 	root      string // of the directories
 
+	isUnguarded bool // see search.Plan
+
 	hosts       []*host
 	clusters    []*cluster
 	directories []*directory
@@ -116,6 +118,14 @@ func weighted(actions []action) (names []string) {
 		names = append(names, slices.Repeat([]string{a.name}, a.weight)...)
 	}
 	return names
+}
+
+// setGuards lifts the guards for a plan that asks for it, and then checks only the safety properties.
+func (w *world) setGuards(p search.Plan) {
+	w.isUnguarded = p.IsUnguarded
+	if p.IsUnguarded {
+		w.CheckOnly(lastCopy, noFalseAlarm, forwarding, oneCluster)
+	}
 }
 
 // run performs the steps, and stops all servers. Damage can stay hidden while a leader lasts, so every
@@ -194,6 +204,22 @@ func (w *world) leader() (best *server) {
 		}
 	}
 	return best
+}
+
+// recipient returns the server that gets a request for the leader. Without guards, that is a replaced
+// leader of the same cluster, if one has not stepped down yet.
+func (w *world) recipient() *server {
+	leader := w.leader()
+	if !w.isUnguarded {
+		return leader
+	}
+	for _, s := range w.running() {
+		if s != leader && s.isLeader() && w.identify(s) == w.identify(leader) {
+			w.Count("unguarded: a request to a replaced leader")
+			return s
+		}
+	}
+	return leader
 }
 
 // pickHost selects a host that has a directory. 0 is the leader's, so that a plan means the same

@@ -14,7 +14,8 @@ import (
 
 // Outcome is the record of one run. Its methods may be called from any goroutine.
 type Outcome struct {
-	began time.Time
+	began   time.Time
+	checked []int // the properties whose violations count; nil: all
 
 	mu         sync.Mutex
 	transcript []string
@@ -37,6 +38,9 @@ func Simulate(t *testing.T, run func(o *Outcome, root string)) *Outcome {
 	})
 	return o
 }
+
+// CheckOnly makes Violate ignore all other properties. It precedes every other call.
+func (o *Outcome) CheckOnly(properties ...int) { o.checked = properties }
 
 // Note adds a line to the transcript.
 func (o *Outcome) Note(format string, args ...any) {
@@ -76,6 +80,9 @@ func Violation(property int, kind string) string {
 // Violate records the first violation of each kind. The run goes on, so that a frequent fault does
 // not hide a rare one.
 func (o *Outcome) Violate(property int, kind, format string, args ...any) {
+	if o.checked != nil && !slices.Contains(o.checked, property) {
+		return
+	}
 	v := Violation(property, kind)
 	o.mu.Lock()
 	isNew := !slices.Contains(o.violations, v)

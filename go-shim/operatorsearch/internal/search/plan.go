@@ -26,12 +26,25 @@ type Mode struct {
 	StepsMax int
 	// Execute runs a plan.
 	Execute func(*testing.T, Plan) *Outcome
+
+	isUnguarded bool
 }
+
+// Unguarded returns the mode whose seeds give the same plans with Plan.IsUnguarded.
+func (m Mode) Unguarded() Mode {
+	m.isUnguarded = true
+	return m
+}
+
+const unguardedPrefix = "unguarded "
 
 // Plan is a cluster and what happens to it. Its text form replays it.
 type Plan struct {
 	Setup []string
 	Steps []Step
+	// IsUnguarded lets the operator enter states in which a cluster need not make progress. Only
+	// safety is checked then. The README lists the guards.
+	IsUnguarded bool
 }
 
 // Step is one action of the operator, or one fault. Its arguments select among the servers that
@@ -81,6 +94,7 @@ func (m Mode) plans() *rapid.Generator[Plan] {
 	})
 	half := rapid.SliceOfN(step, 0, m.StepsMax/2) // rapid favors short slices
 	return rapid.Custom(func(t *rapid.T) (p Plan) {
+		p.IsUnguarded = m.isUnguarded
 		for _, choices := range m.Setup {
 			p.Setup = append(p.Setup, choices[draw(t, len(choices))])
 		}
@@ -94,6 +108,9 @@ func (m Mode) Plan(seed int) Plan { return m.plans().Example(seed) }
 
 func (p Plan) String() string {
 	parts := []string{strings.Join(p.Setup, " ")}
+	if p.IsUnguarded {
+		parts[0] = unguardedPrefix + parts[0]
+	}
 	for _, s := range p.Steps {
 		parts = append(parts, fmt.Sprintf("%s %d %d %d %d", s.Action, s.Who, s.How, s.Which, s.Hurry))
 	}
@@ -102,6 +119,7 @@ func (p Plan) String() string {
 
 // Parse reads the text form of a plan.
 func (m Mode) Parse(text string) (p Plan, err error) {
+	text, p.IsUnguarded = strings.CutPrefix(text, unguardedPrefix)
 	parts := strings.Split(text, ";")
 	p.Setup = strings.Fields(parts[0])
 	if !slices.EqualFunc(m.Setup, p.Setup, slices.Contains) {
