@@ -6,18 +6,24 @@ package main
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"fmt"
 	"io"
+	"math/big"
 	"math/rand/v2"
 	"net"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"pontoon.dev/go-shim/cluster"
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/raft/rafttest"
+	"pontoon.dev/go-shim/rsm"
 	"pontoon.dev/go-shim/storage"
 	"pontoon.dev/go-shim/transport"
 )
@@ -151,4 +157,116 @@ func TestWordsSurviveAnHourOfFaults(t *testing.T) {
 			return fmt.Appendf(nil, "%q=%q", word, meaning)
 		},
 	})
+}
+
+// tickets is an rsm.Machine that returns the next number for each command.
+type tickets struct{ last uint64 }
+
+func (m *tickets) Apply(command []byte) []byte {
+	m.last++
+	return strconv.AppendUint(nil, m.last, 10)
+}
+
+func (m *tickets) Snapshot() []byte { return strconv.AppendUint(nil, m.last, 10) }
+
+func (m *tickets) Restore(snapshot []byte) error {
+	last, err := strconv.ParseUint(string(snapshot), 10, 64)
+	if err == nil {
+		m.last = last
+	}
+	return err
+}
+
+// docs/service.md shows tickets, and the lines that use sessions.
+func TestDocumentedRetryExecutesOnce(t *testing.T) {
+	t.Parallel()
+	check, ctx := checker(t), t.Context()
+	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
+
+	var server struct{ *cluster.Server } // set below, before the first command is submitted
+	sessions, err := rsm.New(&server, rsm.Config{Machine: &tickets{}, UniqueClientIDs: true})
+	check(err)
+	server.Server, err = cluster.Open(config, sessions)
+	check(err)
+	defer server.Close()
+
+	check(server.Init(ctx))
+
+	client, err := sessions.Open(ctx) // once for each client
+	check(err)
+	ticket, err := sessions.SubmitOnce(ctx, client, 1, []byte("next"))
+	check(err)
+	again, err := sessions.SubmitOnce(ctx, client, 1, []byte("next")) // a retry returns the same ticket
+	check(err)
+
+	next, err := sessions.SubmitOnce(ctx, client, 2, []byte("next"))
+	check(err)
+	if got := fmt.Sprintf("%s %s %s", ticket, again, next); got != "1 1 2" {
+		t.Errorf("the tickets are %s, want 1 1 2", got)
+	}
+}
+
+// docs/service.md shows the lines that configure the server.
+func openWithRevocation(t *testing.T, config cluster.Config, certificates string, isRevoked func(*big.Int) bool) *cluster.Server {
+	check, fsm := checker(t), echo{}
+
+	peerTLS, err := transport.LoadTLS(certificates)
+	check(err)
+	peerTLS.VerifyConnection = func(state tls.ConnectionState) error {
+		if serial := state.PeerCertificates[0].SerialNumber; isRevoked(serial) {
+			return fmt.Errorf("certificate %v is revoked", serial)
+		}
+		return nil
+	}
+	config.Configure = func(node *raft.Config, network *transport.Options) {
+		node.SnapshotBytes = 256 << 20
+		network.PeerTLS = peerTLS // config.TLSDir stays empty
+	}
+	server, err := cluster.Open(config, fsm)
+
+	check(err)
+	t.Cleanup(func() { server.Close() })
+	return server
+}
+
+func TestDocumentedTLSRejectsARevokedCertificate(t *testing.T) {
+	t.Parallel()
+	check, certificates := checker(t), t.TempDir()
+	authority, err := transport.NewAuthority("readme")
+	check(err)
+	check(authority.WriteHost(certificates, "127.0.0.1"))
+	for _, isRevoked := range []bool{false, true} {
+		config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0"}
+		server := openWithRevocation(t, config, certificates, func(*big.Int) bool { return isRevoked })
+		peer, err := transport.Listen(transport.Options{ID: 1, Host: "127.0.0.1", Address: "127.0.0.1:0", TLSDir: certificates})
+		check(err)
+		defer peer.Close()
+		group, replied := peer.Group(0), make(chan error, 1)
+		group.SetAddress(0, server.Address())
+		group.Send(0, []byte("{}"), func(_ []byte, err error) { replied <- err }) // asks for the server's status
+		if err := <-replied; (err != nil) != isRevoked {
+			t.Errorf("revoked: %v; got %v", isRevoked, err)
+		}
+	}
+}
+
+// docs/service.md shows the lines that ask Health.
+func TestDocumentedTimeoutNamesItsCause(t *testing.T) {
+	t.Parallel()
+	server, err := cluster.Open(cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}, echo{})
+	checker(t)(err)
+	defer server.Close()
+	ctx, cancel := context.WithTimeout(t.Context(), time.Millisecond)
+	defer cancel()
+	command := []byte("x = 1")
+
+	_, err = server.Propose(ctx, command)
+	if errors.Is(err, context.DeadlineExceeded) {
+		// Use %v, because an ErrOverloaded from Health says nothing about this command.
+		err = fmt.Errorf("%w (health: %v)", err, server.Health())
+	}
+
+	if !errors.Is(err, context.DeadlineExceeded) || !strings.Contains(err.Error(), raft.ErrNotAdmitted.Error()) {
+		t.Errorf("a server without a cluster returns %v", err)
+	}
 }

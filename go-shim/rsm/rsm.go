@@ -103,7 +103,7 @@ func Start(config Config) (*RSM, *raft.Node, error) {
 // fields of config: Machine, MaxStateBytes, MaxSessions, UniqueClientIDs and Raft.SnapshotDir.
 //
 // If MaxStateBytes is 0, the RSM uses log only to submit commands, so log may point to a struct whose
-// embedded node is set later. The program example/sessions does that with package cluster.
+// embedded node is set later. The sample in docs/service.md does that with package cluster.
 func New(log Log, config Config) (*RSM, error) {
 	r, err := newRSM(config)
 	if err != nil {
