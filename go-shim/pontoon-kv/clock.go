@@ -21,12 +21,12 @@ const surveyInterval = 5 * time.Second
 // wallClock is replaced by tests.
 var wallClock = time.Now
 
-// stamp returns the time for a new entry. In each term it first waits until the entries of earlier
-// leaders are applied, because it continues their times. The caller holds s.proposing.
-func (s *server) stamp(ctx context.Context) (int64, error) {
+// leadClock prepares the clock for the term in which this server leads, and returns that term. It first
+// waits until the entries of earlier leaders are applied, because the clock continues their times.
+func (s *server) leadClock(ctx context.Context) (term uint64, err error) {
 	state := s.node.State()
 	if state.Role != raft.Leader {
-		return 0, &raft.NotLeaderError{Term: state.Term, Leader: state.Leader, Known: state.HasLeader}
+		return 0, notLeaderIn(state)
 	}
 	if s.stampedTerm.Load() != state.Term {
 		if err := s.node.Read(ctx); err != nil {
@@ -39,7 +39,7 @@ func (s *server) stamp(ctx context.Context) (int64, error) {
 			s.stampedTerm.Store(state.Term)
 		}
 	}
-	return s.db.clock.Stamp(), nil
+	return state.Term, nil
 }
 
 // resetClock sets the log's clock to this leader's wall clock. Keys keep their remaining lifetimes.
@@ -47,20 +47,16 @@ func (s *server) resetClock(ctx context.Context) error {
 	if !s.awaitUpgrade() && s.checkLeader() == nil {
 		return errUpgrading
 	}
-	s.proposing.Lock() // an entry with a later time would move the clock forward again
-	defer s.proposing.Unlock()
-	before, err := s.stamp(ctx)
-	if err != nil {
-		return err
-	}
 	// The first entry counts the time since the latest one, which the step back would otherwise hide.
-	if _, err := s.node.Propose(ctx, encode(before, guard{}, nil)); err != nil {
+	if _, err := s.propose(ctx, guard{}, nil, nil); err != nil {
 		return err
 	}
-	s.db.clock.Reset()
-	now := s.db.clock.Stamp()
-	slog.Info("pontoon-kv: setting the log's clock back to this server's", "by", time.Duration(max(0, before-now))*time.Millisecond)
-	_, err = s.node.Propose(ctx, encode(now, guard{}, nil))
+	lead := time.Duration(max(0, s.db.clock.Stamp()-s.db.clock.Wall())) * time.Millisecond
+	slog.Info("pontoon-kv: setting the log's clock back to this server's", "by", lead)
+	_, err := s.propose(ctx, guard{}, nil, func() error {
+		s.db.clock.Reset()
+		return nil
+	})
 	return err
 }
 

@@ -161,7 +161,7 @@ func (c *connection) handle(args [][]byte) {
 // finishGroup executes the commands that arrived together, and writes their replies.
 func (c *connection) finishGroup() {
 	for len(c.group) > 0 {
-		replies, err := c.server.execute(c.group)
+		replies, err := c.execute(c.group)
 		if err != nil {
 			replies = nil
 			for _, args := range c.group {
@@ -200,9 +200,16 @@ type duplex struct {
 	idleTimeout  time.Duration
 	backlog      bytes.Buffer
 	mayReadAhead atomic.Bool
+	isOverdue    bool // the input that was read last; see overdue.go
+	overdueBytes int  // at the start of backlog
 }
 
 func (d *duplex) Read(b []byte) (int, error) {
+	d.isOverdue = d.overdueBytes > 0
+	if d.isOverdue {
+		b = b[:min(len(b), d.overdueBytes)]
+		d.overdueBytes -= len(b)
+	}
 	if d.backlog.Len() > 0 {
 		return d.backlog.Read(b)
 	}

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	raftcluster "pontoon.dev/go-shim/cluster"
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/metrics"
 	"pontoon.dev/go-shim/pontoon-kv/internal/address"
 	"pontoon.dev/go-shim/pontoon-kv/internal/logclock"
@@ -54,8 +55,8 @@ type server struct {
 	clocks      atomic.Pointer[logclock.Survey]
 
 	writes    together
-	reads     together     // only waits until this server is up to date
-	proposing sync.RWMutex // held exclusively for a transaction with WATCH
+	reads     together // only waits until this server is up to date
+	queue     watchQueue
 	upgraded  atomic.Bool
 	clientIDs atomic.Int64
 
@@ -147,32 +148,51 @@ func (s *server) execute(group [][][]byte) ([]reply, error) {
 	return s.writes.execute(group)
 }
 
-// write executes commands on all servers, as one entry.
+// write executes commands on all servers, within one entry.
 func (s *server) write(ctx context.Context, group [][][]byte) ([]reply, error) {
-	s.proposing.RLock()
-	defer s.proposing.RUnlock()
-	now, err := s.stamp(ctx)
+	if s.queue.hasWatchers() {
+		return s.executeQueued(ctx, group, nil)
+	}
+	result, err := s.propose(ctx, guard{}, group, nil)
 	if err != nil {
 		return nil, err
 	}
-	var entry []byte
-	if s.isUpgraded() {
-		entry = encode(now, guard{}, group)
-	} else {
-		entry = encodeV1(now, group)
-	}
-	result, err := s.node.Propose(ctx, entry)
+	return result.([]reply), nil
+}
+
+// propose appends an entry, and returns the result of Apply. The entry gets its time when its position in
+// the log is fixed, because times that are out of order would age all keys. Just before that, prepare runs
+// unless it is nil. It must not call the node, and its error rejects the entry.
+func (s *server) propose(ctx context.Context, g guard, group [][][]byte, prepare func() error) (any, error) {
+	term, err := s.leadClock(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return result.Value.([]reply), nil
+	isUpgraded := s.isUpgraded()
+	head := func() ([]byte, error) {
+		if prepare != nil {
+			if err := prepare(); err != nil {
+				return nil, err
+			}
+		}
+		if !isUpgraded {
+			return encodeV1(s.db.clock.Stamp(), nil), nil
+		}
+		return encode(s.db.clock.Stamp(), g, nil), nil
+	}
+	body := appendCommands(make([]byte, 0, sizeOf(group)), group)
+	return hook.ProposeHeaded(ctx, s.node, hook.HeadedCommand{Term: term, Head: head, Body: body})
 }
 
 func (s *server) checkLeader() error {
 	if state := s.node.State(); state.Role != raft.Leader {
-		return &raft.NotLeaderError{Term: state.Term, Leader: state.Leader, Known: state.HasLeader}
+		return notLeaderIn(state)
 	}
 	return nil
+}
+
+func notLeaderIn(state raft.State) error {
+	return &raft.NotLeaderError{Term: state.Term, Leader: state.Leader, Known: state.HasLeader}
 }
 
 // rejection is the reply to a command that failed in Raft. It redirects as a Redis cluster does.

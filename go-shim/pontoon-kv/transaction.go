@@ -1,13 +1,5 @@
 package main
 
-import (
-	"context"
-	"errors"
-	"time"
-
-	"pontoon.dev/go-shim/raft"
-)
-
 // transaction is the commands that a connection has queued since MULTI.
 type transaction struct {
 	commands [][][]byte
@@ -67,7 +59,7 @@ func (c *connection) watchKeys(args [][]byte) reply {
 	}
 	err := c.server.checkLeader()
 	if err == nil { // catch up, and let the log decide which of the keys have expired
-		_, err = c.server.execute([][][]byte{append([][]byte{[]byte("exists")}, args[1:]...)})
+		_, err = c.execute([][][]byte{append([][]byte{[]byte("exists")}, args[1:]...)})
 	}
 	if err != nil {
 		return c.server.rejection(args, err)
@@ -101,10 +93,11 @@ func (c *connection) exec([][]byte) reply {
 			err = errUpgrading
 		}
 	case len(c.watch.keys) == 0:
-		results, err = s.execute(group)
+		results, err = c.execute(group)
 	default:
 		var ok bool
-		if results, ok, err = s.executeWatched(group, &c.watch); !ok && err == nil {
+		c.raw.markOverdueAfter(func() { results, ok, err = s.executeWatched(group, &c.watch) })
+		if !ok && err == nil {
 			return aborted
 		}
 	}
@@ -120,40 +113,4 @@ func (c *connection) exec([][]byte) reply {
 		}
 	}
 	return array(replies...)
-}
-
-// executeWatched executes commands unless a watched key has changed or this server no longer leads.
-// It keeps other proposals out, so that the entry directly follows the state that it checked.
-func (s *server) executeWatched(group [][][]byte, w *watch) (replies []reply, ok bool, err error) {
-	ctx, cancel := context.WithTimeout(context.Background(), timeout)
-	defer cancel()
-	s.proposing.Lock()
-	defer s.proposing.Unlock()
-	for ; ctx.Err() == nil; time.Sleep(time.Millisecond) {
-		state := s.node.State()
-		if state.Role != raft.Leader {
-			return nil, false, nil
-		} else if state.CommitIndex < state.LastIndex {
-			continue
-		}
-		// After Read the database has applied LastIndex. AppliedIndex does not prove that.
-		if s.node.Read(ctx) != nil || s.db.isDirty(w) {
-			return nil, false, nil
-		}
-		now, err := s.stamp(ctx)
-		if err != nil {
-			return nil, false, nil
-		}
-		result, err := s.node.Propose(ctx, encode(now, guard{state.LastIndex + 1, w.expires}, group))
-		if errors.Is(err, raft.ErrNotLeader) {
-			return nil, false, nil
-		} else if err != nil {
-			return nil, false, err
-		}
-		if result.Value != any(misplaced) {
-			replies, ok = result.Value.([]reply)
-			return replies, ok, nil
-		}
-	}
-	return nil, false, raft.ErrOverloaded
 }

@@ -21,10 +21,17 @@ func (d *database) watch(w *watch, keys [][]byte) {
 			continue
 		}
 		watches[w], w.keys, w.bytes = true, append(w.keys, key), w.bytes+len(key)+argumentOverhead
-		if v, _ := d.get(key); v.expires != 0 && (w.expires == 0 || v.expires < w.expires) {
-			w.expires = v.expires
-		}
+		v, _ := d.get(key)
+		w.expires = earlierExpiry(w.expires, v.expires)
 	}
+}
+
+// earlierExpiry returns the earlier of two times, where 0 stands for never.
+func earlierExpiry(a, b int64) int64 {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
 }
 
 func (d *database) unwatch(w *watch) {
@@ -48,8 +55,9 @@ func (d *database) touch(key []byte) {
 	}
 }
 
-func (d *database) isDirty(w *watch) bool {
+// hasFailed reports whether a watched key has changed, or would have expired in an entry that is appended now.
+func (d *database) hasFailed(w *watch) bool {
 	d.mu.RLock()
 	defer d.mu.RUnlock()
-	return w.isDirty
+	return w.isDirty || (w.expires != 0 && w.expires <= d.at(d.clock.Now()))
 }

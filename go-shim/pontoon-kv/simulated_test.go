@@ -1,0 +1,131 @@
+package main
+
+import (
+	"bufio"
+	"io"
+	"net"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/gomodule/redigo/redis"
+	"pontoon.dev/go-shim/raft"
+	"pontoon.dev/go-shim/raft/rafttest"
+)
+
+// simulated is a rafttest.Cluster whose three servers have Redis clients.
+type simulated struct {
+	*rafttest.Cluster
+	servers map[*raft.Node]*server
+}
+
+// simulate runs a test in virtual time. If snapshots take any time, the log has a limit of about 100 KiB.
+func simulate(t *testing.T, snapshotTime time.Duration, test func(c simulated)) {
+	rafttest.Run(t, 3, func(nodes *rafttest.Cluster) {
+		c := simulated{nodes, map[*raft.Node]*server{}}
+		c.New = func(config raft.Config) (*raft.Node, error) {
+			config.SnapshotDir = c.TempDir()
+			if snapshotTime > 0 {
+				config.SnapshotBytes, config.MaxBacklogBytes = 8<<10, 64<<10
+			}
+			db := newDatabase()
+			node, err := raft.New(config, slowSaver{db, snapshotTime}, c.Stores[config.ID], c.Network.Endpoint(config.ID))
+			if err == nil {
+				c.servers[node] = newServer(node, db, access{})
+			}
+			return node, err
+		}
+		c.Network.SetLinks(rafttest.Link{Delay: 5 * time.Millisecond})
+		c.StartAll()
+		for _, s := range c.servers {
+			c.Until("a cluster ID", s.isUpgraded)
+		}
+		test(c)
+	})
+}
+
+func (c simulated) socket(node *raft.Node) net.Conn {
+	near, far := net.Pipe()
+	c.Cleanup(func() { near.Close() })
+	go c.servers[node].serve(far, nil)
+	return near
+}
+
+func (c simulated) connect(node *raft.Node) redis.Conn { return redis.NewConn(c.socket(node), 0, 0) }
+
+// fillLog writes until the leader holds entries back, and returns while that write waits.
+func (c simulated) fillLog(leader *raft.Node) {
+	conn := c.connect(leader)
+	go func() {
+		for leader.Stats().Overloaded == 0 {
+			conn.Do("SET", "filler", strings.Repeat("x", 4000))
+		}
+	}()
+	c.Until("a full log", func() bool { return leader.Stats().Overloaded > 0 })
+}
+
+func TestKeysAgeWithTheClockAtTheLogLimit(t *testing.T) {
+	simulate(t, 8*time.Second, func(c simulated) {
+		leader := c.Leader()
+		conn, began := c.connect(leader), time.Now()
+		conn.Do("SET", "old", 1, "EX", 1000)
+		c.fillLog(leader)
+		for i := range 100 {
+			go c.connect(leader).Do("SET", i, 1)
+			time.Sleep(70 * time.Millisecond)
+		}
+		time.Sleep(timeout)
+		left, err := redis.Int(conn.Do("PTTL", "old"))
+		age := 1000*time.Second - time.Duration(left)*time.Millisecond
+		if passed := time.Since(began); err != nil || age > passed+time.Millisecond {
+			c.Errorf("the key has aged by %v in %v (%v)", age, passed, err)
+		}
+	})
+}
+
+func TestLifetimeStartsAfterTheWaitAtTheLogLimit(t *testing.T) {
+	simulate(t, 8*time.Second, func(c simulated) {
+		conn := c.connect(c.Leader())
+		c.fillLog(c.Leader())
+		conn.Do("SET", "lock", 1, "NX", "EX", 5)
+		conn.Do("SET", "other", 1)
+		if left, err := redis.Int(conn.Do("TTL", "lock")); left != 5 {
+			c.Errorf("a new lock of 5 s has the TTL %d (%v)", left, err)
+		}
+	})
+}
+
+func TestPipelineWaitsOnceForAMajority(t *testing.T) {
+	for name, unit := range map[string]string{
+		"reads":          pack("GET", strings.Repeat("k", 1000)),
+		"local commands": pack("PING") + pack("GET", "k"),
+		"transactions":   pack("MULTI") + pack("GET", "k") + pack("EXEC"),
+		"writes":         pack("SET", "k", strings.Repeat("v", 1000)) + pack("PING") + pack("GET", "k"),
+	} {
+		for after, role := range []string{"leader", "follower"} {
+			t.Run(name+" on a "+role, func(t *testing.T) {
+				simulate(t, 0, func(c simulated) {
+					c.checkPipelineTimeout((c.Leader().State().ID+uint64(after)-1)%3+1, strings.Repeat(unit, 100))
+				})
+			})
+		}
+	}
+}
+
+func (c simulated) checkPipelineTimeout(id uint64, pipeline string) {
+	c.Network.Isolate(id, true)
+	socket, began := c.socket(c.Nodes[id]), time.Now()
+	go io.WriteString(socket, pipeline)
+	replies := bufio.NewScanner(socket)
+	for range strings.Count(pipeline, "*") {
+		replies.Scan()
+	}
+	// A write on the leader first waits until that server steps down.
+	if took := time.Since(began); took < timeout || took >= 2*timeout || !strings.HasPrefix(replies.Text(), "-CLUSTERDOWN") {
+		c.Fatalf("the last reply is %q after %v", replies.Text(), took)
+	}
+	time.AfterFunc(time.Second, func() { c.Network.Isolate(id, false) })
+	if _, err := redis.NewConn(socket, 0, 0).Do("GET", "k"); err != nil {
+		c.Errorf("a later command does not wait for a leader: %v", err)
+	}
+}
