@@ -47,12 +47,16 @@ func (s *server) resetClock(ctx context.Context) error {
 	if !s.awaitUpgrade() && s.checkLeader() == nil {
 		return errUpgrading
 	}
+	if _, err := s.leadClock(ctx); err != nil {
+		return err
+	}
+	// If this leader's own clock has stepped back, its stamps already follow it, and only the log is ahead.
+	ahead := time.Duration(max(0, max(s.db.clock.Stamp(), s.db.clock.Now())-s.db.clock.Wall())) * time.Millisecond
 	// The first entry counts the time since the latest one, which the step back would otherwise hide.
 	if _, err := s.propose(ctx, guard{}, nil, nil); err != nil {
 		return err
 	}
-	lead := time.Duration(max(0, s.db.clock.Stamp()-s.db.clock.Wall())) * time.Millisecond
-	slog.Info("pontoon-kv: setting the log's clock back to this server's", "by", lead)
+	slog.Info("pontoon-kv: setting the log's clock back to this server's", "by", ahead)
 	_, err := s.propose(ctx, guard{}, nil, func() error {
 		s.db.clock.Reset()
 		return nil
