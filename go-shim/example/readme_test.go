@@ -159,17 +159,17 @@ func TestWordsSurviveAnHourOfFaults(t *testing.T) {
 	})
 }
 
-// tickets is an rsm.Machine that returns the next number for each command.
-type tickets struct{ last uint64 }
+// sequence is an rsm.Machine that returns the next number for each command.
+type sequence struct{ last uint64 }
 
-func (m *tickets) Apply(command []byte) []byte {
+func (m *sequence) Apply(command []byte) []byte {
 	m.last++
 	return strconv.AppendUint(nil, m.last, 10)
 }
 
-func (m *tickets) Snapshot() []byte { return strconv.AppendUint(nil, m.last, 10) }
+func (m *sequence) Snapshot() []byte { return strconv.AppendUint(nil, m.last, 10) }
 
-func (m *tickets) Restore(snapshot []byte) error {
+func (m *sequence) Restore(snapshot []byte) error {
 	last, err := strconv.ParseUint(string(snapshot), 10, 64)
 	if err == nil {
 		m.last = last
@@ -177,14 +177,14 @@ func (m *tickets) Restore(snapshot []byte) error {
 	return err
 }
 
-// docs/service.md shows tickets, and the lines that use sessions.
+// docs/service.md shows sequence, and the lines that use sessions.
 func TestDocumentedRetryExecutesOnce(t *testing.T) {
 	t.Parallel()
 	check, ctx := checker(t), t.Context()
 	config := cluster.Config{Dir: t.TempDir(), Address: "127.0.0.1:0", InsecurePlainText: true}
 
 	var server struct{ *cluster.Server } // set below, before the first command is submitted
-	sessions, err := rsm.New(&server, rsm.Config{Machine: &tickets{}, UniqueClientIDs: true})
+	sessions, err := rsm.New(&server, rsm.Config{Machine: &sequence{}, UniqueClientIDs: true})
 	check(err)
 	server.Server, err = cluster.Open(config, sessions)
 	check(err)
@@ -194,15 +194,15 @@ func TestDocumentedRetryExecutesOnce(t *testing.T) {
 
 	client, err := sessions.Open(ctx) // once for each client
 	check(err)
-	ticket, err := sessions.SubmitOnce(ctx, client, 1, []byte("next"))
+	number, err := sessions.SubmitOnce(ctx, client, 1, []byte("next"))
 	check(err)
-	again, err := sessions.SubmitOnce(ctx, client, 1, []byte("next")) // a retry returns the same ticket
+	again, err := sessions.SubmitOnce(ctx, client, 1, []byte("next")) // a retry returns the same number
 	check(err)
 
 	next, err := sessions.SubmitOnce(ctx, client, 2, []byte("next"))
 	check(err)
-	if got := fmt.Sprintf("%s %s %s", ticket, again, next); got != "1 1 2" {
-		t.Errorf("the tickets are %s, want 1 1 2", got)
+	if got := fmt.Sprintf("%s %s %s", number, again, next); got != "1 1 2" {
+		t.Errorf("the numbers are %s, want 1 1 2", got)
 	}
 }
 
