@@ -76,6 +76,9 @@ const (
 	// safe only if no server calls Tick 10% faster than another, or pauses. It requires
 	// Config.CheckQuorum.
 	//
+	// A lease lasts for 90% of ElectionTick - 2*HeartbeatTick, because servers tick at different
+	// moments. Without a lease, a read is confirmed as with ReadOnlySafe.
+	//
 	// To lower ElectionTick or leave this option, keep the server stopped for its old election timeout.
 	// While any server runs a Pontoon before 0.1.5, both settings must be the same on all servers.
 	ReadOnlyLeaseBased

@@ -62,3 +62,25 @@ func TestSuccessorThatAppliesLateNeedsNoTimeout(t *testing.T) {
 		}
 	}
 }
+
+// Servers tick at different moments, so the followers may be a whole tick ahead of the leader.
+func TestLeaseEndsBeforeAFollowerThatTicksEarlierVotes(t *testing.T) {
+	for _, ticks := range []int{2, 3, 5, 9, 10} {
+		c := config(0, nil)
+		c.ReadOnlyOption, c.ElectionTick = ReadOnlyLeaseBased, ticks
+		w := newWorld(t, newPontoon, *c, host{}, 3)
+		leader := w.programs[1]
+		leader.ReadIndex([]byte("is confirmed by a majority"))
+		w.settle()
+		if len(leader.reads) != 1 {
+			t.Fatalf("ElectionTick %d: the first read was not served", ticks)
+		}
+		w.isolated = 1
+		w.tick(1, ticks-2)
+		leader.ReadIndex([]byte("late"))
+		w.settle()
+		if len(leader.reads) != 1 {
+			t.Errorf("ElectionTick %d: the lease still holds after %d ticks", ticks, ticks-2)
+		}
+	}
+}

@@ -152,6 +152,12 @@ mutants! {
     NoSlowStart = "no-slow-start", "rule 82: one quick reply to a short request allows a very long one";
     WithholdsRemoval = "withholds-removal", "rule 93: a removed server whose window is full never gets the change";
     CompactsAfterInstall = "compacts-after-install", "rule 94: the entries that a follower needs after a snapshot are compacted";
+    OldVotersCommit = "old-voters-commit", "rule 95: the old voters alone commit entries that follow a change";
+    ReplacesUnconfirmedHalf = "replaces-unconfirmed-half", "rule 96: half of the voters continue although no lost disk had confirmed the change";
+    CountsOtherAdmission = "counts-other-admission", "rule 97: a new disk's earlier reply counts when another leader admits the disk";
+    RemovedLeaderIsUnanimous = "removed-leader-is-unanimous", "rule 98: a removed leader commits with a lost disk and an empty one";
+    CountsLateDisk = "counts-late-disk", "rule 99: a candidate counts a disk that was wiped during its election";
+    LeaseIgnoresTicks = "lease-ignores-ticks", "rule 100: a lease assumes that clocks advance between ticks";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -72,6 +72,8 @@ mod transfer;
 mod traps;
 #[path = "paper/upgrade.rs"]
 mod upgrade;
+#[path = "paper/wipes.rs"]
+mod wipes;
 
 /// The bug, and the test that notices it.
 #[rustfmt::skip]
@@ -211,6 +213,12 @@ const NOTICED: &[(&str, &str)] = &[
     ("no-slow-start", "flow::rule_82_requests_at_most_double"),
     ("compacts-after-install", "backlog::rule_94_a_follower_catches_up_after_two_snapshots"),
     ("withholds-removal", "removal::rule_93_a_removed_server_gets_the_entries_that_flow_control_has_held_back"),
+    ("old-voters-commit", "wipes::rule_95_an_entry_after_a_change_needs_the_new_voters"),
+    ("replaces-unconfirmed-half", "wipes::rule_96_a_lost_half_that_had_not_confirmed_needs_recovery"),
+    ("counts-other-admission", "wipes::rule_97_a_deposed_leader_does_not_count_a_disk_that_its_successor_admits"),
+    ("removed-leader-is-unanimous", "wipes::rule_98_a_removed_leader_does_not_commit_with_a_lost_disk_and_an_empty_one"),
+    ("counts-late-disk", "wipes::rule_99_a_candidate_does_not_win_with_a_lost_disk_and_an_empty_one"),
+    ("lease-ignores-ticks", "leases::rule_100_a_lease_allows_for_a_tick_of_each_clock"),
 ];
 
 #[test]

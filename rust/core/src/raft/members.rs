@@ -35,18 +35,36 @@ impl Raft {
         self.memberships.latest().0
     }
 
-    /// What vote messages tell of the membership: index and term of a committed entry, the
-    /// last change or a later one.
+    /// The index of the next change that is not applied, and the membership if the host accepts it.
+    pub(super) fn next_members(&self) -> Option<(Index, Membership)> {
+        let (index, change) = match &self.changing {
+            Some((index, change)) => (*index, change),
+            None => (
+                self.log.first_change(self.delivered + 1, self.log.last_index())?,
+                self.log.changes_after(self.delivered).next()?,
+            ),
+        };
+        Some((index, self.members().after(change).ok()?))
+    }
+
+    /// What vote messages report of the membership: index and term of a committed entry, the
+    /// last change or a later one. A server with an identity also reports a change that it has not
+    /// applied yet, because it may have confirmed that change (rule 96).
     pub(super) fn known_change(&self) -> (Index, Term) {
-        if self.config.profile == Profile::Lab || self.changed_at() == 0 {
+        let committed = self
+            .log
+            .last_change(self.visible_commit())
+            .filter(|_| self.identity.is_some());
+        let changed_at = self.changed_at().max(committed.unwrap_or(0));
+        if self.config.profile == Profile::Lab || changed_at == 0 {
             return (0, 0);
         }
-        let index = self.changed_at().max(self.log.base_index());
+        let index = changed_at.max(self.log.base_index());
         (
             index,
             self.log
                 .term(index)
-                .expect("what is applied is in the log, or just before it"),
+                .expect("what is committed is in the log, or just before it"),
         )
     }
 
@@ -87,7 +105,9 @@ impl Raft {
     pub fn propose_change(&mut self, now_ms: u64, change: Change, only_caught_up: bool) -> Result<Proposal, Refused> {
         self.begin_input(now_ms, self.config.id);
         self.check_change(&change, only_caught_up)?;
-        Ok(self.append_own(Payload::Change(change.into())))
+        let proposal = self.append_own(Payload::Change(change.into()));
+        self.identity_on_change_proposed();
+        Ok(proposal)
     }
 
     fn check_change(&self, change: &Change, only_caught_up: bool) -> Result<(), Refused> {
@@ -157,6 +177,8 @@ impl Raft {
         if let Some(members) = next.ok().filter(|_| accepted && is_bootstrapped) {
             self.change_members(index, members);
             self.pending.is_commit_new = true;
+        } else {
+            self.advance_commit(); // later entries may have waited for the voters of this change (rule 95)
         }
         self.leave_joint();
         self.resume_handover();

@@ -261,3 +261,24 @@ fn an_only_member_stores_its_cluster_id_without_a_further_write() {
     trio.start(&[0]);
     assert!(cluster.is_some() && trio.identity(0).cluster == cluster);
 }
+
+#[test]
+fn the_host_is_notified_when_a_conflict_ends() {
+    let ((mut trio, [leader, moved, _]), (other, _)) = (Trio::new(0), Trio::new(100));
+    let own = std::mem::replace(&mut trio.disks[moved], other.disks[moved].clone());
+    trio.start(&[moved]);
+    trio.run(300);
+    assert_eq!(trio.identity(leader).conflicts.len(), 1);
+    trio.disks[moved] = own;
+    trio.start(&[moved]);
+    for is_news in [true, false] {
+        let ((request, label), now_ms) = (trio.raft(leader).probe(moved as NodeId + 1), trio.now_ms);
+        trio.raft(moved).receive_labelled(now_ms, 0, request, &label).unwrap();
+        let (reply, label) = trio.work(moved).pop().unwrap();
+        trio.raft(leader)
+            .receive_labelled(now_ms, 0, reply.envelope, &label)
+            .unwrap();
+        assert_eq!(trio.raft(leader).has_identity_news(), is_news);
+        assert_eq!(trio.identity(leader).conflicts, []);
+    }
+}

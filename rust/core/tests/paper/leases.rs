@@ -97,3 +97,14 @@ fn rule_88_replies_that_repeat_their_promise_keep_the_lease() {
     trio.run(500);
     assert_eq!(lease_ms(&mut trio), 2700 - 500);
 }
+
+/// The heartbeat interval is 100 ms. Without a lease, a round of heartbeats still serves the read.
+#[test]
+fn rule_100_a_lease_allows_for_a_tick_of_each_clock() {
+    for (timeout_ms, expected_ms) in [(1000, 720), (500, 270), (200, 0)] {
+        let mut trio = cluster(timeout_ms, true);
+        trio.raft(0).set_tick_driven(true);
+        trio.settle(|_| false);
+        assert_eq!(lease_ms(&mut trio), expected_ms, "{timeout_ms} ms");
+    }
+}

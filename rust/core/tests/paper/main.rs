@@ -48,3 +48,4 @@ mod transfer;
 mod transitions;
 mod traps;
 mod upgrade;
+mod wipes;

@@ -391,3 +391,18 @@ fn the_initial_members_need_no_joint_configuration() {
     let mut server = server().service().of(0).log("1:+1+2+3").committed(1).start();
     assert_eq!(*server.work().raft.members(), Membership::of(vec![1, 2, 3]));
 }
+
+#[test]
+fn rule_20_a_server_does_not_campaign_while_its_host_applies_a_change() {
+    let mut server = server().service().start();
+    server.receives(append(1).entries("1:- 1:+4").commit(2));
+    let work = server.takes();
+    server.finish(work);
+    assert!(server.raft.next_apply(usize::MAX).is_some());
+    for expected in [Role::Follower, Role::PreCandidate] {
+        server.now_ms = server.raft.deadline_ms();
+        server.raft.tick(server.now_ms);
+        assert_eq!(server.role(), expected);
+        server.raft.apply_change(server.now_ms, true);
+    }
+}

@@ -244,3 +244,15 @@ fn rule_59_commands_and_snapshots_are_shared() {
     let persist = server.takes().persist.expect("a snapshot to write");
     assert_eq!(persist.snapshot.expect("a snapshot").data.as_ptr(), data.as_ptr());
 }
+
+#[test]
+fn rule_36_a_duplicate_first_chunk_does_not_restart_the_transfer() {
+    let mut server = server().start();
+    server.hears(install(1, 5, 1, "ab").piece(0));
+    server.hears(install(1, 5, 1, "cd").piece(2)).sent();
+    assert_eq!(server.hears(install(1, 5, 1, "ab").piece(0)).install_reply(), (4, None));
+    assert_eq!(
+        server.hears(install(1, 5, 1, "ef").last_piece(4)).install_reply(),
+        (0, Some(5))
+    );
+}

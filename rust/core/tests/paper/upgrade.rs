@@ -199,3 +199,33 @@ fn rule_65_a_cluster_rejects_an_upgraded_server_with_another_history() {
     trio.run(500);
     assert!(!trio.identity(leader).conflicts.is_empty());
 }
+
+#[test]
+fn a_heartbeat_from_before_the_upgrade_does_not_make_a_wiped_server_foreign() {
+    for prev_log_index in 0..=2 {
+        let mut trio = Trio::stopped(0, Vec::new());
+        for at in 0..3 {
+            trio.bootstrap(at, &[1, 2, 3]);
+            trio.start_without_identity(at);
+        }
+        assert!(trio.elects());
+        let leader = trio.propose();
+        let wiped = (leader + 1) % 3;
+        let (mut heartbeat, label) = trio.intercept(leader, wiped);
+        let Message::AppendEntries(m) = &mut heartbeat.message else {
+            panic!("{heartbeat:?}")
+        };
+        m.prev_log_index = prev_log_index;
+        m.prev_log_term = trio.disks[leader].term(prev_log_index).unwrap();
+        m.leader_commit = 0;
+        trio.start(&[0, 1, 2]);
+        trio.run(10_000);
+
+        trio.bootstrap(wiped, &[1, 2, 3]);
+        trio.start(&[wiped]);
+        let now_ms = trio.now_ms;
+        trio.raft(wiped).receive_labelled(now_ms, 0, heartbeat, &label).unwrap();
+        trio.run(10_000);
+        assert!(trio.commit(wiped) > 1, "after entry {prev_log_index}");
+    }
+}

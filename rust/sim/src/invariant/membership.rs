@@ -40,13 +40,16 @@ impl Memberships {
         &self.known
     }
 
+    pub(super) fn is_change(&self, index: Index, link: Link) -> bool {
+        self.written
+            .iter()
+            .any(|known| known.link == link && known.index == index)
+    }
+
     /// An entry stands at `index` of some log now.
     pub(super) fn written(&mut self, index: Index, link: Link, payload: &Payload) {
         if let Payload::Change(change) = payload
-            && !self
-                .written
-                .iter()
-                .any(|known| known.link == link && known.index == index)
+            && !self.is_change(index, link)
         {
             let change = Change::clone(change);
             self.written.push(Written { index, link, change });

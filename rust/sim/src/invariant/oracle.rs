@@ -349,8 +349,12 @@ impl Oracle {
     fn leader_commits(&mut self, at: usize, term: Term, commit: Index) -> Checked {
         let link = self.servers[at].known(commit);
         let members = self.servers[at].members.1;
-        let holders = self.holders(commit, link).counted(members, self.admit(members));
-        commit_rule::check(at, term, commit, link, holders, members)?;
+        let counted = self.counted_entry(at, term, commit);
+        let counted_link = self.servers[at].known(counted);
+        let holders = self
+            .holders(counted, counted_link)
+            .counted(members, self.admit(members));
+        commit_rule::check(at, term, counted, counted_link, holders, members)?;
         self.committed.confirm(commit.min(self.committed.last_index()), term);
         if commit <= self.committed.last_index() {
             return state_machine_safety::check_commit(at, commit, link, &self.committed);

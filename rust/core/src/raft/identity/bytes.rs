@@ -8,8 +8,9 @@
 //! | 25 each | server ID, generation, storage ID, kind of record |
 //! | 25 each | the last server ID again, 0, one extra number, 0 |
 //!
-//! The extra numbers are the commit index, and then index and term of each of the [`Terms`]. They
-//! count as records. Version 0.1.1 merges them into the server's real record, which has no effect.
+//! The extra numbers are the commit index, then index and term of each of the [`Terms`], and then
+//! [`UNCONFIRMED`] and the ID of each unconfirmed voter. They count as records. Version 0.1.1 merges them
+//! into the server's real record, which has no effect.
 
 use super::{Cluster, Credentials, Identity, Record, Roster, Terms};
 use crate::digest;
@@ -19,6 +20,10 @@ const HAS_CLUSTER: u8 = 2;
 const FINAL: u8 = 4;
 const UPGRADED: u8 = 8;
 const HAS_ROSTER: u8 = 16;
+
+/// Versions 0.1.2 to 0.1.6 read this as the index at which a term starts, and ignore it, because no
+/// snapshot reaches that far.
+const UNCONFIRMED: u64 = u64::MAX;
 
 impl Credentials {
     /// Serializes the credentials, and appends the bytes to `to`.
@@ -42,9 +47,10 @@ impl Credentials {
         }
         if let Some(roster) = &self.roster {
             let mut extra = Vec::new();
-            if self.commit > 0 || !self.terms.0.is_empty() {
+            if self.commit > 0 || !self.terms.0.is_empty() || !self.unconfirmed.is_empty() {
                 extra.push(self.commit);
                 extra.extend(self.terms.starts().flat_map(|(index, term)| [index, term]));
+                extra.extend(self.unconfirmed.iter().flat_map(|server| [UNCONFIRMED, *server]));
             }
             roster.encode(&extra, to);
         }
@@ -72,14 +78,16 @@ impl Credentials {
             0 => None,
             _ => Some(Roster::decode(from, &mut extra)?),
         };
-        let (commit, starts) = extra.split_first().unwrap_or((&0, &[]));
-        let starts = starts.as_chunks().0.iter().map(|[index, term]| (*index, *term));
+        let (commit, pairs) = extra.split_first().unwrap_or((&0, &[]));
+        let pairs = pairs.as_chunks().0.iter().map(|[first, second]| (*first, *second));
+        let (unconfirmed, starts): (Vec<_>, Vec<_>) = pairs.partition(|(first, _)| *first == UNCONFIRMED);
         let credentials = Credentials {
             identity,
             digest,
             roster,
             commit: *commit,
-            terms: Terms(starts.collect()),
+            terms: Terms(starts),
+            unconfirmed: unconfirmed.into_iter().map(|(_, server)| server).collect(),
         };
         Some((credentials, bytes))
     }
@@ -164,5 +172,16 @@ mod tests {
         let mut encoded = Vec::new();
         credentials.encode(&mut encoded);
         assert_eq!(encoded, bytes);
+
+        let mut longer = [bytes, record([2, 0, u64::MAX], 0), record([2, 0, 1], 0)].concat();
+        longer[33] += 2;
+        let with_unconfirmed = Credentials {
+            unconfirmed: vec![1],
+            ..credentials
+        };
+        encoded.clear();
+        with_unconfirmed.encode(&mut encoded);
+        assert_eq!(encoded, longer);
+        assert_eq!(Credentials::decode(&longer).unwrap().0, with_unconfirmed);
     }
 }

@@ -33,6 +33,8 @@ pub struct Credentials {
     pub(super) commit: Index,
     /// Only in storage and with a snapshot: the terms of the compacted entries.
     pub(super) terms: Terms,
+    /// Only with a roster: the voters that have not confirmed the last even step (rule 96).
+    pub(super) unconfirmed: Vec<NodeId>,
 }
 
 /// The identity of one storage.

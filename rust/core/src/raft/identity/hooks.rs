@@ -16,7 +16,7 @@ impl Raft {
     /// if there is no such quorum, or no untrusted server. It may name servers that are not voters yet.
     #[inline]
     pub(in crate::raft) fn identity_fallback_quorum(&self) -> Vec<NodeId> {
-        if self.identity_untrusted().is_empty() {
+        if self.identity_untrusted().is_empty() || self.has_lost_unconfirmed_half() {
             return Vec::new();
         }
         self.unanimous_quorum()
@@ -25,6 +25,19 @@ impl Raft {
     /// A server that has to be admitted before a change to these voters, which could not commit otherwise.
     pub(in crate::raft) fn identity_missing_voter(&self, voters: &[NodeId]) -> Option<NodeId> {
         self.missing_voter(voters)
+    }
+
+    /// This leader has appended a change that its host proposed.
+    pub(in crate::raft) fn identity_on_change_proposed(&mut self) {
+        if self.identity.is_some() {
+            self.list_unconfirmed();
+        }
+    }
+
+    /// The follower at `position` has accepted request `seq`, and has the log up to `match_index`.
+    #[inline]
+    pub(in crate::raft) fn identity_on_acknowledged(&mut self, position: usize, seq: u64, match_index: Index) {
+        self.confirm_by_reply(self.peers[position], seq, match_index);
     }
 
     /// The election timeout has passed, and a PreVote starts.
@@ -113,5 +126,6 @@ impl Raft {
     #[inline]
     pub(in crate::raft) fn identity_on_work_done(&mut self) {
         self.review_trust();
+        self.confirm_own_commit();
     }
 }

@@ -6,6 +6,7 @@
 //! and the sender repeats the request with one. Once the cluster's ID is final, a server that is not
 //! on record as unlabelled gets only labelled requests, which excludes it if it cannot read them.
 
+use super::even_step::request_end;
 use super::{Conflict, Credentials, Identity, IdentityState, Label, Record};
 use crate::leadership::Leadership;
 use crate::message::{AppendEntries, AppendEntriesReply, Appended, Envelope, Message};
@@ -262,12 +263,19 @@ impl Raft {
             _ => None,
         };
         let snapshot_index = self.snapshot.index;
+        let sent_end = request_end(&message).filter(|_| is_from_leader);
+        let own_end = self.log_end();
         self.step(self.now_ms, ticket, from, message);
+        if let Some(sent_end) = sent_end {
+            self.adopt_unconfirmed(sender, sent_end, own_end);
+        }
         if self.snapshot.index != snapshot_index {
             self.adopt_terms(sender);
         }
-        // A leader without identity admits no storage, so catching up with it has to do.
-        if sender.is_none() && leader_commit.is_some_and(|commit| commit <= self.commit) {
+        // A leader without identity admits no storage, so catching up with it has to do. A delayed
+        // heartbeat shows nothing, so the log must have an entry of that leader.
+        let has_leaders_entry = self.log.last_term() == self.hard_state.term;
+        if sender.is_none() && has_leaders_entry && leader_commit.is_some_and(|commit| commit <= self.commit) {
             self.edit_identity(|own, _| own.is_blank = false);
         }
         self.review_trust();
@@ -304,6 +312,9 @@ impl Raft {
                 (own.cluster, own.is_blank) = (Some(cluster), false);
             });
         }
+        if let Some(known) = &sender.roster {
+            self.yield_to_other_admission(known);
+        }
         // A final ID comes only with its roster, which a rolled-back server may have lost (rule 78).
         let state = self.identity_mut();
         if sender.roster.is_some() || other.is_final() && !state.own.is_final() && sender.digest == state.digest {
@@ -320,7 +331,7 @@ impl Raft {
     }
 
     /// Notes which storage a reply came from, if the reply may count in a quorum. Returns
-    /// false for a late reply from a storage that has been replaced.
+    /// false for a late reply from a storage that has been replaced, and for one that rule 99 ignores.
     fn identify_reply(&mut self, from: NodeId, message: &Message, identity: Option<Identity>) -> bool {
         let Ok(position) = self.peers.binary_search(&from) else {
             return true;
@@ -333,6 +344,9 @@ impl Raft {
         let state = self.identity_mut();
         if identity.is_none() && state.own.cluster.is_some() && state.roster.get(from).is_none() {
             self.edit_identity(|_, roster| roster.add(from, 0, Record::Unlabelled));
+        }
+        if self.has_appeared_during_election(from, identity) {
+            return false;
         }
         let is_leader = self.is_leader();
         let contact = self.identity_mut().contact(from);
@@ -351,6 +365,8 @@ impl Raft {
         if std::mem::replace(&mut contact.identity, identity) != identity {
             self.refresh_trust();
         }
+        let is_rejected = matches!(message, Message::RequestVoteReply(m) if !m.granted);
+        self.identity_mut().note_vote(from, is_rejected);
         // What one storage promised says nothing about another.
         match &mut self.role {
             RoleState::Leader(Leadership { followers, .. }) if is_replaced && has_replied => {

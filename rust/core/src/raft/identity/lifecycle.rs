@@ -67,6 +67,7 @@ impl Raft {
         let found = stored::extract(&mut restored.entries, base).map_err(ConfigError)?;
         let carrier = found.as_ref().map(|(_, index)| *index);
         let (mut commit, mut terms) = (0, Terms::default());
+        let mut unconfirmed = Vec::new();
         let (mut own, mut roster) = match found {
             // A storage holds one server's votes (rule 64).
             Some((Stamp { server, .. }, _)) if server != config.id => {
@@ -77,6 +78,7 @@ impl Raft {
             }
             Some((Stamp { credentials, .. }, _)) => {
                 (commit, terms) = (credentials.commit, credentials.terms);
+                unconfirmed = credentials.unconfirmed;
                 (credentials.identity, credentials.roster.unwrap_or_default())
             }
             None => (Identity::new(storage_id, &config, &restored), Roster::default()),
@@ -98,6 +100,8 @@ impl Raft {
             roster,
             terms: terms.ending_at(raft.snapshot.index, raft.snapshot.term),
             commit,
+            unconfirmed,
+            confirmation: None,
             carrier,
             is_dirty: false,
             contacts: BTreeMap::new(),

@@ -115,11 +115,20 @@ impl Raft {
     }
 
     /// Whether so many voters have lost their storage that no leader can be elected, even with all
-    /// servers running. Call [`recover`](Raft::recover) to start a new cluster from a surviving
-    /// server.
+    /// servers running. Half of the voters can be enough for that if they lost it during a membership
+    /// change. Call [`recover`](Raft::recover) to start a new cluster from the surviving server with
+    /// the most up-to-date log.
     pub fn needs_recovery(&self) -> bool {
         let has_lost_voter = self.identity_untrusted().iter().any(|id| self.members().is_voter(*id));
-        self.leader().is_none() && has_lost_voter && !self.is_quorum(|_| true)
+        self.leader().is_none() && has_lost_voter && !self.is_quorum(|position| !self.blocks_election(position))
+    }
+
+    /// The unanimous quorum needs the vote of a learner whose promotion is in the log. If that learner has
+    /// the longer log, it rejects this server, and cannot campaign itself.
+    fn blocks_election(&self, position: usize) -> bool {
+        let server = self.peers[position];
+        let contact = self.identity.as_ref().and_then(|state| state.contacts.get(&server));
+        !self.members().is_voter(server) && contact.is_some_and(|contact| contact.has_rejected_vote)
     }
 
     /// Whether [`take_identity_status`](Raft::take_identity_status) or

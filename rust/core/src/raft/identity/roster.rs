@@ -54,8 +54,19 @@ impl Roster {
 
     /// Replaces a server's record in a new generation.
     pub(super) fn replace(&mut self, server: NodeId, record: Record) {
-        let generation = self.0.get(&server).map_or(0, |(generation, _)| *generation);
-        self.add(server, generation.saturating_add(1), record);
+        self.add(server, self.generation(server).saturating_add(1), record);
+    }
+
+    fn generation(&self, server: NodeId) -> u64 {
+        self.0.get(&server).map_or(0, |(generation, _)| *generation)
+    }
+
+    /// The servers whose admission this roster has, and `other` lacks.
+    pub(super) fn admitted_since(&self, other: &Roster) -> impl Iterator<Item = NodeId> {
+        let counting = self
+            .servers()
+            .filter(|server| matches!(self.get(*server), Some(Record::Storage(_))));
+        counting.filter(|server| self.generation(*server) > other.generation(*server))
     }
 
     pub(super) fn retain(&mut self, keep: impl Fn(NodeId) -> bool) {

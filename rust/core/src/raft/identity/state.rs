@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::even_step::Confirmation;
 use super::{Conflict, Credentials, Identity, Record, Roster, Terms};
 use crate::config::Config;
 use crate::{Index, NodeId};
@@ -22,12 +23,16 @@ pub(in crate::raft) struct IdentityState {
     pub(super) terms: Terms,
     /// The last committed membership change that was stored with the identity.
     pub(super) commit: Index,
+    /// The voters that have not confirmed the last even step in the log (rule 96).
+    pub(super) unconfirmed: Vec<NodeId>,
     /// Index of the stored entry that holds the fields above; `None` if they are not stored.
     pub(super) carrier: Option<Index>,
     /// Whether they changed, so that a batch has to store them.
     pub(super) is_dirty: bool,
     /// What the messages of each server have shown since this one started.
     pub(super) contacts: BTreeMap<NodeId, Contact>,
+    /// For a leader that has stored the commit of that step: which replies confirm it.
+    pub(super) confirmation: Option<Confirmation>,
     /// Servers that do not count, in ascending order.
     pub(super) untrusted: Vec<NodeId>,
     /// Followers that lost acknowledged entries, until the host takes them.
@@ -52,6 +57,8 @@ pub(super) struct Contact {
     pub(super) digest: Option<u64>,
     /// Its identity in the reply that was counted last.
     pub(super) identity: Option<Identity>,
+    /// Whether that reply rejected a vote request.
+    pub(super) has_rejected_vote: bool,
     /// For a leader: the latest request of this term that it replied to.
     pub(super) seq: u64,
     /// For a leader: the entry that admits its new storage (rule 67).
@@ -63,9 +70,10 @@ impl IdentityState {
         Credentials {
             identity: self.own,
             digest: self.digest,
-            roster: with_roster.then(|| self.roster.clone()),
+            roster: (with_roster || !self.unconfirmed.is_empty()).then(|| self.roster.clone()),
             commit: 0,
             terms: Terms::default(),
+            unconfirmed: self.unconfirmed.clone(),
         }
     }
 
@@ -105,6 +113,12 @@ impl IdentityState {
 
     pub(super) fn contact(&mut self, server: NodeId) -> &mut Contact {
         self.contacts.entry(server).or_default()
+    }
+
+    /// A rejection can show that the cluster needs recovery, but only while a server is untrusted.
+    pub(super) fn note_vote(&mut self, server: NodeId, is_rejected: bool) {
+        let was_rejected = std::mem::replace(&mut self.contact(server).has_rejected_vote, is_rejected);
+        self.has_news |= was_rejected != is_rejected && !self.untrusted.is_empty();
     }
 
     pub(super) fn note_conflict(&mut self, conflict: Conflict, now_ms: u64, config: &Config) {

@@ -1,10 +1,11 @@
 //! Which servers count in a quorum, how a leader admits a new storage, and how a cluster gets
 //! its ID. `README.md` describes the same from the operator's side.
 
-use super::{Cluster, Record};
+use super::{Cluster, Identity, Record, Roster};
 use crate::entry::Payload;
 use crate::leadership::Leadership;
 use crate::raft::state::{Raft, RoleState};
+use crate::role::Role;
 use crate::{Index, NodeId, digest};
 
 impl Raft {
@@ -74,6 +75,7 @@ impl Raft {
         for contact in state.contacts.values_mut() {
             (contact.seq, contact.barrier) = (0, None);
         }
+        state.confirmation = None;
         let own_entries = Index::from(self.config.voters.is_empty()); // the entry that names the members
         let cluster = Cluster {
             id: digest(state.own.storage, &self.hard_state.term.to_le_bytes()),
@@ -89,6 +91,9 @@ impl Raft {
         let Some(state) = &self.identity else { return };
         if self.is_leader() && !(state.own.is_final() && state.untrusted.is_empty()) {
             self.finalize_cluster();
+            if self.unapplied_even_step().is_some() {
+                return; // a barrier must carry the commit of the step (rule 96)
+            }
             for server in self.identity_untrusted().to_vec() {
                 self.admit(server);
             }
@@ -161,6 +166,32 @@ impl Raft {
             }
             _ => {}
         }
+    }
+
+    /// Ends this server's election or leadership if `known` has an admission by another leader. That disk
+    /// may have replied to this server first, contradicting a promise of the disk that it replaced. The
+    /// reply may even be in flight, and must not start to count (rule 97).
+    pub(super) fn yield_to_other_admission(&mut self, known: &Roster) {
+        let Some(state) = &self.identity else { return };
+        let is_removed = |server: NodeId| server != self.config.id && self.members().removed.contains(&server);
+        if known.admitted_since(&state.roster).all(is_removed) {
+            return;
+        }
+        self.end_handover(); // or it would continue the election of this term
+        if matches!(self.role(), Role::Candidate | Role::Leader) {
+            self.become_follower(self.hard_state.term, None);
+        }
+    }
+
+    /// Whether this candidate sees an untrusted storage that it had not seen when its election began. The
+    /// unanimous quorum needs trusted votes from after the loss of the other disks. An earlier vote may
+    /// come from a disk that is lost too, and was replaced without this candidate (rule 99).
+    pub(super) fn has_appeared_during_election(&self, server: NodeId, shown: Option<Identity>) -> bool {
+        let Some(state) = self.identity.as_ref().filter(|_| self.role() == Role::Candidate) else {
+            return false;
+        };
+        let seen = state.contacts.get(&server).and_then(|contact| contact.identity);
+        seen.map(|seen| seen.storage) != shown.map(|shown| shown.storage) && !state.is_trusted(server, shown)
     }
 
     /// Reports a follower whose storage was rolled back. It may have lost votes too, so it is treated

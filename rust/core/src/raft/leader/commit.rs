@@ -67,9 +67,15 @@ impl Raft {
             position.map_or(0, |position| leader.followers[position].progress.match_index)
         };
         let index = self.quorum_index(stored);
+        let is_countable = index > self.commit && self.is_of_current_term(index);
+        let index = if is_countable {
+            self.limit_commit(index, stored)
+        } else {
+            0
+        };
         // A held commit stands even if a follower has lost its copy since.
         let index = leader.held_commit.as_ref().map_or(index, |held| held.index.max(index));
-        if index <= self.commit || !self.is_of_current_term(index) {
+        if index <= self.commit {
             return;
         }
         let may_advance = self.prepare_commit(index);

@@ -132,7 +132,7 @@ impl Raft {
         let Some(round) = leader.reads.round.as_ref().filter(|round| self.is_ready(round)) else {
             return;
         };
-        let promised_ms = self.quorum_promise_ms(round);
+        let promised_ms = self.quorum_promise_ms(round).saturating_sub(self.tick_error_ms());
         if let RoleState::Leader(Leadership { reads, .. }) = &mut self.role
             && let Some(round) = reads.round.take()
         {
@@ -156,6 +156,16 @@ impl Raft {
                 round.promised_ms(id).min(own_ms)
             }
         })
+    }
+
+    /// By how much ticks can shorten a promise (rule 100). A follower's clock may be a tick behind when the
+    /// promise starts, and the leader's when it serves a read. A tick is at most a heartbeat interval.
+    fn tick_error_ms(&self) -> u64 {
+        if self.is_tick_driven {
+            2 * self.config.heartbeat_interval_ms
+        } else {
+            0
+        }
     }
 
     /// A round is ready when a quorum has confirmed the leader after the index was chosen

@@ -1,0 +1,404 @@
+//! Lost disks during membership changes, and admissions by another leader (rules 95 to 99).
+
+use pontoon_core::Standing::{Learner, Removed, Voter};
+use pontoon_core::{Ballot, Change, Config, Index, Message, NodeId, Outgoing, Raft, Role, Standing};
+use pontoon_testhost::{Disk, Group, Packet, apply};
+
+use crate::kit::trio::config;
+
+/// Server 0 leads at first, and the servers that are not voters are learners. Index 0 is server 1.
+struct Five {
+    group: Group<5>,
+    /// The servers whose hosts apply nothing.
+    stalled: Vec<usize>,
+}
+
+fn link(m: &Outgoing) -> (usize, usize) {
+    (m.envelope.from as usize - 1, m.envelope.to as usize - 1)
+}
+
+/// Matches every message except those among `side`.
+fn outside(side: &[usize]) -> impl Fn(&Outgoing) -> bool {
+    |m| !side.contains(&link(m).0) || !side.contains(&link(m).1)
+}
+
+fn announces(m: &Outgoing, index: Index) -> bool {
+    matches!(&m.envelope.message, Message::AppendEntries(m) if m.leader_commit >= index)
+}
+
+fn is_vote(m: &Outgoing) -> bool {
+    matches!(&m.envelope.message, Message::RequestVote(m) if m.ballot == Ballot::Vote)
+}
+
+impl Five {
+    fn new(voters: usize) -> Five {
+        let mut five = Five {
+            group: Group::new(false),
+            stalled: Vec::new(),
+        };
+        five.group.disks[..voters].fill(Disk::bootstrapped(1..=voters as NodeId));
+        (0..5).for_each(|at| five.restart(at));
+        five.elect(0, &[0, 1, 2, 3, 4]);
+        for at in voters..5 {
+            five.change(at, Learner);
+            five.run(300, |_| false);
+        }
+        five
+    }
+
+    fn raft(&mut self, at: usize) -> &mut Raft {
+        self.group.servers[at].as_mut().unwrap()
+    }
+
+    fn restart(&mut self, at: usize) {
+        self.group.now_ms += 1;
+        let now_ms = self.group.now_ms;
+        let config = Config {
+            voters: Vec::new(),
+            ..config(at, now_ms)
+        };
+        self.group.servers[at] = Some(self.group.disks[at].start(config, Some(now_ms), now_ms).unwrap());
+    }
+
+    fn wipe(&mut self, servers: &[usize]) {
+        for &at in servers {
+            self.group.disks[at] = Disk::default();
+            self.restart(at);
+        }
+    }
+
+    /// Returns the messages that were held back.
+    fn run(&mut self, duration_ms: u64, is_held: impl Fn(&Outgoing) -> bool) -> Vec<Packet> {
+        let mut held = Vec::new();
+        for _ in 0..duration_ms / 10 {
+            held.extend(self.group.tick(10, &is_held));
+            for (at, raft) in self.group.servers.iter_mut().enumerate() {
+                if let Some(raft) = raft.as_mut().filter(|_| !self.stalled.contains(&at)) {
+                    apply(raft, self.group.now_ms, true);
+                }
+            }
+        }
+        held
+    }
+
+    fn deliver(&mut self, packets: Vec<Packet>) {
+        let now_ms = self.group.now_ms;
+        for (m, label) in packets {
+            self.raft(link(&m).1)
+                .receive_labelled(now_ms, 0, m.envelope, &label)
+                .unwrap();
+        }
+    }
+
+    /// Lets only the requests of `at` reach `side`, and returns whether it leads then.
+    fn elect(&mut self, at: usize, side: &[usize]) -> bool {
+        self.run(8000, |m| {
+            outside(side)(m) || (m.envelope.message.is_request() && link(m).0 != at)
+        });
+        self.leads(at)
+    }
+
+    /// Lets `at` win a PreVote, and returns its vote requests.
+    fn campaign(&mut self, at: usize) -> Vec<Packet> {
+        for _ in 0..1000 {
+            let mut held = self.run(10, |m| {
+                is_vote(m) || (m.envelope.message.is_request() && link(m).0 != at)
+            });
+            held.retain(|(m, _)| is_vote(m));
+            if !held.is_empty() {
+                return held;
+            }
+        }
+        panic!("server {at} wins no PreVote");
+    }
+
+    /// Delivers one of those requests, and its reply.
+    fn ask(&mut self, requests: &[Packet], (from, to): (usize, usize)) {
+        self.deliver(
+            requests
+                .iter()
+                .filter(|(m, _)| link(m) == (from, to))
+                .cloned()
+                .collect(),
+        );
+        self.group
+            .settle(|m| outside(&[from, to])(m) || (m.envelope.message.is_request() && !is_vote(m)));
+    }
+
+    fn leads(&mut self, at: usize) -> bool {
+        self.raft(at).status().role == Role::Leader
+    }
+
+    fn commit(&mut self, at: usize) -> Index {
+        self.raft(at).status().commit_index
+    }
+
+    fn change(&mut self, at: usize, standing: Standing) -> Index {
+        let (change, now_ms) = (Change::new(vec![(at as NodeId + 1, standing)]), self.group.now_ms);
+        self.raft(0).propose_change(now_ms, change, false).unwrap().index
+    }
+
+    fn write(&mut self, at: usize) -> Index {
+        let now_ms = self.group.now_ms;
+        self.raft(at).propose(now_ms, "command".into()).unwrap().index
+    }
+
+    /// Whether `side` gets a leader that commits a command and has admitted every disk.
+    fn serves(&mut self, side: &[usize]) -> bool {
+        self.run(8000, outside(side));
+        let Some(&leader) = side.iter().find(|at| self.leads(**at)) else {
+            return false;
+        };
+        let index = self.write(leader);
+        self.run(100, outside(side));
+        self.commit(leader) == index && self.raft(leader).take_identity_status().unwrap().untrusted.is_empty()
+    }
+}
+
+/// The voters before, the step, and the voters afterwards.
+const EVEN_STEPS: [(usize, (usize, Standing), &[usize]); 4] = [
+    (1, (1, Voter), &[0, 1]),
+    (3, (2, Removed), &[0, 1]),
+    (3, (3, Voter), &[0, 1, 2, 3]),
+    (5, (4, Learner), &[0, 1, 2, 3]),
+];
+
+#[test]
+fn rule_95_an_entry_after_a_change_needs_the_new_voters() {
+    let old_majorities: [&[usize]; 4] = [&[0], &[0, 2], &[0, 1], &[0, 1, 4]];
+    for ((voters, (at, standing), _), old_majority) in EVEN_STEPS.into_iter().zip(old_majorities) {
+        let mut five = Five::new(voters);
+        five.stalled = vec![0];
+        let change = five.change(at, standing);
+        let command = five.write(0);
+        five.run(100, outside(old_majority));
+        assert_eq!(five.commit(0), change, "{voters} voters, {standing:?}");
+        five.run(500, |_| false);
+        assert_eq!(five.commit(0), command, "{voters} voters, {standing:?}");
+    }
+}
+
+#[test]
+fn rule_95_a_rejected_change_releases_the_entries_after_it() {
+    let mut five = Five::new(1);
+    five.stalled = vec![0];
+    five.change(1, Voter);
+    let command = five.write(0);
+    five.run(100, |_| true);
+    let now_ms = five.group.now_ms;
+    apply(five.raft(0), now_ms, false);
+    assert_eq!(five.commit(0), command);
+}
+
+/// The new voter may be unknown to the leader until it applies the change.
+#[test]
+fn rule_95_a_new_leader_commits_its_predecessors_change_without_the_new_voters() {
+    let mut five = Five::new(3);
+    let change = five.change(3, Voter);
+    five.run(50, |m| link(m) != (0, 1));
+    five.stalled = vec![1];
+    assert!(five.elect(1, &[1, 2]));
+    assert_eq!(five.commit(1), change);
+}
+
+#[test]
+fn rule_96_a_lost_half_that_had_not_confirmed_needs_recovery() {
+    for (voters, (at, standing), after) in &EVEN_STEPS[1..] {
+        for restarts in [false, true] {
+            let mut five = Five::new(*voters);
+            let lost = &after[1..=after.len() / 2];
+            let change = five.change(*at, *standing);
+            five.run(300, |m| lost.contains(&link(m).1) && announces(m, change));
+            assert_eq!(five.raft(0).members().voters.len(), after.len());
+            if restarts {
+                let now_ms = five.group.now_ms;
+                five.raft(0).snapshot(now_ms, change, "state".into()).unwrap();
+                five.run(10, |_| true);
+                five.restart(0);
+            }
+            five.wipe(lost);
+            assert!(!five.serves(after), "{voters} voters, {standing:?}");
+            assert!(five.raft(0).needs_recovery(), "{voters} voters, {standing:?}");
+        }
+    }
+}
+
+/// A leader announces the commit of a promotion before it stores that, and could restart as the only voter.
+#[test]
+fn rule_96_a_follower_knows_that_its_leader_has_not_confirmed() {
+    let mut five = Five::new(1);
+    five.stalled = vec![0];
+    five.change(1, Voter);
+    five.run(300, |_| false);
+    assert_eq!(five.raft(1).members().voters, [1, 2]);
+    five.stalled.clear();
+    five.restart(1);
+    five.wipe(&[0]);
+    assert!(!five.serves(&[0, 1]) && five.raft(1).needs_recovery());
+}
+
+#[test]
+fn rule_96_either_half_is_replaced_after_the_confirmations() {
+    for (voters, (at, standing), after) in EVEN_STEPS {
+        for lost in after.chunks(after.len() / 2) {
+            let mut five = Five::new(voters);
+            let change = five.change(at, standing);
+            five.run(20, |_| false);
+            assert_eq!(five.raft(0).status().last_index, change, "no entry is added");
+            after.iter().for_each(|at| five.restart(*at));
+            five.wipe(lost);
+            assert!(five.serves(after), "{voters} voters, {standing:?}, {lost:?}");
+        }
+    }
+}
+
+#[test]
+fn rule_96_a_delayed_request_neither_ends_nor_restores_the_doubt() {
+    let mut five = Five::new(1);
+    let before_change = five.run(200, |m| link(m) == (0, 1));
+    five.stalled = vec![0];
+    five.change(1, Voter);
+    five.run(300, |_| false);
+    five.deliver(before_change);
+    five.wipe(&[0]);
+    five.stalled.clear();
+    assert!(!five.serves(&[0, 1]));
+
+    let mut five = Five::new(1);
+    five.change(1, Voter);
+    let with_change = five.run(10, |m| link(m) == (0, 1));
+    five.run(500, |_| false);
+    five.deliver(with_change);
+    five.wipe(&[0]);
+    assert!(five.serves(&[0, 1]));
+}
+
+#[test]
+fn rule_96_a_confirmed_voter_elects_no_leader_of_the_old_voters() {
+    let mut five = Five::new(3);
+    five.stalled = vec![1];
+    let change = five.change(2, Removed);
+    five.run(300, |m| link(m).1 == 2 && announces(m, change));
+    let term = five.raft(2).status().term;
+    five.elect(2, &[1, 2]);
+    assert_eq!((five.raft(2).status().term, five.commit(2)), (term, change));
+}
+
+#[test]
+fn rule_96_a_disk_that_was_revoked_before_the_change_is_admitted_after_it() {
+    let mut five = Five::new(3);
+    five.wipe(&[1]);
+    let has_entries = |m: &Outgoing| matches!(&m.envelope.message, Message::AppendEntries(m) if !m.entries.is_empty());
+    five.run(500, |m| link(m).1 == 1 && has_entries(m));
+    five.stalled = vec![0];
+    let change = five.change(2, Removed);
+    five.run(2000, |_| false);
+    assert_eq!(five.raft(0).take_identity_status().unwrap().untrusted, [2]);
+    five.stalled.clear();
+    five.run(300, |_| false);
+    assert_eq!(five.commit(0), change + 1, "the barrier follows the change");
+    assert!(five.serves(&[0, 1]));
+}
+
+#[test]
+fn rule_97_a_deposed_leader_does_not_count_a_disk_that_its_successor_admits() {
+    for is_reply_delayed in [false, true] {
+        let mut five = Five::new(5);
+        let command = five.write(0);
+        five.run(50, outside(&[0, 1]));
+        let paused = five.group.servers[0].take();
+        assert!(five.elect(2, &[2, 3, 4]));
+        five.group.servers[0] = paused;
+        five.wipe(&[3]);
+        let is_success = |m: &Outgoing| {
+            link(m) == (3, 0)
+                && matches!(&m.envelope.message, Message::AppendEntriesReply(m)
+                    if matches!(m.outcome, pontoon_core::Appended::Success { .. }))
+        };
+        let mut held = five.run(300, |m| outside(&[0, 3])(m) || (is_reply_delayed && is_success(m)));
+        held.retain(|(m, _)| is_success(m));
+        assert!(five.raft(3).status().last_index >= command);
+        five.run(400, outside(&[1, 2, 3, 4]));
+        assert!(five.leads(0));
+
+        let now_ms = five.group.now_ms;
+        five.raft(4).server_down(now_ms, 3);
+        five.run(10, |m| link(m) != (4, 0));
+        five.deliver(held);
+        assert_eq!((five.commit(0), five.leads(0)), (command - 1, false));
+    }
+}
+
+#[test]
+fn rule_97_a_candidate_does_not_count_a_disk_that_its_rival_admits() {
+    let mut five = Five::new(5);
+    five.run(5000, |_| true);
+    let mut requests = five.campaign(0);
+    let paused = five.group.servers[0].take();
+    requests.extend(five.campaign(1));
+    five.group.servers[0] = paused;
+    for link in [(0, 2), (0, 3), (1, 4)] {
+        five.ask(&requests, link);
+    }
+    five.wipe(&[2]);
+    five.ask(&requests, (1, 2));
+    five.run(600, outside(&[0, 2, 3, 4]));
+    assert_eq!(five.raft(1).status().role, Role::Candidate);
+    five.ask(&requests, (1, 3));
+    assert_eq!((five.leads(0), five.raft(1).status().role), (true, Role::Follower));
+}
+
+#[test]
+fn rule_98_a_removed_leader_does_not_commit_with_a_lost_disk_and_an_empty_one() {
+    let mut five = Five::new(3);
+    five.stalled = vec![0];
+    let change = five.change(0, Removed);
+    five.run(300, |_| false);
+    let command = five.write(0);
+    five.run(50, outside(&[0, 1]));
+    let paused = five.group.servers[0].take();
+    five.wipe(&[1]);
+    assert!(five.serves(&[1, 2]));
+    five.wipe(&[2]);
+    five.group.servers[0] = paused;
+    five.run(500, outside(&[0, 2]));
+    assert_eq!((five.raft(2).status().last_index, five.commit(0)), (command, change));
+}
+
+/// Server 2 replaces server 0, which does not learn that the joint configuration has ended.
+#[test]
+fn rule_99_a_candidate_does_not_win_with_a_lost_disk_and_an_empty_one() {
+    let mut five = Five::new(2);
+    let (change, now_ms) = (Change::new(vec![(1, Removed), (3, Voter)]), five.group.now_ms);
+    let end = five.raft(0).propose_change(now_ms, change, false).unwrap().index + 1;
+    let mut announcements = five.run(50, |m| announces(m, end));
+    announcements.retain(|(m, _)| link(m) == (0, 1));
+    five.restart(0);
+    let requests = five.campaign(0);
+    five.ask(&requests, (0, 2));
+    let paused = five.group.servers[0].take();
+
+    five.deliver(announcements);
+    five.wipe(&[2]);
+    assert!(five.serves(&[1, 2]));
+    five.wipe(&[1]);
+    five.group.servers[0] = paused;
+    five.ask(&requests, (0, 1));
+    assert_eq!(five.raft(0).status().role, Role::Candidate);
+    assert_eq!(five.group.disks[1].0.hard_state.voted_for, Some(1));
+}
+
+#[test]
+fn a_voter_reports_that_only_a_learner_has_the_latest_entries() {
+    let mut five = Five::new(2);
+    five.change(2, Voter);
+    five.run(10, |m| link(m).1 == 0);
+    five.write(0);
+    five.run(10, |m| link(m) != (0, 2));
+    five.wipe(&[0]);
+    assert!(
+        !five.serves(&[0, 1]) && !five.raft(1).needs_recovery(),
+        "the learner may only be down"
+    );
+    assert!(!five.serves(&[0, 1, 2]) && five.raft(1).needs_recovery());
+}
