@@ -31,6 +31,7 @@ pub(crate) fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
     service.tears_batches = rng.random();
     service.keeps_commit = rng.random();
     service.is_tick_driven = service.carry_us.is_some() && setup.coalesce_ms == 0 && chance(rng, 750);
+    service.has_coarse_ticks = service.read_lease;
 }
 
 /// The operator's wishes, quarrels, and leaders that do not know that they are deposed.

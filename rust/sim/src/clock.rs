@@ -13,6 +13,8 @@ pub(crate) struct Clock {
     base_us: u64,
     since_us: u64,
     rate: u64,
+    /// A reading in milliseconds is a multiple of this.
+    pub(crate) tick_ms: u64,
 }
 
 impl Clock {
@@ -21,6 +23,7 @@ impl Clock {
             base_us: reads_us,
             since_us: now_us,
             rate: TRUE_RATE,
+            tick_ms: 1,
         }
     }
 
@@ -29,12 +32,13 @@ impl Clock {
     }
 
     pub(crate) fn read_ms(&self, now_us: u64) -> u64 {
-        self.read_us(now_us) / 1000
+        self.read_us(now_us) / (1000 * self.tick_ms) * self.tick_ms
     }
 
     /// The first simulated moment at which the clock reads `ms` or more;
     /// `None` if that is not within days.
     pub(crate) fn when_us(&self, now_us: u64, ms: u64) -> Option<u64> {
+        let ms = ms.checked_next_multiple_of(self.tick_ms)?;
         let missing_us = ms.saturating_mul(1000).saturating_sub(self.base_us);
         if missing_us > FAR_US {
             return None;

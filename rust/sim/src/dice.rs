@@ -59,6 +59,8 @@ pub(crate) enum Purpose {
     Reconfigure,
     /// The settings of one start of one server.
     Settings,
+    /// The runs whose operator wipes disks at any moment.
+    LostDisks,
 }
 
 /// The generator for decision number `nth` of its kind.

@@ -145,6 +145,7 @@ fn setup(rng: &mut SmallRng) -> Setup {
             log_tail_bytes: 0,
             carry_us: None,
             is_tick_driven: false,
+            has_coarse_ticks: false,
             tears_batches: false,
             keeps_commit: false,
             identities: None,
@@ -333,7 +334,7 @@ fn trouble(rng: &mut SmallRng, setup: &Setup, kind: usize) -> Trouble {
     }
 }
 
-fn weather(rng: &mut SmallRng, timeout_us: u64) -> Weather {
+pub(crate) fn weather(rng: &mut SmallRng, timeout_us: u64) -> Weather {
     let mut some = |low, high| {
         if chance(rng, 500) {
             rng.random_range(low..high)

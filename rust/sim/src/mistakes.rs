@@ -37,6 +37,7 @@ pub(crate) fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
     setup.service.identities = Some(Identities {
         opening,
         obeys_manual: true,
+        lost_disk_runs: 8,
         ending: pick(
             rng,
             &[

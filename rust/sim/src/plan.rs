@@ -169,6 +169,9 @@ pub(crate) struct Identities {
     /// The operator adds no voter during an upgrade, as the manual demands. Only stored plans lack this.
     #[serde(default)]
     pub(crate) obeys_manual: bool,
+    /// How many short runs follow, in which disks are wiped at any moment.
+    #[serde(default)]
+    pub(crate) lost_disk_runs: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -304,6 +307,9 @@ pub(crate) struct Service {
     /// Hosts behave like those of etcd's Raft: they are tick-driven, and declare ordered delivery.
     #[serde(default)]
     pub(crate) is_tick_driven: bool,
+    /// Until the faults end, their clocks advance only once per heartbeat interval (rule 100).
+    #[serde(default)]
+    pub(crate) has_coarse_ticks: bool,
     /// See the simulated disk.
     pub(crate) tears_batches: bool,
     pub(crate) keeps_commit: bool,

@@ -64,6 +64,7 @@ fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
         service.tears_batches = false;
         service.identities = Some(Identities {
             obeys_manual: true,
+            lost_disk_runs: 0,
             opening: Opening::Together,
             ending: Ending::RestartAlone,
         });

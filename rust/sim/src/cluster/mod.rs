@@ -28,6 +28,9 @@ pub(crate) use identity::{PROPERTY as IDENTITY, Sender};
 pub(crate) use server::{CrashPoint, Server};
 pub use stats::Stats;
 
+/// How often a stalled state machine checks whether it may continue.
+const STALL_US: u64 = 20_000;
+
 /// What happens next, to a server or outside of all.
 #[derive(Clone, Copy, Debug)]
 pub(crate) enum Event {
@@ -69,6 +72,8 @@ pub(crate) struct Cluster {
     pub(crate) is_upgraded: bool,
     /// The servers whose removal any server has shown.
     pub(crate) shown_removed: u32,
+    /// The servers whose state machines finish nothing.
+    pub(crate) stalled_appliers: u32,
 }
 
 impl Cluster {
@@ -83,7 +88,18 @@ impl Cluster {
             violation: None,
             is_upgraded: false,
             shown_removed: 0,
+            stalled_appliers: 0,
         }
+    }
+
+    /// Replaces this cluster by a new one, which continues its time, trace and counts.
+    pub(crate) fn start_over(&mut self, servers: usize, profile: Profile) {
+        let trace = std::mem::replace(&mut self.trace, Trace::new(false));
+        *self = Cluster {
+            now_us: self.now_us,
+            stats: self.finish_stats(),
+            ..Cluster::new(servers, profile, trace)
+        };
     }
 
     pub(crate) fn schedule(&mut self, after_us: u64, event: Event) {
@@ -120,9 +136,9 @@ impl Cluster {
     pub(crate) fn finish_stats(&self) -> Stats {
         Stats {
             simulated_us: self.now_us,
-            elections: self.oracle.elected,
-            entries: self.oracle.committed_index(),
-            changes: self.oracle.changes(),
+            elections: self.stats.elections + self.oracle.elected,
+            entries: self.stats.entries + self.oracle.committed_index(),
+            changes: self.stats.changes + self.oracle.changes(),
             ..self.stats
         }
     }
@@ -143,6 +159,9 @@ impl Cluster {
                 }
                 if server.paused_until_us > at_us {
                     return self.queue.push(server.paused_until_us, event);
+                }
+                if matches!(what, Doing::Applying) && self.stalled_appliers & (1 << at) != 0 {
+                    return self.schedule(STALL_US, event);
                 }
                 self.finished(scenario, at, what);
                 self.settle(scenario, at);
@@ -218,6 +237,8 @@ impl Cluster {
         let server = &mut self.servers[at];
         assert!(server.raft.is_none(), "{} runs already", name(at));
         server.boot(self.now_us, clock_us, &config);
+        server.clock.tick_ms = scenario.tick_ms();
+        server.watch.clock_error_ms = server.clock.tick_ms - 1;
         let now_ms = server.clock.read_ms(self.now_us);
         let disk = server.disk.plain();
         if let Err(violation) = self.oracle.recovered(at, &disk) {

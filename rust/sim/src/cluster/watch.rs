@@ -23,6 +23,8 @@ pub(super) struct Watch {
     /// The most entries that it has sent in one request, if its limit allows only one in flight.
     pub(super) longest_request: Option<usize>,
     heartbeat_ms: u64,
+    /// How far each server's clock can be behind between two ticks.
+    pub(super) clock_error_ms: u64,
     pub(super) timeout_ms: u64,
     pub(super) longest_timeout_ms: u64,
     /// When it last said something to each server as a leader, and when each answered.
@@ -59,6 +61,7 @@ impl Watch {
             snapshots_by_reference: config.snapshots_by_reference,
             has_whole_log: false,
             longest_request: None,
+            clock_error_ms: 0,
             heartbeat_ms: config.heartbeat_interval_ms,
             timeout_ms: config.election_timeout_ms_min,
             longest_timeout_ms: config.election_timeout_ms_max,
@@ -129,7 +132,7 @@ impl Watch {
                 self.heard_ms[from] = self.called_ms;
                 if let Ok(found) = self.requests.binary_search_by_key(&seq, |(seq, _)| *seq) {
                     self.answered[from] = self.answered[from].max(seq);
-                    let promised_ms = promised_ms.min(self.timeout_ms);
+                    let promised_ms = promised_ms.min(self.timeout_ms).saturating_sub(2 * self.clock_error_ms);
                     let end_ms = self.requests[found].1 + promised_ms - promised_ms / 10;
                     self.lease_end_ms[from] = self.lease_end_ms[from].max(end_ms);
                 }

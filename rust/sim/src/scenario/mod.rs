@@ -5,6 +5,7 @@ mod backlog;
 mod clients;
 mod limp;
 mod links;
+mod lost_disks;
 mod network;
 mod operator;
 mod phases;
@@ -222,6 +223,13 @@ impl Scenario {
     /// How late a timer fires.
     pub(crate) fn late_us(&mut self, at: usize) -> u64 {
         self.draw(at, self.plan.setup.late_us)
+    }
+
+    /// The step in which the clock of a server that starts now advances.
+    pub(crate) fn tick_ms(&self) -> u64 {
+        let setup = &self.plan.setup;
+        let is_coarse = setup.service.is_tick_driven && setup.service.has_coarse_ticks && !self.calm;
+        if is_coarse { setup.heartbeat_ms } else { 1 }
     }
 
     pub(crate) fn sends_early(&self) -> bool {

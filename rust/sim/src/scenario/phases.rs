@@ -3,7 +3,7 @@
 use pontoon_core::{Index, Profile};
 
 use super::storage::initial_disk;
-use super::{Happening, Scenario};
+use super::{Happening, Scenario, lost_disks};
 use crate::cluster::{Cluster, Event};
 use crate::invariant::Violation;
 use crate::plan::Plan;
@@ -15,7 +15,19 @@ pub(crate) fn simulate(plan: &Plan, steps_max: u64, in_words: bool) -> Outcome {
     let servers = plan.setup.servers;
     let mut cluster = Cluster::new(servers, plan.setup.profile, Trace::new(in_words));
     let mut scenario = Scenario::new(plan.clone());
-    let ran = crate::run::guarded(|| scenario.play(&mut cluster, steps_max));
+    let ran = crate::run::guarded(|| {
+        scenario.play(&mut cluster, steps_max);
+        for nth in 0..plan
+            .setup
+            .service
+            .identities
+            .map_or(0, |identities| identities.lost_disk_runs)
+        {
+            if cluster.violation.is_none() && cluster.stats.steps < steps_max {
+                lost_disks::play(plan, nth, &mut cluster);
+            }
+        }
+    });
     if let Err(panic) = ran {
         cluster.check(Err(Violation {
             property: "assertions of the core",
@@ -96,7 +108,7 @@ impl Scenario {
 
     /// The cluster begins: its members stand in the configuration, or in a first entry on
     /// the disk of each.
-    fn found(&mut self, cluster: &mut Cluster) {
+    pub(super) fn found(&mut self, cluster: &mut Cluster) {
         let service = &self.plan.setup.service;
         for server in &mut cluster.servers {
             server.disk.tears_batches = service.tears_batches;

@@ -188,7 +188,7 @@ impl Scenario {
     }
 
     /// Commands whose fate nobody waits for, to everybody who thinks to lead.
-    fn burst(&mut self, cluster: &mut Cluster, commands: u32) {
+    pub(super) fn burst(&mut self, cluster: &mut Cluster, commands: u32) {
         let leading: Vec<usize> = leaders(cluster).map(|(at, _)| at).collect();
         for at in leading {
             if self.plan.setup.service.reads > 0 && cluster.responds(at) {
@@ -265,6 +265,7 @@ impl Scenario {
                 continue; // it has not been asked to join
             }
             server.trap = None;
+            server.clock.tick_ms = 1;
             server.paused_until_us = server.paused_until_us.min(now_us);
             if server.raft.is_some() {
                 self.set_rate(cluster, at, 0);

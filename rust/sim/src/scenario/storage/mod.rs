@@ -1,6 +1,6 @@
 //! An operator's mistakes with storage, amid the other faults (rules 64 to 79). A mistake is skipped
-//! unless identities protect against it, so every property must still hold. That is narrower than the
-//! limits in the README of pontoon-kv: only a member is wiped, and only if all members have it on record.
+//! unless identities protect against it, so every property must still hold. The cluster must also keep
+//! serving, so this operator is cautious. The crate's README lists its guards, and `lost_disks` lifts them.
 
 mod endings;
 mod outsiders;
@@ -193,7 +193,7 @@ impl Scenario {
     }
 
     /// Runs until a goal is reached. Returns false after a violation.
-    fn run_until(
+    pub(super) fn run_until(
         &mut self,
         cluster: &mut Cluster,
         goal: &str,

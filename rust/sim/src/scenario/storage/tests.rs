@@ -41,6 +41,9 @@ fn every_storage_fault_occurs_and_is_survived() {
         "is rolled back with a majority",
         "compacts the new history",
         "is recovered",
+        "is wiped at any moment",
+        "is in a cluster that serves after lost disks",
+        "is in a cluster that needs recovery",
     ] {
         assert!(runs.iter().filter(|run| run.contains(fault)).count() >= 5, "{fault}");
     }
