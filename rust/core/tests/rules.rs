@@ -50,6 +50,25 @@ fn every_place_in_the_list_exists() {
 }
 
 #[test]
+fn every_rule_has_a_kind() {
+    let list = fs::read_to_string(root().join("rust/core/RULES.md")).expect("the list");
+    let mut kinds = BTreeSet::new();
+    for row in list.lines().filter_map(|line| line.strip_prefix("| ")) {
+        let mut cells = row.split('|').map(str::trim);
+        let Some(Ok(number)) = cells.next().map(str::parse::<u32>) else {
+            continue;
+        };
+        let kind = cells.next().unwrap_or_default();
+        assert!(
+            matches!(kind, "safety" | "liveness" | "performance"),
+            "the kind of rule {number} must be safety, liveness or performance, but is {kind:?}"
+        );
+        kinds.insert(kind);
+    }
+    assert_eq!(kinds.len(), 3, "rules of each kind are found: {kinds:?}");
+}
+
+#[test]
 fn every_rule_that_is_cited_is_in_the_list() {
     let list = fs::read_to_string(root().join("rust/core/RULES.md")).expect("the list");
     let number = |line: &str| line.strip_prefix("| ")?.split(' ').next()?.parse::<u32>().ok();
