@@ -7,7 +7,9 @@ cd "$(dirname "$0")/.."
 platform=${1:-$host}
 lib=go-shim/internal/core/lib
 [ "$platform" = "$host" ] || available_platforms "$platform" >/dev/null
-[ -d "target/lib/$platform" ] || echo "Building the Rust library, which takes about a minute the first time." >&2
+mkdir -p target
+began=$(mktemp target/began.XXXXXX)
+trap 'rm -f "$began"' EXIT
 rust/ffi/library.sh target "$platform"
 
 # update NAME replaces a file in $lib with the standard input. Another build may be reading the old file.
@@ -22,6 +24,8 @@ update() {
 }
 
 update "libpontoon_${platform/-/_}.a" <"target/lib/$platform/libpontoon.a"
+# Package lab warns of sources that are newer than this file, which includes those edited during the build.
+touch -r "$began" "$lib/libpontoon_${platform/-/_}.a"
 if [ "$platform" = "$host" ]; then
   update libpontoon.a <"target/lib/$platform/libpontoon.a" # a fixed name, for scripts
   if rust_is_for_musl; then
