@@ -98,4 +98,10 @@ type Options struct {
 	// Raft state, from which Make recovers it. This works only for snapshots of up to 64 bytes; if a
 	// larger one was lost, Make panics with an explanation.
 	KeepSnapshot bool
+
+	// PersisterCopies, if true, promises that the persister's methods for saving neither change the
+	// slices that they are given nor use them after returning. The course's persisters qualify since
+	// 2021. The server then passes them its own memory, which avoids one copy of the state in each
+	// save. With a persister that keeps the slices, this corrupts the state or crashes the process.
+	PersisterCopies bool
 }

@@ -84,9 +84,7 @@ func (c codec) encode(command interface{}) ([]byte, error) {
 	}
 	var b bytes.Buffer
 	encoder := c.newEncoder(&b)
-	types := blank(reflect.ValueOf(command)).Interface()
-	// The address of the interface, so that gob says which type is inside.
-	if encoder.Encode(&types) != nil || !c.isSound(b.String()) { // a type that encodes itself, but not its zero value
+	if !c.describe(command, encoder, &b) {
 		b.Reset()
 		encoder = c.newEncoder(&b)
 	}
@@ -96,6 +94,15 @@ func (c codec) encode(command interface{}) ([]byte, error) {
 		return nil, err
 	}
 	return append(c.appendDescription([]byte{asGob}, description), b.Bytes()...), nil
+}
+
+// describe encodes a blank command, and reports whether the encoder's output can be decoded. A type
+// that encodes itself may fail or panic on its zero value. Its commands then have no description.
+func (c codec) describe(command interface{}, encoder Encoder, output *bytes.Buffer) (isUsable bool) {
+	defer func() { _ = recover() }()
+	types := blank(reflect.ValueOf(command)).Interface()
+	// The address of the interface, so that gob says which type is inside.
+	return encoder.Encode(&types) == nil && c.isSound(output.String())
 }
 
 // isSound tells whether a description can be read.

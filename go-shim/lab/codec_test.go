@@ -299,3 +299,38 @@ func TestCommandsFromManyGoroutines(t *testing.T) {
 	}
 	group.Wait()
 }
+
+// indirect cannot encode its zero value, and nonEmpty cannot decode it.
+type (
+	indirect struct{ value *byte }
+	nonEmpty []byte
+)
+
+func (c indirect) GobEncode() ([]byte, error) { return []byte{*c.value}, nil }
+func (c nonEmpty) GobEncode() ([]byte, error) { return c, nil }
+
+func (c *indirect) GobDecode(b []byte) error {
+	value := b[0]
+	c.value = &value
+	return nil
+}
+
+func (c *nonEmpty) GobDecode(b []byte) error {
+	*c = nonEmpty{b[0]}
+	return nil
+}
+
+func TestCommandsWhoseZeroValuePanics(t *testing.T) {
+	gob.Register(indirect{})
+	gob.Register(nonEmpty{})
+	commands := NewCommands(Options{})
+	for _, command := range []any{indirect{new(byte)}, nonEmpty{7}, &envelope{Req: indirect{new(byte)}}, nonEmpty{8}} {
+		encoded, err := commands.Encode(command)
+		if err != nil {
+			t.Fatal(err)
+		}
+		if got, err := commands.Decode(encoded); err != nil || !reflect.DeepEqual(got, command) {
+			t.Errorf("%#v came back as %#v, %v", command, got, err)
+		}
+	}
+}

@@ -38,13 +38,17 @@
 //
 //   - Only commands and snapshots are delivered on applyCh. Commands have consecutive indexes from
 //     1, and keep their original Go types.
-//   - State is persisted before any reply that depends on it is sent.
+//   - State is persisted before any request or reply that depends on it is sent.
 //   - The persister's snapshot holds only the service's bytes. It is passed to every call of the
 //     persister's Save method, which would otherwise erase it.
 //   - After a restart, delivery resumes with the first command after the persister's snapshot. The
 //     service must read that snapshot itself, unless Options.SnapshotFirst is set.
 //   - No lock is held during a delivery.
-//   - Once Kill has returned, nothing is delivered and no RPC is made.
+//   - Once Kill has returned, nothing is delivered or saved, and no new RPC is created. [Raft.Kill]
+//     has the limits.
+//   - A delivered command survives the labs' crash, which disconnects a server, copies its persister
+//     and then kills it. A cluster of one commits without the network, so kill its server before
+//     you copy the persister.
 //
 // # Goroutines
 //

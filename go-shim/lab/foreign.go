@@ -20,7 +20,7 @@ func NewHost(o Options) (Host, error) {
 
 // Load returns the Raft state and the snapshot from the persister.
 func (h Host) Load() (state, snapshot []byte) {
-	return resolveKept(h.host.persister.ReadRaftState(), h.host.persister.ReadSnapshot())
+	return load(h.host.persister)
 }
 
 // Save writes the Raft state and the snapshot to the persister. Pass true for changed if the
@@ -76,6 +76,7 @@ func (h Host) Done() <-chan struct{} { return h.host.done }
 func (h Host) Stopped() { h.host.Stopped() }
 
 // Kill stops the server's RPCs and deliveries. It returns once the Raft has called [Host.Stopped].
+// It does not affect [Host.Save]: the Raft must finish its last save before it calls Stopped.
 func (h Host) Kill() {
 	h.host.kill()
 	<-h.host.stopped

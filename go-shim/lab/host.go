@@ -5,8 +5,10 @@ import (
 	"fmt"
 	"os"
 	"sync"
+	"sync/atomic"
 	"unsafe"
 
+	"pontoon.dev/go-shim/internal/hook"
 	"pontoon.dev/go-shim/internal/stack"
 	"pontoon.dev/go-shim/raft"
 )
@@ -14,6 +16,10 @@ import (
 // host gives a raft.Node what it needs of the lab: its transport, its storage
 // and its state machine.
 type host struct {
+	// The labs copy a server's persister before they kill it. A leader that sent entries before it
+	// saved them could commit one by counting a save that the copy lacks.
+	hook.SaveFirst
+
 	call      func(server int, method string, args []byte, reply *[]byte) bool
 	deliver   func(m ApplyMsg, done <-chan struct{}) bool
 	closed    func()
@@ -22,6 +28,10 @@ type host struct {
 	codec     codec
 	ours      *ours
 	ignores   string // Options.IgnoresSnapshots
+
+	// offered is the index of the latest message for applyCh. It is set before the delivery, because
+	// the service may call Snapshot before Options.Deliver returns.
+	offered atomic.Int64
 
 	once    sync.Once
 	done    chan struct{} // closed when killed
@@ -37,7 +47,7 @@ func newHost(o Options) (*host, error) {
 	case o.Me < 0 || o.Me >= o.Servers:
 		return nil, fmt.Errorf("Options.Me is %d, it must be from 0 to Servers-1 (%d)", o.Me, o.Servers-1)
 	}
-	save, err := saveWith(o.Persister)
+	save, err := saveWith(o.Persister, o.PersisterCopies)
 	if err != nil {
 		return nil, err
 	}
@@ -93,8 +103,8 @@ func (h *host) rpc(to int, request []byte, done func([]byte, error)) {
 
 // Load implements raft.Storage.
 func (h *host) Load() (raft.Stored, error) {
-	state, snapshot := resolveKept(h.persister.ReadRaftState(), h.persister.ReadSnapshot())
-	return raft.Stored{WholeState: resolveSteps(state, snapshot), WholeSnapshot: snapshot}, nil
+	state, snapshot := load(h.persister)
+	return raft.Stored{WholeState: state, WholeSnapshot: snapshot}, nil
 }
 
 // Save implements raft.Storage.
@@ -148,6 +158,7 @@ var ignored sync.Once
 // waiting receiver both ready could take either.
 func (h *host) hand(m ApplyMsg) {
 	if !h.killed() {
+		h.offered.Store(int64(max(m.CommandIndex, m.SnapshotIndex)))
 		h.deliver(m, h.done)
 	}
 }

@@ -19,7 +19,7 @@ func TestShortSnapshotsAreKeptInTheState(t *testing.T) {
 		"too long": {strings.Repeat("S", keptBytesMax+1), false},
 	} {
 		p := &year2018{}
-		save, err := saveWith(p)
+		save, err := saveWith(p, false)
 		if err != nil {
 			t.Fatal(err)
 		}

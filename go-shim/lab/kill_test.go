@@ -233,13 +233,6 @@ func panics(f func()) (text string) {
 }
 
 func TestMakePanics(t *testing.T) {
-	good := func() Options {
-		return Options{
-			Servers: 1, Persister: &disk{},
-			Call:    func(int, string, []byte, *[]byte) bool { return false },
-			Deliver: func(ApplyMsg, <-chan struct{}) bool { return true },
-		}
-	}
 	for _, test := range []struct {
 		spoil func(o *Options)
 		want  string
@@ -253,7 +246,7 @@ func TestMakePanics(t *testing.T) {
 		{func(o *Options) { o.Persister = &disk{state: []byte("not ours")} }, "server 0 cannot start from what its persister holds"},
 		{func(o *Options) { o.Persister = &disk{snapshot: []byte("a snapshot alone")} }, "server 0 cannot start from what its persister holds"},
 	} {
-		o := good()
+		o := optionsWith(&disk{})
 		test.spoil(&o)
 		if text := panics(func() { Make(o) }); !strings.Contains(text, test.want) {
 			t.Errorf("Make panics with %q, want %q", text, test.want)

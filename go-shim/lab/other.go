@@ -24,7 +24,7 @@ func (c Commands) Decode(b []byte) (interface{}, error) { return c.codec.decode(
 // for saving.
 //
 // The function's last argument must be true if the snapshot differs from the one in the previous
-// call. The function copies both slices if the persister does not.
+// call. The function copies both slices unless o.PersisterCopies is set.
 func NewSaver(o Options) (func(state, snapshot []byte, changed bool), error) {
-	return saveWith(o.Persister)
+	return saveWith(o.Persister, o.PersisterCopies)
 }

@@ -3,7 +3,6 @@ package lab
 import (
 	"bytes"
 	"fmt"
-	"reflect"
 )
 
 // saveFunc writes state and snapshot to a persister.
@@ -17,11 +16,11 @@ type (
 	snapshotSaver interface{ SaveSnapshot(snapshot []byte) }
 )
 
-// saveWith chooses the way to save. The slices that a saveFunc is given are
-// views; persisters that keep what they are given get copies.
-func saveWith(p Persister) (saveFunc, error) {
+// saveWith chooses the way to save. The slices that a saveFunc is given are valid only during the
+// call, so the persister gets copies unless it is known to make its own.
+func saveWith(p Persister, makesCopies bool) (saveFunc, error) {
 	own := bytes.Clone
-	if copies(p) {
+	if makesCopies {
 		own = func(b []byte) []byte { return b }
 	}
 	// Replaces both slots, so the snapshot goes along every time.
@@ -49,35 +48,9 @@ func saveWith(p Persister) (saveFunc, error) {
 	return func(s, _ []byte, _ bool) { state.SaveRaftState(own(s)) }, nil
 }
 
-// copies tells whether persisters of p's type copy what they save. It tries that
-// with a new persister of the type, never with p itself: it saves some bytes,
-// changes them, and reads them back. A type that cannot be tried that way, or
-// that panics, counts as one that does not copy.
-func copies(p Persister) (yes bool) {
-	t := reflect.TypeOf(p)
-	if t.Kind() != reflect.Pointer {
-		return false
-	}
-	defer func() {
-		if recover() != nil {
-			yes = false
-		}
-	}()
-	fresh := reflect.New(t.Elem()).Interface().(Persister)
-	saved := func(save func(state, snapshot []byte)) bool {
-		state, snapshot := []byte("state"), []byte("snapshot")
-		save(state, snapshot)
-		clear(state)
-		clear(snapshot)
-		return string(fresh.ReadRaftState()) == "state" && string(fresh.ReadSnapshot()) == "snapshot"
-	}
-	if fresh, ok := fresh.(pairSaver); ok {
-		return saved(fresh.Save)
-	}
-	both, ok := fresh.(bothSaver)
-	if !ok || !saved(both.SaveStateAndSnapshot) {
-		return false
-	}
-	state, ok := fresh.(stateSaver)
-	return ok && saved(func(s, _ []byte) { state.SaveRaftState(s) })
+// load returns the last state and snapshot that were saved completely. It unwraps the records of
+// saveInSteps first, because they contain those of keepSnapshot.
+func load(p Persister) (state, snapshot []byte) {
+	state, snapshot = p.ReadRaftState(), p.ReadSnapshot()
+	return resolveKept(resolveSteps(state, snapshot), snapshot)
 }

@@ -3,9 +3,7 @@
 package lab
 
 import (
-	"bytes"
 	"fmt"
-	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -32,8 +30,6 @@ func (s *slots) note(method string, values ...[]byte) {
 	}
 	s.calls = append(s.calls, method)
 }
-
-func (s *slots) given() [][]byte { return s.kept }
 
 func (s *slots) after() {
 	if s.saved != nil {
@@ -106,7 +102,7 @@ func TestEveryYearsPersister(t *testing.T) {
 		{y2023, &y2023.slots, `Save "s1" ""; Save "s2" "S2"; Save "s3" "S2"`},
 		{bare, &bare.slots, `SaveRaftState "s1"; SaveRaftState "s2"; SaveRaftState "s3"`},
 	} {
-		save, err := saveWith(test.persister)
+		save, err := saveWith(test.persister, false)
 		if err != nil {
 			t.Errorf("%T: %v", test.persister, err)
 			continue
@@ -134,55 +130,17 @@ func TestEveryYearsPersister(t *testing.T) {
 	}
 }
 
-// copying is a persister of 2021, which clones what it is given.
-type copying struct{ year2018 }
-
-func (p *copying) SaveRaftState(state []byte) {
-	p.year2018.SaveRaftState(bytes.Clone(state))
-	p.kept = append(p.kept, state)
-}
-
-func (p *copying) SaveStateAndSnapshot(state, snapshot []byte) {
-	p.year2018.SaveStateAndSnapshot(bytes.Clone(state), bytes.Clone(snapshot))
-	p.kept = append(p.kept, state)
-}
-
-// halfCopying clones only what one of its methods is given.
-type halfCopying struct{ copying }
-
-func (p *halfCopying) SaveRaftState(state []byte) { p.year2018.SaveRaftState(state) }
-
-// needy cannot be used as its zero value.
-type needy struct {
-	copying
-	count map[string]int
-}
-
-func (p *needy) SaveRaftState(state []byte) {
-	p.count["saves"]++
-	p.copying.SaveRaftState(state)
-}
-
-// Only a persister that copies everything is given the memory of the state itself.
-func TestPersistersThatKeepSlicesGetCopies(t *testing.T) {
-	for _, test := range []struct {
-		persister interface {
-			Persister
-			given() [][]byte
-		}
-		copied bool
-	}{
-		{&copying{}, false}, {&year2018{}, true}, {&year2023{}, true}, {&halfCopying{}, true}, {&needy{count: map[string]int{}}, true},
-	} {
-		save, err := saveWith(test.persister)
+func TestStateIsCopiedUnlessThePersisterCopies(t *testing.T) {
+	for _, persisterCopies := range []bool{false, true} {
+		p := &year2023{}
+		save, err := NewSaver(Options{Persister: p, PersisterCopies: persisterCopies})
 		if err != nil {
 			t.Fatal(err)
 		}
 		state := []byte("state")
 		save(state, nil, false)
-		original := func(b []byte) bool { return len(b) > 0 && &b[0] == &state[0] }
-		if copied := !slices.ContainsFunc(test.persister.given(), original); copied != test.copied {
-			t.Errorf("%T: the state was copied: %v", test.persister, copied)
+		if isShared := &p.state[0] == &state[0]; isShared != persisterCopies {
+			t.Errorf("PersisterCopies is %v, and the persister got the original: %v", persisterCopies, isShared)
 		}
 	}
 }
@@ -213,7 +171,7 @@ func TestRestartFromKeptSlices(t *testing.T) {
 }
 
 func TestUnknownPersister(t *testing.T) {
-	if _, err := saveWith(&slots{}); err == nil || !strings.Contains(err.Error(), "no method Save") {
+	if _, err := saveWith(&slots{}, false); err == nil || !strings.Contains(err.Error(), "no method Save") {
 		t.Errorf("a persister that cannot save: %v", err)
 	}
 }
@@ -230,7 +188,7 @@ func TestCrashBetweenStateAndSnapshot(t *testing.T) {
 			t.Errorf("with snapshot %q there is state %q", p.snapshot, got)
 		}
 	}
-	save, err := saveWith(p)
+	save, err := saveWith(p, false)
 	if err != nil {
 		t.Fatal(err)
 	}

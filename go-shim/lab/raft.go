@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"reflect"
+	"sync"
 	"sync/atomic"
 
 	"pontoon.dev/go-shim/raft"
@@ -42,10 +43,14 @@ type Raft struct {
 	host *host
 
 	started atomic.Int64 // the latest term of a command that was started here
+
+	killOnce sync.Once
+	killDone chan struct{} // closed when Kill need no longer wait for a save
 }
 
 // Make starts a server from its persister, or a new server if the persister is empty. Make itself
-// delivers and sends nothing: the server's goroutines do that.
+// delivers and sends nothing: the server's goroutines do that. If a killed server is still saving
+// to the same persister, Make waits for it; see [Raft.Kill].
 //
 // In the labs' API Make cannot return an error, so it panics if an option is missing, or if the
 // persister holds data that Pontoon did not save.
@@ -54,6 +59,7 @@ func Make(o Options) *Raft {
 	if err != nil {
 		panic("pontoon: Make: " + err.Error())
 	}
+	awaitOverdueSave(o.Persister)
 	config := raft.Config{
 		ID:      uint64(o.Me),
 		Profile: raft.ProfileLab,
@@ -72,7 +78,7 @@ func Make(o Options) *Raft {
 	if err != nil {
 		panic(fmt.Sprintf("pontoon: Make: server %d cannot start from what its persister holds: %v", o.Me, err))
 	}
-	return &Raft{node: node, host: host}
+	return &Raft{node: node, host: host, killDone: make(chan struct{})}
 }
 
 // Step is the handler of all RPCs between servers, under the name "Raft.Step". It blocks until
@@ -98,6 +104,9 @@ func (rf *Raft) Step(args []byte, reply *[]byte) {
 // Encoding with gob changes some values: for example, it drops channels and creates new pointers.
 // The server on which Start was called still delivers the original value. The other servers deliver
 // the decoded copy.
+//
+// gob does not distinguish a type T from *T, and decodes both as the one that was registered. Pass
+// commands in that form. Otherwise any server, including this one, may deliver the registered type.
 //
 // Start panics if the command is longer than 32 MiB. It also panics with gob's error if the command
 // cannot be encoded, as the labs' RPC package does when it sends such a command.
@@ -164,9 +173,10 @@ func (rf *Raft) Killed() bool { return rf == nil || rf.host.killed() }
 
 // Snapshot gives the server a snapshot of the service's state up to and including index, so that it
 // can discard the log up to there. The call is ignored if this server has not delivered index yet,
-// or if its last snapshot covers index.
+// or if its last snapshot covers index. The one message that is waiting to be received from applyCh
+// counts as delivered.
 func (rf *Raft) Snapshot(index int, snapshot []byte) {
-	if rf == nil || index <= 0 {
+	if rf == nil || index <= 0 || int64(index) > rf.host.offered.Load() {
 		return
 	}
 	if err := rf.node.Snapshot(uint64(index), snapshot); errors.Is(err, raft.ErrTooLarge) {
@@ -187,17 +197,4 @@ func (rf *Raft) PersistBytes() int {
 		return 0
 	}
 	return rf.host.persister.RaftStateSize()
-}
-
-// Kill stops the server. After it returns, nothing is delivered and no RPC is started. Replies to
-// RPCs in flight are ignored, and Kill waits neither for them nor for the service. It may be called
-// repeatedly, from any goroutine and while the caller holds its own locks, but not from
-// Options.Deliver or Options.Closed.
-func (rf *Raft) Kill() {
-	if rf == nil {
-		return
-	}
-	rf.host.kill()
-	rf.node.Stop()
-	<-rf.host.stopped
 }
