@@ -41,8 +41,9 @@ type shape struct {
 	Persister  string   // the type of Make's third argument
 	OneProcess bool     // all servers are in the process of the tests
 
-	KeepSnapshot bool // a crash may lose the snapshot
-	CloseOnKill  bool
+	KeepSnapshot    bool // a crash may lose the snapshot
+	CloseOnKill     bool
+	PersisterCopies bool
 
 	FreeSnapshots     bool   // the lab does not say how Raft hands a snapshot to the service
 	SnapshotAsCommand bool   // in a message without CommandValid
@@ -86,8 +87,9 @@ func shapeOf(tree *labtree.Tree) shape {
 	s := shape{
 		Imports: []string{in("labgob"), in("labrpc")},
 		Codec:   "labgob", ApplyMsg: "ApplyMsg", Result: "*Raft", Persister: "*Persister",
-		OneProcess:   !tree.Processes(),
-		KeepSnapshot: tree.LosesSnapshot, FreeSnapshots: tree.Year < 2021 && !tree.OldMessage,
+		OneProcess:      !tree.Processes(),
+		PersisterCopies: tree.PersisterCopies(),
+		KeepSnapshot:    tree.LosesSnapshot, FreeSnapshots: tree.Year < 2021 && !tree.OldMessage,
 	}
 	message, raft := "CommandValid Command CommandIndex SnapshotValid Snapshot SnapshotTerm SnapshotIndex", ""
 	if tree.OldMessage {

@@ -45,3 +45,11 @@ func TestOwnRaftOfBundledLabsIsTheSkeleton(t *testing.T) {
 		}
 	}
 }
+
+func TestAdapterTrustsThePersistersSince2021(t *testing.T) {
+	for _, year := range []int{2017, 2020, 2021, 2026} {
+		if got := shapeOf(testlab.Write(t, year, false)).PersisterCopies; got != (year >= 2021) {
+			t.Errorf("%d: PersisterCopies is %v", year, got)
+		}
+	}
+}
