@@ -5,10 +5,11 @@ package kvsrv
 
 import "sync"
 
-// Delete this notice when you start to write the package.
+import "6.5840/skeleton"
+
+// Delete this notice and its import when you start to write the package.
 func init() {
-	println("kvsrv/server.go is only a skeleton, so its tests fail until you write it.")
-	println("  To run them on Pontoon, in the repository's root: target/labrun test kvsrv")
+	skeleton.Notice("kvsrv/server.go", "target/labrun test kvsrv")
 }
 
 // KVServer is the server. It is never restarted.

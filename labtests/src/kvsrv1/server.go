@@ -11,10 +11,11 @@ import (
 	tester "6.5840/tester1"
 )
 
-// Delete this notice when you start to write the package.
+import "6.5840/skeleton"
+
+// Delete this notice and its import when you start to write the package.
 func init() {
-	println("kvsrv1/server.go is only a skeleton, so its tests fail until you write it.")
-	println("  To run them on Pontoon, in the repository's root: make test-2 LAB=labtests/src/raft1")
+	skeleton.Notice("kvsrv1/server.go", "make test-2 LAB=labtests/src/raft1")
 }
 
 // KVServer is the server. It is never restarted.

@@ -12,10 +12,11 @@ import (
 	"6.5840/raft"
 )
 
-// Delete this notice when you start to write the package.
+import "6.5840/skeleton"
+
+// Delete this notice and its import when you start to write the package.
 func init() {
-	println("shardctrler/server.go is only a skeleton, so its tests fail until you write it.")
-	println("  To run them on Pontoon, in the repository's root: make test-4A")
+	skeleton.Notice("shardctrler/server.go", "make test-4A")
 }
 
 // ShardCtrler is one server. The tests read rf.

@@ -11,10 +11,11 @@ import (
 	"6.5840/raft"
 )
 
-// Delete this notice when you start to write the package.
+import "6.5840/skeleton"
+
+// Delete this notice and its import when you start to write the package.
 func init() {
-	println("shardkv/server.go is only a skeleton, so its tests fail until you write it.")
-	println("  To run them on Pontoon, in the repository's root: make test-4B")
+	skeleton.Notice("shardkv/server.go", "make test-4B")
 }
 
 // Op is what the servers of a group agree on.

@@ -7,10 +7,11 @@ import (
 	tester "6.5840/tester1"
 )
 
-// Delete this notice when you start to write the package.
+import "6.5840/skeleton"
+
+// Delete this notice and its import when you start to write the package.
 func init() {
-	println("shardkv1/client.go is only a skeleton, so its tests fail until you write it.")
-	println("  To run them on Pontoon, in the repository's root: make test-5A LAB=labtests/src/raft1")
+	skeleton.Notice("shardkv1/client.go", "make test-5A LAB=labtests/src/raft1")
 }
 
 // Clerk is a client's access to all groups. Each belongs to one goroutine.

@@ -10,10 +10,11 @@ import (
 	tester "6.5840/tester1"
 )
 
-// Delete this notice when you start to write the package.
+import "6.5840/skeleton"
+
+// Delete this notice and its import when you start to write the package.
 func init() {
-	println("kvraft1/rsm/rsm.go is only a skeleton, so its tests fail until you write it.")
-	println("  To run them on Pontoon, in the repository's root: make test-4A LAB=labtests/src/raft1")
+	skeleton.Notice("kvraft1/rsm/rsm.go", "make test-4A LAB=labtests/src/raft1")
 }
 
 // Op is an entry of the log.

@@ -5,10 +5,11 @@ package lock
 
 import kvtest "6.5840/kvtest1"
 
-// Delete this notice when you start to write the package.
+import "6.5840/skeleton"
+
+// Delete this notice and its import when you start to write the package.
 func init() {
-	println("kvsrv1/lock/lock.go is only a skeleton, so its tests fail until you write it.")
-	println("  To run them on Pontoon, in the repository's root: make test-2 LAB=labtests/src/raft1")
+	skeleton.Notice("kvsrv1/lock/lock.go", "make test-2 LAB=labtests/src/raft1")
 }
 
 // Lock is one client's access to a lock.
