@@ -3,6 +3,7 @@
 # tests in it, and with the library if that is in TARGET_DIR/lib. TARGET_DIR is absolute.
 set -euo pipefail
 cd "$(dirname "$0")/../.."
+. rust/ffi/progress.sh
 target=${1:?usage: build.sh TARGET_DIR}
 rust/ffi/tools.sh go
 if ! rust/ffi/tools.sh rust 2>&1 && [ -d "$target/lib" ]; then
@@ -13,5 +14,7 @@ fi
 version=
 [ ! -e .git ] || version=$(git describe --exclude '*' --always --dirty 2>/dev/null) || true
 # A student's settings for the labs must not reach this build.
-GO111MODULE=on GOWORK=off "${GO:-go}" -C labtests/runner run ./internal/dist labrun \
+export GO111MODULE=on GOWORK=off
+with_progress "Building labrun, the test runner, which takes about a minute the first time." \
+  "${GO:-go}" -C labtests/runner run -v ./internal/dist labrun -v \
   -root "$PWD" -libraries "$target/lib" -version "$version" -o "$target/labrun"

@@ -15,6 +15,8 @@ import (
 	"pontoon.dev/labrun/internal/checkout"
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/fixture"
+	"pontoon.dev/labrun/internal/progress"
+	"pontoon.dev/labrun/internal/rustlib"
 	"pontoon.dev/labrun/internal/testcmd"
 )
 
@@ -122,8 +124,11 @@ func result(t *testing.T, cmd *exec.Cmd) (code int, stdout, stderr string) {
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}
-	return cmd.ProcessState.ExitCode(), out.String(), words.String()
+	return cmd.ProcessState.ExitCode(), out.String(), withoutLongBuilds.Replace(words.String())
 }
+
+// withoutLongBuilds removes the lines that depend on the build caches and on other running tests.
+var withoutLongBuilds = strings.NewReplacer(testcmd.FirstVirtualBuild+"\n", "", rustlib.Building+"\n", "", progress.Waiting+"\n", "")
 
 // put adds a text to the end of a file of package raft.
 func put(name, text string) func(dir string) error {

@@ -6,6 +6,7 @@
 set -euo pipefail
 cd "$(dirname "$0")/../.."
 . rust/ffi/platform.sh
+. rust/ffi/progress.sh
 target=${1:?usage: library.sh TARGET_DIR [OS-ARCH [release]]} platform=${2:-$host} purpose=${3:-}
 use_platform "$platform"
 
@@ -19,7 +20,7 @@ remap_paths() {
     "--remap-path-prefix=$(rustc --print sysroot)/lib/rustlib/src/rust=/rustc/$commit"
 }
 
-cargo=("${CARGO:-cargo}" build --release --quiet --target-dir "$target" -p pontoon-ffi)
+cargo=("${CARGO:-cargo}" build --release --color never --target-dir "$target" -p pontoon-ffi)
 built=$target/release
 # --target selects another directory, so the added flags do not invalidate a plain cargo build.
 if [ "$platform" != "$host" ] || [ "$purpose" = release ]; then
@@ -29,15 +30,19 @@ fi
 if [ "$platform" != "$host" ]; then
   export "CARGO_TARGET_$(echo "$triple" | tr a-z- A-Z_)_LINKER=$cc"
 fi
-"${cargo[@]}"
 
 out=$target/lib/$platform
 if [ "$purpose" = release ]; then
   out=$target/dist-lib/$platform
   rm -rf "$out" # a release does not rely on modification times
 fi
-mkdir -p "$out"
-for name in libpontoon.a "$shared"; do
-  [[ $out/$name -nt $built/$name && $out/$name -nt rust/ffi/pack.sh ]] ||
-    BINUTILS=$binutils rust/ffi/pack.sh "$built/$name" "$out/$name"
-done
+
+build() {
+  "${cargo[@]}"
+  mkdir -p "$out"
+  for name in libpontoon.a "$shared"; do
+    [[ $out/$name -nt $built/$name && $out/$name -nt rust/ffi/pack.sh ]] ||
+      BINUTILS=$binutils rust/ffi/pack.sh "$built/$name" "$out/$name"
+  done
+}
+with_progress "Building the Rust library, which takes about a minute the first time." build

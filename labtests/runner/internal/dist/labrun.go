@@ -47,7 +47,7 @@ func buildLabrun(o options) error {
 	}
 	goos, goarch, _ := strings.Cut(o.platforms[0], "-")
 	cmd := exec.Command("go", "build", "-tags=onefile", "-buildvcs=false", "-overlay="+filepath.Join(work, "overlay.json"),
-		"-ldflags=-X pontoon.dev/labrun/internal/cli.version="+o.version, "-o", o.out, ".")
+		fmt.Sprint("-v=", o.listsPackages), "-ldflags=-X pontoon.dev/labrun/internal/cli.version="+o.version, "-o", o.out, ".")
 	cmd.Dir = filepath.Join(o.root, "labtests", "runner")
 	cmd.Env = append(cmd.Environ(), "GOOS="+goos, "GOARCH="+goarch, "CGO_ENABLED=0")
 	cmd.Stdout, cmd.Stderr = os.Stdout, os.Stderr

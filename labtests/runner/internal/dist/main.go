@@ -21,6 +21,7 @@ import (
 type options struct {
 	root, libraries, version, out string
 	platforms                     []string
+	listsPackages                 bool
 }
 
 func main() {
@@ -43,6 +44,7 @@ func run(args []string) error {
 	flags.StringVar(&o.libraries, "libraries", "", "the directory with the libraries, in one subdirectory per platform")
 	flags.StringVar(&o.version, "version", "", "the version of the result")
 	flags.StringVar(&o.out, "o", "", "the file or directory to write")
+	flags.BoolVar(&o.listsPackages, "v", false, "for labrun, print the names of packages as they are compiled")
 	platforms := flags.String("platform", runtime.GOOS+"-"+runtime.GOARCH, "OS-ARCH; for modules, several separated by spaces")
 	_ = flags.Parse(args[1:]) // exits on an error
 	o.platforms = strings.Fields(*platforms)

@@ -20,6 +20,7 @@ import (
 	"strings"
 
 	"pontoon.dev/labrun/internal/gotool"
+	"pontoon.dev/labrun/internal/progress"
 )
 
 // Options is what to build.
@@ -46,6 +47,9 @@ func ShimPath(goos, goarch string) string {
 // in a subdirectory GOOS-GOARCH. A checkout has no such directory.
 const BundledDir = "libpontoon"
 
+// Building announces that cargo has work to do.
+const Building = "labrun: building the Rust library, which takes a minute the first time"
+
 // Build builds the library in the Pontoon checkout at root, and shows cargo's
 // output only if that fails. If root holds labrun's bundled files, Build returns
 // the library among them.
@@ -64,14 +68,14 @@ func Build(ctx context.Context, root string, o Options) (Library, error) {
 		args = append(args, "--features", o.Feature)
 	}
 	args = append(args, "--target-dir", target)
-	if _, err := os.Stat(filepath.Join(target, "release")); err != nil {
-		fmt.Fprintln(o.Log, "labrun: building the Rust library, which takes a minute the first time")
-	}
 
 	var out, words bytes.Buffer
 	cmd := gotool.Command(ctx, root, gotool.Environ(), cargo, args...)
-	cmd.Stdout, cmd.Stderr = &out, &words
-	if err := gotool.Run(ctx, cmd); err != nil {
+	meter := progress.New(o.Log)
+	cmd.Stdout, cmd.Stderr = &out, io.MultiWriter(&words, meter.Cargo(Building))
+	err = gotool.Run(ctx, cmd)
+	meter.End()
+	if err != nil {
 		if ctx.Err() != nil {
 			return Library{}, err
 		}

@@ -65,7 +65,7 @@ func TestBuildArguments(t *testing.T) {
 		t.Run(c.options.Feature, func(t *testing.T) {
 			fakeCargo(t, `echo "$@" > "$PWD/args"
 				echo '{"reason":"compiler-artifact","target":{"name":"pontoon"},"filenames":["'$PWD'/libpontoon.rlib","'$PWD'/libpontoon.a"]}'
-				echo noise >&2`)
+				echo '   Compiling pontoon-ffi' >&2`)
 			var log bytes.Buffer
 			c.options.Log = &log
 			got, err := Build(context.Background(), root, c.options)

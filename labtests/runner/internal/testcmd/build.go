@@ -100,12 +100,9 @@ func (s *session) announce() {
 	if s.verbose {
 		fmt.Fprintf(os.Stderr, "labrun: %s; %s.\n", s.overlay.Tree.Describe(), s.overlay.Describe())
 	}
-	s.announceIgnoredRaft()
+	s.announceIgnoredFiles()
 	if s.tree.NoGoMod {
 		fmt.Fprintf(os.Stderr, "labrun: go.mod is missing: assuming module %s.\n", s.tree.Module)
-	}
-	for _, why := range s.overlay.Broken {
-		fmt.Fprintf(os.Stderr, "labrun: %s.\n", why)
 	}
 	if s.hasInitFlag() {
 		for _, notice := range s.overlay.Inits().Notices("test") {

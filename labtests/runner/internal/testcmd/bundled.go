@@ -38,6 +38,22 @@ func (s *session) hasErrorsInBundledLab(output string) bool {
 	return s.testsBundledLab() && slices.ContainsFunc(gotool.FilesWithErrors(output), isInLab)
 }
 
+// announceIgnoredFiles says which files of the checkout are not compiled, and why.
+func (s *session) announceIgnoredFiles() {
+	isOtherYear := s.hasForeignImports()
+	if isOtherYear {
+		fmt.Fprintf(os.Stderr, "labrun: the files of %d do not fit the bundled lab, so plain go test fails, and test files that do not "+
+			"compile are left out (-v lists them). LAB=/path/to/checkout works for every year.\n", s.tree.Year)
+	} else {
+		s.announceIgnoredRaft()
+	}
+	if !isOtherYear || s.verbose {
+		for _, why := range s.overlay.Broken {
+			fmt.Fprintf(os.Stderr, "labrun: %s.\n", why)
+		}
+	}
+}
+
 // announceIgnoredRaft says that raft.go is not under test, unless the user has asked for another Raft by name.
 func (s *session) announceIgnoredRaft() {
 	if s.impl != replace.Pontoon || s.attached {

@@ -17,6 +17,7 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/progress"
 	"pontoon.dev/labrun/internal/rustlib"
 )
 
@@ -159,6 +160,9 @@ func (s *session) runPlain(ctx context.Context, stdout *os.File) error {
 	if err := s.load(ctx); err != nil {
 		return err
 	}
+	meter := progress.New(os.Stderr)
+	s.announceBuild(ctx, meter)
+	meter.End()
 	timeout := s.timeout
 	if timeout == 0 {
 		timeout = realTimeout

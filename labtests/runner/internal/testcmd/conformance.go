@@ -13,7 +13,6 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay"
-	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -139,10 +138,6 @@ func (s *session) compileAttempt(ctx context.Context, b *Binary, year int) (*vir
 	if err := s.loadScenarios(ctx, b, year); err != nil {
 		return nil, err
 	}
-	screen := passes.NewScreen(os.Stderr)
-	s.compilePatched(ctx, screen)
-	screen.Draw("compiling the scenarios")
-	defer screen.Erase()
 	return s.compile(ctx)
 }
 

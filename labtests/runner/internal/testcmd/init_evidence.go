@@ -64,8 +64,8 @@ func attemptSettings(hasSeed bool, seed uint64) []string {
 	return settings
 }
 
-// progress orders outcomes: a crash or a hang, a failed check of the test, and no failure.
-func progress(o virtual.Outcome) int {
+// stageReached orders outcomes: a crash or a hang, a failed check of the test, and no failure.
+func stageReached(o virtual.Outcome) int {
 	switch {
 	case o.Verdict == virtual.Pass, o.Verdict == virtual.Skip:
 		return 2

@@ -112,7 +112,7 @@ func (f *initFallback) experiment(ctx context.Context, failure virtual.Outcome, 
 	switch {
 	case ctx.Err() != nil:
 		return nil
-	case progress(outcome) <= progress(failure):
+	case stageReached(outcome) <= stageReached(failure):
 		f.hasRealBug.Store(true)
 		return []string{test + " ran once more with your init functions, which did not help"}
 	}

@@ -11,7 +11,6 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/oneprocess"
 	"pontoon.dev/labrun/internal/overlay"
-	"pontoon.dev/labrun/internal/passes"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -127,11 +126,7 @@ func (s *session) compileWith(ctx context.Context, i instruments) (*virtual.Prog
 	if err := s.load(ctx); err != nil {
 		return nil, err
 	}
-	screen := passes.NewScreen(os.Stderr)
-	s.compilePatched(ctx, screen)
-	screen.Draw("compiling the tests")
 	program, err := s.compile(ctx)
-	screen.Erase()
 	if err == nil && len(planned.Untraced) > 0 && !s.repeating {
 		fmt.Fprintf(os.Stderr, "labrun: %s.\n", strings.Join(planned.Untraced, "; "))
 	}

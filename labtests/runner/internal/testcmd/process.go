@@ -16,6 +16,7 @@ import (
 	"pontoon.dev/labrun/internal/mirror"
 	"pontoon.dev/labrun/internal/oneprocess"
 	"pontoon.dev/labrun/internal/overlay"
+	"pontoon.dev/labrun/internal/progress"
 	"pontoon.dev/labrun/internal/virtual"
 )
 
@@ -114,13 +115,19 @@ func (s *session) buildDaemons(ctx context.Context) error {
 // buildProgram runs go build in a directory, with a file as its last argument.
 func (s *session) buildProgram(ctx context.Context, dir string, args ...string) error {
 	name := filepath.Join(filepath.Base(dir), args[len(args)-1])
+	if s.showsBuilds() {
+		args = append([]string{"-v"}, args...)
+	}
 	args = slices.Concat([]string{"build", "-buildvcs=false"}, s.flags, args)
 	if s.verbose {
 		fmt.Fprintf(os.Stderr, "labrun: in %s: %s %q\n", dir, s.goPath, args)
 	}
 	cmd := gotool.Command(ctx, dir, s.env, s.goPath, args...)
 	var output strings.Builder
-	cmd.Stdout, cmd.Stderr = &output, &output
+	meter := progress.New(os.Stderr)
+	defer meter.End()
+	cmd.Stderr = meter.Go("labrun: building "+name, &output)
+	cmd.Stdout = cmd.Stderr
 	err := gotool.Run(ctx, cmd)
 	return s.compileFailed(ctx, err, name, dir, output.String())
 }

@@ -16,6 +16,7 @@ import (
 	"pontoon.dev/labrun/internal/gotool"
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/passes"
+	"pontoon.dev/labrun/internal/progress"
 	"pontoon.dev/labrun/internal/seeds"
 	"pontoon.dev/labrun/internal/virtual"
 )
@@ -137,6 +138,9 @@ func (s *session) compile(ctx context.Context) (*virtual.Program, error) {
 	case wall == 0:
 		wall = virtualTimeout
 	}
+	meter := progress.New(os.Stderr)
+	defer meter.End()
+	s.announceBuild(ctx, meter)
 	var output strings.Builder
 	program, err := virtual.Compile(ctx, virtual.Job{
 		Go: s.goPath, Dir: s.overlay.Dir, Env: s.env, Flags: s.flags, Work: s.work,

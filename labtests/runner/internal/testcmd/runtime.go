@@ -1,19 +1,14 @@
 package testcmd
 
 import (
-	"bytes"
-	"context"
 	"fmt"
 	"maps"
 	"os"
 	"path/filepath"
-	"slices"
-	"strings"
 
 	"pontoon.dev/labrun/internal/cli"
 	"pontoon.dev/labrun/internal/gopatch"
 	"pontoon.dev/labrun/internal/gotool"
-	"pontoon.dev/labrun/internal/passes"
 )
 
 // patchGo adds a patch of Go's standard library to the overlay.
@@ -47,44 +42,6 @@ func (s *session) patchForRace() {
 	case err != nil:
 		s.obstacle = "the race detector can crash in virtual time, and " + err.Error()
 	}
-}
-
-// compilePatched compiles the patched standard library if Go's cache does not have it, and
-// shows the progress. Errors are left to the compilation of the tests, which follows.
-func (s *session) compilePatched(ctx context.Context, screen *passes.Screen) {
-	if s.goRoot == "" || screen == nil && !s.verbose {
-		return
-	}
-	if len(s.staleStandard(ctx, "runtime")) == 0 {
-		return
-	}
-	stale := s.staleStandard(ctx, "-deps", "-test")
-	fmt.Fprintln(os.Stderr, "labrun: compiling Go's standard library with labrun's patch. This happens once, and takes up to a minute.")
-	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, slices.Concat([]string{"build", "-v"}, s.flags, stale)...)
-	cmd.Stderr = &packageCounter{screen: screen, total: len(stale)}
-	_ = gotool.Run(ctx, cmd)
-}
-
-// staleStandard lists the packages of the standard library that Go's cache lacks, among those that args select.
-func (s *session) staleStandard(ctx context.Context, args ...string) []string {
-	list := []string{"list", "-f", "{{if and .Standard .Stale}}{{.ImportPath}}{{end}}"}
-	var out bytes.Buffer
-	cmd := gotool.Command(ctx, s.overlay.Dir, s.env, s.goPath, slices.Concat(list, s.flags, args)...)
-	cmd.Stdout = &out
-	_ = gotool.Run(ctx, cmd)
-	return strings.Fields(out.String())
-}
-
-// packageCounter shows the progress of go build -v, which prints one line for each package.
-type packageCounter struct {
-	screen      *passes.Screen
-	done, total int
-}
-
-func (c *packageCounter) Write(p []byte) (int, error) {
-	c.done += bytes.Count(p, []byte("\n"))
-	c.screen.Draw(fmt.Sprintf("package %d of %d", min(c.done, c.total), c.total))
-	return len(p), nil
 }
 
 // unoptimized returns the flag that keeps the variables of the lab's packages visible in Delve.

@@ -64,6 +64,7 @@ func (s *session) compileExperiment(ctx context.Context) (*Binary, error) {
 	o.real, o.race, o.verbose = false, false, false
 	other := &session{options: &o, work: filepath.Join(s.work, "scenarios"), library: s.library}
 	other.announced = true
+	other.repeating = true
 	if err := os.Mkdir(other.work, 0o777); err != nil {
 		return nil, err
 	}
@@ -77,7 +78,7 @@ func (s *session) compileExperiment(ctx context.Context) (*Binary, error) {
 		return nil, err
 	}
 	sameRuntime := s.seeds != nil && !s.race
-	if !sameRuntime && len(other.staleStandard(ctx, "runtime")) > 0 {
+	if !sameRuntime && other.isRuntimeStale(ctx) {
 		return nil, errors.New("its first build takes up to a minute")
 	}
 	b.Program, err = other.compile(ctx)
