@@ -66,7 +66,7 @@ func TestEveryReportDividesUnroundedMedians(t *testing.T) {
 func TestMarkdownOfDocumentWithoutSamples(t *testing.T) {
 	var out bytes.Buffer
 	sample(t).Markdown(&out)
-	if want := "| 40,000 | 81,000 | TO 13,000 | 0.49× | 3.08× |\n"; !strings.Contains(out.String(), want) {
+	if want := "| 40,000 | 81,000 | TO 13,000 | 0.49× | – |\n"; !strings.Contains(out.String(), want) {
 		t.Errorf("%q is missing in\n%s", want, &out)
 	}
 }
@@ -90,8 +90,18 @@ func TestBenchfmtHasEveryPassedRun(t *testing.T) {
 	}
 }
 
+// twoWins returns two repeats in which the first implementation has twice the throughput.
+func twoWins() (runs []Run) {
+	for repeat := range 2 {
+		for i, speed := range []float64{2, 1} {
+			runs = append(runs, Run{Implementation: i, Repeat: repeat, Values: map[string]float64{Throughput.Key: speed}})
+		}
+	}
+	return runs
+}
+
 func TestStandingsDoNotCountTheSumOfRows(t *testing.T) {
-	runs := []Run{{Values: map[string]float64{Throughput.Key: 2}}, {Implementation: 1, Values: map[string]float64{Throughput.Key: 1}}}
+	runs := twoWins()
 	rows := []Row{NewRow("a", 2, runs), NewRow("b", 2, runs), NewRow("sum of the tests that passed on all", 2, Sum([][]Run{runs, runs}))}
 	d := &Document{Sections: []Section{{ID: "s", Figures: []Figure{Throughput}, Rows: rows}}}
 	if got, want := d.Standings(), []Standing{{Section: "s", Figure: Throughput.Name, Won: 2}}; !reflect.DeepEqual(got, want) {
@@ -100,7 +110,7 @@ func TestStandingsDoNotCountTheSumOfRows(t *testing.T) {
 }
 
 func TestStandingsSkipMetricsThatARowLacks(t *testing.T) {
-	runs := []Run{{Values: map[string]float64{Throughput.Key: 2}}, {Implementation: 1, Values: map[string]float64{Throughput.Key: 1}}}
+	runs := twoWins()
 	d := &Document{Sections: []Section{{ID: "s", Figures: []Figure{Throughput, PeakMemory}, Rows: []Row{NewRow("r", 2, runs)}}}}
 	if got, want := d.Standings(), []Standing{{Section: "s", Figure: Throughput.Name, Won: 1}}; !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v, want %+v", got, want)

@@ -1,40 +1,49 @@
 package benchreport
 
-import (
-	"math"
-	"slices"
-)
+import "slices"
 
 // same is how near to 1 a ratio is that is printed as 1.00.
 const same = 0.005
 
+// noise is the factor below which a difference is a tie.
+const noise = 1.15
+
+// verdictRule explains isTie and Cell.obstacle to the reader of a report.
+const verdictRule = "A ratio is a tie if its range over the repeats includes 1, or if the difference is below 15 %. " +
+	"A single run decides no verdict."
+
 // A quotient compares one metric of two cells.
 type quotient struct {
-	value   float64   // of the unrounded medians, so it lies within the range of repeats
-	repeats []float64 // the quotient within each repeat; nil unless both cells have the same two or more
-	partial bool      // a run timed out
+	value    float64   // of the unrounded medians
+	repeats  []float64 // its range: value, and the quotient within each repeat; nil unless the cells share two repeats
+	isSingle bool      // a cell has only one run
 }
 
-// quotient divides cell a by cell b. It reports false if that is not possible.
+// quotient divides cell a by cell b. It reports false if that is not possible, or if a run timed out:
+// that run did less work, so it also needed less memory and had a shorter log.
 func (r Row) quotient(a, b int, key string) (quotient, bool) {
 	above, hasA := r.Cells[a].value(key)
 	below, hasB := r.Cells[b].value(key)
 	if a == b || !hasA || !hasB || below == 0 {
 		return quotient{}, false
 	}
-	return quotient{
-		value:   above / below,
-		repeats: dividePairs(r.Cells[a].Samples[key], r.Cells[b].Samples[key]),
-		partial: r.Cells[a].partial() || r.Cells[b].partial(),
-	}, true
+	if r.Cells[a].partial() || r.Cells[b].partial() {
+		return quotient{}, false
+	}
+	q := quotient{value: above / below, isSingle: min(r.Cells[a].Runs, r.Cells[b].Runs) == 1}
+	if pairs := dividePairs(r.Cells[a].Samples[key], r.Cells[b].Samples[key]); pairs != nil {
+		q.repeats = append(pairs, q.value)
+	}
+	return q, true
 }
 
+// dividePairs leaves out the repeats that only one side has, as after an interrupt.
 func dividePairs(above, below []float64) []float64 {
-	if len(above) < 2 || len(above) != len(below) || slices.Contains(below, 0) {
+	quotients := make([]float64, min(len(above), len(below)))
+	if len(quotients) < 2 || slices.Contains(below, 0) {
 		return nil
 	}
-	quotients := make([]float64, len(above))
-	for i := range above {
+	for i := range quotients {
 		quotients[i] = above[i] / below[i]
 	}
 	return quotients
@@ -53,8 +62,8 @@ const (
 // verdict is the result for the cell that was divided.
 func (q quotient) verdict(f Figure) verdict {
 	switch {
-	case q.partial:
-		return undecided // the run did less work, so it also needed less memory and had a shorter log
+	case q.isSingle:
+		return undecided
 	case q.isTie():
 		return tied
 	case (q.value > 1) == f.More:
@@ -64,12 +73,12 @@ func (q quotient) verdict(f Figure) verdict {
 	}
 }
 
-// isTie reports whether the range, as it is printed, includes 1.
+// isTie reports whether the difference is noise, or the range includes 1. It judges the numbers as they are printed.
 func (q quotient) isTie() bool {
-	if q.repeats == nil {
-		return math.Abs(q.value-1) < same
+	if max(q.value, 1/q.value) < noise-same {
+		return true
 	}
-	return slices.Min(q.repeats) < 1+same && slices.Max(q.repeats) > 1-same
+	return q.repeats != nil && slices.Min(q.repeats) < 1+same && slices.Max(q.repeats) > 1-same
 }
 
 // ratio prints the quotient of two cells, with its range if there are several repeats.
@@ -83,7 +92,7 @@ func (r Row) ratio(a, b int, key string) string {
 		return text
 	}
 	text += " (" + factor(slices.Min(q.repeats)) + "–" + factor(slices.Max(q.repeats)) + ")"
-	if q.isTie() && !q.partial {
+	if q.isTie() {
 		text += " tie"
 	}
 	return text

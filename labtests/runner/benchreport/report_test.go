@@ -52,8 +52,8 @@ func TestReadSaysWhatIsWrong(t *testing.T) {
 // Lost rows are there as plainly as won ones, and what failed has no figure.
 func TestStandings(t *testing.T) {
 	want := []Standing{
-		{Section: "tests", Figure: "time", Won: 1, Lost: []string{"Figure8Unreliable 1.02×"}},
-		{Section: "tests", Figure: "RPCs", Won: 1, Even: 1},
+		{Section: "tests", Figure: "time", Won: 1, Even: 1},
+		{Section: "tests", Figure: "RPCs", Even: 2},
 		{Section: "direct", Figure: "throughput", Won: 1, Lost: []string{"1 outstanding 0.49×"}, Far: 1},
 	}
 	if got := sample(t).Standings(); !reflect.DeepEqual(got, want) {
@@ -61,7 +61,7 @@ func TestStandings(t *testing.T) {
 	}
 	d := sample(t)
 	d.Sections[0].Rows[0].Cells[0] = Cell{Runs: 3, Passed: 2, Values: map[string]float64{"seconds": 0.1, "rpcs": 1}}
-	if got := d.Standings()[0]; !reflect.DeepEqual(got.Lost, []string{"BasicAgree failed", "Figure8Unreliable 1.02×"}) || got.Far != 1 {
+	if got := d.Standings()[0]; !reflect.DeepEqual(got.Lost, []string{"BasicAgree failed"}) || got.Far != 1 {
 		t.Errorf("a failed row: %+v", got)
 	}
 }
@@ -75,10 +75,10 @@ func TestText(t *testing.T) {
 		`\n +etcd +3 +1\.30 +2\.60× +18 +1\.12×`,
 		`\n +hashicorp +FAILED 2 of 3 +– +–\n`,
 		`1 outstanding +pontoon +3 +40,000\n +etcd +3 +81,000 +2\.02×`,
-		`hashicorp +3 +TO 13,000 +0\.33×`,
+		`hashicorp +3 +TO 13,000\n`,
 		`hashicorp +not run`,
-		`direct +throughput +won 1, even 0, lost 1 \(1 by over 10 %\) +1 outstanding 0\.49×`,
-		`tests +time +won 1, even 0, lost 1 \(0 by over 10 %\) +Figure8Unreliable 1\.02×`,
+		`direct +throughput +won 1, even 0, lost 1 +1 outstanding 0\.49×`,
+		`tests +time +won 1, even 1, lost 0\n`,
 	} {
 		if !regexp.MustCompile(want).MatchString(out.String()) {
 			t.Errorf("the text does not match %s", want)
@@ -202,7 +202,7 @@ func TestPageHasAllFigures(t *testing.T) {
 	for _, want := range []string{
 		`<td class="n ">0.50</td><td class="n "></td>`, `<td class="n ">1.30</td><td class="n ">2.60×</td>`, `<td class="n better">81,000</td><td class="n better">2.02×</td>`,
 		`<td class="n failed" title="one(5216) failed to reach agreement &lt;i&gt;">failed</td>`, `<td class="n none">not run</td>`,
-		`<td>Figure8Unreliable 1.02×</td>`,
+		`<td>1 outstanding 0.49×</td>`,
 	} {
 		if !strings.Contains(text, want) {
 			t.Errorf("the page lacks %s", want)

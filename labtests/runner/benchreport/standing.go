@@ -8,17 +8,15 @@ import (
 )
 
 // Standing is how often the first implementation was better and worse in a
-// figure than the best of the others. A ratio whose range includes 1 is even. An
-// implementation that timed out in a row is not compared there.
+// figure than the best of the others. A ratio whose range includes 1 is even, and so is
+// a difference below 15 %. An implementation that timed out or ran only once in a row is not
+// compared there, and neither is another one that failed.
 type Standing struct {
 	Section, Figure string
 	Won, Even       int
 	Lost            []string // rows, with the first one's figure as a multiple of the others' best
-	Far             int      // of those, how many were lost by more than a tenth
+	Far             int      // of those, how many were lost by more than a tenth: all, because less is even
 }
-
-// far is the factor by which a metric may be worse without being counted in Standing.Far.
-const far = 1.1
 
 // sumPrefix begins the name of a row that adds up other rows, and so is no result of its own.
 const sumPrefix = "sum of "
@@ -54,9 +52,7 @@ func (st *Standing) add(r Row, f Figure) {
 		st.Even++
 	case lost:
 		st.Lost = append(st.Lost, r.Name+" "+result.loss)
-		if result.margin > far {
-			st.Far++
-		}
+		st.Far++
 	}
 }
 
@@ -83,13 +79,11 @@ func (r Row) against(other int, f Figure) outcome {
 	_, hasMine := mine.value(f.Key)
 	_, hasTheirs := theirs.value(f.Key)
 	switch {
-	case mine.Passed < mine.Runs && hasTheirs:
-		return outcome{verdict: lost, loss: "failed", margin: math.Inf(1)}
-	case !hasMine, mine.partial(), theirs.partial():
+	case !hasTheirs, theirs.obstacle() != "":
 		return outcome{verdict: undecided}
-	case theirs.Passed < theirs.Runs:
-		return outcome{verdict: won}
-	case !hasTheirs:
+	case mine.Passed < mine.Runs && mine.Runs > 1:
+		return outcome{verdict: lost, loss: "failed", margin: math.Inf(1)}
+	case !hasMine, mine.obstacle() != "":
 		return outcome{verdict: undecided}
 	}
 	q, ok := r.quotient(0, other, f.Key)
@@ -107,7 +101,7 @@ func (d *Document) standing(w io.Writer) {
 	lines := [][]string{}
 	for _, st := range d.Standings() {
 		lines = append(lines, []string{st.Section, st.Figure,
-			fmt.Sprintf("won %d, even %d, lost %d (%d by over 10 %%)", st.Won, st.Even, len(st.Lost), st.Far), strings.Join(st.Lost, ", ")})
+			fmt.Sprintf("won %d, even %d, lost %d", st.Won, st.Even, len(st.Lost)), strings.Join(st.Lost, ", ")})
 	}
 	if len(lines) > 0 {
 		fmt.Fprintf(w, "\n%s against the best of the others\n", d.Implementations[0].Name)

@@ -20,15 +20,17 @@ const (
 var shortNames = map[string]string{MedianLatency.Key: "median", TailLatency.Key: "p99", PeakMemory.Key: "memory"}
 
 // Summary writes a report of at most 100 columns. Unlike Text, it has ratios only for the first
-// metric of a section, and a verdict below each row.
+// metric of a section, a verdict below each row, and the main ratios at the end.
 func (d *Document) Summary(w io.Writer) {
 	wrap(w, "", d.head())
-	for _, i := range d.Implementations {
+	for n, i := range d.Implementations {
 		sentence, _, _ := strings.Cut(i.About, ". ")
+		if len(d.runsOf(n)) == 0 {
+			sentence = "not run"
+		}
 		wrap(w, "  ", i.Name+": "+strings.TrimSuffix(sentence, ".")+".")
 	}
-	wrap(w, "", "A ratio is a tie if its range over the repeats includes 1. A verdict compares "+
-		d.Implementations[0].Name+" with the best of the others.")
+	wrap(w, "", verdictRule+" A verdict compares "+d.Implementations[0].Name+" with the best of the others.")
 	for _, s := range d.Sections {
 		if !slices.Contains(s.ran(), true) {
 			continue
@@ -55,6 +57,7 @@ func (d *Document) Summary(w io.Writer) {
 	for _, f := range d.Failures() {
 		wrap(w, "", fmt.Sprintf("FAILED: %s, %s: %s", f.Implementation, f.What, f.Why))
 	}
+	d.closing(w)
 }
 
 // narrowTable writes a row's table. The metrics that do not fit go into a second table below it.
@@ -82,8 +85,8 @@ func (r Row) has(f Figure) bool {
 }
 
 func (d *Document) rowTable(r Row, figures []Figure) string {
-	const ratioColumn = 2
-	names, units := []string{r.Name}, []string{""}
+	const ratioColumn = 3
+	names, units := []string{r.Name, "runs"}, []string{"", ""}
 	for _, f := range figures {
 		names = append(names, cmp.Or(shortNames[f.Key], f.Name))
 		units = append(units, f.Unit)
@@ -97,7 +100,7 @@ func (d *Document) rowTable(r Row, figures []Figure) string {
 			continue
 		}
 		name := "  " + shorten(d.Implementations[i].Name)
-		line := []string{name, c.markdown(figures[0]), r.ratio(i, 0, figures[0].Key)}
+		line := []string{name, fmt.Sprint(c.Runs), c.markdown(figures[0]), r.ratio(i, 0, figures[0].Key)}
 		for _, f := range figures[1:] {
 			line = append(line, strings.TrimPrefix(c.text(f), "TO "))
 		}
@@ -132,7 +135,7 @@ func (d *Document) rowVerdict(r Row, figures []Figure) string {
 	}
 	if slices.ContainsFunc(r.Cells, Cell.partial) {
 		text += " TO: timed out; such a partial result decides no verdict, and is not a failed test." +
-			" labrun compare -limit allows more time."
+			" For more time, use make compare LIMIT=60s, or -limit 60s."
 	}
 	return text
 }

@@ -41,7 +41,11 @@ func TestVerdictOnMemory(t *testing.T) {
 		"the only other timed out":   {[][]float64{{5}, {-9}}, undecided, ""},
 		"the first timed out once":   {[][]float64{{1, 1, -1}, {9, 9, 9}}, undecided, ""},
 		"the first failed":           {[][]float64{{1, 0}, {9, 9}}, lost, "failed"},
-		"the only other failed":      {[][]float64{{9}, {0}}, won, ""},
+		"the only other failed":      {[][]float64{{9, 9}, {0, 0}}, undecided, ""},
+		"one run each":               {[][]float64{{1}, {9}}, undecided, ""},
+		"14 % more":                  {[][]float64{{114, 114}, {100, 100}}, tied, ""},
+		"15 % more":                  {[][]float64{{115, 115}, {100, 100}}, lost, "1.15×"},
+		"interrupted, and unclear":   {[][]float64{{1, 5, 1}, {4, 4}}, tied, ""},
 		"the only other did not run": {[][]float64{{9}, {}}, undecided, ""},
 	} {
 		if got := rowOf("r", c.values...).againstBest(PeakMemory); got.verdict != c.want || got.loss != c.loss {
@@ -93,6 +97,33 @@ func TestCPUModelIsFoundInListings(t *testing.T) {
 	} {
 		if got := modelIn(listing); got != want {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestSummarySaysOnlyWhatWasMeasured(t *testing.T) {
+	for _, c := range []struct {
+		figure            Figure
+		a, b              []float64
+		runs, end, absent string
+	}{
+		{Throughput, []float64{8}, []float64{2}, "one run each", "no verdict, because a ran only once", "wins"},
+		{Throughput, []float64{8, 8}, []float64{-2}, "1 to 2 interleaved", "b timed out", "×"},
+		{Throughput, []float64{8, 8}, []float64{2, 2}, "of 2 interleaved", "4.00× b", "loses"},
+		{CPU, []float64{2, 2}, []float64{8, 8}, "of 2 interleaved", "4.00× b", "loses"},
+		{Throughput, []float64{11, 11}, []float64{10, 10}, "of 2 interleaved", "1.10× b (tie)", "wins"},
+	} {
+		d := &Document{
+			Repeats:         3,
+			Implementations: []Implementation{{Name: "a"}, {Name: "b"}, {Name: "c", About: "a Raft"}},
+			Sections:        []Section{{Figures: []Figure{c.figure}, Rows: []Row{rowOf("r", c.a, c.b, nil)}}},
+		}
+		var out strings.Builder
+		d.Summary(&out)
+		text := strings.Join(strings.Fields(out.String()), " ")
+		hasTrueCounts := strings.Contains(text, c.runs) && strings.Contains(text, "c: not run.")
+		if !hasTrueCounts || !strings.HasSuffix(text, c.end) || strings.Contains(text, c.absent) {
+			t.Errorf("%+v:\n%s", c, &out)
 		}
 	}
 }

@@ -46,8 +46,8 @@ func (d *Document) Text(w io.Writer) {
 // legend says what is beside and in place of figures.
 func (d *Document) legend() string {
 	return "Values are medians of the runs. The number after a value is that value divided by the value of " + d.Implementations[0].Name +
-		", with its range over the repeats; it is a tie if that range includes 1. " +
-		"TO: the limit on a run's time was reached; such a partial result decides no verdict. " +
+		", with its range over the repeats. " + verdictRule +
+		" TO: the limit on a run's time was reached; such a partial result decides no verdict. " +
 		"–: there is no value, or a run of the row failed."
 }
 
@@ -56,16 +56,43 @@ func (d *Document) head() string {
 	if d.Quick {
 		quick = ", quick"
 	}
-	runs := fmt.Sprintf("medians of %d interleaved runs", d.Repeats)
-	if d.Repeats == 1 {
-		runs = "one run each"
-	}
 	cpus := fmt.Sprintf("%d CPUs", d.CPUs)
 	if d.CPUModel != "" {
 		cpus += " (" + d.CPUModel + ")"
 	}
 	return fmt.Sprintf("%s, %s, %s, of which other processes used up to %.0f %%, %s: %s%s",
-		d.Go, d.OS, cpus, 100*d.Others, d.Started.Format("2006-01-02 15:04 MST"), runs, quick)
+		d.Go, d.OS, cpus, 100*d.Others, d.Started.Format("2006-01-02 15:04 MST"), d.runCount(), quick)
+}
+
+// runCount says how many runs the values come from. After a timeout or an interrupt, that is fewer than planned.
+func (d *Document) runCount() string {
+	var counts []int
+	for i := range d.Implementations {
+		counts = append(counts, d.runsOf(i)...)
+	}
+	if len(counts) == 0 {
+		return "no run finished"
+	}
+	switch fewest, most := slices.Min(counts), slices.Max(counts); {
+	case most == 1:
+		return "one run each"
+	case fewest == most:
+		return fmt.Sprintf("medians of %d interleaved runs", most)
+	default:
+		return fmt.Sprintf("medians of %d to %d interleaved runs", fewest, most)
+	}
+}
+
+// runsOf returns an implementation's number of runs in each row in which it ran.
+func (d *Document) runsOf(implementation int) (counts []int) {
+	for _, s := range d.Sections {
+		for _, r := range s.Rows {
+			if runs := r.Cells[implementation].Runs; runs > 0 {
+				counts = append(counts, runs)
+			}
+		}
+	}
+	return counts
 }
 
 // absent are the implementations of which nothing ran in a section.

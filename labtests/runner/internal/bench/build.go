@@ -20,6 +20,7 @@ import (
 	"pontoon.dev/labrun/internal/labtree"
 	"pontoon.dev/labrun/internal/overlay/replace"
 	"pontoon.dev/labrun/internal/plugin"
+	"pontoon.dev/labrun/internal/progress"
 	"pontoon.dev/labrun/internal/rustlib"
 	textbookraft "pontoon.dev/labrun/internal/textbook"
 )
@@ -138,7 +139,7 @@ func (b *builder) identify(name string) (*implementation, error) {
 	}
 	dir, other, err := labtree.FindRaft(name)
 	if err != nil {
-		return nil, fmt.Errorf("%w (or use pontoon, etcd, hashicorp, textbook or own)", err)
+		return nil, fmt.Errorf("%w (or use pontoon, etcd, hashicorp, tikv, textbook or own)", err)
 	}
 	impl.raft, impl.About = dir, fmt.Sprintf("the package raft in %s, put into the tree under test.", name)
 	if root, err := checkout.Find(name); err == nil {
@@ -164,7 +165,9 @@ func neededPrograms(sections []section) []program {
 
 // buildAll compiles what the rows need of an implementation.
 func (b *builder) buildAll(ctx context.Context, impl *implementation, sections []section) error {
-	fmt.Fprintf(b.log, "Building %s.\n", impl.Name)
+	meter := progress.New(b.log)
+	defer meter.End()
+	meter.Begin("Building " + impl.Name + ".")
 	for _, p := range neededPrograms(sections) {
 		if err := b.build(ctx, impl, p); err != nil {
 			return err

@@ -60,7 +60,7 @@ type Preset struct {
 	Limit      time.Duration // of one run, without -quick
 
 	// Short is for a first impression. The report fits 100 columns, -lab adds that checkout's Raft,
-	// TiKV is built after the first results, and runs that can decide nothing are not repeated.
+	// TiKV is built after all other runs, and runs that can decide nothing are not repeated.
 	Short bool
 }
 
@@ -191,9 +191,12 @@ func (o *options) document(ctx context.Context) (*benchreport.Document, error) {
 	}
 	d := &benchreport.Document{
 		Format: benchreport.Format, Started: time.Now().UTC(), Go: runtime.Version(), OS: runtime.GOOS + "/" + runtime.GOARCH,
-		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Repeats: o.repeats, Quick: o.quick, Notes: notes,
+		CPUs: runtime.NumCPU(), CPUModel: benchreport.CPUModel(), Quick: o.quick, Notes: notes,
 	}
 	err = b.measure(ctx, impls, rows, o, d)
+	if ctx.Err() != nil {
+		d.Notes = append(d.Notes, "The measurement was interrupted, so this report is incomplete.")
+	}
 	for _, impl := range impls {
 		if impl.programs[directProgram] != "" {
 			impl.About += " " + aboutDirect[impl.raft]

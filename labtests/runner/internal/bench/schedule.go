@@ -17,27 +17,25 @@ type turn struct {
 }
 
 // turns lists all runs. Those that a row compares follow each other, and each implementation is the
-// first of them in its turn. A deferred implementation has its first repeat after that of all others.
+// first of them in its turn. A deferred implementation runs after all others have finished.
 func turns(impls []*implementation, sections []section, repeats int) []turn {
-	var all []turn
+	var all, postponed []turn
 	for repeat := range repeats {
-		var postponed []turn
 		for i := range sections {
 			for _, r := range sections[i].rows {
 				for n := range impls {
 					n = (n + repeat) % len(impls)
 					switch t := (turn{&sections[i], r, n, repeat}); {
-					case impls[n].deferred && repeat == 0:
+					case impls[n].deferred:
 						postponed = append(postponed, t)
-					case impls[n].deferred, impls[n].can(r):
+					case impls[n].can(r):
 						all = append(all, t)
 					}
 				}
 			}
 		}
-		all = append(all, postponed...)
 	}
-	return all
+	return append(all, postponed...)
 }
 
 // can reports whether a row is for the implementation.
@@ -61,6 +59,7 @@ type results struct {
 	byRow      map[string][]benchreport.Run
 	started    map[int]bool   // by implementation: it has had a run
 	unfinished map[int]string // by implementation: how its first run failed to warm up
+	repeats    int            // the most runs that an implementation has had in a row
 }
 
 func newResults() *results {
@@ -74,6 +73,7 @@ func (r *results) add(t turn, run benchreport.Run) {
 		r.unfinished[t.implementation] = warmUpFailure.FindString(run.Failure)
 	}
 	r.started[t.implementation] = true
+	r.repeats = max(r.repeats, t.repeat+1)
 }
 
 // isPointless reports whether a run would only wait for its time limit, and change no verdict.
@@ -88,6 +88,7 @@ func (r *results) isPointless(t turn) bool {
 
 // report puts the results into the document.
 func (r *results) report(impls []*implementation, sections []section, d *benchreport.Document) {
+	d.Repeats = r.repeats
 	for i, impl := range impls {
 		if why := r.unfinished[i]; why != "" {
 			d.Notes = append(d.Notes, fmt.Sprintf("%s looks unfinished: %s, on a reliable network.", impl.Name, why))
@@ -119,8 +120,12 @@ func (b *builder) measure(
 		impl := impls[t.implementation]
 		if impl.deferred { // between two runs, so that the compiler disturbs none
 			impl.deferred = false
+			fmt.Fprintf(b.log, "Only %s is left. To skip it and see the report, press Ctrl-C.\n", impl.Name)
 			if err := b.buildAll(ctx, impl, sections); err != nil {
 				return err
+			}
+			if impl.Failure == "" {
+				d.Notes = append(d.Notes, impl.Name+" came last, so its runs are not interleaved with the others'.")
 			}
 		}
 		if !impl.can(t.row) || (o.short && done.isPointless(t)) {
