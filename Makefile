@@ -19,8 +19,12 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 
 # What the years call the parts of their labs: Raft's are 2A to 2D until 2023, and 3A to 3D since.
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
+LOWERCASE_PARTS = 2a 2b 2c 2d 3a 3b 3c 3d 4a 4b 4c 5a 5b 5c
+PART_TARGETS = $(addprefix test-,$(PARTS) $(LOWERCASE_PARTS))
+PART = $(if $(filter $*,$(LOWERCASE_PARTS)),$(shell echo $* | tr a-d A-D),$*)
+PARTS_IN_PARALLEL = $(and $(filter -j%,$(MAKEFLAGS)),$(word 2,$(filter $(PART_TARGETS),$(MAKECMDGOALS))))
 
-.PHONY: help help-all tools build labrun install serve dist release shimlib $(PARTS:%=test-%) test-years
+.PHONY: help help-all tools build labrun install serve dist release shimlib $(PART_TARGETS) test-years
 .PHONY: etcd test-etcd bench-etcd bench-service compare bench mutants mutate sim fuzz sanitize search soak
 .PHONY: fix header pictures clean
 
@@ -77,8 +81,8 @@ test-3B: ## the key/value service with snapshots
 test-4A: ## the shard controller (5A in a 2024 tree)
 test-4B: ## the sharded key/value service
 test-5A: ## the sharded service from 2024 on; test-2, test-4C, test-5B and test-5C also follow the checkout's year
-$(PARTS:%=test-%): test-%: tools labrun
-	@"$(LABRUN)" test -part $* $(LABFLAGS)
+$(PART_TARGETS): test-%: tools labrun
+	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )"$(LABRUN)" test -part $(PART) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
 test-years: tools labrun ## test every checkout in the directory LABS and print one table
 	@[ -n "$(LABS)" ] || { echo "LABS is not set: run make test-years LABS=/directory/of/checkouts"; exit 2; }
 	@"$(LABRUN)" years -root "$(CURDIR)" -labs "$(LABS)" $(if $(filter-out 0,$(RACE)),-race) $(if $(filter-out 0,$(VIRTUAL)),,-real)
@@ -101,8 +105,10 @@ bench-service: shimlib ## benchmark durable servers against dragonboat, hashicor
 	@$(BENCH) $(if $(KEYS),-keys $(KEYS)) $(if $(PROFILE),-cpuprofile "$(abspath $(call home,$(PROFILE)))") service
 
 ## Benchmarks and deeper testing
-compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own)
-	@"$(LABRUN)" compare -root "$(CURDIR)" $(if $(LAB),-lab "$(LAB)") $(if $(IMPL),-impl "$(IMPL)")
+# As for make search, a plain number is in seconds. Other tools may have a LIMIT in the environment.
+RUN_LIMIT = $(if $(and $(LIMIT),$(filter command,$(origin LIMIT))),-limit "$(shell echo '$(LIMIT)' | sed 's/^[0-9.]*$$/&s/')")
+compare: tools labrun ## compare Pontoon with etcd's, hashicorp's, TiKV's and a textbook Raft in a short run (LAB=/path/to/checkout adds its Raft; IMPL=pontoon,own; LIMIT=60s for each run)
+	@"$(LABRUN)" compare -root "$(CURDIR)" $(if $(LAB),-lab "$(LAB)") $(if $(IMPL),-impl "$(IMPL)") $(RUN_LIMIT)
 
 comma := ,
 bench: tools labrun ## benchmark Pontoon against other Rafts or another checkout: a table and target/bench.html (QUICK=1 IMPL=pontoon,etcd,/my/raft AGAINST=/other/checkout ONLY=regexp REPEATS=n MARKDOWN=1)

@@ -60,3 +60,31 @@ func TestCrossBuildWithMakeNamesItsCause(t *testing.T) {
 		t.Errorf("%v: %s", err, out)
 	}
 }
+
+func TestBuildScriptsAnnounceWorkAndKeepErrors(t *testing.T) {
+	for build, want := range map[string]string{
+		"echo '    Finished release'":                     "done\n",
+		"echo '   Compiling a'; echo '   Compiling b'":    "Building.\ndone\n",
+		"echo 'go: downloading a v1'; echo net/http":      "Building.\ndone\n",
+		"echo sync; printf 'a.go:1: bad'; false; echo no": "Building.\na.go:1: bad",
+	} {
+		script := "set -euo pipefail; . rust/ffi/progress.sh; build() { " + build + "; } >&2; with_progress Building. build; echo done"
+		if out, err := inRepository(nil, "bash", "-c", script); out != want {
+			t.Errorf("%s: got %q (%v), want %q", build, out, err, want)
+		}
+	}
+}
+
+func TestMakePassesPartsAndLimitsToLabrun(t *testing.T) {
+	for args, want := range map[string]string{
+		"test-2a":             "test -part 2A ",
+		"test-all":            "test -part all ",
+		"-j2 test-2A test-2B": "hold-titles.sh",
+		"compare LIMIT=30":    `-limit "30s"`,
+		"compare LIMIT=2m":    `-limit "2m"`,
+	} {
+		if out, err := inRepository(nil, strings.Fields("make --dry-run "+args)...); err != nil || !strings.Contains(out, want) {
+			t.Errorf("make %s: %v: %s", args, err, out)
+		}
+	}
+}
