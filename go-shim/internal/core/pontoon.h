@@ -11,19 +11,24 @@
  *   #include <stdio.h>
  *   #include "pontoon.h"
  *
- *   static int persist(void *context, const PontoonStored *change) {
+ *   static int on_persist(void *context, const PontoonStored *change) {
  *       (void)context, (void)change;
  *       return 0;
  *   }
- *   static void send(void *context, const PontoonMessage *message) { (void)context, (void)message; }
- *   static void apply(void *context, const PontoonApply *apply) {
+ *   static void on_send(void *context, const PontoonMessage *message) { (void)context, (void)message; }
+ *   static void on_apply(void *context, const PontoonApply *apply) {
  *       (void)context;
- *       printf("%.*s\n", (int)apply->entries[0].data.len, (const char *)apply->entries[0].data.data);
+ *       // With other servers, apply->snapshot may replace the state instead: see PontoonApply.
+ *       for (size_t i = 0; i < apply->entries_len; i++) {
+ *           const PontoonEntry *entry = &apply->entries[i];
+ *           if (entry->kind != PONTOON_ENTRY_COMMAND) continue;
+ *           printf("%.*s\n", (int)entry->data.len, (const char *)entry->data.data);
+ *       }
  *   }
  *
  *   int main(void) {
  *       uint64_t voters[] = {1};
- *       PontoonCallbacks callbacks = {sizeof callbacks, persist, send, apply};
+ *       PontoonCallbacks callbacks = {sizeof callbacks, on_persist, on_send, on_apply};
  *       PontoonStep step = {sizeof step, 0, 0, 0};
  *       PontoonConfig config = {0};
  *       PontoonNode node;
@@ -31,11 +36,13 @@
  *       config.id = 1;
  *       config.voters = voters;
  *       config.voters_len = 1;
+ *       config.profile = PONTOON_PROFILE_SERVICE;
  *       if (pontoon_make(&config, NULL, 0, &node, NULL, 0) != PONTOON_OK) return 1;
  *       if (pontoon_tick(node, 0, &step) != PONTOON_OK) return 1;
  *       if (pontoon_tick(node, step.deadline_ms, &step) != PONTOON_OK) return 1;
  *       if (pontoon_drain(node, 0, &callbacks, NULL, &step) != PONTOON_OK) return 1;
  *       if (pontoon_start(node, 0, (const uint8_t *)"hello", 5, NULL, &step) != PONTOON_OK) return 1;
+ *       if (pontoon_start(node, 0, (const uint8_t *)"world", 5, NULL, &step) != PONTOON_OK) return 1;
  *       if (pontoon_drain(node, 0, &callbacks, NULL, &step) != PONTOON_OK) return 1;
  *       return pontoon_free(node);
  *   }
@@ -365,7 +372,7 @@ enum PontoonStatus
     PONTOON_ERR_CONFIG = 6,
     // A message or the stored state is corrupt or inconsistent. Nothing changed.
     PONTOON_ERR_DECODE = 7,
-    // The bytes were written by a later version of Pontoon. Nothing changed.
+    // The bytes are corrupt, or were written by a later version of Pontoon. Nothing changed.
     PONTOON_ERR_VERSION = 8,
     // An input exceeds its size limit. Nothing changed.
     PONTOON_ERR_TOO_LARGE = 9,

@@ -121,7 +121,8 @@ impl fmt::Display for Failure {
             Failure::Store(error) => error.fmt(f),
             Failure::Version { what, found, known } => write!(
                 f,
-                "{what} has version {found}, this library knows version {known}: use the library that wrote it"
+                "{what} has version {found}, this library knows version {known}: \
+                 unless it is corrupt or not Pontoon's, use the library that wrote it"
             ),
             Failure::TooLarge { what, len, max } => {
                 write!(f, "{what} is {len} bytes long, the limit is {max}")

@@ -211,9 +211,10 @@ fn the_example_in_the_header_runs() {
     for standard in C_STANDARDS {
         let binary = file.with_extension("");
         let mut compile = cc();
+        compile.args(["-include", "sys/socket.h"]);
         compile.arg(standard).arg(&file).arg("-o").arg(&binary);
         run(link_static(&mut compile));
-        assert_eq!(run(&mut Command::new(&binary)), "hello\n");
+        assert_eq!(run(&mut Command::new(&binary)), "hello\nworld\n");
     }
 }
 
@@ -233,5 +234,25 @@ fn the_three_node_example_restarts_from_disk() {
         let want: String = (1..=3).map(|id| format!("server {id} applied: {state}\n")).collect();
         assert_eq!(output, want);
         assert!(page.contains(&output), "docs/c.md does not show:\n{output}");
+    }
+}
+
+/// The event loop in docs/c.md outlasts rejected inputs, commits a command, and has it again after a restart.
+#[test]
+fn the_event_loop_in_the_manual_runs() {
+    let (_, sample) = include_str!("../../../docs/c.md").split_once("```c\n").unwrap();
+    let (sample, _) = sample.split_once("```").unwrap();
+    let (file, data) = (scratch("programs").join("event_loop.h"), scratch("event_loop"));
+    std::fs::write(&file, sample).unwrap();
+    std::fs::remove_dir_all(&data).unwrap();
+    let mut compile = cc();
+    compile.args(["-std=c99", "-include", "sys/socket.h", "-include"]);
+    compile.arg(&file);
+    let binary = build(compile, "manual/event_loop", "event_loop");
+    for want in [
+        "not the leader\nstarted 1\napplied 1: hello\n",
+        "not the leader\nstarted 2\napplied 1: hello\napplied 2: hello\n",
+    ] {
+        assert_eq!(run(Command::new(&binary).arg(&data)), want);
     }
 }

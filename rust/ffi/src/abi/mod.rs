@@ -33,7 +33,7 @@ pub enum PontoonStatus {
     PontoonErrConfig = 6,
     /// A message or the stored state is corrupt or inconsistent. Nothing changed.
     PontoonErrDecode = 7,
-    /// The bytes were written by a later version of Pontoon. Nothing changed.
+    /// The bytes are corrupt, or were written by a later version of Pontoon. Nothing changed.
     PontoonErrVersion = 8,
     /// An input exceeds its size limit. Nothing changed.
     PontoonErrTooLarge = 9,

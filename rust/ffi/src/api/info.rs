@@ -171,7 +171,7 @@ pub extern "C" fn pontoon_status_text(status: i32) -> *const c_char {
         5 => c"an invariant was violated, the node is unusable",
         6 => c"the configuration is invalid",
         7 => c"the bytes are corrupt or in another format",
-        8 => c"the bytes were written by a later version of Pontoon",
+        8 => c"the bytes were written by a later version of Pontoon, or are corrupt or not Pontoon's",
         9 => c"longer than the limit",
         10 => c"this server is not the leader",
         11 => c"no such server in this cluster",
