@@ -61,7 +61,19 @@ func (s *session) announceIgnoredRaft() {
 	}
 	isImplicit := s.showsSteps() || s.testsBundledLab()
 	if isImplicit && s.overlay.IgnoresRaftFile() {
-		fmt.Fprintf(os.Stderr, "labrun: %s is ignored, because Pontoon replaces it. To test that file, run go test in its directory.\n",
-			displayPath(filepath.Join(s.tree.Raft, "raft.go")))
+		fmt.Fprintf(os.Stderr, "labrun: %s is ignored, because Pontoon replaces it. To test that file, run %s in its directory.\n",
+			displayPath(filepath.Join(s.tree.Raft, "raft.go")), goTestCommand(s.tree))
+	}
+}
+
+// goTestCommand returns go test with the settings that the years before modules need.
+func goTestCommand(tree *labtree.Tree) string {
+	switch tree.Layout {
+	case labtree.GOPATH:
+		return "GO111MODULE=off GOPATH=" + shellWord(tree.GoPath) + " go test"
+	case labtree.Relative:
+		return "GO111MODULE=off go test"
+	default:
+		return "go test"
 	}
 }
