@@ -7,8 +7,7 @@ cd "$(dirname "$0")/.."
 platform=${1:-$host}
 lib=go-shim/internal/core/lib
 [ "$platform" = "$host" ] || available_platforms "$platform" >/dev/null
-mkdir -p target
-began=$(mktemp target/began.XXXXXX)
+began=$(mktemp)
 trap 'rm -f "$began"' EXIT
 rust/ffi/library.sh target "$platform"
 

@@ -20,6 +20,7 @@ type Meter struct {
 	isTerminal bool
 	phase      string
 	stopClock  func() // nil unless the elapsed time is shown
+	cancelWait func() // nil unless cargo is blocked
 }
 
 // New returns a Meter that writes to out.
@@ -36,7 +37,7 @@ func (m *Meter) Begin(phase string) {
 	if phase == m.phase {
 		return
 	}
-	m.End()
+	m.endPhase()
 	m.phase = phase
 	fmt.Fprintln(m.out, phase)
 	if m.isTerminal {
@@ -46,6 +47,11 @@ func (m *Meter) Begin(phase string) {
 
 // End ends the current phase, if there is one.
 func (m *Meter) End() {
+	m.endWait()
+	m.endPhase()
+}
+
+func (m *Meter) endPhase() {
 	if m.stopClock != nil {
 		m.stopClock()
 	}
@@ -85,13 +91,35 @@ var (
 // and reports a wait for cargo's lock.
 func (m *Meter) Cargo(phase string) io.Writer {
 	return &lineWriter{handle: func(line string) {
+		m.endWait()
 		switch {
-		case strings.Contains(line, "waiting for file lock") && !strings.Contains(line, "package cache"):
-			m.Begin(Waiting) // every cargo locks the package cache briefly
+		case strings.Contains(line, "waiting for file lock"):
+			m.beginWait()
 		case cargoWork.MatchString(color.ReplaceAllString(line, "")):
 			m.Begin(phase)
 		}
 	}}
+}
+
+// beginWait announces a wait once it has lasted a second. Even a cargo with nothing to build takes the locks briefly.
+func (m *Meter) beginWait() {
+	announced := make(chan struct{})
+	timer := time.AfterFunc(time.Second, func() {
+		m.Begin(Waiting)
+		close(announced)
+	})
+	m.cancelWait = func() {
+		if !timer.Stop() {
+			<-announced
+		}
+	}
+}
+
+func (m *Meter) endWait() {
+	if m.cancelWait != nil {
+		m.cancelWait()
+	}
+	m.cancelWait = nil
 }
 
 // Go returns a writer for the standard error of a go command with the build flag -v, which names each

@@ -10,19 +10,28 @@ import (
 
 func TestCargoIsAnnouncedOnlyWhenItWorksOrWaits(t *testing.T) {
 	const compiles, waits = "   Compiling serde v1\n", "    Blocking waiting for file lock on build directory\n"
+	const pause = '…'
 	for output, want := range map[string]string{
-		"    Finished `release` profile\n":  "",
-		"\x1b[1m   Compiling\x1b[0m rand\n": "building\n",
-		waits + compiles + compiles:         "labrun: waiting for another cargo to release its lock\nbuilding\n",
+		waits + "    Finished `release` profile\n…": "",
+		"\x1b[1m   Compiling\x1b[0m rand\n":         "building\n",
+		waits + "…" + compiles + compiles:           Waiting + "\nbuilding\n",
 	} {
-		var out strings.Builder
-		stderr := New(&out).Cargo("building")
-		for _, letter := range output {
-			fmt.Fprintf(stderr, "%c", letter)
-		}
-		if out.String() != want {
-			t.Errorf("%q: got %q, want %q", output, &out, want)
-		}
+		synctest.Test(t, func(t *testing.T) {
+			var out strings.Builder
+			meter := New(&out)
+			stderr := meter.Cargo("building")
+			for _, letter := range output {
+				if letter == pause {
+					time.Sleep(time.Minute)
+				} else {
+					fmt.Fprintf(stderr, "%c", letter)
+				}
+			}
+			meter.End()
+			if out.String() != want {
+				t.Errorf("%q: got %q, want %q", output, &out, want)
+			}
+		})
 	}
 }
 
