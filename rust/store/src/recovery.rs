@@ -78,7 +78,7 @@ pub(crate) fn read<F: Folder>(folder: &F, manifest: &Manifest) -> Result<Log<F::
                 log.next,
                 promised - 1
             )
-        } else if follows(&bytes, log.end, log.next + 1, home) {
+        } else if log.remains_end > log.end && follows(&bytes, log.end, log.next + 1, home) {
             format!("record {} is corrupt, and a later one is intact", log.next)
         } else {
             continue;
@@ -149,8 +149,16 @@ impl<F> Log<F> {
             offset += head.bytes;
         };
         self.end = rules::next_offset(offset, unfinished_end);
-        self.remains_end = bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1);
+        self.remains_end = nonzero_end(bytes);
     }
+}
+
+/// The length of `bytes` without their trailing zeros, which are most of a new segment.
+fn nonzero_end(mut bytes: &[u8]) -> usize {
+    while let Some(rest) = bytes.strip_suffix(&[0; 4096]) {
+        bytes = rest;
+    }
+    bytes.iter().rposition(|&byte| byte != 0).map_or(0, |last| last + 1)
 }
 
 /// Takes over what a part says of its group.
