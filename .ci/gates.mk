@@ -4,6 +4,7 @@
 .PHONY: test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv
 .PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-deploy test-compat test-upgrade test-mixed
 .PHONY: test-install test-go-versions test-oldest test-c23 test-clean-system test-platforms check check-rust check-go
+.PHONY: test-model
 
 include .ci/sample.mk
 
@@ -95,6 +96,7 @@ ifeq ($(LONG),)
 else
 	@$(MAKE) --no-print-directory -j1 race-shim pointer-checks
 	nice $(GO) -C go-shim/operatorsearch $(GOTEST) ./finite ./peers -run NoViolation -seeds 150
+	nice $(GO) -C go-shim/operatorsearch $(GOTEST) . ./finite ./peers -run Unguarded -seeds 150
 	nice $(GO) -C go-shim/etcd $(GOTEST) ./cmd/...
 	nice $(GO) -C labtests/bench $(GOTEST) .
 endif
@@ -168,6 +170,16 @@ test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes
 test-mixed: tools ## simulate today's core with the last release's, with upgrades and downgrades at restarts (SEEDS=0..2000 RELEASE=commit)
 	@.ci/test-mixed "$(SEEDS)" "$(RELEASE)"
 
+MODEL = --quiet --locked --release --manifest-path rust/model/Cargo.toml --target-dir target/model
+test-model: tools ## model-check membership changes, admission and quorums; LONG=1: larger bounds; SCOPE="abc-ab wipes=2": your own
+ifeq ($(SCOPE),)
+	$(CARGO) clippy $(MODEL) --all-targets -- -D warnings
+	$(CARGO) test $(MODEL) --test rules
+	$(CARGO) run $(MODEL) <rust/model/$(if $(LONG),large,small).txt
+else
+	@$(CARGO) run $(MODEL) <<<"$(SCOPE)"
+endif
+
 test-install: build ## install from a git URL, a release tag and make dist, and use each outside the checkout; also LIB=static
 	@.ci/test-install
 
@@ -195,6 +207,7 @@ check-rust:
 	$(CARGO) fmt --all --check
 	rustfmt --edition 2024 --check rust/mixed/src/main.rs
 	$(CARGO) fmt --manifest-path rust/mutate/Cargo.toml --check
+	$(CARGO) fmt --manifest-path rust/model/Cargo.toml --check
 	$(CARGO) fmt --manifest-path rust/fuzz/Cargo.toml --check
 	$(CARGO) update --workspace --locked --quiet --manifest-path rust/fuzz/Cargo.toml
 	$(CARGO) clippy --workspace --all-targets --all-features --quiet -- -D warnings

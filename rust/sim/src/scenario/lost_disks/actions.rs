@@ -127,7 +127,7 @@ impl Run<'_> {
     pub(super) fn stall_appliers(&mut self, set: u32) {
         self.cluster
             .trace
-            .say(|| format!("the stalled state machines are those of [{}]", names(set)));
+            .say(|| format!("only the state machines on [{}] are stalled", names(set)));
         self.cluster.stalled_appliers = set;
     }
 
