@@ -124,7 +124,7 @@ func result(t *testing.T, cmd *exec.Cmd) (code int, stdout, stderr string) {
 	if err != nil && !errors.As(err, &exit) {
 		t.Fatal(err)
 	}
-	return cmd.ProcessState.ExitCode(), out.String(), withoutLongBuilds.Replace(words.String())
+	return cmd.ProcessState.ExitCode(), withoutLongBuilds.Replace(out.String()), withoutLongBuilds.Replace(words.String())
 }
 
 // withoutLongBuilds removes the lines that depend on the build caches and on other running tests.
