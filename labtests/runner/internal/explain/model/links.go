@@ -102,7 +102,7 @@ const SlowReply = 150 * time.Millisecond
 func (c *Cluster) RepliesDelayed(asked []*Call) bool {
 	arrived, late := 0, 0
 	for _, k := range asked {
-		if k.Handled < 0 || k.Replied < 0 {
+		if k.Handled < 0 || k.Replied < 0 || c.wasBlockedUntilKill(k) {
 			continue
 		}
 		if arrived++; k.Returned < 0 || c.Trace.Events[k.Returned].At-c.Trace.Events[k.Sent].At > SlowReply {
@@ -110,4 +110,10 @@ func (c *Cluster) RepliesDelayed(asked []*Call) bool {
 		}
 	}
 	return late*3 > arrived
+}
+
+// wasBlockedUntilKill reports whether a slow handler returned only after its server was killed. The
+// network is not the cause of that delay.
+func (c *Cluster) wasBlockedUntilKill(k *Call) bool {
+	return k.ToIncarnation == 0 && c.Trace.Events[k.Replied].At-c.Trace.Events[k.Handled].At > SlowReply
 }
