@@ -197,16 +197,17 @@ func (c *connection) Read(b []byte) (int, error) {
 // read, so both sides would otherwise wait forever.
 type duplex struct {
 	net.Conn
-	idleTimeout  time.Duration
-	backlog      bytes.Buffer
-	mayReadAhead atomic.Bool
-	isOverdue    bool // the input that was read last; see overdue.go
-	overdueBytes int  // at the start of backlog
+	idleTimeout   time.Duration
+	backlog       bytes.Buffer
+	mayReadAhead  atomic.Bool
+	isOverdue     bool // the input that was read last; see overdue.go
+	overdueBytes  int  // at the start of backlog
+	isRestOverdue bool // until there is a leader, because more input was waiting than was read ahead
 }
 
 func (d *duplex) Read(b []byte) (int, error) {
-	d.isOverdue = d.overdueBytes > 0
-	if d.isOverdue {
+	d.isOverdue = d.overdueBytes > 0 || d.isRestOverdue
+	if d.overdueBytes > 0 {
 		b = b[:min(len(b), d.overdueBytes)]
 		d.overdueBytes -= len(b)
 	}

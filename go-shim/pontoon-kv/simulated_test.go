@@ -129,3 +129,27 @@ func (c simulated) checkPipelineTimeout(id uint64, pipeline string) {
 		c.Errorf("a later command does not wait for a leader: %v", err)
 	}
 }
+
+func TestLongPipelineWaitsOnceAndIsNotBuffered(t *testing.T) {
+	simulate(t, 0, func(c simulated) {
+		const commands = 4000
+		id := c.Leader().State().ID%3 + 1
+		c.Network.Isolate(id, true)
+		socket, began := c.socket(c.Nodes[id]), time.Now()
+		sent := make(chan time.Duration, 1)
+		go func() {
+			io.WriteString(socket, strings.Repeat(pack("GET", strings.Repeat("k", 1000)), commands))
+			sent <- time.Since(began)
+		}()
+		replies := bufio.NewScanner(socket)
+		for range commands {
+			replies.Scan()
+		}
+		if took := time.Since(began); took >= 2*timeout || !strings.HasPrefix(replies.Text(), "-CLUSTERDOWN") {
+			c.Errorf("the last reply is %q after %v", replies.Text(), took)
+		}
+		if took := <-sent; took < timeout {
+			c.Errorf("the server took 4 MB within %v, while the first command was waiting", took)
+		}
+	})
+}
