@@ -157,6 +157,7 @@ mutants! {
     CountsOtherAdmission = "counts-other-admission", "rule 97: a new disk's earlier reply counts when another leader admits the disk";
     RemovedLeaderIsUnanimous = "removed-leader-is-unanimous", "rule 98: a removed leader commits with a lost disk and an empty one";
     CountsLateDisk = "counts-late-disk", "rule 99: a candidate counts a disk that was wiped during its election";
+    RepeatsVoteForNewDisk = "repeats-vote-for-new-disk", "rule 99: a wiped server wins the same term twice";
     LeaseIgnoresTicks = "lease-ignores-ticks", "rule 100: a lease assumes that clocks advance between ticks";
 }
 

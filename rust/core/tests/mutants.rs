@@ -218,6 +218,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("counts-other-admission", "wipes::rule_97_a_deposed_leader_does_not_count_a_disk_that_its_successor_admits"),
     ("removed-leader-is-unanimous", "wipes::rule_98_a_removed_leader_does_not_commit_with_a_lost_disk_and_an_empty_one"),
     ("counts-late-disk", "wipes::rule_99_a_candidate_does_not_win_with_a_lost_disk_and_an_empty_one"),
+    ("repeats-vote-for-new-disk", "wipes::rule_99_a_wiped_server_does_not_win_its_term_again"),
     ("lease-ignores-ticks", "leases::rule_100_a_lease_allows_for_a_tick_of_each_clock"),
 ];
 

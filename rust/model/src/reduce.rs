@@ -19,6 +19,13 @@ impl Scope {
             let followers = state.servers.iter_mut().filter(|server| server.role == Role::Follower);
             followers.for_each(|follower| follower.unconfirmed = 0);
         }
+        // Only a candidate that has forgotten its term can ask for a vote again.
+        let may_ask = set_of(|at| {
+            let server = &state.servers[at];
+            let may_forget = state.budget.wipes > 0 || server.term < self.terms;
+            server.role == Role::Candidate || (state.budget.elections > 0 && may_forget)
+        });
+        state.servers.iter_mut().for_each(|server| server.voted_for &= may_ask);
         self.sort_servers(state);
     }
 
@@ -37,10 +44,13 @@ impl Scope {
     fn may_still_win(&self, state: &State, at: usize) -> bool {
         let candidate = &state.servers[at];
         let may_vote = |voter: usize| {
-            let Server { term, last, .. } = state.servers[voter];
+            let Server {
+                term, voted_for, last, ..
+            } = state.servers[voter];
             let may_be_truncated = last.0 + 1 < candidate.term; // by the leader of a term in between
             let accepts_log = last <= candidate.last || may_be_truncated || !self.obeys(Rule::UpToDateLog);
-            candidate.peers[voter].has_voted || (term < candidate.term && accepts_log)
+            let is_free = term < candidate.term || contains(voted_for, at);
+            candidate.peers[voter].has_voted || (is_free && accepts_log)
         };
         let voters = self.config(candidate.applied).voters;
         2 * ((set_of(may_vote) & voters).count_ones() + u32::from(state.budget.wipes)) > voters.count_ones()
@@ -98,6 +108,7 @@ impl Scope {
         state.servers = order.map(|from| state.servers[from]);
         for server in &mut state.servers {
             server.peers = order.map(|from| server.peers[from]);
+            server.voted_for = reorder(server.voted_for);
             server.unconfirmed = reorder(server.unconfirmed);
         }
         state
@@ -151,11 +162,13 @@ fn server_bits(server: &Server) -> u32 {
         committed,
         role,
         applied,
+        voted_for,
         unconfirmed: _,
         peers: _,
     } = *server;
     pack([
         role as u8,
+        u8::from(voted_for != 0),
         term,
         last.0,
         last.1,
@@ -169,7 +182,7 @@ fn server_bits(server: &Server) -> u32 {
 impl Hash for State {
     fn hash<H: Hasher>(&self, hasher: &mut H) {
         for server in &self.servers {
-            (server_bits(server), server.unconfirmed).hash(hasher);
+            (server_bits(server), server.unconfirmed, server.voted_for).hash(hasher);
             if server.role != Role::Follower {
                 server.peers.each_ref().map(peer_bits).hash(hasher);
             }

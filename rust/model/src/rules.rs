@@ -36,11 +36,13 @@ pub enum Rule {
     UnanimityNeedsVotingLeader,
     /// Rule 99: a candidate ignores an untrusted disk that appeared after its election began.
     NewDiskPrecedesElection,
+    /// Rule 99: a server does not repeat its vote for a candidate whose disk is untrusted.
+    NoSecondVoteForNewDisk,
 }
 
 impl Rule {
     /// Every rule.
-    pub const ALL: [Rule; 15] = [
+    pub const ALL: [Rule; 16] = [
         Rule::UpToDateLog,
         Rule::OneChangeAtATime,
         Rule::OwnTermCommit,
@@ -56,5 +58,6 @@ impl Rule {
         Rule::OwnAdmissionOnly,
         Rule::UnanimityNeedsVotingLeader,
         Rule::NewDiskPrecedesElection,
+        Rule::NoSecondVoteForNewDisk,
     ];
 }

@@ -86,6 +86,8 @@ pub struct Peer {
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Server {
     pub term: Term,
+    /// The other server for which it has voted in this term, if any.
+    pub voted_for: Set,
     /// The term and index of the last entry.
     pub last: (Term, Index),
     /// Whether the disk is new, and no leader has admitted it.
@@ -103,6 +105,9 @@ pub struct Server {
 
 impl Server {
     pub fn become_follower(&mut self, term: Term) {
+        if term > self.term {
+            self.voted_for = 0;
+        }
         self.term = term;
         self.role = Role::Follower;
         self.applied = 0;

@@ -83,9 +83,13 @@ impl Scope {
         can_be_in_effect && self.is_voter(config, at)
     }
 
+    /// A server that has learned of a term without voting could have voted before, so it needs no step.
     fn may_vote(&self, state: &State, at: usize, candidate: usize) -> bool {
         let (voter, asker) = (&state.servers[at], &state.servers[candidate]);
-        if asker.role != Role::Candidate || voter.term >= asker.term {
+        let is_repeated = voter.term == asker.term && contains(voter.voted_for, candidate);
+        let may_repeat = !asker.is_untrusted || !self.obeys(Rule::NoSecondVoteForNewDisk);
+        let is_free = voter.term < asker.term || (is_repeated && may_repeat);
+        if asker.role != Role::Candidate || !is_free {
             return false;
         }
         if voter.is_untrusted && asker.peers[at].is_wiped && self.obeys(Rule::NewDiskPrecedesElection) {
@@ -131,6 +135,7 @@ impl Scope {
             Step::Vote { candidate } => {
                 let term = state.servers[candidate].term;
                 state.servers[at].become_follower(term);
+                state.servers[at].voted_for = 1 << candidate;
                 record_vote(state, candidate, at);
             }
             Step::Receive { term, index } => receive(state, at, term, index),

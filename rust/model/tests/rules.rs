@@ -8,7 +8,7 @@ fn scope_that_needs(rule: Rule) -> &'static str {
         Rule::OneChangeAtATime => "a-ab-b wipes=0",
         Rule::OwnTermCommit => "abc terms=4 elections=3 wipes=0",
         Rule::BothMajorities => "a-b wipes=0",
-        Rule::NewDiskIsUntrusted | Rule::BarrierIsCommitted => "abc",
+        Rule::NewDiskIsUntrusted | Rule::NoSecondVoteForNewDisk | Rule::BarrierIsCommitted => "abc",
         Rule::HalfIsTrusted => "abc wipes=2",
         Rule::UnanimityIncludesNextVoters => "ab-abc",
         Rule::NewVotersCommit => "abc-ab elections=1",

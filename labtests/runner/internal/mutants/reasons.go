@@ -104,6 +104,7 @@ var reasons = map[string]map[string]string{"lab": {
 	"replaces-unconfirmed-half":   noIdentity,
 	"counts-other-admission":      noIdentity,
 	"removed-leader-is-unanimous": noIdentity,
+	"repeats-vote-for-new-disk":   noIdentity,
 	"counts-late-disk":            noIdentity,
 	"lease-ignores-ticks":         noService,
 	"admits-uncommitted":          noIdentity,

@@ -92,6 +92,9 @@ impl Raft {
     /// If `only_caught_up` is true, the change is rejected unless each new voter is already a learner
     /// that keeps up with the log. This prevents a new voter that is far behind from delaying commits.
     ///
+    /// With [storage IDs](Raft::restore_with_identity), replace a lost disk first. If half of the new voters
+    /// lose their disks before they have confirmed the change, the cluster [needs recovery](Raft::needs_recovery).
+    ///
     /// One more check applies if the cluster first ran without [storage IDs](Raft::restore_with_identity) and
     /// was upgraded to them. There, a server that starts empty does not count toward a majority until
     /// the leader has brought it up to date. If most of the resulting voters do not count yet or have

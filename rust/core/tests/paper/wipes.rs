@@ -27,7 +27,7 @@ fn announces(m: &Outgoing, index: Index) -> bool {
 }
 
 fn is_vote(m: &Outgoing) -> bool {
-    matches!(&m.envelope.message, Message::RequestVote(m) if m.ballot == Ballot::Vote)
+    matches!(&m.envelope.message, Message::RequestVote(m) if m.ballot != Ballot::PreVote)
 }
 
 impl Five {
@@ -401,4 +401,50 @@ fn a_voter_reports_that_only_a_learner_has_the_latest_entries() {
         "the learner may only be down"
     );
     assert!(!five.serves(&[0, 1, 2]) && five.raft(1).needs_recovery());
+}
+
+#[test]
+fn a_voter_reports_that_only_a_former_voter_has_the_latest_entries() {
+    for standing in [Learner, Removed] {
+        let mut five = Five::new(3);
+        five.change(2, standing);
+        five.run(300, |m| link(m).1 == 1);
+        five.wipe(&[0]);
+        five.run(2000, |_| false); // the first election discovers the new disk, and four more must fail
+        assert!(
+            !five.serves(&[0, 1, 2]) && five.raft(1).needs_recovery(),
+            "{standing:?}"
+        );
+    }
+}
+
+#[test]
+fn a_voter_that_has_missed_a_change_does_not_ask_for_recovery_while_another_can_lead() {
+    let mut five = Five::new(3);
+    five.change(4, Removed);
+    five.run(300, |m| link(m).1 == 1);
+    five.wipe(&[0]);
+    for _ in 0..200 {
+        five.run(100, |m| m.envelope.to == 3 && !m.envelope.message.is_request());
+        assert!(!five.raft(1).needs_recovery());
+    }
+    assert!(five.serves(&[0, 1, 2]));
+}
+
+/// A transfer skips the PreVote, and the old leader repeats it as long as it has not learned of the new term.
+#[test]
+fn rule_99_a_wiped_server_does_not_win_its_term_again() {
+    let mut five = Five::new(3);
+    let now_ms = five.group.now_ms;
+    five.raft(0).transfer(now_ms, 2).unwrap();
+    five.run(20, |m| link(m).1 == 0 || (link(m).0 == 1 && !is_vote(m)));
+    assert!(five.leads(1));
+    let term = five.raft(1).status().term;
+    five.wipe(&[1]);
+    five.run(700, |m| link(m).1 == 0 && link(m).0 != 1);
+    assert_eq!(
+        (five.raft(1).status().term, five.raft(1).status().role),
+        (term, Role::Candidate)
+    );
+    assert!(five.serves(&[0, 1, 2]));
 }

@@ -95,6 +95,7 @@ impl ElectionSafety {
             let (first, second) = (name(before.into()), name(leader));
             format!("{first} and {second} both lead term {term}")
         })?;
+        PROPERTY.require(before == NOBODY, || format!("{} wins term {term} twice", name(leader)))?;
         PROPERTY.require(members.is_quorum(votes), || {
             let (leader, votes) = (name(leader), names(votes));
             format!("{leader} leads term {term} with the votes of [{votes}] of {members}")
@@ -120,7 +121,7 @@ mod tests {
     fn one_vote_and_one_leader_a_term() {
         let mut safety = ElectionSafety::new();
         let (three, one) = (Seats::first(3), Seats::first(1));
-        assert!(safety.elected(3, 0, three, 0).is_err(), "nobody voted");
+        assert!(safety.clone().elected(3, 0, three, 0).is_err(), "nobody voted");
         assert!(safety.voted(3, 1, 0).is_ok());
         assert!(safety.voted(3, 1, 0).is_ok(), "a vote may be repeated");
         assert!(safety.elected(3, 0, three, 0).is_ok());

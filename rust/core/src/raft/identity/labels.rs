@@ -184,6 +184,9 @@ impl Raft {
                 if own.is_foreign(identity, own_record, record) || keeps_origin && own.has_other_origin(identity) {
                     return Verdict::Foreign(*identity);
                 }
+                if self.may_have_voted_for_lost_disk(from, message, *identity) {
+                    return Verdict::Reject;
+                }
                 if !message.is_request() || own.is_same_cluster(identity) {
                     true
                 } else if own.is_final() {
@@ -246,8 +249,10 @@ impl Raft {
         }
         if is_from_leader && !self.identity_untrusted().is_empty() {
             // A follower counts no replies, so the storages that it saw in them may be outdated.
-            let contacts = self.identity_mut().contacts.values_mut();
-            contacts.for_each(|contact| contact.identity = None);
+            for contact in self.identity_mut().contacts.values_mut() {
+                contact.identity = None;
+                contact.blocked_votes = 0;
+            }
             self.refresh_trust();
         }
         let state = self.identity_mut();
@@ -257,6 +262,7 @@ impl Raft {
         if !self.identify_reply(from, &message, sender.map(|sender| sender.identity)) {
             return;
         }
+        self.count_blocked_votes(from, &message);
         self.check_history(from, &message, sender);
         let leader_commit = match &message {
             Message::AppendEntries(m) if is_from_leader && self.has_previous_entry(m) => Some(m.leader_commit),
@@ -365,8 +371,6 @@ impl Raft {
         if std::mem::replace(&mut contact.identity, identity) != identity {
             self.refresh_trust();
         }
-        let is_rejected = matches!(message, Message::RequestVoteReply(m) if !m.granted);
-        self.identity_mut().note_vote(from, is_rejected);
         // What one storage promised says nothing about another.
         match &mut self.role {
             RoleState::Leader(Leadership { followers, .. }) if is_replaced && has_replied => {

@@ -5,7 +5,11 @@ use std::fmt;
 use super::Identity;
 use super::state::is_recent;
 use crate::NodeId;
+use crate::message::Message;
 use crate::raft::state::Raft;
+
+/// A server that could campaign would have done so during this many elections of another.
+const BLOCKED_VOTES_MAX: u8 = 4;
 
 /// The IDs with which a server detects that a member has lost its storage or belongs to another
 /// cluster, and what it has detected.
@@ -123,12 +127,34 @@ impl Raft {
         self.leader().is_none() && has_lost_voter && !self.is_quorum(|position| !self.blocks_election(position))
     }
 
-    /// The unanimous quorum needs the vote of a learner whose promotion is in the log. If that learner has
-    /// the longer log, it rejects this server, and cannot campaign itself.
+    /// During a change, the longest log that is left can be on a server that is not a voter yet, or not any
+    /// more. That server rejects every candidate, and never campaigns itself.
     fn blocks_election(&self, position: usize) -> bool {
-        let server = self.peers[position];
-        let contact = self.identity.as_ref().and_then(|state| state.contacts.get(&server));
-        !self.members().is_voter(server) && contact.is_some_and(|contact| contact.has_rejected_vote)
+        let contact = self
+            .identity
+            .as_ref()
+            .and_then(|state| state.contacts.get(&self.peers[position]));
+        contact.is_some_and(|contact| contact.blocked_votes == BLOCKED_VOTES_MAX)
+    }
+
+    /// Counts such a rejection. Any other message from its sender, such as a vote request, ends the series.
+    pub(super) fn count_blocked_votes(&mut self, from: NodeId, message: &Message) {
+        let is_blocked = match message {
+            Message::RequestVoteReply(m) if !m.granted && !self.identity_untrusted().is_empty() => {
+                let knows_later_change = m.known_index > self.commit;
+                knows_later_change || !self.members().is_voter(from)
+            }
+            _ => false,
+        };
+        let state = self.identity_mut();
+        let before = state.contact(from).blocked_votes;
+        let after = if is_blocked {
+            BLOCKED_VOTES_MAX.min(before + 1)
+        } else {
+            0
+        };
+        state.contact(from).blocked_votes = after;
+        state.has_news |= (before == BLOCKED_VOTES_MAX) != (after == BLOCKED_VOTES_MAX);
     }
 
     /// Whether [`take_identity_status`](Raft::take_identity_status) or

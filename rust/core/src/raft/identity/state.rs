@@ -57,8 +57,8 @@ pub(super) struct Contact {
     pub(super) digest: Option<u64>,
     /// Its identity in the reply that was counted last.
     pub(super) identity: Option<Identity>,
-    /// Whether that reply rejected a vote request.
-    pub(super) has_rejected_vote: bool,
+    /// How many votes in a row it has rejected, although it may be unable to campaign itself.
+    pub(super) blocked_votes: u8,
     /// For a leader: the latest request of this term that it replied to.
     pub(super) seq: u64,
     /// For a leader: the entry that admits its new storage (rule 67).
@@ -113,12 +113,6 @@ impl IdentityState {
 
     pub(super) fn contact(&mut self, server: NodeId) -> &mut Contact {
         self.contacts.entry(server).or_default()
-    }
-
-    /// A rejection can show that the cluster needs recovery, but only while a server is untrusted.
-    pub(super) fn note_vote(&mut self, server: NodeId, is_rejected: bool) {
-        let was_rejected = std::mem::replace(&mut self.contact(server).has_rejected_vote, is_rejected);
-        self.has_news |= was_rejected != is_rejected && !self.untrusted.is_empty();
     }
 
     pub(super) fn note_conflict(&mut self, conflict: Conflict, now_ms: u64, config: &Config) {

@@ -4,6 +4,7 @@
 use super::{Cluster, Identity, Record, Roster};
 use crate::entry::Payload;
 use crate::leadership::Leadership;
+use crate::message::{Ballot, Message};
 use crate::raft::state::{Raft, RoleState};
 use crate::role::Role;
 use crate::{Index, NodeId, digest};
@@ -192,6 +193,16 @@ impl Raft {
         };
         let seen = state.contacts.get(&server).and_then(|contact| contact.identity);
         seen.map(|seen| seen.storage) != shown.map(|shown| shown.storage) && !state.is_trusted(server, shown)
+    }
+
+    /// Whether `message` asks for a vote that this server has already given to its sender, whose storage is
+    /// untrusted. The lost disk may have won that term, and a term must not have two logs (rule 99).
+    pub(super) fn may_have_voted_for_lost_disk(&self, from: NodeId, message: &Message, shown: Identity) -> bool {
+        let (Message::RequestVote(m), Some(state)) = (message, &self.identity) else {
+            return false;
+        };
+        let is_repeated = m.term == self.hard_state.term && self.hard_state.voted_for == Some(from);
+        is_repeated && m.ballot != Ballot::PreVote && !state.is_trusted(from, Some(shown))
     }
 
     /// Reports a follower whose storage was rolled back. It may have lost votes too, so it is treated

@@ -39,8 +39,8 @@ impl Raft {
     /// It also announces a commit to followers that have not acknowledged the entries yet, because it may
     /// have no chance to do so later. The default is `false`.
     ///
-    /// A [read lease](crate::Config::read_lease) is shorter by two heartbeat intervals, because clocks stand
-    /// still between ticks. With leases, a tick must not be longer than a heartbeat interval, and every
+    /// A [read lease](crate::Config::read_lease) is shorter by two heartbeat intervals, because clocks do not
+    /// advance between ticks. With leases, a tick must not be longer than a heartbeat interval, and every
     /// server needs this setting if any server's clock advances in ticks.
     ///
     /// Such a server does not delay the removal of a voter (see [`members`](Raft::members)). Store the

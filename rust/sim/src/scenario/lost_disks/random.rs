@@ -57,7 +57,7 @@ impl Run<'_> {
         let set = self.rng.random_range(0..=self.all());
         let any = self.rng.random_range(0..self.cluster.servers.len());
         let leader = self.leader().unwrap_or(any);
-        match self.rng.random_range(0..12) {
+        match self.rng.random_range(0..13) {
             0..=2 => self.partition(set),
             3 | 4 => self.partition(0),
             5 => self.block(1 << leader, set | (1 << any)),
@@ -65,6 +65,7 @@ impl Run<'_> {
             7 => drop(self.pause(leader, 1 + any as u64)),
             8 => servers(set).for_each(|at| self.scenario.crash_for(self.cluster, at, 0)),
             9 => self.write(),
+            10 if self.cluster.responds(leader) => drop(self.cluster.transfer(self.scenario, leader, any)),
             _ => self.change_randomly(),
         }
     }

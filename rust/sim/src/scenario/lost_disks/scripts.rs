@@ -14,7 +14,7 @@ pub(super) struct Script {
     pub(super) play: fn(&mut Run<'_>, usize) -> Option<()>,
 }
 
-pub(super) const ALL: [Script; 5] = [
+pub(super) const ALL: [Script; 6] = [
     Script {
         voters: &[3, 5],
         play: old_majority_stores_an_entry,
@@ -34,6 +34,10 @@ pub(super) const ALL: [Script; 5] = [
     Script {
         voters: &[2],
         play: voter_is_wiped_during_an_election,
+    },
+    Script {
+        voters: &[3, 5],
+        play: transfer_target_is_wiped_after_its_election,
     },
 ];
 
@@ -129,4 +133,21 @@ fn voter_is_wiped_during_an_election(run: &mut Run<'_>, leader: usize) -> Option
     run.wait_until(|cluster| candidate(cluster).is_some_and(|at| cluster.servers[at].is_idle()))?;
     run.wipe(voters & !(1 << candidate(run.cluster)?));
     Some(())
+}
+
+/// The old leader has not learned of the election, so it asks the new disk to campaign for the same term (rule 99).
+fn transfer_target_is_wiped_after_its_election(run: &mut Run<'_>, leader: usize) -> Option<()> {
+    let target = run.some_of(run.voters() & !(1 << leader), 1);
+    let at = servers(target).next()?;
+    run.cluster.transfer(run.scenario, leader, at).ok()?;
+    let term = run.cluster.status(leader)?.term;
+    run.wait_until(|cluster| cluster.status(at).is_some_and(|status| status.term > term))?;
+    run.partition(1 << leader);
+    run.wait_until(|cluster| cluster.servers[at].is_idle())?;
+    run.block(target, !target);
+    run.wait_for_election()?;
+    run.wipe(target);
+    run.partition(0);
+    run.block(!target, 1 << leader);
+    run.wait_for_election().map(drop)
 }
