@@ -362,7 +362,9 @@ pub extern "C" fn pontoon_set_delivery(node: PontoonNode, delivery: u32) -> Pont
 /// Pass 1 if the program drives the node in the way of etcd's Raft: its clock advances only in ticks,
 /// and it may apply entries for any length of time between two batches of work. A leader then does not
 /// measure its links, so only the configured limits bound the data in flight. It also announces a commit
-/// to followers that have not acknowledged the entries yet. The default is 0. It never affects safety.
+/// to followers that have not acknowledged the entries yet. The default is 0.
+/// Read leases on such a clock are safe only with this setting, and only if a tick is at most a
+/// heartbeat interval.
 ///
 /// Such a node does not delay the removal of a voter (see pontoon_get_members). Store the commit index
 /// before you send or apply, and transfer leadership before you remove the leader.
