@@ -18,25 +18,29 @@
 //! | `validate` | checks of messages and of the restored state |
 //! | `status`, `results` | what the host sees |
 
+// The documentation of `Raft` lists its methods in the order of these modules, so the main calls come first.
+mod input;
+mod work;
+
+mod leader;
+mod snapshot;
+mod status;
+
+mod members;
+
 mod append;
 mod election;
 mod failover;
 mod handover;
 mod identity;
-mod input;
-mod leader;
-mod members;
 mod memberships;
 mod pre_vote;
 mod promise;
 mod quorum;
 mod removal;
 mod results;
-mod snapshot;
 mod state;
-mod status;
 mod validate;
-mod work;
 
 pub use identity::{Conflict, Credentials, IdentityStatus, Label, Probed};
 pub use results::{NotLeader, Proposal, ReadState, Refused, SnapshotError};
