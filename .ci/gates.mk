@@ -159,10 +159,11 @@ test-redis: tools ## pontoon-kv against redis-server and five real clients, and 
 test-deploy: tools ## pontoon-kv's alerts, systemd unit and Dockerfile (needs apt-get or promtool, systemd-analyze and sudo)
 	@.ci/test-deploy
 
-test-compat: ## check that the APIs, make targets and flags of every release still hold, and its behavior with slow servers
-	@.ci/compat
-	@.ci/compat-tls
-	@.ci/compat-slow
+test-compat: ## check that the APIs, make targets and flags of every release still hold, and its behavior with slow servers (LAST=1: only the last release)
+	@.ci/compat $(COMPARED)
+	@.ci/compat-tls $(COMPARED)
+	@.ci/compat-slow $(COMPARED)
+COMPARED = $(if $(filter-out 0,$(LAST)),$(lastword $(shell .ci/releases)))
 
 test-upgrade: tools ## upgrade a pontoon-kv cluster of each release under writes and faults (RELEASES=commits selects some)
 	@.ci/test-upgrade $(RELEASES)

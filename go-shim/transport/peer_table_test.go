@@ -216,8 +216,8 @@ func (p *pki) reached(settings string) string {
 func TestWhichPeersAreTrusted(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(peerTable), "\n")
 	release := *tableRelease
-	if release == "d06df2b4" {
-		release = "now" // the rules of Options.TLS stay as they are in that release
+	if release == "d06df2b4" || release == "24025d76" {
+		release = "now" // the rules of Options.TLS stay as they are in these releases
 	}
 	column := slices.Index(strings.Fields(lines[0]), release)
 	if column < 0 {
