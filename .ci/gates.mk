@@ -111,7 +111,7 @@ else
 	nice $(GO) -C labtests/runner test -vet=off -count=1 -race ./internal/passes
 	@$(call TREES,-race)
 endif
-HARNESSES = ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg
+HARNESSES = ./skeleton ./labrpc ./labgob ./rafttest ./models ./kvtest ./tester1 ./models1 ./kvtest1 ./shardkv1/shardcfg
 TREES = export PONTOON_COMPLETE_CHECKS=1 && \
   .ci/try nice $(GO) -C labtests/src $(GOTEST) $(1) -tags=selftest $(call skip,$(SLOW_HARNESS)) $(HARNESSES) && \
   .ci/try nice $(GO) -C labtests/src $(GOTEST) $(1) -tags=selftest -run Harness ./raft ./raft1 ./kvraft && \
