@@ -2,7 +2,7 @@
 
 .PHONY: test-quick quick-rust quick-go test test-release test-race race-shim race-lab pointer-checks go-library
 .PHONY: test-long test-waiting test-beside test-rust test-go test-shim test-labrun test-lab test-peers test-tikv
-.PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-deploy test-compat test-upgrade test-mixed
+.PHONY: test-pages test-fixtures test-2026 test-large test-mutants-go test-redis test-deploy test-disks test-compat test-upgrade test-mixed
 .PHONY: test-install test-go-versions test-oldest test-c23 test-clean-system test-platforms check check-rust check-go
 .PHONY: test-model
 
@@ -158,6 +158,9 @@ test-redis: tools ## pontoon-kv against redis-server and five real clients, and 
 
 test-deploy: tools ## pontoon-kv's alerts, systemd unit and Dockerfile (needs apt-get or promtool, systemd-analyze and sudo)
 	@.ci/test-deploy
+
+test-disks: shimlib ## power cuts, failed syncs and full disks on ext4, xfs and btrfs, in a virtual machine: SHORT=1 RUN=regexp (needs qemu, debootstrap and sudo)
+	@.ci/test-disks '$(value RUN)'
 
 test-compat: ## check that the APIs, make targets and flags of every release still hold, and its behavior with slow servers (LAST=1: only the last release)
 	@.ci/compat $(COMPARED)
