@@ -16,7 +16,8 @@ import (
 //
 // After Node.Advance the program may still be applying, so a missing call counts as a rejection only
 // when the server cannot wait any longer: before it campaigns, or before it appends the next change.
-// A call that comes later still takes effect, like one for a change that is in no entry.
+// A call that comes later still takes effect, like one for a change that is in no entry, unless a
+// snapshot has covered the change in the meantime.
 
 // openChange is a committed change that the program has received and not decided.
 type openChange struct {
@@ -30,6 +31,8 @@ type changes struct {
 	// Changes up to settled are in effect already, through Bootstrap or a snapshot.
 	settled uint64
 	open    []openChange
+	// rejected are the latest changes that counted as rejected, and that the program may still apply.
+	rejected []openChange
 	// changing is the index of the change for which the core waits, or 0.
 	changing uint64
 	// proposed is the index of the last change that this server appended in its current term.
@@ -37,6 +40,9 @@ type changes struct {
 	// waiting are proposed changes that the core cannot take yet.
 	waiting []entry
 }
+
+// rejectedMax is how many rejected changes are remembered.
+const rejectedMax = 64
 
 // These limits count election timeouts.
 const (
@@ -52,24 +58,37 @@ const (
 func (rn *RawNode) ApplyConfChange(cc pb.ConfChangeI) *pb.ConfState {
 	change := readConfChange(cc)
 	hasServer := func(single singleChange) bool { return single.id != None }
-	switch at := rn.changes.find(change); {
+	switch at := rn.changes.find(rn.changes.open, change); {
 	case at >= 0:
 		rn.decide(at, false) // the program skipped these
 		rn.decide(1, true)
+		rn.changes.rejected = nil // the program is past them
 	case len(change.changes) > 0 && !slices.ContainsFunc(change.changes, hasServer):
 		rn.decide(1, false)
 	default:
-		rn.applyWithoutEntry(cc)
+		isSettled := rn.changes.takeRejected(change)
+		if !isSettled {
+			rn.applyWithoutEntry(cc)
+		}
 	}
 	rn.proposeWaiting()
 	return newConfState(rn.readMembers())
 }
 
-// find returns the position of an equal open change, or -1. It prefers one that is not settled,
+// takeRejected forgets an equal rejected change and all before it. It reports whether that change is
+// settled, in which case applying it could undo a later one.
+func (c *changes) takeRejected(change confChange) (isSettled bool) {
+	at := c.find(c.rejected, change)
+	isSettled = at >= 0 && c.rejected[at].index <= c.settled
+	c.rejected = c.rejected[at+1:]
+	return isSettled
+}
+
+// find returns the position of an equal change in list, or -1. It prefers one that is not settled,
 // because a program may have skipped the others.
-func (c *changes) find(change confChange) int {
+func (c *changes) find(list []openChange, change confChange) int {
 	found := -1
-	for i, open := range c.open {
+	for i, open := range list {
 		o := open.change
 		if o.transition != change.transition || !slices.Equal(o.changes, change.changes) || !bytes.Equal(o.context, change.context) {
 			continue
@@ -166,6 +185,10 @@ func (rn *RawNode) decide(count int, accepted bool) {
 			rn.config.Logger.Warningf("%x: the membership change in entry %d has no effect until a snapshot names the initial members", rn.config.ID, open[i].index)
 		}
 		rn.follow()
+	}
+	if !accepted {
+		rejected := append(rn.changes.rejected, open...)
+		rn.changes.rejected = rejected[max(0, len(rejected)-rejectedMax):]
 	}
 	rn.changes.open = slices.Delete(rn.changes.open, 0, len(open))
 }

@@ -32,6 +32,9 @@ type Node interface {
 	Ready() <-chan Ready
 	// Advance tells the node that the application has stored and sent everything in the last Ready,
 	// so that the node can deliver the next one. The application may still be applying the entries.
+	//
+	// Call ApplyConfChange before Advance, though. As in raft/v3, a server that is two membership
+	// changes behind can otherwise be elected by the old members, and acknowledged writes can be lost.
 	Advance()
 	// ApplyConfChange puts a committed membership change into effect, and returns the new membership.
 	// The application calls it when it applies the change's log entry. To reject the change, the

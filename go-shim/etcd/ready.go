@@ -67,6 +67,7 @@ func isRemoval(wire Entry) bool {
 func (rn *RawNode) Advance(Ready) {
 	rn.advance()
 	rn.rejectSkipped(0)
+	rn.changes.rejected = nil // the program has applied all that it will
 	rn.proposeWaiting()
 }
 
