@@ -52,6 +52,8 @@ type cluster struct {
 	// asStored is whether MsgSnaps have the latest snapshot that was stored.
 	asStored bool
 	sent     map[pb.MessageType]int
+	// isBusy allows a leader's Ready to have both new entries and the replies that waited for the previous Ready.
+	isBusy bool
 }
 
 func newCluster(t *testing.T, ids ...uint64) *cluster {
@@ -231,7 +233,7 @@ func (c *cluster) work(s *server, rd Ready) {
 	leads := s.soft.RaftState == StateLeader
 	if leads {
 		for _, wire := range rd.Messages {
-			if m := fields(wire); rd.MustSync && m.typ != pb.MsgApp && m.typ != pb.MsgSnap {
+			if m := fields(wire); rd.MustSync && !c.isBusy && m.typ != pb.MsgApp && m.typ != pb.MsgSnap {
 				c.Errorf("leader %d sends a %v before it has stored what came with it", s.id, m.typ)
 			}
 		}
