@@ -105,6 +105,7 @@ func (rn *RawNode) receive(m *message) error {
 		rn.received = m.snapshot
 		rn.updateMembers()
 		rn.changes.settled, rn.changes.changing = index, 0
+		rn.changes.isPartial = false
 	}
 	return err
 }

@@ -39,6 +39,16 @@ type changes struct {
 	proposed uint64
 	// waiting are proposed changes that the core cannot take yet.
 	waiting []entry
+	// isPartial is true while a leader has sent only entries of Bootstrap. Each names one initial
+	// member, so the server may know too few of them to campaign.
+	isPartial bool
+}
+
+// noteStored updates isPartial. The entries of Bootstrap end before the first leader's empty entry.
+func (c *changes) noteStored(entries []core.Entry) {
+	for i := range entries {
+		c.isPartial = entries[i].Change && (c.isPartial || entries[i].Index == 1)
+	}
 }
 
 // rejectedMax is how many rejected changes are remembered.

@@ -195,6 +195,9 @@ func (rn *RawNode) Tick() {
 
 // timeOut moves the core's clock to the election deadline.
 func (rn *RawNode) timeOut() {
+	if rn.changes.isPartial {
+		return
+	}
 	rn.rejectSkipped(0)
 	if rn.now > rn.step.DeadlineMS+uint64(rn.config.HeartbeatTick)*tickMS/4 {
 		rn.tick() // after TickQuiesced: the core postpones a timeout once if the tick is this late

@@ -164,6 +164,7 @@ func (rn *RawNode) persist(rd *Ready, change *core.Stored) {
 			rd.Snapshot, rn.received = wireSnapshot(rn.received), nil
 		}
 	}
+	rn.changes.noteStored(change.Entries)
 	var err error
 	if rd.Entries, err = toStore(change.Entries); err != nil {
 		rn.config.Logger.Panicf("%x: %v", rn.config.ID, err)
