@@ -10,7 +10,7 @@ use std::sync::OnceLock;
 
 use common::{cc, cxx, has_cxx, include_dir, is_installed, not_checked, run, scratch, source};
 
-const PROGRAMS: [&str; 10] = [
+const PROGRAMS: [&str; 11] = [
     "ownership",
     "misuse",
     "making",
@@ -18,6 +18,7 @@ const PROGRAMS: [&str; 10] = [
     "threads",
     "cluster",
     "store",
+    "store_threads",
     "identity",
     "early",
     "panic",
