@@ -171,6 +171,10 @@ impl Cluster {
         }
         let holds = conflicts.len() == status.conflicts.len() && (may_be_rejected || !status.is_rejected);
         PROPERTY.require(holds, || format!("{} reports {status:?}", name(at)))?;
+        if own.known.untrusted & !bits(&status.untrusted) != 0 {
+            // An admission ends the election that a transfer has started (rule 97).
+            server.handover.take_if(|handover| handover.has_campaigned);
+        }
         own.known = Known {
             has_cluster_id: status.cluster.is_some(),
             recorded: bits(&status.recorded),
