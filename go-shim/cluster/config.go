@@ -83,7 +83,7 @@ func (c *Config) checkAddresses() error {
 			continue
 		}
 		if err := checkAddress(peer); err != nil {
-			return err
+			return fmt.Errorf("%w (in the list of peers)", err)
 		}
 	}
 	return nil
