@@ -26,7 +26,7 @@ func TestRealClients(t *testing.T) {
 	}
 	programs := [][]string{
 		{"bash", "testdata/clients/client.sh"},
-		{"env", "PYTHONPATH=" + filepath.Join(dir, "py"), "python3", "testdata/clients/client.py"},
+		{"env", "PYTHONPATH=" + filepath.Join(dir, "py"), "python3", "-B", "testdata/clients/client.py"},
 		{"node", filepath.Join(dir, "client.mjs"), "ioredis"},
 		{"node", filepath.Join(dir, "client.mjs"), "node-redis"},
 		{filepath.Join(dir, "go-redis")},

@@ -131,17 +131,18 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 	root := root(t)
 	collapse := func(code string) string { return strings.Join(strings.Fields(code), " ") }
 	for page, program := range map[string]string{
-		"README.md":       "go-shim/example/readme_test.go",
-		"docs/service.md": "go-shim/example/readme_test.go go-shim/example/counter/main.go",
-		"docs/node.md":    "go-shim/example/readme_test.go",
-		"docs/rust.md":    "rust/core/examples/three_nodes.rs",
+		"README.md":          "go-shim/example/readme_test.go",
+		"docs/service.md":    "go-shim/example/readme_test.go go-shim/example/counter/main.go",
+		"docs/node.md":       "go-shim/example/readme_test.go",
+		"docs/pontoon-kv.md": "go-shim/pontoon-kv/testdata/clients/lock.py",
+		"docs/rust.md":       "rust/core/examples/three_nodes.rs",
 	} {
 		source, excerpts := "", 0
 		for _, file := range strings.Fields(program) {
 			source += collapse(read(t, filepath.Join(root, file)))
 		}
 		for _, block := range fencedBlock.FindAllStringSubmatch(read(t, filepath.Join(root, page)), -1) {
-			if block[1] != "go" && block[1] != "rust" {
+			if block[1] != "go" && block[1] != "rust" && block[1] != "python" {
 				continue
 			}
 			for _, excerpt := range strings.Split(block[2], "\n\n") {
@@ -151,7 +152,7 @@ func TestDocumentsShowTestedCode(t *testing.T) {
 			}
 		}
 		if excerpts == 0 {
-			t.Errorf("%s has no Go or Rust code", page)
+			t.Errorf("%s has no Go, Rust or Python code", page)
 		}
 	}
 }

@@ -35,7 +35,7 @@ spec:
   # A rolling update then no longer waits for each server to catch up.
   podManagementPolicy: Parallel
   # A rolling update stops the next pod only when DNS caches have dropped the previous one's old address.
-  # CoreDNS keeps it for 30 s.
+  # CoreDNS keeps it for 30 s. Kubernetes before 1.34 ignores this setting with the policy Parallel.
   minReadySeconds: 35
   selector: {matchLabels: {app: kv}}
   template:

@@ -2,6 +2,7 @@
 import sys
 import time
 
+import lock
 import redis
 
 mode, host, port, password = sys.argv[1:]
@@ -15,6 +16,17 @@ def work(key: str) -> None:
         assert replies[0] in (True, b"OK") and replies[1:] == [2, b"2"], replies
 
 
+def check_lock(name: str) -> None:
+    first = lock.acquire(client, name, 600_000)
+    assert first and lock.acquire(client, name, 600_000) is None
+    lock.release(client, name, first)
+    second = lock.acquire(client, name, 600_000)
+    lock.release(client, name, first)
+    assert second and client.get(name) == second, "a former holder has released the lock"
+    lock.release(client, name, second)
+
+
+check_lock("python-lock-" + mode)
 work("python-" + mode)
 print("ready", flush=True)
 input()
