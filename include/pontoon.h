@@ -91,6 +91,7 @@
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
  *   pontoon_store_check                       verify a store and summarize its content
  *   pontoon_store_check_files                 notice that an open store's files were deleted
+ *   pontoon_store_discarded_end               learn whether opening discarded the end of the log
  *   pontoon_store_open_read_only              read a store without changing or migrating it
  *   pontoon_abi_version                       compare it with PONTOON_ABI_VERSION
  *
