@@ -4,8 +4,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"os"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -41,8 +39,6 @@ type Disk struct {
 	checking sync.Mutex
 	checked  time.Time // when missing was set
 	missing  error     // the result of the latest check of the files
-	path     string
-	files    *map[string]os.FileInfo // at the latest check that passed; a pointer keeps Disk comparable
 }
 
 // batch is what becomes durable with one sync.
@@ -88,10 +84,7 @@ func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, er
 	if err != nil {
 		return nil, openError(err)
 	}
-	d := &Disk{store: store, next: newBatch(), files: new(map[string]os.FileInfo)}
-	d.path, _ = filepath.Abs(folder) // the store has just done the same
-	d.missing = d.checkFiles()
-	return d, nil
+	return &Disk{store: store, next: newBatch()}, nil
 }
 
 // Check verifies the log in a directory, which must not be open. It returns a summary with one line
@@ -211,7 +204,7 @@ func (g *Group) Load() (raft.Stored, error) {
 // checkPause is how long the result of CheckFiles is reused, because every group asks for it.
 const checkPause = 100 * time.Millisecond
 
-// CheckFiles returns an error if a file of the log was deleted or moved while the Disk is open.
+// CheckFiles returns an error if a file of the log was deleted, moved or replaced while the Disk is open.
 // Save may still succeed then, but nothing survives a restart. A raft.Node calls it regularly. It
 // may be called from any goroutine.
 func (g *Group) CheckFiles() error {
@@ -219,33 +212,10 @@ func (g *Group) CheckFiles() error {
 	d.checking.Lock()
 	defer d.checking.Unlock()
 	if time.Since(d.checked) >= checkPause {
-		d.missing = d.checkFiles()
+		d.missing = d.store.CheckFiles()
 		d.checked = time.Now()
 	}
 	return d.missing
-}
-
-// checkFiles accepts files that have returned only if they are not copies, because the store writes to
-// the ones that it has open.
-func (d *Disk) checkFiles() error {
-	if err := d.store.CheckFiles(); err != nil {
-		return err
-	}
-	entries, err := os.ReadDir(d.path)
-	if err != nil { // a lack of file descriptors, for instance, says nothing about the files
-		return d.missing
-	}
-	files := map[string]os.FileInfo{}
-	for _, entry := range entries {
-		if info, err := entry.Info(); err == nil && (entry.Name() == "lock" || strings.HasPrefix(entry.Name(), "log-")) {
-			if old := (*d.files)[entry.Name()]; d.missing != nil && old != nil && !os.SameFile(old, info) {
-				return fmt.Errorf("storage: %s was replaced by a copy", filepath.Join(d.path, entry.Name()))
-			}
-			files[entry.Name()] = info
-		}
-	}
-	*d.files = files
-	return nil
 }
 
 // isNews tells whether a change says anything that the last one did not.

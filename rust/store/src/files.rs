@@ -30,6 +30,11 @@ pub trait Folder {
     fn remove(&self, name: &str) -> io::Result<()>;
     /// Syncs the directory, so that created, renamed and removed files are durable.
     fn sync(&self) -> io::Result<()>;
+    /// Whether `name` is known to belong to another file than `file`, which was opened under that name.
+    /// The default is `false`.
+    fn is_replaced(&self, _name: &str, _file: &Self::File) -> bool {
+        false
+    }
 }
 
 /// An open file.
@@ -244,6 +249,13 @@ impl Folder for Directory {
 
     fn sync(&self) -> io::Result<()> {
         sync_folder(&self.path)
+    }
+
+    fn is_replaced(&self, name: &str, file: &fs::File) -> bool {
+        match (fs::metadata(self.path.join(name)), file.metadata()) {
+            (Ok(named), Ok(open)) => (named.dev(), named.ino()) != (open.dev(), open.ino()),
+            _ => false,
+        }
     }
 }
 

@@ -216,7 +216,8 @@ impl<F: Folder> Store<F> {
     /// store keeps them open, so its writes succeed even after they were deleted.
     ///
     /// # Errors
-    /// [`Error::Io`] if the directory or one of those files does not exist. The store stays usable.
+    /// [`Error::Io`] if the directory or one of those files does not exist, or if a copy has replaced a
+    /// segment. The store stays usable.
     pub fn check_files(&self) -> Result<(), Error> {
         let names = match self.folder.files() {
             Ok(names) => names,
@@ -225,10 +226,16 @@ impl<F: Folder> Store<F> {
         };
         let segments = self.segments.iter().map(|segment| segment.at.file_name());
         let mut needed = [manifest::NAME.to_string()].into_iter().chain(segments);
-        match needed.find(|name| !names.contains(name)) {
-            Some(name) => Err(Error::io("find", path(&self.folder, &name))(ErrorKind::NotFound.into())),
-            None => Ok(()),
+        if let Some(name) = needed.find(|name| !names.contains(name)) {
+            return Err(Error::io("find", path(&self.folder, &name))(ErrorKind::NotFound.into()));
         }
+        for Segment { at, file } in self.segments.iter().chain(&self.free) {
+            if self.folder.is_replaced(&at.file_name(), file) {
+                let cause = std::io::Error::other("it was replaced by a copy");
+                return Err(Error::io("use", path(&self.folder, &at.file_name()))(cause));
+            }
+        }
+        Ok(())
     }
 
     /// Closes the store, and marks its last record as completely written. Skipping this call loses no
