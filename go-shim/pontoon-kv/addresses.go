@@ -140,7 +140,11 @@ func (o *options) planMove(log raft.Storage, link *network) (plan move, err erro
 
 func (o *options) writeMoveFile(lines []string) error {
 	slices.Sort(lines)
-	return atomicfile.Write(o.moveFile(), []byte(strings.Join(slices.Compact(lines), "\n")+"\n"), owner.Prepare)
+	text := strings.Join(slices.Compact(lines), "\n") + "\n"
+	return atomicfile.Write(o.moveFile(), []byte(text), func(staged, path string) error {
+		_ = owner.Prepare(staged, path) // root may lack the right, and this server can read its own file
+		return nil
+	})
 }
 
 // membersIn returns the members at the old addresses that the lines of the move file have.
