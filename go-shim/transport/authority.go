@@ -107,7 +107,7 @@ func (a *Authority) WriteHost(folder, host string) error {
 	if err != nil {
 		return err
 	}
-	if err := atomicfile.MkdirAll(folder, os.Mkdir); err != nil {
+	if err := atomicfile.MkdirAll(filepath.Clean(folder), os.Mkdir); err != nil {
 		return err
 	}
 	switch trusted := pairIn(folder, "authority"); {

@@ -38,8 +38,9 @@ func (p pairFiles) ensureAuthority(cluster string) error {
 		return nil
 	}
 	if isUnwritten(p.key) && !exists(p.certificate) {
-		// With ErrExist, a concurrent call was faster.
-		if err := p.createAuthorityKey(cluster); err != nil && !errors.Is(err, os.ErrExist) {
+		err := p.createAuthority(cluster)
+		hasLostRace := errors.Is(err, os.ErrExist) && exists(p.key)
+		if err != nil && !hasLostRace {
 			return fmt.Errorf("creating an authority: %w", err)
 		}
 	}
@@ -53,8 +54,8 @@ func (p pairFiles) ensureAuthority(cluster string) error {
 	return nil
 }
 
-// createAuthorityKey writes the key of a new authority, and leaves its certificate staged.
-func (p pairFiles) createAuthorityKey(cluster string) error {
+// createAuthority writes the key of a new authority, and then its certificate.
+func (p pairFiles) createAuthority(cluster string) error {
 	a, err := NewAuthority(cluster)
 	if err != nil {
 		return err
@@ -74,23 +75,28 @@ func (p pairFiles) createAuthorityKey(cluster string) error {
 	}
 	if err != nil {
 		staged.remove()
+		return err
 	}
-	return err
+	return p.publishCertificate(staged.certificate)
 }
 
 // publishStagedCertificate renames the staged certificate that matches the key, if there is one.
 func (p pairFiles) publishStagedCertificate() error {
 	for _, staged := range atomicfile.Staged(p.dir()) {
-		if _, err := textfile.ReadKeyPair(staged, p.key); err != nil {
-			continue
+		if _, err := textfile.ReadKeyPair(staged, p.key); err == nil {
+			return p.publishCertificate(staged)
 		}
-		if err := atomicfile.Sync(p.dir()); err != nil { // so that a certificate always has a key
-			return err
-		}
-		// With ErrNotExist, a concurrent call has renamed it.
-		if err := os.Rename(staged, p.certificate); !errors.Is(err, os.ErrNotExist) {
-			return err
-		}
+	}
+	return nil
+}
+
+func (p pairFiles) publishCertificate(staged string) error {
+	if err := atomicfile.Sync(p.dir()); err != nil { // so that a certificate always has a key
+		return err
+	}
+	// With ErrNotExist, a concurrent call has renamed it.
+	if err := os.Rename(staged, p.certificate); !errors.Is(err, os.ErrNotExist) {
+		return err
 	}
 	return nil
 }

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"errors"
 	"maps"
 	"os"
 	"path/filepath"
@@ -86,5 +87,15 @@ func TestPlaceholdersOfAnInterruptedRunAreReplaced(t *testing.T) {
 	os.Remove(files.certificate)
 	if _, err := OpenAuthority(files.dir(), "test"); err == nil {
 		t.Error("an authority with a truncated key was replaced")
+	}
+}
+
+func TestDanglingLinkIsNotTakenForAnAuthority(t *testing.T) {
+	link := filepath.Join(t.TempDir(), "link")
+	if err := os.Symlink("nowhere", link); err != nil {
+		t.Fatal(err)
+	}
+	if _, err := OpenAuthority(link, "test"); !errors.Is(err, os.ErrExist) {
+		t.Errorf("got %v, want the error of mkdir", err)
 	}
 }

@@ -4,6 +4,7 @@ package atomicfile
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"os"
 	"path/filepath"
@@ -62,17 +63,25 @@ func Write(path string, content []byte, prepare func(staged, path string) error)
 
 // MkdirAll creates a private directory and its missing parents with mkdir, and makes their names durable.
 func MkdirAll(dir string, mkdir func(path string, mode os.FileMode) error) error {
-	dir = filepath.Clean(dir)
-	if _, err := os.Stat(dir); errors.Is(err, os.ErrNotExist) && filepath.Dir(dir) != dir {
-		if err := MkdirAll(filepath.Dir(dir), mkdir); err != nil {
+	// filepath.Dir would drop the directory before a "..", which must exist too.
+	if parent, name := filepath.Split(strings.TrimRight(dir, "/")); isMissing(dir) && dir != "." {
+		if err := MkdirAll(cmp.Or(parent, "."), mkdir); err != nil {
 			return err
 		}
-		if err := mkdir(dir, 0o700); err != nil && !errors.Is(err, os.ErrExist) {
+		if err := mkdir(parent+name, 0o700); err != nil && isMissing(dir) {
 			return err
 		}
 	}
+	if info, err := os.Stat(dir); err == nil && !info.IsDir() {
+		return &os.PathError{Op: "mkdir", Path: dir, Err: syscall.ENOTDIR}
+	}
 	// An existing directory may come from a process that crashed before this sync.
 	return Sync(filepath.Join(dir, ".."))
+}
+
+func isMissing(path string) bool {
+	_, err := os.Stat(path)
+	return errors.Is(err, os.ErrNotExist)
 }
 
 // Sync makes files, or the entries of directories, durable. It skips those that cannot be synced at all.
