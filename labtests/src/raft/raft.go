@@ -95,7 +95,5 @@ func Make(peers []*labrpc.ClientEnd, me int, persister *Persister, applyCh chan 
 		NewEncoder: func(w io.Writer) lab.Encoder { return labgob.NewEncoder(w) },
 		NewDecoder: func(r io.Reader) lab.Decoder { return labgob.NewDecoder(r) },
 		OneProcess: true,
-		// Remove this option if you change the persister so that it keeps the slices that it is given.
-		PersisterCopies: true,
 	})}
 }

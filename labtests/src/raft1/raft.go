@@ -90,7 +90,5 @@ func Make(peers []*labrpc.ClientEnd, me int, persister *tester.Persister, applyC
 		NewEncoder: func(w io.Writer) lab.Encoder { return labgob.NewEncoder(w) },
 		NewDecoder: func(r io.Reader) lab.Decoder { return labgob.NewDecoder(r) },
 		OneProcess: true,
-		// Remove this option if you change the persister so that it keeps the slices that it is given.
-		PersisterCopies: true,
 	})}
 }

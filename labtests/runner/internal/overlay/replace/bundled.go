@@ -20,12 +20,15 @@ const bundledPreface = `// This file is the drop-in: it puts Pontoon behind the 
 
 var (
 	prefixedName  = regexp.MustCompile(`\b` + rewrite.Prefix + `(\w)`)
+	copiesOption  = regexp.MustCompile(`\t+PersisterCopies: +true,\n`)
 	prefixedAlias = regexp.MustCompile(`(?m)^\t(io|lab|labgob|labrpc|raftapi) "`)
 )
 
 // bundledAdapter returns the form that a generated adapter has in the bundled labs. It lacks the prefix
-// that keeps the adapter's imports apart from a student's names.
+// that keeps the adapter's imports apart from a student's names, and PersisterCopies, because users
+// replace the persister there.
 func bundledAdapter(adapter string) ([]byte, error) {
+	adapter = copiesOption.ReplaceAllString(adapter, "")
 	adapter = bundledPreface + prefixedName.ReplaceAllString(adapter, "$1")
 	return format.Source([]byte(prefixedAlias.ReplaceAllString(adapter, "\t\"")))
 }

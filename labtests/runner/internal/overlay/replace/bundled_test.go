@@ -53,3 +53,20 @@ func TestAdapterTrustsThePersistersSince2021(t *testing.T) {
 		}
 	}
 }
+
+func TestAdaptersOnDiskDoNotTrustThePersister(t *testing.T) {
+	tree := testlab.Write(t, 2023, false)
+	bundled, err := bundledAdapter(plan(t, tree).Tested.Texts["raft.go"])
+	if err != nil {
+		t.Fatal(err)
+	}
+	attached, err := NewReplacement(tree, nil, false)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, text := range map[string]string{"bundled": string(bundled), "attached": attached.Replaced[0].Texts["raft.go"]} {
+		if !strings.Contains(text, "Persister:") || strings.Contains(text, "PersisterCopies") {
+			t.Errorf("the %s adapter must pass the persister without PersisterCopies", name)
+		}
+	}
+}

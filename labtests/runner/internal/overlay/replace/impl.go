@@ -39,6 +39,7 @@ var peers = map[string]string{Etcd: "etcd-io/raft", Hashicorp: "hashicorp/raft"}
 type Raft struct {
 	own      bool
 	attached bool              // the tree is compiled as it is, but labrun attach has put Pontoon into it
+	onDisk   bool              // the adapter outlasts this run, so the persister may be edited under it
 	partial  bool              // what a kept service uses and Pontoon lacks is left for the compiler to report
 	peer     string            // of peers
 	plugin   string            // the path of a shared library that implements pontoon_lab.h

@@ -44,7 +44,7 @@ func CheckReplaceable(tree *labtree.Tree, names []string) error {
 // NewReplacement plans Pontoon in place of Raft and of the named packages. Its Raft gets
 // what the other packages use of it, as far as Pontoon has that. For keepInit, see Plan.
 func NewReplacement(tree *labtree.Tree, names []string, keepInit bool) (*Replacement, error) {
-	o := &planner{Plan: &rewrite.Plan{Tree: tree}, raft: Raft{partial: true}, keepInit: keepInit}
+	o := &planner{Plan: &rewrite.Plan{Tree: tree}, raft: Raft{partial: true, onDisk: true}, keepInit: keepInit}
 	services := tree.Services()
 	for _, t := range services {
 		if !slices.ContainsFunc(names, t.Named) {
