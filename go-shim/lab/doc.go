@@ -47,8 +47,8 @@
 //   - Once Kill has returned, nothing is delivered or saved, and no new RPC is created. [Raft.Kill]
 //     has the limits.
 //   - A delivered command survives the labs' crash, which disconnects a server, copies its persister
-//     and then kills it. A cluster of one commits without the network, so kill its server before
-//     you copy the persister.
+//     and then kills it. Disconnecting must also drop the replies to RPCs in progress, as labrpc does.
+//     On a network that does not, and in a cluster of one, kill the server before you copy the persister.
 //
 // # Goroutines
 //
