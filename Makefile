@@ -21,7 +21,7 @@ LABFLAGS = -root "$(CURDIR)" -impl pontoon $(if $(LAB),-lab "$(LAB)") $(if $(RUN
 PARTS = all 1 2 2A 2B 2C 2D 3A 3B 3C 3D 4A 4B 4C 5A 5B 5C kv
 LOWERCASE_PARTS = 2a 2b 2c 2d 3a 3b 3c 3d 4a 4b 4c 5a 5b 5c
 PART_TARGETS = $(addprefix test-,$(PARTS) $(LOWERCASE_PARTS))
-PART = $(if $(filter $*,$(LOWERCASE_PARTS)),$(shell echo $* | tr a-d A-D),$*)
+PART_OF_TARGET = $(if $(filter $*,$(LOWERCASE_PARTS)),$(shell echo $* | tr a-d A-D),$*)
 PARTS_IN_PARALLEL = $(and $(filter -j%,$(MAKEFLAGS)),$(word 2,$(filter $(PART_TARGETS),$(MAKECMDGOALS))))
 
 .PHONY: help help-all tools build labrun install serve dist release shimlib $(PART_TARGETS) test-years
@@ -82,7 +82,7 @@ test-4A: ## the shard controller (5A in a 2024 tree)
 test-4B: ## the sharded key/value service
 test-5A: ## the sharded service from 2024 on; test-2, test-4C, test-5B and test-5C also follow the checkout's year
 $(PART_TARGETS): test-%: tools labrun
-	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )"$(LABRUN)" test -part $(PART) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
+	@$(if $(PARTS_IN_PARALLEL),set -o pipefail; )"$(LABRUN)" test -part $(PART_OF_TARGET) $(LABFLAGS)$(if $(PARTS_IN_PARALLEL), | labtests/runner/hold-titles.sh)
 test-years: tools labrun ## test every checkout in the directory LABS and print one table
 	@[ -n "$(LABS)" ] || { echo "LABS is not set: run make test-years LABS=/directory/of/checkouts"; exit 2; }
 	@"$(LABRUN)" years -root "$(CURDIR)" -labs "$(LABS)" $(if $(filter-out 0,$(RACE)),-race) $(if $(filter-out 0,$(VIRTUAL)),,-real)

@@ -24,7 +24,9 @@ update() {
 
 update "libpontoon_${platform/-/_}.a" <"target/lib/$platform/libpontoon.a"
 # Package lab warns of sources that are newer than this file, which includes those edited during the build.
-touch -r "$began" "$lib/libpontoon_${platform/-/_}.a"
+# Only the file's owner may choose its time, and a build in a shared checkout must not fail for that.
+linked=$lib/libpontoon_${platform/-/_}.a
+touch -r "$began" "$linked" 2>/dev/null || touch "$linked" || true
 if [ "$platform" = "$host" ]; then
   update libpontoon.a <"target/lib/$platform/libpontoon.a" # a fixed name, for scripts
   if rust_is_for_musl; then

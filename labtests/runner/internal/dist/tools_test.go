@@ -78,6 +78,7 @@ func TestBuildScriptsAnnounceWorkAndKeepErrors(t *testing.T) {
 func TestMakePassesPartsAndLimitsToLabrun(t *testing.T) {
 	for args, want := range map[string]string{
 		"test-2a":             "test -part 2A ",
+		"test-2B PART=other":  "test -part 2B ",
 		"test-all":            "test -part all ",
 		"-j2 test-2A test-2B": "hold-titles.sh",
 		"compare LIMIT=30":    `-limit "30s"`,
