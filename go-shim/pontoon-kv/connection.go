@@ -215,7 +215,12 @@ func (d *duplex) Read(b []byte) (int, error) {
 		return d.backlog.Read(b)
 	}
 	d.backlog = bytes.Buffer{}
-	return d.Conn.Read(b)
+	began := time.Now()
+	n, err := d.Conn.Read(b)
+	if d.isRestOverdue && time.Since(began) >= readAheadDelay { // the pipeline has ended
+		d.isOverdue, d.isRestOverdue = false, false
+	}
+	return n, err
 }
 
 func (d *duplex) Write(b []byte) (int, error) {

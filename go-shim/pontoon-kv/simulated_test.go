@@ -151,5 +151,10 @@ func TestLongPipelineWaitsOnceAndIsNotBuffered(t *testing.T) {
 		if took := <-sent; took < timeout {
 			c.Errorf("the server took 4 MB within %v, while the first command was waiting", took)
 		}
+		time.Sleep(readAheadDelay) // the client pauses, in virtual time
+		time.AfterFunc(time.Second, func() { c.Network.Isolate(id, false) })
+		if _, err := redis.NewConn(socket, 0, 0).Do("GET", "k"); err != nil {
+			c.Errorf("a command after the pipeline does not wait for a leader: %v", err)
+		}
 	})
 }
