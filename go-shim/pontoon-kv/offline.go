@@ -14,6 +14,10 @@ import (
 
 const nextSteps = "Start it, and start the others with empty directories."
 
+// olderFlagsSteps follows nextSteps. A recovery retires the IDs of the other servers.
+const olderFlagsSteps = "If the servers use -id instead of -peers, first remove -bootstrap from every command line, " +
+	"or the empty ones can form a second cluster. Give each of those a new ID, a certificate for it, and -join."
+
 // parseOffline parses the command line of recover or restore, whose last argument is the directory.
 func parseOffline(name, form, idUsage string, args []string) (o *options, rest []string, err error) {
 	o, flags, count := &options{}, flag.NewFlagSet(name, flag.ExitOnError), len(strings.Fields(form))
@@ -40,7 +44,7 @@ func recoverCommand(args []string) error {
 	if err != nil {
 		return err
 	}
-	fmt.Printf("Server %d is now the only member of a new cluster. %s\n", id, nextSteps)
+	fmt.Printf("Server %d is now the only member of a new cluster. %s\n%s\n", id, nextSteps, olderFlagsSteps)
 	return nil
 }
 

@@ -202,7 +202,7 @@ func (s *server) rejection(args [][]byte, err error) reply {
 	case errors.Is(err, raft.ErrOverloaded), errors.Is(err, raft.ErrSuperseded):
 		return failure("TRYAGAIN %v: the command was not executed", err)
 	case errors.Is(err, raft.ErrNoMajority):
-		return failure("ERR %v with FORCE at the end of RAFT REMOVE%s", err, s.describeInactive())
+		return failure("ERR %v with FORCE at the end of RAFT REMOVE, which stops the cluster until those servers return%s", err, s.describeInactive())
 	case errors.Is(err, errSyntax), errors.Is(err, errNumber), errors.Is(err, raft.ErrMembers), errors.Is(err, errUpgrading):
 		return failure("ERR %v", err)
 	case !errors.As(err, &notLeader):

@@ -188,7 +188,8 @@ func (r *replica) leaderlessError(now time.Duration) error {
 		return fmt.Errorf("%w: %w: check the members' addresses and storages%s", ErrNoLeader, conflictError(&r.identity), r.describeSilent())
 	case r.awaitsAdmission():
 		return fmt.Errorf("%w: %w%s: check the other servers. If they serve, they do not reach %s or have removed it, so correct its address or use a new ID. "+
-			"If they are down, start them. Only if none serves and a majority has lost its storage, %s",
+			"If they are down, start them. Only if none serves, and a majority has lost its storage "+
+			"or a server with data asks for recovery, %s",
 			ErrNoLeader, ErrNotAdmitted, r.describeSilent(), r.describe(id), recoveryAdvice)
 	case r.identity.NeedsRecovery:
 		return fmt.Errorf("%w: servers %v have a new storage, so no leader can be elected: put their storages back, or %s", ErrNoLeader, untrusted, recoveryAdvice)

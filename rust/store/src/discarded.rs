@@ -25,7 +25,8 @@ impl fmt::Display for DiscardedEnd {
             f,
             "{file} is unreadable from byte {offset} (record {record}), and a start discards this end of the log. \
              That is harmless if a crash or a failed write interrupted the record. If the disk has corrupted it \
-             instead, this server may have lost acknowledged writes"
+             instead, this server may have lost acknowledged writes: start the other servers first, wait for a \
+             leader, and replace this disk"
         )
     }
 }
