@@ -29,6 +29,9 @@ var foreignNames = []string{
 	"io_ordering.md",    // openraft's documentation
 	"RequiresMountsFor", // systemd
 	"getpwuid_r",        // the C library
+	"minReadySeconds",   // Kubernetes
+	"OnDelete",          // Kubernetes
+	"RedisCache",        // Django
 	"TestPontoon",       // the prefix that labrun reserves
 }
 
