@@ -18,6 +18,14 @@ const from0 = `
 	30 0 propose ok t1 i3
 `
 
+// placeholder is a leader that counts from 1, and whose entry at index 0 has term 1.
+const placeholder = `
+	servers 3
+	10 0>1 ask t2 i0/1 : yes t2
+	12 0>1 append t2 i0/1 : yes t2
+	20 0 propose ok t2 i1
+`
+
 // A Raft may count from 0 in its messages. It is understood, or said that it is not.
 func TestIndexes(t *testing.T) {
 	for _, c := range []struct{ what, script, rule, says string }{
@@ -81,6 +89,12 @@ func TestIndexes(t *testing.T) {
 			22 0>1 append t1 i2/1 c1 : yes t1
 			23 1 receive i1
 			23 1 receive i2`, "", ""},
+		{"its placeholder entry has a term", placeholder + `
+			21 0>1 append t2 i0/1 e1/2 : yes t2
+			22 0>1 append t2 i1/2 c1 : yes t2
+			23 1 receive i1`, "", ""},
+		{"its placeholder entry has a term, and it commits too early", placeholder + `
+			21 0>1 append t2 i0/1 e1/2 c1`, "commit-majority", "leaderCommit 1."},
 		{"it counts from its snapshot", `
 			servers 3
 			10 0>1 ask t1 : yes t1

@@ -121,8 +121,9 @@ func NewRun(t *trace.Trace, begin, end int) Run {
 		events = decode.RaiseTerms(events)
 	}
 	r.Decoded, r.Recorded = decode.Messages(events), Record(t)
-	r.Indexes = decode.IndexesOf(r.Decoded.Events)
-	r.Events = r.Indexes.Normalize(r.Decoded.Events)
+	r.Events = decode.ClearPlaceholderTerm(r.Decoded.Events)
+	r.Indexes = decode.IndexesOf(r.Events)
+	r.Events = r.Indexes.Normalize(r.Events)
 	r.Service = slices.ContainsFunc(events, showsService)
 	r.surveyEvents()
 	r.surveyHeartbeats()
