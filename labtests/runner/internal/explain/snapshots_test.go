@@ -2,6 +2,7 @@ package explain
 
 import (
 	"slices"
+	"strings"
 	"testing"
 
 	"pontoon.dev/go-shim/trace"
@@ -70,4 +71,13 @@ func TestSnapshotMayBringEntries(t *testing.T) {
 	`
 	expect(t, parse(t, script), "")
 	expect(t, parse(t, replace(script, " e2 ", " ")), "consistency-check")
+}
+
+func TestCommandAfterNewerSnapshotIsTheCauseIfTheTestRejectsIt(t *testing.T) {
+	const script = lagging + "30 2 receive snap i8\n31 2 receive i2\n"
+	expect(t, parse(t, script), "") // the service may have rejected the snapshot
+	text := written(t, script+"- failure server 2 apply out of order, expected index 9, got 2\n- end fail")
+	if !strings.Contains(text, "Cause: Entries were applied out of order") {
+		t.Error(text)
+	}
 }

@@ -63,6 +63,11 @@ func (d *delivery) fits(index uint64) bool {
 	return index == d.last+1 || (d.since > 0 && index == d.since+1)
 }
 
+// ignoresSnapshot reports whether an index continues the commands before the latest snapshot, which covers it.
+func (d *delivery) ignoresSnapshot(index uint64) bool {
+	return d.since > 0 && index == d.since+1 && index <= d.last
+}
+
 // applyOrder follows the deliveries of all servers.
 type applyOrder struct {
 	*model.Cluster
@@ -125,7 +130,11 @@ func (o *applyOrder) checkDelivery(e model.Step) {
 	case e.DeliversSnapshot():
 		o.noteSnapshot(d, e)
 		return
-	case d.since > 0 && e.Index == d.since+1 && e.Index <= d.last:
+	case d.ignoresSnapshot(e.Index) && testExpected(o.Cluster, e, d.last+1):
+		o.report(e, []int{s.ID}, []int{d.at},
+			"Server %d delivered a snapshot up to index %d (%s), and then index %d. The test expected index %d.",
+			s.ID, d.last, o.When(d.at), e.Index, d.last+1)
+	case d.ignoresSnapshot(e.Index):
 		d.since = e.Index // the service rejected the snapshot, or skips older entries
 		return
 	case o.followsUnseenSnapshot(d, e):
