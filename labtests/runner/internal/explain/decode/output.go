@@ -32,6 +32,7 @@ var (
 	placeLine     = regexp.MustCompile(`^\s+(\S.*\.go:\d+)( .*)?$`)
 	testFailure   = regexp.MustCompile(`^(Fatal: | {4,}[\w.-]+\.go:\d+: )`)
 	foreignFrame  = regexp.MustCompile(`^(created by |panic\(|(runtime|testing|sync|time|reflect|internal|pontoon)[./])`)
+	timeLimit     = regexp.MustCompile(`^panic: (the test has not ended|test timed out) after `)
 	serviceFile   = regexp.MustCompile(`^(kv|shard|lock|rsm)[\w.-]*/`)
 	harnessFile   = regexp.MustCompile(`(/config|[/_]test)\.go:`)
 )
@@ -60,6 +61,9 @@ func ParseOutput(text string) Output {
 	}
 	return o
 }
+
+// TimedOut reports whether the panic is the time limit of labrun or of go test.
+func (o Output) TimedOut() bool { return timeLimit.MatchString(o.PanicText) }
 
 // functionName removes the package and the arguments from a line of a stack trace.
 func functionName(line string) string {

@@ -105,10 +105,21 @@ func (r *Run) Ending() Ending {
 		return hung
 	case strings.Contains(text, "panic: "), strings.HasPrefix(text, "fatal error: "):
 		return Crashed
-	case r.Trace.Events[r.FailedAt].Flag, r.EndedAt() != "", !slices.ContainsFunc(r.Events, func(e trace.Event) bool { return e.Kind == trace.TestEnd }):
+	case r.Trace.Events[r.FailedAt].Flag, r.EndedAt() != "":
 		return Exited
+	case slices.ContainsFunc(r.Events, func(e trace.Event) bool { return e.Kind == trace.TestEnd }), r.outlivedFailure():
+		return Reported
 	}
-	return Reported
+	return Exited
+}
+
+// outlivedFailure reports whether a test without a recorded end kept running after its failure, and did not panic.
+// labrun adds the message of an exit as the last event, so a failure that other events follow is the test's own.
+func (r *Run) outlivedFailure() bool {
+	if r.Output.PanicText != "" {
+		return r.Output.TimedOut()
+	}
+	return r.FailedAt < r.End-1
 }
 
 // ProcessEnded reports whether the code under test panicked or exited.
