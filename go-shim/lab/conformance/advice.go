@@ -57,7 +57,7 @@ var logAdvice = []experiment{
 // stillLeading is replaced, for a scenario that needs the heartbeats of the deposed leader.
 func stillLeading(c *rig.Cluster) (deposed, follower *rig.Server) {
 	deposed, _, follower = replaced(c)
-	c.Require(deposed.Leads, "an isolated leader stepped down, as with CheckQuorum")
+	c.Require(deposed.Leads, steppedDown)
 	return deposed, follower
 }
 

@@ -29,7 +29,7 @@ var lateMessageScenarios = []experiment{
 
 func deposedLeaderSends(c *rig.Cluster) {
 	f := forked(c, 3, 1)
-	c.Require(f.deposed.Leads, "an isolated leader stepped down, as with CheckQuorum")
+	c.Require(f.deposed.Leads, steppedDown)
 	c.Test("The requests of %v, which still leads term %d, reach %v. The replies are lost.", f.deposed, f.deposed.Term, f.voter)
 	c.IsolateAll()
 	c.Link(f.deposed, f.voter, rig.Pass, rig.Drop)

@@ -24,6 +24,7 @@ const (
 const (
 	leaderChanged = "the leader changed unexpectedly"
 	needsTerms    = "a server that cannot win did not raise its term, as with PreVote"
+	steppedDown   = "an isolated leader stepped down, as with CheckQuorum"
 )
 
 // names lists servers in a sentence.

@@ -170,6 +170,7 @@ func higherTermSnapshotReply(c *rig.Cluster) {
 	s, peer := needsSnapshot(c)
 	c.Step("%v is isolated, and the others elect a leader.", s)
 	settle(c, without(c.Servers, s)...)
+	c.Require(s.Leads, steppedDown)
 	c.Test("The snapshot of %v reaches %v, which is in term %d, and the reply arrives.", s, peer, peer.Term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
 	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !s.Leads }) }, "%v did not step down", s)

@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// planted are the bugs that are switched on. Two names are not bugs: "pre-vote" adds PreVote to the Raft,
-// and with "one-way-votes" a vote travels in an RPC of its own.
+// planted are the bugs that are switched on. Some names are correct variants: for example, "pre-vote" adds
+// PreVote to the Raft, and with "one-way-votes" a vote travels in an RPC of its own.
 var planted = strings.Split(os.Getenv("BUG"), "+")
 
 // servers counts the calls of Make in this process.
@@ -37,6 +37,28 @@ type extra struct {
 	silent [15]bool // the last call to the peer failed
 	hasLed bool
 	voters map[[2]int]bool // by term and server
+
+	replied [15]time.Time // when each peer last replied to the leader
+}
+
+// shortTimeout is the paper's lowest election timeout.
+const shortTimeout = 150 * time.Millisecond
+
+// checkQuorum makes a leader step down if no majority has replied within an election timeout.
+func (rf *Raft) checkQuorum() {
+	timeout := electionTimeoutMin
+	if bug("short-timeouts") {
+		timeout = shortTimeout
+	}
+	active := 0
+	for peer := range rf.peers {
+		if peer == rf.me || time.Since(rf.replied[peer]) < timeout {
+			active++
+		}
+	}
+	if rf.role == leader && active <= len(rf.peers)/2 {
+		rf.role = follower
+	}
 }
 
 func (rf *Raft) call(peer int, method string, args, reply interface{}) bool {
