@@ -38,6 +38,7 @@ func afterEachSave(prepare func(*rig.Cluster) operation) func(*rig.Cluster) {
 	return func(c *rig.Cluster) {
 		running(c, c.Servers...)
 		for i, nth := range []string{"first", "second", "third", "fourth", "fifth"} {
+			c.NextRound()
 			c.Sleep(instant)
 			leader, _ := currentLeader(c)
 			term := leader.Term // every server has replied in it

@@ -68,6 +68,9 @@ func installAtEachIndex(slowService bool) func(*rig.Cluster) {
 				c.Release(c.Held(leader, other)...)
 				commit(c, leader, 1, leader)
 			}
+			if !slowService { // which would show a fault only in a later round
+				c.NextRound()
+			}
 			saved := s.SavedSnapshot()
 			c.Test("Snapshot(%d) is called on %v, whose requests still reach %v.", index, leader, s)
 			c.Snapshot(index, leader)
@@ -82,6 +85,7 @@ func installAtEachIndex(slowService bool) func(*rig.Cluster) {
 				s.PauseService()
 			}
 		}
+		c.EndRounds()
 		if slowService {
 			c.Test("The service of %v continues, and calls Snapshot after every command.", s)
 			s.SnapshotEvery = 1
@@ -179,6 +183,7 @@ func appendAroundSnapshot(c *rig.Cluster) {
 	c.Step("From now on the replies of %v are lost.", s)
 	c.Link(leader, s, rig.Pass, rig.Drop)
 	for index := last - 1; index <= min(last+2, s.Applied); index++ {
+		c.NextRound()
 		c.Test("Snapshot(%d) is called on %v. It receives copies of earlier requests, and a new command.", index, s)
 		c.Snapshot(index, s)
 		repeat(c, outdated)
@@ -186,6 +191,7 @@ func appendAroundSnapshot(c *rig.Cluster) {
 		c.Within(heartbeat, func() bool { return s.Applied == next })
 		c.Sleep(instant)
 	}
+	c.EndRounds()
 	expectRecovery(c, s)
 }
 

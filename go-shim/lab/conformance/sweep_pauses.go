@@ -60,6 +60,7 @@ func currentLeader(c *rig.Cluster) (leader *rig.Server, followers []*rig.Server)
 func deposedBeforeLock(c *rig.Cluster) {
 	leader, _ := running(c, c.Servers...)
 	for _, site := range someOf(lockSites(c, leader)) {
+		c.NextRound()
 		leader, _ = currentLeader(c)
 		c.Step("The goroutines of the leader, %v, are held before Lock at %s.", leader, site)
 		deposeDuring(c, c.PauseAtLock(leader, site), leader)
@@ -81,6 +82,7 @@ func deposedBeforeSendingSnapshot(c *rig.Cluster) {
 	leader, _ = needsSnapshot(c)
 	sites := slices.DeleteFunc(lockSites(c, leader), func(site rig.LockSite) bool { return slices.Contains(usual, site) })
 	for i, site := range someOf(sites) {
+		c.NextRound()
 		if i > 0 {
 			leader, _ = needsSnapshot(c)
 		}
@@ -113,6 +115,11 @@ func deposeDuring(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
 	c.Link(leader, old, rig.Pass, rig.Pass)
 	last := commit(c, leader, 1, leader)
 	c.Within(heartbeat, func() bool { return old.Applied >= last })
+	const usurped = "%v called %s with term %d, whose leader is %v."
+	if r := requestAsLeader(c, old, leader, voters[0], term); r != nil {
+		c.Test("Before any held goroutine continues, another goroutine of %v has sent a request.", old)
+		c.Blame(r, usurped, old, r.Method(), term, leader)
+	}
 
 	c.Test("The goroutines of %v continue, and all servers are connected.", old)
 	c.Connect(c.Servers...)
@@ -121,29 +128,35 @@ func deposeDuring(c *rig.Cluster, pause *rig.Pause, old *rig.Server) {
 	for _, cmd := range commands {
 		c.Expect(!cmd.Accepted || cmd.Term != term, "Start on %v accepted %v in term %d, whose leader is %v.", old, cmd, term, leader)
 	}
-	expectNoLeaderRequest(c, old, leader, voters[0], term)
+	if r := requestAsLeader(c, old, leader, voters[0], term); r != nil {
+		c.Blame(r, usurped, old, r.Method(), term, leader)
+	}
 	ok := agree(c, c.Servers...)
 	c.ExpectProgress(ok, "%s did not all apply a new command within %v. %s", names(c.Servers...), electionLimit, c.States())
 }
 
-// expectNoLeaderRequest expects that a deposed leader has sent no heartbeat or snapshot with its successor's term.
-func expectNoLeaderRequest(c *rig.Cluster, old, leader, voter *rig.Server, term int) {
+// requestAsLeader returns a heartbeat or a snapshot that a deposed leader has sent with its successor's term, or nil.
+func requestAsLeader(c *rig.Cluster, old, leader, voter *rig.Server, term int) *rig.Request {
 	beat := lastHeartbeat(c, leader, voter)
 	sent, known := beat.TermField()
 	if !known || sent != term || beat.Method() == firstMethod(c, leader, voter) {
-		return // the requests of a leader cannot be told from others
+		return nil // the requests of a leader cannot be told from others
 	}
 	for _, r := range slices.Concat(c.Requests(old, leader), c.Requests(old, voter)) {
 		sent, _ := r.TermField()
 		needsLeader := r.Method() == beat.Method() || hasSnapshot(r)
-		c.Expect(!needsLeader || sent != term, "%v called %s with term %d, whose leader is %v.", old, r.Method(), term, leader)
+		if needsLeader && sent == term {
+			return r
+		}
 	}
+	return nil
 }
 
 // compactedBeforeLock lets a leader discard entries for which a held goroutine may already have an index.
 func compactedBeforeLock(c *rig.Cluster) {
 	leader, _ := running(c, c.Servers...)
 	for _, site := range someOf(lockSites(c, leader)) {
+		c.NextRound()
 		leader, followers := currentLeader(c)
 		c.Step("%v commits two commands. The replies of %v are lost.", leader, followers[0])
 		c.Link(leader, followers[0], rig.Pass, rig.Drop)
@@ -178,6 +191,7 @@ func heartbeatBeforeLock(c *rig.Cluster) {
 	}
 	timeout := time.Since(begin)
 	for _, site := range someOf(watch.Sites) {
+		c.NextRound()
 		c.Wipe(s)
 		c.Boot(s)
 		initial := s.Term

@@ -62,6 +62,7 @@ func (kind rpcKind) atNonLeaders(c *rig.Cluster) {
 		{asCandidate, older.Term, older},
 		{asCandidate, older.Term + 1, older},
 	} {
+		c.NextRound()
 		c.Wipe(s)
 		c.Boot(s)
 		if position.role == asFollower && position.term > 0 {

@@ -37,6 +37,9 @@ type Cluster struct {
 	violated map[*Rule]bool
 	leaders  map[int]*Server // by term
 
+	round     int  // as in Record
+	restarted bool // as in Record
+
 	network
 	history
 }
@@ -80,6 +83,7 @@ func (c *Cluster) Run(scenario func(*Cluster)) {
 func (c *Cluster) record(r Record) {
 	if !c.ended {
 		r.At = time.Since(c.begin)
+		r.Round, r.Restarted = c.round, c.restarted
 		c.journal(r)
 	}
 }
@@ -139,6 +143,16 @@ func (c *Cluster) Test(format string, args ...any) {
 	c.step(Record{Text: fmt.Sprintf(format, args...), Begins: true})
 }
 
+// NextRound begins a round of a sweep, which must bring its own faults to light. A finding in a round leaves
+// out the earlier rounds.
+func (c *Cluster) NextRound() {
+	c.round++
+	c.restarted = false
+}
+
+// EndRounds begins steps that can bring a fault of any round to light.
+func (c *Cluster) EndRounds() { c.round = 0 }
+
 // Require checks a precondition of the scenario. If ok is false, it ends the scenario as
 // [Unreached], which is not a failure of the Raft. Do not name a server in the reason, because the
 // report groups runs whose reasons have the same text.
@@ -155,6 +169,15 @@ func (c *Cluster) Expect(ok bool, format string, args ...any) {
 	if !ok {
 		c.end(Failed, fmt.Sprintf(format, args...))
 	}
+	c.stopIfEnded()
+}
+
+// Blame ends the scenario as [Failed] because of a request. The finding shows the line that sent it.
+func (c *Cluster) Blame(r *Request, format string, args ...any) {
+	term, _ := r.TermField()
+	offender := Call{From: r.From.ID, To: r.To.ID, Term: term, Method: r.method}
+	c.record(Record{Kind: Failed, Text: fmt.Sprintf(format, args...), Offender: offender})
+	c.ended = true
 	c.stopIfEnded()
 }
 

@@ -51,6 +51,15 @@ var (
 		Text: "A server does not panic or exit when messages are lost, delayed or repeated, or when servers restart."}
 )
 
+// OfDelivery reports whether a single message on applyCh violates the rule, whatever the logs contain.
+func (r *Rule) OfDelivery() bool {
+	switch r {
+	case applyInOrder, applyOnce, applyOnceAdvice, snapshotAdvances, snapshotData:
+		return true
+	}
+	return false
+}
+
 // Invariants are the rules that are checked in every scenario.
 var Invariants = []*Rule{
 	electionSafety, termIncreases, stateMachineSafety, startIndex, applyInOrder, applyOnce, applyOnceAdvice,

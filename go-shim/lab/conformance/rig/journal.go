@@ -29,6 +29,15 @@ type Record struct {
 	Invariant string // if Kind is Violated, the ID of the violated [Rule]
 	Begins    bool   // the step begins the test, or the next position of a sweep
 	Exposes   bool   // the step only brings to light what an earlier step did
+	Round     int    // the round of a sweep, counting from 1; 0 outside the rounds
+	Restarted bool   // a server has restarted with its persister, in this round if there is one
+	Offender  Call   // if Kind is Failed, the request that the Raft must not have sent, if any
+}
+
+// Call identifies the first request with a method and a term from one server to another.
+type Call struct {
+	From, To, Term int
+	Method         string
 }
 
 const (

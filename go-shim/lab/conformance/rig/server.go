@@ -46,6 +46,7 @@ type Server struct {
 	current   *incarnation  // nil while the server is down
 	resume    chan struct{} // not nil while the service is paused
 	resumed   time.Time
+	hasRun    bool // with its current persister
 }
 
 // incarnation is a server from one call of Make to its crash.
@@ -85,6 +86,8 @@ func (c *Cluster) boot(s *Server) {
 	peers, ends := c.constructor.newEnds(len(c.Servers))
 	in := &incarnation{Server: s, made: make(chan struct{}), down: make(chan struct{}), ends: ends, poll: make(chan struct{}, 1)}
 	s.current, s.Applied, s.Installed = in, s.SavedSnapshot(), 0
+	c.restarted = c.restarted || s.hasRun
+	s.hasRun = true
 	c.attach(in)
 	applyCh, saved := c.constructor.newApplyCh(), s.persister
 	c.spawn(func() { in.serve(applyCh) })
@@ -138,6 +141,7 @@ func (c *Cluster) Crash(servers ...*Server) {
 func (c *Cluster) Wipe(s *Server) {
 	c.Crash(s)
 	s.persister = c.constructor.newPersister()
+	s.hasRun = false
 	clear(c.leaders)
 }
 

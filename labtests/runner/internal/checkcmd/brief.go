@@ -79,15 +79,19 @@ func (e *experiment) Brief(room int) []string {
 // briefFields returns the wrapped fields of a finding: its rule, its observation, and perhaps a line.
 func (f *Finding) briefFields() [][]string {
 	rule := cmp.Or(f.Tested, f.Violated, ruleRecord(f.shown.scenario.Rule))
-	seen := f.Seen
-	if gaveUp.MatchString(seen) {
-		seen = strings.SplitAfter(seen, ". ")[0] // the state of every server follows
-	}
-	fields := [][]string{wrapped("  - ", f.briefHeading()+". Rule: "+rule.Text), wrapped("    saw: ", seen)}
+	fields := [][]string{wrapped("  - ", f.briefHeading()+". Rule: "+rule.Text), wrapped("    saw: ", f.briefSeen())}
 	if f.keyLine != "" && !f.crashed() { // the observation has the line of a crash
 		fields = append(fields, wrapped("    ran: ", f.keyLine))
 	}
 	return fields
+}
+
+// briefSeen returns the observation without the state of every server.
+func (f *Finding) briefSeen() string {
+	if gaveUp.MatchString(f.Seen) {
+		return strings.TrimSpace(strings.SplitAfter(f.Seen, ". ")[0])
+	}
+	return f.Seen
 }
 
 func (f *Finding) briefHeading() string {

@@ -20,7 +20,7 @@ import (
 
 func printed(report *Report) string {
 	var text strings.Builder
-	report.print(&text, false)
+	report.print(&text, allFindings)
 	return strings.Join(strings.Fields(text.String()), " ")
 }
 

@@ -106,13 +106,13 @@ func checkOnce(ctx context.Context, r *runner, o *options, subject *testcmd.Subj
 func (o *options) write(report *Report) error {
 	switch o.JSON {
 	case "":
-		report.print(os.Stdout, o.Verbose)
+		report.print(os.Stdout, o.verbosity())
 		return nil
 	case "-":
-		report.print(os.Stderr, o.Verbose)
+		report.print(os.Stderr, o.verbosity())
 		return report.encode(os.Stdout)
 	}
-	report.print(os.Stdout, o.Verbose)
+	report.print(os.Stdout, o.verbosity())
 	file, err := os.Create(o.JSON)
 	if err != nil {
 		return fmt.Errorf("-json: %w", err)

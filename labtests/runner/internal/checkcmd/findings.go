@@ -3,9 +3,11 @@ package checkcmd
 import (
 	"cmp"
 	"slices"
+	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
 
+	"pontoon.dev/labrun/internal/explain/source"
 	"pontoon.dev/labrun/internal/labtree"
 )
 
@@ -30,6 +32,8 @@ type Finding struct {
 	Log      string      `json:"log,omitempty"`
 
 	shown      *result
+	record     rig.Record // of the observation
+	place      source.Place
 	advice     bool
 	keyLine    string // the one of Lines that a short report shows
 	delayed    bool   // labrun delayed a goroutine in the run
@@ -115,6 +119,11 @@ func newFinding(tree *labtree.Tree, r *result, o observation, rule *rig.Rule) *F
 	f := &Finding{
 		ID: rule.ID, Part: partName(tree, r.scenario.Part), Violated: ruleRecord(o.invariant), Scenario: r.scenario.Name, Seed: r.seed,
 		Steps: []Step{}, Seen: o.Text, Details: o.details, shown: r, advice: isAdvice(r, o),
+	}
+	f.record = o.Record
+	if len(o.details) > 0 && f.crashed() {
+		frames := strings.Join(o.details[:min(2, len(o.details))], " < ")
+		f.place = source.Place{Stack: strings.Join(strings.Fields(frames), " "), Action: "panics"}
 	}
 	if !o.inSetUp {
 		f.Tested = ruleRecord(r.scenario.Rule)

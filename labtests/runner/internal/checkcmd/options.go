@@ -52,14 +52,14 @@ func parseOptions(args []string) (*options, error) {
 	flags.StringVar(&o.Impl, "impl", "", "the Raft to check, as in labrun test (default own; pontoon in the bundled lab)")
 	flags.StringVar(&o.Root, "root", "", "Pontoon checkout, as in labrun test")
 	flags.StringVar(&o.CargoFeature, "cargo-feature", "", "build Pontoon's library with this Cargo feature, in a separate directory")
-	run := flags.String("run", "", "run only scenarios whose name or rule matches this regular expression")
+	run := flags.String("run", "", "run only scenarios whose name or rule matches this regular expression, and print their findings in full")
 	flags.Uint64Var(&o.seed, "seed", 1, "the first seed; further runs use the next ones")
 	flags.IntVar(&o.count, "count", defaultCount, "run each scenario with this many seeds")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "number of processes to run in parallel")
 	flags.DurationVar(&o.Timeout, "timeout", time.Minute, "wall-clock timeout of each run; if given, it also replaces the limit of 3s of CPU time")
 	flags.StringVar(&o.JSON, "json", "", "write the report to this file as JSON; - is standard output")
 	flags.StringVar(&o.Out, "out", "", "directory for the findings' timeline pages, traces and logs (default a new one in $TMPDIR)")
-	flags.BoolVar(&o.Verbose, "v", false, "list every scenario with its result, and print the go commands")
+	flags.BoolVar(&o.Verbose, "v", false, "print every finding in full, every scenario with its result, and the go commands")
 	parts, err := cli.ParseMixed(flags, help, args)
 	if err != nil {
 		return nil, err
@@ -94,6 +94,16 @@ func parseOptions(args []string) (*options, error) {
 		o.part = parts[0]
 	}
 	return o, nil
+}
+
+func (o *options) verbosity() verbosity {
+	switch {
+	case o.Verbose:
+		return allScenarios
+	case o.pattern.String() != "":
+		return allFindings
+	}
+	return firstFinding
 }
 
 // partsOf returns the parts of a checkout's Raft lab. Before 2021 it has no interface for snapshots.

@@ -119,8 +119,15 @@ func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
 	step := f.stepUnderTest()
 	if at < 0 {
 		step.Waited = step.Waited || more // the lines before the fault were not read
+		step.Delivered = false
 		at = len(recorded.Events) - 1
 	}
+	if sent := f.offendingSend(recorded.Events); sent >= 0 {
+		at = sent
+		step.Call = recorded.Events[sent].Message.ID
+		step.From = min(step.From, recorded.Events[sent].At)
+	}
+	f.place = cmp.Or(f.place, source.PlaceOf(recorded, at, step))
 	rule := cmp.Or(f.Violated, ruleRecord(f.shown.scenario.Rule))
 	found := explain.Finding{Rule: explain.Rule{ID: rule.ID, Title: "labrun check: " + rule.ID, Section: rule.Source, Says: rule.Text}, At: at, Because: f.Seen}
 	found.Lines, f.keyLine = source.OfStep(recorded, at, step)

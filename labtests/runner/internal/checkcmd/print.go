@@ -10,23 +10,43 @@ import (
 // width is the column at which text is wrapped.
 const width = 110
 
-func (report *Report) print(w io.Writer, verbose bool) {
-	if verbose {
+// verbosity is how much a report prints above its summary.
+type verbosity int
+
+const (
+	firstFinding verbosity = iota
+	allFindings            // and all advice
+	allScenarios           // and a line for each scenario
+)
+
+func (report *Report) print(w io.Writer, level verbosity) {
+	if level == allScenarios {
 		for _, s := range report.Scenarios {
 			fmt.Fprintf(w, "%s  %-35s %-25s %s\n", s.Part, s.Name, s.Rule, strings.TrimSuffix(s.Result+": "+s.Reason, ": "))
 		}
 		fmt.Fprintln(w)
 	}
-	for i, f := range report.Findings {
+	report.printUnreached(w)
+	bugs, repeats := distinctBugs(report.Findings)
+	findings, advice := slices.Concat(bugs, repeats), report.Advice
+	if level == firstFinding {
+		findings, advice = findings[:min(1, len(findings))], nil
+	}
+	for i, f := range findings {
 		f.print(w, fmt.Sprintf("Finding %d of %d", i+1, len(report.Findings)))
 	}
-	if len(report.Advice) > 0 {
-		fmt.Fprint(w, "Advice is about deviations that the labs allow. It does not change the exit code.\n\n")
+	for i, f := range advice {
+		f.print(w, fmt.Sprintf("Advice %d of %d", i+1, len(advice)))
 	}
-	for i, f := range report.Advice {
-		f.print(w, fmt.Sprintf("Advice %d of %d", i+1, len(report.Advice)))
-	}
-	report.printUnreached(w)
+	var verdict strings.Builder
+	report.printVerdict(&verdict)
+	last := splitLines(verdict.String())
+	summary := summaryLines(bugs, len(repeats), report.Advice, screenLines-len(last))
+	fmt.Fprintln(w, strings.Join(append(summary, last...), "\n"))
+}
+
+// printVerdict prints what was not checked, and the last line.
+func (report *Report) printVerdict(w io.Writer) {
 	if n := len(report.Unfinished); n > 0 {
 		first := report.Unfinished[0]
 		wrap(w, "", fmt.Sprintf("%s did not finish, which may hide a finding. The first was %s with seed %d: %s.", plural(n, "run"), first.Scenario, first.Seed, first.Reason))
@@ -41,9 +61,6 @@ func (report *Report) print(w io.Writer, verbose bool) {
 		case unknown:
 			fmt.Fprintf(w, "%s (%v) was not checked, because the earlier parts do not get far enough: %s.\n", p.Part, p.part, p.Reason)
 		}
-	}
-	if len(report.Findings) > 0 {
-		fmt.Fprintln(w, "One bug can cause several findings, and a finding need not be why a test of the lab fails.")
 	}
 	verdict := "FAIL"
 	if report.Passed {
@@ -79,7 +96,12 @@ func (report *Report) extent() string {
 func (f *Finding) print(w io.Writer, heading string) {
 	fmt.Fprintf(w, "%s, in scenario %s (%s)\n", heading, f.Scenario, f.Part)
 	label := "did:"
-	for _, step := range f.Steps {
+	steps := f.Steps
+	if from, to := f.harmlessRounds(); from < to {
+		omission := Step{steps[from].At, "(Earlier rounds showed no such fault, and are left out.)"}
+		steps = slices.Concat(steps[:from], []Step{omission}, steps[to:])
+	}
+	for _, step := range steps {
 		wrap(w, fmt.Sprintf("  %-9s %6.2fs  ", label, step.At), step.Text)
 		label = ""
 	}

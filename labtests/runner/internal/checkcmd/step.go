@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
+	"pontoon.dev/go-shim/trace"
 
 	"pontoon.dev/labrun/internal/explain/source"
 )
@@ -21,7 +22,9 @@ var (
 // For a finding of the set-up, it is the last one.
 func (f *Finding) stepUnderTest() source.Step {
 	step := source.Step{To: math.MaxInt64, Waited: gaveUp.MatchString(f.Seen)}
+	step.Restarted = f.record.Restarted || f.crashed() // a crash leaves no record that could say
 	if f.Violated != nil {
+		step.Delivered = invariant(f.Violated.ID).OfDelivery()
 		step.Blocked = f.Violated.ID == rig.CallsReturn.ID
 		step.Acted = !step.Blocked && f.Violated.ID != rig.Progress.ID
 	}
@@ -29,9 +32,13 @@ func (f *Finding) stepUnderTest() source.Step {
 	if len(steps) == 0 {
 		return step
 	}
+	_, round := f.harmlessRounds()
+	if round > 0 {
+		step.Round = steps[round].At
+	}
 	tested := len(steps) - 1
 	for i, r := range steps {
-		if r.Begins {
+		if r.Begins && i >= round {
 			tested = i
 		}
 	}
@@ -51,4 +58,29 @@ func (f *Finding) stepUnderTest() source.Step {
 		step.Servers = append(step.Servers, int(name[1]-'0'))
 	}
 	return step
+}
+
+// harmlessRounds returns the range of the steps in a sweep's rounds before the failed one. Both are 0 if there are none.
+func (f *Finding) harmlessRounds() (from, to int) {
+	if len(f.Steps) == 0 {
+		return 0, 0
+	}
+	steps := f.shown.steps[:len(f.Steps)]
+	last := steps[len(steps)-1].Round
+	if last <= 1 {
+		return 0, 0
+	}
+	from = slices.IndexFunc(steps, func(r rig.Record) bool { return r.Round > 0 })
+	to = slices.IndexFunc(steps, func(r rig.Record) bool { return r.Round == last })
+	return from, to
+}
+
+// offendingSend returns the position of the event that sent the request which the scenario blames, or -1.
+func (f *Finding) offendingSend(events []trace.Event) int {
+	return slices.IndexFunc(events, func(e trace.Event) bool {
+		if e.Kind != trace.Send || e.Message == nil {
+			return false
+		}
+		return f.record.Offender == rig.Call{From: e.Server, To: e.Peer, Term: int(e.Message.Term), Method: e.Message.Method}
+	})
 }

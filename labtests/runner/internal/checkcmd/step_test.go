@@ -62,3 +62,28 @@ func TestLinesShowTheWriteOfALateReply(t *testing.T) {
 		t.Error(text)
 	}
 }
+
+func TestDetailsLeaveOutHarmlessRoundsAndMake(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=votes-in-old-term", "-run", "vote-request-terms$")
+	if err != nil {
+		t.Fatal(err)
+	}
+	text := printed(report)
+	if strings.Count(text, "starts empty") != 1 || !strings.Contains(text, "Earlier rounds") {
+		t.Errorf("want only the last round: %s", text)
+	}
+	if regexp.MustCompile(`starts with|makeRaft`).MatchString(text) {
+		t.Errorf("want no line of Make: %s", text)
+	}
+}
+
+func TestDetailsShowARequestThatNoHeldGoroutineSent(t *testing.T) {
+	report, err := buggyRaft(t).check(t, "BUG=sends-after-stepping-down", "-run", "deposed-before-lock")
+	if err != nil {
+		t.Fatal(err)
+	}
+	want := regexp.MustCompile(`Before any held goroutine continues.* saw: S(\d) called .* server (\d) calls Raft.AppendEntries`)
+	if m := want.FindStringSubmatch(printed(report)); m == nil || m[1] != m[2] {
+		t.Error(printed(report))
+	}
+}

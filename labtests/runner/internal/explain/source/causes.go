@@ -70,8 +70,11 @@ func (s *selection) addSnapshotSender(step Step, server, at int) {
 }
 
 // addSender chooses the line that sent an RPC. A copy that the network made has none.
-func (s *selection) addSender(call uint64) {
-	s.force(slices.IndexFunc(s.Lines, func(l trace.Line) bool { return l.Call == call && s.records(&l, trace.Send) }))
+func (s *selection) addSender(call uint64) { s.force(s.senderOf(call)) }
+
+// senderOf returns the position of the line that sent an RPC, or -1.
+func (s *selection) senderOf(call uint64) int {
+	return slices.IndexFunc(s.Lines, func(l trace.Line) bool { return l.Call == call && s.records(&l, trace.Send) })
 }
 
 // force chooses the line at a position even if one like it has been chosen. It ignores a negative position.

@@ -22,6 +22,11 @@ type Step struct {
 	Waited   bool          // the fault is that nothing happened, so the last lines say nothing
 	Blocked  bool          // the fault is that a call did not return, which a stuck lock explains
 	Acted    bool          // the fault is a wrong action, which a stuck lock cannot explain
+
+	Delivered bool          // the fault is the first server's latest message on applyCh
+	Restarted bool          // a server has read its persister, so the lines of Make can matter
+	Round     time.Duration // the start of a sweep's round, if harmless rounds came before it
+	Call      uint64        // the ID of the request that is the fault, or 0
 }
 
 // OfStep describes what the servers did in the step under test of a scenario that failed at an event, and the
@@ -56,6 +61,7 @@ func actionsOf(t *trace.Trace, at int, step Step) (finding.Section, string) {
 		}
 	}
 	needsLast := !step.Waited || len(s.chosen) == 0
+	s.force(s.offendingLine(at, step))
 	s.addDeepestCuts(at, step)
 	s.addEarlierCuts(step)
 	if covers(t, at) && needsLast {
@@ -68,6 +74,12 @@ func actionsOf(t *trace.Trace, at int, step Step) (finding.Section, string) {
 
 func (step Step) names(server int) bool {
 	return step.Servers == nil || slices.Contains(step.Servers, server)
+}
+
+// omits reports whether a line is of a harmless round, or only initializes an empty server.
+func (step Step) omits(l *trace.Line) bool {
+	inMake := l.Kind == trace.LineInitial || (strings.HasSuffix(l.Stack, " Make") && !strings.Contains(l.Stack, "go at "))
+	return l.At < step.Round || (inMake && !step.Restarted)
 }
 
 // changesLog reports whether a line sets the log or the index of its snapshot.
@@ -151,6 +163,7 @@ func (s *selection) stepLines(at int, step Step) (positions []int) {
 		case l.Before > at || !s.isAction(l):
 		case l.At < step.From:
 			inSetUp[path(l)] = true
+		case step.omits(l):
 		default:
 			positions = append(positions, i)
 			cost[i] = s.routine(i, !inSetUp[path(l)]) + aside*Rank(l.At > step.To) + aside*Rank(!step.names(l.Server))
@@ -185,7 +198,7 @@ func (s *selection) addEarlierCuts(step Step) {
 	cuts := map[int]time.Duration{} // by server
 	for i := range s.Lines {
 		l := &s.Lines[i]
-		if l.At < step.From && changesLog(l) && s.cutsLog(i) {
+		if l.At < step.From && changesLog(l) && s.cutsLog(i) && !step.omits(l) {
 			cuts[l.Server] = l.At
 		}
 	}
@@ -203,7 +216,7 @@ func (s *selection) addLast(at int, step Step) {
 	last := &selection{Trace: s.Trace, recorded: s.recorded, chosen: map[act]int{}}
 	for i := len(s.Lines) - 1; i >= 0 && len(last.chosen) < maxLastLines; i-- {
 		l := &s.Lines[i]
-		isRecent := l.Before <= at && s.isAction(l) && step.names(l.Server)
+		isRecent := l.Before <= at && s.isAction(l) && step.names(l.Server) && !step.omits(l)
 		if isRecent || l.Kind == trace.LineEnd {
 			last.add(i, true)
 		}

@@ -1,0 +1,139 @@
+package checkcmd
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/lab/conformance/rig"
+)
+
+// screenLines leaves one line of a standard terminal for the prompt.
+const screenLines = 23
+
+// severity orders the summary. A lower value comes first.
+type severity int
+
+const (
+	crash severity = iota
+	deadlock
+	brokenInvariant
+	wrongAction
+	noProgress // which any of the others can cause
+)
+
+func (f *Finding) severity() severity {
+	switch {
+	case f.crashed():
+		return crash
+	case f.brokenRule() == rig.CallsReturn.ID:
+		return deadlock
+	case gaveUp.MatchString(f.Seen):
+		return noProgress
+	case f.Violated != nil:
+		return brokenInvariant
+	}
+	return wrongAction
+}
+
+func (f *Finding) brokenRule() string {
+	if f.Violated != nil {
+		return f.Violated.ID
+	}
+	return f.ID
+}
+
+// isSameBug reports whether two findings break the same rule at the same line, with the same callers.
+func (f *Finding) isSameBug(other *Finding) bool {
+	return f.place.Stack != "" && f.place == other.place && f.brokenRule() == other.brokenRule()
+}
+
+// distinctBugs returns the first finding of each bug, the most severe first, and the other findings.
+func distinctBugs(findings []*Finding) (bugs, repeats []*Finding) {
+	bySeverity := func(a, b *Finding) int { return cmp.Compare(a.severity(), b.severity()) }
+	for _, f := range slices.SortedStableFunc(slices.Values(findings), bySeverity) {
+		if slices.ContainsFunc(bugs, f.isSameBug) {
+			repeats = append(repeats, f)
+		} else {
+			bugs = append(bugs, f)
+		}
+	}
+	return bugs, repeats
+}
+
+// summaryLines returns the entries of the bugs and the advice in at most room lines. Advice gives way only
+// if the first bug would otherwise lose its full entry, or another bug its only line.
+func summaryLines(bugs []*Finding, repeats int, advice []*Finding, room int) []string {
+	var adviceLines []string
+	for _, f := range advice {
+		adviceLines = append(adviceLines, f.oneLine("Advice: "))
+	}
+	if len(bugs) == 0 {
+		return limit(adviceLines, room, "advice")
+	}
+	heading := "Summary. One bug can cause several entries, so fix the first and check again."
+	if repeats > 0 {
+		heading += fmt.Sprintf(" (%s left out)", plural(repeats, "duplicate"))
+	}
+	room-- // for the heading
+	needed := len(bugs[0].entry(1)) + len(bugs) - 1
+	adviceLines = limit(adviceLines, room-needed, "advice")
+	return slices.Concat([]string{heading}, bugLines(bugs, room-len(adviceLines)), adviceLines)
+}
+
+// bugLines gives as many bugs a full entry as leaves one line for each of the others. The first always gets one.
+func bugLines(bugs []*Finding, room int) []string {
+	var full, short []string
+	for i, f := range bugs {
+		entry, later := f.entry(i+1), len(bugs)-i-1
+		fits := short == nil && len(full)+len(entry)+later <= room
+		if i == 0 || fits {
+			full = append(full, entry...)
+		} else {
+			short = append(short, f.oneLine(entryNumber(i+1)))
+		}
+	}
+	return append(full, limit(short, room-len(full), "findings")...)
+}
+
+// limit replaces the lines that do not fit by one that counts them.
+func limit(lines []string, room int, noun string) []string {
+	kept := max(room, 1) - 1
+	if len(lines) <= kept+1 {
+		return lines
+	}
+	return append(lines[:kept:kept], fmt.Sprintf("Further %s: %d, which -v prints.", noun, len(lines)-kept))
+}
+
+func entryNumber(n int) string { return fmt.Sprintf("%2d. ", n) }
+
+// entry says what happened, at which line or else against which rule, and how to see the rest.
+func (f *Finding) entry(number int) []string {
+	const indent = "    "
+	lines := shorten(wrapped(entryNumber(number), f.briefSeen()), maxFieldLines)
+	context := ""
+	if f.place.Stack != "" {
+		context = f.place.Stack + " " + f.place.Action + "."
+	} else if f.Tested != nil {
+		context = "The scenario tests: " + f.Tested.Text
+	} else if f.Violated != nil {
+		context = "That violates: " + f.Violated.Text
+	}
+	if context != "" {
+		lines = append(lines, shorten(wrapped(indent, context), maxFieldLines)...)
+	}
+	return append(lines, indent+cmp.Or(f.Replay, "For the details, add -run "+f.Scenario))
+}
+
+// oneLine is the shortest form of an entry. It ends with the flag that shows the rest.
+func (f *Finding) oneLine(prefix string) string {
+	if line, _, _ := strings.Cut(f.place.Stack, " "); line != "" {
+		prefix += line + ": "
+	}
+	text, flag := []rune(prefix+strings.Join(strings.Fields(f.briefSeen()), " ")), " (-run "+f.Scenario+")"
+	if room := width - len(flag); len(text) > room {
+		text = append(text[:room-1], '…')
+	}
+	return string(text) + flag
+}

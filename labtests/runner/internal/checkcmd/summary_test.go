@@ -1,0 +1,87 @@
+package checkcmd
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"testing"
+
+	"pontoon.dev/labrun/internal/explain/source"
+)
+
+func violation(scenario, rule, line string) *Finding {
+	return &Finding{Scenario: scenario, Violated: ruleRecord(invariant(rule)), Seen: "It failed.", place: source.Place{Stack: line}}
+}
+
+func TestSummaryOrdersAndMergesFindings(t *testing.T) {
+	bugs, repeats := distinctBugs([]*Finding{
+		{Scenario: "stalls", Seen: "S0 elected no leader within 30s."},
+		{Scenario: "votes", Seen: "S0 granted its vote."},
+		violation("twice", "apply-once", "raft.go:1"),
+		violation("duplicate", "apply-once", "raft.go:1"),
+		violation("other-line", "apply-once", "raft.go:2"),
+		violation("other-rule", "apply-in-order", "raft.go:1"),
+		violation("no-line", "election-safety", ""),
+		violation("no-line-either", "election-safety", ""),
+		violation("deadlock", "calls-return", "raft.go:3"),
+		violation("panic", "no-crash", "raft.go:4"),
+	})
+	var names []string
+	for _, f := range bugs {
+		names = append(names, f.Scenario)
+	}
+	const want = "panic deadlock twice other-line other-rule no-line no-line-either votes stalls"
+	if got := strings.Join(names, " "); got != want || len(repeats) != 1 {
+		t.Errorf("got %s, and %d duplicates", got, len(repeats))
+	}
+}
+
+func TestSummaryFitsOneScreen(t *testing.T) {
+	several := func(n int) (all []*Finding) {
+		for i := range n {
+			f := violation(fmt.Sprint("scenario-", i), "apply-once", fmt.Sprint("raft.go:", i))
+			f.Seen = strings.Repeat("word ", 80)
+			all = append(all, f)
+		}
+		return all
+	}
+	for findings := 1; findings < 30; findings++ {
+		for advice := range 20 {
+			var text strings.Builder
+			(&Report{Findings: several(findings), Advice: several(advice)}).print(&text, firstFinding)
+			details, summary, _ := strings.Cut(text.String(), "Summary.")
+			if strings.Count(details, "saw:") != 1 || len(splitLines(summary)) > screenLines {
+				t.Fatalf("%d findings and %d advice:\n%s", findings, advice, &text)
+			}
+			if isComplete := strings.Count(summary, "-run ") == findings+advice; isComplete == strings.Contains(summary, "which -v prints") {
+				t.Fatalf("%d findings and %d advice are neither listed nor counted:\n%s", findings, advice, summary)
+			}
+		}
+	}
+}
+
+func TestFlagsSelectTheDetails(t *testing.T) {
+	for args, want := range map[string]verbosity{"2B": firstFinding, "-run .": allFindings, "-v": allScenarios} {
+		if o, err := parseOptions(strings.Fields(args)); err != nil || o.verbosity() != want {
+			t.Errorf("%s: want verbosity %d (%v)", args, want, err)
+		}
+	}
+}
+
+func TestSummaryNamesTheLine(t *testing.T) {
+	raft := buggyRaft(t)
+	for _, c := range []struct{ bug, scenarios, want string }{
+		{"prev-within-snapshot", "within-snap", `termAt < \S*append.go:\d+ \S*AppendEntries panics`},
+		{"start-keeps-lock", "start-on-follower", `raft.go:\d+ Start takes a lock`},
+		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+ .* sends the request`},
+		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},
+	} {
+		report, err := raft.check(t, "BUG="+c.bug, "-run", c.scenarios, "-count", "2")
+		if err != nil {
+			t.Fatal(err)
+		}
+		if !regexp.MustCompile(`Summary\..*` + c.want + `.* check -run `).MatchString(printed(report)) {
+			t.Errorf("%s: %s", c.bug, printed(report))
+		}
+	}
+}

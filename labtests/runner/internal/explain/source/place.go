@@ -1,0 +1,45 @@
+package source
+
+import (
+	"slices"
+	"strings"
+
+	"pontoon.dev/go-shim/trace"
+)
+
+// Place is the line at which a fault showed. The bug itself may be in an earlier line.
+type Place struct {
+	Stack  string // such as "raft.go:80 send < raft.go:212 ticker"; "" if the evidence has no line
+	Action string // what the line did, such as "sends the request"
+}
+
+// PlaceOf returns the line that sent the offending message of a scenario, or took the lock that stopped it.
+func PlaceOf(t *trace.Trace, at int, step Step) Place {
+	if i := newSelection(t).offendingLine(at, step); i >= 0 {
+		if step.Delivered {
+			return Place{t.Lines[i].Stack, "sends it on applyCh"}
+		}
+		return Place{t.Lines[i].Stack, "sends the request"}
+	}
+	if locks, stuck := Locks(t); stuck && step.Blocked {
+		_, stack, _ := strings.Cut(locks.Lines.Lines[0], ", at ")
+		return Place{stack, "takes a lock that was not released"}
+	}
+	return Place{}
+}
+
+// offendingLine returns the position of the line that sent the offending request or ApplyMsg, or -1.
+func (s *selection) offendingLine(at int, step Step) int {
+	if step.Call != 0 {
+		return s.senderOf(step.Call)
+	}
+	if !step.Delivered || len(step.Servers) == 0 {
+		return -1
+	}
+	for pos, e := range slices.Backward(s.Events[:max(at, 0)]) {
+		if e.Kind == trace.Receive && e.Server == step.Servers[0] {
+			return slices.IndexFunc(s.Lines, func(l trace.Line) bool { return l.Kind == trace.LineDelivery && l.Before == pos })
+		}
+	}
+	return -1
+}
