@@ -136,30 +136,32 @@ func inheritedEntries(c *rig.Cluster) {
 //	s1   1 1    1 1    1 1    1 1
 //	s2   1      1      1 1    1 2
 //	s3   1      1 2    1 2    1 2
+//
+// With five servers, s2 stands for three. They are a majority even if s1 does not count itself.
 func figure8(c *rig.Cluster) {
 	s1, followers := running(c, c.Servers...)
-	s2, s3 := followers[0], followers[1]
+	s2, s3 := followers[:len(followers)-1], followers[len(followers)-1]
 
 	c.Step("(a) %v is isolated, and appends a command.", s1)
 	c.IsolateAll()
 	old := start(c, s1, 1)[0]
 
-	c.Step("(b) %v is elected by %v, is isolated, and appends another command.", s3, s2)
-	appoint(c, rig.VotesOnly, s3, s2)
+	c.Step("(b) %v is elected by %v, is isolated, and appends another command.", s3, names(s2...))
+	appoint(c, rig.VotesOnly, s3, s2...)
 	c.IsolateAll()
 	start(c, s3, 1)
 	c.Require(old.AppliedBy == nil, "an isolated leader committed a command")
 
-	c.Test("(c) %v is elected again, and replicates its old entry to %v.", s1, s2)
-	appoint(c, rig.Pass, s1, s2)
-	c.Connect(s1, s2)
+	c.Test("(c) %v is elected again, and replicates its old entry to %v.", s1, names(s2...))
+	appoint(c, rig.Pass, s1, s2...)
+	c.Connect(without(c.Servers, s3)...)
 	if !c.Within(time.Second, func() bool { return old.AppliedBy != nil }) {
 		return
 	}
 
 	// Applying it is safe if s1 has also replicated a no-op. Then s3 cannot win.
-	c.Expose("(d) %v has applied that entry. %v asks %v for its vote.", old.AppliedBy, s3, s2)
-	if favor(c, timerLimit, rig.Pass, s3, s2) {
-		expose(c, s2, s3)
+	c.Expose("(d) %v has applied that entry. %v asks %v for a vote.", old.AppliedBy, s3, names(s2...))
+	if favor(c, timerLimit, rig.Pass, s3, s2...) {
+		expose(c, followers...)
 	}
 }

@@ -105,7 +105,7 @@ func crashAtInstall(c *rig.Cluster) {
 		c.Test("%v starts with an empty log, and crashes right after its reply to the first request that is large enough for the snapshot.", empty)
 		empty.CrashAtReply = func(r *rig.Request) bool { return r.Size >= rig.SnapshotSize && r.Term >= empty.Term }
 		c.Boot(empty)
-		c.Require(c.Within(commitLimit, func() bool { return !empty.Up() }), "no snapshot was sent")
+		c.Require(c.Within(commitLimit, func() bool { return !empty.Up() }), noSnapshot)
 		empty.CrashAtReply = nil
 	}
 	expectSaved(c, index, empty)

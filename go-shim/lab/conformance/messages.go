@@ -54,10 +54,18 @@ func heldSnapshot(c *rig.Cluster, leader, to *rig.Server) *rig.Request {
 		c.Require(c.Within(commitLimit, func() bool {
 			c.Release(slices.DeleteFunc(c.Held(leader, to), hasSnapshot)...)
 			return isHeld()
-		}), "no snapshot was sent")
+		}), noSnapshot)
 	}
 	held := c.Held(leader, to)
 	return held[slices.IndexFunc(held, hasSnapshot)]
+}
+
+// lostSnapshot is heldSnapshot, but that call and all later ones fail.
+func lostSnapshot(c *rig.Cluster, leader, to *rig.Server) *rig.Request {
+	r := heldSnapshot(c, leader, to)
+	c.Link(leader, to, rig.Drop, rig.Drop)
+	c.Lose(c.Held(leader, to)...)
+	return r
 }
 
 // rpcKind is one of Raft's three RPCs.
@@ -79,9 +87,7 @@ func (kind rpcKind) lostRequest(c *rig.Cluster, leader, to *rig.Server) (r *rig.
 	case installSnapshot:
 		c.Step("%v commits two commands.", leader)
 		snapshot(c, commit(c, leader, 2, leader), leader)
-		r = heldSnapshot(c, leader, to)
-		c.Link(leader, to, rig.Drop, rig.Drop)
-		c.Lose(c.Held(leader, to)...)
+		r = lostSnapshot(c, leader, to)
 	}
 	c.Require(leader.Leads && r.Term == leader.Term, leaderChanged)
 	// A request that was delayed before Call can be of an earlier term than its sender.

@@ -24,6 +24,8 @@ const (
 const (
 	leaderChanged = "the leader changed unexpectedly"
 	needsTerms    = "a server that cannot win did not raise its term, as with PreVote"
+	noSnapshot    = "no snapshot was sent"
+	noReply       = "no request was sent whose reply could be delayed"
 	steppedDown   = "an isolated leader stepped down, as with CheckQuorum"
 )
 

@@ -86,12 +86,14 @@ func installAtEachIndex(slowService bool) func(*rig.Cluster) {
 			}
 		}
 		c.EndRounds()
+		wasSent := slices.ContainsFunc(c.Requests(leader, s), hasSnapshot)
 		if slowService {
 			c.Test("The service of %v continues, and calls Snapshot after every command.", s)
 			s.SnapshotEvery = 1
 			s.ResumeService()
 		}
 		expectRecovery(c, s)
+		c.Require(wasSent, noSnapshot)
 	}
 }
 
@@ -239,13 +241,15 @@ func compactBeforeReplies(c *rig.Cluster, leader, s *rig.Server, index int) {
 	c.Test("The replies of %v arrive. Then only %v and %[1]v are connected, and are given a new command.", s, leader)
 	c.Require(leader.Leads, leaderChanged)
 	term, wasFollowed := leader.Term, leads(leader, s)
-	c.Release(c.Held(leader, s)...)
+	replies := c.Held(leader, s)
+	c.Release(replies...)
 	c.Sleep(instant)
 	c.Refresh(leader)
 	if wasFollowed {
 		checkStillLeads(c, leader, term)
 	}
 	expectAgreement(c, leader, s)
+	c.Require(len(replies) > 0, noReply)
 }
 
 func compactionOvertakesAck(c *rig.Cluster) {

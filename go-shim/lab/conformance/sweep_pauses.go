@@ -79,8 +79,9 @@ func deposedBeforeEncoding(c *rig.Cluster) {
 func deposedBeforeSendingSnapshot(c *rig.Cluster) {
 	leader, _ := running(c, c.Servers...)
 	usual := lockSites(c, leader)
-	leader, _ = needsSnapshot(c)
+	leader, follower := needsSnapshot(c)
 	sites := slices.DeleteFunc(lockSites(c, leader), func(site rig.LockSite) bool { return slices.Contains(usual, site) })
+	c.Require(len(sites) > 0 || slices.ContainsFunc(c.Requests(leader, follower), hasSnapshot), noSnapshot)
 	for i, site := range someOf(sites) {
 		c.NextRound()
 		if i > 0 {

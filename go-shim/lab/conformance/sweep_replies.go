@@ -106,6 +106,7 @@ func (d *delayedCalls) sweep() {
 	c.Sleep(instant)
 	d.arrive(oldAtLeader, d.answer(0))
 	expectAgreement(c, c.Servers...)
+	c.Require(len(d.terms) > 0, noReply)
 }
 
 func voteReplyTerms(c *rig.Cluster) {
@@ -153,9 +154,7 @@ func higherTermVoteReply(c *rig.Cluster) {
 	s, peer := c.Servers[0], c.Servers[1]
 	c.Step("%v starts alone, and times out several times.", peer)
 	c.Boot(peer)
-	if !campaignsIn(c, peer, peer.Term+4) {
-		return // with PreVote, an isolated server is never a candidate
-	}
+	c.Require(campaignsIn(c, peer, peer.Term+4), needsTerms)
 	term := peer.Term
 	c.Test("%v starts. Its vote request reaches %v, which is in term %d, and the reply arrives.", s, peer, term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
@@ -174,4 +173,5 @@ func higherTermSnapshotReply(c *rig.Cluster) {
 	c.Test("The snapshot of %v reaches %v, which is in term %d, and the reply arrives.", s, peer, peer.Term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
 	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !s.Leads }) }, "%v did not step down", s)
+	c.Require(slices.ContainsFunc(c.Requests(s, peer), hasSnapshot), noSnapshot)
 }

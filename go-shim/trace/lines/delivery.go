@@ -22,6 +22,9 @@ var sends = map[delivery]string{}
 // maxSends bounds sends, for channels from which no recorded receiver takes messages.
 const maxSends = 1 << 14
 
+// BeforeDelivery, if not nil, is called by [Deliver] with its channel, and may block. Set it before any Raft starts.
+var BeforeDelivery func(channel any)
+
 // Deliver notes that the calling source line is about to send a message on a Raft's applyCh, so
 // that [Delivery] can report this line when the message is received. It returns the message
 // unchanged, so that a call can wrap the expression that is sent.
@@ -29,6 +32,9 @@ const maxSends = 1 << 14
 // If evaluating that expression a second time could have side effects, pass a placeholder such as 0
 // instead. The line is then noted for any message on the channel.
 func Deliver(channel, message any) any {
+	if BeforeDelivery != nil {
+		BeforeDelivery(channel)
+	}
 	if current() == nil {
 		return message
 	}

@@ -20,6 +20,7 @@ import (
 	"pontoon.dev/go-shim/lab/conformance"
 	"pontoon.dev/go-shim/lab/conformance/rig"
 	"pontoon.dev/go-shim/trace/hook"
+	"pontoon.dev/go-shim/trace/lines"
 )
 
 // Run runs the scenarios that the environment variable [rig.ScenariosEnv] lists. If it lists
@@ -32,6 +33,7 @@ func Run(t *testing.T, impl string, constructor any, year int, condInstall bool)
 	if year >= 2026 {
 		lab.NewProcess = simulateProcesses()
 	}
+	lines.BeforeDelivery = sending
 	all, names := conformance.Slots, strings.Fields(os.Getenv(rig.ScenariosEnv))
 	var slots []int
 	for slot, scenario := range all {
@@ -108,6 +110,13 @@ func Saved(persister any) {
 func Locking(raft any) {
 	if c := cluster.Load(); c != nil {
 		c.Locking(raft)
+	}
+}
+
+// sending lets the running scenario hold a goroutine that is about to send an ApplyMsg.
+func sending(channel any) {
+	if c := cluster.Load(); c != nil {
+		c.Sending(channel)
 	}
 }
 

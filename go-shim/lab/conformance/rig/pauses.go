@@ -25,6 +25,7 @@ type Pause struct {
 	of     *incarnation
 	site   LockSite
 	calls  bool
+	sends  bool
 	resume chan struct{}
 	names  map[callStack]LockSite
 }
@@ -41,6 +42,9 @@ func (c *Cluster) PauseAtLock(s *Server, site LockSite) *Pause {
 
 // PauseAtCall holds each goroutine of a server that sends an RPC, before Call has encoded the arguments.
 func (c *Cluster) PauseAtCall(s *Server) *Pause { return c.beginPause(s, &Pause{calls: true}) }
+
+// PauseAtSend holds the next goroutine of a server that is about to send on applyCh. Others can overtake it.
+func (c *Cluster) PauseAtSend(s *Server) *Pause { return c.beginPause(s, &Pause{sends: true}) }
 
 func (c *Cluster) beginPause(s *Server, p *Pause) *Pause {
 	p.of = s.current
@@ -74,7 +78,7 @@ func (in *incarnation) isPaused() bool {
 // Locking tells the cluster that the calling goroutine is about to take a lock of a Raft, which is a pointer.
 func (c *Cluster) Locking(raft any) {
 	p := c.pause.Load()
-	if p == nil || raft != any(p.of.raft) {
+	if p == nil || p.sends || raft != any(p.of.raft) {
 		return
 	}
 	var stack callStack
@@ -94,6 +98,19 @@ func (c *Cluster) Locking(raft any) {
 		p.Sites = append(p.Sites, site)
 	}
 	if site == p.site {
+		p.hold()
+	}
+}
+
+// Sending tells the cluster that the calling goroutine is about to send an ApplyMsg on a channel.
+func (c *Cluster) Sending(channel any) {
+	p := c.pause.Load()
+	if p == nil || !p.sends || reflect.ValueOf(channel).Pointer() != p.of.applyCh {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if p.Held == 0 {
 		p.hold()
 	}
 }

@@ -57,8 +57,9 @@ type incarnation struct {
 	down     chan struct{} // closed at the crash
 	process  *Process      // nil if the lab has Kill
 	ends     []any
-	lastCall string // the last call into the Raft that returned, apart from GetState
-	failing  int    // RPCs that are about to return false
+	applyCh  uintptr // the channel's address
+	lastCall string  // the last call into the Raft that returned, apart from GetState
+	failing  int     // RPCs that are about to return false
 
 	poll     chan struct{} // asks for a call of GetState
 	observed chan struct{} // closed when the next one has returned; nil if no goroutine waits
@@ -90,6 +91,7 @@ func (c *Cluster) boot(s *Server) {
 	s.hasRun = true
 	c.attach(in)
 	applyCh, saved := c.constructor.newApplyCh(), s.persister
+	in.applyCh = applyCh.Pointer()
 	c.spawn(func() { in.serve(applyCh) })
 	c.spawn(func() {
 		if c.Lab.NewProcess != nil {

@@ -39,8 +39,8 @@ func TestRaftWithPreVoteReachesMostScenarios(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := "as with PreVote: random-timeouts, vote-after-stepping-down, denied-votes, term-from-denied-vote ok"
-	if report.count(passed) != len(conformance.Scenarios)-4 || !strings.Contains(printed(report), want) {
+	want := "as with PreVote: random-timeouts, vote-after-stepping-down, higher-term-vote-reply and 2 more ok"
+	if report.count(passed) != len(conformance.Scenarios)-5 || !strings.Contains(printed(report), want) {
 		t.Error(printed(report))
 	}
 }
@@ -92,6 +92,7 @@ func TestReports(t *testing.T) {
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
 		{"check-quorum+short-timeouts", "-count 3 -run terms-at-leader", 0, false, `as with CheckQuorum: .* 3 not reached`},
+		{"snapshot-after-rejection", "-run install-at-each-index$", 0, false, `no snapshot was sent: install-at-each-index FAIL`},
 		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
 		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
 		{"snapshot-reply-deposes", "-run overtakes-install", 0, true, `Advice 1 of 1, .* keeps-leading`},

@@ -220,6 +220,12 @@ var detects = map[string]string{
 	"reply-reads-log":       "compaction-overtakes-rejection compaction-overtakes-ack",
 	"matches-own-snapshot":  "compaction-overtakes-install",
 
+	"snapshot-after-rejection+installs-applied": "delayed-installs",
+	"install-trusts-last-entry":                 "conflicting-installs",
+	"two-senders":                               "held-before-apply",
+	"clears-pending-late":                       "one-message-at-a-time",
+	"commits-old-term+counts-itself-late":       "old-entry-on-most-followers",
+
 	"erases-before-save":            "each-save-of-append each-save-of-election each-save-of-conflict",
 	"saves-state-first":             "each-save-of-snapshot each-save-of-install",
 	"saves-before-reading-snapshot": "each-save-of-restart",
