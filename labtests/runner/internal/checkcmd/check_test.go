@@ -93,7 +93,7 @@ func TestReports(t *testing.T) {
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
 		{"check-quorum+short-timeouts", "-count 3 -run terms-at-leader", 0, false, `as with CheckQuorum: .* 3 not reached`},
 		{"snapshot-after-rejection", "-run install-at-each-index$", 0, false, `no snapshot was sent: install-at-each-index FAIL`},
-		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly`},
+		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly.* Advice: A leader backs up by .* \(-run long-conflict\) ok`},
 		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
 		{"snapshot-reply-deposes", "-run overtakes-install", 0, true, `Advice 1 of 1, .* keeps-leading`},
 		{"any-candidate-deposes", "-run rival-asks", 0, true, `Advice 1 of 1, .* stopped leading after the request.* keeps-leading`},

@@ -22,7 +22,8 @@ var (
 // For a finding of the set-up, it is the last one.
 func (f *Finding) stepUnderTest() source.Step {
 	step := source.Step{To: math.MaxInt64, Waited: gaveUp.MatchString(f.Seen)}
-	step.Restarted = f.record.Restarted || f.crashed() // a crash leaves no record that could say
+	step.Restarted = f.record.Restarted
+	step.Crashed = f.crashed()
 	if f.Violated != nil {
 		step.Delivered = invariant(f.Violated.ID).OfDelivery()
 		step.Blocked = f.Violated.ID == rig.CallsReturn.ID

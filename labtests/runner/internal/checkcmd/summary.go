@@ -29,7 +29,7 @@ func (f *Finding) severity() severity {
 		return crash
 	case f.brokenRule() == rig.CallsReturn.ID:
 		return deadlock
-	case gaveUp.MatchString(f.Seen):
+	case gaveUp.MatchString(f.briefSeen()):
 		return noProgress
 	case f.Violated != nil:
 		return brokenInvariant
@@ -67,7 +67,7 @@ func distinctBugs(findings []*Finding) (bugs, repeats []*Finding) {
 func summaryLines(bugs []*Finding, repeats int, advice []*Finding, room int) []string {
 	var adviceLines []string
 	for _, f := range advice {
-		adviceLines = append(adviceLines, f.oneLine("Advice: "))
+		adviceLines = append(adviceLines, f.oneLine("Advice: ", f.recommendation()))
 	}
 	if len(bugs) == 0 {
 		return limit(adviceLines, room, "advice")
@@ -91,7 +91,7 @@ func bugLines(bugs []*Finding, room int) []string {
 		if i == 0 || fits {
 			full = append(full, entry...)
 		} else {
-			short = append(short, f.oneLine(entryNumber(i+1)))
+			short = append(short, f.oneLine(entryNumber(i+1), f.briefSeen()))
 		}
 	}
 	return append(full, limit(short, room-len(full), "findings")...)
@@ -126,14 +126,26 @@ func (f *Finding) entry(number int) []string {
 	return append(lines, indent+cmp.Or(f.Replay, "For the details, add -run "+f.Scenario))
 }
 
+// recommendation returns the first sentence of the rule that a piece of advice is about. Its observation
+// would make sense only with the steps.
+func (f *Finding) recommendation() string {
+	for _, rule := range []*RuleRecord{f.Violated, f.Tested} {
+		if rule != nil && rule.ID == f.ID {
+			return strings.SplitAfter(rule.Text, ". ")[0]
+		}
+	}
+	return f.briefSeen()
+}
+
 // oneLine is the shortest form of an entry. It ends with the flag that shows the rest.
-func (f *Finding) oneLine(prefix string) string {
+func (f *Finding) oneLine(prefix, sentence string) string {
 	if line, _, _ := strings.Cut(f.place.Stack, " "); line != "" {
 		prefix += line + ": "
 	}
-	text, flag := []rune(prefix+strings.Join(strings.Fields(f.briefSeen()), " ")), " (-run "+f.Scenario+")"
+	text := prefix + strings.Join(strings.Fields(sentence), " ")
+	flag := " (-run " + f.Scenario + ")"
 	if room := width - len(flag); len(text) > room {
-		text = append(text[:room-1], '…')
+		text = text[:strings.LastIndexByte(text[:room-1], ' ')] + " …" // the prefix has a space
 	}
-	return string(text) + flag
+	return text + flag
 }

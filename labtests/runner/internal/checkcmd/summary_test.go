@@ -72,6 +72,7 @@ func TestSummaryNamesTheLine(t *testing.T) {
 	raft := buggyRaft(t)
 	for _, c := range []struct{ bug, scenarios, want string }{
 		{"prev-within-snapshot", "within-snap", `termAt < \S*append.go:\d+ \S*AppendEntries panics`},
+		{"exits-in-install", "install-prefix", `bugs.go:\d+ quit < snapshot.go:\d+ InstallSnapshot ends the process`},
 		{"start-keeps-lock", "start-on-follower", `raft.go:\d+ Start takes a lock`},
 		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+ .* sends the request`},
 		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},

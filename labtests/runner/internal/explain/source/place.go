@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"pontoon.dev/go-shim/trace"
+	"pontoon.dev/labrun/internal/explain/model"
 )
 
 // Place is the line at which a fault showed. The bug itself may be in an earlier line.
@@ -13,8 +14,11 @@ type Place struct {
 	Action string // what the line did, such as "sends the request"
 }
 
-// PlaceOf returns the line that sent the offending message of a scenario, or took the lock that stopped it.
+// PlaceOf returns the line that ended a scenario's process, sent its offending message, or took the lock that stopped it.
 func PlaceOf(t *trace.Trace, at int, step Step) Place {
+	if end := model.EndOf(t); end >= 0 && step.Crashed {
+		return Place{t.Lines[end].Stack, "ends the process"}
+	}
 	if i := newSelection(t).offendingLine(at, step); i >= 0 {
 		if step.Delivered {
 			return Place{t.Lines[i].Stack, "sends it on applyCh"}

@@ -23,6 +23,7 @@ type Step struct {
 	Blocked  bool          // the fault is that a call did not return, which a stuck lock explains
 	Acted    bool          // the fault is a wrong action, which a stuck lock cannot explain
 
+	Crashed   bool          // the fault is a panic or an exit
 	Delivered bool          // the fault is the first server's latest message on applyCh
 	Restarted bool          // a server has read its persister, so the lines of Make can matter
 	Round     time.Duration // the start of a sweep's round, if harmless rounds came before it
@@ -79,7 +80,8 @@ func (step Step) names(server int) bool {
 // omits reports whether a line is of a harmless round, or only initializes an empty server.
 func (step Step) omits(l *trace.Line) bool {
 	inMake := l.Kind == trace.LineInitial || (strings.HasSuffix(l.Stack, " Make") && !strings.Contains(l.Stack, "go at "))
-	return l.At < step.Round || (inMake && !step.Restarted)
+	makeMatters := step.Restarted || step.Crashed
+	return l.At < step.Round || (inMake && !makeMatters)
 }
 
 // changesLog reports whether a line sets the log or the index of its snapshot.
