@@ -44,9 +44,14 @@ func (f *Finding) brokenRule() string {
 	return f.ID
 }
 
-// isSameBug reports whether two findings break the same rule at the same line, with the same callers.
+// isSameBug reports whether two findings break the same rule at the same line. Different callers make
+// different bugs, because many share an accessor of the log. A line that was reached without a caller matches any.
 func (f *Finding) isSameBug(other *Finding) bool {
-	return f.place.Stack != "" && f.place == other.place && f.brokenRule() == other.brokenRule()
+	if f.place.Stack == "" || f.brokenRule() != other.brokenRule() {
+		return false
+	}
+	a, b := f.place.Stack+" < ", other.place.Stack+" < "
+	return strings.HasPrefix(a, b) || strings.HasPrefix(b, a)
 }
 
 // distinctBugs returns the first finding of each bug, the most severe first, and the other findings.

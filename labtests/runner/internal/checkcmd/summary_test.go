@@ -19,7 +19,9 @@ func TestSummaryOrdersAndMergesFindings(t *testing.T) {
 		{Scenario: "votes", Seen: "S0 granted its vote."},
 		violation("twice", "apply-once", "raft.go:1"),
 		violation("duplicate", "apply-once", "raft.go:1"),
-		violation("other-line", "apply-once", "raft.go:2"),
+		violation("duplicate-with-caller", "apply-once", "raft.go:1 < raft.go:7"),
+		violation("other-line", "apply-once", "raft.go:12 < raft.go:8"),
+		violation("other-caller", "apply-once", "raft.go:12 < raft.go:9"),
 		violation("other-rule", "apply-in-order", "raft.go:1"),
 		violation("no-line", "election-safety", ""),
 		violation("no-line-either", "election-safety", ""),
@@ -30,8 +32,8 @@ func TestSummaryOrdersAndMergesFindings(t *testing.T) {
 	for _, f := range bugs {
 		names = append(names, f.Scenario)
 	}
-	const want = "panic deadlock twice other-line other-rule no-line no-line-either votes stalls"
-	if got := strings.Join(names, " "); got != want || len(repeats) != 1 {
+	const want = "panic deadlock twice other-line other-caller other-rule no-line no-line-either votes stalls"
+	if got := strings.Join(names, " "); got != want || len(repeats) != 2 {
 		t.Errorf("got %s, and %d duplicates", got, len(repeats))
 	}
 }
