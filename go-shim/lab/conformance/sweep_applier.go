@@ -91,13 +91,13 @@ func heldBeforeApply(c *rig.Cluster) {
 		c.Test("The next goroutine of %v that is about to send on applyCh is held.", b.follower)
 		pause := c.PauseAtSend(b.follower)
 		round.held()
-		c.Require(c.Within(time.Second, func() bool { return pause.Held > 0 }), "no send on applyCh could be held")
+		c.AppliesIf(c.Within(time.Second, func() bool { return pause.Held > 0 }), "no send on applyCh could be held")
 		round.next()
 		c.Step("That goroutine continues, and the cluster is given a new command.")
 		pause.End()
 		expectAgreement(c, c.Servers...)
 	}
-	c.Require(b.hadSnapshot, noSnapshot)
+	c.AppliesIf(b.hadSnapshot, noSnapshot)
 }
 
 // oneMessageAtATime lets snapshots arrive while the applier waits to send a snapshot, and a command of a batch.
@@ -122,5 +122,5 @@ func oneMessageAtATime(c *rig.Cluster) {
 		s.ResumeService()
 		expectAgreement(c, c.Servers...)
 	}
-	c.Require(b.hadSnapshot, noSnapshot)
+	c.AppliesIf(b.hadSnapshot, noSnapshot)
 }

@@ -40,7 +40,7 @@ func delayedInstalls(c *rig.Cluster) {
 		c.Repeat(r)
 	}
 	c.Within(heartbeat, func() bool { return s.Applied == last })
-	c.Require(s.Applied > indexes[0], "the leader sent no committed entries to a follower that did not reply")
+	c.AppliesIf(s.Applied > indexes[0], "the leader sent no committed entries to a follower that did not reply")
 	for i, r := range snapshots {
 		c.Require(s.Term == r.Term, leaderChanged)
 		c.Test("%v has applied index %d, and receives the snapshot that was sent after Snapshot(%d).", s, s.Applied, indexes[i])
@@ -67,5 +67,5 @@ func conflictingInstalls(c *rig.Cluster) {
 		expectRecovery(c, s)
 		wasSent = wasSent || slices.ContainsFunc(c.Requests(f.leader, s), hasSnapshot)
 	}
-	c.Require(wasSent, noSnapshot)
+	c.AppliesIf(wasSent, noSnapshot)
 }

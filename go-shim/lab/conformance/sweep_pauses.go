@@ -81,7 +81,7 @@ func deposedBeforeSendingSnapshot(c *rig.Cluster) {
 	usual := lockSites(c, leader)
 	leader, follower := needsSnapshot(c)
 	sites := slices.DeleteFunc(lockSites(c, leader), func(site rig.LockSite) bool { return slices.Contains(usual, site) })
-	c.Require(len(sites) > 0 || slices.ContainsFunc(c.Requests(leader, follower), hasSnapshot), noSnapshot)
+	c.AppliesIf(len(sites) > 0 || slices.ContainsFunc(c.Requests(leader, follower), hasSnapshot), noSnapshot)
 	for i, site := range someOf(sites) {
 		c.NextRound()
 		if i > 0 {

@@ -106,7 +106,7 @@ func (d *delayedCalls) sweep() {
 	c.Sleep(instant)
 	d.arrive(oldAtLeader, d.answer(0))
 	expectAgreement(c, c.Servers...)
-	c.Require(len(d.terms) > 0, noReply)
+	c.AppliesIf(len(d.terms) > 0, noReply)
 }
 
 func voteReplyTerms(c *rig.Cluster) {
@@ -154,7 +154,7 @@ func higherTermVoteReply(c *rig.Cluster) {
 	s, peer := c.Servers[0], c.Servers[1]
 	c.Step("%v starts alone, and times out several times.", peer)
 	c.Boot(peer)
-	c.Require(campaignsIn(c, peer, peer.Term+4), needsTerms)
+	c.AppliesIf(campaignsIn(c, peer, peer.Term+4), needsTerms)
 	term := peer.Term
 	c.Test("%v starts. Its vote request reaches %v, which is in term %d, and the reply arrives.", s, peer, term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
@@ -169,9 +169,9 @@ func higherTermSnapshotReply(c *rig.Cluster) {
 	s, peer := needsSnapshot(c)
 	c.Step("%v is isolated, and the others elect a leader.", s)
 	settle(c, without(c.Servers, s)...)
-	c.Require(s.Leads, steppedDown)
+	c.AppliesIf(s.Leads, steppedDown)
 	c.Test("The snapshot of %v reaches %v, which is in term %d, and the reply arrives.", s, peer, peer.Term)
 	c.Link(s, peer, rig.Pass, rig.Pass)
 	c.Eventually(func() bool { return c.Within(3*time.Second, func() bool { return !s.Leads }) }, "%v did not step down", s)
-	c.Require(slices.ContainsFunc(c.Requests(s, peer), hasSnapshot), noSnapshot)
+	c.AppliesIf(slices.ContainsFunc(c.Requests(s, peer), hasSnapshot), noSnapshot)
 }

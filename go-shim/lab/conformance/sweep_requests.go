@@ -159,10 +159,10 @@ func (kind rpcKind) checkTimer(c *rig.Cluster, r *rig.Request) {
 // atLeader delivers one request to a leader of a lower term, and again when that server leads a higher one.
 func (kind rpcKind) atLeader(c *rig.Cluster) {
 	s, leader, voter := replaced(c)
-	c.Require(s.Leads, steppedDown)
+	c.AppliesIf(s.Leads, steppedDown)
 	r := kind.lostRequest(c, leader, s)
 	c.Refresh(s)
-	c.Require(s.Leads && s.Term < r.Term, "the old leader stepped down before the request could arrive")
+	c.AppliesIf(s.Leads && s.Term < r.Term, "the old leader stepped down before the request could arrive")
 	c.Test("%v, the leader of term %d, receives a %s of term %d.", s, s.Term, kind, r.Term)
 	kind.expectHandled(c, r, asLeader)
 

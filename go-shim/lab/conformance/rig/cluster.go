@@ -163,6 +163,16 @@ func (c *Cluster) Require(ok bool, reason string) {
 	c.stopIfEnded()
 }
 
+// AppliesIf is [Cluster.Require] for a premise that some correct designs never meet. A check can pass even if
+// all its scenarios end here.
+func (c *Cluster) AppliesIf(ok bool, reason string) {
+	if !ok {
+		c.record(Record{Kind: Unreached, Text: reason, Exempt: true})
+		c.ended = true
+	}
+	c.stopIfEnded()
+}
+
 // Expect ends the scenario as [Failed] if ok is false. format and args give the failure message,
 // which should state what was observed and not guess at the cause.
 func (c *Cluster) Expect(ok bool, format string, args ...any) {

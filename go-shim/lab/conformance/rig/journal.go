@@ -31,6 +31,7 @@ type Record struct {
 	Exposes   bool   // the step only brings to light what an earlier step did
 	Round     int    // the round of a sweep, counting from 1; 0 outside the rounds
 	Restarted bool   // a server has restarted with its persister, in this round if there is one
+	Exempt    bool   // if Kind is Unreached, the scenario does not apply to the design of this Raft
 	Offender  Call   // if Kind is Failed, the request that the Raft must not have sent, if any
 }
 

@@ -91,8 +91,10 @@ func TestReports(t *testing.T) {
 		// A set-up that is not reached is no finding.
 		{"followers-never-commit", "-run figure-8|start-on-leader", 0, true, `say nothing about their rules: - a command of the set-up was not applied: figure-8 ok`},
 		{"followers-never-commit", "-run figure-8", 0, false, `0 of 1 scenario passed, 1 not reached \(\d seeds?, `},
-		{"check-quorum+short-timeouts", "-count 3 -run terms-at-leader", 0, false, `as with CheckQuorum: .* 3 not reached`},
-		{"snapshot-after-rejection", "-run install-at-each-index$", 0, false, `no snapshot was sent: install-at-each-index FAIL`},
+		// A sweep that does not apply to a correct design does not fail the check.
+		{"pre-vote", "-run higher-term-vote-reply", 0, true, `as with PreVote: higher-term-vote-reply ok`},
+		{"check-quorum+short-timeouts", "-count 3 -run terms-at-leader", 0, true, `as with CheckQuorum: .* 3 not reached`},
+		{"snapshot-after-rejection", "-run install-at-each-index$", 0, true, `no snapshot was sent: install-at-each-index ok`},
 		{"backs-up-by-one", "-run long-conflict", 0, true, `Advice 1 of 1, .* tests: backs-up-quickly.* Advice: A leader backs up by .* \(-run long-conflict\) ok`},
 		{"snapshot-keeps-timer", "-run snapshot-terms$", 0, true, `Advice 1 of 1, .* that snapshot kept arriving.* timer-restarts`},
 		{"snapshot-reply-deposes", "-run overtakes-install", 0, true, `Advice 1 of 1, .* keeps-leading`},

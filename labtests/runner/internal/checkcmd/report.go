@@ -64,7 +64,12 @@ type ScenarioRecord struct {
 	Reason string `json:"reason,omitempty"` // why it was not reached
 	Passed int    `json:"passed"`           // runs
 	Runs   int    `json:"runs"`             // fewer than Report.Seeds if labrun stopped early
+
+	exempt bool // a run found that the scenario does not apply to this Raft
 }
+
+// ran reports whether a run got far enough to test the Raft, or to find that the scenario does not apply.
+func (s ScenarioRecord) ran() bool { return s.Runs > 0 && (s.Result != unreached || s.exempt) }
 
 func newReport(o *options, subject *testcmd.Subject, pkg string) *Report {
 	return &Report{
@@ -106,6 +111,7 @@ func summarize(results []*result) ScenarioRecord {
 		record.Result = order[max(slices.Index(order, record.Result), slices.Index(order, to))]
 	}
 	for _, r := range results {
+		record.exempt = record.exempt || r.exempt
 		if r.passed {
 			worsen(passed)
 		}
@@ -142,7 +148,7 @@ func (report *Report) finish(named bool) {
 	report.Wall = time.Since(report.Started).Seconds()
 	report.Passed = len(report.Findings) == 0 && len(report.Unfinished) == 0 && len(report.Scenarios) > 0 && !report.Interrupted
 	for _, p := range report.Parts {
-		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.Runs > 0 && s.Result != unreached })
+		ran := slices.ContainsFunc(report.Scenarios, func(s ScenarioRecord) bool { return s.Part == p.Part && s.ran() })
 		if !ran && (named || p.Status == checked) {
 			report.Passed = false
 		}

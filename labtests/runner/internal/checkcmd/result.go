@@ -25,6 +25,7 @@ type result struct {
 	observations []observation
 	passed       bool   // it ran to its end
 	unreached    string // why it did not, if the scenario gave up
+	exempt       bool   // it gave up because it does not apply to this Raft
 	unfinished   string // why it did not, if labrun gave up
 	unusable     string // why no scenario can run
 }
@@ -76,7 +77,7 @@ func newResult(scenario *conformance.Scenario, run *passes.Run, journal []rig.Re
 			r.observe(record)
 			ended = true
 		case rig.Unreached:
-			r.unreached, ended = record.Text, true
+			r.unreached, r.exempt, ended = record.Text, record.Exempt, true
 		case rig.Aborted:
 			r.unfinished, ended = record.Text, true
 		case rig.Passed:
