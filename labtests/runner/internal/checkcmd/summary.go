@@ -79,7 +79,7 @@ func summaryLines(bugs []*Finding, repeats int, advice []*Finding, room int) []s
 	}
 	heading := "Summary. One bug can cause several entries, so fix the first and check again."
 	if repeats > 0 {
-		heading += fmt.Sprintf(" (%s left out)", plural(repeats, "duplicate"))
+		heading += fmt.Sprintf(" (%d more at these lines: see -v)", repeats)
 	}
 	room-- // for the heading
 	needed := len(bugs[0].entry(1)) + len(bugs) - 1

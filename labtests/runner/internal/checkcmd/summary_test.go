@@ -77,7 +77,9 @@ func TestSummaryNamesTheLine(t *testing.T) {
 		{"exits-in-install", "install-prefix", `bugs.go:\d+ quit < snapshot.go:\d+ InstallSnapshot ends the process`},
 		{"start-keeps-lock", "start-on-follower", `raft.go:\d+ Start takes a lock`},
 		{"heartbeat-after-unlock", "deposed-before-lock", `append.go:\d+ .* sends the request`},
-		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 duplicate left out.* raft.go:\d+ applier.* sends it on applyCh`},
+		{"wrong-snapshot-index", "install-prefix|from-restarted", `1 more at these lines.* raft.go:\d+ applier.* sends it on applyCh`},
+		// Two bugs can show at the same line, so the second is no duplicate.
+		{"install-drops-data+snapshot-not-read", "install-from-", `\(1 more at these lines: see -v\)`},
 	} {
 		report, err := raft.check(t, "BUG="+c.bug, "-run", c.scenarios, "-count", "2")
 		if err != nil {
