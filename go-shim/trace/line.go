@@ -82,7 +82,8 @@ const (
 	LinePending
 	// LineGuard marks the condition of an if statement. Name is its source, and Text is its result and its
 	// operands. It belongs to the log index Value of a service, or to the RPC Call. Elsewhere in Raft, only
-	// the last evaluation before the test failed is recorded, and Age is how long ago that was.
+	// the last evaluation before the test failed is recorded, and Age is how long ago that was. A condition
+	// in a handler of Raft is recorded with the reply, and also has an Age.
 	LineGuard
 	// LineRange marks a loop over the map Name, which a service ran for the entry with the index Value.
 	LineRange

@@ -1,6 +1,7 @@
 package conformance
 
 import (
+	"fmt"
 	"slices"
 	"time"
 
@@ -18,7 +19,7 @@ var (
 		Text: "A connected majority elects a leader, whatever the other servers do."}
 	heartbeats = &rig.Rule{ID: "heartbeats", Source: "§5.2", Guide: "timers",
 		Text: "A leader's heartbeats keep its followers in its term, and from starting elections."}
-	stepsDown = &rig.Rule{ID: "steps-down", Source: "§5.1, §5.2",
+	stepsDown = &rig.Rule{ID: "steps-down", Source: "§5.1, §5.2", Guide: "isolated-server",
 		Text: "A server becomes a follower when a request has a higher term, or is from the leader of its own term."}
 )
 
@@ -110,30 +111,45 @@ func steady(c *rig.Cluster, servers ...*rig.Server) (leader *rig.Server, followe
 
 // expectStableLeader expects that no server leaves the leader's term.
 func expectStableLeader(c *rig.Cluster, leader *rig.Server, followers ...*rig.Server) {
-	term, begin := leader.Term, time.Now()
-	var left *rig.Server
-	c.Within(4*time.Second, func() bool {
-		for _, s := range followers {
-			if s.Term > term {
-				left = s
-			}
-		}
-		return left != nil || !leader.Leads || leader.Term != term
-	})
-	after := time.Since(begin).Round(time.Millisecond)
-	if left != nil {
-		last := "no request"
-		for _, r := range c.Requests(leader, left) {
-			if r.Handled && r.ByLeader && r.Term == term {
-				last = "the last request " + time.Since(r.Sent).Round(time.Millisecond).String() + " earlier"
-			}
-		}
-		c.Expect(false, "After %v, %v had left term %d. It had received %s from that term's leader, %v.", after, left, term, last, leader)
-	}
-	c.Expect(leader.Leads && leader.Term == term, "After %v, %v no longer led term %d. %s", after, leader, term, c.States())
+	term := leader.Term
+	watchTerm(c, leader, followers...)
+	expectSameLeader(c, term, leader, followers...)
+}
+
+// watchTerm waits for several election timeouts, or until the leader steps down or a follower leaves its term.
+func watchTerm(c *rig.Cluster, leader *rig.Server, followers ...*rig.Server) {
+	term := leader.Term
+	c.Within(4*time.Second, func() bool { return leader.Term != term || !leads(leader, followers...) })
+}
+
+// expectSameLeader expects that the leader still leads a term, and that the followers are in it.
+func expectSameLeader(c *rig.Cluster, term int, leader *rig.Server, followers ...*rig.Server) {
 	for _, s := range followers {
-		c.Expect(s.Term == term, "After %v, %v was still in term %d, and its leader %v in term %d.", after, s, s.Term, leader, term)
+		c.Expect(s.Term <= term, "%v had left term %d, whose leader was %v. %s", s, term, leader, describeHeartbeats(c.Requests(leader, s), term))
 	}
+	c.Expect(leader.Leads && leader.Term == term, "%v no longer led term %d. %s", leader, term, c.States())
+	for _, s := range followers {
+		c.Expect(s.Term == term, "%v was still in term %d, and its leader %v in term %d.", s, s.Term, leader, term)
+	}
+}
+
+// describeHeartbeats says when a follower last received a request of a term's leader, and how often those were sent.
+func describeHeartbeats(requests []*rig.Request, term int) string {
+	text := "It had received no request from that leader."
+	requests = slices.DeleteFunc(slices.Clone(requests), func(r *rig.Request) bool { return !r.ByLeader || r.Term != term })
+	var longest time.Duration
+	for i, r := range requests {
+		if r.Handled {
+			text = fmt.Sprintf("It had received that leader's last request %v earlier.", time.Since(r.Sent).Round(time.Millisecond))
+		}
+		if i > 0 {
+			longest = max(longest, r.Sent.Sub(requests[i-1].Sent).Round(time.Millisecond))
+		}
+	}
+	if longest > 0 {
+		text += fmt.Sprintf(" Until then, the heartbeats were up to %v apart.", longest)
+	}
+	return text
 }
 
 func idleLeader(c *rig.Cluster) {
@@ -204,9 +220,13 @@ func defeated(c *rig.Cluster) (winner, loser, voter *rig.Server) {
 }
 
 func candidateMeetsLeader(c *rig.Cluster) {
-	winner, loser, _ := defeated(c)
-	c.Test("%v, which was a candidate in term %d, keeps receiving that term's heartbeats.", loser, winner.Term)
-	expectStableLeader(c, winner, loser)
+	winner, loser, voter := defeated(c)
+	term := winner.Term
+	c.Test("%v, which was a candidate in term %d, keeps receiving that term's heartbeats.", loser, term)
+	watchTerm(c, winner, loser)
+	deposedByVoter := !winner.Leads && voter.Term > term && loser.Term == term
+	c.Require(!deposedByVoter, "the third server started an election") // idle-leader tests that
+	expectSameLeader(c, term, winner, loser)
 }
 
 // demoted returns a former leader that has become a follower, and the third server.

@@ -12,9 +12,9 @@ var (
 		Text: "A leader sends its snapshot to a follower that needs discarded entries. The follower delivers it on applyCh, and continues after it."}
 	savesInstalled = &rig.Rule{ID: "saves-installed", Source: "Figure 13, step 5",
 		Text: "A follower saves a snapshot before it acknowledges it."}
-	discardsConflicting = &rig.Rule{ID: "discards-conflicting", Source: "Figure 13, step 7",
+	discardsConflicting = &rig.Rule{ID: "discards-conflicting", Source: "Figure 13, step 7", Guide: "snapshot-meets-append",
 		Text: "If a follower's entry at a snapshot's lastIncludedIndex has another term than lastIncludedTerm, it discards its whole log. The entries after that index are stale too."}
-	retainsMatching = &rig.Rule{ID: "retains-matching", Source: "Figure 13, step 6",
+	retainsMatching = &rig.Rule{ID: "retains-matching", Source: "Figure 13, step 6", Guide: "snapshot-meets-append",
 		Text: "A follower whose log has a snapshot's last entry retains the entries that follow it."}
 	ignoresOldSnapshots = &rig.Rule{ID: "ignores-old-snapshots", Source: "§7", Guide: "snapshot-meets-append",
 		Text: "A server ignores a snapshot that is older than what it has, whether from the leader or from its service."}

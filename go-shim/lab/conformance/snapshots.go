@@ -145,8 +145,9 @@ func appendWithinSnapshot(c *rig.Cluster) {
 	c.Link(leader, follower, rig.Pass, rig.Drop)
 	last := commit(c, leader, 4, leader)
 	c.Within(time.Second, func() bool { return follower.Applied == last })
-	c.Test("The service of %v takes a snapshot. No further message is lost, and the cluster is given a new command.", follower)
+	c.Test("%v has applied up to index %d, and its replies are still lost.", follower, follower.Applied)
 	snapshot(c, follower.Applied, follower)
+	c.Step("No further message is lost, and the cluster is given a new command.")
 	expectAgreement(c, c.Servers...)
 }
 

@@ -47,6 +47,7 @@ func noteGuard(result bool, source string, operands func(func(any))) {
 	l.Name, l.Text = describeGuard(result, source, operands)
 	switch {
 	case inRaft && g.replying: // of the earlier conditions, only the true ones lead to this one
+		l.At = sinceEpoch() // for setAges; the recorder ignores it
 		g.guards = slices.DeleteFunc(g.guards, func(other trace.Line) bool { return other.Stack == l.Stack || strings.HasPrefix(other.Text, "false") })
 		g.guards = append(g.guards[max(0, len(g.guards)-maxReplyGuards+1):], l)
 	case inRaft:
@@ -57,6 +58,18 @@ func noteGuard(result bool, source string, operands func(func(any))) {
 	case !slices.ContainsFunc(g.guards, func(other trace.Line) bool { return other.Stack == l.Stack }):
 		l.Value, g.guards = g.applied, append(g.guards, l)
 		record(l)
+	}
+}
+
+func sinceEpoch() time.Duration { return time.Duration(time.Now().UnixNano()) }
+
+// setAges notes how long before its reply a handler of Raft evaluated each condition. It may have blocked since.
+func setAges(guards []trace.Line) {
+	for i := range guards {
+		if l := &guards[i]; l.At != 0 {
+			l.Age = sinceEpoch() - l.At
+			l.At = 0
+		}
 	}
 }
 

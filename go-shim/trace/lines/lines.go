@@ -153,6 +153,7 @@ func Event(e *trace.Event) []trace.Line {
 		if e.Kind == trace.Reply {
 			if !g.replying || !e.Message.OK {
 				guards = g.guards
+				setAges(guards)
 			}
 			g.guards, g.replying = nil, false
 		}

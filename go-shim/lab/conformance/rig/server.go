@@ -64,6 +64,8 @@ type incarnation struct {
 	poll     chan struct{} // asks for a call of GetState
 	observed chan struct{} // closed when the next one has returned; nil if no goroutine waits
 	known    bool          // one has returned
+
+	jumps []jump // one for each snapshot that its service has installed
 }
 
 func (s *Server) String() string { return fmt.Sprint("S", s.ID) }

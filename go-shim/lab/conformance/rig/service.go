@@ -162,6 +162,9 @@ func (in *incarnation) apply(m applyMsg) bool {
 		return false
 	case c.Lab.Year == 2021 && m.index <= in.Installed:
 		return false // that year's lab tells services to expect this
+	case c.Lab.Year > 2021 && in.overtaker(m.index) > 0:
+		c.report(applyInOrder, "%v delivered index %d on applyCh after the snapshot up to index %d.", in, m.index, in.overtaker(m.index))
+		return false
 	default:
 		rule := applyOnce
 		if c.Lab.Year <= 2021 {
@@ -199,7 +202,21 @@ func (in *incarnation) install(m applyMsg) {
 	case index < in.Applied:
 		c.report(snapshotAdvances, "%v delivered the snapshot up to index %d when its service was already at index %d.", in, index, in.Applied)
 	}
+	in.jumps = append(in.jumps, jump{in.Applied, m.index})
 	in.Applied, in.Installed = m.index, m.index
+}
+
+// jump is a service's applied index before and after a snapshot on applyCh.
+type jump struct{ from, to int }
+
+// overtaker returns the index of the snapshot with which the service skipped an index, or 0.
+func (in *incarnation) overtaker(index int) int {
+	for _, j := range in.jumps {
+		if j.from < index && index <= j.to {
+			return j.to
+		}
+	}
+	return 0
 }
 
 // Snapshot makes each of the given servers take a snapshot of the log up to and including the given

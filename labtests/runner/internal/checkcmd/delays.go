@@ -34,6 +34,6 @@ func (r *runner) noteDelays(ctx context.Context, f *Finding) {
 	if passed > undelayedSeeds/2 {
 		const note = "labrun delayed goroutines, as a busy machine may. Without that, none of %d seeds showed this."
 		f.needsDelay = true
-		f.Details = append(slices.Clip(f.Details), fmt.Sprintf(note, passed))
+		f.Details = append(slices.Clip(f.Details), fmt.Sprintf(note, passed), "A correct Raft tolerates these delays.")
 	}
 }

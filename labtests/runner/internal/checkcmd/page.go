@@ -120,6 +120,7 @@ func (f *Finding) readLines(events int) (*trace.Trace, explain.Finding, error) {
 	if at < 0 {
 		step.Waited = step.Waited || more // the lines before the fault were not read
 		step.Delivered = false
+		step.LeftTerm = false
 		at = len(recorded.Events) - 1
 	}
 	if sent := f.offendingSend(recorded.Events); sent >= 0 {

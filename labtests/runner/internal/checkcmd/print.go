@@ -3,6 +3,7 @@ package checkcmd
 import (
 	"fmt"
 	"io"
+	"regexp"
 	"slices"
 	"strings"
 )
@@ -41,7 +42,11 @@ func (report *Report) print(w io.Writer, level verbosity) {
 	var verdict strings.Builder
 	report.printVerdict(&verdict)
 	last := splitLines(verdict.String())
-	summary := summaryLines(bugs, len(repeats), report.Advice, screenLines-len(last))
+	room := screenLines - len(last)
+	if report.count(failed) > 0 {
+		room-- // with that number, the last line can be wider than the screen
+	}
+	summary := summaryLines(bugs, len(repeats), report.Advice, room)
 	fmt.Fprintln(w, strings.Join(append(summary, last...), "\n"))
 }
 
@@ -73,6 +78,9 @@ func (report *Report) printVerdict(w io.Writer) {
 		return
 	}
 	left := fmt.Sprintf("%d not reached", report.count(unreached))
+	if n := report.count(failed); n > 0 {
+		left = fmt.Sprintf("%d failed, %s", n, left)
+	}
 	if n := report.count(notRun); n > 0 {
 		left += fmt.Sprintf(", %d not run", n)
 	}
@@ -133,7 +141,7 @@ func (f *Finding) print(w io.Writer, heading string) {
 	}
 	label = "lines:"
 	for _, row := range f.Lines {
-		field(label, row)
+		field(label, withShortNames(row))
 		label = ""
 	}
 	line("read:", guide)
@@ -141,6 +149,11 @@ func (f *Finding) print(w io.Writer, heading string) {
 	line("page:", f.Page)
 	fmt.Fprintln(w)
 }
+
+var longName = regexp.MustCompile(`\bserver (\d)\b`)
+
+// withShortNames names the servers in a row of source lines as the scenarios do: S0 for server 0.
+func withShortNames(row string) string { return longName.ReplaceAllString(row, "S$1") }
 
 // printUnreached lists the scenarios that were not reached, by reason, unless a finding already names them.
 func (report *Report) printUnreached(w io.Writer) {

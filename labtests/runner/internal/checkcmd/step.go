@@ -4,6 +4,7 @@ import (
 	"math"
 	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
@@ -16,6 +17,10 @@ var (
 	serverName = regexp.MustCompile(`\bS\d\b`)
 	// gaveUp matches the observations of rig.Cluster.Eventually and its like.
 	gaveUp = regexp.MustCompile(` within \d| while the servers handled `)
+	// leftTerm matches the observation that a follower left its leader's term.
+	leftTerm = regexp.MustCompile(`^S\d had left term \d+, whose leader`)
+	// overtaken matches the observation that a snapshot overtook a command.
+	overtaken = regexp.MustCompile(`on applyCh after the snapshot up to index (\d+)`)
 )
 
 // stepUnderTest returns the step at which the scenario began its test, or the latest position of a sweep.
@@ -24,6 +29,10 @@ func (f *Finding) stepUnderTest() source.Step {
 	step := source.Step{To: math.MaxInt64, Waited: gaveUp.MatchString(f.Seen)}
 	step.Restarted = f.record.Restarted
 	step.Crashed = f.crashed()
+	step.LeftTerm = leftTerm.MatchString(f.Seen)
+	if m := overtaken.FindStringSubmatch(f.Seen); m != nil {
+		step.Overtaker, _ = strconv.ParseUint(m[1], 10, 64) // it has only digits
+	}
 	if f.Violated != nil {
 		step.Delivered = invariant(f.Violated.ID).OfDelivery()
 		step.Blocked = f.Violated.ID == rig.CallsReturn.ID

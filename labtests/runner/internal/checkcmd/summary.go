@@ -3,7 +3,9 @@ package checkcmd
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 
 	"pontoon.dev/go-shim/lab/conformance/rig"
@@ -116,7 +118,7 @@ func entryNumber(n int) string { return fmt.Sprintf("%2d. ", n) }
 // entry says what happened, at which line or else against which rule, and how to see the rest.
 func (f *Finding) entry(number int) []string {
 	const indent = "    "
-	lines := shorten(wrapped(entryNumber(number), f.briefSeen()), maxFieldLines)
+	lines := shorten(wrapped(entryNumber(number), f.briefSeen()+" "+f.laggards()), maxFieldLines)
 	context := ""
 	if f.place.Stack != "" {
 		context = f.place.Stack + " " + f.place.Action + "."
@@ -129,6 +131,34 @@ func (f *Finding) entry(number int) []string {
 		lines = append(lines, shorten(wrapped(indent, context), maxFieldLines)...)
 	}
 	return append(lines, indent+cmp.Or(f.Replay, "For the details, add -run "+f.Scenario))
+}
+
+// appliedState matches one server in the text of rig.Cluster.States.
+var appliedState = regexp.MustCompile(`(S\d) [a-z ]+ term \d+ and has applied up to index (\d+)`)
+
+// laggards says which of the servers that should have applied a command are behind. It is "" for other findings.
+func (f *Finding) laggards() string {
+	awaited, states, _ := strings.Cut(f.Seen, " did not all apply ")
+	var servers []string
+	var applied []int
+	for _, m := range appliedState.FindAllStringSubmatch(states, -1) {
+		if strings.Contains(awaited, m[1]) {
+			index, _ := strconv.Atoi(m[2]) // it has only digits
+			servers = append(servers, m[1])
+			applied = append(applied, index)
+		}
+	}
+	if len(servers) < 2 {
+		return ""
+	}
+	highest := slices.Max(applied)
+	var behind []string
+	for i, server := range servers {
+		if applied[i] < highest {
+			behind = append(behind, fmt.Sprintf("%s is behind, at index %d of %d.", server, applied[i], highest))
+		}
+	}
+	return cmp.Or(strings.Join(behind, " "), fmt.Sprintf("Each has applied up to index %d.", highest))
 }
 
 // recommendation returns the first sentence of the rule that a piece of advice is about. Its observation

@@ -69,6 +69,26 @@ func (s *selection) addSnapshotSender(step Step, server, at int) {
 	}
 }
 
+// lastHeartbeat returns the position of the line that sent the leader's last request to which a follower replied
+// before it left the term. It returns -1 if there is none, or if the fault is another.
+func (s *selection) lastHeartbeat(at int, step Step) int {
+	if !step.LeftTerm || len(step.Servers) < 2 {
+		return -1
+	}
+	follower, leader := step.Servers[0], step.Servers[1]
+	end := sort.Search(len(s.Lines), func(i int) bool { return s.Lines[i].Before > at })
+	if left := s.lastInStep(step, follower, end, writes(trace.StateTerm)); left >= 0 {
+		at = s.Lines[left].Before
+	}
+	for _, e := range slices.Backward(s.Events[:max(at, 0)]) {
+		isReply := e.Kind == trace.Reply && e.Message != nil
+		if isReply && e.Server == leader && e.Peer == follower {
+			return s.senderOf(e.Message.ID)
+		}
+	}
+	return -1
+}
+
 // addSender chooses the line that sent an RPC. A copy that the network made has none.
 func (s *selection) addSender(call uint64) { s.force(s.senderOf(call)) }
 

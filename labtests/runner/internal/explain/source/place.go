@@ -19,7 +19,11 @@ func PlaceOf(t *trace.Trace, at int, step Step) Place {
 	if end := model.EndOf(t); end >= 0 && step.Crashed {
 		return Place{t.Lines[end].Stack, "ends the process"}
 	}
-	if i := newSelection(t).offendingLine(at, step); i >= 0 {
+	s := newSelection(t)
+	if i := s.offendingLine(at, step); i >= 0 {
+		if snapshot := s.overtakingLine(at, step); snapshot >= 0 {
+			return Place{t.Lines[i].Stack, "sends it on applyCh, after " + model.Innermost(&t.Lines[snapshot]) + " sent the snapshot"}
+		}
 		if step.Delivered {
 			return Place{t.Lines[i].Stack, "sends it on applyCh"}
 		}
@@ -43,6 +47,20 @@ func (s *selection) offendingLine(at int, step Step) int {
 	for pos, e := range slices.Backward(s.Events[:max(at, 0)]) {
 		if e.Kind == trace.Receive && e.Server == step.Servers[0] {
 			return slices.IndexFunc(s.Lines, func(l trace.Line) bool { return l.Kind == trace.LineDelivery && l.Before == pos })
+		}
+	}
+	return -1
+}
+
+// overtakingLine returns the position of the line that sent a snapshot ahead of the offending command, or -1.
+func (s *selection) overtakingLine(at int, step Step) int {
+	if step.Overtaker == 0 {
+		return -1
+	}
+	for i := s.offendingLine(at, step) - 1; i >= 0; i-- {
+		l := &s.Lines[i]
+		if l.Server == step.Servers[0] && s.sendsSnapshot(l) && s.Events[l.Before].Index == step.Overtaker {
+			return i
 		}
 	}
 	return -1

@@ -13,7 +13,7 @@ import (
 )
 
 // rows describes the chosen lines in order of time.
-func (s *selection) rows() []string { return s.rowsOf(s.positions()) }
+func (s *selection) rows() []string { return s.rowsOf(s.inTimeOrder()) }
 
 // rowsOf describes the lines at some positions. Adjacent writes of one function share a row.
 func (s *selection) rowsOf(order []int) (rows []string) {
@@ -30,7 +30,7 @@ func (s *selection) rowsOf(order []int) (rows []string) {
 			objects, numbers = append(objects, s.object(order[0])), append(numbers, number)
 		}
 		rows = append(rows, fmt.Sprintf("%s: %s %s%s, at %s:%s %s",
-			phrase.Clock(l.At), subject(s.Trace, l), verbs[l.Kind], strings.Join(objects, ", "), file, strings.Join(slices.Compact(numbers), ","), rest))
+			phrase.Clock(ranAt(l)), subject(s.Trace, l), verbs[l.Kind], strings.Join(objects, ", "), file, strings.Join(slices.Compact(numbers), ","), rest))
 	}
 	return rows
 }

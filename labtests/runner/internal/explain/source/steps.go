@@ -28,6 +28,8 @@ type Step struct {
 	Restarted bool          // a server has read its persister, so the lines of Make can matter
 	Round     time.Duration // the start of a sweep's round, if harmless rounds came before it
 	Call      uint64        // the ID of the request that is the fault, or 0
+	LeftTerm  bool          // the fault is that the first server left the term that the second one led
+	Overtaker uint64        // the index of the snapshot that overtook the offending command on applyCh, or 0
 }
 
 // OfStep describes what the servers did in the step under test of a scenario that failed at an event, and the
@@ -51,6 +53,10 @@ func OfStep(t *trace.Trace, at int, step Step) (finding.Section, string) {
 // actionsOf is OfStep without the locks.
 func actionsOf(t *trace.Trace, at int, step Step) (finding.Section, string) {
 	s := newSelection(t)
+	if heartbeat := s.lastHeartbeat(at, step); heartbeat >= 0 {
+		s.add(heartbeat, true)
+		step.From = t.Lines[heartbeat].At // the earlier ones came in time
+	}
 	first := ""
 	for _, i := range s.stepLines(at, step) {
 		if len(s.chosen) == maxStepLines {
@@ -63,6 +69,7 @@ func actionsOf(t *trace.Trace, at int, step Step) (finding.Section, string) {
 	}
 	needsLast := !step.Waited || len(s.chosen) == 0
 	s.force(s.offendingLine(at, step))
+	s.force(s.overtakingLine(at, step))
 	s.addDeepestCuts(at, step)
 	s.addEarlierCuts(step)
 	if covers(t, at) && needsLast {

@@ -39,6 +39,13 @@ type extra struct {
 	voters map[[2]int]bool // by term and server
 
 	replied [15]time.Time // when each peer last replied to the leader
+	beats   int           // the requests that it has received from leaders
+}
+
+// countHeartbeat counts a leader's request, and reports whether two seconds of heartbeats came before it.
+func (rf *Raft) countHeartbeat() bool {
+	rf.beats++
+	return rf.beats > 20
 }
 
 // shortTimeout is the paper's lowest election timeout.
