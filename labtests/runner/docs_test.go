@@ -10,6 +10,9 @@ import (
 	"strings"
 	"testing"
 
+	"pontoon.dev/go-shim/lab/conformance"
+	"pontoon.dev/go-shim/lab/conformance/rig"
+
 	"pontoon.dev/labrun/internal/explain"
 	"pontoon.dev/labrun/internal/mutants"
 )
@@ -174,6 +177,12 @@ func gather(t *testing.T, root string) *facts {
 	proofs, suspicions := explain.Rules()
 	for _, rule := range append(proofs, suspicions...) {
 		f.rules[rule.ID] = true
+	}
+	for _, rule := range rig.Invariants {
+		f.rules[rule.ID] = true
+	}
+	for _, scenario := range conformance.Scenarios {
+		f.rules[scenario.Rule.ID] = true
 	}
 	files, err := filepath.Glob(filepath.Join(root, "labtests/runner/internal/textbook/_raft/*.go"))
 	if err != nil || len(files) == 0 {
