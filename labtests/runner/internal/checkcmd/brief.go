@@ -81,7 +81,7 @@ func (f *Finding) briefFields() [][]string {
 	rule := cmp.Or(f.Tested, f.Violated, ruleRecord(f.shown.scenario.Rule))
 	fields := [][]string{wrapped("  - ", f.briefHeading()+". Rule: "+rule.Text), wrapped("    saw: ", f.briefSeen())}
 	if f.keyLine != "" && !f.crashed() { // the observation has the line of a crash
-		fields = append(fields, wrapped("    ran: ", withShortNames(f.keyLine)))
+		fields = append(fields, wrapped("    ran: ", f.keyLine))
 	}
 	return fields
 }

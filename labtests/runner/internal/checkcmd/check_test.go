@@ -102,7 +102,7 @@ func TestReports(t *testing.T) {
 		// A Raft that ignores only some calls of Snapshot has written that part.
 		{"ignores-applied-index", "-run snapshot-of-applied", 0, true, `Advice 1 of 1, .* tests: compacts-all-applied`},
 		// The lines show the sender of a bad snapshot and a sort in place.
-		{"sends-no-snapshot", "-run install-prefix", 1, false, `lines: .* calls Raft.InstallSnapshot on S\d, at `},
+		{"sends-no-snapshot", "-run install-prefix", 1, false, `lines: .* calls Raft.InstallSnapshot on server \d, at `},
 		{"sorts-match-index", "-count 3 -run commit-needs-majority", 1, false, `sets matchIndex[^:]*, at append.go:[\d,]+ advanceCommit`},
 		// A stuck lock that harms nothing does not displace them.
 		{"idle-lock+installs-applied", "-run install-at-each-index-paused", 1, false, `lines: .* on applyCh`},

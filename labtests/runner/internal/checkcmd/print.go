@@ -3,7 +3,6 @@ package checkcmd
 import (
 	"fmt"
 	"io"
-	"regexp"
 	"slices"
 	"strings"
 )
@@ -141,7 +140,7 @@ func (f *Finding) print(w io.Writer, heading string) {
 	}
 	label = "lines:"
 	for _, row := range f.Lines {
-		field(label, withShortNames(row))
+		field(label, row)
 		label = ""
 	}
 	line("read:", guide)
@@ -149,11 +148,6 @@ func (f *Finding) print(w io.Writer, heading string) {
 	line("page:", f.Page)
 	fmt.Fprintln(w)
 }
-
-var longName = regexp.MustCompile(`\bserver (\d)\b`)
-
-// withShortNames names the servers in a row of source lines as the scenarios do: S0 for server 0.
-func withShortNames(row string) string { return longName.ReplaceAllString(row, "S$1") }
 
 // printUnreached lists the scenarios that were not reached, by reason, unless a finding already names them.
 func (report *Report) printUnreached(w io.Writer) {

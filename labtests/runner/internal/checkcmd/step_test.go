@@ -82,7 +82,7 @@ func TestDetailsShowARequestThatNoHeldGoroutineSent(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	want := regexp.MustCompile(`Before any held goroutine continues.* saw: S(\d) called .* S(\d) calls Raft.AppendEntries`)
+	want := regexp.MustCompile(`Before any held goroutine continues.* saw: S(\d) called .* server (\d) calls Raft.AppendEntries`)
 	if m := want.FindStringSubmatch(printed(report)); m == nil || m[1] != m[2] {
 		t.Error(printed(report))
 	}

@@ -66,7 +66,6 @@ func TestReportWording(t *testing.T) {
 		{"guide to snapshots", "install-keeps-conflicting", "after-conflicting", `read: labrun guide snapshot-meets-append`},
 		{"failed scenarios", "start-returns-id", "start-on-leader|first-election", `1 of 2 scenarios passed, 1 failed, 0 not reached`},
 		{"one snapshot step", "prev-within-snapshot", "append-within-snapshot", `still lost\. \S+ Snapshot\(\d\) is called`},
-		{"server names", "timer-resets-end", "idle-leader", ` s: S\d calls Raft.RequestVote on S\d,`},
 		{"stuck server", "ignores-installs", "install-prefix", `Summary.* S\d is behind, at index \d+ of`},
 	} {
 		t.Run(c.name, func(t *testing.T) {
