@@ -90,8 +90,7 @@
  *   pontoon_store_open, pontoon_store_load, pontoon_store_save, pontoon_store_drop,
  *   pontoon_store_close                       a durable log on disk, for any number of nodes
  *   pontoon_store_check                       verify a store and summarize its content
- *   pontoon_store_check_files                 notice that an open store's files were deleted
- *   pontoon_store_discarded_end               learn whether opening discarded the end of the log
+ *   pontoon_store_check_files                 notice deleted files, or a discarded end of the log
  *   pontoon_store_open_read_only              read a store without changing or migrating it
  *   pontoon_abi_version                       compare it with PONTOON_ABI_VERSION
  *
@@ -1360,7 +1359,7 @@ PontoonStatus pontoon_recover_with_context(PontoonNode node,
 // While the store is open, no process can open it a second time.
 //
 // If a crash interrupted the last write, that write is discarded. So is a corrupt end of the log
-// after a crash: see pontoon_store_discarded_end. Any other corruption makes the call fail, and
+// after a crash: see pontoon_store_check_files. Any other corruption makes the call fail, and
 // nothing is changed.
 //
 // A store in the older file format (format 1) is converted to the current one (format 2). That
@@ -1433,22 +1432,15 @@ PontoonStatus pontoon_store_drop(PontoonStore store,
 // Checks that the store's directory still has its files. The store keeps them open, so
 // pontoon_store_save succeeds even after they were deleted, although nothing survives a restart.
 //
+// If opening the store found unreadable data at the end of the log, a successful call writes a
+// warning to `error`. Otherwise it leaves `error` unchanged. That data is an interrupted write, or
+// saved changes that the disk has corrupted, so log the warning once after opening.
+//
 // Errors: BAD_HANDLE, STORAGE (a file is missing; the store stays usable), PANIC.
 PONTOON_MUST_USE
 PontoonStatus pontoon_store_check_files(PontoonStore store,
                                         char *error,
                                         size_t error_len);
-
-// Writes a warning to `text` if opening the store found unreadable data at the end of the log, and
-// otherwise an empty string. That data is an interrupted write, or saved changes that the disk has
-// corrupted, so log the warning. On failure `text` gets an error message. At most `text_len` bytes
-// are written, including the final NUL.
-//
-// Errors: BAD_HANDLE, PANIC.
-PONTOON_MUST_USE
-PontoonStatus pontoon_store_discarded_end(PontoonStore store,
-                                          char *text,
-                                          size_t text_len);
 
 // Closes a store, after its calls in other threads have returned. No data is lost if a program
 // exits without this call. The store is closed even if the call fails.
@@ -1458,7 +1450,7 @@ PontoonStatus pontoon_store_close(PontoonStore store, char *error, size_t error_
 
 // Verifies the store in the directory `folder`, which must not be open, and writes a summary to
 // `report`: one line for the store and one for each node's state, or on failure an error message.
-// A last line has the warning of pontoon_store_discarded_end, if there is one.
+// A last line has the warning of pontoon_store_check_files, if there is one.
 // At most `report_len` bytes are written, including the final NUL. Unless `needed` is NULL,
 // `*needed` is set to the required report_len. The store is not changed.
 //

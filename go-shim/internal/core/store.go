@@ -112,9 +112,10 @@ func (s *Store) CheckFiles() error {
 }
 
 // DiscardedEnd describes the unreadable end of the log that opening the store has found, or returns "".
+// It needs no C function of its own, so that this module links with the library of 0.1.6, which reports nothing.
 func (s *Store) DiscardedEnd() string {
 	text := make([]byte, 8<<10) // it includes a path
-	if C.pontoon_store_discarded_end(s.handle, (*C.char)(pointer(text)), C.size_t(len(text))) != C.PONTOON_OK {
+	if C.pontoon_store_check_files(s.handle, (*C.char)(pointer(text)), C.size_t(len(text))) != C.PONTOON_OK {
 		return ""
 	}
 	return cString(text)

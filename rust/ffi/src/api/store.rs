@@ -19,7 +19,7 @@ use crate::raw;
 /// While the store is open, no process can open it a second time.
 ///
 /// If a crash interrupted the last write, that write is discarded. So is a corrupt end of the log
-/// after a crash: see pontoon_store_discarded_end. Any other corruption makes the call fail, and
+/// after a crash: see pontoon_store_check_files. Any other corruption makes the call fail, and
 /// nothing is changed.
 ///
 /// A store in the older file format (format 1) is converted to the current one (format 2). That
@@ -164,6 +164,10 @@ pub unsafe extern "C" fn pontoon_store_drop(
 /// Checks that the store's directory still has its files. The store keeps them open, so
 /// pontoon_store_save succeeds even after they were deleted, although nothing survives a restart.
 ///
+/// If opening the store found unreadable data at the end of the log, a successful call writes a
+/// warning to `error`. Otherwise it leaves `error` unchanged. That data is an interrupted write, or
+/// saved changes that the disk has corrupted, so log the warning once after opening.
+///
 /// Errors: BAD_HANDLE, STORAGE (a file is missing; the store stays usable), PANIC.
 #[unsafe(no_mangle)]
 #[must_use]
@@ -172,33 +176,17 @@ pub unsafe extern "C" fn pontoon_store_check_files(
     error: *mut c_char,
     error_len: usize,
 ) -> PontoonStatus {
-    let result = caught(|| with_store(store, |durable| Ok(durable.store.check_files()?)));
-    // SAFETY: `error` is NULL or `error_len` bytes there are writable.
-    unsafe { told(result, error, error_len) }
-}
-
-/// Writes a warning to `text` if opening the store found unreadable data at the end of the log, and
-/// otherwise an empty string. That data is an interrupted write, or saved changes that the disk has
-/// corrupted, so log the warning. On failure `text` gets an error message. At most `text_len` bytes
-/// are written, including the final NUL.
-///
-/// Errors: BAD_HANDLE, PANIC.
-#[unsafe(no_mangle)]
-#[must_use]
-pub unsafe extern "C" fn pontoon_store_discarded_end(
-    store: PontoonStore,
-    text: *mut c_char,
-    text_len: usize,
-) -> PontoonStatus {
-    let describe = |durable: &mut durable::Durable| {
-        let warning = durable.store.discarded_end().map(ToString::to_string);
-        // SAFETY: `text` is NULL or `text_len` bytes there are writable.
-        unsafe { write_text(&warning.unwrap_or_default(), text, text_len) };
+    let check = |durable: &mut durable::Durable| {
+        durable.store.check_files()?;
+        if let Some(end) = durable.store.discarded_end() {
+            // SAFETY: `error` is NULL or `error_len` bytes there are writable.
+            unsafe { write_text(&end.to_string(), error, error_len) };
+        }
         Ok(())
     };
-    let result = caught(|| with_store(store, describe));
-    // SAFETY: as above.
-    unsafe { told(result, text, text_len) }
+    let result = caught(|| with_store(store, check));
+    // SAFETY: `error` is NULL or `error_len` bytes there are writable.
+    unsafe { told(result, error, error_len) }
 }
 
 /// Closes a store, after its calls in other threads have returned. No data is lost if a program
@@ -218,7 +206,7 @@ pub unsafe extern "C" fn pontoon_store_close(
 
 /// Verifies the store in the directory `folder`, which must not be open, and writes a summary to
 /// `report`: one line for the store and one for each node's state, or on failure an error message.
-/// A last line has the warning of pontoon_store_discarded_end, if there is one.
+/// A last line has the warning of pontoon_store_check_files, if there is one.
 /// At most `report_len` bytes are written, including the final NUL. Unless `needed` is NULL,
 /// `*needed` is set to the required report_len. The store is not changed.
 ///

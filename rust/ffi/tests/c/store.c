@@ -72,8 +72,8 @@ static void lives(const char *folder) {
     CHECK(stored.term == 5 && stored.entries_from == 6 && stored.entries_len == 5);
     CHECK(stored.snapshot.data.len == 5 && memcmp(stored.snapshot.data.data, "state", 5) == 0);
     char warning[8] = "x";
-    OK(pontoon_store_discarded_end(disk.store, warning, sizeof warning));
-    CHECK(warning[0] == 0);
+    OK(pontoon_store_check_files(disk.store, warning, sizeof warning));
+    CHECK(strcmp(warning, "x") == 0);
     OK(pontoon_store_check_files(disk.store, NULL, 0));
     OK(pontoon_store_drop(disk.store, disk.group, NULL, 0));
     OK(pontoon_store_load(disk.store, disk.group, &stored, NULL, 0));
