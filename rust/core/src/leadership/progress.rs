@@ -166,7 +166,7 @@ impl Progress {
 
     /// Whether the reply to request `seq` shows the follower's current position. That holds for
     /// more than the latest request, because a round trip can take many heartbeats (rule 61).
-    pub(crate) fn is_current(&self, seq: u64) -> bool {
+    fn is_current(&self, seq: u64) -> bool {
         seq >= self.since_seq
     }
 

@@ -245,6 +245,22 @@ fn rule_43_a_removed_leader_leaves_when_the_others_know() {
     assert_eq!(server.role(), Role::Follower);
 }
 
+/// Rule 43: a request advances the follower's commit index only as far as it matches the log. An earlier
+/// acknowledgement of the change does not make up for a request that ends before the change.
+#[test]
+fn rule_43_a_reply_that_ends_before_the_change_does_not_count() {
+    let mut server = leader();
+    server.is_acked_by(3);
+    server.changes("!1");
+    server.is_acked_by(3).is_acked_by(3);
+    assert_eq!(server.members(), "voters 2 3");
+    server.hears(matched(1, 97, 2).by(2));
+    server.hears(matched(1, 98, 1).by(3));
+    assert_eq!(server.role(), Role::Leader, "server 3 may not know of the commit");
+    server.hears(matched(1, 99, 2).by(3));
+    assert_eq!(server.role(), Role::Follower);
+}
+
 /// Rule 43: the server that tells it so has written that the change is committed. After a crash
 /// it would ask the removed one for its vote for ever.
 #[test]

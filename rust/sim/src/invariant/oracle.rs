@@ -313,7 +313,9 @@ impl Oracle {
         }
         // The vote that elected it may have told of a commit.
         let learned = took_office && commit <= self.committed.last_index();
-        if leads && commit > before.commit_index && !learned {
+        // One reply can commit an entry and let a removed leader step down.
+        let committed_last = led == Some(term) && commit > self.committed.last_index();
+        if (leads || committed_last) && commit > before.commit_index && !learned {
             self.leader_commits(at, term, commit)?;
         }
         if commit > self.committed.last_index() {

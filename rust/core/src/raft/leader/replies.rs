@@ -42,6 +42,9 @@ impl Raft {
             Appended::StaleTerm => {}
         }
         self.on_contact(position, m.seq, promised_ms);
+        if let Some(match_index) = reaches {
+            self.continue_removal(position, m.seq, match_index);
+        }
     }
 
     pub(crate) fn on_install_snapshot_reply(&mut self, position: usize, m: InstallSnapshotReply) {
@@ -98,7 +101,6 @@ impl Raft {
     fn on_contact(&mut self, position: usize, seq: u64, promised_ms: u64) {
         self.confirm_reads(position, seq, promised_ms);
         self.continue_transfer(position);
-        self.continue_removal(position, seq);
     }
 
     /// Tells the leader that the application has finished sending a snapshot to server `to`. It is

@@ -1,8 +1,9 @@
 //! When a leader steps down within its term: it has lost contact with a majority (CheckQuorum,
 //! thesis §6.2), or it is no longer a voter (§6).
 
+use crate::Index;
 use crate::config::Profile;
-use crate::leadership::{Acks, Follower, Leadership, Mode};
+use crate::leadership::{Acks, Follower, Leadership};
 use crate::raft::state::{Raft, RoleState};
 
 impl Raft {
@@ -51,10 +52,10 @@ impl Raft {
         }
     }
 
-    /// Counts the follower's reply to request `seq`. A removed leader steps down when a quorum
-    /// knows that the change is committed, which no other server could tell it (rule 43). The
+    /// The follower has accepted request `seq`, up to `match_index`. A removed leader steps down when a
+    /// quorum knows that the change is committed, which no other server could tell it (rule 43). The
     /// voter with the longest log is asked to succeed it.
-    pub(super) fn continue_removal(&mut self, position: usize, seq: u64) {
+    pub(super) fn continue_removal(&mut self, position: usize, seq: u64, match_index: Index) {
         let changed_at = self.changed_at();
         let RoleState::Leader(leader) = &mut self.role else {
             return;
@@ -62,10 +63,8 @@ impl Raft {
         let Some(acks) = &mut leader.removal else {
             return;
         };
-        // A request advances the follower's commit index only as far as the logs are known to match.
-        let progress = &leader.followers[position].progress;
-        let has_change = progress.is_current(seq) && progress.match_index >= changed_at;
-        if has_change && !matches!(progress.mode, Mode::Snapshot { .. }) {
+        // A request advances the follower's commit index only as far as that request matches its log.
+        if match_index >= changed_at {
             acks.add(self.peers[position], seq);
         }
         let acks = acks.clone();
