@@ -159,6 +159,7 @@ mutants! {
     CountsLateDisk = "counts-late-disk", "rule 99: a candidate counts a disk that was wiped during its election";
     RepeatsVoteForNewDisk = "repeats-vote-for-new-disk", "rule 99: a wiped server wins the same term twice";
     LeaseIgnoresTicks = "lease-ignores-ticks", "rule 100: a lease assumes that clocks advance between ticks";
+    ConfirmsUnstoredCommit = "confirms-unstored-commit", "rule 96: a follower replies before it has stored the commit of a change";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

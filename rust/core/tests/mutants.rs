@@ -219,6 +219,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("removed-leader-is-unanimous", "wipes::rule_98_a_removed_leader_does_not_commit_with_a_lost_disk_and_an_empty_one"),
     ("counts-late-disk", "wipes::rule_99_a_candidate_does_not_win_with_a_lost_disk_and_an_empty_one"),
     ("repeats-vote-for-new-disk", "wipes::rule_99_a_wiped_server_does_not_win_its_term_again"),
+    ("confirms-unstored-commit", "members::rule_96_a_follower_stores_the_commit_of_a_change_from_any_message"),
     ("lease-ignores-ticks", "leases::rule_100_a_lease_allows_for_a_tick_of_each_clock"),
 ];
 

@@ -53,8 +53,6 @@ impl Raft {
         // Step 5. The log may continue beyond `covered` with entries that the leader does not have.
         // They are neither committed (rule 24) nor acknowledged (rule 25).
         let commit = m.leader_commit.min(covered).max(self.commit);
-        // A removed leader steps down on this reply, so a committed change must be durable (rule 43).
-        self.pending.is_commit_new |= self.log.first_change(self.commit + 1, commit).is_some();
         self.commit_to(commit);
         Appended::Success { match_index: covered }
     }

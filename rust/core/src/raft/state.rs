@@ -245,8 +245,11 @@ impl Raft {
         self.log.truncate(index);
     }
 
-    /// Sets the commit index.
+    /// Sets the commit index. A follower stores the commit of a change with its next batch, whichever
+    /// message announced it, because the leader takes its next reply as proof of that (rules 43 and 96).
     pub(super) fn commit_to(&mut self, index: Index) {
+        let has_change = self.log.first_change(self.commit + 1, index).is_some();
+        self.pending.is_commit_new |= has_change && !self.is_leader();
         self.hold_removal(index);
         let (from, role) = (std::mem::replace(&mut self.commit, index), self.role());
         if from != index {

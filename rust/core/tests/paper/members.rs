@@ -275,6 +275,34 @@ fn rule_43_what_lets_the_leader_leave_is_durable() {
     );
 }
 
+/// A leader takes a reply as proof that the follower has stored the commit of a change (rules 43 and 96).
+/// That must also hold if the follower knew of the commit before the request, and has not applied it yet.
+#[test]
+fn rule_96_a_follower_stores_the_commit_of_a_change_from_any_message() {
+    let is_stored_before_reply = |learn: fn(&mut Server) -> u64| {
+        let mut server = server().service().start();
+        server.hears(append(1).entries("1:- 1:+4").commit(1));
+        server.times_out();
+        learn(&mut server);
+        assert_eq!(server.raft.status().commit_index, 2);
+        server.receives(append(1).prev(2, 1).commit(2));
+        server.takes().persist.is_some()
+    };
+    let stored = [
+        is_stored_before_reply(|server| server.receives(append(1).prev(2, 1).commit(2))),
+        is_stored_before_reply(|server| server.receives(ask(2).ballot(Ballot::PreVote).log(2, 1).knows(2, 1))),
+        is_stored_before_reply(|server| server.receives(refused(2).before().knows(2, 1))),
+        is_stored_before_reply(|server| {
+            let members = Membership {
+                voters: vec![1, 2, 3, 4],
+                ..Membership::default()
+            };
+            server.receives(install(1, 2, 1, "s").members(members))
+        }),
+    ];
+    assert_eq!(stored, [true; 4]);
+}
+
 /// What a leader still had to say when it was deposed may speak of a log that is another
 /// leader's by now.
 #[test]

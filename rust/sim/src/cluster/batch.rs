@@ -120,6 +120,7 @@ impl Cluster {
         let server = &mut self.servers[at];
         server.disk.sync();
         server.disk.commit_index = server.batch_commit;
+        server.stored_commit = server.batch_commit;
         let checked = self.oracle.durable(at);
         self.check(checked);
         if !self.springs(scenario, at, CrashPoint::AfterPersist) {
@@ -163,6 +164,8 @@ impl Cluster {
             let checked = server.watch.said(at, to, ticket, is_snapshot);
             self.check(checked);
         }
+        let (known, stored) = (self.servers[at].batch_commit, self.servers[at].stored_commit);
+        self.check(self.oracle.confirms_commit(at, message, known, stored));
         if !message.is_request() {
             match self.servers[at].open.answered(at, outgoing.ticket, to) {
                 Err(violation) => return self.check(Err(violation)),

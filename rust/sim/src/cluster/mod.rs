@@ -267,6 +267,7 @@ impl Cluster {
             .restarted(at, &status)
             .and_then(|()| self.oracle.takes_effect(at, status.snapshot_index, members));
         self.servers[at].raft = Some(raft);
+        self.servers[at].stored_commit = status.commit_index;
         self.servers[at].status = status;
         let checked = checked.and(self.identity_started(at));
         self.check(checked);

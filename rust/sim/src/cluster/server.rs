@@ -49,6 +49,8 @@ pub(crate) struct Server {
     pub(super) batch: Option<Batch>,
     /// The commit index that comes with the batch.
     pub(super) batch_commit: Index,
+    /// The commit index that it started with, or that came with its latest write.
+    pub(super) stored_commit: Index,
     pub(super) applying: Option<Apply>,
     /// When the next timer fires; MAX: none is set.
     pub(super) timer_us: u64,
@@ -89,6 +91,7 @@ impl Server {
             status: NEVER_RAN,
             batch: None,
             batch_commit: 0,
+            stored_commit: 0,
             applying: None,
             timer_us: u64::MAX,
             wake_scheduled: false,

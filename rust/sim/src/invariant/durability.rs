@@ -51,6 +51,15 @@ pub(crate) fn check_acknowledged(server: usize, index: Index, disk: Option<Link>
     })
 }
 
+/// An acknowledgement proves that the follower has stored the commit of each change that it knows to be
+/// committed (rules 43, 90 and 96).
+pub(crate) fn check_confirmed(server: usize, changed_at: Index, stored_commit: Index) -> Checked {
+    PROPERTY.require(changed_at <= stored_commit, || {
+        let server = name(server);
+        format!("{server} confirms the change at index {changed_at}, and has commit index {stored_commit} on disk")
+    })
+}
+
 /// The next batch writes what a leader sent during a write (rule 71).
 pub(crate) fn check_sent_written(server: usize, index: Index, is_written: bool) -> Checked {
     PROPERTY.require(is_written, || {

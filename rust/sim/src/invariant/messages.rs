@@ -31,6 +31,16 @@ impl Oracle {
         durability::check_sent_written(at, view.written.last_index() + 1, view.unwritten.is_empty())
     }
 
+    /// A message leaves a server that knows the commit index `known`, and has `stored` on its disk.
+    pub(crate) fn confirms_commit(&self, at: usize, message: &Message, known: Index, stored: Index) -> Checked {
+        match message {
+            Message::AppendEntriesReply(m) if matches!(m.outcome, Appended::Success { .. }) => {
+                durability::check_confirmed(at, self.memberships.change_before(known).0, stored)
+            }
+            _ => Ok(()),
+        }
+    }
+
     /// A message leaves.
     pub(crate) fn sent(&mut self, at: usize, outgoing: &Outgoing) -> Checked {
         if let Message::AppendEntries(m) = &outgoing.envelope.message {
