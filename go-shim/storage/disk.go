@@ -4,6 +4,8 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
+	"os"
+	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -39,6 +41,8 @@ type Disk struct {
 	checking sync.Mutex
 	checked  time.Time // when missing was set
 	missing  error     // the result of the latest check of the files
+	path     string
+	files    *map[string]os.FileInfo // at the latest check that passed; a pointer keeps Disk comparable
 }
 
 // batch is what becomes durable with one sync.
@@ -84,7 +88,10 @@ func open(folder string, openStore func(string) (*core.Store, error)) (*Disk, er
 	if err != nil {
 		return nil, openError(err)
 	}
-	return &Disk{store: store, next: newBatch()}, nil
+	d := &Disk{store: store, next: newBatch(), files: new(map[string]os.FileInfo)}
+	d.path, _ = filepath.Abs(folder) // the store has just done the same
+	d.missing = d.checkFiles()
+	return d, nil
 }
 
 // Check verifies the log in a directory, which must not be open. It returns a summary with one line
@@ -212,10 +219,33 @@ func (g *Group) CheckFiles() error {
 	d.checking.Lock()
 	defer d.checking.Unlock()
 	if time.Since(d.checked) >= checkPause {
-		d.missing = d.store.CheckFiles()
+		d.missing = d.checkFiles()
 		d.checked = time.Now()
 	}
 	return d.missing
+}
+
+// checkFiles accepts files that have returned only if they are not copies, because the store writes to
+// the ones that it has open. The store notices copies too, but not in a library before 0.1.7.
+func (d *Disk) checkFiles() error {
+	if err := d.store.CheckFiles(); err != nil {
+		return err
+	}
+	entries, err := os.ReadDir(d.path)
+	if err != nil { // a lack of file descriptors, for instance, says nothing about the files
+		return d.missing
+	}
+	files := map[string]os.FileInfo{}
+	for _, entry := range entries {
+		if info, err := entry.Info(); err == nil && (entry.Name() == "lock" || strings.HasPrefix(entry.Name(), "log-")) {
+			if old := (*d.files)[entry.Name()]; d.missing != nil && old != nil && !os.SameFile(old, info) {
+				return fmt.Errorf("storage: %s was replaced by a copy", filepath.Join(d.path, entry.Name()))
+			}
+			files[entry.Name()] = info
+		}
+	}
+	*d.files = files
+	return nil
 }
 
 // isNews tells whether a change says anything that the last one did not.

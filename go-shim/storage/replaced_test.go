@@ -1,5 +1,7 @@
 //go:build go1.25
 
+//go:debug asynctimerchan=0
+
 package storage_test
 
 import (
@@ -8,6 +10,8 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
+	"testing/synctest"
+	"time"
 
 	"pontoon.dev/go-shim/raft"
 	"pontoon.dev/go-shim/storage"
@@ -38,4 +42,26 @@ func TestCheckFilesTellsACopyFromTheOriginal(t *testing.T) {
 			t.Errorf("the error does not name the cause: %v", err)
 		}
 	}
+}
+
+// A file in its place makes the directory unreadable, as a lack of file descriptors does.
+func TestLogStaysMissingWhileItsDirectoryCannotBeRead(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		log := filepath.Join(t.TempDir(), "log")
+		disk, err := storage.Open(log)
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer disk.Close()
+		if err := os.RemoveAll(log); err != nil || disk.Group(1).CheckFiles() == nil {
+			t.Fatalf("the deletion was not noticed (%v)", err)
+		}
+		if err := os.WriteFile(log, nil, 0o600); err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(time.Second) // the result of the last check expires
+		if disk.Group(1).CheckFiles() == nil {
+			t.Error("the deleted log counts as present again")
+		}
+	})
 }
