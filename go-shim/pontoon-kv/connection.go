@@ -217,7 +217,7 @@ func (d *duplex) Read(b []byte) (int, error) {
 	d.backlog = bytes.Buffer{}
 	began := time.Now()
 	n, err := d.Conn.Read(b)
-	if d.isRestOverdue && time.Since(began) >= readAheadDelay { // the pipeline has ended
+	if d.isRestOverdue && time.Since(began) >= pipelineGap { // the pipeline has ended
 		d.isOverdue, d.isRestOverdue = false, false
 	}
 	return n, err

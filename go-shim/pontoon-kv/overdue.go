@@ -1,15 +1,16 @@
 package main
 
-import (
-	"io"
-	"time"
-)
+import "time"
 
 // A pipeline is executed in parts. Without a majority each part would wait for its own timeout, so the
-// input that has waited behind a command that timed out is overdue: it does not wait for a leader again.
+// input that arrived together with a command that timed out is overdue: it does not wait for a leader again.
+
+// pipelineGap is how much later input must arrive to get a timeout of its own. Many clients send the
+// commands of independent callers on one connection.
+const pipelineGap = time.Second
 
 // readAheadDelay is how long a command waits before the connection collects the input behind it.
-const readAheadDelay = time.Second
+const readAheadDelay = pipelineGap / 2
 
 // readAheadBytes limits that input, so that a client that keeps sending is still slowed down.
 const readAheadBytes = 1 << 20
@@ -27,12 +28,13 @@ func (c *connection) execute(group [][][]byte) (replies []reply, err error) {
 }
 
 // markOverdueAfter runs a command, which must not use the connection. If that takes the whole timeout,
-// the input that has arrived by then is overdue.
+// the input that arrived within pipelineGap of its start is overdue.
 func (d *duplex) markOverdueAfter(command func()) {
 	began, done := time.Now(), make(chan struct{})
+	var earlyBytes int
 	reader := time.AfterFunc(readAheadDelay, func() {
 		defer close(done)
-		io.CopyN(&d.backlog, d.Conn, int64(readAheadBytes-d.backlog.Len())) // a later Read finds a closed connection
+		earlyBytes = d.readAhead(began.Add(pipelineGap))
 	})
 	command()
 	if reader.Stop() {
@@ -43,7 +45,21 @@ func (d *duplex) markOverdueAfter(command func()) {
 	d.SetReadDeadline(time.Time{})
 	if time.Since(began) >= timeout {
 		d.isOverdue = true
-		d.overdueBytes = d.backlog.Len()
+		d.overdueBytes = earlyBytes
 		d.isRestOverdue = d.overdueBytes >= readAheadBytes
 	}
+}
+
+// readAhead adds input to the backlog, and returns how much of the backlog arrived before end.
+func (d *duplex) readAhead(end time.Time) (earlyBytes int) {
+	buffer := make([]byte, bufferSize)
+	for d.backlog.Len() < readAheadBytes {
+		earlyBytes = d.backlog.Len()
+		n, err := d.Conn.Read(buffer)
+		d.backlog.Write(buffer[:n])
+		if err != nil || time.Now().After(end) { // a later Read finds a closed connection
+			return earlyBytes
+		}
+	}
+	return d.backlog.Len()
 }

@@ -151,10 +151,30 @@ func TestLongPipelineWaitsOnceAndIsNotBuffered(t *testing.T) {
 		if took := <-sent; took < timeout {
 			c.Errorf("the server took 4 MB within %v, while the first command was waiting", took)
 		}
-		time.Sleep(readAheadDelay) // the client pauses, in virtual time
+		time.Sleep(pipelineGap) // the client pauses, in virtual time
 		time.AfterFunc(time.Second, func() { c.Network.Isolate(id, false) })
 		if _, err := redis.NewConn(socket, 0, 0).Do("GET", "k"); err != nil {
 			c.Errorf("a command after the pipeline does not wait for a leader: %v", err)
 		}
 	})
+}
+
+// Many client libraries send the commands of all their callers on one connection.
+func TestCommandThatArrivesLateBehindAnotherStillWaits(t *testing.T) {
+	for _, delay := range []time.Duration{2 * time.Second, timeout - time.Millisecond} {
+		simulate(t, 0, func(c simulated) {
+			id := c.Leader().State().ID%3 + 1
+			c.Network.Isolate(id, true)
+			socket := c.socket(c.Nodes[id])
+			io.WriteString(socket, pack("EXISTS", "first"))
+			time.AfterFunc(delay, func() { io.WriteString(socket, pack("EXISTS", "second")) })
+			replies := bufio.NewScanner(socket)
+			replies.Scan()
+			time.Sleep(100 * time.Millisecond)
+			c.Network.Isolate(id, false)
+			if replies.Scan(); replies.Text() != ":0" {
+				c.Errorf("a command that was sent %v after the first got %q", delay, replies.Text())
+			}
+		})
+	}
 }
