@@ -12,7 +12,8 @@ import (
 	"pontoon.dev/go-shim/raft"
 )
 
-const nextSteps = "Start it, and start the others with empty directories."
+const nextSteps = "Start it, and start the others with empty directories. " +
+	"Keep their old directories, which may have the last copy of later writes."
 
 // olderFlagsSteps follows nextSteps. A recovery retires the IDs of the other servers.
 const olderFlagsSteps = "If the servers use -id instead of -peers, first remove -bootstrap from every command line, " +

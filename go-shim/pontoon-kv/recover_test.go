@@ -40,6 +40,8 @@ func TestCopyNeverNamesItsOriginal(t *testing.T) {
 		}
 		if output, err := run(os.Args[0], nil, command...); err != nil {
 			t.Fatal(output)
+		} else if !strings.Contains(output, "Keep their old directories") {
+			t.Errorf("the advice can erase the last copy of a write: %s", output)
 		}
 	}
 	c.start(original)
