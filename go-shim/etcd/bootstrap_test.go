@@ -47,3 +47,37 @@ func TestServerWithSomeInitialMembersDoesNotCampaign(t *testing.T) {
 		}
 	}
 }
+
+// Only server 1 calls Bootstrap. It fails when the others have some of its entries, but not its empty one.
+func TestServerCampaignsOnceItHasAllInitialMembers(t *testing.T) {
+	peers := []Peer{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}, {ID: 5}}
+	for name, newRaft := range map[string]library{"raft/v3": newOwn, "Pontoon": newPontoon} {
+		for _, c := range []struct{ size, received uint64 }{{3, 3}, {5, 3}, {5, 4}, {5, 5}} {
+			w := &world{T: t, newRaft: newRaft, config: *config(0, nil), programs: map[uint64]*program{}, sent: map[string]bool{}}
+			w.config.MaxSizePerMsg = 0 // one entry in each message
+			w.config.MaxInflightMsgs, w.config.MaxCommittedSizePerReady = 1, 1<<20
+			for id := range c.size {
+				w.start(id+1, false)
+			}
+			w.must(w.programs[1].Bootstrap(peers[:c.size]))
+			w.loses = func(m Message) bool { return fields(m).from == 1 && w.programs[fields(m).to].hard.commit == c.received }
+			w.settle()
+			w.must(w.programs[1].Campaign())
+			w.tick(1, 2)
+			if last, _ := w.programs[2].storage.LastIndex(); last != c.received {
+				t.Fatalf("%s, %+v: server 2 has %d entries", name, c, last)
+			}
+
+			w.isolated = 1
+			isElected := false
+			for _, id := range w.ids()[1:] {
+				w.tick(id, 2*w.config.ElectionTick)
+				isElected = isElected || w.programs[id].soft.RaftState == StateLeader
+			}
+			// raft/v3 also elects a leader that lacks committed entries of Bootstrap.
+			if want := c.received == c.size || name == "raft/v3"; isElected != want {
+				t.Errorf("%s, %+v: a leader is elected: %v", name, c, isElected)
+			}
+		}
+	}
+}

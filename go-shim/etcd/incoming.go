@@ -58,6 +58,9 @@ func (rn *RawNode) stepMessage(m *message) error {
 	}
 	before := rn.lead()
 	err := rn.receive(m)
+	if err == nil {
+		rn.noteBootstrapEnd(m)
+	}
 	if before != m.from && rn.lead() == m.from {
 		rn.isNew = false
 		rn.foundLeader(m)

@@ -42,6 +42,8 @@ type changes struct {
 	// isPartial is true while a leader has sent only entries of Bootstrap. Each names one initial
 	// member, so the server may know too few of them to campaign.
 	isPartial bool
+	// bootstrapEnd is an index after which no entry of Bootstrap follows, or 0 if none is known.
+	bootstrapEnd uint64
 }
 
 // noteStored updates isPartial. The entries of Bootstrap end before the first leader's empty entry.
@@ -49,6 +51,28 @@ func (c *changes) noteStored(entries []core.Entry) {
 	for i := range entries {
 		c.isPartial = entries[i].Change && (c.isPartial || entries[i].Index == 1)
 	}
+}
+
+// noteBootstrapEnd updates bootstrapEnd from a leader's request, even if its entries were rejected.
+// The entries of Bootstrap share one term, so they end before an entry that has a later term.
+func (rn *RawNode) noteBootstrapEnd(m *message) {
+	c := &rn.changes
+	if m.typ != pb.MsgApp || rn.state.LastIndex > 0 && !c.isPartial {
+		return
+	}
+	info, err := core.Describe(m.context)
+	if err != nil || info.Index == 0 || info.EntriesTerm <= info.LogTerm {
+		return
+	}
+	if end := info.Index + info.Entries - 1; c.bootstrapEnd == 0 || end < c.bootstrapEnd {
+		c.bootstrapEnd = end
+	}
+}
+
+// mayLackInitialMembers reports whether the log may end before the last entry of Bootstrap.
+func (rn *RawNode) mayLackInitialMembers() bool {
+	c := &rn.changes
+	return c.isPartial && (c.bootstrapEnd == 0 || rn.state.LastIndex < c.bootstrapEnd)
 }
 
 // rejectedMax is how many rejected changes are remembered.

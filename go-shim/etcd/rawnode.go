@@ -195,7 +195,7 @@ func (rn *RawNode) Tick() {
 
 // timeOut moves the core's clock to the election deadline.
 func (rn *RawNode) timeOut() {
-	if rn.changes.isPartial {
+	if rn.mayLackInitialMembers() {
 		return
 	}
 	rn.rejectSkipped(0)
