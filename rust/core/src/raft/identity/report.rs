@@ -134,7 +134,15 @@ impl Raft {
             .identity
             .as_ref()
             .and_then(|state| state.contacts.get(&self.peers[position]));
-        contact.is_some_and(|contact| contact.blocked_votes == BLOCKED_VOTES_MAX)
+        contact.is_some_and(|contact| contact.blocked_votes == BLOCKED_VOTES_MAX) && self.has_leaderless_new_storage()
+    }
+
+    /// Servers also reject votes because they follow a leader that does not reach this server. A new storage
+    /// would follow that leader too, and would not grant its vote.
+    fn has_leaderless_new_storage(&self) -> bool {
+        let Some(state) = &self.identity else { return false };
+        let mut contacts = state.untrusted.iter().filter_map(|id| state.contacts.get(id));
+        contacts.any(|contact| contact.has_granted)
     }
 
     /// Counts such a rejection. Any other message from its sender, such as a vote request, ends the series.
@@ -147,6 +155,10 @@ impl Raft {
             _ => false,
         };
         let state = self.identity_mut();
+        if let Message::RequestVoteReply(m) = message {
+            let had_granted = std::mem::replace(&mut state.contact(from).has_granted, m.granted);
+            state.has_news |= had_granted != m.granted && state.untrusted.contains(&from);
+        }
         let before = state.contact(from).blocked_votes;
         let after = if is_blocked {
             BLOCKED_VOTES_MAX.min(before + 1)

@@ -59,6 +59,8 @@ pub(super) struct Contact {
     pub(super) identity: Option<Identity>,
     /// How many votes in a row it has rejected, although it may be unable to campaign itself.
     pub(super) blocked_votes: u8,
+    /// Whether its last reply to a vote request granted the vote.
+    pub(super) has_granted: bool,
     /// For a leader: the latest request of this term that it replied to.
     pub(super) seq: u64,
     /// For a leader: the entry that admits its new storage (rule 67).
