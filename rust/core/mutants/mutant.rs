@@ -160,6 +160,7 @@ mutants! {
     RepeatsVoteForNewDisk = "repeats-vote-for-new-disk", "rule 99: a wiped server wins the same term twice";
     LeaseIgnoresTicks = "lease-ignores-ticks", "rule 100: a lease assumes that clocks advance between ticks";
     ConfirmsUnstoredCommit = "confirms-unstored-commit", "rule 96: a follower replies before it has stored the commit of a change";
+    SnapshotHidesStep = "snapshot-hides-step", "rule 96: a newer snapshot gets the unconfirmed voters of the one that the leader named";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -220,6 +220,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("counts-late-disk", "wipes::rule_99_a_candidate_does_not_win_with_a_lost_disk_and_an_empty_one"),
     ("repeats-vote-for-new-disk", "wipes::rule_99_a_wiped_server_does_not_win_its_term_again"),
     ("confirms-unstored-commit", "members::rule_96_a_follower_stores_the_commit_of_a_change_from_any_message"),
+    ("snapshot-hides-step", "wipes::catching_up::rule_96_a_substituted_snapshot_does_not_hide_an_unconfirmed_step"),
     ("lease-ignores-ticks", "leases::rule_100_a_lease_allows_for_a_tick_of_each_clock"),
 ];
 

@@ -1,5 +1,8 @@
 //! Lost disks during membership changes, and admissions by another leader (rules 95 to 99).
 
+#[path = "wipes/catching_up.rs"] // the test `mutants` includes this file by its path
+mod catching_up;
+
 use pontoon_core::Standing::{Learner, Removed, Voter};
 use pontoon_core::{Ballot, Change, Config, Index, Message, NodeId, Outgoing, Raft, Role, Standing};
 use pontoon_testhost::{Disk, Group, Packet, apply};

@@ -1,7 +1,7 @@
 //! A network that loses, repeats, delays, reorders and queues messages, and is cut
 //! here and there. Sometimes it tells a sender of a loss, sometimes wrongly.
 
-use pontoon_core::Message;
+use pontoon_core::{Envelope, Message};
 use pontoon_testhost::Packet;
 use rand::rngs::SmallRng;
 
@@ -65,6 +65,8 @@ pub(crate) struct Network {
     pub(super) fails_data: Option<usize>,
     /// Such a link has failed a request, so reports arrive even after the faults have ended.
     has_failed_data: bool,
+    /// A host fetches the snapshot that the sender has when the request arrives.
+    pub(super) fetches_latest_snapshot: bool,
     /// How many messages went over each link.
     sent: [u64; SIDE * SIDE],
     /// How many faults cut each link.
@@ -84,6 +86,7 @@ impl Network {
             bucket_bytes: 0,
             fails_data: None,
             has_failed_data: false,
+            fetches_latest_snapshot: false,
             sent: [0; SIDE * SIDE],
             cuts: [0; SIDE * SIDE],
             weather: Weather::default(),
@@ -342,10 +345,13 @@ impl Scenario {
             let at_us = server.paused_until_us;
             return cluster.queue.push(at_us, Event::Outside(Happening::Arrival { slot }));
         }
-        let message = self.network.take(slot);
+        let mut message = self.network.take(slot);
         if server.raft.is_none() {
             let mut rng = dice(self.plan.seed, Purpose::Link, to as u64, message.packet.0.ticket);
             return self.lose(cluster, message.request, &mut rng);
+        }
+        if self.network.fetches_latest_snapshot {
+            substitute_snapshot(cluster, &mut message.packet.0.envelope);
         }
         cluster.receive(self, to, message.packet, sender);
     }
@@ -402,5 +408,21 @@ fn describe(message: &Message) -> String {
             if m.done { ", done" } else { "" }
         ),
         other => format!("{other:?}"),
+    }
+}
+
+/// Replaces the snapshot that a request names by a newer one of the same leader. The label stays as it is.
+fn substitute_snapshot(cluster: &mut Cluster, envelope: &mut Envelope) {
+    let stored = &cluster.servers[envelope.from as usize - 1].disk.contents().0;
+    let (Message::InstallSnapshot(m), Some(latest)) = (&mut envelope.message, &stored.snapshot) else {
+        return;
+    };
+    if stored.hard_state.term == m.term && latest.index > m.last_included_index {
+        (m.last_included_index, m.last_included_term) = (latest.index, latest.term);
+        m.members = latest.members.clone();
+        m.data = latest.data.clone();
+        cluster
+            .trace
+            .storage_effect(envelope.to as usize - 1, "fetches a newer snapshot");
     }
 }

@@ -10,7 +10,8 @@
 //!
 //! The extra numbers are the commit index, then index and term of each of the [`Terms`], and then
 //! [`UNCONFIRMED`] and the ID of each unconfirmed voter. They count as records. Version 0.1.1 merges them
-//! into the server's real record, which has no effect.
+//! into the server's real record, which has no effect. The label of an InstallSnapshot has the index of its
+//! snapshot in place of the commit index, which versions before 0.1.7 ignore.
 
 use super::{Cluster, Credentials, Identity, Record, Roster, Terms};
 use crate::digest;

@@ -29,12 +29,24 @@ pub struct Credentials {
     pub(super) digest: u64,
     /// The sender's roster, unless the receiver has reported the same digest.
     pub(super) roster: Option<Roster>,
-    /// Only in storage: the index of the last committed membership change (rule 75).
+    /// In storage: the index of the last committed membership change (rule 75).
+    /// The label of an InstallSnapshot has the index of its snapshot here instead (rule 96).
     pub(super) commit: Index,
     /// Only in storage and with a snapshot: the terms of the compacted entries.
     pub(super) terms: Terms,
     /// Only with a roster: the voters that have not confirmed the last even step (rule 96).
     pub(super) unconfirmed: Vec<NodeId>,
+}
+
+impl Credentials {
+    /// The last entry that this label describes, in a request that ends at `request_index`. It is an
+    /// earlier one if the receiver's host has fetched a newer snapshot than the leader named.
+    pub(super) fn described_index(&self, request_index: Index) -> Index {
+        match self.commit {
+            0 => request_index,
+            named => named.min(request_index),
+        }
+    }
 }
 
 /// The identity of one storage.

@@ -78,6 +78,10 @@ impl Raft {
         voters.retain(|id| self.members().is_voter(*id));
         let state = self.identity_mut();
         state.confirmation = None;
+        if state.own.is_final() && state.own.has_unlabelled_history() {
+            // A server that is not on record counts only after an admission, like a revoked one (rule 78).
+            voters.retain(|id| state.roster.get(*id).is_some());
+        }
         for (server, contact) in &mut state.contacts {
             if contact.barrier.is_some() {
                 voters.retain(|id| id != server);
@@ -140,6 +144,13 @@ impl Raft {
         let (index, term) = sent;
         if self.log.term(index) != Some(term) || self.log.first_change(index + 1, Index::MAX).is_some() {
             return; // the request may be older than the last change in this log
+        }
+        if sender.is_some_and(|sender| sender.described_index(index) < index) {
+            // The host has fetched a newer snapshot than the request named, which may include a later step.
+            if self.log_end() != before {
+                self.set_unconfirmed(self.members().voters.clone());
+            }
+            return;
         }
         let mut listed = sender.map_or(Vec::new(), |sender| sender.unconfirmed.clone());
         if self.log_end() == before {

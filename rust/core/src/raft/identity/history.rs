@@ -19,7 +19,8 @@ impl Raft {
             Message::InstallSnapshot(m) if is_current => {
                 self.check_committed(from, m.last_included_index, m.last_included_term, &[]);
                 if let Some(sender) = sender {
-                    self.check_compacted(from, &sender.terms, m.last_included_index);
+                    let index = sender.described_index(m.last_included_index);
+                    self.check_compacted(from, &sender.terms, index);
                 }
             }
             // A leader with an identity gives reads a committed entry of its own term.

@@ -78,8 +78,11 @@ impl IdentityState {
         if rejected_seq(message).is_some() {
             Label::Present(self.credentials(true))
         } else if reads_labels || message.is_request() && !self.allows_unlabelled(*to) {
-            if matches!(message, Message::InstallSnapshot(_)) {
-                return Label::Present(self.credentials_with_terms());
+            if let Message::InstallSnapshot(m) = message {
+                return Label::Present(Credentials {
+                    commit: m.last_included_index,
+                    ..self.credentials_with_terms()
+                });
             }
             let has_roster = contact.is_some_and(|contact| contact.digest == Some(self.digest));
             Label::Present(self.credentials(!has_roster))

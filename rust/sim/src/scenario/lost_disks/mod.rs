@@ -24,6 +24,7 @@ pub(super) fn play(plan: &Plan, nth: u64, cluster: &mut Cluster) {
     let script = chance(&mut rng, 250).then(|| pick(&mut rng, &scripts::ALL));
     let voters = pick(&mut rng, script.map_or(&[1, 2, 3, 3, 3, 4, 5], |script| script.voters));
     let mut scenario = Scenario::new(small_plan(plan, rng.random(), voters));
+    scenario.network.fetches_latest_snapshot = plan.setup.service.carry_us.is_some();
     cluster.start_over(voters + 1, plan.setup.profile);
     cluster
         .trace

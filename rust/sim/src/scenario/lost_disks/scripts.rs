@@ -1,7 +1,7 @@
 //! The sequences that rules 95 to 99 exist for, which random actions rarely produce. A script ends
 //! early, with `None`, if the cluster does not reach its next state.
 
-use pontoon_core::{Role, Standing, Transition};
+use pontoon_core::{PeerMode, Role, Standing, Transition};
 
 use super::actions::{Run, servers};
 use crate::cluster::Cluster;
@@ -14,7 +14,7 @@ pub(super) struct Script {
     pub(super) play: fn(&mut Run<'_>, usize) -> Option<()>,
 }
 
-pub(super) const ALL: [Script; 6] = [
+pub(super) const ALL: [Script; 7] = [
     Script {
         voters: &[3, 5],
         play: old_majority_stores_an_entry,
@@ -38,6 +38,10 @@ pub(super) const ALL: [Script; 6] = [
     Script {
         voters: &[3, 5],
         play: transfer_target_is_wiped_after_its_election,
+    },
+    Script {
+        voters: &[3],
+        play: learner_fetches_the_snapshot_of_its_promotion,
     },
 ];
 
@@ -149,5 +153,41 @@ fn transfer_target_is_wiped_after_its_election(run: &mut Run<'_>, leader: usize)
     run.wipe(target);
     run.partition(0);
     run.block(!target, 1 << leader);
+    run.wait_for_election().map(drop)
+}
+
+/// A learner fetches a snapshot with its promotion, for a request from before that change. The servers that miss
+/// the commit elect a leader, and then lose their disks (rule 96).
+fn learner_fetches_the_snapshot_of_its_promotion(run: &mut Run<'_>, leader: usize) -> Option<()> {
+    let followers = run.voters() & !(1 << leader);
+    let learner = run.all() & !run.voters();
+    let transfer_us = 3 * run.timeout_us();
+    *run.scenario.plan.setup.service.carry_us.as_mut()? = (transfer_us, transfer_us);
+    run.scenario.open = false;
+    run.partition(learner);
+    run.write();
+    run.wait(2 * run.timeout_us());
+    run.scenario.freeze(run.cluster, leader);
+    run.wait(run.timeout_us());
+    run.partition(0);
+    run.wait_until(|cluster| {
+        let server = &cluster.servers[leader];
+        let mut peers = server.raft.iter().flat_map(|raft| raft.peers());
+        server.is_idle() && peers.any(|peer| peer.mode == PeerMode::Snapshot)
+    })?;
+
+    run.partition(learner);
+    let index = run.change(learner, Standing::Voter, Transition::Auto)?;
+    let first = run.some_of(followers, 1);
+    run.block(1 << leader, followers & !first);
+    run.wait_for_entry(first, index)?;
+    run.block(1 << leader, first);
+    run.wait_until(|cluster| cluster.members(leader).voters & learner != 0)?;
+    run.scenario.freeze(run.cluster, leader);
+    run.block(followers, 1 << leader);
+    run.wait_for_election()?;
+    run.wait_for_entry(learner, index)?;
+    run.wipe(followers);
+    run.partition(0);
     run.wait_for_election().map(drop)
 }

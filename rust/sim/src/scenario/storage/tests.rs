@@ -42,6 +42,7 @@ fn every_storage_fault_occurs_and_is_survived() {
         "compacts the new history",
         "is recovered",
         "is wiped at any moment",
+        "fetches a newer snapshot",
         "is in a cluster that serves after lost disks",
         "is in a cluster that needs recovery",
     ] {
