@@ -54,7 +54,7 @@ type Options struct {
 
 // New decides about the files of a tree. It writes nothing yet.
 func New(tree *labtree.Tree, options Options) (*Overlay, error) {
-	plan, err := replace.Plan(tree, options.Raft, options.Keep, options.KeepInit)
+	plan, err := replace.Plan(tree, options.Raft.ForShim(options.Shim), options.Keep, options.KeepInit)
 	if err != nil {
 		return nil, err
 	}

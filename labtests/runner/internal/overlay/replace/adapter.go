@@ -118,7 +118,7 @@ func shapeOf(tree *labtree.Tree) shape {
 // no part of it: package lab looks at what methods the harness's Persister has.
 func (r Raft) adapter(tree *labtree.Tree, wishes []wish) (string, error) {
 	s := shapeOf(tree)
-	s.PersisterCopies = s.PersisterCopies && !r.onDisk
+	s.PersisterCopies = s.PersisterCopies && !r.onDisk && !r.oldShim
 	s.Lab, s.Plugin = strconv.Quote(r.lab()), r.plugin
 	if r.lab() != labPackage {
 		s.Lab = "lab " + s.Lab
