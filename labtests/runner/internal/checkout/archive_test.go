@@ -89,8 +89,12 @@ func TestOlderCheckoutUsesTheBundledScenarios(t *testing.T) {
 	if root, err := WithScenarios(current); err != nil || root != current {
 		t.Errorf("this checkout is replaced by %s: %v", root, err)
 	}
-	root, err := WithScenarios(t.TempDir())
-	if _, missing := os.Stat(filepath.Join(root, newestScenarios)); err != nil || missing != nil {
+	older, err := unpacked(archiveOf(t, "release 0.1.6", "go-shim/lab/conformance/rig/pauses.go"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	root, err := WithScenarios(older)
+	if text, missing := os.ReadFile(filepath.Join(root, newestScenarios)); err != nil || string(text) != "text" {
 		t.Errorf("an older checkout gets %s: %v, %v", root, err, missing)
 	}
 }
