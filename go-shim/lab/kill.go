@@ -23,9 +23,10 @@ var overdueSaves sync.Map
 //
 // Kill waits up to two seconds for a save in progress. If the save takes longer, for example because
 // the persister needs a lock that the caller holds, Kill prints a warning and returns. [Make] then
-// waits for that save if its Options.Persister is equal (==) to this server's. Do not open the same
-// storage through another value until the save has returned. Under testing/synctest, the two
-// seconds do not pass while the save waits for a sync.Mutex.
+// waits for that save if its Options.Persister is equal (==) to this server's, so release that lock
+// before calling Make. Do not open the same storage through another value until the save has returned.
+// Under testing/synctest, the two seconds do not pass while the save waits for a sync.Mutex, so
+// release that mutex before calling Kill.
 func (rf *Raft) Kill() {
 	if rf == nil {
 		return
