@@ -123,6 +123,10 @@ impl Raft {
     /// change. Call [`recover`](Raft::recover) to start a new cluster from the surviving server with
     /// the most up-to-date log.
     pub fn needs_recovery(&self) -> bool {
+        let is_removed = self.members().removed.contains(&self.config.id);
+        if is_removed && !self.unanimous_quorum().is_empty() {
+            return false; // no leader tells this server who has confirmed its removal (rule 96)
+        }
         let has_lost_voter = self.identity_untrusted().iter().any(|id| self.members().is_voter(*id));
         self.leader().is_none() && has_lost_voter && !self.is_quorum(|position| !self.blocks_election(position))
     }

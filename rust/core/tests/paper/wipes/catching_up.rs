@@ -94,3 +94,19 @@ fn rule_74_a_substituted_snapshot_is_not_compared_with_the_terms_of_an_older_one
     five.deliver(vec![request]);
     assert!(five.serves(&[0, 1, 2, 3]));
 }
+
+/// The removed server hears of the lost disk, but never of the confirmations or the admission.
+#[test]
+fn a_removed_server_does_not_ask_for_recovery_because_it_missed_the_confirmations() {
+    let mut five = Five::new(3);
+    let change = five.change(2, Removed);
+    five.run(10, |m| link(m).1 == 2 && announces(m, change));
+    five.run(100, |m| link(m).1 == 2);
+    five.wipe(&[1]);
+    five.run(200, |m| link(m).1 == 2 || link(m).1 == 1 && has_data(m));
+    five.run(5000, |m| link(m).1 == 1 && has_data(m));
+    assert!(five.serves(&[0, 1, 2]));
+    assert_eq!(five.raft(2).members().removed, [3]);
+    assert_eq!(five.raft(2).take_identity_status().unwrap().untrusted, [2]);
+    assert!(!five.raft(2).needs_recovery());
+}
