@@ -4,6 +4,7 @@ mod open;
 
 use std::collections::BTreeMap;
 use std::io::ErrorKind;
+use std::sync::atomic::{AtomicBool, Ordering::Relaxed};
 
 use pontoon_core::{Bytes, Change, Entry, Index, Membership, Payload, Restored, Snapshot, Term};
 
@@ -70,6 +71,8 @@ pub struct Store<F: Folder = Directory> {
     /// The first failed write.
     failure: Option<Error>,
     discarded_end: Option<DiscardedEnd>,
+    /// Whether the latest check of the files failed.
+    has_lost_files: AtomicBool,
 }
 
 impl<F: Folder> Store<F> {
@@ -217,13 +220,24 @@ impl<F: Folder> Store<F> {
     ///
     /// # Errors
     /// [`Error::Io`] if the directory or one of those files does not exist, or if a copy has replaced a
-    /// segment. The store stays usable.
+    /// segment. The store stays usable. If the directory cannot be listed, the check fails only if the
+    /// previous one did.
     pub fn check_files(&self) -> Result<(), Error> {
         let names = match self.folder.files() {
             Ok(names) => names,
             Err(error) if error.kind() == ErrorKind::NotFound => Vec::new(),
-            Err(_) => return Ok(()), // a lack of file descriptors, for instance, says nothing about the files
+            // A lack of file descriptors, for instance, says nothing about the files.
+            Err(error) if self.has_lost_files.load(Relaxed) => {
+                return Err(Error::io("list", self.folder.name())(error));
+            }
+            Err(_) => return Ok(()),
         };
+        let checked = self.check_listed_files(&names);
+        self.has_lost_files.store(checked.is_err(), Relaxed);
+        checked
+    }
+
+    fn check_listed_files(&self, names: &[String]) -> Result<(), Error> {
         let segments = self.segments.iter().map(|segment| segment.at.file_name());
         let mut needed = [manifest::NAME.to_string()].into_iter().chain(segments);
         if let Some(name) = needed.find(|name| !names.contains(name)) {

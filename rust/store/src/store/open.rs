@@ -132,6 +132,7 @@ impl<F: Folder> Store<F> {
             prepared: log.end as u64,
             failure: None,
             discarded_end: log.discarded_end,
+            has_lost_files: false.into(),
         }
     }
 

@@ -180,3 +180,18 @@ fn an_empty_directory_is_not_reported_as_corrupt() {
     fs::remove_dir(directory).unwrap();
     assert!(error.to_string().contains("it has no store"), "{error}");
 }
+
+#[test]
+fn lost_files_stay_lost_while_the_directory_cannot_be_listed() {
+    let parent = scratch("unlisted");
+    let (directory, moved) = (parent.join("log"), parent.join("moved"));
+    let store = Store::open(&directory, SMALL).unwrap();
+    fs::rename(&directory, &moved).unwrap();
+    store.check_files().expect_err("the directory is gone");
+    fs::write(&directory, "").unwrap();
+    store.check_files().expect_err("nothing shows that it is back");
+    fs::remove_file(&directory).unwrap();
+    fs::rename(&moved, &directory).unwrap();
+    store.check_files().unwrap();
+    fs::remove_dir_all(parent).unwrap();
+}
