@@ -161,6 +161,7 @@ mutants! {
     LeaseIgnoresTicks = "lease-ignores-ticks", "rule 100: a lease assumes that clocks advance between ticks";
     ConfirmsUnstoredCommit = "confirms-unstored-commit", "rule 96: a follower replies before it has stored the commit of a change";
     SnapshotHidesStep = "snapshot-hides-step", "rule 96: a newer snapshot gets the unconfirmed voters of the one that the leader named";
+    AwaitsUnknownVoter = "awaits-unknown-voter", "rule 96: in an upgraded cluster, a voter that has never started has to confirm";
 }
 
 static ACTIVE: AtomicU32 = AtomicU32::new(u32::MAX);

@@ -221,6 +221,7 @@ const NOTICED: &[(&str, &str)] = &[
     ("repeats-vote-for-new-disk", "wipes::rule_99_a_wiped_server_does_not_win_its_term_again"),
     ("confirms-unstored-commit", "members::rule_96_a_follower_stores_the_commit_of_a_change_from_any_message"),
     ("snapshot-hides-step", "wipes::catching_up::rule_96_a_substituted_snapshot_does_not_hide_an_unconfirmed_step"),
+    ("awaits-unknown-voter", "wipes::catching_up::rule_96_a_voter_of_an_upgraded_cluster_may_first_start_after_a_removal"),
     ("lease-ignores-ticks", "leases::rule_100_a_lease_allows_for_a_tick_of_each_clock"),
 ];
 

@@ -38,6 +38,7 @@ pub(crate) fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
         opening,
         obeys_manual: true,
         lost_disk_runs: 8,
+        upgraded_runs: 2,
         ending: pick(
             rng,
             &[

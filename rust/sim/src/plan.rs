@@ -172,6 +172,9 @@ pub(crate) struct Identities {
     /// How many short runs follow, in which disks are wiped at any moment.
     #[serde(default)]
     pub(crate) lost_disk_runs: u64,
+    /// How many more of them follow in a cluster that was upgraded to identities.
+    #[serde(default)]
+    pub(crate) upgraded_runs: u64,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -65,6 +65,7 @@ fn set_up(rng: &mut SmallRng, setup: &mut Setup) {
         service.identities = Some(Identities {
             obeys_manual: true,
             lost_disk_runs: 0,
+            upgraded_runs: 0,
             opening: Opening::Together,
             ending: Ending::RestartAlone,
         });

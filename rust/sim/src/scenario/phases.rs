@@ -17,16 +17,18 @@ pub(crate) fn simulate(plan: &Plan, steps_max: u64, in_words: bool) -> Outcome {
     let mut scenario = Scenario::new(plan.clone());
     let ran = crate::run::guarded(|| {
         scenario.play(&mut cluster, steps_max);
-        for nth in 0..plan
-            .setup
-            .service
-            .identities
-            .map_or(0, |identities| identities.lost_disk_runs)
-        {
-            if cluster.violation.is_none() && cluster.stats.steps < steps_max {
-                lost_disks::play(plan, nth, &mut cluster);
+        let Some(identities) = plan.setup.service.identities else {
+            return;
+        };
+        let mut repeat = |runs: u64, play: fn(&Plan, u64, &mut Cluster)| {
+            for nth in 0..runs {
+                if cluster.violation.is_none() && cluster.stats.steps < steps_max {
+                    play(plan, nth, &mut cluster);
+                }
             }
-        }
+        };
+        repeat(identities.lost_disk_runs, lost_disks::play);
+        repeat(identities.upgraded_runs, lost_disks::upgraded::play);
     });
     if let Err(panic) = ran {
         cluster.check(Err(Violation {

@@ -5,6 +5,7 @@
 mod actions;
 mod random;
 mod scripts;
+pub(super) mod upgraded;
 
 use pontoon_core::Raft;
 use rand::Rng;
@@ -23,8 +24,7 @@ pub(super) fn play(plan: &Plan, nth: u64, cluster: &mut Cluster) {
     let mut rng = dice(plan.seed, Purpose::LostDisks, 0, nth);
     let script = chance(&mut rng, 250).then(|| pick(&mut rng, &scripts::ALL));
     let voters = pick(&mut rng, script.map_or(&[1, 2, 3, 3, 3, 4, 5], |script| script.voters));
-    let mut scenario = Scenario::new(small_plan(plan, rng.random(), voters));
-    scenario.network.fetches_latest_snapshot = plan.setup.service.carry_us.is_some();
+    let mut scenario = small_scenario(plan, rng.random(), voters);
     cluster.start_over(voters + 1, plan.setup.profile);
     cluster
         .trace
@@ -43,20 +43,22 @@ pub(super) fn play(plan: &Plan, nth: u64, cluster: &mut Cluster) {
 }
 
 /// The same hosts and network, with `voters` initial members and one more server.
-fn small_plan(plan: &Plan, seed: u64, voters: usize) -> Plan {
+fn small_scenario(plan: &Plan, seed: u64, voters: usize) -> Scenario {
     let mut setup = plan.setup.clone();
     setup.servers = voters + 1;
     setup.service.founders = voters;
     setup.service.founded_by_entry = true; // so that a wiped server joins, and starts no second cluster
     setup.service.refused = 0;
     setup.apply_us = (setup.apply_us.0 + 1, setup.apply_us.1 + 1); // only an applier that takes time can stall
-    Plan {
+    let mut scenario = Scenario::new(Plan {
         seed,
         setup,
         faults: Vec::new(),
         messages: MessageFaults::Drawn,
         calm_us: 0,
-    }
+    });
+    scenario.network.fetches_latest_snapshot = plan.setup.service.carry_us.is_some();
+    scenario
 }
 
 impl Run<'_> {
@@ -67,6 +69,12 @@ impl Run<'_> {
         scenario.open(cluster, Opening::Together);
         (0..=voters).for_each(|at| scenario.boot(cluster, at));
         scenario.wishes(cluster, Wish::of((1 << voters) - 1, 1 << voters));
+        self.start_client()
+    }
+
+    /// Starts a client once the cluster serves, and returns the leader when all members count.
+    fn start_client(&mut self) -> Option<usize> {
+        let Run { scenario, cluster, .. } = self;
         scenario.recover(cluster);
         scenario.operator = Default::default();
         cluster.schedule(0, Event::Outside(Happening::Call { client: 0 }));

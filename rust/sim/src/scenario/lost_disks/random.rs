@@ -70,7 +70,7 @@ impl Run<'_> {
         }
     }
 
-    fn wait_randomly(&mut self) {
+    pub(super) fn wait_randomly(&mut self) {
         let committed = self.cluster.oracle.committed_index();
         let longest_us = [
             self.scenario.round_us(),

@@ -160,7 +160,7 @@ fn transfer_target_is_wiped_after_its_election(run: &mut Run<'_>, leader: usize)
 /// the commit elect a leader, and then lose their disks (rule 96).
 fn learner_fetches_the_snapshot_of_its_promotion(run: &mut Run<'_>, leader: usize) -> Option<()> {
     let followers = run.voters() & !(1 << leader);
-    let learner = run.all() & !run.voters();
+    let learner = 1 << servers(run.all() & !run.voters()).next()?;
     let transfer_us = 3 * run.timeout_us();
     *run.scenario.plan.setup.service.carry_us.as_mut()? = (transfer_us, transfer_us);
     run.scenario.open = false;

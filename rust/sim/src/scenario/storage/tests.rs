@@ -43,6 +43,7 @@ fn every_storage_fault_occurs_and_is_survived() {
         "is recovered",
         "is wiped at any moment",
         "fetches a newer snapshot",
+        "first starts after a removal",
         "is in a cluster that serves after lost disks",
         "is in a cluster that needs recovery",
     ] {
