@@ -755,6 +755,8 @@ typedef struct PontoonLosses {
     size_t struct_size;
     // 1 if so many voters have lost their storage that no leader can be elected, even with all
     // servers running. Call pontoon_recover to start a new cluster from a surviving server.
+    // First check that no server has a leader, because a partitioned or removed server can be wrong.
+    // A cluster can also need recovery although no server reports it.
     uint32_t needs_recovery;
     // Reserved for later versions. It is always 0.
     uint32_t reserved;

@@ -40,6 +40,8 @@ pub struct PontoonLosses {
     pub struct_size: usize,
     /// 1 if so many voters have lost their storage that no leader can be elected, even with all
     /// servers running. Call pontoon_recover to start a new cluster from a surviving server.
+    /// First check that no server has a leader, because a partitioned or removed server can be wrong.
+    /// A cluster can also need recovery although no server reports it.
     pub needs_recovery: u32,
     /// Reserved for later versions. It is always 0.
     pub reserved: u32,

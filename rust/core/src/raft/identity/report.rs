@@ -122,6 +122,9 @@ impl Raft {
     /// servers running. Half of the voters can be enough for that if they lost it during a membership
     /// change. Call [`recover`](Raft::recover) to start a new cluster from the surviving server with
     /// the most up-to-date log.
+    ///
+    /// This is one server's view. First check that no server has a leader, because a partitioned or
+    /// removed server can be wrong. A cluster can also need recovery although no server reports it.
     pub fn needs_recovery(&self) -> bool {
         let is_removed = self.members().removed.contains(&self.config.id);
         if is_removed && !self.unanimous_quorum().is_empty() {
