@@ -131,7 +131,7 @@ func (rn *RawNode) takeWork(rd *Ready) {
 		}
 		return
 	}
-	rn.observe(work.Events)
+	rn.observe()
 	rn.batch, rn.step.Work = work.Sequence, false
 	rd.Messages = rn.outgoing(rd.Messages, work.Early)
 	// A leader's program sends before it stores, so that replies would promise too much.

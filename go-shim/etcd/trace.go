@@ -1,15 +1,12 @@
 package etcd
 
-import (
-	"time"
+import "time"
 
-	"pontoon.dev/go-shim/internal/core"
-)
-
-// observe records what the core tells, if the environment variable PONTOON_TRACE names a
+// observe records the core's events, if the environment variable PONTOON_TRACE names a
 // directory.
-func (rn *RawNode) observe(events []core.Event) {
+func (rn *RawNode) observe() {
 	if rn.observer != nil {
+		events, _ := rn.core.Events() // the next input reports a failure
 		rn.observer.Told(events, time.Now())
 	}
 }

@@ -35,7 +35,7 @@ type fake struct {
 	install           *core.Apply
 	snapshot          uint64       // index of a snapshot for the next batch
 	endless           bool         // there is always work
-	events            []core.Event // what it tells after the next input
+	events            []core.Event // for the next call of Events
 
 	// views are what the batches handed out last showed. They end with the
 	// batch: whoever still reads them then reads x.
@@ -66,14 +66,12 @@ func (f *fake) step() (core.Step, error) {
 		return core.Step{}, f.fail
 	}
 	dirty := len(f.early)+len(f.messages) > 0 || f.stable < len(f.log) || f.snapshot > 0 || f.endless
-	events := f.events
-	f.events = nil
 	return core.Step{
 		DeadlineMS: f.deadline,
 		Work:       !f.outstanding && dirty,
 		Early:      f.outstanding && len(f.early) > 0,
 		Apply:      f.install != nil || f.delivered < f.stable,
-		Events:     events,
+		Events:     len(f.events) > 0,
 	}, nil
 }
 
@@ -88,22 +86,11 @@ func (f *fake) Start(nowMS uint64, command []byte) (core.Started, core.Step, err
 	return core.Started{Index: index, Term: f.state.Term}, step, err
 }
 
-func (f *fake) StartAll(nowMS uint64, commands []byte, ends []uint, next int) (first core.Started, after int, step core.Step, err error) {
-	begin := uint(0)
-	if next > 0 {
-		begin = ends[next-1]
-	}
-	for after = next; after < len(ends); after++ {
-		started, now, err := f.Start(nowMS, commands[begin:ends[after]])
-		if err != nil {
-			return first, after, step, err
-		}
-		if after == next {
-			first = started
-		}
-		begin, step = ends[after], now
-	}
-	return first, after, step, nil
+func (f *fake) Events() ([]core.Event, error) {
+	defer f.enter()()
+	events := f.events
+	f.events = nil
+	return events, nil
 }
 
 // Peers is nothing to tell of.
@@ -122,7 +109,7 @@ func (f *fake) Snapshot(nowMS, index uint64, data []byte) (core.Step, error) {
 
 func (f *fake) Tick(nowMS uint64) (core.Step, error) {
 	defer f.enter()()
-	if nowMS == 0 { // nothing but what is left to tell
+	if nowMS == 0 { // the first tick, which asks for the deadline
 		return f.step()
 	}
 	if nowMS < f.deadline {
@@ -212,7 +199,7 @@ func (f *fake) Apply(maxBytes int) (*core.Apply, error) {
 	a := &core.Apply{Entries: append([]core.Entry(nil), f.log[f.delivered:f.stable]...)}
 	f.delivered = f.stable
 	for _, e := range a.Entries {
-		a.Events = append(a.Events, core.Event{Kind: 9, Index: e.Index, LogTerm: e.Term}) // PONTOON_EVENT_APPLY
+		f.events = append(f.events, core.Event{Kind: 9, Index: e.Index, LogTerm: e.Term}) // PONTOON_EVENT_APPLY
 	}
 	for i := range a.Entries {
 		a.Entries[i].Data = append([]byte(nil), a.Entries[i].Data...)

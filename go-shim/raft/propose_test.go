@@ -109,12 +109,12 @@ type endingTransfer struct {
 	hasEnded bool
 }
 
-func (m *endingTransfer) StartAll(now uint64, commands []byte, ends []uint, next int) (core.Started, int, core.Step, error) {
+func (m *endingTransfer) Start(now uint64, command []byte) (core.Started, core.Step, error) {
 	if m.hasEnded {
-		return m.fake.StartAll(now, commands, ends, next)
+		return m.fake.Start(now, command)
 	}
 	m.hasEnded = true
-	return core.Started{}, next, core.Step{}, core.ErrNotLeader
+	return core.Started{}, core.Step{}, core.ErrNotLeader
 }
 
 func TestProposeAllKeepsItsOrderWhenATransferTimesOut(t *testing.T) {

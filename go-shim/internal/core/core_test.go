@@ -247,15 +247,15 @@ func viewsStayConstant(t *testing.T, n *Node, whole bool) {
 		t.Fatal(err)
 	}
 	// No address of the library's memory stays where Go's collector looks.
-	if w.Persist != nil || w.Early != nil || len(changed) > 0 && changed[0].Data != nil || n.work.persist != nil {
+	if w.Persist != nil || w.Early != nil || len(changed) > 0 && changed[0].Data != nil || n.work.change.WholeState != nil {
 		t.Error("the batch still shows its views")
 	}
 	if a, err := n.Apply(1 << 20); err != nil || a.Entries[0].Data == nil {
 		t.Errorf("%+v, %v", a, err)
 	}
-	entries := n.applying.Entries
+	entries := n.apply.Entries
 	n.ApplyDone()
-	if entries[0].Data != nil || n.apply.entries != nil {
+	if entries[0].Data != nil || len(n.apply.Entries) > 0 {
 		t.Error("the entries still show their views")
 	}
 }

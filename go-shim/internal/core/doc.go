@@ -1,15 +1,40 @@
 // Package core is the cgo binding of Pontoon's Raft core. It is the only package
-// that calls libpontoon.
+// that calls libpontoon, and is meant to be read beside pontoon.h.
 //
-// A Node is a passive state machine. It has no clock, no thread and no lock
-// that is held between calls, it never blocks and never calls back into Go.
-// Every method is one crossing of 50 ns or so and allocates nothing. Times are
-// milliseconds of a monotonic clock that the caller chooses, passed to every
-// entry point.
+// A Node is a passive state machine. It has no clock and no goroutine, never
+// blocks, and never calls back into Go. Times are milliseconds of a monotonic
+// clock that the caller chooses. A Node is not safe for concurrent use: package
+// raft serializes its callers.
 //
-// A Node is not safe for concurrent use: package raft serialises its callers.
-// Slices in what Work and Apply return are views of the library's memory, and
-// each says how long it is valid.
+// # The form of a call
+//
+// A method names its C function in its comment, and has three steps. It declares
+// the outputs, calls the function, and converts the outputs and the status:
+//
+//	step := newStep()
+//	status := C.pontoon_tick(n.handle, C.uint64_t(nowMS), &step)
+//	return stepOf(&step), n.errorOf(status)
+//
+// The Step says which outputs are ready, and each has one method that fetches it:
+// Work, Early, Apply, Reads, Identity, and Events for a trace.
+//
+//	node.go       Make, the settings and Free
+//	inputs.go     time, messages, commands and snapshots
+//	outputs.go    the work to save and send, and the entries to apply
+//	info.go       the node's state, trace events, and decoding of messages
+//	members.go    membership and leadership; membership.go has their encodings
+//	reads.go      linearizable reads
+//	identity.go   lost storage and recovery
+//	store.go      the durable log
+//	types.go      the header's structs as Go types
+//	arguments.go, results.go, status.go   conversions to and from C
+//
+// # Memory
+//
+// The library copies every argument. The slices that Work, Early, Apply and Events
+// return are views of the library's memory, and each says how long it is valid.
+// The binding clears a view when it ends. Otherwise the garbage collector could
+// find a stale address in memory that Go has since mapped for its own heap.
 //
 // # Linking
 //
@@ -24,10 +49,6 @@
 // The build tag pontoon_none leaves the library out, and with it cgo: for programs
 // that use the packages above Raft with a Raft of their own. Make fails then.
 //
-// The C functions are marked noescape and nocallback, which takes a Go 1.24
-// toolchain or later; the language is that of Go 1.22.
-//
-// # Goroutines
-//
-// None.
+// The directives in noescape.go need a Go 1.24 toolchain or later. The language
+// version is Go 1.22.
 package core

@@ -69,7 +69,7 @@ func TestEarlyReplicatesAndLeavesTheBatchAlone(t *testing.T) {
 			t.Fatalf("with an outstanding batch: %+v, %v", step, err)
 		}
 		messages, step, err := leader.Early(now)
-		if err != nil || len(messages) != 1 || step.Early || len(step.Events) != 1 {
+		if err != nil || len(messages) != 1 || step.Early {
 			t.Fatalf("Early: %d messages, %+v, %v", len(messages), step, err)
 		}
 		deliver(t, messages, follower, now)

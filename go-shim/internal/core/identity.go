@@ -2,66 +2,52 @@
 
 package core
 
-/*
-#cgo noescape pontoon_get_identity
-#cgo nocallback pontoon_get_identity
-#cgo noescape pontoon_take_losses
-#cgo nocallback pontoon_take_losses
-#cgo noescape pontoon_probe
-#cgo nocallback pontoon_probe
-#cgo noescape pontoon_check_probe
-#cgo nocallback pontoon_check_probe
-#cgo noescape pontoon_recover_with_context
-#cgo nocallback pontoon_recover_with_context
-#include "pontoon.h"
-*/
+// #include "pontoon.h"
 import "C"
 
-import (
-	"slices"
-	"unsafe"
-)
+import "slices"
 
-// Identity describes the node's identity; ErrNoWork if it was made without Config.StorageID.
+// Identity calls pontoon_get_identity and pontoon_take_losses. It returns ErrNoWork if the node was
+// made without Config.StorageID.
 func (n *Node) Identity() (Identity, error) {
-	var c C.PontoonIdentity
-	c.struct_size = C.size_t(unsafe.Sizeof(c))
-	if status := C.pontoon_get_identity(n.handle, &c); status != C.PONTOON_OK {
-		return Identity{}, n.failure(status)
+	identity := C.PontoonIdentity{struct_size: C.sizeof_PontoonIdentity}
+	status := C.pontoon_get_identity(n.handle, &identity)
+	if err := n.errorOf(status); err != nil {
+		return Identity{}, err
 	}
 	losses := C.PontoonLosses{struct_size: C.sizeof_PontoonLosses}
-	if status := C.pontoon_take_losses(n.handle, &losses); status != C.PONTOON_OK {
-		return Identity{}, n.failure(status)
+	status = C.pontoon_take_losses(n.handle, &losses)
+	if err := n.errorOf(status); err != nil {
+		return Identity{}, err
 	}
 	return Identity{
+		Storage:       uint64(identity.storage_id),
+		Cluster:       uint64(identity.cluster_id),
+		IsWaiting:     identity.is_waiting != 0,
+		IsRejected:    identity.is_rejected != 0,
+		Untrusted:     slices.Clone(viewAs[uint64](identity.untrusted, identity.untrusted_len)),
+		Conflicts:     string(viewOf(identity.conflicts)),
 		NeedsRecovery: losses.needs_recovery != 0,
-		RolledBack:    slices.Clone(unsafe.Slice((*uint64)(unsafe.Pointer(losses.rolled_back)), int(losses.rolled_back_len))),
-		Storage:       uint64(c.storage_id),
-		Cluster:       uint64(c.cluster_id),
-		IsWaiting:     c.is_waiting != 0,
-		IsRejected:    c.is_rejected != 0,
-		Untrusted:     slices.Clone(unsafe.Slice((*uint64)(unsafe.Pointer(c.untrusted)), int(c.untrusted_len))),
-		Conflicts:     string(viewOf(c.conflicts)),
+		RolledBack:    slices.Clone(viewAs[uint64](losses.rolled_back, losses.rolled_back_len)),
 	}, nil
 }
 
-// Probe returns a request that finds out which server replies at an address. It changes nothing
-// at its receiver. The reply goes to CheckProbe, not to Receive.
+// Probe calls pontoon_probe for a request that finds out which server replies at an address. The
+// request changes nothing at its receiver. The reply goes to CheckProbe, not to Receive.
 func (n *Node) Probe(to uint64) ([]byte, error) {
-	request := make([]byte, 64)
-	var needed C.size_t
-	if status := C.pontoon_probe(n.handle, C.uint64_t(to), (*C.uint8_t)(pointer(request)), C.size_t(len(request)), &needed); status != C.PONTOON_OK {
-		return nil, n.failure(status)
-	}
-	return request[:needed], nil
+	request, status := withBuffer(64, func(buffer []byte, needed *C.size_t) C.PontoonStatus {
+		return C.pontoon_probe(n.handle, C.uint64_t(to), data(buffer), size(buffer), needed)
+	})
+	return request, n.errorOf(status)
 }
 
-// CheckProbe checks the reply to a Probe; ErrUnknownPeer if it is not from server to of this
-// cluster, or from one that can join it.
+// CheckProbe calls pontoon_check_probe with the reply to a Probe. It returns ErrUnknownPeer unless
+// the reply is from server to of this cluster, or from one that can join it.
 func (n *Node) CheckProbe(to uint64, reply []byte) (Probed, error) {
 	var isNew C.uint32_t
-	if status := C.pontoon_check_probe(n.handle, C.uint64_t(to), (*C.uint8_t)(pointer(reply)), C.size_t(len(reply)), &isNew); status != C.PONTOON_OK {
-		return 0, n.failure(status)
+	status := C.pontoon_check_probe(n.handle, C.uint64_t(to), data(reply), size(reply), &isNew)
+	if err := n.errorOf(status); err != nil {
+		return 0, err
 	}
 	if isNew != 0 {
 		return ProbedNewStorage, nil
@@ -69,8 +55,10 @@ func (n *Node) CheckProbe(to uint64, reply []byte) (Probed, error) {
 	return ProbedKnown, nil
 }
 
-// Recover makes the server the only member of a new cluster, by a change with this context;
-// ErrMembers if it has nothing to recover.
+// Recover calls pontoon_recover_with_context. The server becomes the only member of a new cluster,
+// by a change with this context. The error is ErrMembers if it has nothing to recover.
 func (n *Node) Recover(nowMS, clusterID uint64, context []byte) (Step, error) {
-	return n.quietly(C.pontoon_recover_with_context(n.handle, C.uint64_t(nowMS), C.uint64_t(clusterID), (*C.uint8_t)(pointer(context)), C.size_t(len(context)), &n.told.step))
+	step := newStep()
+	status := C.pontoon_recover_with_context(n.handle, C.uint64_t(nowMS), C.uint64_t(clusterID), data(context), size(context), &step)
+	return stepOf(&step), n.errorOf(status)
 }

@@ -1,131 +1,94 @@
+//go:build cgo && !pontoon_none
+
 package core
 
-import (
-	"encoding/binary"
-	"fmt"
-	"slices"
-)
+// #include "pontoon.h"
+import "C"
 
-// Membership is who belongs to a cluster, as the core stores it with a snapshot. While a
-// change is under way, a majority of the Outgoing voters is needed, too.
-type Membership struct {
-	Voters, Outgoing, Learners []uint64 // in ascending order
-	Demoted                    []uint64 // Outgoing voters that become learners when the change ends
-	Removed                    []uint64 // their numbers are never used again
-	AutoLeave                  bool     // the leader ends the change by itself
+// StartChange calls pontoon_start_change, which appends a membership change to the leader's log. It
+// returns ErrBusy if the change is possible later, and ErrMembers if it is invalid. With
+// onlyCaughtUp, servers that become voters must be learners that keep up with the log.
+func (n *Node) StartChange(nowMS uint64, change *Change, onlyCaughtUp bool) (Started, Step, error) {
+	encoded := change.Encode()
+	started, step := newStarted(), newStep()
+	status := C.pontoon_start_change(n.handle, C.uint64_t(nowMS), data(encoded), size(encoded), flag(onlyCaughtUp), &started, &step)
+	return startedOf(&started), stepOf(&step), n.errorOf(status)
 }
 
-// Standing is what a server becomes.
-type Standing byte
-
-// The standings.
-const (
-	Removed Standing = 0
-	Voter   Standing = 1
-	Learner Standing = 2
-)
-
-// Transition is how a change takes effect.
-type Transition byte
-
-// The transitions.
-const (
-	Auto     Transition = 0 // in one step if only one server changes, else as Implicit
-	Implicit Transition = 1 // by a joint configuration, which the leader ends
-	Explicit Transition = 2 // by a joint configuration, which a change without steps ends
-	Carrier  Transition = 3 // not a change: the stored entry holds the storage's identity
-)
-
-// Change is an entry that changes the membership.
-type Change struct {
-	Transition Transition
-	Steps      []ChangeStep
-	Context    []byte // the host's own
+// ApplyChange calls pontoon_apply_change for the membership change that Apply returned last. Apply
+// returns nothing more until then. The error is ErrOutOfRange if no change is waiting.
+func (n *Node) ApplyChange(nowMS uint64, accepted bool) (Step, error) {
+	step := newStep()
+	status := C.pontoon_apply_change(n.handle, C.uint64_t(nowMS), flag(accepted), &step)
+	return stepOf(&step), n.errorOf(status)
 }
 
-// ChangeStep is what becomes of one server.
-type ChangeStep struct {
-	ID       uint64
-	Standing Standing
+// Members calls pontoon_get_members for the membership in effect.
+func (n *Node) Members() (Membership, error) {
+	encoded, status := withBuffer(256, func(buffer []byte, needed *C.size_t) C.PontoonStatus {
+		return C.pontoon_get_members(n.handle, data(buffer), size(buffer), needed)
+	})
+	if err := n.errorOf(status); err != nil {
+		return Membership{}, err
+	}
+	return DecodeMembership(encoded)
 }
 
-// serverBytes is the length of a server in both encodings: its number and what it is.
-const serverBytes = 9
-
-func (m *Membership) lists() [5]*[]uint64 {
-	return [...]*[]uint64{&m.Voters, &m.Outgoing, &m.Learners, &m.Demoted, &m.Removed}
+// SetMembers calls pontoon_set_members, which replaces the membership without a log entry. Nothing
+// is stored. It returns ErrMembers if there is no voter, or if the node has an identity.
+func (n *Node) SetMembers(nowMS uint64, members *Membership) (Step, error) {
+	encoded := members.Encode()
+	step := newStep()
+	status := C.pontoon_set_members(n.handle, C.uint64_t(nowMS), data(encoded), size(encoded), &step)
+	return stepOf(&step), n.errorOf(status)
 }
 
-// Encode writes what PontoonSnapshot.members describes.
-func (m *Membership) Encode() []byte {
-	seats := map[uint64]byte{}
-	for bit, list := range m.lists() {
-		for _, id := range *list {
-			seats[id] |= 1 << bit
+// Peers calls pontoon_get_peers for each follower's progress. It is empty except on a leader.
+func (n *Node) Peers() ([]Peer, error) {
+	found, status := withBuffer(16, func(buffer []C.PontoonPeer, needed *C.size_t) C.PontoonStatus {
+		return C.pontoon_get_peers(n.handle, &buffer[0], size(buffer), needed)
+	})
+	if err := n.errorOf(status); err != nil {
+		return nil, err
+	}
+	peers := make([]Peer, len(found))
+	for i, p := range found {
+		peers[i] = Peer{
+			ID: uint64(p.id), Match: uint64(p.match_index), Next: uint64(p.next_index),
+			Mode: PeerMode(p.mode), Active: p.is_active != 0, IsCaughtUp: p.is_caught_up != 0,
 		}
 	}
-	ids := make([]uint64, 0, len(seats))
-	for id := range seats {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	b := make([]byte, 1, 1+serverBytes*len(ids))
-	if m.AutoLeave {
-		b[0] = 1
-	}
-	for _, id := range ids {
-		b = append(binary.LittleEndian.AppendUint64(b, id), seats[id])
-	}
-	return b
+	return peers, nil
 }
 
-// DecodeMembership reads what Encode writes; of no bytes it makes the zero Membership.
-func DecodeMembership(b []byte) (Membership, error) {
-	var m Membership
-	if len(b) == 0 {
-		return m, nil
-	}
-	if b[0] > 1 || len(b)%serverBytes != 1 {
-		return m, fmt.Errorf("a membership of %d bytes is corrupt", len(b))
-	}
-	m.AutoLeave = b[0] == 1
-	for b = b[1:]; len(b) > 0; b = b[serverBytes:] {
-		id := binary.LittleEndian.Uint64(b)
-		for bit, list := range m.lists() {
-			if b[8]&(1<<bit) != 0 {
-				*list = append(*list, id)
-			}
-		}
-	}
-	return m, nil
+// Transfer calls pontoon_transfer, which starts a leadership transfer. It returns ErrMembers if the
+// target is not a voter.
+func (n *Node) Transfer(nowMS, to uint64) (Step, error) {
+	step := newStep()
+	status := C.pontoon_transfer(n.handle, C.uint64_t(nowMS), C.uint64_t(to), &step)
+	return stepOf(&step), n.errorOf(status)
 }
 
-// Encode writes what PONTOON_ENTRY_CHANGE describes.
-func (c *Change) Encode() []byte {
-	b := make([]byte, 0, 5+serverBytes*len(c.Steps)+len(c.Context))
-	b = append(b, byte(c.Transition))
-	b = binary.LittleEndian.AppendUint32(b, uint32(len(c.Steps)))
-	for _, step := range c.Steps {
-		b = append(binary.LittleEndian.AppendUint64(b, step.ID), byte(step.Standing))
-	}
-	return append(b, c.Context...)
+// ForgetLeader calls pontoon_forget_leader, so that a follower grants votes without waiting for the
+// election timeout.
+func (n *Node) ForgetLeader(nowMS uint64) (Step, error) {
+	step := newStep()
+	status := C.pontoon_forget_leader(n.handle, C.uint64_t(nowMS), &step)
+	return stepOf(&step), n.errorOf(status)
 }
 
-// DecodeChange reads what Encode writes. Context is part of b.
-func DecodeChange(b []byte) (Change, error) {
-	damaged := fmt.Errorf("a membership change of %d bytes is corrupt", len(b))
-	if len(b) < 5 {
-		return Change{}, damaged
-	}
-	c := Change{Transition: Transition(b[0])}
-	count := int(binary.LittleEndian.Uint32(b[1:]))
-	if b = b[5:]; count > len(b)/serverBytes {
-		return Change{}, damaged
-	}
-	for range count {
-		c.Steps = append(c.Steps, ChangeStep{binary.LittleEndian.Uint64(b), Standing(b[8])})
-		b = b[serverBytes:]
-	}
-	c.Context = b
-	return c, nil
+// ServerDown calls pontoon_server_down. It reports that a server's process has stopped. If that
+// server is the leader, an election starts.
+func (n *Node) ServerDown(nowMS, id uint64) (Step, error) {
+	step := newStep()
+	status := C.pontoon_server_down(n.handle, C.uint64_t(nowMS), C.uint64_t(id), &step)
+	return stepOf(&step), n.errorOf(status)
+}
+
+// SnapshotSent calls pontoon_snapshot_sent. It reports that the host has transferred a snapshot out
+// of band. Undelivered reports a failed transfer.
+func (n *Node) SnapshotSent(nowMS, to uint64) (Step, error) {
+	step := newStep()
+	status := C.pontoon_snapshot_sent(n.handle, C.uint64_t(nowMS), C.uint64_t(to), &step)
+	return stepOf(&step), n.errorOf(status)
 }

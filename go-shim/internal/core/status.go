@@ -32,51 +32,56 @@ const (
 	ErrSnapshot        Status = C.PONTOON_ERR_SNAPSHOT
 )
 
-// Error is the library's general sentence about the status.
+// Error calls pontoon_status_text for the status's general message.
 func (s Status) Error() string {
 	return C.GoString(C.pontoon_status_text(C.int32_t(s)))
 }
 
-// Error is a status with the library's sentence about this one failure.
+// Error is a status with the library's message about one failure.
 type Error struct {
 	Status Status
 	Text   string
 }
 
-// Error is the sentence.
+// Error returns the message.
 func (e *Error) Error() string { return e.Text }
 
-// Unwrap is the status, for errors.Is.
+// Unwrap returns the status, for errors.Is.
 func (e *Error) Unwrap() error { return e.Status }
 
-// errorText is the node's sentence about its latest failure.
-func (n *Node) errorText() string {
-	var needed C.size_t
-	buffer := make([]byte, 512)
-	for {
-		status := C.pontoon_last_error(n.handle, (*C.char)(pointer(buffer)), C.size_t(len(buffer)), &needed)
-		if status != C.PONTOON_OK {
-			return ""
-		}
-		if int(needed) <= len(buffer) {
-			return cString(buffer)
-		}
-		buffer = make([]byte, needed)
+// errorOf returns nil or the bare status, for a function that provides no message.
+func errorOf(status C.PontoonStatus) error {
+	if status == C.PONTOON_OK {
+		return nil
 	}
+	return Status(status)
 }
 
-// failure turns a status into an error. What is part of ordinary operation
-// stays a bare status and allocates nothing.
-func (n *Node) failure(status C.PontoonStatus) error {
-	switch s := Status(status); s {
-	case C.PONTOON_OK:
-		return nil
-	case ErrNoWork, ErrNotLeader, ErrOutOfRange, ErrKilled, ErrBadHandle, ErrSnapshot:
-		return s
-	default:
-		if text := n.errorText(); text != "" {
-			return &Error{Status: s, Text: text}
-		}
-		return s
+// errorOf returns nil or the error of a call on n. A status that is part of normal operation stays
+// bare, so that callers can compare it with ==. The others get the message of pontoon_last_error.
+func (n *Node) errorOf(status C.PontoonStatus) error {
+	switch Status(status) {
+	case C.PONTOON_OK, ErrNoWork, ErrNotLeader, ErrOutOfRange, ErrKilled, ErrBadHandle, ErrSnapshot:
+		return errorOf(status)
 	}
+	message, _ := withBuffer(512, func(buffer []byte, needed *C.size_t) C.PontoonStatus {
+		return C.pontoon_last_error(n.handle, chars(buffer), size(buffer), needed)
+	})
+	if text := textOf(message); text != "" {
+		return &Error{Status: Status(status), Text: text}
+	}
+	return Status(status)
+}
+
+// errorText is the buffer for the arguments error and error_len, which functions without a node have.
+type errorText []byte
+
+func newErrorText() errorText { return make(errorText, 1024) }
+
+// errorOf returns nil or the error of the call that was given text.
+func (text errorText) errorOf(status C.PontoonStatus) error {
+	if status == C.PONTOON_OK {
+		return nil
+	}
+	return &Error{Status: Status(status), Text: textOf(text)}
 }

@@ -105,7 +105,7 @@ func (c *cluster) settle(s *server, call func(nowMS uint64) (core.Step, error)) 
 	case err != nil:
 		c.t.Fatalf("server %x: %v", s.id, err)
 	}
-	s.observer.Told(step.Events, time.Now())
+	c.record(s)
 	s.step = step
 	if s.work == nil && step.Work {
 		c.begin(s)
@@ -113,6 +113,15 @@ func (c *cluster) settle(s *server, call func(nowMS uint64) (core.Step, error)) 
 	if s.step.Apply {
 		c.apply(s)
 	}
+}
+
+// record passes the core's events to the observer.
+func (c *cluster) record(s *server) {
+	events, err := s.core.Events()
+	if err != nil {
+		c.t.Fatalf("server %x: %v", s.id, err)
+	}
+	s.observer.Told(events, time.Now())
 }
 
 // begin takes a batch of work. It is written some time later.
@@ -124,7 +133,7 @@ func (c *cluster) begin(s *server) {
 	if err != nil {
 		c.t.Fatalf("server %x: %v", s.id, err)
 	}
-	s.observer.Told(work.Events, time.Now())
+	c.record(s)
 	c.send(s, work.Early)
 	s.work, s.written = work, c.now()
 	if work.Persist != nil {
@@ -182,7 +191,7 @@ func (c *cluster) apply(s *server) {
 		if err != nil {
 			c.t.Fatalf("server %x: %v", s.id, err)
 		}
-		s.observer.Told(apply.Events, time.Now())
+		c.record(s)
 		changes := false
 		if apply.Snapshot.Index > 0 {
 			s.applied = apply.Snapshot.Index

@@ -1,8 +1,7 @@
 // Package observer records in a trace what happens inside of a Raft core.
 //
-// Whoever runs a core makes a Node beside it, and gives it what the core tells: the
-// events of each core.Step, core.Work and core.Apply, before anything that follows from
-// them leaves the process.
+// A host makes a Node beside its core, and gives it the result of core.Node.Events before
+// anything that follows from those events leaves the process.
 package observer
 
 import (
