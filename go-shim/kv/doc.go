@@ -2,7 +2,7 @@
 // client. It needs only one function from the network, which sends bytes to a numbered server and
 // returns the reply.
 //
-//	store, node, err := rsm.Start(rsm.Config{Machine: kv.NewStore(), UniqueClientIDs: true, ...})
+//	store, node, err := rsm.Start(rsm.Config{Machine: kv.NewStore(), ...})
 //	server := kv.NewServer(store, 0) // pass clients' requests to its Handle
 //	...
 //	client := kv.NewClient(3, call)  // call sends a request to a server
