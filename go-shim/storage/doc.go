@@ -8,5 +8,8 @@
 // Any number of nodes can share a Disk. Changes that arrive during a write are batched, and share
 // the next sync.
 //
+// If Open discards the end of a log, it logs a warning to slog.Default. Each node that starts on that
+// Disk repeats the warning to its raft.Config.Logger.
+//
 // The package starts no goroutines.
 package storage
