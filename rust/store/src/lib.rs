@@ -139,6 +139,10 @@
 //! For systems that cannot evict, `open` also writes and syncs the last record again. A manifest needs none
 //! of this, because it gets its name only after a successful sync.
 //!
+//! Eviction calls `fadvise64`, so a seccomp filter must allow that call or make it fail, and not kill the process.
+//! The call can succeed without effect: below a FUSE file system, the backing files stay cached, and
+//! gVisor and older versions of OpenZFS ignore it.
+//!
 //! # Space
 //!
 //! A segment is released when no group needs it or any earlier segment. Its file is reused, so that the
