@@ -23,6 +23,7 @@ var (
 	// ErrNotAdmitted is reported by Health for a server that started with an empty storage, for
 	// example after its disk was replaced. Such a server may have forgotten votes and entries, so it
 	// does not count toward a majority until a leader has brought it up to date ("admitted" it).
+	// That is a guard against an accident: replace a lost disk under a new ID, with Node.ReplaceServer.
 	ErrNotAdmitted = errors.New("raft: this server has a new storage and waits for a leader to admit it")
 )
 
