@@ -5,6 +5,7 @@ import (
 	"testing"
 
 	"go.etcd.io/raft/v3"
+	pb "go.etcd.io/raft/v3/raftpb"
 )
 
 // Server 1 crashes during its first write, and is partitioned while the leader sends it the entries
@@ -49,10 +50,14 @@ func TestServerWithSomeInitialMembersDoesNotCampaign(t *testing.T) {
 }
 
 // Only server 1 calls Bootstrap. It fails when the others have some of its entries, but not its empty one.
+// Its first request has that empty entry, so a server that misses it has only the commit index to go by.
 func TestServerCampaignsOnceItHasAllInitialMembers(t *testing.T) {
 	peers := []Peer{{ID: 1}, {ID: 2}, {ID: 3}, {ID: 4}, {ID: 5}}
 	for name, newRaft := range map[string]library{"raft/v3": newOwn, "Pontoon": newPontoon} {
-		for _, c := range []struct{ size, received uint64 }{{3, 3}, {5, 3}, {5, 4}, {5, 5}} {
+		for _, c := range []struct {
+			size, received    uint64
+			losesFirstRequest bool
+		}{{3, 3, false}, {5, 3, false}, {5, 4, false}, {5, 5, false}, {3, 3, true}, {5, 4, true}, {5, 5, true}} {
 			w := &world{T: t, newRaft: newRaft, config: *config(0, nil), programs: map[uint64]*program{}, sent: map[string]bool{}}
 			w.config.MaxSizePerMsg = 0 // one entry in each message
 			w.config.MaxInflightMsgs, w.config.MaxCommittedSizePerReady = 1, 1<<20
@@ -60,10 +65,18 @@ func TestServerCampaignsOnceItHasAllInitialMembers(t *testing.T) {
 				w.start(id+1, false)
 			}
 			w.must(w.programs[1].Bootstrap(peers[:c.size]))
-			w.loses = func(m Message) bool { return fields(m).from == 1 && w.programs[fields(m).to].hard.commit == c.received }
+			hadRequest := map[uint64]bool{}
+			w.loses = func(m Message) bool {
+				to := fields(m).to
+				if fields(m).typ == pb.MsgApp && !hadRequest[to] {
+					hadRequest[to] = true
+					return c.losesFirstRequest
+				}
+				return fields(m).from == 1 && w.programs[to].hard.commit == c.received
+			}
 			w.settle()
 			w.must(w.programs[1].Campaign())
-			w.tick(1, 2)
+			w.tick(1, 4)
 			if last, _ := w.programs[2].storage.LastIndex(); last != c.received {
 				t.Fatalf("%s, %+v: server 2 has %d entries", name, c, last)
 			}
