@@ -45,7 +45,7 @@ func (w *world) commitChange(cc pb.ConfChangeI) {
 	w.tick(1, 3)
 }
 
-// Neither Raft can distinguish a late ApplyConfChange from a rejection. docs/safety.md states the limit.
+// Neither Raft can distinguish a late ApplyConfChange from a rejection. docs/etcd.md states the limit.
 func TestCampaignIsSafeOnlyOneChangeBehind(t *testing.T) {
 	for name, newRaft := range map[string]library{"raft/v3": newOwn, "Pontoon": newPontoon} {
 		for behind := range uint64(3) {

@@ -206,7 +206,7 @@ func TestDocumentedRetryExecutesOnce(t *testing.T) {
 	}
 }
 
-// docs/service.md shows the lines that configure the server.
+// docs/reference/tls.md shows the lines that configure the server.
 func openWithRevocation(t *testing.T, config cluster.Config, certificates string, isRevoked func(*big.Int) bool) *cluster.Server {
 	check, fsm := checker(t), echo{}
 

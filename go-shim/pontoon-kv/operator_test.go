@@ -46,7 +46,7 @@ func (c *cluster) settled(p *process) {
 	c.expect(p, "INFO", fmt.Sprintf("pontoon_id:%d\r\n", p.id), "untrusted:\r\n")
 }
 
-// The steps of docs/older-flags.md: a replaced disk, new addresses, recovery, and a wrong directory.
+// The steps of docs/reference/chosen-ids.md: a replaced disk, new addresses, recovery, and a wrong directory.
 func TestOperatorProcedures(t *testing.T) {
 	t.Parallel()
 	c := newCluster(t, 3)

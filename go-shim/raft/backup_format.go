@@ -14,7 +14,7 @@ import (
 )
 
 // A backup is a header, the state, and the SHA-256 of the state. The header is backupMagic, the
-// version, the five numbers of BackupInfo, and a CRC-32C of all that. docs/formats.md has the offsets.
+// version, the five numbers of BackupInfo, and a CRC-32C of all that. docs/reference/formats.md has the offsets.
 const (
 	backupMagic       = "pontoon-backup\r\n"
 	backupVersion     = 1

@@ -1,5 +1,5 @@
 // Command bench benchmarks durable servers, each in a process of its own on the loopback interface.
-// make bench-service and make bench-etcd run it in this directory. docs/running-benchmarks.md describes the rows.
+// make bench-service and make bench-etcd run it in this directory. docs/internals/benchmarks.md describes the rows.
 package main
 
 import (

@@ -10,9 +10,9 @@ import (
 
 // The identifier check covers the other direction: that every variable on the page exists.
 func TestDocumentsListEnvironmentVariables(t *testing.T) {
-	const referencePage = "docs/reference.md"
+	const referencePage = "docs/reference/labrun.md"
 	root := root(t)
-	page := read(t, filepath.Join(root, referencePage)) + read(t, filepath.Join(root, "docs/testing.md"))
+	page := read(t, filepath.Join(root, referencePage)) + read(t, filepath.Join(root, "docs/internals/testing.md"))
 	sources, variable := regexp.MustCompile(`\.(go|rs)$`), regexp.MustCompile(`"((?:PONTOON|LABRUN)_[A-Z_]+)"`)
 	found := 0
 	for path, text := range sourceFiles(t, root) {
@@ -21,7 +21,7 @@ func TestDocumentsListEnvironmentVariables(t *testing.T) {
 		}
 		for _, m := range variable.FindAllStringSubmatch(text, -1) {
 			if found++; !regexp.MustCompile("`" + m[1] + "[`= ]").MatchString(page) {
-				t.Errorf("%s has %s: add it to %s, or to docs/testing.md if no user sets it", path, m[1], referencePage)
+				t.Errorf("%s has %s: add it to %s, or to docs/internals/testing.md if no user sets it", path, m[1], referencePage)
 			}
 		}
 	}

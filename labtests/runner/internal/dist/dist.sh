@@ -1,7 +1,7 @@
 #!/bin/bash
 # dist.sh OUT VERSION [OS-ARCH...]: builds a release in OUT, by default for every platform whose
 # toolchain is installed. An empty VERSION is derived from the source. Run make build first.
-# docs/install.md describes the contents.
+# docs/internals/releasing.md describes the contents.
 set -euo pipefail
 cd "$(dirname "$0")/../../../.."
 . rust/ffi/platform.sh

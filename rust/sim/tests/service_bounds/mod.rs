@@ -1,4 +1,4 @@
-//! The searches of a running service that `docs/testing.md` lists.
+//! The searches of a running service that `docs/internals/testing.md` describes.
 
 use pontoon_sim::search::{Bounds, ServiceBounds};
 
