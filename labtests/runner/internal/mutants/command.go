@@ -37,7 +37,7 @@ func parseOptions(args []string) (*options, error) {
 	flags.IntVar(&o.seeds, "seeds", 2000, "sim: seeds per range before a mutant counts as surviving")
 	flags.IntVar(&o.ranges, "ranges", 5, "sim: number of seed ranges; the table has their medians")
 	flags.IntVar(&o.jobs, "jobs", runtime.NumCPU(), "lab: number of tests to run in parallel")
-	flags.BoolVar(&o.markdown, "markdown", false, "print the table in the Markdown format of docs/mutants.md")
+	flags.BoolVar(&o.markdown, "markdown", false, "print the table as Markdown")
 	flags.StringVar(&o.json, "json", "", "write all results to this file")
 	flags.StringVar(&o.root, "root", "", "Pontoon checkout (default as in labrun test)")
 	if err := cli.Parse(flags, "", args); err != nil {
