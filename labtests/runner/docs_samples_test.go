@@ -11,6 +11,12 @@ import (
 	"testing"
 )
 
+// The pages show seeded runs of this Go on this architecture.
+const (
+	sampleGo   = "go1.26"
+	sampleArch = "amd64"
+)
+
 // sampleStep is a command of a console block with the output that the page shows, or else a diff.
 type sampleStep struct{ command, output, diff string }
 
@@ -94,8 +100,16 @@ func TestSamplesAreReadAndCompared(t *testing.T) {
 
 // TestConsoleSamples follows each page like a reader who has the installed labrun and no clone of Pontoon.
 // It applies the page's diffs to a fresh textbook Raft in my-raft. Any other output on a page needs a producer.
+//
+// Another Go or architecture gives other runs for the same seeds. The commands must still run there, but their
+// output cannot be compared, which is a failure with CI=true.
 func TestConsoleSamples(t *testing.T) {
 	t.Parallel()
+	hasSampleSeeds := runtime.GOARCH == sampleArch && strings.HasPrefix(runtime.Version(), sampleGo)
+	if !hasSampleSeeds && os.Getenv("CI") == "true" {
+		t.Fatalf("the samples show seeded runs of %s on %s, and cannot be compared with %s on %s: "+
+			"use that Go in CI, or change sampleGo and update the pages", sampleGo, sampleArch, runtime.Version(), runtime.GOARCH)
+	}
 	used := map[producer]bool{}
 	for _, page := range pages(t, root(t)) {
 		steps, others := samplesOf(read(t, filepath.Join(root(t), page)))
@@ -110,11 +124,8 @@ func TestConsoleSamples(t *testing.T) {
 			continue
 		}
 		t.Run(page, func(t *testing.T) {
-			if runtime.GOARCH != "amd64" || !strings.HasPrefix(runtime.Version(), "go1.26") {
-				t.Skip("the samples show seeded runs of Go 1.26 on amd64")
-			}
 			t.Parallel()
-			r := reader{t: t, env: installedEnv(t), dir: t.TempDir()}
+			r := reader{t: t, env: installedEnv(t), dir: t.TempDir(), hasSampleSeeds: hasSampleSeeds}
 			if !strings.HasPrefix(page, "docs/guide/") { // its many failures would each compile the scenarios
 				r.env = append(r.env, withScenarios)
 			}
@@ -135,10 +146,11 @@ func TestConsoleSamples(t *testing.T) {
 
 // reader runs the samples of one page.
 type reader struct {
-	t       *testing.T
-	env     []string
-	dir     string
-	hasRaft bool
+	t              *testing.T
+	env            []string
+	dir            string
+	hasRaft        bool
+	hasSampleSeeds bool // a seed gives the run that the page shows
 }
 
 func (r *reader) follow(step sampleStep) {
@@ -155,12 +167,43 @@ func (r *reader) follow(step sampleStep) {
 	}
 }
 
-// run compares the output of a command with the page. If the page shows none, the command must succeed.
+// fitsSample reports whether a command's exit code and output fit the output that the page shows.
+func fitsSample(sample string, code int, output string, hasSampleSeeds bool) bool {
+	switch {
+	case sample == "":
+		return code == 0
+	case hasSampleSeeds:
+		return matchesSample(sample, output)
+	default:
+		return code == 0 || code == 1 // another run may pass or fail, but the command must work
+	}
+}
+
+func TestSamplesAreCheckedOnEveryGo(t *testing.T) {
+	for _, c := range []struct {
+		sample, output       string
+		code                 int
+		hasSampleSeeds, want bool
+	}{
+		{"", "anything\n", 0, true, true},
+		{"", "anything\n", 1, false, false},
+		{"FAIL", "FAIL\n", 1, true, true},
+		{"FAIL", "PASS\n", 0, true, false},
+		{"FAIL", "PASS\n", 0, false, true},
+		{"FAIL", "does not compile\n", 2, false, false},
+	} {
+		if got := fitsSample(c.sample, c.code, c.output, c.hasSampleSeeds); got != c.want {
+			t.Errorf("%+v: got %v", c, got)
+		}
+	}
+}
+
+// run checks a command against the page.
 func (r *reader) run(step sampleStep) {
 	shell := exec.Command("bash", "-c", "exec 2>&1; "+step.command)
 	shell.Dir, shell.Env = r.dir, append(slices.Clone(r.env), "TMPDIR="+r.t.TempDir())
 	code, output, _ := result(r.t, shell)
-	if step.output == "" && code != 0 || step.output != "" && !matchesSample(step.output, output) {
+	if !fitsSample(step.output, code, output, r.hasSampleSeeds) {
 		r.t.Errorf("$ %s\nexit code %d, and the output:\n%s\nThe page shows:\n%s", step.command, code, output, step.output)
 	}
 }
